@@ -38,19 +38,22 @@ type backlog struct {
 type largeWork struct {
 	name   string
 	begin  func(c *client.Client, b *backlog) (end func() error, err error)
-	isLast bool // it leaves no messages for others
+	after  time.Duration // how long after the last send to the backlog it begins; a minute is the shortest retention
+	isLast bool          // it leaves no messages for others
 }
 
 var largeWorks = []largeWork{
-	{"redrive within the shard", redrive(func(b *backlog) string { return b.queue }), false},
-	{"redrive to another shard", redrive(func(b *backlog) string { return b.far }), false},
+	{"redrive within the shard", redrive(func(b *backlog) string { return b.queue }), time.Minute, false},
+	{"redrive to another shard", redrive(func(b *backlog) string { return b.far }), time.Minute, false},
+	// They do by themselves, five minutes after their sends. Those of the last sends are measured.
+	{"deduplication ids expire", func(*client.Client, *backlog) (func() error, error) { return nil, nil }, 290 * time.Second, false},
 	{"shorter retention", func(c *client.Client, b *backlog) (func() error, error) {
 		return nil, setAttribute(c, b.failed, "MessageRetentionPeriod", "60")
-	}, true},
+	}, time.Minute, true},
 	{"purge", func(c *client.Client, b *backlog) (func() error, error) {
 		return nil, c.Do("PurgeQueue", map[string]any{"QueueUrl": b.failed}, nil)
-	}, true},
-	{"deletion", func(c *client.Client, b *backlog) (func() error, error) { return nil, c.DeleteQueue(b.failed) }, true},
+	}, time.Minute, true},
+	{"deletion", func(c *client.Client, b *backlog) (func() error, error) { return nil, c.DeleteQueue(b.failed) }, time.Minute, true},
 }
 
 func redrive(to func(*backlog) string) func(*client.Client, *backlog) (func() error, error) {
@@ -73,7 +76,7 @@ func neighbourCommand(ctx context.Context, args []string) error {
 	n := neighbours{cfg: load.Default()}
 	flags := flag.NewFlagSet("sqsbench neighbour", flag.ContinueOnError)
 	endpoint := flags.String("endpoint", "http://127.0.0.1:9324", "URL of the server")
-	only := flags.String("only", "", "measure only work with this in its name: redrive, retention, purge or deletion")
+	only := flags.String("only", "", "measure only work with this in its name: redrive, deduplication, retention, purge or deletion")
 	flags.IntVar(&n.shards, "shards", 8, "number of the server's shards, 2 or more")
 	flags.Int64Var(&n.messages, "messages", 50_000, "messages in the queue with the work")
 	flags.IntVar(&n.groups, "message-groups", 20, "their message groups")
@@ -156,13 +159,13 @@ func (n *neighbours) sends(b *backlog) load.Config {
 	return sends
 }
 
-// measure prints a line about one kind of work. It begins when all messages are past the shortest retention, and sends are under way.
+// measure prints a line about one kind of work. It begins when sends are under way.
 func (n *neighbours) measure(ctx context.Context, c *client.Client, work largeWork, b *backlog) error {
 	before, err := messagesIn(c, b.failed)
 	if err != nil {
 		return err
 	}
-	time.Sleep(time.Until(b.filled.Add(time.Minute)))
+	time.Sleep(time.Until(b.filled.Add(work.after)))
 	var end func() error
 	begun := make(chan error)
 	go func() {

@@ -7,7 +7,7 @@ import (
 
 // dedupRecord says that a FIFO queue remembers an accepted send, or a receive that can be repeated. Records are ordered by
 // age, so that old ones are easily found and deleted. That only saves space: whoever looks up a send or a receive compares the
-// time.
+// time. So nobody has to wait for it: each new record takes the place of an old one, and sweeps delete the rest, a few in each entry.
 type dedupRecord struct {
 	at     wire.Time // of the send or receive
 	number uint64
@@ -20,7 +20,7 @@ type dedupRecord struct {
 type dedupCounts struct {
 	recorded     uint64    // records so far
 	sendsByScope [2]uint64 // accepted sends, by the scope of their deduplication id
-	swept        wire.Time // when records were deleted last
+	swept        wire.Time // the next sweep comes after it
 }
 
 const (
@@ -66,6 +66,9 @@ func (e *dedupRecord) valueKey(dst []byte, keyspace uint64) []byte {
 
 // addDedupRecord remembers a send or a receive. value makes what is stored under valueKey, from the number of the new record.
 func (m *Machine) addDedupRecord(q *queue, at wire.Time, class byte, group, id string, value func(number uint64) codec.Record) {
+	if m.isSince(thirdFormat) && m.hasOldDedupRecord(q) {
+		m.removeDedupRecord(q, *q.dedupRecords.at(0))
+	}
 	q.recorded++
 	e := dedupRecord{at, q.recorded, class, group, id}
 	q.dedupRecords.add(m, q.keyspace, &e)
@@ -83,7 +86,11 @@ func (m *Machine) removeDedupRecord(q *queue, e dedupRecord) {
 	}
 }
 
-// nextSweep is when old records are deleted: at a full second, or 1 ms after a sweep that has left some.
+func (m *Machine) hasOldDedupRecord(q *queue) bool {
+	return q.dedupRecords.count > 0 && q.dedupRecords.at(0).at+dedupInterval <= m.now && m.err == nil
+}
+
+// nextSweep is when old records are deleted: at a full second, or soon after a sweep that has left some.
 func (q *queue) nextSweep() wire.Time {
 	if q.dedupRecords.count == 0 {
 		return never
@@ -92,18 +99,22 @@ func (q *queue) nextSweep() wire.Time {
 	return max((over+sweepEvery-1)/sweepEvery*sweepEvery, q.swept+1)
 }
 
-// sweepDedupRecords deletes old records and returns their number.
-func (m *Machine) sweepDedupRecords(q *queue) (n int) {
+// sweepDedupRecords deletes old records and returns their number. What it leaves waits for a later entry than this one, whose time is target.
+// Before the third format the clock had to pass a sweep in each millisecond, until none was left.
+func (m *Machine) sweepDedupRecords(q *queue, target wire.Time) (n int) {
 	if q.nextSweep() > m.now {
 		return 0
 	}
 	q.swept = m.now
 	most := min(maxSwept, max(1, m.limits.DueBatch))
-	for ; q.dedupRecords.count > 0 && q.dedupRecords.at(0).at+dedupInterval <= m.now && n < most && m.err == nil; n++ {
+	for ; n < most && m.hasOldDedupRecord(q); n++ {
 		m.removeDedupRecord(q, *q.dedupRecords.at(0))
 	}
 	if n == most {
 		m.mark(markSweepEnded)
+		if m.isSince(thirdFormat) {
+			q.swept = max(m.now, target) + stepInterval
+		}
 	}
 	return n
 }

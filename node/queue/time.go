@@ -91,7 +91,7 @@ func (m *Machine) advance(target wire.Time) {
 			return
 		}
 		m.now = max(m.now, q.due)
-		happened += m.endTimeouts(q) + m.step(q) + m.runTask(q) + m.sweepDedupRecords(q)
+		happened += m.endTimeouts(q) + m.step(q) + m.runTask(q) + m.sweepDedupRecords(q, target)
 		m.touch(q)
 	}
 }
