@@ -19,6 +19,7 @@ func suiteCommand(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("sqsbench suite", flag.ContinueOnError)
 	programs := flags.String("programs", "bin", "directory with sqsd, as make bench builds it")
 	out := flags.String("out", "", "directory with sizing.md, whose table is brought up to date; none if empty")
+	flags.StringVar(&plan.Against, "against", "", "another build of sqsd, a `file`: each row is held against that")
 	quick := flags.Bool("quick", false, "a trial of two minutes, whose figures say nothing")
 	flags.StringVar(&plan.Dir, "dir", ".", "directory for the servers' data, on the disk to measure; they are removed")
 	flags.IntVar(&plan.Rounds, "rounds", 5, "how often each side is measured")

@@ -16,11 +16,12 @@ type row struct {
 
 // side is a server with a load for it.
 type side struct {
-	name   string // empty for sqsd itself
-	null   bool   // the null server; else it is sqsd
-	load   load.Config
-	filled int    // messages that are in the queue before
-	policy string // of the user who signs all calls of sqsd; empty if nobody signs
+	name    string // empty for sqsd itself
+	null    bool   // the null server; else it is sqsd
+	program string // another build of sqsd, or empty
+	load    load.Config
+	filled  int    // messages that are in the queue before
+	policy  string // of the user who signs all calls of sqsd; empty if nobody signs
 }
 
 // with is a load with a change.

@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -32,11 +33,11 @@ func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
 	if s.null {
 		return p.startNull(dir, nodes)
 	}
-	return p.startSqsd(dir, nodes, s.policy)
+	return startSqsd(cmp.Or(s.program, p.Sqsd), dir, nodes, s.policy)
 }
 
 // startSqsd starts sqsd with its defaults, and a user with a policy if there is one.
-func (p *Programs) startSqsd(dir string, nodes int, policy string) (*servers, error) {
+func startSqsd(program, dir string, nodes int, policy string) (*servers, error) {
 	addresses, err := freeAddresses(2 * nodes)
 	if err != nil {
 		return nil, err
@@ -64,7 +65,7 @@ func (p *Programs) startSqsd(dir string, nodes int, policy string) (*servers, er
 		if nodes > 1 {
 			own = append(own, "--id", fmt.Sprint(i+1))
 		}
-		if err := s.add(address, p.Sqsd, append(own, settings...)...); err != nil {
+		if err := s.add(address, program, append(own, settings...)...); err != nil {
 			return s, err
 		}
 	}

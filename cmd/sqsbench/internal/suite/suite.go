@@ -22,6 +22,8 @@ type Plan struct {
 	Load load.Config
 	// Smaller divides the sizes of backlogs and the like, for a trial.
 	Smaller int
+	// Against is another build of sqsd. If there is one, each row is held against that.
+	Against string
 	// Only picks the rows that have this text in them.
 	Only     string
 	Progress func(line string)
@@ -34,6 +36,10 @@ func Run(ctx context.Context, p Plan) (lines []string, failed error) {
 			continue
 		}
 		p.Progress(r.String())
+		if p.Against != "" {
+			r.that = r.this
+			r.that.name, r.that.program = p.Against, p.Against
+		}
 		side := func(s side) load.Side {
 			return load.Side{Name: cmp.Or(s.name, "sqsd"), Measure: func(ctx context.Context, _ int) (load.Report, error) { return p.measure(ctx, s, r.nodes) }}
 		}
