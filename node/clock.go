@@ -32,6 +32,8 @@ type replicaClock struct {
 	// unverified says that the wall clock was set while this node did not lead. Then the node must not lead before a majority
 	// has shown that its clock is right.
 	unverified bool
+
+	buffer []time.Duration // of offsets
 }
 
 func (r *Replica) startClock() {
@@ -99,17 +101,18 @@ func (r *Replica) checkWallClock() {
 }
 
 // offsets returns how far the voters' clocks are ahead of this node's, in rising order, as far as there are fresh
-// measurements. If this node is a voter its own offset, 0, is among them.
+// measurements. If this node is a voter its own offset, 0, is among them. They are valid until the next call.
 func (c *replicaClock) offsets(r *Replica) []time.Duration {
-	var offsets []time.Duration
+	offsets, now, own := c.buffer[:0], r.elapsed(), r.ownOffset()
 	for _, id := range r.members.Voters {
 		if id == r.cfg.Node {
 			offsets = append(offsets, 0)
-		} else if p := r.env.Clocks.Clock(id); p.at != 0 && r.elapsed()-p.at <= freshTicks*r.cfg.Tick {
-			offsets = append(offsets, r.skewOf(p))
+		} else if p := r.env.Clocks.Clock(id); p.at != 0 && now-p.at <= freshTicks*r.cfg.Tick {
+			offsets = append(offsets, p.offset-own)
 		}
 	}
 	slices.Sort(offsets)
+	c.buffer = offsets
 	return offsets
 }
 

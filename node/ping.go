@@ -140,10 +140,11 @@ func (r *Replica) isActive(id NodeID) bool {
 func (r *Replica) clockNear(p NodeID) bool {
 	c := r.env.Clocks.Clock(p)
 	ahead, _ := r.clock.skew(r)
-	return c.at != 0 && (r.skewOf(c)+ahead).Abs() <= r.cfg.MaxSkew
+	return c.at != 0 && (c.offset-r.ownOffset()+ahead).Abs() <= r.cfg.MaxSkew
 }
 
-// skewOf is how far a peer's wall clock is ahead of this node's now, if it has run evenly since it was measured.
-func (r *Replica) skewOf(peer PeerClock) time.Duration {
-	return peer.offset + r.elapsed() - time.Duration(r.env.Clock.Now())*time.Millisecond
+// ownOffset is for this node's wall clock what PeerClock.offset is for a peer's. Their difference is how far the peer is ahead now, if its
+// clock has run evenly since it was measured.
+func (r *Replica) ownOffset() time.Duration {
+	return time.Duration(r.env.Clock.Now())*time.Millisecond - r.elapsed()
 }

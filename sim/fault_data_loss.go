@@ -126,8 +126,8 @@ func checkLoss(_ *FaultEvent, p *Plan) error {
 }
 
 func (w *World) nodesWithLoss() (n int) {
-	for _, p := range w.cluster() {
-		if p.loss != nil {
+	for _, p := range w.processes {
+		if p.loss != nil && p.inCluster() {
 			n++
 		}
 	}
@@ -135,7 +135,10 @@ func (w *World) nodesWithLoss() (n int) {
 }
 
 // hasLostMajority says that so many nodes have lost data that the cluster may stop.
-func (w *World) hasLostMajority() bool { return w.nodesWithLoss() > w.minority() }
+func (w *World) hasLostMajority() bool {
+	lost := w.nodesWithLoss()
+	return lost > 0 && lost > w.minority() // it is asked after each event, and the first is quicker
+}
 
 // shouldEndEarly ends the chaos phase soon after most nodes have lost data: checks cannot say much of many calls without an
 // answer.
