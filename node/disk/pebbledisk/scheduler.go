@@ -41,14 +41,12 @@ func (s *scheduler) UpdateGetAllowedWithoutPermission() {
 }
 
 func (s *scheduler) run() {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-s.stop:
 			return
 		case <-s.more:
-		case <-ticker.C:
+		case <-time.After(lookEvery - time.Duration(time.Now().UnixNano())%lookEvery): // when a node wakes up anyway
 		}
 		if free, place := s.TrySchedule(); free {
 			place.Done() // whoever waits for a place gets it

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/pulse"
 	"sqsd/cmd/sqsd/internal/survey"
 	"sqsd/node"
 	"sqsd/wire"
@@ -30,14 +31,9 @@ type watch struct {
 
 // run takes samples until ctx ends.
 func (w *watch) run(ctx context.Context) {
-	ticker := time.NewTicker(sampleEvery)
-	defer ticker.Stop()
-	for w.sample(ctx); ; w.sample(ctx) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	w.sample(ctx)
+	for pulse.Wait(ctx, sampleEvery) {
+		w.sample(ctx)
 	}
 }
 

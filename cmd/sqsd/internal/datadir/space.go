@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsd/cmd/sqsd/internal/pulse"
 	"sqsd/node"
 )
 
@@ -103,10 +104,8 @@ func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(nod
 		if s.Free() > 2*s.reserve+much {
 			wait = calmInterval
 		}
-		select {
-		case <-ctx.Done():
+		if !pulse.Wait(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/pulse"
 	"sqsd/node"
 	"sqsd/node/steward"
 )
@@ -156,16 +157,14 @@ func hasLeft(id node.NodeID, all []node.Status) (removed bool) {
 }
 
 const (
-	// watchEvery is how often a node looks whether there is something to say of its standing.
-	watchEvery = time.Second
+	// watchEvery is how often a node looks whether there is something to say of its standing, and watchNewEvery how often a new one does.
+	watchEvery, watchNewEvery = stewardEvery, time.Second
 	// A cluster that has just begun or been upgraded has the record soon. If it takes longer, the log says at times what --replicas waits for.
 	soon, atTimes = 10 * time.Second, 10 * time.Minute
 )
 
 // Watch logs what an operator must know of this node's standing, until ctx ends.
 func (r *Reconciler) Watch(ctx context.Context) {
-	ticker := time.NewTicker(watchEvery)
-	defer ticker.Stop()
 	var before Standing
 	say := time.Now().Add(soon)
 	for {
@@ -181,9 +180,11 @@ func (r *Reconciler) Watch(ctx context.Context) {
 			r.forget(now.gone)
 			before = now
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		period := watchEvery
+		if before.joins || len(before.Missing) > 0 {
+			period = watchNewEvery
+		}
+		if !pulse.Wait(ctx, period) {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/pulse"
 	"sqsd/node"
 	"sqsd/node/steward"
 )
@@ -23,7 +24,7 @@ const (
 // No plan is kept: each change follows from the record and from where the shards are. So a crash does no harm, nor does another node that
 // believes to lead.
 func (r *Reconciler) Place(ctx context.Context) {
-	for pause := stewardEvery; wait(ctx, pause) == nil; {
+	for pause := stewardEvery; pulse.Wait(ctx, pause); {
 		all, err := r.cfg.Replicas.Status()
 		if err != nil || !all[0].Leading || !steward.HasRecord(all[0]) {
 			pause = stewardEvery

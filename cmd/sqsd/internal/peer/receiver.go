@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/limit"
+	"sqsd/cmd/sqsd/internal/pulse"
 	"sqsd/node"
 )
 
@@ -168,14 +169,7 @@ var oneBeat = []byte{'.'}
 
 // beat tells the sender that this side is there.
 func beat(ctx context.Context, conn net.Conn) {
-	ticker := time.NewTicker(beatEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for pulse.Wait(ctx, beatEvery) {
 		if err := conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 			return
 		}

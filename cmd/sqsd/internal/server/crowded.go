@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/operator"
+	"sqsd/cmd/sqsd/internal/pulse"
 	"sqsd/node"
 )
 
@@ -23,10 +24,8 @@ const crowdedPause = 5 * time.Second
 func (v *Server) leaveCrowdedDisk(ctx context.Context) {
 	for {
 		wasCrowded := v.isCrowded()
-		select {
-		case <-ctx.Done():
+		if !pulse.Wait(ctx, crowdedPause) {
 			return
-		case <-time.After(crowdedPause):
 		}
 		if !wasCrowded || !v.isCrowded() {
 			continue
