@@ -125,7 +125,7 @@ const (
 	Moves Profile = "moves"
 	// Ruin is Default with data loss on all nodes but one.
 	Ruin Profile = "ruin"
-	// Places is up to seven nodes, and each shard lives on three of them.
+	// Places is up to seven nodes, and each shard lives on three of them. More shards come meanwhile.
 	Places Profile = "places"
 )
 

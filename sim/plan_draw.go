@@ -91,9 +91,9 @@ func (p *Plan) drawChanges(seed uint64) {
 	}
 }
 
-// drawSplits lets some clusters get more shards.
+// drawSplits lets some clusters get more shards, and all of profile Places.
 func (p *Plan) drawSplits(r random) {
-	if p.Profile == Ruin || p.calm || p.solo.until != 0 || !r.chance(25) {
+	if p.Profile == Ruin || p.calm || p.solo.until != 0 || !r.chance(25) && p.Profile != Places {
 		return
 	}
 	p.cluster.later = r.between(1, 3)

@@ -93,6 +93,9 @@ func (m *Machine) checkQueue(q *queue, rebuilt *Machine, moves []outboxEntry) er
 	c := &queueCheck{Machine: m, queue: q, now: m.now, rebuilt: rebuilt, other: rebuilt.queues[q.id], waits: map[string]*group{}}
 	if m.standsStill(q) {
 		c.now = 0 // nothing is due
+		if slices.ContainsFunc(moves, func(o outboxEntry) bool { return o.origin == q.id }) {
+			return fmt.Errorf("queue %s leaves its shard, but messages of it may come back here", q.name)
+		}
 	}
 	findMoves := func() error { return c.holdForMoves(moves) }
 	for _, run := range [...]func() error{c.checkCounts, findMoves, c.checkInFlight, c.checkSets, c.checkGroups, c.checkMessages} {
