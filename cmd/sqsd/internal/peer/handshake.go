@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"os"
 
 	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
@@ -51,7 +52,7 @@ func (o opening) encode() []byte { return binary.LittleEndian.AppendUint16([]byt
 func readOpening(r io.Reader) (opening, error) {
 	var b [openingBytes]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
-		return "", fmt.Errorf("%w: handshake: %w", errNotPeer, unexpected(err))
+		return "", brokenOff(err)
 	}
 	o := opening(b[:len(peerOpening)])
 	if o != peerOpening && o != askOpening {
@@ -69,6 +70,14 @@ var (
 	errOtherCluster = errors.New("peer belongs to another cluster")
 	errOtherNode    = errors.New("another node is at this address")
 )
+
+// brokenOff explains a handshake that could not be read to its end. Silence does not show who is at the other side.
+func brokenOff(err error) error {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return fmt.Errorf("no handshake in time: the other side hangs, is overloaded, or is no sqsd: %w", err)
+	}
+	return fmt.Errorf("%w: handshake: %w", errNotPeer, unexpected(err))
+}
 
 // confirmation is what the dialer says when it has judged the answer.
 const confirmation = '!'
@@ -105,7 +114,7 @@ func readGreeting(r io.Reader) (h hello, err error) {
 		_, err = io.ReadFull(r, rest)
 	}
 	if err != nil {
-		return hello{}, fmt.Errorf("%w: handshake: %v", errNotPeer, unexpected(err))
+		return hello{}, brokenOff(err)
 	}
 	addresses, sum := rest[:head.AddressBytes], binary.LittleEndian.Uint32(rest[head.AddressBytes:])
 	if crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, addresses) != sum {
