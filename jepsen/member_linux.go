@@ -31,7 +31,18 @@ func (n *Nemesis) drawMember(random *rand.Rand) (what string, begin, end func(co
 			return n.renew(ctx, h, "--join", n.addresses(h), "--peer-address", peerAddress(h.ID))
 		}, nothing
 	}
-	return fmt.Sprintf("node %d loses its disk", h.ID), func(ctx context.Context) error { return n.renew(ctx, h, h.cluster...) }, nothing
+	return fmt.Sprintf("node %d loses its disk", h.ID), func(ctx context.Context) error { return n.loseDisk(ctx, h) }, nothing
+}
+
+// loseDisk has a node come back on an empty disk. Its old number counts as a voter until that is removed.
+func (n *Nemesis) loseDisk(ctx context.Context, h *Host) error {
+	if err := h.learnNumber(ctx); err != nil {
+		return err
+	}
+	if err := n.renew(ctx, h, h.cluster...); err != nil {
+		return err
+	}
+	return errors.Join(n.change(ctx, "remove", h.number, "--yes"), n.waitFull(ctx))
 }
 
 // addresses are those of all other nodes.
@@ -58,31 +69,42 @@ func (n *Nemesis) renew(ctx context.Context, h *Host, cluster ...string) error {
 	}
 	h.busy.Unlock()
 	n.others.RUnlock()
-	return errors.Join(err, n.waitFull(ctx))
+	return errors.Join(err, h.WaitReady(ctx), n.waitFull(ctx))
 }
 
-// members has a change made of a node, by whatever node can do it.
+// members has a change made of the node on a host.
 func (n *Nemesis) members(h *Host, change string, more ...string) func(context.Context) error {
 	return func(ctx context.Context) error {
-		var last error
-		err := until(ctx, func() bool {
-			if h.number == 0 || change != "undrain" {
-				if h.number, last = h.numberNow(ctx); last != nil {
-					return false
-				}
+		if h.number == 0 || change != "undrain" {
+			if err := h.learnNumber(ctx); err != nil {
+				return err
 			}
-			for _, by := range n.Hosts {
-				if _, last = by.do(ctx, append([]string{"members", change, fmt.Sprint(h.number), "--timeout", "20s"}, more...)...); last == nil {
-					return true
-				}
-			}
-			return false
-		})
-		if err != nil {
-			return fmt.Errorf("members %s %d: %w: %w", change, h.number, err, last)
 		}
-		return nil
+		return n.change(ctx, change, h.number, more...)
 	}
+}
+
+// change has a change made of the node with a number, by whatever node can do it.
+func (n *Nemesis) change(ctx context.Context, change string, number int, more ...string) error {
+	words := append([]string{"members", change, fmt.Sprint(number), "--timeout", "20s"}, more...)
+	return insist(ctx, func() (err error) {
+		for _, by := range n.Hosts {
+			if _, err = by.do(ctx, words...); err == nil {
+				break
+			}
+		}
+		return err
+	})
+}
+
+// insist tries something until it goes well or ctx ends.
+func insist(ctx context.Context, try func() error) error {
+	var last error
+	err := until(ctx, func() bool {
+		last = try()
+		return last == nil
+	})
+	return errors.Join(err, last)
 }
 
 // do runs a command of sqsd on the host.
@@ -97,19 +119,22 @@ func (h *Host) do(ctx context.Context, words ...string) ([]byte, error) {
 	return out, err
 }
 
-// numberNow asks the node for its number in the cluster.
-func (h *Host) numberNow(ctx context.Context) (int, error) {
-	out, err := h.do(ctx, "members", "--output", "json")
-	if err != nil {
-		return 0, err
-	}
-	var now struct {
-		Node int `json:"node"`
-	}
-	if err := json.Unmarshal(out, &now); err != nil || now.Node == 0 {
-		return 0, fmt.Errorf("which node is this? %w: %s", err, out)
-	}
-	return now.Node, nil
+// learnNumber asks the node for its number in the cluster, until it answers.
+func (h *Host) learnNumber(ctx context.Context) error {
+	return insist(ctx, func() error {
+		out, err := h.do(ctx, "members", "--output", "json")
+		if err != nil {
+			return err
+		}
+		var now struct {
+			Node int `json:"node"`
+		}
+		if err := json.Unmarshal(out, &now); err != nil || now.Node == 0 {
+			return fmt.Errorf("which node is this? %w: %s", err, out)
+		}
+		h.number = now.Node
+		return nil
+	})
 }
 
 var shardVoters = regexp.MustCompile(`(?m)^sqsd_shard_voters\{shard="(\d+)"\} (\d+)$`)
