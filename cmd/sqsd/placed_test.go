@@ -107,3 +107,17 @@ func TestShardsMoveUnderLoad(t *testing.T) {
 	l.wantProgress(t)
 	l.finish(t)
 }
+
+// It does not know its old number, so it cannot say that this is gone.
+func TestANodeThatHadJoinedAndLostItsDiskGetsItsShardsAgainAtOnce(t *testing.T) {
+	const shards = 4
+	m := newMembership(t, 4)
+	m.start(t, shards, "--replicas", "3")
+	joined := startChild(t, m.joining(4, 1)...)
+	m.waitPlaced(t, 1, shards, 1, 2, 3, 4)
+	joined.end(t, os.Kill)
+	must(t, os.RemoveAll(m.dirs[3]))
+	joined = startChild(t, m.joining(4, 1)...)
+	m.waitPlaced(t, 1, shards, 1, 2, 3, 5)
+	joined.waitReady(t)
+}

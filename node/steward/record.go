@@ -116,6 +116,13 @@ func (r *Record) Is(id node.NodeID, s State) bool {
 	return n != nil && n.State == s
 }
 
+// hasSuccessor says that a later node has begun at the address of one. Most likely that is the same machine with an empty disk.
+func (r *Record) hasSuccessor(n Node) bool {
+	return n.Address != "" && slices.ContainsFunc(r.Nodes, func(later Node) bool {
+		return later.ID > n.ID && later.Met && later.State != Gone && later.Address == n.Address
+	})
+}
+
 // Replicas is on how many nodes each shard is to live: on all, unless some were told a number. If they were told different ones it is the
 // largest, so that nothing moves to and fro while they are restarted with another one.
 func (r *Record) Replicas() (wanted int) {

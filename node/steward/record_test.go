@@ -85,3 +85,18 @@ func TestANodeIsGoneOnlyIfItCannotHaveGotAShardAgain(t *testing.T) {
 		}
 	}
 }
+
+// A node that had come by --join cannot say who it was when its disk is empty.
+func TestANodeIsReplacedAtOnceIfANewOneHasItsAddress(t *testing.T) {
+	away := func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{3: time.Second}[id] }
+	for fourth, replaced := range map[string]bool{"c:1": true, "d:1": false} {
+		r, now := &Record{}, NewSurvey(1)
+		for i, address := range []string{"a:1", "b:1", "c:1", fourth} {
+			r.Nodes = append(r.Nodes, Node{ID: node.NodeID(i + 1), State: Stays, Met: true, Self: Self{Address: address, Replicas: 3}})
+		}
+		now.Hear(View{Leader: 1, Voters: []node.NodeID{1, 2, 3}, By: 1})
+		if next, found := Next(r, now, away, time.Minute); found != replaced || found && next.Member.Node() != 4 {
+			t.Errorf("with a new node at %s the next change is %+v, %t", fourth, next, found)
+		}
+	}
+}

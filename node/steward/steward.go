@@ -21,14 +21,17 @@ type Change struct {
 }
 
 // Next is the next change to make, if there is one. away is for how long a node has not been reached, 0 if it is; after replaceAfter others
-// get its shards.
+// get its shards, and at once if it has a successor.
 func Next(r *Record, now *Survey, away func(node.NodeID) time.Duration, replaceAfter time.Duration) (Change, bool) {
 	c := placement.Cluster{Replicas: r.Replicas(), ReplaceAfter: replaceAfter}
 	for _, n := range r.Nodes {
-		if n.Met || now.Has(n.ID) > 0 {
-			c.Nodes = append(c.Nodes, placement.Node{
-				ID: n.ID, Zone: n.Zone, Leaves: n.State == Leaves, Gone: n.State == Gone, Away: away(n.ID),
-			})
+		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaves: n.State == Leaves, Gone: n.State == Gone, Away: away(n.ID)}
+		succeeded := is.Away > 0 && r.hasSuccessor(n)
+		if succeeded {
+			is.Away = max(is.Away, replaceAfter)
+		}
+		if n.Met && !succeeded || now.Has(n.ID) > 0 {
+			c.Nodes = append(c.Nodes, is)
 		}
 	}
 	learning := 0
