@@ -165,6 +165,7 @@ func (n *neighbours) measure(ctx context.Context, c *client.Client, work largeWo
 	if err != nil {
 		return err
 	}
+	c.Close() // a server closes what is idle for minutes; the next call connects again
 	time.Sleep(time.Until(b.filled.Add(work.after)))
 	var end func() error
 	begun := make(chan error)
