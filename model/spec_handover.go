@@ -235,7 +235,9 @@ func (s *Spec) settle(req *Settle) *Violation {
 		s.noteWaiting(p.message.queue)
 		s.settleTask(p, accepted)
 	}
-	s.resumeTasks()
+	if len(req.Accepted) > 0 { // there are none while the first move waits for a queue that changes its shard
+		s.resumeTasks()
+	}
 	return nil
 }
 
