@@ -29,6 +29,9 @@ func suiteCommand(ctx context.Context, args []string) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
+	if *out != "" && plan.Against != "" {
+		return errors.New("-out and -against do not go together: the page compares no builds")
+	}
 	if *quick {
 		plan.Rounds, plan.Load.Duration, plan.Load.Warmup, plan.Smaller = 1, 500*time.Millisecond, 100*time.Millisecond, 100
 	}
