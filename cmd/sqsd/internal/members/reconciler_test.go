@@ -134,6 +134,7 @@ func (r replicas) ChangeMembers(_ context.Context, id node.ShardID, change node.
 		g.Voters = append(slices.Clone(g.Voters), id) // it learns fast
 	case id == g.leader:
 		g.leader = g.Voters[(slices.Index(g.Voters, id)+1)%len(g.Voters)]
+		time.AfterFunc(1500*time.Millisecond, func() { r.handBack(g, id) })
 		return node.ErrLeads
 	case slices.Contains(g.Voters, id):
 		g.Voters = slices.DeleteFunc(slices.Clone(g.Voters), func(v node.NodeID) bool { return v == id })
@@ -143,6 +144,15 @@ func (r replicas) ChangeMembers(_ context.Context, id node.ShardID, change node.
 	}
 	r.changes++
 	return nil
+}
+
+// handBack lets a node lead again, as a real shard does with the one that it prefers.
+func (w *world) handBack(s *shard, id node.NodeID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if slices.Contains(s.Voters, id) {
+		s.leader = id
+	}
 }
 
 // network is a node's way to the others. Node 4 does not exist.

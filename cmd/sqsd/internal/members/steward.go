@@ -67,11 +67,7 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 		}
 		pause = minPause
 		now.Begin(next)
-		q := request{Shard: next.Shard, Desired: add, Node: next.Member.Node(), Member: next.Member, Keep: next.Keep}
-		if next.Kind == node.RemoveMember {
-			q.Desired = drop
-		}
-		making.Go(func() { r.debug(q.Shard, r.ask(ctx, next.At, q).Text) })
+		making.Go(func() { r.debug(next.Shard, r.carryOut(ctx, next).Text) })
 	}
 	if pause == stewardEvery { // all shards are where they should be
 		added, err := r.addShard(ctx, rec, now)
@@ -81,6 +77,24 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 		return pause, err
 	}
 	return pause, nil
+}
+
+// carryOut asks the leader of a shard for a change. One that is to be removed only hands over. Its successor is asked at once: the shard may
+// prefer the old leader, and be back with it before the steward looks again.
+func (r *Reconciler) carryOut(ctx context.Context, c steward.Change) answer {
+	q := request{Shard: c.Shard, Desired: add, Node: c.Member.Node(), Member: c.Member, Keep: c.Keep}
+	if c.Kind == node.RemoveMember {
+		q.Desired = drop
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for to := c.At; ; {
+		a := r.ask(ctx, to, q)
+		if q.Node != c.At || a.State == done || a.State == refused || wait(ctx, minPause) != nil {
+			return a
+		}
+		to = r.next(to, a)
+	}
 }
 
 // away is for how long this node has not reached another one; 0 if it does.

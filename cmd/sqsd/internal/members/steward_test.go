@@ -87,6 +87,17 @@ func TestShardsFollowTheRecordOfNodes(t *testing.T) {
 	})
 }
 
+// It hands over, and would lead again before the next steward has looked.
+func TestTheStewardCanGiveUpItsOwnShard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 5)
+		time.Sleep(time.Minute)
+		w.wantShards(t, 3)
+	})
+}
+
 // Whoever had sent the requests has given up, and somebody has wanted the node to stay since.
 func TestALateRequestDoesNotEmptyANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
