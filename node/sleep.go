@@ -26,12 +26,13 @@ const (
 	napTicks = pingTicks
 )
 
-// mayNap says that the next ticks may be left out: this replica has nothing to do, and if it follows a leader it has just heard it.
+// mayNap says that the next ticks may be left out: this replica has nothing to do, and if it follows a leader it has just heard it. That
+// may be the answer to the ping of one nap ago, and a real nap always lasts a little longer than it should.
 func (r *Replica) mayNap() bool {
 	if r.isOutside() {
 		return r.service.calls.isEmpty() && !r.mayForget()
 	}
-	return r.lead.asleep && (r.lead.leading || r.elapsed()-r.lead.heard <= napTicks*r.cfg.Tick)
+	return r.lead.asleep && (r.lead.leading || r.elapsed()-r.lead.heard < (napTicks+1)*r.cfg.Tick)
 }
 
 // isDrowsy says whether the leader may let the shard sleep, as far as it can see.

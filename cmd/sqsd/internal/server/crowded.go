@@ -22,12 +22,9 @@ const crowdedPause = 5 * time.Second
 
 // leaveCrowdedDisk has this node begin anew when that helps it to come back.
 func (v *Server) leaveCrowdedDisk(ctx context.Context) {
-	for {
-		wasCrowded := v.isCrowded()
-		if !pulse.Wait(ctx, crowdedPause) {
-			return
-		}
-		if !wasCrowded || !v.isCrowded() {
+	for crowded := v.isCrowded(); pulse.Wait(ctx, crowdedPause); {
+		was := crowded
+		if crowded = v.isCrowded(); !was || !crowded {
 			continue
 		}
 		now, err := v.operator.Status(ctx)

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/pulse"
 	"sqsd/node"
 )
 
@@ -141,10 +142,8 @@ func (v *Server) makeRoom(ctx context.Context) {
 				return // the node stops, or the store has failed and says so itself
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !pulse.Wait(ctx, time.Second+(5*time.Since(start)).Round(time.Second)) {
 			return
-		case <-time.After(time.Second + 5*time.Since(start)):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/cmd/sqsd/internal/pulse"
 )
 
 // Uses says on which days keys were last used, in UTC. Each node notes the calls that come to it in a file of its own, and takes over what
@@ -108,15 +109,9 @@ func (r *Register) OpenUses(cfg UsesConfig) {
 
 // WatchUses notes when keys are used until ctx ends.
 func (r *Register) WatchUses(ctx context.Context) {
-	note, learn := time.NewTicker(noteEvery), time.NewTicker(learnEvery)
-	defer note.Stop()
-	defer learn.Stop()
-	for ctx.Err() == nil {
-		select {
-		case <-note.C:
-		case <-learn.C:
+	for round, goesOn := 1, true; goesOn; round++ {
+		if goesOn = pulse.Wait(ctx, noteEvery); goesOn && round%int(learnEvery/noteEvery) == 0 {
 			r.learnUses(ctx)
-		case <-ctx.Done():
 		}
 		r.noteUses(r.latest.Load())
 		r.saveUses()
