@@ -175,7 +175,7 @@ func (s *session) operate(cmd *cobra.Command, method, path string, body io.Reade
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("only the node's own user and root may ask it: run this as that user or with sudo: %w", err)
 	case err != nil && s.dataDir != "":
-		return nil, fmt.Errorf("no node runs on %s: %w", s.dataDir, err)
+		return nil, fmt.Errorf("no node runs on %s, unless one is still starting or waits to join: %w", s.dataDir, err)
 	case err != nil:
 		return nil, fmt.Errorf("no node answers operators at %s: name its --admin-listen by --admin, or its directory by --data-dir: %w",
 			s.admin, err)

@@ -59,6 +59,8 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) answer {
 		return r.changeHere(q, all)
 	case int(q.Shard) >= len(all):
 		return answer{State: refused, Text: fmt.Sprintf("node %d has %d shards", r.cfg.Self, len(all))}
+	case all[q.Shard].Leader == 0 && !all[q.Shard].Members.Has(all[q.Shard].Member): // this node does not have the shard
+		return answer{State: elsewhere, Text: "its leader is looked for"}
 	case !all[q.Shard].Leading:
 		return r.notHere(all[q.Shard].Leader)
 	}

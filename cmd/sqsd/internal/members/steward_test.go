@@ -207,6 +207,17 @@ func TestTheLogSaysThatANodeHasJoinedWhenItIsReady(t *testing.T) {
 	})
 }
 
+func TestANodeWithoutAShardDoesNotSayThatThisHasNoLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		w.reconcilers[1].cfg.Replicas = newcomer{replicas{w, 1}}
+		said, err := w.reconcile(t, time.Minute, remove, 3)
+		if want := []string{"its leader is looked for", "node 3 is removed"}; err != nil || !slices.Equal(said, want) {
+			t.Errorf("it says %q, %v", said, err)
+		}
+	})
+}
+
 // newcomer is a node whose replicas know nothing of their shards.
 type newcomer struct{ replicas }
 
