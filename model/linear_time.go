@@ -22,7 +22,8 @@ func checkTimes(s *survey) (vs []*Violation) {
 					by(m.send.ID, r.op.ID))
 				break
 			}
-			if m.acked && sent[m.queue] <= s.h.Config.stepSize() && !s.mayBeAnew(m) && r.op.Call-s.h.Tolerance > m.send.Return+q.retention.most {
+			atOnce := sent[m.queue] <= min(s.h.Config.stepSize(), maxStepGrouped)
+			if m.acked && atOnce && !s.mayBeAnew(m) && r.op.Call-s.h.Tolerance > m.send.Return+q.retention.most {
 				vs = append(vs, violated(ReplicatedNow, m.queue, m.id, "received by a call at %v, but its retention ended by %v",
 					TrueTime(r.op.Call), TrueTime(m.send.Return+q.retention.most)).by(m.send.ID, r.op.ID))
 				break

@@ -22,13 +22,16 @@ type Config struct {
 	ParentOf  func(shard uint32) uint32
 	// MaxInFlight is how many messages of a queue may be in flight; 0 is no limit.
 	MaxInFlight int
-	// DueBatch is how many messages a queue expires or delays at once, at most 512; 0 is that.
+	// DueBatch is how many messages a queue expires or delays at once, at most 256; 0 is that.
 	DueBatch int
 }
 
 // secondFormat is the format since which a queue applies other attributes in steps, and a move task may have several messages of a group on
 // their way to another shard.
 const secondFormat = 2
+
+// thirdFormat is the format since which a step expires fewer messages that have a message group.
+const thirdFormat = 3
 
 // Spec is the state that a shard must have after the commands of its log so far. Answers are compared with it. The server chooses
 // message ids, receipt handles and sequence numbers: ids and handles must be new, and sequence numbers must go up. Everything

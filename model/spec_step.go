@@ -14,6 +14,8 @@ import (
 const (
 	stepInterval wire.Time = 10
 	maxStep      int       = 256
+	// maxStepGrouped is how many of the messages that expire in a step may have a message group, from the third format on.
+	maxStepGrouped = 96
 )
 
 // stepping is how far a queue is with that.
@@ -148,10 +150,13 @@ func (s *Spec) expire(q *queueState) {
 		}
 		return 0
 	})
-	size := 0
+	size, grouped := 0, 0
 	for _, m := range over[:min(len(over), s.stepSize())] {
-		if size >= maxStepBytes && s.format >= secondFormat {
+		if size >= maxStepBytes && s.format >= secondFormat || grouped == maxStepGrouped && s.format >= thirdFormat {
 			return
+		}
+		if m.content.MessageGroupID != "" {
+			grouped++
 		}
 		size += len(m.content.MessageBody)
 		s.remove(m, expired)

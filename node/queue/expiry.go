@@ -66,7 +66,7 @@ func (m *Machine) expire(q *queue) (n int) {
 		if m.err != nil {
 			return n
 		}
-		left.spend(len(r.body))
+		left.spend(r.group, len(r.body))
 		m.updateGroup(q, m.removeExpired(q, &stored{first.ordinal, r.header}, r.source != ""))
 		q.ages.remove(m, q.keyspace, &first)
 		m.store.Delete(numberKey(m.key[:0], q.keyspace, classMessage, first.ordinal))
@@ -89,7 +89,7 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *budget) (n int) 
 		if at.enqueued > limit {
 			break
 		}
-		left.spend(at.size)
+		left.spend(at.group, at.size)
 		switch {
 		case !q.isNextFresh(at.ordinal):
 			n++

@@ -8,7 +8,8 @@ const (
 	// A dead letter that is too old for its new queue counts as expired there. FIFO batches, repeated receives, handles of deleted queues,
 	// denied dead letters and move tasks are answered as AWS does.
 	secondFormat byte = 2
-	// thirdFormat has the record of nodes, and splits. Old deduplication ids are deleted a few at a time, see dedup.go.
+	// thirdFormat has the record of nodes, and splits. Old deduplication ids are deleted a few at a time, see dedup.go. A step
+	// expires fewer messages that have groups.
 	thirdFormat byte = 3
 )
 

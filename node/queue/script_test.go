@@ -45,7 +45,8 @@ import (
 //
 // Together the scripts reach every mark. A HANDLE is BODY#N, the N-th receipt of the message with that body; NAME:HANDLE is one of another queue.
 //
-// Each script runs in every format, and prints the same. Where a format has changed a result, there is a "do-in-format N" for each.
+// Each script runs in every format, and prints the same. Where a format has changed a result, there is a "do-in-format N…" for the
+// old ones, and a "do-since-format N".
 //
 // testdata/states has what each script leaves in the stores.
 func TestScripts(t *testing.T) {
@@ -104,7 +105,8 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	case "groups":
 		return s.sendGroups(d)
 	}
-	if d.Cmd == "do-in-format" && strconv.Itoa(int(s.format)) != d.CmdArgs[0].Key {
+	format := strconv.Itoa(int(s.format))
+	if d.Cmd == "do-in-format" && !d.HasArg(format) || d.Cmd == "do-since-format" && format < d.CmdArgs[0].Key {
 		return d.Expected
 	}
 	var out strings.Builder

@@ -17,25 +17,34 @@ const (
 	// maxStep is how many messages a step expires, makes visible, and delays again, unless Limits.DueBatch is less. Those that expire have
 	// maxStepBytes.
 	maxStep = 256
+	// maxStepGrouped is how many of those that expire may have a message group. Each may be of another one, which is read and written, too.
+	maxStepGrouped = 96
 )
 
 // budget is what a step may still do.
-type budget struct{ messages, bytes int }
+type budget struct{ messages, grouped, bytes int }
 
-func (b *budget) isSpent() bool { return b.messages <= 0 || b.bytes <= 0 }
+func (b *budget) isSpent() bool { return b.messages <= 0 || b.grouped <= 0 || b.bytes <= 0 }
 
-// spend takes a message with a body of so many bytes.
-func (b *budget) spend(size int) {
+// spend takes a message of a group, if that is not empty, with a body of so many bytes.
+func (b *budget) spend(group string, size int) {
 	b.messages--
 	b.bytes -= size
+	if group != "" {
+		b.grouped--
+	}
 }
 
 // stepBudget is the budget for the messages that a step expires. Their records are read, so their bodies count; the last one may go beyond.
 func (m *Machine) stepBudget() budget {
-	if !m.isSince(secondFormat) {
-		return budget{math.MaxInt, math.MaxInt}
+	b := budget{m.stepSize(), math.MaxInt, math.MaxInt}
+	if m.isSince(secondFormat) {
+		b.bytes = maxStepBytes
 	}
-	return budget{m.stepSize(), maxStepBytes}
+	if m.isSince(thirdFormat) {
+		b.grouped = maxStepGrouped
+	}
+	return b
 }
 
 // stepSize is how many messages a step may do. Entries of the first format did all at once.
