@@ -93,7 +93,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	}
 	boot := w.processes[from-1].boot
 	if to == from {
-		w.after(w.random.network.duration(time.Microsecond, 20*time.Microsecond), func() {
+		w.after(w.random.network.duration(time.Microsecond, 20*time.Microsecond)+w.splits.takeDelay(), func() {
 			n.deliver(to, from, boot, shard, frame)
 		})
 		return

@@ -51,6 +51,8 @@ func (h host) Mark(name string) {
 		w.faults.seeSnapshotSent(h.process, w.advancing.shard)
 	case asleep:
 		w.checkAsleep(h.process, w.advancing.shard)
+	case handedOver:
+		w.splits.seeHandover(node.ShardID(w.advancing.shard))
 	case leaderDeposed:
 		w.observer.arrivals.deposed[w.advancing.shard] = w.now
 	}

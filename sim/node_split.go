@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -10,7 +11,8 @@ import (
 )
 
 // A cluster may get more shards while it works. The new ones have their replicas from the beginning, but no queue belongs to them. An
-// operator tells shard 0 that there is one more, then the new one itself, and then its parent, which lets queues go there.
+// operator tells shard 0 that there is one more, then the new one itself, and then its parent, which lets queues go there. In some runs the
+// operator waits with that until the parent hands messages over to another shard, and these are slow then.
 
 // splits are the shards that come later.
 type splits struct {
@@ -18,6 +20,10 @@ type splits struct {
 	random random
 	shards int  // that the cluster has by now
 	still  bool // the replica that is advancing lets a queue stand still
+
+	parent node.ShardID // of the latest shard
+	letGo  func()       // tells the parent, if that waits for messages that leave it; else nil
+	slow   bool         // the next frame of a node to itself has such messages
 }
 
 func newSplits(w *World) *splits {
@@ -37,15 +43,44 @@ func (s *splits) start() {
 func (s *splits) next() {
 	s.shards++
 	latest := s.shards - 1
-	parent := node.ParentOf(node.ShardID(latest), s.world.plan.cluster.first())
-	s.tell(0, false, func() {
-		s.tell(latest, false, func() {
-			s.tell(int(parent), true, func() {
-				s.world.mark("operator: shard added")
+	s.parent = node.ParentOf(node.ShardID(latest), s.world.plan.cluster.first())
+	s.tell(0, false, func() { s.tell(latest, false, s.awaitHandover) })
+}
+
+// awaitHandover tells the parent now, or when it hands messages over within a while.
+func (s *splits) awaitHandover() {
+	w, told := s.world, false
+	letGo := func() {
+		if !told {
+			told, s.letGo = true, nil
+			s.tell(int(s.parent), true, func() {
+				w.mark("operator: shard added")
 				s.start()
 			})
-		})
-	})
+		}
+	}
+	if w.plan.cluster.slowHandover == 0 {
+		letGo()
+		return
+	}
+	s.letGo = letGo
+	w.after(w.plan.chaos/3, letGo)
+}
+
+// seeHandover is called when a shard is about to send messages to another one.
+func (s *splits) seeHandover(shard node.ShardID) {
+	if s.letGo != nil && shard == s.parent {
+		s.world.after(0, s.letGo)
+		s.slow = true
+	}
+}
+
+// takeDelay is how much longer the frame takes that a node sends to itself now.
+func (s *splits) takeDelay() (d time.Duration) {
+	if s.slow {
+		s.slow, d = false, s.world.plan.cluster.slowHandover
+	}
+	return d
 }
 
 // tell tells a shard how many there are, until some node has answered.

@@ -43,6 +43,7 @@ type Plan struct {
 type clusterPlan struct {
 	nodes, shards int
 	later         int           // of the shards: they are added while the run goes on
+	slowHandover  time.Duration // of the messages that a parent hands over as it lets its queues go; 0 if nobody waits for that moment
 	spares        int           // nodes that may be added
 	fewest        int           // voters that it keeps; 0 stands for those that it begins with, up to three
 	old           []node.NodeID // those that begin with an old binary

@@ -107,6 +107,9 @@ func (p *Plan) drawSplits(r random) {
 			p.recreate.queue = p.work.queues[i]
 		}
 	}
+	if p.Profile == Moves && r.chance(75) {
+		p.cluster.slowHandover = r.duration(100*time.Millisecond, time.Second)
+	}
 }
 
 // nameToLeave is a name like another one, of a queue that changes its shard.

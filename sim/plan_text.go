@@ -70,6 +70,7 @@ func (p *Plan) settings() []setting {
 		omitEmpty(number("link-bandwidth", &p.link.bandwidth, 0, math.MaxInt32)),
 		omitEmpty(duration("backups", &p.backups, 0, longest)),
 		omitEmpty(duration("keys", &p.keys, 0, longest)),
+		omitEmpty(duration("slow-handover", &c.slowHandover, 0, time.Minute)),
 	}
 }
 

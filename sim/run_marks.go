@@ -23,6 +23,9 @@ const asleep = "shard falls asleep"
 // leaderDeposed is the mark at which a node ceases to lead.
 const leaderDeposed = "leader deposed"
 
+// handedOver is the mark at which a leader sends messages to another shard.
+const handedOver = "moves handed over to another shard"
+
 var nodeMarks = []string{
 	"answer held back until dead letters have arrived",
 	"election called because the leader has gone",
@@ -50,7 +53,7 @@ var nodeMarks = []string{
 	"membership change left undecided by its leader",
 	"message refused, a disk is nearly full",
 	"messages of a client that has gone left for its next attempt",
-	"moves handed over to another shard",
+	handedOver,
 	"moves not handed over, tried again",
 	"newer format waits for a member",
 	"outcome of commands hidden in a snapshot",
