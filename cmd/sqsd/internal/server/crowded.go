@@ -28,7 +28,7 @@ func (v *Server) leaveCrowdedDisk(ctx context.Context) {
 			continue
 		}
 		now, err := v.operator.Status(ctx)
-		if r := (room{v.disk.StateSize(), v.space.Free(), v.space.Reserve()}); err != nil || !r.fits(v.dir.Node, now.Nodes) {
+		if r := (room{v.disk.StateSize(), v.space.Free(), v.space.Reserve()}); err != nil || !r.fitsOnlyInPlace(v.dir.Node, now.Nodes) {
 			continue
 		}
 		v.logger.Warn("this node leaves the cluster and joins it anew, because " + errCrowded.Error())
@@ -50,9 +50,9 @@ func (v *Server) isCrowded() bool {
 // room is what a node knows of its disk, in bytes.
 type room struct{ state, free, reserve uint64 }
 
-// fits says whether what most others have fits on the disk of a node in place of its own state. The size is guessed from the number of
-// messages.
-func (r room) fits(self node.NodeID, nodes []operator.NodeStatus) bool {
+// fitsOnlyInPlace says whether what most others have fits on the disk of a node in place of its own state, and not beside it: the disk may
+// have got room since it was seen to be full. The size is guessed from the number of messages.
+func (r room) fitsOnlyInPlace(self node.NodeID, nodes []operator.NodeStatus) bool {
 	own, most, roomy := 0, 0, 0
 	for _, n := range nodes {
 		switch {
@@ -65,5 +65,5 @@ func (r room) fits(self node.NodeID, nodes []operator.NodeStatus) bool {
 		}
 	}
 	needed := r.reserve*5/4 + r.state/uint64(max(own, 1))*uint64(most)*5/4
-	return own > 0 && roomy > len(nodes)/2 && needed <= r.free+r.state
+	return own > 0 && roomy > len(nodes)/2 && r.free < needed && needed <= r.free+r.state
 }

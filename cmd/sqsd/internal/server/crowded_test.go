@@ -7,7 +7,7 @@ import (
 	"sqsd/node"
 )
 
-func TestANodeBeginsAnewOnlyIfWhatTheOthersHaveFits(t *testing.T) {
+func TestANodeBeginsAnewOnlyIfThatMakesRoomForWhatTheOthersHave(t *testing.T) {
 	const unknown = -1
 	full := room{state: 90, free: 4, reserve: 10}
 	for _, c := range []struct {
@@ -21,6 +21,7 @@ func TestANodeBeginsAnewOnlyIfWhatTheOthersHaveFits(t *testing.T) {
 		{"one of the others has much", full, [3]int{9, 1, 9}, false},
 		{"the others have nothing", full, [3]int{9, 0, 0}, true},
 		{"a snapshot does not fit beside, but in place of the state", room{state: 90, free: 60, reserve: 10}, [3]int{9, 9, 9}, true},
+		{"the disk has just got room again", room{state: 90, free: 200, reserve: 10}, [3]int{9, 9, 9}, false},
 		{"others fill the disk", room{state: 1, free: 4, reserve: 10}, [3]int{9, 0, 0}, false},
 		{"the others are of a release that does not say", full, [3]int{9, unknown, unknown}, false},
 	} {
@@ -32,7 +33,7 @@ func TestANodeBeginsAnewOnlyIfWhatTheOthersHaveFits(t *testing.T) {
 			}
 			nodes = append(nodes, operator.NodeStatus{ID: node.NodeID(i + 1), Report: r})
 		}
-		if got := c.room.fits(1, nodes); got != c.want {
+		if got := c.room.fitsOnlyInPlace(1, nodes); got != c.want {
 			t.Errorf("%s: fits: %t, want %t", c.name, got, c.want)
 		}
 	}
