@@ -32,7 +32,7 @@ func (r *Replica) comeBack(id MemberID, said *raftpb.Message) {
 		return
 	}
 	r.env.Host.Mark("removed node comes back as another member")
-	r.env.Host.Logf(r.cfg.Shard, "this node comes back to the shard, and begins anew")
+	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard, and forgets what it had of it")
 	// The new beginning of the log says which generation is the state. The old one is dropped when that is durable. No earlier incarnation of
 	// the node has used its number: a crash may bring back what was deleted.
 	var b disk.Batch
