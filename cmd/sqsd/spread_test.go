@@ -3,10 +3,13 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -164,40 +167,59 @@ func written(t *testing.T) float64 {
 	return 512 * sectors
 }
 
-// measure is what a node does on average within a while.
-func measure(t *testing.T, nodes []*child, within time.Duration) (mean work) {
+// measure is what a node does on average for some work.
+func measure(t *testing.T, nodes []*child, do func()) (mean work) {
 	t.Helper()
 	sum := func(sign float64) {
+		unix.Sync()
 		mean.written += sign * written(t) / float64(len(nodes))
 		for _, c := range nodes {
 			mean.cpu += sign * c.cpu(t) / float64(len(nodes))
 		}
 	}
 	sum(-1)
-	time.Sleep(within)
+	do()
 	sum(1)
 	return mean
 }
 
+// Each of 16 clients sends messages of 1 KiB ten times a second, receives and deletes them, in one of 256 queues after the other.
+//
+// Single messages take as many syncs and wake-ups as batches do, and a node of six has fewer calls to share these among. So their figures
+// are only told.
 func TestSixNodesHaveHalfTheWorkOfThree(t *testing.T) {
-	const within = 20 * time.Second
-	var seen []work
+	bench := filepath.Join(t.TempDir(), "sqsbench")
+	if out, err := exec.Command("go", "build", "-o", bench, "sqsd/cmd/sqsbench").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	seen := map[int][]work{} // by the size of batches
 	for _, nodes := range []int{3, 6} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			_, all := startSpread(t, nodes)
-			idle := measure(t, all, within)
-			l := startPaces(t, startBalancer(t, all).client())
-			l.wantNoFailure(t, "at the beginning")
-			busy := measure(t, all, within)
-			l.wantNoFailure(t, "under load")
-			l.finish(t)
-			t.Logf("a node of %d: %+v, and idle %+v", nodes, busy, idle)
-			seen = append(seen, busy)
+			m, all := startSpread(t, nodes)
+			endpoints := "http://" + strings.Join(m.endpoints, ",http://")
+			load := func(batch, seconds int) {
+				cmd := exec.Command(bench, "-quiet", "-endpoint", endpoints, "-queues", "256", "-clients", "16", "-rate", "10",
+					"-batch", fmt.Sprint(batch), "-count", fmt.Sprint(16*10*batch*seconds), "-duration", "0")
+				if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("errors none")) {
+					t.Fatalf("%v: %s", err, out)
+				}
+			}
+			load(1, 5) // leaders go to their places meanwhile
+			for _, batch := range []int{1, 10} {
+				did := measure(t, all, func() { load(batch, 15) })
+				t.Logf("a node of %d, %d at a time: %+v", nodes, batch, did)
+				seen[batch] = append(seen[batch], did)
+			}
 		})
 	}
-	for what, part := range map[string]float64{"CPU": seen[1].cpu / seen[0].cpu, "disk": seen[1].written / seen[0].written} {
-		if t.Logf("%s of a node: %.2f of what it is with three", what, part); part > 0.65 {
-			t.Errorf("six nodes have too much work")
+	if t.Failed() {
+		return
+	}
+	for batch, of := range seen {
+		cpu, disk := of[1].cpu/of[0].cpu, of[1].written/of[0].written
+		t.Logf("%d at a time: a node of six has %.2f of the CPU and %.2f of the disk bytes of a node of three", batch, cpu, disk)
+		if batch > 1 && max(cpu, disk) > 0.65 {
+			t.Error("six nodes have too much work")
 		}
 	}
 }
