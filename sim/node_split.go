@@ -35,8 +35,14 @@ func (c *clusterPlan) first() int { return c.shards - c.later }
 
 func (s *splits) start() {
 	if s.shards < s.world.plan.cluster.shards {
-		s.world.after(s.random.spread(s.world.plan.chaos/4), s.next)
+		s.after(s.random.spread(s.world.plan.chaos/4), s.next)
 	}
+}
+
+// after lets the operator pause, but not beyond the time of faults: then the run waits for the shards.
+func (s *splits) after(pause time.Duration, step func()) {
+	w := s.world
+	w.after(min(pause, max(0, w.plan.chaos-w.now)), step)
 }
 
 // next adds a shard, and later the one after it. The queues of the one before may still be on their way.
@@ -64,7 +70,7 @@ func (s *splits) awaitHandover() {
 		return
 	}
 	s.letGo = letGo
-	w.after(w.plan.chaos/3, letGo)
+	s.after(w.plan.chaos/3, letGo)
 }
 
 // seeHandover is called when a shard is about to send messages to another one.
