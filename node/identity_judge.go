@@ -39,6 +39,20 @@ func (i *Identity) JudgeStranger(peer NodeID, g Greeting) (self bool, err error)
 	return i.judgeSelf(peer, g)
 }
 
+// JudgeSuccessor judges a node of this cluster that is found at the address of another one. The error says that this node must stop.
+//
+// A node that has lost its data twice comes with the number that it had at the beginning, which nobody may know any more. If it finds a
+// node that has joined since, the cluster does not wait for it to begin: it has run, and this node with other data. To stop does no harm
+// in any case, as a node that still waits for others has promised nothing.
+func (i *Identity) JudgeSuccessor(peer NodeID, g Greeting) error {
+	if len(i.Missing()) == 0 || g.New || slices.Contains(i.cfg.Peers, peer) {
+		return nil
+	}
+	i.addresses = i.addresses.with(g.Addresses)
+	i.Refuse(fmt.Errorf("%w: the cluster that it is to start has run before, and node %d has joined it", ErrForgotten, peer))
+	return i.refused
+}
+
 // Why an incarnation cannot follow the latest known one.
 var (
 	errOtherData = errors.New("other data")

@@ -53,6 +53,20 @@ func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
 	}
 }
 
+// At last nobody knows the number that the first node begins with, nor has anybody one that it looks for.
+func TestAFounderComesBackWhenAllNodesHaveOtherNumbers(t *testing.T) {
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1)
+	for i := range 4 {
+		place := i % 3
+		nodes[place].end(t, os.Kill)
+		must(t, os.RemoveAll(m.dirs[place]))
+		nodes[place] = startChild(t, m.founder(place+1, 3, "--shards", "1")...)
+		m.waitMembers(t, (place+1)%3+1, 1, i+2, i+3, i+4)
+		nodes[place].waitReady(t)
+	}
+}
+
 func waitGone(t *testing.T, name string) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {

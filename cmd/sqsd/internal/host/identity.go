@@ -73,6 +73,13 @@ func (i *Identity) JudgeStranger(id node.NodeID, g node.Greeting) (self bool, er
 	return i.node.JudgeStranger(id, g)
 }
 
+// JudgeSuccessor implements peer.Identity.
+func (i *Identity) JudgeSuccessor(id node.NodeID, g node.Greeting) error {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.node.JudgeSuccessor(id, g)
+}
+
 // Refuse stops the node for good. It does not wait.
 func (i *Identity) Refuse(err error) {
 	i.mu.Lock()

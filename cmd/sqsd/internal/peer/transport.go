@@ -48,6 +48,8 @@ type Identity interface {
 	Judge(node.NodeID, node.Greeting) (self bool, err error)
 	// JudgeStranger does the same for a peer that names another cluster, as far as that proves anything.
 	JudgeStranger(node.NodeID, node.Greeting) (self bool, err error)
+	// JudgeSuccessor says why this node must stop, when it has found a node of its cluster at the address of another one.
+	JudgeSuccessor(node.NodeID, node.Greeting) error
 	// Meet judges as well, for a peer that has judged this node. What there is to note is durable when it returns.
 	Meet(node.NodeID, node.Greeting) error
 	// Admitted says that frames may pass between this node and its peers; once true it stays so.
@@ -137,6 +139,11 @@ func (t *Transport) hello(to node.NodeID) hello {
 // check says why a peer that sent h is not the node that is expected; self that this node must stop, and must not answer.
 func (t *Transport) check(h hello, from node.NodeID) (self bool, err error) {
 	err = h.check(t.cfg.Cluster, from, t.cfg.Self)
+	if h.from != from && h.cluster == t.cfg.Cluster {
+		if lost := t.cfg.Identity.JudgeSuccessor(h.from, h.greeting); lost != nil {
+			return true, lost
+		}
+	}
 	if !errors.Is(err, errOtherCluster) {
 		return false, err
 	}

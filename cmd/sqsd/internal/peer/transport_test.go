@@ -139,6 +139,8 @@ func (m *memory) Judge(id node.NodeID, g node.Greeting) (self bool, err error) {
 	return err == node.ErrForgotten, err
 }
 
+func (*memory) JudgeSuccessor(node.NodeID, node.Greeting) error { return nil }
+
 func (m *memory) JudgeStranger(id node.NodeID, g node.Greeting) (self bool, err error) {
 	if !m.outside {
 		return false, nil
