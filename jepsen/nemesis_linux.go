@@ -62,6 +62,7 @@ func (n *Nemesis) Run(ctx context.Context, lasts time.Duration) error {
 	for i, k := range kinds {
 		random := rand.New(rand.NewPCG(n.Seed, uint64(i)))
 		all.Go(func() {
+			defer end() // a fault that fails ends all others
 			if k.name == "members" && n.Upgrade != nil {
 				if ended[i] = n.upgrade(disturbing, random); ended[i] != nil {
 					return
