@@ -34,6 +34,7 @@ func TestANodeComesBackToAShardAgainAndAgain(t *testing.T) {
 		}
 		id = w.leader().members.ID(3)
 		w.changeMembers(AddMember, id)
+		w.changeMembers(PromoteMember, id)
 		w.run(3 * back.cfg.Tick)
 		got, want := back.Status(), w.leader().Status()
 		if got.Member != id || got.Removed || got.Applied != want.Applied || !slices.Equal(got.Members.Voters, []NodeID{1, 2, 3}) {
@@ -44,6 +45,19 @@ func TestANodeComesBackToAShardAgainAndAgain(t *testing.T) {
 	w.run(back.cfg.Tick)
 	if w.leader() != back {
 		t.Error("it cannot lead")
+	}
+}
+
+// The request to add it may have come late, when its operator was told that no shard needs it.
+func TestALearnerVotesOnlyIfItIsPromoted(t *testing.T) {
+	w := newWorld(t, 3)
+	w.run(w.replicas[0].electionTimeout()) // the format is raised
+	w.changeMembers(PromoteMember, 3)      // which counts for this member, not for the next
+	w.changeMembers(RemoveMember, 3)
+	w.changeMembers(AddMember, MemberID(3).Next())
+	w.run(w.replicas[0].electionTimeout())
+	if got := w.replicas[2].Status(); got.Applied != w.leader().Status().Applied || !slices.Equal(got.Members.Learners, []NodeID{3}) {
+		t.Errorf("want a learner that has the whole log: %+v", got)
 	}
 }
 
@@ -92,6 +106,7 @@ func TestANodeWhoseShardHasMovedAwayForgetsIt(t *testing.T) {
 	}
 	w.lose = func(f onTheWay) bool { return f.from == 3 || f.to == 3 }
 	w.changeMembers(AddMember, 4)
+	w.changeMembers(PromoteMember, 4)
 	w.changeMembers(RemoveMember, 3)
 	w.changeMembers(RemoveMember, 2)
 	w.leader().raft.TransferLeader(4)

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -25,11 +26,13 @@ type MemberChange struct {
 type MemberChangeKind uint8
 
 const (
-	// AddMember makes a node a learner, which gets the log and has no vote. The leader makes it a voter when it has nearly
-	// the whole log.
+	// AddMember makes a node a learner, which gets the log and has no vote. So no shard depends on a node for which this comes late.
 	AddMember MemberChangeKind = iota + 1
 	// RemoveMember removes a member for ever: its id is never used again.
 	RemoveMember
+	// PromoteMember lets a learner vote as soon as it has nearly the whole log. It is answered at once. The next leader may have to be asked
+	// again.
+	PromoteMember
 )
 
 // Errors of a change of members. Nothing has changed then, except perhaps with ErrOutcomeUnknown.
@@ -63,6 +66,7 @@ func (e NotLeaderError) Error() string {
 type changeTable struct {
 	requested []requestedChange // since the last Advance
 	pending   *pendingChange    // the one under way, proposed in this leadership
+	promoted  []MemberID        // learners that are to vote
 	// spread is the first entry that this leader has appended after the latest change. When it is committed, a majority of the new
 	// members has the change on disk as a committed one.
 	spread uint64
@@ -104,6 +108,8 @@ func (r *Replica) startChange(a requestedChange) error {
 	switch {
 	case !r.lead.ready:
 		return NotLeaderError{r.lead.leader}
+	case a.Kind == PromoteMember:
+		return r.promote(a)
 	case r.changeUnderWay():
 		return ErrChangeUnderWay
 	case a.Member < m.ID(id):
@@ -151,13 +157,24 @@ func (r *Replica) quorumWithout(id NodeID) bool {
 	return alive > len(left)/2
 }
 
-// promoteLearners proposes to make a learner a voter, if one has nearly the whole log.
+// promote notes that a learner is to vote.
+func (r *Replica) promote(a requestedChange) error {
+	if !r.members.Has(a.Member) {
+		return ErrNotMember
+	}
+	others := slices.DeleteFunc(r.changes.promoted, func(m MemberID) bool { return m.Node() == a.Member.Node() })
+	r.changes.promoted = append(others, a.Member)
+	a.done(nil)
+	return nil
+}
+
+// promoteLearners proposes to make a learner a voter, if one is to vote and has nearly the whole log.
 func (r *Replica) promoteLearners() {
 	if !r.lead.ready || r.changeUnderWay() {
 		return
 	}
 	for _, id := range r.members.Learners {
-		if r.caughtUp(id) {
+		if slices.Contains(r.changes.promoted, r.members.ID(id)) && r.caughtUp(id) {
 			_ = r.proposeChange(raftpb.ConfChangeAddNode, id, "", func(error) {}) // if raft refuses, a later tick tries again
 			return
 		}

@@ -88,6 +88,7 @@ func TestRefusedMemberChanges(t *testing.T) {
 	step("remove a stranger", RemoveMember, 2, ErrNotMember)
 	step("add a voter", AddMember, 1, ErrIsMember)
 	step("add no node", AddMember, 0, ErrNotMember)
+	step("promote a stranger", PromoteMember, 2, ErrNotMember)
 	step("add a node", AddMember, 2, nil)
 	step("add a learner", AddMember, 2, ErrIsMember)
 	want := Members{Voters: []NodeID{1}, Learners: []NodeID{2}}

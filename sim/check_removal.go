@@ -42,8 +42,9 @@ func (o *operator) watch(p *process, s *node.Status) {
 	o.checkClaims(p, s)
 	if o.places != nil {
 		o.places.checkStrength(s)
+		o.places.checkVoters(s)
 	}
-	if change.Kind == 0 {
+	if change.Kind == 0 || change.Kind == node.PromoteMember {
 		return
 	}
 	if change.Kind == node.RemoveMember && isVoter(s, change.Member) {

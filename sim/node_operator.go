@@ -193,7 +193,10 @@ func (o *operator) addSteps(kind node.MemberChangeKind, id node.NodeID) {
 func (o *operator) addStep(shard int, kind node.MemberChangeKind, id node.NodeID) {
 	member := &o.ids[shard][id-1]
 	o.steps = append(o.steps, shardChange{node.ShardID(shard), node.MemberChange{Kind: kind, Member: *member, By: claimOf(id)}})
-	if kind == node.RemoveMember {
+	switch kind {
+	case node.AddMember:
+		o.addStep(shard, node.PromoteMember, id)
+	case node.RemoveMember:
 		*member = member.Next()
 	}
 }
@@ -225,7 +228,7 @@ func (o *operator) askNext() {
 		return
 	}
 	s, attempt := o.steps[0], o.attempt
-	if s.change.Kind == node.AddMember && o.isVoter(s) {
+	if s.change.Kind == node.PromoteMember && o.isVoter(s) {
 		o.done()
 		return
 	}
@@ -288,7 +291,8 @@ func (o *operator) answered(s shardChange, err error) {
 	var other node.NotLeaderError
 	o.leaders[s.shard] = 0
 	switch {
-	case s.change.Kind == node.RemoveMember && (err == nil || errors.Is(err, node.ErrWasRemoved)):
+	case s.change.Kind == node.RemoveMember && (err == nil || errors.Is(err, node.ErrWasRemoved)),
+		s.change.Kind == node.AddMember && (err == nil || errors.Is(err, node.ErrIsMember)):
 		o.done()
 		return
 	case o.places != nil: // it looks again
@@ -315,13 +319,18 @@ func (o *operator) done() {
 func (o *operator) repeatLate(s shardChange) {
 	w := o.world
 	w.after(o.random.duration(0, 5*time.Second), func() {
-		if id := w.lastLeader[s.shard]; id != 0 && w.processes[id-1].alive && (o.places == nil || !o.places.ending) {
+		if id := w.lastLeader[s.shard]; id != 0 && (o.places == nil || !o.places.ending) {
 			w.mark("operator: request repeated late")
-			w.processes[id-1].event(int(s.shard), func() {
-				w.processes[id-1].members[s.shard].replica.ChangeMembers(s.change, func(error) {})
-			})
+			o.tell(id, s)
 		}
 	})
+}
+
+// tell asks a node for a change, if it is up, and waits for no answer.
+func (o *operator) tell(id node.NodeID, s shardChange) {
+	if p := o.world.processes[id-1]; p.alive {
+		p.event(int(s.shard), func() { p.members[s.shard].replica.ChangeMembers(s.change, func(error) {}) })
+	}
 }
 
 // complete ends a change. A removed node runs on for a while before it is stopped.

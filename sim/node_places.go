@@ -29,6 +29,7 @@ type places struct {
 	applicants int             // all nodes that have asked for a number
 	joining    int             // of these, those that have none yet
 	record     *steward.Record // the latest one in the log of shard 0
+	applied    []uint64        // by shard, the most that any replica has
 	fewest     int             // nodes that were to stay at any time
 	latest     steward.Change  // that was asked for
 	ending     bool            // no request comes late any more
@@ -41,6 +42,7 @@ func newPlaces(o *operator) *places {
 		return nil
 	}
 	p := &places{operator: o, wanted: make([]steward.State, c.nodes+c.spares), record: &steward.Record{}, fewest: c.places.replicas}
+	p.applied = make([]uint64, c.shards)
 	for i := range c.nodes {
 		p.wanted[i] = steward.Stays
 	}
@@ -119,6 +121,9 @@ func (p *places) next() {
 			later()
 			return
 		}
+		for _, c := range steward.Promotions(r, now) {
+			p.promote(c)
+		}
 		change, ok := steward.Next(r, now, p.away(at), w.plan.cluster.places.replaceAfter)
 		last := p.latest
 		if last.Kind == node.RemoveMember && p.stays(last.Member.Node()) && !p.ending && o.random.chance(20) { // somebody wants it back at once
@@ -132,6 +137,22 @@ func (p *places) next() {
 		}
 		p.change(change, now)
 	})
+}
+
+// promote lets a learner vote, and waits for no answer.
+func (p *places) promote(c steward.Change) {
+	o := p.operator
+	s := shardChange{c.Shard, c.MemberChange}
+	o.world.after(o.hop(), func() { o.tell(c.At, s) })
+	if o.random.chance(5) {
+		o.repeatLate(s)
+	}
+}
+
+// addLate has a request come late by which a node gets a shard. A steward may have sent it just before the node began to leave.
+func (p *places) addLate(id node.NodeID, now *steward.Survey) {
+	v := oneOf(p.operator.random, now.Shards...)
+	p.operator.repeatLate(shardChange{v.Shard, node.MemberChange{Kind: node.AddMember, Member: v.Members().ID(id), By: claimOf(id)}})
 }
 
 // change asks for a change of a shard.
@@ -202,6 +223,20 @@ func (p *places) checkStrength(s *node.Status) {
 	}
 	if s.Leading && n < p.fewest {
 		w.violate(model.Live, "", "%v is left with the voters %v, although others were not lost", model.Shard(s.Shard), s.Members.Voters)
+	}
+}
+
+// checkVoters checks that no shard depends on a node whose operator may stop it.
+func (p *places) checkVoters(s *node.Status) {
+	w := p.operator.world
+	if s.Applied <= p.applied[s.Shard] {
+		return
+	}
+	p.applied[s.Shard] = s.Applied
+	for _, id := range s.Members.Voters {
+		if p.record.Is(id, steward.Gone) && !w.processes[id-1].retired {
+			w.violate(model.Live, "", "node %d votes in %v, although it was dismissed", id, model.Shard(s.Shard))
+		}
 	}
 }
 

@@ -75,6 +75,9 @@ func (p *places) watchOver(id node.NodeID) {
 	if s == steward.Gone && !q.retired && r.Is(id, steward.Leaves) {
 		seen := p.survey(at)
 		change = func(now *steward.Record) bool { return now.Dismiss(id, r, seen) }
+		if seen.Whole() && seen.Has(id) == 0 && o.random.chance(50) {
+			p.addLate(id, seen)
+		}
 	}
 	steward.Update(p.ask(at), change, func(*steward.Record, error) { again() })
 }

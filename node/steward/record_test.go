@@ -86,6 +86,29 @@ func TestANodeIsGoneOnlyIfItCannotHaveGotAShardAgain(t *testing.T) {
 	}
 }
 
+func TestOnlyLearnersThatStayArePromoted(t *testing.T) {
+	r := &Record{Nodes: []Node{{ID: 1, State: Stays}, {ID: 2, State: Leaves}, {ID: 3, State: Gone}, {ID: 4, State: Stays}}}
+	now := NewSurvey(1)
+	now.Hear(View{Leader: 1, Voters: []node.NodeID{1}, Learners: []node.NodeID{2, 3, 4}, By: 1})
+	want := []Change{{At: 1, MemberChange: node.MemberChange{Kind: node.PromoteMember, Member: 4}}}
+	if got := Promotions(r, now); !slices.Equal(got, want) {
+		t.Errorf("%+v, want %+v", got, want)
+	}
+}
+
+// It may have given up the parent since the survey, and be stopped.
+func TestNoShardBeginsOnANodeThatLeaves(t *testing.T) {
+	now := NewSurvey(1)
+	now.Hear(View{Leader: 1, Voters: []node.NodeID{1, 2}, By: 1})
+	now.Nodes[1], now.Nodes[2] = &Self{}, &Self{}
+	for state, begins := range map[State]bool{Stays: true, Leaves: false, Gone: false} {
+		r := &Record{Shards: 2, Nodes: []Node{{ID: 1, State: Stays}, {ID: 2, State: state}}}
+		if got := r.AddShard(now, 1); got != begins {
+			t.Errorf("on a node that %s a shard begins: %t", state, got)
+		}
+	}
+}
+
 // A node that had come by --join cannot say who it was when its disk is empty.
 func TestANodeIsReplacedAtOnceIfANewOneHasItsAddress(t *testing.T) {
 	away := func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{3: time.Second}[id] }

@@ -12,11 +12,11 @@ import (
 // MayAddShard says whether another shard is wanted. first is how many the cluster began with.
 func (r *Record) MayAddShard(first int) bool { return r.Shards > first+len(r.Later) }
 
-// AddShard begins another shard where its parent lives, if all nodes there have answered. It says whether it has.
+// AddShard begins another shard where its parent lives, if all nodes there have answered and stay. It says whether it has.
 func (r *Record) AddShard(now *Survey, first int) bool {
 	next := node.ShardID(first + len(r.Later))
 	parent := now.Shards[node.ParentOf(next, first)]
-	away := func(id node.NodeID) bool { return now.Nodes[id] == nil }
+	away := func(id node.NodeID) bool { return now.Nodes[id] == nil || !r.Is(id, Stays) }
 	if !r.MayAddShard(first) || int(next) != len(now.Shards) || !parent.byLeader() || slices.ContainsFunc(parent.Voters, away) {
 		return false
 	}

@@ -20,6 +20,19 @@ type Change struct {
 	node.MemberChange
 }
 
+// Promotions are the learners that are to vote. The record must have been read after the survey. Then a node that begins to leave is either
+// not among them, or is seen in its shard by whoever would dismiss it.
+func Promotions(r *Record, now *Survey) (all []Change) {
+	for _, v := range now.Shards {
+		for _, id := range v.Learners {
+			if v.byLeader() && r.Is(id, Stays) {
+				all = append(all, Change{v.Shard, v.By, node.MemberChange{Kind: node.PromoteMember, Member: v.Members().ID(id)}})
+			}
+		}
+	}
+	return all
+}
+
 // Next is the next change to make, if there is one. away is for how long a node has not been reached, 0 if it is; after replaceAfter others
 // get its shards, and at once if it has a successor.
 func Next(r *Record, now *Survey, away func(node.NodeID) time.Duration, replaceAfter time.Duration) (Change, bool) {

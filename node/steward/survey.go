@@ -72,6 +72,13 @@ func (s *Survey) Whole() bool {
 	return !slices.ContainsFunc(s.Shards, func(v View) bool { return !v.byLeader() })
 }
 
+// Learns says that a node which has answered is a learner somewhere.
+func (s *Survey) Learns() bool {
+	return slices.ContainsFunc(s.Shards, func(v View) bool {
+		return slices.ContainsFunc(v.Learners, func(id node.NodeID) bool { return s.Nodes[id] != nil })
+	})
+}
+
 // Has counts the shards that a node has.
 func (s *Survey) Has(id node.NodeID) (n int) {
 	for _, v := range s.Shards {

@@ -81,11 +81,13 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) answer {
 	switch q.Desired {
 	case admit:
 		return r.number(ctx, q, members)
-	case vote, add:
+	case vote, add, promote:
 		change.Kind = node.AddMember
 		switch {
 		case slices.Contains(members.Voters, q.Node):
 			return answer{State: done, Text: fmt.Sprintf("node %d votes", q.Node)}
+		case q.Desired == promote, q.Desired == vote && slices.Contains(members.Learners, q.Node):
+			change.Kind = node.PromoteMember
 		case slices.Contains(members.Learners, q.Node):
 			return learns(q.Node)
 		case q.Desired == vote && slices.ContainsFunc(all, func(a node.Status) bool { return a.Members.WasRemoved(q.Node) }):
@@ -109,7 +111,7 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) answer {
 // judge says what the outcome of a change means for the request.
 func (r *Reconciler) judge(q request, err error) answer {
 	var other node.NotLeaderError
-	adds := q.Desired == vote || q.Desired == add || q.Desired == admit
+	adds := q.Desired == vote || q.Desired == add || q.Desired == promote || q.Desired == admit
 	switch {
 	case errors.As(err, &other):
 		return r.notHere(other.Leader)
@@ -142,7 +144,7 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// learns says that a node has been added and is not ready to vote. Nothing need be done about that: its leader waits for it.
+// learns says that a node has been added and does not vote yet.
 func learns(id node.NodeID) answer {
 	return answer{State: waits, Text: fmt.Sprintf("node %d learns what the shard has", id)}
 }

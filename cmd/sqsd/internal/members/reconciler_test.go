@@ -131,7 +131,11 @@ func (r replicas) ChangeMembers(_ context.Context, id node.ShardID, change node.
 	case change.By != "":
 		g.Learners, g.Claims = append(slices.Clone(g.Learners), id), append(slices.Clone(g.Claims), node.Claim{Node: id, By: change.By})
 	case change.Kind == node.AddMember:
-		g.Voters = append(slices.Clone(g.Voters), id) // it learns fast
+		g.Learners = append(slices.Clone(g.Learners), id)
+	case change.Kind == node.PromoteMember: // it has learnt fast
+		g.Voters = append(slices.Clone(g.Voters), id)
+		g.Learners = slices.DeleteFunc(slices.Clone(g.Learners), func(l node.NodeID) bool { return l == id })
+		return nil
 	case id == g.leader:
 		g.leader = g.Voters[(slices.Index(g.Voters, id)+1)%len(g.Voters)]
 		time.AfterFunc(1500*time.Millisecond, func() { r.handBack(g, id) })

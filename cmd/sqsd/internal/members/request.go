@@ -27,7 +27,8 @@ const (
 	empty   desired = "empty"   // its shards are to live elsewhere, until that is undone
 	stay    desired = "stay"    // it is to get its share of them again
 	look    desired = "look"    // nothing is to change: the node is to say what it knows
-	add     desired = "add"     // it is to have this shard
+	add     desired = "add"     // it is to learn this shard
+	promote desired = "promote" // it is to vote in this shard, which it learns
 	drop    desired = "drop"    // it is not to have this shard any more
 )
 

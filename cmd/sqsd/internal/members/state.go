@@ -17,7 +17,7 @@ import (
 func (r *Reconciler) byRecord(ctx context.Context, q request, m node.Members) (a answer, answered bool) {
 	has := slices.Contains(m.Voters, q.Node) || slices.Contains(m.Learners, q.Node)
 	switch q.Desired {
-	case add, drop:
+	case add, promote, drop:
 		return a, false
 	case vote:
 		return answer{State: done, Text: fmt.Sprintf("node %d gets its share of the shards", q.Node)}, true
@@ -78,6 +78,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) a
 	case rec.Is(q.Node, steward.Gone):
 		return answer{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 	}
+	r.hear(rec) // of all shards that have begun
 	now := r.survey(ctx)
 	switch has := now.Has(q.Node); {
 	case has > 0:

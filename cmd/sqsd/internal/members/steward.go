@@ -2,7 +2,6 @@ package members
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -45,7 +44,7 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 		return stewardEvery, err
 	}
 	rec, err := steward.Read(has)
-	if err == nil && rec.Note(now, claims) {
+	if err == nil && (rec.Note(now, claims) || now.Learns()) { // a learner votes by the latest record only
 		rec, err = r.changeRecord(ctx, func(rec *steward.Record) bool { return rec.Note(now, claims) })
 	}
 	if err != nil {
@@ -53,13 +52,15 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 	}
 	r.hear(rec)
 	pause = stewardEvery
-	if slices.ContainsFunc(now.Shards, func(v steward.View) bool {
-		return slices.ContainsFunc(v.Learners, func(id node.NodeID) bool { return now.Nodes[id] != nil })
-	}) {
-		pause = learnPause
-	}
 	var making sync.WaitGroup
 	defer making.Wait()
+	begin := func(c steward.Change) { making.Go(func() { r.debug(c.Shard, r.carryOut(ctx, c).Text) }) }
+	if now.Learns() {
+		pause = learnPause
+		for _, c := range steward.Promotions(rec, now) {
+			begin(c)
+		}
+	}
 	for range changesAtOnce {
 		next, found := steward.Next(rec, now, r.away, r.cfg.ReplaceAfter)
 		if !found {
@@ -67,7 +68,7 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 		}
 		pause = minPause
 		now.Begin(next)
-		making.Go(func() { r.debug(next.Shard, r.carryOut(ctx, next).Text) })
+		begin(next)
 	}
 	if pause == stewardEvery { // all shards are where they should be
 		added, err := r.addShard(ctx, rec, now)
@@ -82,10 +83,8 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 // carryOut asks the leader of a shard for a change. One that is to be removed only hands over. Its successor is asked at once: the shard may
 // prefer the old leader, and be back with it before the steward looks again.
 func (r *Reconciler) carryOut(ctx context.Context, c steward.Change) answer {
-	q := request{Shard: c.Shard, Desired: add, Node: c.Member.Node(), Member: c.Member, Keep: c.Keep}
-	if c.Kind == node.RemoveMember {
-		q.Desired = drop
-	}
+	want := map[node.MemberChangeKind]desired{node.AddMember: add, node.PromoteMember: promote, node.RemoveMember: drop}[c.Kind]
+	q := request{Shard: c.Shard, Desired: want, Node: c.Member.Node(), Member: c.Member, Keep: c.Keep}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for to := c.At; ; {
