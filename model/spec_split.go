@@ -10,10 +10,11 @@ import (
 // on, and goes on in the new shard when its last part has arrived there. Until a [Left] requests for it must wait, and then they are made in
 // the new shard.
 
-// Split is the internal command that lets queues go to later shards. It says how many shards there are.
+// Split is the internal command that says how many shards there are.
 type Split struct {
 	wire.Caller
 	Shards uint32
+	Leave  bool // queues that belong to later shards are to go there
 }
 
 func (*Split) Action() string { return "Split" }
@@ -65,7 +66,8 @@ type Elsewhere struct{}
 
 // splitState is what a shard knows of splits.
 type splitState struct {
-	shards  uint32      // how many there are; 0 if it was not told
+	told    bool        // that the cluster has more shards than it began with
+	shards  uint32      // queues leave for those below this one
 	left    uint64      // number of the latest queue that has begun to leave
 	copied  string      // its name, until it has left
 	leaving *queueState // the same, from when it stands still
@@ -109,7 +111,9 @@ func (s *Spec) checkElsewhere(req wire.Request, a answer) (is bool, v *Violation
 func (s *Spec) doSplit(req wire.Request, a answer) (is bool, v *Violation) {
 	switch r := req.(type) {
 	case *Split:
-		s.split.shards = max(s.split.shards, r.Shards)
+		if s.split.told = true; r.Leave {
+			s.split.shards = max(s.split.shards, r.Shards)
+		}
 	case *Copy:
 		if s.split.copied == "" && s.queue(r.Name) != nil && s.config.NextShard(r.Name, s.shard) < s.split.shards {
 			s.split.left++

@@ -148,6 +148,8 @@ func (s *Spec) redrive(m *message, t *moveTask) {
 		s.failTask(t, noSource)
 	case local && s.queue(target) == nil:
 		s.failTask(t, noDestination)
+	case local && t.pending > 0 && s.split.told: // earlier ones may be on their way to this queue, by the shard that it has come from
+		t.waits = true
 	case local:
 		s.remove(m, redriven)
 		m.queue.countMoved(true)

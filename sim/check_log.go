@@ -259,10 +259,7 @@ func command(cmd wire.Request) wire.Request {
 		}
 		return accept
 	case *queue.SplitCommand:
-		if !c.Leave {
-			return &model.Tick{}
-		}
-		return &model.Split{Shards: c.Shards}
+		return &model.Split{Shards: c.Shards, Leave: c.Leave}
 	case *queue.CopyCommand:
 		return &model.Copy{Name: c.QueueName}
 	case *queue.LeaveCommand:
