@@ -162,6 +162,9 @@ func TestMoveTasksBetweenShards(t *testing.T) {
 			listedTask(wire.MoveTaskCancelling, 0, 2, to("")))...), at(0, created("p"),
 			step{req: move(0, "m1", "m2")}.result(outcomes(0, true, true))),
 			in1(at(120, back(true, true), listedTask(wire.MoveTaskCancelled, 2, 2, to("")))...)), ""},
+		{"a task waits for what is on its way to a queue that is in its own shard by now", in1(story(
+			at(0, created("d"), send("d", "a").sent("m1"), send("d", "b").sent("m2")), at(10, startTask("p", 10).task("1")),
+			at(110, step{req: &Split{Shards: 3}}.ok(), created("p")), at(500, receive("p").got(), receive("d").got("m2#1")))...), ""},
 		{"a moved message arrives under its old id", story(sentAway, at(0, created("p"), step{req: &Accept{From: 1,
 			Moves: []Move{{Source: "d", Target: "p", MessageID: "m1"}}}}.result(outcomes(0, true)))), OnePlace},
 	})
