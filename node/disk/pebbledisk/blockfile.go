@@ -25,6 +25,10 @@ const (
 	sumBytes    = 4
 )
 
+func hasBlocks(name string) bool {
+	return strings.HasSuffix(name, tableSuffix) || strings.HasSuffix(name, valueSuffix)
+}
+
 // blockFile checks what is read of a table or a value file.
 type blockFile struct {
 	vfs.File

@@ -83,6 +83,10 @@ func (o *Options) pebble(role Role, fs *stopFS) *pebble.Options {
 	case Log:
 		// Entries are trimmed soon after they are written; compressing them would be work for nothing.
 		p.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+		if p.MemTableSize >= defaultMemTableBytes {
+			// Each table has a sync of its own, beside those of the log. The state keeps small ones: by them it tells the size of a shard.
+			p.TargetFileSizes[0], p.TargetFileSizes[1] = 16<<20, 2*p.TargetFileSizes[0]
+		}
 	case State:
 		p.DisableWAL = true
 		p.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })

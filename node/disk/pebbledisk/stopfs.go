@@ -70,7 +70,7 @@ func (fs *stopFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error)
 	if err != nil {
 		return nil, err
 	}
-	if strings.HasSuffix(name, tableSuffix) || strings.HasSuffix(name, valueSuffix) {
+	if hasBlocks(name) {
 		if f, err = newBlockFile(f, name); err != nil {
 			return nil, err
 		}
@@ -99,10 +99,13 @@ func (fs *stopFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 	}
 	f, err := fs.open(func() (vfs.File, error) {
 		f, err := fs.FS.Create(name, category)
-		if err != nil || !strings.HasSuffix(name, logSuffix) {
-			return f, err
+		switch {
+		case err == nil && strings.HasSuffix(name, logSuffix):
+			return newLogFile(f)
+		case err == nil && hasBlocks(name):
+			return newTableFile(f), nil
 		}
-		return newLogFile(f)
+		return f, err
 	})
 	if err != nil || !isManifest(fs, name) {
 		return f, err

@@ -1,0 +1,40 @@
+package pebbledisk
+
+import (
+	"bufio"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// tableFile is a table or a value file that is being written. Pebble writes each block of 4 KiB by itself, and a call of the system costs more
+// than its bytes do. What is not synced is dropped at Close: Pebble syncs every file that it keeps.
+type tableFile struct {
+	vfs.File
+	buffer *bufio.Writer
+}
+
+const tableWriteBytes = 256 << 10
+
+func newTableFile(f vfs.File) vfs.File {
+	return &tableFile{f, bufio.NewWriterSize(f, tableWriteBytes)}
+}
+
+func (f *tableFile) Write(p []byte) (int, error) { return f.buffer.Write(p) }
+
+func (f *tableFile) Sync() error { return f.flushAnd(f.File.Sync) }
+
+func (f *tableFile) SyncData() error { return f.flushAnd(f.File.SyncData) }
+
+func (f *tableFile) SyncTo(length int64) (full bool, err error) {
+	if err := f.buffer.Flush(); err != nil {
+		return false, err
+	}
+	return f.File.SyncTo(length)
+}
+
+func (f *tableFile) flushAnd(sync func() error) error {
+	if err := f.buffer.Flush(); err != nil {
+		return err
+	}
+	return sync()
+}
