@@ -40,9 +40,9 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 	r.send(to, r.appendFields(b, m))
 }
 
-// isRepeated says whether a peer was sent the same entries in this tick already and has not answered yet. While raft does not
-// know how much of the log a peer has, it sends entries after every heartbeat response, and a peer that was suspended sends
-// many of these at once.
+// isRepeated says whether a peer was sent the same entries in this tick already. Raft sends all that a peer lacks after a rejection, and
+// while it does not know how much that is, after every heartbeat response. A peer that was suspended, or has missed a frame, sends many of
+// these at once. The copies would clog a slow link for seconds.
 func (r *Replica) isRepeated(m *raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgApp || len(m.GetEntries()) == 0 {
 		return false
@@ -128,9 +128,6 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.env.Host.Mark("entries not taken, the disk is full")
 		return nil
 	}
-	if m.GetType() == raftpb.MsgAppResp {
-		r.peer(from).lastAppend = sentAppend{}
-	}
 	r.notePromise(sender, m)
 	r.noteFormat(from, m)
 	r.shareCommitted(m)
@@ -175,7 +172,7 @@ type peerState struct {
 	lastAppend  sentAppend
 }
 
-// sentAppend identifies the latest entries that were sent to a peer and not answered yet.
+// sentAppend identifies the latest entries that were sent to a peer.
 type sentAppend struct {
 	tick uint64 // when they were sent, plus 1; 0 if there are none
 	prev uint64 // index of the entry before them
