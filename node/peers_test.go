@@ -1,11 +1,13 @@
 package node
 
 import (
+	"slices"
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/wire"
 )
 
 func TestAPromiseIsKeptByWhatTheDiskHas(t *testing.T) {
@@ -73,5 +75,39 @@ func TestAPeerThatDoesNotKnowThisLifeIsPinged(t *testing.T) {
 	r.Advance()
 	if len(sent) != 1 || frameKind(sent[0][1]) != framePing || r.Status().Term != 0 {
 		t.Errorf("sent %x, in term %d", sent, r.Status().Term)
+	}
+}
+
+// Each rejection has raft begin anew, and each acknowledgement lets it send all that the follower lacks.
+func TestAnswersThatComeTogetherGetTheEntriesOnce(t *testing.T) {
+	w := newWorld(t, 3)
+	answers, copies := map[bool][]byte{}, 0 // the latest ones of node 3, by whether they reject
+	missing := false
+	w.lose = func(f onTheWay) bool {
+		m := RaftMessage(f.frame)
+		if f.from == 3 && m.GetType() == raftpb.MsgAppResp {
+			answers[m.GetReject()] = slices.Clone(f.frame)
+		}
+		if missing && f.to == 3 && len(m.GetEntries()) > 0 {
+			copies++
+			return true
+		}
+		return false
+	}
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	missing = true
+	w.do(w.leader(), sendTo("q", "a"), sendTo("q", "b"))
+	w.run(w.leader().cfg.Tick)
+	if len(answers) < 2 {
+		t.Fatal("want an acknowledgement and a rejection")
+	}
+	copies = 0
+	for range 20 {
+		w.leader().Deliver(3, slices.Clone(answers[false]))
+		w.leader().Deliver(3, slices.Clone(answers[true]))
+		w.settle()
+	}
+	if copies > 1 {
+		t.Errorf("the entries are sent %d times", copies)
 	}
 }
