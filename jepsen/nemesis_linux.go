@@ -53,7 +53,7 @@ var kinds = []kind{
 // patienceOfOperators is how long a change may take at most while other things go wrong.
 const patienceOfOperators = 5 * time.Minute
 
-// Run disturbs the cluster for so long, and then ends all faults. If ctx ends, it leaves everything as it is.
+// Run disturbs the cluster for so long, or until a fault fails, and then ends all faults. If ctx ends, it leaves everything as it is.
 func (n *Nemesis) Run(ctx context.Context, lasts time.Duration) error {
 	disturbing, end := context.WithTimeout(ctx, lasts)
 	defer end()

@@ -111,7 +111,8 @@ func (s *Spec) checkElsewhere(req wire.Request, a answer) (is bool, v *Violation
 func (s *Spec) doSplit(req wire.Request, a answer) (is bool, v *Violation) {
 	switch r := req.(type) {
 	case *Split:
-		if s.split.told = true; r.Leave {
+		s.split.told = true
+		if r.Leave {
 			s.split.shards = max(s.split.shards, r.Shards)
 		}
 	case *Copy:

@@ -86,8 +86,8 @@ type pendingChange struct {
 }
 
 // ChangeMembers requests a change of the shard's members. Only the leader makes changes, one at a time. done is called
-// exactly once, by a later Advance: with nil when a majority of the members knows that the change is made, else with one of the
-// errors above.
+// exactly once, by a later Advance: with nil when a majority of the members knows that the change is made, or when the leader has
+// noted a [PromoteMember]; else with one of the errors above.
 func (r *Replica) ChangeMembers(change MemberChange, done func(error)) {
 	r.changes.requested = append(r.changes.requested, requestedChange{change, done})
 }

@@ -40,9 +40,9 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 	r.send(to, r.appendFields(b, m))
 }
 
-// isRepeated says whether a peer was sent the same entries in this tick already. Raft sends all that a peer lacks after a rejection, and
-// while it does not know how much that is, after every heartbeat response. A peer that was suspended, or has missed a frame, sends many of
-// these at once. The copies would clog a slow link for seconds.
+// isRepeated says whether the entries that a peer was sent last, in this tick, began at the same place. Raft sends all that a peer lacks
+// after a rejection, and while it does not know how much that is, after every heartbeat response. A peer that was suspended, or has missed a
+// frame, sends many of these at once. The copies would clog a slow link for seconds.
 func (r *Replica) isRepeated(m *raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgApp || len(m.GetEntries()) == 0 {
 		return false

@@ -16,8 +16,8 @@ func (r *Record) MayAddShard(first int) bool { return r.Shards > first+len(r.Lat
 func (r *Record) AddShard(now *Survey, first int) bool {
 	next := node.ShardID(first + len(r.Later))
 	parent := now.Shards[node.ParentOf(next, first)]
-	away := func(id node.NodeID) bool { return now.Nodes[id] == nil || !r.Is(id, Stays) }
-	if !r.MayAddShard(first) || int(next) != len(now.Shards) || !parent.byLeader() || slices.ContainsFunc(parent.Voters, away) {
+	unfit := func(id node.NodeID) bool { return now.Nodes[id] == nil || !r.Is(id, Stays) }
+	if !r.MayAddShard(first) || int(next) != len(now.Shards) || !parent.byLeader() || slices.ContainsFunc(parent.Voters, unfit) {
 		return false
 	}
 	r.Later = append(r.Later, parent.Voters)

@@ -78,7 +78,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) a
 	case rec.Is(q.Node, steward.Gone):
 		return answer{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 	}
-	r.hear(rec) // of all shards that have begun
+	r.hear(rec) // so that the survey asks for the latest shards, too
 	now := r.survey(ctx)
 	switch has := now.Has(q.Node); {
 	case has > 0:
