@@ -245,7 +245,7 @@ func TestTLSRefusesAnUnknownAuthority(t *testing.T) {
 func TestSignatureMatchesTheRequestAsSent(t *testing.T) {
 	credentials := aws.Credentials{AccessKeyID: "AKID", SecretAccessKey: "secret", SessionToken: "token"}
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	signer := &Signer{signer: v4.NewSigner(), credentials: credentials, region: "eu-west-1", now: func() time.Time { return at }}
+	signer := &Signer{credentials: credentials, region: "eu-west-1", now: func() time.Time { return at }}
 	var got, want string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		got = r.Header.Get("Authorization")

@@ -98,11 +98,7 @@ func (c *Client) exchange(operation string, timeout time.Duration) (*http.Respon
 	if err := c.conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
-	head, err := c.appendHead(c.out[:0], operation)
-	if err != nil {
-		return nil, err
-	}
-	c.out = append(head, c.payload.Bytes()...)
+	c.out = append(c.appendHead(c.out[:0], operation), c.payload.Bytes()...)
 	if _, err := c.conn.Write(c.out); err != nil {
 		return nil, err
 	}
@@ -115,7 +111,7 @@ func (c *Client) exchange(operation string, timeout time.Duration) (*http.Respon
 	return answer, errors.Join(err, answer.Body.Close())
 }
 
-func (c *Client) appendHead(b []byte, operation string) ([]byte, error) {
+func (c *Client) appendHead(b []byte, operation string) []byte {
 	b = append(b, "POST / HTTP/1.1\r\nHost: "...)
 	b = append(b, c.endpoint.Host...)
 	b = append(b, "\r\nContent-Type: application/x-amz-json-1.0\r\nX-Amz-Target: AmazonSQS."...)
@@ -125,10 +121,7 @@ func (c *Client) appendHead(b []byte, operation string) ([]byte, error) {
 	b = append(b, "\r\nAmz-Sdk-Request: attempt=1; max=3\r\nAmz-Sdk-Invocation-Id: "...) // as an SDK does
 	b = strconv.AppendUint(b, rand.Uint64(), 16)
 	if c.signer != nil {
-		var err error
-		if b, err = c.signer.appendHeaders(b, c.endpoint, operation, c.payload.Bytes()); err != nil {
-			return b, err
-		}
+		b = c.signer.appendHeaders(b, c.endpoint.Host, operation, c.payload.Bytes())
 	}
-	return append(b, "\r\n\r\n"...), nil
+	return append(b, "\r\n\r\n"...)
 }

@@ -2,25 +2,32 @@ package client
 
 import (
 	"cmp"
-	"context"
+	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"net/http"
-	"net/url"
 	"os"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 )
 
 // Signer signs requests with AWS Signature Version 4 for the service "sqs". It may be shared between connections.
+//
+// The SDK's signer takes half as much of a core as the server needs for the whole call. On shared cores a load would measure that.
 type Signer struct {
-	signer      *v4.Signer
 	credentials aws.Credentials
 	region      string
 	now         func() time.Time
+	latest      atomic.Pointer[second]
+}
+
+// second is what the signatures of one second have in common.
+type second struct {
+	unix        int64
+	date, scope string
+	key         []byte
 }
 
 // SignerFromEnv reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION (default us-east-1).
@@ -39,27 +46,42 @@ func SignerFromEnv() (*Signer, error) {
 
 // NewSigner signs with a key pair.
 func NewSigner(credentials aws.Credentials, region string) *Signer {
-	return &Signer{signer: v4.NewSigner(), credentials: credentials, region: region, now: time.Now}
+	return &Signer{credentials: credentials, region: region, now: time.Now}
 }
 
 // appendHeaders appends the headers that signing adds to the head of a request, each preceded by a line break.
-func (s *Signer) appendHeaders(b []byte, endpoint *url.URL, operation string, payload []byte) ([]byte, error) {
-	req, err := http.NewRequest(http.MethodPost, endpoint.String()+"/", nil)
-	if err != nil {
-		return b, err
+func (s *Signer) appendHeaders(b []byte, host, operation string, payload []byte) []byte {
+	now := s.second()
+	names, token := "content-length;content-type;host;x-amz-date;x-amz-target", ""
+	if t := s.credentials.SessionToken; t != "" {
+		names, token = "content-length;content-type;host;x-amz-date;x-amz-security-token;x-amz-target", "x-amz-security-token:"+t+"\n"
+		b = append(append(b, "\r\nX-Amz-Security-Token: "...), t...)
 	}
-	req.ContentLength = int64(len(payload))
-	req.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	req.Header.Set("X-Amz-Target", "AmazonSQS."+operation)
-	hash := sha256.Sum256(payload)
-	err = s.signer.SignHTTP(context.Background(), s.credentials, req, hex.EncodeToString(hash[:]), "sqs", s.region, s.now())
-	if err != nil {
-		return b, err
+	var room [512]byte
+	const canonical = "POST\n/\n\ncontent-length:%d\ncontent-type:application/x-amz-json-1.0\nhost:%s\nx-amz-date:%s\n%s" +
+		"x-amz-target:AmazonSQS.%s\n\n%s\n%x"
+	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, len(payload), host, now.date, token, operation, names, sha256.Sum256(payload)))
+	signature := mac(now.key, fmt.Appendf(room[:0], "AWS4-HMAC-SHA256\n%s\n%s\n%x", now.date, now.scope, request))
+	return fmt.Appendf(b, "\r\nX-Amz-Date: %s\r\nAuthorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",
+		now.date, s.credentials.AccessKeyID, now.scope, names, signature)
+}
+
+func (s *Signer) second() *second {
+	now := s.now().UTC()
+	if latest := s.latest.Load(); latest != nil && latest.unix == now.Unix() {
+		return latest
 	}
-	for _, name := range []string{"X-Amz-Date", "X-Amz-Security-Token", "Authorization"} {
-		if value := req.Header.Get(name); value != "" {
-			b = fmt.Appendf(b, "\r\n%s: %s", name, value)
-		}
+	scope := []string{now.Format("20060102"), s.region, "sqs", "aws4_request"}
+	next := &second{now.Unix(), now.Format("20060102T150405Z"), strings.Join(scope, "/"), []byte("AWS4" + s.credentials.SecretAccessKey)}
+	for _, part := range scope {
+		next.key = mac(next.key, []byte(part))
 	}
-	return b, nil
+	s.latest.Store(next)
+	return next
+}
+
+func mac(key, text []byte) []byte {
+	h := hmac.New(sha256.New, key)
+	h.Write(text)
+	return h.Sum(nil)
 }
