@@ -244,11 +244,13 @@ func readList[E any](dec *jsontext.Decoder, keep int) ([]E, error) {
 			}
 			continue
 		}
-		var element E
-		if err := json.UnmarshalDecode(dec, &element); err != nil {
+		if list == nil {
+			list = make([]E, 0, MaxBatchEntries)
+		}
+		list = append(list, *new(E))
+		if err := json.UnmarshalDecode(dec, &list[len(list)-1]); err != nil {
 			return nil, err
 		}
-		list = append(list, element)
 	}
 	_, err = dec.ReadToken()
 	return list, err

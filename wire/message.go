@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strconv"
@@ -123,7 +124,7 @@ func isText(s string) bool { return textEnd(s) == len(s) }
 
 // textEnd is where the first character stands that bodies and string values may not have; the length of the text if there is none.
 func textEnd(s string) int {
-	for i := 0; i < len(s); {
+	for i := plainEnd(s); i < len(s); {
 		c := s[i]
 		if c-' ' < utf8.RuneSelf-' ' { // neither a control character nor beyond ASCII, in one comparison
 			i++
@@ -133,7 +134,7 @@ func textEnd(s string) int {
 			if c != '\t' && c != '\n' && c != '\r' {
 				return i
 			}
-			i++
+			i += 1 + plainEnd(s[i+1:])
 			continue
 		}
 		r, size := utf8.DecodeRuneInString(s[i:])
@@ -143,6 +144,17 @@ func textEnd(s string) int {
 		i += size
 	}
 	return len(s)
+}
+
+// plainEnd is how far s has neither control characters nor any beyond ASCII, in steps of eight bytes.
+func plainEnd(s string) (i int) {
+	const ones = 0x0101010101010101
+	for ; i+8 <= len(s); i += 8 {
+		if w := binary.LittleEndian.Uint64([]byte(s[i : i+8])); (w|(w-' '*ones))&(utf8.RuneSelf*ones) != 0 {
+			break
+		}
+	}
+	return i
 }
 
 // characterAt is the number of a character as XML writes it. Half surrogate pairs, which UTF-8 does not have, are told by their first byte.

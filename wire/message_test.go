@@ -191,3 +191,20 @@ func TestFIFOMessageHasNoDelayOfItsOwn(t *testing.T) {
 		}
 	}
 }
+
+func TestACharacterIsJudgedWhereverItStands(t *testing.T) {
+	for c := range 256 {
+		allowed := c == '\t' || c == '\n' || c == '\r' || c >= ' ' && c < 0x80
+		for at := range 40 {
+			text := []byte("a line of text\nand a second one, longer than it")
+			text[at] = byte(c)
+			want := at
+			if allowed {
+				want = len(text)
+			}
+			if got := textEnd(string(text)); got != want {
+				t.Fatalf("%q is text up to %d, want %d", text, got, want)
+			}
+		}
+	}
+}
