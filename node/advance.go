@@ -53,7 +53,8 @@ func (r *Replica) Advance() {
 			break
 		}
 	}
-	if r.failed != nil || !r.machineOK() {
+	// The state is written last: meanwhile the disk syncs the next entry.
+	if r.failed != nil || !r.machineOK() || !r.saveIfFull() {
 		return
 	}
 	r.checkpoint()
@@ -133,21 +134,22 @@ func (r *Replica) persist(m *raftpb.Message) {
 		// Nobody waits for this, for example for a new commit index alone. It goes with the next write.
 		return
 	}
-	var b disk.Batch
+	b := &r.appending
+	b.Reset()
 	if r.unsaved != nil {
 		b.Set(hardKey(r.cfg.Shard), encodeHardState(r.unsaved))
 		r.unsaved = nil
 	}
 	if !raft.IsEmptySnap(m.Snapshot) {
-		r.persistSnapshot(&b, m)
+		r.persistSnapshot(b, m)
 		return
 	}
 	if len(m.Entries) > 0 {
-		r.log.append(&b, m.Entries)
+		r.log.append(b, m.Entries)
 	}
-	r.log.addTrim(&b)
+	r.log.addTrim(b)
 	entries, responses := m.Entries, m.Responses
-	r.writeLog(&b, func() {
+	r.writeLog(b, func() {
 		if len(entries) > 0 {
 			r.log.appended(entries)
 		}

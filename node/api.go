@@ -49,6 +49,8 @@ type Observer interface {
 	// An entry without commands, or whose commands are passed over because too much was due, counts as a tick, of nobody, at the time that
 	// it reached.
 	Applied(at Position, format Format, cmd wire.Request, result queue.Result)
+	// Wrote is called behind entries that were applied together, with the number of their writes to the state.
+	Wrote(shard ShardID, writes int)
 	// Restored is called when the replica's state was replaced by a snapshot at an index.
 	Restored(shard ShardID, index uint64)
 	// Committed is called for every entry, of a term, before its commands are applied.
@@ -118,8 +120,8 @@ type Config struct {
 	// GiB.
 	KeepEntries uint64
 	KeepBytes   int
-	// StateBatchKeys is how many written keys stay in memory before the state store gets them, while many entries are applied
-	// together. A single entry may write more.
+	// StateBatchKeys is how many written keys stay in memory before the state store gets them, which is at the next tick at the
+	// latest. A single entry may write more.
 	StateBatchKeys int
 	// SnapshotChunkBytes bounds the frames that snapshots are sent in, and the parts of a queue that changes its shard.
 	SnapshotChunkBytes int

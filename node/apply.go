@@ -13,8 +13,9 @@ import (
 
 // apply applies committed entries and answers the calls whose commands are in them.
 func (r *Replica) apply(entries []*raftpb.Entry) {
+	writes := r.state.writes
 	for _, e := range entries {
-		if !r.takeViews(e) {
+		if !r.saveIfFull() || !r.takeViews(e) {
 			return
 		}
 		if err := r.applyEntry(e); err != nil {
@@ -23,12 +24,12 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 		}
 		r.applying = applying{}
 		r.checkpoints.count(e)
-		if r.state.written.Len() >= r.cfg.StateBatchKeys && !r.saveState() {
-			return
-		}
 	}
-	if !r.saveState() {
+	if r.machine.Flush(); !r.machineOK() {
 		return
+	}
+	if r.env.Observer != nil {
+		r.env.Observer.Wrote(r.cfg.Shard, r.state.writes-writes)
 	}
 	if !r.lead.ready && r.lead.leading && r.applied.term == r.lead.term {
 		r.becomeReady()
@@ -44,6 +45,17 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 		r.machine.Changed(func(queue.ID) {})
 	}
 	r.service.sendHeldAnswers()
+}
+
+// saveIfFull is saveState if there is enough to write.
+func (r *Replica) saveIfFull() bool { return !r.state.isFull(r.cfg.StateBatchKeys) || r.saveState() }
+
+// Save gives the state store all that the replica has applied. It does so at every tick. A host calls Save between two Advances before it
+// closes the disk, so that the state is whole without the log.
+func (r *Replica) Save() {
+	if r.failed == nil && r.state.batch.Size() > 0 {
+		r.saveState()
+	}
 }
 
 // saveState writes the changes of the entries that were applied since the last time. It returns false if that has failed.

@@ -44,7 +44,7 @@ func (c *checkpointer) resume(l *logStore, applied uint64) {
 // entry that it covers. Before that the log is the only durable copy.
 func (r *Replica) checkpoint() {
 	c := &r.checkpoints
-	if c.running || c.logBytes < r.cfg.CheckpointBytes {
+	if c.running || c.logBytes < r.cfg.CheckpointBytes || !r.saveState() {
 		return
 	}
 	size := uint64(c.logBytes / c.entries)

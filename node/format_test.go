@@ -254,3 +254,5 @@ func FuzzFormats(f *testing.F) {
 		}
 	})
 }
+
+func encodeLogEntry(e *raftpb.Entry) []byte { return append(logEntryHead(e), e.GetData()...) }

@@ -122,7 +122,7 @@ func (l *logStore) append(b *disk.Batch, entries []*raftpb.Entry) {
 		panic(fmt.Sprintf("append at %d behind a log that ends at %d", first, l.written))
 	}
 	for _, e := range entries {
-		b.Set(entryKey(l.shard, e.GetIndex()), encodeLogEntry(e))
+		b.Set(entryKey(l.shard, e.GetIndex()), logEntryHead(e), e.GetData())
 	}
 	l.written = end - 1
 }

@@ -178,6 +178,7 @@ func TestMendingLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
 				w.create(name)
 			}
 			w.work(200)
+			w.r.Save()
 			w.r.cfg.CheckpointBytes = 1 << 30
 			damaged := &holed{Reader: state.Snapshot(), lost: map[string]bool{}}
 			w.work(80)

@@ -120,9 +120,9 @@ func (e *logEntry) Code(c *codec.Coder) {
 	c.Uint(&e.term)
 }
 
-func encodeLogEntry(e *raftpb.Entry) []byte {
-	b := make([]byte, 0, len(e.GetData())+16)
-	return append(codec.Append(b, &logEntry{byte(e.GetType()), e.GetTerm()}), e.GetData()...)
+// logEntryHead is what stands before the data in the record of an entry.
+func logEntryHead(e *raftpb.Entry) []byte {
+	return codec.Append(make([]byte, 0, 16), &logEntry{byte(e.GetType()), e.GetTerm()})
 }
 
 func decodeLogEntry(index uint64, b []byte, newest Format) (*raftpb.Entry, error) {

@@ -113,6 +113,17 @@ func TestLongLogIsAppliedInBatchesOfBoundedSize(t *testing.T) {
 	}
 }
 
+func TestAfterSaveTheStateIsWholeWithoutTheLog(t *testing.T) {
+	log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
+	r := openLone(t, log, state)
+	do(t, r, &wire.CreateQueueRequest{QueueName: "q"})
+	r.Save()
+	m, _, _ := ReadStopped(lone(), openTestStore(t, pebbledisk.Log), state)
+	if _, found := m.Lookup("q"); !found {
+		t.Error("the state lacks the queue")
+	}
+}
+
 func TestAStoreIsNotOpenedWithoutTheOther(t *testing.T) {
 	log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
 	c := lone()

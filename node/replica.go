@@ -36,6 +36,7 @@ type Replica struct {
 	members   Members           // as of applied
 	foundLast uint64            // the log's last entry when Open read it
 	unsaved   *raftpb.HardState // raft's hard state, if the disk has an older one
+	appending disk.Batch        // scratch for writes to the log
 	failed    error
 
 	// Events since the last Advance.
@@ -233,7 +234,7 @@ func (r *Replica) position() Position {
 	}
 }
 
-// StateHash is a hash of the queue state on disk. It is the same on all replicas that have applied the same entries.
+// StateHash is a hash of the queue state. It is the same on all replicas that have applied the same entries.
 func (r *Replica) StateHash() (uint64, error) { return r.state.hash() }
 
 // Check compares the state in memory with the one on disk.

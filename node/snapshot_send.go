@@ -52,7 +52,7 @@ func (o *outgoingSnapshot) copied() float64 {
 // makeSnapshot implements raft.Storage's Snapshot.
 func (r *Replica) makeSnapshot() (*raftpb.Snapshot, error) {
 	s := &r.snapshots
-	if s.outgoing != nil {
+	if s.outgoing != nil || !r.saveState() {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	s.dropPrepared()

@@ -14,8 +14,8 @@ import (
 )
 
 // stateStore is the queue machine's store: the keys with a prefix in the node's state store. It collects the writes of the
-// entries that are being applied in one batch, and reads see these writes. The batch reaches the disk together with the
-// applied index, so the disk always has the state after some entry.
+// latest entries in one batch, and reads see these writes. The batch reaches the disk together with the applied index, so the disk
+// always has the state after some entry. What is set and deleted meanwhile, as most messages of a busy queue are, never reaches it.
 type stateStore struct {
 	disk       batchStore
 	shard      ShardID
@@ -26,6 +26,7 @@ type stateStore struct {
 	written btree.Map[string, int] // by full key: where in the batch its latest write is, or removed
 	ranges  []keyRange             // that the batch removes
 	key     []byte                 // scratch
+	writes  int                    // so far, for observers
 }
 
 // batchStore is what a stateStore needs of the node's.
@@ -57,22 +58,32 @@ func (s *stateStore) full(key []byte) []byte {
 // Set implements queue.Store.
 func (s *stateStore) Set(key, value []byte) {
 	k := s.full(key)
-	s.written.Set(string(k), s.batch.Size())
+	s.replace(k, s.batch.Size())
 	s.batch.Set(k, value)
+}
+
+// replace notes the latest write of a key. If the batch has set the key before, it takes that back and says so.
+func (s *stateStore) replace(key []byte, at int) bool {
+	s.writes++
+	before, ok := s.written.Set(string(key), at)
+	if ok = ok && before != removed; ok {
+		s.batch.Drop(before)
+	}
+	return ok
 }
 
 // Delete implements queue.Store.
 func (s *stateStore) Delete(key []byte) {
 	k := s.full(key)
-	s.written.Set(string(k), removed)
+	s.replace(k, removed)
 	s.batch.Delete(k)
 }
 
 // SingleDelete implements queue.Store.
 func (s *stateStore) SingleDelete(key []byte) {
-	k := s.full(key)
-	s.written.Set(string(k), removed)
-	s.batch.SingleDelete(k)
+	if k := s.full(key); !s.replace(k, removed) {
+		s.batch.SingleDelete(k)
+	}
 }
 
 // DeleteRange implements queue.Store.
@@ -88,6 +99,7 @@ func (s *stateStore) DeleteRange(lo, hi []byte) {
 	for _, key := range covered {
 		s.written.Set(key, removed)
 	}
+	s.writes++
 	s.ranges = append(s.ranges, r)
 	s.batch.DeleteRange(r.lo, r.hi)
 }
@@ -139,6 +151,14 @@ func (s *stateStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 		emit(string(to))
 	}
 	return err
+}
+
+// batchBytes is how large the batch may get before it is written. A message that a consumer waits for is gone again by then.
+const batchBytes = 512 << 10
+
+// isFull says that the batch should be written. Reads cost more with each key, and with each range that it removes.
+func (s *stateStore) isFull(keys int) bool {
+	return s.written.Len() >= keys || s.batch.Size() >= batchBytes || len(s.ranges) > 0
 }
 
 // commit writes the batch together with the applied record.
@@ -196,7 +216,7 @@ func (s *stateStore) dropOthers() error {
 	return s.disk.Apply(&b)
 }
 
-// hash is a hash of the queue machine's keys and values on disk.
+// hash is a hash of the queue machine's keys and values.
 func (s *stateStore) hash() (uint64, error) {
 	h := fnv.New64a()
 	var length [8]byte
@@ -205,9 +225,8 @@ func (s *stateStore) hash() (uint64, error) {
 		h.Write(length[:])
 		h.Write(b)
 	}
-	hi := append(slices.Clone(s.prefix[:len(s.prefix)-1]), queueKind+1)
-	err := s.disk.Scan(s.prefix, hi, func(key, value []byte) bool {
-		sum(bytes.TrimPrefix(key, s.prefix))
+	err := s.Scan(nil, bytes.Repeat([]byte{0xff}, 16), func(key, value []byte) bool {
+		sum(key)
 		sum(value)
 		return true
 	})

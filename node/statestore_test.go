@@ -42,6 +42,18 @@ func TestStateStoreReadsItsWrites(t *testing.T) {
 				s.Delete(k)
 				delete(want, string(k))
 			},
+			"set once": func(t *rapid.T) {
+				if k := append(key.Draw(t, "key"), 'x'); want[string(k)] == "" {
+					s.Set(k, []byte("once"))
+					want[string(k)] = "once"
+				}
+			},
+			"single delete": func(t *rapid.T) {
+				if k := append(key.Draw(t, "key"), 'x'); want[string(k)] != "" {
+					s.SingleDelete(k)
+					delete(want, string(k))
+				}
+			},
 			"delete range": func(t *rapid.T) {
 				lo, hi := bounds(t)
 				s.DeleteRange(lo, hi)
@@ -95,6 +107,23 @@ func compareScan(t *rapid.T, s *stateStore, want map[string]string, lo, hi []byt
 	})
 	if err != nil || !slices.Equal(got, keys) {
 		t.Fatalf("scan from %q to %q, up to %d: %q, %v; want %q", lo, hi, most, got, err, keys)
+	}
+}
+
+func TestOnlyTheLatestWritesReachTheDisk(t *testing.T) {
+	store := &measuredStore{testStore: openTestStore(t, pebbledisk.State)}
+	s := newStateStore(store, 2, 1)
+	for i := range 100 {
+		message := fmt.Append(nil, "message ", i)
+		s.Set(message, []byte("body"))
+		s.Set([]byte("count"), message)
+		s.SingleDelete(message)
+	}
+	if err := s.commit(applied{5, 2, firstFormat}); err != nil {
+		t.Fatal(err)
+	}
+	if count, err := s.Get([]byte("count")); store.sum != 2 || string(count) != "message 99" {
+		t.Errorf("%d writes, want the count and the applied entry; the count is %q, %v", store.sum, count, err)
 	}
 }
 

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"sqsd/node/disk"
 	"sqsd/wire"
 )
 
@@ -41,6 +42,12 @@ func (r *Replica) tickAt() time.Duration {
 }
 
 func (r *Replica) onTick() {
+	if r.Save(); r.failed != nil {
+		return
+	}
+	if r.mayNap() { // it needs no room for writes
+		r.state.batch, r.appending = disk.Batch{}, disk.Batch{}
+	}
 	r.keepClocksFresh()
 	r.tellHang()
 	r.followLeader()

@@ -21,7 +21,7 @@ const (
 	taskLooks = 2000
 )
 
-// round is what a replica applies until it writes its state: one entry or several.
+// round is what a replica applies together: one entry or several.
 type round struct {
 	last     uint64 // index of the latest entry
 	entries  int

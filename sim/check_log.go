@@ -127,6 +127,11 @@ func (o *replicaObserver) Committed(shard node.ShardID, index, term uint64) {
 	(*log)[index] = term
 }
 
+// Wrote implements node.Observer.
+func (o *replicaObserver) Wrote(shard node.ShardID, writes int) {
+	o.world.checkRound(int(shard), writes)
+}
+
 // Restored implements node.Observer.
 func (o *replicaObserver) Restored(shard node.ShardID, index uint64) {
 	o.world.trace.hash(kindRestore, uint64(o.process.id), index)

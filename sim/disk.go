@@ -83,7 +83,6 @@ func (s *store) Apply(b *disk.Batch) error {
 	}
 	s.process.trace(kindWrite, digest(b))
 	s.volume.makeVisible(s.volume.add(b))
-	s.volume.world.checkRound(s.shard, b.Len())
 	return nil
 }
 

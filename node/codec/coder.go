@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"unsafe"
 
 	"sqsd/wire"
 )
@@ -55,6 +56,12 @@ func Append(dst []byte, r Record) []byte { return new(Coder).Append(dst, r) }
 
 // Read reads a record that data holds and nothing else.
 func Read(data []byte, r Record) error { return new(Coder).Read(string(data), r) }
+
+// Borrow is Read without a copy: the strings of the record share the memory of data, which must never change again. Whoever keeps one of
+// them keeps all of data.
+func Borrow(data []byte, r Record) error {
+	return new(Coder).Read(unsafe.String(unsafe.SliceData(data), len(data)), r)
+}
 
 // Reading says whether fields are being read; it is for fields that are made of others.
 func (c *Coder) Reading() bool { return c.reading }

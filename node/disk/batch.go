@@ -18,31 +18,46 @@ const (
 	OpDeleteRange
 )
 
+// dropped stands for the kind of a write that was taken back.
+const dropped OpKind = 0
+
 // Batch is a list of writes that are applied in order and atomically. The zero value is an empty batch.
 type Batch struct {
 	data  []byte
 	count int
 }
 
-// Set adds a write of key. The batch copies its arguments, here and below.
-func (b *Batch) Set(key, value []byte) { b.add(OpSet, key, value) }
+// Set adds a write of key, whose value may come in parts. The batch copies its arguments, here and below.
+func (b *Batch) Set(key []byte, value ...[]byte) { b.add(OpSet, key, value...) }
 
 // Delete adds a removal of key.
-func (b *Batch) Delete(key []byte) { b.add(OpDelete, key, nil) }
+func (b *Batch) Delete(key []byte) { b.add(OpDelete, key) }
 
 // SingleDelete adds a removal of a key that was set exactly once since it was last removed.
-func (b *Batch) SingleDelete(key []byte) { b.add(OpSingleDelete, key, nil) }
+func (b *Batch) SingleDelete(key []byte) { b.add(OpSingleDelete, key) }
 
 // DeleteRange adds a removal of the keys in [lo, hi).
 func (b *Batch) DeleteRange(lo, hi []byte) { b.add(OpDeleteRange, lo, hi) }
 
-func (b *Batch) add(kind OpKind, key, value []byte) {
+func (b *Batch) add(kind OpKind, key []byte, value ...[]byte) {
+	size := 0
+	for _, part := range value {
+		size += len(part)
+	}
 	b.data = append(b.data, byte(kind))
 	b.data = binary.AppendUvarint(b.data, uint64(len(key)))
-	b.data = binary.AppendUvarint(b.data, uint64(len(value)))
+	b.data = binary.AppendUvarint(b.data, uint64(size))
 	b.data = append(b.data, key...)
-	b.data = append(b.data, value...)
+	for _, part := range value {
+		b.data = append(b.data, part...)
+	}
 	b.count++
+}
+
+// Drop takes back the write that was added when Size was at. Its bytes stay in the batch.
+func (b *Batch) Drop(at int) {
+	b.data[at] = byte(dropped)
+	b.count--
 }
 
 // Append adds the writes of other behind those of b.
@@ -60,7 +75,9 @@ func (b *Batch) Each(f func(kind OpKind, key, value []byte)) {
 		d = d[1+n:]
 		valueLen, n := binary.Uvarint(d)
 		d = d[n:]
-		f(kind, d[:keyLen:keyLen], d[keyLen:keyLen+valueLen:keyLen+valueLen])
+		if kind != dropped {
+			f(kind, d[:keyLen:keyLen], d[keyLen:keyLen+valueLen:keyLen+valueLen])
+		}
 		d = d[keyLen+valueLen:]
 	}
 }

@@ -178,7 +178,7 @@ func AppendCommand(dst []byte, req wire.Request) []byte {
 	return codec.Append(append(dst, c.code), coded{c, req})
 }
 
-// DecodeCommand reads what AppendCommand wrote.
+// DecodeCommand reads what AppendCommand wrote. A send shares the memory of data, which must never change again.
 func DecodeCommand(data []byte) (wire.Request, error) {
 	if len(data) == 0 {
 		return nil, codec.ErrShort
@@ -194,8 +194,11 @@ func DecodeCommand(data []byte) (wire.Request, error) {
 	if c == nil {
 		return nil, fmt.Errorf("command %d: not known", data[0])
 	}
-	req := c.make()
-	if err := codec.Read(data[1:], coded{c, req}); err != nil {
+	req, read := c.make(), codec.Read
+	if c.grows {
+		read = codec.Borrow
+	}
+	if err := read(data[1:], coded{c, req}); err != nil {
 		return nil, fmt.Errorf("%s: %w", req.Action(), err)
 	}
 	req.By().Attempt = attempt

@@ -225,6 +225,28 @@ func TestReadRefusesWhatChangesState(t *testing.T) {
 	}
 }
 
+// A decoded send shares the memory of its log entry. If the machine kept a part of it, it would keep the whole entry.
+func TestTheMachineKeepsNothingOfASend(t *testing.T) {
+	m, _ := filled(t)
+	round(m, 3000, &wire.CreateQueueRequest{QueueName: "kept.fifo", Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
+	for _, name := range []string{"fair", "kept.fifo"} {
+		req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
+		req.MessageBody, req.MessageGroupID, req.MessageDeduplicationID = "body", "new group", "id"
+		entry := AppendCommand(nil, req)
+		cmd, err := DecodeCommand(entry)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if res := round(m, 3000, cmd); res.Err != nil {
+			t.Fatal(res.Err)
+		}
+		clear(entry)
+		if err := m.Check(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestWaitSecondsIsTheQueuesAttribute(t *testing.T) {
 	m, _ := filled(t)
 	round(m, 3000, &wire.SetQueueAttributesRequest{

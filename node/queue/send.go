@@ -1,7 +1,9 @@
 package queue
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 
 	"sqsd/wire"
 )
@@ -27,8 +29,10 @@ func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) 
 			answer.Failed = append(answer.Failed, failed(e.ID, err))
 			continue
 		}
-		sent := m.send(q, &req.Caller, &e.NewMessage)
-		answer.Successful = append(answer.Successful, wire.SendMessageBatchResult{ID: e.ID, SendMessageResponse: sent})
+		if sent := m.send(q, &req.Caller, &e.NewMessage); m.want {
+			answer.Successful = slices.Grow(answer.Successful, len(req.Entries)-i)
+			answer.Successful = append(answer.Successful, wire.SendMessageBatchResult{ID: e.ID, SendMessageResponse: sent})
+		}
 	}
 	return Result{Response: answer}
 }
@@ -77,8 +81,9 @@ func (q *queue) checkDedupID(o *wire.NewMessage) *wire.Error {
 
 // send stores a message. The response is complete only if somebody waits for it.
 func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (answer wire.SendMessageResponse) {
+	// What may stay in memory is cloned: it would keep the whole log entry there.
 	r := &message{
-		header: header{group: o.MessageGroupID, sent: m.now, due: m.now},
+		header: header{group: strings.Clone(o.MessageGroupID), sent: m.now, due: m.now},
 		sender: by.Identity, attributes: o.MessageAttributes, system: o.MessageSystemAttributes, body: o.MessageBody,
 	}
 	q.Sent++
@@ -99,7 +104,8 @@ func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (answer wi
 
 // sendOnce stores a message in a FIFO queue, unless it repeats an earlier send. Then r gets the message id of that.
 func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage) (ordinal uint64) {
-	r.dedup, _ = wire.DeduplicationID(o, true) // refuses nothing if content will do
+	id, _ := wire.DeduplicationID(o, true) // refuses nothing if content will do
+	r.dedup = strings.Clone(id)
 	before := m.sendsBefore(q, r)
 	if first, ok := before.original(m.now); ok && !m.replay.isOther(m, q, first.ordinal, r.body) {
 		m.mark(markDuplicate)

@@ -122,6 +122,9 @@ func (l *loop) run(failed <-chan struct{}, broken func(m *member, p any, stack [
 		timer.Reset(l.untilWake())
 		select {
 		case <-l.stop:
+			for _, m := range l.members {
+				m.replica.Save()
+			}
 			return
 		case <-failed:
 			return
