@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -91,12 +92,17 @@ func (r *Replica) takeCompletions() bool {
 	}
 	done := r.completions
 	r.completions = nil
-	for _, f := range done {
+	r.runAll(done)
+	return true
+}
+
+// runAll runs functions in order, as long as the replica has not failed.
+func (r *Replica) runAll(all []func()) {
+	for _, f := range all {
 		if r.failed == nil {
 			f()
 		}
 	}
-	return true
 }
 
 // handleReady does what raft's next Ready asks for, and says whether there was one.
@@ -134,21 +140,26 @@ func (r *Replica) persist(m *raftpb.Message) {
 		// Nobody waits for this, for example for a new commit index alone. It goes with the next write.
 		return
 	}
+	entries, responses := m.Entries, m.Responses
+	if len(entries) == 0 && raft.IsEmptySnap(m.Snapshot) && !r.hasUnsavedVote() {
+		// A follower answers each new commit index. That promises only what was given to the disk before.
+		r.afterWrites(func() { r.stepAll(responses) })
+		return
+	}
 	b := &r.appending
 	b.Reset()
 	if r.unsaved != nil {
 		b.Set(hardKey(r.cfg.Shard), encodeHardState(r.unsaved))
-		r.unsaved = nil
+		r.log.hard, r.unsaved = r.unsaved, nil
 	}
 	if !raft.IsEmptySnap(m.Snapshot) {
 		r.persistSnapshot(b, m)
 		return
 	}
-	if len(m.Entries) > 0 {
-		r.log.append(b, m.Entries)
+	if len(entries) > 0 {
+		r.log.append(b, entries)
 	}
 	r.log.addTrim(b)
-	entries, responses := m.Entries, m.Responses
 	r.writeLog(b, func() {
 		if len(entries) > 0 {
 			r.log.appended(entries)
@@ -157,34 +168,50 @@ func (r *Replica) persist(m *raftpb.Message) {
 	})
 }
 
+// hasUnsavedVote says that the disk was not given the term yet, or the vote in it.
+func (r *Replica) hasUnsavedVote() bool {
+	return r.unsaved != nil && (r.unsaved.GetTerm() != r.log.hard.GetTerm() || r.unsaved.GetVote() != r.log.hard.GetVote())
+}
+
 // writeLog writes a batch to the log store and syncs it. After the sync, an Advance runs then.
 func (r *Replica) writeLog(b *disk.Batch, then func()) {
-	if r.writing.writes == 0 {
-		r.writing.since = r.elapsed()
+	w := &r.writing
+	if len(w.writes) == 0 {
+		w.since = r.elapsed()
 	}
-	r.writing.writes++
+	w.writes = append(w.writes, []func(){then})
 	r.env.Disk.Log.Sync(b, func(err error) {
 		if err != nil {
 			r.fail(fmt.Errorf("write the log: %w", err))
 			return
 		}
 		r.completions = append(r.completions, func() {
-			r.writing = writing{r.writing.writes - 1, r.elapsed()}
-			then()
+			waited := w.writes[0]
+			w.writes, w.since = slices.Delete(w.writes, 0, 1), r.elapsed()
+			r.runAll(waited)
 		})
 	})
 }
 
+// afterWrites runs then as soon as all that was given to the log store is durable.
+func (r *Replica) afterWrites(then func()) {
+	if all := r.writing.writes; len(all) > 0 {
+		all[len(all)-1] = append(all[len(all)-1], then)
+	} else {
+		then()
+	}
+}
+
 // writing is what the disk has to do for the log.
 type writing struct {
-	writes int           // that are not synced yet
+	writes [][]func()    // that are not synced yet, oldest first: what waits for each
 	since  time.Duration // when the disk got the first of them, or was done with the one before
 }
 
 // diskHangs says that a write to the log takes so long that another node should lead. Heartbeats need no disk, so the others would go on
 // believing in this leader, and no call would complete.
 func (r *Replica) diskHangs() bool {
-	return r.writing.writes > 0 && r.elapsed()-r.writing.since > 2*r.electionTimeout()
+	return len(r.writing.writes) > 0 && r.elapsed()-r.writing.since > 2*r.electionTimeout()
 }
 
 // tellHang is called at every tick. The replica that answers a ping has perhaps nothing to write, and does not know that the disk hangs.

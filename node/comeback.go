@@ -28,7 +28,7 @@ func (r *Replica) comeBack(id MemberID, said *raftpb.Message) {
 			Type: raftpb.MsgHeartbeat.Enum(), From: said.From, To: new(uint64(r.member)), Term: said.Term, Commit: new(uint64(0)),
 		})
 		return
-	case r.writing.writes > 0, len(r.completions) > 0, s.outgoing != nil, s.incoming != nil && s.incoming.syncing:
+	case len(r.writing.writes) > 0, len(r.completions) > 0, s.outgoing != nil, s.incoming != nil && s.incoming.syncing:
 		return
 	}
 	r.env.Host.Mark("removed node comes back as another member")

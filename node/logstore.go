@@ -21,9 +21,9 @@ type logStore struct {
 	newest      Format // that the node knows
 	meta        logMeta
 	conf        *raftpb.ConfState // for raft's start
-	hard        *raftpb.HardState
-	last        uint64 // of the durable log
-	loadedBytes int    // of the entries that it had when it was opened
+	hard        *raftpb.HardState // the latest that was given to the disk
+	last        uint64            // of the durable log
+	loadedBytes int               // of the entries that it had when it was opened
 
 	written    uint64          // last index given to the disk, durable or not
 	cache      []*raftpb.Entry // the newest entries, consecutive, up to last

@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/wire"
 )
@@ -109,5 +110,29 @@ func TestAnswersThatComeTogetherGetTheEntriesOnce(t *testing.T) {
 	}
 	if copies > 1 {
 		t.Errorf("the entries are sent %d times", copies)
+	}
+}
+
+// countedStore counts its syncs.
+type countedStore struct {
+	disk.Store
+	syncs int
+}
+
+func (s *countedStore) Sync(b *disk.Batch, done func(error)) {
+	s.syncs++
+	s.Store.Sync(b, done)
+}
+
+func TestAFollowerSyncsOnceForAnEntry(t *testing.T) {
+	w := newWorld(t, 3)
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
+	follower := w.replicas[slices.IndexFunc(w.replicas, func(r *Replica) bool { return r != w.leader() })]
+	log := &countedStore{Store: follower.env.Disk.Log}
+	follower.env.Disk.Log = log
+	w.do(w.leader(), sendTo("q", "a"))
+	w.settle()
+	if applied := follower.Status().Applied; log.syncs != 1 || applied != w.leader().Status().Applied {
+		t.Errorf("%d syncs, and it has applied entry %d", log.syncs, applied)
 	}
 }
