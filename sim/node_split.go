@@ -20,6 +20,8 @@ type splits struct {
 	random random
 	shards int  // that the cluster has by now
 	still  bool // the replica that is advancing lets a queue stand still
+	// behind is when a queue that stands still had last more than one part left to copy.
+	behind time.Duration
 
 	parent node.ShardID // of the latest shard
 	letGo  func()       // tells the parent, if that waits for messages that leave it; else nil
@@ -145,6 +147,9 @@ func (s *splits) finish() {
 func (s *splits) noteCommand(cmd wire.Request, result queue.Result) {
 	if _, leaves := cmd.(*queue.LeaveCommand); leaves && result.Err == nil {
 		s.still = true
+	}
+	if part, arrives := cmd.(*queue.ArriveCommand); arrives && !part.IsAhead() && !part.Last {
+		s.behind = s.world.now
 	}
 }
 
