@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sqsd/node"
-	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -38,11 +37,7 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 				_, _ = s.Get(key(i))
 			}
 			o.Applied(place(5, 0, 1), c.format, c.command, queue.Result{Response: wire.Empty{}})
-			var b disk.Batch
-			for i := range c.writes {
-				b.Set(key(i), nil)
-			}
-			_ = s.Apply(&b)
+			o.Wrote(0, c.writes)
 		})
 		if (broken == nil) != c.fine {
 			t.Errorf("%s: %v", c.name, broken)
