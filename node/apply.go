@@ -50,7 +50,7 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 // saveIfFull is saveState if there is enough to write.
 func (r *Replica) saveIfFull() bool { return !r.state.isFull(r.cfg.StateBatchKeys) || r.saveState() }
 
-// Save gives the state store all that the replica has applied. It does so at every tick. A host calls Save between two Advances before it
+// Save gives the state store all that the replica has applied. Every tick does that. A host calls Save between two Advances before it
 // closes the disk, so that the state is whole without the log.
 func (r *Replica) Save() {
 	if r.failed == nil && r.state.batch.Size() > 0 {

@@ -17,7 +17,7 @@
 //
 //   - All calls into one replica come from one thread at a time. Replicas share nothing but [Clocks];
 //     different replicas may run on different threads.
-//   - After any event, Advance is called before the thread goes idle.
+//   - After any event, Advance is called before the thread goes idle. [Replica.Save] is called before the disk is closed.
 //   - The node has one [Identity]. Config.Incarnation comes from it. No frame passes between two nodes before they have greeted each
 //     other and each has been admitted.
 //   - Network may lose, repeat, delay and reorder frames. Frames from a node to itself are delivered like others.

@@ -6,7 +6,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/wire"
 )
@@ -113,22 +112,11 @@ func TestAnswersThatComeTogetherGetTheEntriesOnce(t *testing.T) {
 	}
 }
 
-// countedStore counts its syncs.
-type countedStore struct {
-	disk.Store
-	syncs int
-}
-
-func (s *countedStore) Sync(b *disk.Batch, done func(error)) {
-	s.syncs++
-	s.Store.Sync(b, done)
-}
-
 func TestAFollowerSyncsOnceForAnEntry(t *testing.T) {
 	w := newWorld(t, 3)
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	follower := w.replicas[slices.IndexFunc(w.replicas, func(r *Replica) bool { return r != w.leader() })]
-	log := &countedStore{Store: follower.env.Disk.Log}
+	log := &measuredStore{testStore: follower.env.Disk.Log.(testStore)}
 	follower.env.Disk.Log = log
 	w.do(w.leader(), sendTo("q", "a"))
 	w.settle()

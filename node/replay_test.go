@@ -29,15 +29,20 @@ func (still) Read(random []byte) (n int, _ error) {
 	return copy(random, bytes.Repeat([]byte{7}, len(random))), nil
 }
 
-// measuredStore remembers how large its largest batch was.
+// measuredStore remembers how large its largest batch was, and counts writes and syncs.
 type measuredStore struct {
 	testStore
-	largest, sum int
+	largest, sum, syncs int
 }
 
 func (s *measuredStore) Apply(b *disk.Batch) error {
 	s.largest, s.sum = max(s.largest, b.Len()), s.sum+b.Len()
 	return s.testStore.Apply(b)
+}
+
+func (s *measuredStore) Sync(b *disk.Batch, done func(error)) {
+	s.syncs++
+	s.testStore.Sync(b, done)
 }
 
 // lone configures a node alone.

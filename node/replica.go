@@ -237,7 +237,7 @@ func (r *Replica) position() Position {
 // StateHash is a hash of the queue state. It is the same on all replicas that have applied the same entries.
 func (r *Replica) StateHash() (uint64, error) { return r.state.hash() }
 
-// Check compares the state in memory with the one on disk.
+// Check compares the state in memory with the one in its store.
 func (r *Replica) Check() error { return r.machine.Check() }
 
 // raftLogger passes on raft's errors only. On a broken invariant raft panics.

@@ -15,7 +15,7 @@ import (
 
 // stateStore is the queue machine's store: the keys with a prefix in the node's state store. It collects the writes of the
 // latest entries in one batch, and reads see these writes. The batch reaches the disk together with the applied index, so the disk
-// always has the state after some entry. What is set and deleted meanwhile, as most messages of a busy queue are, never reaches it.
+// always has the state after some entry. What is set and deleted meanwhile never reaches it.
 type stateStore struct {
 	disk       batchStore
 	shard      ShardID
@@ -153,7 +153,7 @@ func (s *stateStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return err
 }
 
-// batchBytes is how large the batch may get before it is written. A message that a consumer waits for is gone again by then.
+// batchBytes is how large the batch may get before it is written. Each busy replica has a buffer of about that size.
 const batchBytes = 512 << 10
 
 // isFull says that the batch should be written. Reads cost more with each key, and with each range that it removes.

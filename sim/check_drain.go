@@ -90,7 +90,7 @@ func (d *drainer) ref() wire.QueueRef { return wire.QueueRef{QueueURL: d.queue, 
 const smallPending = 1 << 16
 
 // excused says that a call may stay without an answer: there was an election just then, so few commands may be pending that
-// other clients have filled the queue, or a queue stood still for long because it had changed faster than it was copied to its new shard.
+// other clients have filled the queue, or some queue stood still for long, having changed faster than it was copied to its new shard.
 func (w *World) excused(op *operation) bool {
 	return w.observer.electedSince(op.Call) ||
 		op.unavailable && (w.plan.cluster.maxPending < smallPending || w.splits.behind > time.Duration(op.Call))

@@ -20,7 +20,7 @@ type splits struct {
 	random random
 	shards int  // that the cluster has by now
 	still  bool // the replica that is advancing lets a queue stand still
-	// behind is when a queue that stands still had last more than one part left to copy.
+	// behind is the latest time at which a queue stood still with more than one part left to copy.
 	behind time.Duration
 
 	parent node.ShardID // of the latest shard

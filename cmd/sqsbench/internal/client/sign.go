@@ -15,7 +15,7 @@ import (
 
 // Signer signs requests with AWS Signature Version 4 for the service "sqs". It may be shared between connections.
 //
-// The SDK's signer takes half as much of a core as the server needs for the whole call. On shared cores a load would measure that.
+// It signs only what a [Client] sends, and so does less than the SDK's signer: a load often shares its cores with the server.
 type Signer struct {
 	credentials aws.Credentials
 	region      string
