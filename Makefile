@@ -54,8 +54,8 @@ sim-nightly: ## a sweep for NIGHTLY_TIME on all cores from a seed made of NIGHTL
 		--require-marks --max-kinds $(NIGHTLY_KINDS) --run-limit 10m --summary out/nightly.json
 
 browser: ## the console, and the page of a failed run, in Chromium, which must be installed; pictures in out/console
-	go vet -tags browser ./cmd/sqssim/internal/explain ./cmd/sqsd
-	go test -tags browser -count=1 -run Browser ./cmd/sqssim/internal/explain ./cmd/sqsd
+	go vet -tags browser ./sim/explain ./cmd/sqsd
+	go test -tags browser -count=1 -run Browser ./sim/explain ./cmd/sqsd
 
 sim-cover: ## statements of node that simulated runs reach; fails if a package has less than COVER_LEAST percent
 	@dir=$$(mktemp -d) && trap "rm -rf $$dir" EXIT && mkdir $$dir/data && \

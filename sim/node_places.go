@@ -7,7 +7,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/steward"
+	"sqsd/node/controller"
 )
 
 // Fault model of placement: each shard lives on some of the nodes. Whoever leads shard 0 is the steward: it keeps the record of nodes there
@@ -25,15 +25,15 @@ type placesPlan struct {
 // places are the nodes as the operator wants them and as the steward sees them, in runs in which not every node has every shard.
 type places struct {
 	operator   *operator
-	wanted     []steward.State // by node; empty for one that has not joined
-	applicants int             // all nodes that have asked for a number
-	joining    int             // of these, those that have none yet
-	record     *steward.Record // the latest one in the log of shard 0
-	applied    []uint64        // by shard, the most that any replica has
-	fewest     int             // nodes that were to stay at any time
-	latest     steward.Change  // that was asked for
-	ending     bool            // no request comes late any more
-	final      []node.Members  // by shard, in the end; nil before that
+	wanted     []controller.State // by node; empty for one that has not joined
+	applicants int                // all nodes that have asked for a number
+	joining    int                // of these, those that have none yet
+	record     *controller.Record // the latest one in the log of shard 0
+	applied    []uint64           // by shard, the most that any replica has
+	fewest     int                // nodes that were to stay at any time
+	latest     controller.Change  // that was asked for
+	ending     bool               // no request comes late any more
+	final      []node.Members     // by shard, in the end; nil before that
 }
 
 func newPlaces(o *operator) *places {
@@ -41,10 +41,10 @@ func newPlaces(o *operator) *places {
 	if c.places.replicas == 0 {
 		return nil
 	}
-	p := &places{operator: o, wanted: make([]steward.State, c.nodes+c.spares), record: &steward.Record{}, fewest: c.places.replicas}
+	p := &places{operator: o, wanted: make([]controller.State, c.nodes+c.spares), record: &controller.Record{}, fewest: c.places.replicas}
 	p.applied = make([]uint64, c.shards)
 	for i := range c.nodes {
-		p.wanted[i] = steward.Stays
+		p.wanted[i] = controller.Stays
 	}
 	return p
 }
@@ -60,7 +60,7 @@ func (p *places) start() {
 func (p *places) steward() *process {
 	var lead []*process
 	for _, q := range p.operator.world.cluster() {
-		if q.isRunning() && q.members[0].replica.Status().Leading && steward.HasRecord(q.members[0].replica.Status()) {
+		if q.isRunning() && q.members[0].replica.Status().Leading && controller.HasRecord(q.members[0].replica.Status()) {
 			lead = append(lead, q)
 		}
 	}
@@ -77,18 +77,18 @@ func (p *places) away(from *process) func(node.NodeID) time.Duration {
 }
 
 // survey is what the nodes know that another one reaches; nil for all that run.
-func (p *places) survey(by *process) *steward.Survey {
+func (p *places) survey(by *process) *controller.Survey {
 	w := p.operator.world
-	s := steward.NewSurvey(w.plan.cluster.shards)
+	s := controller.NewSurvey(w.plan.cluster.shards)
 	for _, q := range w.cluster() {
 		if !q.isRunning() || by != nil && p.away(by)(q.id) > 0 {
 			continue
 		}
-		s.Nodes[q.id] = &steward.Self{Address: q.address(), Zone: p.zone(q.id), Replicas: w.plan.cluster.places.replicas}
+		s.Nodes[q.id] = &controller.Self{Address: q.address(), Zone: p.zone(q.id), Replicas: w.plan.cluster.places.replicas}
 		for _, m := range q.members {
 			if status := m.replica.Status(); status.Members.Has(status.Member) && !status.Removed {
 				held, _ := m.replica.Total()
-				s.Hear(steward.ViewOf(status, uint64(held.Visible+held.InFlight+held.Delayed)<<30, q.id)) // as if messages were large
+				s.Hear(controller.ViewOf(status, uint64(held.Visible+held.InFlight+held.Delayed)<<30, q.id)) // as if messages were large
 			}
 		}
 	}
@@ -116,15 +116,15 @@ func (p *places) next() {
 		return
 	}
 	now, claims := p.survey(at), at.members[0].replica.Status().Members.Claims
-	steward.Update(p.ask(at), func(r *steward.Record) bool { return r.Note(now, claims) }, func(r *steward.Record, err error) {
+	controller.Update(p.ask(at), func(r *controller.Record) bool { return r.Note(now, claims) }, func(r *controller.Record, err error) {
 		if err != nil || p.final != nil {
 			later()
 			return
 		}
-		for _, c := range steward.Promotions(r, now) {
+		for _, c := range controller.Promotions(r, now) {
 			p.promote(c)
 		}
-		change, ok := steward.Next(r, now, p.away(at), w.plan.cluster.places.replaceAfter)
+		change, ok := controller.Next(r, now, p.away(at), w.plan.cluster.places.replaceAfter)
 		last := p.latest
 		if last.Kind == node.RemoveMember && p.stays(last.Member.Node()) && !p.ending && o.random.chance(20) { // somebody wants it back at once
 			last.Kind, last.Member = node.AddMember, last.Member.Next()
@@ -140,7 +140,7 @@ func (p *places) next() {
 }
 
 // promote lets a learner vote, and waits for no answer.
-func (p *places) promote(c steward.Change) {
+func (p *places) promote(c controller.Change) {
 	o := p.operator
 	s := shardChange{c.Shard, c.MemberChange}
 	o.world.after(o.hop(), func() { o.tell(c.At, s) })
@@ -150,13 +150,13 @@ func (p *places) promote(c steward.Change) {
 }
 
 // addLate has a request come late by which a node gets a shard. A steward may have sent it just before the node began to leave.
-func (p *places) addLate(id node.NodeID, now *steward.Survey) {
+func (p *places) addLate(id node.NodeID, now *controller.Survey) {
 	v := oneOf(p.operator.random, now.Shards...)
 	p.operator.repeatLate(shardChange{v.Shard, node.MemberChange{Kind: node.AddMember, Member: v.Members().ID(id), By: claimOf(id)}})
 }
 
 // change asks for a change of a shard.
-func (p *places) change(c steward.Change, now *steward.Survey) {
+func (p *places) change(c controller.Change, now *controller.Survey) {
 	o := p.operator
 	id, voters := c.Member.Node(), now.Shards[c.Shard].Voters
 	t := memberTask{add: id}
@@ -201,14 +201,14 @@ func (p *places) isPossible(t memberTask) bool {
 }
 
 func (p *places) stays(id node.NodeID) bool {
-	return p.operator.world.processes[id-1].inCluster() && p.wanted[id-1] == steward.Stays && p.record.Is(id, steward.Stays)
+	return p.operator.world.processes[id-1].inCluster() && p.wanted[id-1] == controller.Stays && p.record.Is(id, controller.Stays)
 }
 
 // areStrong says that all shards have a leader and as many voters as they should, and none that is lost.
-func (p *places) areStrong(now *steward.Survey) bool {
+func (p *places) areStrong(now *controller.Survey) bool {
 	w := p.operator.world
 	lost := func(id node.NodeID) bool { return w.processes[id-1].retired }
-	return now.Whole() && !slices.ContainsFunc(now.Shards, func(v steward.View) bool {
+	return now.Whole() && !slices.ContainsFunc(now.Shards, func(v controller.View) bool {
 		return len(v.Voters) < w.plan.cluster.places.replicas || slices.ContainsFunc(v.Voters, lost)
 	})
 }
@@ -217,7 +217,7 @@ func (p *places) areStrong(now *steward.Survey) bool {
 func (p *places) checkStrength(s *node.Status) {
 	w, n := p.operator.world, len(s.Members.Voters)
 	for _, id := range s.Members.Removed {
-		if p.record.Is(id.Node(), steward.Gone) {
+		if p.record.Is(id.Node(), controller.Gone) {
 			n++
 		}
 	}
@@ -234,7 +234,7 @@ func (p *places) checkVoters(s *node.Status) {
 	}
 	p.applied[s.Shard] = s.Applied
 	for _, id := range s.Members.Voters {
-		if p.record.Is(id, steward.Gone) && !w.processes[id-1].retired {
+		if p.record.Is(id, controller.Gone) && !w.processes[id-1].retired {
 			w.violate(model.Live, "", "node %d votes in %v, although it was dismissed", id, model.Shard(s.Shard))
 		}
 	}
@@ -253,15 +253,15 @@ func (p *places) begin(t memberTask) {
 		p.join(fmt.Sprintf("new%d:1", p.applicants))
 	}
 	if t.remove != 0 {
-		p.wanted[t.remove-1] = steward.Gone
+		p.wanted[t.remove-1] = controller.Gone
 	}
 	if t.lost != 0 {
 		w.processes[t.lost-1].retire("lost for ever")
-		w.after(o.random.spread(5*time.Second), func() { p.wanted[t.lost-1] = steward.Gone })
+		w.after(o.random.spread(5*time.Second), func() { p.wanted[t.lost-1] = controller.Gone })
 	}
 	if t.back != 0 {
-		p.wanted[t.back-1] = steward.Leaves
-		w.after(o.random.spread(3*time.Second), func() { p.wanted[t.back-1] = steward.Stays })
+		p.wanted[t.back-1] = controller.Leaves
+		w.after(o.random.spread(3*time.Second), func() { p.wanted[t.back-1] = controller.Stays })
 	}
 	o.members = slices.DeleteFunc(o.members, func(id node.NodeID) bool { return slices.Contains(t.removed(), id) })
 }
@@ -269,8 +269,8 @@ func (p *places) begin(t memberTask) {
 // areAsWanted says that the record of nodes has all that the operator wants, and that those who are gone are stopped.
 func (p *places) areAsWanted() bool {
 	for i, s := range p.wanted {
-		n, gone := p.record.Node(node.NodeID(i+1)), s == steward.Gone
-		if s == steward.Leaves || s != "" && (n == nil || n.State != s || !n.Met && !gone) || gone != p.operator.world.processes[i].retired {
+		n, gone := p.record.Node(node.NodeID(i+1)), s == controller.Gone
+		if s == controller.Leaves || s != "" && (n == nil || n.State != s || !n.Met && !gone) || gone != p.operator.world.processes[i].retired {
 			return false
 		}
 	}
@@ -283,11 +283,11 @@ func (p *places) areSettled() bool {
 		return false
 	}
 	now, by := p.survey(nil), p.steward()
-	learns := func(v steward.View) bool { return len(v.Learners) > 0 }
+	learns := func(v controller.View) bool { return len(v.Learners) > 0 }
 	if by == nil || !p.areStrong(now) || slices.ContainsFunc(now.Shards, learns) {
 		return false
 	}
-	_, more := steward.Next(p.record, now, p.away(by), p.operator.world.plan.cluster.places.replaceAfter)
+	_, more := controller.Next(p.record, now, p.away(by), p.operator.world.plan.cluster.places.replaceAfter)
 	return !more
 }
 

@@ -6,8 +6,8 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/controller"
 	"sqsd/node/queue"
-	"sqsd/node/steward"
 	"sqsd/wire"
 )
 
@@ -15,7 +15,7 @@ import (
 // Their answers get lost, and then they ask again.
 
 // ask has a node pass on requests to shard 0.
-func (p *places) ask(at *process) steward.Ask {
+func (p *places) ask(at *process) controller.Ask {
 	o := p.operator
 	w := o.world
 	return func(req wire.Request, then func(wire.Response, error)) {
@@ -58,28 +58,28 @@ func (p *places) watchOver(id node.NodeID) {
 	switch {
 	case p.final != nil:
 		return
-	case r.Is(id, steward.Gone):
+	case r.Is(id, controller.Gone):
 		w.after(o.random.duration(0, time.Second), func() { q.retire("removed from the cluster") })
 		return
 	case at == nil || r.Is(id, s):
 		again()
 		return
 	}
-	change := func(now *steward.Record) bool {
-		if s == steward.Gone && !q.retired {
-			s = steward.Leaves
+	change := func(now *controller.Record) bool {
+		if s == controller.Gone && !q.retired {
+			s = controller.Leaves
 		}
 		changed, _ := now.Want(id, s, now.Version)
 		return changed
 	}
-	if s == steward.Gone && !q.retired && r.Is(id, steward.Leaves) {
+	if s == controller.Gone && !q.retired && r.Is(id, controller.Leaves) {
 		seen := p.survey(at)
-		change = func(now *steward.Record) bool { return now.Dismiss(id, r, seen) }
+		change = func(now *controller.Record) bool { return now.Dismiss(id, r, seen) }
 		if seen.Whole() && seen.Has(id) == 0 && o.random.chance(50) {
 			p.addLate(id, seen)
 		}
 	}
-	steward.Update(p.ask(at), change, func(*steward.Record, error) { again() })
+	controller.Update(p.ask(at), change, func(*controller.Record, error) { again() })
 }
 
 // join asks for a number for a new node until there is one, and starts the node. Nobody else asks with its address.
@@ -94,13 +94,13 @@ func (p *places) join(address string) {
 		return
 	}
 	number, members := node.NodeID(0), at.members[0].replica.Status().Members
-	steward.Update(p.ask(at), func(r *steward.Record) (changed bool) {
+	controller.Update(p.ask(at), func(r *controller.Record) (changed bool) {
 		if r.Version > 0 {
-			number, changed = r.Enter(steward.Application{Address: address}, members.Known(), len(w.processes))
+			number, changed = r.Enter(controller.Application{Address: address}, members.Known(), len(w.processes))
 		}
 		return changed
-	}, func(_ *steward.Record, err error) {
-		if errors.Is(err, steward.ErrOvertaken) {
+	}, func(_ *controller.Record, err error) {
+		if errors.Is(err, controller.ErrOvertaken) {
 			w.mark("record of nodes: another change was faster")
 		}
 		if err != nil || number == 0 {
@@ -111,7 +111,7 @@ func (p *places) join(address string) {
 			w.violate(model.NothingSilent, "", "a new node gets number %d, and %d nodes have had one", number, len(w.processes)-p.free())
 		}
 		p.joining--
-		p.wanted[number-1] = steward.Stays
+		p.wanted[number-1] = controller.Stays
 		o.members = append(o.members, number)
 		w.processes[number-1].joined = true
 		w.processes[number-1].start()
@@ -136,7 +136,7 @@ func (o *operator) checkRecord(cmd wire.Request, result queue.Result) {
 		return
 	}
 	w, p := o.world, o.places
-	now, err := steward.Read(has)
+	now, err := controller.Read(has)
 	if err != nil {
 		w.violate(model.NothingSilent, "", "the record of nodes cannot be read: %v", err)
 	}
@@ -144,7 +144,7 @@ func (o *operator) checkRecord(cmd wire.Request, result queue.Result) {
 		switch n := now.Node(before.ID); {
 		case n == nil:
 			w.violate(model.NothingSilent, "", "%s makes the record of nodes forget node %d", cmd.Action(), before.ID)
-		case before.State == steward.Gone && n.State != steward.Gone:
+		case before.State == controller.Gone && n.State != controller.Gone:
 			w.violate(model.NothingSilent, "", "%s makes node %d come back, which is gone", cmd.Action(), before.ID)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsd/cmd/sqsd/internal/archive"
+	"sqsd/cmd/sqsd/internal/backup"
 	"sqsd/node/queue"
 )
 
@@ -145,7 +145,7 @@ func (l *ledger) check(t *testing.T, file string, begun, ended time.Time) {
 	must(t, err)
 	defer f.Close()
 	has := map[string]int{}
-	_, err = archive.Read(f, archive.Visitor{Message: func(a *queue.ArchivedMessage) error {
+	_, err = backup.Read(f, backup.Visitor{Message: func(a *queue.ArchivedMessage) error {
 		has[a.Body]++
 		return nil
 	}})

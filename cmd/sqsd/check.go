@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/cluster"
-	"sqsd/cmd/sqsd/internal/gate"
-	"sqsd/cmd/sqsd/internal/value"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/wire"
 )
 
@@ -22,8 +22,8 @@ func (s *settings) check() error {
 		return errors.New("--data-dir is empty: name a directory")
 	}
 	if s.Access == "" {
-		if s.Access = gate.Off; s.Credentials != "" {
-			s.Access = gate.Enforce
+		if s.Access = auth.Off; s.Credentials != "" {
+			s.Access = auth.Enforce
 		}
 	}
 	if err := s.checkListen(); err != nil {

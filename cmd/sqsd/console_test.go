@@ -14,7 +14,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsd/cmd/sqsd/internal/certificate"
+	"sqsd/cmd/sqsd/internal/certs"
 )
 
 // sight is a page of the console, and something that it shows.
@@ -218,7 +218,7 @@ func TestANodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
 
 func TestTheFirstPageOfTheConsoleSaysWhatToSeeTo(t *testing.T) {
 	authority := newAuthority(t)
-	certs, err := certificate.NewNode(authority, []string{"old"}, time.Now().AddDate(-2, 0, 7)) // it ends in a week
+	certs, err := certs.NewNode(authority, []string{"old"}, time.Now().AddDate(-2, 0, 7)) // it ends in a week
 	must(t, err)
 	m := newMembership(t, 1)
 	p := start(t, m.founder(1, 1, "--peer-certs", certs, "--admin-listen", "127.0.0.1:0")...)

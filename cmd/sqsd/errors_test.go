@@ -13,8 +13,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/cmd/sqsd/internal/host"
-	"sqsd/cmd/sqsd/internal/peer"
 	"sqsd/node"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/wire"
@@ -129,7 +129,7 @@ func startWithInFlightLimit(t *testing.T, limit int) *process {
 // nobody are the peers of a node alone.
 type nobody struct{}
 
-func (nobody) Send(node.NodeID, []peer.Frame) {}
+func (nobody) Send(node.NodeID, []transport.Frame) {}
 
 // answer is what a call in a protocol got.
 type answer struct {

@@ -19,7 +19,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/cli"
 	"sqsd/cmd/sqsd/internal/server"
-	"sqsd/cmd/sqsd/internal/systemd"
+	"sqsd/cmd/sqsd/internal/server/systemd"
 )
 
 // Exit codes.

@@ -8,21 +8,21 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/operator"
+	"sqsd/cmd/sqsd/internal/admin"
 )
 
 // atSocket is the process as its own user reaches it.
 func (p *process) atSocket() *process {
 	return &process{endpoint: "http://localhost", http: http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", operator.Socket(p.dir))
+			return new(net.Dialer).DialContext(ctx, "unix", admin.Socket(p.dir))
 		},
 	}}}
 }
 
 func TestWhereRequestsMustBeSignedOnlyTheNodesUserNeedsNoKey(t *testing.T) {
 	p, _ := startTeam(t)
-	info, err := os.Stat(operator.Socket(p.dir))
+	info, err := os.Stat(admin.Socket(p.dir))
 	must(t, err)
 	if info.Mode().Perm() != 0o600 {
 		t.Errorf("the socket has mode %v", info.Mode())

@@ -9,13 +9,13 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"sqsd/cmd/sqsd/internal/admin/console"
+	"sqsd/cmd/sqsd/internal/api"
+	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/cluster"
-	"sqsd/cmd/sqsd/internal/console"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/cmd/sqsd/internal/endpoint"
-	"sqsd/cmd/sqsd/internal/gate"
 	"sqsd/cmd/sqsd/internal/server"
-	"sqsd/cmd/sqsd/internal/value"
 	"sqsd/node"
 	"sqsd/wire"
 )
@@ -52,7 +52,7 @@ func newSettings() *settings {
 	s.addPath("credentials", &s.Credentials, "",
 		"`file` of key pairs, in the form of AWS's shared credentials: requests must be signed with one of them or a key "+
 			"that all nodes know, unless a queue's policy lets everyone in")
-	s.add("access", oneOf(&s.Access, gate.Off, gate.Log, gate.Enforce), "",
+	s.add("access", oneOf(&s.Access, auth.Off, auth.Log, auth.Enforce), "",
 		"`mode` of policies: enforce, log (what they deny is served, and noted) or off; with the first two requests must "+
 			"be signed, and sqsd user says by whom (default enforce with --credentials, else off)")
 	s.addPath("seal-keys", &s.SealKeys, "",
@@ -141,7 +141,7 @@ func (s *settings) setPublicURL(text string) error {
 func (s *settings) setWebOrigins(text string) error {
 	s.WebOrigins = nil
 	for origin := range strings.SplitSeq(text, ",") {
-		if origin = strings.TrimSpace(origin); origin != endpoint.AnyOrigin {
+		if origin = strings.TrimSpace(origin); origin != api.AnyOrigin {
 			site, err := value.Site(origin)
 			if err != nil {
 				return fmt.Errorf("%q %w, or *", origin, err)

@@ -13,7 +13,7 @@ import (
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/cli"
-	"sqsd/cmd/sqsd/internal/value"
+	"sqsd/cmd/sqsd/internal/config/value"
 )
 
 // complete takes the settings that no flag gives from the environment, or else from the configuration file, and checks all.

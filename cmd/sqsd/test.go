@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/chaos"
 	"sqsd/cmd/sqsd/internal/server"
+	"sqsd/cmd/sqsd/internal/testserver/chaos"
 )
 
 func (s *settings) addTestSettings() {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/certificate"
+	"sqsd/cmd/sqsd/internal/certs"
 )
 
 // certify runs "sqsd cert".
@@ -82,7 +82,7 @@ func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
 	authority, other, expired := newAuthority(t), newAuthority(t), t.TempDir()
 	must(t, os.CopyFS(expired, os.DirFS(authority)))
 	must(t, os.RemoveAll(filepath.Join(expired, "node")))
-	_, err := certificate.NewNode(expired, []string{"node"}, time.Now().AddDate(-3, 0, 0))
+	_, err := certs.NewNode(expired, []string{"node"}, time.Now().AddDate(-3, 0, 0))
 	must(t, err)
 	m := newMembership(t, 2)
 	p := start(t, m.founder(1, 1, secured(filepath.Join(authority, "node"))...)...)
@@ -114,7 +114,7 @@ func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
 
 func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
 	authority := newAuthority(t)
-	expired, err := certificate.NewNode(authority, []string{"second"}, time.Now().AddDate(-3, 0, 0))
+	expired, err := certs.NewNode(authority, []string{"second"}, time.Now().AddDate(-3, 0, 0))
 	must(t, err)
 	m := newMembership(t, 2)
 	first := start(t, m.founder(1, 2, "--peer-certs", filepath.Join(authority, "node"))...)

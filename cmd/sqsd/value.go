@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/value"
+	"sqsd/cmd/sqsd/internal/config/value"
 )
 
 // setting is a setting as a flag has it. Its text becomes a value in Set and nowhere else, whether the text comes from the command line,

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 
-	"sqsd/cmd/sqsd/internal/operator"
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
 )
 
@@ -25,5 +25,5 @@ func version(info *debug.BuildInfo, known bool) string {
 		}
 	}
 	return fmt.Sprintf("sqsd %s%s, %s; writes data of format %d, reads formats 1 to %d",
-		operator.Release, commit, runtime.Version(), node.NewestFormat, node.NewestFormat)
+		admin.Release, commit, runtime.Version(), node.NewestFormat, node.NewestFormat)
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/operator"
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
 )
 
@@ -21,9 +21,9 @@ func TestVersionSaysWhatTheBuildKnows(t *testing.T) {
 	vcs := []debug.BuildSetting{{Key: "vcs.revision", Value: "f2029a6"}, {Key: "vcs.time", Value: "2026-11-25T08:00:00Z"}}
 	changed := append(vcs, debug.BuildSetting{Key: "vcs.modified", Value: "true"})
 	for want, info := range map[string]*debug.BuildInfo{
-		"sqsd " + operator.Release: nil,
-		"sqsd " + operator.Release + ", commit f2029a6 of 2026-11-25T08:00:00Z":              {Settings: vcs},
-		"sqsd " + operator.Release + ", commit f2029a6 of 2026-11-25T08:00:00Z with changes": {Settings: changed},
+		"sqsd " + admin.Release: nil,
+		"sqsd " + admin.Release + ", commit f2029a6 of 2026-11-25T08:00:00Z":              {Settings: vcs},
+		"sqsd " + admin.Release + ", commit f2029a6 of 2026-11-25T08:00:00Z with changes": {Settings: changed},
 	} {
 		if got := version(info, info != nil); got != want+end {
 			t.Errorf("version is %q, want %q", got, want+end)
@@ -38,8 +38,8 @@ func TestVersionIsThatOfTheChangelogAndTheChart(t *testing.T) {
 	} {
 		text, err := os.ReadFile("../../" + file)
 		must(t, err)
-		if m := regexp.MustCompile(pattern).FindSubmatch(text); m == nil || string(m[1]) != operator.Release {
-			t.Errorf("sqsd is version %s, and %s names %q", operator.Release, file, m)
+		if m := regexp.MustCompile(pattern).FindSubmatch(text); m == nil || string(m[1]) != admin.Release {
+			t.Errorf("sqsd is version %s, and %s names %q", admin.Release, file, m)
 		}
 	}
 }

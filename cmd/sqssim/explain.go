@@ -10,8 +10,8 @@ import (
 	"runtime"
 	"time"
 
-	"sqsd/cmd/sqssim/internal/explain"
 	"sqsd/sim"
+	"sqsd/sim/explain"
 )
 
 // explainRun shrinks a failing run and writes the page that shows why it fails.

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"sqsd/cmd/sqssim/internal/explain"
 	"sqsd/model"
 	"sqsd/sim"
+	"sqsd/sim/explain"
 )
 
 // replay makes one run again and writes down what happened if it fails, or if it is asked to.

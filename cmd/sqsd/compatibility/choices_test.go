@@ -52,8 +52,8 @@ var choices = map[string][]ref{
 		"wire TestKMSKeyExcludesManagedEncryptionInOneCall",
 	},
 	"51": {
-		script("permissions"), "wire TestPoliciesOfQueuesAreKeptAsTheyAre", "cmd/sqsd/internal/access TestDecisionsAreThoseThatAWSDocuments",
-		"cmd/sqsd/internal/access TestWhatIsNotUnderstoodIsRefused", "cmd/sqsd TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn",
+		script("permissions"), "wire TestPoliciesOfQueuesAreKeptAsTheyAre", "cmd/sqsd/internal/auth/iam TestDecisionsAreThoseThatAWSDocuments",
+		"cmd/sqsd/internal/auth/iam TestWhatIsNotUnderstoodIsRefused", "cmd/sqsd TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn",
 	},
 	"52": {
 		"wire TestPageTokenFormat", "wire TestListQueuesGivesATokenOnlyForPages",

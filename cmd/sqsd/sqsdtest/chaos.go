@@ -1,6 +1,6 @@
 package sqsdtest
 
-import "sqsd/cmd/sqsd/internal/chaos"
+import "sqsd/cmd/sqsd/internal/testserver/chaos"
 
 // Rates says how often the server misbehaves, of each kind: from 0, never, to 1, whenever it can. AWS documents that SQS does all this.
 type Rates struct {

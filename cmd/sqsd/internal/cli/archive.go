@@ -16,10 +16,10 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/archive"
-	"sqsd/cmd/sqsd/internal/damage"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/cmd/sqsd/internal/backup"
 	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/cmd/sqsd/internal/doctor"
+	"sqsd/cmd/sqsd/internal/datadir/repair"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -42,10 +42,10 @@ of JSON for each queue and each message, packed if its name ends in .gz. It appe
 				return err
 			}
 			defer resp.Body.Close()
-			var got archive.Summary
+			var got backup.Summary
 			shown := newProgress(cmd.ErrOrStderr())
 			err = saveArchive(args[0], func(w io.Writer) (err error) {
-				got, err = archive.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), archive.Visitor{})
+				got, err = backup.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), backup.Visitor{})
 				return err
 			})
 			shown.end()
@@ -107,7 +107,7 @@ func (p *progress) end() {
 
 // importFile is the command "sqsd import".
 func (s *session) importFile() *cobra.Command {
-	var choice archive.Choice
+	var choice backup.Choice
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Bring the queues and messages of a backup or an export into a cluster",
 		Long: `Checks the file, and then brings its queues and messages into the cluster, whatever the number of its nodes. Messages keep their
@@ -138,14 +138,14 @@ there twice then.`,
 const anew = "new"
 
 // restore has a node take in a file, or what is chosen of it.
-func (s *session) restore(cmd *cobra.Command, name string, choice archive.Choice) error {
+func (s *session) restore(cmd *cobra.Command, name string, choice backup.Choice) error {
 	f, err := os.Open(name)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	missing := slices.Clone(choice.Queues)
-	if _, err := archive.Read(f, archive.Visitor{Queue: func(q *queue.ArchivedQueue) error {
+	if _, err := backup.Read(f, backup.Visitor{Queue: func(q *queue.ArchivedQueue) error {
 		missing = slices.DeleteFunc(missing, func(name string) bool { return name == q.Name })
 		return nil
 	}}); err != nil {
@@ -158,7 +158,7 @@ func (s *session) restore(cmd *cobra.Command, name string, choice archive.Choice
 		return err
 	}
 	shown, query := newProgress(cmd.ErrOrStderr()), url.Values{"queue": choice.Queues, "again": {choice.Again}}
-	var got archive.Restored
+	var got backup.Restored
 	resp, err := s.change(cmd, "/archive?"+query.Encode(), io.TeeReader(f, shown), "a repeated import skips what has come")
 	err = read(resp, err, &got)
 	shown.end()
@@ -193,7 +193,7 @@ Of a backup or an export it says whether that is complete and as it was written.
 			if info, err := os.Stat(args[0]); err == nil && info.Mode().IsRegular() {
 				return s.checkArchive(cmd, args[0])
 			}
-			found, err := damage.Check(args[0])
+			found, err := repair.Check(args[0])
 			if err != nil {
 				return err
 			}
@@ -220,7 +220,7 @@ func (s *session) checkArchive(cmd *cobra.Command, name string) error {
 		return err
 	}
 	defer f.Close()
-	got, err := archive.Read(f, archive.Visitor{})
+	got, err := backup.Read(f, backup.Visitor{})
 	if err != nil {
 		return err
 	}
@@ -237,9 +237,9 @@ there. A node of a cluster may not have all shards: name the directories of seve
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dirs, file := args[:len(args)-1], args[len(args)-1]
-			var got *damage.Exported
+			var got *repair.Exported
 			if err := saveArchive(file, func(w io.Writer) (err error) {
-				got, err = damage.Export(dirs, account, region, w)
+				got, err = repair.Export(dirs, account, region, w)
 				return err
 			}); err != nil {
 				return err

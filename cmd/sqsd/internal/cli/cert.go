@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/certificate"
+	"sqsd/cmd/sqsd/internal/certs"
 )
 
 // cert is the command "sqsd cert".
@@ -27,7 +27,7 @@ func certNode() *cobra.Command {
 		Long: `Makes the directory DIR/NAME with all that a node needs: copy it there. It is good for two years.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			made, err := certificate.NewNode(args[0], hosts, time.Now())
+			made, err := certs.NewNode(args[0], hosts, time.Now())
 			if err == nil {
 				fmt.Fprintf(cmd.OutOrStdout(), "copy %s to the node, for --peer-certs\n", made)
 			}
@@ -45,7 +45,7 @@ func certAuthority() *cobra.Command {
 		Long: `Makes the authority that makes certificates, which is good for ten years. Keep DIR/ca.key where no node is.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := certificate.NewAuthority(args[0], time.Now())
+			err := certs.NewAuthority(args[0], time.Now())
 			if err == nil {
 				fmt.Fprintf(cmd.OutOrStdout(), "keep %s safe: whoever has its ca.key can make nodes\n", args[0])
 			}

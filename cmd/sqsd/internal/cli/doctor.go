@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/doctor"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
 )
 
 // Found is the exit code of a command that has found something wrong, and has said what.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sqsd/cmd/sqsd/internal/value"
+	"sqsd/cmd/sqsd/internal/config/value"
 )
 
 // duration is a flag that is read as durations are everywhere.

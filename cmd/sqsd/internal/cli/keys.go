@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/users"
+	"sqsd/cmd/sqsd/internal/auth/users"
 )
 
 // key is the command "sqsd key".

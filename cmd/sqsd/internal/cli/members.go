@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cluster"
-	"sqsd/cmd/sqsd/internal/members"
+	"sqsd/cmd/sqsd/internal/cluster/membership"
 	"sqsd/node"
 )
 
@@ -25,7 +25,7 @@ func (s *session) members() *cobra.Command {
 		Long: `Lists the nodes, in how many shards each takes part, and which cannot be reached since when. To add a node start it with --join.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var now members.Standing
+			var now membership.Standing
 			if err := s.ask(cmd, "/members", &now); err != nil {
 				return err
 			}
@@ -80,7 +80,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 
 // confirmLoss asks whether a node is to leave the cluster, if it is there.
 func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
-	var now members.Standing
+	var now membership.Standing
 	if err := s.ask(cmd, "/members", &now); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 	lines := bufio.NewScanner(body)
 	for lines.Scan() {
-		var n members.News
+		var n membership.News
 		switch err := json.Unmarshal(lines.Bytes(), &n); {
 		case err != nil:
 			return err
@@ -124,14 +124,14 @@ func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 }
 
 // printMembers shows what a node knows of its cluster.
-func printMembers(w io.Writer, now *members.Standing) {
+func printMembers(w io.Writer, now *membership.Standing) {
 	if now.Cluster == (cluster.ID{}) {
 		fmt.Fprintf(w, "node %d is alone, with %d shards\n", now.Node, now.Shards)
 		return
 	}
 	fmt.Fprintf(w, "cluster %s\nshards  %d\n\n", now.Cluster, now.Shards)
 	zone := func(string) string { return "" }
-	if slices.ContainsFunc(now.Nodes, func(n members.NodeStanding) bool { return n.Zone != "" }) {
+	if slices.ContainsFunc(now.Nodes, func(n membership.NodeStanding) bool { return n.Zone != "" }) {
 		zone = func(name string) string { return "\t" + cmp.Or(name, "-") }
 	}
 	fmt.Fprintf(w, "NODE\tADDRESS%s\tVOTER\tLEARNER\tLEADER\tUNREACHABLE SINCE\n", zone("ZONE"))

@@ -20,10 +20,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sqsd/cmd/sqsd/internal/certificate"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/cluster"
-	"sqsd/cmd/sqsd/internal/operator"
-	"sqsd/cmd/sqsd/internal/value"
+	"sqsd/cmd/sqsd/internal/config/value"
 )
 
 const (
@@ -75,7 +75,7 @@ func (s *session) connect() (*http.Client, error) {
 			if dir == "" {
 				continue
 			}
-			if conn, err := where.DialContext(ctx, "unix", operator.Socket(dir)); err == nil || s.dataDir != "" {
+			if conn, err := where.DialContext(ctx, "unix", admin.Socket(dir)); err == nil || s.dataDir != "" {
 				return conn, err
 			}
 		}
@@ -114,7 +114,7 @@ func (s *session) reach(server *string) (*http.Client, error) {
 		return nil, err
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig, err = certificate.Trust(s.ca, u.Hostname())
+	transport.TLSClientConfig, err = certs.Trust(s.ca, u.Hostname())
 	return &http.Client{Transport: transport}, err
 }
 

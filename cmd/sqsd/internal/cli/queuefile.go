@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/access"
+	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/wire"
 )
@@ -56,15 +56,15 @@ queue is deleted. The file is a list, as "sqsd queue export" writes it, a CloudF
 }
 
 // account finds out whose queues the server has. One without queues does not tell: then it is the usual account, and not known.
-func (s *session) account(ctx context.Context) (account access.Account, known bool, err error) {
-	account = access.Account{ID: wire.DefaultAccount, Region: s.sqs.Options().Region}
+func (s *session) account(ctx context.Context) (account iam.Account, known bool, err error) {
+	account = iam.Account{ID: wire.DefaultAccount, Region: s.sqs.Options().Region}
 	page, err := s.sqs.ListQueues(ctx, &sqs.ListQueuesInput{MaxResults: aws.Int32(1)})
 	if err != nil || len(page.QueueUrls) == 0 {
 		return account, false, err
 	}
 	attributes, err := s.attributes(ctx, page.QueueUrls[0])
 	if region, id, _, ok := wire.ParseARN(attributes["QueueArn"]); ok {
-		account = access.Account{ID: id, Region: region}
+		account = iam.Account{ID: id, Region: region}
 	}
 	return account, true, err
 }

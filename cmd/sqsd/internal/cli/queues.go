@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
-	"sqsd/cmd/sqsd/internal/value"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/operator"
+	"sqsd/cmd/sqsd/internal/admin"
 )
 
 // shards is the command "sqsd shards".
@@ -60,7 +60,7 @@ func (n shardsNow) String() string {
 }
 
 func (s *session) shardsNow(cmd *cobra.Command) (shardsNow, error) {
-	var now operator.Status
+	var now admin.Status
 	err := s.ask(cmd, "/status", &now)
 	return shardsNow{now.Shards, now.ToMove}, err
 }

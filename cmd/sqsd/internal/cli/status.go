@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/doctor"
-	"sqsd/cmd/sqsd/internal/operator"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
 )
 
 // status is the command "sqsd status".
@@ -32,7 +32,7 @@ func (s *session) status() *cobra.Command {
 				found = doctor.Urgent(doctor.Examine(f))
 			}
 			all := struct {
-				operator.Status
+				admin.Status
 				Wrong []doctor.Finding `json:"wrong"`
 			}{f.Status, found}
 			return s.report(cmd, all, found, FoundNow, func(w io.Writer) { printStatus(w, &f.Status, time.Now()) })
@@ -64,7 +64,7 @@ func (s *session) look(cmd *cobra.Command) *doctor.Facts {
 }
 
 // printStatus fits on one screen.
-func printStatus(w io.Writer, now *operator.Status, at time.Time) {
+func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 	if len(now.Nodes) == 0 {
 		return
 	}
@@ -120,7 +120,7 @@ Decoding a call and writing its answer are not in it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{"every": {strconv.Itoa(int(every))}, "for": {long.String()}}
-			var ways []operator.Way
+			var ways []admin.Way
 			if err := s.ask(cmd, "/trace?"+query.Encode(), &ways); err != nil {
 				return err
 			}
@@ -133,14 +133,14 @@ Decoding a call and writing its answer are not in it.`,
 	return cmd
 }
 
-func printWays(w io.Writer, ways []operator.Way) {
+func printWays(w io.Writer, ways []admin.Way) {
 	if len(ways) == 0 {
 		fmt.Fprintln(w, "No call came.")
 		return
 	}
 	fmt.Fprintln(w, "ACTION\tCALLS\tMEDIAN\tP99\tSHARE")
 	for _, way := range ways {
-		row := func(name string, s operator.Span) {
+		row := func(name string, s admin.Span) {
 			fmt.Fprintf(w, "%s\t%d\t%.2f ms\t%.2f ms\t%.0f %%\n", name, s.Calls, 1000*s.Median, 1000*s.P99, 100*s.Sum/max(way.Whole.Sum, 1e-9))
 		}
 		row(way.Action, way.Whole)

@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/access"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/cmd/sqsd/internal/gate"
-	"sqsd/cmd/sqsd/internal/operator"
-	"sqsd/cmd/sqsd/internal/users"
 )
 
 // user is the command "sqsd user".
@@ -50,7 +50,7 @@ func (s *session) setPolicies() *cobra.Command {
 			c := users.Change{Do: "SetPolicies", User: args[0]}
 			for _, name := range args[1:] {
 				p := users.Policy{Name: filepath.Base(name)}
-				if _, ready := access.ReadyMade(name); !ready {
+				if _, ready := iam.ReadyMade(name); !ready {
 					var err error
 					if p.Text, err = text.ReadFile(name, maxPolicy); err != nil {
 						return fmt.Errorf("policy %s is not ready-made, and cannot be read: %w", name, err)
@@ -70,7 +70,7 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 	if err != nil {
 		return err
 	}
-	var now operator.Users
+	var now admin.Users
 	resp, err := s.change(cmd, "/users", bytes.NewReader(body), "sqsd user list and sqsd key list show what there is")
 	if err := read(resp, err, &now); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 }
 
 // checkInForce fails if shards still have the users of before.
-func checkInForce(cmd *cobra.Command, now *operator.Users) error {
+func checkInForce(cmd *cobra.Command, now *admin.Users) error {
 	if now.Open {
 		fmt.Fprintln(cmd.ErrOrStderr(), "This node serves everybody: with --access enforce or --credentials it wants signed requests.")
 	}
@@ -118,7 +118,7 @@ func (s *session) listUsers() *cobra.Command {
 
 // showUsers prints the users as JSON, or by text.
 func (s *session) showUsers(cmd *cobra.Command, text func(io.Writer, []*users.User)) error {
-	var now operator.Users
+	var now admin.Users
 	if err := s.ask(cmd, "/users", &now); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (s *session) showUsers(cmd *cobra.Command, text func(io.Writer, []*users.Us
 // userFile is what a file of users has.
 type userFile struct {
 	Warning string `json:"warning"`
-	operator.Users
+	admin.Users
 }
 
 // All users of a cluster have a MiB together with their policies, without the spaces that a file of them has.
@@ -146,13 +146,13 @@ func (s *session) exportUsers() *cobra.Command {
 		Long: `Saves all users with policies and keys to a file for sqsd user import. Whoever reads the file can call as they do. A node that
 has lost the majority of its cluster still knows them.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var now operator.Users
+			var now admin.Users
 			if err := s.ask(cmd, "/users/secrets", &now); err != nil {
 				return err
 			}
 			err := datadir.WriteFile(args[0], 0o600, func(w io.Writer) error {
 				return json.MarshalWrite(w, userFile{"whoever reads this file can call as these users: it has their secret keys",
-					operator.Users{All: now.All}},
+					admin.Users{All: now.All}},
 					jsontext.Multiline(true))
 			})
 			if err != nil {
@@ -204,7 +204,7 @@ Without --key it is one that nobody has signed.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{"key": {key}, "action": {action}, "queue": {queue}, "from": {from}, "tls": {strconv.FormatBool(tls)}}
-			var found gate.Explanation
+			var found auth.Explanation
 			if err := s.ask(cmd, "/access?"+query.Encode(), &found); err != nil {
 				return err
 			}
@@ -214,7 +214,7 @@ Without --key it is one that nobody has signed.`,
 					word = "allowed"
 				}
 				fmt.Fprintf(w, "%s: %s\n", word, found.Reason)
-				if found.Access != gate.Enforce {
+				if found.Access != auth.Enforce {
 					fmt.Fprintf(w, "but the node does not enforce policies: --access is %s\n", found.Access)
 				}
 			})

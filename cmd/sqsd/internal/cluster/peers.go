@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sqsd/cmd/sqsd/internal/value"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsd/cmd/sqsd/internal/pulse"
+	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
 )
 
@@ -104,7 +104,7 @@ func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(nod
 		if s.Free() > 2*s.reserve+much {
 			wait = calmInterval
 		}
-		if !pulse.Wait(ctx, wait) {
+		if !ticker.Wait(ctx, wait) {
 			return
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/peer"
+	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
@@ -45,7 +45,7 @@ type Disk interface {
 // Sender sends frames to other nodes. It is unreliable and never waits.
 type Sender interface {
 	// The bodies of the frames are the sender's from then on, the slice is not.
-	Send(to node.NodeID, frames []peer.Frame)
+	Send(to node.NodeID, frames []transport.Frame)
 }
 
 // Host runs the replicas of one node.
@@ -137,7 +137,7 @@ func (h *Host) AddShards(founders [][]node.NodeID) error {
 }
 
 // Deliver hands in frames from a peer. Frames for shards that do not exist are dropped.
-func (h *Host) Deliver(from node.NodeID, frames []peer.Frame) {
+func (h *Host) Deliver(from node.NodeID, frames []transport.Frame) {
 	for _, l := range h.loops {
 		l.deliver(from, frames, h.members())
 	}
@@ -314,10 +314,10 @@ type network struct {
 
 func (n network) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 	if to == n.h.cfg.Replica.Node {
-		n.h.Deliver(to, []peer.Frame{{Shard: shard, Body: frame}})
+		n.h.Deliver(to, []transport.Frame{{Shard: shard, Body: frame}})
 		return
 	}
-	n.l.send(to, peer.Frame{Shard: shard, Body: frame})
+	n.l.send(to, transport.Frame{Shard: shard, Body: frame})
 }
 
 // reports takes what replicas have to say.

@@ -17,7 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"sqsd/cmd/sqsd/internal/peer"
+	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
@@ -30,7 +30,7 @@ const patience = 20 * time.Second
 // nowhere loses all frames.
 type nowhere struct{}
 
-func (nowhere) Send(node.NodeID, []peer.Frame) {}
+func (nowhere) Send(node.NodeID, []transport.Frame) {}
 
 // testNode is a node alone, with a disk in memory that can be made to fail.
 type testNode struct {
@@ -264,7 +264,7 @@ func TestAFloodOfFramesIsBounded(t *testing.T) {
 	l := newLoop(time.Now(), nowhere{}) // not running: nothing takes from the inbox
 	m := &member{loop: l}
 	const size = 1 << 20
-	frame := []peer.Frame{{Body: make([]byte, size)}}
+	frame := []transport.Frame{{Body: make([]byte, size)}}
 	for range 100 {
 		l.deliver(2, frame, []*member{m})
 	}

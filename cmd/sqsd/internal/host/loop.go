@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/peer"
+	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
 	"sqsd/wire"
 )
@@ -46,7 +46,7 @@ type member struct {
 // outgoing are the frames to one peer.
 type outgoing struct {
 	to     node.NodeID
-	frames []peer.Frame
+	frames []transport.Frame
 }
 
 // event is one thing that happens to a member; exactly one of its kinds is set.
@@ -78,7 +78,7 @@ func (l *loop) post(e event) {
 }
 
 // deliver adds those of the frames whose shards live here.
-func (l *loop) deliver(from node.NodeID, frames []peer.Frame, members []*member) {
+func (l *loop) deliver(from node.NodeID, frames []transport.Frame, members []*member) {
 	added := false
 	l.mu.Lock()
 	for _, f := range frames {
@@ -147,14 +147,14 @@ func (l *loop) run(failed <-chan struct{}, broken func(m *member, p any, stack [
 }
 
 // send keeps a frame until flush, so that a peer gets all frames of one turn in one piece.
-func (l *loop) send(to node.NodeID, f peer.Frame) {
+func (l *loop) send(to node.NodeID, f transport.Frame) {
 	for i := range l.outgoing {
 		if o := &l.outgoing[i]; o.to == to {
 			o.frames = append(o.frames, f)
 			return
 		}
 	}
-	l.outgoing = append(l.outgoing, outgoing{to, []peer.Frame{f}})
+	l.outgoing = append(l.outgoing, outgoing{to, []transport.Frame{f}})
 }
 
 func (l *loop) flush() {

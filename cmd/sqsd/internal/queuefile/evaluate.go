@@ -5,7 +5,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"sqsd/cmd/sqsd/internal/value"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/access"
+	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/wire"
 )
 
@@ -34,7 +34,7 @@ type File struct {
 }
 
 // Read reads a file for the queues of an account.
-func Read(name string, account access.Account) (*File, error) {
+func Read(name string, account iam.Account) (*File, error) {
 	content, err := text.ReadFile(name, maxBytes)
 	if err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func Read(name string, account access.Account) (*File, error) {
 	return parse(name, content, account)
 }
 
-func parse(name, content string, account access.Account) (_ *File, err error) {
+func parse(name, content string, account iam.Account) (_ *File, err error) {
 	r := &reader{account: account, lines: map[string]int{}}
 	content = text.LineEnds(content)
 	for i, r := range content {
@@ -70,7 +70,7 @@ func parse(name, content string, account access.Account) (_ *File, err error) {
 // reader reads one file.
 type reader struct {
 	File
-	account access.Account
+	account iam.Account
 	lines   map[string]int // where each queue is
 }
 

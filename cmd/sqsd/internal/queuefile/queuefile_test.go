@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/access"
+	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/wire"
 )
 
@@ -18,7 +18,7 @@ func read(t *testing.T, name, content string) (queues, notes string, err error) 
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f, err := Read(path, access.Account{ID: "123456789012", Region: "eu-west-1"})
+	f, err := Read(path, iam.Account{ID: "123456789012", Region: "eu-west-1"})
 	if err != nil {
 		return "", "", fmt.Errorf("%s", strings.TrimPrefix(err.Error(), path+": "))
 	}
@@ -131,7 +131,7 @@ func FuzzRead(f *testing.F) {
 	f.Add("a.conf", "queues { a { delay = 1 s, tags { a = \"\"\"b\"\"\" } } }")
 	f.Add("a.yaml", "Resources: {Q: {Type: AWS::SQS::Queue, Properties: {QueueName: !Join ['-', [a, !Ref AWS::Region]]}}}")
 	f.Fuzz(func(t *testing.T, name, content string) {
-		file, err := parse(name, content, access.Account{ID: "123456789012", Region: "eu-west-1"})
+		file, err := parse(name, content, iam.Account{ID: "123456789012", Region: "eu-west-1"})
 		if err != nil {
 			return
 		}

@@ -4,18 +4,18 @@ import (
 	"context"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/gate"
+	"sqsd/cmd/sqsd/internal/auth"
 )
 
 // accessText says first what many would otherwise only believe.
-var accessText = map[gate.Mode]string{
-	gate.Off:     "policies are not enforced: whoever may call may do everything",
-	gate.Log:     "policies are not enforced: calls that they deny are noted in the audit log",
-	gate.Enforce: "policies are enforced",
+var accessText = map[auth.Mode]string{
+	auth.Off:     "policies are not enforced: whoever may call may do everything",
+	auth.Log:     "policies are not enforced: calls that they deny are noted in the audit log",
+	auth.Enforce: "policies are enforced",
 }
 
 // Signed says that requests must be signed.
-func (c *Config) Signed() bool { return c.Credentials != "" || c.Access != gate.Off }
+func (c *Config) Signed() bool { return c.Credentials != "" || c.Access != auth.Off }
 
 // compareAccess warns if this node serves everybody and another one of its cluster does not. It waits until one has answered.
 func (v *Server) compareAccess(ctx context.Context) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/operator"
-	"sqsd/cmd/sqsd/internal/pulse"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
 )
 
@@ -22,7 +22,7 @@ const crowdedPause = 5 * time.Second
 
 // leaveCrowdedDisk has this node begin anew when that helps it to come back.
 func (v *Server) leaveCrowdedDisk(ctx context.Context) {
-	for crowded := v.isCrowded(); pulse.Wait(ctx, crowdedPause); {
+	for crowded := v.isCrowded(); ticker.Wait(ctx, crowdedPause); {
 		was := crowded
 		if crowded = v.isCrowded(); !was || !crowded {
 			continue
@@ -52,7 +52,7 @@ type room struct{ state, free, reserve uint64 }
 
 // fitsOnlyInPlace says whether what most others have fits on the disk of a node in place of its own state, and not beside it: the disk may
 // have got room since it was seen to be full. The size is guessed from the number of messages.
-func (r room) fitsOnlyInPlace(self node.NodeID, nodes []operator.NodeStatus) bool {
+func (r room) fitsOnlyInPlace(self node.NodeID, nodes []admin.NodeStatus) bool {
 	own, most, roomy := 0, 0, 0
 	for _, n := range nodes {
 		switch {

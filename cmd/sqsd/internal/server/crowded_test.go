@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/operator"
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
 )
 
@@ -25,13 +25,13 @@ func TestANodeBeginsAnewOnlyIfThatMakesRoomForWhatTheOthersHave(t *testing.T) {
 		{"others fill the disk", room{state: 1, free: 4, reserve: 10}, [3]int{9, 0, 0}, false},
 		{"the others are of a release that does not say", full, [3]int{9, unknown, unknown}, false},
 	} {
-		var nodes []operator.NodeStatus
+		var nodes []admin.NodeStatus
 		for i, n := range c.messages {
-			r := &operator.Report{}
+			r := &admin.Report{}
 			if n != unknown {
 				r.Messages = &n
 			}
-			nodes = append(nodes, operator.NodeStatus{ID: node.NodeID(i + 1), Report: r})
+			nodes = append(nodes, admin.NodeStatus{ID: node.NodeID(i + 1), Report: r})
 		}
 		if got := c.room.fitsOnlyInPlace(1, nodes); got != c.want {
 			t.Errorf("%s: fits: %t, want %t", c.name, got, c.want)

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/damage"
+	"sqsd/cmd/sqsd/internal/datadir/repair"
 	"sqsd/node"
 	"sqsd/node/disk"
 )
@@ -28,7 +28,7 @@ const (
 func (v *Server) startMending(reason error) error {
 	v.logger.Error("the state is damaged: what cannot be read will be set aside", "reason", reason)
 	v.abandon()
-	if err := damage.Report(v.cfg.DataDir, reason); err != nil {
+	if err := repair.Report(v.cfg.DataDir, reason); err != nil {
 		return v.advise(errors.Join(reason, err))
 	}
 	if v.mended != nil && time.Since(v.started) < mendInterval {
@@ -65,7 +65,7 @@ func (v *Server) abandon() {
 func (v *Server) mend() error {
 	c := node.DefaultConfig()
 	c.Node, c.Shards, c.Format, c.Account, c.Region = v.dir.Node, v.dir.Shards, v.cfg.MaxFormat, v.cfg.SQS.Account, v.cfg.SQS.Region
-	r, err := damage.Mend(v.cfg.DataDir, c, v.space.Free())
+	r, err := repair.Mend(v.cfg.DataDir, c, v.space.Free())
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotMended, err)
 	}

@@ -9,25 +9,25 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/system"
-	"sqsd/cmd/sqsd/internal/certificate"
-	"sqsd/cmd/sqsd/internal/endpoint"
-	"sqsd/cmd/sqsd/internal/gate"
-	"sqsd/cmd/sqsd/internal/limit"
-	"sqsd/cmd/sqsd/internal/operator"
-	"sqsd/cmd/sqsd/internal/seal"
-	"sqsd/cmd/sqsd/internal/systemd"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/api"
+	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/encrypt"
+	"sqsd/cmd/sqsd/internal/server/systemd"
 	"sqsd/wire"
 )
 
 // openCertificates reads those that the settings name.
 func (v *Server) openCertificates(ctx context.Context) (err error) {
 	if v.cfg.TLSCert != "" {
-		if v.tls, err = certificate.Open(ctx, v.cfg.TLSCert, v.cfg.TLSKey, v.logger); err != nil {
+		if v.tls, err = certs.Open(ctx, v.cfg.TLSCert, v.cfg.TLSKey, v.logger); err != nil {
 			return fmt.Errorf("--tls-cert: %w", err)
 		}
 	}
 	if v.cfg.PeerCerts != "" {
-		if v.peerTLS, err = certificate.OpenNode(ctx, v.cfg.PeerCerts, v.logger); err != nil {
+		if v.peerTLS, err = certs.OpenNode(ctx, v.cfg.PeerCerts, v.logger); err != nil {
 			return fmt.Errorf("--peer-certs: %w", err)
 		}
 	}
@@ -40,13 +40,13 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 		return err
 	}
 	sqs := v.cfg.SQS
-	sqs.Policies = v.cfg.Access != gate.Off
+	sqs.Policies = v.cfg.Access != auth.Off
 	if v.cfg.Credentials != "" {
 		if err := v.users.OpenFile(ctx, v.cfg.Credentials); err != nil {
 			return fmt.Errorf("--credentials: %w", err)
 		}
 	}
-	if v.seals, err = seal.Open(ctx, v.cfg.SealKeys, v.logger); err != nil {
+	if v.seals, err = encrypt.Open(ctx, v.cfg.SealKeys, v.logger); err != nil {
 		return fmt.Errorf("--seal-keys: %w", err)
 	}
 	if v.cfg.Signed() {
@@ -55,10 +55,10 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	v.endpoint = endpoint.New(endpoint.Config{
+	v.endpoint = api.New(api.Config{
 		SQS: sqs, Audit: v.audit.Call, TrustForwarded: v.cfg.TrustForwarded, WebOrigins: v.cfg.WebOrigins,
 		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls,
-		Trusts: (&operator.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.operator.Metrics(), Logger: v.logger,
+		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.operator.Metrics(), Logger: v.logger,
 	})
 	if v.listener = systemd.Kept(v.cfg.Listen); v.listener == nil {
 		if v.listener, err = listen("--listen", v.cfg.Listen); err != nil {
@@ -110,7 +110,7 @@ func (v *Server) openAdminPort() error {
 // openSocket makes the socket in the data directory. The queues are served without it as well.
 func (v *Server) openSocket() {
 	var err error
-	if v.socket, err = operator.ListenAtSocket(v.cfg.DataDir); err != nil {
+	if v.socket, err = admin.ListenAtSocket(v.cfg.DataDir); err != nil {
 		v.logger.Warn("sqsd members cannot ask this server, nor sqsd user if requests must be signed: it has no socket in the data directory; "+
 			"the path of one has at most about 100 bytes", "error", err)
 	}

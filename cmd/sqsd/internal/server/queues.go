@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/access"
+	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/wire"
 )
@@ -32,7 +32,7 @@ func readQueues(cfg *Config, logger *slog.Logger) (*queuefile.File, error) {
 	if cfg.Queues == "" {
 		return &queuefile.File{}, nil
 	}
-	file, err := queuefile.Read(cfg.Queues, access.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region})
+	file, err := queuefile.Read(cfg.Queues, iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region})
 	if err != nil {
 		return nil, fmt.Errorf("--queues: %w", err)
 	}

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/cluster/membership"
 	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/cmd/sqsd/internal/members"
 	"sqsd/node"
 )
 
@@ -65,7 +65,7 @@ func (v *Server) join(ctx context.Context, of cluster.ID) (datadir.Marker, error
 			was = append(was, id)
 		}
 	}
-	got, err := members.Apply(ctx, v.peerTLS, others, members.Application{
+	got, err := membership.Apply(ctx, v.peerTLS, others, membership.Application{
 		Address: v.cfg.Address, Cluster: of, Account: v.cfg.SQS.Account, Region: v.cfg.SQS.Region, Shards: v.cfg.Shards, Was: was,
 	}, v.logger)
 	return datadir.Marker{Node: got.Node, Shards: got.Shards, Cluster: got.Cluster, Peers: got.Peers, Was: was, Before: got.Before}, err

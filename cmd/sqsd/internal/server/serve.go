@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/pulse"
+	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
 )
 
@@ -142,7 +142,7 @@ func (v *Server) makeRoom(ctx context.Context) {
 				return // the node stops, or the store has failed and says so itself
 			}
 		}
-		if !pulse.Wait(ctx, time.Second+(5*time.Since(start)).Round(time.Second)) {
+		if !ticker.Wait(ctx, time.Second+(5*time.Since(start)).Round(time.Second)) {
 			return
 		}
 	}

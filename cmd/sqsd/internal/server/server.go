@@ -13,23 +13,23 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/access"
-	"sqsd/cmd/sqsd/internal/audit"
-	"sqsd/cmd/sqsd/internal/certificate"
-	"sqsd/cmd/sqsd/internal/chaos"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/admin/console"
+	"sqsd/cmd/sqsd/internal/api"
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/auth/audit"
+	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/cluster"
-	"sqsd/cmd/sqsd/internal/console"
-	"sqsd/cmd/sqsd/internal/damage"
+	"sqsd/cmd/sqsd/internal/cluster/gather"
+	"sqsd/cmd/sqsd/internal/cluster/membership"
+	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/cmd/sqsd/internal/endpoint"
-	"sqsd/cmd/sqsd/internal/gate"
+	"sqsd/cmd/sqsd/internal/datadir/repair"
+	"sqsd/cmd/sqsd/internal/encrypt"
 	"sqsd/cmd/sqsd/internal/host"
-	"sqsd/cmd/sqsd/internal/members"
-	"sqsd/cmd/sqsd/internal/operator"
-	"sqsd/cmd/sqsd/internal/peer"
-	"sqsd/cmd/sqsd/internal/seal"
-	"sqsd/cmd/sqsd/internal/survey"
-	"sqsd/cmd/sqsd/internal/users"
+	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/node"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/wire"
@@ -49,7 +49,7 @@ type Config struct {
 	TLSKey         string      // file with its key
 	PeerCerts      string      // directory with what nodes show each other; empty if the network between them is private
 	Credentials    string      // file; empty if nothing says who calls
-	Access         gate.Mode   // what policies are for
+	Access         auth.Mode   // what policies are for
 	SealKeys       string      // file; empty if messages are not encrypted
 	Queues         string      // file with queues that are made if they are missing; empty if there is none
 	OpenAccess     bool        // also for those who are not on this machine
@@ -74,17 +74,17 @@ type Server struct {
 	cfg       Config
 	logger    *slog.Logger
 	users     *users.Register
-	seals     *seal.Keys
-	tls       *certificate.Pair // what clients and operators see; nil for plain HTTP
-	peerTLS   *certificate.Pair // what other nodes see; nil if the network between them is private
-	policies  *access.Cache
-	gate      *gate.Gate
+	seals     *encrypt.Keys
+	tls       *certs.Pair // what clients and operators see; nil for plain HTTP
+	peerTLS   *certs.Pair // what other nodes see; nil if the network between them is private
+	policies  *iam.Cache
+	gate      *auth.Gate
 	listener  net.Listener
 	adminPort net.Listener // nil if there is none
 	peerPort  net.Listener // nil if the node is alone
 	socket    net.Listener // in the data directory, for operators; nil if it cannot be there
-	endpoint  *endpoint.Endpoint
-	operator  *operator.Operator
+	endpoint  *api.Endpoint
+	operator  *admin.Operator
 	audit     *audit.Log
 	console   *console.Console // nil if there is none
 	dir       *datadir.Dir
@@ -92,13 +92,13 @@ type Server struct {
 	sizes     sizes
 	disk      *pebbledisk.Disk
 	identity  *host.Identity
-	peers     *peer.Transport
+	peers     *transport.Transport
 	host      *host.Host
-	survey    *survey.Survey
-	members   *members.Reconciler
+	survey    *gather.Survey
+	members   *membership.Reconciler
 	started   time.Time
 	queues    firstQueues
-	mended    *damage.Reported // what was found in the state that this start has made anew, or nil
+	mended    *repair.Reported // what was found in the state that this start has made anew, or nil
 	failed    chan error       // the first failure of disk or replica
 }
 
@@ -106,8 +106,8 @@ type Server struct {
 // ends. What Start has opened it closes again on an error, except after a failure of the disk, when the process ends anyway.
 func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error) {
 	v := &Server{
-		cfg: cfg, logger: logger, operator: operator.New(logger), audit: audit.New(logger), started: time.Now(),
-		policies: access.NewCache(access.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}), failed: make(chan error, 1),
+		cfg: cfg, logger: logger, operator: admin.New(logger), audit: audit.New(logger), started: time.Now(),
+		policies: iam.NewCache(iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}), failed: make(chan error, 1),
 	}
 	var err error
 	if v.queues.file, err = readQueues(&cfg, logger); err != nil {
@@ -194,16 +194,16 @@ func (v *Server) openIdentity() (err error) {
 
 // openReplicas opens the replicas and what connects them with those of other nodes.
 func (v *Server) openReplicas() (err error) {
-	v.peers = peer.New(peer.Config{
+	v.peers = transport.New(transport.Config{
 		Cluster: v.dir.Cluster, Self: v.dir.Node, Address: v.cfg.Address, Hints: v.hints(), Identity: v.identity,
 		Certificate: v.peerTLS,
-		Deliver: func(from node.NodeID, frames []peer.Frame) {
+		Deliver: func(from node.NodeID, frames []transport.Frame) {
 			v.members.Deliver(from, frames)
 			v.host.Deliver(from, frames)
 		},
 		Answer: func(ctx context.Context, question []byte) []byte {
 			switch string(question) {
-			case operator.Question:
+			case admin.Question:
 				return v.operator.Answer()
 			case users.UsesQuestion:
 				return v.users.AnswerUses()
@@ -224,22 +224,22 @@ func (v *Server) openReplicas() (err error) {
 	if err != nil {
 		return err
 	}
-	v.survey = survey.New(v.dir.Node, v.host, v.peers)
+	v.survey = gather.New(v.dir.Node, v.host, v.peers)
 	v.users.Open(v.host)
-	v.gate = gate.New(gate.Config{
+	v.gate = auth.New(auth.Config{
 		Mode: v.cfg.Access, Policies: v.policies, Users: v.users, Unsigned: !v.cfg.Signed(),
-		Backend: &seal.Backend{Backend: v.host, Keys: v.seals}, Audit: v.audit,
+		Backend: &encrypt.Backend{Backend: v.host, Keys: v.seals}, Audit: v.audit,
 	})
-	v.members = members.New(members.Config{
+	v.members = membership.New(membership.Config{
 		Self: v.dir.Node, Cluster: v.dir.Cluster, Shards: v.dir.Shards, Account: v.cfg.SQS.Account, Region: v.cfg.SQS.Region,
 		Address: v.cfg.Address, Zone: v.cfg.Zone, Wanted: v.cfg.Replicas, ReplaceAfter: v.cfg.ReplaceAfter,
 		Missing: v.identity.Missing, Members: v.survey.Members, Replicas: v.host, Network: v.peers, Audit: v.audit, Logger: v.logger,
 	})
-	n := operator.Node{
+	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
 		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Host: v.host, Survey: v.survey, Gate: v.gate, Users: v.users,
 		Peers: v.peers, Members: v.members, Space: v.space, DataSize: v.disk.Size, Audit: v.audit, Seals: v.seals,
-		Certificates: []*certificate.Pair{v.tls, v.peerTLS},
+		Certificates: []*certs.Pair{v.tls, v.peerTLS},
 	}
 	v.operator.Open(n)
 	v.openConsole(n)
@@ -261,7 +261,7 @@ func (v *Server) askForUses(ctx context.Context) (answers [][]byte) {
 }
 
 // openConsole adds the console to what operators have, unless it is not wanted.
-func (v *Server) openConsole(n operator.Node) {
+func (v *Server) openConsole(n admin.Node) {
 	if v.adminPort == nil || v.cfg.Console == console.None {
 		return
 	}
@@ -287,7 +287,7 @@ func (v *Server) replicaConfig() node.Config {
 	c.Known = func() []node.NodeID { return v.peers.Peers().IDs() }
 	c.Format = v.cfg.MaxFormat
 	c.Account, c.Region = v.cfg.SQS.Account, v.cfg.SQS.Region
-	c.Users, c.Judge = v.users.Take, gate.Judge(v.policies, v.users)
+	c.Users, c.Judge = v.users.Take, auth.Judge(v.policies, v.users)
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
 	c.CheckpointBytes, c.KeepBytes = v.sizes.checkpoint, v.sizes.keep

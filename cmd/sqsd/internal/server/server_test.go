@@ -5,13 +5,13 @@ import (
 	"log/slog"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/gate"
+	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node"
 )
 
 func TestAFailureEndsTheServer(t *testing.T) {
 	v, err := Start(t.Context(), Config{
-		DataDir: t.TempDir(), Listen: "127.0.0.1:0", MaxConnections: 1, MaxFormat: node.NewestFormat, Access: gate.Off,
+		DataDir: t.TempDir(), Listen: "127.0.0.1:0", MaxConnections: 1, MaxFormat: node.NewestFormat, Access: auth.Off,
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

@@ -12,10 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"sqsd/cmd/sqsd/internal/certificate"
-	"sqsd/cmd/sqsd/internal/endpoint"
-	"sqsd/cmd/sqsd/internal/limit"
-	"sqsd/cmd/sqsd/internal/operator"
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/api"
+	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/testserver"
 	"sqsd/wire"
 )
@@ -26,7 +26,7 @@ type TestServer struct {
 	url       string
 	logger    *slog.Logger
 	queues    *testserver.Server
-	endpoint  *endpoint.Endpoint
+	endpoint  *api.Endpoint
 	listener  net.Listener
 	adminPort net.Listener // for health checks; nil if the settings name none
 }
@@ -34,11 +34,11 @@ type TestServer struct {
 // StartTest starts a server for tests, up to the point where it takes connections.
 func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestServer, err error) {
 	v = &TestServer{cfg: cfg, logger: logger}
-	var tls *certificate.Pair
+	var tls *certs.Pair
 	scheme := "http://"
 	if cfg.TLSCert != "" {
 		scheme = "https://"
-		if tls, err = certificate.Open(ctx, cfg.TLSCert, cfg.TLSKey, logger); err != nil {
+		if tls, err = certs.Open(ctx, cfg.TLSCert, cfg.TLSKey, logger); err != nil {
 			return nil, fmt.Errorf("--tls-cert: %w", err)
 		}
 	}
@@ -51,9 +51,9 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	if cfg.Chaos != nil {
 		v.queues.Misbehave(*cfg.Chaos)
 	}
-	v.endpoint = endpoint.New(endpoint.Config{
+	v.endpoint = api.New(api.Config{
 		SQS: cfg.SQS, TrustForwarded: cfg.TrustForwarded, WebOrigins: cfg.WebOrigins, MaxConnections: cfg.MaxConnections, Certificate: tls,
-		Trusts: (&operator.Node{OpenAccess: cfg.OpenAccess}).Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
+		Trusts: (&admin.Node{OpenAccess: cfg.OpenAccess}).Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
 		Audit:       func(*http.Request, *wire.Observed) {}, // who made a queue does not matter here
 		ControlPath: testserver.ControlPath, Control: v.queues.Control(),
 	})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/chaos"
+	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/wire"
 )
 

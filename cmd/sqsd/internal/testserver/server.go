@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/chaos"
+	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/node"
 	"sqsd/wire"
 )

@@ -1,0 +1,76 @@
+package lint
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// mayImport says which directories of the repository a package may import, by the longest prefix of its own.
+var mayImport = map[string][]string{
+	"wire":                       {},
+	"cmd/sqsd/internal/auth/iam": {"wire"},
+	"model":                      {"wire"},
+	"node":                       {"wire", "node"},
+	"node/disk":                  {},
+	"node/disk/disktest":         {"node/disk"},
+	"node/disk/memdisk":          {"node/disk"},
+	"node/disk/pebbledisk":       {"node/disk"},
+	"sim":                        {"wire", "model", "node", "sim"},
+	"jepsen":                     {"wire", "model", "node", "sim/mutants", "jepsen"},
+	"cmd/internal":               {},
+	"cmd/sqsd":                   {"wire", "node", "cmd/sqsd", "cmd/internal"},
+	"cmd/sqssim":                 {"wire", "model", "node", "sim", "cmd/sqssim", "cmd/internal"},
+	"cmd/sqsbench":               {"wire", "cmd/sqsbench", "cmd/internal"},
+}
+
+func TestArrowsGoUpOnly(t *testing.T) {
+	all := list(t, "./...")
+	checked := 0
+	for _, p := range all { // order: only the order of messages
+		if !p.own() {
+			continue
+		}
+		checked++
+		allowed, known := rule(p)
+		if !known {
+			t.Errorf("%s has no place in the house: add it to the list of arrows", p.ImportPath)
+			continue
+		}
+		for _, path := range p.Imports {
+			if i := all[path]; i != nil && i.own() && !i.inside(allowed...) {
+				t.Errorf("%s imports %s, but may only import %v", p.ImportPath, path, allowed)
+			}
+		}
+	}
+	if checked < 5 {
+		t.Errorf("only %d packages were found to check", checked)
+	}
+}
+
+// rule is the entry of mayImport that applies to a package.
+func rule(p *goPackage) (allowed []string, known bool) {
+	for dir := strings.TrimPrefix(p.ImportPath, "sqsd/"); ; {
+		if allowed, known = mayImport[dir]; known {
+			return allowed, true
+		}
+		i := strings.LastIndexByte(dir, '/')
+		if i < 0 {
+			return nil, false
+		}
+		dir = dir[:i]
+	}
+}
+
+// Whoever tests with sqsdtest has these in his build.
+func TestTheServerInTestsNeedsFewModules(t *testing.T) {
+	few := []string{
+		"github.com/aws/aws-sdk-go-v2", "github.com/aws/smithy-go", "github.com/go-json-experiment/json", "github.com/tidwall/btree",
+		"go.etcd.io/raft/v3", "google.golang.org/protobuf",
+	}
+	for _, p := range list(t, "-deps", "./cmd/sqsd/sqsdtest") { // order: only the order of messages
+		if p.Module != nil && !p.own() && !slices.Contains(few, p.Module.Path) {
+			t.Errorf("sqsdtest needs %s, and may only need %v", p.ImportPath, few)
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package console
+
+import (
+	"context"
+	"net/http"
+
+	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// Rights are what somebody may do in the console, as far as policies allow it.
+type Rights int
+
+// The rights, each with those before it.
+const (
+	None Rights = iota
+	Look
+	Change
+	// Own is the right to change the cluster and its users. Those have it who may change something and have no policies, whether these are
+	// enforced or not: what they do stays when they are.
+	Own
+)
+
+// caller is who asks, and what they may do.
+type caller struct {
+	wire.Caller        // with the access key that they have logged in with; empty if access is open
+	Name        string // of the user who has that key
+	Rights      Rights
+}
+
+// Owns says whether the caller may change the cluster and its users.
+func (c caller) Owns() bool { return c.Rights >= Own }
+
+// caller finds out who asks. Without credentials those on the node's own machine may do everything, and others nothing, unless access
+// is open.
+func (c *Console) caller(r *http.Request) caller {
+	var by wire.Caller
+	if c.cfg.Unsigned {
+		if !c.cfg.Trusts(r) {
+			return caller{}
+		}
+	} else {
+		key, ok := c.sessions.find(r)
+		if !ok {
+			return caller{}
+		}
+		by = wire.Caller{Identity: key, Access: wire.NewAccess(r)}
+	}
+	name := c.cfg.Users.User(by.Identity).Name()
+	if c.cfg.Rights == Change && c.cfg.Gate.Owns(&by) {
+		return caller{by, name, Own}
+	}
+	return caller{by, name, c.cfg.Rights}
+}
+
+// may says whether the console is for such requests of the caller. Policies are asked when they are carried out.
+func (c caller) may(req wire.Request) bool {
+	return c.Rights >= Change || c.Rights >= Look && queue.Reads(req)
+}
+
+// rights say whether the caller may do something to a queue, so that pages show what they may do.
+type rights func(action, queueName string) bool
+
+// rightsFor are the caller's rights. They are exact for the queue that has the policy; for others, the caller's own policies count.
+func (v *visit) rightsFor(queueName, policy string) rights {
+	return func(action, name string) bool {
+		if req, _ := wire.NewRequest(action); !v.caller.may(req) {
+			return false
+		}
+		if !v.cfg.Gate.Binds(&v.caller.Caller) {
+			return true
+		}
+		text := ""
+		if name == queueName {
+			text = policy
+		}
+		for _, need := range iam.NeedsFor(action, name) {
+			if !v.cfg.Gate.Decide(&v.caller.Caller, need, text).Allowed() {
+				return false
+			}
+		}
+		return true
+	}
+}
+
+// rightsOn reads the policy of a queue, if any policy counts for the caller.
+func (v *visit) rightsOn(queueName string) (rights, *wire.Error) {
+	if !v.cfg.Gate.Binds(&v.caller.Caller) {
+		return v.rightsFor("", ""), nil
+	}
+	ctx, cancel := context.WithTimeout(v.Context(), lookTime)
+	defer cancel()
+	policy, err := v.cfg.Gate.PolicyOf(ctx, queueName)
+	return v.rightsFor(queueName, policy), inTime(ctx, err)
+}

@@ -1,0 +1,33 @@
+package console
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+)
+
+// checkup finds out how the cluster is, and what is wrong with it. Everybody who looks at a page within a second is told the same, so that many
+// open pages ask the other nodes no more than one.
+type checkup struct {
+	status func(context.Context) (admin.Status, error)
+
+	mu    sync.Mutex
+	at    time.Time
+	now   admin.Status
+	found []doctor.Finding
+}
+
+// look has the findings about nodes and shards. What queues hold stands in their list, and not everybody may see all of them.
+func (c *checkup) look(ctx context.Context) (admin.Status, []doctor.Finding) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.at) > time.Second {
+		f := &doctor.Facts{}
+		f.Status, f.Unanswered = c.status(context.WithoutCancel(ctx)) // the answer is for others, too
+		c.now, c.found, c.at = f.Status, doctor.Examine(f), time.Now()
+	}
+	return c.now, c.found
+}

@@ -1,0 +1,93 @@
+package console
+
+import (
+	"slices"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/host"
+	"sqsd/node"
+)
+
+// clusterPage shows nodes and shards.
+type clusterPage struct {
+	Nodes     []nodeRow
+	Moves     []node.Move // under way
+	Shards    []shardRow
+	MayChange bool   // whoever looks at it
+	Address   string // where a new node finds this one; empty if it is alone
+}
+
+// nodeRow is one node.
+type nodeRow struct {
+	admin.NodeStatus
+	Address       string // for other nodes; empty if it is alone
+	Self          bool
+	Leaves        string // how its removal goes on, if one was asked for here
+	Votes, Learns int    // in numbers of shards
+	Lag           uint64 // entries that it lacks of shards led here
+}
+
+// Drained says that others lead in the place of the node.
+func (n *nodeRow) Drained() bool { return n.Report != nil && n.Report.Drained }
+
+// shardRow is one shard, with what each node is there.
+type shardRow struct {
+	host.Total
+	Roles []role // by node, as in the table above
+}
+
+// role is what a node is in a shard.
+type role struct {
+	Name string // leads, follows, learns, away, or empty
+	Lag  uint64 // entries that it lacks; only the leader knows
+}
+
+func showCluster(v *visit) page {
+	addresses := v.cfg.Peers.Peers()
+	c := &clusterPage{MayChange: v.caller.Rights >= Own, Address: addresses[v.cfg.ID]}
+	p := page{template: "cluster", title: "Cluster", data: c}
+	now, err := v.cfg.Status(v.Context())
+	if err != nil {
+		return p // the frame says that the node does not answer
+	}
+	for _, n := range now.Nodes {
+		removal, _ := v.removals.Load(n.ID)
+		leaves, _ := removal.(string)
+		c.Nodes = append(c.Nodes, nodeRow{NodeStatus: n, Address: addresses[n.ID], Self: n.ID == now.Node, Leaves: leaves})
+	}
+	for _, s := range now.All { // the frame names those that are missing
+		r := shardRow{Total: s}
+		for n := range c.Nodes {
+			r.Roles = append(r.Roles, c.Nodes[n].in(&s.Status))
+		}
+		c.Shards = append(c.Shards, r)
+		c.Moves = append(c.Moves, s.Moves()...)
+	}
+	return p
+}
+
+// in finds out what a node is in a shard, and counts it.
+func (n *nodeRow) in(s *node.Status) (r role) {
+	for _, lag := range s.Lags {
+		if lag.Node == n.ID {
+			r.Lag = lag.Entries
+			n.Lag += lag.Entries
+		}
+	}
+	switch {
+	case slices.Contains(s.Members.Learners, n.ID):
+		n.Learns++
+		r.Name = "learns"
+	case !slices.Contains(s.Members.Voters, n.ID):
+	case s.Leader == n.ID:
+		n.Votes++
+		r.Name = "leads"
+	default:
+		n.Votes++
+		r.Name = "follows"
+		if !n.Away.IsZero() {
+			r.Name = "away"
+		}
+	}
+	return r
+}

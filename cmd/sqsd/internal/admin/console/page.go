@@ -1,0 +1,102 @@
+package console
+
+import (
+	"bytes"
+	"embed"
+	"html/template"
+	"io/fs"
+	"net/http"
+	"slices"
+	"strings"
+
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/node"
+	"sqsd/wire"
+)
+
+//go:embed frame pages static
+var files embed.FS
+
+// templates are the pages by name, each in the frame that all have in common.
+var templates = parseTemplates()
+
+func parseTemplates() map[string]*template.Template {
+	frame := template.Must(template.New("frame.html").Funcs(words).ParseFS(files, "frame/*.html"))
+	names, _ := fs.Glob(files, "pages/*.html")
+	all := map[string]*template.Template{}
+	for _, name := range names {
+		page := template.Must(template.Must(frame.Clone()).ParseFS(files, name))
+		all[strings.TrimSuffix(strings.TrimPrefix(name, "pages/"), ".html")] = page
+	}
+	return all
+}
+
+// page is what a request is answered with: a template with its data, or the address of another page.
+type page struct {
+	template, title string
+	status          int    // 200 if 0
+	problem         string // what went wrong, for the person who asked
+	data            any
+	next            string // relative
+}
+
+// failed is a page that has nothing but a problem.
+func failed(status int, problem string) page {
+	return page{template: "problem", title: "This did not work", status: status, problem: problem}
+}
+
+// refused is the same page with the reason if a request was refused, in the place of what was to come next. The input stays in its data.
+func (p page) refused(err *wire.Error) page {
+	if err != nil {
+		p.status, p.problem, p.next = err.Code.Status(), err.Text, ""
+	}
+	return p
+}
+
+// notices are what a page says first after something was done. They are named in the address, so that nobody can make up others.
+var notices = map[string]string{
+	"created":  "The queue was created.",
+	"deleted":  "The queue was deleted.",
+	"purged":   "All messages were deleted.",
+	"saved":    "The changes were saved.",
+	"sent":     "The message was sent.",
+	"released": "The message can be received again.",
+	"dropped":  "The message was deleted.",
+	"started":  "The messages are on their way.",
+	"canceled": "The move was canceled. What it had moved stays where it is.",
+}
+
+// view is what the frame of a page shows.
+type view struct {
+	Title, Problem, Notice string
+	Template               string
+	Node                   node.NodeID
+	Caller                 caller
+	Trouble                []doctor.Finding // now
+	Later                  []doctor.Finding // what will make trouble; the first page has it
+	Data                   any
+}
+
+func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
+	shown := view{
+		Title: p.title, Problem: p.problem, Notice: notices[v.URL.Query().Get("done")], Template: p.template, Node: c.cfg.ID,
+		Caller: v.caller, Data: p.data,
+	}
+	if v.caller.Rights >= Look {
+		_, found := c.checkup.look(v.Context())
+		shown.Trouble = doctor.Urgent(found)
+		if p.template == "queues" {
+			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Now })
+		}
+	}
+	var b bytes.Buffer
+	if err := templates[p.template].Execute(&b, shown); err != nil {
+		c.cfg.Logger.Error("a page of the console could not be made", "page", p.template, "error", err)
+		http.Error(w, "This page could not be made: the log of the node says why.", http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(max(p.status, http.StatusOK))
+	w.Write(b.Bytes())
+}

@@ -1,0 +1,128 @@
+package console
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/node"
+	"sqsd/wire"
+)
+
+// usersPage shows whom all nodes know, what each may do, and why.
+type usersPage struct {
+	Users    []userRow
+	Behind   []node.ShardID // that could not be reached
+	Unsigned bool           // nobody has to sign
+
+	Made *users.Key // a key that was just made: its secret is shown this once
+	For  string     // whose it is
+
+	Actions            []string
+	Key, Action, Queue string            // of a question
+	Answer             *auth.Explanation // to it
+}
+
+// userRow is one user.
+type userRow struct {
+	*users.User
+	Policies []policyRow
+}
+
+// policyRow is a policy that a user has or could have.
+type policyRow struct {
+	Name, Rules string
+	Has         bool
+}
+
+func showUsers(v *visit) page {
+	u := &usersPage{
+		Unsigned: v.cfg.Unsigned, Actions: wire.Actions(), Key: v.FormValue("key"), Action: v.FormValue("action"), Queue: v.FormValue("queue"),
+	}
+	p := page{template: "users", title: "Users", data: u}
+	if v.Method == http.MethodPost {
+		err := v.changeUsers(u)
+		if err == nil && u.Made == nil && len(u.Behind) == 0 {
+			p.next = "users?done=saved"
+			return p
+		}
+		p = p.refused(err)
+	}
+	all, behind, err := v.cfg.Users.List(v.Context())
+	if err != nil {
+		return failed(http.StatusInternalServerError, err.Error())
+	}
+	u.Behind = behind
+	for _, user := range all.Users {
+		u.Users = append(u.Users, userRow{user, policiesOf(user)})
+	}
+	if u.Action != "" && v.Method != http.MethodPost {
+		by := &wire.Caller{Identity: u.Key, Access: wire.NewAccess(v.Request)}
+		answer, err := v.cfg.Gate.Explain(v.Context(), by, u.Action, u.Queue)
+		if u.Answer = &answer; err != nil {
+			u.Answer = nil
+			p = p.refused(err)
+		}
+	}
+	return p
+}
+
+// changeUsers makes the change that a form asks for.
+func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
+	c := &users.Change{Do: v.PostFormValue("do"), User: v.PostFormValue("user"), Key: v.PostFormValue("key"), For: v.PostFormValue("for")}
+	if c.Do == "SetPolicies" {
+		all, _, bad := v.cfg.Users.List(v.Context())
+		if bad != nil {
+			return wire.Errorf(wire.InternalFailure, "%v", bad)
+		}
+		c.Policies = chosen(all, c.User, v.PostForm["policy"])
+	}
+	u.Made, u.Behind, err = v.cfg.Users.Change(v.Context(), v.caller.Identity, c)
+	u.For = c.User
+	v.cfg.Audit.Call(v.Request, &wire.Observed{Caller: v.caller.Identity, Action: c.String(), Refused: err})
+	return err
+}
+
+// chosen are policies by name: ready-made ones, and those that the user has already.
+func chosen(all *users.Document, user string, names []string) (policies []users.Policy) {
+	for _, name := range names {
+		p := users.Policy{Name: name}
+		for _, u := range all.Users {
+			if i := slices.IndexFunc(u.Policies, func(has users.Policy) bool { return has.Name == name }); u.Name == user && i >= 0 {
+				p = u.Policies[i]
+			}
+		}
+		policies = append(policies, p)
+	}
+	return policies
+}
+
+// policiesOf are those of a user, and the ready-made ones.
+func policiesOf(u *users.User) (all []policyRow) {
+	for _, p := range u.Policies {
+		all = append(all, policyRow{p.Name, rulesOf(p), true})
+	}
+	for _, name := range iam.ReadyMadeNames() {
+		if !slices.ContainsFunc(all, func(p policyRow) bool { return p.Name == name }) {
+			all = append(all, policyRow{name, rulesOf(users.Policy{Name: name}), false})
+		}
+	}
+	return all
+}
+
+func rulesOf(p users.Policy) string {
+	if p.Text != "" {
+		return p.Text
+	}
+	if actions, _ := iam.ReadyMade(p.Name); len(actions) > 0 {
+		return "On all queues: " + strings.Join(actions, ", ")
+	}
+	return "Everything, also the cluster and its users. No policy of a queue binds an admin."
+}
+
+// works says whether a key can sign.
+func works(k *users.Key) bool { return !k.Ended(time.Now()) }

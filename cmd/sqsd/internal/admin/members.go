@@ -1,0 +1,69 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/cluster/membership"
+	"sqsd/node/controller"
+	"sqsd/wire"
+)
+
+// wantShards has the cluster get more shards, as many as POST /shards?number=16 says.
+func (n *Node) wantShards(w http.ResponseWriter, r *http.Request) {
+	wanted, err := strconv.Atoi(r.FormValue("number"))
+	for again := err == nil; again; again = errors.Is(err, controller.ErrOvertaken) {
+		err = n.Members.WantShards(r.Context(), wanted)
+	}
+	if open, ok := errors.AsType[*wire.Error](err); ok { // the shard with the record may still write it
+		http.Error(w, open.Text, open.Code.Status())
+	} else if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	}
+}
+
+// changeMembers makes one of the [members.Changes] to a node, and answers while that goes on: with [members.News], a line of JSON for each
+// piece. An example is POST /members/remove/4?within=10m.
+func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
+	change := r.PathValue("change")
+	if membership.Changes[change] == "" {
+		http.NotFound(w, r)
+		return
+	}
+	id, err := cluster.ParseNode(r.PathValue("node"))
+	if err != nil {
+		http.Error(w, fmt.Sprintf("node %q %v", r.PathValue("node"), err), http.StatusBadRequest)
+		return
+	}
+	within, err := time.ParseDuration(r.FormValue("within"))
+	if err == nil && within <= 0 {
+		err = fmt.Errorf("a change cannot be complete within %v", within)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeoutCause(r.Context(), within, fmt.Errorf("not complete within %v, and may go on", within))
+	defer cancel()
+	conn := http.NewResponseController(w)
+	conn.SetReadDeadline(time.Time{}) // there may be no news for long
+	conn.SetWriteDeadline(time.Time{})
+	write := func(news membership.News) {
+		// A client that has gone ends ctx.
+		json.MarshalWrite(w, news)
+		w.Write([]byte{'\n'})
+		conn.Flush()
+	}
+	last := membership.News{End: true}
+	if err = n.Members.Change(r.WithContext(ctx), change, id, func(text string) { write(membership.News{Text: text}) }); err != nil {
+		last.Error = err.Error()
+	}
+	write(last)
+}

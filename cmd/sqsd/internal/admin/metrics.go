@@ -1,0 +1,81 @@
+package admin
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/node"
+)
+
+// nodeCollector reads the state of the node when it is asked.
+type nodeCollector struct{ Node }
+
+var (
+	shards        = figure("sqsd_shards", "Shards of the cluster.")
+	shardsLed     = figure("sqsd_shards_led", "Shards that this node leads.")
+	shardsVoter   = figure("sqsd_shards_voter", "Shards in which this node votes.")
+	shardsOrphan  = figure("sqsd_shards_without_leader", "Shards that this node has and whose leader it does not know.")
+	pollsWaiting  = figure("sqsd_polls_waiting", "Receives that wait for messages at shards led here.")
+	clockSkew     = figure("sqsd_clock_skew_seconds", "How far this clock is ahead of the cluster's median.")
+	diskFree      = figure("sqsd_disk_free_bytes", "Free space of the file system with the data.")
+	diskReserve   = figure("sqsd_disk_reserve_bytes", "Free space below which the disk counts as nearly full.")
+	diskShort     = figure("sqsd_disk_short", "1 while this node's disk is nearly full.")
+	tlsExpires    = figure("sqsd_certificate_expires_seconds", "Time until the first certificate of this node ends; +Inf if it has none.")
+	eventsWaiting = figure("sqsd_loop_events_waiting", "Events in the inboxes of the event loops.")
+	inboxDropped  = figure("sqsd_loop_frames_dropped_total", "Frames dropped at full inboxes.")
+	peerQueue     = figure("sqsd_peer_queue_bytes", "Bytes of frames that wait for peers.")
+	peerDropped   = figure("sqsd_peer_frames_dropped_total", "Frames dropped before slow or absent peers.")
+)
+
+func figure(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, nil, nil) }
+
+// Describe lists the figures.
+func (c *nodeCollector) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, out) }
+
+// Collect reads the figures. Those of the replicas are left out if the event loops do not answer.
+func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, v float64) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v)
+	}
+	counter := func(d *prometheus.Desc, v uint64) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v))
+	}
+	load, frames := c.Host.Load(), c.Peers.Stats()
+	gauge(eventsWaiting, float64(load.Waiting))
+	counter(inboxDropped, load.Dropped)
+	gauge(peerQueue, float64(frames.QueuedBytes))
+	counter(peerDropped, frames.Dropped)
+	gauge(diskFree, float64(c.Space.Free()))
+	gauge(diskReserve, float64(c.Space.Reserve()))
+	short := 0.0
+	if c.Space.Left() != node.Ample {
+		short = 1
+	}
+	gauge(diskShort, short)
+	left := math.Inf(1)
+	if first := certs.Expires(c.Certificates...); !first.IsZero() {
+		left = time.Until(first).Seconds()
+	}
+	gauge(tlsExpires, left)
+	all, err := c.Host.Status()
+	if err != nil {
+		return
+	}
+	leaders, votes, polls := reportLeaders(all), 0, 0
+	for _, s := range all {
+		if slices.Contains(s.Members.Voters, c.ID) && !s.Removed {
+			votes++
+		}
+		polls += s.Polls
+	}
+	gauge(shards, float64(leaders.Shards))
+	gauge(shardsLed, float64(leaders.Led))
+	gauge(shardsVoter, float64(votes))
+	gauge(shardsOrphan, float64(leaders.WithoutLeader))
+	gauge(pollsWaiting, float64(polls))
+	gauge(clockSkew, skewOf(all).Seconds())
+}

@@ -1,0 +1,34 @@
+package admin
+
+import (
+	"net/http"
+	"strconv"
+
+	"sqsd/wire"
+)
+
+// peek finds messages of a queue. Any node can be asked.
+func (n *Node) peek(r *http.Request) (found wire.Response, err error) {
+	name := r.PathValue("name")
+	req := &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}
+	if after := r.FormValue("after"); after != "" {
+		if req.After, err = strconv.ParseUint(after, 10, 63); err != nil {
+			return nil, wire.Errorf(wire.InvalidParameterValue, "after must be the place of a message")
+		}
+	}
+	if most := r.FormValue("most"); most != "" {
+		n, err := strconv.ParseInt(most, 10, 32)
+		if err != nil {
+			return nil, wire.Errorf(wire.InvalidParameterValue, "most must be a number")
+		}
+		req.MaxResults = wire.Int(int32(n))
+	}
+	refused := wire.Validate(req)
+	if refused == nil {
+		found, refused = n.Gate.Do(r.Context(), req)
+	}
+	if refused != nil {
+		return nil, refused
+	}
+	return found, nil
+}

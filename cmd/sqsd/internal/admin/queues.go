@@ -1,0 +1,153 @@
+package admin
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsd/cmd/sqsd/internal/host"
+	"sqsd/node"
+)
+
+// measure is a figure that every queue has, and so every shard as the sum of its queues. The names are the words that SQS
+// users know from CloudWatch.
+type measure struct {
+	name, help string
+	kind       prometheus.ValueType
+	of         func(*node.QueueStatus) uint64
+}
+
+var measures = []measure{
+	{"receives_waiting", "Receives that wait for messages.", prometheus.GaugeValue, func(s *node.QueueStatus) uint64 { return uint64(s.Polls) }},
+	{"sent_total", "Messages sent.", prometheus.CounterValue, func(s *node.QueueStatus) uint64 { return s.Sent }},
+	{"sent_bytes_total", "Size of the messages sent, with their attributes.", prometheus.CounterValue,
+		func(s *node.QueueStatus) uint64 { return s.SentBytes }},
+	{"deduplicated_total", "Messages sent to a FIFO queue that were duplicates.", prometheus.CounterValue,
+		func(s *node.QueueStatus) uint64 { return s.Duplicates }},
+	{"received_total", "Messages received, each time that they were.", prometheus.CounterValue,
+		func(s *node.QueueStatus) uint64 { return s.Received }},
+	{"empty_receives_total", "Receives that came back empty, since this node leads the shard.", prometheus.CounterValue,
+		func(s *node.QueueStatus) uint64 { return s.EmptyReceives }},
+	{"deleted_total", "Messages deleted by a consumer.", prometheus.CounterValue, func(s *node.QueueStatus) uint64 { return s.Deleted }},
+	{"expired_total", "Messages that reached the end of their retention.", prometheus.CounterValue,
+		func(s *node.QueueStatus) uint64 { return s.Expired }},
+	{"dead_lettered_total", "Messages that the redrive policy moved to the dead-letter queue.", prometheus.CounterValue,
+		func(s *node.QueueStatus) uint64 { return s.DeadLettered }},
+	{"moved_total", "Messages that move tasks moved to other queues.", prometheus.CounterValue,
+		func(s *node.QueueStatus) uint64 { return s.Moved }},
+}
+
+// states are where messages are.
+var states = []struct {
+	name string
+	of   func(*node.QueueStatus) int
+}{
+	{"visible", func(s *node.QueueStatus) int { return s.Visible }},
+	{"in_flight", func(s *node.QueueStatus) int { return s.InFlight }},
+	{"delayed", func(s *node.QueueStatus) int { return s.Delayed }},
+}
+
+// family is all measures under one prefix and label.
+type family struct {
+	messages *prometheus.Desc
+	measures []*prometheus.Desc
+}
+
+func newFamily(prefix, label string) (f family) {
+	f.messages = prometheus.NewDesc(prefix+"messages", "Messages by state: visible, in_flight or delayed.", []string{label, "state"}, nil)
+	for _, m := range measures {
+		f.measures = append(f.measures, prometheus.NewDesc(prefix+m.name, m.help, []string{label}, nil))
+	}
+	return f
+}
+
+func (f family) report(out chan<- prometheus.Metric, label string, s *node.QueueStatus) {
+	for _, state := range states {
+		out <- prometheus.MustNewConstMetric(f.messages, prometheus.GaugeValue, float64(state.of(s)), label, state.name)
+	}
+	for i, m := range measures {
+		out <- prometheus.MustNewConstMetric(f.measures[i], m.kind, float64(m.of(s)), label)
+	}
+}
+
+var (
+	ofShard = newFamily("sqsd_shard_", "shard")
+	ofQueue = newFamily("sqsd_queue_", "queue")
+
+	shardVoters   = prometheus.NewDesc("sqsd_shard_voters", "Nodes that vote.", []string{"shard"}, nil)
+	shardCopied   = prometheus.NewDesc("sqsd_shard_copied_ratio", "Part of the messages that a node has which gets the shard.", []string{"shard", "to"}, nil)
+	shardQueues   = prometheus.NewDesc("sqsd_shard_queues", "Queues.", []string{"shard"}, nil)
+	shardToMove   = prometheus.NewDesc("sqsd_shard_queues_to_move", "Queues that are to go to new shards.", []string{"shard"}, nil)
+	queueAge      = prometheus.NewDesc("sqsd_queue_oldest_message_age_seconds", "Age of the oldest message; 0 if there is none.", []string{"queue"}, nil)
+	queuesLeftOut = figure("sqsd_queues_left_out", "Queues of shards led here that are not shown: see --metrics-queues.")
+)
+
+// shardCollector reports the sums over the queues of each shard that this node leads. Only leaders report, so sums over the
+// nodes are right.
+type shardCollector struct{ host *host.Host }
+
+// Describe lists the figures.
+func (c shardCollector) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, out) }
+
+// Collect asks the leaders.
+func (c shardCollector) Collect(out chan<- prometheus.Metric) {
+	totals, err := c.host.TotalsOf(host.Led)
+	if err != nil {
+		return
+	}
+	for _, t := range totals {
+		shard := strconv.Itoa(int(t.Shard))
+		out <- prometheus.MustNewConstMetric(shardVoters, prometheus.GaugeValue, float64(len(t.Members.Voters)), shard)
+		out <- prometheus.MustNewConstMetric(shardQueues, prometheus.GaugeValue, float64(t.Queues), shard)
+		out <- prometheus.MustNewConstMetric(shardToMove, prometheus.GaugeValue, float64(t.ToMove), shard)
+		for _, m := range t.Moves() {
+			out <- prometheus.MustNewConstMetric(shardCopied, prometheus.GaugeValue, m.Copied, shard, strconv.Itoa(int(m.To)))
+		}
+		ofShard.report(out, shard, &t.Sum)
+	}
+}
+
+// queueCollector reports on each queue of the shards that this node leads, up to a bound.
+type queueCollector struct {
+	host *host.Host
+	most int
+}
+
+// Describe says nothing: which queues there are is not known before.
+func (c queueCollector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect asks the leaders.
+func (c queueCollector) Collect(out chan<- prometheus.Metric) {
+	led, err := c.host.ShardsOf(host.Led)
+	if err != nil {
+		return
+	}
+	totals, err := c.host.Totals(led)
+	if err != nil {
+		return
+	}
+	byShard, err := c.host.Queues(led, c.most, true)
+	if err != nil {
+		return
+	}
+	queues := host.InOrder(byShard, c.most)
+	left := -len(queues)
+	for _, t := range totals {
+		left += t.Queues
+	}
+	out <- prometheus.MustNewConstMetric(queuesLeftOut, prometheus.GaugeValue, float64(max(0, left)))
+	now := time.Now()
+	for _, s := range queues {
+		ofQueue.report(out, s.Name, &s)
+		out <- prometheus.MustNewConstMetric(queueAge, prometheus.GaugeValue, ageOf(&s, now).Seconds(), s.Name)
+	}
+}
+
+// ageOf is the age of a queue's oldest message; 0 if there is none.
+func ageOf(s *node.QueueStatus, now time.Time) time.Duration {
+	if s.Oldest == 0 {
+		return 0
+	}
+	return max(0, now.Sub(time.UnixMilli(int64(s.Oldest))))
+}

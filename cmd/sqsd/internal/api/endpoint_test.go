@@ -1,0 +1,68 @@
+package api
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A client that keeps its connection asks again and again. It must not do so just when the server closes.
+func TestClientsAreToldThatTheirConnectionsEnd(t *testing.T) {
+	e := New(Config{MaxConnections: 100, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler)})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	go e.Serve(l, nil, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	var clients, served sync.WaitGroup
+	for range 4 {
+		served.Add(1)
+		clients.Go(func() {
+			first, client := sync.OnceFunc(served.Done), http.Client{Transport: &http.Transport{}}
+			defer first()
+			for {
+				resp, err := client.Get("http://" + l.Addr().String() + "/health/live")
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				resp.Body.Close()
+				first()
+				if resp.Close {
+					return // the next call goes to another node
+				}
+			}
+		})
+	}
+	served.Wait()
+	e.Shutdown(100 * time.Millisecond)
+	clients.Wait()
+}
+
+func TestAPanicOfTheFrontEndIsLoggedAndCutsTheConnection(t *testing.T) {
+	log := new(strings.Builder)
+	e := New(Config{Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(log, nil))})
+	front := httptest.NewServer(e.handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("a bug") }), nil, nil))
+	resp, err := http.Post(front.URL+"/q", "", nil)
+	if err == nil {
+		resp.Body.Close()
+		t.Errorf("the request was answered with %s", resp.Status)
+	}
+	front.Close()
+	if said := log.String(); !strings.Contains(said, "level=ERROR") || !strings.Contains(said, `panic="a bug"`) ||
+		!strings.Contains(said, "path=/q") {
+		t.Errorf("the log says %s", said)
+	}
+}

@@ -1,0 +1,65 @@
+package api
+
+import (
+	"cmp"
+	"log/slog"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/wire"
+)
+
+// metrics are what the endpoint counts.
+type metrics struct {
+	requests *prometheus.CounterVec
+	seconds  *prometheus.HistogramVec
+}
+
+func newMetrics(registry prometheus.Registerer) *metrics {
+	m := &metrics{
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "sqsd_requests_total",
+			Help: "Requests by action and outcome: OK or the code of the error.",
+		}, []string{"action", "code"}),
+		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "sqsd_request_seconds", Help: "Time from when a request had been read to its answer, long polls included.",
+			Buckets: prometheus.ExponentialBuckets(0.00025, 2, 18),
+		}, []string{"action"}),
+	}
+	registry.MustRegister(m.requests, m.seconds)
+	return m
+}
+
+// observe counts and times a call, and notes it in the logs that have it.
+func (e *Endpoint) observe(r *http.Request, c *wire.Observed) {
+	action, outcome := cmp.Or(c.Action, "unknown"), c.Outcome()
+	e.metrics.requests.WithLabelValues(action, outcome).Inc()
+	e.metrics.seconds.WithLabelValues(action).Observe(c.Took.Seconds())
+	if c.Audited {
+		e.cfg.Audit(r, c)
+	}
+	if e.cfg.Logger.Enabled(r.Context(), slog.LevelDebug) {
+		e.cfg.Logger.Debug("call", "outcome", outcome, "caller", cmp.Or(c.Caller, "anonymous"), "remote", r.RemoteAddr,
+			"request", c.RequestID, "action", action, "queue", c.Queue, "took", c.Took)
+	}
+}
+
+// register adds what the listener knows of its connections, and how many requests were refused because there were too many.
+func register(registry prometheus.Registerer, l *limit.Listener, unfair *limit.Notice) {
+	refused := func(reason string, n *limit.Notice) prometheus.Collector {
+		return prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "sqsd_requests_shed_total", Help: "Requests refused because there were too many: of one client, or large ones of all.",
+			ConstLabels: prometheus.Labels{"reason": reason},
+		}, count(n))
+	}
+	registry.MustRegister(refused("client", unfair), refused("memory", l.Crowded),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "sqsd_connections", Help: "Connections to the SQS endpoint."},
+			func() float64 { return float64(l.Connections()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "sqsd_connections_full_total", Help: "Times that --max-connections was reached, so that a new one took the place of an idle one, or waited.",
+		}, count(l.Full)))
+}
+
+func count(n *limit.Notice) func() float64 { return func() float64 { return float64(n.Count()) } }

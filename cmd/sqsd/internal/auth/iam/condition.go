@@ -1,0 +1,119 @@
+package iam
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+// condition is a key of a Condition element with the values that it is compared with ("IAM JSON policy elements: Condition
+// operators").
+type condition struct {
+	key      func(Call) (v value, present bool)
+	tests    []test // by value; one must succeed, or with not none
+	not      bool
+	ifAbsent bool // whether it holds for a call that does not have the key
+}
+
+type test func(value) bool
+
+func (k *condition) holds(c *Call) bool {
+	v, present := k.key(*c)
+	if !present {
+		return k.ifAbsent
+	}
+	return slices.ContainsFunc(k.tests, func(t test) bool { return t(v) }) != k.not
+}
+
+// value is that of a key, in the field for its kind.
+type value struct {
+	text    string
+	flag    bool
+	address netip.Addr
+	time    time.Time
+}
+
+type kind string
+
+const (
+	text    kind = "a text"
+	flag    kind = "true or false"
+	address kind = "an address"
+	moment  kind = "a time"
+)
+
+// key is a condition key ("AWS global condition context keys").
+type key struct {
+	kind kind
+	of   func(Call) (v value, present bool)
+}
+
+// keys are those that are known, in small letters: their case does not matter. What only services of AWS have, which call for
+// others, is never present.
+var keys = map[string]key{
+	"aws:currenttime": {moment, now},
+	"aws:epochtime":   {moment, now},
+	"aws:principalaccount": {text, caller(func(arn string) string {
+		account, _, _ := strings.Cut(arn[len(userARN):], ":")
+		return account
+	})},
+	"aws:principalarn":    {text, caller(func(arn string) string { return arn })},
+	"aws:securetransport": {flag, func(c Call) (value, bool) { return value{flag: c.By.Secure}, true }},
+	"aws:sourceaccount":   {text, never},
+	"aws:sourcearn":       {text, never},
+	"aws:sourceip":        {address, func(c Call) (value, bool) { return value{address: c.By.Address}, c.By.Address.IsValid() }},
+	"aws:username": {text, caller(func(arn string) string {
+		_, name, _ := strings.Cut(arn, "/")
+		return name
+	})},
+}
+
+func now(c Call) (value, bool) { return value{time: c.Time}, true }
+func never(Call) (value, bool) { return value{}, false }
+
+// caller is something of the ARN of the caller. One who has not signed has none.
+func caller(part func(arn string) string) func(Call) (value, bool) {
+	return func(c Call) (value, bool) {
+		if c.By.Principal == "" {
+			return value{}, false
+		}
+		return value{text: part(c.By.Principal)}, true
+	}
+}
+
+// newCondition reads a condition. What it does not know it refuses.
+func newCondition(operatorName, keyName string, wants []string) (k condition, err error) {
+	key, known := keys[strings.ToLower(keyName)]
+	if !known {
+		return k, fmt.Errorf("the condition key %s is not known here", keyName)
+	}
+	if operatorName == "Null" { // no value can be right, so only the key's presence counts
+		present := slices.Equal(wants, []string{"false"})
+		if !present && !slices.Equal(wants, []string{"true"}) {
+			return k, errors.New("the value of Null must be true or false")
+		}
+		return condition{key: key.of, not: present, ifAbsent: !present}, nil
+	}
+	name, ifExists := strings.CutSuffix(operatorName, "IfExists")
+	o, known := operators[name]
+	switch {
+	case !known:
+		return k, fmt.Errorf("the condition operator %s is not known here", operatorName)
+	case o.kind != key.kind:
+		return k, fmt.Errorf("%s compares %s, and %s is %s", operatorName, o.kind, keyName, key.kind)
+	case len(wants) == 0:
+		return k, fmt.Errorf("the condition %s has no value for %s", operatorName, keyName)
+	}
+	k = condition{key: key.of, not: o.not, ifAbsent: o.not || ifExists}
+	for _, want := range wants {
+		t, err := o.test(want)
+		if err != nil {
+			return k, fmt.Errorf("%s of %s: %w", operatorName, keyName, err)
+		}
+		k.tests = append(k.tests, t)
+	}
+	return k, nil
+}

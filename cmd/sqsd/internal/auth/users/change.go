@@ -1,0 +1,253 @@
+package users
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/node/queue"
+)
+
+// Change is what somebody wants to be different.
+type Change struct {
+	Do       string   `json:"do"` // one of changes
+	User     string   `json:"user,omitempty"`
+	Key      string   `json:"key,omitempty"` // its id, or the name of its user if that has no other one
+	Policies []Policy `json:"policies,omitempty"`
+	Users    []*User  `json:"users,omitempty"` // with their keys, from another cluster
+	// For is how long a new key is good, such as 1h; for ever if empty. One that is rotated stays good for so long.
+	For string `json:"for,omitempty"`
+
+	made *Key // that the change adds
+}
+
+// String is for the audit log.
+func (c *Change) String() string {
+	words := []string{c.Do, c.User, c.Key}
+	if c.made != nil {
+		words = append(words, c.made.ID)
+	}
+	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
+}
+
+// draft is a document that is being changed.
+type draft struct {
+	Document
+	now time.Time
+}
+
+var changes = map[string]func(*draft, *Change) error{
+	"AddUser":     (*draft).addUser,
+	"ImportUsers": (*draft).importUsers,
+	"RemoveUser":  (*draft).removeUser,
+	"DisableUser": (*draft).disableUser,
+	"EnableUser":  (*draft).disableUser,
+	"SetPolicies": (*draft).setPolicies,
+	"CreateKey":   (*draft).createKey,
+	"RotateKey":   (*draft).rotateKey,
+	"RevokeKey":   (*draft).revokeKey,
+}
+
+// maxDocument bounds all users together, as every shard has them.
+const maxDocument = 1 << 20
+
+// forgotten is how long after its end a key is listed.
+const forgotten = time.Hour
+
+// check refuses what no node could read.
+func (c *Change) check(account iam.Account) error {
+	lacks := func(k *Key) bool { return k.Secret == "" && !k.Ended(time.Now()) }
+	for i, u := range c.Users {
+		if u == nil || !userPattern.MatchString(u.Name) || slices.ContainsFunc(u.Keys, func(k *Key) bool { return k == nil || !IsKey(k.ID) }) {
+			return errors.New("these are no users: each needs a name, and keys that sqsd has made")
+		}
+		if slices.ContainsFunc(c.Users[:i], func(o *User) bool { return o.Name == u.Name }) {
+			return fmt.Errorf("user %s is there twice: take one of them away", u.Name)
+		}
+		if slices.ContainsFunc(u.Keys, lacks) {
+			return fmt.Errorf("user %s has a key without its secret: sqsd user export saves both, sqsd user list does not", u.Name)
+		}
+		if _, err := rights(account, u.Name, u.Policies); err != nil {
+			return fmt.Errorf("user %s: %w", u.Name, err)
+		}
+	}
+	user, err := rights(account, "", c.Policies)
+	return cmp.Or(err, user.Fault)
+}
+
+// next is the document that follows another one when the change is made.
+func (c *Change) next(before queue.Users) (after queue.Users, err error) {
+	d := draft{now: time.Now().UTC().Truncate(time.Second)}
+	if d.Document, err = parse(before.Document); err != nil {
+		return after, err
+	}
+	change := changes[c.Do]
+	if change == nil {
+		return after, fmt.Errorf("%q is no change of users", c.Do)
+	}
+	if c.made == nil || !d.has(c.made.ID) { // else it is made, and the answer was lost
+		if err := change(&d, c); err != nil {
+			return after, err
+		}
+	}
+	for _, u := range d.Users {
+		u.Keys = slices.DeleteFunc(u.Keys, func(k *Key) bool { return k.Ended(d.now.Add(-forgotten)) })
+	}
+	text, err := json.Marshal(d.Document)
+	if err == nil && len(text) > maxDocument {
+		err = errors.New("all users with their keys and policies may have 1 MiB together: remove some")
+	}
+	return queue.Users{Version: before.Version + 1, Document: string(text)}, err
+}
+
+func (d *draft) user(name string) (*User, error) {
+	for _, u := range d.Users {
+		if u.Name == name {
+			return u, nil
+		}
+	}
+	return nil, fmt.Errorf("there is no user %q", name)
+}
+
+// key finds the key that a change is about, and has the change name it from then on.
+func (d *draft) key(c *Change) (*User, *Key, error) {
+	for _, u := range d.Users {
+		var found []*Key
+		for _, k := range u.Keys {
+			if k.ID == c.Key || u.Name == c.Key && !k.Ended(d.now) {
+				found = append(found, k)
+			}
+		}
+		switch {
+		case len(found) == 1:
+			c.User, c.Key = u.Name, found[0].ID
+			return u, found[0], nil
+		case u.Name == c.Key:
+			return nil, nil, fmt.Errorf("user %s has %d keys: say which one", u.Name, len(found))
+		}
+	}
+	return nil, nil, fmt.Errorf("nobody has the access key %q", c.Key)
+}
+
+// userPattern is what AWS allows.
+var userPattern = regexp.MustCompile(`^[A-Za-z0-9_+=,.@-]{1,64}$`)
+
+func (d *draft) addUser(c *Change) error {
+	if !userPattern.MatchString(c.User) {
+		return errors.New("the name of a user must be 1 to 64 letters, digits and _+=,.@-")
+	}
+	d.insert(&User{Name: c.User})
+	return nil
+}
+
+func (d *draft) importUsers(c *Change) error {
+	for _, u := range c.Users {
+		d.insert(u)
+	}
+	return nil
+}
+
+// insert adds a user, unless there is one of that name.
+func (d *draft) insert(u *User) {
+	at, there := slices.BinarySearchFunc(d.Users, u.Name, func(u *User, name string) int { return strings.Compare(u.Name, name) })
+	if !there {
+		d.Users = slices.Insert(d.Users, at, u)
+	}
+}
+
+func (d *draft) removeUser(c *Change) error {
+	u, err := d.user(c.User)
+	d.Users = slices.DeleteFunc(d.Users, func(o *User) bool { return o == u })
+	return err
+}
+
+func (d *draft) disableUser(c *Change) error {
+	u, err := d.user(c.User)
+	if err == nil {
+		u.Disabled = c.Do == "DisableUser"
+	}
+	return err
+}
+
+func (d *draft) setPolicies(c *Change) error {
+	u, err := d.user(c.User)
+	if err == nil {
+		u.Policies = c.Policies
+	}
+	return err
+}
+
+func (d *draft) createKey(c *Change) error {
+	u, err := d.user(c.User)
+	if err != nil {
+		return err
+	}
+	life, err := c.life()
+	if err == nil {
+		d.add(u, c, life)
+	}
+	return err
+}
+
+func (d *draft) rotateKey(c *Change) error {
+	u, k, err := d.key(c)
+	switch {
+	case err != nil:
+		return err
+	case !k.Ends.IsZero():
+		return errors.New("a key that ends is not rotated: create another one")
+	}
+	keep, err := c.life()
+	if err != nil {
+		return err
+	}
+	d.add(u, c, 0)
+	if k.Ends = d.now.Add(keep); keep == 0 {
+		k.revoke(d.now)
+	}
+	return nil
+}
+
+func (d *draft) revokeKey(c *Change) error {
+	_, k, err := d.key(c)
+	if err == nil {
+		k.revoke(d.now)
+	}
+	return err
+}
+
+// life is how long a key is to be good; 0 if nothing is said.
+func (c *Change) life() (time.Duration, error) {
+	if c.For == "" {
+		return 0, nil
+	}
+	life, err := value.Duration(c.For)
+	if err != nil || life < time.Second {
+		return 0, fmt.Errorf("%q must be a time of a second or more, such as 1h", c.For)
+	}
+	return life, nil
+}
+
+// add gives a user a new key, which is the same one if the change has to be made again.
+func (d *draft) add(u *User, c *Change, life time.Duration) {
+	if c.made == nil {
+		c.made = newKey(d.now, life)
+	}
+	u.Keys = append(u.Keys, c.made)
+}
+
+// revoke ends the key at once, whatever the clocks of nodes say.
+func (k *Key) revoke(now time.Time) {
+	k.Secret, k.Token = "", ""
+	if !k.Ended(now) {
+		k.Ends = now
+	}
+}

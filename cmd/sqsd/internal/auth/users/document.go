@@ -1,0 +1,99 @@
+package users
+
+import (
+	"crypto/rand"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/cmd/sqsd/internal/auth/iam"
+)
+
+// Document is all users, in order of name.
+type Document struct {
+	Users []*User `json:"users"`
+}
+
+// User is somebody who may have keys, and may do what policies allow.
+type User struct {
+	Name     string   `json:"name"`
+	Disabled bool     `json:"disabled,omitzero"`
+	Policies []Policy `json:"policies,omitempty"`
+	Keys     []*Key   `json:"keys,omitempty"`
+}
+
+// Policy is a ready-made one, or has a text.
+type Policy struct {
+	Name string `json:"name"`
+	Text string `json:"text,omitempty"`
+}
+
+// Key is a key pair of a user.
+type Key struct {
+	ID      string    `json:"id"`
+	Secret  string    `json:"secret,omitempty"` // empty once it is revoked
+	Token   string    `json:"token,omitempty"`  // of a temporary one
+	Created time.Time `json:"created"`
+	Ends    time.Time `json:"ends,omitzero"` // or when it has ended
+
+	// The day on which it was last used is told in lists, or from which day on it was surely not. The document of all nodes has neither.
+	LastUsed    string `json:"lastUsed,omitempty"`
+	UnusedSince string `json:"unusedSince,omitempty"`
+}
+
+// prefix begins the access keys of these users.
+const prefix = "SQSD"
+
+// IsKey says whether an access key belongs to one of these users, if to anybody.
+func IsKey(accessKey string) bool { return strings.HasPrefix(accessKey, prefix) }
+
+// newKey makes a key pair as long as those of AWS, since some programs check that. One that ends has a session token.
+func newKey(now time.Time, life time.Duration) *Key {
+	k := &Key{ID: prefix + rand.Text()[:16], Secret: (rand.Text() + rand.Text())[:40], Created: now}
+	if life > 0 {
+		k.Token, k.Ends = rand.Text(), now.Add(life)
+	}
+	return k
+}
+
+// Ended says whether the key can sign no more.
+func (k *Key) Ended(now time.Time) bool { return !k.Ends.IsZero() && !now.Before(k.Ends) }
+
+// parse reads a document from its text, which is empty if there is none yet.
+func parse(text string) (d Document, err error) {
+	if text != "" {
+		err = json.Unmarshal([]byte(text), &d)
+	}
+	return d, err
+}
+
+// public is the document without what is secret.
+func (d *Document) public() *Document {
+	all := &Document{Users: []*User{}}
+	for _, u := range d.Users {
+		shown := *u
+		shown.Keys = nil
+		for _, k := range u.Keys {
+			shown.Keys = append(shown.Keys, &Key{ID: k.ID, Created: k.Created, Ends: k.Ends})
+		}
+		all.Users = append(all.Users, &shown)
+	}
+	return all
+}
+
+// rights are what policies let a user do.
+func rights(account iam.Account, name string, policies []Policy) (iam.User, error) {
+	var names []string
+	for _, p := range policies {
+		names = append(names, p.Name)
+	}
+	return account.User(name, names, func(policy string) (string, error) {
+		if text := policies[slices.Index(names, policy)].Text; text != "" {
+			return text, nil
+		}
+		return "", errors.New("it has no text")
+	})
+}

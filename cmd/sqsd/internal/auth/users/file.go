@@ -1,0 +1,42 @@
+package users
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"sqsd/cmd/sqsd/internal/config/reload"
+)
+
+// OpenFile reads a credentials file, and again whenever it or a policy beside it has changed, until ctx ends. Its profiles are users
+// whom this node alone knows.
+func (r *Register) OpenFile(ctx context.Context, name string) error {
+	return reload.Watch(ctx, r.logger, func(read reload.Read) error { return r.useFile(name, read) })
+}
+
+// useFile puts what the file says, with the policies that it names, in the place of what it said before.
+func (r *Register) useFile(name string, read reload.Read) error {
+	text, err := read(reload.File{Name: name, Secret: true})
+	if err != nil {
+		return err
+	}
+	profiles, err := parseProfiles(text)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	policy := func(file string) (string, error) {
+		return read(reload.File{Name: filepath.Join(filepath.Dir(name), file)})
+	}
+	holders, names := map[string]holder{}, []string(nil)
+	for _, p := range profiles {
+		user, err := r.account.User(p.name, p.policies(), policy)
+		if err != nil {
+			return fmt.Errorf("%s: profile %s: %w", name, p.name, err)
+		}
+		holders[p.accessKey] = holder{p.Credential, user}
+		names = append(names, p.name)
+	}
+	r.file.Store(&holders)
+	r.logger.Info("credentials read", "file", name, "profiles", names)
+	return nil
+}

@@ -1,0 +1,195 @@
+package users
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/wire"
+)
+
+// profile is a key pair in a credentials file, and who has it.
+type profile struct {
+	name      string // for logs; it means nothing to clients
+	accessKey string
+	policy    string // names of policies with commas between them; empty for all rights
+	wire.Credential
+
+	line int // where it begins
+}
+
+// policies are the names of the profile's policies. Who has none may do everything.
+func (p *profile) policies() []string {
+	if p.policy == "" {
+		return []string{"admin"}
+	}
+	return strings.FieldsFunc(p.policy, func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+// Limits of a credentials file.
+const (
+	maxProfiles    = 1000
+	maxKeyBytes    = 128 // of an access key
+	maxSecretBytes = 256
+	maxTokenBytes  = 4096
+	maxPolicyBytes = 1024 // of the names of policies
+)
+
+// The settings of a profile. The first three are AWS's; the next one is named as the AWS CLI names its environment variable.
+const (
+	accessKeySetting  = "aws_access_key_id"
+	secretSetting     = "aws_secret_access_key"
+	tokenSetting      = "aws_session_token"
+	expirationSetting = "aws_credential_expiration"
+	policySetting     = "policy"
+)
+
+var (
+	accessKeyPattern = regexp.MustCompile(`^[A-Za-z0-9_.-]+$`)
+	visiblePattern   = regexp.MustCompile(`^[!-~]+$`)
+	placeholder      = regexp.MustCompile(`^(\$\{.*\}|\$\(.*\)|\{\{.*\}\}|<.*>)$`) // everybody could sign with one that was never replaced
+	policyPattern    = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9_.-]*( *, *[A-Za-z0-9_-][A-Za-z0-9_.-]*)*$`)
+)
+
+// parseProfiles reads a credentials file: profiles in brackets, each with an access key, a secret and, if the
+// key pair is temporary, a session token and the RFC 3339 time when it expires, and names of policies. Lines that begin with #
+// or ; are comments. It refuses whatever it does not understand and says in which line that is, never what the line says: it may
+// be a secret.
+func parseProfiles(content string) ([]profile, error) {
+	p := parser{names: map[string]int{}, keys: map[string]int{}}
+	for number, line := range text.Lines(content) {
+		p.line = number
+		if err := p.read(line); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.endProfile(); err != nil {
+		return nil, err
+	}
+	if len(p.profiles) == 0 {
+		return nil, fmt.Errorf("the file has no key pair: write a line [name], then %s and %s", accessKeySetting, secretSetting)
+	}
+	return p.profiles, nil
+}
+
+// parser is what is known after some lines.
+type parser struct {
+	line     int
+	profiles []profile       // the last one is being read
+	given    map[string]bool // its settings
+	names    map[string]int  // of profiles, to their lines
+	keys     map[string]int  // access key to line of its profile
+}
+
+// read takes one line without the space around it.
+func (p *parser) read(text string) error {
+	switch {
+	case text == "" || text[0] == '#' || text[0] == ';':
+		return nil
+	case text[0] == '[':
+		return p.startProfile(text)
+	}
+	name, given, found := strings.Cut(text, "=")
+	if !found {
+		return p.refuse("it is neither [name] nor a setting like %s = value", accessKeySetting)
+	}
+	if len(p.profiles) == 0 {
+		return p.refuse("a setting stands before the first [name]")
+	}
+	return p.set(strings.ToLower(strings.TrimSpace(name)), strings.TrimSpace(given))
+}
+
+func (p *parser) startProfile(text string) error {
+	if err := p.endProfile(); err != nil {
+		return err
+	}
+	name := strings.TrimSpace(strings.TrimSuffix(text[1:], "]"))
+	name = value.Unquote(strings.TrimPrefix(name, "profile ")) // as ~/.aws/config has it
+	if !strings.HasSuffix(text, "]") || name == "" || strings.ContainsAny(name, "[]") {
+		return p.refuse("a profile must be like [name]")
+	}
+	if first, twice := p.names[name]; twice {
+		return p.refuse("the profile stands in line %d already", first)
+	}
+	if len(p.profiles) == maxProfiles {
+		return p.refuse("there are more than %d profiles", maxProfiles)
+	}
+	p.names[name] = p.line
+	p.given = map[string]bool{}
+	p.profiles = append(p.profiles, profile{name: name, line: p.line})
+	return nil
+}
+
+// set takes one setting of the profile that is being read.
+func (p *parser) set(name, given string) error {
+	if p.given[name] {
+		return p.refuse("the profile has this setting already")
+	}
+	p.given[name] = true
+	if value.Unquote(given) != given {
+		return p.refuse("%s stands in quotes, which some of AWS's tools take for a part of it: write it without", name)
+	}
+	if placeholder.MatchString(given) {
+		return p.refuse("%s is a placeholder: write what it stands for", name)
+	}
+	pair := &p.profiles[len(p.profiles)-1]
+	var err error
+	switch name {
+	case accessKeySetting:
+		pair.accessKey, err = given, check(given, accessKeyPattern, maxKeyBytes, "letters, digits and _.-")
+		if err == nil && IsKey(given) {
+			err = errors.New("begins like those that sqsd key create makes, which no file can have")
+		}
+	case secretSetting:
+		pair.Secret, err = given, check(given, visiblePattern, maxSecretBytes, "visible ASCII characters without spaces")
+	case tokenSetting:
+		pair.SessionToken, err = given, check(given, visiblePattern, maxTokenBytes, "visible ASCII characters without spaces")
+	case expirationSetting:
+		pair.Expires, err = time.Parse(time.RFC3339, given)
+		if err != nil {
+			err = errors.New("must be a time like 2030-12-31T23:59:59Z")
+		}
+	case policySetting:
+		pair.policy, err = given, check(given, policyPattern, maxPolicyBytes, "letters, digits and _.-, with commas between several names")
+	default:
+		return p.refuse("the setting is unknown: known are %s, %s, %s, %s and %s",
+			accessKeySetting, secretSetting, tokenSetting, expirationSetting, policySetting)
+	}
+	if err != nil {
+		return p.refuse("%s %w", name, err)
+	}
+	return nil
+}
+
+func check(value string, pattern *regexp.Regexp, limit int, want string) error {
+	if len(value) > limit || !pattern.MatchString(value) {
+		return fmt.Errorf("must be 1 to %d %s", limit, want)
+	}
+	return nil
+}
+
+// endProfile refuses a profile that is not a whole key pair, or has another one's access key.
+func (p *parser) endProfile() error {
+	if len(p.profiles) == 0 {
+		return nil
+	}
+	pair := p.profiles[len(p.profiles)-1]
+	for _, name := range []string{accessKeySetting, secretSetting} {
+		if !p.given[name] {
+			return fmt.Errorf("line %d: the profile has no %s", pair.line, name)
+		}
+	}
+	if first, twice := p.keys[pair.accessKey]; twice {
+		return fmt.Errorf("line %d: the profile has the same access key as the one in line %d", pair.line, first)
+	}
+	p.keys[pair.accessKey] = pair.line
+	return nil
+}
+
+func (p *parser) refuse(format string, args ...any) error {
+	return fmt.Errorf("line %d: %w", p.line, fmt.Errorf(format, args...))
+}

@@ -1,0 +1,224 @@
+package users
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/cmd/sqsd/internal/server/ticker"
+)
+
+// Uses says on which days keys were last used, in UTC. Each node notes the calls that come to it in a file of its own, and takes over what
+// others have noted. So a use costs no entry in a log, and a node that leaves for ever takes little of it along.
+type Uses struct {
+	// Since is the day from which on no use is missing. Versions that do not note them say nothing.
+	Since string            `json:"since"`
+	Days  map[string]string `json:"days"` // by access key
+}
+
+// usesFormat is the version of the file. One without it was written before it had one, and is the same.
+const usesFormat = 1
+
+// usesFile is what the file has.
+type usesFile struct {
+	Format int `json:"format"`
+	Uses
+}
+
+// read takes over what the file says.
+func (u *uses) read() error {
+	text, err := os.ReadFile(u.cfg.File)
+	if err != nil {
+		return err
+	}
+	var f usesFile
+	if err := json.Unmarshal(text, &f); err != nil {
+		return err
+	}
+	if f.Format > usesFormat {
+		return fmt.Errorf("%s has format %d, and this sqsd knows up to %d", u.cfg.File, f.Format, usesFormat)
+	}
+	u.known = f.Uses
+	return nil
+}
+
+// UsesQuestion is what nodes ask each other, to learn each other's Uses.
+const UsesQuestion = "when were keys used?"
+
+const (
+	// always is before the first day of any cluster.
+	always = "1970-01-01"
+	// noteEvery is how long a use may be known to the memory alone, and learnEvery to one node alone.
+	noteEvery, learnEvery = 5 * time.Second, time.Minute
+)
+
+// UsesConfig says how a node learns of uses.
+type UsesConfig struct {
+	File     string // that has them
+	New      bool   // the node was never called before
+	Unsigned bool   // nobody has to sign, so nobody knows who calls
+	// Others asks the nodes that can be reached the UsesQuestion.
+	Others func(context.Context) (answers [][]byte)
+}
+
+// uses are those that a node knows.
+type uses struct {
+	cfg UsesConfig
+
+	mu    sync.Mutex
+	known Uses
+	saved bool // the file has all of it
+}
+
+func today() string { return time.Now().UTC().Format(time.DateOnly) }
+
+// tomorrow is the next whole day: if uses are missing now, it is the first one of which all may be known.
+func tomorrow() string { return time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly) }
+
+// OpenUses reads when keys were used.
+func (r *Register) OpenUses(cfg UsesConfig) {
+	u := &r.uses
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.cfg = cfg
+	err := u.read()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		r.logger.Warn("it is not known any more when keys were used", "error", err)
+	}
+	u.saved = err == nil
+	switch {
+	case err == nil && u.known.Since != "":
+	case cfg.New:
+		u.known.Since = always
+	default:
+		u.known.Since = tomorrow()
+	}
+	if u.known.Days == nil {
+		u.known.Days = map[string]string{}
+	}
+}
+
+// WatchUses notes when keys are used until ctx ends.
+func (r *Register) WatchUses(ctx context.Context) {
+	for round, goesOn := 1, true; goesOn; round++ {
+		if goesOn = ticker.Wait(ctx, noteEvery); goesOn && round%int(learnEvery/noteEvery) == 0 {
+			r.learnUses(ctx)
+		}
+		r.noteUses(r.latest.Load())
+		r.saveUses()
+	}
+}
+
+// noteUses takes over which keys have signed a request since it was called last.
+func (r *Register) noteUses(e *edition) {
+	if r.uses.cfg.Unsigned {
+		r.uses.merge(Uses{Since: tomorrow()})
+	}
+	for key, h := range e.holders {
+		if h.Used.Load() {
+			h.Used.Store(false)
+			r.uses.merge(Uses{always, map[string]string{key: today()}})
+		}
+	}
+}
+
+// learnUses asks other nodes.
+func (r *Register) learnUses(ctx context.Context) {
+	if r.uses.cfg.Others == nil {
+		return
+	}
+	for _, answer := range r.uses.cfg.Others(ctx) {
+		var u Uses
+		if json.Unmarshal(answer, &u) != nil || u.Since == "" {
+			u = Uses{Since: tomorrow()} // its calls are not noted yet
+		}
+		r.uses.merge(u)
+	}
+}
+
+// merge keeps the later days.
+func (u *uses) merge(more Uses) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if more.Since > u.known.Since {
+		u.known.Since, u.saved = more.Since, false
+	}
+	for key, day := range more.Days {
+		if day > u.known.Days[key] {
+			u.known.Days[key], u.saved = day, false
+		}
+	}
+}
+
+// AnswerUses is the answer to the UsesQuestion.
+func (r *Register) AnswerUses() []byte {
+	r.noteUses(r.latest.Load())
+	r.uses.mu.Lock()
+	defer r.uses.mu.Unlock()
+	answer, _ := json.Marshal(r.uses.known) // which can always be written
+	return answer
+}
+
+// saveUses writes the file if there is something new: once a day for each key. Keys that are gone are left out.
+func (r *Register) saveUses() {
+	u := &r.uses
+	u.mu.Lock()
+	if u.saved {
+		u.mu.Unlock()
+		return
+	}
+	if d, err := parse(r.latest.Load().Document); err == nil && len(d.Users) > 0 {
+		maps.DeleteFunc(u.known.Days, func(key, _ string) bool { return !d.has(key) })
+	}
+	text, err := json.Marshal(usesFile{usesFormat, u.known}, json.Deterministic(true))
+	u.saved = true // if that fails, it is tried again when there is something new
+	u.mu.Unlock()  // others need not wait for the disk
+	if err == nil {
+		err = datadir.WriteFile(u.cfg.File, 0o600, datadir.Bytes(text))
+	}
+	if err != nil {
+		r.logger.Warn("the file with the last uses of keys cannot be written", "error", err)
+	}
+}
+
+// has says whether there is a key.
+func (d *Document) has(accessKey string) bool {
+	return slices.ContainsFunc(d.Users, func(u *User) bool {
+		return slices.ContainsFunc(u.Keys, func(k *Key) bool { return k.ID == accessKey })
+	})
+}
+
+// tell adds to keys when they were used.
+func (u *uses) tell(all *Document) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, user := range all.Users {
+		for _, k := range user.Keys {
+			if k.LastUsed = u.known.Days[k.ID]; k.LastUsed == "" && u.known.Since <= today() {
+				k.UnusedSince = max(u.known.Since, k.Created.UTC().Format(time.DateOnly))
+			}
+		}
+	}
+}
+
+// Use is when the key was last used, for people.
+func (k *Key) Use() string {
+	switch {
+	case k.LastUsed != "":
+		return k.LastUsed
+	case k.UnusedSince == "": // nobody knows
+		return "-"
+	case k.UnusedSince <= k.Created.UTC().Format(time.DateOnly):
+		return "never"
+	}
+	return "not since " + k.UnusedSince
+}

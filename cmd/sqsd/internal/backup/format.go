@@ -1,0 +1,53 @@
+package backup
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"time"
+
+	"sqsd/node/queue"
+)
+
+// format is the version of the layout.
+const format = 1
+
+// Header is the first line of an archive.
+type Header struct {
+	Format int       `json:"format"`
+	ID     string    `json:"id"` // random: a cluster knows by it what it has taken in already
+	Made   time.Time `json:"made"`
+	// Account and Region are those in the ARNs that attributes of queues may hold.
+	Account string `json:"account"`
+	Region  string `json:"region"`
+}
+
+// NewHeader is the header of an archive that is made now.
+func NewHeader(account, region string) Header {
+	var id [16]byte
+	rand.Read(id[:])
+	return Header{format, hex.EncodeToString(id[:]), time.Now().UTC().Truncate(time.Second), account, region}
+}
+
+// Lost is what could not be read.
+type Lost struct {
+	Queue    string `json:"queue"`
+	Messages int    `json:"messages"`
+}
+
+// Summary is the last line of an archive.
+type Summary struct {
+	Queues   int    `json:"queues"`
+	Messages int    `json:"messages"`
+	Lost     int    `json:"lost,omitzero"` // messages that could not be read
+	SHA256   string `json:"sha256"`
+}
+
+// line is one line of an archive; one member is set. Part is for nodes that make an archive together.
+type line struct {
+	Archive *Header                `json:"archive,omitempty"`
+	Queue   *queue.ArchivedQueue   `json:"queue,omitempty"`
+	Message *queue.ArchivedMessage `json:"message,omitempty"`
+	Lost    *Lost                  `json:"lost,omitempty"`
+	End     *Summary               `json:"end,omitempty"`
+	Part    *section               `json:"part,omitempty"`
+}

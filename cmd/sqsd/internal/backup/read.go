@@ -1,0 +1,201 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// maxLine bounds a line. A message has a MiB at most, and attributes; text may take twice as much in JSON.
+const maxLine = 8 << 20
+
+// ErrIncomplete says that an archive ends too early.
+var ErrIncomplete = errors.New("the archive is not complete")
+
+// Visitor gets what is in an archive, in order. Its methods may be nil.
+type Visitor struct {
+	Header  func(Header) error
+	Queue   func(*queue.ArchivedQueue) error
+	Message func(*queue.ArchivedMessage) error
+}
+
+// Read gives a visitor all of an archive, and checks it. What the visitor has got is only known to be right if the error is nil.
+func Read(in io.Reader, v Visitor) (Summary, error) {
+	lines, err := unpack(in)
+	if err != nil {
+		return Summary{}, err
+	}
+	sum, counted, last := sha256.New(), Summary{}, 0
+	for n := 1; ; n++ {
+		raw, err := readLine(lines)
+		if err == io.EOF {
+			return counted, ErrIncomplete
+		}
+		if n == 1 && err == nil && !bytes.HasPrefix(raw, []byte(`{"archive"`)) {
+			return counted, errors.New("the file does not begin as an archive of sqsd: it is something else, or another program has written it anew")
+		}
+		var l line
+		if err == nil {
+			err = json.Unmarshal(raw, &l, json.RejectUnknownMembers(true))
+		}
+		if err != nil && len(raw) > 0 && !bytes.HasSuffix(raw, []byte("\n")) { // the archive ends within this line
+			return counted, ErrIncomplete
+		}
+		kind := l.kind()
+		if err == nil && (kind == 0 || kind < last || (kind == isHeader) != (n == 1)) {
+			err = errors.New("it is not where it should be")
+		}
+		if err == nil && l.End != nil {
+			if _, err := readLine(lines); err == ErrIncomplete {
+				return counted, err
+			} else if err != io.EOF {
+				return counted, fmt.Errorf("line %d of the archive is its end, and there is more: take that away, or give archives one by one", n)
+			}
+			return *l.End, l.End.check(counted, hex.EncodeToString(sum.Sum(nil)))
+		}
+		if err == nil {
+			err = v.visit(&l, &counted)
+		}
+		if err != nil {
+			return counted, fmt.Errorf("line %d of the archive: %w", n, err)
+		}
+		sum.Write(raw)
+		last = kind
+	}
+}
+
+// unpack finds out whether an archive is packed.
+func unpack(in io.Reader) (*bufio.Reader, error) {
+	r := bufio.NewReaderSize(in, 64<<10)
+	if head, _ := r.Peek(2); string(head) != "\x1f\x8b" {
+		return bufio.NewReader(lineEnds{text.NewReader(r)}), nil
+	}
+	packed, err := gzip.NewReader(r)
+	if err != nil {
+		return nil, err
+	}
+	return bufio.NewReader(lineEnds{text.NewReader(packed)}), nil
+}
+
+// lineEnds makes each carriage return a line end. JSON has none within its texts, and empty lines do not matter.
+type lineEnds struct{ io.Reader }
+
+func (l lineEnds) Read(p []byte) (int, error) {
+	n, err := l.Reader.Read(p)
+	for rest := p[:n]; ; {
+		at := bytes.IndexByte(rest, '\r')
+		if at < 0 {
+			return n, err
+		}
+		rest[at], rest = '\n', rest[at+1:]
+	}
+}
+
+// readLine returns the next line that is not empty, as it was written: an editor may have changed its end. The last one may have none.
+func readLine(r *bufio.Reader) (raw []byte, err error) {
+	for {
+		part, err := r.ReadSlice('\n')
+		raw = append(raw, part...)
+		switch {
+		case len(raw) > maxLine:
+			return nil, fmt.Errorf("it is longer than %d bytes", maxLine)
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			return nil, ErrIncomplete
+		case err == bufio.ErrBufferFull:
+			continue
+		}
+		raw = bytes.TrimRight(raw, " \t\r\n")
+		switch {
+		case len(raw) > 0 && err == nil:
+			return append(raw, '\n'), nil
+		case len(raw) > 0 && err == io.EOF:
+			return raw, nil
+		case err != nil:
+			return nil, err
+		}
+	}
+}
+
+// The kinds of lines, in the order in which they come.
+const (
+	isHeader = iota + 1
+	isQueue
+	isMessage
+	isLost
+	isEnd
+)
+
+func (l *line) kind() (kind int) {
+	for i, set := range []bool{l.Archive != nil, l.Queue != nil, l.Message != nil, l.Lost != nil, l.End != nil} {
+		if set && kind > 0 {
+			return 0
+		} else if set {
+			kind = i + 1
+		}
+	}
+	return kind
+}
+
+func (v *Visitor) visit(l *line, counted *Summary) error {
+	switch {
+	case l.Archive != nil && l.Archive.Format != format:
+		return fmt.Errorf("format %d is not known; it needs a newer sqsd", l.Archive.Format)
+	case l.Archive != nil && v.Header != nil:
+		return v.Header(*l.Archive)
+	case l.Queue != nil:
+		counted.Queues++
+		if v.Queue != nil {
+			return v.Queue(l.Queue)
+		}
+	case l.Message != nil:
+		counted.Messages++
+		if err := check(l.Message); err != nil || v.Message == nil {
+			return err
+		}
+		return v.Message(l.Message)
+	case l.Lost != nil:
+		counted.Lost += l.Lost.Messages
+	}
+	return nil
+}
+
+// check refuses a message that nobody could have sent.
+func check(a *queue.ArchivedMessage) error {
+	send := sent(a)
+	if a.Sealed != nil {
+		if _, _, ok := wire.CutSealedHead(string(a.Sealed)); !ok || len(a.Sealed) > wire.MaxSealedBytes {
+			return fmt.Errorf("message %s: its sealed body is none", a.ID)
+		}
+		send.MessageBody = "sealed" // what it says was judged when it was sent
+	}
+	if err := wire.Validate(send); err != nil {
+		return fmt.Errorf("message %s: %s", a.ID, err.Text)
+	}
+	return nil
+}
+
+// sent is a message as its client has sent it.
+func sent(a *queue.ArchivedMessage) *wire.SendMessageRequest {
+	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: a.Queue, Name: a.Queue}}
+	send.MessageBody, send.MessageAttributes, send.MessageSystemAttributes = a.Body, a.Attributes, a.System
+	send.MessageGroupID, send.MessageDeduplicationID = a.Group, a.DeduplicationID
+	return send
+}
+
+func (s Summary) check(counted Summary, sum string) error {
+	if counted.SHA256 = sum; s != counted {
+		return fmt.Errorf("the archive is damaged: it says that it has %+v, and has %+v", s, counted)
+	}
+	return nil
+}

@@ -1,0 +1,254 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// Cluster is where an archive is restored to.
+type Cluster struct {
+	Shards          int // that it began with: messages are numbered for each
+	Account, Region string
+	// Do carries out a client's request.
+	Do func(context.Context, wire.Request) (wire.Response, *wire.Error)
+	// Insist has a shard carry out a command that may come twice.
+	Insist func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+	// Seal encrypts a message that is sent, if the cluster wants that.
+	Seal func(wire.Request) wire.Request
+}
+
+// Choice says what to restore of an archive.
+type Choice struct {
+	Queues []string // names; all if there are none
+	Again  string   // any word: messages come once for each
+}
+
+func (c Choice) has(queueName string) bool {
+	return len(c.Queues) == 0 || slices.Contains(c.Queues, queueName)
+}
+
+// Restored is what came of an archive.
+type Restored struct {
+	Queues   int `json:"queues"`
+	Messages int `json:"messages"` // that are new
+	// Skipped counts messages that came with an earlier import of the same choice of this archive.
+	Skipped int `json:"skipped,omitzero"`
+	// Homeless counts messages whose queue was deleted meanwhile.
+	Homeless int `json:"homeless,omitzero"`
+	// Unlinked says which policies that name other queues were left out, and why.
+	Unlinked []string `json:"unlinked,omitempty"`
+}
+
+// Restore brings the queues and messages of an archive into a cluster. Queues that exist get the attributes and tags of the
+// archive. It may be repeated after any failure: messages come into a cluster once for each choice.
+//
+// Messages come like those that another shard hands over: numbered without gaps, so that the shard passes over what it has had.
+// In the place of the other shard stands a number made from the archive's id and the choice, which no shard has.
+func Restore(ctx context.Context, c Cluster, choice Choice, in io.Reader) (Restored, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r := &restoring{Cluster: c, Choice: choice, ctx: ctx}
+	visitor := Visitor{
+		Header: func(h Header) error { r.begin(h, cancel); return nil },
+		Queue:  r.define,
+		Message: func(a *queue.ArchivedMessage) error {
+			if !r.has(a.Queue) {
+				return nil
+			}
+			if err := r.link(); err != nil {
+				return err
+			}
+			return r.send(a)
+		},
+	}
+	_, err := Read(in, visitor)
+	if err == nil {
+		err = r.link()
+	}
+	for _, moves := range r.moves {
+		close(moves)
+	}
+	r.working.Wait()
+	if cause := context.Cause(ctx); cause != nil {
+		err = cause
+	}
+	return Restored{r.queues, int(r.messages.Load()), int(r.skipped.Load()), int(r.homeless.Load()), r.unlinked}, err
+}
+
+type restoring struct {
+	Cluster
+	Choice
+	ctx     context.Context
+	session uint32                 // in the place of a shard
+	arns    *strings.Replacer      // from the archive's ARNs to the cluster's
+	links   []*queue.ArchivedQueue // whose policies name other queues: set when all queues are there
+	moves   []chan queue.Move      // by shard
+	working sync.WaitGroup
+
+	queues                      int
+	unlinked                    []string
+	messages, skipped, homeless atomic.Int64
+}
+
+func (r *restoring) begin(h Header, stop context.CancelCauseFunc) {
+	id := fnv.New32a()
+	fmt.Fprintf(id, "%s %s %q", h.ID, r.Again, slices.Compact(slices.Sorted(slices.Values(r.Queues))))
+	r.session = id.Sum32() | 1<<31
+	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), wire.QueueARN(r.Region, r.Account, ""))
+	for shard := range r.Shards {
+		moves := make(chan queue.Move, maxMoves)
+		r.moves = append(r.moves, moves)
+		r.working.Go(func() {
+			if err := r.deliver(node.ShardID(shard), moves); err != nil {
+				stop(err)
+			}
+		})
+	}
+}
+
+// define makes a queue, or gives one that exists the attributes and tags of the archive.
+func (r *restoring) define(q *queue.ArchivedQueue) error {
+	if !r.has(q.Name) {
+		return nil
+	}
+	var own wire.Pairs
+	for _, a := range q.Attributes {
+		a.Value = r.arns.Replace(a.Value)
+		if a.Name == wire.AttrRedrivePolicy || a.Name == wire.AttrRedriveAllowPolicy {
+			r.links = append(r.links, &queue.ArchivedQueue{Name: q.Name, Attributes: wire.Pairs{a}})
+		} else {
+			own = append(own, a)
+		}
+	}
+	r.queues++
+	err := r.ask(q.Name, &wire.CreateQueueRequest{QueueName: q.Name, Attributes: own, Tags: q.Tags})
+	if !errors.Is(err, errExists) {
+		return err
+	}
+	own = own.Without(wire.AttrFIFOQueue)
+	ref := wire.QueueRef{QueueURL: q.Name, Name: q.Name}
+	err = r.ask(q.Name, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: own})
+	if err == nil && len(q.Tags) > 0 {
+		err = r.ask(q.Name, &wire.TagQueueRequest{QueueRef: ref, Tags: q.Tags})
+	}
+	return err
+}
+
+// link sets the policies that name other queues. One that does not fit is left out: the dead-letter queue may have been deleted before the
+// backup, or not be one of those that are chosen.
+func (r *restoring) link() error {
+	for _, q := range r.links {
+		ref := wire.QueueRef{QueueURL: q.Name, Name: q.Name}
+		err := r.ask(q.Name, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: q.Attributes})
+		if refused, ok := errors.AsType[*wire.Error](err); ok && refused.Code == wire.InvalidParameterValue {
+			r.unlinked = append(r.unlinked, err.Error())
+		} else if err != nil {
+			return err
+		}
+	}
+	r.links = nil
+	return nil
+}
+
+// errExists says that a queue exists with other attributes.
+var errExists = errors.New("the queue exists with other attributes")
+
+func (r *restoring) ask(queueName string, req wire.Request) error {
+	err := wire.ValidateStored(req)
+	if err == nil {
+		_, err = r.Do(r.ctx, req)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case err.Code == wire.QueueNameExists:
+		return errExists
+	}
+	return fmt.Errorf("queue %s: %w", queueName, err)
+}
+
+func (r *restoring) send(a *queue.ArchivedMessage) error {
+	if a.Sealed == nil {
+		o := &r.Seal(sent(a)).(*wire.SendMessageRequest).NewMessage
+		a.Body, a.Attributes, a.DeduplicationID = o.MessageBody, o.MessageAttributes, o.MessageDeduplicationID
+	}
+	move, err := a.Move()
+	if err != nil {
+		return err
+	}
+	select {
+	case r.moves[node.ShardOf(a.Queue, r.Shards)] <- move:
+		return nil
+	case <-r.ctx.Done():
+		return context.Cause(r.ctx)
+	}
+}
+
+const (
+	// maxMoves and maxBytes bound what is sent at once; a single larger message goes alone.
+	maxMoves = 100
+	maxBytes = 256 << 10
+)
+
+// deliver hands messages over to a shard. How they are divided does not matter: each has its number.
+func (r *restoring) deliver(shard node.ShardID, moves <-chan queue.Move) error {
+	// Number 0 is no message and goes nowhere. The answer to it says how many came earlier.
+	cmd := &queue.AcceptCommand{From: r.session, To: uint32(shard), Moves: []queue.Move{{Reason: queue.Restored}}}
+	got, err := r.accept(cmd)
+	if err != nil {
+		return err
+	}
+	had, size := got.First+uint64(len(got.Outcomes)), 0
+	cmd = &queue.AcceptCommand{From: r.session, To: cmd.To, First: 1}
+	for move := range moves {
+		cmd.Moves = append(cmd.Moves, move)
+		size += move.Size()
+		if len(cmd.Moves) < maxMoves && size < maxBytes && len(moves) > 0 {
+			continue
+		}
+		if got, err = r.accept(cmd); err != nil {
+			return err
+		}
+		r.count(cmd, got, had)
+		cmd, size = &queue.AcceptCommand{From: r.session, To: cmd.To, First: cmd.First + uint64(len(cmd.Moves))}, 0
+	}
+	return nil
+}
+
+func (r *restoring) accept(cmd *queue.AcceptCommand) (*queue.AcceptResponse, error) {
+	for {
+		resp, err := r.Insist(r.ctx, node.ShardID(cmd.To), cmd)
+		if err != nil {
+			return nil, fmt.Errorf("shard %d: %s", cmd.To, err.Text)
+		}
+		got := resp.(*queue.AcceptResponse)
+		if got.First+uint64(len(got.Outcomes)) >= cmd.First+uint64(len(cmd.Moves)) { // else a queue is changing its shard
+			return got, nil
+		}
+	}
+}
+
+// count adds up what became of messages. Those with numbers below had came earlier, and the shard may have forgotten what became of them.
+func (r *restoring) count(cmd *queue.AcceptCommand, got *queue.AcceptResponse, had uint64) {
+	for i := range cmd.Moves {
+		switch at := cmd.First + uint64(i); {
+		case at >= got.First && got.Outcomes[at-got.First] == queue.Refused:
+			r.homeless.Add(1)
+		case at < max(had, got.First):
+			r.skipped.Add(1)
+		default:
+			r.messages.Add(1)
+		}
+	}
+}

@@ -1,0 +1,143 @@
+package backup
+
+import (
+	"bufio"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"hash"
+	"io"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/node/queue"
+)
+
+// writer writes the lines of an archive. After an error it does nothing more.
+type writer struct {
+	out bufio.Writer
+	sum hash.Hash
+	end Summary
+	err error
+}
+
+// Options are what an archive is to have.
+type Options struct {
+	QueuesOnly bool
+	// Lost is what is known to be missing.
+	Lost []Lost
+}
+
+// Write makes an archive of all parts of a cluster at a cut, see node/queue/cut.go.
+func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
+	w := &writer{sum: sha256.New()}
+	w.out.Reset(io.MultiWriter(out, w.sum))
+	w.line(line{Archive: &h})
+	arrivals := make([][]queue.Arrivals, len(parts))
+	for i, p := range parts {
+		arrivals[i] = p.queues(w)
+	}
+	if !o.QueuesOnly {
+		for i, p := range parts {
+			var elsewhere []queue.Arrivals
+			for other, a := range arrivals {
+				if other != i {
+					elsewhere = append(elsewhere, a...)
+				}
+			}
+			p.messages(w, elsewhere)
+		}
+		for _, p := range parts { // behind all that their new queues have
+			p.moving(w)
+		}
+	}
+	for _, l := range o.Lost {
+		w.end.Lost += l.Messages
+		w.line(line{Lost: &l})
+	}
+	w.flush()
+	w.end.SHA256 = hex.EncodeToString(w.sum.Sum(nil))
+	w.line(line{End: &w.end})
+	w.flush()
+	return w.end, w.err
+}
+
+func (w *writer) line(l line) {
+	if w.err == nil {
+		w.fail(json.MarshalWrite(&w.out, l, json.Deterministic(true)))
+		w.fail(w.out.WriteByte('\n'))
+	}
+}
+
+func (w *writer) message(a *queue.ArchivedMessage) (more bool) {
+	w.end.Messages++
+	w.line(line{Message: a})
+	return w.err == nil
+}
+
+func (w *writer) flush() {
+	if w.err == nil {
+		w.fail(w.out.Flush())
+	}
+}
+
+func (w *writer) fail(err error) {
+	if w.err == nil {
+		w.err = err
+	}
+}
+
+// Part is what some shards hold at a cut. Its methods are called once each, in this order.
+type Part interface {
+	// queues writes them, and returns what the other parts need to know.
+	queues(*writer) []queue.Arrivals
+	// messages writes those in queues, and moving those that were on their way.
+	messages(w *writer, elsewhere []queue.Arrivals)
+	moving(*writer)
+}
+
+// local is a part whose shards are here.
+type local struct {
+	all     []*queue.Machine
+	names   [][]string
+	archive *queue.Archive
+	uneven  func(error)
+}
+
+// Local is the part of some machines. uneven is told if the shards do not stand at a cut; if it is nil, there is no archive then.
+func Local(all []*queue.Machine, uneven func(error)) Part { return &local{all: all, uneven: uneven} }
+
+func (p *local) queues(w *writer) (arrivals []queue.Arrivals) {
+	for _, m := range p.all {
+		m.ArchiveQueues(func(q queue.ArchivedQueue) {
+			w.end.Queues++
+			w.line(line{Queue: &q})
+		})
+		a := m.Arrivals()
+		p.names, arrivals = append(p.names, a.Queues), append(arrivals, a)
+	}
+	return arrivals
+}
+
+func (p *local) messages(w *writer, elsewhere []queue.Arrivals) {
+	var err error
+	p.archive, err = queue.NewArchive(p.all, elsewhere...)
+	if errors.Is(err, queue.ErrNoCut) && p.uneven != nil {
+		p.uneven(err)
+	} else {
+		w.fail(err)
+	}
+	for i, m := range p.all {
+		for _, name := range p.names[i] {
+			p.archive.Queue(m, name, w.message)
+		}
+		w.fail(m.Err())
+	}
+}
+
+func (p *local) moving(w *writer) {
+	p.archive.Moving(func(a *queue.ArchivedMessage) { w.message(a) })
+	for _, m := range p.all {
+		w.fail(m.Err())
+	}
+}

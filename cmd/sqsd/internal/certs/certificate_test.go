@@ -1,0 +1,184 @@
+package certs
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newNode makes an authority, and a certificate of it that was made some years ago.
+func newNode(t *testing.T, years int) (dir string) {
+	t.Helper()
+	authority := t.TempDir()
+	must(t, NewAuthority(authority, time.Now()))
+	dir, err := NewNode(authority, []string{"a.example.org", "10.0.0.1"}, time.Now().AddDate(-years, 0, 0))
+	must(t, err)
+	return dir
+}
+
+func open(t *testing.T, dir string) *Pair {
+	t.Helper()
+	p, err := OpenNode(t.Context(), dir, slog.New(slog.DiscardHandler))
+	must(t, err)
+	return p
+}
+
+// greet connects two nodes. Each says hello, and the errors are those of hearing the other one.
+func greet(t *testing.T, dials, answers *Pair) (dialler, answerer error) {
+	t.Helper()
+	plain, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer plain.Close()
+	hear := func(conn net.Conn) error {
+		defer conn.Close()
+		must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
+		if _, err := conn.Write([]byte("hello")); err != nil {
+			return err
+		}
+		_, err := conn.Read(make([]byte, 5))
+		return err
+	}
+	heard := make(chan error)
+	go func() {
+		conn, err := answers.Listen(plain).Accept()
+		if err == nil {
+			err = hear(conn)
+		}
+		heard <- err
+	}()
+	conn, err := net.Dial("tcp", plain.Addr().String())
+	must(t, err)
+	return hear(dials.Dialled(conn)), <-heard
+}
+
+func TestNodesTalkToThoseOfTheirAuthorityAlone(t *testing.T) {
+	dir := newNode(t, 0)
+	us, them, old := open(t, dir), open(t, newNode(t, 0)), open(t, newNode(t, 3))
+	if dialler, answerer := greet(t, us, open(t, dir)); dialler != nil || answerer != nil {
+		t.Errorf("two nodes do not hear each other: %v, %v", dialler, answerer)
+	}
+	for _, other := range []*Pair{them, old} {
+		for _, pair := range [][2]*Pair{{us, other}, {other, us}} {
+			if dialler, answerer := greet(t, pair[0], pair[1]); dialler == nil || answerer == nil {
+				t.Errorf("somebody is heard: %v, %v", dialler, answerer)
+			}
+		}
+	}
+}
+
+func TestFilesThatWouldLockANodeOutChangeNothing(t *testing.T) {
+	dir, other := newNode(t, 0), newNode(t, 0)
+	read := func(dir, name string) string {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		must(t, err)
+		return string(content)
+	}
+	p := open(t, dir)
+	before, certificate, key := p.latest.Load(), read(dir, certificateFile), read(dir, keyFile)
+	for says, texts := range map[string][]string{
+		"private key does not match":              {certificate, read(other, keyFile), read(dir, authorityFile)},
+		"certificate signed by unknown authority": {certificate, key, read(other, authorityFile)},
+		"it has no certificate":                   {certificate, key, ""},
+		"what begins in line 1 has no end":        {certificate[:100], key, read(dir, authorityFile)},
+	} {
+		if err := p.use(texts); err == nil || !strings.Contains(err.Error(), says) || p.latest.Load() != before {
+			t.Errorf("got %v, want %s", err, says)
+		}
+	}
+	must(t, p.use([]string{certificate, key, read(other, authorityFile) + read(dir, authorityFile)}))
+}
+
+func TestAllCertificatesOfAFileAreReadHoweverTheyWereSaved(t *testing.T) {
+	dir, other := newNode(t, 0), newNode(t, 0)
+	read := func(dir, name string) string {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		must(t, err)
+		return string(content)
+	}
+	p, ours, theirs := open(t, dir), read(dir, authorityFile), read(other, authorityFile)
+	for name, both := range map[string]string{
+		"byte order marks": "\ufeff" + theirs + "\ufeff" + ours,
+		"no line between":  strings.TrimSpace(theirs) + strings.TrimSpace(ours),
+		"Windows":          strings.ReplaceAll(theirs+ours, "\n", "\r\n"),
+		"in quotes":        `"` + theirs + ours + `"`,
+		"indented":         strings.ReplaceAll("Subject: CN=\xe9\n"+theirs+ours, "\n", "\n  "),
+	} {
+		if err := p.use([]string{read(dir, certificateFile), read(dir, keyFile), both}); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	damaged := ours + strings.Replace(theirs, "-----END", "-----KEIN", 1)
+	if err := p.use([]string{read(dir, certificateFile), read(dir, keyFile), damaged}); err == nil || !strings.Contains(err.Error(), "ca.crt: what begins in line 12") {
+		t.Errorf("one of two is damaged: %v", err)
+	}
+	err := p.use([]string{ours + read(dir, certificateFile), read(dir, keyFile), ours})
+	if err == nil || !strings.Contains(err.Error(), "must be the first one of its file") {
+		t.Errorf("the authority comes first: %v", err)
+	}
+}
+
+func TestKeysAreForTheirOwnerAndNeverOverwritten(t *testing.T) {
+	dir := newNode(t, 0)
+	for _, name := range []string{filepath.Join(dir, keyFile), filepath.Join(dir, "..", authorityKeyFile)} {
+		info, err := os.Stat(name)
+		must(t, err)
+		if info.Mode().Perm() != 0o600 {
+			t.Errorf("%s has mode %v", name, info.Mode())
+		}
+	}
+	authority := filepath.Dir(dir)
+	_, again := NewNode(authority, []string{"a.example.org"}, time.Now())
+	for _, err := range []error{again, NewAuthority(authority, time.Now())} {
+		if err == nil || !strings.Contains(err.Error(), "never overwritten") {
+			t.Errorf("got %v", err)
+		}
+	}
+	open(t, dir) // it is as it was
+}
+
+func TestANodeIsCalledByANameOrAnAddress(t *testing.T) {
+	authority := filepath.Dir(newNode(t, 0))
+	for _, host := range []string{"", "..", "../a", "a:9325", "a b"} {
+		if _, err := NewNode(authority, []string{host}, time.Now()); err == nil || errors.Is(err, os.ErrNotExist) {
+			t.Errorf("%q: got %v", host, err)
+		}
+	}
+}
+
+func TestALogWarnsWhenTheCertificateOfItsNodeExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		authority := t.TempDir()
+		must(t, NewAuthority(authority, time.Now()))
+		dir, err := NewNode(authority, []string{"a"}, time.Now().AddDate(-nodeYears, 0, 0).Add(10*time.Second))
+		must(t, err)
+		ctx, end := context.WithCancel(t.Context())
+		var log strings.Builder
+		_, err = OpenNode(ctx, dir, slog.New(slog.NewTextHandler(&log, nil)))
+		must(t, err)
+		time.Sleep(9 * time.Second)
+		synctest.Wait()
+		if strings.Contains(log.String(), "WARN") {
+			t.Errorf("too early:\n%s", &log)
+		}
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if !strings.Contains(log.String(), `level=WARN msg="the certificate of this node has expired`) {
+			t.Errorf("the log does not say it:\n%s", &log)
+		}
+		end()
+	})
+}

@@ -1,0 +1,60 @@
+package certs
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+)
+
+// Renewal is what to do about a certificate that has expired, or will soon.
+const Renewal = "put a new one in its place, which sqsd cert node makes: it is used at once, without a restart"
+
+// Expired is why a certificate is refused whose time is over.
+type Expired struct{ x509.CertificateInvalidError }
+
+// At is since when.
+func (e *Expired) At() time.Time { return e.Cert.NotAfter }
+
+// Error names the certificate, and says what to do.
+func (e *Expired) Error() string {
+	return fmt.Sprintf("certificate has expired: that of %q, at %s: %s", e.Cert.Subject.CommonName, e.At().Format(time.RFC3339), Renewal)
+}
+
+// Unwrap is what package x509 says of it.
+func (e *Expired) Unwrap() error { return e.CertificateInvalidError }
+
+// asExpired makes an error of package x509 an [Expired] if it is for that.
+func asExpired(err error) error {
+	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
+	if invalid.Reason == x509.Expired && invalid.Cert != nil && time.Now().After(invalid.Cert.NotAfter) {
+		return &Expired{invalid}
+	}
+	return err
+}
+
+// Explain finds out why a connection to another node has failed: that one does not say what it has against this node's certificate.
+func (p *Pair) Explain(err error) error {
+	said, _ := errors.AsType[*net.OpError](err)
+	if p == nil || said == nil || said.Op != "remote error" {
+		return err
+	}
+	if own, ok := errors.AsType[*Expired](p.latest.Load().fits()); ok {
+		return fmt.Errorf("it refuses this node, whose certificate has expired at %s", own.At().Format(time.RFC3339))
+	}
+	return err
+}
+
+// watch warns once the certificate has expired, unless there is another one by then.
+func (p *Pair) watch(h *held) {
+	if p.latest.Load() != h {
+		return
+	}
+	if left := time.Until(h.Leaf.NotAfter); left > 0 {
+		time.AfterFunc(left, func() { p.watch(h) })
+		return
+	}
+	p.logger.Warn("the certificate of this node has expired, so others refuse it: "+Renewal, "file", p.file, "name", h.Leaf.Subject.CommonName,
+		"expired", h.Leaf.NotAfter)
+}

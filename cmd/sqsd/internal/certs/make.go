@@ -1,0 +1,121 @@
+package certs
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/config/value"
+)
+
+const (
+	authorityYears = 10
+	// nodeYears is as long as browsers accept.
+	nodeYears = 2
+	// early is how far the clocks of other machines may be behind.
+	early = time.Hour
+
+	authorityKeyFile = "ca.key"
+)
+
+// NewAuthority makes an authority in a directory: ca.crt for everybody, and ca.key, which makes certificates.
+func NewAuthority(dir string, now time.Time) error {
+	authority := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: "sqsd authority of " + now.Format(time.DateOnly)},
+		NotBefore: now.Add(-early), NotAfter: now.AddDate(authorityYears, 0, 0),
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+	}
+	return save(authority, nil, dir, authorityFile, authorityKeyFile)
+}
+
+// hostPattern is a name in DNS, which may begin with *.
+var hostPattern = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_-][A-Za-z0-9_.-]*$`)
+
+// NewNode makes a directory with all that a node needs, in that of the authority. It is called by the first name of the node.
+func NewNode(dir string, hosts []string, now time.Time) (made string, err error) {
+	public, err := text.ReadCommented(filepath.Join(dir, authorityFile), maxAuthorities)
+	if err != nil {
+		return "", err
+	}
+	secret, err := text.ReadCommented(filepath.Join(dir, authorityKeyFile), maxAuthorities)
+	if err != nil {
+		return "", err
+	}
+	authority, err := keyPair(public, secret)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", dir, err)
+	}
+	node := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: hosts[0]},
+		NotBefore: now.Add(-early), NotAfter: now.AddDate(nodeYears, 0, 0),
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
+	}
+	if node.NotAfter.After(authority.Leaf.NotAfter) {
+		node.NotAfter = authority.Leaf.NotAfter
+	}
+	for _, host := range hosts {
+		host = value.Host(host)
+		if ip := net.ParseIP(host); ip != nil {
+			node.IPAddresses = append(node.IPAddresses, ip)
+		} else if hostPattern.MatchString(host) {
+			node.DNSNames = append(node.DNSNames, host)
+		} else {
+			return "", fmt.Errorf("%q must be the name of a host or its address, without a port", host)
+		}
+	}
+	made = filepath.Join(dir, hosts[0])
+	if err := save(node, &authority, made, certificateFile, keyFile); err != nil {
+		return "", err
+	}
+	return made, os.WriteFile(filepath.Join(made, authorityFile), []byte(public), 0o644)
+}
+
+// save has a certificate signed by an authority, or by itself without one, and writes it and its new key into a directory. It overwrites
+// no key.
+func save(c *x509.Certificate, by *tls.Certificate, dir, certificate, private string) error {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
+	}
+	if by == nil {
+		by = &tls.Certificate{Leaf: c, PrivateKey: key}
+	}
+	signed, err := x509.CreateCertificate(rand.Reader, c, by.Leaf, &key.PublicKey, by.PrivateKey)
+	if err != nil {
+		return err
+	}
+	secret, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	name := filepath.Join(dir, private)
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s is there, and a key is never overwritten: move it away first", name)
+	} else if err != nil {
+		return err
+	}
+	err = errors.Join(pem.Encode(file, &pem.Block{Type: "PRIVATE KEY", Bytes: secret}), file.Close())
+	if err != nil {
+		return err
+	}
+	public := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})
+	return os.WriteFile(filepath.Join(dir, certificate), public, 0o644)
+}

@@ -1,0 +1,140 @@
+package certs
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/config/reload"
+)
+
+// The files that a node needs to be one.
+const (
+	authorityFile   = "ca.crt"
+	certificateFile = "tls.crt"
+	keyFile         = "tls.key"
+)
+
+// Pair is a certificate with its key. Without one, which is nil, connections are not protected.
+type Pair struct {
+	file   string
+	logger *slog.Logger
+	config *tls.Config
+	latest atomic.Pointer[held]
+}
+
+// held is what the files said when they were last good.
+type held struct {
+	tls.Certificate
+	authorities *x509.CertPool // of nodes; nil if clients need no certificate
+}
+
+// Open reads the certificate that clients see, and again whenever it has changed, until ctx ends.
+func Open(ctx context.Context, certificate, key string, logger *slog.Logger) (*Pair, error) {
+	p := &Pair{file: certificate, logger: logger}
+	// HTTP/2 is not offered: it would put any number of clients into one connection, and connections are what is bounded.
+	p.config = &tls.Config{GetCertificate: p.toClient}
+	return p, reload.Watch(ctx, logger, reload.All(p.use, reload.File{Name: certificate}, reload.File{Name: key, Secret: true}))
+}
+
+// OpenNode reads what nodes show each other from a directory, and again whenever it has changed, until ctx ends.
+func OpenNode(ctx context.Context, dir string, logger *slog.Logger) (*Pair, error) {
+	p := &Pair{file: filepath.Join(dir, certificateFile), logger: logger}
+	p.config = &tls.Config{
+		MinVersion: tls.VersionTLS13, GetCertificate: p.toClient, GetClientCertificate: p.toServer,
+		// Each side checks the other one's certificate in the same way, and every time.
+		ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true, SessionTicketsDisabled: true,
+		VerifyConnection: func(c tls.ConnectionState) error { return verify(c.PeerCertificates, p.latest.Load().authorities) },
+	}
+	return p, reload.Watch(ctx, logger, reload.All(p.use, reload.File{Name: p.file},
+		reload.File{Name: filepath.Join(dir, keyFile), Secret: true}, reload.File{Name: filepath.Join(dir, authorityFile)}))
+}
+
+func (p *Pair) toClient(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	return &p.latest.Load().Certificate, nil
+}
+
+func (p *Pair) toServer(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	return &p.latest.Load().Certificate, nil
+}
+
+// use puts what the files say in the place of what they said before.
+func (p *Pair) use(contents []string) (err error) {
+	h := &held{}
+	if h.Certificate, err = keyPair(contents[0], contents[1]); err != nil {
+		return fmt.Errorf("%s: %w", p.file, err)
+	}
+	if len(contents) > 2 {
+		if h.authorities, err = authoritiesOf(contents[2]); err != nil {
+			return fmt.Errorf("%s: %w", filepath.Join(filepath.Dir(p.file), authorityFile), err)
+		}
+		err := h.fits()
+		invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
+		// A node whose certificate has expired may start: it takes a new one when that is there.
+		if starts := p.latest.Load() == nil; err != nil && !(starts && invalid.Reason == x509.Expired) {
+			return err
+		}
+	}
+	p.latest.Store(h)
+	p.logger.Info("certificate read", "file", p.file, "expires", h.Leaf.NotAfter)
+	p.watch(h)
+	return nil
+}
+
+// fits says why other nodes with the same authorities would refuse this one.
+func (h *held) fits() error {
+	chain, err := x509.ParseCertificates(bytes.Join(h.Certificate.Certificate, nil))
+	if err != nil {
+		return err
+	}
+	return verify(chain, h.authorities)
+}
+
+// verify checks that a certificate, which comes with those between it and an authority, is good now, whatever its names and uses.
+func verify(chain []*x509.Certificate, authorities *x509.CertPool) error {
+	between := x509.NewCertPool()
+	for _, c := range chain[1:] {
+		between.AddCert(c)
+	}
+	_, err := chain[0].Verify(x509.VerifyOptions{
+		Roots: authorities, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	})
+	return asExpired(err)
+}
+
+// Listen protects the connections that a listener takes.
+func (p *Pair) Listen(l net.Listener) net.Listener {
+	if p == nil {
+		return l
+	}
+	return tls.NewListener(l, p.config)
+}
+
+// Dialled protects a connection that this node has opened to another one.
+func (p *Pair) Dialled(conn net.Conn) net.Conn {
+	if p == nil {
+		return conn
+	}
+	return tls.Client(conn, p.config)
+}
+
+// Expires is when the first of some certificates ends; zero if there is none.
+func Expires(all ...*Pair) (first time.Time) {
+	for _, p := range all {
+		if p == nil {
+			continue
+		}
+		if end := p.latest.Load().Leaf.NotAfter; first.IsZero() || end.Before(first) {
+			first = end
+		}
+	}
+	return first
+}

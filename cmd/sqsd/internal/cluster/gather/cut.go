@@ -1,0 +1,207 @@
+package gather
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/backup"
+	"sqsd/cmd/sqsd/internal/host"
+	"sqsd/node"
+	"sqsd/node/queue"
+)
+
+const (
+	// cutTime is how long the shards may take to pass a cut. They do so at once, unless one has no leader.
+	cutTime = 10 * time.Second
+	// cutPause is between two attempts.
+	cutPause = 100 * time.Millisecond
+)
+
+var errNoCut = fmt.Errorf("the shards have not all come to the cut within %v", cutTime)
+
+// cutReached is what a node says first when its shards are at a cut. Else it says why not.
+const cutReached = "reached"
+
+// Cut gives f what all shards hold at one consistent cut, see node/queue/cut.go. The shards go on meanwhile. It tries again for a while if
+// that fails before f is called: another cut was made, or a shard has moved.
+func (s *Survey) Cut(ctx context.Context, f func([]backup.Part) error) error {
+	called := false
+	for until := time.Now().Add(cutTime); ; {
+		err := s.cut(ctx, func(parts []backup.Part) error {
+			called = true
+			return f(parts)
+		})
+		if err == nil || called || ctx.Err() != nil || time.Now().After(until) {
+			return err
+		}
+		select {
+		case <-time.After(cutPause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+func (s *Survey) cut(ctx context.Context, f func([]backup.Part) error) error {
+	all, err := totals.ask(ctx, s, asked{}, anyone)
+	if err != nil {
+		return err
+	}
+	number, at := uint64(0), map[node.NodeID][]node.ShardID{}
+	for _, a := range all {
+		number = max(number, a.Is.Cut+1)
+		at[a.from] = append(at[a.from], a.Shard)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	patience := time.AfterFunc(cutTime, func() { cancel(errNoCut) })
+
+	// All wait for the cut before the first shard passes it.
+	here := s.host.ViewAt(number, at[s.self])
+	defer here.Close()
+	delete(at, s.self)
+	var others []*otherPart
+	for _, id := range slices.Sorted(maps.Keys(at)) {
+		p, err := s.viewAt(ctx, id, number, at[id])
+		if err != nil {
+			return err
+		}
+		defer p.close()
+		others = append(others, p)
+	}
+	for _, shard := range s.host.All() {
+		go s.host.Insist(ctx, shard, &queue.CutCommand{Number: number})
+	}
+	machines, err := here.Machines(ctx)
+	if err != nil {
+		return err
+	}
+	parts := []backup.Part{backup.Local(machines, nil)}
+	for _, p := range others {
+		if err := p.await(); err != nil {
+			return causeOf(ctx, err)
+		}
+		parts = append(parts, backup.Remote(p, p.tell))
+	}
+	patience.Stop()
+	err = f(parts)
+	here.Examine(machines)
+	return err
+}
+
+// causeOf is why a context has ended, or the error if it has not.
+func causeOf(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); cause != nil {
+		return cause
+	}
+	return err
+}
+
+// otherPart is what another node sends of a cut.
+type otherPart struct {
+	node node.NodeID
+	in   *bufio.Reader
+	body io.Closer
+	tell *io.PipeWriter
+}
+
+// viewAt asks another node for the states of some of its shards at a cut. When it returns, that node waits for the cut.
+func (s *Survey) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID) (*otherPart, error) {
+	query := url.Values{"number": {strconv.FormatUint(number, 10)}}
+	for _, shard := range shards {
+		query.Add("shard", strconv.Itoa(int(shard)))
+	}
+	told, tell := io.Pipe()
+	body, err := s.network.Request(ctx, id, "/cut?"+query.Encode(), told)
+	if err != nil {
+		return nil, fmt.Errorf("node %d: %w", id, causeOf(ctx, err))
+	}
+	return &otherPart{id, bufio.NewReader(body), body, tell}, nil
+}
+
+func (p *otherPart) close() {
+	p.tell.Close()
+	p.body.Close()
+}
+
+// Read names the node if it fails.
+func (p *otherPart) Read(b []byte) (int, error) {
+	n, err := p.in.Read(b)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = fmt.Errorf("node %d: %w", p.node, err)
+	}
+	return n, err
+}
+
+// await waits until the node has the states.
+func (p *otherPart) await() error {
+	said, err := p.in.ReadString('\n')
+	if said = strings.TrimSpace(said); err == nil && said != cutReached {
+		err = errors.New(said)
+	}
+	if err != nil {
+		return fmt.Errorf("node %d: %w", p.node, err)
+	}
+	return nil
+}
+
+// serveCut sends the node that makes a backup what shards here hold at its cut.
+func (s *Survey) serveCut(w http.ResponseWriter, r *http.Request) {
+	query := r.URL.Query()
+	number, err := strconv.ParseUint(query.Get("number"), 10, 64)
+	held, failed := s.host.ShardsOf(host.Held)
+	err = errors.Join(err, failed)
+	var shards []node.ShardID
+	for _, text := range query["shard"] {
+		shard, bad := strconv.ParseUint(text, 10, 32)
+		if shards = append(shards, node.ShardID(shard)); bad != nil || !slices.Contains(held, node.ShardID(shard)) {
+			err = errors.Join(err, fmt.Errorf("it does not have shard %s", text))
+		}
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	conn := http.NewResponseController(w)
+	conn.EnableFullDuplex() // which HTTP/1 can
+	cut := s.host.ViewAt(number, shards)
+	defer cut.Close()
+	conn.Flush()
+	ctx, cancel := context.WithTimeoutCause(r.Context(), cutTime, errNoCut)
+	defer cancel()
+	all, err := cut.Machines(ctx)
+	if err != nil {
+		fmt.Fprintln(w, err)
+		return
+	}
+	fmt.Fprintln(w, cutReached)
+	err = backup.Send(flushed{w, conn}, r.Body, all)
+	cut.Examine(all)
+	if err != nil {
+		panic(http.ErrAbortHandler) // so that the other node sees that something is missing
+	}
+}
+
+// flushed sends at once what is written.
+type flushed struct {
+	io.Writer
+	conn *http.ResponseController
+}
+
+func (f flushed) Write(b []byte) (int, error) {
+	n, err := f.Writer.Write(b)
+	if err == nil {
+		err = f.conn.Flush()
+	}
+	return n, err
+}

@@ -1,0 +1,257 @@
+package gather
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/host"
+	"sqsd/node"
+)
+
+// Network reaches the other nodes.
+type Network interface {
+	Peers() cluster.Peers
+	Reaches(node.NodeID) bool
+	Failure(node.NodeID) error
+	// Request sends a request to the [Survey] of another node, and returns the body of its answer.
+	Request(ctx context.Context, id node.NodeID, path string, body io.Reader) (io.ReadCloser, error)
+}
+
+// Survey asks about all shards, and answers other nodes about those that are here.
+type Survey struct {
+	self    node.NodeID
+	host    *host.Host
+	network Network
+	http    http.ServeMux
+}
+
+// New makes the survey of a node.
+func New(self node.NodeID, h *host.Host, network Network) *Survey {
+	s := &Survey{self: self, host: h, network: network}
+	totals.serve(s)
+	queues.serve(s)
+	oldest.serve(s)
+	moveTasks.serve(s)
+	s.http.HandleFunc("POST /cut", s.serveCut)
+	return s
+}
+
+// ServeHTTP answers other nodes.
+func (s *Survey) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.http.ServeHTTP(w, r) }
+
+// Missing is the error if nothing could be learned of some shards. There are answers about the others all the same.
+type Missing struct {
+	Shards []node.ShardID
+	Why    map[node.NodeID]error // why nodes that may have them have not answered
+}
+
+func (m *Missing) Error() string {
+	var why []string
+	for _, id := range slices.Sorted(maps.Keys(m.Why)) {
+		why = append(why, fmt.Sprintf("node %d: %v", id, m.Why[id]))
+	}
+	if len(why) == 0 {
+		why = []string{"no node that can be reached has them"}
+	}
+	return fmt.Sprintf("nothing is known of shards %v (%s)", m.Shards, strings.Join(why, "; "))
+}
+
+// answer is what a node says of one shard.
+type answer[T any] struct {
+	Shard node.ShardID
+	Is    T
+	from  node.NodeID
+}
+
+// question is something that nodes can tell of their shards. Nodes of several versions ask each other, so its path stays, and members of T
+// may be added and never change.
+type question[T any] struct {
+	path string
+	// of finds the answers for some shards with a replica here, in the same order.
+	of func(h *host.Host, shards []node.ShardID, a *asked) ([]T, error)
+}
+
+// asked is what a node is asked by another one.
+type asked struct {
+	Shards  []node.ShardID
+	Leading bool // only those that it leads
+	// What follows is for the questions about queues: at most so many, or those with some names, and whether the age of messages matters.
+	Most  int
+	Names []string
+	Aged  bool
+}
+
+// answerTime is how long a node has to answer.
+const answerTime = 3 * time.Second
+
+// source says whose answers are good.
+type source struct {
+	here func(node.Status) bool // of shards to which the replica here is this, nobody else is asked
+	// prompt is how long only leaders are waited for, before any member is as good. A node that hangs may lead some shards.
+	prompt time.Duration
+}
+
+var (
+	anyone  = source{host.Heard, 300 * time.Millisecond}
+	leaders = source{host.Led, time.Second}
+)
+
+// ask returns the answers in order of the shards, and an error if some are missing.
+func (q question[T]) ask(ctx context.Context, s *Survey, a asked, from source) ([]answer[T], error) {
+	shards := s.host.All()
+	a.Shards = shards
+	all, err := q.here(s, &a, from.here)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	prompt := time.NewTimer(from.prompt)
+	defer prompt.Stop()
+	said, over := make(chan reply[T]), make(chan struct{})
+	defer close(over)
+	tell := func(r reply[T]) {
+		select {
+		case said <- r:
+		case <-over:
+		}
+	}
+	missing, waiting, late := &Missing{Why: map[node.NodeID]error{}}, 0, false
+	for next := []bool{true, false}; ; { // leaders first, then any members
+		missing.Shards = left(shards, all)
+		switch {
+		case len(missing.Shards) == 0:
+			return all, nil
+		case len(next) > 0 && (waiting == 0 || late):
+			a.Shards, a.Leading, next = missing.Shards, next[0], next[1:]
+			waiting += q.others(ctx, s, a, missing.Why, tell)
+			continue
+		case waiting == 0:
+			return all, missing
+		}
+		select {
+		case r := <-said:
+			waiting--
+			if r.err != nil {
+				missing.Why[r.from] = r.err
+			}
+			for _, a := range r.answers {
+				if i, found := find(all, a.Shard); !found {
+					a.from = r.from
+					all = slices.Insert(all, i, a)
+				}
+			}
+		case <-prompt.C:
+			late = true
+		}
+	}
+}
+
+// reply is what a node has answered.
+type reply[T any] struct {
+	from    node.NodeID
+	answers []answer[T]
+	err     error
+}
+
+func find[T any](all []answer[T], shard node.ShardID) (int, bool) {
+	return slices.BinarySearchFunc(all, shard, func(a answer[T], shard node.ShardID) int { return int(a.Shard) - int(shard) })
+}
+
+// left are the shards that have no answer.
+func left[T any](shards []node.ShardID, all []answer[T]) (missing []node.ShardID) {
+	for _, shard := range shards {
+		if _, found := find(all, shard); !found {
+			missing = append(missing, shard)
+		}
+	}
+	return missing
+}
+
+// here answers for those shards to which a replica here is something.
+func (q question[T]) here(s *Survey, a *asked, role func(node.Status) bool) (all []answer[T], err error) {
+	shards, err := s.host.ShardsOf(role)
+	if err != nil {
+		return nil, err
+	}
+	shards = slices.DeleteFunc(shards, func(shard node.ShardID) bool { return !slices.Contains(a.Shards, shard) })
+	found, err := q.of(s.host, shards, a)
+	for i, is := range found {
+		all = append(all, answer[T]{shards[i], is, s.self})
+	}
+	return all, err
+}
+
+// others asks all other nodes, and says how many replies will come. It notes why some cannot be asked. When members are asked, so is this
+// node: it may have a shard whose leader it does not hear.
+func (q question[T]) others(ctx context.Context, s *Survey, a asked, why map[node.NodeID]error, tell func(reply[T])) (asked int) {
+	for _, id := range s.network.Peers().IDs() {
+		switch {
+		case id == s.self && a.Leading:
+			continue
+		case id != s.self && !s.network.Reaches(id):
+			why[id] = cmp.Or(s.network.Failure(id), errAway)
+			continue
+		}
+		asked++
+		go func() {
+			r := reply[T]{from: id}
+			if id == s.self {
+				r.answers, r.err = q.here(s, &a, host.Held)
+			} else {
+				r.answers, r.err = q.at(ctx, s, id, &a)
+			}
+			tell(r)
+		}()
+	}
+	return asked
+}
+
+var errAway = errors.New("it cannot be reached")
+
+// at asks one node.
+func (q question[T]) at(ctx context.Context, s *Survey, id node.NodeID, a *asked) (answers []answer[T], err error) {
+	var b bytes.Buffer
+	if err := gob.NewEncoder(&b).Encode(a); err != nil {
+		return nil, err
+	}
+	body, err := s.network.Request(ctx, id, q.path, &b)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	err = gob.NewDecoder(body).Decode(&answers)
+	return answers, err
+}
+
+// serve answers other nodes.
+func (q question[T]) serve(s *Survey) {
+	s.http.HandleFunc("POST "+q.path, func(w http.ResponseWriter, r *http.Request) {
+		a := &asked{}
+		if err := gob.NewDecoder(r.Body).Decode(a); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		role := host.Held
+		if a.Leading {
+			role = host.Led
+		}
+		answers, err := q.here(s, a, role)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		gob.NewEncoder(w).Encode(answers) // who asks sees it if this breaks off
+	})
+}

@@ -1,0 +1,256 @@
+package gather
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsd/cmd/sqsd/internal/backup"
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/cluster/transport"
+	"sqsd/cmd/sqsd/internal/host"
+	"sqsd/node"
+	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// patience bounds waits for what must happen.
+const patience = 20 * time.Second
+
+const (
+	testNodes  = 5
+	testShards = 10
+	testQueues = 60
+)
+
+// testNode is one of five nodes, each of which has six of ten shards.
+type testNode struct {
+	*Survey
+	peers *transport.Transport
+	stop  func()
+	hangs atomic.Bool // it answers no questions
+}
+
+func startNodes(t *testing.T) (all []*testNode) {
+	t.Helper()
+	at, listeners := cluster.Peers{}, map[node.NodeID]net.Listener{}
+	for id := node.NodeID(1); id <= testNodes; id++ {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		at[id], listeners[id] = l.Addr().String(), l
+	}
+	for id := node.NodeID(1); id <= testNodes; id++ {
+		all = append(all, startNode(t, id, at, listeners[id]))
+	}
+	for shard := range node.ShardID(testShards) {
+		for away := range node.NodeID(2) {
+			removeFrom(t, all, shard, (node.NodeID(shard)+away)%testNodes+1)
+		}
+	}
+	return all
+}
+
+func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *testNode {
+	t.Helper()
+	fail := func(err error) { t.Errorf("node %d: %v", id, err) }
+	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
+	must(t, err)
+	identity, err := host.OpenIdentity(d, node.IdentityConfig{Node: id, Peers: at.IDs(), Address: at[id], Fail: fail})
+	must(t, err)
+	n := &testNode{}
+	logger := slog.New(slog.DiscardHandler)
+	n.peers = transport.New(transport.Config{
+		Cluster: cluster.New(at, testShards), Self: id, Address: at[id], Hints: at, Identity: identity, Logger: logger,
+		Deliver: func(from node.NodeID, frames []transport.Frame) { n.host.Deliver(from, frames) },
+		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if n.hangs.Load() {
+				<-r.Context().Done()
+			}
+			n.ServeHTTP(w, r)
+		}),
+		Gone: func(id node.NodeID) { n.host.Gone(id) },
+	})
+	c := node.DefaultConfig()
+	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = id, 1, testShards, at.IDs(), "000000000000", "us-east-1"
+	h, err := host.Start(host.Config{Replica: c, Loops: 1, Disk: d, Peers: n.peers, OnFail: fail, Logger: logger})
+	must(t, err)
+	n.Survey = New(id, h, n.peers)
+	n.peers.Start(l)
+	stopped := false
+	n.stop = func() {
+		if !stopped {
+			stopped = true
+			n.peers.Close()
+			h.Stop()
+			must(t, d.Close())
+		}
+	}
+	t.Cleanup(n.stop)
+	return n
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// eventually waits until something is so.
+func eventually(t *testing.T, what string, is func() error) {
+	t.Helper()
+	var err error
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+		if err = is(); err == nil {
+			return
+		}
+	}
+	t.Fatalf("%s: %v", what, err)
+}
+
+// removeFrom removes a node from a shard, and waits until it knows that.
+func removeFrom(t *testing.T, all []*testNode, shard node.ShardID, id node.NodeID) {
+	t.Helper()
+	eventually(t, "removal", func() error {
+		err := node.ErrBusy
+		for _, n := range all {
+			if led, _ := n.host.ShardsOf(host.Led); slices.Contains(led, shard) {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				err = n.host.ChangeMembers(ctx, shard, node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(id)})
+			}
+		}
+		if errors.Is(err, node.ErrWasRemoved) {
+			return nil
+		}
+		return err
+	})
+	eventually(t, "the removed node hears of it", func() error {
+		if held, err := all[id-1].host.ShardsOf(host.Held); err != nil || slices.Contains(held, shard) {
+			return fmt.Errorf("node %d holds %v, %v", id, held, err)
+		}
+		return nil
+	})
+}
+
+func queueName(i int) string { return fmt.Sprintf("q%02d", i) }
+
+// fill creates queues with a message each.
+func fill(t *testing.T, n *testNode) {
+	t.Helper()
+	for i := range testQueues {
+		ref := wire.QueueRef{QueueURL: queueName(i), Name: queueName(i)}
+		send := &wire.SendMessageRequest{QueueRef: ref}
+		send.MessageBody = strings.Repeat(queueName(i), 10_000)
+		for _, req := range []wire.Request{&wire.CreateQueueRequest{QueueName: ref.Name}, send} {
+			if _, err := n.host.Do(t.Context(), req); err != nil {
+				t.Fatalf("%s: %v", req.Action(), err)
+			}
+		}
+	}
+}
+
+// Nodes 1 and 2 go on alone. They have all shards but two.
+func TestWhatCannotBeLearnedIsNamed(t *testing.T) {
+	nodes := startNodes(t)
+	fill(t, nodes[0])
+	for _, n := range nodes[2:] {
+		n.stop()
+	}
+	var lost []node.ShardID
+	there := 0
+	for shard := range node.ShardID(testShards) {
+		if shard%testNodes == 0 {
+			lost = append(lost, shard)
+		}
+	}
+	for i := range testQueues {
+		if !slices.Contains(lost, node.ShardOf(queueName(i), testShards)) {
+			there++
+		}
+	}
+	for _, n := range nodes[:2] {
+		eventually(t, "the nodes are missed", func() error {
+			queues, err := n.Queues(t.Context(), 1000, false)
+			missing, ok := errors.AsType[*Missing](err)
+			if !ok || !slices.Equal(missing.Shards, lost) || missing.Why[3] == nil || len(queues) != there {
+				return fmt.Errorf("%d queues, %v; want %d, and that shards %v are missing", len(queues), err, there, lost)
+			}
+			return nil
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		if err := n.Cut(ctx, func([]backup.Part) error { return nil }); err == nil {
+			t.Error("there is a backup without some shards")
+		}
+		cancel()
+	}
+}
+
+func TestANodeThatHangsKeepsNobodyWaiting(t *testing.T) {
+	nodes := startNodes(t)
+	nodes[1].hangs.Store(true)
+	began := time.Now()
+	totals, err := nodes[0].Totals(t.Context())
+	if took := time.Since(began); err != nil || len(totals) != testShards || took >= answerTime {
+		t.Errorf("after %v there are %d of %d shards, %v", took, len(totals), testShards, err)
+	}
+}
+
+func TestEachNodeKnowsTheWholeClusterThoughItHasAPart(t *testing.T) {
+	nodes := startNodes(t)
+	fill(t, nodes[0])
+	for _, n := range nodes {
+		held, err := n.host.ShardsOf(host.Held)
+		if err != nil || len(held) != testShards*3/testNodes {
+			t.Fatalf("node %d holds %v, %v", n.self, held, err)
+		}
+		eventually(t, "what is known", func() error { // a follower hears a moment later what was done
+			totals, err := n.Totals(t.Context())
+			messages := 0
+			for _, s := range totals {
+				messages += s.Messages()
+			}
+			if err != nil || len(totals) != testShards || messages != testQueues {
+				return fmt.Errorf("node %d knows %d shards with %d messages, %v", n.self, len(totals), messages, err)
+			}
+			return nil
+		})
+		queues, err := n.Queues(t.Context(), 1000, true)
+		must(t, err)
+		var names []string
+		for i, q := range queues {
+			if names = append(names, q.Name); q.Name != queueName(i) || q.Visible != 1 || q.Oldest == 0 {
+				t.Errorf("node %d has %+v at place %d", n.self, q, i)
+			}
+		}
+		sent, err := n.Oldest(t.Context(), names)
+		if err != nil || len(sent) != testQueues || slices.Contains(sent, 0) {
+			t.Errorf("node %d says that messages were sent at %v, %v", n.self, sent, err)
+		}
+		var b bytes.Buffer
+		must(t, n.Cut(t.Context(), func(parts []backup.Part) error {
+			_, err := backup.Write(&b, backup.NewHeader("000000000000", "us-east-1"), parts, backup.Options{})
+			return err
+		}))
+		found := map[string]int{}
+		_, err = backup.Read(&b, backup.Visitor{Message: func(m *queue.ArchivedMessage) error {
+			found[m.Queue]++
+			return nil
+		}})
+		if err != nil || len(found) != testQueues {
+			t.Errorf("the backup of node %d has messages of %d queues, %v", n.self, len(found), err)
+		}
+	}
+}

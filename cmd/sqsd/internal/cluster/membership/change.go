@@ -1,0 +1,106 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/node"
+)
+
+// Changes are what an operator may want of a node, each with its name in the audit log.
+var Changes = map[string]string{
+	string(remove): "RemoveNode", string(drain): "DrainNode", string(empty): "EmptyNode", string(undrain): "UndrainNode",
+}
+
+// News is a line of the answer to a change of members. The last one has End.
+type News struct {
+	Text  string `json:"text,omitempty"`
+	End   bool   `json:"end,omitempty"`
+	Error string `json:"error,omitempty"` // why the change is not complete; with End only
+}
+
+// Change makes one of the changes to a node, for whoever has sent a request. That may take long; report is told what it waits for.
+func (r *Reconciler) Change(req *http.Request, change string, id node.NodeID, report func(text string)) error {
+	err := r.change(req.Context(), desired(change), id, report)
+	r.cfg.Audit.Operator(req, fmt.Sprintf("%s %d", Changes[change], id), err)
+	return err
+}
+
+func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID, report func(text string)) error {
+	switch {
+	case r.cfg.Cluster == (cluster.ID{}):
+		return errors.New("this node is not one of a cluster")
+	case change == remove && !r.knows(id):
+		return fmt.Errorf("there is no node %d in this cluster", id)
+	case change == remove:
+		return r.remove(ctx, id, report)
+	}
+	say := func(_ node.ShardID, text string) { report(text) }
+	if change == undrain && r.known().Version > 0 { // that it is to leave may not have come here yet
+		if _, err := r.insist(ctx, request{Desired: stay, Node: id}, say); err != nil {
+			return err
+		}
+	}
+	a, err := r.insist(ctx, request{Desired: change, Node: id}, say)
+	if err != nil && change == empty && a.State != refused {
+		return fmt.Errorf("%w; others may get its shards all the same, until you undrain it", err)
+	}
+	return err
+}
+
+// Leave removes this node from all shards. Then the others have everything that it has.
+func (r *Reconciler) Leave(ctx context.Context) error {
+	return r.remove(ctx, r.cfg.Self, func(text string) { r.cfg.Logger.Debug("members: " + text) })
+}
+
+// remove removes a node from all shards. It passes on calls from then on.
+func (r *Reconciler) remove(ctx context.Context, id node.NodeID, report func(text string)) error {
+	err := r.reconcile(ctx, remove, id, func(shard node.ShardID, text string) { report(fmt.Sprintf("shard %d: %s", shard, text)) })
+	if err != nil {
+		return fmt.Errorf("%w; what is done stays, and the removal may be repeated", err)
+	}
+	return nil
+}
+
+// knows says that a node is or was a member, unless there is a shard whose members this node does not know.
+func (r *Reconciler) knows(id node.NodeID) bool {
+	if rec := r.known(); rec.Version > 0 {
+		return rec.Node(id) != nil
+	}
+	all, err := r.cfg.Replicas.Status()
+	return err != nil || slices.ContainsFunc(all, func(a node.Status) bool {
+		m := a.Members
+		return a.Removed || !m.Has(a.Member) || slices.Contains(m.Known(), id)
+	})
+}
+
+// ofNode are the desired states that concern no shard.
+var ofNode = []desired{drain, undrain}
+
+// changeHere brings about such a state of this node, if it is the one that is meant.
+func (r *Reconciler) changeHere(q request, all []node.Status) answer {
+	switch {
+	case q.Node != r.cfg.Self && r.cfg.Network.Reaches(q.Node):
+		return answer{State: elsewhere, Leader: q.Node}
+	case q.Node != r.cfg.Self:
+		return answer{State: refused, Text: fmt.Sprintf("node %d cannot be reached", q.Node)}
+	}
+	r.cfg.Replicas.Drain(q.Desired == drain)
+	leads := 0
+	for _, status := range all {
+		if status.Leader == r.cfg.Self {
+			leads++
+		}
+	}
+	switch {
+	case q.Desired == undrain:
+		return answer{State: done, Text: fmt.Sprintf("node %d leads its share again", q.Node)}
+	case leads > 0:
+		return answer{State: waits, Text: fmt.Sprintf("node %d leads %d shards, and hands over what others can lead", q.Node, leads)}
+	}
+	return answer{State: done, Text: fmt.Sprintf("node %d is drained", q.Node)}
+}

@@ -1,0 +1,467 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/cluster/transport"
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// world is a cluster of three nodes whose shards obey at once.
+type world struct {
+	mu          sync.Mutex
+	shards      []*shard
+	reconcilers map[node.NodeID]*Reconciler
+	lose        int // messages that get lost from now on
+	changes     int // that were made
+	places      cluster.Peers
+	dead        node.NodeID // that nobody reaches
+	format      node.Format // of all shards
+	record      queue.Nodes // in shard 0
+}
+
+// shard is a shard's members and what its leader says to the next changes.
+type shard struct {
+	leader node.NodeID
+	node.Members
+	says []error
+}
+
+func newWorld(t *testing.T, leaders ...node.NodeID) *world {
+	t.Helper()
+	w := &world{reconcilers: map[node.NodeID]*Reconciler{}, places: cluster.Peers{1: "a:1", 2: "b:2", 3: "c:3", 4: "d:4"}}
+	for _, leader := range leaders {
+		w.shards = append(w.shards, &shard{leader: leader, Members: node.Members{Voters: []node.NodeID{1, 2, 3}}})
+	}
+	for _, id := range []node.NodeID{1, 2, 3} {
+		w.reconcilers[id] = New(Config{
+			Self: id, Cluster: cluster.ID{1}, Shards: len(leaders), Account: "1", Region: "here",
+			Missing: func() []node.NodeID { return nil }, Members: w.members, Replicas: replicas{w, id}, Network: network{w, id},
+			Logger: slog.New(slog.DiscardHandler),
+		})
+	}
+	return w
+}
+
+// members are the shards as their leaders know them.
+func (w *world) members(context.Context) (all []controller.View) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i, s := range w.shards {
+		all = append(all, controller.View{Shard: node.ShardID(i), Leader: s.leader, Voters: s.Voters, Learners: s.Learners, Removed: s.Removed, By: s.leader})
+	}
+	return all
+}
+
+// replicas are those of one node of a world.
+type replicas struct {
+	*world
+	self node.NodeID
+}
+
+func (replicas) AddShards([][]node.NodeID) error { return nil }
+
+func (r replicas) Insist(ctx context.Context, _ node.ShardID, req wire.Request) (wire.Response, *wire.Error) {
+	return r.Do(ctx, req)
+}
+
+func (r replicas) Status() (all []node.Status, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, g := range r.shards {
+		all = append(all, node.Status{
+			Shard: node.ShardID(len(all)), Member: g.ID(r.self), Leader: g.leader, Leading: g.leader == r.self, Members: g.Members, Format: r.format,
+		})
+	}
+	return all, nil
+}
+
+func (r replicas) Nodes() (*queue.Nodes, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return new(r.record), nil
+}
+
+func (r replicas) Do(_ context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if put, is := req.(*queue.PutNodesCommand); is && put.Version > r.record.Version {
+		r.record = put.Nodes
+	}
+	return new(r.record), nil
+}
+
+func (r replicas) Drain(drained bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, g := range r.shards {
+		if drained && g.leader == r.self {
+			g.leader = r.self%3 + 1
+		}
+	}
+}
+
+func (r replicas) ChangeMembers(_ context.Context, id node.ShardID, change node.MemberChange) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	g := r.shards[id]
+	if len(g.says) > 0 {
+		err := g.says[0]
+		g.says = g.says[1:]
+		return err
+	}
+	switch id := change.Member.Node(); {
+	case change.Member != g.ID(id):
+		return node.ErrWasRemoved
+	case change.By != "":
+		g.Learners, g.Claims = append(slices.Clone(g.Learners), id), append(slices.Clone(g.Claims), node.Claim{Node: id, By: change.By})
+	case change.Kind == node.AddMember:
+		g.Learners = append(slices.Clone(g.Learners), id)
+	case change.Kind == node.PromoteMember: // it has learnt fast
+		g.Voters = append(slices.Clone(g.Voters), id)
+		g.Learners = slices.DeleteFunc(slices.Clone(g.Learners), func(l node.NodeID) bool { return l == id })
+		return nil
+	case id == g.leader:
+		g.leader = g.Voters[(slices.Index(g.Voters, id)+1)%len(g.Voters)]
+		time.AfterFunc(1500*time.Millisecond, func() { r.handBack(g, id) })
+		return node.ErrLeads
+	case slices.Contains(g.Voters, id):
+		g.Voters = slices.DeleteFunc(slices.Clone(g.Voters), func(v node.NodeID) bool { return v == id })
+		g.Removed = append(slices.DeleteFunc(slices.Clone(g.Removed), func(m node.MemberID) bool { return m.Node() == id }), change.Member)
+	default:
+		return node.ErrWasRemoved
+	}
+	r.changes++
+	return nil
+}
+
+// handBack lets a node lead again, as a real shard does with the one that it prefers.
+func (w *world) handBack(s *shard, id node.NodeID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if slices.Contains(s.Voters, id) {
+		s.leader = id
+	}
+}
+
+// network is a node's way to the others. Node 4 does not exist.
+type network struct {
+	*world
+	self node.NodeID
+}
+
+func (n network) Send(to node.NodeID, frames []transport.Frame) {
+	n.mu.Lock()
+	lost := n.lose > 0
+	if lost {
+		n.lose--
+	}
+	n.mu.Unlock()
+	if s := n.reconcilers[to]; s != nil && !lost {
+		s.Deliver(n.self, frames)
+	}
+}
+
+func (n network) Away(node.NodeID) time.Time { return time.Time{} }
+func (n network) Failure(node.NodeID) error  { return nil }
+
+func (n network) Peers() cluster.Peers {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return maps.Clone(n.places)
+}
+
+func (n network) Reaches(id node.NodeID) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return id != n.self && id != n.dead
+}
+
+func (n network) Forget(node.NodeID) {}
+
+// reconcile has node 1 do it and returns what it reports.
+func (w *world) reconcile(t *testing.T, within time.Duration, want desired, id node.NodeID) (reports []string, err error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), within)
+	defer cancel()
+	err = w.reconcilers[1].reconcile(ctx, want, id, func(_ node.ShardID, text string) { reports = append(reports, text) })
+	return reports, err
+}
+
+func TestANodeGetsItsDesiredStateInAllShardsWhoeverLeads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 2, 2)
+		w.lose = 1 // a request
+		for range 2 {
+			if reports, err := w.reconcile(t, time.Minute, vote, 4); err != nil || reports[len(reports)-1] != "node 4 votes" {
+				t.Errorf("%v; reported %q", err, reports)
+			}
+			w.lose = 2 // an answer, too
+			if reports, err := w.reconcile(t, time.Minute, remove, 3); err != nil || reports[len(reports)-1] != "node 3 is removed" {
+				t.Errorf("%v; reported %q", err, reports)
+			}
+		}
+		for i, g := range w.shards {
+			if !slices.Equal(g.Voters, []node.NodeID{1, 2, 4}) {
+				t.Errorf("shard %d has the voters %d", i, g.Voters)
+			}
+		}
+		if w.changes != 6 {
+			t.Errorf("%d changes were made, want one of each kind in each shard", w.changes)
+		}
+	})
+}
+
+// The shard has the node for the second time.
+func TestALateRemovalLeavesANodeThatHasComeBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.shards[0].Removed = []node.MemberID{3}
+		late := request{Desired: remove, Node: 3}
+		if a := w.reconcilers[1].ask(t.Context(), 1, late); a.State != waits || w.changes > 0 {
+			t.Errorf("a late request is answered %+v, and makes %d changes", a, w.changes)
+		}
+		if reports, err := w.reconcile(t, time.Minute, remove, 3); err != nil || reports[len(reports)-1] != "node 3 is removed" {
+			t.Errorf("one that is meant: %v; reported %q", err, reports)
+		}
+	})
+}
+
+func TestANodeIsDrainedByItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3, 2, 3)
+		w.lose = 1
+		for _, c := range []struct {
+			change desired
+			id     node.NodeID
+			says   string
+		}{
+			{drain, 3, "node 3 does not answer; node 3 leads 2 shards, and hands over what others can lead; node 3 is drained"},
+			{undrain, 3, "node 3 leads its share again"},
+			{drain, 1, "node 1 leads 2 shards, and hands over what others can lead; node 1 is drained"},
+			{drain, 4, "node 4 cannot be reached"},
+		} {
+			var said []string
+			w.dead = 4
+			if err := w.reconcilers[1].change(t.Context(), c.change, c.id, func(text string) { said = append(said, text) }); err != nil {
+				said = append(said, err.Error())
+			}
+			if got := strings.Join(said, "; "); got != c.says {
+				t.Errorf("%s %d: reported %q, want %q", c.change, c.id, got, c.says)
+			}
+		}
+	})
+}
+
+func TestWhatALeaderSaysDecidesWhatHappensNext(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		state desired
+		says  error
+		want  string // reported last if it is done, else part of the error
+		fine  bool
+	}{
+		{"under way", vote, node.ErrChangeUnderWay, "node 4 votes", true},
+		{"busy", vote, node.ErrBusy, "node 4 votes", true},
+		{"unknown", vote, node.ErrOutcomeUnknown, "node 4 votes", true},
+		{"no decision", vote, context.DeadlineExceeded, "node 4 votes", true},
+		{"deposed", vote, node.NotLeaderError{Leader: 2}, "node 4 votes", true},
+		{"deposed, nobody known", vote, node.NotLeaderError{}, "node 4 votes", true},
+		{"added was removed", vote, node.ErrWasRemoved, "shard 0: " + node.ErrWasRemoved.Error(), false},
+		{"too few", remove, node.ErrTooFewAlive, "node 4 is removed", true},
+		{"leads", remove, node.ErrLeads, "node 4 is removed", true},
+		{"removed was removed", remove, node.ErrWasRemoved, "node 4 is removed", true},
+		{"no member", remove, node.ErrNotMember, "node 4 is not a member", true},
+		{"last voter", remove, node.ErrLastVoter, "shard 0: " + node.ErrLastVoter.Error(), false},
+		{"nonsense", "praise", nil, `does not know how to "praise"`, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1)
+			w.shards[0].says = []error{c.says}
+			reports, err := w.reconcile(t, time.Minute, c.state, 4)
+			if c.fine && (err != nil || reports[len(reports)-1] != c.want) || !c.fine && (err == nil || !strings.Contains(err.Error(), c.want)) {
+				t.Errorf("%s: %v; reported %q, want %q", c.name, err, reports, c.want)
+			}
+		})
+	}
+}
+
+// apply has node 2 answer the application of a new node, twice if it comes to nothing.
+func (w *world) apply(t *testing.T, a Application) (got Admission) {
+	t.Helper()
+	question, err := json.Marshal(a)
+	for try := 0; try < 2 && got.Node == 0 && err == nil; try++ {
+		got = Admission{}
+		err = json.Unmarshal(w.reconcilers[2].Admit(t.Context(), question), &got)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+func TestANewNodeGetsTheNextNumberHoweverOftenItAsks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 2)
+		w.places = cluster.Peers{1: "a:1", 2: "b:2", 3: "c:3"}
+		w.shards[0].Removed = []node.MemberID{4}
+		e := Application{Address: "e:5", Account: "1", Region: "here"}
+		for range 2 {
+			w.lose = 1
+			if got := w.apply(t, e); got.Node != 5 || got.Cluster != (cluster.ID{1}) || got.Shards != 2 || len(got.Peers) != 3 {
+				t.Errorf("admitted with %+v", got)
+			}
+		}
+		if got := w.apply(t, Application{Address: "f:6", Account: "1", Region: "here", Shards: 2}); got.Node != 6 {
+			t.Errorf("the next one is admitted with %+v", got)
+		}
+		e.Was = []node.NodeID{5} // it has lost its data before it has voted
+		if got := w.apply(t, e); got.Node != 7 {
+			t.Errorf("without its data it is admitted with %+v", got)
+		}
+		e.Cluster = cluster.ID{2}
+		if got := w.apply(t, e); got.Node != 0 || got.Refused || !strings.Contains(got.Why, "it is of cluster 01") {
+			t.Errorf("a node of another cluster gets %+v", got)
+		}
+		e.Cluster = cluster.ID{1}
+		w.places[7] = "e:5"
+		if got := w.apply(t, e); got.Node != 0 || got.Refused || !strings.Contains(got.Why, "node 7 is at e:5") {
+			t.Errorf("another one at its address gets %+v", got)
+		}
+	})
+}
+
+func TestApplicationsAreWrittenSo(t *testing.T) {
+	for want, v := range map[string]any{
+		`{"address":"e:5","cluster":"02000000000000000000000000000000","account":"1","region":"here","shards":2,"was":[3]}`: Application{
+			Address: "e:5", Cluster: cluster.ID{2}, Account: "1", Region: "here", Shards: 2, Was: []node.NodeID{3}},
+		`{"node":5,"cluster":"01000000000000000000000000000000","shards":2,"peers":"1=a:1","before":[3]}`: Admission{
+			Node: 5, Cluster: cluster.ID{1}, Shards: 2, Peers: cluster.Peers{1: "a:1"}, Before: []node.NodeID{3}},
+		`{"why":"no","refused":true}`: Admission{Why: "no", Refused: true},
+	} {
+		if got, err := json.Marshal(v); err != nil || string(got) != want {
+			t.Errorf("written as %s, %v, want %s: nodes of different versions would not understand each other", got, err, want)
+		}
+	}
+}
+
+func TestANodeThatContradictsTheClusterIsRefused(t *testing.T) {
+	w := newWorld(t, 1)
+	for says, a := range map[string]Application{
+		"it has --account 1, not 2":            {Address: "e:5", Account: "2", Region: "here"},
+		"it has --region here, not there":      {Address: "e:5", Account: "1", Region: "there"},
+		"it has --shards 1, not 8":             {Address: "e:5", Account: "1", Region: "here", Shards: 8},
+		`--peer-address "e" must be host:port`: {Address: "e", Account: "1", Region: "here"},
+	} {
+		if got := w.apply(t, a); !got.Refused || got.Why != says {
+			t.Errorf("%+v gets %+v, want %q", a, got, says)
+		}
+	}
+}
+
+func TestANewNodeReplacesTheOneAtItsAddress(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		was, before []node.NodeID
+		moves       bool // node 2, after a while
+		soon, late  []node.NodeID
+	}{
+		{"it was that itself", []node.NodeID{2}, []node.NodeID{2}, false, []node.NodeID{1, 3}, []node.NodeID{1, 3}},
+		{"it does not know", nil, []node.NodeID{2}, false, []node.NodeID{1, 2, 3}, []node.NodeID{1, 3}},
+		{"that comes back elsewhere", nil, []node.NodeID{2}, true, []node.NodeID{1, 2, 3}, []node.NodeID{1, 2, 3}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1, 1, 1)
+			w.places, w.dead = cluster.Peers{1: "a:1", 2: "b:2", 3: "b:2"}, 2
+			for _, g := range w.shards {
+				g.Voters = []node.NodeID{1, 2}
+			}
+			want := func(when string, voters []node.NodeID) {
+				for i, g := range w.shards {
+					if !slices.Equal(g.Voters, voters) {
+						t.Errorf("%s: %s shard %d has the voters %d, want %d", c.name, when, i, g.Voters, voters)
+					}
+				}
+			}
+			for range 2 { // as after a restart
+				if err := w.reconcilers[3].Settle(t.Context(), c.was); err != nil {
+					t.Error(err)
+				}
+				want("soon", c.soon)
+			}
+			if c.moves {
+				w.places[2] = "e:2"
+			}
+			if err := w.reconcilers[3].Succeed(t.Context(), c.before); err != nil {
+				t.Error(err)
+			}
+			want("late", c.late)
+		})
+	}
+}
+
+func TestTheErrorAfterTheTimeLimitNamesShardAndReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 1)
+		w.shards[1].says = slices.Repeat([]error{node.ErrTooFewAlive}, 10)
+		_, err := w.reconcile(t, 10*minPause, remove, 3)
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "shard 1: "+node.ErrTooFewAlive.Error()) {
+			t.Error(err)
+		}
+		if left := len(w.shards[1].says); left > 5 {
+			t.Errorf("the leader was asked %d times in ten of the shortest pauses", 10-left)
+		}
+	})
+}
+
+func TestMembershipRequestsAreToldFromOtherFrames(t *testing.T) {
+	const question = `{"id":7,"question":{"shard":1,"wish":"vote","node":4}}`
+	const reply = `{"id":7,"answer":{"state":"elsewhere","leader":2,"text":"node 2 leads"}}`
+	for _, text := range []string{question, reply} {
+		m, ok := readMessage(transport.Frame{Shard: requestShard, Body: []byte(text)})
+		if f, err := m.frame(); !ok || err != nil || string(f.Body) != text || f.Shard != requestShard {
+			t.Errorf("%s is written again as %s, %v", text, f.Body, err)
+		}
+	}
+	for _, f := range []transport.Frame{
+		{Shard: 1, Body: []byte(question)}, {Shard: requestShard, Body: []byte("{")}, {Shard: requestShard, Body: []byte(`{"id":7}`)},
+	} {
+		if m, ok := readMessage(f); ok {
+			t.Errorf("%s in shard %d is taken for %+v", f.Body, f.Shard, m)
+		}
+	}
+}
+
+func FuzzMembershipRequests(f *testing.F) {
+	f.Add([]byte(`{"id":7,"question":{"shard":1,"wish":"vote","node":4}}`))
+	f.Add([]byte(`{"id":7,"question":{"shard":0,"wish":"remove","node":3,"member":4294967299}}`))
+	f.Add([]byte(`{"id":7,"answer":{"state":"waits","member":4294967299,"text":"node 3 has come back since"}}`))
+	f.Add([]byte(`{"id":7,"question":{"shard":0,"wish":"admit","for":{"address":"e:5"}}}`))
+	f.Add([]byte(`{"id":7,"answer":{"state":"elsewhere","leader":2,"text":"node 2 leads"}}`))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		m, ok := readMessage(transport.Frame{Shard: requestShard, Body: body})
+		if !ok {
+			return
+		}
+		again, err := m.frame()
+		if got, ok := readMessage(again); err != nil || !ok || got.ID != m.ID {
+			t.Errorf("%s is written again as %s: %v", body, again.Body, err)
+		}
+		newWorld(t, 1).reconcilers[1].Deliver(2, []transport.Frame{{Shard: requestShard, Body: body}})
+	})
+}

@@ -1,0 +1,98 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// shards is how many the cluster has, as far as this node knows.
+func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().Later) }
+
+// WantShards has the cluster get more shards, one after another. The steward adds them, and this does not wait for it.
+func (r *Reconciler) WantShards(ctx context.Context, wanted int) error {
+	if wanted > cluster.MaxShards {
+		return fmt.Errorf("%d shards are too many, a cluster has %d at most", wanted, cluster.MaxShards)
+	}
+	all, err := r.cfg.Replicas.Status()
+	if err != nil {
+		return err
+	}
+	if !controller.HasRecord(all[0]) {
+		return fmt.Errorf("more shards can be added when all nodes have the new version")
+	}
+	var refusal error
+	_, err = r.changeRecord(ctx, func(rec *controller.Record) bool {
+		switch has := max(rec.Shards, r.cfg.Shards+len(rec.Later)); {
+		case rec.Version == 0:
+			refusal = fmt.Errorf("the cluster has just got its record of nodes: try again in a moment")
+		case wanted < has:
+			refusal = fmt.Errorf("the cluster has %d shards, or will: there can only be more of them", has)
+		case wanted > has:
+			rec.Shards = wanted
+			return true
+		}
+		return false
+	})
+	if refusal != nil {
+		return refusal
+	}
+	return err
+}
+
+// addShard takes the next step to another shard, if one is wanted, and says whether it did. One comes after the other: nodes begin it,
+// and when it has a leader, its parent is told to let queues go there.
+func (r *Reconciler) addShard(ctx context.Context, rec *controller.Record, now *controller.Survey) (changed bool, err error) {
+	if has := r.cfg.Shards + len(rec.Later); len(rec.Later) > 0 && r.opened < has {
+		if shard := node.ShardID(has - 1); int(shard) >= len(now.Shards) || !now.Leads(shard) {
+			return false, nil
+		}
+		if err := r.openShards(ctx, has); err != nil {
+			return false, err
+		}
+		r.opened = has
+	}
+	if !rec.MayAddShard(r.cfg.Shards) {
+		return false, nil
+	}
+	rec, err = r.changeRecord(ctx, func(rec *controller.Record) bool {
+		changed = rec.AddShard(now, r.cfg.Shards)
+		return changed
+	})
+	if err == nil {
+		r.hear(rec)
+	}
+	return changed && err == nil, err
+}
+
+// openShards lets queues go to the latest shards, which must know the users before. All nodes that this one reaches have heard of the shards
+// by now, so they tell them of later changes. A shard that has not been raised to the format for this refuses, as long as one of its first
+// members is away.
+func (r *Reconciler) openShards(ctx context.Context, has int) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var failed error
+	insist := func(shard node.ShardID, cmd wire.Request) wire.Response {
+		if failed != nil {
+			return nil
+		}
+		resp, refused := r.cfg.Replicas.Insist(ctx, shard, cmd)
+		if refused != nil {
+			failed = refused
+		}
+		return resp
+	}
+	insist(0, &queue.SplitCommand{Shards: uint32(has)})
+	users := insist(0, &queue.GetUsersCommand{})
+	for shard := node.ShardID(r.cfg.Shards); int(shard) < has && failed == nil; shard++ {
+		insist(shard, &queue.SplitCommand{Shards: uint32(has)})
+		insist(shard, &queue.PutUsersCommand{Users: *users.(*queue.Users)})
+		insist(node.ParentOf(shard, r.cfg.Shards), &queue.SplitCommand{Shards: uint32(shard) + 1, Leave: true})
+	}
+	return failed
+}

@@ -1,0 +1,223 @@
+package membership
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/server/ticker"
+	"sqsd/node"
+	"sqsd/node/controller"
+)
+
+// Standing is what a node knows of the members of its cluster.
+type Standing struct {
+	Cluster cluster.ID  `json:"cluster,omitzero"` // absent for a node alone
+	Node    node.NodeID `json:"node"`             // the one that was asked
+	Shards  int         `json:"shards"`
+	Waiting int         `json:"waiting"` // shards of which this node is no member yet
+	Removed int         `json:"removed"` // shards that this node was removed from
+	// Missing are the nodes that this one, which is new, waits to meet before it takes part.
+	Missing []node.NodeID `json:"missing,omitempty"`
+	// Moves are the replicas that nodes are getting.
+	Moves []node.Move `json:"moves,omitempty"`
+	// Nodes are the members of any shard and the nodes with a known address, in rising order.
+	Nodes []NodeStanding `json:"nodes"`
+
+	gone  []node.NodeID // that have left and cannot be reached; these are not among Nodes
+	joins bool          // this node has begun without any shard, and is not ready yet
+}
+
+// NodeStanding is one node's part in the cluster, in numbers of shards.
+type NodeStanding struct {
+	ID      node.NodeID `json:"id"`
+	Address string      `json:"address,omitempty"` // empty if it has not been met
+	Zone    string      `json:"zone,omitempty"`
+	Leaves  bool        `json:"leaves,omitzero"` // its shards go to others
+	Gone    bool        `json:"gone,omitzero"`   // it was removed, and still runs
+	Voter   int         `json:"voter"`
+	Learner int         `json:"learner"`
+	Leads   int         `json:"leads"`
+	// Away is since when the node that was asked has not reached this one; absent if it does, or has no address.
+	Away    time.Time `json:"unreachableSince,omitzero"`
+	Problem string    `json:"problem,omitempty"` // why it does not
+}
+
+// Standing is what this node knows now. Where there is a record of nodes it asks the others, as they may have other shards.
+func (r *Reconciler) Standing() (Standing, error) {
+	all, err := r.cfg.Replicas.Status()
+	if err != nil {
+		return Standing{}, err
+	}
+	var views []controller.View
+	if r.hasRecord(all) {
+		views = r.cfg.Members(context.Background())
+	}
+	return r.standing(all, views), nil
+}
+
+// Known is what this node knows without asking others: of the shards, if there is a record of nodes, nothing. all are its replicas.
+func (r *Reconciler) Known(all []node.Status) Standing { return r.standing(all, nil) }
+
+// standing is that of some replicas of this node, and of all shards; views may be nil.
+func (r *Reconciler) standing(all []node.Status, views []controller.View) Standing {
+	now := Standing{Cluster: r.cfg.Cluster, Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
+	addresses, rec, recorded := r.cfg.Network.Peers(), r.known(), r.hasRecord(all)
+	at := func(id node.NodeID) *NodeStanding {
+		i, found := slices.BinarySearchFunc(now.Nodes, id, func(n NodeStanding, id node.NodeID) int { return int(n.ID) - int(id) })
+		if !found {
+			n := NodeStanding{ID: id, Address: addresses[id], Away: r.cfg.Network.Away(id)}
+			if is := rec.Node(id); is != nil {
+				n.Zone, n.Leaves = is.Zone, is.State == controller.Leaves
+			}
+			if err := r.cfg.Network.Failure(id); err != nil && !n.Away.IsZero() {
+				n.Problem = err.Error()
+			}
+			now.Nodes = slices.Insert(now.Nodes, i, n)
+		}
+		return &now.Nodes[i]
+	}
+	for _, id := range addresses.IDs() {
+		left := rec.Is(id, controller.Gone) || !recorded && hasLeft(id, all)
+		if left && id != r.cfg.Self && !r.cfg.Network.Reaches(id) {
+			now.gone = append(now.gone, id)
+			continue
+		}
+		at(id).Gone = left
+	}
+	if recorded && r.HasLeft(all) {
+		now.Removed = len(all)
+	}
+	for _, status := range all {
+		v := controller.ViewOf(status, 0, r.cfg.Self)
+		switch {
+		case recorded:
+			continue
+		case status.Removed:
+			now.Removed++
+			v.Leader = 0
+		case len(v.Voters) == 0:
+			now.Waiting++
+		}
+		views = append(views, v)
+	}
+	for _, v := range views {
+		for _, id := range v.Voters {
+			at(id).Voter++
+		}
+		for _, id := range v.Learners {
+			at(id).Learner++
+		}
+		now.Moves = append(now.Moves, v.Moves...)
+		if v.Leader != 0 {
+			at(v.Leader).Leads++
+		}
+	}
+	return now
+}
+
+// hasRecord says that the cluster has a record of nodes, even if this one has not heard it yet. Then that alone says who has joined or
+// left.
+func (r *Reconciler) hasRecord(all []node.Status) bool {
+	return r.known().Version > 0 || slices.ContainsFunc(all, controller.HasRecord)
+}
+
+// HasLeft says that this node was removed from its cluster, as far as it knows. all are its replicas.
+func (r *Reconciler) HasLeft(all []node.Status) bool {
+	if r.hasRecord(all) {
+		return r.known().Is(r.cfg.Self, controller.Gone)
+	}
+	return !slices.ContainsFunc(all, func(s node.Status) bool { return !s.Removed })
+}
+
+// Joins says that this node is new, and that some shards do not have all their replicas yet. Until then the loss of another node may stop them.
+func (r *Reconciler) Joins(all []node.Status) bool {
+	if self := r.known().Node(r.cfg.Self); self != nil {
+		return !self.Settled
+	}
+	votes := func(s node.Status) bool { return slices.Contains(s.Members.Voters, r.cfg.Self) }
+	if r.hasRecord(all) { // which this node has not heard since its start
+		return !slices.ContainsFunc(all, votes)
+	}
+	return slices.ContainsFunc(all, func(s node.Status) bool { return !votes(s) })
+}
+
+// hasLeft says of a cluster without a record that a node was removed, and is a member of no shard any more, as far as this node knows the
+// members.
+func hasLeft(id node.NodeID, all []node.Status) (removed bool) {
+	for _, s := range all {
+		m := s.Members
+		if len(m.Voters) == 0 || slices.Contains(m.Voters, id) || slices.Contains(m.Learners, id) {
+			return false
+		}
+		removed = removed || m.WasRemoved(id)
+	}
+	return removed
+}
+
+const (
+	// watchEvery is how often a node looks whether there is something to say of its standing, and watchNewEvery how often a new one does.
+	watchEvery, watchNewEvery = stewardEvery, time.Second
+	// A cluster that has just begun or been upgraded has the record soon. If it takes longer, the log says at times what --replicas waits for.
+	soon, atTimes = 10 * time.Second, 10 * time.Minute
+)
+
+// Watch logs what an operator must know of this node's standing, until ctx ends.
+func (r *Reconciler) Watch(ctx context.Context) {
+	var before Standing
+	say := time.Now().Add(soon)
+	for {
+		if all, err := r.cfg.Replicas.Status(); err == nil {
+			if r.cfg.Wanted > 0 && !r.hasRecord(all) && time.Now().After(say) {
+				say = time.Now().Add(atTimes)
+				r.cfg.Logger.Warn("--replicas waits until the cluster writes format 3: all nodes must be up, run this version, and have no lower "+
+					"--max-format", "replicas", r.cfg.Wanted, "format", all[0].Format)
+			}
+			now := r.Known(all)
+			now.joins = now.Waiting > 0 || before.joins && r.Joins(all)
+			r.logChanges(before, now)
+			r.forget(now.gone)
+			before = now
+		}
+		period := watchEvery
+		if before.joins || len(before.Missing) > 0 {
+			period = watchNewEvery
+		}
+		if !ticker.Wait(ctx, period) {
+			return
+		}
+	}
+}
+
+// ForgetRemoved ends the search for nodes that have left the cluster.
+func (r *Reconciler) ForgetRemoved() {
+	if all, err := r.cfg.Replicas.Status(); err == nil {
+		r.forget(r.Known(all).gone)
+	}
+}
+
+func (r *Reconciler) forget(gone []node.NodeID) {
+	for _, id := range gone {
+		r.cfg.Network.Forget(id)
+	}
+}
+
+// logChanges logs what is new.
+func (r *Reconciler) logChanges(before, now Standing) {
+	if len(now.Missing) > 0 && before.Shards == 0 {
+		r.cfg.Logger.Info("this node is new: it takes part when it has met all the nodes that the cluster starts with", "node", now.Node,
+			"missing", now.Missing)
+	}
+	if len(now.Missing) == 0 && len(before.Missing) > 0 {
+		r.cfg.Logger.Info("this node has met all the nodes that the cluster starts with", "node", now.Node)
+	}
+	switch {
+	case now.Removed == now.Shards && before.Removed < now.Shards:
+		r.cfg.Logger.Warn("this node has been removed from the cluster: stop it; its data directory is of no more use")
+	case !now.joins && before.joins && now.Removed == 0:
+		r.cfg.Logger.Info("this node has joined its cluster", "node", now.Node)
+	case now.Waiting > 0 && before.Shards == 0:
+		r.cfg.Logger.Info("this node joins its cluster", "node", now.Node, "shards", now.Waiting)
+	}
+}

@@ -1,0 +1,309 @@
+package membership
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/node"
+	"sqsd/node/controller"
+)
+
+// placed is a world of five nodes with the record, whose reconcilers place shards until ctx ends.
+func placed(ctx context.Context, t *testing.T, wanted int, leaders ...node.NodeID) *world {
+	w := newWorld(t, leaders...)
+	w.format = 3
+	w.places = cluster.Peers{}
+	for id, name := range []string{"a:1", "b:2", "c:3", "d:4", "e:5"} {
+		id := node.NodeID(id + 1)
+		w.places[id] = name
+		cfg := w.reconcilers[1].cfg
+		cfg.Self, cfg.Address, cfg.Wanted, cfg.ReplaceAfter = id, name, wanted, time.Minute
+		cfg.Replicas, cfg.Network = replicas{w, id}, network{w, id}
+		w.reconcilers[id] = New(cfg)
+	}
+	for _, s := range w.shards {
+		s.Voters = []node.NodeID{1, 2, 3, 4, 5}
+	}
+	for _, r := range w.reconcilers {
+		go r.Place(ctx)
+	}
+	return w
+}
+
+// wantShards wants that all shards live on so many nodes, and returns how many each node has.
+func (w *world) wantShards(t *testing.T, replicas int) map[node.NodeID]int {
+	t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	has := map[node.NodeID]int{}
+	for i, s := range w.shards {
+		if len(s.Voters) != replicas {
+			t.Errorf("shard %d lives on %d, want %d nodes", i, s.Voters, replicas)
+		}
+		for _, id := range s.Voters {
+			has[id]++
+		}
+	}
+	return has
+}
+
+func TestShardsFollowTheRecordOfNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 1, 2, 3, 1, 2)
+		time.Sleep(time.Minute)
+		if has := w.wantShards(t, 3); slices.Contains([]int{has[1], has[2], has[3], has[4], has[5]}, 0) {
+			t.Errorf("the nodes have %v shards", has)
+		}
+		ask := func(change desired, id node.NodeID) (last string) {
+			if err := w.reconcilers[2].change(t.Context(), change, id, func(text string) { last = text }); err != nil {
+				return err.Error()
+			}
+			time.Sleep(time.Minute) // other shards may move on
+			return last
+		}
+		if said := ask(empty, 4); said != "node 4 is empty" || w.wantShards(t, 3)[4] != 0 {
+			t.Errorf("a node that is to be empty: %q", said)
+		}
+		if said := ask(undrain, 4); said != "node 4 leads its share again" {
+			t.Errorf("one that is to stay: %q", said)
+		}
+		if w.wantShards(t, 3)[4] == 0 {
+			t.Error("a node that stays again has no shard")
+		}
+		if said := ask(remove, 5); !strings.Contains(said, "node 5 is") || w.wantShards(t, 3)[5] != 0 || !w.reconcilers[2].known().Is(5, controller.Gone) {
+			t.Errorf("a node that is removed: %q", said)
+		}
+		if said := ask(remove, 9); said != "there is no node 9 in this cluster" {
+			t.Errorf("a node that never was: %q", said)
+		}
+	})
+}
+
+// It hands over, and would lead again before the next steward has looked.
+func TestTheStewardCanGiveUpItsOwnShard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 5)
+		time.Sleep(time.Minute)
+		w.wantShards(t, 3)
+	})
+}
+
+// Whoever had sent the requests has given up, and somebody has wanted the node to stay since.
+func TestALateRequestDoesNotEmptyANode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 1)
+		time.Sleep(time.Minute)
+		r := w.reconcilers[1]
+		before := r.known().Version
+		if err := r.change(t.Context(), undrain, 4, func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range []struct {
+			since  uint64
+			want   state
+			leaves bool
+		}{{0, waits, false}, {before, refused, false}, {before + 1, done, true}} {
+			got := r.reconcileHere(t.Context(), request{Desired: empty, Node: 4, Since: c.since})
+			rec, err := r.changeRecord(t.Context(), func(*controller.Record) bool { return false })
+			if got.State != c.want || err != nil || rec.Is(4, controller.Leaves) != c.leaves {
+				t.Errorf("a request since version %d of %d: %+v, %+v, %v", c.since, before, got, rec, err)
+			}
+		}
+	})
+}
+
+// It has taken the node out of shard 0 before there was a record, and goes on with the next shard.
+func TestARemovalThatBeganBeforeTheRecordEndsInIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 0, slices.Repeat([]node.NodeID{1, 2}, 50)...)
+		time.Sleep(2 * time.Second)
+		r := w.reconcilers[1]
+		if _, err := r.insist(t.Context(), request{Shard: 1, Desired: remove, Node: 5}, r.debug); err != nil {
+			t.Fatal(err)
+		}
+		if rec, err := r.changeRecord(t.Context(), func(*controller.Record) bool { return false }); err != nil || !rec.Is(5, controller.Gone) {
+			t.Errorf("the record has %+v, %v", rec, err)
+		}
+	})
+}
+
+func TestWithoutASettingAllNodesHaveAllShards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 0, 1, 2)
+		w.shards[1].Voters = []node.NodeID{1, 2, 3}
+		time.Sleep(time.Minute)
+		w.wantShards(t, 5)
+	})
+}
+
+// loseReplica has a shard lack a replica, and be too busy for a while to get another one.
+func (w *world) loseReplica() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.shards[1].Voters = []node.NodeID{1, 2}
+	w.shards[1].says = slices.Repeat([]error{node.ErrBusy}, 20)
+}
+
+func TestANodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 1, 2)
+		w.loseReplica()
+		joins := func() bool {
+			all, err := w.reconcilers[5].cfg.Replicas.Status()
+			return err != nil || w.reconcilers[5].Joins(all)
+		}
+		time.Sleep(stewardEvery + time.Second)
+		if !joins() {
+			t.Error("a node has joined while a shard lacks a replica")
+		}
+		time.Sleep(time.Minute)
+		if joins() {
+			t.Error("a node still joins when all shards have their replicas")
+		}
+		w.loseReplica()
+		time.Sleep(stewardEvery + time.Second)
+		if joins() {
+			t.Error("a node that has joined joins again when a shard loses a replica")
+		}
+	})
+}
+
+func TestTheLogSaysThatANodeHasJoinedWhenItIsReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 1, 2)
+		w.loseReplica()
+		var log strings.Builder
+		r := w.reconcilers[5]
+		r.cfg.Logger, r.cfg.Replicas = slog.New(slog.NewTextHandler(&log, nil)), newcomer{replicas{w, 5}}
+		go r.Watch(ctx)
+		time.Sleep(2 * time.Second)
+		if got := log.String(); !strings.Contains(got, "this node joins") || strings.Contains(got, "has joined") {
+			t.Errorf("while a shard lacks a replica the log has %q", got)
+		}
+		time.Sleep(time.Minute)
+		if got := log.String(); strings.Count(got, "has joined") != 1 {
+			t.Errorf("when all shards have their replicas the log has %q", got)
+		}
+	})
+}
+
+func TestANodeWithoutAShardDoesNotSayThatThisHasNoLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		w.reconcilers[1].cfg.Replicas = newcomer{replicas{w, 1}}
+		said, err := w.reconcile(t, time.Minute, remove, 3)
+		if want := []string{"its leader is looked for", "node 3 is removed"}; err != nil || !slices.Equal(said, want) {
+			t.Errorf("it says %q, %v", said, err)
+		}
+	})
+}
+
+// newcomer is a node whose replicas know nothing of their shards.
+type newcomer struct{ replicas }
+
+func (n newcomer) Status() (all []node.Status, err error) {
+	for i := range n.shards {
+		all = append(all, node.Status{Shard: node.ShardID(i)})
+	}
+	return all, nil
+}
+
+func TestEachNewsOfAChangeHasWords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 1)
+		time.Sleep(time.Minute)
+		lose := func(messages int) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.lose = messages
+		}
+		lose(1000)
+		time.AfterFunc(patience, func() { lose(0) })
+		var said []string
+		if err := w.reconcilers[2].change(t.Context(), empty, 4, func(text string) { said = append(said, text) }); err != nil {
+			t.Fatal(err)
+		}
+		if len(said) < 2 || slices.Contains(said, "") {
+			t.Errorf("the news are %q", said)
+		}
+	})
+}
+
+// It had asked for a number just before there was a record, and the answer was lost.
+func TestANewNodeKeepsTheNumberThatItGotBeforeTheRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 0, 1)
+		w.shards[0].Learners, w.shards[0].Claims = []node.NodeID{6}, []node.Claim{{Node: 6, By: "f:6"}}
+		time.Sleep(time.Second + minPause)
+		if got := w.apply(t, Application{Address: "f:6", Account: "1", Region: "here"}); got.Node != 6 {
+			t.Errorf("admitted with %+v", got)
+		}
+	})
+}
+
+func TestANewNodeIsEnteredInTheRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 0, 1)
+		time.Sleep(time.Second + minPause)
+		f := Application{Address: "f:6", Account: "1", Region: "here"}
+		for range 2 {
+			if got := w.apply(t, f); got.Node != 6 {
+				t.Errorf("admitted with %+v", got)
+			}
+		}
+		if got := w.apply(t, Application{Address: "g:7", Account: "1", Region: "here"}); got.Node != 7 {
+			t.Errorf("the next one is admitted with %+v", got)
+		}
+		f.Was = []node.NodeID{6}
+		if got := w.apply(t, f); got.Node != 8 {
+			t.Errorf("without its data it is admitted with %+v", got)
+		}
+		if w.changes > 0 {
+			t.Errorf("shards have changed their members %d times", w.changes)
+		}
+	})
+}
+
+func TestTheLogSaysThatReplicasWaitForTheFormat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := placed(ctx, t, 3, 1)
+		w.format = 2
+		var log strings.Builder
+		w.reconcilers[1].cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		go w.reconcilers[1].Watch(ctx)
+		for _, want := range []int{1, 2} {
+			time.Sleep(atTimes)
+			if got := strings.Count(log.String(), "--replicas waits"); got != want {
+				t.Errorf("it was said %d times, want %d: %s", got, want, &log)
+			}
+		}
+	})
+}

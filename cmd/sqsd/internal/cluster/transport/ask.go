@@ -1,0 +1,114 @@
+package transport
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/node"
+)
+
+const (
+	askTimeout       = 15 * time.Second // for a question and its answer
+	maxQuestionBytes = 64 << 10
+)
+
+// Ask asks the node at an address a question for which one need not be its peer: a node that wants to be one has no number yet.
+// The connection opens for that, and carries one frame each way. What is asked and answered is for packages members and
+// operator.
+func Ask(ctx context.Context, as *certs.Pair, address string, question []byte) (answer []byte, err error) {
+	conn, answer, err := askBy(ctx, as, address, question)
+	if err == nil {
+		conn.Close()
+	}
+	return answer, err
+}
+
+// askBy returns also the connection by which it has asked. That is to be closed.
+func askBy(ctx context.Context, as *certs.Pair, address string, question []byte) (net.Conn, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	conn, err := dial(ctx, as, address)
+	if err != nil {
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { conn.Close() }) // may run when this has returned: conn must not be a result with a name
+	answer, err := exchange(conn, question)
+	if !stop() && err == nil {
+		err = ctx.Err()
+	}
+	if err != nil {
+		conn.Close()
+		return nil, nil, as.Explain(err)
+	}
+	return conn, answer, nil
+}
+
+func exchange(conn net.Conn, question []byte) (answer []byte, err error) {
+	if _, err := conn.Write(appendFrame(askOpening.encode(), Frame{Body: question})); err != nil {
+		return nil, err
+	}
+	if _, err := readOpening(conn); err != nil {
+		return nil, err
+	}
+	f, err := readFrame(bufio.NewReader(conn)) // nothing follows until this side has spoken again
+	return f.Body, unexpected(err)
+}
+
+// Ask asks a peer.
+func (t *Transport) Ask(ctx context.Context, id node.NodeID, question []byte) (answer []byte, err error) {
+	return Ask(ctx, t.cfg.Certificate, t.Peers()[id], question)
+}
+
+// AskAll asks some peers the same, and returns their answers and why there is none of others.
+func (t *Transport) AskAll(ctx context.Context, peers []node.NodeID, question string) (map[node.NodeID][]byte, map[node.NodeID]error) {
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	answers, failures := map[node.NodeID][]byte{}, map[node.NodeID]error{}
+	for _, id := range peers {
+		asked.Go(func() {
+			answer, err := t.Ask(ctx, id, []byte(question))
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failures[id] = err
+				return
+			}
+			answers[id] = answer
+		})
+	}
+	asked.Wait()
+	return answers, failures
+}
+
+// dial connects to the node at an address.
+func dial(ctx context.Context, as *certs.Pair, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	conn, err := dialer.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return as.Dialled(conn), nil
+}
+
+// answerQuestion answers the question with which a connection has opened.
+func (t *Transport) answerQuestion(ctx context.Context, conn net.Conn) error {
+	f, err := readFrame(bufio.NewReader(io.LimitReader(conn, frameHeader+maxQuestionBytes)))
+	if err != nil {
+		return fmt.Errorf("question: %w", unexpected(err))
+	}
+	if string(f.Body) == httpQuestion {
+		return t.serveHTTP(conn)
+	}
+	answer := t.cfg.Answer(ctx, f.Body)
+	if err := conn.SetDeadline(time.Now().Add(writeTimeout)); err != nil {
+		return err
+	}
+	_, err = conn.Write(appendFrame(askOpening.encode(), Frame{Body: answer}))
+	return err
+}

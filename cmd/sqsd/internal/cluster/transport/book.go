@@ -1,0 +1,131 @@
+package transport
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/node"
+)
+
+// follow keeps a sender for each peer of which an address is known. It is called whenever that may have changed.
+func (t *Transport) follow() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known := t.addresses()
+	for id, addresses := range known {
+		s := t.senders[id]
+		if s == nil || !slices.Equal(s.addresses, addresses) {
+			s = t.newSender(id, addresses, s)
+			t.senders[id] = s
+		}
+		if t.listener != nil && s.end == nil && t.ctx.Err() == nil {
+			var ctx context.Context
+			ctx, s.end = context.WithCancel(t.ctx)
+			t.running.Go(func() { s.run(ctx) })
+		}
+	}
+	for id, s := range t.senders {
+		if known[id] == nil {
+			s.stop()
+			delete(t.senders, id)
+		}
+	}
+}
+
+// addresses are those at which peers may be: first where a peer has said that it is. Who was at this node's address before is not
+// there.
+func (t *Transport) addresses() map[node.NodeID][]string {
+	all := map[node.NodeID][]string{}
+	add := func(id node.NodeID, address string) {
+		if id != t.cfg.Self && address != t.cfg.Address && !slices.Contains(all[id], address) {
+			all[id] = append(all[id], address)
+		}
+	}
+	for _, p := range t.cfg.Identity.Addresses() {
+		add(p.Node, p.Address)
+	}
+	for id, address := range t.cfg.Hints {
+		if !t.gone[id] {
+			add(id, address)
+		}
+	}
+	return all
+}
+
+// newSender makes the sender for a peer that follows another one, if there was one.
+func (t *Transport) newSender(id node.NodeID, addresses []string, before *sender) *sender {
+	s := &sender{transport: t, to: id, addresses: addresses, outbox: newOutbox(), logger: t.logger.With("peer", id)}
+	if before == nil {
+		s.hear()
+		return s
+	}
+	before.stop()
+	s.outbox = before.outbox
+	s.heard.Store(before.heard.Load())
+	return s
+}
+
+func (s *sender) stop() {
+	if s.end != nil {
+		s.end()
+	}
+}
+
+func (t *Transport) sender(id node.NodeID) *sender {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.senders[id]
+}
+
+// Peers are all nodes with a known address, this one among them.
+func (t *Transport) Peers() cluster.Peers {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	all := cluster.Peers{}
+	for id, s := range t.senders {
+		all[id] = s.addresses[0]
+	}
+	for _, p := range t.cfg.Identity.Addresses() {
+		all[p.Node] = p.Address
+	}
+	return all
+}
+
+// Forget ends the search for a peer that is no member any more. If it greets this node it has an address again.
+func (t *Transport) Forget(id node.NodeID) {
+	t.cfg.Identity.Forget(id)
+	t.mu.Lock()
+	t.gone[id] = true
+	t.mu.Unlock()
+	t.follow()
+}
+
+// Reaches says that a peer takes frames of this node.
+func (t *Transport) Reaches(id node.NodeID) bool {
+	s := t.sender(id)
+	return s != nil && s.connected.Load()
+}
+
+// Away says since when a peer with a known address has not been reachable: since it was last heard, or since this node was
+// started. It is zero for others.
+func (t *Transport) Away(id node.NodeID) time.Time {
+	s := t.sender(id)
+	if s == nil || s.connected.Load() {
+		return time.Time{}
+	}
+	return time.UnixMilli(s.heard.Load())
+}
+
+// Failure is why a peer is not reachable, as far as that is known; nil if it is.
+func (t *Transport) Failure(id node.NodeID) error {
+	s := t.sender(id)
+	if s == nil {
+		return nil
+	}
+	if err := s.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/node"
+)
+
+// What nodes ask each other often, and what has long answers, they ask by HTTP. A connection for it opens like one for a question, so that
+// a node that does not know of it refuses in words. It is kept for the next request.
+
+const (
+	httpQuestion = "HTTP"
+	httpAnswer   = "HTTP follows"
+	httpIdle     = time.Minute // for a connection that nobody uses
+)
+
+// ErrOldVersion says that a node runs a version that does not answer this yet.
+var ErrOldVersion = errors.New("its version does not answer this yet")
+
+// Request sends a peer a request, with a body if there is one. It returns the body of the answer, which is to be closed.
+func (t *Transport) Request(ctx context.Context, id node.NodeID, path string, body io.Reader) (io.ReadCloser, error) {
+	method := http.MethodGet // which is repeated if the connection was just closed
+	if body != nil {
+		method = http.MethodPost
+	}
+	req, err := http.NewRequestWithContext(ctx, method, fmt.Sprintf("http://%d%s", id, path), body)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := t.client.Do(req)
+	if err != nil {
+		return nil, errors.Unwrap(err) // without the URL
+	}
+	switch resp.StatusCode {
+	case http.StatusOK:
+		return resp.Body, nil
+	case http.StatusNotFound:
+		err = ErrOldVersion
+	default:
+		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1000))
+		err = errors.New(strings.TrimSpace(string(text)))
+	}
+	resp.Body.Close()
+	return nil, err
+}
+
+// dialHTTP connects to the peer whose number is the host of an address.
+func (t *Transport) dialHTTP(ctx context.Context, _, address string) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	id, err := strconv.ParseUint(host, 10, 16)
+	if err != nil {
+		return nil, err
+	}
+	conn, answer, err := askBy(ctx, t.cfg.Certificate, t.Peers()[node.NodeID(id)], []byte(httpQuestion))
+	if err != nil {
+		return nil, err
+	}
+	if string(answer) != httpAnswer {
+		conn.Close()
+		return nil, ErrOldVersion
+	}
+	return conn, nil
+}
+
+// serveHTTP answers the requests that come on a connection, until that ends.
+func (t *Transport) serveHTTP(conn net.Conn) error {
+	if _, err := conn.Write(appendFrame(askOpening.encode(), Frame{Body: []byte(httpAnswer)})); err != nil {
+		return err
+	}
+	if err := conn.SetDeadline(time.Time{}); err != nil {
+		return err
+	}
+	limit.Of(conn).Hold()
+	err := t.http.Serve(&onlyConn{Conn: conn, closed: make(chan struct{})})
+	if errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	return err
+}
+
+// onlyConn is a connection, and a listener that has no other one.
+type onlyConn struct {
+	net.Conn
+	accepted bool
+	close    sync.Once
+	closed   chan struct{}
+}
+
+// Accept returns the connection, and waits for its end when it is called again.
+func (c *onlyConn) Accept() (net.Conn, error) {
+	if !c.accepted {
+		c.accepted = true
+		return c, nil
+	}
+	<-c.closed
+	return nil, net.ErrClosed
+}
+
+// Addr implements net.Listener.
+func (c *onlyConn) Addr() net.Addr { return c.LocalAddr() }
+
+// Close ends both.
+func (c *onlyConn) Close() error {
+	c.close.Do(func() { close(c.closed) })
+	return c.Conn.Close()
+}

@@ -1,0 +1,90 @@
+package transport
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+
+	"sqsd/node"
+)
+
+func startHTTP(t *testing.T, h http.Handler) (asks *Transport) {
+	t.Helper()
+	l := listenLocal(t)
+	logger := slog.New(slog.DiscardHandler)
+	answers := New(Config{Self: 1, Identity: &memory{}, HTTP: h, Logger: logger})
+	answers.Start(l)
+	t.Cleanup(answers.Close)
+	asks = New(Config{Self: 2, Identity: &memory{}, Hints: map[node.NodeID]string{1: l.Addr().String()}, Logger: logger})
+	t.Cleanup(asks.Close)
+	return asks
+}
+
+func TestPeersTalkWhileARequestGoesOn(t *testing.T) {
+	asks := startHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		conn := http.NewResponseController(w)
+		conn.EnableFullDuplex()
+		conn.Flush()
+		for lines := bufio.NewScanner(r.Body); lines.Scan(); conn.Flush() {
+			io.WriteString(w, strings.ToUpper(lines.Text())+"\n")
+		}
+	}))
+	for range 2 { // the second time by the same connection
+		told, tell := io.Pipe()
+		body, err := asks.Request(t.Context(), 1, "/talk", told)
+		if err != nil {
+			t.Fatal(err)
+		}
+		heard := bufio.NewReader(body)
+		for _, word := range []string{"one\n", "two\n"} {
+			io.WriteString(tell, word)
+			if got, err := heard.ReadString('\n'); err != nil || got != strings.ToUpper(word) {
+				t.Errorf("%q is answered by %q, %v", word, got, err)
+			}
+		}
+		tell.Close()
+		body.Close()
+	}
+}
+
+func TestARequestFailsWithWhatThePeerSays(t *testing.T) {
+	asks := startHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "not today", http.StatusServiceUnavailable)
+	}))
+	if _, err := asks.Request(t.Context(), 1, "/", nil); err == nil || err.Error() != "not today" {
+		t.Errorf("the error is %q", err)
+	}
+	if _, err := asks.Request(t.Context(), 9, "/", nil); err == nil {
+		t.Error("a node without an address answers")
+	}
+}
+
+func TestAnOldVersionIsNamedAsTheReason(t *testing.T) {
+	newer := startHTTP(t, http.NotFoundHandler())
+	l := listenLocal(t)
+	defer l.Close()
+	go func() { // as a node that does not know of HTTP
+		for {
+			conn, err := l.Accept()
+			if err != nil {
+				return
+			}
+			readOpening(conn)
+			readFrame(bufio.NewReader(conn))
+			conn.Write(appendFrame(askOpening.encode(), Frame{Body: []byte(`{"why":"what?","refused":true}`)}))
+			conn.Close()
+		}
+	}()
+	hints := map[node.NodeID]string{1: l.Addr().String()}
+	older := New(Config{Self: 2, Identity: &memory{}, Hints: hints, Logger: slog.New(slog.DiscardHandler)})
+	defer older.Close()
+	for name, asks := range map[string]*Transport{"a question that it does not know": newer, "HTTP": older} {
+		if _, err := asks.Request(t.Context(), 1, "/", nil); !errors.Is(err, ErrOldVersion) {
+			t.Errorf("%s: %v, want %v", name, err, ErrOldVersion)
+		}
+	}
+}

@@ -1,0 +1,181 @@
+package transport
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/server/ticker"
+	"sqsd/node"
+)
+
+const (
+	handshakeTimeout = 5 * time.Second
+	// idleTimeout ends a connection on which nothing comes: one frame may take that long. Leaders beat several times a
+	// second. The deadline is moved no more often than every idleTimeout/4.
+	idleTimeout = time.Minute
+	readBytes   = 256 << 10
+)
+
+// accept takes connections until the listener is closed.
+func (t *Transport) accept(ctx context.Context, listener net.Listener) {
+	for {
+		conn, err := listener.Accept()
+		if err != nil {
+			if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
+				return
+			}
+			t.logger.Warn("cannot accept a peer", "error", err)
+			select {
+			case <-time.After(minBackoff): // out of file descriptors, for example
+			case <-ctx.Done():
+			}
+			continue
+		}
+		t.running.Go(func() { t.serve(ctx, conn) })
+	}
+}
+
+// serve receives frames from one connection until it ends, or answers the question that it is for.
+func (t *Transport) serve(ctx context.Context, conn net.Conn) {
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	logger := t.logger.With("address", conn.RemoteAddr().String())
+	from, err := t.open(ctx, conn)
+	if err == nil && from == 0 {
+		return
+	}
+	if errors.Is(err, errOtherNode) {
+		logger.Debug("refused a connection", "error", err) // the peer says so, and may go on trying
+		return
+	}
+	if isExpired(err) {
+		t.expired.Add("address", conn.RemoteAddr().String(), "error", err)
+		return
+	}
+	if err != nil {
+		logger.Log(ctx, level(err), "refused a connection from a peer", "error", err)
+		return
+	}
+	limit.Of(conn).Hold()
+	beats, stop := context.WithCancel(ctx)
+	defer stop()
+	t.running.Go(func() { beat(beats, conn) })
+	if err := t.receive(conn, from); err != nil && ctx.Err() == nil {
+		logger.Warn("connection from a peer ended", "peer", from, "error", err)
+	}
+}
+
+// open returns who opens a connection, or 0 after somebody has asked a question.
+func (t *Transport) open(ctx context.Context, conn net.Conn) (node.NodeID, error) {
+	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+		return 0, err
+	}
+	if secured, ok := conn.(*tls.Conn); ok {
+		if err := secured.HandshakeContext(ctx); err != nil {
+			return 0, err
+		}
+	}
+	o, err := readOpening(conn)
+	if errors.Is(err, errOtherVersion) {
+		conn.Write(peerOpening.encode()) // it sees the version
+	}
+	if err != nil {
+		return 0, err
+	}
+	if o == askOpening {
+		return 0, t.answerQuestion(ctx, conn)
+	}
+	return t.greet(conn)
+}
+
+// greet shakes hands and returns who is there.
+func (t *Transport) greet(conn net.Conn) (node.NodeID, error) {
+	h, err := readGreeting(conn)
+	if err != nil {
+		return 0, err
+	}
+	if err := t.answer(conn, h); err != nil {
+		return 0, err
+	}
+	var b [1]byte
+	if _, err := io.ReadFull(conn, b[:]); err != nil {
+		return 0, fmt.Errorf("node %d has not confirmed, its log may say why: %w", h.from, unexpected(err))
+	}
+	if b[0] != confirmation {
+		return 0, fmt.Errorf("%w: node %d confirms with %q", errNotPeer, h.from, b)
+	}
+	if err := t.meet(h); err != nil {
+		return 0, err
+	}
+	if _, err := conn.Write(oneBeat); err != nil {
+		return 0, err
+	}
+	return h.from, conn.SetDeadline(time.Time{})
+}
+
+// answer judges a hello and answers it, also that of a peer that does not fit, so that it can say on its side what is
+// wrong.
+func (t *Transport) answer(conn net.Conn, h hello) error {
+	self, refused := t.check(h, h.from)
+	if refused == nil {
+		self, refused = t.cfg.Identity.Judge(h.from, h.greeting)
+	}
+	if self {
+		return refused
+	}
+	if _, err := conn.Write(t.hello(h.from).encode()); err != nil {
+		return errors.Join(refused, err)
+	}
+	return refused
+}
+
+// receive delivers frames until the connection ends; the error is nil if the peer closed it between frames.
+func (t *Transport) receive(conn net.Conn, from node.NodeID) error {
+	r := bufio.NewReaderSize(conn, readBytes)
+	var moved time.Time
+	var frames []Frame
+	for {
+		if now := time.Now(); now.Sub(moved) > idleTimeout/4 {
+			moved = now
+			if err := conn.SetReadDeadline(now.Add(idleTimeout)); err != nil {
+				return err
+			}
+		}
+		f, err := readFrame(r)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if frames = append(frames, f); !buffered(r) {
+			if t.cfg.Identity.Admitted() {
+				t.cfg.Deliver(from, frames)
+			}
+			clear(frames)
+			frames = frames[:0]
+		}
+	}
+}
+
+var oneBeat = []byte{'.'}
+
+// beat tells the sender that this side is there.
+func beat(ctx context.Context, conn net.Conn) {
+	for ticker.Wait(ctx, beatEvery) {
+		if err := conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+			return
+		}
+		if _, err := conn.Write(oneBeat); err != nil {
+			conn.Close()
+			return
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package repair
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/queue"
+)
+
+// Findings is what is wrong with the data of a node.
+type Findings struct {
+	// Log and State say what is wrong with them; empty if nothing is.
+	Log   string `json:"log"`
+	State string `json:"state"`
+	// Queues are those that were hit, as far as the state can be read.
+	Queues []queue.Damage `json:"queues"`
+	// Next is what an operator is to do.
+	Next string `json:"next"`
+}
+
+// IsWhole says that nothing is wrong.
+func (f *Findings) IsWhole() bool { return f.Log == "" && f.State == "" && len(f.Queues) == 0 }
+
+// Check reads all data of a node that does not run.
+func Check(path string) (*Findings, error) {
+	dir, err := datadir.Visit(path)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	f := &Findings{}
+	if err := f.check(path, dir.Shards); err != nil {
+		return nil, err
+	}
+	switch alone := dir.Cluster == (cluster.ID{}); {
+	case f.IsWhole():
+		f.Next = "nothing is to be done"
+	case !alone:
+		f.Next = "start the node: it gets its data from the others"
+	case f.Log == "":
+		f.Next = "start the server: it sets aside what cannot be read, and serves everything else"
+	default:
+		f.Next = fmt.Sprintf(`put back a backup, or save what can be read with "sqsd export %s FILE": see "Damaged data" in docs/operations.md`, path)
+	}
+	return f, nil
+}
+
+// check reads the stores. It returns an error if they cannot be opened for another reason than damage.
+func (f *Findings) check(path string, shards int) error {
+	log, err := open(vfs.Default, path, logDir, pebbledisk.Log)
+	if err != nil {
+		f.Log = err.Error()
+		return notDamage(err)
+	}
+	defer log.Close()
+	state, err := open(vfs.Default, path, stateDir, pebbledisk.State)
+	if err != nil {
+		f.State = err.Error()
+		return notDamage(err)
+	}
+	defer state.Close()
+	whole := func(_, _ []byte) bool { return true }
+	if err := log.Scan([]byte{0}, []byte{0xff}, whole); err != nil {
+		f.Log = err.Error()
+	}
+	if err := state.Scan([]byte{0}, []byte{0xff}, whole); err != nil {
+		f.State = err.Error()
+	}
+	readable := state.Readable()
+	for shard := node.ShardID(0); int(shard) < shards || node.HasShard(log, shard); shard++ {
+		cfg := node.Config{Shard: shard, Shards: shards, Format: node.NewestFormat}
+		if err := node.ExamineLog(cfg, log); err != nil {
+			f.Log = fmt.Sprintf("shard %d: %v", shard, err)
+			continue
+		}
+		hit, err := node.ExamineState(cfg, log, readable)
+		if f.Queues = append(f.Queues, hit...); err != nil {
+			f.State = fmt.Sprintf("shard %d: %v", shard, err)
+		}
+	}
+	return nil
+}
+
+func notDamage(err error) error {
+	if errors.Is(err, disk.ErrCorrupt) {
+		return nil
+	}
+	return err
+}

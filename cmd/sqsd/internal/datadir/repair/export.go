@@ -1,0 +1,130 @@
+package repair
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsd/cmd/sqsd/internal/backup"
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/queue"
+)
+
+// Exported says what an export may lack.
+type Exported struct {
+	backup.Summary
+	// Until is since when something may have happened that the export does not have; zero if it has everything.
+	Until time.Time `json:"until,omitzero"`
+	// Missing are the shards that no node had that was read.
+	Missing []node.ShardID `json:"missing,omitempty"`
+	// Damage is what could not be read.
+	Damage []string `json:"damage,omitempty"`
+
+	lost []backup.Lost
+}
+
+// stopped is a node that does not run.
+type stopped struct {
+	*datadir.Dir
+	path       string
+	log, state disk.Reader
+}
+
+// Export writes all queues and messages that can be read of some nodes of a cluster, or of a node alone, which do not run. Their disks stay
+// as they are. account and region are those that the nodes were started with.
+func Export(paths []string, account, region string, out io.Writer) (*Exported, error) {
+	var nodes []stopped
+	for _, path := range paths {
+		dir, err := datadir.Visit(path)
+		if err != nil {
+			return nil, err
+		}
+		defer dir.Close()
+		if len(nodes) > 0 && (dir.Cluster != nodes[0].Cluster || dir.Cluster == (cluster.ID{})) {
+			return nil, fmt.Errorf("%s and %s are not of one cluster", nodes[0].path, path)
+		}
+		log, closeLog := openRest(path, logDir, pebbledisk.Log)
+		defer closeLog()
+		state, closeState := openRest(path, stateDir, pebbledisk.State)
+		defer closeState()
+		nodes = append(nodes, stopped{dir, path, log, state})
+	}
+	got := &Exported{}
+	var all []*queue.Machine
+	cfg := node.Config{Shards: nodes[0].Shards, Format: node.NewestFormat, Account: account, Region: region}
+	exists := func(n stopped) bool { return node.HasShard(n.log, cfg.Shard) }
+	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || slices.ContainsFunc(nodes, exists); cfg.Shard++ {
+		m, err := got.read(cfg, nodes)
+		if err != nil {
+			return nil, err
+		}
+		if m != nil {
+			all = append(all, m)
+		}
+	}
+	uneven := func(err error) {
+		got.Damage = append(got.Damage, fmt.Sprintf("messages that were moving between queues may be there twice or not at all: %v", err))
+	}
+	var err error
+	parts := []backup.Part{backup.Local(all, uneven)}
+	got.Summary, err = backup.Write(out, backup.NewHeader(account, region), parts, backup.Options{Lost: got.lost})
+	return got, err
+}
+
+// read reads a shard of that node which knows most of it. The machine is nil if none has it.
+func (e *Exported) read(cfg node.Config, nodes []stopped) (*queue.Machine, error) {
+	var best *queue.Machine
+	var hit []queue.Damage
+	var damage error
+	for _, n := range nodes {
+		cfg.Node = n.Node
+		if node.HasLeft(cfg, n.log, n.state) {
+			continue
+		}
+		m, lost, err := node.ReadStopped(cfg, n.log, n.state)
+		if m == nil {
+			return nil, fmt.Errorf("%s: shard %d: %w", n.path, cfg.Shard, err)
+		}
+		if best == nil || m.Now() > best.Now() {
+			best, hit, damage = m, lost, err
+		}
+	}
+	if best == nil {
+		e.Missing = append(e.Missing, cfg.Shard)
+		return nil, nil
+	}
+	if damage != nil {
+		e.Damage = append(e.Damage, fmt.Sprintf("shard %d: what came behind this is missing: %v", cfg.Shard, damage))
+	}
+	for _, d := range hit {
+		e.Damage = append(e.Damage, fmt.Sprintf("queue %s: %v", d.Queue, d))
+		e.lost = append(e.lost, backup.Lost{Queue: d.Queue, Messages: max(0, d.Lost)})
+	}
+	if alone := nodes[0].Cluster == (cluster.ID{}); best.Now() > 0 && (damage != nil || !alone) {
+		if until := time.UnixMilli(int64(best.Now())).UTC(); e.Until.IsZero() || until.Before(e.Until) {
+			e.Until = until
+		}
+	}
+	return best, nil
+}
+
+// openRest opens what is left of a store, which may be nothing.
+func openRest(dir, name string, role pebbledisk.Role) (rest disk.Reader, done func()) {
+	contents, err := pebbledisk.Earlier(vfs.Default, filepath.Join(dir, name))
+	if err != nil || len(contents) == 0 {
+		return nothing{}, func() {}
+	}
+	db, err := open(contents[0], dir, name, role)
+	if err != nil {
+		return nothing{}, func() {}
+	}
+	return db.Readable(), func() { db.Close() }
+}

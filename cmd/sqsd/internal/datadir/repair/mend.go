@@ -1,0 +1,168 @@
+package repair
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/queue"
+)
+
+// The directories in that of a node, see doc.go.
+const (
+	logDir     = "log"
+	stateDir   = "state"
+	newDir     = "state.new"
+	damagedDir = "state.damaged"
+)
+
+// Mend makes the state of a node alone anew if there is a report of damage to it, and returns that with the queues that were hit. It
+// returns nil if there is nothing to mend. cfg is that of all replicas. free is how much space there is.
+func Mend(dir string, cfg node.Config, free uint64) (*Reported, error) {
+	state, next, damaged := filepath.Join(dir, stateDir), filepath.Join(dir, newDir), filepath.Join(dir, damagedDir)
+	if _, err := os.Stat(state); errors.Is(err, fs.ErrNotExist) && exists(next) {
+		if err := move(dir, next, state); err != nil { // the process has ended between the two moves below
+			return nil, err
+		}
+		return read(damaged), nil
+	}
+	r := read(state)
+	if r == nil {
+		return nil, errors.Join(os.RemoveAll(next), os.RemoveAll(damaged))
+	}
+	err := checkSpace(state, free)
+	if err == nil {
+		r.Queues, err = makeState(dir, cfg)
+	}
+	if err == nil {
+		err = r.write(state)
+	}
+	if err == nil {
+		err = os.RemoveAll(damaged)
+	}
+	if err == nil {
+		err = move(dir, state, damaged)
+	}
+	if err == nil {
+		err = move(dir, next, state)
+	}
+	return r, err
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// move renames a directory, for good when it returns.
+func move(dir, from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return pebbledisk.SyncDir(vfs.Default, dir)
+}
+
+// checkSpace fails if a second state may not fit beside the old one.
+func checkSpace(state string, free uint64) error {
+	size := uint64(0)
+	err := filepath.WalkDir(state, func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := entry.Info()
+		if err == nil {
+			size += uint64(info.Size())
+		}
+		return err
+	})
+	if err == nil && free < size {
+		return fmt.Errorf("%w: the state is damaged and must be made anew, for which %d MB must be free, and %d MB are: make room and "+
+			"start again", disk.ErrNoSpace, size>>20+1, free>>20)
+	}
+	return err
+}
+
+// makeState makes a state from the log and from what can be read of the old one. That must say how far it has come. If it does not, an
+// earlier content of the old state will do to which the log reaches back, best one that is whole; and if the log reaches back to the
+// beginning, none.
+func makeState(dir string, cfg node.Config) ([]queue.Damage, error) {
+	log, err := open(vfs.Default, dir, logDir, pebbledisk.Log)
+	if err != nil {
+		return nil, fmt.Errorf("the log: %w", err)
+	}
+	defer log.Close()
+	contents, err := pebbledisk.Earlier(vfs.Default, filepath.Join(dir, stateDir))
+	if err != nil {
+		return nil, err
+	}
+	var first error
+	for _, mayBeDamaged := range []bool{false, true} {
+		for i, fs := range contents {
+			if i == 0 && first != nil {
+				continue
+			}
+			hit, err := makeFrom(fs, dir, cfg, log, i == 0 || mayBeDamaged)
+			if err == nil || !errors.Is(err, disk.ErrCorrupt) {
+				return hit, err
+			}
+			if first == nil {
+				first = err
+			}
+		}
+	}
+	hit, err := mend(dir, cfg, log, nothing{})
+	if err != nil && first != nil {
+		err = first
+	}
+	return hit, err
+}
+
+// makeFrom makes a state from one content of the old one.
+func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeDamaged bool) ([]queue.Damage, error) {
+	old, err := open(fs, dir, stateDir, pebbledisk.State)
+	if err != nil {
+		return nil, err
+	}
+	defer old.Close()
+	if mayBeDamaged {
+		return mend(dir, cfg, log, old.Readable())
+	}
+	return mend(dir, cfg, log, whole{old})
+}
+
+func mend(dir string, cfg node.Config, log disk.Reader, from node.DamagedStore) ([]queue.Damage, error) {
+	path := filepath.Join(dir, newDir)
+	if err := os.RemoveAll(path); err != nil {
+		return nil, err
+	}
+	next, err := pebbledisk.Open(pebbledisk.Options{Dir: path}, pebbledisk.State)
+	if err != nil {
+		return nil, err
+	}
+	hit, err := node.Mend(cfg, log, from, next)
+	return hit, errors.Join(err, next.Close())
+}
+
+// open opens a store for reading.
+func open(fs vfs.FS, dir, name string, role pebbledisk.Role) (*pebbledisk.DB, error) {
+	return pebbledisk.Open(pebbledisk.Options{Dir: filepath.Join(dir, name), FS: fs, ReadOnly: true}, role)
+}
+
+// whole is a store that may not have damage.
+type whole struct{ *pebbledisk.DB }
+
+func (whole) Gaps() int { return 0 }
+
+// nothing is a store of which nothing can be read.
+type nothing struct{}
+
+func (nothing) Gaps() int                                              { return 0 }
+func (nothing) Get([]byte) ([]byte, error)                             { return nil, disk.ErrNotFound }
+func (nothing) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return nil }

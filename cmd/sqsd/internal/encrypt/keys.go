@@ -1,0 +1,131 @@
+package encrypt
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/config/reload"
+	"sqsd/cmd/sqsd/internal/config/value"
+)
+
+// Keys are those of a file, as it was when it was last good.
+type Keys struct {
+	ring   atomic.Pointer[ring]
+	failed *limit.Notice
+}
+
+// Open reads the keys of a file, and again whenever it has changed, until ctx ends. Without a name there are none: then nothing is
+// sealed, and what is sealed cannot be opened.
+func Open(ctx context.Context, name string, logger *slog.Logger) (*Keys, error) {
+	k := &Keys{failed: limit.NewNotice(logger, "a message cannot be opened")}
+	k.ring.Store(&ring{off: true})
+	if name == "" {
+		return k, nil
+	}
+	return k, reload.Watch(ctx, logger, reload.All(func(contents []string) error {
+		r, err := parse(contents[0])
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		k.ring.Store(r)
+		logger.Info("keys of messages read", "file", name, "sealing", k.String())
+		return nil
+	}, reload.File{Name: name, Secret: true}))
+}
+
+// String names the key that seals and those that open. It is empty if there are none.
+func (k *Keys) String() string {
+	r := k.ring.Load()
+	if len(r.keys) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s of %v", r.sealing(), r.keys)
+}
+
+// ring is what a file says.
+type ring struct {
+	keys []*key
+	off  bool // nothing is sealed, only opened
+}
+
+const secretLength = 32
+
+func parse(content string) (*ring, error) {
+	r, first, off := &ring{}, 0, 0 // and the lines of the first key and of the word off
+	for number, line := range text.Lines(content) {
+		line = value.Unquote(line)
+		secret, err := base64.StdEncoding.DecodeString(line)
+		switch {
+		case line == "" || line[0] == '#':
+		case strings.EqualFold(line, "off"):
+			r.off, off = true, number
+		case err != nil || len(secret) != secretLength:
+			return nil, fmt.Errorf("line %d is no key of %d bytes in base64: put back what it was, if messages are encrypted by it; "+
+				"openssl rand -base64 %d makes a new one", number, secretLength, secretLength)
+		case first > 0 && off > first:
+			return nil, fmt.Errorf("line %d has a key behind the word off in line %d: take that away to encrypt again, or put it at the end",
+				number, off)
+		case !r.has(secret):
+			r.keys = append(r.keys, newKey(secret))
+			first = cmp.Or(first, number)
+		}
+	}
+	if len(r.keys) == 0 {
+		return nil, errors.New("the file has no key")
+	}
+	return r, nil
+}
+
+func (r *ring) has(secret []byte) bool {
+	return slices.ContainsFunc(r.keys, func(k *key) bool { return bytes.Equal(k.secret, secret) })
+}
+
+// sealing is the key that seals; nil if nothing is sealed.
+func (r *ring) sealing() *key {
+	if r.off {
+		return nil
+	}
+	return r.keys[max(0, len(r.keys)-2)]
+}
+
+// key is a line of the file.
+type key struct {
+	id     string // by which messages name it
+	secret []byte
+}
+
+const idLength = 8
+
+func newKey(secret []byte) *key {
+	k := &key{secret: secret}
+	k.id = string(k.derive("id", "")[:idLength])
+	return k
+}
+
+// String is the id as a person reads it.
+func (k *key) String() string {
+	if k == nil {
+		return "off"
+	}
+	return fmt.Sprintf("%x", k.id)
+}
+
+// derive makes 32 bytes of the key for a purpose, from which nobody can find the key or those for other purposes.
+func (k *key) derive(purpose, of string) []byte {
+	h := hmac.New(sha256.New, k.secret)
+	io.WriteString(h, purpose+":"+of)
+	return h.Sum(nil)
+}

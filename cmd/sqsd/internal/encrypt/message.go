@@ -1,0 +1,103 @@
+package encrypt
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// content is what is sealed of a message.
+type content struct {
+	attributes wire.MessageAttributes
+	body       string
+}
+
+// Code implements codec.Record.
+func (m *content) Code(c *codec.Coder) {
+	c.Attributes(&m.attributes)
+	c.Rest(&m.body)
+}
+
+const saltLength = 16
+
+// nonce may be the same for all messages, because no two have the same key.
+var nonce [12]byte
+
+// cipher is that of the message with a salt.
+func (k *key) cipher(salt string) cipher.AEAD {
+	block, _ := aes.NewCipher(k.derive("message", salt)) // the length is right
+	aead, _ := cipher.NewGCM(block)
+	return aead
+}
+
+// seal puts a sealed message in the place of one that is sent.
+func (r *ring) seal(o *wire.NewMessage, fifo bool) {
+	k, head := r.sealing(), wire.SealedHead{Size: wire.MessageSize(o)}
+	if id := o.MessageDeduplicationID; fifo && (id == "" || id == contentID(o.MessageBody)) {
+		head.ContentID = r.contentID(o.MessageBody)
+		if id != "" { // a bare hash would tell who can guess the body that it is right
+			o.MessageDeduplicationID = head.ContentID
+		}
+	}
+	var salt [saltLength]byte
+	rand.Read(salt[:])
+	plain := codec.Append(make([]byte, 0, head.Size+64), &content{o.MessageAttributes, o.MessageBody})
+	ahead := append(head.Append(make([]byte, 0, len(plain)+96)), k.id...)
+	ahead = append(ahead, salt[:]...)
+	o.MessageBody, o.MessageAttributes = string(k.cipher(string(salt[:])).Seal(ahead, nonce[:], plain, ahead)), nil
+}
+
+// open puts the content of a message in the place of what was sealed. One that was never sealed stays as it is.
+func (r *ring) open(m *wire.Message) *wire.Error {
+	head, rest, sealed := wire.CutSealedHead(m.Body)
+	if !sealed {
+		return nil
+	}
+	c, err := r.content(m.Body, rest)
+	if err != nil {
+		return wire.Errorf(wire.ServiceUnavailable, "The message %s cannot be opened: %v.", m.MessageID, err)
+	}
+	m.Body, m.MessageAttributes = c.body, c.attributes
+	if id, _ := m.Attributes.Get(dedupID); id != "" && id == head.ContentID {
+		m.Attributes = m.Attributes.With(dedupID, contentID(c.body))
+	}
+	return nil
+}
+
+const dedupID = "MessageDeduplicationId"
+
+var errDamaged = errors.New("it is damaged, or somebody has changed it")
+
+// content opens a body. rest is what follows its head.
+func (r *ring) content(body, rest string) (c content, err error) {
+	if len(rest) < idLength+saltLength {
+		return c, errDamaged
+	}
+	id, salt, secret := rest[:idLength], rest[idLength:idLength+saltLength], []byte(rest[idLength+saltLength:])
+	for _, k := range r.keys {
+		if k.id == id {
+			plain, err := k.cipher(salt).Open(secret[:0], nonce[:], secret, []byte(body[:len(body)-len(secret)]))
+			if err != nil {
+				return c, errDamaged
+			}
+			return c, codec.Read(plain, &c)
+		}
+	}
+	return c, fmt.Errorf("it is sealed with the key %x, which is not in the --seal-keys of this node", id)
+}
+
+// contentID is the deduplication id that clients know of a content, and that of a ring what queues know instead.
+func contentID(body string) string {
+	id, _ := wire.DeduplicationID(&wire.NewMessage{MessageBody: body}, true) // refuses nothing if content will do
+	return id
+}
+
+func (r *ring) contentID(body string) string {
+	return base64.RawURLEncoding.EncodeToString(r.keys[0].derive("content", contentID(body))[:16])
+}

@@ -1,0 +1,66 @@
+package controller
+
+import (
+	"reflect"
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// third is a record with all that format 3 has, and thirdText how shard 0 stores it. That must be read for ever.
+var third = &Record{
+	Version: 7, Shards: 10, Later: [][]node.NodeID{{1, 2, 4}},
+	Nodes: []Node{
+		{ID: 1, State: Stays, Met: true, Settled: true, Self: Self{Address: "a:1", Zone: "rack", Replicas: 3}},
+		{ID: 2, State: Leaves, Met: true, Wanted: 6},
+		{ID: 3, State: Gone},
+	},
+}
+
+const thirdText = `{"version":7,"nodes":[{"id":1,"state":"stays","met":true,"settled":true,"address":"a:1","zone":"rack","replicas":3},` +
+	`{"id":2,"state":"leaves","met":true,"wanted":6},{"id":3,"state":"gone"}],"shards":10,"laterShards":[[1,2,4]]}`
+
+// written is the text that a change to a record stores.
+func written(t *testing.T, r Record) (text string) {
+	t.Helper()
+	ask := func(req wire.Request, then func(wire.Response, error)) {
+		has := &queue.Nodes{}
+		if put, is := req.(*queue.PutNodesCommand); is {
+			has, text = &put.Nodes, put.Document
+		}
+		then(has, nil)
+	}
+	r.Version-- // the change counts
+	Update(ask, func(now *Record) bool { *now = r; return true }, func(_ *Record, err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+	return text
+}
+
+func TestGoldenRecord(t *testing.T) {
+	if got, err := Read(&queue.Nodes{Version: 7, Document: thirdText}); err != nil || !reflect.DeepEqual(got, third) {
+		t.Errorf("read %+v, %v", got, err)
+	}
+	if got := written(t, *third); got != thirdText {
+		t.Errorf("written as %s", got)
+	}
+}
+
+// What can be read is written so that it is read as the same.
+func FuzzRecord(f *testing.F) {
+	f.Add(thirdText)
+	f.Fuzz(func(t *testing.T, text string) {
+		first, err := Read(&queue.Nodes{Version: 1, Document: text})
+		if err != nil {
+			return
+		}
+		text = written(t, *first)
+		if second, err := Read(&queue.Nodes{Version: 1, Document: text}); err != nil || written(t, *second) != text {
+			t.Errorf("%s is read as %+v, %v", text, second, err)
+		}
+	})
+}

@@ -1,0 +1,125 @@
+package controller
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"sqsd/node"
+)
+
+// A rolling restart with another setting must not move shards to and fro.
+func TestTheLargestNumberOfReplicasCounts(t *testing.T) {
+	r := Record{Nodes: []Node{
+		{ID: 1, State: Stays}, {ID: 2, State: Stays, Self: Self{Replicas: 3}}, {ID: 3, State: Stays, Self: Self{Replicas: 5}},
+		{ID: 4, State: Gone, Self: Self{Replicas: 7}},
+	}}
+	if got := r.Replicas(); got != 5 {
+		t.Errorf("%d replicas are wanted, want 5", got)
+	}
+}
+
+func TestShardsChangeBesideEachOther(t *testing.T) {
+	r, now := &Record{}, NewSurvey(2)
+	for id := node.NodeID(1); id <= 4; id++ {
+		r.Nodes = append(r.Nodes, Node{ID: id, State: Stays, Met: true, Self: Self{Replicas: 3}})
+	}
+	now.Hear(View{Shard: 0, Leader: 1, Voters: []node.NodeID{1, 2}, By: 1})
+	now.Hear(View{Shard: 1, Leader: 1, Voters: []node.NodeID{1, 2, 3, 4}, By: 1})
+	var kinds []node.MemberChangeKind
+	for {
+		next, found := Next(r, now, func(node.NodeID) time.Duration { return 0 }, time.Minute)
+		if !found {
+			break
+		}
+		now.Begin(next)
+		kinds = append(kinds, next.Kind)
+	}
+	if !slices.Equal(kinds, []node.MemberChangeKind{node.RemoveMember, node.AddMember}) {
+		t.Errorf("changes are made of the kinds %v, want one for each shard", kinds)
+	}
+}
+
+func TestWhatWasWantedOfANodeLastCounts(t *testing.T) {
+	for _, c := range []struct {
+		is      State
+		since   uint64 // when the version in which the node got its state was 5
+		want    State
+		changed bool
+		fails   bool
+	}{
+		{Stays, 5, Leaves, true, false},
+		{Stays, 4, Leaves, false, true},
+		{Leaves, 4, Stays, false, true},
+		{Leaves, 4, Leaves, false, false},
+		{Stays, 5, Stays, true, false}, // so that a change that was given up comes too late
+		{Gone, 5, Leaves, false, false},
+		{Gone, 5, Stays, false, true},
+	} {
+		r := Record{Version: 6, Nodes: []Node{{ID: 1, State: Stays, Met: true}, {ID: 2, State: c.is, Met: true, Wanted: 5}}}
+		if changed, err := r.Want(2, c.want, c.since); changed != c.changed || (err != nil) != c.fails {
+			t.Errorf("%+v: changed %t, %v", c, changed, err)
+		}
+	}
+}
+
+func TestANodeIsGoneOnlyIfItCannotHaveGotAShardAgain(t *testing.T) {
+	now := NewSurvey(1)
+	now.Hear(View{Leader: 1, Voters: []node.NodeID{1}, By: 1})
+	for _, c := range []struct {
+		name string
+		now  *Survey
+		node node.NodeID
+		next uint64 // version of the record after the survey
+		gone bool
+	}{
+		{"a node without a shard", now, 2, 7, true},
+		{"a node with one", now, 1, 7, false},
+		{"a node that others have wanted to stay meanwhile", now, 2, 8, false},
+		{"a shard whose leader has not answered", NewSurvey(1), 2, 7, false},
+	} {
+		before := Record{Version: 7}
+		r := Record{Version: c.next, Nodes: []Node{{ID: 1, State: Leaves}, {ID: 2, State: Leaves}}}
+		if got := r.Dismiss(c.node, &before, c.now); got != c.gone || r.Is(c.node, Gone) != c.gone {
+			t.Errorf("%s is gone: %v", c.name, got)
+		}
+	}
+}
+
+func TestOnlyLearnersThatStayArePromoted(t *testing.T) {
+	r := &Record{Nodes: []Node{{ID: 1, State: Stays}, {ID: 2, State: Leaves}, {ID: 3, State: Gone}, {ID: 4, State: Stays}}}
+	now := NewSurvey(1)
+	now.Hear(View{Leader: 1, Voters: []node.NodeID{1}, Learners: []node.NodeID{2, 3, 4}, By: 1})
+	want := []Change{{At: 1, MemberChange: node.MemberChange{Kind: node.PromoteMember, Member: 4}}}
+	if got := Promotions(r, now); !slices.Equal(got, want) {
+		t.Errorf("%+v, want %+v", got, want)
+	}
+}
+
+// It may have given up the parent since the survey, and be stopped.
+func TestNoShardBeginsOnANodeThatLeaves(t *testing.T) {
+	now := NewSurvey(1)
+	now.Hear(View{Leader: 1, Voters: []node.NodeID{1, 2}, By: 1})
+	now.Nodes[1], now.Nodes[2] = &Self{}, &Self{}
+	for state, begins := range map[State]bool{Stays: true, Leaves: false, Gone: false} {
+		r := &Record{Shards: 2, Nodes: []Node{{ID: 1, State: Stays}, {ID: 2, State: state}}}
+		if got := r.AddShard(now, 1); got != begins {
+			t.Errorf("on a node that %s a shard begins: %t", state, got)
+		}
+	}
+}
+
+// A node that had come by --join cannot say who it was when its disk is empty.
+func TestANodeIsReplacedAtOnceIfANewOneHasItsAddress(t *testing.T) {
+	away := func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{3: time.Second}[id] }
+	for fourth, replaced := range map[string]bool{"c:1": true, "d:1": false} {
+		r, now := &Record{}, NewSurvey(1)
+		for i, address := range []string{"a:1", "b:1", "c:1", fourth} {
+			r.Nodes = append(r.Nodes, Node{ID: node.NodeID(i + 1), State: Stays, Met: true, Self: Self{Address: address, Replicas: 3}})
+		}
+		now.Hear(View{Leader: 1, Voters: []node.NodeID{1, 2, 3}, By: 1})
+		if next, found := Next(r, now, away, time.Minute); found != replaced || found && next.Member.Node() != 4 {
+			t.Errorf("with a new node at %s the next change is %+v, %t", fourth, next, found)
+		}
+	}
+}
