@@ -30,17 +30,17 @@ lint: ## format, vet, static analysis; also of what is built for Windows
 	GOOS=windows go vet ./...
 
 interop: ## SDKs of four languages, the AWS CLI and libraries on them against a running server; installs their packages
-	go vet -tags interop ./cmd/sqsd ./cmd/sqsd/interop/...
+	go vet -tags interop ./cmd/sqsd/e2e ./cmd/sqsd/interop/...
 	go test -tags interop -count=1 -v -parallel 3 -timeout 15m ./cmd/sqsd/interop/...
 
 chaos: ## a worker without mistakes must survive CHAOS_SEEDS servers that misbehave; CI has 20
 	CHAOS_SEEDS=$(CHAOS_SEEDS) go test -count=1 -run TestAWorkerWithoutBugsSurvivesChaos ./cmd/sqsd/sqsdtest
 
 outage: ## SDKs with their defaults while nodes come, go, hang and are killed; needs a quiet machine
-	go test -tags interop -count=1 -v -run TestSDKs -timeout 10m ./cmd/sqsd
+	go test -tags interop -count=1 -v -run TestSDKs -timeout 10m ./cmd/sqsd/e2e
 
 spread: ## six nodes with 64 shards that move, while nodes lose their data, stay away and are emptied; needs a quiet machine
-	go test -tags interop -count=1 -v -run 'TestSixNodes|TestClientsSeeNothingOfShards' -timeout 20m ./cmd/sqsd
+	go test -tags interop -count=1 -v -run 'TestSixNodes|TestClientsSeeNothingOfShards' -timeout 20m ./cmd/sqsd/e2e
 
 tour: ## the first steps of a stranger: a server, a message in each language, three nodes of which one is killed
 	docs/tour.sh
@@ -54,8 +54,8 @@ sim-nightly: ## a sweep for NIGHTLY_TIME on all cores from a seed made of NIGHTL
 		--require-marks --max-kinds $(NIGHTLY_KINDS) --run-limit 10m --summary out/nightly.json
 
 browser: ## the console, and the page of a failed run, in Chromium, which must be installed; pictures in out/console
-	go vet -tags browser ./sim/explain ./cmd/sqsd
-	go test -tags browser -count=1 -run Browser ./sim/explain ./cmd/sqsd
+	go vet -tags browser ./sim/explain ./cmd/sqsd/e2e
+	go test -tags browser -count=1 -run Browser ./sim/explain ./cmd/sqsd/e2e
 
 sim-cover: ## statements of node that simulated runs reach; fails if a package has less than COVER_LEAST percent
 	@dir=$$(mktemp -d) && trap "rm -rf $$dir" EXIT && mkdir $$dir/data && \

@@ -10,9 +10,9 @@ import (
 
 // errorTests provoke errors. Their cases are named by protocol, action and query code.
 var errorTests = []ref{
-	"cmd/sqsd TestErrors", "cmd/sqsd TestErrorsOfAbsentQueues", "cmd/sqsd TestErrorsAtTheInFlightLimit",
+	"cmd/sqsd/e2e TestErrors", "cmd/sqsd/e2e TestErrorsOfAbsentQueues", "cmd/sqsd/e2e TestErrorsAtTheInFlightLimit",
 	"wire TestRefusals", "wire TestQuotas", "wire TestRefusedEntriesAreMarkedAndTheBatchGoesOn",
-	"cmd/sqsd TestErrorsWithoutALeader", "wire TestRefusalsOfEveryAction",
+	"cmd/sqsd/e2e TestErrorsWithoutALeader", "wire TestRefusalsOfEveryAction",
 }
 
 const (

@@ -49,7 +49,7 @@ func TestThePageOfErrorsHasThemAll(t *testing.T) {
 }
 
 // works calls actions on a running server.
-const works ref = "cmd/sqsd TestActions"
+const works ref = "cmd/sqsd/e2e TestActions"
 
 func checkActions(t *testing.T, found evidence) {
 	t.Helper()

@@ -10,7 +10,7 @@ var quotas = map[string][]ref{
 	"message attributes": {"wire TestQuotas/message_attributes"},
 	"message group id, dedup id, receive attempt id": {"wire TestQuotas/message_group_id,_dedup_id,_receive_attempt_id"},
 	"receipt handle, message id": {
-		"wire TestQuotas/receipt_handle", "cmd/sqsd TestMessageIDsAndReceiptHandlesAreWithinTheirQuotas",
+		"wire TestQuotas/receipt_handle", "cmd/sqsd/e2e TestMessageIDsAndReceiptHandlesAreWithinTheirQuotas",
 	},
 	"delay": {"wire TestQuotas/delay"},
 	"retention": {
@@ -21,7 +21,7 @@ var quotas = map[string][]ref{
 	"long poll":            {"wire TestQuotas/long_poll"},
 	"messages per receive": {"wire TestQuotas/messages_per_receive", "node/queue TestScripts/visibility"},
 	"in flight, standard": {"node/queue TestQuotas/in_flight,_standard", "node/queue TestScripts/inflight",
-		"cmd/sqsd TestErrorsAtTheInFlightLimit"},
+		"cmd/sqsd/e2e TestErrorsAtTheInFlightLimit"},
 	"in flight, FIFO": {
 		"node/queue TestQuotas/in_flight,_FIFO", "node/queue TestScripts/fifo-visibility",
 	},
@@ -32,11 +32,11 @@ var quotas = map[string][]ref{
 	"FIFO rate, normal mode":                    {"node/queue TestQuotas/FIFO_rate"},
 	"high-throughput FIFO":                      {"node/queue TestQuotas/FIFO_rate", "wire TestFIFOAttributePairs"},
 	"ListQueues, ListDeadLetterSourceQueues page": {
-		"wire TestQuotas/ListQueues,_ListDeadLetterSourceQueues_page", "cmd/sqsd TestAPageOfAListingHasAtMost1000Queues",
+		"wire TestQuotas/ListQueues,_ListDeadLetterSourceQueues_page", "cmd/sqsd/e2e TestAPageOfAListingHasAtMost1000Queues",
 	},
 	"purge interval, delete-recreate interval": {
-		"node/queue TestScripts/purge", "node/queue TestScripts/recreate", "cmd/sqsd TestWindowsAreOnByDefault",
-		"cmd/sqsd TestDeletedQueueAndPurgeWindowsCanBeSwitchedOff"},
+		"node/queue TestScripts/purge", "node/queue TestScripts/recreate", "cmd/sqsd/e2e TestWindowsAreOnByDefault",
+		"cmd/sqsd/e2e TestDeletedQueueAndPurgeWindowsCanBeSwitchedOff"},
 	"maxReceiveCount":    {"wire TestQuotas/maxReceiveCount"},
 	"sourceQueueArns":    {"wire TestQuotas/sourceQueueArns"},
 	"policy":             {"wire TestQuotas/policy", "wire TestAddPermissionKeepsThePolicyWithinItsLimits"},
@@ -47,7 +47,7 @@ var quotas = map[string][]ref{
 	"clock skew": {
 		"wire TestClockSkewOfFifteenMinutesIsAccepted", "wire TestSignatureRefusals/JSON/SignatureDoesNotMatch/clock_skew,_old",
 		"wire TestSignatureRefusals/JSON/SignatureDoesNotMatch/clock_skew,_ahead",
-		"cmd/sqsd TestSignaturesFarFromTheServersClockAreRefused"},
+		"cmd/sqsd/e2e TestSignaturesFarFromTheServersClockAreRefused"},
 }
 
 func checkQuotas(t *testing.T, found evidence) {

@@ -29,8 +29,8 @@ type session struct {
 	keyless   bool         // no keys were found to sign with
 }
 
-// Commands are all of them. admin is the address for operators that a server has by default.
-func Commands(admin string) []*cobra.Command {
+// subcommands returns all subcommands. admin is the address for operators that a server has by default.
+func subcommands(admin string) []*cobra.Command {
 	s := &session{defaultAdmin: "http://" + admin}
 	return []*cobra.Command{
 		s.queue(), s.user(), s.key(), s.access(), s.members(), s.shards(),

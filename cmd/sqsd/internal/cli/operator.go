@@ -23,12 +23,11 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
 const (
-	// AdminVariable is --admin in the environment.
-	AdminVariable = "SQSD_ADMIN"
 	// dataVariable is the directory of a node's data in the environment, as containers have it.
 	dataVariable = "SQSD_DATA_DIR"
 )
@@ -43,8 +42,8 @@ func (s *session) addFlags(flags *pflag.FlagSet) {
 func (s *session) operatorFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.dataDir, "data-dir", "", "`directory` of a node's data: ask that node, as its user or with sudo "+
 		"(default: that of a node on this machine, if you may open it)")
-	flags.StringVar(&s.admin, "admin", value.Unquote(os.Getenv(AdminVariable)),
-		"`URL` of a node's listener for operators, or in the environment "+AdminVariable+" (default: "+s.defaultAdmin+")")
+	flags.StringVar(&s.admin, "admin", value.Unquote(os.Getenv(config.AdminVariable)),
+		"`URL` of a node's listener for operators, or in the environment "+config.AdminVariable+" (default: "+s.defaultAdmin+")")
 	flags.StringVar(&s.ca, "ca", "", "`file` with the authority of the server's certificate, for HTTPS, if the system does not know it")
 }
 
@@ -92,7 +91,7 @@ func (s *session) checkEndpoint() error {
 		return nil
 	}
 	return fmt.Errorf("your server is %s, and nothing says where operators reach that: name its directory by --data-dir, or its "+
-		"--admin-listen by --admin or %s", endpoint, AdminVariable)
+		"--admin-listen by --admin or %s", endpoint, config.AdminVariable)
 }
 
 func withScheme(server string) string {

@@ -29,7 +29,7 @@ func TestAChangeThatFailsSaysWhetherItMayBeMade(t *testing.T) {
 				"shards 2": "sqsd shards shows", "user add shop": "sqsd user list", "members drain 2": "repeat the command",
 			} {
 				root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
-				root.AddCommand(Commands(node.Listener.Addr().String())...)
+				root.AddCommand(subcommands(node.Listener.Addr().String())...)
 				root.SetArgs(append(strings.Fields(command), "--admin", node.URL))
 				root.SetOut(io.Discard)
 				err := root.Execute()

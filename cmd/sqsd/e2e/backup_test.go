@@ -1,0 +1,287 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsd/cmd/sqsd/internal/backup"
+	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/node/queue"
+)
+
+// archiveCommand runs a command that talks to a node's listener for operators.
+func (p *process) archiveCommand(t *testing.T, command, file string, flags ...string) (said string, code int) {
+	t.Helper()
+	var out strings.Builder
+	code = cli.Run(t.Context(), append([]string{command, "--admin", p.admin(t).endpoint, file}, flags...), &out, &out)
+	return out.String(), code
+}
+
+// ledger is what clients know of messages: when they were acknowledged, and when somebody began and ended to delete them.
+type ledger struct {
+	mu                      sync.Mutex
+	sent, deleting, deleted map[string]time.Time
+	enough                  chan struct{} // closed when there is something to save
+	calls                   atomic.Int64
+}
+
+func (l *ledger) note(list map[string]time.Time, body string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if list[body] = time.Now(); len(l.deleted) == 300 && l.enough != nil {
+		close(l.enough)
+		l.enough = nil
+	}
+}
+
+// TestABackupUnderLoadHasEverythingOnce has a node make a backup that has a third of the shards, while messages are sent, deleted and moved
+// to a dead-letter queue of another shard. It imports that twice into a node alone, and into seven nodes.
+func TestABackupUnderLoadHasEverythingOnce(t *testing.T) {
+	_, nodes := startPlaced(t, 9, 9, "--admin-listen", "127.0.0.1:0")
+	c := nodes[0].client()
+	createQueue(t, c, "failed")
+	_, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("jobs"), Tags: map[string]string{"team": "a"}, Attributes: map[string]string{
+		"VisibilityTimeout": "0", "RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:failed","maxReceiveCount":"1"}`,
+	}})
+	must(t, err)
+
+	l := &ledger{sent: map[string]time.Time{}, deleting: map[string]time.Time{}, deleted: map[string]time.Time{}}
+	enough := make(chan struct{})
+	l.enough = enough
+	var working sync.WaitGroup
+	over, began := make(chan struct{}), time.Now()
+	for worker := range 32 {
+		c := nodes[worker%5].client()
+		working.Go(func() {
+			for i := 0; ; i++ {
+				select {
+				case <-over:
+					return
+				default:
+					l.work(t, c, fmt.Sprintf("%d of worker %d", i, worker))
+				}
+			}
+		})
+	}
+	file := filepath.Join(t.TempDir(), "backup.jsonl.gz")
+	<-enough
+	begun := time.Now()
+	said, code := nodes[1].archiveCommand(t, "backup", file)
+	ended := time.Now()
+	close(over)
+	working.Wait()
+	t.Logf("%.0f operations a second", float64(l.calls.Load())/time.Since(began).Seconds())
+	if code != exitOK {
+		t.Fatal(said)
+	}
+	l.check(t, file, begun, ended)
+
+	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "3")
+	again := filepath.Join(t.TempDir(), "again.jsonl")
+	for _, p := range []*process{startClusterOf(t, 7)[4], other} {
+		for range 2 {
+			if said, code := p.archiveCommand(t, "import", file); code != exitOK || !strings.Contains(said, "2 queues") {
+				t.Fatal(code, said)
+			}
+		}
+		if said, code := p.archiveCommand(t, "backup", again); code != exitOK {
+			t.Fatal(said)
+		}
+		l.check(t, again, begun, ended)
+	}
+	other.wantSaid(t, []string{`"maxReceiveCount":1`, "tag team"}, "show", "jobs")
+
+	data, err := os.ReadFile(again)
+	must(t, err)
+	changed := bytes.Clone(data)
+	changed[bytes.Index(data, []byte(`"body":"`))+len(`"body":"`)] ^= 1 // a digit becomes another one
+	for name, damaged := range map[string][]byte{"is not complete": data[:len(data)/2], "is damaged": changed} {
+		must(t, os.WriteFile(again, damaged, 0o600))
+		if said, code := other.archiveCommand(t, "import", again); code == exitOK || !strings.Contains(said, name) {
+			t.Errorf("import of a damaged file: %d %s, want %q", code, said, name)
+		}
+	}
+}
+
+// work sends a message, and deletes one or leaves it to be moved.
+func (l *ledger) work(t *testing.T, c *sqs.Client, body string) {
+	url := "jobs"
+	l.calls.Add(1)
+	if _, err := c.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: &url, MessageBody: &body}); err != nil {
+		t.Error(err)
+		return
+	}
+	l.note(l.sent, body)
+	if len(body)%2 == 0 {
+		url = "failed"
+	}
+	l.calls.Add(1)
+	got, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &url, VisibilityTimeout: int32(len(body)%3) * 30})
+	if err != nil || len(got.Messages) == 0 || len(body)%3 == 0 {
+		return
+	}
+	m := got.Messages[0]
+	l.note(l.deleting, *m.Body)
+	l.calls.Add(1)
+	if _, err := c.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: &url, ReceiptHandle: m.ReceiptHandle}); err == nil {
+		l.note(l.deleted, *m.Body)
+	}
+}
+
+// check holds an archive against what clients know: what was acknowledged before the backup began and not deleted is in it once, and
+// what was deleted before is not.
+func (l *ledger) check(t *testing.T, file string, begun, ended time.Time) {
+	t.Helper()
+	f, err := os.Open(file)
+	must(t, err)
+	defer f.Close()
+	has := map[string]int{}
+	_, err = backup.Read(f, backup.Visitor{Message: func(a *queue.ArchivedMessage) error {
+		has[a.Body]++
+		return nil
+	}})
+	must(t, err)
+	sure := 0
+	for body, at := range l.sent {
+		deleting, touched := l.deleting[body]
+		if at.Before(begun) && (!touched || deleting.After(ended)) {
+			sure++
+			if has[body] != 1 {
+				t.Errorf("%s has message %q %d times", file, body, has[body])
+			}
+		}
+	}
+	for body, n := range has {
+		if deleted, gone := l.deleted[body]; n != 1 || gone && deleted.Before(begun) {
+			t.Errorf("%s has message %q %d times, deleted: %v", file, body, n, gone)
+		}
+	}
+	if sure < 20 {
+		t.Errorf("only %d messages to check", sure)
+	}
+}
+
+// TestWhatOneNodeHasMakesANewCluster loses two nodes of three for good, and brings what the third one has into a new cluster.
+func TestWhatOneNodeHasMakesANewCluster(t *testing.T) {
+	nodes := startCluster(t)
+	c := nodes[0].client()
+	for i := range 20 {
+		createQueue(t, c, fmt.Sprint("q", i))
+		send(t, c, new(fmt.Sprint("q", i)), fmt.Sprint("m", i))
+	}
+	for _, p := range nodes {
+		p.stop(t)
+	}
+	file := filepath.Join(t.TempDir(), "export.jsonl")
+	var out strings.Builder
+	if code := cli.Run(t.Context(), []string{"export", nodes[2].dir, file}, &out, &out); code != exitOK || !strings.Contains(out.String(), "may be missing") {
+		t.Fatal(code, out.String())
+	}
+	if code := cli.Run(t.Context(), []string{"check", file}, &out, &out); code != exitOK || !strings.Contains(out.String(), "20 queues and 20 messages") {
+		t.Fatal(code, out.String())
+	}
+	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
+	if said, code := other.archiveCommand(t, "import", file); code != exitOK {
+		t.Fatal(said)
+	}
+	for i := range 20 {
+		if got := bodies(receive(t, other.client(), new(fmt.Sprint("q", i)), 1)); got != fmt.Sprint("m", i) {
+			t.Errorf("queue q%d has %q", i, got)
+		}
+	}
+}
+
+// savedQueues is a backup of the queue jobs with 20 messages, and of the queue other with one.
+func savedQueues(t *testing.T) (file string) {
+	t.Helper()
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
+	jobs, other := createQueue(t, p.client(), "jobs"), createQueue(t, p.client(), "other")
+	for i := range 20 {
+		send(t, p.client(), jobs, fmt.Sprint("job ", i))
+	}
+	send(t, p.client(), other, "x")
+	file = filepath.Join(t.TempDir(), "backup.jsonl")
+	if said, code := p.archiveCommand(t, "backup", file); code != exitOK {
+		t.Fatal(said)
+	}
+	return file
+}
+
+// wantImport imports a file, which must bring in some new messages and skip others.
+func (p *process) wantImport(t *testing.T, file string, queues, added, skipped int, flags ...string) {
+	t.Helper()
+	want := fmt.Sprintf("%d queues and %d new messages came from %s\n", queues, added, file)
+	if skipped > 0 {
+		want += fmt.Sprintf("%d messages were skipped", skipped)
+	}
+	said, code := p.archiveCommand(t, "import", file, flags...)
+	if code != exitOK || !strings.HasPrefix(said, want) || strings.Contains(said, "skipped") != (skipped > 0) {
+		t.Errorf("sqsd import %v: exit code %d, want %q in\n%s", flags, code, want, said)
+	}
+}
+
+func TestAnImportSaysWhatIsNewAndMayBeMadeAgain(t *testing.T) {
+	file := savedQueues(t)
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
+	p.wantImport(t, file, 2, 21, 0)
+	p.wantImport(t, file, 2, 0, 21)
+	p.wantImport(t, file, 2, 21, 0, "--again")
+	p.wantImport(t, file, 2, 21, 0, "--again=word")
+	p.wantImport(t, file, 2, 0, 21, "--again=word")
+	wantCounters(t, p.client(), new("jobs"), 60, 0)
+}
+
+func TestAnImportMayBeOfSomeQueues(t *testing.T) {
+	file := savedQueues(t)
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
+	p.wantImport(t, file, 1, 20, 0, "--queue", "jobs")
+	p.wantImport(t, file, 1, 0, 20, "--queue", "jobs", "--queue", "jobs")
+	p.wantSaid(t, []string{"jobs"}, "list")
+	if said, code := p.queueCommand(t, "show", "other"); code == exitOK {
+		t.Errorf("the other queue came, too: %s", said)
+	}
+	if said, code := p.archiveCommand(t, "import", file, "--queue", "jobs", "--queue", "none"); code == exitOK || !strings.Contains(said, "has no queue none") {
+		t.Errorf("import of a queue that is not in the file: exit code %d, %s", code, said)
+	}
+}
+
+func TestAQueueComesBackWithoutItsDeadLetterQueue(t *testing.T) {
+	old := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
+	old.wantSaid(t, nil, "create", "jobs", "--dead-letters", "failed")
+	old.wantSaid(t, nil, "send", "jobs", "x")
+	old.wantSaid(t, nil, "delete", "failed", "--yes")
+	file := filepath.Join(t.TempDir(), "backup.jsonl")
+	if said, code := old.archiveCommand(t, "backup", file); code != exitOK {
+		t.Fatal(said)
+	}
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
+	said, code := p.archiveCommand(t, "import", file)
+	if code != exitOK || !strings.Contains(said, "1 new messages") || !strings.Contains(said, "left out: queue jobs: ") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+}
+
+func TestAnImportThatBrokeOffGoesOnWhereItStopped(t *testing.T) {
+	file := savedQueues(t)
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
+	data, err := os.ReadFile(file)
+	must(t, err)
+	begin := data[:bytes.Index(data, []byte(`"job 15"`))]
+	resp, err := http.Post(p.admin(t).endpoint+"/archive", "", bytes.NewReader(begin))
+	must(t, err)
+	must(t, resp.Body.Close())
+	if resp.StatusCode == http.StatusOK {
+		t.Fatal("a part of a file was taken for the whole")
+	}
+	p.wantImport(t, file, 2, 6, 15)
+}

@@ -1,0 +1,155 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// A node of a cluster whose data is of no use gets it from the others, and nobody has to do anything but start it as ever. Each time
+// it has another number, and its old one is gone.
+func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
+	const shards = 2
+	m := newMembership(t, 3)
+	third := func() *child { return startChild(t, m.founder(3, 3)...) }
+	nodes := m.start(t, shards)
+	url := createQueue(t, nodes[0].client(), "q")
+	send(t, nodes[0].client(), url, "x")
+	dir, backup := m.dirs[2], filepath.Join(t.TempDir(), "backup")
+	for i, c := range []struct {
+		name string
+		lose func(t *testing.T)
+	}{
+		{"the state is damaged", func(t *testing.T) { spoil(t, filepath.Join(dir, "state"), "*.sst") }},
+		{"the log is damaged", func(t *testing.T) { spoil(t, filepath.Join(dir, "log"), "MANIFEST-*") }},
+		{"the marker is damaged", func(t *testing.T) { must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o600)) }},
+		{"the disk is empty", func(t *testing.T) { must(t, os.RemoveAll(dir)) }},
+		{"the disk has an older copy", func(t *testing.T) {
+			copyData(t, backup, dir)
+			again := third()
+			again.waitReady(t)
+			again.end(t, os.Kill)
+			must(t, os.RemoveAll(dir))
+			copyData(t, dir, backup)
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			nodes[2].wantStop(t)
+			c.lose(t)
+			nodes[2] = third()
+			m.waitMembers(t, 1, shards, 1, 2, 4+i)
+			nodes[2].waitReady(t)
+			if !nodes[2].says("joins its cluster anew") {
+				t.Errorf("it does not say why: %s", nodes[2].stderr)
+			}
+			waitGone(t, filepath.Join(dir, "set-aside"))
+		})
+	}
+	nodes[0].end(t, os.Kill)
+	if got := bodies(receive(t, nodes[2].client(), url, 1)); got != "x" {
+		t.Errorf("received %q, want what was sent before", got)
+	}
+}
+
+// At last nobody knows the number that the first node begins with, nor has anybody one that it looks for.
+func TestAFounderComesBackWhenAllNodesHaveOtherNumbers(t *testing.T) {
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1)
+	for i := range 4 {
+		place := i % 3
+		nodes[place].end(t, os.Kill)
+		must(t, os.RemoveAll(m.dirs[place]))
+		nodes[place] = startChild(t, m.founder(place+1, 3, "--shards", "1")...)
+		m.waitMembers(t, (place+1)%3+1, 1, i+2, i+3, i+4)
+		nodes[place].waitReady(t)
+	}
+}
+
+func waitGone(t *testing.T, name string) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+		if _, err := os.Stat(name); err != nil {
+			return
+		}
+	}
+	t.Errorf("%s is still there", name)
+}
+
+func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
+	m := newMembership(t, 3)
+	alone := startChild(t, append(m.place(1), "--shards", "2")...)
+	sent := createQueue(t, alone.client(), "q")
+	send(t, alone.client(), sent, "from before")
+	alone.wantStop(t)
+	first := startChild(t, m.founder(1, 1)...)
+	first.waitReady(t)
+	others := []*child{startChild(t, m.joining(2, 1)...), startChild(t, m.joining(3, 1)...)}
+	m.waitMembers(t, 3, 2, 1, 2, 3)
+	first.end(t, os.Kill)
+	if got := receive(t, others[0].client(), sent, 1); len(got) != 1 || *got[0].Body != "from before" {
+		t.Errorf("the others have %v", got)
+	}
+}
+
+// A cluster grew from node 1, which loses its disk and is started as it was at first. So it serves an empty cluster, until others
+// that joined later tell it.
+func TestAFounderThatBeganAgainAloneKeepsWhatItTookMeanwhile(t *testing.T) {
+	m := newMembership(t, 3)
+	first := startChild(t, m.founder(1, 1, "--shards", "1")...)
+	first.waitReady(t)
+	others := []*child{startChild(t, m.joining(2, 1)...), startChild(t, m.joining(3, 1)...)}
+	m.waitMembers(t, 3, 1, 1, 2, 3) // who leads may know it alone at first
+	first.end(t, os.Kill)
+	must(t, os.RemoveAll(m.dirs[0]))
+	first = startChild(t, m.founder(1, 1, "--shards", "1")...)
+	m.waitMembers(t, 3, 1, 2, 3, 4)
+	if _, err := os.Stat(filepath.Join(m.dirs[0], "set-aside", "log")); err != nil || !first.says("are kept") {
+		t.Errorf("%v: %s", err, first.stderr)
+	}
+	others[0].end(t, os.Kill)
+	createQueue(t, others[1].client(), "q")
+}
+
+// Nobody could give them the data. What they have stays where it is.
+func TestNodesThatAreTheMajorityKeepTheirDamagedData(t *testing.T) {
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1)
+	for i := range 2 {
+		nodes[i].end(t, os.Kill)
+		spoil(t, filepath.Join(m.dirs[i], "log"), "MANIFEST-*")
+	}
+	for i := range 2 {
+		nodes[i] = launch(t, m.founder(i+1, 3)...)
+	}
+	for i := range 2 {
+		nodes[i].waitLog(t, "no leader is known")
+	}
+	for i := range 2 {
+		if state := nodes[i].end(t, os.Interrupt); state.ExitCode() != exitOK {
+			t.Errorf("node %d ended with %v: %s", i+1, state, nodes[i].stderr)
+		}
+		if _, err := os.Stat(filepath.Join(m.dirs[i], "set-aside")); err == nil || strings.Contains(nodes[i].stderr.String(), "panic") {
+			t.Errorf("node %d has set its data aside: %s", i+1, nodes[i].stderr)
+		}
+	}
+}
+
+func TestANodeThatMeetsDamageWhileItServesComesBack(t *testing.T) {
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1)
+	url := createQueue(t, nodes[0].client(), "orders")
+	for range 20 {
+		send(t, nodes[0].client(), url, strings.Repeat("x", 10_000))
+	}
+	nodes[0].wantStop(t)
+	spoil(t, filepath.Join(m.dirs[0], "state"), "*.blob")
+	nodes[0] = startChild(t, m.founder(1, 3)...)
+	nodes[0].waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
+	receive(t, nodes[1].client(), url, 1)
+	m.waitMembers(t, 2, 1, 2, 3, 4)
+	if !nodes[0].says("queue orders: corrupt data on disk") {
+		t.Errorf("it does not name the queue: %s", nodes[0].stderr)
+	}
+}

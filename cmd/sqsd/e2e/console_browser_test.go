@@ -1,0 +1,156 @@
+//go:build browser
+
+package e2e
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+)
+
+// pictures is where the tour puts what it has seen, below the repository's ignored directory.
+const pictures = "../../../out/console"
+
+// axe finds what keeps people out who see, hear or move otherwise.
+const axe = "axe-core@4.14.1"
+
+// looks are ways in which people see pages.
+var looks = []struct {
+	name, scheme string
+	width        int
+}{
+	{"light", "light", 1280}, {"dark", "dark", 1280}, {"phone", "light", 390},
+}
+
+var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+
+// inspect looks at a page in all ways: it must fit, and axe must find nothing serious.
+func (b *tab) inspect(t *testing.T, console, path, axe string) {
+	t.Helper()
+	for _, l := range looks {
+		b.do(t, "Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": l.scheme}}}, nil)
+		b.do(t, "Emulation.setDeviceMetricsOverride",
+			object{"width": l.width, "height": 800, "deviceScaleFactor": 1, "mobile": l.width < 700}, nil)
+		b.open(t, console+"/console/"+path)
+		b.run(t, `document.querySelector("details")?.setAttribute("open", "")`, nil)
+		name := strings.Trim(notInNames.ReplaceAllString(cmp.Or(path, "queues"), "-"), "-") + "-" + l.name
+		must(t, os.WriteFile(filepath.Join(pictures, name+".png"), b.picture(t), 0o644))
+		var found []string
+		b.run(t, axe+`;axe.run().then(r => r.violations.filter(v => v.impact !== "minor").map(v =>
+			v.impact + ": " + v.help + ": " + v.nodes.slice(0, 3).map(n => n.html).join(" ")))`, &found)
+		for _, f := range found {
+			t.Errorf("%s: %s", name, f)
+		}
+		var width int // that of the window is no measure, as that of a phone grows with the page
+		if b.run(t, "document.documentElement.scrollWidth", &width); width > l.width {
+			t.Errorf("%s: the page is %d wide", name, width)
+		}
+	}
+}
+
+// becomes is a script that waits until something is true of the page.
+func becomes(condition string) string {
+	return `new Promise(done => {
+		const look = () => (` + condition + `) && done();
+		new MutationObserver(look).observe(document.body, { attributes: true, characterData: true, childList: true, subtree: true });
+		look();
+	})`
+}
+
+// A page follows the queue, and leaves alone what its reader does.
+func TestAPageOfTheConsoleStaysLiveInABrowser(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	furnish(t, p)
+	b := openTab(t)
+	b.open(t, p.admin(t).endpoint+"/console/queue?name=jobs")
+	b.run(t, `document.querySelector("details").open = true;
+		document.querySelector("input[type=search]").focus();
+		document.activeElement.value = "typed";
+		getSelection().selectAllChildren(document.querySelector("details pre"))`, nil)
+	p.wantSaid(t, nil, "send", "jobs", "news")
+	b.run(t, becomes(`document.querySelector("#m-4")`), nil)
+	var kept bool
+	b.run(t, `document.querySelector("details").open && document.activeElement.value === "typed" &&
+		getSelection().toString().includes("مرحبا")`, &kept)
+	if !kept {
+		t.Error("the page has changed what its reader had opened, typed or selected")
+	}
+	c, queue := p.client(), "jobs"
+	got, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &queue})
+	must(t, err)
+	_, err = c.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: &queue, ReceiptHandle: got.Messages[0].ReceiptHandle})
+	must(t, err)
+	b.run(t, becomes(`document.querySelector("#m-1.gone details[open]")`), nil)
+}
+
+func TestTheListOfManyQueuesIsPaintedSoonInABrowser(t *testing.T) {
+	const queues, workers = 10_000, 16
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	c := p.client()
+	var making sync.WaitGroup
+	for worker := range workers {
+		making.Go(func() {
+			for i := worker; i < queues; i += workers {
+				if _, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String(fmt.Sprint("queue-", i))}); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	making.Wait()
+	b, console := openTab(t), p.admin(t).endpoint+"/console/"
+	var times []float64 // ms
+	for range 9 {
+		var first float64
+		b.open(t, console)
+		b.run(t, `new Promise(done => new PerformanceObserver(l => done(l.getEntries()[0].startTime)).observe({ type: "paint", buffered: true }))`, &first)
+		times = append(times, first)
+	}
+	slices.Sort(times)
+	t.Logf("first paint after %.0f ms", times)
+	if times[0] >= 200 { // the others may have waited for a core
+		t.Errorf("the first paint comes after %.0f ms at best, want less than 200", times[0])
+	}
+}
+
+// The tour goes through the console of one node of a cluster. In the middle third of the way another node is away, and clients work.
+func TestEveryPageOfTheConsoleIsForEveryBrowserWhileANodeDiesAndReturns(t *testing.T) {
+	m := newMembership(t, 3)
+	nodes := m.start(t, 8, "--admin-listen", "127.0.0.1:0")
+	p := &nodes[0].process
+	furnish(t, p)
+	must(t, os.MkdirAll(pictures, 0o755))
+	script, b, g, console := installScript(t, axe, "axe-core/axe.min.js"), openTab(t), p.guest(t), p.admin(t).endpoint
+	const away = `document.querySelector("#cluster tbody tr:nth-child(3).away")`
+	var l *load
+	for i, s := range tour {
+		switch i {
+		case len(tour) / 3:
+			l = startLoad(t, nodes[:2])
+			b.open(t, console+"/console/cluster")
+			nodes[2].end(t, os.Kill)
+			b.run(t, becomes(away), nil)
+			b.inspect(t, console, "cluster?node=away", script)
+			nodes[0].waitReady(t)
+		case 2 * len(tour) / 3:
+			b.open(t, console+"/console/cluster")
+			startChild(t, m.founder(3, 3)...)
+			b.run(t, becomes("!"+away), nil)
+			l.finish(t)
+		}
+		g.visits(s)
+		b.inspect(t, console, s.path, script)
+	}
+	signed, _ := startSigned(t, "--admin-listen", "127.0.0.1:0")
+	b.inspect(t, signed.admin(t).endpoint, "login", script)
+}

@@ -1,0 +1,293 @@
+package e2e
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsd/cmd/sqsd/internal/certs"
+)
+
+// sight is a page of the console, and something that it shows.
+type sight struct{ path, shows string }
+
+// longName is that of a queue, as long as some are.
+const longName = "orders-that-the-warehouse-has-refused-three-times-as-no-shelf-has-room.fifo"
+
+// tour are the pages of a server that furnish has prepared.
+var tour = []sight{
+	{"", "of 1 queue"},
+	{"?find=none", "No queue has"},
+	{"create", "New queue"},
+	{"queue?name=jobs", "&lt;b&gt;not bold"},
+	{"queue?name=jobs&find=kind%3Dx", "مرحبا"},
+	{"queue?name=jobs&state=delayed", "ستصل"},
+	{"queue?name=" + longName, "Dead letters come from"},
+	{"queue?name=orders.fifo", "Release"},
+	{"message?name=jobs&place=1", "&#34;id&#34;: 7"},
+	{"message?name=jobs&place=99", "not in the queue any more"},
+	{"send?name=jobs&place=1", `value="kind"`},
+	{"send?name=orders.fifo", "Deduplication id"},
+	{"settings?name=jobs", `value="team"`},
+	{"settings?name=orders.fifo", "Deduplicate by content"},
+	{"remove?name=jobs", "<b>3 messages</b> will be gone"},
+	{"redrive?name=" + longName, "Nothing was moved"},
+	{"moves", "1 of 1"},
+	{"cluster", "Nodes, as node 1 sees them"},
+	{"leave?node=3", "Remove node 3"},
+	{"users", "shop"},
+	{"queue?name=none", "There is no queue of this name"},
+}
+
+// furnish makes some queues with messages in some states, in which they stay.
+func furnish(t *testing.T, p *process) {
+	t.Helper()
+	p.wantSaid(t, nil, "create", "failed")
+	p.wantSaid(t, nil, "create", "jobs", "--dead-letters", "failed", "--max-receives", "1", "--tag", "team=a")
+	p.wantSaid(t, nil, "create", longName)
+	p.wantSaid(t, nil, "create", "orders.fifo", "--dead-letters", longName)
+	p.wantSaid(t, nil, "send", "jobs", `{"id": 7, "to": "مرحبا"}`, "--attribute", "kind=x")
+	p.wantSaid(t, nil, "send", "jobs", "ستصل هذه الرسالة بعد ربع ساعة", "--delay", "900")
+	p.wantSaid(t, nil, "send", "failed", "<b>not bold</b>")
+	p.wantSaid(t, nil, "redrive", "failed", "--to", "jobs")
+	p.users(t, "user add shop")
+	p.users(t, "user policy shop producer")
+	p.users(t, "key create shop --for 8h")
+	p.wantSaid(t, nil, "send", "orders.fifo", "an order", "--group", "customer-3", "--deduplication-id", "1")
+	got, err := p.client().ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new("orders.fifo"), VisibilityTimeout: 3600})
+	must(t, err)
+	if len(got.Messages) != 1 {
+		t.Fatal("the order was not received")
+	}
+}
+
+// guest is somebody with a browser.
+type guest struct {
+	t       *testing.T
+	console string
+	http.Client
+}
+
+func (p *process) guest(t *testing.T) *guest {
+	jar, err := cookiejar.New(nil)
+	must(t, err)
+	return &guest{t, p.admin(t).endpoint + "/console/", http.Client{Jar: jar}}
+}
+
+// sees opens a page, or sends a form to it if there is one, and wants a status and a text. It returns the page.
+func (g *guest) sees(path string, form url.Values, status int, text string) string {
+	g.t.Helper()
+	var resp *http.Response
+	var err error
+	if form == nil {
+		resp, err = g.Get(g.console + path)
+	} else {
+		resp, err = g.PostForm(g.console+path, form)
+	}
+	must(g.t, err)
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	must(g.t, err)
+	if resp.StatusCode != status || !strings.Contains(string(page), text) {
+		_, main, _ := strings.Cut(string(page), "<main")
+		g.t.Errorf("%s %v: status %d, want %d and %q in\n%s", path, form, resp.StatusCode, status, text, main)
+	}
+	return string(page)
+}
+
+// visits opens a page of the tour.
+func (g *guest) visits(s sight) {
+	g.t.Helper()
+	status := http.StatusOK
+	if strings.Contains(s.path, "name=none") || strings.Contains(s.path, "place=99") {
+		status = http.StatusNotFound
+	}
+	g.sees(s.path, nil, status, s.shows)
+}
+
+// Whatever changes a queue, a message or a count of what has happened is an entry in the log of its shard. So nothing has changed if
+// no shard has a new entry. The record of nodes comes by itself, a second after the start.
+func TestLookingAtTheConsoleChangesNothing(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	furnish(t, p)
+	waitRecord(t, p.dir)
+	p.waitReady(t) // and it is complete
+	g := p.guest(t)
+	shards := func() string {
+		_, table, _ := strings.Cut(g.sees("cluster", nil, http.StatusOK, "Entry</th>"), "<caption>Shards")
+		return table
+	}
+	before := shards()
+	for _, s := range tour {
+		g.visits(s)
+	}
+	if after := shards(); after != before {
+		t.Errorf("before:\n%s\nafter:\n%s", before, after)
+	}
+}
+
+// formOf is a form as it is sent.
+func formOf(t *testing.T, text string) url.Values {
+	t.Helper()
+	form, err := url.ParseQuery(text)
+	must(t, err)
+	return form
+}
+
+func TestFormsOfTheConsoleDoWhatTheySay(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	g := p.guest(t)
+	for _, c := range []struct{ path, form, shows string }{
+		{"create", "name=failed", "The queue was created."},
+		{"create", "name=jobs&dead-letters=failed&receives=2", "Dead letters go to"},
+		{"send?name=jobs", "body=a%0D%0Ab&attribute=kind&attribute-kind=Binary&attribute-value=3q2%2B", "The message was sent."},
+		{"settings?name=jobs", "VisibilityTimeout=7&was-VisibilityTimeout=30&dead-letters=failed&receives=5", `value="7"`},
+		{"settings?name=jobs", "form=tags&tag=team&tag-value=a&tag=&tag-value=", `value="team"`},
+		{"redrive?name=failed", "to=&rate=10", "The messages are on their way."},
+		{"remove?name=jobs", "typed=jobs&what=messages", "The queue is empty."},
+		{"remove?name=jobs", "typed=jobs&what=queue", "<b>1</b> queue"},
+	} {
+		g.sees(c.path, formOf(t, c.form), http.StatusOK, c.shows)
+	}
+}
+
+func TestDeadLettersWithATextAreSentBackFromTheConsole(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	c, g := p.client(), p.guest(t)
+	g.sees("create", formOf(t, "name=failed"), http.StatusOK, "The queue was created.")
+	g.sees("create", formOf(t, "name=jobs&dead-letters=failed&receives=1"), http.StatusOK, "The queue was created.")
+	for _, body := range []string{"a bug", "a timeout", "another bug"} {
+		send(t, c, new("failed"), body)
+	}
+	g.sees("queue?name=failed&find=timeout", nil, http.StatusOK, `href="redrive?name=failed&amp;find=timeout"`)
+	g.sees("redrive?name=failed", formOf(t, "find=typo"), http.StatusBadRequest, "no visible message has this text")
+	g.sees("redrive?name=failed", formOf(t, "find=TIMEOUT&to=jobs"), http.StatusOK, "The messages are on their way.")
+	if got := receive(t, c, new("jobs"), 10); len(got) != 1 || *got[0].Body != "a timeout" {
+		t.Errorf("%d messages are back, want the one with the text", len(got))
+	}
+	g.sees("queue?name=failed&find=timeout", nil, http.StatusOK, "Nothing found among 2 messages.")
+}
+
+func TestAMessageThatWasReceivedCanBeReleasedAndDeletedInTheConsole(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	c, g := p.client(), p.guest(t)
+	queue := createQueue(t, c, "jobs")
+	send(t, c, queue, "work")
+	receive := func() string {
+		t.Helper()
+		got, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue})
+		must(t, err)
+		if len(got.Messages) != 1 {
+			t.Fatalf("%d messages received, want 1", len(got.Messages))
+		}
+		return *got.Messages[0].ReceiptHandle
+	}
+	const page = "message?name=jobs&place=1"
+	first := receive()
+	g.sees(page, nil, http.StatusOK, `value="`+first+`"`)
+	g.sees(page, url.Values{"what": {"release"}, "handle": {first}}, http.StatusOK, "The message can be received again.")
+	second := receive()
+	g.sees(page, url.Values{"what": {"delete"}, "handle": {first}}, http.StatusBadRequest, "Nothing was deleted")
+	g.sees(page, url.Values{"what": {"delete"}, "handle": {second}}, http.StatusOK, "The message was deleted.")
+	g.sees(page, nil, http.StatusNotFound, "not in the queue any more")
+}
+
+func TestANodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
+	nodes := startCluster(t)
+	g := nodes[0].guest(t)
+	g.sees("drain", formOf(t, "node=3&change=drain"), http.StatusOK, "<small>drained</small>")
+	if _, body := nodes[2].get(t, "/health/leader"); !strings.Contains(body, `"led":0`) {
+		t.Errorf("the drained node leads: %s", body)
+	}
+	g.sees("drain", formOf(t, "node=9&change=drain"), http.StatusServiceUnavailable, "node 9 cannot be reached")
+	g.sees("cluster", nil, http.StatusOK, "One more node joins by")
+	g.sees("leave?node=3", formOf(t, "typed=2"), http.StatusBadRequest, "Nothing was removed")
+	g.sees("leave?node=3", formOf(t, "typed=3"), http.StatusOK, "is being removed")
+	nodes[2].waitLog(t, "this node has been removed from the cluster")
+	nodes[0].waitLog(t, `action="RemoveNode 3"`)
+}
+
+func TestTheFirstPageOfTheConsoleSaysWhatToSeeTo(t *testing.T) {
+	authority := newAuthority(t)
+	certs, err := certs.NewNode(authority, []string{"old"}, time.Now().AddDate(-2, 0, 7)) // it ends in a week
+	must(t, err)
+	m := newMembership(t, 1)
+	p := start(t, m.founder(1, 1, "--peer-certs", certs, "--admin-listen", "127.0.0.1:0")...)
+	p.waitReady(t)
+	g := p.guest(t)
+	g.sees("", nil, http.StatusOK, "<b>A certificate ends within a month</b>: node 1: ")
+	g.misses("moves", "A certificate ends")
+	g.sees("cluster", nil, http.StatusOK, "<td>"+m.addresses[0]+"</td>")
+}
+
+func TestTheConsoleExplainsWhatItRefusesAndKeepsTheInput(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	g := p.guest(t)
+	g.sees("create", formOf(t, "name=q"), http.StatusOK, "The queue was created.")
+	for _, c := range []struct{ path, form, why, kept string }{
+		{"create", "name=a+b", "It can have 1 to 80 letters", `value="a b"`},
+		{"create", "name=a&dead-letters=none&receives=2", "none", `value="none"`},
+		{"send?name=q", "body=kept&delay=soon", "It must be a whole number.", "kept</textarea>"},
+		{"send?name=q", "body=kept&delay=901", "Must be between 0 and 900", `value="901"`},
+		{"send?name=q", "body=b&attribute=a&attribute-kind=Number&attribute-value=x", "not a number", "x</textarea>"},
+		{"settings?name=q", "Policy=%7B&was-Policy=", "Invalid value for the parameter Policy", "{</textarea>"},
+		{"settings?name=q", "form=tags&tag=aws:x&tag-value=", "Keys that start with aws: are those of system tags", `value="aws:x"`},
+		{"redrive?name=q", "to=&rate=10", "not the dead-letter queue of any queue", `value="10"`},
+		{"remove?name=q", "typed=p&what=queue", "Nothing was deleted", `value="p"`},
+		{"moves", "task=x", "not a handle", ""},
+	} {
+		g.sees(c.path, formOf(t, c.form), http.StatusBadRequest, c.why)
+		g.sees(c.path, formOf(t, c.form), http.StatusBadRequest, c.kept)
+	}
+}
+
+func TestAStrangerSeesNothingInTheConsole(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	g := p.guest(t)
+	g.sees("create", formOf(t, "name=secret-plans"), http.StatusOK, "secret-plans")
+	for name, foreign := range map[string]func(*http.Request){
+		"through a proxy":              func(r *http.Request) { r.Header.Set("X-Forwarded-For", "192.0.2.1") },
+		"a site whose name leads here": func(r *http.Request) { r.Host = "example.org" },
+		"a form of another site": func(r *http.Request) {
+			r.Method = http.MethodPost
+			r.Header.Set("Origin", "http://example.org")
+		},
+	} {
+		req, err := http.NewRequest(http.MethodGet, g.console+"queue?name=secret-plans", nil)
+		must(t, err)
+		foreign(req)
+		resp, err := g.Do(req)
+		must(t, err)
+		page, err := io.ReadAll(resp.Body)
+		must(t, errors.Join(err, resp.Body.Close()))
+		if resp.StatusCode != http.StatusForbidden || strings.Contains(string(page), "secret-plans") {
+			t.Errorf("%s: status %d and\n%s", name, resp.StatusCode, page)
+		}
+	}
+}
+
+func TestWhoHasAKeyPairLogsInToTheConsoleBehindAProxy(t *testing.T) {
+	p, _ := startSigned(t, "--admin-listen", "127.0.0.1:0", "--console", "read-only")
+	node, err := url.Parse(p.admin(t).endpoint)
+	must(t, err)
+	proxy := httptest.NewServer(http.StripPrefix("/ops", httputil.NewSingleHostReverseProxy(node)))
+	defer proxy.Close()
+	g := p.guest(t)
+	g.console = proxy.URL + "/ops/console/"
+	g.sees("", nil, http.StatusOK, "Log in")
+	g.sees("create", formOf(t, "name=q"), http.StatusOK, "Log in")
+	g.sees("login", url.Values{"key": {"AKIAWORKER"}, "secret": {"wrong"}}, http.StatusForbidden, "No key pair")
+	g.sees("login", url.Values{"key": {"AKIAWORKER"}, "secret": {"wJalrXUtnFEMI/K7MDENG"}}, http.StatusOK, "There are no queues yet")
+	g.sees("create", formOf(t, "name=q"), http.StatusForbidden, "for looking only")
+	g.sees("logout", url.Values{}, http.StatusOK, "Log in")
+	g.sees("moves", nil, http.StatusOK, "Log in")
+}

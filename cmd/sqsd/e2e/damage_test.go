@@ -1,0 +1,262 @@
+package e2e
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsd/cmd/sqsd/internal/cli"
+)
+
+// spoil changes a byte in the middle of every file of a directory whose name matches.
+func spoil(t *testing.T, dir, pattern string) {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(dir, pattern))
+	must(t, err)
+	if len(names) == 0 {
+		t.Fatalf("there is no %s in %s", pattern, dir)
+	}
+	for _, name := range names {
+		change(t, name, flip(0.5))
+	}
+}
+
+// change changes the content of a file, or removes it if there is none left.
+func change(t *testing.T, name string, how func([]byte) []byte) {
+	t.Helper()
+	data, err := os.ReadFile(name)
+	must(t, err)
+	if data = how(data); data == nil {
+		must(t, os.Remove(name))
+	} else {
+		must(t, os.WriteFile(name, data, 0o600))
+	}
+}
+
+func flip(at float64) func([]byte) []byte {
+	return func(data []byte) []byte {
+		data[int(float64(len(data)-1)*at)] ^= 0x10
+		return data
+	}
+}
+
+func clearBlock(data []byte) []byte {
+	clear(data[len(data)/2 : min(len(data), len(data)/2+4096)])
+	return data
+}
+
+func cut(data []byte) []byte { return data[:len(data)/2] }
+
+func remove([]byte) []byte { return nil }
+
+// copyData copies a data directory, without what is only there to take space.
+func copyData(t *testing.T, to, from string) {
+	t.Helper()
+	if err := os.Remove(filepath.Join(from, "ballast")); err != nil && !errors.Is(err, os.ErrNotExist) {
+		t.Fatal(err)
+	}
+	must(t, os.CopyFS(to, os.DirFS(from)))
+}
+
+// The messages of stoppedNode.
+const smallMessages, largeMessages = 400, 10
+
+// stoppedNode makes the data of a node alone that has served for a while: its log does not go back to the beginning.
+func stoppedNode(t *testing.T) (dir string) {
+	t.Helper()
+	dir = filepath.Join(t.TempDir(), "data")
+	c := startChild(t, "--data-dir", dir, "--shards", "1")
+	client := c.client()
+	small, large, passing := createQueue(t, client, "small"), createQueue(t, client, "large"), createQueue(t, client, "passing")
+	for i := range smallMessages / 10 {
+		batch := &sqs.SendMessageBatchInput{QueueUrl: small}
+		for j := range 10 {
+			batch.Entries = append(batch.Entries, types.SendMessageBatchRequestEntry{
+				Id: new(fmt.Sprint(j)), MessageBody: new(fmt.Sprintf("%03d %s", 10*i+j, strings.Repeat("x", 200))),
+			})
+		}
+		_, err := client.SendMessageBatch(t.Context(), batch)
+		must(t, err)
+	}
+	for range largeMessages {
+		send(t, client, large, strings.Repeat("y", 5_000))
+	}
+	for range 40 { // so that there are checkpoints, and the log is trimmed
+		send(t, client, passing, strings.Repeat("z", 1_000_000))
+	}
+	_, err := client.PurgeQueue(t.Context(), &sqs.PurgeQueueInput{QueueUrl: passing})
+	must(t, err)
+	c.wantStop(t)
+	startChild(t, "--data-dir", dir).wantStop(t) // drops what the log does not need
+	return dir
+}
+
+// TestDamageEndsInServiceOfTheRestOrInAdvice has one row for each kind of damage to the files of a node alone. -v shows what becomes
+// of each.
+func TestDamageEndsInServiceOfTheRestOrInAdvice(t *testing.T) {
+	whole := stoppedNode(t)
+	for _, c := range []struct {
+		name, file string
+		which      func(t *testing.T, names []string) []string // of the files that match
+		how        func([]byte) []byte
+	}{
+		{"nothing", "state/*.sst", largest, func(data []byte) []byte { return data }},
+		{"state: bit flipped in a table", "state/*.sst", largest, flip(0.4)},
+		{"state: block of a table zero", "state/*.sst", largest, clearBlock},
+		{"state: end of a table flipped", "state/*.sst", largest, flip(1)},
+		{"state: table cut short", "state/*.sst", largest, cut},
+		{"state: table missing", "state/*.sst", largest, remove},
+		{"state: bit flipped in the latest table", "state/*.sst", latest, flip(0.4)},
+		{"state: latest table missing", "state/*.sst", latest, remove},
+		{"state: bit flipped in a value file", "state/*.blob", largest, flip(0.4)},
+		{"state: end of a value file flipped", "state/*.blob", largest, flip(1)},
+		{"state: value file missing", "state/*.blob", largest, remove},
+		{"state: bit flipped in the manifest", "state/MANIFEST-*[0-9]", latest, flip(0.4)},
+		{"state: manifest cut short", "state/MANIFEST-*[0-9]", latest, cut},
+		{"state: manifest missing", "state/MANIFEST-*[0-9]", latest, remove},
+		{"state: bit flipped in both manifests", "state/MANIFEST-*", every, flip(0.4)},
+		{"state: both manifests missing", "state/MANIFEST-*", every, remove},
+		{"state: marker of the manifest missing", "state/marker.manifest*", latest, remove},
+		{"state: marker of the format missing", "state/marker.format*", latest, remove},
+		{"state: lock missing", "state/LOCK", latest, remove},
+		{"log: bit flipped in a table", "log/*.sst", largest, flip(0.4)},
+		{"log: table missing", "log/*.sst", largest, remove},
+		{"log: bit flipped in the latest journal", "log/*.log", latest, flip(0.1)},
+		{"log: bit flipped in the manifest", "log/MANIFEST-*[0-9]", latest, flip(0.4)},
+		{"log: both manifests missing", "log/MANIFEST-*", every, remove},
+		{"log: marker of the manifest missing", "log/marker.manifest*", latest, remove},
+		{"marker of the directory", "sqsd.json", latest, flip(0.4)},
+	} {
+		t.Run(strings.ReplaceAll(c.name, " ", "_"), func(t *testing.T) {
+			t.Parallel()
+			dir := filepath.Join(t.TempDir(), "data")
+			copyData(t, dir, whole)
+			names, err := filepath.Glob(filepath.Join(dir, c.file))
+			must(t, err)
+			for _, name := range c.which(t, names) {
+				change(t, name, c.how)
+			}
+			found, said := try(t, "check", dir)
+			outcome, all := startDamaged(t, dir)
+			if all == (found != exitOK) && (c.name == "nothing" || !all) {
+				t.Errorf("sqsd check ended with %d: %s", found, said)
+			}
+			if strings.HasPrefix(c.name, "log:") && !strings.Contains(outcome, fmt.Sprintf(" %d ", smallMessages+largeMessages)) {
+				t.Errorf("the state is whole, and some messages cannot be had: %s", outcome)
+			}
+			t.Logf("%-45s %s", c.name, outcome)
+		})
+	}
+}
+
+func largest(t *testing.T, names []string) []string {
+	return []string{slices.MaxFunc(names, func(a, b string) int { return int(size(t, a) - size(t, b)) })}
+}
+
+func latest(_ *testing.T, names []string) []string { return []string{slices.Max(names)} }
+
+func every(_ *testing.T, names []string) []string { return names }
+
+func size(t *testing.T, name string) int64 {
+	t.Helper()
+	info, err := os.Stat(name)
+	must(t, err)
+	return info.Size()
+}
+
+// startDamaged starts a node on damaged data and receives everything, or finds out why it does not serve. It says whether nothing was
+// missing.
+func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
+	t.Helper()
+	c := launch(t, "--data-dir", dir, "--listen", freeAddresses(t, 1)[0])
+	exited := make(chan error, 1)
+	go func() { exited <- c.cmd.Wait() }()
+	for c.endpoint == "" {
+		select {
+		case <-c.stdout.printed:
+			if m := endpointPattern.FindStringSubmatch(c.stdout.String()); m != nil {
+				c.endpoint = m[1]
+			}
+		case <-exited:
+			if !c.says("sqsd export") && !c.says("write it anew") || c.cmd.ProcessState.ExitCode() != exitUsage {
+				t.Errorf("%v without advice: %s", c.cmd.ProcessState, c.stderr)
+			}
+			var exported strings.Builder
+			cli.Run(t.Context(), []string{"export", dir, filepath.Join(t.TempDir(), "saved.jsonl")}, &exported, &exported)
+			saved := regexp.MustCompile(`\d+ messages`).FindString(exported.String())
+			lines := strings.Split(strings.TrimSpace(c.stderr.String()), "\n")
+			why := strings.ReplaceAll(lines[max(0, len(lines)-2)], dir, "DIR")
+			return fmt.Sprintf("refused, and sqsd export saves %s: %s", cmp.Or(saved, "nothing"), why), false
+		case <-time.After(patience):
+			t.Fatalf("it neither serves nor ends: %s", c.stderr)
+		}
+	}
+	got := 0
+	for _, name := range []string{"small", "large", "passing"} {
+		got += drainAll(t, c, name)
+	}
+	_, metrics := c.get(t, "/metrics")
+	isTold := strings.Contains(c.stderr.String(), "has hit a queue") && !strings.Contains(metrics, "sqsd_messages_set_aside 0\n")
+	const sent = smallMessages + largeMessages
+	if got > sent || got < sent && !isTold {
+		t.Errorf("%d of %d messages were received: %s", got, sent, c.stderr)
+	}
+	must(t, c.cmd.Process.Signal(syscall.SIGTERM))
+	if err := <-exited; err != nil {
+		t.Errorf("it ended with %v: %s", err, c.stderr)
+	}
+	return fmt.Sprintf("served %d of %d messages", got, sent), got == sent
+}
+
+// The log of a young node has everything, so nothing is lost.
+func TestANodeAloneThatMeetsDamageWhileItServesStartsAgainAndGoesOn(t *testing.T) {
+	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
+	c := startChild(t, append(args, "--shards", "1")...)
+	orders := createQueue(t, c.client(), "orders")
+	for range 20 {
+		send(t, c.client(), orders, strings.Repeat("x", 10_000))
+	}
+	c.wantStop(t)
+	spoil(t, filepath.Join(args[1], "state"), "*.blob")
+	c = startChild(t, args...)
+	if n := drainAll(t, c, "orders"); n != 10 || !c.says("queue orders: corrupt data on disk") {
+		t.Errorf("%d messages were received: %s", n, c.stderr)
+	}
+	wantCounters(t, c.client(), orders, 0, 10) // those that the first receive got, which was not answered
+	c.wantStop(t)
+}
+
+// drainAll receives and deletes all messages of a queue, if there is one. The server may start again meanwhile.
+func drainAll(t *testing.T, c *child, name string) (n int) {
+	t.Helper()
+	client := c.client()
+	for deadline := time.Now().Add(patience); ; {
+		got, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &name, MaxNumberOfMessages: 10})
+		if missing := (*types.QueueDoesNotExist)(nil); errors.As(err, &missing) || err == nil && len(got.Messages) == 0 {
+			return n
+		} else if err != nil {
+			if time.Now().After(deadline) {
+				t.Fatal(err)
+			}
+			continue
+		}
+		n += len(got.Messages)
+		batch := &sqs.DeleteMessageBatchInput{QueueUrl: &name}
+		for _, m := range got.Messages {
+			batch.Entries = append(batch.Entries, types.DeleteMessageBatchRequestEntry{Id: m.MessageId, ReceiptHandle: m.ReceiptHandle})
+		}
+		_, err = client.DeleteMessageBatch(t.Context(), batch)
+		must(t, err)
+	}
+}

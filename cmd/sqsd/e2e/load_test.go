@@ -1,0 +1,298 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+)
+
+// load is some clients that send messages to a queue, half of them with a delay, and receive with long polls, while nodes come
+// and go. A call that fails is made again at the next node.
+type load struct {
+	nodes []*sqs.Client
+	url   *string
+	ctx   context.Context
+	ended sync.WaitGroup
+
+	history
+	stopping bool
+	pace     <-chan time.Time // for each round of a worker; nil for as many as there can be
+	// ids are those of the messages that were received, by body. Where shards move a send that a proxy repeats may be stored twice, and a copy
+	// has an id of its own; nil where that must not be.
+	ids map[string]string
+}
+
+// history is what clients have seen of their messages, and which of their calls have failed.
+type history struct {
+	mu       sync.Mutex
+	sent     int
+	missing  map[string]bool // acknowledged, and not received yet
+	received map[string]bool
+	resent   map[string]bool
+	once     bool                 // there is one of each, also of what was sent again; else there may be two
+	deleted  map[string]time.Time // when that was acknowledged
+	twice    []string             // received after it was deleted
+	failed   []error              // the calls that had to be made again
+	slowest  time.Duration        // until a send succeeded
+	first    time.Time            // when a send succeeded
+	progress chan struct{}        // has a token after a message was received
+}
+
+func newHistory() history {
+	return history{missing: map[string]bool{}, received: map[string]bool{}, resent: map[string]bool{}, deleted: map[string]time.Time{},
+		progress: make(chan struct{}, 1)}
+}
+
+func (l *history) hasSent(body string, took time.Duration, again bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.sent++; l.sent == 1 {
+		l.first = time.Now()
+	}
+	l.slowest = max(l.slowest, took)
+	if again {
+		l.resent[body] = true
+	}
+	if !l.received[body] {
+		l.missing[body] = true
+	}
+}
+
+// hasReceived takes messages that came in answer to a call that was made at some time.
+func (l *history) hasReceived(bodies []string, asked time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, body := range bodies {
+		if at, gone := l.deleted[body]; gone && at.Before(asked) {
+			l.twice = append(l.twice, body)
+		}
+		l.received[body] = true
+		delete(l.missing, body)
+	}
+	select {
+	case l.progress <- struct{}{}:
+	default:
+	}
+}
+
+func (l *history) hasDeleted(bodies []string, at time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, body := range bodies {
+		l.deleted[body] = at
+	}
+}
+
+func (l *history) hasFailed(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.failed = append(l.failed, err)
+}
+
+// time begins to measure anew how long the slowest send takes.
+func (l *history) time() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.slowest = 0
+}
+
+// wantNoFailure wants that no call has failed since it was asked last.
+func (l *history) wantNoFailure(t *testing.T, when string) {
+	t.Helper()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.failed) > 0 {
+		t.Errorf("%s: %d calls failed, the first: %v", when, len(l.failed), l.failed[0])
+	}
+	l.failed = nil
+}
+
+// balance checks that each message was received, and none after it was deleted, unless there may be two of it.
+func (l *history) balance(t *testing.T) {
+	t.Helper()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t.Logf("%d messages, %.0f a second: %d were sent again, and %d were there twice", l.sent,
+		float64(l.sent)/time.Since(l.first).Seconds(), len(l.resent), len(l.twice))
+	if !l.once {
+		l.twice = slices.DeleteFunc(l.twice, func(body string) bool { return l.resent[body] })
+	}
+	if len(l.missing) > 0 {
+		t.Errorf("%d of %d messages were acknowledged and never received", len(l.missing), l.sent)
+	}
+	if len(l.twice) > 0 || len(l.deleted) == 0 {
+		t.Errorf("of %d messages that were deleted %d were received again: %q", len(l.deleted), len(l.twice), l.twice)
+	}
+}
+
+func startLoad[S interface {
+	client(...func(*sqs.Options)) *sqs.Client
+}](t *testing.T, nodes []S) *load {
+	t.Helper()
+	var clients []*sqs.Client
+	for _, c := range nodes {
+		clients = append(clients, c.client(func(o *sqs.Options) { o.RetryMaxAttempts = 1 }))
+	}
+	return startLoadOn(t, clients, "load", 4, 4*patience, nil)
+}
+
+// startLoadOn starts so many clients with a queue of their own, which end after a while at the latest.
+func startLoadOn(t *testing.T, nodes []*sqs.Client, queue string, workers int, within time.Duration, pace <-chan time.Time) *load {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), within)
+	l := &load{ctx: ctx, nodes: nodes, history: newHistory(), pace: pace}
+	if pace != nil {
+		l.ids = map[string]string{}
+	}
+	if !l.ask(0, func(c *sqs.Client) error {
+		out, err := c.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &queue, Attributes: map[string]string{
+			"VisibilityTimeout": "2", // what was received in an answer that is lost comes soon again
+		}})
+		if err == nil {
+			l.url = out.QueueUrl
+		}
+		return err
+	}) {
+		t.Fatalf("no node makes the queue: %v", l.failed)
+	}
+	for worker := range workers {
+		l.ended.Go(func() { l.work(worker) })
+	}
+	t.Cleanup(func() {
+		cancel()
+		l.ended.Wait()
+	})
+	return l
+}
+
+// work sends and receives until the load is to end and nothing is missing.
+func (l *load) work(worker int) {
+	for i := 0; ; i++ {
+		l.mu.Lock()
+		stopping, done := l.stopping, l.stopping && len(l.missing) == 0
+		l.mu.Unlock()
+		if done || l.ctx.Err() != nil {
+			return
+		}
+		if !stopping {
+			for n := range 6 {
+				l.send(worker+i, fmt.Sprintf("%d.%d of worker %d", i, n, worker), int32(n%2))
+			}
+		}
+		l.receive(worker + i)
+		if l.pace != nil {
+			<-l.pace
+		}
+	}
+}
+
+// ask calls one node after another until one answers, or time is up.
+func (l *load) ask(first int, call func(*sqs.Client) error) (answered bool) {
+	for n := first; l.ctx.Err() == nil; n++ {
+		if l.succeeds(call(l.nodes[n%len(l.nodes)])) {
+			return true
+		}
+	}
+	return false
+}
+
+func (l *load) succeeds(err error) bool {
+	if err != nil && l.ctx.Err() == nil {
+		l.hasFailed(err)
+	}
+	return err == nil
+}
+
+func (l *load) send(first int, body string, delay int32) {
+	began, calls, again := time.Now(), 0, false
+	if l.ask(first, func(c *sqs.Client) error {
+		calls++
+		out, err := c.SendMessage(l.ctx, &sqs.SendMessageInput{QueueUrl: l.url, MessageBody: &body, DelaySeconds: delay})
+		if err != nil {
+			return err
+		}
+		attempts, _ := retry.GetAttemptResults(out.ResultMetadata)
+		again = calls > 1 || len(attempts.Results) > 1
+		return nil
+	}) {
+		l.hasSent(body, time.Since(began), again)
+	}
+}
+
+func (l *load) receive(first int) {
+	l.ask(first, func(c *sqs.Client) error {
+		began := time.Now()
+		out, err := c.ReceiveMessage(l.ctx, &sqs.ReceiveMessageInput{QueueUrl: l.url, MaxNumberOfMessages: 10, WaitTimeSeconds: 2})
+		if err != nil || len(out.Messages) == 0 {
+			return err
+		}
+		var entries []types.DeleteMessageBatchRequestEntry
+		var bodies []string
+		for i, m := range out.Messages {
+			l.noteCopy(*m.Body, *m.MessageId)
+			bodies = append(bodies, *m.Body)
+			entries = append(entries, types.DeleteMessageBatchRequestEntry{Id: new(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle})
+		}
+		l.hasReceived(bodies, began)
+		// What a failed call does not delete is received once more.
+		gone, err := c.DeleteMessageBatch(l.ctx, &sqs.DeleteMessageBatchInput{QueueUrl: l.url, Entries: entries})
+		// Later somebody else may have received it, and then the delete was too late.
+		if inTime := time.Since(began) < time.Second; l.succeeds(err) && inTime && len(gone.Failed) == 0 {
+			l.hasDeleted(bodies, time.Now())
+		}
+		return nil
+	})
+}
+
+// noteCopy takes down that there are two messages with a body.
+func (l *load) noteCopy(body, id string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if first := l.ids[body]; first != "" && first != id {
+		l.resent[body] = true
+	} else if l.ids != nil {
+		l.ids[body] = id
+	}
+}
+
+// wantProgress waits until a client receives something.
+func (l *history) wantProgress(t *testing.T) {
+	t.Helper()
+	l.forgetProgress()
+	l.waitProgress(t)
+}
+
+func (l *history) forgetProgress() {
+	select {
+	case <-l.progress:
+	default:
+	}
+}
+
+func (l *history) waitProgress(t *testing.T) {
+	t.Helper()
+	select {
+	case <-l.progress:
+	case <-time.After(patience):
+		l.wantNoFailure(t, "until now")
+		t.Fatal("clients receive nothing any more")
+	}
+}
+
+// finish ends the sending, and waits until all that was acknowledged was received.
+func (l *load) finish(t *testing.T) {
+	t.Helper()
+	l.mu.Lock()
+	l.stopping = true
+	l.mu.Unlock()
+	l.ended.Wait()
+	l.balance(t)
+}

@@ -1,0 +1,104 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/cli"
+)
+
+// manualCommands are the lines of the README and of the pages in docs that call sqsd, as words. source is where the repository is.
+func manualCommands(t *testing.T, source string) (all [][]string) {
+	t.Helper()
+	pages, err := filepath.Glob(filepath.Join(source, "docs/*.md"))
+	must(t, err)
+	program := regexp.MustCompile(`^(\$ )?(sqsd|bin/sqsd|go run \./cmd/sqsd)( |$)`)
+	word := regexp.MustCompile(`'[^']*'|\S+`)
+	for _, page := range append(pages, filepath.Join(source, "README.md")) {
+		text, err := os.ReadFile(page)
+		must(t, err)
+		for i, block := range strings.Split(string(text), "\n```") {
+			for line := range strings.Lines(block) {
+				line, _, _ = strings.Cut(strings.TrimSpace(line), "  #")
+				call := program.FindString(line)
+				if i%2 == 0 || call == "" {
+					continue
+				}
+				words := word.FindAllString(line[len(call):], -1)
+				for j := range words {
+					words[j] = strings.Trim(words[j], "'")
+				}
+				all = append(all, words)
+			}
+		}
+	}
+	return all
+}
+
+func TestEveryCommandOfTheManualWorks(t *testing.T) { followManual(t, "../../..") }
+
+// followManual carries out the commands in their order against a server, and reads the settings of those that start one.
+func followManual(t *testing.T, source string) {
+	t.Helper()
+	all := manualCommands(t, source)
+	if len(all) < 30 {
+		t.Fatalf("only %d commands found", len(all))
+	}
+	dir := t.TempDir()
+	before := start(t, "--data-dir", dir, "--shards", "2")
+	createQueue(t, before.client(), "kept")
+	before.stop(t)
+	p := start(t, "--data-dir", shortDir(t), "--shards", "2")
+	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
+	t.Chdir(t.TempDir())
+	must(t, os.WriteFile("reports.json", []byte(`{"Statement":{"Effect":"Allow","Action":"sqs:ReceiveMessage","Resource":"*"}}`), 0o600))
+	for _, words := range all {
+		said := strings.Join(words, " ")
+		words = slices.DeleteFunc(words, func(w string) bool { return w == "--watch" })
+		for i, w := range words {
+			words[i] = strings.NewReplacer("$P", "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3", "/var/lib/sqsd", dir).Replace(w)
+		}
+		if len(words) == 0 || strings.HasPrefix(words[0], "-") {
+			if _, err := parseSettings(words); err != nil {
+				t.Errorf("sqsd %s: %v", said, err)
+			}
+			continue
+		}
+		if words[0] == "members" {
+			command, rest, err := cli.Root().Find(words)
+			if err == nil {
+				err = command.ParseFlags(rest)
+			}
+			if err == nil {
+				err = command.ValidateArgs(command.Flags().Args())
+			}
+			if err != nil {
+				t.Errorf("sqsd %s: %v", said, err)
+			}
+			continue
+		}
+		if !slices.Contains([]string{"cert", "check", "export"}, words[0]) {
+			words = append(words, "--data-dir", p.dir)
+		}
+		var out strings.Builder
+		words, file := redirected(words)
+		if code := cli.Run(t.Context(), words, &out, &out); code != exitOK && words[0] != "doctor" {
+			t.Errorf("sqsd %s: exit code %d: %s", said, code, &out)
+		}
+		if file != "" {
+			must(t, os.WriteFile(file, []byte(out.String()), 0o600))
+		}
+	}
+}
+
+// redirected takes "> file" out of a command.
+func redirected(words []string) (rest []string, file string) {
+	if i := slices.Index(words, ">"); i >= 0 {
+		return slices.Delete(slices.Clone(words), i, i+2), words[i+1]
+	}
+	return words, ""
+}

@@ -1,0 +1,119 @@
+package e2e
+
+import (
+	"net"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+)
+
+func TestMetricsCountRequestsByActionAndCode(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir())
+	c := p.client()
+	url := createQueue(t, c, "q")
+	send(t, c, url, "x")
+	send(t, c, url, "y")
+	_, err := c.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("absent")})
+	if err == nil {
+		t.Fatal("an absent queue was found")
+	}
+	if _, err = c.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: new("")}); err == nil {
+		t.Fatal("an empty message was taken")
+	}
+	_, body := p.get(t, "/metrics")
+	for _, line := range []string{
+		`sqsd_requests_total{action="SendMessage",code="OK"} 2`,
+		`sqsd_requests_total{action="SendMessage",code="MissingParameter"} 1`,
+		`sqsd_requests_total{action="GetQueueUrl",code="AWS.SimpleQueueService.NonExistentQueue"} 1`,
+		`sqsd_request_seconds_count{action="SendMessage"} 3`,
+		`sqsd_shards 8`,
+		`sqsd_shards_led 8`,
+		`sqsd_shards_voter 8`,
+		`sqsd_shards_without_leader 0`,
+		`sqsd_shard_queues_to_move{shard="0"} 0`,
+		`sqsd_clock_skew_seconds 0`,
+	} {
+		if !strings.Contains(body, line+"\n") {
+			t.Errorf("/metrics has no line %s", line)
+		}
+	}
+}
+
+var adminPattern = regexp.MustCompile(`metrics are at (https?://\S+)`)
+
+// admin is the node as operators reach it.
+func (p *process) admin(t *testing.T) *process {
+	t.Helper()
+	m := adminPattern.FindStringSubmatch(p.stdout.String())
+	if m == nil {
+		t.Fatalf("no port for operators: %s", p.stdout)
+	}
+	return &process{endpoint: m[1], http: p.http}
+}
+
+func TestClientsWhoTakeAllConnectionsDoNotHideTheNodeFromOperators(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--max-connections", "1")
+	for range 2 {
+		conn, err := net.Dial("tcp", strings.TrimPrefix(p.endpoint, "http://"))
+		must(t, err)
+		defer conn.Close()
+	}
+	if status, body := p.admin(t).get(t, "/health/live"); status != http.StatusOK {
+		t.Errorf("/health/live answers %d %s", status, body)
+	}
+}
+
+func TestMetricsShowWhatEachQueueHolds(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--metrics-queues", "2")
+	c := p.client()
+	url := createQueue(t, c, "a")
+	createQueue(t, c, "b")
+	createQueue(t, c, "c")
+	send(t, c, url, "one")
+	send(t, c, url, "two")
+	if _, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: url}); err != nil {
+		t.Fatal(err)
+	}
+	_, queues := p.admin(t).get(t, "/metrics/queues")
+	for _, line := range []string{
+		`sqsd_queue_messages{queue="a",state="visible"} 1`,
+		`sqsd_queue_messages{queue="a",state="in_flight"} 1`,
+		`sqsd_queue_sent_total{queue="a"} 2`,
+		`sqsd_queue_sent_bytes_total{queue="a"} 6`,
+		`sqsd_queue_received_total{queue="a"} 1`,
+		`sqsd_queue_messages{queue="b",state="visible"} 0`,
+		`sqsd_queues_left_out 1`,
+	} {
+		if !strings.Contains(queues, line+"\n") {
+			t.Errorf("/metrics/queues has no line %s", line)
+		}
+	}
+	if strings.Contains(queues, `queue="c"`) {
+		t.Error("a queue beyond the bound has metrics")
+	}
+	if _, own := p.get(t, "/metrics"); !strings.Contains(own, "sqsd_shard_sent_total{") || strings.Contains(own, `queue="`) {
+		t.Error("/metrics has sums by shard, and nothing by queue")
+	}
+}
+
+// KEDA's scaler asks for these attributes of the queue URL in docs/deploy/keda.yml, at another address than the URL names.
+func TestKEDAFindsTheLengthOfAQueue(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir())
+	c := p.client()
+	send(t, c, createQueue(t, c, "jobs"), "one")
+	text, err := os.ReadFile("../../../docs/deploy/keda.yml")
+	must(t, err)
+	url := regexp.MustCompile(`queueURL: (\S+)`).FindStringSubmatch(string(text))[1]
+	names := []types.QueueAttributeName{types.QueueAttributeNameApproximateNumberOfMessages,
+		types.QueueAttributeNameApproximateNumberOfMessagesNotVisible, types.QueueAttributeNameApproximateNumberOfMessagesDelayed}
+	got, err := c.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: &url, AttributeNames: names})
+	must(t, err)
+	if len(got.Attributes) != len(names) || got.Attributes[string(names[0])] != "1" {
+		t.Errorf("got %v", got.Attributes)
+	}
+}

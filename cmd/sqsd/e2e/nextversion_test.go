@@ -1,0 +1,168 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// becomeNext makes this program the next version of sqsd. It has one more format of data, and one more operation, which came with it.
+func becomeNext() {
+	node.NewestFormat = node.NextFormat
+	wire.AddActionForTest[touchQueueRequest]("TouchQueue")
+	queue.AddCommandForTest(100, byte(node.NextFormat), layoutTouch, touch)
+}
+
+// touchQueueRequest does nothing to a queue, but it is in the log.
+type touchQueueRequest struct{ wire.PurgeQueueRequest }
+
+func (*touchQueueRequest) Action() string { return "TouchQueue" }
+
+func layoutTouch(c *codec.Coder, r *touchQueueRequest) { c.String(&r.Name) }
+
+func touch(*queue.Machine, *touchQueueRequest) queue.Result {
+	return queue.Result{Response: wire.Empty{}}
+}
+
+// touch calls the operation that the next version has.
+func (p *process) touch(t *testing.T, queue string) (status int, answer string) {
+	t.Helper()
+	req, err := http.NewRequest(http.MethodPost, p.endpoint, strings.NewReader(`{"QueueUrl":"`+queue+`"}`))
+	must(t, err)
+	req.Header.Set("Content-Type", "application/x-amz-json-1.0")
+	req.Header.Set("X-Amz-Target", "AmazonSQS.TouchQueue")
+	resp, err := p.http.Do(req)
+	must(t, err)
+	return resp.StatusCode, body(t, resp)
+}
+
+// waitTouch waits until a node carries out the new operation.
+func (p *process) waitTouch(t *testing.T, queue string) {
+	t.Helper()
+	eventually(t, func() bool {
+		status, _ := p.touch(t, queue)
+		return status == http.StatusOK
+	})
+}
+
+// raised is what a node logs when a shard goes over to a newer format.
+var raised = fmt.Sprintf("to %d; older binaries cannot be started any more", node.NextFormat)
+
+// says tells whether the process has logged a text so far.
+func (p *process) says(text string) bool { return strings.Contains(p.stderr.String(), text) }
+
+// waitRaised waits until a node has raised all its shards, and returns how often it has said so to operators. The node must
+// log all that it does.
+func waitRaised(t *testing.T, p *process, shards int) (told int) {
+	t.Helper()
+	p.waitLogs(t, `msg="format raised"`, shards)
+	for line := range strings.Lines(p.stderr.String()) {
+		if strings.Contains(line, raised) && !strings.Contains(line, "level=DEBUG") {
+			told++
+		}
+	}
+	return told
+}
+
+func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T) {
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1) // the first node is to lead
+	l := startLoad(t, nodes)
+	for i, old := range nodes {
+		l.wantProgress(t)
+		old.wantStop(t)
+		if !old.says("others lead all shards") {
+			t.Errorf("node %d stopped without handing over what it led", i+1)
+		}
+		for _, c := range nodes[:i] {
+			if status, answer := c.touch(t, "load"); status != http.StatusServiceUnavailable || !strings.Contains(answer, "all nodes have the new version") {
+				t.Errorf("while node %d has the old version, the new operation is answered with %d %s", i+1, status, answer)
+			}
+			if c.says(raised) {
+				t.Errorf("a node went over to the new format while node %d had the old version: %s", i+1, c.stderr)
+			}
+		}
+		nodes[i] = startProgram(t, nextVersion, m.founder(i+1, 3)...)
+		nodes[i].waitReady(t)
+		if i == 0 { // the next version leads two nodes of this one
+			nodes[0].waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
+		}
+	}
+	for _, c := range nodes {
+		c.waitLog(t, raised)
+		c.waitTouch(t, "load")
+	}
+	l.wantProgress(t)
+	l.finish(t)
+
+	// Nothing but a tick ends the delay now.
+	url := createQueue(t, nodes[0].client(), "late")
+	_, err := nodes[1].client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: new("late"), DelaySeconds: 1})
+	must(t, err)
+	if got := bodies(receive(t, nodes[2].client(), url, 1)); got != "late" {
+		t.Errorf("received %q, want the delayed message", got)
+	}
+	for _, c := range nodes {
+		c.wantStop(t)
+	}
+}
+
+func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
+	dir := t.TempDir()
+	p := start(t, "--data-dir", dir, "--shards", "3")
+	url := createQueue(t, p.client(), "q")
+	send(t, p.client(), url, "a")
+	p.stop(t)
+
+	held := startProgram(t, nextVersion, "--data-dir", dir, "--max-format", fmt.Sprint(node.NextFormat-1))
+	send(t, held.client(), url, "b")
+	held.wantStop(t)
+	if held.says(raised) {
+		t.Error("a node that is to hold its format has raised it")
+	}
+	p = start(t, "--data-dir", dir)
+	send(t, p.client(), url, "c")
+	p.stop(t)
+
+	newer := startProgram(t, nextVersion, "--data-dir", dir, "--log-level", "debug")
+	if told := waitRaised(t, &newer.process, 3); told != 1 {
+		t.Errorf("that there is no way back is told %d times: %s", told, newer.stderr)
+	}
+	send(t, newer.client(), url, "d")
+	newer.waitTouch(t, "q")
+	newer.wantStop(t)
+	for range 2 {
+		code, stderr := try(t, "--data-dir", dir, "--listen", "127.0.0.1:0")
+		for _, part := range []string{"written by a newer version", fmt.Sprint("format ", node.NextFormat), fmt.Sprint("up to ", node.NextFormat-1), "unharmed", dir} {
+			if code != exitUsage || !strings.Contains(stderr, part) {
+				t.Errorf("exit code %d, and the message does not say %q: %s", code, part, stderr)
+			}
+		}
+	}
+	newer = startProgram(t, nextVersion, "--data-dir", dir)
+	if got := bodies(receive(t, newer.client(), url, 10)); got != "a b c d" {
+		t.Errorf("received %q, want %q", got, "a b c d")
+	}
+}
+
+// At a first start there is no older program that one could go back to.
+func TestAFirstStartSaysNothingOfOlderBinaries(t *testing.T) {
+	m := newMembership(t, 3)
+	start := func(id int) *child {
+		return startProgram(t, nextVersion, m.founder(id, 3, "--shards", "2", "--log-level", "debug")...)
+	}
+	start(1).wantStop(t) // and is started again when the others come
+	for i, c := range []*child{start(1), start(2), start(3)} {
+		if told := waitRaised(t, &c.process, 2); told > 0 {
+			t.Errorf("node %d of a new cluster says %d times that it cannot go back", i+1, told)
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package e2e
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"sqsd/cmd/sqsd/internal/config"
+)
+
+// rows are the first two cells of those rows of the tables in docs/reference.md whose first cell matches a pattern
+// with one shard.
+func rows(t *testing.T, first string) map[string]string {
+	t.Helper()
+	text, err := os.ReadFile("../../../docs/reference.md")
+	must(t, err)
+	cells := map[string]string{}
+	pattern := regexp.MustCompile("(?m)^\\| `" + first + "` \\|([^|]*)\\|")
+	for _, m := range pattern.FindAllStringSubmatch(string(text), -1) {
+		cells[m[1]] = strings.Trim(m[2], " `")
+	}
+	return cells
+}
+
+func TestTheReferenceListsEveryFlagWithItsDefault(t *testing.T) {
+	listed := rows(t, "--([a-z-]+)")
+	inUsage := regexp.MustCompile(`\(default ([^ )]+)\)`)
+	config.New().Flags.VisitAll(func(f *pflag.Flag) {
+		want := f.DefValue
+		if m := inUsage.FindStringSubmatch(f.Usage); m != nil && want == "" {
+			want = m[1]
+		}
+		if got, found := listed[f.Name]; !found || got != want {
+			t.Errorf("--%s is listed (%v) with default %q, want %q", f.Name, found, got, want)
+		}
+		delete(listed, f.Name)
+	})
+	for name := range listed {
+		t.Errorf("--%s is listed, but there is no such flag", name)
+	}
+}
+
+func TestTheReferenceListsEveryMetric(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	createQueue(t, p.client(), "q") // metrics by action show once there was one
+	_, queues := p.admin(t).get(t, "/metrics/queues")
+	var shown, listed []string
+	for _, m := range p.metrics(t) {
+		// A sum over the queues of a shard has the name that the figure of a queue has.
+		name := strings.Replace(m, "sqsd_shard_", "sqsd_queue_", 1)
+		if name == m || !strings.Contains(queues, "# TYPE "+name+" ") {
+			shown = append(shown, m)
+		}
+	}
+	for name := range rows(t, `(sqsd_\w+)`) {
+		listed = append(listed, name)
+	}
+	slices.Sort(shown)
+	slices.Sort(listed)
+	if !slices.Equal(shown, listed) {
+		t.Errorf("/metrics shows %q, the document lists %q", shown, listed)
+	}
+}
+
+// metrics are the names of all that a node shows of its own.
+func (p *process) metrics(t *testing.T) (names []string) {
+	t.Helper()
+	_, body := p.admin(t).get(t, "/metrics")
+	_, queues := p.admin(t).get(t, "/metrics/queues")
+	for _, m := range regexp.MustCompile(`(?m)^# TYPE (sqsd_\w+) `).FindAllStringSubmatch(body+queues, -1) {
+		names = append(names, m[1])
+	}
+	return names
+}
+
+func TestDashboardAndAlertsNameMetricsAndPagesThatExist(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	createQueue(t, p.client(), "q")
+	shown := p.metrics(t)
+	var anchors []string
+	for _, page := range []string{"operations.md", "reference.md"} {
+		text, err := os.ReadFile("../../../docs/" + page)
+		must(t, err)
+		for _, m := range regexp.MustCompile(`(?m)^##+ (.*)$`).FindAllStringSubmatch(string(text), -1) {
+			anchors = append(anchors, page+"#"+strings.NewReplacer(" ", "-", ",", "").Replace(strings.ToLower(m[1])))
+		}
+	}
+	for _, file := range []string{"grafana.json", "alerts.yml"} {
+		text, err := os.ReadFile("../../../docs/deploy/" + file)
+		must(t, err)
+		named := regexp.MustCompile(`\bsqsd_\w+`).FindAllString(string(text), -1)
+		if len(named) < 10 {
+			t.Errorf("%s names %d metrics", file, len(named))
+		}
+		for _, name := range named {
+			if !slices.Contains(shown, strings.TrimSuffix(name, "_bucket")) {
+				t.Errorf("%s names %s, which does not exist", file, name)
+			}
+		}
+		for _, m := range regexp.MustCompile(`docs/([a-z]+\.md#[\w-]+)`).FindAllStringSubmatch(string(text), -1) {
+			if !slices.Contains(anchors, m[1]) {
+				t.Errorf("%s sends to %s, which does not exist", file, m[1])
+			}
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package e2e
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/cli"
+)
+
+// atSocket is the process as its own user reaches it.
+func (p *process) atSocket() *process {
+	return &process{endpoint: "http://localhost", http: http.Client{Transport: &http.Transport{
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", admin.Socket(p.dir))
+		},
+	}}}
+}
+
+func TestWhereRequestsMustBeSignedOnlyTheNodesUserNeedsNoKey(t *testing.T) {
+	p, _ := startTeam(t)
+	info, err := os.Stat(admin.Socket(p.dir))
+	must(t, err)
+	if info.Mode().Perm() != 0o600 {
+		t.Errorf("the socket has mode %v", info.Mode())
+	}
+	for _, path := range []string{
+		"/users", "/archive", "/queues/q/messages", "/access?action=SendMessage&queue=q", "/debug/pprof/", "/trace?every=1&for=1ms", "/members",
+		"/users/secrets",
+	} {
+		if status, said := p.admin(t).get(t, path); status != http.StatusForbidden || !strings.Contains(said, "with sudo") {
+			t.Errorf("anybody on the machine gets %s: %d %s", path, status, said)
+		}
+		if status, said := p.atSocket().get(t, path); status != http.StatusOK {
+			t.Errorf("the node's user does not get %s: %d %s", path, status, said)
+		}
+	}
+	r, err := http.NewRequest(http.MethodGet, "http://localhost/users", nil)
+	must(t, err)
+	r.Host = "evil.example.org" // a page of another site, through a tunnel of an operator
+	resp, err := p.atSocket().http.Do(r)
+	must(t, err)
+	if said := body(t, resp); resp.StatusCode != http.StatusForbidden {
+		t.Errorf("a page of another site gets %d %s", resp.StatusCode, said)
+	}
+}
+
+func TestACommandFindsTheNodeOfThisMachine(t *testing.T) {
+	p, _ := startTeam(t)
+	t.Setenv("SQSD_DATA_DIR", p.dir)
+	for words, want := range map[string]string{
+		"user list": "USER", "members": "node 1 is alone", "health": "ready", "user list --admin " + p.admin(t).endpoint: "run the command on its machine",
+		"user list --data-dir none": "no node runs on none",
+	} {
+		var out strings.Builder
+		if cli.Run(t.Context(), strings.Fields(words), &out, &out); !strings.Contains(out.String(), want) {
+			t.Errorf("sqsd %s says %s", words, &out)
+		}
+	}
+}
+
+func TestANodeThatServesEverybodyInAClusterThatDoesNotIsNamed(t *testing.T) {
+	m := newMembership(t, 2)
+	first := start(t, m.founder(1, 1, "--shards", "1", "--access", "enforce")...)
+	first.waitReady(t)
+	second := start(t, m.joining(2, 1)...)
+	second.waitLog(t, "this node serves everybody, and others of its cluster only signed requests")
+	var out strings.Builder
+	cli.Run(t.Context(), []string{"doctor", "--data-dir", first.dir}, &out, &out)
+	for _, part := range []string{"nodes differ in who may call: ", "node 1: requests must be signed", "node 2: it serves everybody"} {
+		if !strings.Contains(out.String(), part) {
+			t.Errorf("sqsd doctor does not say %q: %s", part, &out)
+		}
+	}
+}

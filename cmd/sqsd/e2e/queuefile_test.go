@@ -1,0 +1,62 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+)
+
+func writeQueues(t *testing.T, content string) (file string) {
+	t.Helper()
+	file = filepath.Join(t.TempDir(), "queues.yaml")
+	must(t, os.WriteFile(file, []byte(content), 0o600))
+	return file
+}
+
+func TestNodesThatStartTogetherMakeTheQueuesOfAFile(t *testing.T) {
+	file := writeQueues(t, "- {name: jobs, deadLetters: failed, attributes: {VisibilityTimeout: 60}, tags: {team: shop}}\n- name: more.fifo\n")
+	for _, p := range startCluster(t, "--queues", file) {
+		p.wantSaid(t, []string{"failed ", "jobs ", "more.fifo "}, "list") // a client that comes at once waits for them
+	}
+}
+
+func TestAQueueThatExistsChangesOnlyWhenSomebodyAppliesTheFile(t *testing.T) {
+	dir, file := t.TempDir(), writeQueues(t, "- {name: jobs, attributes: {VisibilityTimeout: 60}, tags: {team: shop}}\n")
+	p := start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0", "--queues", file)
+	p.wantSaid(t, nil, "set", "jobs", "VisibilityTimeout=7", "DelaySeconds=3")
+	p.stop(t)
+	p = start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0", "--queues", file)
+	p.wantSaid(t, []string{"VisibilityTimeout                      7"}, "show", "jobs")
+	if log := p.stderr.String(); !strings.Contains(log, "queue=jobs what=VisibilityTimeout is=7 wanted=60") || strings.Contains(log, "what=DelaySeconds") {
+		t.Errorf("the log does not name what differs from the file, and only that: %s", log)
+	}
+	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", and the file wants "60"`}, "apply", file, "--dry-run")
+	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", and the file wants "60"`}, "apply", file)
+	if said, code := p.queueCommand(t, "apply", file); said != "" || code != exitOK {
+		t.Errorf("there is something left to change: %s", said)
+	}
+	p.wantSaid(t, []string{"- name: jobs\n  attributes:\n    DelaySeconds: 3\n    VisibilityTimeout: 60\n  tags:\n    team: shop\n"}, "export")
+}
+
+func TestAFileIsAppliedToAnEmptyServerOfAnotherAccount(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--region", "eu-west-1", "--account", "123456789012")
+	p.wantSaid(t, []string{"failed: new\njobs: new\n"}, "apply", writeQueues(t, "- {name: jobs, deadLetters: failed}\n"))
+	p.wantSaid(t, []string{":123456789012:failed"}, "show", "jobs")
+}
+
+func TestAServerForTestsHasTheQueuesOfAFile(t *testing.T) {
+	p := start(t, "--test", "--queues", writeQueues(t, "- name: jobs\n"))
+	_, err := p.client().GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: aws.String("jobs")})
+	must(t, err)
+}
+
+func TestAServerDoesNotStartWithAFileThatIsWrong(t *testing.T) {
+	code, stderr := try(t, "--data-dir", t.TempDir(), "--queues", writeQueues(t, "- name: jobs\n- nam: more\n"))
+	if code != exitUsage || !strings.Contains(stderr, `queues.yaml: line 2: "nam" is none of`) {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}

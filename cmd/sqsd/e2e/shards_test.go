@@ -1,0 +1,86 @@
+package e2e
+
+import (
+	"context"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/node"
+)
+
+// askShards runs "sqsd shards" at a node.
+func askShards(t *testing.T, dir string, words ...string) (code int, said string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	out := newOutput()
+	code = cli.Run(ctx, append(append([]string{"shards"}, words...), "--data-dir", dir), out, out)
+	return code, out.String()
+}
+
+// waitRecord waits until the cluster of a node has its record of nodes, and could get more shards.
+func waitRecord(t *testing.T, dir string) {
+	t.Helper()
+	eventually(t, func() bool {
+		_, said := askShards(t, dir)
+		number, _, _ := strings.Cut(said, " ")
+		code, _ := askShards(t, dir, number)
+		return code == exitOK
+	})
+}
+
+func TestANodeAloneGetsMoreShards(t *testing.T) {
+	p := start(t, "--data-dir", shortDir(t), "--shards", "1")
+	waitRecord(t, p.dir)
+	if code, said := askShards(t, p.dir, "2"); code != exitOK || !strings.HasSuffix("\n"+said, "\n2 shards\n") {
+		t.Errorf("sqsd shards 2 exits with %d and says\n%s", code, said)
+	}
+}
+
+func TestMoreShardsThatNobodyConfirmsMayStillCome(t *testing.T) {
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1)
+	waitRecord(t, m.dirs[0])
+	for _, c := range nodes[1:] {
+		c.end(t, os.Kill)
+	}
+	if code, said := askShards(t, m.dirs[0], "2"); code != exitFailed || !strings.Contains(said, "it may take effect all the same: sqsd shards shows") {
+		t.Errorf("without a majority sqsd shards 2 exits with %d and says\n%s", code, said)
+	}
+}
+
+// A queue goes from shard to shard while clients use it. A node is away when more shards are wanted, and they come when it is back.
+func TestAClusterUnderLoadGetsMoreShards(t *testing.T) {
+	const wanted = 8
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1)
+	l := startLoad(t, nodes[:2])
+	l.wantProgress(t)
+	before := node.ShardID(0)
+	for next := before; next < wanted; next = node.NextShard("load", 1, before) {
+		before = next
+	}
+	if before == 0 {
+		t.Fatal("the queue stays where it is")
+	}
+	waitRecord(t, m.dirs[0])
+	l.wantProgress(t)
+	nodes[2].end(t, os.Kill)
+	var restarted sync.WaitGroup
+	restarted.Go(func() {
+		l.wantProgress(t)
+		startChild(t, m.founder(3, 3)...)
+	})
+	defer restarted.Wait()
+	if code, out := askShards(t, m.dirs[0], "8"); code != exitOK || !strings.HasSuffix("\n"+out, "\n8 shards\n") {
+		t.Errorf("sqsd shards 8 exits with %d and prints\n%s", code, out)
+	}
+	l.wantProgress(t)
+	if code, _ := askShards(t, m.dirs[0], "4"); code == exitOK {
+		t.Error("there may be fewer shards again")
+	}
+	l.finish(t)
+}

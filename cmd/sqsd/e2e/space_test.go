@@ -1,0 +1,207 @@
+//go:build unix
+
+package e2e
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/smithy-go"
+)
+
+// smallDisk is a directory on a file system of its own. It takes a right that not every test has.
+func smallDisk(t *testing.T, size string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size="+size, "tmpfs", dir).CombinedOutput(); err != nil {
+		t.Skipf("no file system of %s can be made here: %s", size, out)
+	}
+	t.Cleanup(func() { must(t, exec.Command("umount", dir).Run()) })
+	return dir
+}
+
+// noise is a message of 300 kB that does not compress.
+func noise() *string {
+	b := make([]byte, 225_000)
+	rand.Read(b)
+	return aws.String(base64.StdEncoding.EncodeToString(b))
+}
+
+// diskUse is how much of a disk the files in a directory take.
+func diskUse(t *testing.T, dir string) (bytes int64) {
+	t.Helper()
+	must(t, filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
+		var s syscall.Stat_t
+		if err == nil {
+			err = syscall.Lstat(path, &s)
+		}
+		bytes += s.Blocks * 512
+		return err
+	}))
+	return bytes
+}
+
+func TestANewNodeTakesLittleOfTheDisk(t *testing.T) {
+	dir := t.TempDir()
+	p := startChild(t, "--data-dir", dir)
+	p.waitReady(t)
+	url := createQueue(t, p.client(), "q")
+	for range 10 {
+		send(t, p.client(), url, "hello")
+	}
+	p.wantStop(t)
+	if size := diskUse(t, dir); size > 50<<20 {
+		t.Errorf("the data directory takes %d bytes after ten messages", size)
+	}
+}
+
+// Producers are refused while the disk is nearly full, consumers make room, and producers go on, all without a restart.
+func TestANearlyFullDiskRefusesMessagesAndNothingElse(t *testing.T) {
+	p := startChild(t, "--data-dir", filepath.Join(smallDisk(t, "64m"), "alone"), "--shards", "1")
+	p.waitReady(t)
+	client, producer, body := p.client(), p.client(func(o *sqs.Options) { o.RetryMaxAttempts = 1 }), noise()
+	url := createQueue(t, client, "q")
+	fill := func() (sent int) {
+		for {
+			_, err := producer.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: body})
+			var refused smithy.APIError
+			if errors.As(err, &refused) && strings.Contains(refused.ErrorMessage(), "nearly full") {
+				return sent
+			}
+			must(t, err)
+			sent++
+		}
+	}
+	for round := range 2 {
+		sent := fill()
+		if round == 0 && sent < 20 { // later the store may still be giving back the space of deleted messages
+			t.Fatalf("the disk was full after %d messages", sent)
+		}
+		drain(t, client, url, sent)
+		p.waitSends(t, client, url)
+	}
+	p.end(t, os.Kill)
+}
+
+func drain(t *testing.T, client *sqs.Client, url *string, messages int) {
+	t.Helper()
+	for messages > 0 {
+		got, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
+			QueueUrl: url, WaitTimeSeconds: 5, VisibilityTimeout: 2, MaxNumberOfMessages: 10,
+		})
+		must(t, err)
+		for _, m := range got.Messages {
+			_, err = client.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: m.ReceiptHandle})
+			must(t, err)
+			messages--
+		}
+	}
+}
+
+// fillDisk leaves nothing of a file system free.
+func fillDisk(t *testing.T, dir string) {
+	t.Helper()
+	f, err := os.Create(filepath.Join(dir, "other"))
+	must(t, err)
+	defer f.Close()
+	for chunk := make([]byte, 64<<10); err == nil; {
+		_, err = f.Write(chunk)
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		t.Fatal(err)
+	}
+}
+
+func TestANodeStartsOnAFullDisk(t *testing.T) {
+	const messages = 60
+	disk := smallDisk(t, "512m")
+	dir := filepath.Join(disk, "alone")
+	p := startChild(t, "--data-dir", dir)
+	p.waitReady(t)
+	url, body := createQueue(t, p.client(), "q"), noise()
+	for range messages {
+		_, err := p.client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: body})
+		must(t, err)
+	}
+	for deadline := time.Now().Add(patience); diskUse(t, filepath.Join(dir, "ballast")) < 2*messages*int64(len(*body)); {
+		if time.Now().After(deadline) {
+			t.Fatal("the ballast has not grown with what is stored")
+		}
+	}
+	p.end(t, os.Kill)
+	fillDisk(t, disk)
+	p = startChild(t, "--data-dir", dir)
+	p.waitReady(t)
+	drain(t, p.client(), url, messages)
+}
+
+// A node with a full disk is no more trouble than one that is down, and comes back when the others have less than it.
+func TestAFullNodeStopsNoSendsAndComesBack(t *testing.T) {
+	const shards, messages = 1, 400 // twice what fits on the small disk
+	m := newMembership(t, 3)
+	m.dirs[2] = filepath.Join(smallDisk(t, "64m"), "third")
+	nodes := m.start(t, shards)
+	url, body := createQueue(t, nodes[2].client(), "q"), noise()
+	for i := range messages {
+		start := time.Now()
+		_, err := nodes[i%3].client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: body})
+		if err != nil || time.Since(start) > 10*time.Second {
+			t.Fatalf("message %d: %v after %v", i, err, time.Since(start))
+		}
+	}
+	if !nodes[2].says("the disk is full") {
+		t.Fatalf("the third disk was never full: %s", nodes[2].stderr)
+	}
+	drain(t, nodes[0].client(), url, messages)
+	m.waitMembers(t, 2, shards, 1, 2, 4) // which must know it before the next one is lost
+	nodes[0].end(t, os.Kill)
+	nodes[1].waitSends(t, nodes[1].client(), url) // which takes both of those that are left
+}
+
+// Leaders of release 0.1.0 refuse all messages while a node answers them whose disk is nearly full.
+func TestWhileAClusterIsUpgradedAFullNodeStopsNoSends(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		m := newMembership(t, 3)
+		small := smallDisk(t, "64m")
+		m.dirs[2] = filepath.Join(small, "third")
+		nodes := m.startRelease(t, r, "--shards", "1")
+		url := createQueue(t, nodes[0].client(), "q")
+		nodes[2].wantStop(t)
+		nodes[2] = startChild(t, m.founder(3, 3)...)
+		nodes[2].waitReady(t)
+		var usage syscall.Statfs_t
+		must(t, syscall.Statfs(small, &usage))
+		must(t, os.WriteFile(filepath.Join(small, "other"), make([]byte, int64(usage.Bavail)*usage.Bsize-6<<20), 0o600))
+		nodes[2].waitLog(t, "the disk is full")
+		nodes[0].waitSends(t, nodes[0].client(), url)
+		nodes[1].waitSends(t, nodes[1].client(), url)
+	})
+}
+
+// waitSends waits until a message is taken, and takes it back.
+func (p *child) waitSends(t *testing.T, client *sqs.Client, url *string) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; {
+		_, err := client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: aws.String("again")})
+		if err == nil {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("no message is taken although all were deleted: %v; %s", err, p.stderr)
+		}
+	}
+	got, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: url})
+	must(t, err)
+	_, err = client.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: got.Messages[0].ReceiptHandle})
+	must(t, err)
+}

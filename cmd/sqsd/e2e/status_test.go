@@ -1,0 +1,35 @@
+package e2e
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/cli"
+)
+
+func TestAnyNodeTellsHowTheClusterIs(t *testing.T) {
+	nodes := startCluster(t)
+	dead := createQueue(t, nodes[0].client(), "dead")
+	send(t, nodes[0].client(), dead, "letter")
+	nodes[0].wantSaid(t, nil, "create", "jobs", "--dead-letters", "dead")
+	admin := nodes[1].admin(t)
+	admin.waitHealth(t, "/queues", func(_ int, body string) bool { // a follower hears a moment later what was done
+		return strings.Contains(body, `"visible":1`) && strings.Contains(body, `"deadLetterQueue":"dead"`)
+	})
+	ask := func(want int, parts []string, words ...string) {
+		t.Helper()
+		var out strings.Builder
+		code := cli.Run(t.Context(), append(words, "--admin", admin.endpoint), &out, &out)
+		for _, part := range parts {
+			if code != want || !strings.Contains(out.String(), part) {
+				t.Errorf("sqsd %v: exit code %d, want %d and %q in\n%s", words, code, want, part, &out)
+			}
+		}
+	}
+	ask(exitOK, []string{"queues 2, messages: 1 visible", "shards 4, 0 without leader", "\n1 ", "\n2 ", "\n3 "}, "status", "--wait", "10s")
+	ask(int(cli.FoundLater), []string{"dead letters wait: dead: 1 messages", "sqsd queue redrive"}, "doctor")
+	nodes[2].stop(t)
+	ask(int(cli.FoundNow), []string{`"problem": "nodes are away"`, `"node 3 for `}, "status", "-o", "json")
+	nodes[1].guest(t).sees("", nil, http.StatusOK, "<b>Nodes are away</b>: node 3 for ")
+}

@@ -1,0 +1,106 @@
+//go:build unix
+
+package e2e
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+)
+
+// manager is the socket at which a service manager hears of its services.
+type manager struct{ *net.UnixConn }
+
+func startManager(t *testing.T) manager {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "notify")
+	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: name})
+	must(t, err)
+	t.Cleanup(func() { socket.Close() })
+	t.Setenv("NOTIFY_SOCKET", name)
+	return manager{socket}
+}
+
+// next is what the manager hears next, with the file that comes with it.
+func (m manager) next(t *testing.T) (state string, file *os.File) {
+	t.Helper()
+	must(t, m.SetReadDeadline(time.Now().Add(patience)))
+	said, rights := make([]byte, 200), make([]byte, 100)
+	n, with, _, _, err := m.ReadMsgUnix(said, rights)
+	must(t, err)
+	if with > 0 {
+		messages, err := syscall.ParseSocketControlMessage(rights[:with])
+		must(t, err)
+		files, err := syscall.ParseUnixRights(&messages[0])
+		must(t, err)
+		file = os.NewFile(uintptr(files[0]), "port")
+	}
+	return string(said[:n]), file
+}
+
+// keptPort is a port that a service has given to the manager.
+type keptPort struct {
+	*os.File
+	name string
+}
+
+// keep waits until the manager gets the port of a service.
+func (m manager) keep(t *testing.T) keptPort {
+	t.Helper()
+	said, port := m.next(t)
+	name, ok := strings.CutPrefix(said, "FDSTORE=1\nFDNAME=")
+	if !ok || port == nil || strings.Contains(name, ":") {
+		t.Fatalf("systemd hears %q, and gets the port %v", said, port)
+	}
+	t.Cleanup(func() { port.Close() })
+	return keptPort{port, name}
+}
+
+// start starts the service as the manager does that keeps its port.
+func (k keptPort) start(t *testing.T, args ...string) *child {
+	t.Helper()
+	c := &child{cmd: exec.Command("sh", append([]string{"-c", `LISTEN_PID=$$ exec "$0" "$@"`, os.Args[0]}, args...)...)}
+	c.cmd.Env = append(os.Environ(), asServer+"="+thisVersion, "LISTEN_FDS=1", "LISTEN_FDNAMES="+k.name)
+	c.cmd.ExtraFiles = []*os.File{k.File}
+	must(t, c.cmd.Start())
+	t.Cleanup(func() {
+		if c.cmd.ProcessState == nil {
+			_ = c.cmd.Process.Kill()
+			_ = c.cmd.Wait()
+		}
+	})
+	return c
+}
+
+func TestSystemdHearsWhenTheServerTakesConnections(t *testing.T) {
+	m := startManager(t)
+	start(t, "--data-dir", t.TempDir())
+	if said, _ := m.next(t); said != "READY=1" {
+		t.Errorf("systemd hears %q", said)
+	}
+}
+
+func TestACallWaitsWhileSystemdRestartsAKilledServer(t *testing.T) {
+	m := startManager(t)
+	t.Setenv("FDSTORE", "1")
+	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
+	c := startChild(t, args...)
+	port := m.keep(t)
+	createQueue(t, c.client(), "q")
+	c.end(t, syscall.SIGKILL)
+
+	answered := make(chan error, 1)
+	go func() {
+		_, err := c.client().GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("q")}, func(o *sqs.Options) { o.RetryMaxAttempts = 1 })
+		answered <- err
+	}()
+	port.start(t, args...)
+	must(t, <-answered)
+}

@@ -1,0 +1,115 @@
+package e2e
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+)
+
+// ask calls what a server for tests has beside SQS.
+func (p *process) ask(t *testing.T, method, path string) (status int, body string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, p.endpoint+"/_sqsd/"+path, nil)
+	must(t, err)
+	resp, err := p.http.Do(req)
+	must(t, err)
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	must(t, err)
+	return resp.StatusCode, string(b)
+}
+
+func TestATestMovesTheTimeOfItsServer(t *testing.T) {
+	p := start(t, "--test")
+	url := createQueue(t, p.client(), "q")
+	send(t, p.client(), url, "a")
+	receive(t, p.client(), url, 1)
+	if status, body := p.ask(t, "POST", "forward?seconds=31"); status != http.StatusNoContent {
+		t.Fatalf("forward answers %d %s", status, body)
+	}
+	if got := bodies(receive(t, p.client(), url, 1)); got != "a" {
+		t.Errorf("31 s later received %q, want %q", got, "a")
+	}
+	for _, wrong := range []string{"", "?seconds=", "?seconds=-1", "?seconds=NaN", "?seconds=1e300", "?seconds=31s"} {
+		if status, body := p.ask(t, "POST", "forward"+wrong); status != http.StatusBadRequest {
+			t.Errorf("forward%s answers %d %s", wrong, status, body)
+		}
+	}
+}
+
+func TestATestSeesAndRemovesAllMessages(t *testing.T) {
+	p := start(t, "--test")
+	url := createQueue(t, p.client(), "q")
+	send(t, p.client(), url, "a")
+	receive(t, p.client(), url, 1)
+	_, err := p.client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: aws.String("b"), DelaySeconds: 9})
+	must(t, err)
+	for _, queue := range []string{"q", *url} {
+		_, body := p.ask(t, "GET", "messages?queue="+queue)
+		if !strings.Contains(body, `"Body":"a","State":"in flight"`) || !strings.Contains(body, `"Body":"b","State":"delayed"`) {
+			t.Errorf("the messages of %s are %s", queue, body)
+		}
+	}
+	for range 2 { // at AWS the second one is refused
+		if status, body := p.ask(t, "POST", "purge"); status != http.StatusNoContent {
+			t.Errorf("purge answers %d %s", status, body)
+		}
+	}
+	if _, body := p.ask(t, "GET", "messages?queue=q"); body != "[]" {
+		t.Errorf("after a purge the messages are %s", body)
+	}
+}
+
+func TestAServerForTestsMisbehavesAsAsked(t *testing.T) {
+	p := start(t, "--test", "--chaos", "7,twice=1")
+	url := createQueue(t, p.client(), "q")
+	send(t, p.client(), url, "a")
+	for range 2 {
+		if got := bodies(receive(t, p.client(), url, 1)); got != "a" {
+			t.Errorf("received %q, want %q twice", got, "a")
+		}
+	}
+	p.waitLog(t, "kind=twice queue=q action=ReceiveMessage call=1 seed=7")
+	for call, want := range map[string]int{"chaos?seed=1,lost=0.5": 204, "chaos": 204, "chaos?seed=x": 400, "chaos?seed=1,lots=1": 400} {
+		if status, body := p.ask(t, "POST", call); status != want {
+			t.Errorf("%s answers %d %s, want %d", call, status, body, want)
+		}
+	}
+}
+
+func TestAServerForTestsWritesDownWhereItIs(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "url")
+	p := start(t, "--test", "--url-file", file)
+	if written, err := os.ReadFile(file); err != nil || string(written) != p.endpoint {
+		t.Errorf("the file says %q, %v; want %q", written, err, p.endpoint)
+	}
+}
+
+func TestNoOtherServerHasWhatIsForTests(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir())
+	p.waitReady(t)
+	url := createQueue(t, p.client(), "q")
+	send(t, p.client(), url, "a")
+	for call, method := range map[string]string{"forward?seconds=1000000": "POST", "purge": "POST", "chaos?seed=1": "POST", "messages?queue=q": "GET"} {
+		if status, body := p.ask(t, method, call); status < 400 {
+			t.Errorf("%s answers %d %s", call, status, body)
+		}
+	}
+	if got := bodies(receive(t, p.client(), url, 1)); got != "a" {
+		t.Errorf("received %q, want %q", got, "a")
+	}
+}
+
+func TestSettingsThatDoNotGoWithTestsAreRefused(t *testing.T) {
+	for _, args := range []string{"--test --access enforce", "--test --seal-keys x", "--test --peers 1=127.0.0.1:1 --id 1", "--url-file x", "--chaos 7"} {
+		if code, stderr := try(t, strings.Fields(args)...); code != exitUsage || !strings.Contains(stderr, "--test") {
+			t.Errorf("sqsd %s ends with %d: %s", args, code, stderr)
+		}
+	}
+}

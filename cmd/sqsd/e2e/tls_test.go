@@ -1,0 +1,183 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/cli"
+)
+
+// certify runs "sqsd cert".
+func certify(t *testing.T, words ...string) {
+	t.Helper()
+	var out strings.Builder
+	if code := cli.Run(t.Context(), append([]string{"cert"}, words...), &out, &out); code != exitOK {
+		t.Fatalf("sqsd cert %v: exit code %d: %s", words, code, &out)
+	}
+}
+
+// newAuthority makes an authority with a certificate for a node, which is called "node".
+func newAuthority(t *testing.T) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	certify(t, "ca", dir)
+	certify(t, "node", dir, "--host", "node")
+	return dir
+}
+
+// secured are settings with which clients, operators and nodes see the certificate in a directory.
+func secured(dir string) []string {
+	return []string{"--peer-certs", dir, "--tls-cert", filepath.Join(dir, "tls.crt"), "--tls-key", filepath.Join(dir, "tls.key")}
+}
+
+// trust lets the test's clients believe some authorities alone, on connections of their own.
+func (p *process) trust(t *testing.T, authorities ...string) {
+	t.Helper()
+	roots := x509.NewCertPool()
+	for _, authority := range authorities {
+		text, err := os.ReadFile(filepath.Join(authority, "ca.crt"))
+		must(t, err)
+		roots.AppendCertsFromPEM(text)
+	}
+	p.http = http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, MaxIdleConnsPerHost: 100}}
+}
+
+func TestClientsAndOperatorsUseHTTPS(t *testing.T) {
+	authority := newAuthority(t)
+	node := filepath.Join(authority, "node")
+	p := start(t, append(secured(node), "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")...)
+	p.trust(t, authority)
+	p.waitReady(t)
+	queueLife(t, p.client(), "life")
+	if url := createQueue(t, p.client(), "q"); !strings.HasPrefix(*url, "https://127.0.0.1:") {
+		t.Errorf("the queue's URL is %s", *url)
+	}
+	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
+	admin := strings.Replace(p.admin(t).endpoint, "https", "http", 1) // --ca means HTTPS
+	saved := filepath.Join(t.TempDir(), "saved")
+	for _, command := range []string{"health", "status --wait 10s", "queue list", "queue peek q", "backup " + saved} {
+		for _, ca := range []string{filepath.Join(authority, "ca.crt"), filepath.Join(node, "tls.crt")} {
+			words := append(strings.Fields(command), "--admin", admin, "--ca", ca)
+			if code, said := try(t, words...); code != exitOK {
+				t.Errorf("sqsd %v: exit code %d: %s", words, code, said)
+			}
+		}
+	}
+	for _, command := range []string{"health", "queue list"} {
+		code, said := try(t, append(strings.Fields(command), "--admin", p.admin(t).endpoint)...)
+		if code != exitFailed || !strings.Contains(said, "name a file with it by --ca") {
+			t.Errorf("sqsd %s believes a server whose authority nobody knows: exit code %d: %s", command, code, said)
+		}
+	}
+}
+
+func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
+	authority, other, expired := newAuthority(t), newAuthority(t), t.TempDir()
+	must(t, os.CopyFS(expired, os.DirFS(authority)))
+	must(t, os.RemoveAll(filepath.Join(expired, "node")))
+	_, err := certs.NewNode(expired, []string{"node"}, time.Now().AddDate(-3, 0, 0))
+	must(t, err)
+	m := newMembership(t, 2)
+	p := start(t, m.founder(1, 1, secured(filepath.Join(authority, "node"))...)...)
+	launch(t, m.joining(2, 1)...).waitLog(t, "this node cannot join yet")
+	p.waitLog(t, "first record does not look like a TLS handshake")
+	for _, c := range []struct{ name, dir, says string }{
+		{"no certificate", "", "client didn't provide a certificate"},
+		{"one of another authority", other, "certificate signed by unknown authority"},
+		{"an expired one", expired, "certificate has expired"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			config := &tls.Config{InsecureSkipVerify: true}
+			if c.dir != "" {
+				pair, err := tls.LoadX509KeyPair(filepath.Join(c.dir, "node", "tls.crt"), filepath.Join(c.dir, "node", "tls.key"))
+				must(t, err)
+				config.Certificates = []tls.Certificate{pair}
+			}
+			conn, err := net.Dial("tcp", m.addresses[0])
+			must(t, err)
+			defer conn.Close()
+			must(t, conn.SetDeadline(time.Now().Add(patience)))
+			if n, err := tls.Client(conn, config).Read(make([]byte, 1)); n > 0 || !strings.Contains(err.Error(), "remote error: tls:") {
+				t.Errorf("read %d bytes, %v", n, err)
+			}
+			p.waitLog(t, c.says)
+		})
+	}
+}
+
+func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
+	authority := newAuthority(t)
+	expired, err := certs.NewNode(authority, []string{"second"}, time.Now().AddDate(-3, 0, 0))
+	must(t, err)
+	m := newMembership(t, 2)
+	first := start(t, m.founder(1, 2, "--peer-certs", filepath.Join(authority, "node"))...)
+	second := start(t, m.founder(2, 2, "--peer-certs", expired)...)
+	first.waitLog(t, `level=WARN msg="peer is not reachable" peer=2 address=`+m.addresses[1]+` error="certificate has expired: that of \"second\", at `)
+	second.waitLog(t, `level=WARN msg="the certificate of this node has expired`)
+	second.waitLog(t, `error="it refuses this node, whose certificate has expired at `)
+	for id, says := range []string{"certificate has expired: that of \"second\", at ", "it refuses this node, whose certificate has expired at "} {
+		m.want(t, id+1, "", says)
+		var said strings.Builder
+		cli.Run(t.Context(), []string{"doctor", "--data-dir", m.dirs[id]}, &said, &said)
+		if want := "a certificate has expired, and whoever sees it refuses it: node 2: "; !strings.Contains(said.String(), want) {
+			t.Errorf("sqsd doctor at node %d says\n%s\nwant %s", id+1, &said, want)
+		}
+	}
+}
+
+// The steps are those of docs/operations.md.
+func TestAllCertificatesAreReplacedWithoutAFailedCall(t *testing.T) {
+	before, after := newAuthority(t), newAuthority(t)
+	m, certs := newMembership(t, 4), t.TempDir() // all nodes have the same ones
+	must(t, os.CopyFS(certs, os.DirFS(filepath.Join(before, "node"))))
+	var nodes []*child
+	for id := range 3 {
+		c := startChild(t, m.founder(id+1, 3, append(secured(certs), "--shards", "1")...)...)
+		c.trust(t, before, after)
+		nodes = append(nodes, c)
+	}
+	for _, c := range nodes {
+		c.waitReady(t)
+	}
+	l := startLoad(t, nodes)
+	replace := func(name string, sources ...string) {
+		t.Helper()
+		var text []byte
+		for _, dir := range sources {
+			part, err := os.ReadFile(filepath.Join(dir, "node", name))
+			must(t, err)
+			text = append(text, part...)
+		}
+		must(t, os.WriteFile(filepath.Join(certs, name), text, 0o600))
+	}
+	replace("ca.crt", before, after)
+	for _, c := range nodes {
+		c.waitLogs(t, "certificate read", 3) // two were read at the start
+	}
+	replace("tls.crt", after)
+	replace("tls.key", after)
+	for _, c := range nodes {
+		c.waitLogs(t, "certificate read", 5)
+	}
+	l.wantProgress(t)
+	l.mu.Lock()
+	if len(l.failed) > 0 {
+		t.Errorf("%d calls failed, the first: %v", len(l.failed), l.failed[0])
+	}
+	l.mu.Unlock()
+
+	// Who knows nothing of the old authority is served, and can join.
+	joined := startChild(t, m.joining(4, 1, secured(filepath.Join(after, "node"))...)...)
+	joined.trust(t, after)
+	joined.waitReady(t)
+	nodes[0].trust(t, after)
+	nodes[0].waitReady(t)
+}

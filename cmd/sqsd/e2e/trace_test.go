@@ -1,0 +1,30 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/cli"
+)
+
+func TestATraceShowsWhereCallsSpendTheirTime(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	url := createQueue(t, p.client(), "jobs")
+	traced := make(chan string)
+	go func() {
+		var out strings.Builder
+		cli.Run(t.Context(), []string{"trace", "--for", "500ms", "--every", "2", "--admin", p.admin(t).endpoint}, &out, &out)
+		traced <- out.String()
+	}()
+	for {
+		send(t, p.client(), url, "m")
+		select {
+		case said := <-traced:
+			if !strings.Contains(said, "SendMessage ") || !strings.Contains(said, "  is in the log ") {
+				t.Error(said)
+			}
+			return
+		default:
+		}
+	}
+}

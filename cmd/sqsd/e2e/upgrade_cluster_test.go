@@ -1,0 +1,117 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// startRelease starts a cluster of a release.
+func (m *membership) startRelease(t *testing.T, r *release, more ...string) (nodes []*child) {
+	t.Helper()
+	for i := range m.dirs {
+		nodes = append(nodes, startProgram(t, r.program(), m.founder(i+1, len(m.dirs), more...)...))
+	}
+	for _, c := range nodes {
+		c.waitReady(t)
+	}
+	return nodes
+}
+
+// TestAClusterIsUpgradedNodeByNodeUnderLoad has its clients behind a load balancer, as it should be: then they see nothing of it.
+func TestAClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
+	authority := newAuthority(t)
+	eachRelease(t, func(t *testing.T, r *release) {
+		for name, more := range map[string][]string{
+			"with certificates":    {"--shards", "2", "--peer-certs", filepath.Join(authority, "node")},
+			"without certificates": {"--shards", "2"},
+		} {
+			t.Run(name, func(t *testing.T) {
+				m := newMembership(t, 3)
+				nodes := m.startRelease(t, r, more...)
+				l := startLoad(t, []*balancer{startBalancer(t, nodes)})
+				for i, old := range nodes {
+					l.wantProgress(t)
+					old.wantStop(t)
+					nodes[i] = startChild(t, m.founder(i+1, 3, more...)...)
+					nodes[i].waitReady(t)
+				}
+				l.wantProgress(t)
+				l.finish(t)
+				if len(l.failed) > 0 {
+					t.Errorf("%d calls failed, the first: %v", len(l.failed), l.failed[0])
+				}
+			})
+		}
+	})
+}
+
+// The cluster is upgraded under load, grows, and is spread out.
+func TestAnUpgradedClusterGrowsAndLosesNothing(t *testing.T) {
+	const shards = 5
+	eachRelease(t, func(t *testing.T, r *release) {
+		m := newMembership(t, 5)
+		var nodes []*child
+		for i := range 3 {
+			nodes = append(nodes, startProgram(t, r.program(), m.founder(i+1, 3, "--shards", fmt.Sprint(shards))...))
+		}
+		for _, c := range nodes {
+			c.waitReady(t)
+		}
+		url := createQueue(t, nodes[0].client(), "old")
+		for i := range 100 {
+			send(t, nodes[i%3].client(), url, fmt.Sprint(i))
+		}
+		l := startLoad(t, []*balancer{startBalancer(t, nodes)})
+		for i, old := range nodes {
+			l.wantProgress(t)
+			old.wantStop(t)
+			nodes[i] = startChild(t, m.founder(i+1, 3, "--replicas", "3")...)
+			nodes[i].waitReady(t)
+		}
+		for id := 4; id <= 5; id++ {
+			nodes = append(nodes, startChild(t, m.joining(id, 1, "--replicas", "3")...))
+		}
+		m.waitPlaced(t, 5, shards, 1, 2, 3, 4, 5)
+		l.wantProgress(t)
+		l.finish(t)
+		l.wantNoFailure(t, "at the end")
+		wantCounters(t, nodes[4].client(), url, 100, 0)
+	})
+}
+
+// TestWhileAClusterIsUpgradedCommandsOfBothVersionsWork gives commands of each version to nodes of each.
+func TestWhileAClusterIsUpgradedCommandsOfBothVersionsWork(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		m := newMembership(t, 3)
+		nodes := m.startRelease(t, r, "--shards", "2")
+		nodes[0].wantStop(t)
+		nodes[0] = startChild(t, m.founder(1, 3)...)
+		for _, c := range nodes {
+			c.waitReady(t)
+		}
+		send(t, nodes[0].client(), createQueue(t, nodes[0].client(), "jobs"), "x")
+		for i, c := range nodes[:2] {
+			t.Setenv("AWS_ENDPOINT_URL_SQS", c.endpoint)
+			for name, do := range map[string]doer{"old": r.do, "new": doNow} {
+				t.Run(fmt.Sprintf("%s commands at node %d", name, i+1), func(t *testing.T) { operate(t, c, do) })
+			}
+		}
+	})
+}
+
+// operate does with a node of three what operators do.
+func operate(t *testing.T, c *child, do doer) {
+	file := filepath.Join(t.TempDir(), "backup")
+	for _, command := range []struct{ words, says string }{
+		{"health", "ready"}, {"status --wait 30s", "queues 1, "}, {"members", "\n3 "}, {"members drain 3", "node 3 is drained"},
+		{"members undrain 3", "node 3 leads its share again"}, {"queue list", "jobs"}, {"queue show jobs", "VisibilityTimeout"},
+		{"queue peek jobs", "visible"}, {"user add shop", ""}, {"user list", "shop"}, {"user remove shop", ""}, {"key list", ""},
+		{"backup " + file, "1 queues"}, {"import " + file, "1 queues"}, {"trace --for 1ms", ""},
+	} {
+		if said := do(t, append(strings.Fields(command.words), "--data-dir", c.dir)...); !strings.Contains(said, command.says) {
+			t.Errorf("sqsd %s does not say %q: %s", command.words, command.says, said)
+		}
+	}
+}

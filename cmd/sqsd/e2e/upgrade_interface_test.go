@@ -1,0 +1,219 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestAfterAnUpgradeEveryCommandAndFlagIsThere compares what the programs say of themselves.
+func TestAfterAnUpgradeEveryCommandAndFlagIsThere(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		r.wantKept(t, commandLine(t, r.do, "sqsd"), commandLine(t, doNow, "sqsd"))
+	})
+}
+
+var (
+	commandList = regexp.MustCompile(`(?s)Commands[^\n]*:\n+(.+?)\n\n`)
+	commandLead = regexp.MustCompile(`(?m)^  ([a-z]+) `)
+	flagLead    = regexp.MustCompile(`(?m)^ {2,6}(?:-([a-z]), )?--?([a-z][a-z-]+)`)
+	flagDefault = regexp.MustCompile(`\(default "?([^ ")]+)"?\)`)
+)
+
+// commandLine lists a command, its flags with their defaults, and the same of the commands below it, from their help.
+func commandLine(t *testing.T, do doer, name string) (all []string) {
+	t.Helper()
+	help := do(t, append(strings.Fields(name)[1:], "-h")...)
+	all = append(all, name)
+	flags := flagLead.FindAllStringSubmatchIndex(help, -1)
+	for i, at := range flags {
+		end := len(help)
+		if i+1 < len(flags) {
+			end = flags[i+1][0]
+		}
+		text := help[at[0]:end]
+		m := flagLead.FindStringSubmatch(text)
+		if all = append(all, name+" --"+m[2]); m[1] != "" {
+			all = append(all, name+" -"+m[1])
+		}
+		if d := flagDefault.FindStringSubmatch(strings.Join(strings.Fields(text), " ")); d != nil {
+			all = append(all, name+" --"+m[2]+"="+d[1])
+		}
+	}
+	if list := commandList.FindStringSubmatch(help); list != nil {
+		for _, m := range commandLead.FindAllStringSubmatch(list[1], -1) {
+			all = append(all, commandLine(t, do, name+" "+m[1])...)
+		}
+	}
+	return all
+}
+
+// TestAfterAnUpgradeEverySettingIsRead starts servers with the defaults of a release as variables, in a file, and as flags.
+func TestAfterAnUpgradeEverySettingIsRead(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		var lines, flags []string
+		t.Setenv("SQSD_NONE", "x") // shows that a server complains
+		for _, line := range commandLine(t, r.do, "sqsd") {
+			setting, ours := strings.CutPrefix(line, "sqsd --")
+			if !ours {
+				continue
+			}
+			name, value, _ := strings.Cut(setting, "=")
+			t.Setenv("SQSD_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_")), value)
+			if value != "" {
+				lines, flags = append(lines, name+" "+value), append(flags, "-"+name, value)
+			}
+		}
+		p := start(t, "--data-dir", t.TempDir())
+		p.waitLog(t, "variable=SQSD_NONE")
+		if complaints := strings.Count(p.stderr.String(), "a variable of the environment is ignored"); complaints != 1 {
+			t.Errorf("variables of release %s are ignored: %s", r.version, p.stderr)
+		}
+		file := filepath.Join(t.TempDir(), "settings")
+		must(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
+		start(t, "--data-dir", t.TempDir(), "--config", file)
+		start(t, append(flags, "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0")...)
+	})
+}
+
+// TestAfterAnUpgradeTheOldManualIsStillRight carries out the commands in the README and the docs of a release.
+func TestAfterAnUpgradeTheOldManualIsStillRight(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) { followManual(t, r.source) })
+}
+
+// startPair starts a server of the release and one of this version, in which the same has happened.
+func startPair(t *testing.T, r *release) (before, now *child) {
+	t.Helper()
+	args := func() []string {
+		return []string{"--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "2"}
+	}
+	before, now = startProgram(t, r.program(), args()...), startChild(t, args()...)
+	for _, c := range []*child{before, now} {
+		c.waitReady(t)
+		furnish(t, &c.process)
+	}
+	return before, now
+}
+
+func TestAfterAnUpgradeEveryMetricIsThere(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		before, now := startPair(t, r)
+		for _, path := range []string{"/metrics", "/metrics/queues"} {
+			_, had := before.admin(t).get(t, path)
+			_, has := now.admin(t).get(t, path)
+			r.wantKept(t, metrics(had), metrics(has))
+		}
+	})
+}
+
+var (
+	metricType = regexp.MustCompile(`^# TYPE (.+)`)
+	metricLead = regexp.MustCompile(`^(\w+)({.*})?`)
+	labelName  = regexp.MustCompile(`(\w+)="`)
+)
+
+// metrics lists names with their types, and names with their labels.
+func metrics(text string) (all []string) {
+	for line := range strings.Lines(text) {
+		if m := metricType.FindStringSubmatch(line); m != nil {
+			all = append(all, m[1])
+		} else if m := metricLead.FindStringSubmatch(line); m != nil {
+			for _, label := range labelName.FindAllStringSubmatch(m[2], -1) {
+				m[1] += " " + label[1]
+			}
+			all = append(all, m[1])
+		}
+	}
+	return all
+}
+
+// TestAfterAnUpgradeEveryPathAnswersTheSame asks both ports for all paths that the source of a release names, and for the pages of its
+// console. Values may differ; what an answer consists of may only grow.
+func TestAfterAnUpgradeEveryPathAnswersTheSame(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *release) {
+		before, now := startPair(t, r)
+		paths := append(r.paths(t), pages(t, before.admin(t))...)
+		r.wantKept(t, answers(t, before, paths), answers(t, now, paths))
+	})
+}
+
+// paths are those that the source of a release registers, and each of them can be asked for.
+func (r *release) paths(t *testing.T) (all []string) {
+	t.Helper()
+	route := regexp.MustCompile(`\.Handle(?:Func)?\("(?:[A-Z]+ )?(/[^"]*)"`)
+	files, err := filepath.Glob(filepath.Join(r.source, "cmd/sqsd/internal/*/*.go"))
+	must(t, err)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		for _, m := range route.FindAllStringSubmatch(string(text), -1) {
+			path := strings.NewReplacer("{name}", "jobs", "{change}", "drain", "{node}", "1").Replace(m[1])
+			all = append(all, path+"?every=1&for=1ms&seconds=1") // some measure for a while
+		}
+	}
+	return all
+}
+
+// pages are those that can be reached from the first one of the console.
+func pages(t *testing.T, admin *process) (all []string) {
+	t.Helper()
+	link, number := regexp.MustCompile(`(?:href|src|action)="([^"#]+)"`), regexp.MustCompile(`=\d+`)
+	kinds := map[string]bool{} // links without the numbers in them
+	all = []string{"/console/"}
+	for i := 0; i < len(all); i++ {
+		_, text := admin.get(t, all[i])
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
+			to := "/console/" + strings.ReplaceAll(strings.TrimPrefix(m[1], "./"), "&amp;", "&")
+			if kind := number.ReplaceAllString(to, ""); !kinds[kind] {
+				kinds[kind] = true
+				all = append(all, to)
+			}
+		}
+	}
+	return all
+}
+
+// answers says how a server answers where it has something.
+func answers(t *testing.T, c *child, paths []string) (all []string) {
+	t.Helper()
+	for port, p := range map[string]*process{"clients": &c.process, "operators": c.admin(t)} {
+		for _, path := range paths {
+			resp, err := p.http.Get(p.endpoint + path)
+			must(t, err)
+			text, name := body(t, resp), path+" for "+port
+			if resp.StatusCode == http.StatusNotFound {
+				continue
+			}
+			all = append(all, fmt.Sprintf("%s: %d %s %s", name, resp.StatusCode, resp.Header.Get("Content-Type"), resp.Header.Get("Allow")))
+			var value any
+			if resp.StatusCode == http.StatusOK && json.Unmarshal([]byte(text), &value) == nil {
+				all = append(all, members(name+": ", value)...)
+			}
+		}
+	}
+	return all
+}
+
+// members lists what a JSON value consists of. What is wrong with a node comes and goes.
+func members(path string, value any) (all []string) {
+	switch v := value.(type) {
+	case map[string]any:
+		for name, member := range v {
+			if name != "wrong" {
+				all = append(all, members(path+"."+name, member)...)
+			}
+		}
+	case []any:
+		for _, element := range v {
+			all = append(all, members(path+"[]", element)...)
+		}
+	default:
+		all = append(all, fmt.Sprintf("%s %T", path, value))
+	}
+	return all
+}

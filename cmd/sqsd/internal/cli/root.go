@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/config"
+	"sqsd/cmd/sqsd/internal/server"
+	"sqsd/cmd/sqsd/internal/server/systemd"
+)
+
+// Exit codes.
+const (
+	exitOK     = 0
+	exitFailed = 1 // the server had to stop, or a command has failed
+	exitUsage  = 2 // the server did not start: settings, data directory or port
+	exitAgain  = 3 // the service manager is to start it again
+
+	again = -1 // not for the system: the program is to start again
+)
+
+// Main runs the process and exits.
+func Main() {
+	server.LimitMemory()
+	code := Run(untilSignal(), os.Args[1:], os.Stdout, os.Stderr)
+	if code == again {
+		code = restart(os.Stderr)
+	}
+	os.Exit(code)
+}
+
+// restart puts the same program in the place of this process. It returns only if that is not possible.
+func restart(stderr io.Writer) int {
+	if systemd.KeepsPorts() {
+		return exitAgain
+	}
+	program, err := os.Executable()
+	if err == nil {
+		err = syscall.Exec(program, os.Args, os.Environ())
+	}
+	fmt.Fprintf(stderr, "sqsd: start it again: %v\n", err)
+	return exitFailed
+}
+
+// untilSignal returns a context that the first signal ends, for a graceful shutdown. By then signals act as usual
+// again, so that a second one kills.
+func untilSignal() context.Context {
+	signalled, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := context.WithCancel(context.Background())
+	context.AfterFunc(signalled, func() {
+		stop()
+		cancel()
+	})
+	return ctx
+}
+
+// Run is the whole program: it carries out a command, or serves until ctx ends or something fails, and returns the exit code.
+func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	root := Root()
+	root.SetArgs(config.LongFlags(root.Flags(), args))
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	command, err := root.ExecuteContextC(ctx)
+	found, isFinding := errors.AsType[Found](err)
+	switch {
+	case err == nil:
+		return exitOK
+	case isFinding:
+		return int(found)
+	case errors.Is(err, server.ErrAgain):
+		return again
+	}
+	fmt.Fprintf(stderr, "%s: %v\n", command.CommandPath(), err)
+	if command == root && !errors.Is(err, errStopped) {
+		return exitUsage
+	}
+	return exitFailed
+}
+
+// Root is the whole command line: sqsd itself is the server, and its subcommands work with servers that run.
+func Root() *cobra.Command {
+	s := config.New()
+	root := &cobra.Command{
+		Use:   "sqsd",
+		Short: "Serve the Amazon SQS API",
+		Long: `sqsd serves the Amazon SQS API, alone or as a node of a cluster. Its commands work with servers that run.
+
+Each flag is also a variable of the environment (SQSD_DATA_DIR for --data-dir), and a line of the file that --config names.`,
+		Example: `  sqsd
+        one node on 127.0.0.1:9324, data in ./sqsd-data
+  sqsd --id 1 --peers 1=a:9325,2=b:9325,3=c:9325 --peer-certs certs/a --listen a:9324 --access enforce
+        the first of three nodes that start a cluster
+  sqsd --join a:9325 --peer-address d:9325 --peer-certs certs/d --listen d:9324 --access enforce
+        one more`,
+		Version:       version(debug.ReadBuildInfo()),
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		Args:          refuseCommand,
+		RunE:          func(cmd *cobra.Command, _ []string) error { return serve(cmd, s) },
+	}
+	root.SetFlagErrorFunc(explainFlag)
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", ".FlagUsagesWrapped 120"))
+	root.Flags().SetInterspersed(false)
+	root.Flags().AddFlagSet(s.Flags)
+	root.AddCommand(subcommands(server.DefaultAdminListen)...)
+	return root
+}
+
+// errStopped is why a server ended that had started.
+var errStopped = errors.New("stopped")
+
+func serve(cmd *cobra.Command, s *config.Settings) error {
+	err := s.Complete()
+	logger := s.Logger(cmd.ErrOrStderr())
+	s.WarnUnknownVariables(logger, os.Environ())
+	s.WarnOddDirectory(logger)
+	if err != nil {
+		return seeHelp(cmd, err)
+	}
+	if s.Test {
+		return serveTest(cmd, s, logger)
+	}
+	running, err := server.Start(cmd.Context(), s.Config, logger)
+	if errors.Is(err, context.Canceled) { // before it has joined its cluster
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	running.Announce(cmd.OutOrStdout())
+	if err := systemd.Ready(); err != nil {
+		logger.Warn("systemd may take this start for a failed one", "error", err)
+	}
+	if err := running.Serve(cmd.Context()); err != nil && !errors.Is(err, context.Canceled) {
+		return fmt.Errorf("%w: %w", errStopped, err)
+	}
+	return nil
+}
+
+func serveTest(cmd *cobra.Command, s *config.Settings, logger *slog.Logger) error {
+	running, err := server.StartTest(cmd.Context(), s.Config, logger)
+	if err != nil {
+		return err
+	}
+	running.Announce(cmd.OutOrStdout())
+	if err := running.Serve(cmd.Context()); err != nil {
+		return fmt.Errorf("%w: %w", errStopped, err)
+	}
+	return nil
+}

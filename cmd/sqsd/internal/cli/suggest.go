@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"sqsd/cmd/sqsd/internal/config"
+)
+
+// refuseCommand says that there is no such command.
+func refuseCommand(root *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	known := []string{"--version"}
+	for _, c := range root.Commands() {
+		known = append(known, c.Name())
+	}
+	return seeHelp(root, fmt.Errorf("there is no command %q%s; settings are given as --name value", args[0],
+		config.DidYouMean("sqsd ", args[0], known)))
+}
+
+// explainFlag says what is wrong with a flag of any command.
+func explainFlag(cmd *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
+		name := unknown.GetSpecifiedName()
+		err = fmt.Errorf("there is no flag --%s%s", name, config.DidYouMean("--", name, config.Names(cmd.Flags())))
+	}
+	return seeHelp(cmd, err)
+}
+
+func seeHelp(cmd *cobra.Command, err error) error {
+	return fmt.Errorf("%w\nsee %s -h", err, cmd.CommandPath())
+}

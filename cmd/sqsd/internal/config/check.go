@@ -1,0 +1,144 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/wire"
+)
+
+var regionPattern = regexp.MustCompile(`^[a-z0-9-]{1,40}$`)
+
+// check refuses what single flags cannot, and fills in defaults that depend on others.
+func (s *Settings) check() error {
+	if s.DataDir == "" {
+		return errors.New("--data-dir is empty: name a directory")
+	}
+	if s.Access == "" {
+		if s.Access = auth.Off; s.Credentials != "" {
+			s.Access = auth.Enforce
+		}
+	}
+	if err := s.checkListen(); err != nil {
+		return err
+	}
+	// The account and the public URL are checked where they are used.
+	if _, err := wire.NewHandler(nil, s.SQS); err != nil {
+		return err
+	}
+	if !regionPattern.MatchString(s.SQS.Region) {
+		return fmt.Errorf("--region %q: must be small letters, digits and dashes, such as us-east-1", s.SQS.Region)
+	}
+	if err := s.checkPeers(); err != nil {
+		return err
+	}
+	return s.checkTest()
+}
+
+func (s *Settings) checkListen() error {
+	if s.AdminListen != "" {
+		if _, err := splitAddress(s.AdminListen); err != nil {
+			return fmt.Errorf("--admin-listen %q: %w", s.AdminListen, err)
+		}
+	}
+	if (s.TLSCert == "") != (s.TLSKey == "") {
+		return errors.New("--tls-cert and --tls-key belong together: give both, or none for plain HTTP")
+	}
+	host, err := splitAddress(s.Listen)
+	if err != nil {
+		return fmt.Errorf("--listen %q: %w", s.Listen, err)
+	}
+	switch {
+	case s.OpenAccess && s.Signed():
+		return errors.New("--open-access contradicts --credentials and --access: give the first to serve everyone, " +
+			"one of the others to serve only signed requests")
+	case !cluster.IsLoopback(host) && !s.OpenAccess && !s.Signed():
+		return fmt.Errorf("--listen %q is not a loopback address, and nothing checks who calls: add --access enforce or --credentials, "+
+			"or --open-access if everyone who can reach it may use the queues", s.Listen)
+	}
+	return nil
+}
+
+// findSelf tells nodes that start a cluster from those that join it, by their addresses. So all of them may have the same settings.
+func (s *Settings) findSelf() {
+	for id, address := range s.Peers {
+		if s.Node == 0 && value.SameAddress(address, s.Address) {
+			s.Node = id
+		}
+	}
+	switch {
+	case len(s.Peers) == 0 || len(s.Join) == 0:
+	case s.Node != 0:
+		s.Join = nil
+	default:
+		s.Peers = nil
+	}
+}
+
+// checkPeers checks what belongs to a cluster. A node that has a data directory needs nothing of it but its address.
+func (s *Settings) checkPeers() error {
+	s.findSelf()
+	switch self := s.Peers[s.Node]; {
+	case len(s.Peers) > 0 && s.Node == 0:
+		return errors.New("--peers is given without --id: say which of them this node is, by that or by its --peer-address")
+	case len(s.Peers) > 0 && self == "":
+		return fmt.Errorf("--id %d is not in --peers %s", s.Node, s.Peers)
+	case len(s.Join) > 0 && s.Node != 0:
+		return errors.New("--id is given with --join: a node that joins a cluster gets its number there")
+	case s.Address == "":
+		s.Address = self
+	}
+	if s.Address == "" {
+		if len(s.Join) > 0 || s.PeerListen != "" {
+			return errors.New("--peer-address is missing: say where the other nodes reach this one, as host:port")
+		}
+		return nil
+	}
+	if err := cluster.CheckAddress(s.Address); err != nil {
+		return fmt.Errorf("--peer-address %q %w", s.Address, err)
+	}
+	if s.PeerListen == "" {
+		s.PeerListen = s.Address
+	}
+	return s.checkPeerNetwork()
+}
+
+// checkPeerNetwork refuses to talk to other nodes where anybody could listen or take part, unless that is meant.
+func (s *Settings) checkPeerNetwork() error {
+	if s.PeerCerts != "" && s.insecurePeers {
+		return errors.New("--peer-certs and --insecure-peers contradict each other: the first protects the connections between nodes, " +
+			"the second leaves that to the network")
+	}
+	for _, a := range []struct{ setting, address string }{{"--peer-address", s.Address}, {"--peer-listen", s.PeerListen}} {
+		host, err := splitAddress(a.address)
+		if err != nil {
+			return fmt.Errorf("%s %q: %w", a.setting, a.address, err)
+		}
+		if !cluster.IsLoopback(host) && s.PeerCerts == "" && !s.insecurePeers {
+			return fmt.Errorf("%s %q is not a loopback address, and nothing says who is a node: make certificates with sqsd cert and name "+
+				"them by --peer-certs, or add --insecure-peers if only nodes can reach the network between them", a.setting, a.address)
+		}
+	}
+	return nil
+}
+
+// splitAddress checks an address to listen at and returns its host.
+func splitAddress(address string) (host string, err error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return "", errors.New("must be host:port, such as 127.0.0.1:9324")
+	}
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return "", fmt.Errorf("port %q must be a number from 0 to 65535", port)
+	} else if strings.ContainsAny(host, " /") {
+		return "", fmt.Errorf("host %q of port %d is not a host name", host, n)
+	}
+	return host, nil
+}

@@ -1,0 +1,158 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/config/value"
+)
+
+// setting is a setting as a flag has it. Its text becomes a value in Set and nowhere else, whether the text comes from the command line,
+// the environment or the configuration file. What parse gets is [value.Clean], unless it is a path.
+type setting struct {
+	text     string
+	parse    func(text string) error
+	isSwitch bool
+	isPath   bool
+}
+
+// Set is part of [pflag.Value], as are the other methods.
+func (v *setting) Set(text string) (err error) {
+	if v.isPath {
+		text, err = value.Path(text)
+	} else {
+		text, err = value.Clean(text)
+	}
+	if err == nil {
+		err = v.parse(text)
+	}
+	if err == nil {
+		v.text = text
+	}
+	return err
+}
+
+func (v *setting) String() string { return v.text }
+
+// Type shows in the help, unless the flag's text names the value.
+func (v *setting) Type() string {
+	if v.isSwitch {
+		return "bool"
+	}
+	return "value"
+}
+
+// add declares a setting. Without a default its value stays as it is.
+func (s *Settings) add(name string, parse func(text string) error, byDefault, usage string) {
+	s.declare(name, &setting{parse: parse}, byDefault, usage)
+}
+
+// addPath declares the setting of a file or directory.
+func (s *Settings) addPath(name string, target *string, byDefault, usage string) {
+	s.declare(name, &setting{parse: anyText(target), isPath: true}, byDefault, usage)
+}
+
+func (s *Settings) declare(name string, v *setting, byDefault, usage string) {
+	if byDefault != "" {
+		if err := v.Set(byDefault); err != nil {
+			panic(fmt.Sprintf("the default of --%s: %v", name, err))
+		}
+	}
+	s.Flags.Var(v, name, usage)
+}
+
+// addSwitch declares a setting that is on if it is given without a value.
+func (s *Settings) addSwitch(name string, target *bool, usage string) {
+	f := s.Flags.VarPF(&setting{text: "false", isSwitch: true, parse: func(text string) (err error) {
+		if *target, err = strconv.ParseBool(text); err != nil {
+			return errors.New("must be true or false")
+		}
+		return nil
+	}}, name, "", usage)
+	f.NoOptDefVal = "true"
+}
+
+func anyText(target *string) func(string) error {
+	return func(text string) error {
+		*target = text
+		return nil
+	}
+}
+
+// parsed is a value that a function reads.
+func parsed[T any](target *T, parse func(string) (T, error)) func(string) error {
+	return func(text string) (err error) {
+		*target, err = parse(text)
+		return err
+	}
+}
+
+// count is a whole number from 1 to most.
+func count[N ~int | ~uint8](target *N, most N) func(string) error {
+	return func(text string) error {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 1 || n > int(most) {
+			return fmt.Errorf("must be a whole number from 1 to %d", most)
+		}
+		*target = N(n)
+		return nil
+	}
+}
+
+func oneOf[S ~string](target *S, choices ...S) func(string) error {
+	return func(text string) error {
+		if *target = S(text); slices.Contains(choices, *target) {
+			return nil
+		}
+		var names []string
+		for _, c := range choices {
+			names = append(names, string(c))
+		}
+		last := len(names) - 1
+		return fmt.Errorf("must be %s or %s", strings.Join(names[:last], ", "), names[last])
+	}
+}
+
+const maxWindow = 24 * time.Hour
+
+// window is how long something stays refused.
+func window(target *time.Duration) func(string) error {
+	return func(text string) error {
+		d, err := value.Duration(text)
+		if err != nil || d < 0 || d > maxWindow || d%time.Millisecond != 0 {
+			return fmt.Errorf("must be a duration from 0s to %v in whole milliseconds, such as 60s", maxWindow)
+		}
+		*target = d
+		return nil
+	}
+}
+
+// rate is a number of bytes a second. With fewer, a large message would keep others waiting for long.
+func rate(target *int) func(string) error {
+	return func(text string) error {
+		n, err := value.Size(text)
+		if err != nil {
+			return err
+		}
+		if n < 1<<20 || n > 1<<40 {
+			return errors.New("must be from 1MiB to 1024GiB")
+		}
+		*target = int(n)
+		return nil
+	}
+}
+
+// zone takes a name that stands in tables.
+func zone(target *string) func(string) error {
+	return func(text string) error {
+		if len(text) > 64 || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
+			return errors.New("must be at most 64 letters, digits or signs, without spaces")
+		}
+		*target = text
+		return nil
+	}
+}

@@ -1,0 +1,161 @@
+package config
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/pflag"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/config/value"
+)
+
+// Complete takes the settings that no flag gives from the environment, or else from the configuration file, and checks all.
+func (s *Settings) Complete() error {
+	if err := s.readEnvironment(); err != nil {
+		return err
+	}
+	if s.configFile != "" {
+		if err := s.readFile(s.configFile); err != nil {
+			return err
+		}
+	}
+	err := s.check()
+	if err != nil {
+		setting, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "--"), " ")
+		if place := s.places[setting]; place != "" {
+			err = fmt.Errorf("%s: %w", place, err)
+		}
+	}
+	return err
+}
+
+const variablePrefix = "SQSD_"
+
+// AdminVariable is the environment variable for the --admin flag of the commands. It is not a server setting.
+const AdminVariable = variablePrefix + "ADMIN"
+
+// variable is what a setting is called in the environment.
+func variable(setting string) string {
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
+}
+
+func (s *Settings) readEnvironment() error {
+	given := s.given()
+	for _, name := range Names(s.Flags) {
+		text := os.Getenv(variable(name))
+		if value.Unquote(text) == "" || given[name] {
+			continue
+		}
+		if err := s.Flags.Set(name, text); err != nil {
+			return fmt.Errorf("%s: %w", variable(name), err)
+		}
+		s.places[name] = variable(name)
+	}
+	return nil
+}
+
+// maxConfig bounds a configuration file.
+const maxConfig = 1 << 20
+
+func (s *Settings) readFile(name string) error {
+	content, err := text.ReadCommented(name, maxConfig)
+	if err != nil {
+		return fmt.Errorf("--config: %w", err)
+	}
+	given, lines := s.given(), map[string]int{}
+	for number, line := range text.Lines(content) {
+		setting, value := parseLine(line)
+		if setting == "" || given[setting] {
+			continue
+		}
+		if err := s.setLine(setting, value, lines[setting]); err != nil {
+			return fmt.Errorf("%s:%d: %w", name, number, err)
+		}
+		lines[setting], s.places[setting] = number, fmt.Sprintf("%s:%d", name, number)
+	}
+	return nil
+}
+
+// setLine sets what a line of a configuration file gives. The setting may stand in an earlier line as well.
+func (s *Settings) setLine(name, text string, earlier int) error {
+	f := s.Flags.Lookup(name)
+	switch {
+	case f == nil:
+		return fmt.Errorf("%q is no setting%s: a line is the name of one, a space and its value", name, DidYouMean("", name, Names(s.Flags)))
+	case earlier > 0:
+		return fmt.Errorf("%s stands in line %d already: take one of them away", name, earlier)
+	case value.Unquote(text) != "":
+		return s.Flags.Set(name, text)
+	case f.NoOptDefVal == "":
+		return fmt.Errorf("%s has no value: a line is the name of a setting, a space and its value", name)
+	}
+	return s.Flags.Set(name, f.NoOptDefVal)
+}
+
+// parseLine reads a line of a configuration file. Behind a space, # begins a comment, but not within quotes.
+func parseLine(line string) (name, value string) {
+	if strings.HasPrefix(line, "#") {
+		return "", ""
+	}
+	end := strings.IndexFunc(line, unicode.IsSpace)
+	if end < 0 {
+		return line, ""
+	}
+	if m := quotedValue.FindStringSubmatch(line[end:]); m != nil {
+		return line[:end], m[1]
+	}
+	return line[:end], strings.TrimSpace(comment.ReplaceAllString(line[end:], ""))
+}
+
+var (
+	quotedValue = regexp.MustCompile(`^\s+("[^"]*"|'[^']*')\s*(?:\s#.*)?$`)
+	comment     = regexp.MustCompile(`\s#.*$`)
+)
+
+// given are the settings that have been given so far.
+func (s *Settings) given() map[string]bool {
+	names := map[string]bool{}
+	s.Flags.VisitAll(func(f *pflag.Flag) { names[f.Name] = f.Changed })
+	return names
+}
+
+// Names returns the names of all flags in a set.
+func Names(flags *pflag.FlagSet) (all []string) {
+	flags.VisitAll(func(f *pflag.Flag) { all = append(all, f.Name) })
+	return all
+}
+
+// WarnOddDirectory logs that the name of the data directory has what a shell or a quote should have taken away. It is taken as it stands,
+// because it is there.
+func (s *Settings) WarnOddDirectory(logger *slog.Logger) {
+	if _, err := value.Clean(s.DataDir); err != nil || value.Unquote(s.DataDir) != s.DataDir {
+		logger.Warn("the data directory has the odd name that --data-dir gives it, and is used because it is there: stop the server, give it "+
+			"another name and say that", "dir", fmt.Sprintf("%q", s.DataDir))
+	}
+}
+
+// serviceVariable matches what Kubernetes and Docker tell a process of a service that is called sqsd or sqsd-….
+var serviceVariable = regexp.MustCompile(`^SQSD_([^=]*_)?(SERVICE_HOST|SERVICE_PORT|PORT_\d+_|PORT=[a-z]+://)`)
+
+// WarnUnknownVariables logs variables of the environment that look like settings and are none.
+func (s *Settings) WarnUnknownVariables(logger *slog.Logger, environment []string) {
+	var known []string
+	for _, name := range Names(s.Flags) {
+		known = append(known, variable(name))
+	}
+	for _, entry := range environment {
+		name, _, _ := strings.Cut(entry, "=")
+		ours := strings.HasPrefix(strings.ToUpper(name), variablePrefix)
+		if !ours || slices.Contains(known, name) || name == AdminVariable || serviceVariable.MatchString(entry) {
+			continue
+		}
+		logger.Warn("a variable of the environment is ignored: sqsd has no such setting"+
+			DidYouMean("", name, known), "variable", name)
+	}
+}
