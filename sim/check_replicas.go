@@ -113,8 +113,8 @@ const inspections = 6
 // inspect compares replicas with their stores and with each other now and then. At the end nearly nothing is left that could
 // differ.
 func (w *World) inspect() {
-	wait := w.random.inspections.spread(w.plan.chaos / inspections)
-	if w.now+wait >= w.plan.chaos {
+	wait := w.random.inspections.spread(w.plan.Chaos / inspections)
+	if w.now+wait >= w.plan.Chaos {
 		return
 	}
 	w.after(wait, func() {

@@ -27,9 +27,9 @@ func (p *Plan) drawSolo(r random) {
 		h.from, h.until = max(p.idle.from, p.idle.until-retention/2), p.idle.until
 		p.cluster.limits.MaxInFlight = oneOf(r, 3, 20) // the client reaches this limit
 	case r.chance(30):
-		h.from = r.duration(p.chaos/3, p.chaos*2/3)
+		h.from = r.duration(p.Chaos/3, p.Chaos*2/3)
 		h.until = h.from + length
-		p.chaos += length
+		p.Chaos += length
 	default:
 		return
 	}

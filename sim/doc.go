@@ -44,10 +44,8 @@
 //	plan_script_text.go   calls as text, and back
 //	plan_request_text.go  requests as text, and back
 //	plan_value.go         single values as text, and back
-//	plan_shrink.go        looks for a smaller plan that fails in the same way: fewer calls and faults
-//	plan_shrink_focus.go  the same: only what is near the failure
-//	plan_shrink_config.go the same: simpler settings
-//	plan_shrink_steps.go  the same: simpler requests, rounder times
+//	plan_simpler.go       simpler settings, for package shrink
+//	plan_simpler_step.go  simpler requests, for package shrink
 //
 // Nodes:
 //

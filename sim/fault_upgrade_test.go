@@ -14,7 +14,7 @@ import (
 func upgrades(t *testing.T, old []node.NodeID, faults ...string) Plan {
 	t.Helper()
 	p := quietPlan(4, 3)
-	p.calm, p.cluster.old, p.chaos, p.quiet, p.idle = false, old, 12*time.Second, 0, idlePlan{}
+	p.calm, p.cluster.old, p.Chaos, p.quiet, p.idle = false, old, 12*time.Second, 0, idlePlan{}
 	p.Script = &Script{}
 	for _, line := range faults {
 		if err := p.Script.parseLine(line); err != nil {

@@ -37,14 +37,14 @@ func (c *clusterPlan) first() int { return c.shards - c.later }
 
 func (s *splits) start() {
 	if s.shards < s.world.plan.cluster.shards {
-		s.after(s.random.spread(s.world.plan.chaos/4), s.next)
+		s.after(s.random.spread(s.world.plan.Chaos/4), s.next)
 	}
 }
 
 // after lets the operator pause, but not beyond the time of faults: then the run waits for the shards.
 func (s *splits) after(pause time.Duration, step func()) {
 	w := s.world
-	w.after(min(pause, max(0, w.plan.chaos-w.now)), step)
+	w.after(min(pause, max(0, w.plan.Chaos-w.now)), step)
 }
 
 // next adds a shard, and later the one after it. The queues of the one before may still be on their way.
@@ -72,7 +72,7 @@ func (s *splits) awaitHandover() {
 		return
 	}
 	s.letGo = letGo
-	s.after(w.plan.chaos/3, letGo)
+	s.after(w.plan.Chaos/3, letGo)
 }
 
 // seeHandover is called when a shard is about to send messages to another one.
@@ -138,7 +138,7 @@ func (s *splits) finish() {
 		}
 		return true
 	}
-	if !w.until(w.now+w.plan.chaos+4*recovery, isOver) {
+	if !w.until(w.now+w.plan.Chaos+4*recovery, isOver) {
 		w.violate(model.Live, "", "queues have not come to their new shards long after everything healed")
 	}
 }

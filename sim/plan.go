@@ -28,7 +28,7 @@ type Plan struct {
 	faults   faultPlan
 	calm     bool          // nothing goes wrong between nodes: promptness is judged throughout
 	batching time.Duration // how long a node collects events at most before it advances
-	chaos    time.Duration // how long clients work while things go wrong
+	Chaos    time.Duration // how long clients work while things go wrong
 	settle   time.Duration // how long they go on after everything has healed
 	core     []node.NodeID // the majority whose faults end first; empty if all end together
 	quiet    time.Duration // how long nothing happens then, so that messages expire
@@ -207,7 +207,7 @@ func (p *Plan) patience(req wire.Request) time.Duration {
 // String says in one line what kind of run the seed makes.
 func (p *Plan) String() string {
 	run := fmt.Sprintf("seed %d %s: %d nodes, %d shards, %d clients, queues %v, chaos %v", p.Seed, p.Profile, p.cluster.nodes,
-		p.cluster.shards, p.work.clients, p.work.queues, p.chaos)
+		p.cluster.shards, p.work.clients, p.work.queues, p.Chaos)
 	if p.cluster.spares > 0 {
 		run += fmt.Sprintf(", %d spare nodes", p.cluster.spares)
 	}

@@ -35,17 +35,17 @@ func NewPlan(seed uint64, profile Profile) Plan {
 		p.work.drawReaders(newRandom(seed, "watchers"))
 	}
 	p.batching = oneOf(r, 0, 20*time.Microsecond, 500*time.Microsecond)
-	p.chaos = r.duration(15*time.Second, 35*time.Second)
+	p.Chaos = r.duration(15*time.Second, 35*time.Second)
 	p.settle = 2 * time.Second
 	if r.chance(15) {
 		p.quiet = retention + 2*time.Second
 	}
 	if r.chance(15) || profile == Moves && r.chance(15) {
-		p.idle.from = r.duration(p.chaos/3, p.chaos*2/3)
+		p.idle.from = r.duration(p.Chaos/3, p.Chaos*2/3)
 		p.idle.until = p.idle.from + oneOf(r, retention+r.duration(-4*time.Second, 2*time.Second),
 			dedup+r.duration(-600*time.Millisecond, 400*time.Millisecond))
 		p.drawExpiry(seed)
-		p.chaos += p.idle.until - p.idle.from
+		p.Chaos += p.idle.until - p.idle.from
 		p.clock.drift = min(p.clock.drift, 100) // healthy clocks must stay within their bound
 	}
 	p.core = drawCore(newRandom(seed, "core"), p.cluster.nodes)
@@ -56,9 +56,9 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	}
 	switch profile {
 	case Lite:
-		p.chaos, p.quiet, p.idle = r.duration(5*time.Second, 10*time.Second), 0, idlePlan{}
+		p.Chaos, p.quiet, p.idle = r.duration(5*time.Second, 10*time.Second), 0, idlePlan{}
 	case Deep:
-		p.chaos = p.chaos*3 - 2*(p.idle.until-p.idle.from)
+		p.Chaos = p.Chaos*3 - 2*(p.idle.until-p.idle.from)
 	}
 	if profile != Lite {
 		p.drawRecreate(newRandom(seed, "swap"))
@@ -67,7 +67,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 			p.keys = oneOf(newRandom(seed, "keys"), 0, 100*time.Millisecond, 2*time.Second)
 		}
 	}
-	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.chaos)) // healthy clocks must stay within their bound
+	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos)) // healthy clocks must stay within their bound
 	if r.chance(20) && profile != Ruin && profile != Places {
 		p.makeCalm(r)
 	}

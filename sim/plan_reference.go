@@ -29,6 +29,26 @@ func parseReference(text string) (step int, ok bool) {
 	return step, true
 }
 
+// References returns the numbers of the steps whose responses supply the handles in this step's request.
+func (s *Step) References() (steps []int) {
+	s.KeepReferences(func(step int) bool {
+		steps = append(steps, step)
+		return true
+	})
+	return steps
+}
+
+// KeepReferences returns a copy of the step without the batch entries that refer to a step which keep rejects. It reports false if
+// nothing is left of the request.
+func (s *Step) KeepReferences(keep func(step int) bool) (kept Step, ok bool) {
+	kept = *s
+	kept.Request, ok = mapHandles(s.Request, func(text string) (string, bool) {
+		step, refers := parseReference(text)
+		return text, !refers || keep(step)
+	})
+	return kept, ok
+}
+
 // mapHandles replaces the handles in a copy of a request. It leaves out entries of a batch for which there is none, and returns
 // false if nothing is left.
 func mapHandles(req wire.Request, of func(text string) (handle string, ok bool)) (wire.Request, bool) {

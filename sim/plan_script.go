@@ -13,6 +13,9 @@ type Script struct {
 	Faults []FaultEvent // in the order of time
 }
 
+// Size is the number of steps and faults in a plan's script.
+func (p *Plan) Size() (steps, faults int) { return len(p.Script.Steps), len(p.Script.Faults) }
+
 // Step is one operation of a client.
 type Step struct {
 	// At is when it begins, unless the client is still busy then.
@@ -67,3 +70,6 @@ type FaultEvent struct {
 	Shard   node.ShardID // that a strange frame is for
 	Frame   []byte       // its content
 }
+
+// Name returns the keyword of the fault's kind in a plan file.
+func (e *FaultEvent) Name() string { return e.Kind.word() }

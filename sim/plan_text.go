@@ -31,7 +31,7 @@ func (p *Plan) settings() []setting {
 		number("clients", &p.work.clients, 1, 10_000),
 		list("queues", &p.work.queues, strings.Clone, parseQueue), // that are drained at the end
 		boolean("calm", &p.calm),
-		duration("chaos", &p.chaos, 0, longest),
+		duration("chaos", &p.Chaos, 0, longest),
 		duration("settle", &p.settle, 0, longest),
 		duration("quiet", &p.quiet, 0, longest),
 		duration("tick", &c.tick, time.Millisecond, 10*time.Second),

@@ -52,7 +52,7 @@ func TestATextHoldsAllOfAPlan(t *testing.T) {
 		}
 		for _, part := range [][2]any{
 			{drawn.cluster, read.cluster}, {drawn.link, read.link}, {drawn.disk, read.disk}, {drawn.clock, read.clock},
-			{drawn.chaos, read.chaos}, {drawn.settle, read.settle}, {drawn.quiet, read.quiet}, {drawn.calm, read.calm},
+			{drawn.Chaos, read.Chaos}, {drawn.settle, read.settle}, {drawn.quiet, read.quiet}, {drawn.calm, read.calm},
 			{drawn.batching, read.batching}, {drawn.work.hop, read.work.hop}, {drawn.promptness(), read.promptness()},
 		} {
 			if !reflect.DeepEqual(part[0], part[1]) {

@@ -153,7 +153,7 @@ func (w *World) run() *model.Violation {
 		w.makeBackups()
 		w.keys.start()
 		w.splits.start()
-		w.until(w.plan.chaos, w.shouldEndEarly)
+		w.until(w.plan.Chaos, w.shouldEndEarly)
 		w.healAndCheck()
 	})
 }

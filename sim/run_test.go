@@ -36,7 +36,7 @@ func TestALostWriteIsSeen(t *testing.T) {
 	plan := NewPlan(4, Lite)
 	w := newWorld(plan, Options{})
 	// Half way every node forgets its log: what was acknowledged before is gone.
-	w.after(plan.chaos/2, func() {
+	w.after(plan.Chaos/2, func() {
 		for _, p := range w.processes {
 			p.crash("test")
 			p.log.visible, p.log.durable, p.log.pending, p.log.lastVisible = memdisk.New(), memdisk.New(), nil, p.log.lastWrite

@@ -53,7 +53,7 @@ func main() {
 	case "plan":
 		ok, err = true, printPlan(args, os.Stdout)
 	case "shrink":
-		ok, err = true, shrink(args)
+		ok, err = true, shrinkRun(args)
 	case "explain":
 		ok, err = explainRun(args)
 	case "mutants":

@@ -15,7 +15,7 @@ func TestACommandRefusesWhatWouldMakeAnotherRun(t *testing.T) {
 	commands := map[string]func(args []string) error{
 		"replay":  func(args []string) error { _, err := replay(args); return err },
 		"plan":    func(args []string) error { return printPlan(args, io.Discard) },
-		"shrink":  shrink,
+		"shrink":  shrinkRun,
 		"explain": func(args []string) error { _, err := explainRun(args); return err },
 	}
 	for name, command := range commands {

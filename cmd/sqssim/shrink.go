@@ -15,6 +15,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/sim"
+	"sqsd/sim/shrink"
 )
 
 // shrinking looks for a small plan whose run fails as a given one does.
@@ -24,7 +25,7 @@ type shrinking struct {
 	slots    []slot
 	stop     context.Context // ends the search
 	best     result
-	failing  sim.Failing // the same
+	failing  shrink.Failing // the same
 	attempts int
 	progress func(s *shrinking) // called when a smaller plan has been found; may be nil
 }
@@ -32,8 +33,8 @@ type shrinking struct {
 // candidateLimit is the wall time that a candidate may take: shrunk plans run in milliseconds.
 const candidateLimit = 30 * time.Second
 
-// shrink makes a failing run smaller and writes the plan.
-func shrink(args []string) error {
+// shrinkRun makes a failing run smaller and writes the plan.
+func shrinkRun(args []string) error {
 	var from source
 	flags := flag.NewFlagSet("shrink", flag.ExitOnError)
 	from.flagsFor(flags)
@@ -98,7 +99,7 @@ func shrinkJob(ctx context.Context, program string, j job, workers int, budget t
 		return nil, err
 	}
 	s.job.Limit = candidateLimit
-	sim.Shrink(s.failing, s.attempt)
+	shrink.Minimize(s.failing, s.attempt)
 	return s, nil
 }
 
@@ -113,9 +114,9 @@ func (s *shrinking) accept(r result) (err error) {
 	return err
 }
 
-// attempt implements sim.Attempt. It runs candidates in order, one in each slot, until one fails as it should and all before it
+// attempt implements shrink.Attempt. It runs candidates in order, one in each slot, until one fails as it should and all before it
 // are done.
-func (s *shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int, sim.Failing) {
+func (s *shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int, shrink.Failing) {
 	var mutex sync.Mutex
 	var all sync.WaitGroup
 	next, first := 0, candidates
@@ -146,7 +147,7 @@ func (s *shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 	}
 	all.Wait()
 	if first == candidates {
-		return -1, sim.Failing{}
+		return -1, shrink.Failing{}
 	}
 	if err := s.accept(found); err != nil {
 		panic(fmt.Sprintf("unreachable: the plan of a run cannot be read: %v", err))

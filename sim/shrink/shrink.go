@@ -1,4 +1,11 @@
-package sim
+// Package shrink minimizes a failing plan: it searches for a smaller plan whose run violates the same guarantee.
+//
+// [Minimize] first keeps only the steps near the operations that expose the failure. It then removes steps and faults, by kind and in
+// ever smaller chunks (delta debugging), resets settings to simple values, and simplifies the remaining requests. Any removal shifts
+// the random numbers drawn after it, so a candidate that passes is retried with other variations of the environment.
+//
+// The package only generates candidates. The caller's [Attempt] runs them, which lets sqssim use several worker processes.
+package shrink
 
 import (
 	"cmp"
@@ -6,27 +13,24 @@ import (
 	"slices"
 	"strconv"
 	"time"
-)
 
-// Shrinking looks for a smaller plan whose run breaks the same promise. First it keeps only what is near the operations that show
-// the failure. Then it leaves out steps and faults, by kind and in ever smaller chunks (delta debugging), gives the settings
-// simple values, and simplifies the steps that are left. Whatever is left out changes what is drawn after it, so a plan that does
-// not fail is tried again with other variations of the environment.
+	"sqsd/sim"
+)
 
 // Failing is a plan whose run breaks a promise.
 type Failing struct {
 	// Plan is that in the run's report.
-	Plan Plan
+	Plan sim.Plan
 	// Operations are those that show it, where known.
 	Operations []int
 }
 
 // Attempt runs candidates until it has found the first one that fails as it should. It returns the index of that one, or -1. The
 // result must not depend on how many runs it makes at a time.
-type Attempt func(candidates int, candidate func(i int) Plan) (first int, failing Failing)
+type Attempt func(candidates int, candidate func(i int) sim.Plan) (first int, failing Failing)
 
-// Shrink returns the smallest plan that it finds. The given one must fail.
-func Shrink(failing Failing, attempt Attempt) Plan {
+// Minimize returns the smallest plan that it finds. The given one must fail.
+func Minimize(failing Failing, attempt Attempt) sim.Plan {
 	s := &shrinker{best: failing.Plan, shown: failing.Operations, attempt: attempt}
 	s.focus()
 	s.cutEnd()
@@ -50,19 +54,16 @@ const (
 	maxPaired = 30 // items of which any two are tried to be left out together
 )
 
-// Size is the number of steps and faults in a plan's script.
-func (p *Plan) Size() (steps, faults int) { return len(p.Script.Steps), len(p.Script.Faults) }
-
 type shrinker struct {
-	best    Plan
+	best    sim.Plan
 	shown   []int // operations that show how it fails
 	attempt Attempt
 }
 
 // try replaces the best plan by the first candidate that fails in one of some variations. It returns the index of the candidate,
 // or -1.
-func (s *shrinker) try(variations, candidates int, candidate func(i int) Plan) int {
-	i, failing := s.attempt(candidates*variations, func(i int) Plan {
+func (s *shrinker) try(variations, candidates int, candidate func(i int) sim.Plan) int {
+	i, failing := s.attempt(candidates*variations, func(i int) sim.Plan {
 		p := candidate(i / variations)
 		p.Variation += uint64(i % variations)
 		return p
@@ -90,8 +91,8 @@ func (s *shrinker) variations() int {
 
 // item is a step or a fault.
 type item struct {
-	step  *Step
-	fault *FaultEvent
+	step  *sim.Step
+	fault *sim.FaultEvent
 }
 
 func (i item) at() time.Duration {
@@ -102,7 +103,7 @@ func (i item) at() time.Duration {
 }
 
 // items are the steps and faults of a plan in order of time.
-func (p *Plan) items() []item {
+func itemsOf(p *sim.Plan) []item {
 	var list []item
 	for i := range p.Script.Faults {
 		list = append(list, item{fault: &p.Script.Faults[i]})
@@ -115,23 +116,17 @@ func (p *Plan) items() []item {
 }
 
 // keeping is the plan with only some of its items. Steps that refer to a missing one are left out, too.
-func (p *Plan) keeping(keep func(i int, it item) bool) Plan {
+func keeping(p *sim.Plan, keep func(i int, it item) bool) sim.Plan {
 	kept := *p
-	kept.Script = &Script{}
+	kept.Script = &sim.Script{}
 	earlier := map[int]bool{}
-	for i, it := range p.items() {
+	for i, it := range itemsOf(p) {
 		switch {
 		case !keep(i, it):
 		case it.fault != nil:
 			kept.Script.Faults = append(kept.Script.Faults, *it.fault)
 		default:
-			step := *it.step
-			var ok bool
-			step.Request, ok = mapHandles(step.Request, func(text string) (string, bool) {
-				n, refers := parseReference(text)
-				return text, !refers || earlier[n]
-			})
-			if ok {
+			if step, ok := it.step.KeepReferences(func(n int) bool { return earlier[n] }); ok {
 				earlier[step.Number] = true
 				kept.Script.Steps = append(kept.Script.Steps, step)
 			}
@@ -150,7 +145,7 @@ var kinds = []func(it item) string{
 	},
 	func(it item) string {
 		if it.fault != nil {
-			return it.fault.Kind.word()
+			return it.fault.Name()
 		}
 		return ""
 	},
@@ -177,7 +172,7 @@ var kinds = []func(it item) string{
 func (s *shrinker) removeKinds() {
 	for _, kind := range kinds {
 		count := map[string]int{}
-		for _, it := range s.best.items() {
+		for _, it := range itemsOf(&s.best) {
 			count[kind(it)]++
 		}
 		delete(count, "")
@@ -185,8 +180,8 @@ func (s *shrinker) removeKinds() {
 		// The largest first.
 		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(count[b], count[a]) })
 		for len(names) > 0 {
-			i := s.try(s.variations(), len(names), func(i int) Plan {
-				return s.best.keeping(func(_ int, it item) bool { return kind(it) != names[i] })
+			i := s.try(s.variations(), len(names), func(i int) sim.Plan {
+				return keeping(&s.best, func(_ int, it item) bool { return kind(it) != names[i] })
 			})
 			if i < 0 {
 				break
@@ -198,7 +193,7 @@ func (s *shrinker) removeKinds() {
 
 // removeChunks leaves out neighbouring items, from large chunks to single items.
 func (s *shrinker) removeChunks() {
-	for size := len(s.best.items()) / 2; size > 0; {
+	for size := len(itemsOf(&s.best)) / 2; size > 0; {
 		removed := s.removeChunksOf(size)
 		if removed && size == 1 {
 			continue
@@ -209,16 +204,16 @@ func (s *shrinker) removeChunks() {
 
 // removeChunksOf goes through the chunks of a size from the end to the beginning.
 func (s *shrinker) removeChunksOf(size int) (removed bool) {
-	for end := len(s.best.items()); end > 0; {
-		i := s.try(s.variations(), (end+size-1)/size, func(i int) Plan {
+	for end := len(itemsOf(&s.best)); end > 0; {
+		i := s.try(s.variations(), (end+size-1)/size, func(i int) sim.Plan {
 			to := end - i*size
-			return s.best.keeping(func(i int, _ item) bool { return i < to-size || i >= to })
+			return keeping(&s.best, func(i int, _ item) bool { return i < to-size || i >= to })
 		})
 		if i < 0 {
 			return removed
 		}
 		removed = true
-		end = min(end-(i+1)*size, len(s.best.items()))
+		end = min(end-(i+1)*size, len(itemsOf(&s.best)))
 	}
 	return removed
 }
@@ -226,7 +221,7 @@ func (s *shrinker) removeChunksOf(size int) (removed bool) {
 // removePairs leaves out two items that can only go together.
 func (s *shrinker) removePairs() {
 	for {
-		n := len(s.best.items())
+		n := len(itemsOf(&s.best))
 		if n > maxPaired {
 			return
 		}
@@ -236,8 +231,8 @@ func (s *shrinker) removePairs() {
 				pairs = append(pairs, [2]int{a, b})
 			}
 		}
-		i := s.try(min(4, s.variations()), len(pairs), func(i int) Plan {
-			return s.best.keeping(func(at int, _ item) bool { return at != pairs[i][0] && at != pairs[i][1] })
+		i := s.try(min(4, s.variations()), len(pairs), func(i int) sim.Plan {
+			return keeping(&s.best, func(at int, _ item) bool { return at != pairs[i][0] && at != pairs[i][1] })
 		})
 		if i < 0 {
 			return

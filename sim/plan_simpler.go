@@ -7,15 +7,15 @@ import (
 	"sqsd/node"
 )
 
-// simplerSettings are changes after which there is less to think about, or rare things happen sooner. Seeds could draw all of
+// Simplifications are changes after which there is less to think about, or rare things happen sooner. Seeds could draw all of
 // them.
-var simplerSettings = []func(p *Plan){
+var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.quiet = 0 },
 	func(p *Plan) { p.core = nil },
-	func(p *Plan) { p.endSoon(0) },
-	func(p *Plan) { p.endSoon(100 * time.Millisecond) },
-	func(p *Plan) { p.endSoon(time.Second) },
-	func(p *Plan) { p.endSoon(3 * time.Second) },
+	func(p *Plan) { p.EndSoon(0) },
+	func(p *Plan) { p.EndSoon(100 * time.Millisecond) },
+	func(p *Plan) { p.EndSoon(time.Second) },
+	func(p *Plan) { p.EndSoon(3 * time.Second) },
 	func(p *Plan) { p.oneShard() },
 	func(p *Plan) { p.cluster.places = placesPlan{} },
 	func(p *Plan) { p.noSpares() },
@@ -55,24 +55,16 @@ var simplerSettings = []func(p *Plan){
 	func(p *Plan) { p.cluster.limits.DueBatch = 4096 },
 }
 
-// configure makes those of simplerSettings after which the plan still fails.
-func (s *shrinker) configure() {
-	for from := 0; ; {
-		var changed []Plan
-		var which []int
-		for i, change := range simplerSettings[from:] {
-			p := s.best.keeping(func(int, item) bool { return true })
-			change(&p)
-			if p.Text("") != s.best.Text("") {
-				changed, which = append(changed, p), append(which, from+i)
-			}
-		}
-		i := s.try(min(4, s.variations()), len(changed), func(i int) Plan { return changed[i] })
-		if i < 0 {
-			return
-		}
-		from = which[i] + 1
+// EndSoon ends the chaos phase at most d after the last step or fault.
+func (p *Plan) EndSoon(d time.Duration) {
+	var last time.Duration
+	for i := range p.Script.Steps {
+		last = max(last, p.Script.Steps[i].At)
 	}
+	for i := range p.Script.Faults {
+		last = max(last, p.Script.Faults[i].At)
+	}
+	p.Chaos = min(p.Chaos, last+d)
 }
 
 func (p *Plan) oneShard() {
