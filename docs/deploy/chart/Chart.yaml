@@ -2,6 +2,6 @@ apiVersion: v2
 name: sqsd
 description: A message queue that speaks the Amazon SQS API
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.3.0-dev
+appVersion: 0.3.0-dev
 kubeVersion: ">=1.31.0-0"

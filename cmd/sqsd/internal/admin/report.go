@@ -12,15 +12,13 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"sqsd/cmd/internal/system"
+	"sqsd/cmd/internal/version"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
 	"sqsd/node/queue"
 )
-
-// Release is the newest version in CHANGELOG.md. It stands here, because a build knows no tag in a clone, and no commit in an archive.
-const Release = "0.1.0"
 
 // Report is what a node says of itself. Nodes tell it each other, so members may be added and none may change.
 type Report struct {
@@ -57,7 +55,7 @@ type Report struct {
 // report is that of this node.
 func (o *Operator) report(all []node.Status) Report {
 	r := Report{
-		Version: Release, Format: o.node.Format, Started: o.started, Connections: o.node.MaxConnections,
+		Version: version.Current().Version(), Format: o.node.Format, Started: o.started, Connections: o.node.MaxConnections,
 		DataSize: o.node.DataSize(), DiskFree: o.node.Space.Free(), DiskReserve: o.node.Space.Reserve(), DiskShort: o.node.Space.Left() != node.Ample,
 		ClockAhead: skewOf(all).Seconds(), SlowSync: quantile(o.syncs, 0.99),
 		CertificateExpires: certs.Expires(o.node.Certificates...),

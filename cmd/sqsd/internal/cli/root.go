@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -102,7 +101,7 @@ Each flag is also a variable of the environment (SQSD_DATA_DIR for --data-dir), 
         the first of three nodes that start a cluster
   sqsd --join a:9325 --peer-address d:9325 --peer-certs certs/d --listen d:9324 --access enforce
         one more`,
-		Version:       version(debug.ReadBuildInfo()),
+		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          refuseCommand,
