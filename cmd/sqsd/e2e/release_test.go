@@ -17,28 +17,30 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// release is a version that users have. Each can be upgraded to this one: see the tests whose names begin with TestAfterAnUpgrade.
+// release is a version that users run. The tests whose names contain "Upgrade" check that each one can be upgraded to this version.
 type release struct {
 	version, commit string
-	// changed is what is different now on purpose, in the words in which a test misses it.
+	// changed lists the deliberate differences to this version, as wantKept reports them.
 	changed []string
 
 	once   sync.Once
 	err    error
-	source string // a directory, as all of the repository was
-	dir    string // with the program, until removeReleases
+	source string // a directory with the release's source tree
+	dir    string // a directory with its binaries, until removeReleases
 }
 
-// releases are all of them. A new one is added with its commit, and nothing else has to be done for it.
+// releases lists every release. A new one needs nothing but an entry here.
 var releases = []*release{
 	{
 		version: "0.1.0", commit: "bcac61470bb6c61497a66d88e69b745b1cfb12d3",
 		changed: []string{"sqsd --max-format=1"}, // the default is the newest format
 	},
+	{version: "0.2.0", commit: "7eef093c449f9fcb7c8db7da885921d7a7a27139"},
 }
 
-// eachRelease runs a test with each release, whose program is built when a test first needs it.
+// eachRelease runs a test against each release. The first test that needs a release builds it.
 func eachRelease(t *testing.T, test func(t *testing.T, r *release)) {
+	skipIfShort(t, "builds earlier releases")
 	for _, r := range releases {
 		t.Run(r.version, func(t *testing.T) {
 			if err := historyMissing(); err != nil {
@@ -71,11 +73,20 @@ func (r *release) build() (err error) {
 	if r.dir, err = os.MkdirTemp("", "sqsd-"+r.version+"-"); err != nil {
 		return err
 	}
-	_, err = execute("go", "build", "-C", r.source, "-buildvcs=false", "-ldflags=-s -w", "-o", r.program(), "./cmd/sqsd")
+	return buildCommands(r.source, r.dir, "sqsd", "sqssim", "sqsbench")
+}
+
+// buildCommands builds commands of a source tree into a directory.
+func buildCommands(source, dir string, names ...string) error {
+	args := []string{"build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", dir}
+	for _, name := range names {
+		args = append(args, "./cmd/"+name)
+	}
+	_, err := execute("go", args...)
 	return err
 }
 
-// fetch writes the source to the user's cache, if it is not there yet. Go knows a package that it has compiled by its directory.
+// fetch extracts the source into the user's cache directory. A stable path lets later runs reuse the build cache.
 func (r *release) fetch() error {
 	cache, err := os.UserCacheDir()
 	if err != nil {

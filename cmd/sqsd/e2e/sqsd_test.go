@@ -34,6 +34,14 @@ const (
 	exitUsage  = 2
 )
 
+// skipIfShort keeps a test out of "make test". It still runs in "make test-all".
+func skipIfShort(t *testing.T, reason string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("not in the fast suite: " + reason)
+	}
+}
+
 // process is a run of the whole program inside the test.
 type process struct {
 	endpoint       string

@@ -3,19 +3,39 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// TestAfterAnUpgradeEveryCommandAndFlagIsThere compares what the programs say of themselves.
+// TestAfterAnUpgradeEveryCommandAndFlagIsThere looks up everything that the help of a release lists.
 func TestAfterAnUpgradeEveryCommandAndFlagIsThere(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
-		r.wantKept(t, commandLine(t, r.do, "sqsd"), commandLine(t, doNow, "sqsd"))
+		had := commandLine(t, r.do, "sqsd")
+		r.wantKept(t, had, append(commandLine(t, doNow, "sqsd"), hiddenFlags(had)...))
 	})
+}
+
+// hiddenFlags returns the listed flags that this version accepts, with their defaults. The help hides older names.
+func hiddenFlags(listed []string) (all []string) {
+	root := cli.Root()
+	for _, entry := range listed {
+		name, flag, _ := strings.Cut(entry, " --")
+		command, rest, err := root.Find(strings.Fields(name)[1:])
+		if err != nil || len(rest) > 0 {
+			continue
+		}
+		if f := command.Flag(flag); f != nil {
+			all = append(all, entry, entry+"="+f.DefValue)
+		}
+	}
+	return all
 }
 
 var (
@@ -29,7 +49,17 @@ var (
 func commandLine(t *testing.T, do doer, name string) (all []string) {
 	t.Helper()
 	help := do(t, append(strings.Fields(name)[1:], "-h")...)
-	all = append(all, name)
+	all = append(flagsInHelp(name, help), name)
+	if list := commandList.FindStringSubmatch(help); list != nil {
+		for _, m := range commandLead.FindAllStringSubmatch(list[1], -1) {
+			all = append(all, commandLine(t, do, name+" "+m[1])...)
+		}
+	}
+	return all
+}
+
+// flagsInHelp lists the flags of a command, and their defaults.
+func flagsInHelp(name, help string) (all []string) {
 	flags := flagLead.FindAllStringSubmatchIndex(help, -1)
 	for i, at := range flags {
 		end := len(help)
@@ -43,11 +73,6 @@ func commandLine(t *testing.T, do doer, name string) (all []string) {
 		}
 		if d := flagDefault.FindStringSubmatch(strings.Join(strings.Fields(text), " ")); d != nil {
 			all = append(all, name+" --"+m[2]+"="+d[1])
-		}
-	}
-	if list := commandList.FindStringSubmatch(help); list != nil {
-		for _, m := range commandLead.FindAllStringSubmatch(list[1], -1) {
-			all = append(all, commandLine(t, do, name+" "+m[1])...)
 		}
 	}
 	return all
@@ -146,16 +171,17 @@ func TestAfterAnUpgradeEveryPathAnswersTheSame(t *testing.T) {
 func (r *release) paths(t *testing.T) (all []string) {
 	t.Helper()
 	route := regexp.MustCompile(`\.Handle(?:Func)?\("(?:[A-Z]+ )?(/[^"]*)"`)
-	files, err := filepath.Glob(filepath.Join(r.source, "cmd/sqsd/internal/*/*.go"))
-	must(t, err)
-	for _, file := range files {
+	must(t, filepath.WalkDir(filepath.Join(r.source, "cmd/sqsd/internal"), func(file string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(file) != ".go" {
+			return err
+		}
 		text, err := os.ReadFile(file)
-		must(t, err)
 		for _, m := range route.FindAllStringSubmatch(string(text), -1) {
 			path := strings.NewReplacer("{name}", "jobs", "{change}", "drain", "{node}", "1").Replace(m[1])
 			all = append(all, path+"?every=1&for=1ms&seconds=1") // some measure for a while
 		}
-	}
+		return err
+	}))
 	return all
 }
 
