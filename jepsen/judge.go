@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/check"
 	"sqsd/wire"
 )
 
@@ -20,14 +21,14 @@ type Judgement struct {
 	// Complaints are about statuses and broken promises, at most ten of each.
 	Complaints []error
 	// Report has all broken promises, and the searches behind them.
-	*model.Report
+	*check.Report
 }
 
 // Judge judges what the clients saw. Promptness is not judged while the service was disturbed. All queues were known to
 // be empty at the time drained, or drained is 0 and lost messages are not looked for.
 func Judge(h *History, disturbed []model.Span, drained int64) Judgement {
 	wrong := wrongStatuses(h.Attempts())
-	report := model.Check(&model.History{
+	report := check.Run(&model.History{
 		Operations: h.Operations(), Tolerance: int64(tolerance), Disturbed: disturbed, DrainedAt: drained,
 	})
 	j := Judgement{wrong[:min(maxComplaints, len(wrong))], report}

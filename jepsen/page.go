@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -111,7 +112,7 @@ func (p *Page) life(attempts []*Attempt, v *model.Violation, offset time.Duratio
 	slices.SortFunc(about, func(a, b *Attempt) int { return cmp.Compare(a.Call, b.Call) })
 	for _, a := range about[max(0, len(about)-maxSteps):] {
 		from, to := offset+time.Duration(a.Call), offset+time.Duration(a.Return)
-		said := model.StepOf(&model.History{Operations: []model.Operation{a.Operation}}, 0)
+		said := spec.StepOf(&model.History{Operations: []model.Operation{a.Operation}}, 0)
 		step := Step{
 			Time: seconds(from) + " to " + seconds(to), Who: fmt.Sprintf("client %d, node %d", a.Client, a.Node),
 			Asked: said.Asked, Answered: said.Answered, Shows: slices.Contains(v.Operations, a.ID),

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/check"
 	"sqsd/wire"
 )
 
@@ -45,12 +46,12 @@ func BeginWave(ctx context.Context, name string, cluster *Cluster, load Load) (*
 func (w *Wave) End(ctx context.Context, visibility int32) (Judgement, error) {
 	defer w.stop()
 	if err := w.running.End(); err != nil {
-		return Judgement{Report: &model.Report{}}, err
+		return Judgement{Report: &check.Report{}}, err
 	}
 	for ended := time.Now(); ; {
 		drained, err := w.drain(ctx, visibility)
 		if err != nil {
-			return Judgement{Report: &model.Report{}}, err
+			return Judgement{Report: &check.Report{}}, err
 		}
 		j := Judge(w.History, []model.Span{{From: 0, To: drained}}, drained)
 		if time.Since(ended) > settling || !slices.ContainsFunc(j.Violations, mayBeOnItsWay) {

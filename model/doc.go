@@ -1,36 +1,33 @@
-// Package model says what SQS means, apart from how node does it, and judges histories by it.
+// Package model defines histories, which record what a test run observed, and violations, which report a broken guarantee. Its
+// subpackages check a history against the semantics of SQS:
 //
-// Its parts, the simplest first:
+//   - [sqsd/model/spec] is an executable specification of a shard. It replays the raft log and compares every response at the log
+//     position where its request took effect, which proves linearizability without a search.
+//   - [sqsd/model/invariants] checks what clients observed, one property at a time. It does not need the log.
+//   - [sqsd/model/linearize] searches for a linearization with porcupine, per message and per queue name. It does not need the log.
+//   - [sqsd/model/check] runs all three.
 //
-//   - [Spec] is an executable reference specification of standard queues and the catalog: plain data in memory, one
-//     method per action. It is given every command of a shard with the replicated time and the answer, and names the
-//     promise that an answer breaks.
-//   - [Replay] runs the commands of the canonical log through one Spec per shard and compares every client's answer at the
-//     [Position] where the call took effect. That proves linearizability without a search.
-//   - [Linear] judges what clients saw: their calls, answers and the time of both. It needs no log.
-//   - [Search] does the same with porcupine, one message and one queue name at a time.
+// The simulator supplies histories with a log. The Jepsen-style tests of real processes supply histories without one.
 //
-// The beginning of a file's name says which part it belongs to. In reading order:
+// # Soundness
 //
-//	history.go      what a run showed: calls, and the commands of the logs
-//	promise.go      the promises in words
-//	violation_*.go  a broken promise, as fields and as text
-//	check.go        runs all checkers
-//	spec_*.go       the specification: spec.go, spec_state.go, then one file for each kind of request or rule
-//	replay_*.go     the log against the specification: replay.go, replay_match.go says which call is which command,
-//	                replay_settle.go what became of calls without an answer, replay_story.go what happened to a message
-//	survey_*.go     what clients saw, sorted by message and queue
-//	linear_*.go     one check of it a file, listed in linear.go
-//	search_*.go     what porcupine searches: search.go, then messages and queue names
-//	describe.go     requests and answers in one line
+// A checker reports only what is certainly wrong. If the outcome of a request is unknown, or clocks may differ by
+// [History.Tolerance], a violation must hold in every case that this leaves open. The checkers are deterministic: they do not read
+// the wall clock, and searches are bounded by a step count rather than a timeout.
 //
-// [Check] runs all of them, the cheapest first. If there is a log, it shows the last two what became of operations without an
-// answer.
+// # Independence from the server
 //
-// A check never guesses. Where an outcome is unknown, or a clock may have been wrong by the tolerance of the history, it
-// reports only what is wrong in every case. A search that ends without a verdict is reported as unknown.
+// These packages never import node, so the state machine and the specification are separate implementations. Both import wire and
+// share its request and response types, validation and limits, including the rules for merging attributes, tags and policies. The
+// checkers cannot detect a bug in that shared code; the tests of wire cover it.
 //
-// The package imports wire and never node, so that it cannot share a mistake with it. It is given histories and starts
-// no goroutine; porcupine starts one for each search and is waited for. Nothing depends on wall time: searches are
-// bounded by steps.
+// # Files
+//
+//	history.go      client operations and committed commands
+//	commands.go     log commands that do not come from clients: ticks, transfers and shard splits
+//	config.go       the server settings that affect results
+//	reading.go      statistics read through the admin API
+//	backup.go       the contents of backups and of repaired state
+//	guarantee.go    G1 to G12
+//	violation_*.go  a violated guarantee, as fields and as text
 package model

@@ -26,7 +26,8 @@ type Operation struct {
 	// a long poll that nobody could confirm.
 	At *Position
 
-	answerLost bool // the client has not got the answer; it is from the log
+	// ResponseLost means that the client never got the response: Response and Err were recovered from the log.
+	ResponseLost bool
 }
 
 // Position is where in the log of its shard an operation took effect.
@@ -50,25 +51,6 @@ type Commit struct {
 	Response wire.Response
 	Err      *wire.Error
 }
-
-// Tick is the internal command that advances the replicated time and does nothing else.
-type Tick struct{ wire.Caller }
-
-func (*Tick) Action() string { return "Tick" }
-
-func (*Tick) Queue() string { return "" }
-
-// Release is the internal command that makes deliveries visible again which never reached their client. Old handles have no
-// effect.
-type Release struct {
-	wire.Caller
-	QueueName string
-	Handles   []string
-}
-
-func (*Release) Action() string { return "Release" }
-
-func (r *Release) Queue() string { return r.QueueName }
 
 // Span is a period of true time in ns, both ends included.
 type Span struct{ From, To int64 }
@@ -101,17 +83,11 @@ type History struct {
 	DrainedAt int64
 }
 
-// answer is what a server answered.
-type answer struct {
-	response wire.Response
-	err      *wire.Error
-}
+// Succeeded says that the operation is known to have done what it asked for.
+func (o *Operation) Succeeded() bool { return !o.Unknown && o.Err == nil }
 
-// succeeded says that the operation is known to have done what it asked for.
-func (o *Operation) succeeded() bool { return !o.Unknown && o.Err == nil }
-
-// end is the last instant at which the operation may have taken effect.
-func (o *Operation) end() int64 {
+// End is the last instant at which the operation may have taken effect.
+func (o *Operation) End() int64 {
 	if o.Unknown {
 		return Never
 	}

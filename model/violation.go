@@ -81,40 +81,27 @@ func NewViolation(by Checker, p Promise, queue, message, words string, values ..
 				v.Location = &x
 			}
 		case OperationID:
-			v.by(int(x))
+			v.By(int(x))
 		}
 	}
 	return v
 }
 
-// violated makes a violation that a check of this package finds; foundBy says which one.
-func violated(p Promise, queue, message, words string, values ...any) *Violation {
-	return NewViolation("", p, queue, message, words, values...)
-}
-
-// foundBy names the check that found violations.
-func foundBy(c Checker, vs []*Violation) []*Violation {
-	for _, v := range vs {
-		v.Check = c
-	}
-	return vs
-}
-
-// by names the operations that show the violation.
-func (v *Violation) by(operations ...int) *Violation {
+// By names the operations that show the violation.
+func (v *Violation) By(operations ...int) *Violation {
 	v.Operations = append(v.Operations, operations...)
 	return v
 }
 
-// at says where in the log it shows.
-func (v *Violation) at(w *Position) *Violation {
+// At says where in the log it shows.
+func (v *Violation) At(w *Position) *Violation {
 	place := w.Location()
 	v.Location = &place
 	return v
 }
 
-// of names the attribute that is wrong.
-func (v *Violation) of(attribute string) *Violation {
+// Of names the attribute that is wrong.
+func (v *Violation) Of(attribute string) *Violation {
 	v.Attribute = attribute
 	return v
 }

@@ -9,7 +9,7 @@ import (
 
 func TestKindsOfViolations(t *testing.T) {
 	moved := func(message string, at wire.Time, why Phrase) *Violation {
-		return violated(OnePlace, "q", message, "delivered at %d, but %v", at, why)
+		return NewViolation(ByReplay, OnePlace, "q", message, "delivered at %d, but %v", at, why)
 	}
 	one := moved("m1", 5, NewPhrase("it is in queue %s", "p"))
 	if same := moved("m2", 7, NewPhrase("it is in queue %q", "r")); one.Kind() != same.Kind() {
@@ -24,9 +24,9 @@ func TestKindsOfViolations(t *testing.T) {
 }
 
 func TestAViolationIsTheSameInAnotherProcess(t *testing.T) {
-	sent := violated(FinalDelete, "q", "m", "%q is delivered at %v (%04d), but %v", "body", TrueTime(5), 7,
-		NewPhrase("operation %d deleted it at %v", 3, Location{Shard: 1, Index: 4})).by(3, 4).of("DelaySeconds")
-	sent.at(&Position{Shard: 1, Index: 9, Sub: 2})
+	sent := NewViolation(ByReplay, FinalDelete, "q", "m", "%q is delivered at %v (%04d), but %v", "body", TrueTime(5), 7,
+		NewPhrase("operation %d deleted it at %v", 3, Location{Shard: 1, Index: 4})).By(3, 4).Of("DelaySeconds")
+	sent.At(&Position{Shard: 1, Index: 9, Sub: 2})
 	text, err := json.Marshal(sent)
 	if err != nil {
 		t.Fatal(err)

@@ -6,12 +6,14 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/check"
+	"sqsd/model/spec"
 )
 
 // judge runs all checks on the history and picks the violation that says most. A difference between replicas that no client could
 // notice counts only if there is nothing else.
 func (r *Report) judge(w *World) {
-	found := model.Check(&r.History)
+	found := check.Run(&r.History)
 	if found.Unknown > 0 {
 		r.Unknown = append(r.Unknown, fmt.Sprintf("%d of %d porcupine searches took too many steps", found.Unknown, found.Partitions))
 	}
@@ -57,7 +59,7 @@ func (w *World) lostByDifference(h *model.History) *model.Violation {
 	if w.otherResult == nil {
 		return nil
 	}
-	v := model.Judge(h, w.otherResult)
+	v := spec.CheckDivergence(h, w.otherResult)
 	if v != nil {
 		v.Text = model.NewPhrase("%v, as %v", v.Text, w.difference.Text)
 	}

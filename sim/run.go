@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/linearize"
 	"sqsd/node"
 )
 
@@ -35,7 +36,7 @@ type Report struct {
 	// Unknown names checks that ended without a verdict.
 	Unknown []string
 	// Offending are the parts of the history that porcupine found illegal.
-	Offending []*model.Partition
+	Offending []*linearize.Partition
 	// Virtual is the virtual time that the run took.
 	Virtual time.Duration
 	// Events, Operations and Commands count what happened: events of the queue, calls of clients, commands in the logs.

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -79,7 +80,7 @@ type pair struct {
 	queues  []string // names
 	stores  [2]*memoryStore
 	both    [2]*Machine // the second one is the twin
-	spec    *model.Spec
+	spec    *spec.Spec
 	clock   wire.Time
 	entry   uint64
 	begun   bool
@@ -108,7 +109,7 @@ func newPair(t *rapid.T, queues ...string) *pair {
 
 // specify begins a specification with the limits and the format.
 func (p *pair) specify() {
-	p.spec = model.NewSpec(model.Config{
+	p.spec = spec.New(model.Config{
 		Account: p.config.Account, Region: p.config.Region, MaxInFlight: p.limits.MaxInFlight,
 		DeletedQueueWindow: p.limits.DeletedQueueWindow, PurgeWindow: p.limits.PurgeWindow, DueBatch: p.limits.DueBatch,
 	})

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"sqsd/model"
+	"sqsd/model/check"
 	"sqsd/sim"
 	"sqsd/wire"
 )
@@ -49,7 +50,7 @@ func refuseDelete(t *testing.T, report *sim.Report) *model.Operation {
 		refusal := &wire.Error{Code: wire.InvalidParameterValue}
 		c.Response, c.Err = nil, refusal
 		h.Operations[j].Response, h.Operations[j].Err = nil, refusal
-		found := model.Check(h).Violations
+		found := check.Run(h).Violations
 		report.Violation, report.Also = found[0], found[1:]
 		return &h.Operations[j]
 	}
@@ -136,7 +137,7 @@ func damageRead(t *testing.T, report *sim.Report) {
 			continue
 		}
 		o.Response = &wire.GetQueueAttributesResponse{Attributes: r.Attributes.With(wire.AttrMessages, "4711")}
-		report.Violation = model.Check(h).Violations[0]
+		report.Violation = check.Run(h).Violations[0]
 		return
 	}
 	t.Fatal("the run has no read of attributes")

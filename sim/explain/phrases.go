@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -80,7 +81,7 @@ func (f *failure) receives(s *step, r *wire.ReceiveMessageRequest) string {
 			continue
 		}
 		text := fmt.Sprintf("receives it: delivery %d", f.words.deliveries[all[i].ReceiptHandle].number)
-		if s.After.Known && s.After.Fate == model.Held {
+		if s.After.Known && s.After.Fate == spec.Held {
 			text += ", held until " + since(replicated(s.After.Until))
 		} else if r.VisibilityTimeout.Set {
 			text += fmt.Sprintf(", to be held for %d s", r.VisibilityTimeout.Value)
@@ -152,7 +153,7 @@ func (f *failure) answered(s *step) string {
 }
 
 // state is what the specification has of the message or queue, in words.
-func (f *failure) state(s model.State) string {
+func (f *failure) state(s spec.State) string {
 	if !s.Known {
 		return ""
 	}
@@ -161,11 +162,11 @@ func (f *failure) state(s model.State) string {
 	}
 	text := s.Fate
 	switch s.Fate {
-	case model.Held:
+	case spec.Held:
 		text = fmt.Sprintf("held until %s by %s", since(replicated(s.Until)), f.holder(s))
-	case model.Delayed:
+	case spec.Delayed:
 		text = "delayed until " + since(replicated(s.Until))
-	case model.Visible:
+	case spec.Visible:
 		if s.Delivery > 0 {
 			text = "visible again"
 		}
@@ -177,7 +178,7 @@ func (f *failure) state(s model.State) string {
 }
 
 // holder names the delivery that holds the message.
-func (f *failure) holder(s model.State) string {
+func (f *failure) holder(s spec.State) string {
 	d := f.words.deliveries[s.Handle]
 	if d.number == 0 {
 		return fmt.Sprintf("delivery %d", s.Delivery)
@@ -194,7 +195,7 @@ func queueOf(req wire.Request) string {
 }
 
 // triple are the counters of a queue as they stand in the table and on the time line.
-func triple(c model.Counts) string {
+func triple(c spec.Counts) string {
 	return fmt.Sprintf("%d / %d / %d", c.Visible, c.InFlight, c.Delayed)
 }
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"sqsd/model"
+	"sqsd/model/linearize"
 	"sqsd/sim"
 )
 
@@ -26,20 +26,20 @@ func (f *failure) addPorcupine(page *Page) error {
 	}
 	page.PorcupineNote = fmt.Sprintf("Porcupine judges every message and queue name by itself, from what clients saw "+
 		"alone. Of %s it says: %s.", what, p.Verdict)
-	if p.Verdict == model.Legal {
+	if p.Verdict == linearize.Legal {
 		page.PorcupineNote += " Clients alone could not tell: the log shows what they did not see."
 	}
 	return nil
 }
 
 // partition is the one to draw; nil if there is none.
-func (f *failure) partition() *model.Partition {
+func (f *failure) partition() *linearize.Partition {
 	for _, p := range f.report.Offending {
 		if p.Queue == f.violation.Queue && p.Message == f.violation.Message {
 			return p
 		}
 	}
-	for _, p := range model.Search(f.history, model.DefaultSteps()) {
+	for _, p := range linearize.Check(f.history, linearize.DefaultSteps()) {
 		if p.Queue == f.violation.Queue && p.Message == f.violation.Message {
 			return p
 		}
@@ -51,12 +51,12 @@ func (f *failure) partition() *model.Partition {
 }
 
 // notes are faults and changes of leaders for porcupine's page.
-func (f *failure) notes(p *model.Partition) []model.Note {
+func (f *failure) notes(p *linearize.Partition) []linearize.Note {
 	from, to := p.Span()
-	var notes []model.Note
+	var notes []linearize.Note
 	add := func(tag string, e *sim.Event, end int64, text string) {
 		if at := int64(e.At); at >= from && at <= to {
-			notes = append(notes, model.Note{Tag: tag, From: at, To: min(to, max(at, end)), Text: text})
+			notes = append(notes, linearize.Note{Tag: tag, From: at, To: min(to, max(at, end)), Text: text})
 		}
 	}
 	for i := range f.events {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 )
 
 // longest is the most that a value may take in the sentence; requests and answers in full are longer.
@@ -57,9 +58,9 @@ func (f *failure) wrongDelivery() string {
 	text := fmt.Sprintf("%s was given to %s at %s", upper(f.subject()), f.who(s), since(s.at))
 	since := since(replicated(s.Before.Since))
 	switch s.Before.Fate {
-	case model.Held:
+	case spec.Held:
 		return text + " while it was " + f.state(s.Before) + "."
-	case model.Delayed:
+	case spec.Delayed:
 		return text + " although it was " + f.state(s.Before) + "."
 	case "deleted":
 		return fmt.Sprintf("%s although %s had deleted it at %s.", text, f.whoDeleted(), since)

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
 // step is a step of the story with its time and the operation, if it has one.
 type step struct {
-	model.Step
+	spec.Step
 	at        time.Duration
 	operation *model.Operation
 	commit    *model.Commit
@@ -20,7 +21,7 @@ type step struct {
 
 // addSteps takes the story from the model and gives every step its time.
 func (f *failure) addSteps() {
-	for _, s := range model.Story(f.history, f.violation.Queue, f.violation.Message) {
+	for _, s := range spec.Story(f.history, f.violation.Queue, f.violation.Message) {
 		each := step{Step: s}
 		if s.Operation >= 0 {
 			each.operation = &f.history.Operations[s.Operation]
@@ -72,7 +73,7 @@ func (f *failure) addEvidence() {
 	for _, id := range f.violation.Operations {
 		if i, ok := f.byID[id]; ok && !told[i] {
 			o := &f.history.Operations[i]
-			f.steps = append(f.steps, step{Step: model.StepOf(f.history, i), at: seen(o), operation: o})
+			f.steps = append(f.steps, step{Step: spec.StepOf(f.history, i), at: seen(o), operation: o})
 		}
 	}
 }

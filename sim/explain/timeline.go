@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/sim"
 )
 
@@ -84,7 +85,7 @@ func (f *failure) subjectLane() (Lane, bool) {
 		if i+1 < len(f.steps) {
 			end = f.steps[i+1].at
 		}
-		if i+1 == f.broken && s.After.Fate == model.Held {
+		if i+1 == f.broken && s.After.Fate == spec.Held {
 			end = max(end, replicated(s.After.Until)) // what should have been
 		}
 		band.Bars = append(band.Bars, f.stateBars(s, i+1, end)...)
@@ -97,7 +98,7 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	label := f.state(s.After)
 	class := "counts"
 	switch s.After.Fate {
-	case model.Held, model.Delayed, model.Visible:
+	case spec.Held, spec.Delayed, spec.Visible:
 		class = s.After.Fate
 	case "": // a queue
 	default:
@@ -105,15 +106,15 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	}
 	bar := Bar{From: seconds(s.at), To: seconds(end), Class: class, Label: label, Title: label, Row: row}
 	until := replicated(s.After.Until)
-	if class != model.Held && class != model.Delayed || until >= end {
+	if class != spec.Held && class != spec.Delayed || until >= end {
 		return []Bar{bar}
 	}
 	bar.To = seconds(until)
 	again := "visible"
-	if class == model.Held {
+	if class == spec.Held {
 		again = "visible again"
 	}
-	return []Bar{bar, {From: bar.To, To: seconds(end), Class: model.Visible, Label: again, Title: again}}
+	return []Bar{bar, {From: bar.To, To: seconds(end), Class: spec.Visible, Label: again, Title: again}}
 }
 
 // networkLane is when links were cut.

@@ -10,7 +10,7 @@ import (
 var mayImport = map[string][]string{
 	"wire":                       {},
 	"cmd/sqsd/internal/auth/iam": {"wire"},
-	"model":                      {"wire"},
+	"model":                      {"wire", "model"},
 	"node":                       {"wire", "node"},
 	"node/disk":                  {},
 	"node/disk/disktest":         {"node/disk"},

@@ -1,0 +1,162 @@
+// Package describe formats requests and responses as single lines, for violation texts and failure reports.
+package describe
+
+import (
+	"fmt"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// Request is a request in one line, with everything that matters to a queue: two requests with the same line
+// have the same effect.
+func Request(req wire.Request) string {
+	switch r := req.(type) {
+	case *wire.CreateQueueRequest:
+		return fmt.Sprintf("CreateQueue(%s%s%s)", r.QueueName, Pairs(r.Attributes), Pairs(r.Tags))
+	case *wire.ListQueuesRequest:
+		return fmt.Sprintf("ListQueues(prefix %q, after %q%s)", r.QueueNamePrefix, r.After, option(" max", r.MaxResults))
+	case *wire.SetQueueAttributesRequest:
+		return fmt.Sprintf("SetQueueAttributes(%s%s)", r.Name, Pairs(r.Attributes))
+	case *wire.SendMessageRequest:
+		return fmt.Sprintf("SendMessage(%s, %s)", r.Name, message(&r.NewMessage))
+	case *wire.SendMessageBatchRequest:
+		return entries(r, r.Entries, func(e *wire.SendMessageBatchEntry) string {
+			if e.Err != nil {
+				return e.ID + ": refused before, " + e.Err.Code.Query() // its content has no effect
+			}
+			return e.ID + ": " + message(&e.NewMessage)
+		})
+	case *wire.ReceiveMessageRequest:
+		return fmt.Sprintf("ReceiveMessage(%s%s%s%s%s)", r.Name, option(" max", r.MaxNumberOfMessages),
+			option(" timeout", r.VisibilityTimeout), option(" wait", r.WaitTimeSeconds),
+			text(" attempt", r.ReceiveRequestAttemptID))
+	case *wire.DeleteMessageRequest:
+		return fmt.Sprintf("DeleteMessage(%s, %s)", r.Name, r.ReceiptHandle)
+	case *wire.DeleteMessageBatchRequest:
+		return entries(r, r.Entries, func(e *wire.DeleteMessageBatchEntry) string {
+			return e.ID + ": " + e.ReceiptHandle
+		})
+	case *wire.ChangeMessageVisibilityRequest:
+		return fmt.Sprintf("ChangeMessageVisibility(%s, %s%s)", r.Name, r.ReceiptHandle, option(" to", r.VisibilityTimeout))
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		return entries(r, r.Entries, func(e *wire.ChangeMessageVisibilityBatchEntry) string {
+			return e.ID + ": " + e.ReceiptHandle + option(" to", e.VisibilityTimeout)
+		})
+	case *wire.StartMessageMoveTaskRequest:
+		return fmt.Sprintf("StartMessageMoveTask(%s%s%s%s)", r.Source, text(" to", r.Destination),
+			option(" rate", r.MaxNumberOfMessagesPerSecond), text(" places", strings.Trim(fmt.Sprint(r.Positions), "[]")))
+	case *wire.CancelMessageMoveTaskRequest:
+		return fmt.Sprintf("CancelMessageMoveTask(%s, %s)", r.Source, r.Task.TaskID)
+	case *model.Accept:
+		return fmt.Sprintf("Accept(from shard %d, %d: %v)", r.From, r.First, r.Moves)
+	case *model.Settle:
+		return fmt.Sprintf("Settle(to shard %d, %d: %v)", r.To, r.First, r.Accepted)
+	case *wire.TagQueueRequest:
+		return fmt.Sprintf("TagQueue(%s%s)", r.Name, Pairs(r.Tags))
+	case *wire.UntagQueueRequest:
+		return fmt.Sprintf("UntagQueue(%s, %q)", r.Name, r.TagKeys)
+	case *wire.AddPermissionRequest:
+		return fmt.Sprintf("AddPermission(%s, %s: %q %q)", r.Name, r.Label, r.AWSAccountIDs, r.Actions)
+	case *wire.RemovePermissionRequest:
+		return fmt.Sprintf("RemovePermission(%s, %s)", r.Name, r.Label)
+	}
+	return fmt.Sprintf("%s(%s)", req.Action(), req.Queue())
+}
+
+func entries[E any](req wire.QueueRequest, entries []E, describe func(*E) string) string {
+	all := make([]string, len(entries))
+	for i := range entries {
+		all[i] = describe(&entries[i])
+	}
+	return fmt.Sprintf("%s(%s, [%s])", req.Action(), req.Ref().Name, strings.Join(all, "; "))
+}
+
+func message(o *wire.NewMessage) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%q%s", o.MessageBody, option(" delay", o.DelaySeconds))
+	for _, attributes := range []wire.MessageAttributes{o.MessageAttributes, o.MessageSystemAttributes} {
+		for i := range attributes {
+			m := &attributes[i]
+			fmt.Fprintf(&b, " %s:%s=%q%x", m.Name, m.DataType, m.StringValue, m.BinaryValue)
+		}
+	}
+	return b.String() + text(" group", o.MessageGroupID) + text(" once", o.MessageDeduplicationID)
+}
+
+// Pairs formats attributes or tags as " name=value name=value".
+func Pairs(pairs wire.Pairs) string {
+	var b strings.Builder
+	for _, p := range pairs {
+		fmt.Fprintf(&b, " %s=%s", p.Name, p.Value)
+	}
+	return b.String()
+}
+
+func option(name string, o wire.OptInt) string {
+	if !o.Set {
+		return ""
+	}
+	return fmt.Sprintf("%s %d", name, o.Value)
+}
+
+func text(name, value string) string {
+	if value == "" {
+		return ""
+	}
+	return name + " " + value
+}
+
+// Response is a result in one line.
+func Response(resp wire.Response) string {
+	switch r := resp.(type) {
+	case *wire.SendMessageResponse:
+		return "sent " + r.MessageID
+	case *wire.ReceiveMessageResponse:
+		all := make([]string, len(r.Messages))
+		for i := range r.Messages {
+			all[i] = r.Messages[i].MessageID + " by " + Handle(r.Messages[i].ReceiptHandle)
+		}
+		return fmt.Sprintf("received [%s]", strings.Join(all, ", "))
+	case *wire.SendMessageBatchResponse:
+		return fmt.Sprintf("%d sent, %d failed", len(r.Successful), len(r.Failed))
+	case *wire.BatchResponse:
+		return fmt.Sprintf("%d done, %d failed", len(r.Successful), len(r.Failed))
+	case *wire.GetQueueAttributesResponse:
+		return "attributes" + Pairs(r.Attributes)
+	case *wire.ListQueueTagsResponse:
+		return "tags" + Pairs(r.Tags)
+	case *wire.ListQueuesResponse:
+		return fmt.Sprintf("listed %q", r.QueueURLs)
+	case *wire.PeekResponse:
+		all := make([]string, len(r.Messages))
+		for i := range r.Messages {
+			all[i] = fmt.Sprintf("%s %v", r.Messages[i].Message.MessageID, r.Messages[i].State)
+		}
+		return fmt.Sprintf("shown [%s]", strings.Join(all, ", "))
+	case *wire.CreateQueueResponse, *wire.GetQueueURLResponse:
+		return "the queue"
+	}
+	return "done"
+}
+
+// Handle is the end of a handle: enough to tell handles apart in a report.
+func Handle(handle string) string {
+	const shown = 12
+	if len(handle) <= shown {
+		return handle
+	}
+	return "…" + handle[len(handle)-shown:]
+}
+
+// Result formats the error if there is one, and the response otherwise.
+func Result(resp wire.Response, err *wire.Error) string {
+	if err != nil {
+		return err.Error()
+	}
+	return Response(resp)
+}
+
+// Seconds formats nanoseconds as seconds.
+func Seconds(ns int64) string { return fmt.Sprintf("%.3f s", float64(ns)/1e9) }

@@ -1,0 +1,165 @@
+package invariants
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// counterBounds has sorted instants, so that the possible values of a counter at any time take two searches.
+type counterBounds struct {
+	sent, sentAcked             []int64 // calls of sends that may have taken effect; returns of those that did
+	removable, removed          []int64 // when messages may first have been removed (acked ones); when they certainly were
+	expired                     []int64 // the part of removed that was due then: a queue does that in steps, which wait for a leader
+	heldFrom, heldBefore        []int64 // ends of the periods in which a receipt certainly held its message
+	inFlightFrom, inFlightUntil []int64 // ends of the periods in which a message may have been held
+	delayedFrom, delayedUntil   []int64 // ends of the periods in which its delay may not have been over
+}
+
+// checkCounters checks that the counters of every read are possible. They need not be checked against each other: their
+// sum is what is stored.
+func checkCounters(s *index) (vs []*model.Violation) {
+	counts := map[string]*counterBounds{}
+	for _, q := range s.queues {
+		counts[q.name] = &counterBounds{}
+	}
+	for _, m := range s.messages {
+		counts[m.queue].addPossible(s, m)
+		if m.send != nil {
+			counts[m.queue].add(s, m)
+		}
+	}
+	for _, q := range s.queues {
+		c := counts[q.name]
+		c.sort()
+		for _, o := range q.reads {
+			if v := c.check(q, s.isTarget(q.name), o, s.h.Disturbed); v != nil {
+				vs = append(vs, v.By(o.ID))
+			}
+		}
+	}
+	return vs
+}
+
+func (c *counterBounds) add(s *index, m *seenMessage) {
+	c.sent = append(c.sent, m.send.Call)
+	by := s.removedBy(m)
+	c.removed = append(c.removed, by)
+	if by == s.expiredBy(m) {
+		c.expired = append(c.expired, by)
+	}
+	if !m.acked {
+		return
+	}
+	from := s.removableFrom(m)
+	c.sentAcked = append(c.sentAcked, m.send.Return)
+	c.removable = append(c.removable, from)
+	for i, r := range m.receipts {
+		end := min(from, r.heldAtLeast()-s.h.Tolerance)
+		if i+1 < len(m.receipts) {
+			end = min(end, m.receipts[i+1].op.Call)
+		}
+		if end > r.op.Return {
+			c.heldFrom, c.heldBefore = append(c.heldFrom, r.op.Return), append(c.heldBefore, end)
+		}
+	}
+}
+
+// addPossible adds when a message may be counted as in flight or as delayed.
+func (c *counterBounds) addPossible(s *index, m *seenMessage) {
+	from, until := int64(model.Never), int64(0)
+	for _, r := range m.receipts {
+		from = min(from, r.op.Call)
+		if end := r.heldAtMost(); end < 0 {
+			until = model.Never
+		} else {
+			until = max(until, end)
+		}
+	}
+	if len(m.receipts) > 0 {
+		c.inFlightFrom, c.inFlightUntil = append(c.inFlightFrom, from),
+			append(c.inFlightUntil, max(from, min(later(until, s.h.Tolerance), s.removedBy(m))))
+	}
+	if m.send == nil {
+		return
+	}
+	if delay := s.byQueue[m.queue].delayOf(m.content).most; delay > 0 {
+		c.delayedFrom = append(c.delayedFrom, m.send.Call)
+		c.delayedUntil = append(c.delayedUntil, max(m.send.Call, min(later(m.send.End(), delay+s.h.Tolerance), s.removedBy(m))))
+	}
+}
+
+// later is some time after another one, or never.
+func later(at, by int64) int64 {
+	if at > model.Never-by {
+		return model.Never
+	}
+	return at + by
+}
+
+// heldAtLeast is a time until which a receipt certainly holds its message, unless that is removed.
+func (r *receipt) heldAtLeast() int64 {
+	until := r.op.Call + r.least
+	for _, u := range r.uses {
+		if !u.deleting && u.result != Rejected {
+			until = min(until, u.op.Call+u.timeout)
+		}
+	}
+	return until
+}
+
+func (c *counterBounds) sort() {
+	for _, all := range [][]int64{c.sent, c.sentAcked, c.removable, c.removed, c.expired, c.heldFrom, c.heldBefore, c.inFlightFrom,
+		c.inFlightUntil,
+		c.delayedFrom, c.delayedUntil} {
+		slices.Sort(all)
+	}
+}
+
+// before counts the instants before a time.
+func before(all []int64, at int64) int {
+	n, _ := slices.BinarySearch(all, at)
+	return n
+}
+
+// check checks the counters of a read. If messages may come from other queues, there may be some that nobody saw.
+func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, disturbed []model.Span) *model.Violation {
+	resp, ok := o.Response.(*wire.GetQueueAttributesResponse)
+	if !ok {
+		return nil
+	}
+	visible, ok1 := spec.Counter(resp.Attributes, wire.AttrMessages)
+	held, ok2 := spec.Counter(resp.Attributes, wire.AttrMessagesNotVisible)
+	delayed, ok3 := spec.Counter(resp.Attributes, wire.AttrMessagesDelayed)
+	if !ok1 || !ok2 || !ok3 {
+		return nil
+	}
+	total := visible + held + delayed
+	least := before(c.sentAcked, o.Call) - before(c.removable, o.Return+1)
+	most := before(c.sent, o.Return+1) - before(c.removed, o.Call)
+	late := 0
+	for _, d := range disturbed {
+		if d.From <= o.Call && o.Call <= d.To {
+			late = before(c.expired, o.Call) - before(c.expired, d.From)
+		}
+	}
+	if total < least || total > most+late && !open {
+		return violated(model.Linearizable, q.name, "",
+			"the counters are %d visible, %d in flight and %d delayed, but there are %d to %d messages",
+			visible, held, delayed, max(0, least), most+late)
+	}
+	if certain := before(c.heldFrom, o.Call) - before(c.heldBefore, o.Return+1); held < certain {
+		return violated(model.Linearizable, q.name, "", "%d messages are counted as in flight, but %d are held", held, certain)
+	}
+	within := func(from, until []int64) int { return before(from, o.Return+1) - before(until, o.Call) + late }
+	if most := within(c.inFlightFrom, c.inFlightUntil); held > most && q.unknownReceivesBefore(o.Return) == 0 {
+		return violated(model.ReplicatedNow, q.name, "", "%d messages are counted as in flight, but no more than %d can be held", held, most)
+	}
+	// A FIFO queue ends delays in steps, so it may be behind. Only the log tells how far.
+	if most := within(c.delayedFrom, c.delayedUntil); delayed > most && !wire.IsFIFO(q.name) {
+		return violated(model.ReplicatedNow, q.name, "", "%d messages are counted as delayed, but no more than %d can be", delayed, most)
+	}
+	return nil
+}

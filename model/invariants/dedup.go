@@ -1,0 +1,134 @@
+package invariants
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// checkDedup checks that a deduplication id stores one message per window, and that a send which is answered with an earlier
+// message is a duplicate of it.
+func checkDedup(s *index) (vs []*model.Violation) {
+	for _, q := range s.queues {
+		if !wire.IsFIFO(q.name) {
+			continue
+		}
+		byName := map[dedupName][]*seenMessage{}
+		for _, m := range s.messages {
+			if m.queue != q.name || m.sends == nil || m.id == "" {
+				continue
+			}
+			if v := s.lateDuplicate(m); v != nil {
+				vs = append(vs, v)
+			}
+			name := m.dedupName()
+			for _, other := range byName[name] {
+				if v := s.storedTwice(q, other, m); v != nil {
+					vs = append(vs, v)
+					break
+				}
+			}
+			byName[name] = append(byName[name], m)
+		}
+	}
+	return vs
+}
+
+// stored bounds when a message was stored: after the first call that may have done it, and before anybody saw it.
+func (m *seenMessage) stored() (from, by int64) {
+	by = m.send.End()
+	for _, r := range m.receipts {
+		by = min(by, r.op.Return)
+	}
+	return m.send.Call, by
+}
+
+// storedTwice reports two messages with one deduplication id that were certainly stored within one window, while nothing made the
+// queue forget the first.
+func (s *index) storedTwice(q *queueIndex, a, b *seenMessage) *model.Violation {
+	if q.scopes.perGroup && (a.ambiguous || b.ambiguous || a.group() != b.group()) {
+		return nil
+	}
+	fromA, byA := a.stored()
+	fromB, byB := b.stored()
+	first, last := min(fromA, fromB), max(byA, byB)
+	if last-first >= spec.DedupWindow*1e6-s.h.Tolerance || q.mayForget(first, last) {
+		return nil
+	}
+	return violated(model.OneEffect, q.name, b.id, "deduplication id %q is in its window the id of message %s", b.dedupName().id, a.id).
+		By(a.send.ID, b.send.ID)
+}
+
+// mayForget says that a purge or the end of the queue may have taken effect in a period.
+func (q *queueIndex) mayForget(from, to int64) bool {
+	return slices.ContainsFunc(q.barriers, func(b *model.Operation) bool { return b.Call <= to && b.End() >= from })
+}
+
+// lateDuplicate reports a send that was taken for a duplicate although the window had certainly ended.
+func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
+	if !m.acked {
+		return nil
+	}
+	byReturn := slices.SortedFunc(slices.Values(m.sends), func(a, b *model.Operation) int { return cmp.Compare(a.End(), b.End()) })
+	for _, o := range byReturn[1:] {
+		if o.Call-byReturn[0].Return > spec.DedupWindow*1e6+s.h.Tolerance {
+			return violated(model.OneEffect, m.queue, m.id, "a send was taken for a duplicate of it, %s after it had been answered",
+				describe.Seconds(o.Call-byReturn[0].Return)).By(byReturn[0].ID, o.ID)
+		}
+	}
+	return nil
+}
+
+// checkAttempts checks that a repeated receive has the same answer, as long as its messages are certainly hidden and unchanged.
+func checkAttempts(s *index) (vs []*model.Violation) {
+	last := map[attemptName]*model.Operation{}
+	for i := range s.h.Operations {
+		o := &s.h.Operations[i]
+		req, ok := o.Request.(*wire.ReceiveMessageRequest)
+		if !ok || !wire.IsFIFO(req.Name) || req.ReceiveRequestAttemptID == "" || outcomeOf(o) == Rejected {
+			continue
+		}
+		name := attemptName{req.Name, req.ReceiveRequestAttemptID}
+		before := last[name]
+		last[name] = o
+		if before == nil || before.Unknown || o.Unknown || o.ResponseLost || before.ResponseLost || before.Return >= o.Call {
+			continue
+		}
+		if v := s.repeatedOtherwise(req.Name, before, o); v != nil {
+			vs = append(vs, v)
+		}
+	}
+	return vs
+}
+
+func (s *index) repeatedOtherwise(queue string, before, o *model.Operation) *model.Violation {
+	first, second := before.Response.(*wire.ReceiveMessageResponse), o.Response.(*wire.ReceiveMessageResponse)
+	if len(first.Messages) == 0 || o.Return-before.Call >= spec.AttemptWindow*1e6-s.h.Tolerance {
+		return nil
+	}
+	same := len(first.Messages) == len(second.Messages)
+	for i := range first.Messages {
+		handle := first.Messages[i].ReceiptHandle
+		r := s.receipts[handle]
+		if r == nil || r.op != before || len(r.uses) > 0 && !onlyBy(r.uses, o) {
+			return nil // repeated or changed before
+		}
+		if r.heldUntil(before) <= o.Return+s.h.Tolerance || s.removableFrom(r.of) <= o.Return {
+			return nil
+		}
+		same = same && second.Messages[i].ReceiptHandle == handle
+	}
+	if same {
+		return nil
+	}
+	return violated(model.Linearizable, queue, first.Messages[0].MessageID, "a receive was repeated while all that it had taken was "+
+		"hidden and untouched, but was not answered as before").By(before.ID, o.ID)
+}
+
+func onlyBy(uses []*handleUse, o *model.Operation) bool {
+	return !slices.ContainsFunc(uses, func(u *handleUse) bool { return u.op != o })
+}

@@ -1,0 +1,118 @@
+package invariants
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// checkDeletes checks that no message is received after it was deleted by its current handle.
+func checkDeletes(s *index) (vs []*model.Violation) {
+	for _, m := range s.messages {
+		if v := s.deletedAndReceived(m); v != nil {
+			vs = append(vs, v)
+		}
+	}
+	return vs
+}
+
+func (s *index) deletedAndReceived(m *seenMessage) *model.Violation {
+	for i, r := range m.receipts {
+		u := r.deleted()
+		if u == nil {
+			continue
+		}
+		for _, later := range m.receipts[i+1:] {
+			if later.op.Call > u.op.Return && s.wasCurrent(r, u, later) {
+				return violated(model.FinalDelete, m.queue, m.id, "received by a call at %v, but its delete had been answered at %v",
+					model.TrueTime(later.op.Call), model.TrueTime(u.op.Return)).By(r.op.ID, u.op.ID, later.op.ID)
+			}
+		}
+	}
+	return nil
+}
+
+// deleted is the first delete by this handle that succeeded; nil if there is none.
+func (r *receipt) deleted() *handleUse {
+	for _, u := range r.uses {
+		if u.deleting && u.result == Succeeded {
+			return u
+		}
+	}
+	return nil
+}
+
+// wasCurrent says that a handle was certainly the current one when it was used. A later receipt shows that if its receive count
+// is the next one.
+func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
+	if r.heldUntil(u.op) <= u.op.Return+s.h.Tolerance && s.movableFrom(r.of) <= u.op.Return {
+		return false // it may have been moved away before
+	}
+	if later != nil && r.count > 0 && later.count == r.count+1 {
+		return true
+	}
+	return s.byQueue[r.of.queue].unknownReceivesBefore(u.op.Return) == 0 && !r.mayReplace(u.op.Return)
+}
+
+// checkStale checks the answers to handles that were certainly old.
+func checkStale(s *index) (vs []*model.Violation) {
+	for _, m := range s.messages {
+		for _, r := range m.receipts {
+			for _, u := range r.uses {
+				if v := s.staleUse(r, u); v != nil {
+					vs = append(vs, v.By(r.op.ID, u.op.ID))
+				}
+			}
+			for _, u := range r.usesElsewhere {
+				if u.result == Succeeded {
+					vs = append(vs, violated(model.StaleHandles, u.op.Request.Queue(), m.id, "a handle of queue %s was accepted",
+						r.op.Request.Queue()).By(r.op.ID, u.op.ID))
+				}
+			}
+		}
+	}
+	return vs
+}
+
+func (s *index) staleUse(r *receipt, u *handleUse) *model.Violation {
+	m := r.of
+	q := s.byQueue[m.queue]
+	for _, removal := range q.removals {
+		if !removal.Unknown && r.op.Return < removal.Call && removal.Return < u.op.Call && u.result == Succeeded {
+			return violated(model.StaleHandles, m.queue, m.id, "a handle of an earlier queue of that name was accepted")
+		}
+	}
+	later := r.replacedBy(u.op.Call)
+	if later == nil {
+		return s.currentRefused(r, u)
+	}
+	if wire.IsFIFO(m.queue) && u.deleting && u.result == Succeeded && s.removableFrom(m) > u.op.Return {
+		return violated(model.StaleHandles, m.queue, m.id, "a delete by an old handle was accepted; the message had been received again "+
+			"by operation %d", later.op.ID)
+	}
+	if !u.deleting && u.result == Succeeded {
+		return violated(model.StaleHandles, m.queue, m.id,
+			"an old handle changed its visibility; it had been received again by operation %d",
+			later.op.ID)
+	}
+	if u.deleting && u.code == wire.ReceiptHandleIsInvalid.Query() && len(q.removals) == 0 {
+		return violated(model.StaleHandles, m.queue, m.id, "a delete by an old handle was answered with an error")
+	}
+	return nil
+}
+
+// currentRefused reports a FIFO queue that refused a delete although the handle was certainly current and not expired.
+func (s *index) currentRefused(r *receipt, u *handleUse) *model.Violation {
+	m := r.of
+	if !wire.IsFIFO(m.queue) || !u.deleting || u.code != wire.InvalidParameterValue.Query() || !s.wasCurrent(r, u, nil) ||
+		r.heldUntil(u.op) <= u.op.Return+s.h.Tolerance {
+		return nil
+	}
+	if slices.ContainsFunc(s.byQueue[m.queue].removals, func(o *model.Operation) bool {
+		return o.Call < u.op.Return && o.End() > r.op.Call
+	}) {
+		return nil // the handle may have been one of an earlier queue by then
+	}
+	return violated(model.Linearizable, m.queue, m.id, "a delete by the current handle was refused")
+}

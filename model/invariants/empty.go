@@ -1,0 +1,213 @@
+package invariants
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// visiblePeriod is a period in which a message was certainly visible. It ends with the first call that may have received it.
+type visiblePeriod struct {
+	from, until int64
+	message     *seenMessage
+	next        *receipt // the receipt that ended it, if one did
+	first       bool     // nobody had received the message before
+}
+
+// checkEmpty checks that no receive is empty while a message is certainly visible, and that long polls are answered soon after
+// one has come. While there are faults, a long poll may be empty at any time. Nothing is said where there may be too many
+// messages in flight, or where a receive may have moved as many messages to the dead-letter queue as it can.
+func checkEmpty(s *index) (vs []*model.Violation) {
+	for _, q := range s.queues {
+		if most := s.h.Config.MaxInFlight; most > 0 && len(q.received) >= most {
+			continue
+		}
+		all := slices.Clone(s.visible[q.name])
+		slices.SortStableFunc(all, func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
+		longest := longestPrefixes(all)
+		moves := s.possibleMoves(q.name)
+		for _, o := range q.emptyReceives {
+			if v := s.shortPoll(q, o); v != nil {
+				vs = append(vs, v)
+			}
+			if moves.between(s.lookedAt(q, o), o.Return) >= spec.MaxDeadLetters {
+				continue // they may have ended the receive
+			}
+			if v := s.falselyEmpty(q, o, all, longest); v != nil {
+				vs = append(vs, v)
+			}
+		}
+		for _, p := range all {
+			if v := s.late(q, p); v != nil {
+				vs = append(vs, v)
+			}
+		}
+	}
+	return vs
+}
+
+// longestPrefixes says for each index which of the periods up to there ends last.
+func longestPrefixes(all []*visiblePeriod) []int {
+	longest := make([]int, len(all))
+	for i := range all {
+		longest[i] = i
+		if i > 0 && all[longest[i-1]].until >= all[i].until {
+			longest[i] = longest[i-1]
+		}
+	}
+	return longest
+}
+
+// shortPoll reports a long poll that was answered with nothing before its time was up.
+func (s *index) shortPoll(q *queueIndex, o *model.Operation) *model.Violation {
+	wait := int64(o.Request.(*wire.ReceiveMessageRequest).WaitTimeSeconds.Or(0)) * second
+	if s.h.Promptness == 0 || s.disturbedFrom(o, o.Call) || o.Return-o.Call >= wait-wait/50 {
+		return nil
+	}
+	return violated(model.Prompt, q.name, "", "nothing was received from %v to %v, but the call may wait %v",
+		model.TrueTime(o.Call), model.TrueTime(o.Return), model.TrueTime(wait)).By(o.ID)
+}
+
+// lookedAt is from when on an empty receive must not have missed a message. A long poll may have begun long before.
+func (s *index) lookedAt(q *queueIndex, o *model.Operation) int64 {
+	if s.h.Promptness > 0 && q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
+		return max(o.Call, o.Return-s.h.Promptness)
+	}
+	return o.Call
+}
+
+func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePeriod, longest []int) *model.Violation {
+	since := s.lookedAt(q, o)
+	if q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) && s.disturbedFrom(o, since) {
+		return nil
+	}
+	n, _ := slices.BinarySearchFunc(all, since+1, func(p *visiblePeriod, at int64) int { return cmp.Compare(p.from, at) })
+	if n == 0 || all[longest[n-1]].until <= o.Return {
+		return nil
+	}
+	p := all[longest[n-1]]
+	return violated(model.Prompt, q.name, p.message.id,
+		"nothing was received from %v to %v, but this message is visible since %v "+
+			"and nobody took it before %v", model.TrueTime(o.Call), model.TrueTime(o.Return), model.TrueTime(p.from), model.TrueTime(p.until)).
+		By(p.message.send.ID, o.ID)
+}
+
+// late reports a long poll that went on waiting although there was a message.
+func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
+	if p.next == nil || p.next.op.ResponseLost || s.h.Promptness == 0 {
+		return nil
+	}
+	o := p.next.op
+	if s.disturbedFrom(o, max(o.Call, p.from)) || !q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
+		return nil
+	}
+	if o.Return-max(o.Call, p.from) <= s.h.Promptness {
+		return nil
+	}
+	return violated(model.Prompt, q.name, p.message.id,
+		"received at %v by a call at %v, but visible since %v", model.TrueTime(o.Return), model.TrueTime(o.Call),
+		model.TrueTime(p.from)).By(p.message.send.ID, o.ID)
+}
+
+// disturbedFrom says that there were faults when an operation began, or between an instant and its answer.
+func (s *index) disturbedFrom(o *model.Operation, since int64) bool {
+	return slices.ContainsFunc(s.h.Disturbed, func(d model.Span) bool {
+		return d.From <= o.Call && o.Call <= d.To || since <= d.To && d.From <= o.Return
+	})
+}
+
+// findVisible finds the periods of all messages. A message of a FIFO queue counts as visible while it is certainly the first of
+// its group.
+func (s *index) findVisible() {
+	s.visible = map[string][]*visiblePeriod{}
+	for _, m := range s.messages {
+		if !wire.IsFIFO(m.queue) {
+			s.visible[m.queue] = append(s.visible[m.queue], s.visiblePeriods(m)...)
+		}
+	}
+	unclear := map[groupName]bool{} // the order in the group is not known
+	for _, m := range s.messages {
+		if _, known := s.hasPosition(m); m.id != "" && wire.IsFIFO(m.queue) && !known {
+			for _, group := range m.groups() {
+				unclear[groupName{m.queue, group}] = true
+			}
+		}
+	}
+	for _, group := range s.groups() {
+		if unclear[groupName{group[0].queue, group[0].group()}] {
+			continue
+		}
+		alone := int64(0) // when all messages before the next one were certainly gone
+		for _, m := range group {
+			for _, p := range s.visiblePeriods(m) {
+				if p.from = max(p.from, alone); p.from < p.until || p.next != nil {
+					s.visible[m.queue] = append(s.visible[m.queue], p)
+				}
+			}
+			alone = max(alone, s.removedBy(m))
+		}
+	}
+}
+
+// visiblePeriods are the periods after the send and after each receipt in which a message was certainly visible.
+func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
+	if m.send == nil {
+		return nil
+	}
+	q := s.byQueue[m.queue]
+	gone := s.removableFrom(m)
+	if len(q.unknownReceives) > 0 {
+		gone = min(gone, q.unknownReceives[0]) // from then on it may be held by a client that has no answer
+	}
+	if m.acked && !q.endsDelaysLate(&s.h.Config) {
+		p := &visiblePeriod{from: m.send.Return + q.delayOf(m.content).most + s.h.Tolerance, until: gone, message: m, first: true}
+		p.endAt(m.receipts)
+		all = append(all, p)
+	}
+	for i, r := range m.receipts {
+		if i+1 < len(m.receipts) && !r.before(m.receipts[i+1]) {
+			break // which one was first is not known
+		}
+		p := &visiblePeriod{from: r.heldAtMost() + s.h.Tolerance, until: gone, message: m}
+		p.endAt(m.receipts[i+1:])
+		all = append(all, p)
+	}
+	return slices.DeleteFunc(all, func(p *visiblePeriod) bool { return p.from < 0 || p.from >= p.until && p.next == nil })
+}
+
+// endAt ends a period with the first call that may have received the message. The first receipt in order has done it, if it was
+// also called first.
+func (p *visiblePeriod) endAt(receipts []*receipt) {
+	for i, r := range receipts {
+		if r.op.Call < p.until {
+			p.until, p.next = r.op.Call, nil
+			if i == 0 {
+				p.next = r
+			}
+		}
+	}
+}
+
+// heldAtMost is a time at which a receipt has certainly stopped holding its message; negative if that is not known.
+func (r *receipt) heldAtMost() int64 {
+	settings := []setting{{r.op, r.most}}
+	for _, u := range r.uses {
+		if u.deleting || u.result == Rejected {
+			continue
+		}
+		if u.op.Unknown {
+			return -model.Never
+		}
+		settings = append(settings, setting{u.op, u.most})
+	}
+	at := int64(0)
+	for i, s := range settings {
+		if !s.replaced(settings[i+1:], model.Never) {
+			at = max(at, s.op.Return+s.timeout)
+		}
+	}
+	return at
+}

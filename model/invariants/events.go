@@ -1,0 +1,118 @@
+package invariants
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// Message is the part of a history that concerns one message in one queue.
+type Message struct {
+	Queue, ID string
+	Events    []Event
+}
+
+// Event is the effect of one operation on one message, together with what the rest of the history leaves uncertain about it.
+type Event struct {
+	Op      *model.Operation
+	Kind    EventKind
+	Handle  string
+	Count   int   // ApproximateReceiveCount of a delivery; 0 if it was not requested
+	Timeout int64 // lower bound of the visibility timeout or the delay, in ns
+	Result  Outcome
+	Code    string // error code of a rejected operation
+	// IsRetry means that another receive with the same ReceiveRequestAttemptId returned the same delivery.
+	IsRetry bool
+	// Unseen means that an earlier delivery may have reached no client, or may have been made from another queue.
+	Unseen bool
+	// MayExpire means that the retention period may have ended.
+	MayExpire bool
+	// MayMove means that the message may have left its queue and come back, so a delete may have had no effect.
+	MayMove bool
+	// MayReturn means that a cycle of redrive policies may have brought the message back.
+	MayReturn bool
+	// MayBeLate means that a visibility change with the current handle may be rejected: in a FIFO queue after the visibility timeout,
+	// in any queue after twelve hours.
+	MayBeLate bool
+	Tolerance int64 // of the history, in ns
+}
+
+// EventKind is the API action behind an [Event].
+type EventKind int
+
+// The kinds of events.
+const (
+	Send EventKind = iota
+	Receive
+	Delete
+	ChangeVisibility
+	Purge
+	DeleteQueue
+)
+
+// Messages returns the events of every message that a client received. The history must pass [CheckResponseTypes].
+func Messages(h *model.History) (all []Message) {
+	s := newIndex(h)
+	for _, m := range s.messages {
+		if m.send == nil || len(m.receipts) == 0 {
+			continue
+		}
+		out := Message{Queue: m.queue, ID: m.id}
+		q, returns := s.byQueue[m.queue], s.mayReturn(m)
+		add := func(o *model.Operation, in Event) {
+			in.Op, in.Tolerance = o, s.h.Tolerance
+			in.MayReturn = returns
+			in.Unseen = m.movedFrom != nil || returns || q.unknownReceivesBefore(o.End()) > 0 // receive counts go on from queue to queue
+			in.MayMove = o.End() >= s.movableFrom(m)
+			in.MayExpire = o.End() >= m.send.Call+q.retention.least-s.h.Tolerance
+			out.Events = append(out.Events, in)
+		}
+		sent := Event{Kind: Send, Result: outcomeOf(m.send)}
+		if m.movedFrom == nil && m.redrivenFrom == nil {
+			sent.Timeout = q.delayOf(m.content).least
+		}
+		add(m.send, sent)
+		for _, r := range m.receipts {
+			receipt := Event{Kind: Receive, Handle: r.message.ReceiptHandle, Count: r.count, Timeout: r.least}
+			receipt.IsRetry = slices.ContainsFunc(r.uses, func(u *handleUse) bool { return u.isRepeat })
+			add(r.op, receipt)
+			for _, u := range r.uses {
+				switch {
+				case u.isRepeat && u.result == Succeeded:
+					receipt.Timeout = u.timeout
+					add(u.op, receipt)
+				case u.code != wire.QueueDoesNotExist.Query():
+					in := u.input()
+					held := u.op.End() - r.op.Call + s.h.Tolerance
+					in.MayBeLate = wire.IsFIFO(m.queue) || held+u.timeout > spec.MaxHeld*1e6
+					add(u.op, in)
+				}
+			}
+		}
+		for _, b := range q.barriers {
+			if b.End() >= m.send.Call {
+				add(b, barrierInput(b))
+			}
+		}
+		all = append(all, out)
+	}
+	return all
+}
+
+func (u *handleUse) input() Event {
+	in := Event{Kind: ChangeVisibility, Handle: u.handle, Timeout: u.timeout, Result: u.result, Code: u.code}
+	if u.deleting {
+		in.Kind = Delete
+	}
+	return in
+}
+
+func barrierInput(o *model.Operation) Event {
+	in := Event{Kind: Purge, Result: outcomeOf(o)}
+	if _, removal := o.Request.(*wire.DeleteQueueRequest); removal {
+		in.Kind = DeleteQueue
+	}
+	return in
+}

@@ -1,0 +1,247 @@
+package invariants
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// groupName is a message group of a FIFO queue.
+type groupName struct{ queue, group string }
+
+// checkGroups checks that no message is received while an earlier one of its group is certainly there: a receive begins with the
+// oldest message and stops at the first hidden one. Sequence numbers tell the order.
+func checkGroups(s *index) (vs []*model.Violation) {
+	for _, group := range s.groups() {
+		g := newGroupWalk(s, group)
+		for i, m := range group {
+			for _, r := range m.receipts {
+				if v := g.overtakes(i, r); v != nil {
+					vs = append(vs, v)
+					break
+				}
+			}
+		}
+	}
+	return vs
+}
+
+// hasPosition says whether the position of a message in its group is known, and in which incarnation of the queue.
+func (s *index) hasPosition(m *seenMessage) (incarnation int, ok bool) {
+	incarnation, ok = s.incarnation(m)
+	return incarnation, ok && m.sequence != "" && !m.ambiguous && !s.mayReturn(m) // to another position
+}
+
+// groups are the messages of every group in order, as far as that is known.
+func (s *index) groups() [][]*seenMessage {
+	var all [][]*seenMessage
+	type key struct {
+		groupName
+		incarnation int
+	}
+	places := map[key]int{}
+	for _, m := range s.messages {
+		incarnation, known := s.hasPosition(m)
+		if !known {
+			continue
+		}
+		name := key{groupName{m.queue, m.group()}, incarnation}
+		i, ok := places[name]
+		if !ok {
+			i = len(all)
+			places[name] = i
+			all = append(all, nil)
+		}
+		all[i] = append(all[i], m)
+	}
+	for _, group := range all {
+		slices.SortStableFunc(group, func(a, b *seenMessage) int { return cmp.Compare(a.sequence, b.sequence) })
+	}
+	return all
+}
+
+// group is the message group, from the send or, if nobody sent it, from a receipt.
+func (m *seenMessage) group() string {
+	if m.content != nil {
+		return m.content.MessageGroupID
+	}
+	group, _ := m.receipts[0].message.Attributes.Get("MessageGroupId")
+	return group
+}
+
+// groupOrder is a group with the times until which its messages are certainly there.
+type groupOrder struct {
+	messages []*seenMessage
+	until    []int64
+	latest   []int // by index: which of the messages before it is there longest; -1 for none
+	place    map[string]int
+}
+
+func newGroupWalk(s *index, messages []*seenMessage) *groupOrder {
+	g := &groupOrder{messages: messages, place: map[string]int{}}
+	latest := -1
+	for i, m := range messages {
+		g.latest = append(g.latest, latest)
+		g.until = append(g.until, s.removableFrom(m))
+		g.place[m.id] = i
+		if latest < 0 || g.until[i] > g.until[latest] {
+			latest = i
+		}
+	}
+	return g
+}
+
+// overtakes reports a receipt of a message while an earlier one was there, unless the same receive took that first.
+func (g *groupOrder) overtakes(place int, r *receipt) *model.Violation {
+	var taken []int
+	for _, before := range r.op.Response.(*wire.ReceiveMessageResponse).Messages {
+		if before.MessageID == r.message.MessageID {
+			break
+		}
+		i, ok := g.place[before.MessageID]
+		switch {
+		case ok && i > place:
+			return g.overtaken(i, place, r)
+		case ok:
+			taken = append(taken, i)
+		}
+	}
+	slices.Sort(taken)
+	end := place
+	for len(taken) > 0 {
+		last := taken[len(taken)-1]
+		taken = taken[:len(taken)-1]
+		for i := last + 1; i < end; i++ {
+			if g.until[i] > r.op.Return {
+				return g.overtaken(place, i, r)
+			}
+		}
+		end = last
+	}
+	if first := g.latest[end]; first >= 0 && g.until[first] > r.op.Return {
+		return g.overtaken(place, first, r)
+	}
+	return nil
+}
+
+func (g *groupOrder) overtaken(place, before int, r *receipt) *model.Violation {
+	m, head := g.messages[place], g.messages[before]
+	v := violated(model.OneEffect, m.queue, m.id, "received by %v, but message %s stands before it in group %s, and is there",
+		model.TrueTime(r.op.Return), head.id, m.group()).By(r.op.ID)
+	if head.send != nil {
+		v.By(head.send.ID)
+	}
+	return v
+}
+
+// checkSequence checks sequence numbers: they are well-formed, each belongs to one message, and they go up from send to send.
+func checkSequence(s *index) (vs []*model.Violation) {
+	type key struct {
+		queue       string
+		incarnation int
+	}
+	byIncarnation := map[key][]*seenMessage{}
+	var incarnations []key // in the order of appearance
+	for _, m := range s.messages {
+		if !wire.IsFIFO(m.queue) {
+			continue
+		}
+		if v := m.oneSequence(); v != nil && !s.mayReturn(m) {
+			vs = append(vs, v)
+		}
+		incarnation, known := s.incarnation(m)
+		if m.sequence == "" || !known {
+			continue
+		}
+		k := key{m.queue, incarnation}
+		if byIncarnation[k] == nil {
+			incarnations = append(incarnations, k)
+		}
+		byIncarnation[k] = append(byIncarnation[k], m)
+	}
+	for _, k := range incarnations {
+		vs = append(vs, sequenceOrder(byIncarnation[k])...)
+	}
+	return vs
+}
+
+// oneSequence checks that a message always has the same sequence number.
+func (m *seenMessage) oneSequence() *model.Violation {
+	wrong := func(number string, o *model.Operation) *model.Violation {
+		return violated(model.OneEffect, m.queue, m.id, "its sequence number is %q and %q", m.sequence, number).By(o.ID)
+	}
+	for _, o := range m.sends {
+		for _, number := range sequencesOf(o, m.id) {
+			if number != m.sequence {
+				return wrong(number, o)
+			}
+		}
+	}
+	for _, r := range m.receipts {
+		if number, ok := r.message.Attributes.Get("SequenceNumber"); ok && number != m.sequence {
+			return wrong(number, r.op)
+		}
+	}
+	if m.sequence != "" && !spec.IsSequenceNumber(m.sequence) {
+		return violated(model.OneEffect, m.queue, m.id, "the sequence number %q does not have 20 digits", m.sequence)
+	}
+	return nil
+}
+
+// sequencesOf are the sequence numbers that a send was answered with for a message.
+func sequencesOf(o *model.Operation, id string) (all []string) {
+	switch r := o.Response.(type) {
+	case *wire.SendMessageResponse:
+		all = append(all, r.SequenceNumber)
+	case *wire.SendMessageBatchResponse:
+		for i := range r.Successful {
+			if r.Successful[i].MessageID == id {
+				all = append(all, r.Successful[i].SequenceNumber)
+			}
+		}
+	}
+	return all
+}
+
+// sequenceOrder checks that a message has a greater number than all that were sent before it, and than earlier entries of its
+// batch.
+func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
+	messages = slices.DeleteFunc(messages, func(m *seenMessage) bool { return m.send == nil })
+	byCall, byReturn := slices.Clone(messages), slices.Clone(messages)
+	slices.SortStableFunc(byCall, func(a, b *seenMessage) int { return cmp.Compare(a.send.Call, b.send.Call) })
+	slices.SortStableFunc(byReturn, func(a, b *seenMessage) int { return cmp.Compare(a.send.End(), b.send.End()) })
+	var greatest *seenMessage // of those whose send had returned
+	for _, m := range byCall {
+		for len(byReturn) > 0 && byReturn[0].send.End() < m.send.Call {
+			if greatest == nil || byReturn[0].sequence > greatest.sequence {
+				greatest = byReturn[0]
+			}
+			byReturn = byReturn[1:]
+		}
+		if greatest != nil && greatest.sequence >= m.sequence {
+			vs = append(vs, violated(model.OneEffect, m.queue, m.id, "sent after message %s had been answered, but its sequence number %s "+
+				"is not greater than %s", greatest.id, m.sequence, greatest.sequence).By(greatest.send.ID, m.send.ID))
+		}
+	}
+	bySequence := map[string]*seenMessage{}
+	last := map[*model.Operation]*seenMessage{}
+	for _, m := range messages {
+		if other := bySequence[m.sequence]; other != nil {
+			vs = append(vs, violated(model.OneEffect, m.queue, m.id, "message %s has the same sequence number %s", other.id,
+				m.sequence).By(other.send.ID, m.send.ID))
+		}
+		bySequence[m.sequence] = m
+		if m.onlySend {
+			batch := m.sends[0]
+			if l := last[batch]; l != nil && l.sequence > m.sequence {
+				vs = append(vs, violated(model.OneEffect, m.queue, m.id, "message %s, an earlier entry of its batch, has sequence number %s, "+
+					"which is greater than %s", l.id, l.sequence, m.sequence).By(batch.ID))
+			}
+			last[batch] = m
+		}
+	}
+	return vs
+}

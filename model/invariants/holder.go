@@ -1,0 +1,85 @@
+package invariants
+
+import "sqsd/model"
+
+// checkHolders checks that no message is received while an earlier receipt certainly holds it.
+func checkHolders(s *index) (vs []*model.Violation) {
+	for _, m := range s.messages {
+		for i := 1; i < len(m.receipts); i++ {
+			if v := s.heldTwice(m.receipts[i-1], m.receipts[i]); v != nil {
+				vs = append(vs, v)
+				break
+			}
+		}
+	}
+	return vs
+}
+
+func (s *index) heldTwice(a, b *receipt) *model.Violation {
+	until := a.heldUntil(b.op)
+	tooEarly := until > b.op.Return+s.h.Tolerance
+	if tooEarly && !a.before(b) { // either may have been first
+		tooEarly = b.heldUntil(a.op) > a.op.Return+s.h.Tolerance
+	}
+	if !tooEarly {
+		return nil
+	}
+	m := a.of
+	if u := m.oldUse(a, b); u != nil {
+		return violated(model.StaleHandles, m.queue, m.id, "received again by %v, but held until %v: an old handle had an effect",
+			model.TrueTime(b.op.Return), model.TrueTime(until)).By(a.op.ID, u.op.ID, b.op.ID)
+	}
+	return violated(model.OneHolder, m.queue, m.id,
+		"received again by %v, but the receipt before it holds it until %v", model.TrueTime(b.op.Return),
+		model.TrueTime(until)).By(a.op.ID, b.op.ID)
+}
+
+// heldUntil is a time until which a receipt certainly holds the message against another receive. Of the settings of its timeout
+// that may have been the last one before that, the shortest counts.
+func (r *receipt) heldUntil(rival *model.Operation) int64 {
+	settings := []setting{{r.op, r.least}}
+	for _, u := range r.uses {
+		if !u.deleting && u.result != Rejected && u.op.Call < rival.Return {
+			settings = append(settings, setting{u.op, u.timeout})
+		}
+	}
+	until := int64(model.Never)
+	for i, s := range settings {
+		if !s.replaced(settings[i+1:], rival.Call) {
+			until = min(until, s.op.Call+s.timeout)
+		}
+	}
+	return until
+}
+
+// setting is an operation that sets how long a receipt is held, in ns.
+type setting struct {
+	op      *model.Operation
+	timeout int64
+}
+
+// replaced says that a later setting had certainly replaced this one before a time. Nothing else happens between the entries of a
+// batch.
+func (s setting) replaced(after []setting, at int64) bool {
+	for _, later := range after {
+		if !later.op.Unknown && (s.op == later.op || s.op.End() < later.op.Call && later.op.Return < at) {
+			return true
+		}
+	}
+	return false
+}
+
+// oldUse is a change of visibility by a handle that was old after receipt a, and that may have happened before receipt b.
+func (m *seenMessage) oldUse(a, b *receipt) *handleUse {
+	for _, old := range m.receipts {
+		if old == a || !old.before(a) {
+			continue
+		}
+		for _, u := range old.uses {
+			if !u.deleting && u.op.Call <= b.op.Return && u.op.End() >= a.op.Call {
+				return u
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,161 @@
+package invariants
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// queueIndex is what a history says about the queues of one name.
+type queueIndex struct {
+	name            string
+	creates         []*model.Operation // answered with success, or unknown
+	removals        []*model.Operation // DeleteQueue, answered with success, or unknown
+	changes         []*model.Operation // what may change attributes, answered with success, or unknown
+	barriers        []*model.Operation // removals and purges, by call
+	emptyReceives   []*model.Operation // receives that were answered with nothing
+	reads           []*model.Operation // of attributes, answered with success
+	unknownReceives []int64            // calls of receives without an answer, which may have taken messages, sorted
+	sent            int                // messages
+	received        map[string]struct{}
+	// What the attributes may have been at any time, in ns.
+	visibility, delay, retention, wait bounds
+	scopes                             scopes
+}
+
+// scopes says which deduplication scopes a FIFO queue may have had.
+type scopes struct{ whole, perGroup bool }
+
+// bounds are the least and the most that a value may have been.
+type bounds struct {
+	least, most int64
+	known       bool
+}
+
+func (b *bounds) add(seconds string) {
+	n, err := strconv.ParseInt(seconds, 10, 64)
+	if err != nil {
+		return
+	}
+	n *= second
+	if !b.known {
+		*b = bounds{n, n, true}
+		return
+	}
+	b.least, b.most = min(b.least, n), max(b.most, n)
+}
+
+func (s *index) queue(name string) *queueIndex {
+	q := s.byQueue[name]
+	if q == nil {
+		q = &queueIndex{name: name, received: map[string]struct{}{}}
+		s.byQueue[name] = q
+		s.queues = append(s.queues, q)
+	}
+	return q
+}
+
+func (s *index) addToQueue(o *model.Operation) {
+	name := o.Request.Queue()
+	if name == "" {
+		return
+	}
+	q := s.queue(name)
+	if outcomeOf(o) == Rejected {
+		return
+	}
+	switch o.Request.(type) {
+	case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.DeleteQueueRequest:
+		q.changes = append(q.changes, o)
+	}
+	switch r := o.Request.(type) {
+	case *wire.CreateQueueRequest:
+		q.creates = append(q.creates, o)
+		q.addAttributes(wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(name)), r.Attributes))
+	case *wire.SetQueueAttributesRequest:
+		q.addAttributes(r.Attributes)
+	case *wire.DeleteQueueRequest:
+		q.removals = append(q.removals, o)
+		q.barriers = append(q.barriers, o)
+	case *wire.PurgeQueueRequest:
+		q.barriers = append(q.barriers, o)
+	case *wire.ReceiveMessageRequest:
+		q.addReceive(o)
+	case *wire.GetQueueAttributesRequest:
+		if !o.Unknown {
+			q.reads = append(q.reads, o)
+		}
+	}
+}
+
+func (q *queueIndex) addReceive(o *model.Operation) {
+	resp, _ := o.Response.(*wire.ReceiveMessageResponse)
+	switch {
+	case o.Unknown:
+		q.unknownReceives = append(q.unknownReceives, o.Call)
+	case resp == nil || len(resp.Messages) == 0:
+		q.emptyReceives = append(q.emptyReceives, o)
+	default:
+		for i := range resp.Messages {
+			q.received[resp.Messages[i].MessageID] = struct{}{}
+		}
+	}
+}
+
+func (q *queueIndex) addAttributes(attributes wire.Pairs) {
+	for _, each := range []struct {
+		name string
+		b    *bounds
+	}{
+		{wire.AttrVisibilityTimeout, &q.visibility}, {wire.AttrDelaySeconds, &q.delay},
+		{wire.AttrMessageRetentionPeriod, &q.retention}, {wire.AttrReceiveMessageWaitTime, &q.wait},
+	} {
+		if value, ok := attributes.Get(each.name); ok {
+			each.b.add(value)
+		}
+	}
+	scope, ok := attributes.Get(wire.AttrDedupScope)
+	q.scopes.perGroup = q.scopes.perGroup || scope == "messageGroup"
+	q.scopes.whole = q.scopes.whole || ok && scope != "messageGroup"
+}
+
+// finish completes the survey. A queue that is older than the history may have had any attributes.
+func (q *queueIndex) finish() {
+	if len(q.creates) == 0 {
+		q.visibility = bounds{0, wire.MaxVisibilityTimeout * second, true}
+		q.delay = bounds{0, wire.MaxDelaySeconds * second, true}
+		q.retention = bounds{wire.MinRetentionSeconds * second, wire.MaxRetentionSeconds * second, true}
+		q.wait = bounds{0, wire.MaxWaitTimeSeconds * second, true}
+		q.scopes = scopes{true, true}
+	}
+	slices.SortStableFunc(q.barriers, func(a, b *model.Operation) int { return cmp.Compare(a.Call, b.Call) })
+	slices.Sort(q.unknownReceives)
+}
+
+func (q *queueIndex) unknownReceivesBefore(at int64) int {
+	n, _ := slices.BinarySearch(q.unknownReceives, at+1)
+	return n
+}
+
+// delayOf bounds the delay of a message.
+func (q *queueIndex) delayOf(out *wire.NewMessage) bounds {
+	if out.DelaySeconds.Set && !wire.IsFIFO(q.name) {
+		n := int64(out.DelaySeconds.Value) * second
+		return bounds{n, n, true}
+	}
+	return q.delay
+}
+
+// endsDelaysLate says that messages may stay hidden for a moment when their delay is over: in a FIFO queue that is done in steps.
+func (q *queueIndex) endsDelaysLate(c *model.Config) bool {
+	return wire.IsFIFO(q.name) && q.delay.most > 0 && q.sent > spec.MaxStep(c)
+}
+
+// mayWait says that a receive may have been a long poll.
+func (q *queueIndex) mayWait(req *wire.ReceiveMessageRequest) bool {
+	return req.WaitTimeSeconds.Or(0) > 0 || !req.WaitTimeSeconds.Set && q.wait.most > 0
+}

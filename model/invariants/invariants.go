@@ -1,0 +1,48 @@
+package invariants
+
+import (
+	"sqsd/model"
+	"sqsd/model/spec"
+)
+
+// Check judges what clients saw. A log, if there is one, only tells unknown outcomes. Each check looks at single messages or
+// calls, so that all take O(n log n) time. A history of correct servers always passes, whatever happened between a call and its
+// answer, and however wrong clocks were within the tolerance.
+func Check(h *model.History) []*model.Violation {
+	vs := CheckResponseTypes(h)
+	if len(vs) > 0 {
+		return vs
+	}
+	s := newIndex(spec.Resolve(h))
+	for _, check := range []func(*index) []*model.Violation{
+		checkOrigin,      // nothing from nowhere
+		checkOneEffect,   // one send, one message
+		checkReceipts,    // receive counts
+		checkHolders,     // no two holders at once
+		checkDeletes,     // no delivery after a delete
+		checkStale,       // old handles do nothing
+		checkTimes,       // delays and retention
+		checkBarriers,    // purges and deleted queues
+		checkMoves,       // dead-letter moves and tasks
+		checkLost,        // no acknowledged send is lost
+		checkEmpty,       // no receive is falsely empty, long polls are prompt
+		checkOrder,       // send order among the visible
+		checkGroups,      // order within a message group
+		checkSequence,    // sequence numbers go up
+		checkDedup,       // one message per deduplication id and window
+		checkAttempts,    // a repeated receive has the same answer
+		checkCounters,    // counters are possible
+		checkDeletedName, // a deleted queue answers nothing
+		checkListings,    // listings leave out nothing
+		checkPolicies,    // redrive policies name queues that permit them
+		checkTaskSources, // move tasks empty dead-letter queues
+	} {
+		vs = append(vs, check(s)...)
+	}
+	return vs
+}
+
+// violated returns a violation of an invariant.
+func violated(p model.Promise, queue, message, words string, values ...any) *model.Violation {
+	return model.NewViolation(model.ByAnswers, p, queue, message, words, values...)
+}

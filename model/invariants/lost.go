@@ -1,0 +1,109 @@
+package invariants
+
+import (
+	"slices"
+
+	"sqsd/model"
+)
+
+// checkLost reports messages that are gone after all queues were drained, although nobody deleted or purged them and their
+// retention had not passed.
+func checkLost(s *index) (vs []*model.Violation) {
+	if s.h.DrainedAt == 0 {
+		return nil
+	}
+	for _, m := range s.messages {
+		if !m.acked || m.send.Return >= s.h.DrainedAt || s.mayBeGone(m, s.h.DrainedAt) {
+			continue
+		}
+		if s.movableFrom(m) <= s.h.DrainedAt {
+			vs = append(vs, violated(model.OnePlace, m.queue, m.id, "%q was acknowledged at %v, may have moved to another queue, and is "+
+				"gone without a delete", m.content.MessageBody, model.TrueTime(m.send.Return)).By(m.send.ID))
+			continue
+		}
+		if u := m.oldDelete(); u != nil {
+			vs = append(vs, violated(model.StaleHandles, m.queue, m.id, "it is gone, and only an old handle was used to delete it").
+				By(m.send.ID, u.op.ID))
+			continue
+		}
+		vs = append(vs, violated(model.Durable, m.queue, m.id, "%q was acknowledged at %v and never deleted, but it is gone",
+			m.content.MessageBody, model.TrueTime(m.send.Return)).By(m.send.ID))
+	}
+	return vs
+}
+
+// mayBeGone says that something may have removed a message by a time, from whatever queue it was in.
+func (s *index) mayBeGone(m *seenMessage, at int64) bool {
+	return slices.ContainsFunc(m.bodies(), func(body string) bool {
+		return slices.ContainsFunc(s.sameBody[body], func(each *seenMessage) bool {
+			return s.endableFrom(each) <= at || s.movableFrom(each) <= at && s.mayBeGoneElsewhere(m, each.queue, at)
+		})
+	})
+}
+
+// mayBeGoneElsewhere says that a message may have been removed from another queue before anybody saw it there.
+func (s *index) mayBeGoneElsewhere(m *seenMessage, from string, at int64) bool {
+	return slices.ContainsFunc(s.queues, func(q *queueIndex) bool {
+		return s.mayMove(from, q.name, true) && (len(q.barriers) > 0 || m.send.Call+q.retention.least-s.h.Tolerance <= at)
+	})
+}
+
+// removableFrom is the earliest time at which a message may have left its queue, or been removed.
+func (s *index) removableFrom(m *seenMessage) int64 { return min(s.endableFrom(m), s.movableFrom(m)) }
+
+// endableFrom is the earliest time at which something may have removed a message for good.
+func (s *index) endableFrom(m *seenMessage) int64 {
+	q := s.byQueue[m.queue]
+	from := m.sentFrom() + q.retention.least - s.h.Tolerance
+	for _, r := range m.receipts {
+		for _, u := range r.uses {
+			if u.deleting && u.result != Rejected && r.replacedBy(u.op.Call) == nil {
+				from = min(from, u.op.Call)
+			}
+		}
+	}
+	for _, b := range q.barriers {
+		if b.End() >= m.send.Call {
+			return min(from, b.Call) // barriers are in the order of calls
+		}
+	}
+	return from
+}
+
+// removedBy is a time by which a message was certainly removed; Never if there is none.
+func (s *index) removedBy(m *seenMessage) int64 {
+	q := s.byQueue[m.queue]
+	by := int64(model.Never)
+	for _, r := range m.receipts {
+		if u := r.deleted(); u != nil && s.wasCurrent(r, u, nil) {
+			by = min(by, u.op.Return)
+		}
+	}
+	if !m.acked || s.mayReturn(m) {
+		return by
+	}
+	by = min(by, s.expiredBy(m))
+	for _, b := range q.barriers {
+		if !b.Unknown && b.Call > m.send.Return {
+			by = min(by, b.Return)
+		}
+	}
+	return by
+}
+
+// expiredBy is when the retention of an acknowledged message is certainly over.
+func (s *index) expiredBy(m *seenMessage) int64 {
+	return m.send.Return + s.byQueue[m.queue].retention.most + s.h.Tolerance
+}
+
+// oldDelete is a delete of the message by a handle that was certainly old.
+func (m *seenMessage) oldDelete() *handleUse {
+	for _, r := range m.receipts {
+		for _, u := range r.uses {
+			if u.deleting && r.replacedBy(u.op.Call) != nil {
+				return u
+			}
+		}
+	}
+	return nil
+}

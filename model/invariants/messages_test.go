@@ -1,0 +1,203 @@
+package invariants_test
+
+import (
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
+)
+
+func TestLinearHolders(t *testing.T) {
+	runPasts(t, []Case{
+		{Name: "received again while held", Calls: Received(Completed(31, 31.8, Receive("q").Got("m1#2"))), Promise: model.OneHolder,
+			Searched: true},
+		{Name: "received again while held by an extension", Calls: Received(Completed(20, 20.1, ChangeVisibility("q", "m1#1", 30).OK()),
+			Completed(40, 40.1, Receive("q").Got("m1#2"))), Promise: model.OneHolder, Searched: true},
+		{Name: "received by two concurrent calls", Calls: Received(Completed(1.9, 2.2, Receive("q").GotWith("m1#2", func(m *wire.Message) {
+			m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1")
+		}))), Promise: model.OneHolder, Searched: true},
+		{Name: "received by two concurrent calls without counts",
+			Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, Send("q", "a").Sent("m1")),
+				Completed(2, 2.2, Receive("q").GotWith("m1#1", withoutAttributes)),
+				Completed(2.1, 2.3, Receive("q").GotWith("m1#2", withoutAttributes))},
+			Promise: model.OneHolder, Searched: true},
+		{Name: "revealed by an old handle", Calls: Received(Completed(33, 33.1, Receive("q").Got("m1#2")),
+			Completed(34, 34.1, ChangeVisibility("q", "m1#1", 0).Rejected(wire.InvalidParameterValue)),
+			Completed(35, 35.1, Receive("q").Got("m1#3"))),
+			Promise: model.StaleHandles, Searched: true},
+
+		{Name: "received again at the boundary", Calls: Received(Completed(32, 32.1, Receive("q").Got("m1#2")))},
+		{Name: "received again early within the tolerance", Calls: Received(Completed(31.8, 31.9, Receive("q").Got("m1#2")))},
+		{Name: "received again after a release", Calls: Received(Completed(3, 3.1, ChangeVisibility("q", "m1#1", 0).OK()),
+			Completed(3.2, 3.3, Receive("q").Got("m1#2")))},
+		{Name: "received again after a release that may have happened", Calls: Received(Lost(3, ChangeVisibility("q", "m1#1", 0)),
+			Completed(3.2, 3.3, Receive("q").Got("m1#2")))},
+		{Name: "an extension that may not have happened", Calls: Received(Lost(20, ChangeVisibility("q", "m1#1", 30)),
+			Completed(33, 33.1, Receive("q").Got("m1#2")))},
+		{Name: "a late receipt returned before an early one", Calls: Received(Completed(2.05, 40, Receive("q").Got("m1#2")),
+			Completed(63, 64, Receive("q").Got("m1#3")))},
+		{Name: "two concurrent changes in either order", Calls: Received(Completed(3, 4, ChangeVisibility("q", "m1#1", 0).OK()),
+			Completed(3, 4, ChangeVisibility("q", "m1#1", 60).OK()),
+			Completed(5, 5.1, Receive("q").Got("m1#2")))},
+		{Name: "received while held by the last change of a batch",
+			Calls: Received(Completed(3, 3.1, Changes("m1#1", 0, 60)), Completed(40, 40.1,
+				Receive("q").Got("m1#2"))), Promise: model.OneHolder},
+		{Name: "received after the last change of a batch", Calls: Received(Completed(3, 3.1, Changes("m1#1", 60, 0)), Completed(3.2, 3.3,
+			Receive("q").Got("m1#2")))},
+		{Name: "somebody unseen received it in between", Calls: Received(Lost(33, Receive("q")),
+			Completed(70, 70.1, Receive("q").GotWith("m1#3", func(m *wire.Message) {
+				m.Attributes = m.Attributes.With("ApproximateReceiveCount", "3")
+			})))},
+	})
+}
+
+func withoutAttributes(m *wire.Message) { m.Attributes = nil }
+
+func TestLinearDeletes(t *testing.T) {
+	runPasts(t, []Case{
+		{Name: "received after its delete",
+			Calls:   Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").OK()), Completed(40, 40.1, Receive("q").Got("m1#2"))),
+			Promise: model.FinalDelete, Searched: true},
+		{Name: "received after a delete by an expired handle", Calls: Received(Completed(36, 36.1, DeleteMessage("q", "m1#1").OK()),
+			Completed(40, 40.1, Receive("q").Got("m1#2"))), Promise: model.FinalDelete, Searched: true},
+		{Name: "the receive count shows that the handle was current", Calls: Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").OK()),
+			Lost(3, Receive("q")),
+			Completed(40, 40.1, Receive("q").Got("m1#2"))), Promise: model.FinalDelete, Searched: true},
+		{Name: "a change by an old handle succeeds", Calls: Received(Completed(33, 33.1, Receive("q").Got("m1#2")),
+			Completed(34, 34.1, ChangeVisibility("q", "m1#1", 5).OK())), Promise: model.StaleHandles, Searched: true},
+		{Name: "a delete by an old handle is an error", Calls: Received(Completed(33, 33.1, Receive("q").Got("m1#2")),
+			Completed(34, 34.1, DeleteMessage("q", "m1#1").Rejected(wire.ReceiptHandleIsInvalid))), Promise: model.StaleHandles, Searched: true},
+		{Name: "a handle of another queue is accepted",
+			Calls:   Received(Completed(3, 3.1, Created("p")), Completed(4, 4.1, DeleteMessage("p", "m1#1").OK())),
+			Promise: model.StaleHandles},
+		{Name: "a handle of an earlier queue is accepted",
+			Calls: Received(Completed(3, 3.1, DeleteQueue("q").OK()), Completed(99, 99.1, Created("q")),
+				Completed(100, 100.1, DeleteMessage("q", "m1#1").OK())), Promise: model.StaleHandles, Searched: true},
+
+		{Name: "a delete by an old handle does nothing", Calls: Received(Completed(33, 33.1, Receive("q").Got("m1#2")),
+			Completed(34, 34.1, DeleteMessage("q", "m1#1").OK()),
+			Completed(64, 64.1, Receive("q").Got("m1#3")))},
+		{Name: "the handle may have become old during the delete", Calls: Received(Completed(32, 34, DeleteMessage("q", "m1#1").OK()),
+			Completed(33, 33.1, Receive("q").Got("m1#2")), Completed(70, 71, Receive("q").Got("m1#3")))},
+		{Name: "a delete that may not have happened", Calls: Received(Lost(3, DeleteMessage("q", "m1#1")),
+			Completed(40, 40.1, Receive("q").Got("m1#2")))},
+		{Name: "a delete that was refused", Calls: Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").Rejected(wire.ServiceUnavailable)),
+			Completed(40, 40.1, Receive("q").Got("m1#2")))},
+		{Name: "somebody unseen had made the handle old",
+			Calls: Received(Lost(33, Receive("q")), Completed(40, 40.1, DeleteMessage("q", "m1#1").OK()),
+				Completed(70, 70.1, Receive("q").GotWith("m1#3", func(m *wire.Message) {
+					m.Attributes = m.Attributes.With("ApproximateReceiveCount", "3")
+				})))},
+	})
+}
+
+func TestLinearOrigin(t *testing.T) {
+	queue := Completed(0, 0.1, Created("q"))
+	runPasts(t, []Case{
+		{Name: "received, but nobody sent it", Calls: []Timed{queue, Completed(2, 2.1, Receive("q").Got("m9#1"))}, Promise: model.Linearizable},
+		{Name: "received from a queue and its dead-letter queue, but nobody sent it", Calls: []Timed{Completed(0, 0.1, Created("d")),
+			Completed(0.2, 0.3, Created("q", Redrive("d", "1")...)), Completed(2, 2.1, Receive("q").Got("m9#1")),
+			Completed(40, 40.1, Receive("d").Got("m9#2"))},
+			Promise: model.Linearizable},
+		{Name: "received from another queue", Calls: Received(Completed(3, 3.1, Created("p")), Completed(40, 40.1, Receive("p").Got("m1#2"))),
+			Promise: model.OnePlace},
+		{Name: "received before it was sent", Calls: []Timed{queue, Completed(5, 5.1, Send("q", "a").Sent("m1")),
+			Completed(2, 2.1, Receive("q").Got("m1#1"))},
+			Promise: model.Linearizable, Searched: true},
+		{Name: "received with another body", Calls: []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")),
+			Completed(2, 2.1, Receive("q").GotWith("m1#1", func(m *wire.Message) { m.Body = "b" }))}, Promise: model.NothingSilent},
+		{Name: "received with a wrong digest", Calls: []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")),
+			Completed(2, 2.1, Receive("q").GotWith("m1#1", func(m *wire.Message) { m.MD5OfBody = wire.BodyMD5("b") }))},
+			Promise: model.NothingSilent},
+		{Name: "one send, two messages", Calls: Received(Completed(3, 3.1, Receive("q").GotWith("m2#1", func(m *wire.Message) {
+			m.Body, m.MD5OfBody = "a", ""
+		}))), Promise: model.OneEffect},
+		{Name: "one send of unknown outcome, two messages", Calls: []Timed{queue, Lost(1, Send("q", "a")),
+			Completed(2, 2.1, Receive("q").GotWith("m1#1", bodyA)), Completed(3, 3.1, Receive("q").GotWith("m2#1", bodyA))},
+			Promise: model.OneEffect},
+		{Name: "two sends, one id",
+			Calls:   []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")), Completed(1, 1.1, Send("q", "b").Sent("m1"))},
+			Promise: model.OneEffect},
+		{Name: "the receive count skips", Calls: []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")),
+			Completed(2, 2.1, Receive("q").GotWith("m1#1", func(m *wire.Message) {
+				m.Attributes = m.Attributes.With("ApproximateReceiveCount", "2")
+			}))}, Promise: model.Linearizable, Searched: true},
+		{Name: "the receive count stays", Calls: Received(Completed(40, 40.1, Receive("q").GotWith("m1#2", func(m *wire.Message) {
+			m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1")
+		}))), Promise: model.OneHolder, Searched: true},
+
+		{Name: "a send of unknown outcome is received", Calls: []Timed{queue, Lost(1, Send("q", "a")),
+			Completed(2, 2.1, Receive("q").GotWith("m1#1", bodyA))}},
+		{Name: "a receive began before the send", Calls: []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")),
+			Completed(0.5, 1.2, Receive("q").Got("m1#1"))}},
+		{Name: "two sends of the same body", Calls: []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")), Lost(1, Send("q", "a")),
+			Completed(2, 2.1, Receive("q").Got("m1#1")), Completed(3, 3.1, Receive("q").GotWith("m2#1", bodyA))}},
+	})
+}
+
+func bodyA(m *wire.Message) { m.Body, m.MD5OfBody = "a", "" }
+
+func TestLinearTimes(t *testing.T) {
+	minute := Completed(0, 0.1, Created("q", "MessageRetentionPeriod", "60"))
+	const other = "p.fifo"
+	circle := []Timed{Completed(0, 0.1, Created(FIFOQueue, "MessageRetentionPeriod", "60")),
+		Completed(0.2, 0.3, Created(other, Redrive(FIFOQueue, "1")...)),
+		Completed(0.4, 0.5, SetAttributes(FIFOQueue, Redrive(other, "1")...).OK()), Completed(1, 1.1, SendTo("a", "a1").Sent("a1")),
+		Completed(2, 2.1, Receive(FIFOQueue).Got("a1#1"))}
+	runPasts(t, []Case{
+		{Name: "came back to a FIFO queue, where its retention began anew", Calls: append(circle[:5:5],
+			Completed(33, 33.1, Receive(FIFOQueue).Got()), Completed(34, 34.1, Receive(other).From(FIFOQueue, "a1#2")),
+			Completed(66, 66.1, Receive(other).Got()),
+			Completed(70, 70.1, Receive(FIFOQueue).From(other, "a1#3")))},
+		{Name: "received after its retention from a FIFO queue that no circle comes back to", Calls: append(circle[:2:2],
+			Completed(1, 1.1, SendTo("a", "a1").Sent("a1")), Completed(70, 70.1, Receive(FIFOQueue).Got("a1#1"))), Promise: model.ReplicatedNow},
+		{Name: "received during its delay",
+			Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, SendDelayed("q", "a", 5).Sent("m1")),
+				Completed(4, 5.8, Receive("q").Got("m1#1"))}, Promise: model.ReplicatedNow, Searched: true},
+		{Name: "received during the queue's delay", Calls: []Timed{Completed(0, 0.1, Created("q", "DelaySeconds", "5")),
+			Completed(1, 1.1, Send("q", "a").Sent("m1")),
+			Completed(4, 5.8, Receive("q").Got("m1#1"))}, Promise: model.ReplicatedNow, Searched: true},
+		{Name: "received after its retention", Calls: []Timed{minute, Completed(1, 1.1, Send("q", "a").Sent("m1")),
+			Completed(61.5, 61.6, Receive("q").Got("m1#1"))},
+			Promise: model.ReplicatedNow},
+
+		{Name: "received when the delay ends", Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, SendDelayed("q",
+			"a", 5).Sent("m1")),
+			Completed(5.8, 5.95, Receive("q").Got("m1#1"))}},
+		{Name: "received when the retention ends", Calls: []Timed{minute, Completed(1, 1.1, Send("q", "a").Sent("m1")),
+			Completed(61, 61.2, Receive("q").Got("m1#1"))}},
+		{Name: "the queue may have had a longer retention", Calls: []Timed{minute, Lost(0.2, SetAttributes("q",
+			"MessageRetentionPeriod", "90")),
+			Completed(1, 1.1, Send("q", "a").Sent("m1")), Completed(61.5, 61.6, Receive("q").Got("m1#1"))}},
+	})
+}
+
+func TestLinearBarriers(t *testing.T) {
+	runPasts(t, []Case{
+		{Name: "received after a purge", Calls: Received(Completed(3, 3.1, Purge("q").OK()), Completed(40, 40.1, Receive("q").Got("m1#2"))),
+			Promise: model.Incarnations, Searched: true},
+		{Name: "received from the next queue of the name",
+			Calls: Received(Completed(3, 3.1, DeleteQueue("q").OK()), Completed(99, 99.1, Created("q")),
+				Completed(100, 100.1, Receive("q").Got("m1#2"))), Promise: model.Incarnations, Searched: true},
+		{Name: "a deleted queue takes a message",
+			Calls:   Received(Completed(3, 3.1, DeleteQueue("q").OK()), Completed(4, 4.1, Send("q", "b").Sent("m2"))),
+			Promise: model.Incarnations},
+		{Name: "a deleted queue is created too soon",
+			Calls:   Received(Completed(3, 3.1, DeleteQueue("q").OK()), Completed(50, 50.1, Created("q"))),
+			Promise: model.Incarnations, Searched: true},
+
+		{Name: "a queue is created again when the window of its delete is over, which was long under way", Calls: Received(
+			Completed(3, 40, DeleteQueue("q").OK()), Completed(30, 30.1, Exchange{Req: &wire.ListQueueTagsRequest{QueueRef: Ref("q")}}.Result(
+				&wire.ListQueueTagsResponse{})), Completed(64, 64.1, Created("q")))},
+		{Name: "a purge that raced with the send", Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 2, Send("q", "a").Sent("m1")),
+			Completed(1.5, 1.6, Purge("q").OK()), Completed(3, 3.1, Receive("q").Got("m1#1"))}},
+		{Name: "a purge that raced with the receive", Calls: Received(Completed(39, 40.1, Purge("q").OK()),
+			Completed(40, 40.1, Receive("q").Got("m1#2")))},
+		{Name: "a purge that may not have happened", Calls: Received(Lost(3, Purge("q")), Completed(40, 40.1, Receive("q").Got("m1#2")))},
+		{Name: "a create that may have come between", Calls: Received(Completed(3, 3.1, DeleteQueue("q").OK()), Lost(64, Create("q")),
+			Completed(65, 65.1, Send("q", "b").Sent("m2")))},
+		{Name: "a deleted name is free after a minute",
+			Calls: Received(Completed(3, 3.1, DeleteQueue("q").OK()), Completed(63, 63.1, Created("q")))},
+	})
+}

@@ -1,0 +1,66 @@
+package invariants
+
+import "sqsd/model"
+
+// checkMoves checks that a redrive policy moves a message only after enough receives and while nobody holds it, and that it is
+// then gone from its old queue.
+func checkMoves(s *index) (vs []*model.Violation) {
+	for _, m := range s.messages {
+		if len(m.receipts) == 0 {
+			continue
+		}
+		var v *model.Violation
+		switch {
+		case m.movedFrom != nil:
+			v = s.wrongMove(m)
+		case m.redrivenFrom != nil:
+			v = s.wrongReturn(m)
+		}
+		if v != nil {
+			vs = append(vs, v)
+		}
+	}
+	return vs
+}
+
+func (s *index) wrongMove(m *seenMessage) *model.Violation {
+	home, first := m.movedFrom, m.receipts[0]
+	limit := s.limit(m.queue)
+	if m.tooEarly || first.count > 0 && first.count <= limit {
+		return violated(model.OnePlace, m.queue, m.id, "received with count %d, but it may move from queue %s only after %d receipts",
+			first.count, home.queue, limit).By(first.op.ID)
+	}
+	if s.mayMove(m.queue, home.queue, false) {
+		return nil // it may have come back
+	}
+	for _, r := range home.receipts {
+		u := r.deleted()
+		switch {
+		case r.op.Call > m.send.Return:
+			return violated(model.OnePlace, home.queue, m.id, "received by a call at %v, but it had been received from queue %s by %v",
+				model.TrueTime(r.op.Call), m.queue, model.TrueTime(m.send.Return)).By(first.op.ID, r.op.ID)
+		case r.before(first) && r.heldUntil(first.op) > first.op.Return+s.h.Tolerance:
+			return violated(model.OneHolder, m.queue, m.id, "received by %v, but a receipt from queue %s holds it until %v",
+				model.TrueTime(first.op.Return), home.queue, model.TrueTime(r.heldUntil(first.op))).By(r.op.ID, first.op.ID)
+		case u != nil && first.op.Call > u.op.Return && s.wasCurrent(r, u, nil):
+			return violated(model.FinalDelete, m.queue, m.id, "received by a call at %v, but it had been deleted from queue %s at %v",
+				model.TrueTime(first.op.Call), home.queue, model.TrueTime(u.op.Return)).By(u.op.ID, first.op.ID)
+		}
+	}
+	return nil
+}
+
+// wrongReturn reports a message that is still received by its old id after a task has given it a new one.
+func (s *index) wrongReturn(m *seenMessage) *model.Violation {
+	if len(s.sameBody[m.content.MessageBody]) != 2 {
+		return nil
+	}
+	for _, r := range m.redrivenFrom.receipts {
+		if r.op.Call > m.send.Return && r.message.Body == m.content.MessageBody { // otherwise it was a duplicate with the content of m
+			return violated(model.OnePlace, r.of.queue, r.of.id, "received by a call at %v, but a task had moved it to queue %s, where it "+
+				"was received as %s by %v", model.TrueTime(r.op.Call), m.queue, m.id, model.TrueTime(m.send.Return)).
+				By(m.receipts[0].op.ID, r.op.ID)
+		}
+	}
+	return nil
+}

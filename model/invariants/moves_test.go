@@ -1,0 +1,42 @@
+package invariants_test
+
+import (
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
+)
+
+// task is a task from one queue to another one.
+func task(from, to string) Exchange {
+	return Exchange{Req: &wire.StartMessageMoveTaskRequest{SourceARN: ARN(from), Source: from,
+		DestinationARN: ARN(to), Destination: to}}
+}
+
+// Two sends of b and c with one deduplication id race in f. The answer to both is m1, so that a client cannot tell whose
+// content it has until m1 is received.
+func TestLinearMessagesThatATaskMoved(t *testing.T) {
+	const d, p = "d.fifo", "p.fifo"
+	raced := func(more ...Timed) []Timed {
+		return append([]Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(0.2, 0.3, Created(d)), Completed(0.4, 0.5, Created(p)),
+			Completed(0.6, 0.7, Created("f-source.fifo", Redrive(FIFOQueue, "1")...)),
+			Completed(0.8, 0.9, Created("p-source.fifo", Redrive(p, "1")...)),
+			Completed(1, 1.5, SendDedup("a", "b", "x").Sent("m1")), Completed(1.1, 1.2, SendDedup("a", "c", "x").Duplicate("m1")),
+			Lost(2, task(FIFOQueue, d))}, more...)
+	}
+	to := func(queue string, st Exchange) Exchange {
+		st.Req.(*wire.SendMessageRequest).Name = queue
+		return st
+	}
+	asC := func(m *wire.Message) { m.Body, m.MD5OfBody = "c", wire.BodyMD5("c") }
+	runPasts(t, []Case{
+		{Name: "it is still where it was",
+			Calls:   raced(Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).Got("m1#1"))),
+			Promise: model.OnePlace},
+
+		{Name: "it had the other content, and the same body came from elsewhere", Calls: raced(
+			Completed(2.2, 2.3, to(p, SendDedup("a", "b", "y")).Sent("m2")), Completed(2.6, 2.7, task(p, d).Task("1")),
+			Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).GotWith("m1#1", asC)))},
+	})
+}

@@ -1,0 +1,94 @@
+package invariants
+
+import (
+	"cmp"
+	"container/heap"
+	"maps"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// checkOrder checks that no message of a standard queue is received while an earlier one of the same message group is certainly
+// visible (fair queues). Messages without a group count as one group, but only when they are received for the first time:
+// afterwards each takes turns by itself.
+func checkOrder(s *index) (vs []*model.Violation) {
+	for _, q := range s.queues {
+		if wire.IsFIFO(q.name) {
+			continue // see checkGroups
+		}
+		periods := map[string][]*visiblePeriod{}
+		for _, p := range s.visible[q.name] {
+			if p.message.content != nil && (p.first || p.message.group() != "") {
+				periods[p.message.group()] = append(periods[p.message.group()], p)
+			}
+		}
+		receipts := s.ownReceipts(q.name)
+		for _, tenant := range slices.Sorted(maps.Keys(receipts)) {
+			vs = append(vs, checkTenant(periods[tenant], receipts[tenant])...)
+		}
+	}
+	return vs
+}
+
+// checkTenant checks the order within one message group.
+func checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs []*model.Violation) {
+	slices.SortStableFunc(periods, func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
+	slices.SortStableFunc(receipts, func(a, b *receipt) int { return cmp.Compare(a.op.Call, b.op.Call) })
+	var waiting bySendTime
+	for _, r := range receipts {
+		for len(periods) > 0 && periods[0].from <= r.op.Call {
+			heap.Push(&waiting, periods[0])
+			periods = periods[1:]
+		}
+		for len(waiting) > 0 && waiting[0].until <= r.op.Call {
+			heap.Pop(&waiting)
+		}
+		// It is enough to look at the oldest message. It may have gone during the receive.
+		if len(waiting) == 0 || waiting[0].until <= r.op.Return {
+			continue
+		}
+		if m := waiting[0].message; m.send.Return < r.of.send.Call {
+			vs = append(vs, violated(model.Linearizable, m.queue, m.id, "passed over: visible since %v, but message %s, sent after it, "+
+				"was received by a call at %v", model.TrueTime(waiting[0].from), r.of.id, model.TrueTime(r.op.Call)).
+				By(m.send.ID, r.of.send.ID, r.op.ID))
+		}
+	}
+	return vs
+}
+
+// ownReceipts are the receipts of messages that were sent to a queue, by message group.
+func (s *index) ownReceipts(queue string) map[string][]*receipt {
+	all := map[string][]*receipt{}
+	for _, m := range s.messages {
+		if m.queue == queue && m.send != nil && m.content != nil {
+			receipts := m.receipts
+			if m.group() == "" {
+				receipts = receipts[:min(1, len(receipts))]
+			}
+			all[m.group()] = append(all[m.group()], receipts...)
+		}
+	}
+	return all
+}
+
+// bySendTime is a heap of periods by the end of their message's send.
+type bySendTime []*visiblePeriod
+
+func (h bySendTime) Len() int { return len(h) }
+
+func (h bySendTime) Less(i, j int) bool {
+	return h[i].message.send.End() < h[j].message.send.End()
+}
+
+func (h bySendTime) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+
+func (h *bySendTime) Push(x any) { *h = append(*h, x.(*visiblePeriod)) }
+
+func (h *bySendTime) Pop() any {
+	last := len(*h) - 1
+	x := (*h)[last]
+	*h = (*h)[:last]
+	return x
+}

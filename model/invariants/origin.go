@@ -1,0 +1,138 @@
+package invariants
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// checkOrigin checks that received messages were sent before, to that queue and with that content.
+func checkOrigin(s *index) (vs []*model.Violation) {
+	for _, m := range s.messages {
+		for _, r := range m.receipts {
+			if v := s.origin(m, r); v != nil {
+				vs = append(vs, v.By(r.op.ID))
+				break
+			}
+		}
+	}
+	return vs
+}
+
+func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
+	queue := r.op.Request.Queue()
+	got := r.message
+	switch {
+	case m.send == nil && len(s.byBody[bodyKey{queue, got.Body}]) > 0:
+		return nil // one send, two messages: checkOneEffect
+	case m.send == nil:
+		return violated(model.Linearizable, queue, m.id, "received, but nobody sent it")
+	case m.queue != queue:
+		return violated(model.OnePlace, queue, m.id, "received, but it was sent to queue %s", m.queue)
+	case r.op.Return < m.send.Call:
+		return violated(model.Linearizable, queue, m.id, "received until %v, but sent from %v on", model.TrueTime(r.op.Return),
+			model.TrueTime(m.send.Call))
+	case got.Body != m.content.MessageBody:
+		return violated(model.NothingSilent, queue, m.id, "received with body %q, but sent with %q", got.Body, m.content.MessageBody)
+	case got.MD5OfBody != "" && got.MD5OfBody != wire.BodyMD5(got.Body):
+		return violated(model.NothingSilent, queue, m.id, "the digest of the body is wrong")
+	case got.MD5OfMessageAttributes != "" && got.MD5OfMessageAttributes != wire.AttributesMD5(got.MessageAttributes):
+		return violated(model.NothingSilent, queue, m.id, "the digest of the attributes is wrong")
+	}
+	for _, a := range got.MessageAttributes {
+		if !slices.ContainsFunc(m.content.MessageAttributes, func(b wire.MessageAttribute) bool { return spec.SameAttribute(a, b) }) {
+			return violated(model.NothingSilent, queue, m.id, "attribute %s is not as it was sent", a.Name)
+		}
+	}
+	return nil
+}
+
+// checkOneEffect checks that each send has one message of its own. It tells messages by their bodies, so it leaves out bodies
+// that were sent twice.
+func checkOneEffect(s *index) (vs []*model.Violation) {
+	for _, m := range s.messages {
+		switch {
+		case m.acked && s.withID[m.id][0] != m:
+			vs = append(vs, violated(model.OneEffect, m.queue, m.id, "two sends were answered with this id").
+				By(s.withID[m.id][0].send.ID, m.send.ID))
+		case m.send == nil:
+			sent := s.byBody[bodyKey{m.queue, m.receipts[0].message.Body}]
+			if len(sent) == 1 {
+				vs = append(vs, violated(model.OneEffect, m.queue, m.id,
+					"received with the body of message %q, which was sent once", sent[0].id).
+					By(sent[0].send.ID, m.receipts[0].op.ID))
+			}
+		}
+	}
+	return vs
+}
+
+// checkReceipts checks receive counts: they go up, and clients have seen, or may have missed, all receives that they count.
+func checkReceipts(s *index) (vs []*model.Violation) {
+	for _, m := range s.messages {
+		if v := s.receiveCounts(m); v != nil {
+			vs = append(vs, v)
+		}
+	}
+	return vs
+}
+
+func (s *index) receiveCounts(m *seenMessage) *model.Violation {
+	if m.movedFrom != nil {
+		return nil // checked with those of its first queue
+	}
+	receipts := m.receipts
+	unseen := s.byQueue[m.queue].unknownReceivesBefore
+	if s.movableFrom(m) < model.Never {
+		receipts, unseen = s.wholeLife(s.withID[m.id])
+	}
+	var calls, returns []int64
+	for _, r := range receipts {
+		if r.count == 0 {
+			return nil
+		}
+		calls, returns = append(calls, r.op.Call), append(returns, r.op.Return)
+	}
+	slices.Sort(calls)
+	slices.Sort(returns)
+	var latest *receipt // the one with the latest call so far
+	for _, r := range receipts {
+		if latest != nil && r.op.Return < latest.op.Call {
+			return violated(model.Linearizable, m.queue, m.id, "received with count %d, after it had been received with count %d", r.count,
+				latest.count).By(r.op.ID, latest.op.ID)
+		}
+		if latest != nil && latest.count == r.count && latest.of != r.of {
+			return violated(model.OnePlace, m.queue, m.id, "received from queues %s and %s with count %d", latest.of.queue, r.of.queue,
+				r.count).By(latest.op.ID, r.op.ID)
+		}
+		if latest != nil && latest.count == r.count {
+			return violated(model.OneHolder, m.queue, m.id, "received twice with count %d", r.count).By(latest.op.ID, r.op.ID)
+		}
+		if latest == nil || r.op.Call > latest.op.Call {
+			latest = r
+		}
+		least, _ := slices.BinarySearch(returns, r.op.Call)
+		before, _ := slices.BinarySearch(calls, r.op.Return+1)
+		if most := before + unseen(r.op.Return); r.count < least+1 || r.count > most {
+			return violated(model.Linearizable, m.queue, m.id, "received with count %d, but it can only be %d to %d",
+				r.count, least+1, most).By(r.op.ID)
+		}
+	}
+	return nil
+}
+
+// wholeLife are the receipts of a message in all its queues. Receive counts go on from queue to queue.
+func (s *index) wholeLife(all []*seenMessage) (receipts []*receipt, unseenBefore func(int64) int) {
+	for _, m := range all {
+		receipts = append(receipts, m.receipts...)
+	}
+	slices.SortStableFunc(receipts, byCount)
+	return receipts, func(at int64) (n int) {
+		for _, q := range s.queues {
+			n += q.unknownReceivesBefore(at) // it may have been in any of them in between
+		}
+		return n
+	}
+}

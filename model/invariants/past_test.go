@@ -1,0 +1,30 @@
+package invariants_test
+
+import (
+	"testing"
+
+	. "sqsd/model/internal/modeltest"
+	"sqsd/model/invariants"
+	"sqsd/model/linearize"
+)
+
+// runPasts checks each past by the linear checkers and by search.
+func runPasts(t *testing.T, pasts []Case) {
+	t.Helper()
+	for _, p := range pasts {
+		t.Run(p.Name, func(t *testing.T) {
+			h := p.History()
+			WantPromise(t, invariants.Check(h), p.Promise)
+			illegal := false
+			for _, part := range linearize.Check(h, linearize.DefaultSteps()) {
+				illegal = illegal || part.Verdict == linearize.Illegal
+				if p.Promise == "" && part.Verdict != linearize.Legal {
+					t.Errorf("the search says %s of %s %s", part.Verdict, part.Queue, part.Message)
+				}
+			}
+			if p.Searched && !illegal {
+				t.Error("the search found nothing")
+			}
+		})
+	}
+}

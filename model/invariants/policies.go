@@ -1,0 +1,129 @@
+package invariants
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// checkPolicies checks that no redrive policy was accepted whose dead-letter queue certainly did not exist, was of another type,
+// or did not permit it.
+func checkPolicies(s *index) (vs []*model.Violation) {
+	for _, q := range s.queues {
+		for _, o := range q.changes {
+			text, written := attributeIn(o.Request, wire.AttrRedrivePolicy)
+			target := targetOf(text)
+			if !o.Succeeded() || !written || target == "" || target == q.name {
+				continue
+			}
+			if why := s.noTarget(q, target, o); why != "" {
+				vs = append(vs, violated(model.Linearizable, q.name, "", "%s accepted the redrive policy %s, but queue %s %s", o.Request.Action(),
+					text, target, why).By(o.ID))
+			}
+		}
+	}
+	return vs
+}
+
+// checkTaskSources checks that move tasks start only from dead-letter queues.
+func checkTaskSources(s *index) (vs []*model.Violation) {
+	for i := range s.h.Operations {
+		o := &s.h.Operations[i]
+		r, ok := o.Request.(*wire.StartMessageMoveTaskRequest)
+		if !ok || !o.Succeeded() {
+			continue
+		}
+		names := func(q *queueIndex) bool { return q.mayHaveTarget(r.Source, o) }
+		if !slices.ContainsFunc(s.queues, names) {
+			vs = append(vs, violated(model.Linearizable, r.Source, "", "a move task was started, but it is the dead-letter queue of none").
+				By(o.ID))
+		}
+	}
+	return vs
+}
+
+// mayHaveTarget says that an operation may have found a redrive policy of the queue which names a target.
+func (q *queueIndex) mayHaveTarget(target string, o *model.Operation) bool {
+	if policy, known := q.certain(wire.AttrRedrivePolicy, o); known && targetOf(policy) != target {
+		return false
+	}
+	return slices.ContainsFunc(q.changes, func(w *model.Operation) bool {
+		text, _ := attributeIn(w.Request, wire.AttrRedrivePolicy)
+		return targetOf(text) == target && w.Call <= o.Return
+	})
+}
+
+// noTarget says why a queue could not be the dead-letter queue of another one during an operation; empty if it may have been.
+func (s *index) noTarget(q *queueIndex, target string, o *model.Operation) string {
+	t := s.byQueue[target]
+	switch {
+	case wire.IsFIFO(q.name) != wire.IsFIFO(target):
+		return "is of another type"
+	case t != nil && t.removedFor(o) != nil:
+		return "had been deleted"
+	case len(s.h.Commits) > 0 && (t == nil || !slices.ContainsFunc(t.creates, func(c *model.Operation) bool { return c.Call <= o.Return })):
+		return "was never created" // a log begins with no queues
+	case t == nil:
+		return ""
+	}
+	text, known := t.certain(wire.AttrRedriveAllowPolicy, o)
+	allow, err := wire.ParseRedriveAllowPolicy(text)
+	if known && err == nil && !allow.Allows(wire.QueueARN(s.h.Config.Region, s.h.Config.Account, q.name)) {
+		return "has the redrive allow policy " + text
+	}
+	return ""
+}
+
+// targetOf is the name of the queue that a redrive policy names; empty for none.
+func targetOf(text string) string {
+	policy, err := wire.ParseRedrivePolicy(text)
+	if err != nil {
+		return ""
+	}
+	_, _, name, _ := wire.ParseARN(policy.TargetARN)
+	return name
+}
+
+// existsFor says that a queue certainly existed during a whole operation.
+func (q *queueIndex) existsFor(o *model.Operation) bool {
+	return slices.ContainsFunc(q.creates, func(c *model.Operation) bool {
+		return c.Return < o.Call && !slices.ContainsFunc(q.removals, func(r *model.Operation) bool {
+			return r.End() >= c.Call && r.Call <= o.Return
+		})
+	})
+}
+
+// certain is the value that an attribute certainly had during a whole operation; known is false if that is not clear.
+func (q *queueIndex) certain(attribute string, o *model.Operation) (value string, known bool) {
+	for _, w := range q.changes {
+		value, ok := attributeIn(w.Request, attribute)
+		if !ok || !w.Succeeded() || w.Return >= o.Call {
+			continue
+		}
+		if !slices.ContainsFunc(q.changes, func(other *model.Operation) bool {
+			return other != w && other.End() >= w.Call && other.Call <= o.Return && mayWrite(other.Request, attribute)
+		}) {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+// attributeIn is the value that a request gives to an attribute.
+func attributeIn(req wire.Request, name string) (value string, ok bool) {
+	switch r := req.(type) {
+	case *wire.CreateQueueRequest:
+		return r.Attributes.Get(name)
+	case *wire.SetQueueAttributesRequest:
+		return r.Attributes.Get(name)
+	}
+	return "", false
+}
+
+// mayWrite says that a request may change an attribute of a queue: a new queue has all of them anew.
+func mayWrite(req wire.Request, attribute string) bool {
+	_, sets := req.(*wire.SetQueueAttributesRequest)
+	_, ok := attributeIn(req, attribute)
+	return ok || !sets
+}

@@ -1,0 +1,115 @@
+package invariants
+
+import (
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// checkTimes checks that nothing is received before its delay has ended, or after its retention. A queue with more messages than a step
+// expires may be late with the others: the log says whether it is.
+func checkTimes(s *index) (vs []*model.Violation) {
+	sent := map[string]int{} // by queue
+	for _, m := range s.messages {
+		sent[m.queue]++
+	}
+	for _, m := range s.messages {
+		if m.send == nil || len(m.receipts) == 0 || m.movedFrom != nil || m.redrivenFrom != nil {
+			continue
+		}
+		q := s.byQueue[m.queue]
+		visible := m.send.Call + q.delayOf(m.content).least
+		for _, r := range m.receipts {
+			if r.op.Return+s.h.Tolerance < visible {
+				vs = append(vs, violated(model.ReplicatedNow, m.queue, m.id, "received by %v, but delayed until %v", model.TrueTime(r.op.Return),
+					model.TrueTime(visible)).
+					By(m.send.ID, r.op.ID))
+				break
+			}
+			atOnce := sent[m.queue] <= min(spec.MaxStep(&s.h.Config), spec.MaxStepGrouped)
+			if m.acked && atOnce && !s.mayBeAnew(m) && r.op.Call-s.h.Tolerance > m.send.Return+q.retention.most {
+				vs = append(vs, violated(model.ReplicatedNow, m.queue, m.id, "received by a call at %v, but its retention ended by %v",
+					model.TrueTime(r.op.Call), model.TrueTime(m.send.Return+q.retention.most)).By(m.send.ID, r.op.ID))
+				break
+			}
+		}
+	}
+	return vs
+}
+
+// mayBeAnew says that the retention of a message may have started again, as it does with every move in a FIFO queue.
+func (s *index) mayBeAnew(m *seenMessage) bool { return wire.IsFIFO(m.queue) && s.mayReturn(m) }
+
+// checkBarriers checks that nothing is received after a purge, or after its queue was deleted.
+func checkBarriers(s *index) (vs []*model.Violation) {
+	for _, m := range s.messages {
+		if m.send == nil || s.mayReturn(m) { // it may have been in another queue then
+			continue
+		}
+		for _, r := range m.receipts {
+			if b := s.byQueue[m.queue].barrierBetween(m.send, r.op); b != nil {
+				vs = append(vs, violated(model.Incarnations, m.queue, m.id, "received by a call at %v, but %s was answered at %v, "+
+					"and called when the message was there", model.TrueTime(r.op.Call), b.Request.Action(), model.TrueTime(b.Return)).
+					By(m.send.ID, b.ID, r.op.ID))
+				break
+			}
+		}
+	}
+	return vs
+}
+
+// barrierBetween is a barrier that certainly took effect after one operation and before another.
+func (q *queueIndex) barrierBetween(first, second *model.Operation) *model.Operation {
+	for _, b := range q.barriers {
+		if !b.Unknown && first.End() < b.Call && b.Return < second.Call {
+			return b
+		}
+	}
+	return nil
+}
+
+// checkDeletedName checks that a deleted queue answers nothing, and is not created again too soon.
+func checkDeletedName(s *index) (vs []*model.Violation) {
+	window := s.h.Config.DeletedQueueWindow * 1e6
+	for _, q := range s.queues {
+		for _, removal := range q.removals {
+			if removal.Unknown {
+				continue
+			}
+			for _, c := range q.creates {
+				if !c.Unknown && c.Call > removal.Return && c.Return+s.h.Tolerance < removal.Call+window {
+					vs = append(vs, violated(model.Incarnations, q.name, "", "created again by %v, but deleted from %v on", model.TrueTime(c.Return),
+						model.TrueTime(removal.Call)).By(removal.ID, c.ID))
+				}
+			}
+		}
+	}
+	for i := range s.h.Operations {
+		o := &s.h.Operations[i]
+		if !o.Succeeded() || o.Request.Queue() == "" {
+			continue
+		}
+		if removal := s.byQueue[o.Request.Queue()].removedFor(o); removal != nil {
+			vs = append(vs, violated(model.Incarnations, o.Request.Queue(), "", "%s was answered, but the queue had been deleted",
+				o.Request.Action()).By(removal.ID, o.ID))
+		}
+	}
+	return vs
+}
+
+// removedFor is a deletion of the queue that certainly took effect before an operation, if the queue was not created again since.
+func (q *queueIndex) removedFor(o *model.Operation) *model.Operation {
+	for _, removal := range q.removals {
+		if removal.Unknown || removal.Return >= o.Call {
+			continue
+		}
+		again := false
+		for _, c := range q.creates {
+			again = again || c.End() >= removal.Call && c.Call <= o.Return
+		}
+		if !again {
+			return removal
+		}
+	}
+	return nil
+}

@@ -1,0 +1,150 @@
+package linearize
+
+import (
+	"fmt"
+
+	"github.com/anishathalye/porcupine"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/model/invariants"
+	"sqsd/wire"
+)
+
+// messageState is a message as porcupine sees it: not sent, visible, held or gone. Porcupine knows no instants, so the state has
+// bounds: everything so far took effect at earliest or later, and a receipt holds the message until earliest plus its timeout at
+// least.
+type messageState struct {
+	sent bool
+	// deleted says that the last handle that clients know was used for a delete. That had no effect if somebody without an answer
+	// had received the message in between.
+	deleted     bool
+	gone        bool   // purged, or its queue was deleted
+	queueGone   bool   // gone with its queue: handles are invalid
+	handle      string // of the last receipt
+	count       int    // of receipts
+	earliest    int64
+	visibleFrom int64 // the earliest time at which the message may be received
+}
+
+// messageModel is deterministic, except for deletes: see messageState.deleted.
+var messageModel = porcupine.Model{
+	Init: func() any { return messageState{} },
+	Step: func(state, input, _ any) (bool, any) {
+		s := state.(messageState)
+		in := input.(invariants.Event)
+		s.earliest = max(s.earliest, in.Op.Call)
+		ok := s.step(&in)
+		return ok, s
+	},
+	DescribeOperation: func(input, _ any) string { in := input.(invariants.Event); return describeEvent(&in) },
+	DescribeState:     func(state any) string { s := state.(messageState); return s.String() },
+}
+
+func (s *messageState) step(in *invariants.Event) bool {
+	switch in.Kind {
+	case invariants.Send:
+		legal := !s.sent
+		s.sent, s.visibleFrom = true, s.earliest+in.Timeout
+		return legal
+	case invariants.Receive:
+		return s.receive(in)
+	case invariants.Delete:
+		return s.delete(in)
+	case invariants.ChangeVisibility:
+		return s.change(in)
+	}
+	s.gone = s.gone || s.sent
+	s.queueGone = s.queueGone || s.sent && in.Kind == invariants.DeleteQueue
+	return true
+}
+
+func (s *messageState) receive(in *invariants.Event) bool {
+	if in.IsRetry && in.Handle == s.handle { // a repeated receive, or the first of the two
+		s.visibleFrom = s.earliest + in.Timeout
+		return s.sent && !s.gone && !s.deleted
+	}
+	fresh := s.count + 1
+	missed := in.Count > fresh || in.Count == 0 && in.Unseen // somebody without an answer has received it
+	if in.MayReturn {                                        // it may have been in another queue meanwhile
+		s.gone, s.queueGone = false, false
+	}
+	legal := s.sent && !s.gone && s.visibleFrom <= in.Op.End()+in.Tolerance
+	legal = legal && (!s.deleted || missed || in.MayMove) && (in.Count == 0 || in.Count == fresh || in.Count > fresh && in.Unseen)
+	s.deleted, s.handle, s.count, s.visibleFrom = false, in.Handle, max(fresh, in.Count), s.earliest+in.Timeout
+	return legal
+}
+
+func (s *messageState) delete(in *invariants.Event) bool {
+	current := in.Handle == s.handle
+	switch in.Result {
+	case invariants.Rejected:
+		return s.queueGone || in.MayReturn || in.Code != wire.ReceiptHandleIsInvalid.Query()
+	case invariants.Succeeded:
+		if s.queueGone {
+			return false
+		}
+	}
+	s.deleted = s.deleted || current && s.sent && !s.gone
+	return true
+}
+
+func (s *messageState) change(in *invariants.Event) bool {
+	current := in.Handle == s.handle
+	if in.Result == invariants.Rejected {
+		invalid := in.Code == wire.ReceiptHandleIsInvalid.Query() || in.Code == wire.InvalidParameterValue.Query() && !in.MayBeLate
+		return !invalid || !current || in.Unseen || in.MayExpire || in.MayMove || s.deleted || s.gone
+	}
+	effective := current && s.sent && !s.gone && !s.deleted
+	if effective {
+		s.visibleFrom = s.earliest + in.Timeout
+	}
+	return effective || in.Result == invariants.Unknown
+}
+
+// describeEvent labels an operation in the visualization.
+func describeEvent(in *invariants.Event) string {
+	results := map[invariants.Outcome]string{invariants.Succeeded: "ok", invariants.Rejected: in.Code, invariants.Unknown: "unknown"}
+	switch in.Kind {
+	case invariants.Send:
+		return fmt.Sprintf("send, delay %s: %s", describe.Seconds(in.Timeout), results[in.Result])
+	case invariants.Receive:
+		return fmt.Sprintf("receive %d by %s for %s", in.Count, describe.Handle(in.Handle), describe.Seconds(in.Timeout))
+	case invariants.Delete:
+		return fmt.Sprintf("delete %s: %s", describe.Handle(in.Handle), results[in.Result])
+	case invariants.ChangeVisibility:
+		return fmt.Sprintf("change %s to %s: %s", describe.Handle(in.Handle), describe.Seconds(in.Timeout), results[in.Result])
+	case invariants.Purge:
+		return "purge: " + results[in.Result]
+	}
+	return "delete queue: " + results[in.Result]
+}
+
+// String is the state for the page.
+func (s *messageState) String() string {
+	switch {
+	case !s.sent:
+		return "not sent"
+	case s.queueGone:
+		return "gone with its queue"
+	case s.gone:
+		return "purged"
+	case s.deleted:
+		return fmt.Sprintf("deleted after receipt %d", s.count)
+	case s.count == 0:
+		return "visible from " + describe.Seconds(s.visibleFrom)
+	}
+	return fmt.Sprintf("receipt %d by %s, held until %s", s.count, describe.Handle(s.handle), describe.Seconds(s.visibleFrom))
+}
+
+// messagePartitions returns one partition for each message that a client received.
+func messagePartitions(h *model.History) (all []*Partition) {
+	for _, m := range invariants.Messages(h) {
+		p := &Partition{Queue: m.Queue, Message: m.ID, model: messageModel}
+		for _, e := range m.Events {
+			p.add(e.Op, e)
+		}
+		all = append(all, p)
+	}
+	return all
+}

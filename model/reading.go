@@ -1,0 +1,42 @@
+package model
+
+import "sqsd/wire"
+
+// Reading is what an operator sees of a shard at one of its replicas, which may lag behind.
+type Reading struct {
+	Node   uint64
+	At     Position
+	Sum    Figures // over all queues, also those that were deleted
+	Queues []QueueReading
+	Tasks  []wire.MoveTaskResult // the latest of each queue, in order of the queues' names
+}
+
+// QueueReading is what an operator sees of a queue.
+type QueueReading struct {
+	Name string
+	Figures
+	Next            uint64    // position of the next message
+	Oldest          wire.Time // when the oldest message was sent; 0 if there is none
+	Retention       wire.Time
+	DeadLetterQueue string
+}
+
+// Figures are what a queue holds, and what has happened in it since it was created.
+type Figures struct {
+	Visible, InFlight, Delayed int
+	Happened
+}
+
+// Happened counts messages. Sends include duplicates, and receives those of a message that was received before.
+type Happened struct {
+	Sent, SentBytes, Duplicates uint64
+	Received, Deleted, Expired  uint64
+	DeadLettered, Moved         uint64 // by redrive policies and by move tasks
+}
+
+// Add adds the counts of other to h.
+func (h *Happened) Add(other *Happened) {
+	h.Sent, h.SentBytes, h.Duplicates = h.Sent+other.Sent, h.SentBytes+other.SentBytes, h.Duplicates+other.Duplicates
+	h.Received, h.Deleted, h.Expired = h.Received+other.Received, h.Deleted+other.Deleted, h.Expired+other.Expired
+	h.DeadLettered, h.Moved = h.DeadLettered+other.DeadLettered, h.Moved+other.Moved
+}

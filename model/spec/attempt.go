@@ -1,0 +1,91 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// AttemptWindow is how long a receive can be repeated, in ms, from the first one on.
+const AttemptWindow = 300_000
+
+// attempt is a receive from a FIFO queue that can be repeated with its ReceiveRequestAttemptId.
+type attempt struct {
+	at         wire.Time
+	deliveries []*delivery
+}
+
+// attempt remembers a receive, unless it took nothing.
+func (q *queueState) attempt(req *wire.ReceiveMessageRequest, taken []*message, now wire.Time) {
+	if q.fifo == nil || req.ReceiveRequestAttemptID == "" || len(taken) == 0 {
+		return
+	}
+	a := &attempt{at: now}
+	for _, m := range taken {
+		a.deliveries = append(a.deliveries, m.current)
+	}
+	q.fifo.attempts[req.ReceiveRequestAttemptID] = a
+}
+
+// attempted is the receive that a request repeats. It is nil if any of its messages became visible or was received again: then the request
+// is a new receive. If one is gone or had its visibility changed, the request is refused. In entries of the first format it was a new
+// receive then, too.
+func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *attempt, isRefused bool) {
+	if q.fifo == nil || req.ReceiveRequestAttemptID == "" {
+		return nil, false
+	}
+	a = q.fifo.attempts[req.ReceiveRequestAttemptID]
+	if a == nil || s.now >= a.at+AttemptWindow {
+		return nil, false
+	}
+	if s.format >= secondFormat && slices.ContainsFunc(a.deliveries, (*delivery).wasChanged) {
+		return a, true
+	}
+	if slices.ContainsFunc(a.deliveries, func(d *delivery) bool { return !d.intact(s.now) }) {
+		return nil, false
+	}
+	return a, false
+}
+
+// wasChanged says that the message of a delivery is gone, or had its visibility changed before anybody received it again. A change by an
+// entry
+// of the first format does not count.
+func (d *delivery) wasChanged() bool {
+	return d.message.fate != stored || d.message.current == d && d.changed >= secondFormat
+}
+
+// intact says that a delivery still hides its message, and that its visibility was never changed.
+func (d *delivery) intact(now wire.Time) bool {
+	m := d.message
+	return m.fate == stored && m.current == d && d.changed == 0 && now < m.visibleAt
+}
+
+// receiveAgain checks a repeated receive: it has the same answer, and starts the timeouts again.
+func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a answer) *model.Violation {
+	q := before.deliveries[0].message.queue
+	for _, d := range before.deliveries {
+		d.message.visibleAt = s.now + timeout
+	}
+	result, v := accepted[*wire.ReceiveMessageResponse](a, model.Live, q.name, "ReceiveMessage")
+	if v != nil {
+		return v
+	}
+	got := result.Messages
+	if len(got) != len(before.deliveries) {
+		return violated(model.Linearizable, q.name, "", "a receive that had taken %d messages at %d was repeated and took %d",
+			len(before.deliveries), before.at, len(got))
+	}
+	for i, d := range before.deliveries {
+		m, handle := d.message, got[i].ReceiptHandle
+		if got[i].MessageID != m.id || handle != d.handle {
+			return violated(model.Linearizable, q.name, m.id, "a repeated receive delivered %s by %s, not the message of the first one "+
+				"by the same handle", got[i].MessageID, describe.Handle(handle))
+		}
+		if v := s.checkContent(m, &got[i]); v != nil {
+			return v
+		}
+	}
+	return nil
+}

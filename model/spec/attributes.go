@@ -1,0 +1,141 @@
+package spec
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+func (q *queueState) seconds(name string) wire.Time { return wire.Time(q.number(name)) * 1000 }
+
+func (q *queueState) attribute(name string) string {
+	value, _ := q.attributes.Get(name)
+	return value
+}
+
+func (q *queueState) number(name string) int {
+	n, err := strconv.Atoi(q.attribute(name))
+	if err != nil {
+		panic(fmt.Sprintf("model: attribute %s of queue %s: %v", name, q.name, err))
+	}
+	return n
+}
+
+// setAttributes changes all the given attributes, or none. Package wire knows what they mean.
+func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest, a answer) *model.Violation {
+	merged := wire.MergeAttributes(q.attributes, req.Attributes)
+	if err := wire.CheckAttributes(merged); err != nil {
+		return a.refused(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
+	}
+	q.attributes = merged
+	q.modifiedAt = s.now
+	s.applyAttributes(q)
+	return a.done(model.Linearizable, q.name, "", req.Action())
+}
+
+// applyAttributes applies another retention, and in a FIFO queue another delay, to the messages that are there.
+func (s *Spec) applyAttributes(q *queueState) {
+	q.behind = false
+	if q.fifo != nil {
+		q.delayTo = q.positions + 1
+	}
+	s.makeStep(q)
+}
+
+// getAttributes compares a queue's whole attribute set, exact counters included.
+func (s *Spec) getAttributes(q *queueState, a answer) *model.Violation {
+	result, v := accepted[*wire.GetQueueAttributesResponse](a, model.Linearizable, q.name, "GetQueueAttributes")
+	if v != nil {
+		return v
+	}
+	want := s.allAttributes(q)
+	if got, want := sumOfCounters(result.Attributes), sumOfCounters(want); got != want && q.exchanges() {
+		return violated(model.OnePlace, q.name, "", "it holds %d messages, want %d, with those that came from other queues", got, want)
+	}
+	for _, pair := range want {
+		if got, ok := result.Attributes.Get(pair.Name); !ok || got != pair.Value {
+			return violated(model.Linearizable, q.name, "", "attribute %s is %q, want %q", pair.Name, got, pair.Value).Of(pair.Name)
+		}
+	}
+	for _, pair := range result.Attributes {
+		if _, ok := want.Get(pair.Name); !ok {
+			return violated(model.Linearizable, q.name, "", "attribute %s is %q, want it absent", pair.Name, pair.Value).Of(pair.Name)
+		}
+	}
+	return nil
+}
+
+func sumOfCounters(attributes wire.Pairs) (sum int) {
+	for _, name := range []string{wire.AttrMessages, wire.AttrMessagesNotVisible, wire.AttrMessagesDelayed} {
+		value, _ := attributes.Get(name)
+		n, _ := strconv.Atoi(value)
+		sum += n
+	}
+	return sum
+}
+
+// exchanges says that messages of other queues are in the queue.
+func (q *queueState) exchanges() bool {
+	return slices.ContainsFunc(q.messages, func(m *message) bool { return m.moved })
+}
+
+func (s *Spec) allAttributes(q *queueState) wire.Pairs {
+	c := s.count(q)
+	return q.attributes.
+		With(wire.AttrMessages, strconv.Itoa(c.Visible)).
+		With(wire.AttrMessagesNotVisible, strconv.Itoa(c.InFlight)).
+		With(wire.AttrMessagesDelayed, strconv.Itoa(c.Delayed)).
+		With(wire.AttrCreatedTimestamp, strconv.FormatInt(int64(q.createdAt)/1000, 10)).
+		With(wire.AttrLastModifiedTimestamp, strconv.FormatInt(int64(q.modifiedAt)/1000, 10)).
+		With(wire.AttrQueueARN, s.arn(q.name))
+}
+
+// Counts are the three counters of a queue. Their sum is what is stored.
+type Counts struct {
+	Visible  int // may be received now
+	InFlight int // received, and hidden
+	Delayed  int // never received, and not yet visible
+}
+
+// Counts returns the counters of a queue at the time reached; ok is false if it does not exist.
+func (s *Spec) Counts(queue string) (c Counts, ok bool) {
+	return s.countsAt(queue, s.now)
+}
+
+// countsAt is Counts at a time that may still come, if no command comes before.
+func (s *Spec) countsAt(queue string, at wire.Time) (c Counts, ok bool) {
+	q := s.queue(queue)
+	if q == nil {
+		return Counts{}, false
+	}
+	return q.count(at, at > s.now), true
+}
+
+func (s *Spec) count(q *queueState) Counts { return q.count(s.now, false) }
+
+// count counts at a time; if that is to come, without what expires until then.
+func (q *queueState) count(at wire.Time, isToCome bool) (c Counts) {
+	period := q.seconds(wire.AttrMessageRetentionPeriod)
+	for _, m := range q.messages {
+		switch {
+		case isToCome && at >= m.sentAt+period:
+		case at >= m.hiddenUntil():
+			c.Visible++
+		case m.current != nil:
+			c.InFlight++
+		default:
+			c.Delayed++
+		}
+	}
+	return c
+}
+
+// Counter parses a numeric queue attribute and reports whether it is present and valid.
+func Counter(attributes wire.Pairs, name string) (int, bool) {
+	value, ok := attributes.Get(name)
+	n, err := strconv.Atoi(value)
+	return n, ok && err == nil
+}

@@ -1,0 +1,141 @@
+package spec
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// checkArchive checks an archive when all shards stand at its cut.
+func (g *Shards) checkArchive(a *model.Archive) *model.Violation {
+	var queues []model.ArchivedQueue
+	stored := &archiveCheck{archive: a, left: a.Stored}
+	for shard, at := range a.Cut {
+		s := g.Spec(uint32(shard))
+		s.advance(max(s.now, at.Time))
+		for _, q := range s.withLeaving() {
+			queues = append(queues, model.ArchivedQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
+			if q == s.split.leaving && s.hasArrived() {
+				continue // the new shard has its messages
+			}
+			for _, m := range g.withReturning(q, s, len(a.Cut)) {
+				stored.next(s, m, s.archived(m, q.name))
+			}
+		}
+	}
+	moving := &archiveCheck{archive: a, left: a.Moving}
+	for shard := range a.Cut {
+		for to := range a.Cut {
+			g.Spec(uint32(shard)).eachMoving(g.Spec(uint32(to)), moving.next)
+		}
+	}
+	same := func(a, b model.ArchivedQueue) bool {
+		return a.Name == b.Name && slices.Equal(a.Attributes, b.Attributes) && slices.Equal(a.Tags, b.Tags)
+	}
+	if !slices.EqualFunc(a.Queues, queues, same) {
+		return violated(model.OnePlace, "", "", "%s has the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
+	}
+	return cmp.Or(stored.end(), moving.end())
+}
+
+// archived is a message as an archive has it that belongs to a queue.
+func (s *Spec) archived(m *message, queue string) model.ArchivedMessage {
+	a := model.ArchivedMessage{ArchivedState: model.ArchivedState{
+		Queue: queue, ID: m.id, Sent: m.sentAt, FirstSent: m.firstSent, FirstReceived: m.firstAt, Receives: m.receives,
+		Group:           m.content.MessageGroupID,
+		DeduplicationID: m.dedupID, Sender: m.sender, Body: m.content.MessageBody,
+	}, Attributes: m.content.MessageAttributes, System: m.content.MessageSystemAttributes}
+	_, _, a.DeadLetterOf, _ = wire.ParseARN(m.source)
+	if m.queue.fifo == nil && m.receives == 0 && s.now < m.visibleAt {
+		a.Due = m.visibleAt
+	}
+	return a
+}
+
+// withReturning are the messages of a queue and those that will come back to it from their way to another shard, in send order.
+func (g *Shards) withReturning(q *queueState, s *Spec, shards int) []*message {
+	all := slices.Clone(q.messages)
+	for to := range shards {
+		h := s.outbox(uint32(to))
+		for number, p := range h.entries {
+			if number >= h.settled && p.message.queue == q && !p.purged && !h.hasArrived(number) && !h.arrives(number, g.Spec(uint32(to))) {
+				all = append(all, p.message)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *message) int { return cmp.Compare(a.position, b.position) })
+	return all
+}
+
+func (h *outbox) hasArrived(number int) bool { return number < len(h.accepted) && h.accepted[number] }
+
+// arrives says whether a message will be accepted by another shard as that is. Its task withdraws it if an earlier one was refused.
+func (h *outbox) arrives(number int, to *Spec) bool {
+	p := h.entries[number]
+	if number < len(h.accepted) && !p.passed || !to.shards.exists(p.target) || p.isToReturn() {
+		return false
+	}
+	for i := h.settled; i < min(number, len(h.accepted)); i++ {
+		if p.task != nil && p.task.isActive() && h.entries[i].task == p.task && !h.accepted[i] && !h.entries[i].passed {
+			return false
+		}
+	}
+	return true
+}
+
+// eachMoving calls f with the messages on their way to queues of another shard.
+func (s *Spec) eachMoving(to *Spec, f func(*Spec, *message, model.ArchivedMessage)) {
+	h := s.outbox(to.shard)
+	for number := h.settled; number < len(h.entries); number++ {
+		if !h.arrives(number, to) {
+			continue
+		}
+		p := h.entries[number]
+		a := s.archived(p.message, p.target)
+		a.DeadLetterOf = p.message.queue.name
+		if p.task != nil {
+			a.Receives, a.FirstReceived, a.DeadLetterOf = 0, 0, ""
+		}
+		f(s, p.message, a)
+	}
+}
+
+// archiveCheck compares messages in their order.
+type archiveCheck struct {
+	archive   *model.Archive
+	left      []model.ArchivedMessage
+	violation *model.Violation // the first one
+}
+
+func (c *archiveCheck) next(s *Spec, m *message, want model.ArchivedMessage) {
+	if c.violation != nil {
+		return
+	}
+	if len(c.left) == 0 {
+		c.violation = violated(model.OnePlace, want.Queue, m.id, "it is not in %s", c.archive.Name)
+		return
+	}
+	got := c.left[0]
+	c.left = c.left[1:]
+	s.learnID(m, got.ID)
+	want.ID = m.id
+	if m.moved && m.queue.fifo != nil {
+		want.DeduplicationID = m.id
+	}
+	if what, a, b := firstOther(got.ArchivedState, want.ArchivedState); what != "" {
+		c.violation = violated(model.OnePlace, want.Queue, m.id, "%s has a message whose %s is %s, want %s", c.archive.Name, what,
+			fmt.Sprint(a), fmt.Sprint(b))
+	} else if !slices.EqualFunc(got.Attributes, want.Attributes, SameAttribute) || !slices.EqualFunc(got.System, want.System, SameAttribute) {
+		c.violation = violated(model.NothingSilent, want.Queue, m.id, "its attributes in %s are not those that were sent", c.archive.Name)
+	}
+}
+
+func (c *archiveCheck) end() *model.Violation {
+	if c.violation == nil && len(c.left) > 0 {
+		return violated(model.OnePlace, c.left[0].Queue, c.left[0].ID, "%s has it, but no queue had it", c.archive.Name)
+	}
+	return c.violation
+}

@@ -1,0 +1,70 @@
+package spec
+
+import (
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+)
+
+// archiveOf is a history, and what an archive has at its end.
+func archiveOf(t *testing.T) (h *model.History, right model.Archive) {
+	t.Helper()
+	h = sequence(Create("q").Req, Send("q", "a").Req, ReceiveMax("q", 1).Req)
+	last := h.Commits[len(h.Commits)-1].At
+	specs := newShards(DefaultConfig)
+	for i := range h.Commits {
+		if v := specs.Spec(0).commit(&h.Commits[i]); v != nil {
+			t.Fatal(v)
+		}
+	}
+	s := specs.Spec(0)
+	right = model.Archive{Name: "backup 1", Cut: []model.Position{{Index: last.Index, Read: true, Time: last.Time}}}
+	for _, q := range s.queues {
+		right.Queues = append(right.Queues, model.ArchivedQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
+		for _, m := range q.messages {
+			right.Stored = append(right.Stored, s.archived(m, q.name))
+		}
+	}
+	return h, right
+}
+
+func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*model.Archive)
+		want   model.Promise
+	}{
+		"right":                    {func(*model.Archive) {}, ""},
+		"a message is missing":     {func(a *model.Archive) { a.Stored = nil }, model.OnePlace},
+		"a message is there twice": {func(a *model.Archive) { a.Moving = a.Stored }, model.OnePlace},
+		"a receive is forgotten":   {func(a *model.Archive) { a.Stored[0].Receives = 0 }, model.OnePlace},
+		"a queue is missing":       {func(a *model.Archive) { a.Queues = nil }, model.OnePlace},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, a := archiveOf(t)
+			c.change(&a)
+			h.Archives = []model.Archive{a}
+			WantPromise(t, Replay(h), c.want)
+		})
+	}
+}
+
+func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*model.Repair)
+		want   model.Promise
+	}{
+		"right":                          {func(*model.Repair) {}, ""},
+		"a message is gone":              {func(r *model.Repair) { r.Stored = nil }, model.Durable},
+		"a message that nobody can read": {func(r *model.Repair) { r.Stored, r.Unreadable = nil, []string{"a"} }, ""},
+		"a message is there twice":       {func(r *model.Repair) { r.Stored = append(r.Stored, r.Stored[0]) }, model.FinalDelete},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, a := archiveOf(t)
+			r := model.Repair{Archive: a}
+			c.change(&r)
+			h.Repairs = []model.Repair{r}
+			WantPromise(t, Replay(h), c.want)
+		})
+	}
+}

@@ -1,0 +1,79 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// batch checks the results of a batch in the order of the request.
+type batch[R any] struct {
+	queue, action string
+	successful    []R
+	failed        []wire.BatchResultError
+	violation     *model.Violation // the first one
+}
+
+// openBatch takes the results out of an answer of type T.
+func openBatch[T wire.Response, R any](a answer, queue, action string, results func(T) ([]R, []wire.BatchResultError)) *batch[R] {
+	b := &batch[R]{queue: queue, action: action}
+	response, v := accepted[T](a, model.Live, queue, action)
+	if v != nil {
+		b.violation = v
+		return b
+	}
+	b.successful, b.failed = results(response)
+	return b
+}
+
+// accept takes the result of an entry that must have succeeded. It is nil after a violation.
+func (b *batch[R]) accept(entry string, idOf func(*R) string) *R {
+	if b.violation != nil {
+		return nil
+	}
+	if len(b.successful) == 0 || idOf(&b.successful[0]) != entry {
+		b.violation = violated(model.Linearizable, b.queue, "", "%s: entry %q did not succeed in its place", b.action, entry)
+		return nil
+	}
+	r := &b.successful[0]
+	b.successful = b.successful[1:]
+	return r
+}
+
+// refuse takes the result of an entry that must have failed with a code.
+func (b *batch[R]) refuse(entry string, code wire.Code, p model.Promise) {
+	if b.violation != nil {
+		return
+	}
+	i := slices.IndexFunc(b.failed, func(f wire.BatchResultError) bool { return f.ID == entry })
+	switch {
+	case i < 0:
+		b.violation = violated(p, b.queue, "", "%s: entry %q did not fail, want %s", b.action, entry, code.Query())
+	case b.failed[i].Code != code.Query() || b.failed[i].SenderFault != code.SenderFault():
+		b.violation = violated(p, b.queue, "", "%s: entry %q failed with %s (sender's fault %t), want %s", b.action, entry,
+			b.failed[i].Code, b.failed[i].SenderFault, code.Query())
+	case i > 0:
+		b.violation = violated(model.Linearizable, b.queue, "", "%s: the failure of entry %q is out of order", b.action, entry)
+	default:
+		b.failed = b.failed[1:]
+	}
+}
+
+// close checks that nothing is left over.
+func (b *batch[R]) close() *model.Violation {
+	if b.violation == nil && len(b.successful)+len(b.failed) > 0 {
+		return violated(model.Linearizable, b.queue, "", "%s: %d results and %d failures more than asked for", b.action,
+			len(b.successful), len(b.failed))
+	}
+	return b.violation
+}
+
+// plainBatch opens the results of a batch whose entries have no result but success.
+func plainBatch(a answer, queue, action string) *batch[wire.BatchResultEntry] {
+	return openBatch(a, queue, action, func(r *wire.BatchResponse) ([]wire.BatchResultEntry, []wire.BatchResultError) {
+		return r.Successful, r.Failed
+	})
+}
+
+func entryOf(r *wire.BatchResultEntry) string { return r.ID }

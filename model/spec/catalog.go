@@ -1,0 +1,135 @@
+package spec
+
+import (
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// MaxListed is how many queues a listing returns at most.
+const MaxListed = 1000
+
+func (s *Spec) createQueue(req *wire.CreateQueueRequest, a answer) *model.Violation {
+	name := req.QueueName
+	if q := s.queue(name); q != nil {
+		if difference := req.Difference(q.attributes, q.tags, s.format < secondFormat); difference != "" {
+			return a.refused(wire.QueueNameExists, model.Linearizable, name, req.Action(), "a different value for %s", difference)
+		}
+		return s.created(q, a)
+	}
+	if at, ok := s.deleted[name]; ok && s.now < at+wire.Time(s.config.DeletedQueueWindow) {
+		return a.refused(wire.QueueDeletedRecently, model.Incarnations, name, req.Action(), "a queue of that name was deleted just now")
+	}
+	attributes := wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(name)), req.Attributes)
+	tags, _ := wire.MergeTags(nil, req.Tags)
+	s.numbered++
+	q := &queueState{name: name, serial: s.numbered, attributes: attributes, tags: tags, createdAt: s.now, modifiedAt: s.now,
+		fifo: newFIFO(name), lastTurn: map[string]int{}, handlesName: s.format >= secondFormat}
+	i, _ := s.index(name)
+	s.queues = slices.Insert(s.queues, i, q)
+	return s.created(q, a)
+}
+
+func (s *Spec) created(q *queueState, a answer) *model.Violation {
+	result, v := accepted[*wire.CreateQueueResponse](a, model.Linearizable, q.name, "CreateQueue")
+	if v == nil && result.QueueURL != q.name {
+		v = violated(model.Linearizable, q.name, "", "CreateQueue answered with queue %q", result.QueueURL)
+	}
+	return v
+}
+
+func (s *Spec) deleteQueue(q *queueState, a answer) *model.Violation {
+	for len(q.messages) > 0 {
+		s.remove(q.messages[0], goneQueue)
+	}
+	s.past.Add(&q.happened)
+	if t := q.active(); t != nil {
+		t.status = wire.MoveTaskFailed // it withdraws nothing: there is no queue to come back to
+	}
+	i, _ := s.index(q.name)
+	s.queues = slices.Delete(s.queues, i, i+1)
+	s.deleted[q.name] = s.now
+	return a.done(model.Linearizable, q.name, "", "DeleteQueue")
+}
+
+func (s *Spec) getQueueURL(req *wire.GetQueueURLRequest, a answer) *model.Violation {
+	name := req.QueueName
+	if s.queue(name) == nil {
+		return s.noQueue(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: name}}, a)
+	}
+	result, v := accepted[*wire.GetQueueURLResponse](a, model.Linearizable, name, req.Action())
+	if v == nil && result.QueueURL != name {
+		v = violated(model.Linearizable, name, "", "GetQueueUrl answered with queue %q", result.QueueURL)
+	}
+	return v
+}
+
+func (s *Spec) listQueues(req *wire.ListQueuesRequest, a answer) *model.Violation {
+	var want []string
+	for _, q := range s.queues {
+		if strings.HasPrefix(q.name, req.QueueNamePrefix) && q.name > req.After {
+			want = append(want, q.name)
+		}
+	}
+	want, token := page(want, req.MaxResults)
+	result, v := accepted[*wire.ListQueuesResponse](a, model.Linearizable, "", req.Action())
+	if v != nil {
+		return v
+	}
+	return checkPage(req.Action(), result.QueueURLs, result.NextToken, want, token)
+}
+
+// page is the first page of a listing, and the token for the next one. Without a maximum there is no next one.
+func page(names []string, most wire.OptInt) (first []string, token string) {
+	limit := int(most.Or(MaxListed))
+	if len(names) <= limit {
+		return names, ""
+	}
+	first = names[:limit]
+	if most.Set {
+		token = first[limit-1]
+	}
+	return first, token
+}
+
+func checkPage(action string, got []string, gotToken string, want []string, token string) *model.Violation {
+	if slices.Equal(got, want) && gotToken == token {
+		return nil
+	}
+	return violated(model.Linearizable, firstDifference(got, want), "", "%s answered %q, next %q; want %q, next %q", action, got,
+		gotToken, want, token)
+}
+
+// firstDifference is the first name in which two sorted lists differ.
+func firstDifference(got, want []string) string {
+	for i, name := range want {
+		if i >= len(got) || got[i] > name {
+			return name
+		}
+		if got[i] != name {
+			return got[i]
+		}
+	}
+	if len(got) > len(want) {
+		return got[len(want)]
+	}
+	return ""
+}
+
+func (s *Spec) purgeQueue(q *queueState, a answer) *model.Violation {
+	if q.purged && s.now < q.purgedAt+wire.Time(s.config.PurgeWindow) {
+		return a.refused(wire.PurgeQueueInProgress, model.Linearizable, q.name, "PurgeQueue", "the queue was purged just now")
+	}
+	for len(q.messages) > 0 {
+		s.remove(q.messages[0], purged)
+	}
+	q.delayTo = 0
+	s.purgeOutboxes(q)
+	if q.fifo != nil {
+		q.fifo.forget()
+	}
+	q.purged, q.purgedAt = true, s.now
+	return a.done(model.Linearizable, q.name, "", "PurgeQueue")
+}

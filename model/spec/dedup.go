@@ -1,0 +1,140 @@
+package spec
+
+import (
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// DedupWindow is how long a send is remembered, in ms, from the first one on.
+const DedupWindow = 300_000
+
+// fifoState is what only FIFO queues have.
+type fifoState struct {
+	last      string // the greatest sequence number so far
+	sends     map[dedupKey]*message
+	attempts  map[string]*attempt
+	inTransit []*message // on their way to other shards; they still hold up their message groups
+	leaving   []*message // the same, but the move task that sent them may send what is behind them
+}
+
+// dedupKey identifies a send, in the scope that the queue had then.
+type dedupKey struct {
+	perGroup  bool
+	group, id string // group is empty if the scope was the queue
+}
+
+func newFIFO(name string) *fifoState {
+	if !wire.IsFIFO(name) {
+		return nil
+	}
+	f := &fifoState{}
+	f.forget()
+	return f
+}
+
+func (f *fifoState) forget() {
+	f.sends, f.attempts, f.inTransit, f.leaving = map[dedupKey]*message{}, map[string]*attempt{}, nil, nil
+}
+
+// lacksDedupID says that a FIFO queue cannot take a message, because it has no deduplication id.
+func (q *queueState) lacksDedupID(o *wire.NewMessage) bool {
+	if q.fifo == nil {
+		return false
+	}
+	_, err := wire.DeduplicationID(o, q.attribute(wire.AttrContentBasedDedup) == "true")
+	return err != nil
+}
+
+func (q *queueState) dedupIDOf(o *wire.NewMessage) string {
+	id, _ := wire.DeduplicationID(o, true)
+	return id
+}
+
+// sentBefore are the messages that make a send a duplicate. There may be two after a change of the scope.
+func (q *queueState) sentBefore(o *wire.NewMessage, now wire.Time) (originals []*message) {
+	if q.fifo == nil {
+		return nil
+	}
+	id := q.dedupIDOf(o)
+	for _, key := range []dedupKey{{id: id}, {true, o.MessageGroupID, id}} {
+		if m := q.fifo.sends[key]; m != nil && now < m.sentAt+DedupWindow {
+			originals = append(originals, m)
+		}
+	}
+	return originals
+}
+
+func (q *queueState) remember(m *message) {
+	m.dedupID, m.sequenceFloor = q.dedupIDOf(m.content), q.fifo.last
+	key := dedupKey{id: m.dedupID}
+	if q.attribute(wire.AttrDedupScope) == "messageGroup" {
+		key = dedupKey{true, m.content.MessageGroupID, m.dedupID}
+	}
+	q.fifo.sends[key] = m
+}
+
+// checkDuplicate checks that a duplicate is answered with the ids of the original.
+func (s *Spec) checkDuplicate(q *queueState, originals []*message, result *wire.SendMessageResponse) *model.Violation {
+	for _, m := range originals {
+		s.learnID(m, result.MessageID)
+		if m.id == result.MessageID {
+			return s.learnSequence(m, result.SequenceNumber)
+		}
+	}
+	m := originals[0]
+	if s.ids[result.MessageID] == nil {
+		return violated(model.OneEffect, q.name, result.MessageID, "deduplication id %q was sent at %d as message %s; sent again at %d "+
+			"it was stored once more", m.dedupID, m.sentAt, m.id, s.now)
+	}
+	return violated(model.OneEffect, q.name, result.MessageID, "deduplication id %q belongs to message %s, but its sender got "+
+		"another one's id", m.dedupID, m.id)
+}
+
+// learnSequence checks and keeps the sequence number of a message. In a FIFO queue it has 20 digits, does not start with zero,
+// and is greater than those before it. A standard queue gives none.
+func (s *Spec) learnSequence(m *message, number string) *model.Violation {
+	q := m.queue
+	switch {
+	case q.fifo == nil:
+		if number != "" {
+			return violated(model.Linearizable, q.name, m.id, "a standard queue gave sequence number %s", number)
+		}
+		return nil
+	case m.sequence != "":
+		if number != m.sequence {
+			return violated(model.OneEffect, q.name, m.id, "its sequence number is %q, it was %s before", number, m.sequence)
+		}
+		return nil
+	case !IsSequenceNumber(number):
+		return violated(model.OneEffect, q.name, m.id, "the sequence number %q does not have 20 digits", number)
+	}
+	floor, i := m.sequenceFloor, slices.Index(q.messages, m)
+	for j, other := range q.messages {
+		switch {
+		case i < 0 || j == i || other.sequence == "":
+		case j < i:
+			floor = max(floor, other.sequence)
+		case other.sequence <= number:
+			return outOfSequence(m, number, other.sequence)
+		}
+	}
+	if number <= floor {
+		return outOfSequence(m, number, floor)
+	}
+	m.sequence = number
+	q.fifo.last = max(q.fifo.last, number)
+	return nil
+}
+
+// IsSequenceNumber reports whether s is a well-formed sequence number: 20 digits, the first of which is not 0.
+func IsSequenceNumber(s string) bool {
+	return len(s) == 20 && s[0] != '0' && strings.Trim(s, "0123456789") == ""
+}
+
+func outOfSequence(m *message, number, other string) *model.Violation {
+	return violated(model.OneEffect, m.queue.name, m.id, "its sequence number %s does not have its place in the queue: another "+
+		"message has %s", number, other)
+}

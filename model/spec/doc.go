@@ -1,0 +1,39 @@
+// Package spec is the executable specification of a shard, and the checker that replays a raft log against it.
+//
+// A [Spec] holds queues and messages as plain in-memory data and has one method per API action. It favors obviousness over speed.
+// [Spec.Step] takes a command, its replicated time and the response that the server gave, and reports which guarantee a wrong
+// response violates. The server chooses message IDs, receipt handles and sequence numbers; the specification determines everything
+// else, including which message a receive returns.
+//
+// [Replay] matches the operations of a history to the commands in its log and runs each shard's log through a Spec. [Resolve] uses
+// the same matching to recover unknown outcomes for the other checkers, and [Story] extracts the steps that concern one message or
+// queue for the report of a failed run. The remaining exported constants and functions are rules of SQS that the other checkers
+// share.
+//
+// The files, in reading order:
+//
+//	spec.go        the Spec type, request dispatch and response comparison
+//	state.go       queues, messages and deliveries
+//	time.go        advancing replicated time
+//	step.go        retention and FIFO delays, applied in bounded steps
+//	catalog.go     creating, listing, purging and deleting queues
+//	attributes.go  queue attributes and message counters
+//	tags.go        tags and permissions
+//	batch.go       the results of batch requests
+//	send.go        sends
+//	dedup.go       FIFO deduplication and sequence numbers
+//	receive.go     receives
+//	turns.go       round-robin scheduling of message groups
+//	groups.go      ordering within FIFO message groups
+//	attempt.go     receives retried with a ReceiveRequestAttemptId
+//	handle.go      deletes and visibility changes
+//	peek.go        listing messages without receiving them
+//	redrive.go     redrive policies and dead-letter queues
+//	task_*.go      move tasks
+//	transfer.go    transfers of messages between shards
+//	split.go       shard splits
+//	reading.go     statistics read through the admin API
+//	backup.go      the contents of a backup
+//	repair.go      the state after a repair
+//	replay_*.go    log replay: matching, overdue reads, unknown outcomes and stories
+package spec

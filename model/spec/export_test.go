@@ -1,0 +1,48 @@
+package spec
+
+import (
+	"fmt"
+	"iter"
+
+	"sqsd/model"
+)
+
+// The generator of histories builds its server from the internals of the specification, so it lives in this package's tests. This
+// file hands its histories to the tests of the other checkers, which import this package.
+
+// Sequence is the history of requests that a correct server executes one after another.
+var Sequence = sequence
+
+// CorrectHistories yields labelled histories of a correct server, for every kind of workload and the given number of seeds.
+func CorrectHistories(seeds uint64) iter.Seq2[string, *model.History] {
+	return func(yield func(string, *model.History) bool) {
+		for _, k := range kinds {
+			for seed := range seeds {
+				if !yield(fmt.Sprintf("%+v, seed %d", k, seed), newDamagedWorld(seed, 300, seed%2 == 0, k, nil).generate()) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Corruption is one way to corrupt the state of a server.
+type Corruption struct {
+	Name string
+	// BlackBox is the minimum percentage of corrupted histories in which the checkers must find a violation without the log.
+	BlackBox int
+	// Generate returns the history of a seed, and whether the corruption could be applied in it.
+	Generate func(seed uint64) (h *model.History, corrupted bool)
+}
+
+// Corruptions lists the corruptions that the checkers must detect.
+func Corruptions() (all []Corruption) {
+	for _, d := range damages {
+		all = append(all, Corruption{d.name, d.blackBox, func(seed uint64) (*model.History, bool) {
+			w := newDamagedWorld(seed, 200, seed%2 == 0, d.kind, d.harm)
+			h := w.generate()
+			return h, w.damaged
+		}})
+	}
+	return all
+}

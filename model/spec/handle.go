@@ -1,0 +1,150 @@
+package spec
+
+import (
+	"cmp"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// MaxHeld is how long a delivery may be held in all, in ms.
+const MaxHeld = 43_200_000
+
+func (s *Spec) deleteMessage(q *queueState, req *wire.DeleteMessageRequest, a answer) *model.Violation {
+	d, code, p := s.delete(q, req.ReceiptHandle, wire.InvalidParameterValue)
+	if code != 0 {
+		return a.refused(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
+	}
+	return a.done(p, q.name, d.message.id, req.Action())
+}
+
+func (s *Spec) deleteBatch(q *queueState, req *wire.DeleteMessageBatchRequest, a answer) *model.Violation {
+	b := plainBatch(a, q.name, req.Action())
+	for i := range req.Entries {
+		e := &req.Entries[i]
+		if e.Err != nil {
+			b.refuse(e.ID, e.Err.Code, model.Linearizable)
+		} else if _, code, p := s.delete(q, e.ReceiptHandle, wire.ReceiptHandleIsInvalid); code != 0 {
+			b.refuse(e.ID, code, p)
+		} else {
+			b.accept(e.ID, entryOf)
+		}
+	}
+	return b.close()
+}
+
+// delete deletes the message of a current handle. If the message is gone already, that succeeds without effect. An old handle has
+// no effect: a standard queue accepts it, and a FIFO queue refuses it, also after its timeout. The code of that is lapsed, which
+// is another one in a batch (sqs-semantics 3.7). The promise is the one that a wrong answer breaks.
+func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery, wire.Code, model.Promise) {
+	d, code, p := s.delivery(q, handle)
+	switch {
+	case code != 0:
+		return nil, code, p
+	case d.message.fate != stored:
+		return d, 0, model.Linearizable
+	case d.message.current != d && q.fifo == nil:
+		d.message.oldHandleUse, d.message.disputed = "a delete by an old handle", true
+		return d, 0, model.StaleHandles
+	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
+		d.message.oldHandleUse, d.message.disputed = "a delete by an old handle", true
+		return d, lapsed, model.StaleHandles
+	}
+	s.remove(d.message, deleted)
+	return d, 0, model.Linearizable
+}
+
+func (s *Spec) changeVisibility(q *queueState, req *wire.ChangeMessageVisibilityRequest, a answer) *model.Violation {
+	d, code, p := s.change(q, req.ReceiptHandle, req.VisibilityTimeout, wire.InvalidParameterValue)
+	if code != 0 {
+		return a.refused(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
+	}
+	return a.done(p, q.name, d.message.id, req.Action())
+}
+
+func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatchRequest, a answer) *model.Violation {
+	b := plainBatch(a, q.name, req.Action())
+	for i := range req.Entries {
+		e := &req.Entries[i]
+		if e.Err != nil {
+			b.refuse(e.ID, e.Err.Code, model.Linearizable)
+			continue
+		}
+		if _, code, p := s.change(q, e.ReceiptHandle, e.VisibilityTimeout, wire.ReceiptHandleIsInvalid); code != 0 {
+			b.refuse(e.ID, code, p)
+		} else {
+			b.accept(e.ID, entryOf)
+		}
+	}
+	return b.close()
+}
+
+// change sets how long the current delivery hides its message from now on. In a standard queue it hides a visible message again.
+// For the results see delete.
+func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed wire.Code) (*delivery, wire.Code, model.Promise) {
+	d, code, p := s.delivery(q, handle)
+	hidden := wire.Time(timeout.Value) * 1000
+	switch {
+	case code != 0:
+		return nil, code, p
+	case d.message.fate != stored:
+		return d, lapsed, model.Linearizable
+	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
+		d.message.oldHandleUse = "a change of visibility by an old handle"
+		return d, lapsed, model.StaleHandles
+	case s.now-d.at+hidden > MaxHeld:
+		return d, wire.InvalidParameterValue, model.Linearizable
+	}
+	d.message.visibleAt, d.changed = s.now+hidden, cmp.Or(d.changed, s.format, 1)
+	s.noteWaiting(q)
+	return d, 0, model.Linearizable
+}
+
+// release makes current deliveries visible at once.
+func (s *Spec) release(req *model.Release) {
+	q := s.queue(req.QueueName)
+	if q == nil {
+		return
+	}
+	for _, handle := range req.Handles {
+		d, code, _ := s.delivery(q, handle)
+		if code == 0 && d.message.fate == stored && d.message.current == d && s.now < d.message.visibleAt {
+			d.message.visibleAt, d.changed = s.now, 0 // nobody has got it, so nobody has changed it
+			s.noteWaiting(q)
+		}
+	}
+}
+
+// delivery finds the delivery of a handle. Handles of other queues are invalid, and so are those of earlier queues of the same name:
+// these do
+// not exist, which handles of the first format did not tell.
+func (s *Spec) delivery(q *queueState, handle string) (*delivery, wire.Code, model.Promise) {
+	d := s.handles[handle]
+	switch {
+	case d == nil:
+		return nil, wire.ReceiptHandleIsInvalid, model.Linearizable
+	case d.message.queue.name == q.name && d.message.queue != q && d.message.queue.handlesName:
+		return nil, wire.QueueDoesNotExist, model.StaleHandles
+	case d.message.queue != q:
+		return nil, wire.ReceiptHandleIsInvalid, model.StaleHandles
+	}
+	return d, 0, ""
+}
+
+func (s *Spec) describeHandle(q *queueState, handle string) model.Phrase {
+	d := s.handles[handle]
+	switch {
+	case d == nil:
+		return model.NewPhrase("nobody was given the handle %s", describe.Handle(handle))
+	case d.message.queue != q:
+		return model.NewPhrase("the handle is of message %s in another queue, or an earlier one of that name", d.message.id)
+	case d.message.fate != stored:
+		return model.NewPhrase("message %s is %s", d.message.id, d.message.fate)
+	case d.message.current != d:
+		return model.NewPhrase("message %s was delivered again since", d.message.id)
+	case q.fifo != nil && s.now >= d.message.visibleAt:
+		return model.NewPhrase("the timeout of message %s has ended", d.message.id)
+	}
+	return model.NewPhrase("message %s would be held for more than 12 hours", d.message.id)
+}

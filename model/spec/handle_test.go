@@ -1,0 +1,56 @@
+package spec
+
+import (
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
+)
+
+func TestHandles(t *testing.T) {
+	held := at(0, Created("q"), Created("p"), Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"))
+	again := story(held, at(30_000, Receive("q").Got("m1#2")))
+	recreated := story(held, at(1, DeleteQueue("q").OK()), at(60_001, Created("q")))
+	runScenarios(t, []scenario{
+		{"a delete by an old handle is answered with an error", story(again, at(30_001, DeleteMessage("q", "m1#1").
+			Rejected(wire.ReceiptHandleIsInvalid))), model.StaleHandles},
+		{"a change by an old handle succeeds", story(again, at(30_001, ChangeVisibility("q", "m1#1", 5).OK())), model.StaleHandles},
+		{"a handle works on another queue", story(held, at(1, DeleteMessage("p", "m1#1").OK())), model.StaleHandles},
+		{"a handle works on a later queue of the name", story(recreated, at(60_002, DeleteMessage("q", "m1#1").OK())), model.StaleHandles},
+		{"a made-up handle is accepted", story(held, at(1, DeleteMessage("q", "nonsense").OK())), model.Linearizable},
+		{"a delete by the current handle fails", story(held, at(1, DeleteMessage("q",
+			"m1#1").Rejected(wire.ReceiptHandleIsInvalid))), model.Linearizable},
+		{"a delivery is held for more than twelve hours", story(held, at(1, ChangeVisibility("q", "m1#1", 43_200).OK())), model.Linearizable},
+		{"a release is ignored", story(held, at(1, release("q", "m1#1"), Receive("q").Got())), model.Prompt},
+
+		{"the current handle deletes", story(held, at(1, DeleteMessage("q", "m1#1").OK()), at(30_000, Receive("q").Got())), ""},
+		{"the handle deletes after its timeout if nobody else has the message", story(held, at(30_000, DeleteMessage("q", "m1#1").OK(),
+			Receive("q").Got())), ""},
+		{"an old handle deletes nothing and is answered with success", story(again, at(30_001, DeleteMessage("q", "m1#1").OK()),
+			at(60_000, Receive("q").Got("m1#3"))), ""},
+		{"a delete can be repeated", story(held, at(1, DeleteMessage("q", "m1#1").OK(), DeleteMessage("q", "m1#1").OK())), ""},
+		{"a handle of a deleted message cannot change it", story(held, at(1, DeleteMessage("q", "m1#1").OK(),
+			ChangeVisibility("q", "m1#1", 1).Rejected(wire.InvalidParameterValue))), ""},
+		{"handles of other and earlier queues are invalid", story(recreated, at(60_002, DeleteMessage("q",
+			"m1#1").Rejected(wire.ReceiptHandleIsInvalid),
+			ChangeVisibility("p", "m1#1", 1).Rejected(wire.ReceiptHandleIsInvalid), DeleteMessage("p",
+				"nonsense").Rejected(wire.ReceiptHandleIsInvalid))), ""},
+		{"a change counts from the call", story(held, at(10_000, ChangeVisibility("q", "m1#1", 5).OK()), at(14_999, Receive("q").Got()),
+			at(15_000, Receive("q").Got("m1#2"))), ""},
+		{"a change extends", story(held, at(29_999, ChangeVisibility("q", "m1#1", 30).OK()), at(59_998, Receive("q").Got()),
+			at(59_999, Receive("q").Got("m1#2"))), ""},
+		{"a change to 0 releases", story(held, at(1, ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got("m1#2"))), ""},
+		{"a change hides a message that is visible again, without counting", story(held, at(40_000, ChangeVisibility("q", "m1#1", 10).OK(),
+			Receive("q").Got()), at(50_000, Receive("q").Got("m1#2"))), ""},
+		{"twelve hours in all are allowed", story(held, at(0, ChangeVisibility("q", "m1#1", 43_200).OK()),
+			at(1, ChangeVisibility("q", "m1#1", 43_200).Rejected(wire.InvalidParameterValue)), at(43_199_999, Receive("q").Got()),
+			at(43_200_000, Receive("q").Got("m1#2"))), ""},
+		{"a release passes over old handles", story(again, at(30_001, release("q", "m1#1"), Receive("q").Got(),
+			release("q", "m1#2"), Receive("q").Got("m1#3"))), ""},
+		{"a release does not hide what is visible", story(held, at(40_000, release("q", "m1#1"), Receive("q").Got("m1#2"))), ""},
+		{"a release of a deleted queue is nothing", story(held, at(1, DeleteQueue("q").OK(), release("q", "m1#1"))), ""},
+		{"a tick lets time pass", story(held, at(30_000, tick(), GetAttributes("q").All("q", "ApproximateNumberOfMessages",
+			"1"))), ""},
+	})
+}

@@ -1,0 +1,58 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// peek checks a list of stored messages, whatever their states. It has no gaps, and goes to the end of the queue unless it says
+// that there is more.
+func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a answer) *model.Violation {
+	result, v := accepted[*wire.PeekResponse](a, model.Linearizable, q.name, req.Action())
+	if v != nil {
+		return v
+	}
+	rest := slices.DeleteFunc(slices.Clone(q.messages), func(m *message) bool { return m.position <= req.After })
+	for i := range result.Messages {
+		got := &result.Messages[i]
+		if i == len(rest) {
+			return violated(model.Linearizable, q.name, got.Message.MessageID, "shown at %d, but it is not stored", s.now)
+		}
+		if v := s.checkPeeked(rest[i], got); v != nil {
+			return v
+		}
+	}
+	if n := len(result.Messages); (n < len(rest)) != result.More {
+		return violated(model.Linearizable, q.name, "", "%d messages are shown of %d, and more: %t", n, len(rest), result.More)
+	}
+	return nil
+}
+
+func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation {
+	s.learnID(m, got.Message.MessageID)
+	if got.Message.MessageID != m.id || got.Position != m.position {
+		return violated(model.Linearizable, m.queue.name, m.id, "message %s is shown at place %d, want this one at %d", got.Message.MessageID,
+			got.Position, m.position)
+	}
+	state, until := wire.Visible, wire.Time(0)
+	if s.now < m.hiddenUntil() {
+		state, until = wire.Delayed, m.hiddenUntil()
+		if m.current != nil {
+			state = wire.InFlight
+		} else if m.delayed {
+			until = m.delayEnds()
+		}
+	}
+	if d := m.current; state == wire.InFlight && d.handle != "" && d.handle != got.Message.ReceiptHandle {
+		return violated(model.StaleHandles, m.queue.name, m.id, "shown with handle %s, want that of its last delivery, %s",
+			describe.Handle(got.Message.ReceiptHandle), describe.Handle(d.handle))
+	}
+	if got.State != state || got.Until != until {
+		return violated(model.Linearizable, m.queue.name, m.id, "shown at %d as %v until %d, want %v until %d", s.now, got.State, got.Until,
+			state, until)
+	}
+	return s.checkContent(m, &got.Message)
+}

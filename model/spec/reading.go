@@ -1,0 +1,93 @@
+package spec
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// countMoved counts a message that has arrived in another queue.
+func (q *queueState) countMoved(byTask bool) {
+	if byTask {
+		q.happened.Moved++
+	} else {
+		q.happened.DeadLettered++
+	}
+}
+
+// checkReading checks what an operator sees.
+func (s *Spec) checkReading(r *model.Reading) *model.Violation {
+	if r.At.Time < s.now {
+		return violated(model.ReplicatedNow, "", "", "node %d has reached the time %d, after something at %d", r.Node, r.At.Time, s.now).
+			At(&r.At)
+	}
+	s.advance(r.At.Time)
+	if s.split.leaving != nil {
+		return nil // it may have gone on elsewhere
+	}
+	wrong := func(queue, what string, got, want any) *model.Violation {
+		return violated(model.Linearizable, queue, "", "an operator reads at node %d that %s is %s, want %s", r.Node, what,
+			fmt.Sprint(got), fmt.Sprint(want)).At(&r.At)
+	}
+	if len(r.Queues) != len(s.queues) {
+		return wrong("", "the number of queues", len(r.Queues), len(s.queues))
+	}
+	sum := model.Figures{Happened: s.past}
+	var tasks []wire.MoveTaskResult
+	for i, q := range s.queues {
+		want := s.reading(q)
+		sum.Visible, sum.InFlight, sum.Delayed = sum.Visible+want.Visible, sum.InFlight+want.InFlight, sum.Delayed+want.Delayed
+		sum.Add(&want.Happened)
+		for _, t := range q.tasks {
+			tasks = append(tasks, t.result())
+		}
+		if what, got, want := firstOther(r.Queues[i], want); what != "" {
+			return wrong(q.name, what, got, want)
+		}
+	}
+	if what, got, want := firstOther(r.Sum, sum); what != "" {
+		return wrong("", "the sum of "+what, got, want)
+	}
+	if len(r.Tasks) != len(tasks) {
+		return wrong("", "the number of move tasks", len(r.Tasks), len(tasks))
+	}
+	for i, got := range r.Tasks {
+		if tasks[i].TaskHandle == "" && tasks[i].Status == wire.MoveTaskRunning {
+			tasks[i].TaskHandle = got.TaskHandle // the answer to its start was not observed
+		}
+		if got != tasks[i] {
+			return wrong("", "a move task", got, tasks[i])
+		}
+	}
+	return nil
+}
+
+// reading is what an operator must see of a queue.
+func (s *Spec) reading(q *queueState) model.QueueReading {
+	c := s.count(q)
+	r := model.QueueReading{
+		Name: q.name, Next: q.positions + 1, Retention: q.seconds(wire.AttrMessageRetentionPeriod),
+		Figures: model.Figures{Visible: c.Visible, InFlight: c.InFlight, Delayed: c.Delayed, Happened: q.happened},
+	}
+	for _, m := range q.messages {
+		r.Oldest = min(cmp.Or(r.Oldest, m.sentAt), m.sentAt)
+	}
+	if policy, ok := q.redrivePolicy(); ok {
+		_, _, r.DeadLetterQueue, _ = wire.ParseARN(policy.TargetARN)
+	}
+	return r
+}
+
+// firstOther names the first field in which two values differ; empty if there is none.
+func firstOther[T any](got, want T) (field string, a, b any) {
+	x, y := reflect.ValueOf(got), reflect.ValueOf(want)
+	for _, f := range reflect.VisibleFields(x.Type()) {
+		if a, b := x.FieldByIndex(f.Index), y.FieldByIndex(f.Index); !f.Anonymous && !a.Equal(b) {
+			return f.Name, a.Interface(), b.Interface()
+		}
+	}
+	return "", nil, nil
+}

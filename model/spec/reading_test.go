@@ -1,0 +1,39 @@
+package spec
+
+import (
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
+)
+
+func TestWhatOperatorsReadIsExact(t *testing.T) {
+	h := sequence(Create("q").Req, Send("q", "abc").Req, Send("q", "d").Req, ReceiveMax("q", 1).Req)
+	last := h.Commits[len(h.Commits)-1].At
+	right := func() *model.Reading {
+		f := model.Figures{Visible: 1, InFlight: 1, Happened: model.Happened{Sent: 2, SentBytes: 4, Received: 1}}
+		q := model.QueueReading{Name: "q", Figures: f, Next: 3, Oldest: h.Commits[1].At.Time, Retention: 345_600_000}
+		at := model.Position{Index: last.Index, Read: true, Time: last.Time}
+		return &model.Reading{Node: 1, At: at, Sum: f, Queues: []model.QueueReading{q}}
+	}
+	for name, c := range map[string]struct {
+		change func(*model.Reading)
+		want   model.Promise
+	}{
+		"right":                             {func(*model.Reading) {}, ""},
+		"a queue's counter":                 {func(r *model.Reading) { r.Queues[0].Received = 2 }, model.Linearizable},
+		"a sum":                             {func(r *model.Reading) { r.Sum.Visible = 2 }, model.Linearizable},
+		"the oldest message":                {func(r *model.Reading) { r.Queues[0].Oldest++ }, model.Linearizable},
+		"a queue is missing":                {func(r *model.Reading) { r.Queues = nil }, model.Linearizable},
+		"a task that nobody started":        {func(r *model.Reading) { r.Tasks = make([]wire.MoveTaskResult, 1) }, model.Linearizable},
+		"as of an entry before the receive": {func(r *model.Reading) { r.At.Index-- }, model.Linearizable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := right()
+			c.change(r)
+			h.Readings = []model.Reading{*r}
+			WantPromise(t, Replay(h), c.want)
+		})
+	}
+}

@@ -1,0 +1,262 @@
+package spec
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a answer) *model.Violation {
+	timeout := wire.Time(req.VisibilityTimeout.Or(int32(q.number(wire.AttrVisibilityTimeout)))) * 1000
+	if before, isRefused := s.attempted(q, req); isRefused {
+		return a.refused(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(),
+			"a message of the first attempt was changed since")
+	} else if before != nil {
+		return s.receiveAgain(before, timeout, a)
+	}
+	limit := int(req.MaxNumberOfMessages.Or(1))
+	if s.config.MaxInFlight > 0 {
+		limit = max(0, min(limit, s.config.MaxInFlight-s.count(q).InFlight))
+	}
+	if limit == 0 && q.fifo == nil {
+		return s.receiveNothing(q, req, a, len(q.available(s.now)))
+	}
+	result, v := accepted[*wire.ReceiveMessageResponse](a, model.Live, q.name, req.Action())
+	if v != nil {
+		if a.err != nil && a.err.Code == wire.OverLimit {
+			v = cmp.Or(s.explainLimit(q, 0), v)
+		}
+		return v
+	}
+	want, dead := s.choose(q, limit)
+	if v := s.checkChoice(q, want, result.Messages); v != nil {
+		if v.Promise == model.Prompt {
+			v = cmp.Or(s.explainLimit(q, len(result.Messages)), v)
+		}
+		return v
+	}
+	for _, m := range dead {
+		s.moveDead(m)
+	}
+	for i, m := range want {
+		s.deliver(m, timeout)
+		if v := s.checkDelivery(m, &result.Messages[i]); v != nil {
+			return v
+		}
+	}
+	s.noteWaiting(q)
+	q.attempt(req, want, s.now)
+	return nil
+}
+
+// choose is which messages a receive takes, and which it moves to the dead-letter queue. The last move that a receive may
+// make ends it.
+func (s *Spec) choose(q *queueState, limit int) (want, dead []*message) {
+	if q.fifo != nil {
+		return s.chooseGroups(q, limit)
+	}
+	visible := q.available(s.now)
+	for len(visible) > 0 && len(want) < limit && len(dead) < MaxDeadLetters {
+		i := q.takeTurn(visible)
+		if s.isDead(visible[i]) {
+			dead = append(dead, visible[i])
+		} else {
+			want = append(want, visible[i])
+		}
+		visible = slices.Delete(visible, i, i+1)
+	}
+	return want, dead
+}
+
+// available are the visible messages in send order.
+func (q *queueState) available(now wire.Time) (all []*message) {
+	for _, m := range q.messages {
+		if now >= m.hiddenUntil() {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// hiddenUntil is when a message becomes visible. The delay of a FIFO queue can still be changed for messages that nobody has
+// received there.
+func (m *message) hiddenUntil() wire.Time {
+	switch {
+	case m.delayed && m.queue.behind:
+		return never // until a step
+	case m.delayed:
+		return m.delayEnds()
+	}
+	return m.visibleAt
+}
+
+// receiveNothing checks a receive at the limit of messages in flight: a short poll is refused with OverLimit, a long one is
+// empty. If there is no message anyway, both are right for a short poll.
+func (s *Spec) receiveNothing(q *queueState, req *wire.ReceiveMessageRequest, a answer, visible int) *model.Violation {
+	long := int(req.WaitTimeSeconds.Or(int32(q.number(wire.AttrReceiveMessageWaitTime)))) > 0
+	result, ok := a.response.(*wire.ReceiveMessageResponse)
+	if (long || visible == 0) && a.err == nil && ok && len(result.Messages) == 0 {
+		return nil
+	}
+	if long {
+		return violated(model.Linearizable, q.name, "",
+			"ReceiveMessage answered %s at the limit of messages in flight", describeAnswer(a))
+	}
+	return a.refused(wire.OverLimit, model.Linearizable, q.name, req.Action(), "too many messages are in flight")
+}
+
+func (s *Spec) deliver(m *message, timeout wire.Time) {
+	m.deliverFirst = false
+	m.queue.happened.Received++
+	m.receives++
+	if m.receives == 1 {
+		m.firstAt = s.now
+	}
+	m.visibleAt = s.now + timeout
+	m.current = &delivery{message: m, at: s.now}
+	m.oldHandleUse = ""
+}
+
+// checkChoice checks that the right messages were returned in the right order.
+func (s *Spec) checkChoice(q *queueState, want []*message, got []wire.Message) *model.Violation {
+	for i := range got {
+		id := got[i].MessageID
+		if i < len(want) {
+			s.learnID(want[i], id)
+		}
+		if i >= len(want) || want[i].id != id {
+			if v := s.explainDelivery(q, id, got[:i]); v != nil {
+				return v
+			}
+			return s.explainOrder(s.ids[id], want, i)
+		}
+	}
+	if len(got) < len(want) {
+		return explainMissing(want[len(got)], model.Prompt, "only "+strconv.Itoa(len(got))+" messages were returned")
+	}
+	return nil
+}
+
+// learnID gives a message its id, if that is not known yet.
+func (s *Spec) learnID(m *message, id string) {
+	if !strings.HasPrefix(m.id, unseenPrefix) || s.ids[id] != nil {
+		return
+	}
+	delete(s.ids, m.id)
+	m.id = id
+	s.ids[id] = m
+}
+
+// explainDelivery says why a message must not be delivered; nil if it may.
+func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) *model.Violation {
+	m := s.ids[id]
+	switch {
+	case m == nil:
+		return violated(model.Linearizable, q.name, id, "delivered, but nobody sent it")
+	case m.queue.name != q.name:
+		return violated(model.OnePlace, q.name, id, "delivered, but it is in queue %s", m.queue.name)
+	case m.fate == redriven:
+		return violated(model.OnePlace, q.name, id, "delivered at %d, but it left for another queue at %d", s.now, m.fateAt)
+	case m.queue != q || m.fate == goneQueue:
+		return violated(model.Incarnations, q.name, id, "delivered, but it was sent to an earlier queue of that name")
+	case m.fate == purged:
+		return violated(model.Incarnations, q.name, id, "delivered at %d, but it was purged at %d", s.now, m.fateAt)
+	case m.fate == deleted:
+		return violated(model.FinalDelete, q.name, id, "delivered at %d, but it was deleted at %d", s.now, m.fateAt)
+	case m.fate == expired:
+		return violated(model.ReplicatedNow, q.name, id, "delivered at %d, but its retention ended at %d", s.now, m.fateAt)
+	case slices.ContainsFunc(before, func(b wire.Message) bool { return b.MessageID == id }):
+		return violated(model.OneHolder, q.name, id, "delivered twice by one receive")
+	case s.now >= m.hiddenUntil():
+		return nil
+	case m.current == nil:
+		return violated(model.ReplicatedNow, q.name, id, "delivered at %d, but it is delayed until %d", s.now, m.hiddenUntil())
+	case m.oldHandleUse != "":
+		return violated(model.StaleHandles, q.name, id, "delivered at %d, but it is held until %d: %s had an effect", s.now,
+			m.visibleAt, m.oldHandleUse)
+	}
+	return violated(model.OneHolder, q.name, id, "delivered at %d, but delivery %d of %d holds it until %d", s.now, m.receives,
+		m.current.at, m.visibleAt)
+}
+
+// explainMissing says that a visible message should have been delivered.
+func explainMissing(m *message, p model.Promise, how string) *model.Violation {
+	switch q := m.queue; {
+	case m.oldHandleUse != "":
+		return violated(model.StaleHandles, q.name, m.id, "not delivered although it is visible since %d: %s had an effect",
+			m.hiddenUntil(), m.oldHandleUse)
+	case q.purged && m.current == nil && m.sentAt == q.purgedAt:
+		return violated(model.Incarnations, q.name, m.id, "not delivered although it is visible since %d: it was sent at the time of a purge, "+
+			"but behind it", m.hiddenUntil())
+	}
+	return violated(p, m.queue.name, m.id, "not delivered although it is visible since %d and the next in line: %s",
+		m.hiddenUntil(), how)
+}
+
+// checkDelivery checks a delivery and keeps its handle.
+func (s *Spec) checkDelivery(m *message, got *wire.Message) *model.Violation {
+	if s.handles[got.ReceiptHandle] != nil || got.ReceiptHandle == "" {
+		return violated(model.StaleHandles, m.queue.name, m.id, "the receipt handle %q is not new", got.ReceiptHandle)
+	}
+	m.current.handle = got.ReceiptHandle
+	s.handles[got.ReceiptHandle] = m.current
+	return s.checkContent(m, got)
+}
+
+func (s *Spec) checkContent(m *message, got *wire.Message) *model.Violation {
+	if got.Body != m.content.MessageBody {
+		return violated(model.NothingSilent, m.queue.name, m.id, "the body is not the one that was sent")
+	}
+	if !slices.EqualFunc(got.MessageAttributes, m.content.MessageAttributes, SameAttribute) {
+		return violated(model.NothingSilent, m.queue.name, m.id, "the message attributes are not those that were sent")
+	}
+	if m.queue.fifo != nil {
+		number, _ := got.Attributes.Get("SequenceNumber")
+		if v := s.learnSequence(m, number); v != nil {
+			return v
+		}
+	}
+	return checkSystemAttributes(m, got.Attributes)
+}
+
+// SameAttribute reports whether two message attributes have the same name, type and value.
+func SameAttribute(a, b wire.MessageAttribute) bool {
+	return a.Name == b.Name && a.DataType == b.DataType && a.StringValue == b.StringValue && bytes.Equal(a.BinaryValue, b.BinaryValue)
+}
+
+// checkSystemAttributes compares the attributes that the server gives a message. Those without a value may be absent.
+func checkSystemAttributes(m *message, got wire.Pairs) *model.Violation {
+	dedupID := m.dedupID
+	if m.moved && m.queue.fifo != nil {
+		dedupID = m.id // it must never count as a duplicate
+	}
+	want := []wire.Pair{
+		{Name: "ApproximateFirstReceiveTimestamp", Value: strconv.FormatInt(int64(m.firstAt), 10)},
+		{Name: "ApproximateReceiveCount", Value: strconv.Itoa(m.receives)},
+		{Name: "DeadLetterQueueSourceArn", Value: m.source},
+		{Name: "MessageDeduplicationId", Value: dedupID},
+		{Name: "MessageGroupId", Value: m.content.MessageGroupID},
+		{Name: "SenderId", Value: m.sender},
+		{Name: "SequenceNumber", Value: m.sequence},
+		{Name: "SentTimestamp", Value: strconv.FormatInt(int64(cmp.Or(m.firstSent, m.sentAt)), 10)},
+	}
+	for _, sent := range m.content.MessageSystemAttributes {
+		want = append(want, wire.Pair{Name: sent.Name, Value: sent.StringValue})
+	}
+	for _, pair := range want {
+		if value, _ := got.Get(pair.Name); value != pair.Value {
+			return violated(model.Linearizable, m.queue.name, m.id, "attribute %s is %q, want %q", pair.Name, value, pair.Value).Of(pair.Name)
+		}
+	}
+	for _, pair := range got {
+		if !slices.ContainsFunc(want, func(w wire.Pair) bool { return w.Name == pair.Name }) {
+			return violated(model.Linearizable, m.queue.name, m.id, "attribute %s is %q, want it absent", pair.Name, pair.Value).Of(pair.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package spec
+
+import (
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// checkRepair checks that nothing is lost but what could not be read, and that nothing is there twice or again. Which queue has a
+// message, and how often it was received, may have been lost. So if messages have moved between queues, others may have moved when the
+// log was applied again, and nobody can tell. Nor can anybody always tell whether a delete in the log was by an old handle.
+func (g *Shards) checkRepair(r *model.Repair) *model.Violation {
+	if g.haveMoved() {
+		return nil
+	}
+	type expected struct {
+		*message
+		mayBeGone bool
+	}
+	want := map[string][]expected{} // by body, those that may be gone last
+	for shard, at := range r.Cut {
+		s := g.Spec(uint32(shard))
+		s.advance(max(s.now, at.Time))
+		for _, q := range s.withLeaving() {
+			if q == s.split.leaving && s.hasArrived() {
+				continue // the new shard has its messages
+			}
+			for _, m := range q.messages {
+				same := want[m.content.MessageBody]
+				if mayHaveLost(r, m, s.now) {
+					same = append(same, expected{m, true})
+				} else {
+					same = slices.Insert(same, 0, expected{m, false})
+				}
+				want[m.content.MessageBody] = same
+			}
+		}
+	}
+	for _, got := range slices.Concat(r.Stored, r.Moving) { // the log may also have moved some for the first time
+		if left := want[got.Body]; len(left) > 0 {
+			want[got.Body] = left[1:]
+		} else if !r.Forgotten && g.haveSeen(&got) {
+			return violated(model.FinalDelete, got.Queue, got.ID, "it was gone, and came back or is there twice when the state was repaired")
+		}
+	}
+	var gone *message
+	for _, left := range want { // order: the first by id
+		for _, m := range left {
+			if !m.mayBeGone && (gone == nil || m.id < gone.id) {
+				gone = m.message
+			}
+		}
+	}
+	if gone != nil {
+		return violated(model.Durable, gone.queue.name, gone.id, "it could be read, and was gone when the state was repaired")
+	}
+	return nil
+}
+
+// mayHaveLost says whether a message may be gone. One whose retention is over may wait for others to go first, which were damaged.
+func mayHaveLost(r *model.Repair, m *message, now wire.Time) bool {
+	return m.disputed || now >= m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod) ||
+		slices.ContainsFunc(r.Unreadable, func(body string) bool { return strings.HasPrefix(m.content.MessageBody+"-", body+"-") })
+}
+
+// haveSeen says whether there ever was this message in its queue. Another one may have got its id when the log was applied again, and
+// one that
+// was refused at first may have been taken: the reason may be lost, such as the deletion of the queue. In a FIFO queue that may be an
+// earlier
+// message with its deduplication id, and the same body. One that has moved only now may come from a queue that was deleted or purged later.
+func (g *Shards) haveSeen(a *model.ArchivedMessage) bool {
+	is := func(m *message) bool { return m.content.MessageBody == a.Body && m.queue.name == a.Queue }
+	for _, s := range g.specs { // order: any one will do
+		if m := s.ids[a.ID]; m != nil && is(m) {
+			return true
+		}
+		if wire.IsFIFO(a.Queue) {
+			continue
+		}
+		for _, m := range s.ids { // order: any one will do
+			if is(m) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// haveMoved says whether messages have moved between queues.
+func (g *Shards) haveMoved() bool {
+	for _, s := range g.specs { // order: any one will do
+		all := s.past
+		for _, q := range s.queues {
+			all.Add(&q.happened)
+		}
+		for _, h := range s.outboxes { // order: a sum
+			all.Moved += uint64(len(h.entries))
+		}
+		if all.DeadLettered+all.Moved > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,315 @@
+package spec
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// Replay compares a history with the log. It runs the commits of every shard through a [Spec], evaluates reads between them, and
+// compares each operation with its commit. A history that passes is linearizable in the order of the log, because
+//
+//   - every commit and every read has the answer that the specification gives at that position;
+//   - every completed operation is one commit or one read, and no two are the same;
+//   - every other commit that changed something is one operation of unknown outcome;
+//   - operations that followed each other in real time do so in the log.
+//
+// A shard waits where a command depends on a move that another shard has not come to yet. It stops at its first violation, unless
+// that is the answer to a read-only request. All takes O(n log n) time.
+func Replay(h *model.History) []*model.Violation { return replay(h, match(h), nil) }
+
+// replay also gives every step to a story, if there is one.
+func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violation {
+	vs := m.violations
+	vs = append(vs, realTimeOrder(h.Operations)...)
+	specs := newShards(h.Config)
+	var all []*shardReplay
+	for _, shard := range m.shards {
+		all = append(all, &shardReplay{h: h, m: m, story: tell, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
+	}
+	for _, a := range h.Archives {
+		if v := replayTo(all, &a, (*Shards).checkArchive); v != nil {
+			vs = append(vs, v)
+		}
+	}
+	for _, r := range h.Repairs {
+		if v := replayTo(all, &r.Archive, func(g *Shards, _ *model.Archive) *model.Violation { return g.checkRepair(&r) }); v != nil {
+			vs = append(vs, v)
+		}
+	}
+	replayTo(all, nil, nil)
+	for _, r := range all {
+		for _, v := range []*model.Violation{r.wrongRead, r.violation} {
+			if v != nil {
+				vs = append(vs, v)
+			}
+		}
+	}
+	if len(vs) == 0 {
+		for _, r := range all {
+			if v := r.unfinished(); v != nil {
+				vs = append(vs, v)
+			}
+		}
+	}
+	return vs
+}
+
+// replayTo lets all shards come to the cut of an archive and checks that, or lets them come to the end.
+func replayTo(all []*shardReplay, a *model.Archive, check func(*Shards, *model.Archive) *model.Violation) *model.Violation {
+	for _, r := range all {
+		if r.end = math.MaxUint64; a != nil {
+			r.end = a.Cut[r.id].Index + 1
+		}
+	}
+	for goesOn := true; goesOn; {
+		goesOn = false
+		for _, r := range all {
+			goesOn = r.run() || goesOn
+		}
+	}
+	if a == nil || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil }) {
+		return nil
+	}
+	for _, r := range all {
+		if len(r.commits) > 0 && r.h.Commits[r.commits[0]].At.Index < r.end {
+			return violated(model.OnePlace, "", "", "%s is of no cut: %v had come further than others, which it depends on", a.Name,
+				model.Shard(r.id))
+		}
+	}
+	return check(all[0].spec.shards, a)
+}
+
+// CheckDivergence says what a replica breaks by answering a command in another way than the first replica. It is nil if the specification
+// accepts the answer, or if the log before it is wrong already.
+func CheckDivergence(h *model.History, other *model.Commit) *model.Violation {
+	i := slices.IndexFunc(h.Commits, func(c model.Commit) bool {
+		return c.At.Shard == other.At.Shard && comparePositions(&c.At, &other.At) == 0
+	})
+	alone := model.History{Config: h.Config, Commits: slices.Clone(h.Commits[:i])}
+	for _, next := range []*model.Commit{nil, other} {
+		if next != nil {
+			alone.Commits = append(alone.Commits, *next)
+		}
+		m := &matching{}
+		m.gather(&alone)
+		if vs := replay(&alone, m, nil); len(vs) > 0 {
+			if next == nil {
+				return nil
+			}
+			return vs[0]
+		}
+	}
+	return nil
+}
+
+type shardLog struct {
+	id      uint32
+	commits []int // indexes of History.Commits, in log order
+	reads   []int // indexes of History.Operations, in log order
+	// readings are in log order, too.
+	readings []*model.Reading
+}
+
+// shardReplay goes through the log of one shard, as far as it can without the other shards.
+type shardReplay struct {
+	shardLog  // what is left of it
+	h         *model.History
+	m         *matching
+	story     *storyBuilder // nil if nobody wants one
+	spec      *Spec
+	end       uint64           // it stops before this entry
+	last      int              // index in History.Commits of the last command of the story
+	wrongRead *model.Violation // the first wrong answer to a read-only request
+	violation *model.Violation
+}
+
+// run goes on until its end, or until a command needs another shard. It returns whether it took a step.
+func (r *shardReplay) run() (moved bool) {
+	for ; r.violation == nil && len(r.commits) > 0; moved = true {
+		i := r.commits[0]
+		c := &r.h.Commits[i]
+		if r.look(min(c.At.Index, r.end)) {
+			continue
+		}
+		if c.At.Index >= r.end {
+			return moved
+		}
+		if !r.spec.isReady(c.Request) {
+			return moved
+		}
+		r.commits = r.commits[1:]
+		owner, owned := r.m.owner[i]
+		if !owned {
+			owner = -1
+		}
+		if v := r.story.observe(r, i, owner, func() *model.Violation { return r.spec.commit(c) }); v != nil {
+			v.At(&c.At)
+			if owned {
+				v.By(r.h.Operations[owner].ID)
+			}
+			r.violation = v
+		}
+	}
+	for r.violation == nil && r.look(r.end) {
+		moved = true
+	}
+	return moved
+}
+
+// look evaluates the next read, or what an operator saw, if its place is before an entry. It returns false if there is none.
+func (r *shardReplay) look(before uint64) bool {
+	switch {
+	case len(r.readings) > 0 && r.readings[0].At.Index < before &&
+		(len(r.reads) == 0 || r.readings[0].At.Index <= r.h.Operations[r.reads[0]].At.Index):
+		r.wrongRead = cmp.Or(r.wrongRead, r.spec.checkReading(r.readings[0]))
+		r.readings = r.readings[1:]
+	case len(r.reads) > 0 && r.h.Operations[r.reads[0]].At.Index < before:
+		r.read()
+	default:
+		return false
+	}
+	return true
+}
+
+func (r *shardReplay) read() {
+	read := r.reads[0]
+	r.reads = r.reads[1:]
+	o := &r.h.Operations[read]
+	v := r.story.observe(r, -1, read, func() *model.Violation {
+		return cmp.Or(r.spec.read(o, len(r.m.shards)), r.spec.overdue(o, r.h.LeaderTime))
+	})
+	if isReadOnly(o.Request) {
+		r.wrongRead = cmp.Or(r.wrongRead, v)
+	} else {
+		r.violation = v
+	}
+}
+
+// unfinished reports a command that waits for a move which no shard made, or a move that did not end before the drain did.
+func (r *shardReplay) unfinished() *model.Violation {
+	if len(r.commits) > 0 {
+		c := &r.h.Commits[r.commits[0]]
+		return violated(model.OnePlace, "", "", "%s at %v is about moves that no shard made or answered",
+			describe.Request(c.Request), c.At.Location())
+	}
+	if m := r.spec.unsettled(); m != nil && r.h.DrainedAt > 0 {
+		return violated(model.Live, m.queue.name, m.id, "on its way to another shard since %d, and never came to an end", m.fateAt)
+	}
+	return nil
+}
+
+// commit takes one command. One that was refused as ServiceUnavailable has no effect.
+func (s *Spec) commit(c *model.Commit) *model.Violation {
+	s.format = c.Format
+	if c.Err != nil && c.Err.Code == wire.ServiceUnavailable {
+		return s.step(c.At.Time, &model.Tick{}, answer{})
+	}
+	return s.step(c.At.Time, c.Request, answer{response: c.Response, err: c.Err})
+}
+
+// read evaluates an operation that is not in the log. A listing is gathered from all shards, so it can only be checked if there
+// is one.
+func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
+	switch o.Request.(type) {
+	case *wire.ListQueuesRequest, *wire.ListDeadLetterSourceQueuesRequest:
+		if shards > 1 {
+			return nil
+		}
+	}
+	if got, ok := o.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
+		return violated(model.OneHolder, o.Request.Queue(), got.Messages[0].MessageID, "delivered without a command in the log").By(o.ID)
+	}
+	if _, receives := o.Request.(*wire.ReceiveMessageRequest); !receives && !isReadOnly(o.Request) && o.Err == nil {
+		return violated(model.Durable, o.Request.Queue(), "", "%s succeeded without a command in the log", o.Request.Action()).At(o.At).By(o.ID)
+	}
+	moves := s.moves
+	v := s.step(o.At.Time, o.Request, answer{response: o.Response, err: o.Err})
+	if v == nil && s.moves > moves {
+		v = violated(model.Linearizable, o.Request.Queue(), "", "a message was due for the dead-letter queue, but was not moved")
+	}
+	if v != nil {
+		v.At(o.At).By(o.ID)
+	}
+	return v
+}
+
+// realTimeOrder checks that an operation which was called after another one had returned does not come before it in the log.
+func realTimeOrder(operations []model.Operation) []*model.Violation {
+	var placed []*model.Operation
+	for i := range operations {
+		if o := &operations[i]; o.At != nil && !o.Unknown {
+			placed = append(placed, o)
+		}
+	}
+	byCall := slices.Clone(placed)
+	slices.SortFunc(byCall, func(a, b *model.Operation) int { return cmp.Or(cmp.Compare(a.Call, b.Call), a.ID-b.ID) })
+	byReturn := placed
+	slices.SortFunc(byReturn, func(a, b *model.Operation) int { return cmp.Or(cmp.Compare(a.Return, b.Return), a.ID-b.ID) })
+	var vs []*model.Violation
+	last := map[uint32]*model.Operation{} // by shard, the furthest of those that have returned
+	for _, o := range byCall {
+		for len(byReturn) > 0 && byReturn[0].Return < o.Call {
+			r := byReturn[0]
+			if l := last[r.At.Shard]; l == nil || comparePositions(l.At, r.At) < 0 {
+				last[r.At.Shard] = r
+			}
+			byReturn = byReturn[1:]
+		}
+		if l := last[o.At.Shard]; l != nil && comparePositions(o.At, l.At) < 0 {
+			vs = append(vs, violated(model.Linearizable, o.Request.Queue(), "",
+				"%s was called at %v, after %s had returned at %v, but took effect before it: at index %d, not %d or later",
+				o.Request.Action(), model.TrueTime(o.Call), l.Request.Action(), model.TrueTime(l.Return), o.At.Index, l.At.Index).By(l.ID, o.ID))
+		}
+	}
+	return vs
+}
+
+// comparePositions orders positions of one shard. A read comes after all commands of its entry.
+func comparePositions(a, b *model.Position) int {
+	switch {
+	case a.Index != b.Index:
+		return cmp.Compare(a.Index, b.Index)
+	case a.Read && b.Read:
+		return 0
+	case a.Read:
+		return 1
+	case b.Read:
+		return -1
+	}
+	return cmp.Compare(a.Sub, b.Sub)
+}
+
+// sameAnswer compares the answer of a client with that of the state machine, without the texts of errors.
+func sameAnswer(o *model.Operation, c *model.Commit) bool {
+	if o.Err != nil || c.Err != nil {
+		return o.Err != nil && c.Err != nil && o.Err.Code == c.Err.Code
+	}
+	if IsEmpty(o.Response) && IsEmpty(c.Response) || reflect.DeepEqual(o.Response, c.Response) {
+		return true
+	}
+	if reflect.TypeOf(o.Response) != reflect.TypeOf(c.Response) || IsEmpty(o.Response) {
+		return false
+	}
+	// Codecs do not tell empty lists from absent ones; neither does a printed value.
+	return printed(o.Response) == printed(c.Response)
+}
+
+// IsEmpty reports whether a response carries no result.
+func IsEmpty(resp wire.Response) bool {
+	switch resp.(type) {
+	case nil, wire.Empty, *wire.Empty:
+		return true
+	}
+	return false
+}
+
+func printed(resp wire.Response) string {
+	return fmt.Sprintf("%+v", reflect.Indirect(reflect.ValueOf(resp)).Interface())
+}

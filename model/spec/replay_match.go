@@ -1,0 +1,251 @@
+package spec
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// matching says which operation is which commit.
+type matching struct {
+	shards []*shardLog
+	owner  map[int]int // index of the commit → index of the operation
+	// resolved are operations of unknown outcome that must be a commit, because nothing else asked for it.
+	resolved   map[int]int // index of the operation → index of the commit
+	violations []*model.Violation
+}
+
+// identity identifies a proposed command.
+type identity struct {
+	shard               uint32
+	proposer, boot, seq uint64
+}
+
+func identityOf(w *model.Position) identity { return identity{w.Shard, w.Proposer, w.Boot, w.Seq} }
+
+// match finds the commit of every operation, and an operation for every commit that changed something.
+func match(h *model.History) *matching {
+	m := &matching{owner: map[int]int{}, resolved: map[int]int{}}
+	m.gather(h)
+	commits := m.identify(h)
+	for i := range h.Operations {
+		if o := &h.Operations[i]; o.At != nil && !o.Unknown && !o.At.Read {
+			m.claim(h, i, commits)
+		}
+	}
+	m.assign(h)
+	return m
+}
+
+func (m *matching) gather(h *model.History) {
+	shards := map[uint32]*shardLog{}
+	shard := func(id uint32) *shardLog {
+		if shards[id] == nil {
+			shards[id] = &shardLog{id: id}
+		}
+		return shards[id]
+	}
+	for i := range h.Commits {
+		g := shard(h.Commits[i].At.Shard)
+		if n := len(g.commits); n > 0 && comparePositions(&h.Commits[g.commits[n-1]].At, &h.Commits[i].At) >= 0 {
+			at := h.Commits[i].At
+			m.violations = append(m.violations, violated(model.OneEffect, h.Commits[i].Request.Queue(), "",
+				"%s was applied at %v, which had been passed", h.Commits[i].Request.Action(), at.Location()))
+			continue
+		}
+		g.commits = append(g.commits, i)
+	}
+	for i := range h.Operations {
+		if o := &h.Operations[i]; o.At != nil && !o.Unknown && o.At.Read {
+			g := shard(o.At.Shard)
+			g.reads = append(g.reads, i)
+		}
+	}
+	for i := range h.Readings {
+		g := shard(h.Readings[i].At.Shard)
+		g.readings = append(g.readings, &h.Readings[i])
+	}
+	for _, id := range slices.Sorted(maps.Keys(shards)) {
+		g := shards[id]
+		slices.SortStableFunc(g.reads, func(a, b int) int {
+			return cmp.Compare(h.Operations[a].At.Index, h.Operations[b].At.Index)
+		})
+		slices.SortStableFunc(g.readings, func(a, b *model.Reading) int { return cmp.Compare(a.At.Index, b.At.Index) })
+		m.shards = append(m.shards, g)
+	}
+}
+
+// identify finds commits by their proposal. No proposal may be in the log twice.
+func (m *matching) identify(h *model.History) map[identity]int {
+	commits := map[identity]int{}
+	for i := range h.Commits {
+		c := &h.Commits[i]
+		if !isFromClient(c.Request) {
+			continue
+		}
+		id := identityOf(&c.At)
+		if first, twice := commits[id]; twice {
+			m.violations = append(m.violations, violated(model.OneEffect, c.Request.Queue(), sentID(c.Response),
+				"one %s was applied twice, at index %d and at %v", c.Request.Action(), h.Commits[first].At.Index, c.At.Location()))
+			continue
+		}
+		commits[id] = i
+	}
+	return commits
+}
+
+// claim finds the commit of a completed operation and compares the two.
+func (m *matching) claim(h *model.History, operation int, commits map[identity]int) {
+	o := &h.Operations[operation]
+	queue := o.Request.Queue()
+	i, ok := commits[identityOf(o.At)]
+	if !ok {
+		p := model.Linearizable
+		if o.Succeeded() {
+			p = model.Durable
+		}
+		m.report(violated(p, queue, sentID(o.Response),
+			"%s was answered %s, but the log has no such command at %v",
+			o.Request.Action(), describe.Result(o.Response, o.Err), o.At.Location()).By(o.ID))
+		return
+	}
+	c := &h.Commits[i]
+	if other, taken := m.owner[i]; taken {
+		m.report(violated(model.Linearizable, queue, "", "two calls of %s were answered with one effect", o.Request.Action()).
+			By(h.Operations[other].ID, o.ID))
+		return
+	}
+	m.owner[i] = operation
+	switch {
+	case *o.At != c.At:
+		m.report(violated(model.Linearizable, queue, "",
+			"%s was said to be at %+v, the log has it at %+v", o.Request.Action(), *o.At, c.At).By(o.ID).At(&c.At))
+	case !sameRequest(o.Request, c.Request):
+		m.report(violated(model.NothingSilent, queue, "", "asked for %s, the log has %s", describe.Request(o.Request),
+			describe.Request(c.Request)).By(o.ID).At(&c.At))
+	case !sameAnswer(o, c):
+		m.report(violated(model.Linearizable, queue, "", "%s was answered %s, the state machine had answered %s", o.Request.Action(),
+			describe.Result(o.Response, o.Err), describe.Result(c.Response, c.Err)).
+			By(o.ID).At(&c.At))
+	}
+}
+
+func (m *matching) report(v *model.Violation) { m.violations = append(m.violations, v) }
+
+// assign gives every other commit that changed something to an operation without an answer, the earliest call first. Nobody has
+// asked for what is left over.
+func (m *matching) assign(h *model.History) {
+	byCall := make([]int, 0, len(h.Operations))
+	for i := range h.Operations {
+		if o := &h.Operations[i]; o.Unknown || o.At == nil && o.Err == nil {
+			byCall = append(byCall, i)
+		}
+	}
+	slices.SortStableFunc(byCall, func(a, b int) int { return cmp.Compare(h.Operations[a].Call, h.Operations[b].Call) })
+	waiting := map[string][]int{} // by request: indexes of History.Operations, by call
+	for _, i := range byCall {
+		key := requestKey(h.Operations[i].Request)
+		waiting[key] = append(waiting[key], i)
+	}
+	for i := range h.Commits {
+		c := &h.Commits[i]
+		if _, claimed := m.owner[i]; claimed || !mayHaveChanged(c) {
+			continue
+		}
+		key := requestKey(c.Request)
+		if all := waiting[key]; len(all) > 0 {
+			m.owner[i], m.resolved[all[0]] = all[0], i
+			waiting[key] = all[1:]
+			continue
+		}
+		m.report(unexplained(h, c, key))
+	}
+}
+
+// requestKey identifies what a request asks for. It leaves out the number of messages: a leader may propose a receive for fewer,
+// to serve others too.
+func requestKey(req wire.Request) string {
+	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
+		any := *r
+		any.MaxNumberOfMessages = wire.OptInt{}
+		return describe.Request(&any)
+	}
+	return describe.Request(req)
+}
+
+// sameRequest says that a command in the log is what a client asked for.
+func sameRequest(asked, logged wire.Request) bool {
+	if a, ok := asked.(*wire.ReceiveMessageRequest); ok {
+		l, ok := logged.(*wire.ReceiveMessageRequest)
+		if !ok || l.MaxNumberOfMessages.Or(1) > a.MaxNumberOfMessages.Or(1) {
+			return false
+		}
+	}
+	return requestKey(asked) == requestKey(logged)
+}
+
+// mayHaveChanged says that a command of a client may have changed the state.
+func mayHaveChanged(c *model.Commit) bool {
+	if _, elsewhere := c.Response.(*model.Elsewhere); elsewhere || c.Err != nil || !isFromClient(c.Request) {
+		return false
+	}
+	if _, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
+		got, ok := c.Response.(*wire.ReceiveMessageResponse)
+		return !ok || len(got.Messages) > 0
+	}
+	return !isReadOnly(c.Request)
+}
+
+// isReadOnly says that a request never changes anything.
+func isReadOnly(req wire.Request) bool {
+	switch req.(type) {
+	case *wire.GetQueueAttributesRequest, *wire.GetQueueURLRequest, *wire.ListQueuesRequest, *wire.ListQueueTagsRequest,
+		*wire.ListDeadLetterSourceQueuesRequest, *wire.ListMessageMoveTasksRequest, *wire.PeekRequest:
+		return true
+	}
+	return false
+}
+
+// isFromClient says that a command came from a client rather than from the server itself.
+func isFromClient(req wire.Request) bool {
+	switch req.(type) {
+	case *model.Release, *model.Accept, *model.Settle, *model.Split, *model.Copy, *model.Leave, *model.Arrive, *model.Left:
+		return false
+	}
+	return req.Action() != "Tick"
+}
+
+// unexplained explains a commit that changed something and belongs to no operation.
+func unexplained(h *model.History, c *model.Commit, key string) *model.Violation {
+	for i := range h.Operations {
+		o := &h.Operations[i]
+		if requestKey(o.Request) != key {
+			continue
+		}
+		if o.Err != nil {
+			return violated(model.Linearizable, c.Request.Queue(), sentID(c.Response),
+				"%s was answered %s, but took effect at %v", key, o.Err.Code.Query(), c.At.Location()).By(o.ID)
+		}
+		return violated(model.OneEffect, c.Request.Queue(), sentID(c.Response),
+			"%s took effect once more, at %v", key, c.At.Location()).By(o.ID)
+	}
+	return violated(model.Linearizable, c.Request.Queue(), sentID(c.Response),
+		"%s took effect at %v, but nobody asked for it", key, c.At.Location())
+}
+
+// sentID is the message that an answer speaks of, if it speaks of one.
+func sentID(resp wire.Response) string {
+	switch r := resp.(type) {
+	case *wire.SendMessageResponse:
+		return r.MessageID
+	case *wire.ReceiveMessageResponse:
+		if len(r.Messages) > 0 {
+			return r.Messages[0].MessageID
+		}
+	}
+	return ""
+}

@@ -1,0 +1,98 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// overdue checks that a read shows what was due when it was called. Its position is behind a command that may be old, and time
+// goes on without commands.
+func (s *Spec) overdue(o *model.Operation, leaderTime func(int64) (earliest, latest wire.Time)) *model.Violation {
+	q := s.queue(o.Request.Queue())
+	if leaderTime == nil || q == nil || q.behind {
+		return nil
+	}
+	called, _ := leaderTime(o.Call)
+	_, answered := leaderTime(o.Return)
+	var v *model.Violation
+	switch o.Request.(type) {
+	case *wire.GetQueueAttributesRequest:
+		if called > s.now && !s.movesBy(called) {
+			v = s.overdueCounters(q, o, called)
+		}
+	case *wire.ReceiveMessageRequest:
+		if called > s.now && !s.movesBy(answered) {
+			v = s.overdueMessage(q, o, called, answered)
+		}
+	}
+	if v != nil {
+		v.By(o.ID)
+	}
+	return v
+}
+
+// movesBy says that a task may move messages until a time. Which ones is known only afterwards.
+func (s *Spec) movesBy(at wire.Time) bool {
+	return slices.ContainsFunc(s.queues, func(q *queueState) bool { t := q.active(); return t != nil && t.due() <= at })
+}
+
+func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Time) *model.Violation {
+	resp, ok := o.Response.(*wire.GetQueueAttributesResponse)
+	if !ok {
+		return nil
+	}
+	want := q.count(called, true)
+	for _, c := range []struct {
+		name string
+		want int
+	}{
+		{wire.AttrMessages, want.Visible}, {wire.AttrMessagesNotVisible, want.InFlight}, {wire.AttrMessagesDelayed, want.Delayed},
+	} {
+		if got, ok := Counter(resp.Attributes, c.name); ok && got != c.want {
+			return violated(model.ReplicatedNow, q.name, "", "%s is %d as at %d, but the call was made at %d or later, and it was %d then",
+				c.name, got, s.now, called, c.want)
+		}
+	}
+	return nil
+}
+
+// overdueMessage checks a receive that got nothing and is not in the log.
+func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, answered wire.Time) *model.Violation {
+	inFlight := q.count(called, true).InFlight
+	if limit := s.config.MaxInFlight; limit > 0 && inFlight >= limit {
+		return nil
+	}
+	if o.Err != nil && o.Err.Code == wire.OverLimit {
+		return violated(model.ReplicatedNow, q.name, "", "%s at the limit of messages in flight as at %d, but the call was made at %d or "+
+			"later, and %d were in flight then", describe.Result(nil, o.Err), s.now, called, inFlight)
+	}
+	if m := q.lasting(called, answered); m != nil {
+		return violated(model.ReplicatedNow, q.name, m.id, "nothing was received as at %d, but the call was made at %d or later, and this "+
+			"message was visible then, since %d", s.now, called, m.hiddenUntil())
+	}
+	return nil
+}
+
+// lasting is a message that can be received all the time between two instants; nil if there is none.
+func (q *queueState) lasting(from, until wire.Time) *message {
+	line := q.messages
+	if q.fifo != nil {
+		line = q.line()
+	}
+	period := q.seconds(wire.AttrMessageRetentionPeriod)
+	blocked := map[string]bool{} // groups of a FIFO queue
+	for _, m := range line {
+		group := m.content.MessageGroupID
+		switch {
+		case m.fate == stored && from >= m.sentAt+period || q.fifo != nil && (blocked[group] || q.isLeaving(group)):
+		case m.fate != stored || from < m.hiddenUntil():
+			blocked[group] = true
+		case until < m.sentAt+period:
+			return m
+		}
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+package spec
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/model"
+)
+
+// Resolve finds out from the log what became of operations without an answer. It leaves out those that are not in the log. The
+// others get their answer, and as their end the first return of an operation behind them.
+func Resolve(h *model.History) *model.History {
+	if len(h.Commits) == 0 {
+		return h
+	}
+	m := match(h)
+	settled := *h
+	settled.Operations = make([]model.Operation, 0, len(h.Operations))
+	ends := newEnds(h)
+	for i := range h.Operations {
+		o := h.Operations[i]
+		if o.Unknown {
+			place, ok := m.resolved[i]
+			if !ok {
+				continue
+			}
+			c := &h.Commits[place]
+			if end := ends.after(&c.At); end != model.Never {
+				o.Unknown, o.ResponseLost, o.Return = false, true, end
+				o.Response, o.Err = c.Response, c.Err
+			}
+		}
+		settled.Operations = append(settled.Operations, o)
+	}
+	return &settled
+}
+
+// ends are, for each position in the log of a shard, the earliest return of an operation from there on.
+type ends map[uint32][]placedEnd
+
+type placedEnd struct {
+	at  *model.Position
+	end int64
+}
+
+func newEnds(h *model.History) ends {
+	all := ends{}
+	for i := range h.Operations {
+		if o := &h.Operations[i]; o.At != nil && !o.Unknown {
+			all[o.At.Shard] = append(all[o.At.Shard], placedEnd{o.At, o.Return})
+		}
+	}
+	for _, shard := range all { // order: each shard is sorted by itself
+		slices.SortFunc(shard, func(a, b placedEnd) int { return cmp.Or(comparePositions(a.at, b.at), cmp.Compare(a.end, b.end)) })
+		for i := len(shard) - 2; i >= 0; i-- {
+			shard[i].end = min(shard[i].end, shard[i+1].end)
+		}
+	}
+	return all
+}
+
+// after is the earliest return of an operation behind a position; Never if there is none.
+func (e ends) after(at *model.Position) int64 {
+	shard := e[at.Shard]
+	i, _ := slices.BinarySearchFunc(shard, at, func(p placedEnd, at *model.Position) int { return comparePositions(p.at, at) })
+	if i == len(shard) {
+		return model.Never
+	}
+	return shard[i].end
+}

@@ -1,0 +1,55 @@
+package spec
+
+import (
+	"reflect"
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+)
+
+func TestSettle(t *testing.T) {
+	const sending, purging = 1, 2
+	forget := func(h *model.History, i int) {
+		o := &h.Operations[i]
+		o.Unknown, o.Return, o.At, o.Response = true, model.Never, nil, nil
+	}
+	for _, tc := range []struct {
+		name   string
+		change func(h *model.History)
+		check  func(t *testing.T, h, settled *model.History)
+	}{
+		{"what is not in the log is left out", func(h *model.History) {
+			h.Operations = append(h.Operations, model.Operation{ID: 9, Request: Send("q", "b").Req, Unknown: true, Return: model.Never})
+		}, func(t *testing.T, h, settled *model.History) {
+			if n := len(settled.Operations); n != len(h.Operations)-1 {
+				t.Errorf("%d operations are left of %d, want one less", n, len(h.Operations))
+			}
+		}},
+		{"what is in the log gets its answer and an end", func(h *model.History) { forget(h, sending) },
+			func(t *testing.T, h, settled *model.History) {
+				o := settled.Operations[sending]
+				if o.Unknown || !o.ResponseLost || o.Return != h.Operations[purging].Return || o.Response != h.Commits[sending].Response {
+					t.Errorf("got %+v, want the answer of the log, and the end of the operation after it", o)
+				}
+			}},
+		{"the end of what is last in the log is not known", func(h *model.History) { forget(h, purging) },
+			func(t *testing.T, _, settled *model.History) {
+				if o := settled.Operations[purging]; !o.Unknown {
+					t.Errorf("got %+v, want it to stay unknown", o)
+				}
+			}},
+		{"without a log nothing is settled", func(h *model.History) { forget(h, sending); h.Commits = nil },
+			func(t *testing.T, h, settled *model.History) {
+				if !reflect.DeepEqual(h, settled) {
+					t.Errorf("got %+v, want no change", settled)
+				}
+			}},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			h := sequence(Create("q").Req, Send("q", "a").Req, Purge("q").Req)
+			tc.change(h)
+			tc.check(t, h, Resolve(h))
+		})
+	}
+}

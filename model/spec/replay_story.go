@@ -1,0 +1,158 @@
+package spec
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// Step is something that happened to a message or a queue: a command, a read, or a call of which the log has nothing.
+type Step struct {
+	// Commit and Operation are indexes of the history; -1 if there is none.
+	Commit, Operation int
+	// Asked and Answered are request and answer in one line each. The server's answer counts, even if the client has not got it.
+	Asked, Answered string
+	// Before and After are what the specification has before and after the step.
+	Before, After State
+	// Broken is what the specification finds wrong with the step. It stops there, unless the step is read-only.
+	Broken *model.Violation
+
+	after int // index in History.Commits of the last command of its shard
+}
+
+// State is what the specification has of a message or a queue at a position in the log. Times are replicated.
+type State struct {
+	// Known says whether the specification has come so far and knows the subject.
+	Known bool
+	Queue string
+	// Fate of a message: visible, held or delayed while it is stored, else how it ended.
+	Fate string
+	// Until is when a held or delayed message becomes visible.
+	Until wire.Time
+	// Since is when it ended.
+	Since wire.Time
+	// Delivery is the number of the last delivery, and Handle its receipt handle if somebody has seen it.
+	Delivery int
+	Handle   string
+	// Counts are those of the queue.
+	Counts Counts
+}
+
+// Fates of a stored message.
+const (
+	Visible = "visible"
+	Held    = "held"
+	Delayed = "delayed"
+)
+
+// Story is what happened to a message, or to a queue if message is empty. Steps with a position in the log come first, then all
+// others in the order of calls.
+func Story(h *model.History, queue, message string) []Step {
+	t := &storyBuilder{h: h, subject: newSubject(h, queue, message), included: map[int]bool{}}
+	m := match(h)
+	replay(h, m, t)
+	t.addUnplaced(m)
+	slices.SortStableFunc(t.steps, func(a, b Step) int { return cmp.Compare(a.after, b.after) })
+	return t.steps
+}
+
+// StepOf is a single operation as a step.
+func StepOf(h *model.History, operation int) Step {
+	t := &storyBuilder{h: h}
+	return t.step(-1, operation)
+}
+
+// storyBuilder collects the steps of a story while shards are replayed.
+type storyBuilder struct {
+	h        *model.History
+	subject  *subject
+	steps    []Step
+	included map[int]bool // by index of History.Commits
+}
+
+// observe lets a shard take a step, and adds it if it is about the subject or changes it. commit or operation may be -1.
+func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func() *model.Violation) *model.Violation {
+	if t == nil {
+		return take()
+	}
+	step, at := t.step(commit, operation), wire.Time(0)
+	if commit >= 0 {
+		r.last, at = commit, t.h.Commits[commit].At.Time
+	} else {
+		at = t.h.Operations[operation].At.Time
+	}
+	step.Before = t.subject.state(r.spec, at)
+	step.Broken = take()
+	if step.Broken == nil {
+		step.After = t.subject.state(r.spec, at)
+	}
+	changed := t.subject.message != "" && step.After.Known && step.Before != step.After
+	if t.isAbout(&step) || changed || step.Broken != nil && step.Before.Known {
+		t.add(step, r.last)
+	}
+	return step.Broken
+}
+
+func (t *storyBuilder) add(s Step, after int) {
+	s.after = after
+	t.steps = append(t.steps, s)
+	if s.Commit >= 0 {
+		t.included[s.Commit] = true
+	}
+}
+
+func (t *storyBuilder) step(commit, operation int) Step {
+	s := Step{Commit: commit, Operation: operation}
+	if commit >= 0 {
+		c := &t.h.Commits[commit]
+		s.Asked = describe.Request(c.Request)
+		if c.Response != nil || c.Err != nil {
+			s.Answered = describe.Result(c.Response, c.Err)
+		}
+		return s
+	}
+	o := &t.h.Operations[operation]
+	s.Asked = describe.Request(o.Request)
+	if !o.Unknown {
+		s.Answered = describe.Result(o.Response, o.Err)
+	}
+	return s
+}
+
+func (t *storyBuilder) isAbout(s *Step) bool {
+	if s.Commit >= 0 {
+		c := &t.h.Commits[s.Commit]
+		return t.subject.isAbout(c.Request, c.Response)
+	}
+	o := &t.h.Operations[s.Operation]
+	return t.subject.isAbout(o.Request, o.Response)
+}
+
+// addUnplaced adds what the specification has not come to, and operations without a position.
+func (t *storyBuilder) addUnplaced(m *matching) {
+	placed := map[int]bool{}
+	for i := range t.h.Commits {
+		operation, owned := m.owner[i]
+		if !owned {
+			operation = -1
+		} else {
+			placed[operation] = true
+		}
+		if s := t.step(i, operation); !t.included[i] && t.isAbout(&s) {
+			t.add(s, i)
+		}
+	}
+	for _, s := range t.steps {
+		if s.Operation >= 0 {
+			placed[s.Operation] = true
+		}
+	}
+	for i := range t.h.Operations {
+		if s := t.step(-1, i); !placed[i] && t.isAbout(&s) {
+			t.add(s, len(t.h.Commits))
+		}
+	}
+}

@@ -1,0 +1,157 @@
+package spec
+
+import (
+	"slices"
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
+)
+
+// sequence is a history of requests to a correct server, one after the other. Operation i is request i.
+func sequence(reqs ...wire.Request) *model.History {
+	w := newWorld(1, 0, false)
+	w.history.Operations, w.history.Commits = w.history.Operations[:0], nil
+	w.server, w.index, w.lead = newServer(DefaultConfig), 0, 0
+	for _, req := range reqs {
+		w.run(req)
+	}
+	return &w.history
+}
+
+// brokenHistory is a correct sequence that was tampered with, and the promise that it then breaks, or none.
+type brokenHistory struct {
+	name    string
+	change  func(h *model.History)
+	promise model.Promise
+}
+
+func TestReplayFindsTampering(t *testing.T) {
+	sendA := Send("q", "a").Req
+	sent := func() *model.History { return sequence(Create("q").Req, sendA, GetAttributes("q").Req, Purge("q").Req) }
+	const creation, sending, reading, purging = 0, 1, 2, 3 // among operations
+	const purged = 3                                       // among commits; before it comes a tick
+	for _, tc := range []brokenHistory{
+		{"an acknowledged send is not in the log", func(h *model.History) {
+			h.Commits = slices.Delete(h.Commits, sending, sending+1)
+		}, model.Durable},
+		{"a proposal is applied twice", func(h *model.History) {
+			again := h.Commits[sending]
+			again.At.Index = 99
+			h.Commits = append(h.Commits, again)
+		}, model.OneEffect},
+		{"an acknowledged send is proposed again", func(h *model.History) {
+			again := h.Commits[sending]
+			again.At.Index, again.At.Seq = 99, 99
+			again.Response = &wire.SendMessageResponse{MessageID: "m99"}
+			h.Commits = append(h.Commits, again)
+		}, model.OneEffect},
+		{"an unknown send takes effect twice", func(h *model.History) {
+			h.Operations[sending].Unknown, h.Operations[sending].At = true, nil
+			again := h.Commits[sending]
+			again.At.Index, again.At.Seq = 99, 99
+			again.Response = &wire.SendMessageResponse{MessageID: "m99"}
+			h.Commits = append(h.Commits, again)
+		}, model.OneEffect},
+		{"a command takes effect that nobody asked for",
+			func(h *model.History) { h.Operations = slices.Delete(h.Operations, purging, purging+1) }, model.Linearizable},
+		{"a refused call takes effect", func(h *model.History) {
+			o := &h.Operations[sending]
+			o.Response, o.Err, o.At = nil, wire.NoSuchQueue(), nil
+		}, model.Linearizable},
+		{"a read is older than a command that had returned", func(h *model.History) {
+			h.Operations[reading].At.Index = h.Operations[creation].At.Index
+		}, model.Linearizable},
+		{"a read does not have the answer of its place", func(h *model.History) {
+			h.Operations[reading].Response = &wire.GetQueueAttributesResponse{}
+		}, model.Linearizable},
+		{"a read delivers", func(h *model.History) {
+			o := &h.Operations[reading]
+			o.Request, o.Response = Receive("q").Req, &wire.ReceiveMessageResponse{Messages: []wire.Message{{MessageID: "m1"}}}
+		}, model.OneHolder},
+		{"a change is not in the log", func(h *model.History) {
+			h.Operations[purging].At.Read = true
+			h.Commits = slices.Delete(h.Commits, purged, purged+1)
+		}, model.Durable},
+		{"the client got another answer than the state machine gave", func(h *model.History) {
+			h.Operations[sending].Response = &wire.SendMessageResponse{MessageID: "m2"}
+		}, model.Linearizable},
+		{"the log has another request than the client made", func(h *model.History) {
+			h.Commits[sending].Request = Send("q", "A").Req
+		}, model.NothingSilent},
+		{"two calls have one effect", func(h *model.History) { h.Operations[purging].At = h.Operations[sending].At }, model.Linearizable},
+		{"a position is not the one that the command has", func(h *model.History) {
+			at := *h.Operations[sending].At
+			at.Time++
+			h.Operations[sending].At = &at
+		}, model.Linearizable},
+		{"commands are applied out of order", func(h *model.History) { h.Commits[1], h.Commits[2] = h.Commits[2], h.Commits[1] },
+			model.OneEffect},
+		{"time goes back in the log", func(h *model.History) { h.Commits[sending].At.Time = 0 }, model.ReplicatedNow},
+		{"the state machine breaks a rule", func(h *model.History) { h.Commits[purged].Err = wire.NoSuchQueue() }, model.Linearizable},
+
+		{"nothing is changed", func(*model.History) {}, ""},
+		{"an unknown send took effect", func(h *model.History) {
+			h.Operations[sending].Unknown, h.Operations[sending].At, h.Operations[sending].Response = true, nil, nil
+		}, ""},
+		{"an unknown send did not take effect", func(h *model.History) {
+			h.Operations = append(h.Operations, model.Operation{ID: 9, Call: 1, Return: model.Never, Request: Send("q", "b").Req, Unknown: true})
+		}, ""},
+		{"an answer without a position", func(h *model.History) { h.Operations[sending].At = nil }, ""},
+		{"a command that was refused as unavailable", func(h *model.History) {
+			c := h.Commits[sending]
+			c.Request, c.Response, c.Err, c.At.Index, c.At.Seq = Send("q", "b").Req, nil, wire.Errorf(wire.ServiceUnavailable,
+				""), 99, 99
+			c.At.Time = h.Commits[len(h.Commits)-1].At.Time
+			h.Commits = append(h.Commits, c)
+		}, ""},
+		{"a read that was concurrent with a command is before it", func(h *model.History) {
+			o := &h.Operations[reading]
+			o.Call, o.Return = h.Operations[purging].Call, h.Operations[purging].Return
+		}, ""},
+		{"an empty receive that a long poll tried and went on waiting", func(h *model.History) {
+			c := h.Commits[purged]
+			c.Request, c.Response = Poll("q", 9).Req, &wire.ReceiveMessageResponse{}
+			c.At.Index, c.At.Seq = 99, 99
+			h.Commits = append(h.Commits, c)
+		}, ""},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			h := sent()
+			tc.change(h)
+			WantPromise(t, Replay(h), tc.promise)
+		})
+	}
+}
+
+func TestReplayAcceptsCorrectHistories(t *testing.T) {
+	for _, k := range kinds {
+		for seed := range uint64(60) {
+			h := newDamagedWorld(seed, 300, seed%2 == 0, k, nil).generate()
+			for _, v := range Replay(h) {
+				t.Errorf("%+v, seed %d: %v", k, seed, v)
+			}
+		}
+	}
+}
+
+func TestJudgeSaysWhatAnotherAnswerWouldBreak(t *testing.T) {
+	h := sequence(Create("q").Req, Send("q", "a").Req, Receive("q").Req, Receive("q").Req)
+	i := slices.IndexFunc(h.Commits, func(c model.Commit) bool { return c.Request.Action() == "ReceiveMessage" })
+	delivery := h.Commits[i].Response.(*wire.ReceiveMessageResponse).Messages[0]
+	again := model.Commit{At: h.Commits[i].At, Request: h.Commits[i].Request,
+		Response: &wire.ReceiveMessageResponse{Messages: []wire.Message{delivery}}}
+	again.At.Index++
+	h.Commits = append(h.Commits[:i+1:i+1], model.Commit{At: again.At, Request: again.Request, Response: &wire.ReceiveMessageResponse{}})
+	if v := CheckDivergence(h, &h.Commits[i+1]); v != nil {
+		t.Errorf("the answer of the log: %v", v)
+	}
+	if v := CheckDivergence(h, &again); v == nil || v.Promise != model.OneHolder || v.Message != delivery.MessageID {
+		t.Errorf("a second delivery: %v, want promise %s broken", v, model.OneHolder)
+	}
+	h.Commits[i].Err, h.Commits[i].Response = wire.NoSuchQueue(), nil
+	if v := CheckDivergence(h, &again); v != nil {
+		t.Errorf("behind a wrong answer: %v", v)
+	}
+}

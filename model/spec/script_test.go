@@ -1,0 +1,91 @@
+package spec
+
+import (
+	"errors"
+	"testing"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
+)
+
+// scenario is a story told to the specification: every step but the last must be right, the last one breaks a promise,
+// or none.
+type scenario struct {
+	name   string
+	steps  []Exchange
+	broken model.Promise
+}
+
+// at sets the time of steps, in ms.
+func at(t wire.Time, steps ...Exchange) []Exchange {
+	for i := range steps {
+		steps[i].At = t
+	}
+	return steps
+}
+
+// since makes steps entries of a format.
+func since(format byte, steps ...Exchange) []Exchange {
+	for i := range steps {
+		steps[i].Format = format
+	}
+	return steps
+}
+
+func story(parts ...[]Exchange) (all []Exchange) {
+	for _, p := range parts {
+		all = append(all, p...)
+	}
+	return all
+}
+
+func runScenarios(t *testing.T, scenarios []scenario) {
+	t.Helper()
+	runShardScenarios(t, DefaultConfig, scenarios)
+}
+
+func runShardScenarios(t *testing.T, config model.Config, scenarios []scenario) {
+	t.Helper()
+	for _, sc := range scenarios {
+		t.Run(sc.name, func(t *testing.T) {
+			shards, b := newShards(config), NewLedger()
+			for i, st := range sc.steps {
+				err := runStep(&st, shards.Spec(st.Shard), b)
+				var want model.Promise
+				if i == len(sc.steps)-1 {
+					want = sc.broken
+				}
+				if got := promiseOf(err); got != want {
+					t.Fatalf("step %d, %s: got %v, want promise %q broken", i, describe.Request(st.Req), err, want)
+				}
+			}
+		})
+	}
+}
+
+func runStep(st *Exchange, s *Spec, b *Ledger) error {
+	resp, err := st.Respond(b, st.At)
+	s.format = st.Format
+	return s.Step(st.At, st.Req, resp, err)
+}
+
+func promiseOf(err error) model.Promise {
+	var v *model.Violation
+	if errors.As(err, &v) {
+		return v.Promise
+	}
+	return ""
+}
+
+func receiveFor(queue string, timeout int32) Exchange {
+	return Exchange{Req: &wire.ReceiveMessageRequest{QueueRef: Ref(queue), VisibilityTimeout: wire.Int(timeout),
+		MaxNumberOfMessages: wire.Int(10)}}
+}
+
+func release(queue string, handles ...string) Exchange {
+	return Exchange{Req: &model.Release{QueueName: queue, Handles: handles}}.OK()
+}
+
+func tick() Exchange { return Exchange{Req: &model.Tick{}}.OK() }

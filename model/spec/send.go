@@ -1,0 +1,107 @@
+package spec
+
+import (
+	"cmp"
+	"fmt"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a answer) *model.Violation {
+	if code := q.refuses(&req.NewMessage); code != 0 {
+		return a.refused(code, model.Linearizable, q.name, req.Action(), "the queue does not take such a message")
+	}
+	result, v := accepted[*wire.SendMessageResponse](a, model.Live, q.name, req.Action())
+	if v != nil {
+		return v
+	}
+	return s.sendAs(q, &req.NewMessage, result)
+}
+
+// sendBatch sends the entries in order. Each may fail alone, but a FIFO queue takes all or none. In entries of the first format it
+// refused a
+// whole batch only if one had no deduplication id.
+func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a answer) *model.Violation {
+	for i := range req.Entries {
+		e := &req.Entries[i]
+		if e.Err == nil && q.lacksDedupID(&e.NewMessage) || s.format >= secondFormat && q.fifo != nil && q.refusesEntry(e) != 0 {
+			return a.refused(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(), "the queue does not take entry %s", e.ID)
+		}
+	}
+	b := openBatch(a, q.name, req.Action(),
+		func(r *wire.SendMessageBatchResponse) ([]wire.SendMessageBatchResult, []wire.BatchResultError) {
+			return r.Successful, r.Failed
+		})
+	for i := range req.Entries {
+		e := &req.Entries[i]
+		if code := q.refusesEntry(e); code != 0 {
+			b.refuse(e.ID, code, model.Linearizable)
+			continue
+		}
+		result := b.accept(e.ID, func(r *wire.SendMessageBatchResult) string { return r.ID })
+		if result == nil {
+			return b.violation
+		}
+		if v := s.sendAs(q, &e.NewMessage, &result.SendMessageResponse); v != nil {
+			return v
+		}
+	}
+	return b.close()
+}
+
+// refuses says why a queue does not take a message; 0 is no reason.
+func (q *queueState) refuses(o *wire.NewMessage) wire.Code {
+	if err := wire.CheckMessageSize(o, q.number(wire.AttrMaximumMessageSize)); err != nil {
+		return err.Code
+	}
+	if q.lacksDedupID(o) {
+		return wire.InvalidParameterValue
+	}
+	return 0
+}
+
+// refusesEntry is refuses for an entry of a batch, which validation may have refused already.
+func (q *queueState) refusesEntry(e *wire.SendMessageBatchEntry) wire.Code {
+	if e.Err != nil {
+		return e.Err.Code
+	}
+	return q.refuses(&e.NewMessage)
+}
+
+// sendAs stores a message, unless it is a duplicate, and checks the answer.
+func (s *Spec) sendAs(q *queueState, o *wire.NewMessage, result *wire.SendMessageResponse) *model.Violation {
+	q.happened.Sent++
+	q.happened.SentBytes += uint64(wire.MessageSize(o))
+	if originals := q.sentBefore(o, s.now); len(originals) > 0 {
+		q.happened.Duplicates++
+		return s.checkDuplicate(q, originals, result)
+	}
+	id := result.MessageID
+	if old := s.ids[id]; old != nil || id == "" {
+		return violated(model.OneEffect, q.name, id, "a message was sent, but its id %q is not new", id)
+	}
+	m := s.store(q, o, id)
+	return s.learnSequence(m, result.SequenceNumber)
+}
+
+// store puts a message at the end of the queue; it is hidden until its delay is over.
+func (s *Spec) store(q *queueState, o *wire.NewMessage, id string) *message {
+	m := &message{queue: q, id: id, content: o, sender: cmp.Or(s.caller, s.config.Account), sentAt: s.now, fate: stored}
+	if q.fifo == nil {
+		m.visibleAt = s.now + wire.Time(o.DelaySeconds.Or(int32(q.number(wire.AttrDelaySeconds))))*1000
+	} else {
+		m.visibleAt = s.now
+		q.remember(m)
+	}
+	s.append(m)
+	return m
+}
+
+// unseenPrefix starts the ids of messages whose id was never observed.
+const unseenPrefix = "unseen-"
+
+func (s *Spec) unseenID() string {
+	s.unseen++
+	return fmt.Sprintf("%s%d.%d", unseenPrefix, s.shard, s.unseen)
+}

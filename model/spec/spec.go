@@ -1,0 +1,277 @@
+package spec
+
+import (
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// answer is what a server answered.
+type answer struct {
+	response wire.Response
+	err      *wire.Error
+}
+
+// secondFormat is the format since which a queue applies other attributes in steps, and a move task may have several messages of a group on
+// their way to another shard.
+const secondFormat = 2
+
+// thirdFormat is the format since which a step expires fewer messages that have a message group.
+const thirdFormat = 3
+
+// Spec is the state that a shard must have after the commands of its log so far. Answers are compared with it. The server chooses
+// message ids, receipt handles and sequence numbers: ids and handles must be new, and sequence numbers must go up. Everything
+// else is determined.
+//
+// Requests must have passed validation in wire. Nothing is forgotten, so that a wrong answer can be explained.
+type Spec struct {
+	config      model.Config
+	shard       uint32
+	shards      *Shards
+	outboxes    map[uint32]*outbox // messages on their way to other shards
+	now         wire.Time
+	format      byte                 // of the latest log entry
+	caller      string               // of the current request
+	queues      []*queueState        // those that exist, by name
+	deleted     map[string]wire.Time // when a queue of that name was last deleted
+	ids         map[string]*message  // every message ever, by id
+	handles     map[string]*delivery // every delivery ever, by receipt handle
+	unseen      int                  // messages so far without a known id
+	taskHandles map[string]bool      // all so far
+	numbered    int                  // queues so far
+	moves       int                  // messages so far that receives moved to other queues
+	past        model.Happened       // in queues that were deleted
+	split       splitState
+}
+
+// New returns the specification of a single shard without queues. Where there are several, see [Shards].
+func New(config model.Config) *Spec {
+	s := &Spec{
+		config:      config,
+		outboxes:    map[uint32]*outbox{},
+		deleted:     map[string]wire.Time{},
+		ids:         map[string]*message{},
+		handles:     map[string]*delivery{},
+		taskHandles: map[string]bool{},
+	}
+	s.shards = &Shards{config, map[uint32]*Spec{0: s}, s.handles}
+	return s
+}
+
+// SetFormat says which format the following log entries have; some results depend on it.
+func (s *Spec) SetFormat(format byte) { s.format = format }
+
+// Now is the replicated time that the specification has reached.
+func (s *Spec) Now() wire.Time { return s.now }
+
+// Step applies a request at a replicated time and compares the answer. The error is a [*Violation]; after it the specification no
+// longer follows the server. Requests may also be [*Tick], [*Release], [*Accept] and [*Settle], or have the action name of a
+// tick.
+func (s *Spec) Step(at wire.Time, req wire.Request, resp wire.Response, err *wire.Error) error {
+	if v := s.step(at, req, answer{response: resp, err: err}); v != nil {
+		return v
+	}
+	return nil
+}
+
+func (s *Spec) step(at wire.Time, req wire.Request, a answer) *model.Violation {
+	if at < s.now {
+		return violated(model.ReplicatedNow, req.Queue(), "", "%s at time %d, after something at %d", req.Action(), at, s.now)
+	}
+	s.advance(at)
+	s.caller = req.By().Identity
+	v := s.do(req, a)
+	for _, q := range s.queues {
+		s.resumeTask(q)
+		q.catchUp(s.now)
+	}
+	return v
+}
+
+func (s *Spec) do(req wire.Request, a answer) *model.Violation {
+	if is, v := s.doSplit(req, a); is {
+		return v
+	}
+	if is, v := s.checkElsewhere(req, a); is || v != nil {
+		return v
+	}
+	switch r := req.(type) {
+	case *model.Release:
+		s.release(r)
+		return nil
+	case *model.Accept:
+		return s.accept(r, a)
+	case *model.Settle:
+		return s.settle(r)
+	case *wire.CreateQueueRequest:
+		return s.createQueue(r, a)
+	case *wire.GetQueueURLRequest:
+		return s.getQueueURL(r, a)
+	case *wire.ListQueuesRequest:
+		return s.listQueues(r, a)
+	case *wire.ListDeadLetterSourceQueuesRequest:
+		return s.listSources(r, a)
+	case *wire.StartMessageMoveTaskRequest:
+		return s.startTask(r, a)
+	case *wire.CancelMessageMoveTaskRequest:
+		return s.cancelTask(r, a)
+	case *wire.ListMessageMoveTasksRequest:
+		return s.listTasks(r, a)
+	}
+	r, ok := req.(wire.QueueRequest)
+	if !ok {
+		if req.Action() == "Tick" {
+			return nil
+		}
+		return violated(model.Linearizable, "", "", "the specification knows no action %s", req.Action())
+	}
+	q := s.queue(r.Ref().Name)
+	if q == nil {
+		return s.noQueue(r, a)
+	}
+	return s.doQueue(q, r, a)
+}
+
+// queue is the queue of a name, nil if there is none.
+func (s *Spec) queue(name string) *queueState {
+	if i, ok := s.index(name); ok {
+		return s.queues[i]
+	}
+	return nil
+}
+
+// index is where the queue of a name is, or would be, in the list.
+func (s *Spec) index(name string) (int, bool) {
+	return slices.BinarySearchFunc(s.queues, name, func(q *queueState, name string) int {
+		return strings.Compare(q.name, name)
+	})
+}
+
+func (s *Spec) doQueue(q *queueState, req wire.QueueRequest, a answer) *model.Violation {
+	switch r := req.(type) {
+	case *wire.DeleteQueueRequest:
+		return s.deleteQueue(q, a)
+	case *wire.GetQueueAttributesRequest:
+		return s.getAttributes(q, a)
+	case *wire.PeekRequest:
+		return s.peek(q, r, a)
+	case *wire.SetQueueAttributesRequest:
+		return s.setAttributes(q, r, a)
+	case *wire.PurgeQueueRequest:
+		return s.purgeQueue(q, a)
+	case *wire.SendMessageRequest:
+		return s.sendMessage(q, r, a)
+	case *wire.SendMessageBatchRequest:
+		return s.sendBatch(q, r, a)
+	case *wire.ReceiveMessageRequest:
+		return s.receive(q, r, a)
+	case *wire.DeleteMessageRequest:
+		return s.deleteMessage(q, r, a)
+	case *wire.DeleteMessageBatchRequest:
+		return s.deleteBatch(q, r, a)
+	case *wire.ChangeMessageVisibilityRequest:
+		return s.changeVisibility(q, r, a)
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		return s.changeBatch(q, r, a)
+	case *wire.TagQueueRequest:
+		return s.tagQueue(q, r, a)
+	case *wire.UntagQueueRequest:
+		return s.untagQueue(q, r, a)
+	case *wire.ListQueueTagsRequest:
+		return s.listTags(q, a)
+	case *wire.AddPermissionRequest:
+		return s.addPermission(q, r, a)
+	case *wire.RemovePermissionRequest:
+		return s.removePermission(q, r, a)
+	}
+	return violated(model.Linearizable, q.name, "", "the specification knows no action %s", req.Action())
+}
+
+// remove takes a message out of its queue.
+func (s *Spec) remove(m *message, f fate) {
+	i := slices.Index(m.queue.messages, m)
+	m.queue.messages = slices.Delete(m.queue.messages, i, i+1)
+	switch m.fate, m.fateAt = f, s.now; f {
+	case deleted:
+		m.queue.happened.Deleted++
+	case expired:
+		m.queue.happened.Expired++
+	}
+	s.noteWaiting(m.queue)
+}
+
+// append adds a message at the end of its queue, unless it has already expired.
+func (s *Spec) append(m *message) {
+	s.ids[m.id] = m
+	m.cameAt = s.now
+	if s.now >= m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod) {
+		m.fate, m.fateAt, m.position = expired, s.now, m.queue.positions
+		if s.format >= secondFormat {
+			m.queue.happened.Expired++
+		}
+		return
+	}
+	m.queue.positions++
+	m.position = m.queue.positions
+	m.queue.messages = append(m.queue.messages, m)
+	m.queue.oldest = min(m.queue.oldest, m.sentAt)
+	mustQueue := m.queue.behind && slices.ContainsFunc(m.queue.messages, func(o *message) bool { return o.delayed })
+	if m.queue.fifo != nil && (s.now < m.delayEnds() || mustQueue) {
+		m.delayed, m.queue.delayed = true, min(m.queue.delayed, m.sentAt)
+	}
+	m.queue.takesTurns = m.queue.takesTurns || m.hasTurnGroup()
+	s.noteWaiting(m.queue)
+}
+
+// noQueue checks the answer to a request for a queue that does not exist.
+func (s *Spec) noQueue(req wire.QueueRequest, a answer) *model.Violation {
+	name := req.Ref().Name
+	if at, ok := s.deleted[name]; ok {
+		return a.refused(wire.QueueDoesNotExist, model.Incarnations, name, req.Action(), "the queue was deleted at %d", at)
+	}
+	return a.refused(wire.QueueDoesNotExist, model.Linearizable, name, req.Action(), "no such queue was created")
+}
+
+// refused checks that an answer is an error of a kind.
+func (a answer) refused(code wire.Code, p model.Promise, queue, action, why string, values ...any) *model.Violation {
+	if a.err != nil && a.err.Code == code {
+		return nil
+	}
+	reason := model.NewPhrase(why, values...)
+	v := violated(p, queue, "", "%s answered %s, want %s: %s", action, describeAnswer(a), code.Query(), reason)
+	v.Want, v.Why = code.Query(), reason
+	return v
+}
+
+// accepted checks that an answer is a success with a result of type T.
+func accepted[T any](a answer, p model.Promise, queue, action string) (T, *model.Violation) {
+	result, ok := a.response.(T)
+	if a.err != nil || !ok {
+		return result, a.wantedSuccess(p, queue, "", action)
+	}
+	return result, nil
+}
+
+// done checks that an answer is a success without a result.
+func (a answer) done(p model.Promise, queue, message, action string) *model.Violation {
+	if a.err == nil {
+		return nil
+	}
+	return a.wantedSuccess(p, queue, message, action)
+}
+
+func (a answer) wantedSuccess(p model.Promise, queue, message, action string) *model.Violation {
+	v := violated(p, queue, message, "%s answered %s, want success", action, describeAnswer(a))
+	v.Want = model.Success
+	return v
+}
+
+func describeAnswer(a answer) string { return describe.Result(a.response, a.err) }
+
+// violated returns a violation of the specification.
+func violated(p model.Promise, queue, message, words string, values ...any) *model.Violation {
+	return model.NewViolation(model.ByReplay, p, queue, message, words, values...)
+}

@@ -1,0 +1,184 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// splitState is what a shard knows of splits.
+type splitState struct {
+	told    bool        // that the cluster has more shards than it began with
+	shards  uint32      // queues leave for those below this one
+	left    uint64      // number of the latest queue that has begun to leave
+	copied  string      // its name, until it has left
+	leaving *queueState // the same, from when it stands still
+	since   wire.Time
+	came    uint64
+}
+
+// isAway says whether the queue of a name is in a later shard or on its way there. A name that is refused stays as long.
+func (s *Spec) isAway(name string) bool {
+	if s.split.leaving != nil && s.split.leaving.name == name {
+		return true
+	}
+	at, ok := s.deleted[name]
+	isRefused := ok && s.now < at+wire.Time(s.config.DeletedQueueWindow)
+	return s.split.shards > 0 && s.queue(name) == nil && !isRefused && s.config.NextShard(name, s.shard) < s.split.shards
+}
+
+// shardFor is the shard that a message is sent to for a queue: this one if the queue is here, or nowhere.
+func (s *Spec) shardFor(name string) uint32 {
+	switch {
+	case s.config.ShardOf == nil || s.queue(name) != nil:
+		return s.shard
+	case s.isAway(name):
+		return s.config.NextShard(name, s.shard)
+	}
+	return s.config.ShardOf(name)
+}
+
+func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard }
+
+// checkElsewhere checks whether a request must be made in another shard, and says whether it is.
+func (s *Spec) checkElsewhere(req wire.Request, a answer) (is bool, v *model.Violation) {
+	_, is = a.response.(*model.Elsewhere)
+	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Queue() == "" || listing || is == s.isAway(req.Queue()) {
+		return is, nil
+	}
+	return is, violated(model.OnePlace, req.Queue(), "", "%s answered %s, and the queue is elsewhere: %t", req.Action(), describeAnswer(a),
+		!is)
+}
+
+// doSplit carries out a command about splits, and says whether it is one.
+func (s *Spec) doSplit(req wire.Request, a answer) (is bool, v *model.Violation) {
+	switch r := req.(type) {
+	case *model.Split:
+		s.split.told = true
+		if r.Leave {
+			s.split.shards = max(s.split.shards, r.Shards)
+		}
+	case *model.Copy:
+		if s.split.copied == "" && s.queue(r.Name) != nil && s.config.NextShard(r.Name, s.shard) < s.split.shards {
+			s.split.left++
+			s.split.copied = r.Name
+		}
+	case *model.Leave:
+		v = s.leave(a)
+	case *model.Arrive:
+		v = s.arrive(r, a)
+	case *model.Left:
+		if r.Number == s.split.left {
+			s.split.copied, s.split.leaving = "", nil
+		}
+	default:
+		return false, nil
+	}
+	return true, v
+}
+
+func (s *Spec) leave(a answer) *model.Violation {
+	if a.err != nil {
+		return nil
+	}
+	name := s.split.copied
+	i, exists := s.index(name)
+	if !exists || s.hasMoves(s.queues[i]) {
+		return violated(model.OnePlace, name, "", "leaves %v, but exists there: %t, and messages of it may come back", model.Shard(s.shard),
+			exists)
+	}
+	s.split.leaving, s.split.since = s.queues[i], s.now
+	s.queues = slices.Delete(s.queues, i, i+1)
+	return nil
+}
+
+// hasMoves says whether messages of a queue are on their way.
+func (s *Spec) hasMoves(q *queueState) bool {
+	for _, h := range s.outboxes { // order: any one will do
+		if slices.ContainsFunc(h.entries[h.settled:], func(p *outboxEntry) bool { return p.message.queue == q }) {
+			return true
+		}
+	}
+	return false
+}
+
+// parent is the shard that queues come from.
+func (s *Spec) parent() *Spec { return s.shards.Spec(s.config.ParentOf(s.shard)) }
+
+func (s *Spec) arrive(r *model.Arrive, a answer) *model.Violation {
+	got, v := accepted[*model.Came](a, model.OnePlace, "", r.Action())
+	if v != nil || got.Number < r.Number || r.Number <= s.split.came {
+		return v
+	}
+	from := s.parent()
+	q := from.split.leaving
+	if got.Number != r.Number || r.Number != from.split.left || q == nil || s.now < from.split.since {
+		return violated(model.OnePlace, "", "", "queue %d of %v has come at %d, but the latest that leaves is %d, since %d", got.Number,
+			model.Shard(from.shard),
+			s.now, from.split.left, from.split.since)
+	}
+	s.split.came = r.Number
+	if s.queue(q.name) != nil {
+		return violated(model.OnePlace, q.name, "", "it comes from %v, and is in %v", model.Shard(from.shard), model.Shard(s.shard))
+	}
+	s.numbered++
+	q.serial = s.numbered
+	i, _ := s.index(q.name)
+	s.queues = slices.Insert(s.queues, i, q)
+	s.adopt(from, q)
+	s.advance(s.now) // what was due since
+	return nil
+}
+
+// adopt takes over what another shard knows of the messages of a queue.
+func (s *Spec) adopt(from *Spec, q *queueState) {
+	for id, m := range from.ids { // order: each by itself
+		if m.queue == q {
+			s.ids[id] = m
+		}
+	}
+	for _, t := range q.tasks {
+		s.taskHandles[t.handle] = true
+	}
+}
+
+// passOn follows the queue of a message to a later shard. If that is this one, the message may have arrived, and it says so.
+func (s *Spec) passOn(p *outboxEntry, from uint32) (passed, arrived bool) {
+	to := s.config.NextShard(p.target, from)
+	if to == s.shard {
+		if !s.isAway(p.target) {
+			return false, s.takeMove(p, p.target)
+		}
+		to = s.config.NextShard(p.target, s.shard)
+	}
+	h := s.outbox(to)
+	next := *p
+	next.passed, next.withdrawn = false, false
+	h.entries = append(h.entries, &next)
+	return true, false
+}
+
+// withLeaving are the queues that are here, also one that is leaving.
+func (s *Spec) withLeaving() []*queueState {
+	if s.split.leaving == nil {
+		return s.queues
+	}
+	i, _ := s.index(s.split.leaving.name)
+	return slices.Insert(slices.Clone(s.queues), i, s.split.leaving)
+}
+
+// hasArrived says whether the queue that is leaving is complete in its new shard.
+func (s *Spec) hasArrived() bool {
+	return s.shards.Spec(s.config.NextShard(s.split.leaving.name, s.shard)).split.came >= s.split.left
+}
+
+// exists says whether some shard has a queue of a name.
+func (g *Shards) exists(name string) bool {
+	for _, s := range g.specs { // order: any one will do
+		if s.queue(name) != nil || s.split.leaving != nil && s.split.leaving.name == name {
+			return true
+		}
+	}
+	return false
+}

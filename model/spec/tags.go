@@ -1,0 +1,59 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/internal/describe"
+	"sqsd/wire"
+)
+
+// Tags and permissions. Package wire knows what a change means.
+
+func (s *Spec) tagQueue(q *queueState, req *wire.TagQueueRequest, a answer) *model.Violation {
+	tags, err := wire.MergeTags(q.tags, req.Tags)
+	if err != nil {
+		return a.refused(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
+	}
+	q.tags = tags
+	return a.done(model.Linearizable, q.name, "", req.Action())
+}
+
+func (s *Spec) untagQueue(q *queueState, req *wire.UntagQueueRequest, a answer) *model.Violation {
+	q.tags = wire.RemoveTags(q.tags, req.TagKeys)
+	return a.done(model.Linearizable, q.name, "", req.Action())
+}
+
+func (s *Spec) listTags(q *queueState, a answer) *model.Violation {
+	result, v := accepted[*wire.ListQueueTagsResponse](a, model.Linearizable, q.name, "ListQueueTags")
+	if v != nil {
+		return v
+	}
+	if !slices.Equal(result.Tags, q.tags) {
+		return violated(model.Linearizable, q.name, "", "the tags are%s, want%s", describe.Pairs(result.Tags), describe.Pairs(q.tags))
+	}
+	return nil
+}
+
+func (s *Spec) addPermission(q *queueState, req *wire.AddPermissionRequest, a answer) *model.Violation {
+	text, err := wire.AddStatement(q.attribute(wire.AttrPolicy), s.arn(q.name), req, s.format < secondFormat)
+	return s.setPolicy(q, text, err, req, a)
+}
+
+func (s *Spec) removePermission(q *queueState, req *wire.RemovePermissionRequest, a answer) *model.Violation {
+	text, err := wire.RemoveStatement(q.attribute(wire.AttrPolicy), req.Label)
+	return s.setPolicy(q, text, err, req, a)
+}
+
+func (s *Spec) setPolicy(q *queueState, text string, err *wire.Error, req wire.Request, a answer) *model.Violation {
+	if err != nil {
+		return a.refused(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
+	}
+	q.attributes = wire.MergeAttributes(q.attributes, wire.Pairs{{Name: wire.AttrPolicy, Value: text}})
+	q.modifiedAt = s.now
+	return a.done(model.Linearizable, q.name, "", req.Action())
+}
+
+func (s *Spec) arn(queue string) string {
+	return wire.QueueARN(s.config.Region, s.config.Account, queue)
+}

@@ -1,0 +1,86 @@
+package spec
+
+import (
+	"cmp"
+	"math"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// never is after every time that comes.
+const never wire.Time = math.MaxInt64 / 2
+
+// advance lets time pass. What is due happens in each queue at its own time.
+func (s *Spec) advance(until wire.Time) {
+	defer s.stepBehind(s.now)
+	for {
+		next := s.nextDue(until)
+		if next == nil {
+			break
+		}
+		s.now = max(s.now, next.due(s.now))
+		s.makeStep(next)
+		if t := next.active(); t != nil && t.due() <= s.now {
+			s.stepTask(next, t)
+			next.catchUp(s.now)
+		}
+		for _, q := range s.queues { // a message of another queue may become visible at the same time
+			s.resumeTask(q)
+		}
+	}
+	s.now = until
+}
+
+// nextDue is the queue in which something happens next. Of several at one time it is the oldest queue.
+func (s *Spec) nextDue(until wire.Time) (next *queueState) {
+	for _, q := range s.queues {
+		if q.due(s.now) <= until && (next == nil || cmp.Or(cmp.Compare(q.due(s.now), next.due(s.now)), q.serial-next.serial) < 0) {
+			next = q
+		}
+	}
+	return next
+}
+
+// due is when a message may expire next, the delay of one in a FIFO queue may end, a task goes on, or one that it waits for becomes
+// visible.
+func (q *queueState) due(now wire.Time) wire.Time {
+	due := never
+	if !q.behind {
+		due = min(q.oldest+q.seconds(wire.AttrMessageRetentionPeriod), q.delayed+q.seconds(wire.AttrDelaySeconds))
+	}
+	t := q.active()
+	if t == nil {
+		return due
+	}
+	if t.held > 0 {
+		for _, m := range q.messages {
+			if m.isInFlight(now) {
+				due = min(due, m.visibleAt)
+			}
+		}
+	}
+	return min(due, t.due())
+}
+
+// explainLimit explains a receive that returned too little: expired messages may still count as in flight. It is nil if that is
+// not the reason.
+func (s *Spec) explainLimit(q *queueState, got int) *model.Violation {
+	var first *message
+	gone := 0
+	for _, m := range s.ids { // order: the first one by place
+		if m.queue == q && m.fate == expired && m.current != nil && s.now < m.visibleAt {
+			gone++
+			if first == nil || m.position < first.position {
+				first = m
+			}
+		}
+	}
+	left := max(0, s.config.MaxInFlight-s.count(q).InFlight-gone)
+	if first == nil || s.config.MaxInFlight == 0 || got != left {
+		return nil
+	}
+	return violated(model.ReplicatedNow, q.name, first.id,
+		"a receive returned %d messages, as if it were still in flight, but its retention "+
+			"ended at %d", got, first.fateAt)
+}

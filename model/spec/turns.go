@@ -1,0 +1,62 @@
+package spec
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+)
+
+// Message groups take turns, and all messages without a group are one more group. The next turn belongs to the group that was
+// served longest ago. A group that becomes available goes behind those that are already waiting. In a standard queue a turn is
+// one message (fair queues), in a FIFO queue it is all that the group has.
+
+// turnGroup is the group with which a message takes turns. A message without a group that comes back takes turns by itself: one
+// that fails again and again does not keep the others waiting.
+func (m *message) turnGroup() string {
+	if m.content.MessageGroupID == "" && (m.current != nil || m.returned) {
+		return "returned " + strconv.FormatUint(m.position, 10)
+	}
+	return m.content.MessageGroupID
+}
+
+func (m *message) hasTurnGroup() bool { return m.turnGroup() != "" }
+
+// noteWaiting notes which groups have something to receive.
+func (q *queueState) noteWaiting(open []*message) {
+	waits := map[string]bool{}
+	for i, m := range open {
+		if i > 0 && m.turnGroup() == open[i-1].turnGroup() {
+			continue // most are of one group
+		}
+		waits[m.turnGroup()] = true
+		if _, ok := q.lastTurn[m.turnGroup()]; !ok {
+			q.lastTurn[m.turnGroup()] = q.turns
+		}
+	}
+	maps.DeleteFunc(q.lastTurn, func(group string, _ int) bool { return !waits[group] })
+}
+
+// takeTurn returns the index of the message that is received next: the first one of the group whose turn it is. The list is in
+// send order.
+func (q *queueState) takeTurn(open []*message) int {
+	if q.takesTurns = q.takesTurns || slices.ContainsFunc(open, (*message).hasTurnGroup); !q.takesTurns {
+		return 0
+	}
+	q.noteWaiting(open)
+	longest := slices.Min(slices.Collect(maps.Values(q.lastTurn))) // order: the least is the same in any
+	i := slices.IndexFunc(open, func(m *message) bool { return q.lastTurn[m.turnGroup()] == longest })
+	q.turns++
+	q.lastTurn[open[i].turnGroup()] = q.turns
+	return i
+}
+
+// noteWaiting is called when something can be received that could not before, or the other way round.
+func (s *Spec) noteWaiting(q *queueState) {
+	switch {
+	case !q.takesTurns:
+	case q.fifo != nil:
+		q.noteWaiting(firstOf(q.walks(s.now)))
+	default:
+		q.noteWaiting(q.available(s.now))
+	}
+}

@@ -1,0 +1,50 @@
+package spec
+
+import (
+	"testing"
+
+	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
+)
+
+func TestFairTurns(t *testing.T) {
+	noisy := at(0, Created("q", "MessageRetentionPeriod", "60"), SendFor("N", "q", "a").Sent("n1"), SendFor("N", "q", "b").Sent("n2"),
+		SendFor("N", "q", "c").Sent("n3"), SendFor("N", "q", "d").Sent("n4"), SendFor("N", "q", "e").Sent("n5"))
+	quiet := at(1, SendFor("Q", "q", "f").Sent("q1"), SendFor("Q", "q", "g").Sent("q2"))
+	plain := at(1, Send("q", "h").Sent("p1"), Send("q", "i").Sent("p2"))
+	later := Exchange{Req: &wire.SendMessageRequest{QueueRef: Ref("q"), NewMessage: wire.NewMessage{MessageBody: "later",
+		MessageGroupID: "A", DelaySeconds: wire.Int(40)}}}.Sent("a2")
+	timeout0 := &wire.ReceiveMessageRequest{QueueRef: Ref("q"), VisibilityTimeout: wire.Int(0)}
+	one := func(handle string) Exchange { return ReceiveMax("q", 1).Got(handle) }
+	failed := at(0, Created("q"), Send("q", "a").Sent("bad"), Send("q", "b").Sent("good"), receiveFor("q", 0).Got("bad#1", "good#1"),
+		Send("q", "c").Sent("new"))
+	runScenarios(t, []scenario{
+		{"one that comes back keeps others waiting",
+			story(failed, at(1, ReceiveMax("q", 1).Got("bad#2"), ChangeVisibility("q", "bad#2", 0).OK(), one("bad#3"))),
+			model.Linearizable},
+		{"each that comes back takes turns with the others",
+			story(failed, at(1, ReceiveMax("q", 1).Got("bad#2"), ChangeVisibility("q", "bad#2", 0).OK(),
+				one("good#2"), one("new#1"), one("bad#3"))), ""},
+		{"a tenant's backlog goes first", story(noisy, quiet, at(1, one("n1#1"), one("n2#1"))), model.Linearizable},
+		{"a backlog of what came back goes first", story(noisy, at(0, receiveFor("q", 0).Got("n1#1", "n2#1", "n3#1", "n4#1", "n5#1")),
+			quiet, at(1, one("n1#2"), one("n2#2"))), model.Linearizable},
+		{"a tenant makes up for turns when it had nothing", story(noisy, at(0, one("n1#1"), one("n2#1"), one("n3#1")), quiet,
+			at(1, one("n4#1"), one("q1#1"), one("q2#1"))), model.Linearizable},
+		{"messages without a group id are a tenant each", story(noisy, plain, at(1, one("n1#1"), one("p1#1"), one("p2#1"))),
+			model.Linearizable},
+		{"a tenant's messages are not in send order", story(noisy, quiet, at(1, one("n2#1"))), model.Linearizable},
+
+		{"tenants take turns in one receive and from one to the next", story(noisy, quiet, plain,
+			at(1, ReceiveMax("q", 4).Got("n1#1", "q1#1", "p1#1", "n2#1"), Receive("q").Got("q2#1"))), ""},
+		{"one that begins is level with the one served last, and the older message decides", story(noisy, at(0, one("n1#1")), quiet,
+			at(1, one("n2#1"), one("q1#1"))), ""},
+		{"what came back waits for its tenant's turn", story(noisy, at(0, receiveFor("q", 1).Got("n1#1", "n2#1", "n3#1", "n4#1", "n5#1")),
+			quiet, at(1000, one("n1#2"), one("q1#1"), one("n2#2"), one("q2#1"), one("n3#2"))), ""},
+		{"one whose last message expires begins anew with the next", story(
+			at(0, Created("q", "MessageRetentionPeriod", "60"), SendFor("A", "q", "a").Sent("a1")),
+			at(30_000, SendFor("B", "q", "b").Sent("b1"), SendFor("B", "q", "c").Sent("b2"), SendFor("C", "q", "d").Sent("c1"),
+				later, Exchange{Req: timeout0}.Got("a1#1"), one("b1#1"), one("c1#1")),
+			at(70_000, Receive("q").Got("b1#2", "c1#2", "a2#1", "b2#1"))), ""},
+	})
+}
