@@ -56,7 +56,7 @@ func wrongClock() int64 { return time.Now().UnixMilli() + ahead.Load() }
 `
 )
 
-// BuildFaulty compiles cmd/sqsd with a clock that can be wrong, and with a planted bug of package mutants if one is named.
+// BuildFaulty compiles cmd/sqsd with an adjustable clock, and with the named mutant if bug is not empty.
 func BuildFaulty(dir, bug string) (string, error) {
 	root, err := mutants.SourceRoot()
 	if err != nil {
@@ -72,7 +72,7 @@ func BuildFaulty(dir, bug string) (string, error) {
 		}
 		i := slices.IndexFunc(all, func(m mutants.Mutant) bool { return m.Name == bug })
 		if i < 0 {
-			return "", fmt.Errorf("there is no planted bug %q", bug)
+			return "", fmt.Errorf("unknown mutant %q", bug)
 		}
 		if changed, err = mutants.Plant(root, all[i:i+1]); err != nil {
 			return "", err

@@ -25,8 +25,8 @@ type Client struct {
 	// Timeout bounds one request beyond the time that it asks to wait.
 	Timeout time.Duration
 
-	// Pace, if not nil, is told of every call that was answered.
-	Pace *Pace
+	// Progress, if not nil, counts every completed request.
+	Progress *Progress
 
 	id      int
 	nodes   []*Node
@@ -48,22 +48,22 @@ func NewClient(id int, nodes []*Node, first int, history *History) *Client {
 // Close closes the client's connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// ErrRefused is the end of a call that a server refused for good.
-var ErrRefused = errors.New("refused")
+// ErrRejected reports an error response that is not retryable.
+var ErrRejected = errors.New("rejected")
 
 // Call sends a request to one node after the other until it is answered. Every attempt is an operation of its own in
-// the history, since each may have taken effect. The error is ErrRefused, or says that ctx ended.
+// the history, since each may have taken effect. The error is ErrRejected, or says that ctx ended.
 func (c *Client) Call(ctx context.Context, req wire.Request) (wire.Response, error) {
 	for {
 		answer := c.Attempt(ctx, req)
 		switch answer.Outcome {
 		case Succeeded:
-			if c.Pace != nil {
-				c.Pace.step()
+			if c.Progress != nil {
+				c.Progress.step()
 			}
 			return answer.Response, nil
-		case Refused:
-			return nil, fmt.Errorf("%s: %w: %v", req.Action(), ErrRefused, answer.Err)
+		case Rejected:
+			return nil, fmt.Errorf("%s: %w: %v", req.Action(), ErrRejected, answer.Err)
 		}
 		c.next = (c.next + 1) % len(c.nodes)
 		select {
@@ -156,7 +156,7 @@ func (a *Attempt) read(header http.Header, body []byte) {
 			a.Outcome, a.Problem = Malformed, fmt.Errorf("status %d with error code %q: %.200q", a.Status, query, body)
 			return
 		}
-		a.Outcome, a.Unknown = Refused, a.Status >= 500
+		a.Outcome, a.Unknown = Rejected, a.Status >= 500
 		if !a.Unknown {
 			a.Err = wire.Errorf(code, "%s", body)
 		}

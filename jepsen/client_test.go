@@ -48,8 +48,8 @@ func TestAttemptReadsItsOutcome(t *testing.T) {
 		{"success", func(t *testing.T) *Node { return fake(t, 1, 200, "", `{"MessageId":"m"}`) }, Succeeded, false, 0},
 		{"unavailable", func(t *testing.T) *Node { return fake(t, 1, 503, "ServiceUnavailable", `{}`) }, Unavailable, true, 0},
 		{"no process", func(t *testing.T) *Node { return dead(t, 1) }, Broken, true, 0},
-		{"refusal", func(t *testing.T) *Node { return fake(t, 1, 400, "InvalidMessageContents", `{}`) }, Refused, false, wire.InvalidMessageContents},
-		{"failure", func(t *testing.T) *Node { return fake(t, 1, 500, "InternalFailure", `{}`) }, Refused, true, 0},
+		{"refusal", func(t *testing.T) *Node { return fake(t, 1, 400, "InvalidMessageContents", `{}`) }, Rejected, false, wire.InvalidMessageContents},
+		{"failure", func(t *testing.T) *Node { return fake(t, 1, 500, "InternalFailure", `{}`) }, Rejected, true, 0},
 		{"unknown code", func(t *testing.T) *Node { return fake(t, 1, 400, "Nonsense", `{}`) }, Malformed, true, 0},
 		{"answer cut short", func(t *testing.T) *Node { return fake(t, 1, 200, "", `{"MessageId"`) }, Malformed, true, 0},
 	} {
@@ -57,7 +57,7 @@ func TestAttemptReadsItsOutcome(t *testing.T) {
 			history := NewHistory()
 			c := NewClient(7, []*Node{test.node(t)}, 0, history)
 			defer c.Close()
-			got := c.Attempt(patient(t), send("q", "a"))
+			got := c.Attempt(withWaitLimit(t), send("q", "a"))
 			if got.Outcome != test.outcome || got.Unknown != test.unknown {
 				t.Errorf("got %v, unknown %v: %v", got.Outcome, got.Unknown, got.Problem)
 			}
@@ -77,7 +77,7 @@ func TestCallTurnsToTheNextNodeAndRecordsEveryAttempt(t *testing.T) {
 	nodes := []*Node{dead(t, 1), fake(t, 2, 503, "ServiceUnavailable", "{}"), fake(t, 3, 200, "", `{"MessageId":"m"}`)}
 	c := NewClient(0, nodes, 0, history)
 	defer c.Close()
-	response, err := c.Call(patient(t), send("q", "a"))
+	response, err := c.Call(withWaitLimit(t), send("q", "a"))
 	if err != nil || response.(*wire.SendMessageResponse).MessageID != "m" {
 		t.Fatalf("got %+v, %v", response, err)
 	}
@@ -96,8 +96,8 @@ func TestCallTurnsToTheNextNodeAndRecordsEveryAttempt(t *testing.T) {
 func TestCallEndsAtARefusal(t *testing.T) {
 	c := NewClient(0, []*Node{fake(t, 1, 404, "ReceiptHandleIsInvalid", "{}")}, 0, NewHistory())
 	defer c.Close()
-	_, err := c.Call(patient(t), &wire.DeleteMessageRequest{QueueRef: ref("q"), ReceiptHandle: "h"})
-	if !errors.Is(err, ErrRefused) {
+	_, err := c.Call(withWaitLimit(t), &wire.DeleteMessageRequest{QueueRef: ref("q"), ReceiptHandle: "h"})
+	if !errors.Is(err, ErrRejected) {
 		t.Errorf("got %v", err)
 	}
 }

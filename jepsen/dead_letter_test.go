@@ -38,7 +38,7 @@ func TestDeadLettersGoToOtherShards(t *testing.T) {
 	c := s.newClient(0)
 	s.drain(c)
 	for _, queue := range load.Queues {
-		if err := c.receiveAndDelete(patient(t), queue, drainVisibility, 0); err != nil { // what was on its way comes within the second
+		if err := c.receiveAndDelete(withWaitLimit(t), queue, drainVisibility, 0); err != nil { // what was on its way comes within the second
 			t.Error(err)
 		}
 	}
@@ -48,11 +48,11 @@ func TestDeadLettersGoToOtherShards(t *testing.T) {
 	if moved < *kills {
 		t.Errorf("only %d messages moved", moved)
 	}
-	s.judge(drained)
+	s.check(drained)
 }
 
 // moved counts the messages that were received where a redrive policy had moved them.
-func (s *scene) moved() int {
+func (s *scenario) moved() int {
 	ids := map[string]bool{}
 	for _, a := range s.history.Attempts() {
 		response, ok := a.Response.(*wire.ReceiveMessageResponse)

@@ -8,7 +8,7 @@ import (
 )
 
 // Whatever happens: every acknowledged send is delivered, no message is delivered twice within its timeout, no
-// acknowledged delete comes back, and clients see 200 and 503 and nothing else. scene.finish judges that.
+// acknowledged delete comes back, and clients see 200 and 503 and nothing else. scenario.finish checks that.
 
 func TestLeaderKill(t *testing.T) {
 	s := newScene(t)
@@ -31,18 +31,18 @@ func TestFaultsInTurn(t *testing.T) {
 	for range *rounds {
 		leader := s.leader()
 		s.disturb("pause of the leader", leader.Pause, leader.Resume)
-		for _, cut := range []struct {
+		for _, partition := range []struct {
 			name     string
 			from, to LinkState
 		}{
-			{"leader cut off, connections refused", Refusing, Refusing},
-			{"leader cut off, all bytes lost", Swallowing, Swallowing},
-			{"bytes from the leader lost", Swallowing, Healthy},
-			{"bytes to the leader lost", Healthy, Swallowing},
+			{"leader isolated, connections refused", Refusing, Refusing},
+			{"leader isolated, all bytes lost", Blackhole, Blackhole},
+			{"bytes from the leader lost", Blackhole, Healthy},
+			{"bytes to the leader lost", Healthy, Blackhole},
 		} {
 			leader := s.leader()
-			s.disturb(cut.name, func() error {
-				s.cluster.Isolate(leader, cut.from, cut.to)
+			s.disturb(partition.name, func() error {
+				s.cluster.Isolate(leader, partition.from, partition.to)
 				return nil
 			}, func() error {
 				s.cluster.Heal()
@@ -55,11 +55,11 @@ func TestFaultsInTurn(t *testing.T) {
 }
 
 // killAll kills all nodes before the first is started again.
-func (s *scene) killAll() error {
+func (s *scenario) killAll() error {
 	for _, n := range s.cluster.Nodes {
 		if err := n.Kill(); err != nil {
 			return err
 		}
 	}
-	return s.cluster.Start(patient(s.T))
+	return s.cluster.Start(withWaitLimit(s.T))
 }

@@ -16,7 +16,7 @@ import (
 // In one FIFO group, while other clients send to other groups of the queue, receive from those, tag the queue and read
 // its attributes, and while the leader of the queue is killed: sequence numbers go up in the order of the sends, the
 // messages come back in that order, and each once, also if its send had to be repeated or two clients sent it at the
-// same time. What happens in the other groups is judged by package model.
+// same time. What happens in the other groups is checked by package model.
 
 var (
 	sends     = flag.Int("sends", 200, "messages sent to a FIFO group, one by one and in batches; 10000 is the long form")
@@ -28,14 +28,14 @@ var (
 const fifoQueue = "orders.fifo"
 
 // beginBeside locks the group of a sequence and starts the traffic of other clients in the same queue.
-func beginBeside(t *testing.T) (*scene, *Sequence) {
+func beginBeside(t *testing.T) (*scenario, *Sequence) {
 	t.Helper()
 	s := newScene(t)
-	s.load = Load{Queues: []string{fifoQueue}, Producers: 2, Consumers: 2, Clerks: 2, Pause: pause, Visibility: 3,
+	s.load = Load{Queues: []string{fifoQueue}, Producers: 2, Consumers: 2, MetadataClients: 2, Pause: pause, Visibility: 3,
 		Timeout: DefaultTimeout}
 	c := s.newClient(0)
 	q := NewSequence(c, fifoQueue, "group")
-	if err := errors.Join(c.createQueue(patient(t), fifoQueue, ""), q.Lock(patient(t))); err != nil {
+	if err := errors.Join(c.createQueue(withWaitLimit(t), fifoQueue, ""), q.Lock(withWaitLimit(t))); err != nil {
 		t.Fatal(err)
 	}
 	s.begin(s.load)
@@ -71,7 +71,7 @@ func TestFIFORacersShareOneMessage(t *testing.T) {
 	})
 	wrong := 0
 	for i, m := range q.Sent {
-		if rival.Sent[i] != m && wrong < maxComplaints {
+		if rival.Sent[i] != m && wrong < maxFailures {
 			t.Errorf("the racers were answered with %+v and %+v", m, rival.Sent[i])
 			wrong++
 		}
@@ -91,29 +91,29 @@ func repeat(n int, work func() error) error {
 // underKills does work and meanwhile kills the leader of the queue, so that the kills part the calls of the work
 // evenly. The work goes on with a node down before that is started again. However fast it is, it is not over before the
 // last kill: it is held up while the leader is looked for, and the kill comes into the next call.
-func (s *scene) underKills(name string, kills, calls int, clients []*Client, work func(context.Context) error) {
+func (s *scenario) underKills(name string, kills, calls int, clients []*Client, work func(context.Context) error) {
 	s.Helper()
-	mark := func(kill int) int {
+	threshold := func(kill int) int {
 		if kill == kills {
 			return math.MaxInt
 		}
 		return calls * (kill + 1) / (kills + 1)
 	}
-	pace := NewPace(mark(0))
+	pace := NewProgress(threshold(0))
 	for _, c := range clients {
-		c.Pace = pace
+		c.Progress = pace
 	}
 	done := make(chan error, 1)
 	go func() { done <- work(s.Context()) }()
 	reach := func(n int) {
 		s.Helper()
-		err := until(s.Context(), func() bool { return pace.Steps() >= n || pace.Idle() > patience })
+		err := until(s.Context(), func() bool { return pace.Steps() >= n || pace.Idle() > waitLimit })
 		if got := pace.Steps(); got < n {
-			s.Fatalf("%s: %d calls were answered of %d, and then none for %v: %v", name, got, calls, patience, err)
+			s.Fatalf("%s: %d calls were answered of %d, and then none for %v: %v", name, got, calls, waitLimit, err)
 		}
 	}
 	for i := range kills {
-		reach(mark(i))
+		reach(threshold(i))
 		leader := s.leaderOf(fifoQueue)
 		from := s.history.Now()
 		pace.Allow(pace.Steps() + 1)
@@ -121,9 +121,9 @@ func (s *scene) underKills(name string, kills, calls int, clients []*Client, wor
 			s.Fatal(err)
 		}
 		at := pace.Steps()
-		pace.Allow(mark(i + 1))
+		pace.Allow(threshold(i + 1))
 		reach(at + 2) // the first of them may have been answered before
-		if err := errors.Join(leader.Start(), s.cluster.WaitReady(patient(s.T))); err != nil {
+		if err := errors.Join(leader.Start(), s.cluster.WaitReady(withWaitLimit(s.T))); err != nil {
 			s.Fatal(err)
 		}
 		s.disturbed = append(s.disturbed, model.Span{From: from, To: s.history.Now()})
@@ -140,14 +140,14 @@ func (s *scene) underKills(name string, kills, calls int, clients []*Client, wor
 	}
 }
 
-// finishSequence ends the other traffic, unlocks the group, drains the queue under kills and judges.
-func (s *scene) finishSequence(q *Sequence) {
+// finishSequence ends the other traffic, unlocks the group, drains the queue under kills and checks the history.
+func (s *scenario) finishSequence(q *Sequence) {
 	s.Helper()
-	if err := errors.Join(s.running.End(), q.Unlock(patient(s.T))); err != nil {
+	if err := errors.Join(s.running.End(), q.Unlock(withWaitLimit(s.T))); err != nil {
 		s.Fatal(err)
 	}
 	drainer := s.newClient(2)
-	left, err := drainer.count(patient(s.T), fifoQueue)
+	left, err := drainer.count(withWaitLimit(s.T), fifoQueue)
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -170,5 +170,5 @@ func (s *scene) finishSequence(q *Sequence) {
 	}
 	s.Logf("%d messages sent, %d received; %d calls of the sender had an unknown outcome and were repeated", len(q.Sent),
 		len(received), unknown)
-	s.judge(drained)
+	s.check(drained)
 }

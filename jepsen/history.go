@@ -22,14 +22,14 @@ const (
 	TimedOut
 	// Abandoned is a request that the client gave up because its work was over.
 	Abandoned
-	// Refused is an answer with any other status.
-	Refused
+	// Rejected is a response with any other status.
+	Rejected
 	// Malformed is an answer that makes no sense.
 	Malformed
 )
 
 var outcomeNames = [...]string{
-	"", "succeeded", "unavailable (503)", "connection refused or broken", "timed out", "abandoned", "refused", "malformed",
+	"", "succeeded", "unavailable (503)", "connection refused or broken", "timed out", "abandoned", "rejected", "malformed",
 }
 
 // String names the outcome.
@@ -86,7 +86,7 @@ func (h *History) Attempts() []*Attempt {
 	return h.attempts[:len(h.attempts):len(h.attempts)]
 }
 
-// Operations returns the attempts as package model judges them: one whose outcome is unknown has no end.
+// Operations returns the attempts in the form that package model checks: one whose outcome is unknown has no end.
 func (h *History) Operations() []model.Operation {
 	var all []model.Operation
 	for _, a := range h.Attempts() {

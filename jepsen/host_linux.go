@@ -25,7 +25,7 @@ type Host struct {
 	at      string // where the disk is mounted
 	clock   string // file that says how far the node's clock is ahead
 	unmount func() error
-	logRead int64 // how much of the log Confessions has seen
+	logRead int64 // how much of the log SafetyAlarms has seen
 
 	// busy is held by who has stopped the node, or is about to.
 	busy     sync.Mutex
@@ -72,7 +72,7 @@ func (h *Host) arrange() {
 
 func (h *Host) mount() (err error) {
 	if h.unmount, err = h.disk.Mount(h.at); err != nil {
-		err = fmt.Errorf("this machine mounts no FUSE: %w", err)
+		err = fmt.Errorf("cannot mount FUSE: %w", err)
 	}
 	return err
 }

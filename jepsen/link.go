@@ -17,10 +17,9 @@ const (
 	Healthy LinkState = iota
 	// Refusing closes connections at once: both ends see the failure.
 	Refusing
-	// Swallowing accepts connections and loses every byte in both directions: nobody is told. Nodes send frames over
-	// connections that they have dialled, so swallowing those from a to b, and not those from b to a, is a loss in one
-	// direction.
-	Swallowing
+	// Blackhole accepts connections and silently drops all bytes. A node sends frames only on connections that it dialed, so a blackhole from
+	// a to b alone is a one-way partition.
+	Blackhole
 )
 
 // Link is a TCP proxy before one node's peer port. It tells the connections of different nodes apart by how they open,
@@ -107,7 +106,7 @@ func (l *Link) serve(from net.Conn) {
 	if !ok || state == Refusing {
 		return
 	}
-	if state == Swallowing {
+	if state == Blackhole {
 		io.Copy(io.Discard, from)
 		return
 	}
@@ -142,7 +141,7 @@ const (
 	openingLength = senderOffset + 8
 )
 
-var errBadOpening = errors.New("not how a peer opens a connection")
+var errBadOpening = errors.New("invalid peer handshake")
 
 // readOpening reads how a connection opens and which node it is from; 0 if that is not said.
 func readOpening(r io.Reader) (opening []byte, sender int, err error) {

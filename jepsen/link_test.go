@@ -51,7 +51,7 @@ func dial(t *testing.T, address string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(waitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	return conn
@@ -113,11 +113,11 @@ func TestHealthyLinkPassesEverythingOn(t *testing.T) {
 func TestChangeOfStateClosesTheNodesConnections(t *testing.T) {
 	l := newLink(t, echo(t))
 	conn := mustDialAs7(t, l.Addr())
-	l.Set(8, Swallowing)
+	l.Set(8, Blackhole)
 	if got, err := says(conn, "one"); got != "one\n" || err != nil {
 		t.Errorf("another node's state touched the connection: %q, %v", got, err)
 	}
-	l.Set(7, Swallowing)
+	l.Set(7, Blackhole)
 	if got, err := says(conn, "two"); err == nil {
 		t.Errorf("the connection still answers %q", got)
 	}
@@ -133,7 +133,7 @@ func TestRefusingLinkClosesAtOnce(t *testing.T) {
 
 func TestSwallowingLinkTakesAndGivesNothing(t *testing.T) {
 	l := newLink(t, echo(t))
-	l.Set(7, Swallowing)
+	l.Set(7, Blackhole)
 	conn := dial(t, l.Addr())
 	openAs7(t, conn)
 	if err := conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {

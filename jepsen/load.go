@@ -25,11 +25,11 @@ type Load struct {
 	// DeadLetters says, by queue, where its messages go that were received maxReceives times. Consumers of such a queue
 	// delete only about every other delivery. A dead-letter queue comes in Queues before those that use it.
 	DeadLetters map[string]string
-	// Ledgers are queues without messages, which the clerks use instead of the others if there are any. Where nothing falls due, a leader that was
-	// deposed could answer a read by itself.
-	Ledgers []string
-	// Producers and Consumers are numbers of clients. Clerks are those that tag queues and read tags and attributes.
-	Producers, Consumers, Clerks int
+	// MetadataQueues are empty queues that the metadata clients use instead of Queues, if there are any. They have no timers, so a deposed
+	// leader could serve a stale read of them without noticing.
+	MetadataQueues []string
+	// Producers, Consumers and MetadataClients are numbers of clients. Metadata clients tag queues and read tags and attributes.
+	Producers, Consumers, MetadataClients int
 	// Pause is how long a client rests between its calls.
 	Pause time.Duration
 	// Visibility is the timeout that receives ask for, in seconds. It is short, so that deliveries expire.
@@ -56,7 +56,7 @@ type Running struct {
 func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*Running, error) {
 	setup := NewClient(0, cluster.Nodes, 0, history)
 	defer setup.Close()
-	for _, queue := range slices.Concat(l.Queues, l.Ledgers) {
+	for _, queue := range slices.Concat(l.Queues, l.MetadataQueues) {
 		if err := setup.createQueue(ctx, queue, l.DeadLetters[queue]); err != nil {
 			return nil, err
 		}
@@ -69,7 +69,7 @@ func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*R
 	for i := range l.Consumers {
 		r.start(1+l.Producers+i, func(c *Client) error { return r.consume(ctx, c) })
 	}
-	for i := range l.Clerks {
+	for i := range l.MetadataClients {
 		r.start(1+l.Producers+l.Consumers+i, func(c *Client) error { return r.administer(ctx, c) })
 	}
 	return r, nil
@@ -91,7 +91,7 @@ func (c *Client) createQueue(ctx context.Context, name, deadLetters string) erro
 }
 
 // clients is how many clients a load has. It numbers them from 1 to that.
-func (l Load) clients() int { return l.Producers + l.Consumers + l.Clerks }
+func (l Load) clients() int { return l.Producers + l.Consumers + l.MetadataClients }
 
 // End stops the clients and returns what went wrong beyond unavailability.
 func (r *Running) End() error {
@@ -184,22 +184,22 @@ func (r *Running) consume(ctx context.Context, c *Client) error {
 }
 
 const (
-	// clerksOfLedger is how many clerks a ledger needs: one writes tags, the others read.
-	clerksOfLedger = 5
-	// clerkTimeout is short: a deposed leader that answers reads does so for less than a second, and until then others must have tagged the queue.
-	clerkTimeout = 200 * time.Millisecond
+	// clientsPerMetadataQueue is one client that writes tags and four that read them.
+	clientsPerMetadataQueue = 5
+	// metadataTimeout is short because a deposed leader serves reads for less than a second, and the queue must be tagged within that time.
+	metadataTimeout = 200 * time.Millisecond
 	// tagsKept is for how many rounds a tag stays.
 	tagsKept = 10
 )
 
-// administer tags its queue, reads the tags and the attributes, and takes tags away again. Ledgers have clerks for each part. Each time they ask
+// administer tags its queue, reads the tags and the attributes, and takes tags away again. Metadata queues have clients for each part. Each time they ask
 // another node, also one that did not answer before: a leader that was deposed meanwhile must not answer from what it has.
 func (r *Running) administer(ctx context.Context, c *Client) error {
 	queue, writes, reads := r.queue(c), true, true
-	if n := len(r.load.Ledgers); n > 0 {
-		queue = ref(r.load.Ledgers[c.id%n])
-		writes = c.id/n%clerksOfLedger == 0
-		reads, c.Timeout = !writes, clerkTimeout
+	if n := len(r.load.MetadataQueues); n > 0 {
+		queue = ref(r.load.MetadataQueues[c.id%n])
+		writes = c.id/n%clientsPerMetadataQueue == 0
+		reads, c.Timeout = !writes, metadataTimeout
 	}
 	key := func(i int) string { return fmt.Sprintf("client-%d-%d", c.id, i) } // a new one: what became of the last one may not be known
 	for i := 0; ; i++ {
@@ -228,7 +228,7 @@ func (r *Running) administer(ctx context.Context, c *Client) error {
 // delete deletes a message. A FIFO queue refuses that if the delivery has expired.
 func (r *Running) delete(ctx context.Context, c *Client, handle string) error {
 	_, err := c.Call(ctx, &wire.DeleteMessageRequest{QueueRef: r.queue(c), ReceiptHandle: handle})
-	if errors.Is(err, ErrRefused) && wire.IsFIFO(r.queue(c).Name) {
+	if errors.Is(err, ErrRejected) && wire.IsFIFO(r.queue(c).Name) {
 		return nil
 	}
 	return err
@@ -239,7 +239,7 @@ func (r *Running) delete(ctx context.Context, c *Client, handle string) error {
 func (r *Running) change(ctx context.Context, c *Client, handle string, seconds int32) error {
 	_, err := c.Call(ctx, &wire.ChangeMessageVisibilityRequest{QueueRef: r.queue(c), ReceiptHandle: handle,
 		VisibilityTimeout: wire.Int(seconds)})
-	if errors.Is(err, ErrRefused) {
+	if errors.Is(err, ErrRejected) {
 		return nil
 	}
 	return err

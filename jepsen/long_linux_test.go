@@ -14,12 +14,12 @@ import (
 )
 
 var (
-	long    = flag.Duration("long", 0, "how long TestLong disturbs seven nodes; 0 leaves it out")
-	bug     = flag.String("bug", "", "planted bug of package mutants that the nodes of TestLong have")
+	long    = flag.Duration("long", 0, "duration of TestLong; 0 skips it")
+	bug     = flag.String("bug", "", "mutant to build into the nodes of TestLong")
 	busy    = flag.Int("busy", 3, "producers of each queue in TestLong")
-	release = flag.String("release", "", "program that the nodes of TestLong have before they are upgraded; empty builds release 0.1.0")
-	rest    = flag.Duration("rest", pause, "how long clients of TestLong rest between their calls")
-	seed    = flag.Uint64("seed", 0, "what TestLong draws its faults from; 0 draws the seed, too")
+	release = flag.String("release", "", "binary that the nodes of TestLong run before the upgrade; empty builds release 0.1.0")
+	rest    = flag.Duration("rest", pause, "pause between the requests of a client in TestLong")
+	seed    = flag.Uint64("seed", 0, "seed of TestLong's faults; 0 picks a random one")
 )
 
 const (
@@ -69,11 +69,11 @@ func TestLong(t *testing.T) {
 	}
 	all.Wait()
 	if !t.Failed() {
-		check(errors.Join(l.cluster.WaitReady(patient(t)), l.cluster.Err()))
+		check(errors.Join(l.cluster.WaitReady(withWaitLimit(t)), l.cluster.Err()))
 	}
 	l.page.Faults = l.nemesis.Faults()
 	l.writePage()
-	t.Logf("%d calls were answered, %d a second", l.page.Answered, l.page.Rate())
+	t.Logf("%d requests succeeded, %d per second", l.page.Succeeded, l.page.Rate())
 }
 
 // died waits until a node has ended that should run, or until ctx ends.
@@ -124,11 +124,11 @@ func newLongRun(t *testing.T) *longRun {
 			tellLogs(t, l.cluster)
 		}
 	})
-	if err := l.cluster.Start(patient(t)); err != nil {
+	if err := l.cluster.Start(withWaitLimit(t)); err != nil {
 		t.Fatal(err)
 	}
 	l.nemesis = &Nemesis{
-		Hosts: hosts, Network: network, Seed: *seed, Start: l.page.start, Tell: t.Logf, Shards: longShards, Replicas: longReplicas,
+		Hosts: hosts, Network: network, Seed: *seed, Start: l.page.start, Logf: t.Logf, Shards: longShards, Replicas: longReplicas,
 		Upgrade: &Upgrade{binary, []string{"--replicas", fmt.Sprint(longReplicas)}},
 	}
 	return l
@@ -147,10 +147,10 @@ func buildUnless(t *testing.T, program string, build func(dir string) (string, e
 	return program
 }
 
-// ledgerShards are the first shards, which have only ledgers.
-const ledgerShards = 4
+// metadataShards are the first shards, which have only metadata queues.
+const metadataShards = 4
 
-// longLoad uses standard queues, FIFO queues, queues whose dead letters go to other shards, and ledgers.
+// longLoad uses standard queues, FIFO queues, queues whose dead letters go to other shards, and metadata queues.
 func longLoad(wave string) Load {
 	load := Load{Pause: *rest, Visibility: 4, Timeout: 2 * time.Second, SDK: true, DeadLetters: map[string]string{}}
 	number := 0
@@ -162,19 +162,19 @@ func longLoad(wave string) Load {
 			}
 		}
 	}
-	hasMessages := func(shard node.ShardID) bool { return shard >= ledgerShards }
+	hasMessages := func(shard node.ShardID) bool { return shard >= metadataShards }
 	for i := range 4 {
 		source := name("source", "", hasMessages)
 		target := name("dead", "", func(shard node.ShardID) bool { return hasMessages(shard) && shard != node.ShardOf(source, longShards) })
 		load.DeadLetters[source] = target
 		load.Queues = append(load.Queues, target, source, name("jobs", "", hasMessages), name("jobs", ".fifo", hasMessages))
-		load.Ledgers = append(load.Ledgers, name("ledger", "", func(shard node.ShardID) bool { return int(shard) == i%ledgerShards }))
+		load.MetadataQueues = append(load.MetadataQueues, name("metadata", "", func(shard node.ShardID) bool { return int(shard) == i%metadataShards }))
 	}
-	load.Producers, load.Consumers, load.Clerks = *busy*len(load.Queues), (*busy+1)*len(load.Queues), clerksOfLedger*len(load.Ledgers)
+	load.Producers, load.Consumers, load.MetadataClients = *busy*len(load.Queues), (*busy+1)*len(load.Queues), clientsPerMetadataQueue*len(load.MetadataQueues)
 	return load
 }
 
-// end judges a wave.
+// end checks a wave.
 func (l *longRun) end(ctx context.Context, w *Wave) error {
 	ctx, cancel := context.WithTimeout(ctx, drainTime)
 	defer cancel()
@@ -185,25 +185,25 @@ func (l *longRun) end(ctx context.Context, w *Wave) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, h := range l.nemesis.Hosts {
-		said := h.Confessions()
-		j.Complaints = append(j.Complaints, said[:min(maxComplaints, len(said))]...)
+		said := h.SafetyAlarms()
+		j.Failures = append(j.Failures, said[:min(maxFailures, len(said))]...)
 	}
 	attempts := w.History.Attempts()
-	l.Logf("%s: %d attempts, %d complaints, %d of %d searches without a verdict", w.Name, len(attempts), len(j.Complaints), j.Unknown, j.Partitions)
-	for _, wrong := range j.Complaints {
+	l.Logf("%s: %d attempts, %d failures, %d of %d searches without a verdict", w.Name, len(attempts), len(j.Failures), j.Unknown, j.Partitions)
+	for _, wrong := range j.Failures {
 		l.Errorf("%s: %v", w.Name, wrong)
 	}
 	l.page.Faults = l.nemesis.Faults()
 	l.page.Add(w, &j)
 	l.writePage()
-	if len(j.Complaints) > 0 {
-		(&scene{T: l.T}).keep(attempts, j)
+	if len(j.Failures) > 0 {
+		(&scenario{T: l.T}).keep(attempts, j)
 	}
 	return err
 }
 
 func (l *longRun) writePage() {
-	if err := (&scene{T: l.T}).write("page.html", l.page.Write); err != nil {
+	if err := (&scenario{T: l.T}).write("page.html", l.page.Write); err != nil {
 		l.Error(err)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// patience bounds waits for things that take no time on a healthy machine.
-const patience = 30 * time.Second
+// waitLimit bounds waits for things that take no time on a healthy machine.
+const waitLimit = 30 * time.Second
 
 // childVariable makes the test binary serve as a process to start and kill.
 const childVariable = "SQSD_JEPSEN_CHILD"
@@ -36,8 +36,8 @@ func beChild(address string) error {
 	return http.ListenAndServe(address, nil)
 }
 
-func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+func withWaitLimit(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -24,7 +24,7 @@ func (n *Nemesis) drawMember(random *rand.Rand) (what string, begin, end func(co
 	case 1:
 		return fmt.Sprintf("node %d is emptied", h.ID), n.members(h, "drain", "--empty"), n.members(h, "undrain")
 	case 2:
-		return fmt.Sprintf("node %d is removed, and a new one joins at its place", h.ID), func(ctx context.Context) error {
+		return fmt.Sprintf("node %d is removed, and a new node joins on its host", h.ID), func(ctx context.Context) error {
 			if err := n.members(h, "remove", "--yes")(ctx); err != nil {
 				return err
 			}
@@ -130,7 +130,7 @@ func (h *Host) learnNumber(ctx context.Context) error {
 			Node int `json:"node"`
 		}
 		if err := json.Unmarshal(out, &now); err != nil || now.Node == 0 {
-			return fmt.Errorf("which node is this? %w: %s", err, out)
+			return fmt.Errorf("cannot identify the node: %w: %s", err, out)
 		}
 		h.number = now.Node
 		return nil

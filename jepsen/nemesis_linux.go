@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// Nemesis makes things go wrong in a cluster whose nodes have hosts of their own, as a seed says. There are several kinds of faults, and those
-// of each kind come one after another; so those of different kinds meet.
+// Nemesis injects faults drawn from a seed into a cluster of hosts. Faults of one kind are sequential, and different kinds overlap.
 type Nemesis struct {
 	Hosts   []*Host
 	Network *Network
@@ -23,8 +22,8 @@ type Nemesis struct {
 	Seed             uint64
 	// Start is the time from which faults are counted.
 	Start time.Time
-	// Tell is told what begins and what ends.
-	Tell func(format string, args ...any)
+	// Logf reports the start and the end of each fault.
+	Logf func(format string, args ...any)
 
 	// others is held for reading while a node, its disk or its network has a fault, and by a fault of a clock that bears none.
 	others sync.RWMutex
@@ -44,7 +43,7 @@ type kind struct {
 
 var kinds = []kind{
 	{"processes", (*Nemesis).drawProcess, 8 * time.Second, 8 * time.Second},
-	{"network", (*Nemesis).drawCut, 8 * time.Second, 8 * time.Second},
+	{"network", (*Nemesis).drawPartition, 8 * time.Second, 8 * time.Second},
 	{"disks", (*Nemesis).drawDisk, 8 * time.Second, 8 * time.Second},
 	{"clocks", (*Nemesis).drawClock, 8 * time.Second, 8 * time.Second},
 	{"members", (*Nemesis).drawMember, 20 * time.Second, 8 * time.Second},
@@ -97,7 +96,7 @@ func (n *Nemesis) fault(ctx context.Context, k kind, what string, lasts time.Dur
 	}
 	from := time.Since(n.Start)
 	defer func() { n.note(k.name, what, from) }()
-	n.Tell("%s: %s, for %v", k.name, what, lasts.Round(time.Millisecond))
+	n.Logf("%s: %s, for %v", k.name, what, lasts.Round(time.Millisecond))
 	ctx, cancel := context.WithTimeout(ctx, lasts+2*patienceOfOperators)
 	defer cancel()
 	err := begin(ctx)
@@ -196,13 +195,13 @@ func (n *Nemesis) drawDisk(random *rand.Rand) (what string, begin, end func(cont
 	if random.IntN(2) == 0 {
 		slow := time.Duration(1+random.IntN(200)) * time.Millisecond
 		set := func(slow time.Duration) func(context.Context) error {
-			return each(victims, func(h *Host) error { h.disk.SetSlow(slow); return nil })
+			return each(victims, func(h *Host) error { h.disk.SetLatency(slow); return nil })
 		}
 		return fmt.Sprintf("writes and syncs take %v at %s", slow, names), set(slow), set(0)
 	}
 	free := leastFree + random.Int64N(reserve-leastFree)
 	set := func(free int64) func(context.Context) error {
-		return each(victims, func(h *Host) error { h.disk.Leave(free); return nil })
+		return each(victims, func(h *Host) error { h.disk.SetFree(free); return nil })
 	}
 	return fmt.Sprintf("%d MiB are free at %s", free>>20, names), set(free), set(-1)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Network is a number of hosts on one switch, each in a network namespace. This process is on it, too, and nothing cuts it off.
+// Network is a number of hosts on one switch, each in a network namespace. This process is on it, too, and is never partitioned.
 type Network struct {
 	hosts int
 	lost  map[route]bool
@@ -38,8 +38,8 @@ func hardware(host int) string { return fmt.Sprintf("02:00:00:00:00:%02x", host)
 // nobody is a hardware address that no host has: the switch takes what is sent there, and it is lost in silence.
 const nobody = "02:00:00:00:ff:ff"
 
-// Lose loses, from now on, what is sent on the ways for which lost says so, and nothing else.
-func (n *Network) Lose(lost func(from, to int) bool) error {
+// Drop drops all packets between the hosts for which lost returns true, and restores all other routes.
+func (n *Network) Drop(lost func(from, to int) bool) error {
 	for from := 1; from <= n.hosts; from++ {
 		var changes strings.Builder
 		for to := 1; to <= n.hosts; to++ {
@@ -60,7 +60,7 @@ func (n *Network) Lose(lost func(from, to int) bool) error {
 		batch := exec.Command("ip", "-n", fmt.Sprintf("host%d", from), "-batch", "-")
 		batch.Stdin = strings.NewReader(changes.String())
 		if out, err := batch.CombinedOutput(); err != nil {
-			return fmt.Errorf("cut host %d off: %w: %s", from, err, out)
+			return fmt.Errorf("partition host %d: %w: %s", from, err, out)
 		}
 	}
 	return nil

@@ -38,8 +38,8 @@ func WorstOutage(attempts []*Attempt, queues []string, from, to int64) Outage {
 	return worst
 }
 
-// Census says how many attempts of each kind there were and how they ended.
-func Census(attempts []*Attempt) string {
+// SummarizeAttempts counts attempts by action and outcome.
+func SummarizeAttempts(attempts []*Attempt) string {
 	type kind struct {
 		action  string
 		outcome Outcome

@@ -40,7 +40,7 @@ func TestWorstOutage(t *testing.T) {
 }
 
 func TestCensusCountsByActionAndOutcome(t *testing.T) {
-	got := Census([]*Attempt{sentAt("a", 1), sentAt("a", 2), {Outcome: Broken, Operation: model.Operation{Request: send("a", "")}}})
+	got := SummarizeAttempts([]*Attempt{sentAt("a", 1), sentAt("a", 2), {Outcome: Broken, Operation: model.Operation{Request: send("a", "")}}})
 	if !strings.Contains(got, "2 SendMessage succeeded") || !strings.Contains(got, "1 SendMessage connection") {
 		t.Errorf("got\n%s", got)
 	}

@@ -17,13 +17,13 @@ import (
 	"sqsd/wire"
 )
 
-// Page shows what happened in a run of many waves: the faults, the load, and the life of each message that a broken promise is about.
+// Page is the HTML report of a run of many waves: the faults, the load, and the requests for each message with a violation.
 type Page struct {
-	Title    string
-	Lasted   time.Duration
-	Faults   []Fault
-	Answered int
-	Broken   []Breach
+	Title      string
+	Lasted     time.Duration
+	Faults     []Fault
+	Succeeded  int
+	Violations []Violation
 
 	start  time.Time
 	waves  []bar
@@ -36,16 +36,16 @@ type Fault struct {
 	From, To   time.Duration
 }
 
-// Breach is a broken promise.
-type Breach struct {
+// Violation is a guarantee violation with the requests that led to it.
+type Violation struct {
 	Wave, Text string
 	Steps      []Step
 }
 
-// Step is a call about the message of a broken promise.
+// Step is a request that concerns the message of a violation.
 type Step struct {
-	Time, Who, Asked, Answered, Around string
-	Shows                              bool // the breach
+	Time, Client, Request, Response, Faults string
+	IsEvidence                              bool // of the violation
 }
 
 // count is how many calls ended within a second.
@@ -55,7 +55,7 @@ type count struct{ answered, failed int }
 func NewPage(title string) *Page { return &Page{Title: title, start: time.Now()} }
 
 // Add adds a wave with what is wrong in it. Faults must be up to date.
-func (p *Page) Add(w *Wave, j *Judgement) {
+func (p *Page) Add(w *Wave, j *Verdict) {
 	offset := w.History.start.Sub(p.start)
 	attempts := w.History.Attempts()
 	last := offset
@@ -67,23 +67,23 @@ func (p *Page) Add(w *Wave, j *Judgement) {
 		}
 		if c := &p.counts[at/time.Second]; a.Outcome == Succeeded {
 			c.answered++
-			p.Answered++
+			p.Succeeded++
 		} else {
 			c.failed++
 		}
 	}
 	p.Lasted = max(p.Lasted, last).Round(time.Second)
 	class := "wave"
-	if len(j.Complaints) > 0 {
+	if len(j.Failures) > 0 {
 		class = "broken"
 	}
-	p.waves = append(p.waves, newBar(class, offset, last, fmt.Sprintf("%s: %d calls, %d complaints", w.Name, len(attempts), len(j.Complaints))))
-	for _, wrong := range j.Complaints {
-		breach := Breach{Wave: w.Name, Text: wrong.Error()}
+	p.waves = append(p.waves, newBar(class, offset, last, fmt.Sprintf("%s: %d requests, %d failures", w.Name, len(attempts), len(j.Failures))))
+	for _, wrong := range j.Failures {
+		breach := Violation{Wave: w.Name, Text: wrong.Error()}
 		if v, ok := wrong.(*model.Violation); ok {
 			breach.Steps = p.life(attempts, v, offset)
 		}
-		p.Broken = append(p.Broken, breach)
+		p.Violations = append(p.Violations, breach)
 	}
 }
 
@@ -114,15 +114,15 @@ func (p *Page) life(attempts []*Attempt, v *model.Violation, offset time.Duratio
 		from, to := offset+time.Duration(a.Call), offset+time.Duration(a.Return)
 		said := spec.StepOf(&model.History{Operations: []model.Operation{a.Operation}}, 0)
 		step := Step{
-			Time: seconds(from) + " to " + seconds(to), Who: fmt.Sprintf("client %d, node %d", a.Client, a.Node),
-			Asked: said.Asked, Answered: said.Answered, Shows: slices.Contains(v.Operations, a.ID),
+			Time: seconds(from) + " to " + seconds(to), Client: fmt.Sprintf("client %d, node %d", a.Client, a.Node),
+			Request: said.Asked, Response: said.Answered, IsEvidence: slices.Contains(v.Operations, a.ID),
 		}
 		if a.Outcome != Succeeded {
-			step.Answered = a.Outcome.String()
+			step.Response = a.Outcome.String()
 		}
 		for _, f := range p.Faults {
 			if f.From <= to && f.To >= from {
-				step.Around += f.What + ". "
+				step.Faults += f.What + ". "
 			}
 		}
 		steps = append(steps, step)

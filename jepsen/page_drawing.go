@@ -65,7 +65,7 @@ func (p *Page) load(y int) lane {
 		most = max(most, c.answered+c.failed)
 	}
 	for i, c := range p.counts {
-		text := fmt.Sprintf("second %d: %d answered, %d not", i, c.answered, c.failed)
+		text := fmt.Sprintf("second %d: %d succeeded, %d failed", i, c.answered, c.failed)
 		answered, failed := c.answered*loadHeight/most, c.failed*loadHeight/most
 		x, bottom := place(time.Duration(i)*time.Second), y+loadHeight
 		l.Bars = append(l.Bars, bar{"ok", text, x, bottom - answered, secondWidth, answered},
@@ -98,4 +98,4 @@ func (p *Page) Ticks() (all []tick) {
 }
 
 // Rate is how many calls were answered a second.
-func (p *Page) Rate() int { return p.Answered / max(1, int(p.Lasted/time.Second)) }
+func (p *Page) Rate() int { return p.Succeeded / max(1, int(p.Lasted/time.Second)) }

@@ -18,7 +18,7 @@ func (p *Process) signal(s os.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.shouldRun {
-		return fmt.Errorf("signal %v: the process does not run", s)
+		return fmt.Errorf("signal %v: the process is not running", s)
 	}
 	return p.cmd.Process.Signal(s)
 }

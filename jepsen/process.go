@@ -55,7 +55,7 @@ func (p *Process) Start() error {
 		cmd.Wait() // what it says is in ProcessState too
 		p.mu.Lock()
 		if p.shouldRun && p.cmd == cmd {
-			p.unexpectedEnd = fmt.Errorf("process ended by itself: %v; its log is %s", cmd.ProcessState, p.logPath)
+			p.unexpectedEnd = fmt.Errorf("process exited unexpectedly: %v; its log is %s", cmd.ProcessState, p.logPath)
 		}
 		p.mu.Unlock()
 		close(exited)
@@ -63,7 +63,7 @@ func (p *Process) Start() error {
 	return nil
 }
 
-// Kill ends the process as kill -9 does and returns when it is gone. It does nothing if the process does not run.
+// Kill ends the process as kill -9 does and returns when it is gone. It does nothing if the process is not running.
 func (p *Process) Kill() error {
 	p.mu.Lock()
 	if !p.shouldRun {

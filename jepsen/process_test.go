@@ -34,7 +34,7 @@ func TestKilledProcessIsGoneAndStartsAgain(t *testing.T) {
 		if err := n.Start(); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.WaitReady(patient(t)); err != nil {
+		if err := n.WaitReady(withWaitLimit(t)); err != nil {
 			t.Fatal(err)
 		}
 		if err := n.Kill(); err != nil {
@@ -54,14 +54,14 @@ func TestPausedProcessAnswersOnlyWhenResumed(t *testing.T) {
 	if err := n.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.WaitReady(patient(t)); err != nil {
+	if err := n.WaitReady(withWaitLimit(t)); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.Pause(); err != nil {
 		t.Fatal(err)
 	}
 	// The signal takes a moment to arrive.
-	err := until(patient(t), func() bool {
+	err := until(withWaitLimit(t), func() bool {
 		_, err := n.probe("/health/ready")
 		return err != nil
 	})
@@ -71,7 +71,7 @@ func TestPausedProcessAnswersOnlyWhenResumed(t *testing.T) {
 	if err := n.Resume(); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.WaitReady(patient(t)); err != nil {
+	if err := n.WaitReady(withWaitLimit(t)); err != nil {
 		t.Error(err)
 	}
 }
@@ -83,7 +83,7 @@ func TestProcessThatEndsByItselfIsReportedWithItsLog(t *testing.T) {
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if err := until(patient(t), func() bool { return p.Err() != nil }); err != nil {
+	if err := until(withWaitLimit(t), func() bool { return p.Err() != nil }); err != nil {
 		t.Fatal(err)
 	}
 	if err := p.Err(); !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), log) {

@@ -41,7 +41,7 @@ func Sandboxed(out io.Writer) (inside bool, err error) {
 	defer runtime.UnlockOSThread()
 	err = again.Run()
 	if _, ran := errors.AsType[*exec.ExitError](err); err != nil && !ran {
-		return false, fmt.Errorf("this machine allows no namespaces: %w", err)
+		return false, fmt.Errorf("cannot create namespaces: %w", err)
 	}
 	return false, err
 }

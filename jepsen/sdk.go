@@ -46,7 +46,7 @@ func (s *sdk) exchange(ctx context.Context, endpoint string, a *Attempt) {
 	case a.Outcome == 0 && ctx.Err() != nil:
 		a.Outcome, a.Problem = Abandoned, err
 	case a.Outcome == 0, a.Outcome == Succeeded:
-		a.Outcome, a.Problem = Malformed, fmt.Errorf("the SDK refuses it: %w", err)
+		a.Outcome, a.Problem = Malformed, fmt.Errorf("the SDK rejects the response: %w", err)
 	}
 }
 

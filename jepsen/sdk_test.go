@@ -12,7 +12,7 @@ func TestCallsOfTheSDKAreInTheHistory(t *testing.T) {
 	c := NewClient(3, nodes, 0, history)
 	defer c.Close()
 	c.UseSDK()
-	response, err := c.Call(patient(t), send("q", "a"))
+	response, err := c.Call(withWaitLimit(t), send("q", "a"))
 	if err != nil || response.(*wire.SendMessageResponse).MessageID != "m" {
 		t.Fatalf("got %+v, %v", response, err)
 	}
@@ -26,7 +26,7 @@ func TestAnAnswerThatTheSDKRefusesIsNoSuccess(t *testing.T) {
 	c := NewClient(0, []*Node{fake(t, 1, 200, "", `{"MessageId":"m","MD5OfMessageBody":"wrong"}`)}, 0, NewHistory())
 	defer c.Close()
 	c.UseSDK()
-	if got := c.Attempt(patient(t), send("q", "a")); got.Outcome != Malformed {
+	if got := c.Attempt(withWaitLimit(t), send("q", "a")); got.Outcome != Malformed {
 		t.Errorf("a wrong digest is taken: %v", got.Outcome)
 	}
 }

@@ -89,7 +89,7 @@ func (q *Sequence) SendBatch(ctx context.Context, n int) error {
 	}
 	for i := range answers {
 		if answers[i].ID != req.Entries[i].ID {
-			return fmt.Errorf("answer %d of a batch is of entry %s", i, answers[i].ID)
+			return fmt.Errorf("result %d of a batch belongs to entry %s", i, answers[i].ID)
 		}
 		q.sent(&req.Entries[i].NewMessage, &answers[i].SendMessageResponse)
 	}
@@ -138,7 +138,7 @@ func (q *Sequence) Received(attempts []*Attempt, client int) (all []Sent) {
 // must be what was sent, each once, in that order.
 func (q *Sequence) Faults(received []Sent) (faults []error) {
 	say := func(format string, args ...any) {
-		if len(faults) < maxComplaints {
+		if len(faults) < maxFailures {
 			faults = append(faults, fmt.Errorf("group %s: "+format, append([]any{q.group}, args...)...))
 		}
 	}

@@ -51,7 +51,7 @@ func TestSequenceRepeatsAfterHangingUp(t *testing.T) {
 	defer c.Close()
 	q := NewSequence(c, "q.fifo", "g")
 	for range hangUpEvery {
-		if err := q.Send(patient(t)); err != nil {
+		if err := q.Send(withWaitLimit(t)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -90,18 +90,18 @@ func TestReceivedPicksTheGroupInOrder(t *testing.T) {
 }
 
 func TestPaceRemembersTheLongestGap(t *testing.T) {
-	p := NewPace(3)
-	p.last = p.last.Add(-patience)
+	p := NewProgress(3)
+	p.last = p.last.Add(-waitLimit)
 	p.step()
 	p.step()
 	took, worst := p.Took()
-	if p.Steps() != 2 || worst < patience || worst > 2*patience || took < 0 || p.Idle() > patience {
+	if p.Steps() != 2 || worst < waitLimit || worst > 2*waitLimit || took < 0 || p.Idle() > waitLimit {
 		t.Errorf("%d steps in %v, worst gap %v, idle for %v", p.Steps(), took, worst, p.Idle())
 	}
 }
 
 func TestPaceHoldsWorkUpAtItsLimit(t *testing.T) {
-	p := NewPace(2)
+	p := NewProgress(2)
 	done := make(chan int)
 	go func() {
 		for range 4 {
@@ -109,11 +109,11 @@ func TestPaceHoldsWorkUpAtItsLimit(t *testing.T) {
 		}
 		done <- p.Steps()
 	}()
-	if err := until(patient(t), func() bool { return p.Steps() == 2 }); err != nil {
+	if err := until(withWaitLimit(t), func() bool { return p.Steps() == 2 }); err != nil {
 		t.Fatal(err)
 	}
 	p.Allow(3)
-	if err := until(patient(t), func() bool { return p.Steps() == 3 }); err != nil {
+	if err := until(withWaitLimit(t), func() bool { return p.Steps() == 3 }); err != nil {
 		t.Fatal(err)
 	}
 	select {

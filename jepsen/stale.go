@@ -10,7 +10,7 @@ import (
 // tagged is when a tag was certainly there: from the answer to TagQueue to the first call of UntagQueue.
 type tagged struct{ from, to int64 }
 
-// staleLists finds lists of tags that lack one which was certainly there: they are from a node that did not know of it. Clerks use each key
+// staleLists finds lists of tags that lack one which was certainly there: they are from a node that did not know of it. Clients use each key
 // once. A search for an order of all calls would find that too, but gives up where many outcomes are unknown.
 func staleLists(attempts []*Attempt) (wrong []error) {
 	tags := map[string]map[string]*tagged{} // by queue and key
@@ -46,7 +46,7 @@ func staleLists(attempts []*Attempt) (wrong []error) {
 		queue := a.Request.(*wire.ListQueueTagsRequest).Name
 		for key, t := range tags[queue] {
 			if _, has := list.Tags.Get(key); !has && t.from < a.Call && a.Return < t.to {
-				wrong = append(wrong, fmt.Errorf("%s broken, client %d, node %d, operation %d: the tags of queue %s lack %s, which was there",
+				wrong = append(wrong, fmt.Errorf("%s violated, client %d, node %d, operation %d: the tags of queue %s lack %s, which was there",
 					model.Linearizable, a.Client, a.Node, a.ID, queue, key))
 				break
 			}

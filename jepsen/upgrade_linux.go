@@ -40,7 +40,7 @@ func (n *Nemesis) upgrade(ctx context.Context, random *rand.Rand) error {
 			return nil
 		}
 		h := n.Hosts[i]
-		n.Tell("members: upgrade of node %d", h.ID)
+		n.Logf("members: upgrade of node %d", h.ID)
 		from := time.Since(n.Start)
 		n.others.RLock()
 		h.busy.Lock()

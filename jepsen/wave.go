@@ -13,8 +13,8 @@ import (
 	"sqsd/wire"
 )
 
-// Wave is a load on queues of its own, with a history of its own. A run of hours is many waves, so that each can be judged, and forgotten,
-// while others go on.
+// Wave is a load with its own queues and history. A long run consists of many waves, so that each can be checked and discarded while the
+// next ones run.
 type Wave struct {
 	Name    string
 	Load    Load
@@ -36,24 +36,23 @@ func BeginWave(ctx context.Context, name string, cluster *Cluster, load Load) (*
 	defer late.Stop()
 	var err error
 	if w.running, err = load.Begin(ctx, cluster, w.History); err != nil {
-		err = fmt.Errorf("%s broken, the queues of %s cannot be created within %v: %w", model.Live, name, settling, err)
+		err = fmt.Errorf("%s violated, the queues of %s cannot be created within %v: %w", model.Live, name, settling, err)
 	}
 	return w, err
 }
 
-// End stops the clients, receives and deletes what is left, judges all that they saw, and deletes the queues. What seems to be lost may yet
-// come for a while.
-func (w *Wave) End(ctx context.Context, visibility int32) (Judgement, error) {
+// End stops the clients, drains the queues, checks the history and deletes the queues. It waits a while for messages that appear lost.
+func (w *Wave) End(ctx context.Context, visibility int32) (Verdict, error) {
 	defer w.stop()
 	if err := w.running.End(); err != nil {
-		return Judgement{Report: &check.Report{}}, err
+		return Verdict{Report: &check.Report{}}, err
 	}
 	for ended := time.Now(); ; {
 		drained, err := w.drain(ctx, visibility)
 		if err != nil {
-			return Judgement{Report: &check.Report{}}, err
+			return Verdict{Report: &check.Report{}}, err
 		}
-		j := Judge(w.History, []model.Span{{From: 0, To: drained}}, drained)
+		j := Check(w.History, []model.Span{{From: 0, To: drained}}, drained)
 		if time.Since(ended) > settling || !slices.ContainsFunc(j.Violations, mayBeOnItsWay) {
 			return j, w.deleteQueues(ctx)
 		}
@@ -89,8 +88,8 @@ func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error
 func (w *Wave) deleteQueues(ctx context.Context) error {
 	c := NewClient(0, w.cluster.Nodes, 0, NewHistory())
 	defer c.Close()
-	for _, queue := range slices.Concat(w.Load.Queues, w.Load.Ledgers) {
-		if _, err := c.Call(ctx, &wire.DeleteQueueRequest{QueueRef: ref(queue)}); err != nil && !errors.Is(err, ErrRefused) { // it is gone already
+	for _, queue := range slices.Concat(w.Load.Queues, w.Load.MetadataQueues) {
+		if _, err := c.Call(ctx, &wire.DeleteQueueRequest{QueueRef: ref(queue)}); err != nil && !errors.Is(err, ErrRejected) { // it is gone already
 			return err
 		}
 	}

@@ -33,8 +33,8 @@ func (d *Disk) create(mode uint32, isDirectory bool) *file {
 	return newFile(d.files, mode, isDirectory)
 }
 
-// SetSlow makes each write and each sync take so long from now on.
-func (d *Disk) SetSlow(each time.Duration) { d.slowness.Store(int64(each)) }
+// SetLatency makes each write and each sync take so long from now on.
+func (d *Disk) SetLatency(each time.Duration) { d.slowness.Store(int64(each)) }
 
 func (d *Disk) wait() {
 	if slow := d.slowness.Load(); slow > 0 {
@@ -42,8 +42,8 @@ func (d *Disk) wait() {
 	}
 }
 
-// Leave takes space away, as a file of somebody else does, so that so many bytes are free just now. A negative number gives it back.
-func (d *Disk) Leave(free int64) {
+// SetFree takes space away, as a file of somebody else does, so that so many bytes are free just now. A negative number gives it back.
+func (d *Disk) SetFree(free int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.taken = 0

@@ -1,9 +1,9 @@
-// Package disk is a disk for tests of real processes: a file system in memory, mounted by FUSE, that can be slow and full, and that loses at
-// a power failure what was not synced.
+// Package disk is an in-memory file system for tests of real processes, mounted with FUSE. It can be slow or full, and it loses unsynced
+// writes on a power failure.
 //
 // # Fault model
 //
-// What a file has when it is synced stays, and so do the names in a directory that is synced. At a power failure each file, and each
-// directory, goes back to that, or keeps all that was done since, as chance has it. A new file whose directory was not synced may be gone, and
-// one that was not synced itself may be there and empty. Nothing that was synced is ever damaged.
+// Synced file contents and the entries of synced directories are durable and never corrupted. On a power failure, each file and directory
+// independently either reverts to its last synced state or keeps all later changes. A new file may thus vanish if its directory was not
+// synced, or be empty if the file itself was not.
 package disk

@@ -82,7 +82,7 @@ func TestADiskIsAsFullAsItIsTold(t *testing.T) {
 	d.root.entries["f"] = f
 	f.reserved = 1 << 20
 	for _, want := range []struct{ leave, free int64 }{{-1, 1<<30 - 1<<20}, {4096, 4096}, {-1, 1<<30 - 1<<20}} {
-		d.Leave(want.leave)
+		d.SetFree(want.leave)
 		if got := d.free(); got != want.free {
 			t.Errorf("after Leave(%d) %d bytes are free, want %d", want.leave, got, want.free)
 		}

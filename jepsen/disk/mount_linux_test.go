@@ -18,7 +18,7 @@ func mounted(t *testing.T, d *Disk, dir string) (unmount func()) {
 	t.Helper()
 	away, err := d.Mount(dir)
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission) {
-		t.Skipf("this machine mounts no FUSE: %v", err)
+		t.Skipf("cannot mount FUSE: %v", err)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -111,7 +111,7 @@ func (quiet) Fatalf(string, ...any) {}
 func TestAFullDiskRefusesAndASocketWorks(t *testing.T) {
 	d, dir := New(1<<30), t.TempDir()
 	defer mounted(t, d, dir)()
-	d.Leave(100 << 10)
+	d.SetFree(100 << 10)
 	if err := os.WriteFile(filepath.Join(dir, "large"), make([]byte, 200<<10), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("writing more than fits: %v", err)
 	}

@@ -1,14 +1,11 @@
-// Package interop runs the official SQS clients, and libraries built on them, against a running sqsd.
+// Package interop runs the official SQS clients, and libraries built on them, against a real sqsd.
 //
-// Its tests have the build tag interop, because they install packages of four languages; `make interop` runs them. Each
-// official client goes through the same session in its own language: every action of the API, the exceptions that the
-// client knows by type, FIFO, batches, long polls, dead letters. A recorder between client and server then says whether
-// really every action was called in the protocol that the test names, and every error was met. Clients that verify
-// digests must notice a damaged one; all must get over a missing leader, and those that correct a wrong clock over
-// that too. Each library publishes jobs, processes them, fails some, and sees them again or in the dead-letter queue.
-// The server is killed under the workers of one of them. What docs/clients.md and docs/testing.md show is run from there.
+// Its tests install packages for several languages, so they have the build tag interop; "make interop" runs them. Each official client runs
+// the same session: every action, typed exceptions, FIFO, batches, long polls and dead letters. A recording proxy verifies that the session
+// used every action in the expected protocol and met every error. Clients must detect a corrupt digest, survive a missing leader and
+// correct clock skew, where they support that. Each library publishes and processes jobs, and must see failed ones again or in the
+// dead-letter queue; one runs while the server is killed. The examples of docs/clients.md and docs/testing.md are extracted and run too.
 //
-// Programs are told of the server by the variables that SDKs read, and by nothing else. It checks signatures, so every
-// client's signing is tested as well. A client whose language or packages are not to be had on the machine is reported
-// as skipped, with the reason; a summary at the end says what ran.
+// Clients find the server only through the standard SDK environment variables, and the server verifies their signatures. A client whose
+// language or packages are unavailable is skipped with the reason, and a final summary lists what ran.
 package interop

@@ -8,11 +8,11 @@ import (
 	"regexp"
 )
 
-// confession is what nodes log when a promise was broken that clients need not notice: one lacks what it had synced, or a state is impossible.
-var confession = regexp.MustCompile(`msg="[^"]*(it had promised|found an invariant broken)[^"]*"|^sqsd: stopped: .*`)
+// safetyAlarm matches the log lines of a safety violation that clients may not notice: a node lost synced data, or an invariant failed.
+var safetyAlarm = regexp.MustCompile(`msg="[^"]*(it had promised|found an invariant broken)[^"]*"|^sqsd: stopped: .*`)
 
-// Confessions are those in the node's log since the last call, each once.
-func (h *Host) Confessions() (all []error) {
+// SafetyAlarms returns the distinct alarms that the node has logged since the last call.
+func (h *Host) SafetyAlarms() (all []error) {
 	log, err := os.Open(h.logPath)
 	if err != nil {
 		return []error{err}
@@ -29,7 +29,7 @@ func (h *Host) Confessions() (all []error) {
 			return all
 		}
 		h.logRead += int64(len(line))
-		if said := confession.FindString(line); said != "" && !seen[said] {
+		if said := safetyAlarm.FindString(line); said != "" && !seen[said] {
 			seen[said] = true
 			all = append(all, fmt.Errorf("node %d logs %s", h.ID, said))
 		}

@@ -27,8 +27,8 @@ func scripted(t *testing.T, answers ...string) *Node {
 	return &Node{ID: 1, Endpoint: server.URL}
 }
 
-// What clients record must be enough for the model to see a broken promise in it.
-func TestJudgeSeesBrokenPromises(t *testing.T) {
+// What clients record must be enough for the model to see a violation in it.
+func TestCheckFindsViolations(t *testing.T) {
 	const (
 		sent     = `{"MessageId":"m","MD5OfMessageBody":"0cc175b9c0f1b6a831c399e269772661"}`
 		received = `{"Messages":[{"MessageId":"m","ReceiptHandle":"h1","Body":"a","MD5OfBody":"0cc175b9c0f1b6a831c399e269772661"}]}`
@@ -54,11 +54,11 @@ func TestJudgeSeesBrokenPromises(t *testing.T) {
 			c := NewClient(0, []*Node{scripted(t, test.answers...)}, 0, history)
 			defer c.Close()
 			for _, req := range test.requests {
-				if a := c.Attempt(patient(t), req); a.Outcome != Succeeded {
+				if a := c.Attempt(withWaitLimit(t), req); a.Outcome != Succeeded {
 					t.Fatalf("%s: %v %v", req.Action(), a.Outcome, a.Problem)
 				}
 			}
-			got := Judge(history, nil, history.Now()).Complaints
+			got := Check(history, nil, history.Now()).Failures
 			if test.broken == "" {
 				if len(got) != 0 {
 					t.Errorf("got %v", got)
@@ -75,20 +75,20 @@ func TestJudgeSeesBrokenPromises(t *testing.T) {
 	}
 }
 
-func TestJudgeSaysAtMostTenOfAKind(t *testing.T) {
+func TestCheckReportsAtMostTenOfAKind(t *testing.T) {
 	history := NewHistory()
-	for range 2 * maxComplaints {
+	for range 2 * maxFailures {
 		history.Add(&Attempt{Outcome: Malformed, Operation: model.Operation{Request: send("q", "a"), Unknown: true}})
 	}
-	if got := Judge(history, nil, int64(time.Second)).Complaints; len(got) != maxComplaints {
-		t.Errorf("%d complaints", len(got))
+	if got := Check(history, nil, int64(time.Second)).Failures; len(got) != maxFailures {
+		t.Errorf("%d failures", len(got))
 	}
 }
 
 func TestWrongStatuses(t *testing.T) {
 	attempt := func(req wire.Request, o Outcome, code wire.Code) *Attempt {
 		a := &Attempt{Outcome: o, Operation: model.Operation{Request: req}}
-		if o == Refused {
+		if o == Rejected {
 			a.Err = wire.Errorf(code, "text")
 		}
 		return a
@@ -106,14 +106,14 @@ func TestWrongStatuses(t *testing.T) {
 		{"unavailable", attempt(remove, Unavailable, 0), false},
 		{"broken connection", attempt(remove, Broken, 0), false},
 		{"timeout", attempt(remove, TimedOut, 0), false},
-		{"refused delete", attempt(remove, Refused, wire.ReceiptHandleIsInvalid), true},
-		{"internal failure", attempt(remove, Refused, wire.InternalFailure), true},
+		{"refused delete", attempt(remove, Rejected, wire.ReceiptHandleIsInvalid), true},
+		{"internal failure", attempt(remove, Rejected, wire.InternalFailure), true},
 		{"malformed", attempt(remove, Malformed, 0), true},
-		{"change under a stale handle", attempt(change, Refused, wire.ReceiptHandleIsInvalid), false},
-		{"change of nothing", attempt(change, Refused, wire.InvalidParameterValue), false},
-		{"change of a missing queue", attempt(change, Refused, wire.QueueDoesNotExist), true},
-		{"delete under a stale handle in a FIFO queue", attempt(removeFIFO, Refused, wire.InvalidParameterValue), false},
-		{"delete in a missing FIFO queue", attempt(removeFIFO, Refused, wire.QueueDoesNotExist), true},
+		{"change under a stale handle", attempt(change, Rejected, wire.ReceiptHandleIsInvalid), false},
+		{"change of nothing", attempt(change, Rejected, wire.InvalidParameterValue), false},
+		{"change of a missing queue", attempt(change, Rejected, wire.QueueDoesNotExist), true},
+		{"delete under a stale handle in a FIFO queue", attempt(removeFIFO, Rejected, wire.InvalidParameterValue), false},
+		{"delete in a missing FIFO queue", attempt(removeFIFO, Rejected, wire.QueueDoesNotExist), true},
 		{"half a batch", batch, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {

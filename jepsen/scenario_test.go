@@ -31,8 +31,8 @@ const (
 	drainVisibility = 30
 )
 
-// scene is a cluster of three under load, with a history of what the clients saw.
-type scene struct {
+// scenario is a cluster of three under load, with a history of what the clients saw.
+type scenario struct {
 	*testing.T
 	cluster   *Cluster
 	history   *History
@@ -58,7 +58,7 @@ var sqsd = sync.OnceValues(func() (string, error) {
 var buildDir string
 
 // newScene starts a cluster that nobody uses yet.
-func newScene(t *testing.T) *scene {
+func newScene(t *testing.T) *scenario {
 	t.Helper()
 	binary, err := sqsd()
 	if err != nil {
@@ -76,14 +76,14 @@ func newScene(t *testing.T) *scene {
 			tellLogs(t, cluster)
 		}
 	})
-	if err := cluster.Start(patient(t)); err != nil {
+	if err := cluster.Start(withWaitLimit(t)); err != nil {
 		t.Fatal(err)
 	}
-	return &scene{T: t, cluster: cluster, history: NewHistory()}
+	return &scenario{T: t, cluster: cluster, history: NewHistory()}
 }
 
 // begin starts the load and waits until it is under way.
-func (s *scene) begin(load Load) {
+func (s *scenario) begin(load Load) {
 	s.Helper()
 	var err error
 	if s.running, err = load.Begin(s.Context(), s.cluster, s.history); err != nil {
@@ -94,7 +94,7 @@ func (s *scene) begin(load Load) {
 }
 
 // loadOfAllShards has a queue in every shard, with a producer and a consumer each.
-func (s *scene) loadOfAllShards(timeout time.Duration) Load {
+func (s *scenario) loadOfAllShards(timeout time.Duration) Load {
 	s.Helper()
 	queues, err := s.cluster.OneQueuePerShard("queue")
 	if err != nil {
@@ -104,7 +104,7 @@ func (s *scene) loadOfAllShards(timeout time.Duration) Load {
 }
 
 // carryOn lets the load go on until at least twenty more messages have been sent to every queue.
-func (s *scene) carryOn(when string) {
+func (s *scenario) carryOn(when string) {
 	s.Helper()
 	for range 20 {
 		s.served(when)
@@ -112,13 +112,13 @@ func (s *scene) carryOn(when string) {
 }
 
 // served waits until a send to every queue that was called from now on has succeeded.
-func (s *scene) served(when string) {
+func (s *scenario) served(when string) {
 	s.Helper()
 	now := s.history.Now()
 	for _, queue := range s.load.Queues {
-		if err := until(patient(s.T), func() bool { return s.history.SentSince(queue, now) }); err != nil {
+		if err := until(withWaitLimit(s.T), func() bool { return s.history.SentSince(queue, now) }); err != nil {
 			s.Fatalf("no send to queue %s succeeds %s: %v\n%s", queue, when, errors.Join(err, s.cluster.Err()),
-				Census(s.history.Attempts()))
+				SummarizeAttempts(s.history.Attempts()))
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (s *scene) served(when string) {
 // disturb injects a fault, waits until the service is back and works for a while with the fault still there, repairs what
 // it broke, waits until all nodes are ready and the service has worked for another while, and returns how long the
 // service was away.
-func (s *scene) disturb(name string, fault, repair func() error) Outage {
+func (s *scenario) disturb(name string, fault, repair func() error) Outage {
 	s.Helper()
 	from := s.history.Now()
 	if err := fault(); err != nil {
@@ -138,7 +138,7 @@ func (s *scene) disturb(name string, fault, repair func() error) Outage {
 	if err := repair(); err != nil {
 		s.Fatalf("repair after %s: %v", name, err)
 	}
-	if err := s.cluster.WaitReady(patient(s.T)); err != nil {
+	if err := s.cluster.WaitReady(withWaitLimit(s.T)); err != nil {
 		s.Fatalf("after %s: %v", name, err)
 	}
 	s.served("after the repair of " + name)
@@ -150,9 +150,9 @@ func (s *scene) disturb(name string, fault, repair func() error) Outage {
 }
 
 // leader is the node that leads most shards.
-func (s *scene) leader() *Node {
+func (s *scenario) leader() *Node {
 	s.Helper()
-	leader, err := s.cluster.Leader(patient(s.T))
+	leader, err := s.cluster.Leader(withWaitLimit(s.T))
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -160,33 +160,33 @@ func (s *scene) leader() *Node {
 }
 
 // leaderOf is the node that leads a queue's shard.
-func (s *scene) leaderOf(queue string) *Node {
+func (s *scenario) leaderOf(queue string) *Node {
 	s.Helper()
-	leader, err := s.cluster.LeaderOf(patient(s.T), queue)
+	leader, err := s.cluster.LeaderOf(withWaitLimit(s.T), queue)
 	if err != nil {
 		s.Fatal(err)
 	}
 	return leader
 }
 
-// finish ends the load, drains the queues and judges all that the clients saw.
-func (s *scene) finish() {
+// finish ends the load, drains the queues and checks the history.
+func (s *scenario) finish() {
 	s.Helper()
 	if err := s.running.End(); err != nil {
 		s.Error(err)
 	}
-	s.judge(s.drain(s.newClient(0)))
+	s.check(s.drain(s.newClient(0)))
 }
 
 // newClient makes a client that is none of the load's.
-func (s *scene) newClient(i int) *Client {
+func (s *scenario) newClient(i int) *Client {
 	c := NewClient(1+s.load.clients()+i, s.cluster.Nodes, i, s.history)
 	s.Cleanup(c.Close)
 	return c
 }
 
 // drain empties the queues and returns when they were empty.
-func (s *scene) drain(c *Client) int64 {
+func (s *scenario) drain(c *Client) int64 {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), drainTime)
 	defer cancel()
@@ -197,21 +197,21 @@ func (s *scene) drain(c *Client) int64 {
 	return drained
 }
 
-// judge judges all that the clients saw.
-func (s *scene) judge(drained int64) {
+// check checks the history.
+func (s *scenario) check(drained int64) {
 	s.Helper()
 	if err := s.cluster.Err(); err != nil {
 		s.Error(err)
 	}
 	attempts := s.history.Attempts()
-	s.Logf("%d requests:\n%s", len(attempts), Census(attempts))
-	judgement := Judge(s.history, s.disturbed, drained)
-	for _, wrong := range judgement.Complaints {
+	s.Logf("%d requests:\n%s", len(attempts), SummarizeAttempts(attempts))
+	verdict := Check(s.history, s.disturbed, drained)
+	for _, wrong := range verdict.Failures {
 		s.Error(wrong)
 	}
-	s.Logf("%d messages and queue names searched, %d of them without a verdict", judgement.Partitions, judgement.Unknown)
+	s.Logf("%d messages and queue names searched, %d of them without a verdict", verdict.Partitions, verdict.Unknown)
 	if s.Failed() {
-		s.keep(attempts, judgement)
+		s.keep(attempts, verdict)
 	}
 }
 
@@ -229,7 +229,7 @@ func tellLogs(t *testing.T, cluster *Cluster) {
 }
 
 // keep writes the history beside the logs, one attempt a line, and porcupine's pages of what it found illegal.
-func (s *scene) keep(attempts []*Attempt, judgement Judgement) {
+func (s *scenario) keep(attempts []*Attempt, verdict Verdict) {
 	s.Helper()
 	err := s.write("history.txt", func(out io.Writer) error {
 		for _, a := range attempts {
@@ -240,7 +240,7 @@ func (s *scene) keep(attempts []*Attempt, judgement Judgement) {
 		}
 		return nil
 	})
-	for i, p := range judgement.Offending[:min(maxComplaints, len(judgement.Offending))] {
+	for i, p := range verdict.Offending[:min(maxFailures, len(verdict.Offending))] {
 		err = errors.Join(err, s.write(fmt.Sprintf("illegal%d.html", i), p.WriteHTML))
 	}
 	if err != nil {
@@ -249,7 +249,7 @@ func (s *scene) keep(attempts []*Attempt, judgement Judgement) {
 	s.Logf("history and logs are in %s (kept if the test runs with -artifacts)", s.ArtifactDir())
 }
 
-func (s *scene) write(name string, content func(io.Writer) error) error {
+func (s *scenario) write(name string, content func(io.Writer) error) error {
 	file, err := os.Create(filepath.Join(s.ArtifactDir(), name))
 	if err != nil {
 		return err

@@ -13,29 +13,29 @@ import (
 // a node that waits for a processor stamps late.
 const tolerance = time.Second
 
-// maxComplaints bounds what is said of each kind of wrong.
-const maxComplaints = 10
+// maxFailures bounds the reported failures of each kind.
+const maxFailures = 10
 
-// Judgement is what is wrong with what the clients saw.
-type Judgement struct {
-	// Complaints are about statuses and broken promises, at most ten of each.
-	Complaints []error
-	// Report has all broken promises, and the searches behind them.
+// Verdict is the result of checking a history.
+type Verdict struct {
+	// Failures lists unexpected statuses, stale reads and guarantee violations, at most ten of each.
+	Failures []error
+	// Report has all violations and the results of the linearizability searches.
 	*check.Report
 }
 
-// Judge judges what the clients saw. Promptness is not judged while the service was disturbed. All queues were known to
-// be empty at the time drained, or drained is 0 and lost messages are not looked for.
-func Judge(h *History, disturbed []model.Span, drained int64) Judgement {
+// Check checks a history. Latency is not checked during the disturbed spans. drained is a time at which all queues were known to be empty;
+// 0 disables the check for lost messages.
+func Check(h *History, disturbed []model.Span, drained int64) Verdict {
 	wrong := wrongStatuses(h.Attempts())
 	report := check.Run(&model.History{
 		Operations: h.Operations(), Tolerance: int64(tolerance), Disturbed: disturbed, DrainedAt: drained,
 	})
-	j := Judgement{wrong[:min(maxComplaints, len(wrong))], report}
+	j := Verdict{wrong[:min(maxFailures, len(wrong))], report}
 	stale := staleLists(h.Attempts())
-	j.Complaints = append(j.Complaints, stale[:min(maxComplaints, len(stale))]...)
-	for _, v := range report.Violations[:min(maxComplaints, len(report.Violations))] {
-		j.Complaints = append(j.Complaints, v)
+	j.Failures = append(j.Failures, stale[:min(maxFailures, len(stale))]...)
+	for _, v := range report.Violations[:min(maxFailures, len(report.Violations))] {
+		j.Failures = append(j.Failures, v)
 	}
 	return j
 }
@@ -47,7 +47,7 @@ func wrongStatuses(attempts []*Attempt) []error {
 	var wrong []error
 	for _, a := range attempts {
 		failed := failedEntries(a.Response)
-		if a.Outcome == Refused && !mayBeStale(a) || a.Outcome == Malformed || len(failed) > 0 {
+		if a.Outcome == Rejected && !mayBeStale(a) || a.Outcome == Malformed || len(failed) > 0 {
 			wrong = append(wrong, fmt.Errorf("client %d, node %d, operation %d: %s %s: status %d, %v %v %v",
 				a.Client, a.Node, a.ID, a.Request.Action(), a.Outcome, a.Status, a.Err, a.Problem, failed))
 		}

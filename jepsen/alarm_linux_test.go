@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestConfessionsAreToldOnce(t *testing.T) {
+func TestASafetyAlarmIsReportedOnce(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	h := &Host{Node: &Node{ID: 1, Process: NewProcess("", nil, log)}}
 	text := "level=INFO msg=\"node 2 is refused: it had promised {1}, its disk had {}\" shard=1\n"
@@ -20,7 +20,7 @@ func TestConfessionsAreToldOnce(t *testing.T) {
 		}
 		file.WriteString(c.log)
 		file.Close()
-		if got := h.Confessions(); len(got) != c.want {
+		if got := h.SafetyAlarms(); len(got) != c.want {
 			t.Errorf("after %q: %v, want %d", c.log, got, c.want)
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Pace counts the calls of one piece of work that were answered, remembers the longest time without one, and can hold
-// the work up at a call. It may be used by many goroutines.
-type Pace struct {
+// Progress counts the completed requests of a workload, tracks the longest gap between them, and can pause the workload at a given count.
+// It is safe for concurrent use.
+type Progress struct {
 	mu    sync.Mutex
 	steps int
 	start time.Time
@@ -17,15 +17,15 @@ type Pace struct {
 	moved sync.Cond // on mu: the limit is another
 }
 
-// NewPace starts to count now. After limit calls the next one waits for Allow.
-func NewPace(limit int) *Pace {
+// NewProgress starts to count now. After limit calls the next one waits for Allow.
+func NewProgress(limit int) *Progress {
 	now := time.Now()
-	p := &Pace{start: now, last: now, limit: limit}
+	p := &Progress{start: now, last: now, limit: limit}
 	p.moved.L = &p.mu
 	return p
 }
 
-func (p *Pace) step() {
+func (p *Progress) step() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
@@ -36,7 +36,7 @@ func (p *Pace) step() {
 }
 
 // Allow lets the work go on until limit calls have been answered. The time for which it was held up is no gap.
-func (p *Pace) Allow(limit int) {
+func (p *Progress) Allow(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.limit, p.last = limit, time.Now()
@@ -44,21 +44,21 @@ func (p *Pace) Allow(limit int) {
 }
 
 // Steps is how many calls were answered.
-func (p *Pace) Steps() int {
+func (p *Progress) Steps() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.steps
 }
 
 // Idle is how long no call has been answered.
-func (p *Pace) Idle() time.Duration {
+func (p *Progress) Idle() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return time.Since(p.last)
 }
 
 // Took is the time from the start to the last answer, and the longest time without one in between.
-func (p *Pace) Took() (all, worst time.Duration) {
+func (p *Progress) Took() (all, worst time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.last.Sub(p.start), p.worst
