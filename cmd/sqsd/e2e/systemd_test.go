@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"golang.org/x/sys/unix"
 )
 
 // manager is the socket at which a service manager hears of its services.
@@ -103,4 +104,33 @@ func TestACallWaitsWhileSystemdRestartsAKilledServer(t *testing.T) {
 	}()
 	port.start(t, args...)
 	must(t, <-answered)
+}
+
+// The server and systemd share one open file description of the listener. In blocking mode, an idle server waits in accept(2), which
+// closing the listener does not interrupt.
+func TestAnIdleServerStopsWhenSystemdStoresItsListener(t *testing.T) {
+	m := startManager(t)
+	t.Setenv("FDSTORE", "1")
+	args := []string{"--data-dir", t.TempDir(), "--listen", freeAddresses(t, 1)[0]}
+	first := startChild(t, args...)
+	port := m.keep(t)
+	createQueue(t, first.client(), "q")
+	port.wantNonblocking(t)
+	first.wantStop(t)
+
+	// Version 0.2.0 leaves the stored listener in blocking mode.
+	must(t, syscall.SetNonblock(int(port.Fd()), false))
+	second := port.start(t, args...)
+	createQueue(t, first.client(), "r") // same address
+	port.wantNonblocking(t)
+	second.wantStop(t)
+}
+
+func (k keptPort) wantNonblocking(t *testing.T) {
+	t.Helper()
+	flags, err := unix.FcntlInt(k.Fd(), unix.F_GETFL, 0) // Fd does not change the mode of a file from os.NewFile
+	must(t, err)
+	if flags&unix.O_NONBLOCK == 0 {
+		t.Fatal("the listener is in blocking mode")
+	}
 }

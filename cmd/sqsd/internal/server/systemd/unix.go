@@ -3,6 +3,7 @@
 package systemd
 
 import (
+	"errors"
 	"net"
 	"os"
 	"strconv"
@@ -22,12 +23,14 @@ func Keep(address string, port net.Listener) error {
 	if !ok || !KeepsPorts() {
 		return nil
 	}
-	file, err := tcp.File()
+	// Not tcp.File().Fd(): that puts the socket into blocking mode, and Close cannot interrupt a blocked accept(2).
+	raw, err := tcp.SyscallConn()
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	return notify("FDSTORE=1\nFDNAME="+nameOf(address), file)
+	var sendErr error
+	err = raw.Control(func(fd uintptr) { sendErr = notify("FDSTORE=1\nFDNAME="+nameOf(address), syscall.UnixRights(int(fd))) })
+	return errors.Join(err, sendErr)
 }
 
 // firstPort is the file descriptor of the first port that the manager passes on.
@@ -43,7 +46,7 @@ func Kept(address string) net.Listener {
 		syscall.CloseOnExec(firstPort + i)
 		file := os.NewFile(uintptr(firstPort+i), name)
 		if name == nameOf(address) && kept == nil {
-			kept, _ = net.FileListener(file)
+			kept, _ = net.FileListener(file) // sets non-blocking mode, however the previous process left the socket
 		} else {
 			_ = notify("FDSTOREREMOVE=1\nFDNAME="+name, nil)
 		}
@@ -56,7 +59,8 @@ func Kept(address string) net.Listener {
 // nameOf is a name for an address without the characters that the manager does not allow.
 func nameOf(address string) string { return "listen-" + strings.ReplaceAll(address, ":", "_") }
 
-func notify(state string, file *os.File) error {
+// notify sends a state to systemd. rights is a control message with file descriptors, or nil.
+func notify(state string, rights []byte) error {
 	name := os.Getenv("NOTIFY_SOCKET")
 	if name == "" {
 		return nil
@@ -66,10 +70,6 @@ func notify(state string, file *os.File) error {
 		return err
 	}
 	defer conn.Close()
-	var rights []byte
-	if file != nil {
-		rights = syscall.UnixRights(int(file.Fd()))
-	}
 	_, _, err = conn.WriteMsgUnix([]byte(state), rights, &net.UnixAddr{Name: name, Net: "unixgram"})
 	return err
 }
