@@ -65,7 +65,7 @@ func startRecognising(t *testing.T, more ...string) (leader, other *child) {
 func TestASendWhoseAnswerIsLostWithItsLeaderIsStoredOnce(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys")
 	must(t, os.WriteFile(keys, []byte(newSealKey()), 0o600)) // the message is encrypted anew for each attempt
-	leader, other := startRecognising(t, "--seal-keys", keys)
+	leader, other := startRecognising(t, "--encryption-keys", keys)
 	url := createQueue(t, leader.client(), "q")
 	send(t, leader.lossy(func() *process {
 		leader.end(t, syscall.SIGKILL)

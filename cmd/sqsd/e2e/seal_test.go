@@ -20,7 +20,7 @@ import (
 	"sqsd/wire"
 )
 
-// newSealKey is a line for the file of --seal-keys, as openssl makes it.
+// newSealKey is a line for the file of --encryption-keys, as openssl makes it.
 func newSealKey() string {
 	var secret [32]byte
 	rand.Read(secret[:])
@@ -101,7 +101,7 @@ func TestNoDiskAndNoLogHasWhatASealedMessageSays(t *testing.T) {
 
 	file, keys := filepath.Join(t.TempDir(), "seal.keys"), newSealKey()+newSealKey()
 	must(t, os.WriteFile(file, []byte(keys), 0o600))
-	nodes := startClusterOf(t, 2, "--seal-keys", file, "--log-level", "debug")
+	nodes := startClusterOf(t, 2, "--encryption-keys", file, "--log-level", "debug")
 	s = nodes[0].sendSecrets(t)
 	p := nodes[1]
 	p.seesSecrets(t, s)
@@ -119,7 +119,7 @@ func TestNoDiskAndNoLogHasWhatASealedMessageSays(t *testing.T) {
 			t.Errorf("found %q", found)
 		}
 	}
-	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--seal-keys", file)
+	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--seal-keys", file) // the older name
 	if said, code := other.archiveCommand(t, "import", backup); code != exitOK {
 		t.Fatal(said)
 	}
@@ -163,7 +163,7 @@ func (p *process) seesSecrets(t *testing.T, s secrets) {
 func TestSealingTakesNothingOfWhatAMessageMayHave(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "seal.keys")
 	must(t, os.WriteFile(file, []byte(newSealKey()), 0o600))
-	c := start(t, "--data-dir", t.TempDir(), "--seal-keys", file).client()
+	c := start(t, "--data-dir", t.TempDir(), "--encryption-keys", file).client()
 	createQueue(t, c, "jobs")
 	waiting := make(chan []types.Message)
 	go func() {
@@ -196,7 +196,7 @@ func TestSealKeysComeAndGoWithoutARestart(t *testing.T) {
 
 	first, file := newSealKey(), filepath.Join(t.TempDir(), "seal.keys")
 	must(t, os.WriteFile(file, []byte(first), 0o600))
-	p := start(t, "--data-dir", dir, "--seal-keys", file)
+	p := start(t, "--data-dir", dir, "--encryption-keys", file)
 	c := p.client(func(o *sqs.Options) { o.RetryMaxAttempts = 1 })
 	send(t, c, new("jobs"), "by-the-first")
 	readings := 1

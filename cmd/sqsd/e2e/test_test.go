@@ -30,15 +30,17 @@ func TestATestMovesTheTimeOfItsServer(t *testing.T) {
 	url := createQueue(t, p.client(), "q")
 	send(t, p.client(), url, "a")
 	receive(t, p.client(), url, 1)
-	if status, body := p.ask(t, "POST", "forward?seconds=31"); status != http.StatusNoContent {
-		t.Fatalf("forward answers %d %s", status, body)
-	}
-	if got := bodies(receive(t, p.client(), url, 1)); got != "a" {
-		t.Errorf("31 s later received %q, want %q", got, "a")
-	}
-	for _, wrong := range []string{"", "?seconds=", "?seconds=-1", "?seconds=NaN", "?seconds=1e300", "?seconds=31s"} {
-		if status, body := p.ask(t, "POST", "forward"+wrong); status != http.StatusBadRequest {
-			t.Errorf("forward%s answers %d %s", wrong, status, body)
+	for _, route := range []string{"advance", "forward"} {
+		if status, body := p.ask(t, "POST", route+"?seconds=31"); status != http.StatusNoContent {
+			t.Fatalf("%s responds %d %s", route, status, body)
+		}
+		if got := bodies(receive(t, p.client(), url, 1)); got != "a" {
+			t.Errorf("after %s by 31 s received %q, want %q", route, got, "a")
+		}
+		for _, wrong := range []string{"", "?seconds=", "?seconds=-1", "?seconds=NaN", "?seconds=1e300", "?seconds=31s"} {
+			if status, body := p.ask(t, "POST", route+wrong); status != http.StatusBadRequest {
+				t.Errorf("%s%s responds %d %s", route, wrong, status, body)
+			}
 		}
 	}
 }
@@ -96,7 +98,9 @@ func TestNoOtherServerHasWhatIsForTests(t *testing.T) {
 	p.waitReady(t)
 	url := createQueue(t, p.client(), "q")
 	send(t, p.client(), url, "a")
-	for call, method := range map[string]string{"forward?seconds=1000000": "POST", "purge": "POST", "chaos?seed=1": "POST", "messages?queue=q": "GET"} {
+	for call, method := range map[string]string{
+		"advance?seconds=1000000": "POST", "forward?seconds=1000000": "POST", "purge": "POST", "chaos?seed=1": "POST", "messages?queue=q": "GET",
+	} {
 		if status, body := p.ask(t, method, call); status < 400 {
 			t.Errorf("%s answers %d %s", call, status, body)
 		}
@@ -107,7 +111,9 @@ func TestNoOtherServerHasWhatIsForTests(t *testing.T) {
 }
 
 func TestSettingsThatDoNotGoWithTestsAreRefused(t *testing.T) {
-	for _, args := range []string{"--test --access enforce", "--test --seal-keys x", "--test --peers 1=127.0.0.1:1 --id 1", "--url-file x", "--chaos 7"} {
+	for _, args := range []string{
+		"--test --access enforce", "--test --encryption-keys x", "--test --peers 1=127.0.0.1:1 --id 1", "--url-file x", "--chaos 7",
+	} {
 		if code, stderr := try(t, strings.Fields(args)...); code != exitUsage || !strings.Contains(stderr, "--test") {
 			t.Errorf("sqsd %s ends with %d: %s", args, code, stderr)
 		}

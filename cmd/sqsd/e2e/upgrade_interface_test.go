@@ -96,7 +96,7 @@ func TestAfterAnUpgradeEverySettingIsRead(t *testing.T) {
 		}
 		p := start(t, "--data-dir", t.TempDir())
 		p.waitLog(t, "variable=SQSD_NONE")
-		if complaints := strings.Count(p.stderr.String(), "a variable of the environment is ignored"); complaints != 1 {
+		if complaints := strings.Count(p.stderr.String(), "ignoring unknown environment variable"); complaints != 1 {
 			t.Errorf("variables of release %s are ignored: %s", r.version, p.stderr)
 		}
 		file := filepath.Join(t.TempDir(), "settings")

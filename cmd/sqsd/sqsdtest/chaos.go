@@ -2,33 +2,35 @@ package sqsdtest
 
 import "sqsd/cmd/sqsd/internal/testserver/chaos"
 
-// Rates says how often the server misbehaves, of each kind: from 0, never, to 1, whenever it can. AWS documents that SQS does all this.
+// Rates holds the probability of each injected fault, from 0 (never) to 1 (at every opportunity). AWS documents each of these behaviours
+// for SQS.
 type Rates struct {
-	// Twice is for messages of standard queues that are received, and that another receive can have as well.
+	// Twice leaves a message from a standard queue visible after it is received, so another receive can return it too.
 	Twice float64
-	// Undeleted is for messages of standard queues that are delivered once more after they were deleted.
+	// Undeleted delivers a message from a standard queue once more after it was deleted.
 	Undeleted float64
-	// Reordered is for messages of standard queues that come later than the next ones.
+	// Reordered delivers a message from a standard queue after messages that were sent later.
 	Reordered float64
-	// Empty is for receives without a wait time that find nothing in a standard queue, though there are messages.
+	// Empty makes a short poll of a standard queue return nothing although messages are available.
 	Empty float64
-	// Lost is for receives that end with an error, while their messages are in flight until the visibility timeout is over.
+	// Lost fails a receive after it took effect. Its messages stay in flight until their visibility timeout expires.
 	Lost float64
-	// Partial is for entries of batches that fail alone.
+	// Partial fails individual entries of a batch request.
 	Partial float64
-	// Unavailable is for calls that are answered 503. Those and the next ones are calls that work with messages, and are not carried out.
+	// Unavailable rejects a request that works with messages with status 503, without executing it.
 	Unavailable float64
-	// Throttled is for calls that are refused as RequestThrottled.
+	// Throttled rejects a request that works with messages with RequestThrottled, without executing it.
 	Throttled float64
-	// Lagging is for counts of messages that are those of an earlier call.
+	// Lagging makes GetQueueAttributes return the message counts from an earlier request.
 	Lagging float64
 }
 
-// Chaos lets the server misbehave from now on, as SQS may and rarely does. If all rates are 0, the usual ones count, which are some percent
-// of each kind. The test's log has each mishap.
+// Chaos starts injecting faults that SQS permits but rarely shows. The zero Rates selects the default rates, between 2 and 30 percent per
+// fault. Each injected fault is written to the test's log.
 //
-// What happens to a call follows from the seed, the queue, the action, and which call of that action on that queue it is: the same seed
-// brings a worker with one connection the same. Each message costs it one delivery at most. Messages and Purge do not suffer.
+// Whether a request gets a fault depends only on the seed, the queue, the action, and the number of earlier requests with that action and
+// queue. A worker with one connection therefore sees the same faults for the same seed. Faults cost each message at most one extra
+// delivery. [Server.Messages] and [Server.Purge] are not affected.
 func (s *Server) Chaos(seed uint64, rates Rates) {
 	s.t.Helper()
 	plan := chaos.Plan{Seed: seed, Rates: chaos.Rates(rates)}
@@ -41,5 +43,8 @@ func (s *Server) Chaos(seed uint64, rates Rates) {
 	s.queues.Misbehave(plan)
 }
 
-// Calm ends what Chaos has begun.
-func (s *Server) Calm() { s.queues.Behave() }
+// StopChaos stops the fault injection that [Server.Chaos] started.
+func (s *Server) StopChaos() { s.queues.Behave() }
+
+// Calm is the older name of [Server.StopChaos].
+func (s *Server) Calm() { s.StopChaos() }

@@ -27,7 +27,7 @@ func Example() {
 		if _, err := client.ReceiveMessage(t.Context(), receive); err != nil {
 			t.Fatal(err) // it is received, and nobody deletes it
 		}
-		s.Forward(31 * time.Second)
+		s.Advance(31 * time.Second)
 		if again, err := client.ReceiveMessage(t.Context(), receive); err != nil || len(again.Messages) != 1 {
 			t.Errorf("after its visibility timeout the message is not there: %v", err)
 		}

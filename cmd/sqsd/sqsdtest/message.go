@@ -6,27 +6,27 @@ import (
 	"sqsd/wire"
 )
 
-// Message is a message as it is in its queue.
+// Message is a snapshot of a stored message, as returned by [Server.Messages].
 type Message struct {
 	ID    string
 	Body  string
 	State State
-	// Until is when it can be received again, in the server's time. It is zero if the message is visible.
+	// Until is when the message becomes visible, on the server's clock. It is zero if the message is visible.
 	Until time.Time
-	// Attributes are those that SQS gives a message, such as ApproximateReceiveCount and MessageGroupId.
+	// Attributes are the system attributes, such as ApproximateReceiveCount and MessageGroupId.
 	Attributes map[string]string
-	// MessageAttributes are the values of those that its sender gave it.
+	// MessageAttributes are the values of the attributes that the sender set.
 	MessageAttributes map[string]string
 }
 
-// State says whether a message can be received, and if not, why.
+// State tells whether a message can be received and, if not, why.
 type State string
 
-// The states of messages.
+// Message states.
 const (
-	Visible  State = "visible"
-	InFlight State = "in flight" // received, and its visibility timeout is not over
-	Delayed  State = "delayed"
+	Visible  State = "visible"   // can be received
+	InFlight State = "in flight" // received, and its visibility timeout has not expired
+	Delayed  State = "delayed"   // its delivery delay has not expired
 )
 
 func message(seen *wire.PeekedMessage) Message {

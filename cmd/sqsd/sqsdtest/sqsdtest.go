@@ -1,17 +1,19 @@
-// Package sqsdtest runs an Amazon SQS server inside a Go test.
+// Package sqsdtest runs an Amazon SQS-compatible server inside a Go test.
 //
-// Every test has a server of its own, which is ready within milliseconds, keeps its queues in memory and ends with the test. So tests run
-// in parallel. Its time can be moved on: nobody sleeps until a visibility timeout is over.
+// Each test gets its own server, so tests can run in parallel. The server starts within milliseconds, keeps its queues in memory and stops
+// when the test ends. A test advances the server's clock instead of sleeping until a visibility timeout expires:
 //
 //	func TestRetry(t *testing.T) {
 //		s := sqsdtest.Start(t)
 //		client := sqs.NewFromConfig(s.Config())
 //		// … create a queue, send a message, let the worker fail …
-//		s.Forward(31 * time.Second) // the message is visible again
+//		s.Advance(31 * time.Second) // the message is visible again
 //	}
 //
-// The server answers as sqsd does, with all 23 actions of SQS. Two things are made easier for tests: a queue can be purged again at once,
-// and the name of a deleted queue is free at once.
+// [Server.Messages] inspects a queue without changing it, and [Server.Chaos] injects faults such as duplicate deliveries.
+//
+// The server implements all 23 SQS actions and responds as sqsd does, with two exceptions that suit tests: a queue can be purged again
+// immediately, and the name of a deleted queue can be reused immediately.
 package sqsdtest
 
 import (
@@ -27,8 +29,8 @@ import (
 	"sqsd/wire"
 )
 
-// Server is a running server. Its methods fail the test if they cannot do what they are asked, so only the goroutine of the test may call
-// them, but for URL and Config.
+// Server is a running test server. Its methods report errors with Fatal, so call them only from the test's goroutine. URL and Config are
+// safe to call from any goroutine.
 type Server struct {
 	t      testing.TB
 	url    string
@@ -36,16 +38,16 @@ type Server struct {
 	queues *testserver.Server
 }
 
-// Option changes a server that is about to start.
+// Option configures a server in [Start].
 type Option func(*testserver.Config)
 
-// Account is the account of all queues, twelve digits, for programs that have it in their ARNs. Without this option it is 000000000000.
+// Account sets the 12-digit account ID in queue URLs and ARNs. The default is 000000000000.
 func Account(id string) Option { return func(c *testserver.Config) { c.Account = id } }
 
-// Region is the region of all queues. Without this option it is us-east-1.
+// Region sets the region in queue ARNs. The default is us-east-1.
 func Region(name string) Option { return func(c *testserver.Config) { c.Region = name } }
 
-// Start starts a server without queues, which ends with the test.
+// Start starts a server with no queues. The server stops when the test ends.
 func Start(t testing.TB, options ...Option) *Server {
 	t.Helper()
 	config := testserver.Config{Account: wire.DefaultAccount, Region: "us-east-1", Logger: logger(t)}
@@ -71,7 +73,7 @@ func Start(t testing.TB, options ...Option) *Server {
 	return &Server{t, web.URL, config.Region, queues}
 }
 
-// logger writes to the log of a test, which has its own time.
+// logger writes to the test's log, without timestamps and levels.
 func logger(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(testLog{t}, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey || a.Key == slog.LevelKey {
@@ -81,7 +83,7 @@ func logger(t testing.TB) *slog.Logger {
 	}}))
 }
 
-// testLog is a log that every testing.TB has, also those of other test frameworks.
+// testLog is an io.Writer that needs only the Log method, which other test frameworks implement too.
 type testLog struct{ t testing.TB }
 
 func (l testLog) Write(line []byte) (int, error) {
@@ -89,11 +91,10 @@ func (l testLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// URL is the server's endpoint, for any client: http://127.0.0.1 with a port. A process that the test starts finds the server by it in
-// AWS_ENDPOINT_URL_SQS.
+// URL returns the server's endpoint, http://127.0.0.1:PORT. To point a subprocess at the server, set AWS_ENDPOINT_URL_SQS to this URL.
 func (s *Server) URL() string { return s.url }
 
-// Config is for clients of AWS's SDK: sqs.NewFromConfig(s.Config()).
+// Config returns an AWS SDK configuration with the server's endpoint, its region and dummy credentials. Pass it to sqs.NewFromConfig.
 func (s *Server) Config() aws.Config {
 	return aws.Config{
 		Region:       s.region,
@@ -104,16 +105,22 @@ func (s *Server) Config() aws.Config {
 	}
 }
 
-// Forward moves the server's time on. All that becomes due happens on the way, in its order: messages become visible or expire, long polls
-// end, and deduplication ids are forgotten. Only this server's time moves.
-func (s *Server) Forward(d time.Duration) {
+// Advance advances the server's clock by d. Before it returns, everything that falls due in that time happens in order: messages become
+// visible or expire, long polls end, and deduplication IDs expire. No other clock is affected.
+func (s *Server) Advance(d time.Duration) {
 	s.t.Helper()
 	if err := s.queues.Forward(d); err != nil {
 		s.t.Fatalf("sqsdtest: %v", err)
 	}
 }
 
-// Purge removes all messages of all queues, and the queues stay.
+// Forward is the older name of [Server.Advance].
+func (s *Server) Forward(d time.Duration) {
+	s.t.Helper()
+	s.Advance(d)
+}
+
+// Purge deletes all messages from all queues. The queues remain.
 func (s *Server) Purge() {
 	s.t.Helper()
 	if err := s.queues.Purge(context.Background()); err != nil {
@@ -121,13 +128,13 @@ func (s *Server) Purge() {
 	}
 }
 
-// Messages are all messages of a queue, in the order in which they were sent, also those that nobody can receive now. Nothing changes by
-// looking. The queue is named by its URL or its name.
+// Messages returns all messages in a queue in the order they were sent, including in-flight and delayed messages. It does not change their
+// state. queue is the queue's URL or name.
 func (s *Server) Messages(queue string) []Message {
 	s.t.Helper()
 	seen, err := s.queues.Messages(context.Background(), queue)
 	if err != nil {
-		s.t.Fatalf("sqsdtest: messages of %q: %v", queue, err)
+		s.t.Fatalf("sqsdtest: cannot list the messages in queue %q: %v", queue, err)
 	}
 	all := make([]Message, len(seen))
 	for i := range seen {

@@ -59,29 +59,50 @@ func TestAVisibilityTimeoutEnds(t *testing.T) {
 	q := newQueue(t, "jobs", nil)
 	q.send(sqs.SendMessageInput{MessageBody: aws.String("a")})
 	q.want("a")
-	q.server.Forward(29 * time.Second)
+	q.server.Advance(29 * time.Second)
 	q.want()
-	q.server.Forward(time.Second)
+	q.server.Advance(time.Second)
 	q.want("a")
+}
+
+func TestForwardIsTheOlderNameOfAdvance(t *testing.T) {
+	q := newQueue(t, "jobs", nil)
+	q.send(sqs.SendMessageInput{MessageBody: aws.String("a"), DelaySeconds: 900})
+	q.want()
+	q.server.Forward(900 * time.Second)
+	q.want("a")
+}
+
+func TestFaultInjectionStops(t *testing.T) {
+	for name, stop := range map[string]func(*sqsdtest.Server){"StopChaos": (*sqsdtest.Server).StopChaos, "Calm": (*sqsdtest.Server).Calm} {
+		t.Run(name, func(t *testing.T) {
+			q := newQueue(t, "jobs", nil)
+			q.send(sqs.SendMessageInput{MessageBody: aws.String("a")})
+			q.server.Chaos(1, sqsdtest.Rates{Empty: 1})
+			q.want()
+			stop(q.server)
+			q.want("a")
+		})
+	}
 }
 
 func TestADelayEnds(t *testing.T) {
 	q := newQueue(t, "jobs", nil)
 	q.send(sqs.SendMessageInput{MessageBody: aws.String("a"), DelaySeconds: 900})
-	q.server.Forward(899 * time.Second)
+	q.server.Advance(899 * time.Second)
 	q.want()
-	q.server.Forward(time.Second)
+	q.server.Advance(time.Second)
 	q.want("a")
 }
 
 func TestMessagesExpire(t *testing.T) {
 	q := newQueue(t, "jobs", nil)
 	q.send(sqs.SendMessageInput{MessageBody: aws.String("a")})
-	q.server.Forward(4*24*time.Hour - time.Minute)
+	q.server.Advance(4*24*time.Hour - time.Minute)
 	if n := len(q.server.Messages(*q.url)); n != 1 {
 		t.Fatalf("%d messages before the end of the retention period, want 1", n)
 	}
-	q.server.Forward(time.Minute)
+	q.server.Advance(time.Minute)
 	if left := q.server.Messages(*q.url); len(left) != 0 {
 		t.Errorf("after the retention period there is still %+v", left)
 	}
@@ -92,10 +113,10 @@ func TestADeduplicationIDIsForgotten(t *testing.T) {
 	q := newQueue(t, "jobs.fifo", map[string]string{"FifoQueue": "true", "VisibilityTimeout": "0"})
 	again := sqs.SendMessageInput{MessageBody: aws.String("a"), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("1")}
 	q.send(again)
-	q.server.Forward(5*time.Minute - 10*time.Second)
+	q.server.Advance(5*time.Minute - 10*time.Second)
 	q.send(again)
 	q.want("a")
-	q.server.Forward(10 * time.Second)
+	q.server.Advance(10 * time.Second)
 	q.send(again)
 	q.want("a", "a")
 }
@@ -118,7 +139,7 @@ func TestALongPollEnds(t *testing.T) {
 				t.Errorf("an empty queue gave %d messages", n)
 			}
 		default:
-			q.server.Forward(20 * time.Second)
+			q.server.Advance(20 * time.Second)
 		}
 	}
 	if took := time.Since(began); took > 15*time.Second {

@@ -77,7 +77,7 @@ func (w *worker) run(ctx context.Context) bool {
 			empty = 0
 			continue
 		}
-		w.server.Forward(timeout) // what failed comes again
+		w.server.Advance(timeout) // what failed comes again
 		if !w.isEmpty(ctx) {
 			empty = 0
 		} else if empty++; empty == 2 { // one count may be that of an earlier time

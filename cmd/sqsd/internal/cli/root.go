@@ -92,15 +92,19 @@ func Root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "sqsd",
 		Short: "Serve the Amazon SQS API",
-		Long: `sqsd serves the Amazon SQS API, alone or as a node of a cluster. Its commands work with servers that run.
+		Long: `sqsd serves the Amazon SQS API as a single-node server or as a node of a cluster. Its commands manage queues, users
+and clusters.
 
-Each flag is also a variable of the environment (SQSD_DATA_DIR for --data-dir), and a line of the file that --config names.`,
+Each server flag can also be set by an environment variable (SQSD_DATA_DIR for --data-dir) or in the --config file.
+Flags override environment variables, which override the file.`,
 		Example: `  sqsd
-        one node on 127.0.0.1:9324, data in ./sqsd-data
+        run a single-node server on 127.0.0.1:9324, with its data in ./sqsd-data
   sqsd --id 1 --peers 1=a:9325,2=b:9325,3=c:9325 --peer-certs certs/a --listen a:9324 --access enforce
-        the first of three nodes that start a cluster
+        run the first node of a new three-node cluster
   sqsd --join a:9325 --peer-address d:9325 --peer-certs certs/d --listen d:9324 --access enforce
-        one more`,
+        add a node to that cluster
+  sqsd --test
+        run an in-memory server for tests`,
 		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -109,11 +113,20 @@ Each flag is also a variable of the environment (SQSD_DATA_DIR for --data-dir), 
 	}
 	root.SetFlagErrorFunc(explainFlag)
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", ".FlagUsagesWrapped 120"))
 	root.Flags().SetInterspersed(false)
+	root.Flags().SetNormalizeFunc(s.Flags.GetNormalizeFunc())
 	root.Flags().AddFlagSet(s.Flags)
 	root.AddCommand(subcommands(server.DefaultAdminListen)...)
+	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), s))
 	return root
+}
+
+// usageTemplate adapts cobra's template: flag descriptions wrap, and the root command lists the server's flags in groups.
+func usageTemplate(template string, s *config.Settings) string {
+	const localFlags = "{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}"
+	rootFlags := "  -h, --help      show this help\n  -v, --version   print the version\n\n" + s.Help()
+	template = strings.Replace(template, localFlags, fmt.Sprintf("{{if .HasParent}}%s{{else}}{{%q}}{{end}}", localFlags, rootFlags), 1)
+	return strings.ReplaceAll(template, ".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", config.HelpWidth))
 }
 
 // errStopped is why a server ended that had started.

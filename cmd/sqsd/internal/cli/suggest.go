@@ -19,7 +19,7 @@ func refuseCommand(root *cobra.Command, args []string) error {
 	for _, c := range root.Commands() {
 		known = append(known, c.Name())
 	}
-	return seeHelp(root, fmt.Errorf("there is no command %q%s; settings are given as --name value", args[0],
+	return seeHelp(root, fmt.Errorf("unknown command %q%s; pass settings as --name value", args[0],
 		config.DidYouMean("sqsd ", args[0], known)))
 }
 
@@ -27,7 +27,7 @@ func refuseCommand(root *cobra.Command, args []string) error {
 func explainFlag(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
 		name := unknown.GetSpecifiedName()
-		err = fmt.Errorf("there is no flag --%s%s", name, config.DidYouMean("--", name, config.Names(cmd.Flags())))
+		err = fmt.Errorf("unknown flag --%s%s", name, config.DidYouMean("--", name, config.Names(cmd.Flags())))
 	}
 	return seeHelp(cmd, err)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
@@ -62,18 +64,18 @@ func (s *Settings) declare(name string, v *setting, byDefault, usage string) {
 			panic(fmt.Sprintf("the default of --%s: %v", name, err))
 		}
 	}
-	s.Flags.Var(v, name, usage)
+	s.addFlag(&pflag.Flag{Name: name, Usage: usage, Value: v, DefValue: v.text})
 }
 
 // addSwitch declares a setting that is on if it is given without a value.
 func (s *Settings) addSwitch(name string, target *bool, usage string) {
-	f := s.Flags.VarPF(&setting{text: "false", isSwitch: true, parse: func(text string) (err error) {
+	v := &setting{text: "false", isSwitch: true, parse: func(text string) (err error) {
 		if *target, err = strconv.ParseBool(text); err != nil {
 			return errors.New("must be true or false")
 		}
 		return nil
-	}}, name, "", usage)
-	f.NoOptDefVal = "true"
+	}}
+	s.addFlag(&pflag.Flag{Name: name, Usage: usage, Value: v, DefValue: v.text, NoOptDefVal: "true"})
 }
 
 func anyText(target *string) func(string) error {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,7 +28,8 @@ type Settings struct {
 	configFile          string
 	logLevel, logFormat string
 	Flags               *pflag.FlagSet
-	places              map[string]string // where settings stand that no flag has given: a variable, or a line of a file
+	groups              []group
+	places              map[string]string // by setting: the environment variable or file line that set it
 }
 
 const (
@@ -35,85 +37,107 @@ const (
 	maxConnections   = 1_000_000
 )
 
-// New declares the settings, which have their defaults then.
+// New declares all settings and sets them to their defaults.
 func New() *Settings {
 	s := &Settings{Flags: pflag.NewFlagSet("sqsd", pflag.ContinueOnError), places: map[string]string{}}
-	s.addPath("data-dir", &s.DataDir, "./sqsd-data", "`directory` of this node's data")
-	s.add("listen", anyText(&s.Listen), "127.0.0.1:9324", "`host:port` of the SQS endpoint")
-	s.addSwitch("open-access", &s.OpenAccess,
-		"serve everyone who can reach --listen or --admin-listen without checking who calls; without --access or "+
-			"--credentials this is needed if --listen is not a loopback address")
-	s.add("admin-listen", anyText(&s.AdminListen), "",
-		"`host:port` for operators: console, health checks and metrics (default "+server.DefaultAdminListen+
-			", or the next free port up to 9323)")
-	s.add("console", s.setConsole, "on", "`mode` of the console at --admin-listen: on, read-only or off")
-	// Each queue has more than a dozen time series.
-	s.add("metrics-queues", count(&s.MetricsQueues, maxMetricsQueues), "1000", "`number` of queues that have metrics of their own")
-	s.addPath("credentials", &s.Credentials, "",
-		"`file` of key pairs, in the form of AWS's shared credentials: requests must be signed with one of them or a key "+
-			"that all nodes know, unless a queue's policy lets everyone in")
-	s.add("access", oneOf(&s.Access, auth.Off, auth.Log, auth.Enforce), "",
-		"`mode` of policies: enforce, log (what they deny is served, and noted) or off; with the first two requests must "+
-			"be signed, and sqsd user says by whom (default enforce with --credentials, else off)")
-	s.addPath("seal-keys", &s.SealKeys, "",
-		"`file` of keys, one a line, by which messages are encrypted before they are stored; the same on all nodes")
-	s.addPath("queues", &s.Queues, "",
-		"`file` of queues, of which the missing ones are made: a list, a CloudFormation template or an ElasticMQ configuration")
-	s.addPath("tls-cert", &s.TLSCert, "",
-		"`file` with a certificate, and those between it and its authority: --listen and --admin-listen speak HTTPS then")
-	s.addPath("tls-key", &s.TLSKey, "", "`file` with the key of --tls-cert")
-	s.add("public-url", s.setPublicURL, "",
-		"`URL` that clients reach the server at, for queue URLs (default: as the client addressed the server)")
-	s.addSwitch("trust-forwarded", &s.TrustForwarded,
-		"believe X-Forwarded-Proto and X-Forwarded-Host: for a server that only a proxy can reach, which sets them")
-	s.add("web-origins", s.setWebOrigins, "",
-		"`list` of the sites whose web pages may call though nobody has to sign: http://localhost:3000,…, or * for all")
-	// There is room for a few thousand workers in long polls, each of which holds a connection.
-	s.add("max-connections", count(&s.MaxConnections, maxConnections), "10000",
-		"`number` of connections to --listen; a new one takes the place of an idle one, or waits")
-	s.add("account", anyText(&s.SQS.Account), wire.DefaultAccount, "account `id` in queue URLs and ARNs, twelve digits")
-	s.add("region", anyText(&s.SQS.Region), "us-east-1", "`region` in queue ARNs, which requests must be signed for")
-	s.add("deleted-queue-window", window(&s.DeletedWindow), "60s",
-		"how long the name of a deleted queue stays refused, as a `duration`; 0s: not at all")
-	s.add("purge-window", window(&s.PurgeWindow), "60s",
-		"how long after a purge the next one is refused, as a `duration`; 0s: not at all")
-	s.addTestSettings()
+	s.Flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(cmp.Or(olderNames[name], name))
+	})
+	s.addServerSettings()
+	s.addSecuritySettings()
 	s.addClusterSettings()
-	s.add("max-format", count(&s.MaxFormat, node.NewestFormat), fmt.Sprint(node.NewestFormat),
-		"newest `format` of data to write and to read: hold it low to be able to go back to an older sqsd")
-	s.add("log-level", oneOf(&s.logLevel, "debug", "info", "warn", "error"), "info",
-		"least `level` to log: debug, info, warn or error")
-	s.add("log-format", oneOf(&s.logFormat, "text", "json"), "text", "`format` of the log on standard error: text or json")
-	s.addPath("config", &s.configFile, "", "`file` with settings, one \"name value\" a line")
+	s.addSQSSettings()
+	s.addMonitoringSettings()
+	s.addTestSettings()
 	return s
 }
 
+// olderNames maps the released names of renamed settings to their current names. An older name works as a flag, as an environment variable
+// and in the configuration file, and does not appear in the help.
+var olderNames = map[string]string{"seal-keys": "encryption-keys"}
+
+func (s *Settings) addServerSettings() {
+	s.beginGroup("Server")
+	s.addPath("config", &s.configFile, "", "configuration `file` with one \"name value\" setting per line")
+	s.addPath("data-dir", &s.DataDir, "./sqsd-data", "`directory` that holds this node's data")
+	s.add("listen", anyText(&s.Listen), "127.0.0.1:9324", "`host:port` of the SQS endpoint")
+	s.add("public-url", s.setPublicURL, "", "base `URL` of queue URLs (default: the address that the client used)")
+	// The default leaves room for a few thousand long-polling workers, each of which holds a connection.
+	s.add("max-connections", count(&s.MaxConnections, maxConnections), "10000",
+		"maximum `number` of connections to --listen; at the limit, a new connection replaces an idle one or waits")
+	s.add("max-format", count(&s.MaxFormat, node.NewestFormat), fmt.Sprint(node.NewestFormat),
+		"newest data `format` to read and write; keep it low during an upgrade to allow a rollback")
+}
+
+func (s *Settings) addSecuritySettings() {
+	s.beginGroup("Security")
+	s.add("access", oneOf(&s.Access, auth.Off, auth.Log, auth.Enforce), "",
+		"access control `mode`: enforce, log (serve requests that policies deny, and audit them) or off; enforce and log require "+
+			"signed requests, see sqsd user (default enforce with --credentials, else off)")
+	s.addPath("credentials", &s.Credentials, "",
+		"`file` of access keys in the AWS shared credentials format; requests must be signed with one of these keys or a key from "+
+			"sqsd key, unless a queue policy allows anonymous access")
+	s.addSwitch("open-access", &s.OpenAccess,
+		"serve --listen and --admin-listen without authentication; required if --listen is not a loopback address and neither "+
+			"--access nor --credentials is set")
+	s.addPath("tls-cert", &s.TLSCert, "", "certificate chain `file`; enables HTTPS on --listen and --admin-listen")
+	s.addPath("tls-key", &s.TLSKey, "", "private key `file` for --tls-cert")
+	s.addPath("encryption-keys", &s.SealKeys, "",
+		"`file` of keys, one per line, for encrypting messages at rest; must be the same on all nodes")
+	s.addSwitch("trust-forwarded", &s.TrustForwarded,
+		"trust X-Forwarded-Proto and X-Forwarded-Host; use only if all requests come through a proxy that sets them")
+	s.add("web-origins", s.setWebOrigins, "",
+		"`list` of origins whose web pages may send requests when authentication is off: http://localhost:3000,… or * for all")
+}
+
 func (s *Settings) addClusterSettings() {
-	s.add("join", parsed(&s.Join, cluster.ParseAddresses), "",
-		"on a new data directory: `host:port` of any node of a cluster, which this node joins; or a list of them")
-	s.add("peer-address", anyText(&s.Address), "",
-		"`host:port` at which the other nodes of the cluster reach this one (default: that in --peers)")
-	s.add("peer-listen", anyText(&s.PeerListen), "", "`host:port` to take their connections at (default: --peer-address)")
-	s.addPath("peer-certs", &s.PeerCerts, "",
-		"`directory` with ca.crt, tls.crt and tls.key, by which the nodes of a cluster know each other: sqsd cert makes them")
-	s.addSwitch("insecure-peers", &s.insecurePeers,
-		"no certificates between the nodes: for a network that nobody else can reach; without --peer-certs this is needed "+
-			"if --peer-address is not a loopback address")
+	s.beginGroup("Cluster")
 	s.add("peers", parsed(&s.Peers, cluster.ParsePeers), "",
-		"`list` of the nodes that start a cluster, this one included: 1=host:port,2=host:port,…")
-	s.add("replicas", count(&s.Replicas, cluster.MaxNodes), "",
-		"`number` of nodes on which each shard is to live; the same on all nodes (default: all)")
-	s.add("replace-after", window(&s.ReplaceAfter), "10m",
-		"with --replicas: how long a node may be away until others get its shards, as a `duration`")
-	s.add("move-rate", rate(&s.MoveRate), "32MiB",
-		"how many `bytes` a second this node reads and sends at most for replicas that others get")
-	s.add("zone", zone(&s.Zone), "",
-		"`name` of what this node may fail together with, such as a rack or a data centre: the nodes of a shard are in different ones")
-	s.add("id", parsed(&s.Node, cluster.ParseNode), "", "this node's `number` in --peers")
-	// It has no default here, because a data directory keeps its number.
+		"`list` of the bootstrap members of a new cluster, including this node: 1=host:port,2=host:port,…")
+	s.add("id", parsed(&s.Node, cluster.ParseNode), "", "this node's `ID` in --peers")
+	s.add("join", parsed(&s.Join, cluster.ParseAddresses), "",
+		"peer `host:port` of a node in the cluster to join, or a comma-separated list; used with a new data directory")
+	s.add("peer-address", anyText(&s.Address), "", "`host:port` that this node advertises to its peers (default: its entry in --peers)")
+	s.add("peer-listen", anyText(&s.PeerListen), "", "`host:port` to listen on for peer connections (default: --peer-address)")
+	s.addPath("peer-certs", &s.PeerCerts, "",
+		"`directory` with ca.crt, tls.crt and tls.key for mutual TLS between nodes; create it with sqsd cert")
+	s.addSwitch("insecure-peers", &s.insecurePeers,
+		"connect nodes without TLS, on a private network; required if --peer-address is not a loopback address and --peer-certs is "+
+			"not set")
+	// The flag has no default, because an existing data directory keeps its shard count.
 	s.add("shards", count(&s.Shards, cluster.MaxShards), "",
-		fmt.Sprintf("`number` of shards; the same on all nodes, fixed when the data directory is created (default %d)",
+		fmt.Sprintf("initial `number` of shards; must be the same on all nodes and at every start, sqsd shards adds more (default %d)",
 			datadir.DefaultShards))
+	s.add("replicas", count(&s.Replicas, cluster.MaxNodes), "",
+		"replication factor: the `number` of nodes that store each shard; must be the same on all nodes (default: all nodes)")
+	s.add("zone", zone(&s.Zone), "",
+		"`name` of this node's failure domain, such as a rack or data centre; a shard's replicas are spread across zones")
+	s.add("replace-after", window(&s.ReplaceAfter), "10m",
+		"with --replicas: `duration` for which a node may be unreachable before its replicas are rebuilt on other nodes")
+	s.add("move-rate", rate(&s.MoveRate), "32MiB", "rate limit, in `bytes` per second, for the data this node sends to rebalance or split shards")
+}
+
+func (s *Settings) addSQSSettings() {
+	s.beginGroup("SQS behaviour")
+	s.add("account", anyText(&s.SQS.Account), wire.DefaultAccount, "12-digit account `ID` in queue URLs and ARNs")
+	s.add("region", anyText(&s.SQS.Region), "us-east-1", "`region` in queue ARNs and request signatures")
+	s.addPath("queues", &s.Queues, "",
+		"queue `file` whose missing queues are created at startup: a list, a CloudFormation template or an ElasticMQ configuration")
+	s.add("deleted-queue-window", window(&s.DeletedWindow), "60s",
+		"`duration` before the name of a deleted queue can be reused; 0s disables the wait")
+	s.add("purge-window", window(&s.PurgeWindow), "60s", "minimum `duration` between two purges of a queue; 0s disables the wait")
+}
+
+func (s *Settings) addMonitoringSettings() {
+	s.beginGroup("Monitoring and logging")
+	s.add("admin-listen", anyText(&s.AdminListen), "",
+		"`host:port` of the admin endpoint: console, health checks and metrics (default "+server.DefaultAdminListen+
+			", or the next free port up to 9323)")
+	s.add("console", s.setConsole, "on", "`mode` of the web console on --admin-listen: on, read-only or off")
+	// Each queue has more than a dozen time series.
+	s.add("metrics-queues", count(&s.MetricsQueues, maxMetricsQueues), "1000", "maximum `number` of queues with per-queue metrics")
+	s.add("log-level", oneOf(&s.logLevel, "debug", "info", "warn", "error"), "info", "minimum `level` to log: debug, info, warn or error")
+	s.add("log-format", oneOf(&s.logFormat, "text", "json"), "text", "`format` of the log on standard error: text or json")
 }
 
 func (s *Settings) setConsole(text string) error {

@@ -1,8 +1,10 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -45,17 +47,29 @@ func variable(setting string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
 }
 
+func variables(settings []string) (all []string) {
+	for _, name := range settings {
+		all = append(all, variable(name))
+	}
+	return all
+}
+
+// allNames returns the current names of all settings, followed by the older names.
+func (s *Settings) allNames() []string {
+	return slices.AppendSeq(Names(s.Flags), maps.Keys(olderNames))
+}
+
+// readEnvironment reads the settings that no flag has set. A current name takes precedence over an older one.
 func (s *Settings) readEnvironment() error {
-	given := s.given()
-	for _, name := range Names(s.Flags) {
-		text := os.Getenv(variable(name))
-		if value.Unquote(text) == "" || given[name] {
+	for _, name := range s.allNames() {
+		f, text := s.Flags.Lookup(name), os.Getenv(variable(name))
+		if value.Unquote(text) == "" || f.Changed {
 			continue
 		}
 		if err := s.Flags.Set(name, text); err != nil {
 			return fmt.Errorf("%s: %w", variable(name), err)
 		}
-		s.places[name] = variable(name)
+		s.places[f.Name] = variable(name)
 	}
 	return nil
 }
@@ -71,6 +85,7 @@ func (s *Settings) readFile(name string) error {
 	given, lines := s.given(), map[string]int{}
 	for number, line := range text.Lines(content) {
 		setting, value := parseLine(line)
+		setting = cmp.Or(olderNames[setting], setting)
 		if setting == "" || given[setting] {
 			continue
 		}
@@ -87,13 +102,13 @@ func (s *Settings) setLine(name, text string, earlier int) error {
 	f := s.Flags.Lookup(name)
 	switch {
 	case f == nil:
-		return fmt.Errorf("%q is no setting%s: a line is the name of one, a space and its value", name, DidYouMean("", name, Names(s.Flags)))
+		return fmt.Errorf("unknown setting %q%s: write each line as \"name value\"", name, DidYouMean("", name, Names(s.Flags)))
 	case earlier > 0:
-		return fmt.Errorf("%s stands in line %d already: take one of them away", name, earlier)
+		return fmt.Errorf("%s is already set on line %d: remove one of the two lines", name, earlier)
 	case value.Unquote(text) != "":
 		return s.Flags.Set(name, text)
 	case f.NoOptDefVal == "":
-		return fmt.Errorf("%s has no value: a line is the name of a setting, a space and its value", name)
+		return fmt.Errorf("%s has no value: write each line as \"name value\"", name)
 	}
 	return s.Flags.Set(name, f.NoOptDefVal)
 }
@@ -135,8 +150,8 @@ func Names(flags *pflag.FlagSet) (all []string) {
 // because it is there.
 func (s *Settings) WarnOddDirectory(logger *slog.Logger) {
 	if _, err := value.Clean(s.DataDir); err != nil || value.Unquote(s.DataDir) != s.DataDir {
-		logger.Warn("the data directory has the odd name that --data-dir gives it, and is used because it is there: stop the server, give it "+
-			"another name and say that", "dir", fmt.Sprintf("%q", s.DataDir))
+		logger.Warn("the data directory name looks like a quoting mistake; using it because it exists: stop the server, rename the "+
+			"directory and update --data-dir", "dir", fmt.Sprintf("%q", s.DataDir))
 	}
 }
 
@@ -145,17 +160,13 @@ var serviceVariable = regexp.MustCompile(`^SQSD_([^=]*_)?(SERVICE_HOST|SERVICE_P
 
 // WarnUnknownVariables logs variables of the environment that look like settings and are none.
 func (s *Settings) WarnUnknownVariables(logger *slog.Logger, environment []string) {
-	var known []string
-	for _, name := range Names(s.Flags) {
-		known = append(known, variable(name))
-	}
+	known, current := variables(s.allNames()), variables(Names(s.Flags))
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
 		ours := strings.HasPrefix(strings.ToUpper(name), variablePrefix)
 		if !ours || slices.Contains(known, name) || name == AdminVariable || serviceVariable.MatchString(entry) {
 			continue
 		}
-		logger.Warn("a variable of the environment is ignored: sqsd has no such setting"+
-			DidYouMean("", name, known), "variable", name)
+		logger.Warn("ignoring unknown environment variable"+DidYouMean("", name, current), "variable", name)
 	}
 }

@@ -7,21 +7,23 @@ import (
 )
 
 func (s *Settings) addTestSettings() {
-	s.addSwitch("test", &s.Test, "serve tests: queues are in memory only, time can be moved on, and the two windows above are 0s")
+	s.beginGroup("Test mode")
+	s.addSwitch("test", &s.Test,
+		"run in test mode: in-memory storage and a clock that tests can advance; sets --purge-window and --deleted-queue-window to 0s")
 	s.add("url-file", anyText(&s.URLFile), "",
-		"with --test: `file` to write the URL of the endpoint to; --listen 127.0.0.1:0 takes a free port")
+		"with --test: `file` to write the endpoint URL to; use --listen 127.0.0.1:0 to pick a free port")
 	s.add("chaos", parsed(&s.Chaos, chaos.Parse), "",
-		"with --test: `seed` by which the server does what SQS may do and rarely does, such as delivering a message twice")
+		"with --test: `seed` for injecting faults that SQS permits but rarely shows, such as duplicate deliveries")
 }
 
-// checkTest refuses what a server for tests does not have, and what only that has.
+// checkTest rejects settings that test mode does not support, and settings that require it.
 func (s *Settings) checkTest() error {
 	switch {
 	case !s.Test && (s.URLFile != "" || s.Chaos != nil):
-		return errors.New("--url-file and --chaos are for servers with --test")
+		return errors.New("--url-file and --chaos require --test")
 	case s.Test && (s.Signed() || s.SealKeys != "" || s.Address != ""):
-		return errors.New("--test is for a server alone that serves everyone: leave out --access, --credentials, --seal-keys and what belongs " +
-			"to a cluster, or leave out --test")
+		return errors.New("--test runs a single-node server without authentication or encryption: remove --access, --credentials, " +
+			"--encryption-keys and the cluster flags, or remove --test")
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 		}
 	}
 	if v.seals, err = encrypt.Open(ctx, v.cfg.SealKeys, v.logger); err != nil {
-		return fmt.Errorf("--seal-keys: %w", err)
+		return fmt.Errorf("--encryption-keys: %w", err)
 	}
 	if v.cfg.Signed() {
 		sqs.Verifier, err = wire.NewVerifier(wire.VerifierConfig{Lookup: v.users.Lookup, Now: time.Now, Region: sqs.Region})

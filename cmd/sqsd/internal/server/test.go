@@ -94,9 +94,9 @@ func writeWhole(name, text string) error {
 // Announce prints where the server is.
 func (v *TestServer) Announce(w io.Writer) {
 	fmt.Fprintf(w, `sqsd serves the SQS API for tests at %s
-Nothing is stored. Time can be moved on:
+Queues are kept in memory only. To advance the clock:
 
-  curl -X POST "%[1]s%sforward?seconds=31"
+  curl -X POST "%[1]s%sadvance?seconds=31"
 
 `, v.url, testserver.ControlPath)
 }

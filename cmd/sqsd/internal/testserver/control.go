@@ -13,25 +13,27 @@ import (
 	"sqsd/wire"
 )
 
-// ControlPath is above what tests ask of their server beside SQS:
+// ControlPath is the prefix of the routes that tests use to control the server:
 //
-//	POST forward?seconds=31      moves time on
-//	POST purge                   removes all messages of all queues
-//	GET  messages?queue=NAME     all messages of a queue
-//	POST chaos?seed=7            misbehaves from now on, see package chaos
-//	POST chaos                   ends that
+//	POST advance?seconds=31      advances the clock (older name: forward)
+//	POST purge                   deletes all messages from all queues
+//	GET  messages?queue=NAME     lists all messages in a queue
+//	POST chaos?seed=7            starts fault injection, see package chaos
+//	POST chaos                   stops fault injection
 const ControlPath = "/_sqsd/"
 
 // Control answers below ControlPath.
 func (s *Server) Control() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("POST "+ControlPath+"forward", answer(func(r *http.Request) (any, error) {
+	advance := answer(func(r *http.Request) (any, error) {
 		seconds, err := strconv.ParseFloat(r.FormValue("seconds"), 64)
 		if err != nil || !(seconds >= 0 && seconds <= MaxForward.Seconds()) {
 			return nil, errors.New("seconds must be a number from 0 to 315360000, which is ten years")
 		}
 		return nil, s.Forward(time.Duration(seconds * float64(time.Second)))
-	}))
+	})
+	mux.Handle("POST "+ControlPath+"advance", advance)
+	mux.Handle("POST "+ControlPath+"forward", advance)
 	mux.Handle("POST "+ControlPath+"purge", answer(func(r *http.Request) (any, error) { return nil, s.Purge(r.Context()) }))
 	mux.Handle("GET "+ControlPath+"messages", answer(func(r *http.Request) (any, error) {
 		seen, err := s.Messages(r.Context(), r.FormValue("queue"))

@@ -48,7 +48,7 @@ func Clean(text string) (string, error) {
 	case ending.MatchString(text):
 		return "", errors.New("has a comma, a semicolon, a backslash or a comment at its end: take that away")
 	case first == '~':
-		return "", errors.New("begins with ~, which only a shell replaces: write the whole path")
+		return "", errors.New("begins with ~, which only a shell expands: write the full path")
 	case first == '$' || first == '%' || strings.Contains(text, "${") || strings.Contains(text, "$("):
 		return "", errors.New("has a variable that nothing has replaced: write what it stands for")
 	}
