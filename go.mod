@@ -27,7 +27,7 @@ require (
 	go.yaml.in/yaml/v3 v3.0.5 // files of queues: it knows the line of each value, and the tags of CloudFormation
 	golang.org/x/net v0.61.0 // tests: reads HTML, and talks to a browser
 	golang.org/x/sync v0.24.0 // "sqsd queue list" asks for many queues at a time, and ends at the first error
-	golang.org/x/sys v0.49.0 // Windows error codes; fcntl in tests
+	golang.org/x/sys v0.49.0 // Windows error codes, and terminal detection
 	golang.org/x/text v0.43.0 // files that Windows saves in UTF-16
 	google.golang.org/protobuf v1.36.12 // raft's messages are in it
 	pgregory.net/rapid v1.3.0 // tests: random cases that get smaller when they fail; testing/quick leaves them as they are

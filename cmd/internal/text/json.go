@@ -19,7 +19,12 @@ func ReadJSON(name string, most int, to any) error {
 	if err != nil {
 		return err
 	}
-	err = json.Unmarshal([]byte(content), to, json.RejectUnknownMembers(true))
+	return DecodeJSON(name, content, to)
+}
+
+// DecodeJSON is ReadJSON for content that has already been read. The name appears in errors.
+func DecodeJSON(name, content string, to any) error {
+	err := json.Unmarshal([]byte(content), to, json.RejectUnknownMembers(true))
 	syntax, _ := errors.AsType[*jsontext.SyntacticError](err)
 	meaning, _ := errors.AsType[*json.SemanticError](err)
 	offset := int64(0)

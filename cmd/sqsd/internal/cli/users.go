@@ -18,7 +18,6 @@ import (
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
-	"sqsd/cmd/sqsd/internal/datadir"
 )
 
 // user is the command "sqsd user".
@@ -141,50 +140,65 @@ const (
 )
 
 func (s *session) exportUsers() *cobra.Command {
-	return &cobra.Command{
-		Use: "export FILE", Short: "Save all users with their keys, which backups leave out", Args: cobra.ExactArgs(1),
-		Long: `Saves all users with policies and keys to a file for sqsd user import. Whoever reads the file can call as they do. A node that
-has lost the majority of its cluster still knows them.`,
+	return interruptible(&cobra.Command{
+		Use: "export FILE", Short: "Export all users and their access keys, which backups do not include", Args: cobra.ExactArgs(1),
+		Long: `Writes all users with their policies and access keys to a file for sqsd user import. The file contains secret keys:
+anyone who can read it can act as these users. The command also works on a node whose cluster has lost quorum.
+
+` + outputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var now admin.Users
-			if err := s.ask(cmd, "/users/secrets", &now); err != nil {
-				return err
-			}
-			err := datadir.WriteFile(args[0], 0o600, func(w io.Writer) error {
-				return json.MarshalWrite(w, userFile{"whoever reads this file can call as these users: it has their secret keys",
-					admin.Users{All: now.All}},
-					jsontext.Multiline(true))
+			out := newOutput(cmd, args[0])
+			err := out.Write(func(w io.Writer) error {
+				if err := s.ask(cmd, "/users/secrets", &now); err != nil {
+					return err
+				}
+				saved := userFile{"this file contains secret keys: anyone who can read it can act as these users", admin.Users{All: now.All}}
+				return json.MarshalWrite(w, saved, jsontext.Multiline(true))
 			})
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s has %d users with their secret keys: keep it as you keep those\n", args[0], len(now.All))
+			fmt.Fprintf(out.summary, "wrote %d users and their secret keys to %s: store it securely\n", len(now.All), out)
 			if len(now.Behind) > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "This node could not ask the others: what was changed last may be missing.")
+				fmt.Fprintln(cmd.ErrOrStderr(), "Warning: this node could not reach the other nodes, so recent changes may be missing.")
 			}
 			return nil
 		},
-	}
+	})
 }
 
 func (s *session) importUsers() *cobra.Command {
-	return &cobra.Command{
-		Use: "import FILE", Short: "Bring users of such a file into a cluster, with the keys that they had", Args: cobra.ExactArgs(1),
-		Long: `Adds the users of a file of sqsd user export. Those who exist stay as they are.`,
+	return interruptible(&cobra.Command{
+		Use: "import FILE", Short: "Import users and their access keys from a file written by sqsd user export", Args: cobra.ExactArgs(1),
+		Long: "Adds the users in a file written by sqsd user export. Existing users are not changed.\n\n" + inputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var saved userFile
-			if err := text.ReadJSON(args[0], maxUsers, &saved); err != nil {
-				return fmt.Errorf("this is no file of sqsd user export: %w", err)
-			} else if saved.All == nil && saved.Warning == "" {
-				return fmt.Errorf("%s has no users: it is no file of sqsd user export", args[0])
+			name := inputName(args[0])
+			if err := readInput(cmd, args[0], func(in io.Reader) error { return saved.read(name, in) }); err != nil {
+				return err
 			}
 			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "the cluster has the %d users of %s\n", len(saved.All), args[0])
+			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has all %d users from %s\n", len(saved.All), name)
 			return nil
 		},
+	})
+}
+
+func (f *userFile) read(name string, in io.Reader) error {
+	content, err := text.Read(in, maxUsers)
+	if err != nil {
+		return fmt.Errorf("%s %w", name, err)
 	}
+	if err := text.DecodeJSON(name, content, f); err != nil {
+		return fmt.Errorf("not a file written by sqsd user export: %w", err)
+	}
+	if f.All == nil && f.Warning == "" {
+		return fmt.Errorf("%s has no users: not a file written by sqsd user export", name)
+	}
+	return nil
 }
 
 // access is the command "sqsd access".

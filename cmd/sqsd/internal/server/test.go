@@ -8,14 +8,15 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"sqsd/cmd/internal/outfile"
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/api"
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/testserver"
 	"sqsd/wire"
 )
@@ -67,28 +68,15 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 		}
 	}
 	if cfg.URLFile != "" {
-		if err := writeWhole(cfg.URLFile, v.url); err != nil {
+		file, text := outfile.File{Name: cfg.URLFile, Stdout: os.Stdout}, v.url
+		if file.IsStdout() {
+			text += "\n" // the startup banner follows
+		}
+		if err := file.Write(datadir.Bytes([]byte(text))); err != nil {
 			return nil, fmt.Errorf("--url-file: %w", err)
 		}
 	}
 	return v, nil
-}
-
-// writeWhole writes a file that nobody ever sees in part.
-func writeWhole(name, text string) error {
-	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-	_, err = file.WriteString(text)
-	if closed := file.Close(); err == nil {
-		err = closed
-	}
-	if err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), name)
 }
 
 // Announce prints where the server is.

@@ -1,0 +1,277 @@
+package cli
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/system"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
+	"sqsd/cmd/sqsd/internal/backup"
+	"sqsd/cmd/sqsd/internal/datadir/repair"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// backup is the command "sqsd backup".
+func (s *session) backup() *cobra.Command {
+	queuesOnly := false
+	cmd := &cobra.Command{
+		Use: "backup FILE", Short: "Back up all queues and messages of a running cluster",
+		Long: `Writes a consistent, point-in-time backup of all queues and messages, from any node, while the cluster keeps serving
+requests. The format is JSON Lines, one line per queue and per message, compressed with gzip if FILE ends in .gz.
+
+` + outputHelp + `
+
+The exit code is 0 only if the backup is complete.`,
+		Example: "  sqsd backup sqsd.jsonl.gz\n  sqsd backup - | zstd > sqsd.jsonl.zst",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			path := "/archive"
+			if queuesOnly {
+				path += "?only=queues"
+			}
+			var got backup.Summary
+			out, shown := newOutput(cmd, args[0]), newProgress(cmd.ErrOrStderr())
+			err := writeBackup(out, func(w io.Writer) error {
+				resp, err := s.operate(cmd, http.MethodGet, path, nil)
+				if err != nil {
+					return err
+				}
+				defer resp.Body.Close()
+				got, err = backup.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), backup.Visitor{})
+				return err
+			})
+			shown.end()
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(out.summary, "wrote %d queues and %d messages to %s\n", got.Queues, got.Messages, out)
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&queuesOnly, "only-queues", false, "back up queue definitions only, without messages")
+	s.operatorFlags(cmd.Flags())
+	return interruptible(cmd)
+}
+
+// writeBackup calls write to fill out, and compresses the data if the file name ends in .gz.
+func writeBackup(out output, write func(io.Writer) error) error {
+	if !strings.HasSuffix(out.Name, ".gz") {
+		return out.Write(write)
+	}
+	return out.Write(func(w io.Writer) error {
+		compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // fails only for an invalid level
+		if err := write(compressed); err != nil {
+			return err // without the gzip trailer, so that a reader of the stream also sees the failure
+		}
+		return compressed.Close()
+	})
+}
+
+// progress displays the number of bytes written to it on a terminal.
+type progress struct {
+	out   io.Writer // nil unless it is a terminal
+	bytes uint64
+	shown time.Time
+}
+
+func newProgress(out io.Writer) *progress {
+	p := &progress{shown: time.Now()}
+	if system.IsTerminal(out) {
+		p.out = out
+	}
+	return p
+}
+
+func (p *progress) Write(b []byte) (int, error) {
+	p.bytes += uint64(len(b))
+	if p.out != nil && time.Since(p.shown) > 200*time.Millisecond {
+		p.shown = time.Now()
+		fmt.Fprintf(p.out, "\r%s", doctor.Size(p.bytes))
+	}
+	return len(b), nil
+}
+
+// end clears the line.
+func (p *progress) end() {
+	if p.out != nil {
+		fmt.Fprint(p.out, "\r\x1b[K")
+	}
+}
+
+// importFile is the command "sqsd import".
+func (s *session) importFile() *cobra.Command {
+	var choice backup.Choice
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "Restore queues and messages from a backup or an export",
+		Long: `Verifies FILE, then restores its queues and messages into a cluster of any size. Messages keep their IDs and are
+visible immediately unless they are delayed; old receipt handles are invalid. Existing queues get the attributes and
+tags from the file.
+
+The command is idempotent, so it is safe to retry after any failure: it skips messages restored by an earlier import of
+the same file and the same --queue selection. It does not detect messages that reached the cluster in another way: if
+the queues still hold the messages in the backup, those messages are duplicated.
+
+` + inputHelp + ` A stream is first copied to a temporary file in $TMPDIR.`,
+		Example: `  sqsd import sqsd.jsonl.gz
+  sqsd import --queue jobs --queue jobs-failed sqsd.jsonl.gz
+  zstd -dc sqsd.jsonl.zst | sqsd import -`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if choice.Again == randomLabel {
+				choice.Again = rand.Text()[:8]
+			}
+			name := inputName(args[0])
+			return readInput(cmd, args[0], func(in io.Reader) error {
+				return readTwice(in,
+					func(in io.Reader) error { return verifyImport(name, in, choice.Queues) },
+					func(in io.Reader) error { return s.restore(cmd, name, in, choice) })
+			})
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringArrayVar(&choice.Queues, "queue", nil, "restore only the queue with this `name`, and its messages (repeatable)")
+	flags.StringVar(&choice.Again, "again", "", "restore messages even if they were imported before; to resume such an import, pass its `label`")
+	flags.Lookup("again").NoOptDefVal = randomLabel
+	s.operatorFlags(flags)
+	return interruptible(cmd)
+}
+
+// randomLabel is the value of a bare --again. It is replaced with a label that no earlier import has used.
+const randomLabel = "new"
+
+// verifyImport checks that a backup is intact and contains the selected queues.
+func verifyImport(name string, in io.Reader, queues []string) error {
+	missing := slices.Clone(queues)
+	if _, err := backup.Read(in, backup.Visitor{Queue: func(q *queue.ArchivedQueue) error {
+		missing = slices.DeleteFunc(missing, func(name string) bool { return name == q.Name })
+		return nil
+	}}); err != nil {
+		return fmt.Errorf("%s: %w; nothing was imported", name, err)
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("%s has no queue %s; nothing was imported", name, strings.Join(missing, ", "))
+	}
+	return nil
+}
+
+// restore uploads a backup to a node, which restores the selected queues.
+func (s *session) restore(cmd *cobra.Command, name string, in io.Reader, choice backup.Choice) error {
+	shown, query := newProgress(cmd.ErrOrStderr()), url.Values{"queue": choice.Queues, "again": {choice.Again}}
+	var got backup.Restored
+	resp, err := s.change(cmd, "/archive?"+query.Encode(), io.TeeReader(in, shown), "a repeated import skips what has come")
+	err = read(resp, err, &got)
+	shown.end()
+	if err != nil && choice.Again != "" {
+		return fmt.Errorf("%w; --again=%s goes on with this import", err, choice.Again)
+	}
+	if err != nil {
+		return err
+	}
+	w := cmd.OutOrStdout()
+	fmt.Fprintf(w, "%d queues and %d new messages came from %s\n", got.Queues, got.Messages, name)
+	if got.Skipped > 0 {
+		fmt.Fprintf(w, "%d messages were skipped: they came with an earlier import of this file; --again brings them in once more\n", got.Skipped)
+	}
+	for _, policy := range got.Unlinked {
+		fmt.Fprintf(w, "a policy was left out: %s\n", policy)
+	}
+	if got.Homeless > 0 {
+		return fmt.Errorf("%d messages were left out: their queues have been deleted meanwhile", got.Homeless)
+	}
+	return nil
+}
+
+// check is the command "sqsd check".
+func (s *session) check() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "check DIR|FILE", Short: "Verify a backup, or the data directory of a stopped server",
+		Long: `Reads the whole data directory of a stopped server without modifying it, and reports any corruption, the affected
+queues and what to do next. For a backup or an export, verifies that the file is complete and matches its checksum.
+The exit code is 1 if anything is corrupt.
+
+` + inputHelp,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if info, err := os.Stat(args[0]); args[0] == "-" || err == nil && !info.IsDir() {
+				return readInput(cmd, args[0], func(in io.Reader) error { return s.checkBackup(cmd, in) })
+			}
+			found, err := repair.Check(args[0])
+			if err != nil {
+				return err
+			}
+			err = s.print(cmd, found, func(w io.Writer) {
+				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", cmp.Or(found.Log, "whole"), cmp.Or(found.State, "whole"))
+				for _, d := range found.Queues {
+					fmt.Fprintf(w, "queue %s\t%s\n", d.Queue, d)
+				}
+				fmt.Fprintf(w, "next\t%s\n", found.Next)
+			})
+			if err == nil && !found.IsWhole() {
+				err = errors.New("the data is damaged")
+			}
+			return err
+		},
+	}
+	s.outputFlag(cmd.Flags())
+	return interruptible(cmd)
+}
+
+func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
+	got, err := backup.Read(in, backup.Visitor{})
+	if err != nil {
+		return err
+	}
+	return s.print(cmd, got, func(w io.Writer) { fmt.Fprintf(w, "whole, with %d queues and %d messages\n", got.Queues, got.Messages) })
+}
+
+// export is the command "sqsd export".
+func export() *cobra.Command {
+	var account, region string
+	cmd := &cobra.Command{
+		Use: "export DIR... FILE", Short: "Export queues and messages from the data directories of stopped servers",
+		Long: `Writes all readable queues and messages in the data directory of a stopped server to a file for sqsd import, and
+reports what is missing. The directory is not modified. A cluster node may not hold every shard: in that case, specify
+the directories of several nodes.
+
+` + outputHelp,
+		Args: cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			dirs, out := args[:len(args)-1], newOutput(cmd, args[len(args)-1])
+			var got *repair.Exported
+			if err := writeBackup(out, func(w io.Writer) (err error) {
+				got, err = repair.Export(dirs, account, region, w)
+				return err
+			}); err != nil {
+				return err
+			}
+			w := out.summary
+			fmt.Fprintf(w, "wrote %d queues and %d messages to %s\n", got.Queues, got.Messages, out)
+			if len(got.Missing) > 0 {
+				fmt.Fprintf(w, "shards %v are missing: name the directories of other nodes, too\n", got.Missing)
+			}
+			if !got.Until.IsZero() {
+				fmt.Fprintf(w, "what happened after %s may be missing\n", got.Until.Format(time.RFC3339))
+			}
+			for _, d := range got.Damage {
+				fmt.Fprintln(w, d)
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `id` that the server was started with")
+	cmd.Flags().StringVar(&region, "region", defaultRegion, "`region` that the server was started with")
+	return interruptible(cmd)
+}

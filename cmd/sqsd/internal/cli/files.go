@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/outfile"
+	"sqsd/cmd/internal/system"
+)
+
+// Help text for the commands that call newOutput and readInput.
+const (
+	outputHelp = `FILE may be - for standard output, a pipe or a device, but not a terminal. A regular file is replaced atomically, so
+a failure leaves the old file in place. Symlinks are followed.`
+	inputHelp = "FILE may be - for standard input, or a pipe."
+)
+
+// output is the FILE argument of a command that writes one.
+type output struct {
+	outfile.File
+	summary io.Writer // for the command's own messages: standard error if the data goes to standard output
+}
+
+func newOutput(cmd *cobra.Command, name string) output {
+	out := output{outfile.File{Name: name, Stdout: cmd.OutOrStdout(), NoTerminal: true}, cmd.OutOrStdout()}
+	if out.IsStdout() {
+		out.summary = cmd.ErrOrStderr()
+	}
+	return out
+}
+
+// inputName names the FILE argument of a command that reads one.
+func inputName(name string) string {
+	if name == "-" {
+		return "standard input"
+	}
+	return name
+}
+
+// readInput calls read with the named file, or with standard input if the name is "-".
+func readInput(cmd *cobra.Command, name string, read func(io.Reader) error) error {
+	in := cmd.InOrStdin()
+	if name != "-" {
+		file, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		in = file
+	}
+	if system.IsTerminal(in) {
+		return fmt.Errorf("%s is a terminal: redirect it, or specify a file", inputName(name))
+	}
+	return read(in)
+}
+
+// readTwice passes the contents of in to first, which must consume them, and then to second. A stream is spooled to a temporary file.
+func readTwice(in io.Reader, first, second func(io.Reader) error) error {
+	file, start, err := position(in)
+	if err != nil {
+		if file, err = os.CreateTemp("", "sqsd-import-*"); err != nil {
+			return fmt.Errorf("cannot buffer the input; set TMPDIR to a writable directory: %w", err)
+		}
+		if os.Remove(file.Name()) != nil { // Windows cannot remove an open file
+			defer os.Remove(file.Name())
+		}
+		defer file.Close()
+		if _, err := io.Copy(file, in); err != nil {
+			return fmt.Errorf("cannot buffer the input in %s (set TMPDIR to use another directory): %w", os.TempDir(), err)
+		}
+	}
+	for _, read := range []func(io.Reader) error{first, second} {
+		if _, err := file.Seek(start, io.SeekStart); err != nil {
+			return err
+		}
+		if err := read(file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// position returns the current offset of in, or an error unless in is a regular file.
+func position(in io.Reader) (*os.File, int64, error) {
+	if file, ok := in.(*os.File); ok {
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			offset, err := file.Seek(0, io.SeekCurrent)
+			return file, offset, err
+		}
+	}
+	return nil, 0, errors.ErrUnsupported
+}
+
+// interruptible makes a command exit on a signal even while it is blocked on a pipe, where opening, reading and writing ignore the
+// context. A command that is not blocked gets cleanupTime to remove its temporary file and report its own error.
+func interruptible(cmd *cobra.Command) *cobra.Command {
+	const cleanupTime = time.Second
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		done := make(chan error, 2)
+		stop := context.AfterFunc(cmd.Context(), func() {
+			time.AfterFunc(cleanupTime, func() { done <- errors.New("interrupted") })
+		})
+		defer stop()
+		go func() { done <- run(cmd, args) }()
+		return <-done
+	}
+	return cmd
+}
