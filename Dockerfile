@@ -1,9 +1,9 @@
-# The image holds the program alone.
+# The image contains only the sqsd binary.
 #
 #   docker build -t sqsd .
 #   docker run -p 9324:9324 -p 127.0.0.1:9320:9320 -v sqsd:/data sqsd
 #
-# That serves everyone who can reach the port. Arguments behind the name of the image replace those of CMD.
+# The default arguments (CMD) disable authentication. Arguments after the image name replace them.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# The way of somebody who meets sqsd: build it, send a first message in each language that this machine has, start three
-# nodes, kill one and go on. Needs Go and curl. Ends at the first thing that is not as the documentation says, and leaves
-# nothing but what Go and package managers keep for the next time.
+# Follows a new user's path: builds sqsd, runs the example of docs/clients.md for each installed language, starts three nodes and
+# kills one. Needs Go and curl. Stops at the first step that contradicts the documentation. Leaves only Go and package manager caches.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 repository=$PWD
@@ -13,21 +12,21 @@ step() {
 	printf '%4ss  %s\n' "$SECONDS" "$now"
 }
 
-leave() {
+cleanup() {
 	local code=$?
 	set +e
 	if [ $code != 0 ]; then
 		tail -n 40 "$log"
-		echo "This failed: $now"
+		echo "Failed step: $now"
 	fi
 	step "clean up"
 	{ kill -9 $(jobs -p); wait; } 2>/dev/null
 	rm -rf "$dir"
-	step "end"
+	step "done"
 }
-trap leave EXIT
+trap cleanup EXIT
 
-# serve starts node $1, whose ports end in its number, with more settings.
+# serve starts node $1 on ports that end in its ID. Further arguments are passed to sqsd.
 serve() {
 	local node=$1
 	shift
@@ -36,18 +35,18 @@ serve() {
 
 sqsd() { "$dir/sqsd" "$@" >>"$log"; }
 
-# block prints the fenced block with number $1 of a text.
+# block prints the $1-th fenced code block of its input.
 block() { awk -v n="$1" '/^```/ { i++; next } i == 2 * n - 1'; }
 
 page=$(sed 's/127\.0\.0\.1:9324/127.0.0.1:19320/g' docs/clients.md)
 
-# example follows section $1 of the page in a new directory, which $3 prepares, if $2 finds the language on this machine.
+# example runs section $1 of the page in a new directory. Command $2 detects the language, and command $3 prepares the directory.
 example() {
 	if ! eval "$2" >/dev/null 2>&1; then
-		step "no $1 on this machine"
+		step "skip $1: not installed"
 		return
 	fi
-	step "a message with $1"
+	step "send a message from $1"
 	local text program
 	text=$(awk -v title="## $1" '/^## / { on = $0 == title } on' <<<"$page")
 	program=$(sed -n 's/^`.* and as `\(.*\)`:$/\1/p' <<<"$text")
@@ -57,7 +56,7 @@ example() {
 	{
 		echo "$3"
 		sed -n 's/^`\([^`]*\)`.* and as `.*`:$/\1/p' <<<"$text" # installs packages
-		block 1 <<<"$page"                                      # says where the server is
+		block 1 <<<"$page"                                      # sets the endpoint
 		block 2 <<<"$text"
 	} >steps
 	bash -e steps 2>&1 | tee -a "$log" | grep 'done: ' >/dev/null
@@ -67,7 +66,7 @@ example() {
 step "build"
 go build -o "$dir/sqsd" ./cmd/sqsd
 
-step "a server"
+step "start a single-node server"
 serve 0
 sqsd status --admin http://127.0.0.1:19420 --wait 30s
 
@@ -76,18 +75,18 @@ example Python 'python3 -c "import ensurepip"' 'python3 -m venv . && . bin/activ
 example JavaScript 'npm --version' ''
 example Java 'mvn --version' "cp '$repository/cmd/sqsd/interop/java/pom.xml' ."
 
-step "three nodes"
+step "start three nodes"
 for node in 1 2 3; do serve $node --id $node --peers 1=127.0.0.1:19521,2=127.0.0.1:19522,3=127.0.0.1:19523; done
 sqsd status --admin http://127.0.0.1:19421 --wait 30s
 export AWS_ENDPOINT_URL_SQS=http://127.0.0.1:19321
 for i in {1..20}; do sqsd queue create "jobs-$i"; done
 for i in {1..20}; do sqsd queue send "jobs-$i" before; done
 
-step "kill -9 of one, and go on"
+step "kill one node and keep sending"
 { kill -9 $! && wait $!; } 2>/dev/null || true
 for i in {1..20}; do sqsd queue send "jobs-$i" after; done
 "$dir/sqsd" queue list | awk '{ sum += $2 } END { exit sum < 40 }'
 
-step "the console's page of the cluster"
+step "check that the console shows the node as unreachable"
 deadline=$((SECONDS + 10))
 until [[ $(curl -fsS http://127.0.0.1:19421/console/cluster) == *"not for"* ]]; do [ $SECONDS -lt $deadline ]; done

@@ -1,5 +1,5 @@
-# Alerts for Prometheus. Each names the part of the manual that says what to do. Queues that need other limits get
-# rules of their own: the label "queue" tells them apart.
+# Prometheus alerting rules. The runbook says what each alert means and what to do.
+# To give a queue its own thresholds, copy a rule and select on the "queue" label.
 groups:
   - name: sqsd
     rules:
@@ -8,70 +8,70 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          runbook: docs/operations.md#stop
+          summary: "{{ $labels.instance }} is down or cannot be scraped"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdShardWithoutLeader
         expr: sqsd_shards_without_leader > 0
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader of {{ $value }} shards: their queues take no calls"
-          runbook: docs/operations.md#health
+          summary: "{{ $value }} shards on {{ $labels.instance }} have no leader; their queues are unavailable"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdVotesMissing
         expr: sqsd_shard_voters == 2
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "shard {{ $labels.shard }} has {{ $value }} nodes only, and stops when either of them does"
-          runbook: docs/operations.md#replacing-adding-and-removing-nodes
+          summary: "Shard {{ $labels.shard }} has only {{ $value }} voters; one failure will cost it its quorum"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdClockWrong
         expr: abs(sqsd_clock_skew_seconds) > 0.25
         for: 15s
         labels: {severity: warning}
         annotations:
-          summary: "the clock of {{ $labels.instance }} is off by {{ $value }} s; beyond 0.5 s it leads nothing"
-          runbook: docs/operations.md#clocks
+          summary: "Clock skew on {{ $labels.instance }} is {{ $value }} s; beyond 0.5 s the node cannot lead"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdSlowDisk
         expr: histogram_quantile(0.99, rate(sqsd_log_sync_seconds_bucket[5m])) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "one in a hundred writes to the log of {{ $labels.instance }} takes {{ $value }} s"
-          runbook: docs/operations.md#slow-calls
+          summary: "p99 log sync time on {{ $labels.instance }} is {{ $value }} s"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdDiskShort
         expr: sqsd_disk_short > 0
         labels: {severity: critical}
         annotations:
-          summary: "the disk of {{ $labels.instance }} is nearly full: it takes no more messages, and a cluster refuses them when most disks are"
-          runbook: docs/operations.md#a-full-disk
+          summary: "{{ $labels.instance }} is low on disk space; sends are rejected unless a quorum has space"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdDiskSoonFull
         expr: predict_linear(sqsd_disk_free_bytes[1h], 4 * 3600) < sqsd_disk_reserve_bytes and sqsd_disk_short == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} fills up: in four hours or less it takes no messages"
-          runbook: docs/operations.md#a-full-disk
+          summary: "{{ $labels.instance }} will be low on disk space within four hours"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdConnectionsFull
         expr: increase(sqsd_connections_full_total[1m]) > 0
         for: 15s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has as many clients as it may: they take each other's places"
-          runbook: docs/reference.md#settings
+          summary: "{{ $labels.instance }} has reached --max-connections; new connections evict idle ones or wait"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdCertificateEnds
         expr: sqsd_certificate_expires_seconds < 14 * 86400
         labels: {severity: critical}
         annotations:
-          summary: "a certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          runbook: docs/operations.md#tls
+          summary: "A certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdErrors
         expr: |
@@ -80,18 +80,18 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the calls end with {{ $labels.code }}"
-          runbook: docs/operations.md#stop
+          summary: "{{ $value | humanizePercentage }} of requests fail with {{ $labels.code }}"
+          runbook: docs/operations.md#alerts
 
-      # Somebody who mistypes a key once is no reason for an alert; a program that goes on trying is.
+      # The threshold ignores a single mistyped key, but catches a client that keeps retrying.
       - alert: SqsdLockedOut
         expr: |
           sum by (code) (increase(sqsd_requests_total{
             code=~"AccessDenied|ExpiredToken|IncompleteSignature|InvalidClientTokenId|InvalidSecurity|SignatureDoesNotMatch"}[5m])) > 2
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} calls in five minutes were refused with {{ $labels.code }}: the log names their callers"
-          runbook: docs/operations.md#audit-log
+          summary: "{{ $value | humanize }} requests failed with {{ $labels.code }} in five minutes; the audit log names the callers"
+          runbook: docs/operations.md#alerts
 
   - name: sqsd-queues
     rules:
@@ -100,8 +100,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the oldest message of queue {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}"
-          runbook: docs/operations.md#metrics
+          summary: "The oldest message in queue {{ $labels.queue }} is {{ $value | humanizeDuration }} old"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdNobodyReceives
         expr: |
@@ -110,10 +110,10 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} messages wait in queue {{ $labels.queue }}, and nobody receives"
-          runbook: docs/operations.md#metrics
+          summary: "Queue {{ $labels.queue }} has {{ $value }} visible messages and no consumers"
+          runbook: docs/operations.md#alerts
 
-      # increase() would miss what happens while another node becomes the leader, and the first ones of a new queue.
+      # increase() would miss dead letters during a leader change, and a new queue's first ones.
       - alert: SqsdDeadLetters
         expr: |
           max by (queue) (sqsd_queue_dead_lettered_total) > (
@@ -122,28 +122,28 @@ groups:
           ) and on () up{job="sqsd-queues"} offset 5m == 1
         labels: {severity: warning}
         annotations:
-          summary: "messages of queue {{ $labels.queue }} were received too often and moved to its dead-letter queue"
-          runbook: docs/operations.md#metrics
+          summary: "Queue {{ $labels.queue }} moved messages to its dead-letter queue"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdInFlightLimit
         expr: sum by (queue) (sqsd_queue_messages{state="in_flight"}) > 100000
         for: 15s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} messages of queue {{ $labels.queue }} are in flight: at 120,000 nothing more is received"
-          runbook: docs/operations.md#metrics
+          summary: "Queue {{ $labels.queue }} has {{ $value }} messages in flight; receives stop at 120,000"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdQueuesWithoutMetrics
         expr: sqsd_queues_left_out > 0
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: "{{ $value }} queues of {{ $labels.instance }} have no metrics: raise --metrics-queues"
-          runbook: docs/operations.md#metrics
+          summary: "{{ $value }} queues on {{ $labels.instance }} have no metrics; raise --metrics-queues"
+          runbook: docs/operations.md#alerts
 
       - alert: SqsdDamage
         expr: sqsd_messages_set_aside > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has lost {{ $value }} messages or more to a damaged disk: its log names the queues"
-          runbook: docs/operations.md#damaged-data
+          summary: "{{ $labels.instance }} dropped at least {{ $value }} messages to repair data corruption; its log names the queues"
+          runbook: docs/operations.md#alerts

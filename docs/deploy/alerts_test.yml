@@ -1,4 +1,4 @@
-# For "promtool test rules": all is well for ten minutes, and then everything goes wrong.
+# Input for "promtool test rules": ten healthy minutes, then every alert condition holds.
 rule_files: [alerts.yml]
 evaluation_interval: 5s
 tests:
@@ -28,11 +28,11 @@ tests:
       - {series: 'sqsd_queue_messages{instance="b", queue="jobs", state="in_flight"}', values: 0x119 110000x600}
       - {series: 'sqsd_queue_received_total{instance="b", queue="jobs"}', values: 0+1x119 120x600}
       - {series: 'sqsd_queue_empty_receives_total{instance="b", queue="jobs"}', values: 0x720}
-      # Node b becomes the leader. Only "jobs" and "new" have dead letters since then.
+      # Node b becomes the leader. Only "jobs" and "new" get dead letters after that.
       - {series: 'sqsd_queue_dead_lettered_total{instance="a", queue="jobs"}', values: 5x119}
       - {series: 'sqsd_queue_dead_lettered_total{instance="b", queue="jobs"}', values: _x121 6x600}
-      - {series: 'sqsd_queue_dead_lettered_total{instance="a", queue="calm"}', values: 5x119}
-      - {series: 'sqsd_queue_dead_lettered_total{instance="b", queue="calm"}', values: _x121 5x600}
+      - {series: 'sqsd_queue_dead_lettered_total{instance="a", queue="quiet"}', values: 5x119}
+      - {series: 'sqsd_queue_dead_lettered_total{instance="b", queue="quiet"}', values: _x121 5x600}
       - {series: 'sqsd_queue_dead_lettered_total{instance="b", queue="new"}', values: _x121 1x600}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -51,7 +51,7 @@ tests:
           - {labels: '{alertname="SqsdDeadLetters"}', value: 2}
           - {labels: '{alertname="SqsdInFlightLimit"}', value: 1}
           - {labels: '{alertname="SqsdDamage"}', value: 1}
-      # What only counts if it lasts.
+      # Alerts that fire only when the condition persists.
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~"Sqsd(Votes|Slow|DiskSoon|Old|Nobody|Queues).*"})
         eval_time: 40m
         exp_samples:

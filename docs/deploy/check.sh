@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the files that sqsd is deployed with. What cannot be installed here is skipped, and said so.
+# Validates the deployment files. A check whose tool cannot be installed is reported as skipped.
 set -euo pipefail
 cd "$(dirname "$0")"
 work=$(mktemp -d)
@@ -9,11 +9,11 @@ failed=0
 check() { # name, command…
 	local name=$1
 	shift
-	if "$@" >"$work/said" 2>&1; then
+	if "$@" >"$work/output" 2>&1; then
 		echo "ok      $name"
 	else
 		echo "FAILED  $name"
-		cat "$work/said"
+		cat "$work/output"
 		failed=1
 	fi
 }
@@ -26,14 +26,14 @@ else
 	skip Dockerfile "no Python, or hadolint cannot be installed"
 fi
 
-# find sets program to where one is, which may be a package of conda-forge.
+# find sets $program to a tool's path, installing the tool from conda-forge if necessary.
 find() { # program, package
 	if program=$(command -v "$1"); then return; fi
 	program=$work/$1/bin/$1
 	command -v micromamba >/dev/null && micromamba create -y -q -p "$work/$1" -c conda-forge "$2" >/dev/null 2>&1
 }
 
-# unpack does the same with a package of Debian. To install it would start a server.
+# unpack is like find for a Debian package. It only extracts the package, because installing it would start a server.
 unpack() { # program, package
 	if program=$(command -v "$1"); then return; fi
 	program=$work/usr/bin/$1
@@ -42,10 +42,14 @@ unpack() { # program, package
 
 if find helm kubernetes-helm; then
 	check chart "$program" lint --strict chart --set openAccess=true,insecurePeers=true
-	check "chart asks who may use the queues" sh -c "! $program template sqsd chart --set insecurePeers=true"
-	check "chart asks how nodes know each other" sh -c "! $program template sqsd chart --set openAccess=true"
-	for values in openAccess=true,insecurePeers=true,more=2 \
-		credentialsSecret=keys,peerCertsSecret=peers,sealSecret=seal,queuesSecret=queues,tlsSecret=web,nodes=1,storage.class=fast,settings.log-format=json; do
+	check "chart requires client authentication settings" sh -c "! $program template sqsd chart --set insecurePeers=true"
+	check "chart requires peer authentication settings" sh -c "! $program template sqsd chart --set openAccess=true"
+	render="$program template sqsd chart --set openAccess=true,insecurePeers=true"
+	check "chart uses encryptionSecret" sh -c "$render,encryptionSecret=a | grep -e --encryption-keys=/etc/sqsd/encryption/encryption.keys"
+	check "chart still uses sealSecret" sh -c "$render,sealSecret=a | grep -e --seal-keys=/etc/sqsd/seal/seal.keys"
+	check "chart rejects both" sh -c "! $render,encryptionSecret=a,sealSecret=b"
+	for values in openAccess=true,insecurePeers=true,more=2,sealSecret=seal,storage.class=fast,settings.log-format=json \
+		credentialsSecret=keys,peerCertsSecret=peers,encryptionSecret=encryption,queuesSecret=queues,tlsSecret=web,nodes=1; do
 		"$program" template sqsd chart --set "$values" >"$work/rendered.yaml"
 		if [ -n "${validate:-}" ]; then check "chart with $values" "$validate" --strict "$work/rendered.yaml"; fi
 	done

@@ -1,5 +1,5 @@
 # Three nodes: docker compose -f docs/deploy/compose-cluster.yaml up
-# Queues are at http://127.0.0.1:9324, :9325 and :9326, the console is at http://127.0.0.1:9320.
+# SQS endpoints: http://127.0.0.1:9324, :9325 and :9326. Console: http://127.0.0.1:9320.
 name: sqsd-cluster
 x-node: &node
   build: ../..
@@ -8,7 +8,7 @@ x-node: &node
   stop_grace_period: 30s
 x-settings: &settings
   SQSD_PEERS: 1=node1:7001,2=node2:7001,3=node3:7001
-  SQSD_INSECURE_PEERS: "true" # only these containers are in their network
+  SQSD_INSECURE_PEERS: "true" # the Compose network is private to these containers
   SQSD_OPEN_ACCESS: "true"
   SQSD_ADMIN_LISTEN: 0.0.0.0:9320
 services:

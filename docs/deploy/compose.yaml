@@ -1,5 +1,5 @@
-# One node: docker compose -f docs/deploy/compose.yaml up
-# Queues are at http://127.0.0.1:9324, the console is at http://127.0.0.1:9320.
+# Single-node server: docker compose -f docs/deploy/compose.yaml up
+# SQS endpoint: http://127.0.0.1:9324. Console: http://127.0.0.1:9320.
 name: sqsd
 services:
   sqsd:

@@ -1,5 +1,5 @@
-# Starts workers by the length of a queue: one for every five messages that are visible or in flight. KEDA asks sqsd as it
-# asks SQS. Without --credentials the keys may be anything, but KEDA wants some.
+# Scales workers by queue length: one worker per five visible or in-flight messages, using KEDA's standard SQS scaler.
+# KEDA requires an access key. If sqsd runs with authentication off, any value works.
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:

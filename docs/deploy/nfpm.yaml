@@ -1,10 +1,10 @@
-# The deb and rpm packages; docs/deploy/package.sh sets the variables.
+# nFPM configuration for the deb and rpm packages; docs/deploy/package.sh sets the variables.
 name: sqsd
 arch: ${ARCH}
 version: ${VERSION}
 section: net
 maintainer: The sqsd authors <sqsd@localhost>
-description: A message queue that speaks the Amazon SQS API
+description: An Amazon SQS-compatible message queue
 license: Apache-2.0
 contents:
   - {src: "${PROGRAM}", expand: true, dst: /usr/bin/sqsd, file_info: {mode: 0755}}

@@ -1,5 +1,5 @@
 #!/bin/sh
-# A new program is in place: a running service goes on with it. A new one is started by who wants it: systemctl enable --now sqsd
+# Restarts a running service with the new binary. A fresh install does not start it: run systemctl enable --now sqsd.
 set -e
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload

@@ -1,4 +1,4 @@
 #!/bin/sh
-# The user that the service runs as.
+# Creates the service user.
 set -e
 getent passwd sqsd >/dev/null || useradd --system --user-group --home-dir /var/lib/sqsd --shell /usr/sbin/nologin sqsd

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Called with "upgrade" or 1 when another version comes: then the service goes on. Data and settings stay in any case.
+# Stops the service, except on an upgrade (argument "upgrade" from dpkg, 1 from rpm). Data and configuration are always kept.
 set -e
 case "$1" in upgrade | 1) exit 0 ;; esac
 if [ -d /run/systemd/system ]; then

@@ -1,6 +1,6 @@
-# What Prometheus needs to know of three nodes. --admin-listen must be an address that Prometheus reaches.
+# Scrapes three nodes. Prometheus must be able to reach each node's --admin-listen address.
 global:
-  # The alerts need so short an interval to fire within half a minute.
+  # Short intervals let the urgent alerts fire within 30 seconds.
   scrape_interval: 5s
   scrape_timeout: 4s
   evaluation_interval: 5s
@@ -9,7 +9,7 @@ rule_files: [alerts.yml]
 
 scrape_configs:
   - job_name: sqsd
-    # For nodes with --tls-cert, here and below:
+    # For nodes with --tls-cert, in both jobs:
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/ca.crt}
     static_configs:

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: sqsd
-description: A message queue that speaks the Amazon SQS API
+description: An Amazon SQS-compatible message queue
 type: application
 version: 0.3.0-dev
 appVersion: 0.3.0-dev

@@ -1,47 +1,52 @@
 image: sqsd
 pullPolicy: IfNotPresent
 
-# Nodes that start the cluster: 1, 3 or 5. Later changes belong in `more`.
+# Number of bootstrap members: 1, 3 or 5. Never change it after the install; use `more`.
 nodes: 3
-# Nodes that join it later. Before you lower it, remove them: sqsd members remove.
+# Number of additional nodes. Before lowering it, remove the nodes with `sqsd members remove`.
 more: 0
-shards: 8 # that the cluster begins with. Leave it so then: `sqsd shards` adds more
+# Initial shard count. Never change it after the install; use `sqsd shards`.
+shards: 8
 
-# Who may use the queues. Name a secret whose key `keys.ini` has key pairs in the form of AWS's shared credentials, or open access to
-# everyone who can reach the service. With neither of them set `settings.access` to enforce, and make users:
-# kubectl exec sqsd-1 -- /sqsd user add shop
+# Client authentication. Choose one:
+# - credentialsSecret: a Secret whose key `keys.ini` holds access keys in AWS's shared credentials format.
+# - openAccess: no authentication for any client that can reach the Service.
+# - settings.access: enforce, then create users: kubectl exec sqsd-1 -- /sqsd user add shop
 credentialsSecret: ""
 openAccess: false
 
-# How nodes know each other. Name a secret with `ca.crt`, `tls.crt` and `tls.key`, as `sqsd cert node` or cert-manager makes them, or say
-# that nobody else can reach port 7001.
+# Peer authentication. Choose one:
+# - peerCertsSecret: a Secret with `ca.crt`, `tls.crt` and `tls.key` for mutual TLS, from `sqsd cert node` or cert-manager.
+# - insecurePeers: no TLS. Safe only if nothing but the nodes can reach port 7001.
 peerCertsSecret: ""
 insecurePeers: false
 
-# For HTTPS: a secret with `tls.crt` and `tls.key` for the names by which clients reach the service.
+# HTTPS: a Secret with `tls.crt` and `tls.key`, valid for the host names that clients use.
 tlsSecret: ""
 
-# To encrypt messages before they are stored: a secret whose key `seal.keys` is a file for --seal-keys, see docs/security.md.
+# Encryption at rest: a Secret whose key `encryption.keys` is the file for --encryption-keys. See docs/security.md.
+encryptionSecret: ""
+# The older name of encryptionSecret. Its key is `seal.keys`.
 sealSecret: ""
 
-# To make queues at the start: a secret whose key `queues.yaml` is a file for --queues, see docs/queue-files.md.
+# Queues to create at startup: a Secret whose key `queues.yaml` is the file for --queues. See docs/queue-files.md.
 queuesSecret: ""
 
 storage:
   size: 10Gi
-  class: "" # the cluster's default
+  class: "" # empty selects the default storage class
 
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}
 
-# Further settings: names as in `sqsd --help`, without the dashes in front.
+# Other settings from `sqsd --help`, without the leading dashes. Quote numbers, or Helm renders large ones in scientific notation.
 settings: {}
 
 service:
   type: ClusterIP
   annotations: {}
-podAnnotations: # with tlsSecret add prometheus.io/scheme: https
+podAnnotations: # with tlsSecret, add prometheus.io/scheme: https
   prometheus.io/scrape: "true"
   prometheus.io/port: "9324"
 nodeSelector: {}

@@ -8,7 +8,8 @@
 {{- end }}
 {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tlsSecret "") }}
 {{- $secrets := dict }}
-{{- range $name, $secret := dict "keys" .Values.credentialsSecret "peers" .Values.peerCertsSecret "queues" .Values.queuesSecret "seal" .Values.sealSecret "tls" .Values.tlsSecret }}
+{{- range $name, $secret := dict "keys" .Values.credentialsSecret "peers" .Values.peerCertsSecret "queues" .Values.queuesSecret
+  "encryption" .Values.encryptionSecret "seal" .Values.sealSecret "tls" .Values.tlsSecret }}
 {{- if $secret }}{{ $_ := set $secrets $name $secret }}{{ end }}
 {{- end }}
 apiVersion: apps/v1
@@ -20,8 +21,8 @@ spec:
   replicas: {{ add .Values.nodes .Values.more }}
   ordinals: {start: 1}
   serviceName: {{ .Release.Name }}-nodes
-  # No node is ready before most of them run, so OrderedReady would wait for the first one for ever. The price: an upgrade restarts the last
-  # pod even while another one is down (kubernetes/kubernetes#96218). docs/install.md says what to ask before.
+  # No node is ready without a quorum, so OrderedReady would block on the first pod. With Parallel, an upgrade restarts the last pod even
+  # while another is down (kubernetes/kubernetes#96218). See "Rolling upgrade" in docs/install.md.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}}
@@ -60,7 +61,7 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
           args:
-            # The first nodes start the cluster. Those that come later find themselves not among them, and join.
+            # Pods listed in --peers bootstrap the cluster. All others join it.
             - --peers={{ join "," $peers }}
             - --join={{ join "," $addresses }}
             - --peer-address=$(POD).{{ $domain }}
@@ -71,20 +72,24 @@ spec:
             {{- else if .Values.openAccess }}
             - --open-access
             {{- else if not .Values.settings.access }}
-            {{- fail "Say who may use the queues: set settings.access to enforce, credentialsSecret, or openAccess to true." }}
+            {{- fail "Client authentication is not configured: set credentialsSecret, settings.access=enforce or openAccess=true." }}
             {{- end }}
             {{- if .Values.peerCertsSecret }}
             - --peer-certs=/etc/sqsd/peers
             {{- else if .Values.insecurePeers }}
             - --insecure-peers
             {{- else }}
-            {{- fail "Say how nodes know each other: set peerCertsSecret, or insecurePeers to true." }}
+            {{- fail "Peer authentication is not configured: set peerCertsSecret or insecurePeers=true." }}
             {{- end }}
             {{- if .Values.tlsSecret }}
             - --tls-cert=/etc/sqsd/tls/tls.crt
             - --tls-key=/etc/sqsd/tls/tls.key
             {{- end }}
-            {{- if .Values.sealSecret }}
+            {{- if and .Values.encryptionSecret .Values.sealSecret }}
+            {{- fail "encryptionSecret and its older name sealSecret are both set: remove one." }}
+            {{- else if .Values.encryptionSecret }}
+            - --encryption-keys=/etc/sqsd/encryption/encryption.keys
+            {{- else if .Values.sealSecret }}
             - --seal-keys=/etc/sqsd/seal/seal.keys
             {{- end }}
             {{- if .Values.queuesSecret }}

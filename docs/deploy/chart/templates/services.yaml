@@ -1,4 +1,4 @@
-# For clients.
+# The SQS endpoint.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,7 +13,7 @@ spec:
   ports:
     - {name: sqs, port: 9324, targetPort: sqs}
 ---
-# For the nodes among themselves: each has its name before it is ready.
+# Headless Service for peer traffic. Nodes must resolve each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
