@@ -9,7 +9,8 @@ import (
 )
 
 // safetyAlarm matches the log lines of a safety violation that clients may not notice: a node lost synced data, or an invariant failed.
-var safetyAlarm = regexp.MustCompile(`msg="[^"]*(it had promised|found an invariant broken)[^"]*"|^sqsd: stopped: .*`)
+// The last wording is that of releases up to 0.2.0.
+var safetyAlarm = regexp.MustCompile(`msg="[^"]*(it had promised|an invariant violation|found an invariant broken)[^"]*"|^sqsd: stopped: .*`)
 
 // SafetyAlarms returns the distinct alarms that the node has logged since the last call.
 func (h *Host) SafetyAlarms() (all []error) {

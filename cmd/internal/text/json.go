@@ -34,9 +34,9 @@ func DecodeJSON(name, content string, to any) error {
 	case syntax != nil:
 		offset, err = syntax.ByteOffset, syntax.Err
 	case meaning != nil && errors.Is(err, json.ErrUnknownName):
-		offset, err = meaning.ByteOffset, fmt.Errorf("%q is no name that is known here", meaning.JSONPointer.LastToken())
+		offset, err = meaning.ByteOffset, fmt.Errorf("unknown field %q", meaning.JSONPointer.LastToken())
 	case meaning != nil:
-		offset, err = meaning.ByteOffset, fmt.Errorf("%s must be %s", cmp.Or(string(meaning.JSONPointer), "the whole"), wanted(meaning.GoType))
+		offset, err = meaning.ByteOffset, fmt.Errorf("%s must be %s", cmp.Or(string(meaning.JSONPointer), "the top-level value"), wanted(meaning.GoType))
 	}
 	before := content[:min(int(offset), len(content))]
 	return fmt.Errorf("%s: line %d: %w", name, 1+strings.Count(before, "\n"), err)
@@ -46,13 +46,13 @@ func DecodeJSON(name, content string, to any) error {
 func wanted(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
-		return "a time like 2030-12-31T23:59:59Z"
+		return "a timestamp such as 2030-12-31T23:59:59Z"
 	case t.Kind() == reflect.Bool:
 		return "true or false"
 	case t.Kind() == reflect.String:
-		return "a text, in quotes"
+		return "a string, in quotes"
 	case t.Kind() == reflect.Slice:
-		return "a list, in [ ]"
+		return "an array, in [ ]"
 	}
 	return "an object, in { }"
 }

@@ -17,10 +17,10 @@ func TestAMistakeInJSONIsFoundInItsLine(t *testing.T) {
 	}
 	for content, says := range map[string]string{
 		"\ufeff{\"users\": [\r\n{\"name\": \"a\", \"disabled\": true}\r\n]}": "",
-		"{\"users\": [\n{\"name\": \"a\",\n\"Disabled\": true}]}":            `line 3: "Disabled" is no name that is known here`,
+		"{\"users\": [\n{\"name\": \"a\",\n\"Disabled\": true}]}":            `line 3: unknown field "Disabled"`,
 		"{\"users\": [\n{\"name\": \"a\",\n\"disabled\": \"true\"}]}":        "line 3: /users/0/disabled must be true or false",
-		"[]":                                    "line 1: the whole must be an object, in { }",
-		"{\"users\": {\"name\": 1}}":            "line 1: /users must be a list, in [ ]",
+		"[]":                                    "line 1: the top-level value must be an object, in { }",
+		"{\"users\": {\"name\": 1}}":            "line 1: /users must be an array, in [ ]",
 		"{\"users\": [\n{\"name\": \"a\",\n}]}": "line 2: invalid character ',' at start of value",
 		"// all\n{}":                            "line 1: invalid character '/'",
 		"":                                      "line 1: unexpected EOF",

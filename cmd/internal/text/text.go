@@ -53,7 +53,7 @@ func Read(in io.Reader, most int) (string, error) {
 		return content, err
 	}
 	number := 1 + strings.Count(content[:firstInvalid(content)], "\n")
-	return "", fmt.Errorf("is not UTF-8 in line %d: save it as UTF-8", number)
+	return "", fmt.Errorf("is not UTF-8 on line %d: save it as UTF-8", number)
 }
 
 func firstInvalid(content string) int {
@@ -76,11 +76,11 @@ func decode(in io.Reader, most int) (string, error) {
 	case err != nil:
 		return "", err
 	case len(decoded) > most:
-		return "", fmt.Errorf("has more than %d bytes, which is the limit", most)
+		return "", fmt.Errorf("exceeds the limit of %d bytes", most)
 	case bytes.IndexByte(decoded, 0) >= 0:
-		return "", errors.New("has zero bytes, as no text has: save it as UTF-8, or a certificate as PEM")
+		return "", errors.New("contains NUL bytes, so it is not a text file: save it as UTF-8 (a certificate as PEM)")
 	case isUTF16(raw) && bytes.ContainsRune(decoded, utf8.RuneError):
-		return "", errors.New("begins like UTF-16 and is none: save it as UTF-8")
+		return "", errors.New("has a UTF-16 byte order mark but is not valid UTF-16: save it as UTF-8")
 	}
 	return string(decoded), nil
 }

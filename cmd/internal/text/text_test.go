@@ -39,11 +39,11 @@ func TestATextIsTheSameInAllEncodings(t *testing.T) {
 
 func TestWhatIsNoTextIsRefused(t *testing.T) {
 	for raw, says := range map[string]string{
-		"a\x00b\x00":                "has zero bytes",
-		"\xff\xfea\x00b":            "begins like UTF-16 and is none",
-		"\xff\xfe\x00\xd8a\x00":     "begins like UTF-16 and is none",
-		"one\r\ntwo\r\nd\xe9j\xe0 ": "is not UTF-8 in line 3: save it as UTF-8",
-		strings.Repeat("a", 101):    "has more than 100 bytes, which is the limit",
+		"a\x00b\x00":                "contains NUL bytes",
+		"\xff\xfea\x00b":            "has a UTF-16 byte order mark but is not valid UTF-16",
+		"\xff\xfe\x00\xd8a\x00":     "has a UTF-16 byte order mark but is not valid UTF-16",
+		"one\r\ntwo\r\nd\xe9j\xe0 ": "is not UTF-8 on line 3: save it as UTF-8",
+		strings.Repeat("a", 101):    "exceeds the limit of 100 bytes",
 	} {
 		name := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(name, []byte(raw), 0o600); err != nil {

@@ -105,7 +105,7 @@ func TestABackupUnderLoadHasEverythingOnce(t *testing.T) {
 	must(t, err)
 	changed := bytes.Clone(data)
 	changed[bytes.Index(data, []byte(`"body":"`))+len(`"body":"`)] ^= 1 // a digit becomes another one
-	for name, damaged := range map[string][]byte{"is not complete": data[:len(data)/2], "is damaged": changed} {
+	for name, damaged := range map[string][]byte{"is incomplete": data[:len(data)/2], "is corrupt": changed} {
 		must(t, os.WriteFile(again, damaged, 0o600))
 		if said, code := other.archiveCommand(t, "import", again); code == exitOK || !strings.Contains(said, name) {
 			t.Errorf("import of a damaged file: %d %s, want %q", code, said, name)

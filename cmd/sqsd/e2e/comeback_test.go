@@ -41,7 +41,7 @@ func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
 			nodes[2] = third()
 			m.waitMembers(t, 1, shards, 1, 2, 4+i)
 			nodes[2].waitReady(t)
-			if !nodes[2].says("joins its cluster anew") {
+			if !nodes[2].says("rejoining the cluster") {
 				t.Errorf("it does not say why: %s", nodes[2].stderr)
 			}
 			waitGone(t, filepath.Join(dir, "set-aside"))
@@ -105,7 +105,7 @@ func TestAFounderThatBeganAgainAloneKeepsWhatItTookMeanwhile(t *testing.T) {
 	must(t, os.RemoveAll(m.dirs[0]))
 	first = startChild(t, m.founder(1, 1, "--shards", "1")...)
 	m.waitMembers(t, 3, 1, 2, 3, 4)
-	if _, err := os.Stat(filepath.Join(m.dirs[0], "set-aside", "log")); err != nil || !first.says("are kept") {
+	if _, err := os.Stat(filepath.Join(m.dirs[0], "set-aside", "log")); err != nil || !first.says("keeping the quarantined data") {
 		t.Errorf("%v: %s", err, first.stderr)
 	}
 	others[0].end(t, os.Kill)

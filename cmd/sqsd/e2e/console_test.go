@@ -208,7 +208,7 @@ func TestANodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
 	if _, body := nodes[2].get(t, "/health/leader"); !strings.Contains(body, `"led":0`) {
 		t.Errorf("the drained node leads: %s", body)
 	}
-	g.sees("drain", formOf(t, "node=9&change=drain"), http.StatusServiceUnavailable, "node 9 cannot be reached")
+	g.sees("drain", formOf(t, "node=9&change=drain"), http.StatusServiceUnavailable, "node 9 is unreachable")
 	g.sees("cluster", nil, http.StatusOK, "One more node joins by")
 	g.sees("leave?node=3", formOf(t, "typed=2"), http.StatusBadRequest, "Nothing was removed")
 	g.sees("leave?node=3", formOf(t, "typed=3"), http.StatusOK, "is being removed")

@@ -189,7 +189,7 @@ func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 				c.endpoint = m[1]
 			}
 		case <-exited:
-			if !c.says("sqsd export") && !c.says("write it anew") || c.cmd.ProcessState.ExitCode() != exitUsage {
+			if !c.says("sqsd export") && !c.says("recreate it as") || c.cmd.ProcessState.ExitCode() != exitUsage {
 				t.Errorf("%v without advice: %s", c.cmd.ProcessState, c.stderr)
 			}
 			var exported strings.Builder
@@ -207,7 +207,7 @@ func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 		got += drainAll(t, c, name)
 	}
 	_, metrics := c.get(t, "/metrics")
-	isTold := strings.Contains(c.stderr.String(), "has hit a queue") && !strings.Contains(metrics, "sqsd_messages_set_aside 0\n")
+	isTold := strings.Contains(c.stderr.String(), "corruption affected a queue") && !strings.Contains(metrics, "sqsd_messages_set_aside 0\n")
 	const sent = smallMessages + largeMessages
 	if got > sent || got < sent && !isTold {
 		t.Errorf("%d of %d messages were received: %s", got, sent, c.stderr)

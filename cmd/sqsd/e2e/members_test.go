@@ -160,7 +160,7 @@ func TestAClusterUnderLoadGetsANodeAndLosesOne(t *testing.T) {
 	m.waitMembers(t, 4, 2, 1, 2, 3, 4)
 	m.want(t, 4, "drain 2", `node 2 is drained\n$`)
 	m.waitNodes(t, 1, `\n2 .+ 0 +-\n`)
-	m.want(t, 1, "undrain 2", `^node 2 leads its share again\n$`)
+	m.want(t, 1, "undrain 2", `^node 2 can lead shards again\n$`)
 	nodes[2].end(t, os.Kill)
 	l.wantProgress(t)
 	for range 2 { // repeating changes nothing
@@ -174,7 +174,7 @@ func TestAClusterUnderLoadGetsANodeAndLosesOne(t *testing.T) {
 	nodes[3].wantStop(t)
 	startChild(t, append(m.place(4), "--peer-address", m.addresses[3])...).waitReady(t) // it knows the others
 	nodes[0].end(t, os.Kill)
-	m.refuse(t, 2, "remove 2 --yes --timeout 1s", "shard 0: ", "not complete within 1s", "may be repeated")
+	m.refuse(t, 2, "remove 2 --yes --timeout 1s", "shard 0: ", "not complete within 1s", "safe to retry")
 }
 
 func TestANodeThatMovesIsFoundAgain(t *testing.T) {
@@ -219,9 +219,9 @@ func TestANodeThatDoesNotFitIsRefused(t *testing.T) {
 		name, says string
 		args       []string
 	}{
-		{"other shards", "it has --shards 1, not 2", m.joining(2, 1, "--shards", "2")},
-		{"another account", "it has --account 000000000000, not 111111111111", m.joining(2, 1, "--account", "111111111111")},
-		{"nobody to join", "name one with --join", append(m.place(2), "--peer-address", m.addresses[1])},
+		{"other shards", "the cluster has --shards 1, not 2", m.joining(2, 1, "--shards", "2")},
+		{"another account", "the cluster has --account 000000000000, not 111111111111", m.joining(2, 1, "--account", "111111111111")},
+		{"nobody to join", "pass one with --join", append(m.place(2), "--peer-address", m.addresses[1])},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if code, stderr := try(t, c.args...); code != exitUsage || !strings.Contains(stderr, c.says) {
@@ -234,11 +234,11 @@ func TestANodeThatDoesNotFitIsRefused(t *testing.T) {
 		p.waitReady(t)
 		args := append(m.place(3), "--join", m.addresses[0], "--peer-address", m.addresses[1], "--peer-listen", m.addresses[2])
 		third := launch(t, args...)
-		third.waitLog(t, "node 2 is at "+m.addresses[1])
+		third.waitLog(t, "node 2 is already at "+m.addresses[1])
 		third.end(t, syscall.SIGTERM)
 	})
 	t.Run("started as if the cluster were new", func(t *testing.T) {
-		start(t, m.founder(3, 3, "--shards", "1")...).waitLog(t, "start it on an empty data directory with --join")
+		start(t, m.founder(3, 3, "--shards", "1")...).waitLog(t, "start this node on an empty data directory with --join")
 	})
 }
 
@@ -248,7 +248,7 @@ func TestANodeAloneHasNoMembers(t *testing.T) {
 	if code, out, stderr := askMembers(t, dir); code != exitOK || !strings.Contains(out, "node 1 is alone, with 2 shards") {
 		t.Errorf("sqsd members exits with %d: %s%s", code, out, stderr)
 	}
-	for id, says := range map[string]string{"1": "not one of a cluster", "2": "not one of a cluster", "0": "from 1 to 65535"} {
+	for id, says := range map[string]string{"1": "not part of a cluster", "2": "not part of a cluster", "0": "from 1 to 65535"} {
 		if code, _, stderr := askMembers(t, dir, "remove", id); code != exitFailed || !strings.Contains(stderr, says) {
 			t.Errorf("sqsd members remove %s exits with %d: %s", id, code, stderr)
 		}
@@ -258,6 +258,6 @@ func TestANodeAloneHasNoMembers(t *testing.T) {
 func TestAPathTooLongForASocketIsNoReasonNotToServe(t *testing.T) {
 	dir := filepath.Join(shortDir(t), strings.Repeat("long", 30))
 	p := start(t, "--data-dir", dir, "--shards", "1")
-	p.waitLog(t, "sqsd members cannot ask this server")
+	p.waitLog(t, "sqsd members will not work with this server")
 	createQueue(t, p.client(), "q")
 }

@@ -79,7 +79,7 @@ func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T
 	for i, old := range nodes {
 		l.wantProgress(t)
 		old.wantStop(t)
-		if !old.says("others lead all shards") {
+		if !old.says("transferred leadership of all shards") {
 			t.Errorf("node %d stopped without handing over what it led", i+1)
 		}
 		for _, c := range nodes[:i] {

@@ -68,7 +68,7 @@ func TestANodeThatServesEverybodyInAClusterThatDoesNotIsNamed(t *testing.T) {
 	first := start(t, m.founder(1, 1, "--shards", "1", "--access", "enforce")...)
 	first.waitReady(t)
 	second := start(t, m.joining(2, 1)...)
-	second.waitLog(t, "this node serves everybody, and others of its cluster only signed requests")
+	second.waitLog(t, "this node accepts unsigned requests, but a peer requires signatures")
 	var out strings.Builder
 	cli.Run(t.Context(), []string{"doctor", "--data-dir", first.dir}, &out, &out)
 	for _, part := range []string{"nodes differ in who may call: ", "node 1: requests must be signed", "node 2: it serves everybody"} {

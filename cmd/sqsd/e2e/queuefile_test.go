@@ -31,7 +31,7 @@ func TestAQueueThatExistsChangesOnlyWhenSomebodyAppliesTheFile(t *testing.T) {
 	p.stop(t)
 	p = start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0", "--queues", file)
 	p.wantSaid(t, []string{"VisibilityTimeout                      7"}, "show", "jobs")
-	if log := p.stderr.String(); !strings.Contains(log, "queue=jobs what=VisibilityTimeout is=7 wanted=60") || strings.Contains(log, "what=DelaySeconds") {
+	if log := p.stderr.String(); !strings.Contains(log, "queue=jobs setting=VisibilityTimeout actual=7 wanted=60") || strings.Contains(log, "setting=DelaySeconds") {
 		t.Errorf("the log does not name what differs from the file, and only that: %s", log)
 	}
 	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", and the file wants "60"`}, "apply", file, "--dry-run")

@@ -15,11 +15,11 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		says []string // what is wrong, and what would be right
 	}{
 		{"serve", []string{`no command "serve"`, "--name value"}},
-		{"queu", []string{`no command "queu"`, "did you mean sqsd queue?"}},
+		{"queu", []string{`unknown command "queu"`, "did you mean sqsd queue?"}},
 		{"version", []string{"did you mean sqsd --version?"}},
 		{"--no-such-flag", []string{"--no-such-flag", "sqsd -h"}},
 		{"--data_dir x", []string{"--data_dir", "did you mean --data-dir?"}},
-		{"--data-dir=", []string{"--data-dir", "name a directory"}},
+		{"--data-dir=", []string{"--data-dir", "specify a directory"}},
 		{"--listen 9324", []string{`"9324"`, "host:port"}},
 		{"--listen 127.0.0.1:port", []string{`"port"`, "0 to 65535"}},
 		{"--listen 127.0.0.1:70000", []string{`"70000"`, "0 to 65535"}},
@@ -27,11 +27,11 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		{"--listen 0.0.0.0:9324", []string{"0.0.0.0:9324", "--credentials"}},
 		{"--listen :9324", []string{":9324", "--open-access"}},
 		{"--listen example.org:9324", []string{"example.org", "--open-access"}},
-		{"--open-access --credentials keys.ini", []string{"--open-access", "--credentials", "contradict"}},
-		{"--open-access --access enforce", []string{"--open-access", "--access", "contradict"}},
+		{"--open-access --credentials keys.ini", []string{"--open-access", "--credentials", "conflicts"}},
+		{"--open-access --access enforce", []string{"--open-access", "--access", "conflicts"}},
 		{"--credentials absent.ini", []string{"--credentials", "absent.ini"}},
 		{"--max-format 4", []string{`"4"`, "from 1 to 3"}},
-		{"--web-origins http://localhost:3000/app", []string{`"http://localhost:3000/app"`, "a site as browsers name it"}},
+		{"--web-origins http://localhost:3000/app", []string{`"http://localhost:3000/app"`, "must be a web origin"}},
 		{"--max-connections 0", []string{`"0"`, "from 1 to 1000000"}},
 		{"--public-url queues.example.org", []string{"queues.example.org", "http://host:port"}},
 		{"--account 12", []string{`"12"`, "12 digits"}},
@@ -48,17 +48,17 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		{"--id 1 --peers 127.0.0.1:1", []string{"127.0.0.1:1", "1=host:port"}},
 		{"--id 1 --peers 1=127.0.0.1", []string{"127.0.0.1", "host:port"}},
 		{"--id 1 --peers 1=:9325", []string{`":9325"`, "host:port"}},
-		{"--id 1 --peers 1=a:1,1=b:2", []string{"1=b:2", "must differ"}},
-		{"--id 1 --peers 1=a:1,2=a:1", []string{"2=a:1", "must differ"}},
+		{"--id 1 --peers 1=a:1,1=b:2", []string{"1=b:2", "must be unique"}},
+		{"--id 1 --peers 1=a:1,2=a:1", []string{"2=a:1", "must be unique"}},
 		{"--join a", []string{`"a"`, "host:port"}},
 		{"--join a:1", []string{"--peer-address is missing", "host:port"}},
 		{"--join a:1 --peer-address :9325", []string{`":9325"`, "host:port"}},
-		{"--join a:1 --peer-address b:1 --id 4", []string{"--id", "gets its number there"}},
+		{"--join a:1 --peer-address b:1 --id 4", []string{"--id", "the cluster assigns an ID"}},
 		{"--join a:1 --peer-address b:1", []string{"--peer-address", "b:1", "--peer-certs", "--insecure-peers", "sqsd cert"}},
 		{"--id 1 --peer-listen :1 --peers " + peers, []string{"--peer-listen", `":1"`, "--peer-certs"}},
-		{"--join a:1 --peer-address b:1 --peer-certs c --insecure-peers", []string{"--peer-certs and --insecure-peers contradict"}},
+		{"--join a:1 --peer-address b:1 --peer-certs c --insecure-peers", []string{"--peer-certs conflicts with --insecure-peers"}},
 		{"--peer-certs absent", []string{"--peer-certs", "absent", "no such file"}},
-		{"--tls-cert a.crt", []string{"--tls-cert and --tls-key belong together"}},
+		{"--tls-cert a.crt", []string{"--tls-cert and --tls-key must be used together"}},
 		{"--tls-cert absent.crt --tls-key absent.key", []string{"--tls-cert", "absent.crt", "no such file"}},
 		{"--peer-listen 127.0.0.1:9325", []string{"--peer-address is missing"}},
 		{"--id 1 --peer-listen nowhere --peers " + peers, []string{`"nowhere"`, "host:port"}},
@@ -132,10 +132,10 @@ func TestADataDirectoryKeepsItsSettings(t *testing.T) {
 		args []string
 		says string
 	}{
-		{"shards", []string{"--shards", "4"}, `--shards was "3" and is "4"`},
-		{"id", []string{"--id", "2"}, `--id was "1" and is "2"`},
+		{"shards", []string{"--shards", "4"}, `--shards was "3" and is now "4"`},
+		{"id", []string{"--id", "2"}, `--id was "1" and is now "2"`},
 		{"peers", []string{"--id", "1", "--peers", "1=127.0.0.1:65001,2=127.0.0.1:65002"},
-			"it is of a node alone, which can only become the first one of a cluster, by --peers 1=host:port"},
+			"single-node server, which can only become the first node of a cluster (--peers 1=host:port)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			code, stderr := try(t, append(c.args, "--data-dir", dir, "--listen", "127.0.0.1:0")...)
@@ -156,7 +156,7 @@ func TestADamagedDataDirectoryIsRefused(t *testing.T) {
 	}{
 		{"marker", func(t *testing.T, dir string) {
 			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o644))
-		}, "sqsd.json is damaged"},
+		}, "sqsd.json is corrupt"},
 		{"marker of a newer version", func(t *testing.T, dir string) {
 			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte(`{"format":2,"node":1,"shards":8}`), 0o644))
 		}, "has format 2"},

@@ -205,7 +205,7 @@ func TestSealKeysComeAndGoWithoutARestart(t *testing.T) {
 		readings++
 		must(t, os.WriteFile(file+".new", []byte(text), 0o600))
 		must(t, os.Rename(file+".new", file))
-		p.waitLogs(t, "keys of messages read", readings)
+		p.waitLogs(t, "loaded encryption keys", readings)
 	}
 	second := newSealKey() + newSealKey()
 	replace(first + second)
@@ -228,6 +228,6 @@ func TestSealKeysComeAndGoWithoutARestart(t *testing.T) {
 	p.stop(t)
 
 	without := start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0")
-	without.wantSaid(t, []string{"never-sealed", "is sealed with the key"}, "peek", "jobs")
-	without.guest(t).sees("send?name=jobs&place=2", nil, http.StatusServiceUnavailable, "is sealed with the key")
+	without.wantSaid(t, []string{"never-sealed", "is encrypted with key"}, "peek", "jobs")
+	without.guest(t).sees("send?name=jobs&place=2", nil, http.StatusServiceUnavailable, "is encrypted with key")
 }

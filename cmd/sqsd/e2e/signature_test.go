@@ -222,7 +222,7 @@ func TestKeyPairsComeAndGoWithTheFile(t *testing.T) {
 	wantRefused(t, err, "InvalidClientTokenId")
 
 	replace("[late]\nnonsense\n")
-	p.waitLog(t, "a changed file is of no use: what it said before stays")
+	p.waitLog(t, "reload failed; keeping the previous configuration")
 	if !strings.Contains(p.stderr.String(), "line 2") {
 		t.Errorf("the log does not name the line: %s", p.stderr)
 	}

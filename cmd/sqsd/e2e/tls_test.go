@@ -87,7 +87,7 @@ func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
 	must(t, err)
 	m := newMembership(t, 2)
 	p := start(t, m.founder(1, 1, secured(filepath.Join(authority, "node"))...)...)
-	launch(t, m.joining(2, 1)...).waitLog(t, "this node cannot join yet")
+	launch(t, m.joining(2, 1)...).waitLog(t, "cannot join the cluster yet")
 	p.waitLog(t, "first record does not look like a TLS handshake")
 	for _, c := range []struct{ name, dir, says string }{
 		{"no certificate", "", "client didn't provide a certificate"},
@@ -120,10 +120,10 @@ func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
 	m := newMembership(t, 2)
 	first := start(t, m.founder(1, 2, "--peer-certs", filepath.Join(authority, "node"))...)
 	second := start(t, m.founder(2, 2, "--peer-certs", expired)...)
-	first.waitLog(t, `level=WARN msg="peer is not reachable" peer=2 address=`+m.addresses[1]+` error="certificate has expired: that of \"second\", at `)
-	second.waitLog(t, `level=WARN msg="the certificate of this node has expired`)
-	second.waitLog(t, `error="it refuses this node, whose certificate has expired at `)
-	for id, says := range []string{"certificate has expired: that of \"second\", at ", "it refuses this node, whose certificate has expired at "} {
+	first.waitLog(t, `level=WARN msg="peer is unreachable" peer=2 address=`+m.addresses[1]+` error="certificate has expired: \"second\" was valid until `)
+	second.waitLog(t, `level=WARN msg="this node's certificate has expired`)
+	second.waitLog(t, `error="the peer rejects this node, whose certificate expired at `)
+	for id, says := range []string{"certificate has expired: \"second\" was valid until ", "the peer rejects this node, whose certificate expired at "} {
 		m.want(t, id+1, "", says)
 		var said strings.Builder
 		cli.Run(t.Context(), []string{"doctor", "--data-dir", m.dirs[id]}, &said, &said)
@@ -160,12 +160,12 @@ func TestAllCertificatesAreReplacedWithoutAFailedCall(t *testing.T) {
 	}
 	replace("ca.crt", before, after)
 	for _, c := range nodes {
-		c.waitLogs(t, "certificate read", 3) // two were read at the start
+		c.waitLogs(t, "loaded certificate", 3) // two were read at the start
 	}
 	replace("tls.crt", after)
 	replace("tls.key", after)
 	for _, c := range nodes {
-		c.waitLogs(t, "certificate read", 5)
+		c.waitLogs(t, "loaded certificate", 5)
 	}
 	l.wantProgress(t)
 	l.mu.Lock()

@@ -21,7 +21,7 @@ import (
 const maxLine = 8 << 20
 
 // ErrIncomplete says that an archive ends too early.
-var ErrIncomplete = errors.New("the archive is not complete")
+var ErrIncomplete = errors.New("the backup is incomplete")
 
 // Visitor gets what is in an archive, in order. Its methods may be nil.
 type Visitor struct {
@@ -43,7 +43,7 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 			return counted, ErrIncomplete
 		}
 		if n == 1 && err == nil && !bytes.HasPrefix(raw, []byte(`{"archive"`)) {
-			return counted, errors.New("the file does not begin as an archive of sqsd: it is something else, or another program has written it anew")
+			return counted, errors.New("the file does not begin with a backup header: it is not an sqsd backup, or another program has reformatted it")
 		}
 		var l line
 		if err == nil {
@@ -54,13 +54,13 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 		}
 		kind := l.kind()
 		if err == nil && (kind == 0 || kind < last || (kind == isHeader) != (n == 1)) {
-			err = errors.New("it is not where it should be")
+			err = errors.New("the record is invalid or out of order")
 		}
 		if err == nil && l.End != nil {
 			if _, err := readLine(lines); err == ErrIncomplete {
 				return counted, err
 			} else if err != io.EOF {
-				return counted, fmt.Errorf("line %d of the archive is its end, and there is more: take that away, or give archives one by one", n)
+				return counted, fmt.Errorf("the backup ends on line %d, but more data follows: remove that data, or pass one backup at a time", n)
 			}
 			return *l.End, l.End.check(counted, hex.EncodeToString(sum.Sum(nil)))
 		}
@@ -68,7 +68,7 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 			err = v.visit(&l, &counted)
 		}
 		if err != nil {
-			return counted, fmt.Errorf("line %d of the archive: %w", n, err)
+			return counted, fmt.Errorf("line %d of the backup: %w", n, err)
 		}
 		sum.Write(raw)
 		last = kind
@@ -109,7 +109,7 @@ func readLine(r *bufio.Reader) (raw []byte, err error) {
 		raw = append(raw, part...)
 		switch {
 		case len(raw) > maxLine:
-			return nil, fmt.Errorf("it is longer than %d bytes", maxLine)
+			return nil, fmt.Errorf("the line is longer than %d bytes", maxLine)
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			return nil, ErrIncomplete
 		case err == bufio.ErrBufferFull:
@@ -150,7 +150,7 @@ func (l *line) kind() (kind int) {
 func (v *Visitor) visit(l *line, counted *Summary) error {
 	switch {
 	case l.Archive != nil && l.Archive.Format != format:
-		return fmt.Errorf("format %d is not known; it needs a newer sqsd", l.Archive.Format)
+		return fmt.Errorf("unknown backup format %d: use a newer sqsd", l.Archive.Format)
 	case l.Archive != nil && v.Header != nil:
 		return v.Header(*l.Archive)
 	case l.Queue != nil:
@@ -175,7 +175,7 @@ func check(a *queue.ArchivedMessage) error {
 	send := sent(a)
 	if a.Sealed != nil {
 		if _, _, ok := wire.CutSealedHead(string(a.Sealed)); !ok || len(a.Sealed) > wire.MaxSealedBytes {
-			return fmt.Errorf("message %s: its sealed body is none", a.ID)
+			return fmt.Errorf("message %s: the encrypted body is malformed", a.ID)
 		}
 		send.MessageBody = "sealed" // what it says was judged when it was sent
 	}
@@ -195,7 +195,7 @@ func sent(a *queue.ArchivedMessage) *wire.SendMessageRequest {
 
 func (s Summary) check(counted Summary, sum string) error {
 	if counted.SHA256 = sum; s != counted {
-		return fmt.Errorf("the archive is damaged: it says that it has %+v, and has %+v", s, counted)
+		return fmt.Errorf("the backup is corrupt: its last line declares %+v, but it contains %+v", s, counted)
 	}
 	return nil
 }

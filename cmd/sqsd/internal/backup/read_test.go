@@ -27,13 +27,13 @@ func TestAnArchiveIsReadAsEditorsSaveIt(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct{ text, says string }{
-		"two of them":     {whole + whole, "line 2 of the archive is its end, and there is more"},
-		"packed and cut":  {string(packed(t, whole)[:len(packed(t, whole))-4]), "not complete"},
-		"packed twice":    {string(packed(t, string(packed(t, whole)))), "does not begin as an archive"},
-		"a list":          {"[" + strings.ReplaceAll(strings.TrimSpace(whole), "\n", ",") + "]", "does not begin as an archive"},
-		"UTF-16, no mark": {strings.Join(strings.Split(whole, ""), "\x00") + "\x00", "does not begin as an archive"},
-		"half of a line":  {whole[:len(whole)-10], "not complete"},
-		"without its end": {whole[:strings.Index(whole, "\n")+1], "not complete"},
+		"two of them":     {whole + whole, "the backup ends on line 2, but more data follows"},
+		"packed and cut":  {string(packed(t, whole)[:len(packed(t, whole))-4]), "is incomplete"},
+		"packed twice":    {string(packed(t, string(packed(t, whole)))), "does not begin with a backup header"},
+		"a list":          {"[" + strings.ReplaceAll(strings.TrimSpace(whole), "\n", ",") + "]", "does not begin with a backup header"},
+		"UTF-16, no mark": {strings.Join(strings.Split(whole, ""), "\x00") + "\x00", "does not begin with a backup header"},
+		"half of a line":  {whole[:len(whole)-10], "is incomplete"},
+		"without its end": {whole[:strings.Index(whole, "\n")+1], "is incomplete"},
 	} {
 		if _, err := Read(strings.NewReader(c.text), Visitor{}); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want %s", name, err, c.says)
@@ -62,9 +62,9 @@ func TestABackupHasNoMessageThatNobodyCouldHaveSent(t *testing.T) {
 		sealed(string(head) + "secret"):     "",
 		`"body":"\u0001\u0000\u0000\u0000"`: "#x1",
 		`"body":""`:                         "MessageBody",
-		sealed("text"):                      "its sealed body is none",
-		sealed(""):                          "its sealed body is none",
-		sealed(string(head) + strings.Repeat("x", wire.MaxSealedBytes)): "its sealed body is none",
+		sealed("text"):                      "the encrypted body is malformed",
+		sealed(""):                          "the encrypted body is malformed",
+		sealed(string(head) + strings.Repeat("x", wire.MaxSealedBytes)): "the encrypted body is malformed",
 	} {
 		text := fmt.Sprintf("{\"archive\":{\"format\":%d}}\n{\"message\":{\"queue\":\"q\",%s}}\n", format, content)
 		_, err := Read(strings.NewReader(text), Visitor{})

@@ -162,7 +162,7 @@ func (r *restoring) link() error {
 }
 
 // errExists says that a queue exists with other attributes.
-var errExists = errors.New("the queue exists with other attributes")
+var errExists = errors.New("the queue exists with different attributes")
 
 func (r *restoring) ask(queueName string, req wire.Request) error {
 	err := wire.ValidateStored(req)

@@ -92,8 +92,8 @@ func TestFilesThatWouldLockANodeOutChangeNothing(t *testing.T) {
 	for says, texts := range map[string][]string{
 		"private key does not match":              {certificate, read(other, keyFile), read(dir, authorityFile)},
 		"certificate signed by unknown authority": {certificate, key, read(other, authorityFile)},
-		"it has no certificate":                   {certificate, key, ""},
-		"what begins in line 1 has no end":        {certificate[:100], key, read(dir, authorityFile)},
+		"contains no certificate":                 {certificate, key, ""},
+		"begins on line 1 is truncated":           {certificate[:100], key, read(dir, authorityFile)},
 	} {
 		if err := p.use(texts); err == nil || !strings.Contains(err.Error(), says) || p.latest.Load() != before {
 			t.Errorf("got %v, want %s", err, says)
@@ -122,11 +122,11 @@ func TestAllCertificatesOfAFileAreReadHoweverTheyWereSaved(t *testing.T) {
 		}
 	}
 	damaged := ours + strings.Replace(theirs, "-----END", "-----KEIN", 1)
-	if err := p.use([]string{read(dir, certificateFile), read(dir, keyFile), damaged}); err == nil || !strings.Contains(err.Error(), "ca.crt: what begins in line 12") {
+	if err := p.use([]string{read(dir, certificateFile), read(dir, keyFile), damaged}); err == nil || !strings.Contains(err.Error(), "ca.crt: the PEM block that begins on line 12") {
 		t.Errorf("one of two is damaged: %v", err)
 	}
 	err := p.use([]string{ours + read(dir, certificateFile), read(dir, keyFile), ours})
-	if err == nil || !strings.Contains(err.Error(), "must be the first one of its file") {
+	if err == nil || !strings.Contains(err.Error(), "must come first in the certificate file") {
 		t.Errorf("the authority comes first: %v", err)
 	}
 }
@@ -143,7 +143,7 @@ func TestKeysAreForTheirOwnerAndNeverOverwritten(t *testing.T) {
 	authority := filepath.Dir(dir)
 	_, again := NewNode(authority, []string{"a.example.org"}, time.Now())
 	for _, err := range []error{again, NewAuthority(authority, time.Now())} {
-		if err == nil || !strings.Contains(err.Error(), "never overwritten") {
+		if err == nil || !strings.Contains(err.Error(), "never overwrites a key") {
 			t.Errorf("got %v", err)
 		}
 	}
@@ -176,7 +176,7 @@ func TestALogWarnsWhenTheCertificateOfItsNodeExpires(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if !strings.Contains(log.String(), `level=WARN msg="the certificate of this node has expired`) {
+		if !strings.Contains(log.String(), `level=WARN msg="this node's certificate has expired`) {
 			t.Errorf("the log does not say it:\n%s", &log)
 		}
 		end()

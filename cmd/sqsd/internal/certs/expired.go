@@ -9,7 +9,7 @@ import (
 )
 
 // Renewal is what to do about a certificate that has expired, or will soon.
-const Renewal = "put a new one in its place, which sqsd cert node makes: it is used at once, without a restart"
+const Renewal = "replace it with a new certificate from sqsd cert node; the node reloads it without a restart"
 
 // Expired is why a certificate is refused whose time is over.
 type Expired struct{ x509.CertificateInvalidError }
@@ -19,7 +19,7 @@ func (e *Expired) At() time.Time { return e.Cert.NotAfter }
 
 // Error names the certificate, and says what to do.
 func (e *Expired) Error() string {
-	return fmt.Sprintf("certificate has expired: that of %q, at %s: %s", e.Cert.Subject.CommonName, e.At().Format(time.RFC3339), Renewal)
+	return fmt.Sprintf("certificate has expired: %q was valid until %s: %s", e.Cert.Subject.CommonName, e.At().Format(time.RFC3339), Renewal)
 }
 
 // Unwrap is what package x509 says of it.
@@ -41,7 +41,7 @@ func (p *Pair) Explain(err error) error {
 		return err
 	}
 	if own, ok := errors.AsType[*Expired](p.latest.Load().fits()); ok {
-		return fmt.Errorf("it refuses this node, whose certificate has expired at %s", own.At().Format(time.RFC3339))
+		return fmt.Errorf("the peer rejects this node, whose certificate expired at %s", own.At().Format(time.RFC3339))
 	}
 	return err
 }
@@ -55,6 +55,6 @@ func (p *Pair) watch(h *held) {
 		time.AfterFunc(left, func() { p.watch(h) })
 		return
 	}
-	p.logger.Warn("the certificate of this node has expired, so others refuse it: "+Renewal, "file", p.file, "name", h.Leaf.Subject.CommonName,
-		"expired", h.Leaf.NotAfter)
+	p.logger.Warn("this node's certificate has expired, so peers and clients reject it: "+Renewal, "file", p.file,
+		"name", h.Leaf.Subject.CommonName, "expired", h.Leaf.NotAfter)
 }

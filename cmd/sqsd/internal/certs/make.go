@@ -34,7 +34,7 @@ const (
 // NewAuthority makes an authority in a directory: ca.crt for everybody, and ca.key, which makes certificates.
 func NewAuthority(dir string, now time.Time) error {
 	authority := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "sqsd authority of " + now.Format(time.DateOnly)},
+		Subject:   pkix.Name{CommonName: "sqsd CA " + now.Format(time.DateOnly)},
 		NotBefore: now.Add(-early), NotAfter: now.AddDate(authorityYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
@@ -74,7 +74,7 @@ func NewNode(dir string, hosts []string, now time.Time) (made string, err error)
 		} else if hostPattern.MatchString(host) {
 			node.DNSNames = append(node.DNSNames, host)
 		} else {
-			return "", fmt.Errorf("%q must be the name of a host or its address, without a port", host)
+			return "", fmt.Errorf("%q must be a host name or an IP address, without a port", host)
 		}
 	}
 	made = filepath.Join(dir, hosts[0])
@@ -108,7 +108,7 @@ func save(c *x509.Certificate, by *tls.Certificate, dir, certificate, private st
 	name := filepath.Join(dir, private)
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s is there, and a key is never overwritten: move it away first", name)
+		return fmt.Errorf("%s already exists, and sqsd never overwrites a key: move the file away first", name)
 	} else if err != nil {
 		return err
 	}

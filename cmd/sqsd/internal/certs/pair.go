@@ -84,7 +84,7 @@ func (p *Pair) use(contents []string) (err error) {
 		}
 	}
 	p.latest.Store(h)
-	p.logger.Info("certificate read", "file", p.file, "expires", h.Leaf.NotAfter)
+	p.logger.Info("loaded certificate", "file", p.file, "expires", h.Leaf.NotAfter)
 	p.watch(h)
 	return nil
 }

@@ -20,7 +20,7 @@ func wholePEM(content string) ([]byte, error) {
 	begun := 0 // the line in which the part begins; 0 before the first one
 	end := func() error {
 		if block, _ := pem.Decode([]byte(part.String())); begun > 0 && block == nil {
-			return fmt.Errorf("what begins in line %d has no end, or is damaged", begun)
+			return fmt.Errorf("the PEM block that begins on line %d is truncated or corrupt", begun)
 		}
 		whole.WriteString(part.String())
 		part.Reset()
@@ -46,18 +46,18 @@ func wholePEM(content string) ([]byte, error) {
 func keyPair(certificate, key string) (tls.Certificate, error) {
 	chain, err := wholePEM(certificate)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("the certificate: %w", err)
+		return tls.Certificate{}, fmt.Errorf("certificate: %w", err)
 	}
 	secret, err := wholePEM(key)
 	if err == nil && bytes.Contains(secret, []byte("ENCRYPTED")) {
-		err = errors.New("it has a passphrase, which nobody can enter: openssl pkey -in FILE -out FILE takes that off")
+		err = errors.New("passphrases are not supported: remove the passphrase with openssl pkey -in FILE -out FILE")
 	}
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("the key: %w", err)
+		return tls.Certificate{}, fmt.Errorf("private key: %w", err)
 	}
 	pair, err := tls.X509KeyPair(chain, secret)
 	if err != nil && strings.Contains(err.Error(), "does not match") {
-		err = fmt.Errorf("%w: the certificate that was made for the key must be the first one of its file", err)
+		err = fmt.Errorf("%w: the key's certificate must come first in the certificate file", err)
 	}
 	return pair, err
 }
@@ -80,7 +80,7 @@ func authoritiesOf(content string) (*x509.CertPool, error) {
 		pool.AddCert(c)
 	}
 	if pool.Equal(x509.NewCertPool()) {
-		return nil, errors.New("it has no certificate")
+		return nil, errors.New("the file contains no certificate")
 	}
 	return pool, nil
 }

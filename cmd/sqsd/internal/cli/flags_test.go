@@ -37,7 +37,7 @@ func TestAttributesOfQueuesMayHaveUnits(t *testing.T) {
 		t.Errorf("got %v, want %v", got.pairs, want)
 	}
 	for text, says := range map[string]string{
-		"MaximumMessageSize=256KB": "write 256KiB", "DelaySeconds=1500ms": "must be whole seconds", "VisibilityTimeout=1M": "with its unit",
+		"MaximumMessageSize=256KB": "write 256KiB", "DelaySeconds=1500ms": "whole number of seconds", "VisibilityTimeout=1M": "with a unit",
 	} {
 		if err := got.Set(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %s", text, err, says)

@@ -47,7 +47,7 @@ func restart(stderr io.Writer) int {
 	if err == nil {
 		err = syscall.Exec(program, os.Args, os.Environ())
 	}
-	fmt.Fprintf(stderr, "sqsd: start it again: %v\n", err)
+	fmt.Fprintf(stderr, "sqsd: cannot restart automatically, start the server again: %v\n", err)
 	return exitFailed
 }
 
@@ -152,7 +152,7 @@ func serve(cmd *cobra.Command, s *config.Settings) error {
 	}
 	running.Announce(cmd.OutOrStdout())
 	if err := systemd.Ready(); err != nil {
-		logger.Warn("systemd may take this start for a failed one", "error", err)
+		logger.Warn("cannot notify systemd of readiness; it may treat this start as failed", "error", err)
 	}
 	if err := running.Serve(cmd.Context()); err != nil && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("%w: %w", errStopped, err)

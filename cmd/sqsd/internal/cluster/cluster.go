@@ -27,7 +27,7 @@ func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (id *ID) UnmarshalText(text []byte) error {
 	if len(text) != hex.EncodedLen(len(id)) {
-		return errors.New("not the id of a cluster")
+		return errors.New("invalid cluster ID")
 	}
 	_, err := hex.Decode(id[:], text)
 	return err

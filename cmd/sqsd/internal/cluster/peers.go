@@ -28,7 +28,7 @@ func ParsePeers(list string) (Peers, error) {
 		name, address, ok := strings.Cut(entry, "=")
 		name, address = strings.TrimSpace(name), strings.TrimSpace(address)
 		if !ok {
-			return nil, fmt.Errorf("%q must be like 1=host:port", entry)
+			return nil, fmt.Errorf("%q must have the form 1=host:port", entry)
 		}
 		id, err := ParseNode(name)
 		if err != nil {
@@ -39,13 +39,13 @@ func ParsePeers(list string) (Peers, error) {
 		}
 		for _, other := range peers.IDs() {
 			if other == id || value.SameAddress(peers[other], address) {
-				return nil, fmt.Errorf("%q and %d=%s: ids and addresses must differ", entry, other, peers[other])
+				return nil, fmt.Errorf("%q and %d=%s: IDs and addresses must be unique", entry, other, peers[other])
 			}
 		}
 		peers[id] = address
 	}
 	if len(peers) > MaxNodes {
-		return nil, fmt.Errorf("%d nodes are too many, at most %d can form a cluster", len(peers), MaxNodes)
+		return nil, fmt.Errorf("%d nodes are too many: a cluster has at most %d", len(peers), MaxNodes)
 	}
 	return peers, nil
 }
@@ -57,7 +57,7 @@ func CheckAddress(address string) error {
 		return errors.New("must be host:port")
 	}
 	if len(address) > node.MaxAddress || strings.ContainsAny(host, " /,=") {
-		return errors.New("has no host name")
+		return errors.New("has an invalid host name")
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ var regionPattern = regexp.MustCompile(`^[a-z0-9-]{1,40}$`)
 // check refuses what single flags cannot, and fills in defaults that depend on others.
 func (s *Settings) check() error {
 	if s.DataDir == "" {
-		return errors.New("--data-dir is empty: name a directory")
+		return errors.New("--data-dir is empty: specify a directory")
 	}
 	if s.Access == "" {
 		if s.Access = auth.Off; s.Credentials != "" {
@@ -34,7 +34,7 @@ func (s *Settings) check() error {
 		return err
 	}
 	if !regionPattern.MatchString(s.SQS.Region) {
-		return fmt.Errorf("--region %q: must be small letters, digits and dashes, such as us-east-1", s.SQS.Region)
+		return fmt.Errorf("--region %q: must consist of lowercase letters, digits and dashes, such as us-east-1", s.SQS.Region)
 	}
 	if err := s.checkPeers(); err != nil {
 		return err
@@ -49,7 +49,7 @@ func (s *Settings) checkListen() error {
 		}
 	}
 	if (s.TLSCert == "") != (s.TLSKey == "") {
-		return errors.New("--tls-cert and --tls-key belong together: give both, or none for plain HTTP")
+		return errors.New("--tls-cert and --tls-key must be used together: set both, or neither for plain HTTP")
 	}
 	host, err := splitAddress(s.Listen)
 	if err != nil {
@@ -57,11 +57,11 @@ func (s *Settings) checkListen() error {
 	}
 	switch {
 	case s.OpenAccess && s.Signed():
-		return errors.New("--open-access contradicts --credentials and --access: give the first to serve everyone, " +
-			"one of the others to serve only signed requests")
+		return errors.New("--open-access conflicts with --credentials and --access: use --open-access to serve unauthenticated clients, " +
+			"or one of the other two to require signed requests")
 	case !cluster.IsLoopback(host) && !s.OpenAccess && !s.Signed():
-		return fmt.Errorf("--listen %q is not a loopback address, and nothing checks who calls: add --access enforce or --credentials, "+
-			"or --open-access if everyone who can reach it may use the queues", s.Listen)
+		return fmt.Errorf("--listen %q is not a loopback address, and authentication is off: add --access enforce or --credentials, "+
+			"or --open-access if every client that can reach it may use the queues", s.Listen)
 	}
 	return nil
 }
@@ -87,17 +87,17 @@ func (s *Settings) checkPeers() error {
 	s.findSelf()
 	switch self := s.Peers[s.Node]; {
 	case len(s.Peers) > 0 && s.Node == 0:
-		return errors.New("--peers is given without --id: say which of them this node is, by that or by its --peer-address")
+		return errors.New("--peers is given without --id: identify this node in the list with --id or --peer-address")
 	case len(s.Peers) > 0 && self == "":
 		return fmt.Errorf("--id %d is not in --peers %s", s.Node, s.Peers)
 	case len(s.Join) > 0 && s.Node != 0:
-		return errors.New("--id is given with --join: a node that joins a cluster gets its number there")
+		return errors.New("--id is given with --join: remove --id, because the cluster assigns an ID to a joining node")
 	case s.Address == "":
 		s.Address = self
 	}
 	if s.Address == "" {
 		if len(s.Join) > 0 || s.PeerListen != "" {
-			return errors.New("--peer-address is missing: say where the other nodes reach this one, as host:port")
+			return errors.New("--peer-address is missing: set it to the host:port at which peers can reach this node")
 		}
 		return nil
 	}
@@ -113,8 +113,8 @@ func (s *Settings) checkPeers() error {
 // checkPeerNetwork refuses to talk to other nodes where anybody could listen or take part, unless that is meant.
 func (s *Settings) checkPeerNetwork() error {
 	if s.PeerCerts != "" && s.insecurePeers {
-		return errors.New("--peer-certs and --insecure-peers contradict each other: the first protects the connections between nodes, " +
-			"the second leaves that to the network")
+		return errors.New("--peer-certs conflicts with --insecure-peers: use --peer-certs for mutual TLS between nodes, " +
+			"or --insecure-peers on a private network")
 	}
 	for _, a := range []struct{ setting, address string }{{"--peer-address", s.Address}, {"--peer-listen", s.PeerListen}} {
 		host, err := splitAddress(a.address)
@@ -122,8 +122,8 @@ func (s *Settings) checkPeerNetwork() error {
 			return fmt.Errorf("%s %q: %w", a.setting, a.address, err)
 		}
 		if !cluster.IsLoopback(host) && s.PeerCerts == "" && !s.insecurePeers {
-			return fmt.Errorf("%s %q is not a loopback address, and nothing says who is a node: make certificates with sqsd cert and name "+
-				"them by --peer-certs, or add --insecure-peers if only nodes can reach the network between them", a.setting, a.address)
+			return fmt.Errorf("%s %q is not a loopback address, and peers are not authenticated: create certificates with sqsd cert and "+
+				"set --peer-certs, or add --insecure-peers if only cluster nodes can reach the peer network", a.setting, a.address)
 		}
 	}
 	return nil
@@ -135,10 +135,10 @@ func splitAddress(address string) (host string, err error) {
 	if err != nil {
 		return "", errors.New("must be host:port, such as 127.0.0.1:9324")
 	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil {
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		return "", fmt.Errorf("port %q must be a number from 0 to 65535", port)
 	} else if strings.ContainsAny(host, " /") {
-		return "", fmt.Errorf("host %q of port %d is not a host name", host, n)
+		return "", fmt.Errorf("%q is not a valid host name", host)
 	}
 	return host, nil
 }

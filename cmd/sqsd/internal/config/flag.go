@@ -61,7 +61,7 @@ func (s *Settings) addPath(name string, target *string, byDefault, usage string)
 func (s *Settings) declare(name string, v *setting, byDefault, usage string) {
 	if byDefault != "" {
 		if err := v.Set(byDefault); err != nil {
-			panic(fmt.Sprintf("the default of --%s: %v", name, err))
+			panic(fmt.Sprintf("invalid default for --%s: %v", name, err))
 		}
 	}
 	s.addFlag(&pflag.Flag{Name: name, Usage: usage, Value: v, DefValue: v.text})
@@ -152,7 +152,7 @@ func rate(target *int) func(string) error {
 func zone(target *string) func(string) error {
 	return func(text string) error {
 		if len(text) > 64 || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
-			return errors.New("must be at most 64 letters, digits or signs, without spaces")
+			return errors.New("must be at most 64 printable ASCII characters, without spaces")
 		}
 		*target = text
 		return nil

@@ -40,14 +40,14 @@ type Dir struct {
 // completes that.
 func Open(path string) (*Dir, error) {
 	if err := pebbledisk.MakeDir(vfs.Default, path); err != nil {
-		return nil, fmt.Errorf("data directory %q cannot be made: %w", path, err)
+		return nil, fmt.Errorf("cannot create data directory %q: %w", path, err)
 	}
 	lock, err := vfs.Default.Lock(filepath.Join(path, lockName))
 	if err != nil {
 		if errors.Is(err, fs.ErrPermission) {
-			return nil, fmt.Errorf("data directory %q cannot be written: %w", path, err)
+			return nil, fmt.Errorf("data directory %q is not writable: %w", path, err)
 		}
-		return nil, fmt.Errorf("data directory %q is in use by another sqsd: stop that one or choose another --data-dir", path)
+		return nil, fmt.Errorf("data directory %q is in use by another sqsd: stop that process or choose another --data-dir", path)
 	}
 	d := &Dir{path: path, lock: lock}
 	if err := d.Complete(); err != nil {
@@ -66,7 +66,7 @@ func readMarker(dir string) ([]byte, error) {
 func Visit(path string) (*Dir, error) {
 	data, err := readMarker(path)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no data directory: %w", path, err)
+		return nil, fmt.Errorf("%q is not a data directory: %w", path, err)
 	}
 	m, err := parseMarker(data)
 	if err != nil {
@@ -98,7 +98,7 @@ func (d *Dir) Claim(c Claim) error {
 			return fmt.Errorf("data directory %q %w", d.path, ErrNew)
 		case c.Node != 0: // somebody means a cluster, and would get a server alone
 			return fmt.Errorf("data directory %q is new, and --id %d is given without --peers: add --peers to start a cluster; "+
-				"leave --id out to join one by --join, or to be a server alone", d.path, c.Node)
+				"omit --id to join one with --join or to run a single-node server", d.path, c.Node)
 		}
 		return d.mark(newMarker(c))
 	}
@@ -122,7 +122,7 @@ func (d *Dir) Claim(c Claim) error {
 func (d *Dir) compare(c Claim, grows bool) error {
 	var differences []string
 	differ := func(name string, was, is any) {
-		differences = append(differences, fmt.Sprintf("%s was \"%v\" and is \"%v\"", name, was, is))
+		differences = append(differences, fmt.Sprintf("%s was \"%v\" and is now \"%v\"", name, was, is))
 	}
 	if c.Node != 0 && !d.is(c.Node) {
 		differ("--id", d.Node, c.Node)
@@ -132,15 +132,15 @@ func (d *Dir) compare(c Claim, grows bool) error {
 	}
 	switch alone := d.Cluster == (cluster.ID{}); {
 	case alone && c.Address != "" && !grows:
-		differences = append(differences, fmt.Sprintf("it is of a node alone, which can only become the first one of a cluster, "+
-			"by --peers %d=host:port; others join that", d.Node))
+		differences = append(differences, fmt.Sprintf("it belongs to a single-node server, which can only become the first "+
+			"node of a cluster (--peers %d=host:port), for other nodes to join", d.Node))
 	case !alone && c.Address == "":
-		differences = append(differences, "it is of a node of a cluster: --peer-address is missing")
+		differences = append(differences, "it belongs to a cluster node, but --peer-address is missing")
 	}
 	if len(differences) == 0 {
 		return nil
 	}
-	return fmt.Errorf("data directory %q was created with other settings: %s: use those, or another --data-dir",
+	return fmt.Errorf("data directory %q was created with different settings: %s: use the original settings or another --data-dir",
 		d.path, strings.Join(differences, ", "))
 }
 
@@ -154,7 +154,7 @@ func (d *Dir) checkEmpty() error {
 		switch e.Name() {
 		case lockName, markerName + ".new", nextName + ".new", "lost+found":
 		default:
-			return fmt.Errorf("data directory %q holds %q but no %s, so it is not sqsd's: choose another --data-dir",
+			return fmt.Errorf("data directory %q contains %q but no %s, so it does not belong to sqsd: choose another --data-dir",
 				d.path, e.Name(), markerName)
 		}
 	}

@@ -63,7 +63,7 @@ func (m Marker) Joined() bool { return len(m.Founders) == 0 }
 func (m Marker) is(id node.NodeID) bool { return m.Node == id || slices.Contains(m.Was, id) }
 
 // ErrDamaged is said of a file of the data directory.
-var ErrDamaged = errors.New("is damaged")
+var ErrDamaged = errors.New("is corrupt")
 
 // parseMarker reads a marker.
 func parseMarker(data []byte) (Marker, error) {
@@ -72,13 +72,13 @@ func parseMarker(data []byte) (Marker, error) {
 		return m, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if m.Format > markerFormat {
-		return m, fmt.Errorf("has format %d; this sqsd knows up to %d: use a newer one", m.Format, markerFormat)
+		return m, fmt.Errorf("has format %d, but this sqsd supports formats up to %d: use a newer version", m.Format, markerFormat)
 	}
 	if m.Format < 1 || m.Node == 0 || m.Shards < 1 || m.Shards > cluster.MaxShards {
 		return m, fmt.Errorf("%w: format %d, node %d, shards %d", ErrDamaged, m.Format, m.Node, m.Shards)
 	}
 	if alone := m.Cluster == (cluster.ID{}); alone && m.Joined() || !m.Joined() && !slices.Contains(m.Founders, m.Node) {
-		return m, fmt.Errorf("%w: node %d, cluster %v, founders %d", ErrDamaged, m.Node, m.Cluster, m.Founders)
+		return m, fmt.Errorf("%w: node %d, cluster %v, bootstrap members %d", ErrDamaged, m.Node, m.Cluster, m.Founders)
 	}
 	return m, nil
 }

@@ -62,13 +62,13 @@ func TestTheMarkerFormatIsFixed(t *testing.T) {
 
 func TestABadMarkerIsRefused(t *testing.T) {
 	for _, c := range []struct{ name, marker, says string }{
-		{"no JSON", `{`, "is damaged"},
-		{"newer", `{"format":2,"node":1,"shards":8}`, "has format 2; this sqsd knows up to 1"},
-		{"no node", `{"format":1,"shards":8,"founders":[1]}`, "is damaged"},
-		{"too many shards", `{"format":1,"node":1,"shards":257,"founders":[1]}`, "is damaged"},
-		{"another's", `{"format":1,"node":1,"shards":8,"founders":[2]}`, "is damaged"},
-		{"neither founder nor joined", `{"format":1,"node":1,"shards":8}`, "is damaged"},
-		{"cluster misspelt", `{"format":1,"node":1,"shards":9,"cluster":"9"}`, "not the id of a cluster"},
+		{"no JSON", `{`, "is corrupt"},
+		{"newer", `{"format":2,"node":1,"shards":8}`, "has format 2, but this sqsd supports formats up to 1"},
+		{"no node", `{"format":1,"shards":8,"founders":[1]}`, "is corrupt"},
+		{"too many shards", `{"format":1,"node":1,"shards":257,"founders":[1]}`, "is corrupt"},
+		{"another's", `{"format":1,"node":1,"shards":8,"founders":[2]}`, "is corrupt"},
+		{"neither founder nor joined", `{"format":1,"node":1,"shards":8}`, "is corrupt"},
+		{"cluster misspelt", `{"format":1,"node":1,"shards":9,"cluster":"9"}`, "invalid cluster ID"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if m, err := parseMarker([]byte(c.marker)); err == nil || !strings.Contains(err.Error(), c.says) {

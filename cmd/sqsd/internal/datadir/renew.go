@@ -61,7 +61,7 @@ func (d *Dir) Complete() error {
 		err = pebbledisk.SyncDir(vfs.Default, d.path)
 	}
 	if err != nil {
-		return fmt.Errorf("data directory %q: its old content cannot be set aside: %w", d.path, err)
+		return fmt.Errorf("data directory %q: cannot quarantine the old data: %w", d.path, err)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func OpenSpace(dir string, logger *slog.Logger) (*Space, error) {
 	s.reserve = min(max(s.total/reservePart, minReserve), maxReserve)
 	if s.free.Load() < s.mostBallast() {
 		if err := os.Remove(filepath.Join(dir, ballastName)); err == nil {
-			logger.Warn("the disk is full: started with the space that was kept for that", "dir", dir)
+			logger.Warn("the disk is full; deleted the ballast file in order to start", "dir", dir)
 		} else if !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}
@@ -71,7 +71,7 @@ func OpenSpace(dir string, logger *slog.Logger) (*Space, error) {
 func (s *Space) look() error {
 	usage, err := vfs.Default.GetDiskUsage(s.dir)
 	if err != nil {
-		return fmt.Errorf("free space of %s: %w", s.dir, err)
+		return fmt.Errorf("cannot read the free disk space of %s: %w", s.dir, err)
 	}
 	s.total = usage.TotalBytes
 	s.free.Store(usage.AvailBytes)
@@ -93,7 +93,7 @@ func (s *Space) Left() node.Space { return node.Space(s.left.Load()) }
 func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(node.Space)) {
 	for {
 		if err := s.look(); err != nil {
-			s.logger.Error("the free space of the disk is not known", "error", err)
+			s.logger.Error("cannot check the free disk space", "error", err)
 		} else {
 			if s.judge() {
 				report(s.Left())
@@ -112,10 +112,10 @@ func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(nod
 
 // spaceText says what each kind of space means, to the log.
 var spaceText = map[node.Space]string{
-	node.Ample: "the disk has room again",
-	node.Low: "the disk is nearly full: this node leads only if no other can, and messages are taken only while most nodes have room; " +
-		"receiving and deleting make some",
-	node.Full: "the disk is full: this node stores nothing more as long as most others have room",
+	node.Ample: "the disk has enough free space again",
+	node.Low: "low on disk space: this node leads only if no other node can, and sends are accepted only while a quorum has free " +
+		"space; consume messages or add disk space",
+	node.Full: "the disk is full: this node stops storing data as long as a quorum of other nodes has free space; add disk space",
 }
 
 // judge decides anew how much is left, and says whether that has changed.
@@ -164,7 +164,7 @@ func (s *Space) keepBallast(stored func() uint64) {
 		err = errors.Join(f.Preallocate(0, int64(size)), f.Close())
 	}
 	if err != nil {
-		s.logger.Warn("no space could be kept for a start on a full disk", "error", err)
+		s.logger.Warn("cannot create the ballast file; this node may be unable to start if the disk fills up", "error", err)
 		os.Remove(name)
 	}
 }

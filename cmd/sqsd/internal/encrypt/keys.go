@@ -30,7 +30,7 @@ type Keys struct {
 // Open reads the keys of a file, and again whenever it has changed, until ctx ends. Without a name there are none: then nothing is
 // sealed, and what is sealed cannot be opened.
 func Open(ctx context.Context, name string, logger *slog.Logger) (*Keys, error) {
-	k := &Keys{failed: limit.NewNotice(logger, "a message cannot be opened")}
+	k := &Keys{failed: limit.NewNotice(logger, "cannot decrypt a message")}
 	k.ring.Store(&ring{off: true})
 	if name == "" {
 		return k, nil
@@ -41,7 +41,7 @@ func Open(ctx context.Context, name string, logger *slog.Logger) (*Keys, error) 
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		k.ring.Store(r)
-		logger.Info("keys of messages read", "file", name, "sealing", k.String())
+		logger.Info("loaded encryption keys", "file", name, "active", k.String())
 		return nil
 	}, reload.File{Name: name, Secret: true}))
 }
@@ -73,10 +73,10 @@ func parse(content string) (*ring, error) {
 		case strings.EqualFold(line, "off"):
 			r.off, off = true, number
 		case err != nil || len(secret) != secretLength:
-			return nil, fmt.Errorf("line %d is no key of %d bytes in base64: put back what it was, if messages are encrypted by it; "+
-				"openssl rand -base64 %d makes a new one", number, secretLength, secretLength)
+			return nil, fmt.Errorf("line %d is not a base64-encoded %d-byte key: restore the line if messages are encrypted with it, "+
+				"or generate a new key with openssl rand -base64 %d", number, secretLength, secretLength)
 		case first > 0 && off > first:
-			return nil, fmt.Errorf("line %d has a key behind the word off in line %d: take that away to encrypt again, or put it at the end",
+			return nil, fmt.Errorf("line %d has a key after \"off\" on line %d: remove \"off\" to resume encryption, or move it to the end",
 				number, off)
 		case !r.has(secret):
 			r.keys = append(r.keys, newKey(secret))
@@ -84,7 +84,7 @@ func parse(content string) (*ring, error) {
 		}
 	}
 	if len(r.keys) == 0 {
-		return nil, errors.New("the file has no key")
+		return nil, errors.New("the file contains no key")
 	}
 	return r, nil
 }

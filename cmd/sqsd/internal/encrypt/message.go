@@ -61,7 +61,7 @@ func (r *ring) open(m *wire.Message) *wire.Error {
 	}
 	c, err := r.content(m.Body, rest)
 	if err != nil {
-		return wire.Errorf(wire.ServiceUnavailable, "The message %s cannot be opened: %v.", m.MessageID, err)
+		return wire.Errorf(wire.ServiceUnavailable, "Message %s cannot be decrypted: %v.", m.MessageID, err)
 	}
 	m.Body, m.MessageAttributes = c.body, c.attributes
 	if id, _ := m.Attributes.Get(dedupID); id != "" && id == head.ContentID {
@@ -72,7 +72,7 @@ func (r *ring) open(m *wire.Message) *wire.Error {
 
 const dedupID = "MessageDeduplicationId"
 
-var errDamaged = errors.New("it is damaged, or somebody has changed it")
+var errDamaged = errors.New("it is corrupt or has been tampered with")
 
 // content opens a body. rest is what follows its head.
 func (r *ring) content(body, rest string) (c content, err error) {
@@ -89,7 +89,7 @@ func (r *ring) content(body, rest string) (c content, err error) {
 			return c, codec.Read(plain, &c)
 		}
 	}
-	return c, fmt.Errorf("it is sealed with the key %x, which is not in the --seal-keys of this node", id)
+	return c, fmt.Errorf("it is encrypted with key %x, which is not in this node's --encryption-keys file", id)
 }
 
 // contentID is the deduplication id that clients know of a content, and that of a ring what queues know instead.

@@ -127,7 +127,7 @@ func TestAMessageThatCannotBeOpenedHoldsNothingButItsGroup(t *testing.T) {
 		}
 	}
 	for body, says := range map[string]string{
-		bad: "sealed with the key " + keysOf(t, "b").ring.Load().keys[0].String(), good[:20]: "damaged", good[:len(good)-1]: "damaged",
+		bad: "encrypted with key " + keysOf(t, "b").ring.Load().keys[0].String(), good[:20]: "corrupt", good[:len(good)-1]: "corrupt",
 	} {
 		if got, err := k.receive("q", in("", body)); err == nil || !strings.Contains(err.Text, says) {
 			t.Errorf("got %v, %v, want an error that says %s", got, err, says)
@@ -157,7 +157,7 @@ func TestAMessageThatIsLookedAtSaysWhyItStaysSealed(t *testing.T) {
 		t.Fatal(err)
 	}
 	good, bad := resp.(*wire.PeekResponse).Messages[0], resp.(*wire.PeekResponse).Messages[1]
-	if good.Sealed || good.Message.Body != "good" || !bad.Sealed || !strings.Contains(bad.Message.Body, "sealed with the key") {
+	if good.Sealed || good.Message.Body != "good" || !bad.Sealed || !strings.Contains(bad.Message.Body, "encrypted with key") {
 		t.Errorf("got %+v and %+v", good, bad)
 	}
 }
@@ -186,7 +186,7 @@ func TestAFileWithTheLineOffOpensOnly(t *testing.T) {
 
 func TestWhatIsNoKeyIsRefusedAndNotRepeated(t *testing.T) {
 	for text, says := range map[string]string{"": "no key", "off": "no key", line("a") + "c2VjcmV0": "line 2", line("a") + "secret!": "line 2",
-		line("a") + "off\n" + line("b"): "line 3 has a key behind the word off in line 2"} {
+		line("a") + "off\n" + line("b"): "line 3 has a key after \"off\" on line 2"} {
 		if _, err := parse(text); err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "ecret") {
 			t.Errorf("%q: %v, want %s", text, err, says)
 		}

@@ -35,7 +35,7 @@ func (h *Host) do(ctx context.Context, shard node.ShardID, req wire.Request) (wi
 			shard = node.NextShard(req.Queue(), h.cfg.Replica.Shards, shard)
 			all := h.members()
 			if int(shard) >= len(all) {
-				return nil, unavailable("this node has not heard yet of the shard that has the queue")
+				return nil, unavailable("this node does not know the queue's shard yet")
 			}
 			m = all[shard]
 			m.loop.post(event{member: m, submit: call})
@@ -44,9 +44,9 @@ func (h *Host) do(ctx context.Context, shard node.ShardID, req wire.Request) (wi
 		case <-ctx.Done():
 			m.loop.post(event{member: m, cancel: call})
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return nil, unavailable("no answer in time; the request may have been executed")
+				return nil, unavailable("the request timed out and may have been executed")
 			}
-			return nil, unavailable("the client has gone")
+			return nil, unavailable("the client disconnected")
 		case <-ending:
 			return h.endPoll(m, call, answer)
 		}

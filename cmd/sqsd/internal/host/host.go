@@ -172,7 +172,7 @@ func (h *Host) Drain(drained bool) {
 // broken stops the host because a replica panicked.
 func (h *Host) broken(m *member, p any, stack []byte) {
 	applying := m.replica.Applying()
-	h.cfg.Logger.Error("a replica found an invariant broken", "shard", m.shard, "panic", p, "applying", applying, "stack", string(stack))
+	h.cfg.Logger.Error("a replica stopped on an invariant violation", "shard", m.shard, "panic", p, "applying", applying, "stack", string(stack))
 	err := fmt.Errorf("%w: %v", ErrInvariant, p)
 	if applying != "" {
 		err = fmt.Errorf("apply %s: %w", applying, err)
@@ -181,7 +181,7 @@ func (h *Host) broken(m *member, p any, stack []byte) {
 }
 
 // ErrInvariant says that a replica found its state or its log to be what it can never be, and stopped.
-var ErrInvariant = errors.New("an invariant is broken")
+var ErrInvariant = errors.New("invariant violation")
 
 // Leave hands over what this node leads, as far as other nodes can take it before ctx ends. It leads nothing more from then on.
 func (h *Host) Leave(ctx context.Context) error {
@@ -196,7 +196,7 @@ func (h *Host) Leave(ctx context.Context) error {
 		case <-h.failed:
 			return errReplicaFailed
 		case <-ctx.Done():
-			return fmt.Errorf("some shards were not handed over: %w", ctx.Err())
+			return fmt.Errorf("this node still leads some shards: %w", ctx.Err())
 		}
 	}
 	return nil
@@ -237,7 +237,8 @@ var errReplicaFailed = errors.New("a replica has failed")
 // statusTimeout is how long the event loops may take to report before the node counts as stuck.
 const statusTimeout = 2 * time.Second
 
-// Status reports on all replicas, by shard, or an error if a loop does not answer in time.
+// Status returns the status of all replicas, indexed by shard, or an error if an event loop does not respond in time. The error texts are
+// bodies of /health/ready and must not change.
 func (h *Host) Status() ([]node.Status, error) {
 	return Ask(h, h.All(), func(r *node.Replica) node.Status { return r.Status() })
 }

@@ -31,7 +31,7 @@ type Traced struct {
 func (h *Host) Trace(ctx context.Context, every uint64, note func(*Traced)) error {
 	t := &tracer{every: every, ended: make(chan *Traced, maxTraced)}
 	if !h.tracer.CompareAndSwap(nil, t) {
-		return errors.New("somebody else follows calls just now")
+		return errors.New("another trace is already running on this node")
 	}
 	defer h.tracer.Store(nil)
 	for {

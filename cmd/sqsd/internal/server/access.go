@@ -9,8 +9,8 @@ import (
 
 // accessText says first what many would otherwise only believe.
 var accessText = map[auth.Mode]string{
-	auth.Off:     "policies are not enforced: whoever may call may do everything",
-	auth.Log:     "policies are not enforced: calls that they deny are noted in the audit log",
+	auth.Off:     "policies are not enforced: every client that can connect or sign has full access",
+	auth.Log:     "policies are not enforced: requests that they would deny are served and recorded in the audit log",
 	auth.Enforce: "policies are enforced",
 }
 
@@ -31,7 +31,7 @@ func (v *Server) compareAccess(ctx context.Context) {
 				continue
 			}
 			if heard = true; n.Report.Signed {
-				v.logger.Warn("this node serves everybody, and others of its cluster only signed requests: start it with the same --access", "other", n.ID)
+				v.logger.Warn("this node accepts unsigned requests, but a peer requires signatures: use the same --access on all nodes", "peer", n.ID)
 				return
 			}
 		}

@@ -15,7 +15,7 @@ import (
 // the log since then is gone. A snapshot of what they have needs room beside the old state. Where there is none the node begins anew, as if
 // its data were damaged: it leaves all shards, which shows that the others have everything, and joins again on an empty directory.
 
-var errCrowded = errors.New("its disk is full, and has room for what the others have only in place of what is there")
+var errCrowded = errors.New("the disk is full, and a snapshot from the peers fits only if it replaces the local data")
 
 // crowdedPause is how often a node on a full disk looks whether that would help.
 const crowdedPause = 5 * time.Second
@@ -31,9 +31,9 @@ func (v *Server) leaveCrowdedDisk(ctx context.Context) {
 		if r := (room{v.disk.StateSize(), v.space.Free(), v.space.Reserve()}); err != nil || !r.fitsOnlyInPlace(v.dir.Node, now.Nodes) {
 			continue
 		}
-		v.logger.Warn("this node leaves the cluster and joins it anew, because " + errCrowded.Error())
+		v.logger.Warn("leaving the cluster to rejoin with an empty data directory", "reason", errCrowded)
 		if err := v.members.Leave(ctx); err != nil {
-			v.logger.Warn("this node cannot leave the cluster", "reason", err)
+			v.logger.Warn("cannot leave the cluster; will retry", "reason", err)
 			continue
 		}
 		v.fail(errCrowded)

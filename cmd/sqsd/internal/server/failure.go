@@ -40,14 +40,14 @@ func (v *Server) explain(err error) error {
 	case errors.Is(err, pebbledisk.ErrLocked):
 		return fmt.Errorf("data directory %q is in use: %w", v.cfg.DataDir, err)
 	case errors.Is(err, node.ErrNewerFormat):
-		return fmt.Errorf("data directory %q needs a newer sqsd, and is unharmed: start the one that was used before: %w",
+		return fmt.Errorf("data directory %q is intact but needs a newer sqsd: start the version that last used it: %w",
 			v.cfg.DataDir, err)
 	case node.IsRefusal(err):
-		return fmt.Errorf("%w (found out before)", v.refused(err))
+		return fmt.Errorf("%w (detected in an earlier run)", v.refused(err))
 	case errors.Is(err, disk.ErrCorrupt):
-		return fmt.Errorf("data directory %q is damaged, and nothing is served from it: %w", v.cfg.DataDir, err)
+		return fmt.Errorf("data directory %q is corrupt and cannot be served: %w", v.cfg.DataDir, err)
 	}
-	return fmt.Errorf("data directory %q cannot be opened: %w", v.cfg.DataDir, err)
+	return fmt.Errorf("cannot open data directory %q: %w", v.cfg.DataDir, err)
 }
 
 // replicaFailed takes the failure of a replica. One that the node's data is to blame for stops it for good.
@@ -71,11 +71,11 @@ func (v *Server) refused(err error) error {
 func (v *Server) advise(err error) error {
 	switch {
 	case errors.Is(err, datadir.ErrDamaged):
-		return fmt.Errorf("%w\nThe queues are not hit. Put back this file from a copy of the directory, or write it anew as "+
-			`{"format":1,"node":1,"shards":%d,"founders":[1]}, with the --shards of the very first start`, err, datadir.DefaultShards)
+		return fmt.Errorf("%w\nThe queues are not affected. Restore this file from a copy of the directory, or recreate it as "+
+			`{"format":1,"node":1,"shards":%d,"founders":[1]}, with the --shards value of the first start`, err, datadir.DefaultShards)
 	case useless(err):
-		return fmt.Errorf("%w\nNo other node has this data. Put back a backup of the whole data directory, or save what can be read with "+
-			"\"sqsd export %s FILE\" and bring it into a new server: see \"Damaged data\" in docs/operations.md", err, v.cfg.DataDir)
+		return fmt.Errorf("%w\nNo other node has this data. Restore a copy of the whole data directory, or save the readable data with "+
+			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/operations.md", err, v.cfg.DataDir)
 	}
 	return err
 }

@@ -15,7 +15,7 @@ import (
 // A node alone has the only copy of its data. When a part of its state cannot be read, it starts again, sets that part aside, and
 // serves everything else. Damage to the log is another matter: it may hide anything that was acknowledged.
 
-var errNotMended = errors.New("the state could not be made anew")
+var errNotMended = errors.New("cannot repair the state store")
 
 const (
 	// closeTimeout is how long stores have for writing out what they can before the process is replaced.
@@ -26,14 +26,14 @@ const (
 
 // startMending has the next start set aside what cannot be read, which is at once.
 func (v *Server) startMending(reason error) error {
-	v.logger.Error("the state is damaged: what cannot be read will be set aside", "reason", reason)
+	v.logger.Error("the state store is corrupt; restarting to repair it, which drops unreadable messages", "reason", reason)
 	v.abandon()
 	if err := repair.Report(v.cfg.DataDir, reason); err != nil {
 		return v.advise(errors.Join(reason, err))
 	}
 	if v.mended != nil && time.Since(v.started) < mendInterval {
-		return fmt.Errorf("%w\nThe state has just been made anew, and is damaged again: look after the disk. The next start will mend it "+
-			"once more", reason)
+		return fmt.Errorf("%w\nThe state store is corrupt again within a minute of its repair: check the disk. The next start repairs it "+
+			"again", reason)
 	}
 	return ErrAgain
 }
@@ -74,8 +74,8 @@ func (v *Server) mend() error {
 	}
 	v.operator.SetAside(r.Queues)
 	for _, d := range r.Queues {
-		v.logger.Error("damage to the disk has hit a queue", "queue", d.Queue, "what", d.String())
+		v.logger.Error("disk corruption affected a queue", "queue", d.Queue, "impact", d.String())
 	}
-	v.logger.Warn("the damaged state was made anew, and the old one is kept until the next start", "queues hit", len(r.Queues))
+	v.logger.Warn("repaired the state store; the corrupt copy stays in state.damaged until the next start", "affected_queues", len(r.Queues))
 	return nil
 }

@@ -65,7 +65,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 			return err
 		}
 		if err := systemd.Keep(v.cfg.Listen, v.listener); err != nil {
-			v.logger.Warn("systemd does not keep the port while this service restarts", "error", err)
+			v.logger.Warn("cannot store the listener in systemd; connections will be refused during restarts", "error", err)
 		}
 	}
 	if v.cfg.Address != "" {
@@ -102,7 +102,7 @@ func (v *Server) openAdminPort() error {
 	case v.cfg.AdminListen != "":
 		return err
 	default:
-		v.logger.Info("no port for operators; choose one", "reason", err)
+		v.logger.Info("running without an admin endpoint because the default ports are taken: set --admin-listen", "reason", err)
 	}
 	return nil
 }
@@ -111,8 +111,8 @@ func (v *Server) openAdminPort() error {
 func (v *Server) openSocket() {
 	var err error
 	if v.socket, err = admin.ListenAtSocket(v.cfg.DataDir); err != nil {
-		v.logger.Warn("sqsd members cannot ask this server, nor sqsd user if requests must be signed: it has no socket in the data directory; "+
-			"the path of one has at most about 100 bytes", "error", err)
+		v.logger.Warn("cannot create the admin socket in the data directory (its path is limited to about 100 bytes); sqsd members will not "+
+			"work with this server, nor will sqsd user if requests must be signed", "error", err)
 	}
 }
 

@@ -37,7 +37,7 @@ func readQueues(cfg *Config, logger *slog.Logger) (*queuefile.File, error) {
 		return nil, fmt.Errorf("--queues: %w", err)
 	}
 	for _, note := range file.Notes {
-		logger.Warn("part of the file with queues is not used", "reason", note)
+		logger.Warn("ignoring part of the queue file", "reason", note)
 	}
 	return file, nil
 }
@@ -80,7 +80,7 @@ func (f *firstQueues) makeAll(ctx context.Context) {
 			}
 			if !f.waiting {
 				f.waiting = true
-				f.logger.Info("the queues of the file cannot be made yet", "queue", q.QueueName, "reason", err)
+				f.logger.Info("cannot create the queues from the queue file yet; retrying", "queue", q.QueueName, "reason", err)
 			}
 			select {
 			case <-ctx.Done():
@@ -89,7 +89,7 @@ func (f *firstQueues) makeAll(ctx context.Context) {
 		}
 	}
 	if missing > 0 {
-		f.logger.Info("queues of the file were missing, and are there now", "queues", missing)
+		f.logger.Info("created missing queues from the queue file", "queues", missing)
 	}
 }
 
@@ -114,13 +114,13 @@ func (f *firstQueues) settle(ctx context.Context, q *wire.CreateQueueRequest) (i
 	case wire.ServiceUnavailable, wire.QueueDeletedRecently, wire.QueueDoesNotExist, wire.QueueNameExists: // another node may be at it
 		return false, err
 	}
-	f.logger.Error("a queue of the file cannot be made", "queue", q.QueueName, "error", err.Text)
+	f.logger.Error("cannot create a queue from the queue file", "queue", q.QueueName, "error", err.Text)
 	return false, nil
 }
 
 func (f *firstQueues) compare(q *wire.CreateQueueRequest, attributes, tags wire.Pairs) {
 	for _, d := range queuefile.Compare(q, attributes, tags) {
-		f.logger.Warn("a queue is not as the file wants it, and stays as it is: sqsd queue apply changes it",
-			"queue", d.Queue, "what", d.What(), "is", d.Is, "wanted", d.Wanted)
+		f.logger.Warn("queue differs from the queue file and is left unchanged: run sqsd queue apply to update it",
+			"queue", d.Queue, "setting", d.What(), "actual", d.Is, "wanted", d.Wanted)
 	}
 }

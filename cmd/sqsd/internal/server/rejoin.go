@@ -20,7 +20,7 @@ import (
 
 // ErrAgain says that the program is to start again in a new process: a store that has failed keeps its threads and locks until
 // its process ends.
-var ErrAgain = errors.New("the node begins anew")
+var ErrAgain = errors.New("the process must restart")
 
 // useless says that an error means that a node must not go on with the data that it has.
 func useless(err error) bool {
@@ -29,7 +29,7 @@ func useless(err error) bool {
 
 // rejoin gives this node another number, under which it has no data yet.
 func (v *Server) rejoin(ctx context.Context, reason error) error {
-	v.logger.Error("this node cannot go on with its data, and joins its cluster anew", "reason", reason)
+	v.logger.Error("local data is unusable; rejoining the cluster as a new member", "reason", reason)
 	if v.host != nil { // each may have to wait for a store that has failed
 		go v.peers.Close()
 		go v.host.Stop()
@@ -40,13 +40,13 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 	}
 	m, err := v.join(ctx, of)
 	if err != nil {
-		return fmt.Errorf("%w\nIt has not come back by itself: %w", reason, err)
+		return fmt.Errorf("%w\nThe automatic rejoin failed: %w", reason, err)
 	}
 	// Who was at this address was this node.
 	m.Was, m.Before = append(m.Was, m.Before...), nil
 	// A cluster that began with this node alone may have begun once more when the disk was empty, until another node came.
 	if m.KeepAside = errors.Is(reason, node.ErrForgotten) && len(v.dir.Founders) == 1; m.KeepAside {
-		v.logger.Warn("messages that this node took while it knew no other one are kept", "dir", filepath.Join(v.cfg.DataDir, datadir.Aside))
+		v.logger.Warn("keeping the quarantined data: it may hold messages that this node accepted before it met any peer", "dir", filepath.Join(v.cfg.DataDir, datadir.Aside))
 	}
 	if err := v.dir.Renew(m); err != nil {
 		return err
@@ -58,7 +58,7 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 func (v *Server) join(ctx context.Context, of cluster.ID) (datadir.Marker, error) {
 	others, was := v.others(), slices.Clone(v.dir.Was)
 	if len(others) == 0 {
-		return datadir.Marker{}, errors.New("no other node is known: name one with --join")
+		return datadir.Marker{}, errors.New("no peer address is known: pass one with --join")
 	}
 	for _, id := range []node.NodeID{v.dir.Node, v.cfg.Node} {
 		if id != 0 {
@@ -93,6 +93,6 @@ func (v *Server) settle(ctx context.Context) {
 		err = v.members.Succeed(ctx, v.dir.Before)
 	}
 	if err != nil && ctx.Err() == nil {
-		v.logger.Warn("this node has not joined completely", "reason", err)
+		v.logger.Warn("cannot finish joining the cluster", "reason", err)
 	}
 }

@@ -44,7 +44,7 @@ func (v *Server) Announce(w io.Writer) {
 	if v.cfg.Signed() && v.users.Nobody() && !v.dir.Joined() { // a node that joins hears of the users later
 		dir, _ := filepath.Abs(v.cfg.DataDir)
 		operators += fmt.Sprintf(`
-Requests must be signed, and nobody has a key yet. Make the first one as the user of this process, or with sudo:
+Requests must be signed, but no access key exists yet. Create the first one as the user that runs sqsd, or with sudo:
 
   sqsd user add root --data-dir %[1]s
   sqsd user policy root admin --data-dir %[1]s
@@ -136,7 +136,7 @@ func (v *Server) makeRoom(ctx context.Context) {
 		start := time.Now()
 		if v.space.Left() != node.Ample {
 			if err := v.dir.Drop(); err != nil {
-				v.logger.Warn("data that was set aside cannot be removed", "error", err)
+				v.logger.Warn("cannot delete quarantined data", "error", err)
 			}
 			if v.disk.Compact(ctx, v.space.Free) != nil {
 				return // the node stops, or the store has failed and says so itself
@@ -172,7 +172,7 @@ func (v *Server) leave() (farewell time.Duration) {
 		return 0
 	}
 	if ctx.Err() != nil {
-		v.logger.Warn("a load balancer may still send clients here: let it ask for /health/ready every five seconds or more often")
+		v.logger.Warn("a load balancer may still route requests to this node: have it check /health/ready at least every five seconds")
 	}
 	return farewellTime
 }
@@ -182,10 +182,10 @@ func (v *Server) handOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	if err := v.host.Leave(ctx); err != nil {
-		v.logger.Info("others elect the leaders of this node's shards", "reason", err)
+		v.logger.Info("leadership transfer is incomplete; peers will elect new leaders", "reason", err)
 		return
 	}
-	v.logger.Info("others lead all shards")
+	v.logger.Info("transferred leadership of all shards")
 }
 
 // othersVote says that this node is not the only one that votes in a shard.

@@ -143,7 +143,7 @@ func (v *Server) openDir(ctx context.Context) (err error) {
 	}
 	m, err := v.join(ctx, cluster.ID{})
 	if err != nil {
-		return fmt.Errorf("this node cannot join a cluster: %w", err)
+		return fmt.Errorf("cannot join the cluster: %w", err)
 	}
 	if err := errors.Join(v.dir.Renew(m), v.dir.Complete()); err != nil {
 		return err

@@ -28,7 +28,7 @@ func (s *Server) Control() http.Handler {
 	advance := answer(func(r *http.Request) (any, error) {
 		seconds, err := strconv.ParseFloat(r.FormValue("seconds"), 64)
 		if err != nil || !(seconds >= 0 && seconds <= MaxForward.Seconds()) {
-			return nil, errors.New("seconds must be a number from 0 to 315360000, which is ten years")
+			return nil, errors.New("seconds must be a number from 0 to 315360000 (ten years)")
 		}
 		return nil, s.Forward(time.Duration(seconds * float64(time.Second)))
 	})

@@ -73,12 +73,12 @@ func (s *Server) do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		return r.Response, r.Err
 	case <-ctx.Done():
 		s.engine.enter(func() { s.engine.replica.Cancel(call) })
-		return nil, wire.Errorf(wire.ServiceUnavailable, "The client has gone.")
+		return nil, wire.Errorf(wire.ServiceUnavailable, "The client disconnected.")
 	case <-s.ending:
 		if _, waits := req.(*wire.ReceiveMessageRequest); waits {
 			return &wire.ReceiveMessageResponse{}, nil
 		}
-		return nil, wire.Errorf(wire.ServiceUnavailable, "The server has ended.")
+		return nil, wire.Errorf(wire.ServiceUnavailable, "The server has stopped.")
 	}
 }
 
@@ -97,7 +97,7 @@ const MaxForward = 10 * 365 * 24 * time.Hour
 // Forward moves time on. What becomes due on the way happens in its order, before Forward returns.
 func (s *Server) Forward(d time.Duration) error {
 	if d < 0 || d > MaxForward {
-		return fmt.Errorf("time cannot be moved on by %v: it never goes back, and at most %v at once", d, MaxForward)
+		return fmt.Errorf("cannot advance the clock by %v: the duration must be from 0s to %v", d, MaxForward)
 	}
 	s.engine.forward(d)
 	return nil

@@ -27,7 +27,7 @@ const (
 	cutPause = 100 * time.Millisecond
 )
 
-var errNoCut = fmt.Errorf("the shards have not all come to the cut within %v", cutTime)
+var errNoCut = fmt.Errorf("not all shards reached the backup barrier within %v", cutTime)
 
 // cutReached is what a node says first when its shards are at a cut. Else it says why not.
 const cutReached = "reached"
@@ -165,7 +165,7 @@ func (s *Survey) serveCut(w http.ResponseWriter, r *http.Request) {
 	for _, text := range query["shard"] {
 		shard, bad := strconv.ParseUint(text, 10, 32)
 		if shards = append(shards, node.ShardID(shard)); bad != nil || !slices.Contains(held, node.ShardID(shard)) {
-			err = errors.Join(err, fmt.Errorf("it does not have shard %s", text))
+			err = errors.Join(err, fmt.Errorf("no replica of shard %s", text))
 		}
 	}
 	if err != nil {

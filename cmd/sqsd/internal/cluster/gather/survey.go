@@ -62,9 +62,9 @@ func (m *Missing) Error() string {
 		why = append(why, fmt.Sprintf("node %d: %v", id, m.Why[id]))
 	}
 	if len(why) == 0 {
-		why = []string{"no node that can be reached has them"}
+		why = []string{"no reachable node has a replica"}
 	}
-	return fmt.Sprintf("nothing is known of shards %v (%s)", m.Shards, strings.Join(why, "; "))
+	return fmt.Sprintf("no response for shards %v (%s)", m.Shards, strings.Join(why, "; "))
 }
 
 // answer is what a node says of one shard.
@@ -218,7 +218,7 @@ func (q question[T]) others(ctx context.Context, s *Survey, a asked, why map[nod
 	return asked
 }
 
-var errAway = errors.New("it cannot be reached")
+var errAway = errors.New("unreachable")
 
 // at asks one node.
 func (q question[T]) at(ctx context.Context, s *Survey, id node.NodeID, a *asked) (answers []answer[T], err error) {

@@ -19,7 +19,7 @@ const admitWithin = 2 * time.Second
 func (r *Reconciler) Admit(ctx context.Context, application []byte) []byte {
 	answer, err := json.Marshal(r.admit(ctx, application))
 	if err != nil {
-		r.cfg.Logger.Error("members: cannot answer an application", "error", err)
+		r.cfg.Logger.Error("membership: cannot encode the response to a join request", "error", err)
 	}
 	return answer
 }
@@ -34,7 +34,7 @@ func (r *Reconciler) admit(ctx context.Context, application []byte) Admission {
 		return Admission{Refused: true, Why: err.Error()}
 	}
 	if a.Cluster != (cluster.ID{}) && a.Cluster != r.cfg.Cluster { // which may have its address from a node of that cluster
-		return Admission{Why: fmt.Sprintf("it is of cluster %v now, not of %v", r.cfg.Cluster, a.Cluster)}
+		return Admission{Why: fmt.Sprintf("the node at this address now belongs to cluster %v, not %v", r.cfg.Cluster, a.Cluster)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, admitWithin)
 	defer cancel()
@@ -42,7 +42,7 @@ func (r *Reconciler) admit(ctx context.Context, application []byte) Admission {
 	if err != nil {
 		return Admission{Refused: got.State == refused, Why: err.Error()}
 	}
-	r.cfg.Logger.Info("a new node has got its number", "node", got.Node, "address", a.Address)
+	r.cfg.Logger.Info("assigned an ID to a joining node", "node", got.Node, "address", a.Address)
 	admitted := Admission{Node: got.Node, Cluster: r.cfg.Cluster, Shards: r.cfg.Shards, Peers: r.reached()}
 	for id, address := range r.cfg.Network.Peers() {
 		if address == a.Address && id != got.Node {
@@ -59,7 +59,7 @@ func (r *Reconciler) checkApplication(a Application) error {
 		has, says any
 	}{{"--account", r.cfg.Account, a.Account}, {"--region", r.cfg.Region, a.Region}, {"--shards", r.cfg.Shards, a.Shards}} {
 		if c.has != c.says && c.says != 0 {
-			return fmt.Errorf("it has %s %v, not %v", c.setting, c.has, c.says)
+			return fmt.Errorf("the cluster has %s %v, not %v", c.setting, c.has, c.says)
 		}
 	}
 	if err := cluster.CheckAddress(a.Address); err != nil {
@@ -92,18 +92,18 @@ func (r *Reconciler) number(ctx context.Context, q request, m node.Members) answ
 }
 
 func tooMany(others int) answer {
-	return answer{State: refused, Text: fmt.Sprintf("it has %d nodes, more cannot form a cluster", others)}
+	return answer{State: refused, Text: fmt.Sprintf("the cluster already has %d nodes, which is the maximum", others)}
 }
 
 // refuseHere says why a new node gets no number.
 func (r *Reconciler) refuseHere(q request) (a answer, refuses bool) {
 	if q.For == nil {
-		return answer{State: refused, Text: "nobody is to be admitted"}, true
+		return answer{State: refused, Text: "the join request names no node"}, true
 	}
 	for id, address := range r.reached() {
 		if address == q.For.Address {
-			return answer{State: waits, Text: fmt.Sprintf("node %d is at %s: if that is another node, give this one a --peer-address "+
-				"of its own", id, address)}, true
+			return answer{State: waits, Text: fmt.Sprintf("node %d is already at %s: if that is a different node, give this node its "+
+				"own --peer-address", id, address)}, true
 		}
 	}
 	return a, false

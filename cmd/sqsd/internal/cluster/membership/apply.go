@@ -58,12 +58,12 @@ func Apply(ctx context.Context, as *certs.Pair, addresses []string, a Applicatio
 			case got.Node != 0:
 				return got, nil
 			case got.Refused:
-				return got, fmt.Errorf("the cluster at %s refuses this node: %s", at, why)
+				return got, fmt.Errorf("the cluster at %s rejected this node: %s", at, why)
 			case ctx.Err() != nil:
 				return got, context.Cause(ctx)
 			case reasons[at] != why:
 				reasons[at] = why
-				logger.Warn("this node cannot join yet, and goes on trying", "at", at, "reason", why)
+				logger.Warn("cannot join the cluster yet; retrying", "address", at, "reason", why)
 			}
 		}
 		if err := wait(ctx, applyAgain); err != nil {

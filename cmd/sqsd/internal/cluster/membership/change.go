@@ -33,7 +33,7 @@ func (r *Reconciler) Change(req *http.Request, change string, id node.NodeID, re
 func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID, report func(text string)) error {
 	switch {
 	case r.cfg.Cluster == (cluster.ID{}):
-		return errors.New("this node is not one of a cluster")
+		return errors.New("this node is a single-node server, not part of a cluster")
 	case change == remove && !r.knows(id):
 		return fmt.Errorf("there is no node %d in this cluster", id)
 	case change == remove:
@@ -47,21 +47,21 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 	}
 	a, err := r.insist(ctx, request{Desired: change, Node: id}, say)
 	if err != nil && change == empty && a.State != refused {
-		return fmt.Errorf("%w; others may get its shards all the same, until you undrain it", err)
+		return fmt.Errorf("%w; its replicas may still move to other nodes until you undrain it", err)
 	}
 	return err
 }
 
 // Leave removes this node from all shards. Then the others have everything that it has.
 func (r *Reconciler) Leave(ctx context.Context) error {
-	return r.remove(ctx, r.cfg.Self, func(text string) { r.cfg.Logger.Debug("members: " + text) })
+	return r.remove(ctx, r.cfg.Self, func(text string) { r.cfg.Logger.Debug("membership: " + text) })
 }
 
 // remove removes a node from all shards. It passes on calls from then on.
 func (r *Reconciler) remove(ctx context.Context, id node.NodeID, report func(text string)) error {
 	err := r.reconcile(ctx, remove, id, func(shard node.ShardID, text string) { report(fmt.Sprintf("shard %d: %s", shard, text)) })
 	if err != nil {
-		return fmt.Errorf("%w; what is done stays, and the removal may be repeated", err)
+		return fmt.Errorf("%w; completed steps remain in effect, and it is safe to retry the removal", err)
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (r *Reconciler) changeHere(q request, all []node.Status) answer {
 	case q.Node != r.cfg.Self && r.cfg.Network.Reaches(q.Node):
 		return answer{State: elsewhere, Leader: q.Node}
 	case q.Node != r.cfg.Self:
-		return answer{State: refused, Text: fmt.Sprintf("node %d cannot be reached", q.Node)}
+		return answer{State: refused, Text: fmt.Sprintf("node %d is unreachable", q.Node)}
 	}
 	r.cfg.Replicas.Drain(q.Desired == drain)
 	leads := 0
@@ -98,9 +98,9 @@ func (r *Reconciler) changeHere(q request, all []node.Status) answer {
 	}
 	switch {
 	case q.Desired == undrain:
-		return answer{State: done, Text: fmt.Sprintf("node %d leads its share again", q.Node)}
+		return answer{State: done, Text: fmt.Sprintf("node %d can lead shards again", q.Node)}
 	case leads > 0:
-		return answer{State: waits, Text: fmt.Sprintf("node %d leads %d shards, and hands over what others can lead", q.Node, leads)}
+		return answer{State: waits, Text: fmt.Sprintf("node %d still leads %d shards; transferring leadership", q.Node, leads)}
 	}
 	return answer{State: done, Text: fmt.Sprintf("node %d is drained", q.Node)}
 }

@@ -60,7 +60,7 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) answer {
 	case int(q.Shard) >= len(all):
 		return answer{State: refused, Text: fmt.Sprintf("node %d has %d shards", r.cfg.Self, len(all))}
 	case all[q.Shard].Leader == 0 && !all[q.Shard].Members.Has(all[q.Shard].Member): // this node does not have the shard
-		return answer{State: elsewhere, Text: "its leader is looked for"}
+		return answer{State: elsewhere, Text: "looking for the leader"}
 	case !all[q.Shard].Leading:
 		return r.notHere(all[q.Shard].Leader)
 	}
@@ -76,7 +76,7 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) answer {
 	}
 	members, change := all[q.Shard].Members, node.MemberChange{Kind: node.RemoveMember, Member: q.member(), Keep: q.Keep}
 	if now := members.ID(q.Node); now > q.member() && !members.WasRemoved(q.Node) {
-		return answer{State: waits, Member: now, Text: fmt.Sprintf("node %d has come back since", q.Node)}
+		return answer{State: waits, Member: now, Text: fmt.Sprintf("node %d has been added again since the request", q.Node)}
 	}
 	switch q.Desired {
 	case admit:
@@ -85,7 +85,7 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) answer {
 		change.Kind = node.AddMember
 		switch {
 		case slices.Contains(members.Voters, q.Node):
-			return answer{State: done, Text: fmt.Sprintf("node %d votes", q.Node)}
+			return answer{State: done, Text: fmt.Sprintf("node %d is a voter", q.Node)}
 		case q.Desired == promote, q.Desired == vote && slices.Contains(members.Learners, q.Node):
 			change.Kind = node.PromoteMember
 		case slices.Contains(members.Learners, q.Node):
@@ -93,17 +93,17 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) answer {
 		case q.Desired == vote && slices.ContainsFunc(all, func(a node.Status) bool { return a.Members.WasRemoved(q.Node) }):
 			return answer{State: refused, Text: node.ErrWasRemoved.Error()}
 		case !r.cfg.Network.Reaches(q.Node):
-			return answer{State: waits, Text: fmt.Sprintf("node %d leads, and does not reach node %d", r.cfg.Self, q.Node)}
+			return answer{State: waits, Text: fmt.Sprintf("the leader, node %d, cannot reach node %d", r.cfg.Self, q.Node)}
 		}
 	case replace:
 		if r.cfg.Network.Reaches(q.Node) {
-			return answer{State: waits, Text: fmt.Sprintf("node %d still reaches node %d", r.cfg.Self, q.Node)}
+			return answer{State: waits, Text: fmt.Sprintf("node %d can still reach node %d", r.cfg.Self, q.Node)}
 		}
 	case remove, drop:
 	case empty, stay:
-		return answer{State: refused, Text: "this works when all nodes have the new version"}
+		return answer{State: refused, Text: "this operation needs format 3: finish the rolling upgrade of all nodes first"}
 	default:
-		return answer{State: refused, Text: fmt.Sprintf("node %d does not know how to %q", r.cfg.Self, q.Desired)}
+		return answer{State: refused, Text: fmt.Sprintf("node %d does not support the operation %q", r.cfg.Self, q.Desired)}
 	}
 	return r.judge(q, r.cfg.Replicas.ChangeMembers(ctx, q.Shard, change))
 }
@@ -126,10 +126,10 @@ func (r *Reconciler) judge(q request, err error) answer {
 	case errors.Is(err, node.ErrWasRemoved), errors.Is(err, node.ErrNotMember), errors.Is(err, node.ErrLastVoter):
 		return answer{State: refused, Text: err.Error()}
 	case errors.Is(err, node.ErrLeads):
-		return answer{State: waits, Text: fmt.Sprintf("node %d leads, and hands that over", q.Node)}
+		return answer{State: waits, Text: fmt.Sprintf("node %d is the leader; transferring leadership", q.Node)}
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return answer{State: waits, Text: "too few of the voters answer, the change is under way"}
+		return answer{State: waits, Text: "the change is in progress and waits for a quorum of voters"}
 	}
 	return answer{State: waits, Text: err.Error()}
 }
@@ -146,12 +146,12 @@ func wait(ctx context.Context, d time.Duration) error {
 
 // learns says that a node has been added and does not vote yet.
 func learns(id node.NodeID) answer {
-	return answer{State: waits, Text: fmt.Sprintf("node %d learns what the shard has", id)}
+	return answer{State: waits, Text: fmt.Sprintf("node %d is catching up as a learner", id)}
 }
 
 // notHere says who leads.
 func (r *Reconciler) notHere(leader node.NodeID) answer {
-	text := fmt.Sprintf("node %d leads", leader)
+	text := fmt.Sprintf("node %d is the leader", leader)
 	switch {
 	case leader == r.cfg.Self: // it has just been elected
 		return answer{State: waits, Text: text}

@@ -121,15 +121,15 @@ func (r *Reconciler) reply(to node.NodeID, m message) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerWithin)
 	defer cancel()
 	a := r.reconcileHere(ctx, *m.Request)
-	r.cfg.Logger.Debug("members: asked by a peer", "peer", to, "desired", m.Request.Desired, "node", m.Request.Node,
-		"shard", m.Request.Shard, "answer", a.Text)
+	r.cfg.Logger.Debug("membership: handled a peer's request", "peer", to, "desired", m.Request.Desired, "node", m.Request.Node,
+		"shard", m.Request.Shard, "response", a.Text)
 	r.send(to, message{ID: m.ID, Answer: &a})
 }
 
 func (r *Reconciler) send(to node.NodeID, m message) {
 	f, err := m.frame()
 	if err != nil {
-		r.cfg.Logger.Error("members: cannot write a message", "error", err)
+		r.cfg.Logger.Error("membership: cannot encode a message", "error", err)
 		return
 	}
 	r.cfg.Network.Send(to, []transport.Frame{f})
@@ -154,7 +154,7 @@ func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) answer 
 		r.mu.Lock()
 		delete(r.asks, id)
 		r.mu.Unlock()
-		return answer{State: elsewhere, Text: fmt.Sprintf("node %d does not answer", to)}
+		return answer{State: elsewhere, Text: fmt.Sprintf("node %d is not responding", to)}
 	}
 }
 

@@ -208,7 +208,7 @@ func TestANodeGetsItsDesiredStateInAllShardsWhoeverLeads(t *testing.T) {
 		w := newWorld(t, 1, 2, 2)
 		w.lose = 1 // a request
 		for range 2 {
-			if reports, err := w.reconcile(t, time.Minute, vote, 4); err != nil || reports[len(reports)-1] != "node 4 votes" {
+			if reports, err := w.reconcile(t, time.Minute, vote, 4); err != nil || reports[len(reports)-1] != "node 4 is a voter" {
 				t.Errorf("%v; reported %q", err, reports)
 			}
 			w.lose = 2 // an answer, too
@@ -251,10 +251,10 @@ func TestANodeIsDrainedByItself(t *testing.T) {
 			id     node.NodeID
 			says   string
 		}{
-			{drain, 3, "node 3 does not answer; node 3 leads 2 shards, and hands over what others can lead; node 3 is drained"},
-			{undrain, 3, "node 3 leads its share again"},
-			{drain, 1, "node 1 leads 2 shards, and hands over what others can lead; node 1 is drained"},
-			{drain, 4, "node 4 cannot be reached"},
+			{drain, 3, "node 3 is not responding; node 3 still leads 2 shards; transferring leadership; node 3 is drained"},
+			{undrain, 3, "node 3 can lead shards again"},
+			{drain, 1, "node 1 still leads 2 shards; transferring leadership; node 1 is drained"},
+			{drain, 4, "node 4 is unreachable"},
 		} {
 			var said []string
 			w.dead = 4
@@ -276,19 +276,19 @@ func TestWhatALeaderSaysDecidesWhatHappensNext(t *testing.T) {
 		want  string // reported last if it is done, else part of the error
 		fine  bool
 	}{
-		{"under way", vote, node.ErrChangeUnderWay, "node 4 votes", true},
-		{"busy", vote, node.ErrBusy, "node 4 votes", true},
-		{"unknown", vote, node.ErrOutcomeUnknown, "node 4 votes", true},
-		{"no decision", vote, context.DeadlineExceeded, "node 4 votes", true},
-		{"deposed", vote, node.NotLeaderError{Leader: 2}, "node 4 votes", true},
-		{"deposed, nobody known", vote, node.NotLeaderError{}, "node 4 votes", true},
+		{"under way", vote, node.ErrChangeUnderWay, "node 4 is a voter", true},
+		{"busy", vote, node.ErrBusy, "node 4 is a voter", true},
+		{"unknown", vote, node.ErrOutcomeUnknown, "node 4 is a voter", true},
+		{"no decision", vote, context.DeadlineExceeded, "node 4 is a voter", true},
+		{"deposed", vote, node.NotLeaderError{Leader: 2}, "node 4 is a voter", true},
+		{"deposed, nobody known", vote, node.NotLeaderError{}, "node 4 is a voter", true},
 		{"added was removed", vote, node.ErrWasRemoved, "shard 0: " + node.ErrWasRemoved.Error(), false},
 		{"too few", remove, node.ErrTooFewAlive, "node 4 is removed", true},
 		{"leads", remove, node.ErrLeads, "node 4 is removed", true},
 		{"removed was removed", remove, node.ErrWasRemoved, "node 4 is removed", true},
 		{"no member", remove, node.ErrNotMember, "node 4 is not a member", true},
 		{"last voter", remove, node.ErrLastVoter, "shard 0: " + node.ErrLastVoter.Error(), false},
-		{"nonsense", "praise", nil, `does not know how to "praise"`, false},
+		{"nonsense", "praise", nil, `does not support the operation "praise"`, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 1)
@@ -335,12 +335,12 @@ func TestANewNodeGetsTheNextNumberHoweverOftenItAsks(t *testing.T) {
 			t.Errorf("without its data it is admitted with %+v", got)
 		}
 		e.Cluster = cluster.ID{2}
-		if got := w.apply(t, e); got.Node != 0 || got.Refused || !strings.Contains(got.Why, "it is of cluster 01") {
+		if got := w.apply(t, e); got.Node != 0 || got.Refused || !strings.Contains(got.Why, "now belongs to cluster 01") {
 			t.Errorf("a node of another cluster gets %+v", got)
 		}
 		e.Cluster = cluster.ID{1}
 		w.places[7] = "e:5"
-		if got := w.apply(t, e); got.Node != 0 || got.Refused || !strings.Contains(got.Why, "node 7 is at e:5") {
+		if got := w.apply(t, e); got.Node != 0 || got.Refused || !strings.Contains(got.Why, "node 7 is already at e:5") {
 			t.Errorf("another one at its address gets %+v", got)
 		}
 	})
@@ -363,10 +363,10 @@ func TestApplicationsAreWrittenSo(t *testing.T) {
 func TestANodeThatContradictsTheClusterIsRefused(t *testing.T) {
 	w := newWorld(t, 1)
 	for says, a := range map[string]Application{
-		"it has --account 1, not 2":            {Address: "e:5", Account: "2", Region: "here"},
-		"it has --region here, not there":      {Address: "e:5", Account: "1", Region: "there"},
-		"it has --shards 1, not 8":             {Address: "e:5", Account: "1", Region: "here", Shards: 8},
-		`--peer-address "e" must be host:port`: {Address: "e", Account: "1", Region: "here"},
+		"the cluster has --account 1, not 2":       {Address: "e:5", Account: "2", Region: "here"},
+		"the cluster has --region here, not there": {Address: "e:5", Account: "1", Region: "there"},
+		"the cluster has --shards 1, not 8":        {Address: "e:5", Account: "1", Region: "here", Shards: 8},
+		`--peer-address "e" must be host:port`:     {Address: "e", Account: "1", Region: "here"},
 	} {
 		if got := w.apply(t, a); !got.Refused || got.Why != says {
 			t.Errorf("%+v gets %+v, want %q", a, got, says)

@@ -37,6 +37,6 @@ func (r *Reconciler) hear(rec *controller.Record) {
 	}
 	r.record = rec
 	if err := r.cfg.Replicas.AddShards(rec.Later); err != nil {
-		r.cfg.Logger.Error("a new shard cannot begin here; it is tried again at the next start", "error", err)
+		r.cfg.Logger.Error("cannot open the replica of a new shard: restart this node to retry", "error", err)
 	}
 }

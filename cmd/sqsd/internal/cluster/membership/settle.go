@@ -30,8 +30,8 @@ func (r *Reconciler) Settle(ctx context.Context, was []node.NodeID) error {
 			if !n.Away.IsZero() {
 				level = slog.LevelWarn
 			}
-			r.cfg.Logger.Log(ctx, level, "this node began under a number that a member at another address has; if no node runs there, "+
-				"remove it with sqsd members remove", "node", r.cfg.Self, "other", n.ID, "address", n.Address)
+			r.cfg.Logger.Log(ctx, level, "this node's previous ID belongs to a member at another address; if no node runs there, "+
+				"remove that member with sqsd members remove", "node", r.cfg.Self, "other", n.ID, "address", n.Address)
 		}
 	}
 	return err
@@ -71,5 +71,5 @@ func (r *Reconciler) replace(ctx context.Context, shard node.ShardID, ids []node
 }
 
 func (r *Reconciler) debug(shard node.ShardID, text string) {
-	r.cfg.Logger.Debug("members: "+text, "shard", shard)
+	r.cfg.Logger.Debug("membership: "+text, "shard", shard)
 }

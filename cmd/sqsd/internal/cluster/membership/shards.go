@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"sqsd/cmd/sqsd/internal/cluster"
@@ -17,22 +18,22 @@ func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().Later) }
 // WantShards has the cluster get more shards, one after another. The steward adds them, and this does not wait for it.
 func (r *Reconciler) WantShards(ctx context.Context, wanted int) error {
 	if wanted > cluster.MaxShards {
-		return fmt.Errorf("%d shards are too many, a cluster has %d at most", wanted, cluster.MaxShards)
+		return fmt.Errorf("%d shards are too many: a cluster has at most %d", wanted, cluster.MaxShards)
 	}
 	all, err := r.cfg.Replicas.Status()
 	if err != nil {
 		return err
 	}
 	if !controller.HasRecord(all[0]) {
-		return fmt.Errorf("more shards can be added when all nodes have the new version")
+		return errors.New("adding shards needs format 3: finish the rolling upgrade of all nodes first")
 	}
 	var refusal error
 	_, err = r.changeRecord(ctx, func(rec *controller.Record) bool {
 		switch has := max(rec.Shards, r.cfg.Shards+len(rec.Later)); {
 		case rec.Version == 0:
-			refusal = fmt.Errorf("the cluster has just got its record of nodes: try again in a moment")
+			refusal = errors.New("the node registry is still being initialized: try again in a moment")
 		case wanted < has:
-			refusal = fmt.Errorf("the cluster has %d shards, or will: there can only be more of them", has)
+			refusal = fmt.Errorf("the cluster has or is growing to %d shards, and the shard count cannot decrease", has)
 		case wanted > has:
 			rec.Shards = wanted
 			return true

@@ -171,8 +171,8 @@ func (r *Reconciler) Watch(ctx context.Context) {
 		if all, err := r.cfg.Replicas.Status(); err == nil {
 			if r.cfg.Wanted > 0 && !r.hasRecord(all) && time.Now().After(say) {
 				say = time.Now().Add(atTimes)
-				r.cfg.Logger.Warn("--replicas waits until the cluster writes format 3: all nodes must be up, run this version, and have no lower "+
-					"--max-format", "replicas", r.cfg.Wanted, "format", all[0].Format)
+				r.cfg.Logger.Warn("--replicas has no effect until the cluster upgrades to format 3: all nodes must be up, run this version, "+
+					"and have no lower --max-format", "replicas", r.cfg.Wanted, "format", all[0].Format)
 			}
 			now := r.Known(all)
 			now.joins = now.Waiting > 0 || before.joins && r.Joins(all)
@@ -206,18 +206,17 @@ func (r *Reconciler) forget(gone []node.NodeID) {
 // logChanges logs what is new.
 func (r *Reconciler) logChanges(before, now Standing) {
 	if len(now.Missing) > 0 && before.Shards == 0 {
-		r.cfg.Logger.Info("this node is new: it takes part when it has met all the nodes that the cluster starts with", "node", now.Node,
-			"missing", now.Missing)
+		r.cfg.Logger.Info("this node is new; waiting to connect to all bootstrap members", "node", now.Node, "missing", now.Missing)
 	}
 	if len(now.Missing) == 0 && len(before.Missing) > 0 {
-		r.cfg.Logger.Info("this node has met all the nodes that the cluster starts with", "node", now.Node)
+		r.cfg.Logger.Info("connected to all bootstrap members", "node", now.Node)
 	}
 	switch {
 	case now.Removed == now.Shards && before.Removed < now.Shards:
-		r.cfg.Logger.Warn("this node has been removed from the cluster: stop it; its data directory is of no more use")
+		r.cfg.Logger.Warn("this node has been removed from the cluster: stop it; its data directory is no longer needed")
 	case !now.joins && before.joins && now.Removed == 0:
-		r.cfg.Logger.Info("this node has joined its cluster", "node", now.Node)
+		r.cfg.Logger.Info("joined the cluster", "node", now.Node)
 	case now.Waiting > 0 && before.Shards == 0:
-		r.cfg.Logger.Info("this node joins its cluster", "node", now.Node, "shards", now.Waiting)
+		r.cfg.Logger.Info("joining the cluster", "node", now.Node, "shards", now.Waiting)
 	}
 }

@@ -20,7 +20,7 @@ func (r *Reconciler) byRecord(ctx context.Context, q request, m node.Members) (a
 	case add, promote, drop:
 		return a, false
 	case vote:
-		return answer{State: done, Text: fmt.Sprintf("node %d gets its share of the shards", q.Node)}, true
+		return answer{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}, true
 	case admit, empty, stay:
 		return r.stateHere(ctx, q, m), true
 	case replace:
@@ -38,7 +38,7 @@ func (r *Reconciler) byRecord(ctx context.Context, q request, m node.Members) (a
 			return answer{State: waits, Text: a.Text}, true
 		}
 	}
-	return answer{State: waits, Text: fmt.Sprintf("node %d still has the shard", q.Node)}, has
+	return answer{State: waits, Text: fmt.Sprintf("node %d still has a replica", q.Node)}, has
 }
 
 // stateHere gives a node the state in the record that a request asks for, and says whether the shards are so.
@@ -74,7 +74,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) a
 	case q.Desired == stay && !wasToLeave:
 		return answer{State: done}
 	case q.Desired == stay:
-		return answer{State: done, Text: fmt.Sprintf("node %d gets its share of the shards", q.Node)}
+		return answer{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}
 	case rec.Is(q.Node, controller.Gone):
 		return answer{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 	}
@@ -82,7 +82,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) a
 	now := r.survey(ctx)
 	switch has := now.Has(q.Node); {
 	case has > 0:
-		return answer{State: waits, Text: fmt.Sprintf("node %d still has %d shards", q.Node, has)}
+		return answer{State: waits, Text: fmt.Sprintf("node %d still has %d replicas", q.Node, has)}
 	case !now.Whole():
 		return answer{State: waits, Text: "some shards have no leader"}
 	case q.Desired == empty:
@@ -93,7 +93,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) a
 	case err != nil:
 		return answer{State: waits, Text: err.Error()}
 	case !after.Is(q.Node, controller.Gone):
-		return answer{State: waits, Text: "the record of nodes has just changed"}
+		return answer{State: waits, Text: "the node registry changed; retrying"}
 	}
 	return answer{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 }
@@ -119,4 +119,4 @@ func (r *Reconciler) enter(ctx context.Context, q request, m node.Members) answe
 }
 
 // begins is said until the steward has made the first record.
-var begins = answer{State: waits, Text: "the cluster has just got its record of nodes"}
+var begins = answer{State: waits, Text: "the node registry is still being initialized"}

@@ -30,7 +30,7 @@ func (r *Reconciler) Place(ctx context.Context) {
 			continue
 		}
 		if pause, err = r.placeNext(ctx, all[0].Members.Claims); err != nil {
-			r.cfg.Logger.Debug("members: the record of nodes cannot be kept", "reason", err)
+			r.cfg.Logger.Debug("membership: cannot update the node registry", "reason", err)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func TestShardsFollowTheRecordOfNodes(t *testing.T) {
 		if said := ask(empty, 4); said != "node 4 is empty" || w.wantShards(t, 3)[4] != 0 {
 			t.Errorf("a node that is to be empty: %q", said)
 		}
-		if said := ask(undrain, 4); said != "node 4 leads its share again" {
+		if said := ask(undrain, 4); said != "node 4 can lead shards again" {
 			t.Errorf("one that is to stay: %q", said)
 		}
 		if w.wantShards(t, 3)[4] == 0 {
@@ -197,11 +197,11 @@ func TestTheLogSaysThatANodeHasJoinedWhenItIsReady(t *testing.T) {
 		r.cfg.Logger, r.cfg.Replicas = slog.New(slog.NewTextHandler(&log, nil)), newcomer{replicas{w, 5}}
 		go r.Watch(ctx)
 		time.Sleep(2 * time.Second)
-		if got := log.String(); !strings.Contains(got, "this node joins") || strings.Contains(got, "has joined") {
+		if got := log.String(); !strings.Contains(got, "joining the cluster") || strings.Contains(got, "joined the cluster") {
 			t.Errorf("while a shard lacks a replica the log has %q", got)
 		}
 		time.Sleep(time.Minute)
-		if got := log.String(); strings.Count(got, "has joined") != 1 {
+		if got := log.String(); strings.Count(got, "joined the cluster") != 1 {
 			t.Errorf("when all shards have their replicas the log has %q", got)
 		}
 	})
@@ -212,7 +212,7 @@ func TestANodeWithoutAShardDoesNotSayThatThisHasNoLeader(t *testing.T) {
 		w := newWorld(t, 2)
 		w.reconcilers[1].cfg.Replicas = newcomer{replicas{w, 1}}
 		said, err := w.reconcile(t, time.Minute, remove, 3)
-		if want := []string{"its leader is looked for", "node 3 is removed"}; err != nil || !slices.Equal(said, want) {
+		if want := []string{"looking for the leader", "node 3 is removed"}; err != nil || !slices.Equal(said, want) {
 			t.Errorf("it says %q, %v", said, err)
 		}
 	})
@@ -301,7 +301,7 @@ func TestTheLogSaysThatReplicasWaitForTheFormat(t *testing.T) {
 		go w.reconcilers[1].Watch(ctx)
 		for _, want := range []int{1, 2} {
 			time.Sleep(atTimes)
-			if got := strings.Count(log.String(), "--replicas waits"); got != want {
+			if got := strings.Count(log.String(), "--replicas has no effect"); got != want {
 				t.Errorf("it was said %d times, want %d: %s", got, want, &log)
 			}
 		}

@@ -100,7 +100,7 @@ func dial(ctx context.Context, as *certs.Pair, address string) (net.Conn, error)
 func (t *Transport) answerQuestion(ctx context.Context, conn net.Conn) error {
 	f, err := readFrame(bufio.NewReader(io.LimitReader(conn, frameHeader+maxQuestionBytes)))
 	if err != nil {
-		return fmt.Errorf("question: %w", unexpected(err))
+		return fmt.Errorf("read request: %w", unexpected(err))
 	}
 	if string(f.Body) == httpQuestion {
 		return t.serveHTTP(conn)

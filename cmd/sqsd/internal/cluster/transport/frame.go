@@ -46,7 +46,7 @@ func readFrame(r *bufio.Reader) (Frame, error) {
 	}
 	length := binary.LittleEndian.Uint32(h[0:])
 	if length > MaxFrameBytes {
-		return Frame{}, fmt.Errorf("%w: length %d is over the limit of %d", ErrBadFrame, length, MaxFrameBytes)
+		return Frame{}, fmt.Errorf("%w: length %d exceeds the limit of %d", ErrBadFrame, length, MaxFrameBytes)
 	}
 	body, err := readBody(r, int(length))
 	if err != nil {

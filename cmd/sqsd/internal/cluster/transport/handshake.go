@@ -56,17 +56,17 @@ func readOpening(r io.Reader) (opening, error) {
 	}
 	o := opening(b[:len(peerOpening)])
 	if o != peerOpening && o != askOpening {
-		return "", fmt.Errorf("%w: it opened with %q", errNotPeer, string(o))
+		return "", fmt.Errorf("%w: the connection began with %q", errNotPeer, string(o))
 	}
 	if v := binary.LittleEndian.Uint16(b[len(o):]); v != version {
-		return "", fmt.Errorf("%w: peer speaks version %d, this node version %d", errOtherVersion, v, version)
+		return "", fmt.Errorf("%w: the peer uses version %d, this node uses version %d", errOtherVersion, v, version)
 	}
 	return o, nil
 }
 
 var (
 	errNotPeer      = errors.New("not an sqsd peer")
-	errOtherVersion = errors.New("another version of the peer protocol")
+	errOtherVersion = errors.New("incompatible peer protocol version")
 	errOtherCluster = errors.New("peer belongs to another cluster")
 	errOtherNode    = errors.New("another node is at this address")
 )
@@ -74,7 +74,7 @@ var (
 // brokenOff explains a handshake that could not be read to its end. Silence does not show who is at the other side.
 func brokenOff(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return fmt.Errorf("no handshake in time: the other side hangs, is overloaded, or is no sqsd: %w", err)
+		return fmt.Errorf("handshake timed out: the remote process is hung, overloaded or not sqsd: %w", err)
 	}
 	return fmt.Errorf("%w: handshake: %w", errNotPeer, unexpected(err))
 }
@@ -94,7 +94,7 @@ func (h hello) encode() []byte {
 func readHello(r io.Reader) (hello, error) {
 	o, err := readOpening(r)
 	if err == nil && o != peerOpening {
-		err = fmt.Errorf("%w: it opened with %q", errNotPeer, string(o))
+		err = fmt.Errorf("%w: the connection began with %q", errNotPeer, string(o))
 	}
 	if err != nil {
 		return hello{}, err
@@ -118,7 +118,7 @@ func readGreeting(r io.Reader) (h hello, err error) {
 	}
 	addresses, sum := rest[:head.AddressBytes], binary.LittleEndian.Uint32(rest[head.AddressBytes:])
 	if crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, addresses) != sum {
-		return hello{}, fmt.Errorf("%w: checksum of the handshake does not match", errNotPeer)
+		return hello{}, fmt.Errorf("%w: handshake checksum mismatch", errNotPeer)
 	}
 	h = hello{head.Cluster, head.From, head.To, node.Greeting{Self: head.Self, New: head.New, Peer: head.Peer}}
 	if err := codec.Read(addresses, &h.greeting.Addresses); err != nil {
@@ -136,9 +136,9 @@ func readGreeting(r io.Reader) (h hello, err error) {
 func (h hello) check(cluster cluster.ID, from, to node.NodeID) error {
 	switch {
 	case h.from != from:
-		return fmt.Errorf("%w: node %d is there, not node %d", errOtherNode, h.from, from)
+		return fmt.Errorf("%w: found node %d, expected node %d", errOtherNode, h.from, from)
 	case h.to != to:
-		return fmt.Errorf("%w: peer wants node %d, this is node %d", errOtherNode, h.to, to)
+		return fmt.Errorf("%w: the peer expects node %d, but this is node %d", errOtherNode, h.to, to)
 	case h.cluster != cluster:
 		return errOtherCluster
 	}

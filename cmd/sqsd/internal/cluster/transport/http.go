@@ -26,7 +26,7 @@ const (
 )
 
 // ErrOldVersion says that a node runs a version that does not answer this yet.
-var ErrOldVersion = errors.New("its version does not answer this yet")
+var ErrOldVersion = errors.New("the node runs an older version that does not support this request")
 
 // Request sends a peer a request, with a body if there is one. It returns the body of the answer, which is to be closed.
 func (t *Transport) Request(ctx context.Context, id node.NodeID, path string, body io.Reader) (io.ReadCloser, error) {

@@ -31,7 +31,7 @@ func (t *Transport) accept(ctx context.Context, listener net.Listener) {
 			if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return
 			}
-			t.logger.Warn("cannot accept a peer", "error", err)
+			t.logger.Warn("cannot accept a peer connection", "error", err)
 			select {
 			case <-time.After(minBackoff): // out of file descriptors, for example
 			case <-ctx.Done():
@@ -52,7 +52,7 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	if errors.Is(err, errOtherNode) {
-		logger.Debug("refused a connection", "error", err) // the peer says so, and may go on trying
+		logger.Debug("rejected a peer connection", "error", err) // the peer says so, and may go on trying
 		return
 	}
 	if isExpired(err) {
@@ -60,7 +60,7 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	if err != nil {
-		logger.Log(ctx, level(err), "refused a connection from a peer", "error", err)
+		logger.Log(ctx, level(err), "rejected a peer connection", "error", err)
 		return
 	}
 	limit.Of(conn).Hold()
@@ -68,7 +68,7 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 	defer stop()
 	t.running.Go(func() { beat(beats, conn) })
 	if err := t.receive(conn, from); err != nil && ctx.Err() == nil {
-		logger.Warn("connection from a peer ended", "peer", from, "error", err)
+		logger.Warn("incoming peer connection failed", "peer", from, "error", err)
 	}
 }
 
@@ -106,10 +106,10 @@ func (t *Transport) greet(conn net.Conn) (node.NodeID, error) {
 	}
 	var b [1]byte
 	if _, err := io.ReadFull(conn, b[:]); err != nil {
-		return 0, fmt.Errorf("node %d has not confirmed, its log may say why: %w", h.from, unexpected(err))
+		return 0, fmt.Errorf("node %d did not confirm the handshake; check its log: %w", h.from, unexpected(err))
 	}
 	if b[0] != confirmation {
-		return 0, fmt.Errorf("%w: node %d confirms with %q", errNotPeer, h.from, b)
+		return 0, fmt.Errorf("%w: node %d sent the invalid confirmation %q", errNotPeer, h.from, b)
 	}
 	if err := t.meet(h); err != nil {
 		return 0, err

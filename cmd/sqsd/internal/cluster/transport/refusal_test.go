@@ -21,7 +21,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		hears   string      // the node's log
 	}{
 		{"another cluster", cluster.ID{9}, 2, 1, "another cluster", "another cluster"},
-		{"a node at a wrong address", cluster.ID{1}, 2, 3, "node 1 is there, not node 3", ""},
+		{"a node at a wrong address", cluster.ID{1}, 2, 3, "found node 1, expected node 3", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			la, lb := listenLocal(t), listenLocal(t)
@@ -42,7 +42,7 @@ func TestASenderThatIsRefusedSaysSoOnceAndDialsLessAndLess(t *testing.T) {
 	a := startEndpoint(t, cluster.ID{1}, 1, la, nil)
 	began := time.Now()
 	refused := startEndpoint(t, cluster.ID{9}, 2, listenLocal(t), map[node.NodeID]string{1: la.Addr().String()})
-	a.log.waitForSome(t, "refused a connection", 4)
+	a.log.waitForSome(t, "rejected a peer connection", 4)
 	// The pauses are at least half of 50, 100 and 200 ms.
 	if took := time.Since(began); took < 7*minBackoff/2 {
 		t.Errorf("it dials four times in %v", took)
@@ -64,8 +64,8 @@ func TestGarbageClosesTheConnection(t *testing.T) {
 		{"instead of a handshake", "not an sqsd peer",
 			[]byte("GET / HTTP/1.1\r\nHost: somewhere.example.org\r\nAccept: */*\r\n\r\n")},
 		{"after a handshake", "bad frame", append(confirmed, bytes.Repeat([]byte{0xee}, 100)...)},
-		{"instead of a confirmation", "node 2 confirms with", append(hello, 0xee)},
-		{"of a later version", "peer speaks version 2, this node version 1", later},
+		{"instead of a confirmation", "node 2 sent the invalid confirmation", append(hello, 0xee)},
+		{"of a later version", "the peer uses version 2, this node uses version 1", later},
 		{"in a frame", "checksum", append(confirmed, append(appendFrame(nil, Frame{0, []byte("good")})[:frameHeader], "evil"...)...)},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -72,7 +72,7 @@ func (s *sender) run(ctx context.Context) {
 		}
 		s.failure.Store(&err)
 		if has := isExpired(err); !silent || has && !expired {
-			s.logger.Log(ctx, level(err), "peer is not reachable", "address", address, "error", err)
+			s.logger.Log(ctx, level(err), "peer is unreachable", "address", address, "error", err)
 			silent, expired = true, has
 		}
 		select {
@@ -119,7 +119,7 @@ func (s *sender) shake(conn net.Conn) error {
 	}
 	var beat [1]byte
 	if _, err := conn.Read(beat[:]); err != nil {
-		return fmt.Errorf("the peer has not accepted the connection, its log may say why: %w", unexpected(err))
+		return fmt.Errorf("the peer did not accept the connection; check its log: %w", unexpected(err))
 	}
 	s.hear()
 	return conn.SetDeadline(time.Time{})

@@ -80,7 +80,7 @@ type Transport struct {
 // New makes a transport that does nothing yet, but takes frames to send.
 func New(cfg Config) *Transport {
 	t := &Transport{cfg: cfg, logger: cfg.Logger, senders: map[node.NodeID]*sender{}, gone: map[node.NodeID]bool{},
-		expired: limit.NewNotice(cfg.Logger, "refused a connection from a peer")}
+		expired: limit.NewNotice(cfg.Logger, "rejected a peer connection")}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.client.Transport = &http.Transport{DialContext: t.dialHTTP, IdleConnTimeout: httpIdle, DisableCompression: true}
 	t.http = http.Server{
@@ -113,7 +113,7 @@ func (t *Transport) Send(to node.NodeID, frames []Frame) {
 	}
 	for i, f := range frames {
 		if len(f.Body) > MaxFrameBytes {
-			t.logger.Error("dropped a frame over the limit", "bytes", len(f.Body), "limit", MaxFrameBytes, "peer", to)
+			t.logger.Error("dropped a frame that exceeds the size limit", "bytes", len(f.Body), "limit", MaxFrameBytes, "peer", to)
 			s.outbox.put(frames[:i]...)
 			t.Send(to, frames[i+1:])
 			return
@@ -152,10 +152,10 @@ func (t *Transport) check(h hello, from node.NodeID) (self bool, err error) {
 	}
 	switch selfNew := t.cfg.Identity.Greet(from).New; {
 	case selfNew && h.greeting.New:
-		err = fmt.Errorf("%w: the nodes that start a cluster need the same --peers and --shards", err)
+		err = fmt.Errorf("%w: all bootstrap members need the same --peers and --shards", err)
 	case selfNew:
-		err = fmt.Errorf("%w, which exists: to make this node one of it, start it on an empty data directory with --join and the "+
-			"address of node %d", err, h.from)
+		err = fmt.Errorf("%w, which is already running: to add this node to it, start this node on an empty data directory with --join "+
+			"and the address of node %d", err, h.from)
 	}
 	return false, err
 }

@@ -242,7 +242,7 @@ func TestLargeFramesArrive(t *testing.T) {
 	a.Send(2, []Frame{{0, []byte("before")}, {0, append(body, 'x')}, {0, body}}) // one is a byte over the limit
 	b.expect(t, received{1, 0, "before"})
 	b.expect(t, received{1, 0, string(body)})
-	a.log.waitFor(t, "dropped a frame over the limit")
+	a.log.waitFor(t, "dropped a frame that exceeds the size limit")
 }
 
 func TestASenderReconnectsToARestartedPeer(t *testing.T) {
@@ -253,7 +253,7 @@ func TestASenderReconnectsToARestartedPeer(t *testing.T) {
 	a.Send(2, []Frame{{0, []byte("before")}})
 	first.expect(t, received{1, 0, "before"})
 	first.Close()
-	a.log.waitFor(t, "peer is not reachable")
+	a.log.waitFor(t, "peer is unreachable")
 
 	lb, err := net.Listen("tcp", address)
 	if err != nil {
@@ -314,7 +314,7 @@ func TestItIsKnownSinceWhenAPeerIsAway(t *testing.T) {
 	}
 	heard := time.UnixMilli(a.sender(2).heard.Load())
 	b.Close()
-	a.log.waitFor(t, "peer is not reachable")
+	a.log.waitFor(t, "peer is unreachable")
 	if since := a.Away(2); since.Before(heard) || since.After(time.Now()) {
 		t.Errorf("a peer that was heard at %v is away since %v", heard, since)
 	}

@@ -95,7 +95,7 @@ func (w *watcher) look() {
 	}
 	if err := w.load(); err != nil && !w.again && err.Error() != w.complaint {
 		w.complaint = err.Error()
-		w.logger.Error("a changed file is of no use: what it said before stays", "error", err)
+		w.logger.Error("reload failed; keeping the previous configuration", "error", err)
 	}
 }
 
@@ -136,7 +136,7 @@ func (w *watcher) open(f File) (content string, err error) {
 		return "", fmt.Errorf("%s is not a regular file", f.Name) // reading a pipe could wait for ever
 	}
 	if mode := info.Mode(); f.Secret && !w.again && mode.Perm()&0o007 != 0 {
-		w.logger.Warn("everyone on this machine may open a file with secrets: take that right away with chmod o=", "file", f.Name, "mode", mode)
+		w.logger.Warn("a file with secrets is accessible to all users of this machine: restrict it with chmod o=", "file", f.Name, "mode", mode)
 	}
 	return text.ReadCommented(f.Name, maxBytes)
 }

@@ -155,7 +155,7 @@ func TestTheFirstReadingRefusesWhatIsNoGoodFile(t *testing.T) {
 	for name, says := range map[string]string{
 		filepath.Join(dir, "absent"): "no such file",
 		dir:                          "not a regular file",
-		long:                         "more than 1048576 bytes",
+		long:                         "exceeds the limit of 1048576 bytes",
 	} {
 		err := Watch(t.Context(), slog.New(slog.DiscardHandler), All(func([]string) error { return nil }, File{Name: name}))
 		if err == nil || !strings.Contains(err.Error(), says) {

@@ -18,7 +18,7 @@ func OfAttribute(name, text string) (string, error) {
 	case wire.AttrDelaySeconds, wire.AttrVisibilityTimeout, wire.AttrMessageRetentionPeriod, wire.AttrReceiveMessageWaitTime, wire.AttrKMSReusePeriod:
 		d, err := Duration(text)
 		if err == nil && d%time.Second != 0 {
-			err = errors.New("must be whole seconds")
+			err = errors.New("must be a whole number of seconds")
 		}
 		return strconv.Itoa(int(d / time.Second)), err
 	case wire.AttrMaximumMessageSize:

@@ -30,7 +30,7 @@ func Duration(text string) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(hours)
 	if err != nil {
-		return 0, errors.New("must be a duration with its unit, such as 90s, 10m, 1h30m or 7d")
+		return 0, errors.New("must be a duration with a unit, such as 90s, 10m, 1h30m or 7d")
 	}
 	return d, nil
 }
@@ -58,7 +58,7 @@ func Size(text string) (int64, error) {
 		return int64(bytes), nil
 	}
 	if len(unit) <= 2 && strings.Contains("kmg", unit[:1]) {
-		return 0, fmt.Errorf("may mean units of 1000 or of 1024 bytes: write %s%siB, or the number of bytes", m[1], strings.ToUpper(unit[:1]))
+		return 0, fmt.Errorf("has an ambiguous unit (1000 or 1024): write %s%siB, or the number of bytes", m[1], strings.ToUpper(unit[:1]))
 	}
 	return 0, errors.New("must be a number of bytes, such as 262144 or 256KiB")
 }

@@ -40,21 +40,21 @@ func Clean(text string) (string, error) {
 	_, opened := quotes[first]
 	switch {
 	case !utf8.ValidString(text):
-		return "", errors.New("is not UTF-8: save the file that has it as UTF-8")
+		return "", errors.New("is not UTF-8: save the file that contains it as UTF-8")
 	case opened || strings.Contains(text, `"`):
-		return "", errors.New("has a quote that does not surround all of it")
+		return "", errors.New("has a stray quote: quote the whole value or none of it")
 	case first == '=' || strings.HasPrefix(text, ": "):
-		return "", fmt.Errorf("begins with %q, which is no part of a value: take that away", first)
+		return "", fmt.Errorf("begins with a stray %q: remove it", first)
 	case ending.MatchString(text):
-		return "", errors.New("has a comma, a semicolon, a backslash or a comment at its end: take that away")
+		return "", errors.New("ends with a comma, semicolon, backslash or comment: remove it")
 	case first == '~':
 		return "", errors.New("begins with ~, which only a shell expands: write the full path")
 	case first == '$' || first == '%' || strings.Contains(text, "${") || strings.Contains(text, "$("):
-		return "", errors.New("has a variable that nothing has replaced: write what it stands for")
+		return "", errors.New("contains an unexpanded variable: replace it with its value")
 	}
 	for _, r := range text {
 		if unicode.IsControl(r) || unicode.Is(unicode.Cf, r) && !joins(r) || unicode.IsSpace(r) && r != ' ' {
-			return "", fmt.Errorf("has a character that cannot be seen, %U: type it anew", r)
+			return "", fmt.Errorf("contains the invisible character %U: retype the value", r)
 		}
 	}
 	return text, nil
@@ -70,7 +70,7 @@ func Path(text string) (string, error) {
 	}
 	text, err := Clean(text)
 	if err == nil && strings.Contains(text, "://") {
-		err = errors.New("is a URL: write the path alone")
+		err = errors.New("is a URL: write a file system path")
 	}
 	return text, err
 }

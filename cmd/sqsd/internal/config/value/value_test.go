@@ -20,12 +20,12 @@ func TestWhatSurroundsAValueIsNoPartOfIt(t *testing.T) {
 
 func TestWhatAShellOrNobodyUnderstandsIsRefused(t *testing.T) {
 	for text, says := range map[string]string{
-		"= /data": "begins with '='", "=/data": "begins with '='", ": /data": "begins with ':'", "~/data": "only a shell replaces",
-		"~":           "only a shell replaces",
-		"/data ; old": "a semicolon", "/data # old": "a comment", "/data,": "a comma", "/data \\": "a backslash",
-		"$HOME/x": "a variable that nothing has replaced", `%TEMP%\x`: "a variable", "/data/${NODE}": "a variable", "$(POD_NAME).sqsd": "a variable",
-		`"/data`: "a quote", `/data"`: "a quote", `"a" "b"`: "a quote", "/da\u200bta": "cannot be seen, U+200B", "/da\x00ta": "cannot be seen, U+0000",
-		"a\u00a0b": "cannot be seen, U+00A0", "gr\xfcn": "not UTF-8",
+		"= /data": "begins with a stray '='", "=/data": "begins with a stray '='", ": /data": "begins with a stray ':'", "~/data": "only a shell expands",
+		"~":           "only a shell expands",
+		"/data ; old": "semicolon", "/data # old": "comment", "/data,": "a comma", "/data \\": "backslash",
+		"$HOME/x": "unexpanded variable", `%TEMP%\x`: "unexpanded variable", "/data/${NODE}": "unexpanded variable", "$(POD_NAME).sqsd": "unexpanded variable",
+		`"/data`: "stray quote", `/data"`: "stray quote", `"a" "b"`: "stray quote", "/da\u200bta": "invisible character U+200B", "/da\x00ta": "invisible character U+0000",
+		"a\u00a0b": "invisible character U+00A0", "gr\xfcn": "not UTF-8",
 	} {
 		if got, err := Clean(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q is read as %q, %v; want %s", text, got, err, says)
@@ -55,7 +55,7 @@ func TestDurationsHaveUnits(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"60", "1 0s", "1M", "10S", "", "s", "1,5h", "1:30", "9999999999d", "1 month", "1 h later"} {
-		if got, err := Duration(text); err == nil || !strings.Contains(err.Error(), "must be a duration with its unit") {
+		if got, err := Duration(text); err == nil || !strings.Contains(err.Error(), "must be a duration with a unit") {
 			t.Errorf("%q is read as %v, %v", text, got, err)
 		}
 	}

@@ -41,13 +41,14 @@ func Check(path string) (*Findings, error) {
 	}
 	switch alone := dir.Cluster == (cluster.ID{}); {
 	case f.IsWhole():
-		f.Next = "nothing is to be done"
+		f.Next = "no action is needed"
 	case !alone:
-		f.Next = "start the node: it gets its data from the others"
+		f.Next = "start the node: it rejoins the cluster and copies the data from its peers"
 	case f.Log == "":
-		f.Next = "start the server: it sets aside what cannot be read, and serves everything else"
+		f.Next = "start the server: it drops the unreadable messages and serves the rest"
 	default:
-		f.Next = fmt.Sprintf(`put back a backup, or save what can be read with "sqsd export %s FILE": see "Damaged data" in docs/operations.md`, path)
+		f.Next = fmt.Sprintf(`restore a backup, or save the readable data with "sqsd export %s FILE": see "Data corruption" in `+
+			"docs/operations.md", path)
 	}
 	return f, nil
 }

@@ -49,7 +49,7 @@ func Export(paths []string, account, region string, out io.Writer) (*Exported, e
 		}
 		defer dir.Close()
 		if len(nodes) > 0 && (dir.Cluster != nodes[0].Cluster || dir.Cluster == (cluster.ID{})) {
-			return nil, fmt.Errorf("%s and %s are not of one cluster", nodes[0].path, path)
+			return nil, fmt.Errorf("%s and %s do not belong to the same cluster", nodes[0].path, path)
 		}
 		log, closeLog := openRest(path, logDir, pebbledisk.Log)
 		defer closeLog()
@@ -71,7 +71,7 @@ func Export(paths []string, account, region string, out io.Writer) (*Exported, e
 		}
 	}
 	uneven := func(err error) {
-		got.Damage = append(got.Damage, fmt.Sprintf("messages that were moving between queues may be there twice or not at all: %v", err))
+		got.Damage = append(got.Damage, fmt.Sprintf("messages in transfer between queues may be duplicated or missing: %v", err))
 	}
 	var err error
 	parts := []backup.Part{backup.Local(all, uneven)}
@@ -102,7 +102,7 @@ func (e *Exported) read(cfg node.Config, nodes []stopped) (*queue.Machine, error
 		return nil, nil
 	}
 	if damage != nil {
-		e.Damage = append(e.Damage, fmt.Sprintf("shard %d: what came behind this is missing: %v", cfg.Shard, damage))
+		e.Damage = append(e.Damage, fmt.Sprintf("shard %d: changes after this point are missing: %v", cfg.Shard, damage))
 	}
 	for _, d := range hit {
 		e.Damage = append(e.Damage, fmt.Sprintf("queue %s: %v", d.Queue, d))

@@ -83,8 +83,8 @@ func checkSpace(state string, free uint64) error {
 		return err
 	})
 	if err == nil && free < size {
-		return fmt.Errorf("%w: the state is damaged and must be made anew, for which %d MB must be free, and %d MB are: make room and "+
-			"start again", disk.ErrNoSpace, size>>20+1, free>>20)
+		return fmt.Errorf("%w: repairing the corrupt state store needs %d MB of free disk space, but only %d MB are free: free some space "+
+			"and restart", disk.ErrNoSpace, size>>20+1, free>>20)
 	}
 	return err
 }
@@ -95,7 +95,7 @@ func checkSpace(state string, free uint64) error {
 func makeState(dir string, cfg node.Config) ([]queue.Damage, error) {
 	log, err := open(vfs.Default, dir, logDir, pebbledisk.Log)
 	if err != nil {
-		return nil, fmt.Errorf("the log: %w", err)
+		return nil, fmt.Errorf("log store: %w", err)
 	}
 	defer log.Close()
 	contents, err := pebbledisk.Earlier(vfs.Default, filepath.Join(dir, stateDir))

@@ -30,7 +30,7 @@ type place struct{ queue, action string }
 
 // New makes a Chaos, and logs the seed.
 func New(node wire.Backend, plan Plan, logger *slog.Logger) *Chaos {
-	logger.Info("this server misbehaves, as SQS may", "seed", plan.Seed, "rates", plan.Rates)
+	logger.Info("fault injection is on", "seed", plan.Seed, "rates", plan.Rates)
 	return &Chaos{
 		node: node, plan: plan, logger: logger, calls: map[place]int{}, first: map[string]struct{}{},
 		held: map[string]wire.Message{}, counts: map[string]wire.Pairs{},
@@ -97,12 +97,12 @@ func (c call) refusal() *wire.Error {
 	switch {
 	case c.suffers(unavailable, 0):
 		c.note(unavailable)
-		err := wire.Errorf(wire.ServiceUnavailable, "The request has failed, and may be repeated.")
+		err := wire.Errorf(wire.ServiceUnavailable, "The request failed. Retry it.")
 		err.Brief = true
 		return err
 	case c.suffers(throttled, 0):
 		c.note(throttled)
-		return wire.Errorf(wire.RequestThrottled, "There are too many requests.")
+		return wire.Errorf(wire.RequestThrottled, "Too many requests.")
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (c call) pass(ctx context.Context, req wire.Request) (wire.Response, *wire.
 func (c call) failEntry(err **wire.Error, entry int) {
 	if *err == nil && c.suffers(partial, entry) {
 		c.note(partial)
-		*err = wire.Errorf(wire.InternalFailure, "The entry has failed, and may be repeated.")
+		*err = wire.Errorf(wire.InternalFailure, "The entry failed. Retry it.")
 	}
 }
 

@@ -213,8 +213,8 @@ func TestASeedBringsTheSameAgain(t *testing.T) {
 
 func TestWhatIsNoPlanIsRefused(t *testing.T) {
 	for text, says := range map[string]string{
-		"": "seed", "x": "seed", "-1": "seed", "7,": "no mishap", "7,twise=1": "there are twice, undeleted", "7,twice": "twice=0.5",
-		"7,twice=2": "from 0, never, to 1", "7,twice=NaN": "from 0, never",
+		"": "seed", "x": "seed", "-1": "seed", "7,": "unknown fault", "7,twise=1": "the faults are twice, undeleted", "7,twice": "twice=0.5",
+		"7,twice=2": "from 0 (never) to 1", "7,twice=NaN": "from 0 (never)",
 	} {
 		if _, err := chaos.Parse(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v, want %q", text, err, says)

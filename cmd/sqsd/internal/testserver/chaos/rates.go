@@ -72,7 +72,7 @@ func Parse(text string) (*Plan, error) {
 	seed, rates, some := strings.Cut(text, ",")
 	n, err := strconv.ParseUint(strings.TrimSpace(seed), 10, 64)
 	if err != nil {
-		return nil, errors.New("must begin with a seed, which is a whole number from 0, such as 7")
+		return nil, errors.New("must begin with a seed, a non-negative integer such as 7")
 	}
 	p := &Plan{Seed: n}
 	if !some {
@@ -83,10 +83,10 @@ func Parse(text string) (*Plan, error) {
 		name, rate, _ := strings.Cut(one, "=")
 		at := slices.IndexFunc(kinds, func(k kind) bool { return k.name == strings.TrimSpace(name) })
 		if at < 0 {
-			return nil, fmt.Errorf("%q is no mishap: there are %s", name, names())
+			return nil, fmt.Errorf("names the unknown fault %q: the faults are %s", name, names())
 		}
 		if *kinds[at].rate(&p.Rates), err = strconv.ParseFloat(strings.TrimSpace(rate), 64); err != nil {
-			return nil, fmt.Errorf("%s must have a rate, such as %s=0.5", name, kinds[at].name)
+			return nil, fmt.Errorf("needs a rate for %s, such as %s=0.5", name, kinds[at].name)
 		}
 	}
 	return p, p.Rates.Check()
@@ -104,7 +104,7 @@ func names() string {
 func (r *Rates) Check() error {
 	for _, k := range kinds {
 		if rate := *k.rate(r); !(rate >= 0 && rate <= 1) {
-			return fmt.Errorf("the rate of %s is %v: it must be from 0, never, to 1, always", k.name, rate)
+			return fmt.Errorf("the rate of %s is %v: it must be from 0 (never) to 1 (always)", k.name, rate)
 		}
 	}
 	return nil

@@ -39,7 +39,7 @@ func (c call) receive(ctx context.Context, req *wire.ReceiveMessageRequest) (wir
 	case !areFirst || len(got.Messages) == 0:
 	case c.suffers(lost, 0):
 		c.note(lost)
-		return nil, wire.Errorf(wire.InternalFailure, "The answer was lost.")
+		return nil, wire.Errorf(wire.InternalFailure, "The response was lost.")
 	case isStandard && c.suffers(twice, 0) && c.release(ctx, got.Messages[0].ReceiptHandle):
 		c.note(twice)
 	}
