@@ -49,14 +49,14 @@ example() {
 	step "send a message from $1"
 	local text program
 	text=$(awk -v title="## $1" '/^## / { on = $0 == title } on' <<<"$page")
-	program=$(sed -n 's/^`.* and as `\(.*\)`:$/\1/p' <<<"$text")
+	program=$(sed -n 's/^Run `.* and save `\(.*\)`:$/\1/p' <<<"$text")
 	mkdir "$dir/$1"
 	cd "$dir/$1"
 	block 1 <<<"$text" >"$program"
 	{
 		echo "$3"
-		sed -n 's/^`\([^`]*\)`.* and as `.*`:$/\1/p' <<<"$text" # installs packages
-		block 1 <<<"$page"                                      # sets the endpoint
+		sed -n 's/^Run `\([^`]*\)`.* and save .*/\1/p' <<<"$text" # installs packages
+		block 1 <<<"$page"                                        # sets the endpoint
 		block 2 <<<"$text"
 	} >steps
 	bash -e steps 2>&1 | tee -a "$log" | grep 'done: ' >/dev/null

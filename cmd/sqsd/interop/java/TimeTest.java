@@ -9,7 +9,7 @@ import software.amazon.awssdk.services.sqs.model.Message;
 import software.amazon.awssdk.services.sqs.model.QueueAttributeName;
 
 /**
- * All times of a queue end at once when a test moves time on. Run by the tests of package interop, with the extension of docs/testing.md.
+ * Advancing the clock expires a queue's timers without waiting. Package interop runs this with the extension of docs/testing.md.
  */
 class TimeTest {
     @RegisterExtension
@@ -32,9 +32,9 @@ class TimeTest {
         String url = create("jobs", Map.of());
         send(url, "one");
         assertEquals(List.of("one"), bodies(url));
-        sqsd.forward(Duration.ofSeconds(20));
+        sqsd.advance(Duration.ofSeconds(20));
         assertEquals(List.of(), bodies(url));
-        sqsd.forward(Duration.ofSeconds(10));
+        sqsd.advance(Duration.ofSeconds(10));
         assertEquals(List.of("one"), bodies(url));
     }
 
@@ -42,9 +42,9 @@ class TimeTest {
     void delay() throws Exception {
         String url = create("jobs", Map.of(QueueAttributeName.DELAY_SECONDS, "900"));
         send(url, "one");
-        sqsd.forward(Duration.ofSeconds(800));
+        sqsd.advance(Duration.ofSeconds(800));
         assertEquals(List.of(), bodies(url));
-        sqsd.forward(Duration.ofSeconds(100));
+        sqsd.advance(Duration.ofSeconds(100));
         assertEquals(List.of("one"), bodies(url));
     }
 
@@ -52,7 +52,7 @@ class TimeTest {
     void retention() throws Exception {
         String url = create("jobs", Map.of());
         send(url, "one");
-        sqsd.forward(Duration.ofDays(4));
+        sqsd.advance(Duration.ofDays(4));
         assertEquals(List.of(), bodies(url));
     }
 
@@ -61,7 +61,7 @@ class TimeTest {
         String url = create("jobs.fifo", Map.of(QueueAttributeName.FIFO_QUEUE, "true"));
         for (var sent : List.of(Map.entry("one", 200), Map.entry("two", 100), Map.entry("three", 0))) {
             sqsd.client().sendMessage(r -> r.queueUrl(url).messageBody(sent.getKey()).messageGroupId("g").messageDeduplicationId("same"));
-            sqsd.forward(Duration.ofSeconds(sent.getValue()));
+            sqsd.advance(Duration.ofSeconds(sent.getValue()));
         }
         assertEquals(List.of("one", "three"), bodies(url));
     }

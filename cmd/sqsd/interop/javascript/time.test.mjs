@@ -1,4 +1,4 @@
-// All times of a queue end at once when a test moves time on. Run by the tests of package interop, with the module of docs/testing.md.
+// Advancing the clock expires a queue's timers without waiting. Package interop runs this with the module of docs/testing.md.
 import { SQS } from "@aws-sdk/client-sqs";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { startSqsd } from "./sqsd.mjs";
@@ -23,25 +23,25 @@ test("visibility timeout", async () => {
   const QueueUrl = await create("jobs");
   await sqs.sendMessage({ QueueUrl, MessageBody: "one" });
   expect(await bodies(QueueUrl)).toEqual(["one"]);
-  await sqsd.forward(20);
+  await sqsd.advance(20);
   expect(await bodies(QueueUrl)).toEqual([]);
-  await sqsd.forward(10);
+  await sqsd.advance(10);
   expect(await bodies(QueueUrl)).toEqual(["one"]);
 });
 
 test("delay", async () => {
   const QueueUrl = await create("jobs", { DelaySeconds: "900" });
   await sqs.sendMessage({ QueueUrl, MessageBody: "one" });
-  await sqsd.forward(800);
+  await sqsd.advance(800);
   expect(await bodies(QueueUrl)).toEqual([]);
-  await sqsd.forward(100);
+  await sqsd.advance(100);
   expect(await bodies(QueueUrl)).toEqual(["one"]);
 });
 
 test("retention", async () => {
   const QueueUrl = await create("jobs");
   await sqs.sendMessage({ QueueUrl, MessageBody: "one" });
-  await sqsd.forward(4 * 86400);
+  await sqsd.advance(4 * 86400);
   expect(await bodies(QueueUrl)).toEqual([]);
 });
 
@@ -49,7 +49,7 @@ test("deduplication", async () => {
   const QueueUrl = await create("jobs.fifo", { FifoQueue: "true" });
   for (const [MessageBody, later] of [["one", 200], ["two", 100], ["three", 0]]) {
     await sqs.sendMessage({ QueueUrl, MessageBody, MessageGroupId: "g", MessageDeduplicationId: "same" });
-    await sqsd.forward(later);
+    await sqsd.advance(later);
   }
   expect(await bodies(QueueUrl)).toEqual(["one", "three"]);
 });

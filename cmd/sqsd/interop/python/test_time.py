@@ -1,4 +1,4 @@
-"""All times of a queue end at once when a test moves time on. Run by the tests of package interop, with the fixture of docs/testing.md."""
+"""Advancing the clock expires a queue's timers without waiting. Package interop runs this with the fixture of docs/testing.md."""
 import boto3
 import pytest
 
@@ -16,25 +16,25 @@ def test_visibility_timeout(sqsd, sqs) -> None:
     url = sqs.create_queue(QueueName="jobs")["QueueUrl"]
     sqs.send_message(QueueUrl=url, MessageBody="one")
     assert bodies(sqs, url) == ["one"]
-    sqsd.forward(20)
+    sqsd.advance(20)
     assert bodies(sqs, url) == []
-    sqsd.forward(10)
+    sqsd.advance(10)
     assert bodies(sqs, url) == ["one"]
 
 
 def test_delay(sqsd, sqs) -> None:
     url = sqs.create_queue(QueueName="jobs", Attributes={"DelaySeconds": "900"})["QueueUrl"]
     sqs.send_message(QueueUrl=url, MessageBody="one")
-    sqsd.forward(800)
+    sqsd.advance(800)
     assert bodies(sqs, url) == []
-    sqsd.forward(100)
+    sqsd.advance(100)
     assert bodies(sqs, url) == ["one"]
 
 
 def test_retention(sqsd, sqs) -> None:
     url = sqs.create_queue(QueueName="jobs")["QueueUrl"]
     sqs.send_message(QueueUrl=url, MessageBody="one")
-    sqsd.forward(4 * 86400)
+    sqsd.advance(4 * 86400)
     assert bodies(sqs, url) == []
 
 
@@ -42,5 +42,5 @@ def test_deduplication(sqsd, sqs) -> None:
     url = sqs.create_queue(QueueName="jobs.fifo", Attributes={"FifoQueue": "true"})["QueueUrl"]
     for body, later in (("one", 200), ("two", 100), ("three", 0)):
         sqs.send_message(QueueUrl=url, MessageBody=body, MessageGroupId="g", MessageDeduplicationId="same")
-        sqsd.forward(later)
+        sqsd.advance(later)
     assert bodies(sqs, url) == ["one", "three"]
