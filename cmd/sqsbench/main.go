@@ -1,12 +1,5 @@
-// Command sqsbench measures SQS endpoints.
-//
-//	sqsbench [flags]            put load on an endpoint and report throughput, latencies, duplicates and losses; or compare two
-//	sqsbench null [flags]       be the null server: what the machine allows an SQS server at most
-//	sqsbench neighbour [flags]  measure what sends notice of large work on another queue of their shard
-//	sqsbench suite [flags]      start servers and measure all that the table in docs/sizing.md has
-//
-// Each command explains its flags with -h. Flags can also be set in the environment, as SQSBENCH_ENDPOINT for
-// -endpoint. Requests are signed if AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set.
+// Command sqsbench is a load generator and benchmark suite for SQS endpoints. Run sqsbench -h for its commands, and see docs/sizing.md
+// for the method and the results.
 package main
 
 import (
@@ -21,10 +14,21 @@ import (
 	"github.com/peterbourgon/ff/v3"
 )
 
+const usage = `Usage:
+  sqsbench [flags]            generate load and report throughput, latency, duplicates and losses, or compare two endpoints
+  sqsbench suite [flags]      start servers and run the benchmark suite of docs/sizing.md
+  sqsbench page [flags]       regenerate the page and the chart from the suite's benchmarks.json
+  sqsbench null [flags]       run the null server, a minimal SQS server that serves as a baseline
+  sqsbench neighbour [flags]  measure how bulk work on one queue affects send latency on another queue in its shard
+
+Every flag is also an environment variable, such as SQSBENCH_ENDPOINT for -endpoint. Requests are signed if
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set.
+`
+
 // command is one of sqsbench's subcommands.
 type command func(ctx context.Context, args []string) error
 
-var commands = map[string]command{"null": nullCommand, "neighbour": neighbourCommand, "suite": suiteCommand}
+var commands = map[string]command{"null": nullCommand, "neighbour": neighbourCommand, "page": pageCommand, "suite": suiteCommand}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -44,8 +48,12 @@ func main() {
 	}
 }
 
-// parse reads flags from args and the environment and refuses what is left over.
+// parse reads flags from args and the environment and rejects positional arguments.
 func parse(flags *flag.FlagSet, args []string) error {
+	flags.Usage = func() {
+		fmt.Fprintf(flags.Output(), "%s\nFlags of %s:\n", usage, flags.Name())
+		flags.PrintDefaults()
+	}
 	if err := ff.Parse(flags, args, ff.WithEnvVarPrefix("SQSBENCH")); err != nil {
 		return err
 	}

@@ -46,11 +46,13 @@ func TestBadCommandLinesAreRefused(t *testing.T) {
 	}{
 		{loadCommand, []string{"sned"}, `"sned" is not a flag`},
 		{loadCommand, []string{"-endpoint", "localhost:9324"}, "want http://host:port"},
-		{loadCommand, []string{"-mode", "sned"}, `mode "sned" is unknown`},
+		{loadCommand, []string{"-mode", "sned"}, `unknown mode "sned"`},
 		{loadCommand, []string{"-against", "b:1"}, "-against:"},
-		{loadCommand, []string{"-against", "http://b:1", "-rounds", "0"}, "0 rounds"},
-		{neighbourCommand, []string{"-shards", "1"}, "1 shards"},
-		{nullCommand, []string{"-replicas", "2"}, "need -wal"},
+		{loadCommand, []string{"-against", "http://b:1", "-rounds", "0"}, "-rounds is 0"},
+		{neighbourCommand, []string{"-shards", "1"}, "-shards is 1"},
+		{pageCommand, []string{"-out", "internal"}, "-out must name a directory written by sqsbench suite"},
+		{suiteCommand, []string{"-out", "../../docs", "-against", "old/sqsd"}, "-against cannot update"},
+		{nullCommand, []string{"-replicas", "2"}, "require -wal"},
 		{nullCommand, []string{"-listen", "nowhere"}, "nowhere"},
 		{nullCommand, []string{"-listen", "127.0.0.1:0", "-wal", "/no/such/directory/log"}, "/no/such/directory/log"},
 	} {
@@ -60,6 +62,39 @@ func TestBadCommandLinesAreRefused(t *testing.T) {
 				t.Errorf("got %v, want %q in it", err, test.want)
 			}
 		})
+	}
+}
+
+// The test data is docs/benchmarks.json of release 0.1.0, reduced to four rows.
+func TestPageIsMadeFromTheResultsOfTheFirstRelease(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/results")); err != nil {
+		t.Fatal(err)
+	}
+	if err := pageCommand(t.Context(), []string{"-out", dir}); err != nil {
+		t.Fatal(err)
+	}
+	original, err := os.ReadFile("testdata/results/benchmarks.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for file, wants := range map[string][]string{
+		"benchmarks.json": {string(original)},
+		"benchmarks.svg":  {">NATS JetStream</text>", ">4.83</text>", ">Three nodes</text>"},
+		"benchmarks.md": {
+			"| 1 | SendMessage, 64 clients | 21,700 | 2.40 / 11.15 |  | 324 MB | null server, 21,800/s, 2.70 / 8.49 ms | **1.00** (0.90 – 1.27) |\n",
+			// A workload has one rate: neither a second baseline nor sqsd as a baseline repeats it.
+			"| 1 | SendMessage, 64 clients |  |  |  |  | NATS JetStream, 4,660/s | **4.83** (4.43 – 4.96) |\n",
+			" MB | not signed | **",
+			"Measured on 23 December 2026, 5 rounds of 3s each: 2 cores",
+		},
+	} {
+		got, err := os.ReadFile(filepath.Join(dir, file))
+		for _, want := range wants {
+			if err != nil || !strings.Contains(string(got), want) {
+				t.Errorf("%s lacks %q: %v\n%s", file, want, err, got)
+			}
+		}
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"sqsd/cmd/sqsbench/internal/load"
 )
 
-// neighbours measures what sends to one queue notice of work on another queue of their shard.
+// neighbours measures how bulk work on one queue affects send latency on another queue in its shard.
 type neighbours struct {
 	cfg      load.Config // of the sends
 	shards   int
@@ -75,19 +75,19 @@ func redrive(to func(*backlog) string) func(*client.Client, *backlog) (func() er
 func neighbourCommand(ctx context.Context, args []string) error {
 	n := neighbours{cfg: load.Default()}
 	flags := flag.NewFlagSet("sqsbench neighbour", flag.ContinueOnError)
-	endpoint := flags.String("endpoint", "http://127.0.0.1:9324", "URL of the server")
-	only := flags.String("only", "", "measure only work with this in its name: redrive, deduplication, retention, purge or deletion")
-	flags.IntVar(&n.shards, "shards", 8, "number of the server's shards, 2 or more")
-	flags.Int64Var(&n.messages, "messages", 50_000, "messages in the queue with the work")
-	flags.IntVar(&n.groups, "message-groups", 20, "their message groups")
-	flags.IntVar(&n.cfg.Body, "body", 1024, "size of message bodies in `bytes`")
-	flags.DurationVar(&n.cfg.Duration, "duration", 20*time.Second, "how long sends are measured, alone and beside the work")
-	flags.Float64Var(&n.cfg.Rate, "rate", 25, "sends a second of each of 4 clients")
+	endpoint := flags.String("endpoint", "http://127.0.0.1:9324", "server `URL`")
+	only := flags.String("only", "", "measure only operations with this `text`: redrive, deduplication, retention, purge, deletion")
+	flags.IntVar(&n.shards, "shards", 8, "the server's shard count, at least 2")
+	flags.Int64Var(&n.messages, "messages", 50_000, "number of messages in the backlog")
+	flags.IntVar(&n.groups, "message-groups", 20, "number of message groups in the backlog")
+	flags.IntVar(&n.cfg.Body, "body", 1024, "message body size in `bytes`")
+	flags.DurationVar(&n.cfg.Duration, "duration", 20*time.Second, "length of each measurement, before and during the operation")
+	flags.Float64Var(&n.cfg.Rate, "rate", 25, "sends per second for each of 4 clients")
 	if err := parse(flags, args); err != nil {
 		return err
 	}
 	if n.shards < 2 {
-		return fmt.Errorf("%d shards, want 2 or more", n.shards)
+		return fmt.Errorf("-shards is %d, want at least 2", n.shards)
 	}
 	var err error
 	if n.cfg.Endpoints, err = client.ParseEndpoints(*endpoint); err != nil {
@@ -98,9 +98,9 @@ func neighbourCommand(ctx context.Context, args []string) error {
 	}
 	works := slices.DeleteFunc(slices.Clone(largeWorks), func(w largeWork) bool { return !strings.Contains(w.name, *only) })
 	if len(works) == 0 {
-		return fmt.Errorf("no work has %q in its name", *only)
+		return fmt.Errorf("-only %q matches no operation; see sqsbench neighbour -h", *only)
 	}
-	fmt.Printf("| %d messages, %d groups | sends alone: p99, max ms | meanwhile | messages/s |\n|---|---|---|---|\n", n.messages, n.groups)
+	fmt.Printf("| %d messages, %d groups | send p99, max ms: before | during | messages/s |\n|---|---|---|---|\n", n.messages, n.groups)
 	c := client.New(n.cfg.Endpoints[0], n.cfg.Signer, time.Minute)
 	defer c.Close()
 	var b *backlog
@@ -159,7 +159,7 @@ func (n *neighbours) sends(b *backlog) load.Config {
 	return sends
 }
 
-// measure prints a line about one kind of work. It begins when sends are under way.
+// measure prints a line about one kind of work. The work starts while sends are running.
 func (n *neighbours) measure(ctx context.Context, c *client.Client, work largeWork, b *backlog) error {
 	before, err := messagesIn(c, b.failed)
 	if err != nil {

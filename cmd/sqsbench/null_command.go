@@ -15,16 +15,16 @@ import (
 
 func nullCommand(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("sqsbench null", flag.ContinueOnError)
-	listen := flags.String("listen", "127.0.0.1:9325", "address to serve on")
-	wal := flags.String("wal", "", "file to append every send and delete to, synced by group commit before the answer; "+
-		"grows as it is written; emptied at the start")
-	replicas := flags.Int("replicas", 0, "processes that keep copies of -wal, in files beside it: a majority of all must have synced")
-	follow := flags.String("follow", "", "be such a process, for the null server at this address")
+	listen := flags.String("listen", "127.0.0.1:9325", "`address` to listen on")
+	wal := flags.String("wal", "", "write-ahead log `file`, truncated at startup; every send and delete is appended and synced\n"+
+		"(group commit) before it is acknowledged")
+	replicas := flags.Int("replicas", 0, "number of follower processes that replicate -wal to files beside it; writes wait for a quorum")
+	follow := flags.String("follow", "", "run as a follower of the null server at this `address`")
 	if err := parse(flags, args); err != nil {
 		return err
 	}
 	if *wal == "" && (*replicas > 0 || *follow != "") {
-		return errors.New("-replicas and -follow need -wal")
+		return errors.New("-replicas and -follow require -wal")
 	}
 	if *follow != "" {
 		return null.Follow(*follow, *wal)

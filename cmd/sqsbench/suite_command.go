@@ -17,20 +17,24 @@ import (
 func suiteCommand(ctx context.Context, args []string) error {
 	plan := suite.Plan{Load: load.Default(), Smaller: 1, Progress: progress}
 	flags := flag.NewFlagSet("sqsbench suite", flag.ContinueOnError)
-	programs := flags.String("programs", "bin", "directory with sqsd, as make bench builds it")
-	out := flags.String("out", "", "directory with sizing.md, whose table is brought up to date; none if empty")
-	flags.StringVar(&plan.Against, "against", "", "another build of sqsd, a `file`: each row is held against that")
-	quick := flags.Bool("quick", false, "a trial of two minutes, whose figures say nothing")
-	flags.StringVar(&plan.Dir, "dir", ".", "directory for the servers' data, on the disk to measure; they are removed")
-	flags.IntVar(&plan.Rounds, "rounds", 5, "how often each side is measured")
+	programs := flags.String("programs", "bin", "`directory` that contains sqsd and, for a NATS JetStream baseline, nats-server and natsload")
+	out := flags.String("out", "out", "output `directory`: update the table in its sizing.md if it has one, otherwise write\n"+
+		"benchmarks.json, benchmarks.md and benchmarks.svg; empty for no output files")
+	flags.StringVar(&plan.Against, "against", "", "`path` of another sqsd build to use as the baseline of every row")
+	quick := flags.Bool("quick", false, "run a two-minute smoke test, whose figures are not meaningful")
+	flags.StringVar(&plan.Dir, "dir", ".", "`directory` for the servers' temporary data, on the disk to measure")
+	flags.IntVar(&plan.Rounds, "rounds", 5, "number of measurements of each side")
 	flags.DurationVar(&plan.Load.Duration, "duration", 4*time.Second, "length of each measurement")
-	flags.DurationVar(&plan.Load.Warmup, "warmup", 2*time.Second, "load before each measurement")
-	flags.StringVar(&plan.Only, "only", "", "measure only rows with this `text` in them, such as \"3: loop\"")
+	flags.DurationVar(&plan.Load.Warmup, "warmup", 2*time.Second, "warm-up before each measurement")
+	flags.StringVar(&plan.Only, "only", "", "measure only the rows that contain this `text`, such as \"3: loop\"; other stored rows are kept")
 	if err := parse(flags, args); err != nil {
 		return err
 	}
-	if *out != "" && plan.Against != "" {
-		return errors.New("-out and -against do not go together: the page compares no builds")
+	sizing := filepath.Join(*out, "sizing.md")
+	_, err := os.Stat(sizing)
+	updatesSizing := *out != "" && err == nil
+	if updatesSizing && plan.Against != "" {
+		return fmt.Errorf("-against cannot update %s, which does not compare builds: choose another -out directory", sizing)
 	}
 	if *quick {
 		plan.Rounds, plan.Load.Duration, plan.Load.Warmup, plan.Smaller = 1, 500*time.Millisecond, 100*time.Millisecond, 100
@@ -39,11 +43,29 @@ func suiteCommand(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	plan.Programs = suite.Programs{Sqsd: filepath.Join(*programs, "sqsd"), Sqsbench: self}
-	lines, err := suite.Run(ctx, plan)
-	fmt.Print(load.TableHead + strings.Join(lines, ""))
-	if *out != "" && len(lines) > 0 {
-		err = errors.Join(err, plan.Update(filepath.Join(*out, "sizing.md"), lines))
+	plan.Programs = suite.Programs{Sqsd: filepath.Join(*programs, "sqsd"), Sqsbench: self,
+		NATSServer: filepath.Join(*programs, "nats-server"), NATSLoad: filepath.Join(*programs, "natsload")}
+	results, err := suite.Run(ctx, plan)
+	fmt.Print(load.TableHead + strings.Join(results.Lines(), ""))
+	switch keep := plan.Only != ""; {
+	case *out == "" || len(results.Rows) == 0:
+		return err
+	case updatesSizing:
+		return errors.Join(err, results.Update(sizing, keep))
+	default:
+		return errors.Join(err, results.Write(*out, keep))
 	}
-	return err
+}
+
+func pageCommand(_ context.Context, args []string) error {
+	flags := flag.NewFlagSet("sqsbench page", flag.ContinueOnError)
+	out := flags.String("out", "docs", "`directory` that contains benchmarks.json, and receives benchmarks.md and benchmarks.svg")
+	if err := parse(flags, args); err != nil {
+		return err
+	}
+	results, err := suite.Read(*out)
+	if err != nil {
+		return fmt.Errorf("%w; -out must name a directory written by sqsbench suite", err)
+	}
+	return results.Write(*out, false)
 }

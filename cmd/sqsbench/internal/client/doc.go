@@ -1,4 +1,3 @@
-// Package client speaks the part of the SQS API that a load generator needs, over AWS JSON 1.0, as cheaply as it can:
-// on a small machine the client shares the cores with the server it measures. A call takes half the CPU time that it takes
-// with net/http's client, which has two goroutines for each connection.
+// Package client is a minimal SQS client for load generation, over AWS JSON 1.0. It is optimized for CPU time, because it often shares
+// cores with the server: a request costs half as much as with net/http's client, which runs two goroutines per connection.
 package client

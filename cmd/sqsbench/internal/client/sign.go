@@ -31,20 +31,20 @@ type second struct {
 }
 
 // SignerFromEnv reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION (default us-east-1).
-// It returns nil, for unsigned requests, if there is no access key, and an error if there is only half a pair.
+// It returns nil, for unsigned requests, if there is no access key, and an error if there is only an ID or only a secret.
 func SignerFromEnv() (*Signer, error) {
 	id, secret := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
 	if id == "" && secret == "" {
 		return nil, nil
 	}
 	if id == "" || secret == "" {
-		return nil, fmt.Errorf("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: only one of them is set")
+		return nil, fmt.Errorf("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set: set both, or neither for unsigned requests")
 	}
 	credentials := aws.Credentials{AccessKeyID: id, SecretAccessKey: secret, SessionToken: os.Getenv("AWS_SESSION_TOKEN")}
 	return NewSigner(credentials, cmp.Or(os.Getenv("AWS_REGION"), "us-east-1")), nil
 }
 
-// NewSigner signs with a key pair.
+// NewSigner signs with an access key.
 func NewSigner(credentials aws.Credentials, region string) *Signer {
 	return &Signer{credentials: credentials, region: region, now: time.Now}
 }

@@ -66,7 +66,7 @@ func (c *Client) DeleteQueue(queue string) error {
 }
 
 // Send sends up to ten messages in one call and returns the ids of those that were accepted. An empty group is left out. The error is a
-// [*BatchFailure] if some were refused.
+// [*BatchFailure] if some were rejected.
 func (c *Client) Send(queue, group string, bodies []string) (ids []string, err error) {
 	entries := make([]entry, len(bodies))
 	for i, body := range bodies {
@@ -92,7 +92,7 @@ func (c *Client) Receive(queue string, limit int, wait, visibility time.Duration
 	return out.Messages, err
 }
 
-// Delete deletes up to ten messages in one call. The error is a [*BatchFailure] if some were refused.
+// Delete deletes up to ten messages in one call. The error is a [*BatchFailure] if some were rejected.
 func (c *Client) Delete(queue string, messages []Delivery) error {
 	entries := make([]entry, len(messages))
 	for i, m := range messages {
@@ -111,8 +111,8 @@ func (c *Client) each(operation, queue string, entries []entry) (response, error
 		entries[i].ID = strconv.Itoa(i)
 	}
 	out, err := c.call(operation+"Batch", &request{QueueURL: queue, Entries: entries})
-	if refused := len(entries) - len(out.Successful); err == nil && refused > 0 {
-		failure := &BatchFailure{Failed: refused, Code: "entry left out of the answer"}
+	if rejected := len(entries) - len(out.Successful); err == nil && rejected > 0 {
+		failure := &BatchFailure{Failed: rejected, Code: "entry left out of the answer"}
 		if len(out.Failed) > 0 {
 			failure.Code = out.Failed[0].Code
 		}
@@ -141,7 +141,7 @@ func (c *Client) ask(operation string, request, out any, wait time.Duration) err
 		return err
 	}
 	if answer.StatusCode != 200 {
-		return refusal(answer.StatusCode, answer.Header.Get("x-amzn-query-error"), c.in.Bytes())
+		return parseError(answer.StatusCode, answer.Header.Get("x-amzn-query-error"), c.in.Bytes())
 	}
 	if c.in.Len() == 0 || out == nil { // the answer has no members
 		return nil
@@ -152,7 +152,7 @@ func (c *Client) ask(operation string, request, out any, wait time.Duration) err
 	return nil
 }
 
-// Error is a refusal by the server.
+// Error is an error response from the server.
 type Error struct {
 	Status int
 	// Code is the SQS error code, for example "AWS.SimpleQueueService.NonExistentQueue", or the status if the server gave no code.
@@ -164,22 +164,22 @@ type Error struct {
 // Error gives the code, status and explanation.
 func (e *Error) Error() string { return fmt.Sprintf("%s (HTTP %d): %s", e.Code, e.Status, e.Text) }
 
-// BatchFailure is the refusal of some entries of a batch; the others went through.
+// BatchFailure reports that the server rejected some entries of a batch and accepted the rest.
 type BatchFailure struct {
-	// Failed is how many entries were refused, Code the code of the first.
+	// Failed is how many entries were rejected, Code the code of the first.
 	Failed int
 	Code   string
 }
 
 // Error gives the number and the first code.
 func (e *BatchFailure) Error() string {
-	return fmt.Sprintf("%d batch entries refused: %s", e.Failed, e.Code)
+	return fmt.Sprintf("%d batch entries rejected: %s", e.Failed, e.Code)
 }
 
 var errMalformed = errors.New("malformed answer")
 
-// refusal reads an error answer: a header has the code, up to a semicolon, and the body the shape's name and the text.
-func refusal(status int, header string, body []byte) *Error {
+// parseError reads an error response: a header has the code, up to a semicolon, and the body the shape's name and the text.
+func parseError(status int, header string, body []byte) *Error {
 	var said struct {
 		Type    string `json:"__type"`
 		Message string `json:"message"`
@@ -199,10 +199,10 @@ func refusal(status int, header string, body []byte) *Error {
 	return e
 }
 
-// CodeOf names an error for counting: the SQS code of a refusal, else "timeout", "malformed answer" or "connection".
+// CodeOf names an error for counting: the SQS code of an error response, else "timeout", "malformed answer" or "connection".
 func CodeOf(err error) string {
-	if refused, ok := errors.AsType[*Error](err); ok {
-		return refused.Code
+	if rejected, ok := errors.AsType[*Error](err); ok {
+		return rejected.Code
 	}
 	if batch, ok := errors.AsType[*BatchFailure](err); ok {
 		return batch.Code

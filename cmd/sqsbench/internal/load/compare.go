@@ -7,16 +7,16 @@ import (
 	"slices"
 )
 
-// Side is one of the two that are compared.
+// Side is one of the two systems in a comparison.
 type Side struct {
 	Name    string
 	Measure func(ctx context.Context, round int) (Report, error)
 }
 
-// Comparison is what one side did against another one.
+// Comparison is the result of measuring a system (This) against a baseline (That), which Against names.
 type Comparison struct {
 	Against string `json:"against"`
-	// Ratios say how many times as fast the first side was, in each round.
+	// Ratios are This's speed relative to That's, one per round.
 	Ratios []float64 `json:"ratios"`
 	This   Summary   `json:"this"`
 	That   Summary   `json:"that"`
@@ -24,29 +24,29 @@ type Comparison struct {
 
 // Summary has the medians of all rounds of a side.
 type Summary struct {
-	MessagesPerSecond float64 `json:"messages_per_second,omitzero"` // 0 if that was given
+	MessagesPerSecond float64 `json:"messages_per_second,omitzero"` // 0 for a rate-limited workload
 	// P50 and P99 are of the call that stands for the run, in microseconds; 0 if they were not measured.
 	P50 float64 `json:"p50_us,omitzero"`
 	P99 float64 `json:"p99_us,omitzero"`
-	// ServerCPU is what the servers spent on a message, in microseconds; 0 if nobody knows.
+	// ServerCPU is what the servers spent on a message, in microseconds; 0 if unknown.
 	ServerCPU float64 `json:"server_cpu_us,omitzero"`
-	// ServerMemory is the most that a server process held, in bytes.
+	// ServerMemory is the peak of any server process, in bytes.
 	ServerMemory int64 `json:"server_memory,omitzero"`
-	// Faults counts what must be nothing: failed calls, and messages that were lost or delivered twice.
+	// Faults counts failed requests and lost or duplicated messages. It should be 0.
 	Faults int64 `json:"faults"`
 }
 
-// Compare measures both sides in turns, because a shared machine is faster in one minute than in the next: what counts is the ratio.
+// Compare measures the two sides alternately, so that drift in a shared machine's speed cancels out of the ratio.
 func Compare(ctx context.Context, rounds int, progress func(string), this, that Side) (c Comparison, err error) {
 	if rounds < 1 {
-		return c, fmt.Errorf("%d rounds, want at least 1", rounds)
+		return c, fmt.Errorf("-rounds is %d, want at least 1", rounds)
 	}
 	var reports [2][]Report
 	for round := range rounds {
 		for i, side := range []Side{this, that} {
 			report, err := side.Measure(ctx, round)
 			if err == nil && report.speed() == 0 {
-				err = errors.New("nothing went through")
+				err = errors.New("no message was processed")
 			}
 			if err != nil {
 				return c, fmt.Errorf("%s: %w", side.Name, err)
@@ -97,12 +97,12 @@ func summary(reports []Report) Summary {
 			s.Faults += r.Tally.Duplicates + r.Tally.Lost
 		}
 	}
-	s.MessagesPerSecond, s.P50, s.P99, s.ServerCPU = median(rates), median(p50), median(p99), median(cpu)
+	s.MessagesPerSecond, s.P50, s.P99, s.ServerCPU = Median(rates), Median(p50), Median(p99), Median(cpu)
 	return s
 }
 
-// median is the middle of some values, or 0 of none.
-func median(values []float64) float64 {
+// Median returns the median, or 0 for no values.
+func Median(values []float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	if len(sorted) == 0 {
 		return 0

@@ -13,7 +13,8 @@ func TestSidesTakeTurnsAndTheFirstIsHeldAgainstTheOther(t *testing.T) {
 	side := func(name string, rates ...float64) Side {
 		return Side{name, func(_ context.Context, round int) (Report, error) {
 			order = append(order, name)
-			return Report{MessagesPerSecond: rates[round], Messages: 100, ServerCPUSeconds: 0.005, Errors: map[string]int64{"X": 1}, Tally: &Tally{Lost: 2, Foreign: 9},
+			return Report{MessagesPerSecond: rates[round], Messages: 100, ServerCPUSeconds: 0.005,
+				Errors: map[string]int64{"X": 1}, Tally: &Tally{Lost: 2, Foreign: 9},
 				Latencies: map[operation]Latency{"send": {P50: 10, P99: 20}}}, nil
 		}}
 	}
@@ -58,7 +59,7 @@ func TestMedian(t *testing.T) {
 		values []float64
 		want   float64
 	}{{[]float64{7}, 7}, {[]float64{9, 1}, 5}, {[]float64{9, 1, 2}, 2}, {[]float64{4, 1, 3, 2}, 2.5}} {
-		if got := median(test.values); got != test.want {
+		if got := Median(test.values); got != test.want {
 			t.Errorf("median of %v is %v, want %v", test.values, got, test.want)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"sqsd/cmd/sqsbench/internal/client"
 )
 
-// Config is one measurement.
+// Config describes a workload. Start from [Default]; Endpoints is required, and so is Duration or Count.
 type Config struct {
 	// Endpoints are used in turn: connection i goes to endpoint i modulo their number.
 	Endpoints []*url.URL
@@ -17,10 +17,10 @@ type Config struct {
 	Signer *client.Signer
 	// Queue is the queue's name; it is created if missing.
 	Queue string
-	// Queues is how many queues the clients go round; their names begin with a number then.
+	// Queues is the number of queues, used round-robin. With more than one, each name gets a numeric prefix.
 	Queues int
-	// MessageGroups is how many message groups they go round; 0 is for messages without one. As many as there are clients give
-	// each client one of its own.
+	// MessageGroups is the number of message groups, used round-robin; 0 sends messages without one. If it equals Clients, each
+	// client has its own group.
 	MessageGroups int
 	// Mode is one of [Modes].
 	Mode string
@@ -60,35 +60,35 @@ func Default() Config {
 		Timeout: 30 * time.Second, Track: true}
 }
 
-// check refuses nonsense.
+// check validates the configuration. Its errors name the flags of sqsbench.
 func (c *Config) check() error {
 	switch {
 	case modes[c.Mode].workers == nil:
-		return fmt.Errorf("mode %q is unknown; the modes are\n%s", c.Mode, Modes())
+		return fmt.Errorf("unknown mode %q; the modes are:\n%s", c.Mode, Modes())
 	case len(c.Endpoints) == 0:
-		return fmt.Errorf("no endpoint")
+		return fmt.Errorf("-endpoint is empty")
 	case c.Queue == "":
-		return fmt.Errorf("no queue name")
+		return fmt.Errorf("-queue is empty")
 	case c.Queues < 1 || c.Queues > 1 && c.Mode == "cycle":
-		return fmt.Errorf("%d queues, want at least 1, and 1 in cycle", c.Queues)
+		return fmt.Errorf("-queues is %d, want at least 1, and exactly 1 in cycle mode", c.Queues)
 	case c.MessageGroups < 0 || c.MessageGroups == 0 && strings.HasSuffix(c.Queue, ".fifo"):
-		return fmt.Errorf("%d message groups, want 0 or more, and some for a FIFO queue", c.MessageGroups)
+		return fmt.Errorf("-message-groups is %d, want 0 or more, and at least 1 for a FIFO queue", c.MessageGroups)
 	case c.Batch < 1 || c.Batch > 10:
-		return fmt.Errorf("batch is %d, want 1 to 10", c.Batch)
+		return fmt.Errorf("-batch is %d, want 1 to 10", c.Batch)
 	case c.Clients < 1 || c.Consumers < 1:
-		return fmt.Errorf("%d clients and %d consumers, want at least 1 of each", c.Clients, c.Consumers)
+		return fmt.Errorf("-clients is %d and -consumers is %d, want at least 1 of each", c.Clients, c.Consumers)
 	case c.Rate < 0:
-		return fmt.Errorf("rate is %v, want 0 or more", c.Rate)
+		return fmt.Errorf("-rate is %v, want 0 or more", c.Rate)
 	case c.Body < 1 || c.Body*c.Batch > 1<<20:
-		return fmt.Errorf("%d bodies of %d bytes, want at least 1 byte each and at most %d in all", c.Batch, c.Body, 1<<20)
+		return fmt.Errorf("-body is %d with -batch %d, want at least 1 byte and at most %d bytes per batch", c.Body, c.Batch, 1<<20)
 	case c.Duration <= 0 && c.Count <= 0:
-		return fmt.Errorf("neither a duration nor a count")
+		return fmt.Errorf("the run has no end: set -duration or -count")
 	case c.Mode == "cycle" && c.Backlog < c.Clients*c.Batch:
-		return fmt.Errorf("backlog is %d, want at least clients × batch = %d", c.Backlog, c.Clients*c.Batch)
+		return fmt.Errorf("-backlog is %d, want at least clients × batch = %d", c.Backlog, c.Clients*c.Batch)
 	case c.Visibility < time.Second || c.Wait < 0 || c.Wait > 20*time.Second:
-		return fmt.Errorf("visibility is %v and wait %v, want at least 1s and 0s to 20s", c.Visibility, c.Wait)
+		return fmt.Errorf("-visibility is %v and -wait is %v, want at least 1s and 0s to 20s", c.Visibility, c.Wait)
 	case c.Timeout <= 0:
-		return fmt.Errorf("timeout is %v, want more than 0", c.Timeout)
+		return fmt.Errorf("-timeout is %v, want more than 0", c.Timeout)
 	}
 	return nil
 }

@@ -1,6 +1,5 @@
-// Package load puts load on an SQS endpoint and measures it: throughput, latencies, errors, and whether every
-// acknowledged message was delivered and none twice.
+// Package load generates load on an SQS endpoint and measures throughput, latency, errors, duplicates and losses.
 //
-// A [Config] says what to do, [Run] does it and returns a [Report]. Each worker is a goroutine with a connection, a
-// recorder and no shared state but the [tracker] of message ids and a few counters.
+// [Run] executes the workload that a [Config] describes and returns a [Report]; [Compare] runs paired measurements. Each worker is a
+// goroutine with its own connection and recorder. Workers share only the [tracker] of message IDs and a few counters.
 package load

@@ -17,8 +17,8 @@ type mode struct {
 
 var modes = map[string]mode{
 	"send":  {"each connection sends", opSend, (*run).senders},
-	"loop":  {"each connection sends, receives and deletes in turn", opDelete, (*run).loopers},
-	"cycle": {"some connections send, others receive and delete", opDelete, (*run).cyclers},
+	"loop":  {"each connection sends, receives and deletes in sequence", opDelete, (*run).loopers},
+	"cycle": {"producers send while consumers receive and delete", opDelete, (*run).cyclers},
 }
 
 // Modes describes the modes, one line each.
@@ -66,18 +66,18 @@ func (r *run) loopers() []func() {
 
 // cyclers are producers and consumers apart; a producer waits while the backlog is full.
 func (r *run) cyclers() []func() {
-	room := make(chan struct{}, r.cfg.Backlog)
+	slots := make(chan struct{}, r.cfg.Backlog)
 	for range r.cfg.Backlog {
-		room <- struct{}{}
+		slots <- struct{}{}
 	}
 	r.sending.Store(int64(r.cfg.Clients))
 	producers := r.each(0, r.cfg.Clients, func(w *worker) {
 		defer r.sending.Add(-1)
 		for n := w.next(); n > 0; n = w.next() {
-			if !r.take(room, n) {
+			if !r.take(slots, n) {
 				return
 			}
-			free(room, n-w.send(n))
+			free(slots, n-w.send(n))
 		}
 	})
 	consumers := r.each(r.cfg.Clients, r.cfg.Consumers, func(w *worker) {
@@ -87,17 +87,17 @@ func (r *run) cyclers() []func() {
 			if got == 0 && last {
 				return
 			}
-			free(room, got)
+			free(slots, got)
 		}
 	})
 	return append(producers, consumers...)
 }
 
-// take waits for room for n messages; false says that the run is over.
-func (r *run) take(room chan struct{}, n int) bool {
+// take waits for n backlog slots. It returns false if the run has ended.
+func (r *run) take(slots chan struct{}, n int) bool {
 	for range n {
 		select {
-		case <-room:
+		case <-slots:
 		case <-r.ctx.Done():
 			return false
 		}
@@ -105,11 +105,11 @@ func (r *run) take(room chan struct{}, n int) bool {
 	return true
 }
 
-// free gives room back. Messages that were in the queue before the run do not make more than there was.
-func free(room chan struct{}, n int) {
+// free releases n slots. Messages that predate the run do not create extra slots.
+func free(slots chan struct{}, n int) {
 	for range n {
 		select {
-		case room <- struct{}{}:
+		case slots <- struct{}{}:
 		default:
 		}
 	}

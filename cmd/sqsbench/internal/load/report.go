@@ -30,16 +30,16 @@ type Report struct {
 	Messages          int64                 `json:"messages"`
 	MessagesPerSecond float64               `json:"messages_per_second"`
 	Latencies         map[operation]Latency `json:"latencies"`
-	// Errors counts failed calls and refused batch entries by code.
+	// Errors counts failed calls and rejected batch entries by code.
 	Errors        map[string]int64 `json:"errors"`
 	EmptyReceives int64            `json:"empty_receives"`
 	// Tally is nil if messages were not tracked.
 	Tally *Tally `json:"tally,omitzero"`
 	// ClientCPUSeconds is the CPU time of the load generator itself.
 	ClientCPUSeconds float64 `json:"client_cpu_seconds"`
-	// ServerCPUSeconds is that of the servers, if whoever started them says so.
+	// ServerCPUSeconds is that of the servers, if the suite started them.
 	ServerCPUSeconds float64 `json:"server_cpu_seconds,omitzero"`
-	// ServerMemory is the most that a server process held, in bytes, if whoever started it says so.
+	// ServerMemory is the peak of any server process, in bytes, if the suite started it.
 	ServerMemory int64 `json:"server_memory,omitzero"`
 }
 
@@ -107,7 +107,7 @@ func WriteJSON(w io.Writer, result any) error {
 	return err
 }
 
-// WriteTable writes the report for people.
+// WriteTable writes the report as text.
 func (r *Report) WriteTable(out io.Writer) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "%s\tclients %d", r.Mode, r.Clients)
@@ -118,14 +118,14 @@ func (r *Report) WriteTable(out io.Writer) error {
 		r.BodyBytes, r.Batch, r.Queue, strings.Join(r.Endpoints, ", "))
 	fmt.Fprintf(t, "messages\t%d in %.2f s\n", r.Messages, r.Seconds)
 	fmt.Fprintf(t, "throughput\t%.0f msgs/s\n", r.MessagesPerSecond)
-	fmt.Fprintf(t, "client CPU\t%.2f s, %.1f µs a message\n",
+	fmt.Fprintf(t, "client CPU\t%.2f s, %.1f µs per message\n",
 		r.ClientCPUSeconds, 1e6*r.ClientCPUSeconds/float64(max(1, r.Messages)))
 	if err := t.Flush(); err != nil {
 		return err
 	}
 
 	t = tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(t, "\ncall\tcalls\tmessages\tp50 ms\tp99 ms\tp99.9 ms\tmax ms\t\n")
+	fmt.Fprintf(t, "\noperation\trequests\tmessages\tp50 ms\tp99 ms\tp99.9 ms\tmax ms\t\n")
 	for _, name := range slices.Sorted(maps.Keys(r.Latencies)) {
 		l := r.Latencies[name]
 		fmt.Fprintf(t, "%s\t%d\t%d\t%s\t%s\t%s\t%s\t\n", name, l.Calls, l.Messages, ms(l.P50), ms(l.P99), ms(l.P999), ms(l.Max))

@@ -158,7 +158,7 @@ func (r *run) settle(ctx context.Context) error {
 			return fmt.Errorf("drain after the run: %w", context.Cause(r.ctx))
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("the queue was not empty %v after the run", limit)
+			return fmt.Errorf("the queue was still not drained %v after the run", limit)
 		}
 		if w.consume(r.cfg.Batch, wait) > 0 {
 			continue

@@ -8,10 +8,10 @@ import (
 )
 
 // TableHead begins a table of comparisons in Markdown.
-const TableHead = "| nodes | load | messages/s | p50 / p99 ms | CPU µs | memory | held against | ratio |\n" +
+const TableHead = "| nodes | workload | messages/s | p50 / p99 ms | CPU µs | memory | baseline | ratio |\n" +
 	"|---:|---|---:|---:|---:|---:|---|---:|\n"
 
-// Row is the comparison's line in such a table: a load on a number of nodes.
+// Row formats the comparison as a line of that table.
 func (c *Comparison) Row(nodes int, load string) string {
 	this, that := c.This.cells(), c.That.cells()
 	other := c.Against
@@ -20,14 +20,14 @@ func (c *Comparison) Row(nodes int, load string) string {
 			other += ", " + that[i] + unit
 		}
 	}
-	ratio := fmt.Sprintf("**%.2f** (%.2f – %.2f)", median(c.Ratios), slices.Min(c.Ratios), slices.Max(c.Ratios))
+	ratio := fmt.Sprintf("**%.2f** (%.2f – %.2f)", Median(c.Ratios), slices.Min(c.Ratios), slices.Max(c.Ratios))
 	if faults := c.This.Faults + c.That.Faults; faults > 0 {
 		ratio += fmt.Sprintf(", %d faults", faults)
 	}
 	return fmt.Sprintf("| %d | %s | %s | %s | %s |\n", nodes, load, strings.Join(this[:], " | "), other, ratio)
 }
 
-// cells are messages per second, latencies, CPU time and memory, each empty if nobody knows it.
+// cells are messages per second, latencies, CPU time and memory, each empty if unknown.
 func (s *Summary) cells() (cells [4]string) {
 	if s.MessagesPerSecond > 0 {
 		cells[0] = rounded(s.MessagesPerSecond)

@@ -17,7 +17,7 @@ func (r *run) watch(finished <-chan struct{}) {
 		case now := <-progress.C:
 			total := r.messages.Load()
 			if r.cfg.Progress != nil {
-				r.cfg.Progress(fmt.Sprintf("%3.0fs %s: %d msgs/s, %d in all, %d errors",
+				r.cfg.Progress(fmt.Sprintf("%3.0fs %s: %d msgs/s, %d total, %d errors",
 					now.Sub(r.start).Seconds(), r.cfg.Mode, total-before, total, r.errors.Load()))
 			}
 			before = total

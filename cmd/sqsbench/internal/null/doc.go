@@ -1,9 +1,8 @@
-// Package null is the null server: an SQS server that does nothing but what every SQS server has to do, so that a
-// measurement of a real one can be given as a ratio of what the machine allows in the same minute.
+// Package null implements the null server, a benchmark baseline that does only the work that every SQS server must do. A real server's
+// throughput can then be stated as a fraction of what the machine allows.
 //
-// It has net/http and sqsd's reading of requests (package wire) on messages kept in memory. With a [Log] each send and delete is in a
-// file, synced by group commit, before it is answered; with followers, in the files of a majority. The files are never read back: they
-// cost what a log costs, and nothing else.
+// It uses net/http and sqsd's request parsing (package wire), and keeps messages in memory. With a [Log], each send and delete is synced
+// by group commit before it is acknowledged, on a quorum if there are followers. The log is never read back.
 //
-// It does what a load generator asks for, on standard queues. A message is delivered once, whether it is deleted or not.
+// It supports only standard queues and the actions that the load generator uses. Each message is delivered once, deleted or not.
 package null

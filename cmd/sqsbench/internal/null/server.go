@@ -21,7 +21,8 @@ func Serve(ctx context.Context, listener net.Listener, log *Log) error {
 		return err
 	}
 	// sqsd has time limits too: they cost time on every request.
-	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 40 * time.Second, WriteTimeout: 100 * time.Second}
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 40 * time.Second,
+		WriteTimeout: 100 * time.Second}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return err
@@ -86,7 +87,7 @@ func (s *server) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 }
 
 func unsupported(req wire.Request) *wire.Error {
-	return wire.Errorf(wire.UnsupportedOperation, "The null server has standard queues only, and does not do this %s.", req.Action())
+	return wire.Errorf(wire.UnsupportedOperation, "Unsupported %s: the null server has basic actions on standard queues only.", req.Action())
 }
 
 func (s *server) send(q *queue, req *wire.SendMessageRequest) (wire.Response, *wire.Error) {
@@ -104,7 +105,7 @@ func (s *server) sendBatch(q *queue, req *wire.SendMessageBatchRequest) (wire.Re
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		if e.Err != nil {
-			response.Failed = append(response.Failed, refused(e.ID, e.Err))
+			response.Failed = append(response.Failed, failedEntry(e.ID, e.Err))
 			continue
 		}
 		m := s.newMessage(&e.NewMessage)
@@ -130,7 +131,7 @@ func (s *server) deleteBatch(req *wire.DeleteMessageBatchRequest) (wire.Response
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		if e.Err != nil {
-			response.Failed = append(response.Failed, refused(e.ID, e.Err))
+			response.Failed = append(response.Failed, failedEntry(e.ID, e.Err))
 			continue
 		}
 		deleted = append(deleted, wire.Message{MessageID: e.ReceiptHandle})
@@ -139,7 +140,7 @@ func (s *server) deleteBatch(req *wire.DeleteMessageBatchRequest) (wire.Response
 	return s.logged(response, deleted...)
 }
 
-func refused(id string, err *wire.Error) wire.BatchResultError {
+func failedEntry(id string, err *wire.Error) wire.BatchResultError {
 	return wire.BatchResultError{ID: id, SenderFault: err.Code.SenderFault(), Code: err.Code.Query(), Message: err.Text}
 }
 

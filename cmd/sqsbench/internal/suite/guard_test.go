@@ -18,6 +18,9 @@ const mostCPU, mostAllocations = 1.5, 1.1
 
 // The null server does what every server must. So it does not matter how fast the machine is, nor what else it does.
 func TestASendCostsNotMuchMoreThanTheNullServers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds sqsd")
+	}
 	programs := Programs{Sqsd: filepath.Join(t.TempDir(), "sqsd"), Sqsbench: os.Args[0]}
 	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", programs.Sqsd, "sqsd/cmd/sqsd").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -38,7 +41,7 @@ func TestASendCostsNotMuchMoreThanTheNullServers(t *testing.T) {
 		}
 		return s
 	}
-	sqsd, null := start(side{}), start(side{null: true})
+	sqsd, null := start(side{}), start(side{name: nullServer})
 	var ours, theirs cost
 	var cpu, allocations float64
 	for round := 1; round <= 6; round++ {

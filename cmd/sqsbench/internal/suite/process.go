@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 )
@@ -75,6 +76,12 @@ func (p *process) peakMemory() (bytes int64) {
 		return 0
 	}
 	return bytes << 10
+}
+
+// thisMachine describes the hardware and software that the figures depend on.
+func thisMachine() string {
+	return fmt.Sprintf("%d cores (%s), Linux %s, %s", runtime.NumCPU(), lineOf("/proc/cpuinfo", "model name\t: "),
+		lineOf("/proc/sys/kernel/osrelease", ""), runtime.Version())
 }
 
 // lineOf is what follows a prefix in a file, up to the end of the line.

@@ -7,34 +7,35 @@ import (
 	"sqsd/cmd/sqsbench/internal/load"
 )
 
-// row is a load on sqsd, and what it is held against.
+// row compares sqsd (this) with a baseline (that). Its load label is a key: -only matches it, and results files store it.
 type row struct {
 	nodes      int
 	load       string
 	this, that side
 }
 
-// side is a server with a load for it.
+// side is a server and its workload.
 type side struct {
-	name    string // empty for sqsd itself
-	null    bool   // the null server; else it is sqsd
+	name    string // empty for the sqsd under test; nullServer and natsServer select those servers
 	program string // another build of sqsd, or empty
 	load    load.Config
-	filled  int    // messages that are in the queue before
-	policy  string // of the user who signs all calls of sqsd; empty if nobody signs
+	filled  int    // messages in the queue before the run
+	policy  string // of the user that signs all requests; empty for unsigned requests
 }
 
-// with is a load with a change.
+const nullServer, natsServer = "null server", "NATS JetStream"
+
+// with returns a modified copy of cfg.
 func with(cfg load.Config, change func(*load.Config)) load.Config {
 	change(&cfg)
 	return cfg
 }
 
-// allRows are those of the page. Sizes are divided by a number, which is 1 but for a trial.
+// allRows lists the suite. Backlogs and queue counts are divided by smaller, which is 1 except in a quick run.
 func allRows(base load.Config, smaller int) []row {
 	loop := with(base, func(c *load.Config) { c.Clients = 64 })
 	send := with(base, func(c *load.Config) { c.Mode, c.Clients = "send", 64 })
-	// So few messages that receivers wait for them.
+	// A rate so low that receivers wait.
 	paced := with(base, func(c *load.Config) { c.Mode, c.Rate = "cycle", 10 })
 	var rows []row
 	for _, nodes := range []int{1, 3} {
@@ -49,24 +50,33 @@ func allRows(base load.Config, smaller int) []row {
 			{"batches of ten sent, received and deleted, 16 clients each", with(base, func(c *load.Config) { c.Mode, c.Batch = "cycle", 10 })},
 			{"delivery to a receiver that waits", paced},
 		} {
-			rows = append(rows, row{nodes, l.name, side{load: l.load}, side{name: "null server", null: true, load: l.load}})
+			rows = append(rows, row{nodes, l.name, side{load: l.load}, side{name: nullServer, load: l.load}})
+			if l.load.Mode != "cycle" { // natsload has no such mode
+				rows = append(rows, row{nodes, l.name, side{load: l.load}, side{name: natsServer, load: l.load}})
+			}
 		}
 	}
-	return slices.Concat(rows, guardedRows(send), flatRows(loop, paced, smaller))
+	return slices.Concat(rows, overheadRows(send), scaleRows(loop, paced, smaller))
 }
 
-// guardedRows hold one node of sqsd against itself, with and without what keeps it safe.
-func guardedRows(send load.Config) []row {
+// isSelfBaseline reports whether the named baseline is the sqsd under test itself, under a plainer workload.
+func isSelfBaseline(name string) bool {
+	return name != nullServer && name != natsServer &&
+		slices.ContainsFunc(allRows(load.Default(), 1), func(r row) bool { return r.that.name == name })
+}
+
+// overheadRows measure the cost of authentication, authorization and overload on one node.
+func overheadRows(send load.Config) []row {
 	return []row{
 		{1, "SendMessage, 64 clients, signed", side{load: send, policy: "admin"}, side{name: "not signed", load: send}},
 		{1, "SendMessage, 64 clients, allowed by a policy", side{load: send, policy: "operator"},
-			side{name: "no policy asked", load: send, policy: "admin"}},
+			side{name: "signed as admin", load: send, policy: "admin"}},
 		{1, "SendMessage, 256 clients", side{load: with(send, func(c *load.Config) { c.Clients = 256 })}, side{name: "64 clients", load: send}},
 	}
 }
 
-// flatRows hold one node of sqsd against itself, with and without what should make no difference.
-func flatRows(loop, paced load.Config, smaller int) []row {
+// scaleRows measure one node with many messages, groups, queues or receivers, which should not slow it down.
+func scaleRows(loop, paced load.Config, smaller int) []row {
 	backlog, some, many := 1_000_000/smaller, 100_000/smaller, 10_000/smaller
 	receivers := 4_000 / smaller // one client can have half of a node's connections
 	fifo := func(groups int) load.Config {

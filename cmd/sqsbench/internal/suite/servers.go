@@ -17,21 +17,24 @@ import (
 	"sqsd/cmd/sqsbench/internal/client"
 )
 
-// Programs are the files of those that are measured.
-type Programs struct{ Sqsd, Sqsbench string }
+// Programs are the paths of the binaries. The suite skips the NATS baseline unless NATSServer and NATSLoad exist.
+type Programs struct{ Sqsd, Sqsbench, NATSServer, NATSLoad string }
 
 // servers are processes that serve together, with data in a directory.
 type servers struct {
 	dir       string
 	endpoints []*url.URL // one for each node
 	processes []*process
-	signer    *client.Signer // of those who may call them; nil for everyone
+	signer    *client.Signer // nil if authentication is off
 }
 
-// start starts what a side is about.
+// start starts a side's servers.
 func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
-	if s.null {
+	switch s.name {
+	case nullServer:
 		return p.startNull(dir, nodes)
+	case natsServer:
+		return p.startNATS(dir, nodes)
 	}
 	return startSqsd(cmp.Or(s.program, p.Sqsd), dir, nodes, s.policy)
 }
@@ -110,7 +113,7 @@ func (s *servers) await(ctx context.Context) error {
 			case <-s.processes[i].ended:
 				return s.processes[i].failure()
 			case <-ctx.Done():
-				return fmt.Errorf("no answer from %s: %w", endpoint, err)
+				return fmt.Errorf("no response from %s: %w", endpoint, err)
 			case <-time.After(5 * time.Millisecond):
 			}
 		}

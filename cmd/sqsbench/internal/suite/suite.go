@@ -7,32 +7,36 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"sqsd/cmd/sqsbench/internal/load"
 )
 
-// Plan says what to measure, and how long.
+// Plan configures a run of the suite. Only Against and Only are optional.
 type Plan struct {
 	Programs
-	// Dir is where servers have their data, on the disk that the figures are about.
+	// Dir holds the servers' temporary data, so it selects the disk to measure.
 	Dir string
-	// Rounds is how often each side is measured.
+	// Rounds is the number of measurements of each side.
 	Rounds int
-	// Load is what the loads of all rows start from.
+	// Load is the base configuration of every workload.
 	Load load.Config
-	// Smaller divides the sizes of backlogs and the like, for a trial.
+	// Smaller divides backlogs and queue counts; it is 1 except in a quick run.
 	Smaller int
-	// Against is another build of sqsd. If there is one, each row is held against that.
+	// Against is the path of another sqsd build, which replaces every baseline.
 	Against string
-	// Only picks the rows that have this text in them.
+	// Only selects the rows whose names contain this text.
 	Only     string
 	Progress func(line string)
 }
 
-// Run measures and returns lines of a table. A row that fails does not keep it from the next one.
-func Run(ctx context.Context, p Plan) (lines []string, failed error) {
+// Run measures the selected rows. It continues after a row fails, and returns the other rows together with the error.
+func Run(ctx context.Context, p Plan) (results Results, failed error) {
+	results = Results{Date: time.Now().UTC().Format("2 January 2006"), Machine: thisMachine(), Rounds: p.Rounds,
+		Seconds: p.Load.Duration.Seconds(), WarmupSeconds: p.Load.Warmup.Seconds()}
+	withNATS := p.Against == "" && p.hasNATS()
 	for _, r := range allRows(p.Load, p.Smaller) {
-		if !strings.Contains(r.String(), p.Only) || ctx.Err() != nil {
+		if !strings.Contains(r.String(), p.Only) || r.that.name == natsServer && !withNATS || ctx.Err() != nil {
 			continue
 		}
 		p.Progress(r.String())
@@ -41,16 +45,17 @@ func Run(ctx context.Context, p Plan) (lines []string, failed error) {
 			r.that.name, r.that.program = p.Against, p.Against
 		}
 		side := func(s side) load.Side {
-			return load.Side{Name: cmp.Or(s.name, "sqsd"), Measure: func(ctx context.Context, _ int) (load.Report, error) { return p.measure(ctx, s, r.nodes) }}
+			measure := func(ctx context.Context, _ int) (load.Report, error) { return p.measure(ctx, s, r.nodes) }
+			return load.Side{Name: cmp.Or(s.name, "sqsd"), Measure: measure}
 		}
 		compared, err := load.Compare(ctx, p.Rounds, p.Progress, side(r.this), side(r.that))
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", r, err))
 			continue
 		}
-		lines = append(lines, compared.Row(r.nodes, r.load))
+		results.Rows = append(results.Rows, Result{r.nodes, r.load, compared})
 	}
-	return lines, errors.Join(failed, ctx.Err())
+	return results, errors.Join(failed, ctx.Err())
 }
 
 // String is how progress and [Plan.Only] name a row.
@@ -69,6 +74,9 @@ func (p *Plan) measure(ctx context.Context, s side, nodes int) (report load.Repo
 	}
 	if err != nil {
 		return report, err
+	}
+	if s.name == natsServer {
+		return p.loadNATS(ctx, running, s.load)
 	}
 	if err := running.await(ctx); err != nil {
 		return report, err
@@ -97,7 +105,7 @@ func fill(ctx context.Context, s side) error {
 	}
 	report, err := load.Run(ctx, cfg)
 	if err == nil && report.Messages != int64(s.filled) {
-		err = fmt.Errorf("%d messages were sent instead of %d: %v", report.Messages, s.filled, report.Errors)
+		err = fmt.Errorf("filling the queue: sent %d of %d messages: %v", report.Messages, s.filled, report.Errors)
 	}
 	return err
 }

@@ -2,11 +2,13 @@ package suite
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -47,21 +49,23 @@ func beChild(args []string) error {
 
 func TestRowsAreMeasuredAndThoseThatFailAreNamed(t *testing.T) {
 	t.Setenv(childVariable, "127.0.0.1:1")
-	plan := Plan{Programs: Programs{os.Args[0], os.Args[0]}, Dir: t.TempDir(), Rounds: 2, Load: load.Default(), Smaller: 1000,
+	plan := Plan{Programs: Programs{Sqsd: os.Args[0], Sqsbench: os.Args[0]}, Dir: t.TempDir(), Rounds: 2, Load: load.Default(), Smaller: 1000,
 		Only: "1: loop", Progress: func(string) {}}
 	plan.Load.Count, plan.Load.Duration = 200, 0
-	lines, err := Run(t.Context(), plan)
+	results, err := Run(t.Context(), plan)
 	if err == nil || strings.Count(err.Error(), "standard queues only") != 2 {
 		t.Errorf("error %v, want those of two rows: what stands in for sqsd here has no FIFO queues", err)
 	}
 	var got []string
-	for _, line := range lines {
-		got = append(got, name(line))
+	for _, line := range results.Lines() {
+		got = append(got, lineKey(line))
 		if strings.Contains(line, "faults") {
 			t.Error(line)
 		}
 	}
-	if want := []string{"| 1: loop, 64 clients", "| 1: loop behind 1,000 messages", "| 1: loop on 10 queues in turn"}; !slices.Equal(got, want) {
+	want := []string{"| 1: loop, 64 clients: null server", "| 1: loop behind 1,000 messages: empty queue",
+		"| 1: loop on 10 queues in turn: on 64 queues"}
+	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
@@ -77,22 +81,44 @@ func TestAServerThatEndsIsReportedWithWhatItSaid(t *testing.T) {
 	}
 }
 
-func TestAMeasuredRowTakesThePlaceOfTheOlderOne(t *testing.T) {
-	page := filepath.Join(t.TempDir(), "page.md")
-	if err := os.WriteFile(page, []byte("before\n"+begin+"| 1 | a | old |\n| 3 | a | stays |\n\nMeasured once.\n"+end+"after\n"), 0o600); err != nil {
-		t.Fatal(err)
+// resultsOf has a row with the same ratio for each baseline.
+func resultsOf(ratio float64, baselines ...string) (r Results) {
+	for _, baseline := range baselines {
+		c := load.Comparison{Against: baseline, Ratios: []float64{ratio}, That: load.Summary{MessagesPerSecond: 100 / ratio}}
+		r.Rows = append(r.Rows, Result{1, "load", c})
 	}
-	for _, test := range []struct{ only, want string }{
-		{"a", "| 1 | a | new |\n| 3 | a | stays |\n| 1 | b | new |\n\nMeasured on "},
-		{"", "| 1 | a | new |\n| 1 | b | new |\n\nMeasured on "},
-	} {
-		plan := Plan{Only: test.only}
-		if err := plan.Update(page, []string{"| 1 | a | new |\n", "| 1 | b | new |\n"}); err != nil {
+	return r
+}
+
+func TestAMeasuredRowTakesThePlaceOfTheOlderOne(t *testing.T) {
+	old, measured := resultsOf(1, "a", "stays"), resultsOf(2, "a", "b")
+	all := Results{Rows: []Result{measured.Rows[0], old.Rows[1], measured.Rows[1]}}
+	for keep, want := range map[bool]Results{true: all, false: measured} {
+		dir := t.TempDir()
+		page := filepath.Join(dir, "page.md")
+		pageOf := func(r Results) string { return "before\n" + begin + r.table(r.Lines()) + end + "after\n" }
+		err := errors.Join(os.WriteFile(page, []byte(pageOf(old)), 0o600), measured.Update(page, keep),
+			old.Write(dir, keep), measured.Write(dir, keep))
+		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := os.ReadFile(page)
-		if err != nil || !strings.HasPrefix(string(got), "before\n"+begin+load.TableHead+test.want) || !strings.HasSuffix(string(got), end+"after\n") {
-			t.Errorf("got %s, %v", got, err)
+		if got, err := os.ReadFile(page); err != nil || string(got) != pageOf(want) {
+			t.Errorf("keep %v: the page is %s, %v", keep, got, err)
+		}
+		if got, err := Read(dir); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("keep %v: the results are %+v, %v", keep, got, err)
+		}
+	}
+}
+
+func TestInvalidResultsAreRejected(t *testing.T) {
+	for _, text := range []string{`{"rows": [`, `{"rows": [{}]}`, `{"rows": [{"ratios": [1, 0]}]}`} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, resultsFile), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Read(dir); err == nil || !strings.Contains(err.Error(), resultsFile) {
+			t.Errorf("%s: got %v, want an error that names the file", text, err)
 		}
 	}
 }
@@ -104,12 +130,12 @@ func TestThePageHasOnlyRowsThatAreMeasured(t *testing.T) {
 	}
 	_, table, _ := strings.Cut(string(page), begin)
 	table, _, _ = strings.Cut(table, end)
-	lines := tableLines(table)
+	lines := tableLine.FindAllString(table, -1)
 	if len(lines) < 10 {
 		t.Errorf("only %d rows were found", len(lines))
 	}
 	for _, line := range lines {
-		if !slices.ContainsFunc(allRows(load.Default(), 1), func(r row) bool { return name(line) == "| "+r.String() }) {
+		if !slices.ContainsFunc(allRows(load.Default(), 1), func(r row) bool { return lineKey(line) == "| "+r.String()+": "+r.that.name }) {
 			t.Errorf("nothing measures %s", line)
 		}
 	}

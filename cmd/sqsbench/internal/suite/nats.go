@@ -1,0 +1,64 @@
+package suite
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"sqsd/cmd/sqsbench/internal/load"
+)
+
+// hasNATS reports whether the optional binaries for the NATS JetStream baseline have been built.
+func (p *Programs) hasNATS() bool {
+	_, noServer := exec.LookPath(p.NATSServer)
+	_, noLoad := exec.LookPath(p.NATSLoad)
+	return noServer == nil && noLoad == nil
+}
+
+// startNATS starts JetStream servers that sync every write.
+func (p *Programs) startNATS(dir string, nodes int) (*servers, error) {
+	addresses, err := freeAddresses(2 * nodes)
+	if err != nil {
+		return nil, err
+	}
+	s, routes := &servers{dir: dir}, addresses[nodes:]
+	for i, address := range addresses[:nodes] {
+		name := fmt.Sprintf("nats%d", i+1)
+		store := filepath.Join(dir, name)
+		config := fmt.Sprintf("server_name: %s\nlisten: %q\njetstream { store_dir: %q, sync_interval: always }\n", name, address, store)
+		if nodes > 1 {
+			config += fmt.Sprintf("cluster { name: bench, listen: %q, routes: [\"nats://%s\"] }\n", routes[i], strings.Join(routes, `", "nats://`))
+		}
+		if err := os.WriteFile(store+".conf", []byte(config), 0o644); err != nil {
+			return s, err
+		}
+		if err := s.add(address, p.NATSServer, "--config", store+".conf"); err != nil {
+			return s, err
+		}
+	}
+	return s, nil
+}
+
+// loadNATS runs natsload with the equivalent of an SQS workload. A window of the batch size keeps as many messages in flight as a batch.
+func (p *Programs) loadNATS(ctx context.Context, running *servers, cfg load.Config) (report load.Report, err error) {
+	var urls []string
+	for _, endpoint := range running.endpoints {
+		urls = append(urls, "nats://"+endpoint.Host)
+	}
+	args := []string{"--servers", strings.Join(urls, ","), "--mode", cfg.Mode, "--clients", fmt.Sprint(cfg.Clients),
+		"--body", fmt.Sprint(cfg.Body), "--warmup", cfg.Warmup.String(), "--duration", cfg.Duration.String()}
+	if cfg.Batch > 1 {
+		args = append(args, "--mode", "window", "--window", fmt.Sprint(cfg.Batch))
+	}
+	command := exec.CommandContext(ctx, p.NATSLoad, args...)
+	command.Stderr = os.Stderr
+	out, err := command.Output()
+	if err != nil {
+		return report, fmt.Errorf("natsload: %w", err)
+	}
+	return report, json.Unmarshal(out, &report)
+}

@@ -1,0 +1,165 @@
+// Command natsload runs sqsbench's workloads against NATS JetStream and prints the throughput in the format of sqsbench -json. It is a
+// separate module, so that sqsd does not depend on NATS.
+package main
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	subject  = "bench"
+	consumer = "workers"
+	timeout  = 30 * time.Second
+)
+
+var (
+	servers  = flag.String("servers", "nats://127.0.0.1:4222", "comma-separated server `URLs`; the stream has one replica on each")
+	mode     = flag.String("mode", "send", "workload: send, window (pipelined sends) or loop (send, receive, acknowledge)")
+	window   = flag.Int("window", 256, "messages in flight per client in window mode; 10 matches a full SendMessageBatch")
+	clients  = flag.Int("clients", 16, "number of connections")
+	body     = flag.Int("body", 1024, "message size in `bytes`")
+	warmup   = flag.Duration("warmup", 2*time.Second, "warm-up before the measurement")
+	duration = flag.Duration("duration", 10*time.Second, "length of the measurement")
+)
+
+func main() {
+	flag.Parse()
+	load := map[string]func(nats.JetStreamContext, *atomic.Int64) error{"send": send, "window": sendWindow, "loop": loop}[*mode]
+	if load == nil {
+		log.Fatalf("unknown mode %q, want send, window or loop", *mode)
+	}
+	if *window < 1 {
+		log.Fatalf("-window is %d, want at least 1", *window)
+	}
+	urls := strings.Split(*servers, ",")
+	if err := createQueue(urls); err != nil {
+		log.Fatal(err)
+	}
+	var done atomic.Int64
+	for i := range *clients {
+		js, err := connect(urls[i%len(urls)])
+		if err != nil {
+			log.Fatal(err)
+		}
+		go func() { log.Fatal(load(js, &done)) }()
+	}
+	time.Sleep(*warmup)
+	start, before := time.Now(), done.Load()
+	time.Sleep(*duration)
+	rate := float64(done.Load()-before) / time.Since(start).Seconds()
+	if err := json.NewEncoder(os.Stdout).Encode(map[string]float64{"messages_per_second": rate}); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func connect(url string) (nats.JetStreamContext, error) {
+	conn, err := nats.Connect(url)
+	if err != nil {
+		return nil, err
+	}
+	return conn.JetStream(nats.MaxWait(timeout), nats.PublishAsyncMaxPending(*window+1))
+}
+
+// createQueue waits for the servers and creates a work-queue stream with one consumer for all clients.
+func createQueue(urls []string) error {
+	for start := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		err := tryCreateQueue(urls)
+		if err == nil || time.Since(start) > timeout {
+			return err
+		}
+	}
+}
+
+func tryCreateQueue(urls []string) error {
+	for _, url := range urls {
+		conn, err := nats.Connect(url)
+		if err != nil {
+			return err
+		}
+		conn.Close()
+	}
+	conn, err := nats.Connect(urls[0])
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	js, err := conn.JetStream(nats.MaxWait(5 * time.Second))
+	if err != nil {
+		return err
+	}
+	stream := nats.StreamConfig{Name: subject, Subjects: []string{subject}, Retention: nats.WorkQueuePolicy, Storage: nats.FileStorage,
+		Replicas: len(urls)}
+	if _, err := js.AddStream(&stream); err != nil {
+		return fmt.Errorf("create the stream: %w", err)
+	}
+	_, err = js.AddConsumer(subject, &nats.ConsumerConfig{Durable: consumer, AckPolicy: nats.AckExplicitPolicy})
+	return err
+}
+
+// newMessage returns an incompressible message.
+func newMessage() []byte {
+	message := make([]byte, *body)
+	rand.Read(message)
+	return message
+}
+
+func send(js nats.JetStreamContext, done *atomic.Int64) error {
+	message := newMessage()
+	for {
+		if _, err := js.Publish(subject, message); err != nil {
+			return err
+		}
+		done.Add(1)
+	}
+}
+
+// sendWindow keeps -window unacknowledged messages in flight.
+func sendWindow(js nats.JetStreamContext, done *atomic.Int64) error {
+	message := newMessage()
+	for pending := make(chan nats.PubAckFuture, *window); ; done.Add(1) {
+		for len(pending) < *window {
+			future, err := js.PublishAsync(subject, message)
+			if err != nil {
+				return err
+			}
+			pending <- future
+		}
+		oldest := <-pending
+		select {
+		case <-oldest.Ok():
+		case err := <-oldest.Err():
+			return err
+		}
+	}
+}
+
+func loop(js nats.JetStreamContext, done *atomic.Int64) error {
+	message := newMessage()
+	queue, err := js.PullSubscribe(subject, consumer, nats.Bind(subject, consumer))
+	if err != nil {
+		return err
+	}
+	for {
+		if _, err := js.Publish(subject, message); err != nil {
+			return err
+		}
+		got, err := queue.Fetch(1, nats.MaxWait(timeout))
+		if err != nil {
+			return err
+		}
+		if err := got[0].AckSync(); err != nil {
+			return err
+		}
+		done.Add(1)
+	}
+}
