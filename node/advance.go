@@ -149,20 +149,20 @@ func (r *Replica) persist(m *raftpb.Message) {
 	b := &r.appending
 	b.Reset()
 	if r.unsaved != nil {
-		b.Set(hardKey(r.cfg.Shard), encodeHardState(r.unsaved))
-		r.log.hard, r.unsaved = r.unsaved, nil
+		r.log.SetHardState(b, r.unsaved)
+		r.unsaved = nil
 	}
 	if !raft.IsEmptySnap(m.Snapshot) {
 		r.persistSnapshot(b, m)
 		return
 	}
 	if len(entries) > 0 {
-		r.log.append(b, entries)
+		r.log.Append(b, entries)
 	}
-	r.log.addTrim(b)
+	r.log.AddTrim(b)
 	r.writeLog(b, func() {
 		if len(entries) > 0 {
-			r.log.appended(entries)
+			r.log.Appended(entries)
 		}
 		r.stepAll(responses)
 	})
@@ -170,7 +170,7 @@ func (r *Replica) persist(m *raftpb.Message) {
 
 // hasUnsavedVote says that the disk was not given the term yet, or the vote in it.
 func (r *Replica) hasUnsavedVote() bool {
-	return r.unsaved != nil && (r.unsaved.GetTerm() != r.log.hard.GetTerm() || r.unsaved.GetVote() != r.log.hard.GetVote())
+	return r.unsaved != nil && (r.unsaved.GetTerm() != r.log.HardState().GetTerm() || r.unsaved.GetVote() != r.log.HardState().GetVote())
 }
 
 // writeLog writes a batch to the log store and syncs it. After the sync, an Advance runs then.

@@ -6,6 +6,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"sqsd/node/codec"
+	"sqsd/node/store"
 )
 
 // outbox keeps the frames that a replica sends.
@@ -23,14 +26,14 @@ func TestAMemberSaysWhatItKnowsAndOldBinariesReadItAsEver(t *testing.T) {
 		kind         raftpb.MessageType
 		said         Format
 	}{
-		{NextFormat, firstFormat, raftpb.MsgHeartbeatResp, NextFormat},
-		{NextFormat, firstFormat, raftpb.MsgAppResp, firstFormat},
-		{firstFormat, firstFormat, raftpb.MsgHeartbeatResp, firstFormat},
-		{NextFormat, NextFormat, raftpb.MsgHeartbeatResp, firstFormat}, // nobody asks any more
+		{NextFormat, codec.Format1, raftpb.MsgHeartbeatResp, NextFormat},
+		{NextFormat, codec.Format1, raftpb.MsgAppResp, codec.Format1},
+		{codec.Format1, codec.Format1, raftpb.MsgHeartbeatResp, codec.Format1},
+		{NextFormat, NextFormat, raftpb.MsgHeartbeatResp, codec.Format1}, // nobody asks any more
 	} {
 		frames := &[][]byte{}
 		r := &Replica{
-			cfg: Config{Format: test.knows}, env: Env{Network: outbox{still{t}, frames}}, applied: applied{format: test.shard},
+			cfg: Config{Format: test.knows}, env: Env{Network: outbox{still{t}, frames}}, applied: store.Applied{Format: test.shard},
 			peers: map[NodeID]*peerState{},
 		}
 		beat.Type = &test.kind
@@ -56,7 +59,7 @@ func TestTheRaiseWaitsForTheLatestFreshWordOfEveryMember(t *testing.T) {
 	}{
 		{"nobody has spoken", nil, 0},
 		{"one is silent", map[NodeID]announcement{2: {NextFormat, fresh}}, 0},
-		{"one knows less", map[NodeID]announcement{2: {NextFormat, fresh}, 3: {firstFormat, fresh}}, firstFormat},
+		{"one knows less", map[NodeID]announcement{2: {NextFormat, fresh}, 3: {codec.Format1, fresh}}, codec.Format1},
 		{"one has not spoken for long", map[NodeID]announcement{2: {NextFormat, fresh}, 3: {NextFormat, old}}, 0},
 		{"all know", map[NodeID]announcement{2: {NextFormat, fresh}, 3: {NextFormat, fresh}}, NextFormat},
 	} {
@@ -76,7 +79,7 @@ func TestALeaderGoesByTheLatestWordOfItsLeadership(t *testing.T) {
 	r.service.init(r)
 	r.startLeadership()
 	hear := func(term uint64, knows Format) {
-		teller := &Replica{cfg: Config{Format: knows}, applied: applied{format: firstFormat}}
+		teller := &Replica{cfg: Config{Format: knows}, applied: store.Applied{Format: codec.Format1}}
 		m := &raftpb.Message{Type: new(raftpb.MsgHeartbeatResp), Term: &term}
 		b, err := appendProto(nil, m)
 		if err != nil {
@@ -93,8 +96,8 @@ func TestALeaderGoesByTheLatestWordOfItsLeadership(t *testing.T) {
 		says Format
 		want Format
 	}{
-		{6, NextFormat, 0}, {7, firstFormat, firstFormat}, {7, NextFormat, NextFormat}, {6, firstFormat, NextFormat},
-		{7, firstFormat, firstFormat}, {8, NextFormat, firstFormat},
+		{6, NextFormat, 0}, {7, codec.Format1, codec.Format1}, {7, NextFormat, NextFormat}, {6, codec.Format1, NextFormat},
+		{7, codec.Format1, codec.Format1}, {8, NextFormat, codec.Format1},
 	} {
 		hear(step.term, step.says)
 		if got := r.formats.announced[2].format; got != step.want {

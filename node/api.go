@@ -6,14 +6,18 @@ import (
 
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
-// NodeID identifies a node of the cluster; see [MemberID]. 0 is no node.
-type NodeID uint64
-
-// ShardID identifies a shard, from 0 to the cluster's shard count less one.
-type ShardID uint32
+// The identifiers and the membership of package topology, under the names that users of a replica need.
+type (
+	NodeID   = topology.NodeID
+	ShardID  = topology.ShardID
+	MemberID = topology.MemberID
+	Members  = topology.Members
+	Claim    = topology.Claim
+)
 
 // Clock is a node's time. Both readings are taken by the host when asked.
 type Clock interface {

@@ -8,12 +8,13 @@ import (
 
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
 // apply applies committed entries and answers the calls whose commands are in them.
 func (r *Replica) apply(entries []*raftpb.Entry) {
-	writes := r.state.writes
+	writes := r.state.Writes()
 	for _, e := range entries {
 		if !r.saveIfFull() || !r.takeViews(e) {
 			return
@@ -29,9 +30,9 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 		return
 	}
 	if r.env.Observer != nil {
-		r.env.Observer.Wrote(r.cfg.Shard, r.state.writes-writes)
+		r.env.Observer.Wrote(r.cfg.Shard, r.state.Writes()-writes)
 	}
-	if !r.lead.ready && r.lead.leading && r.applied.term == r.lead.term {
+	if !r.lead.ready && r.lead.leading && r.applied.Term == r.lead.term {
 		r.becomeReady()
 	}
 	r.spreadChange()
@@ -48,12 +49,12 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 }
 
 // saveIfFull is saveState if there is enough to write.
-func (r *Replica) saveIfFull() bool { return !r.state.isFull(r.cfg.StateBatchKeys) || r.saveState() }
+func (r *Replica) saveIfFull() bool { return !r.state.IsFull(r.cfg.StateBatchKeys) || r.saveState() }
 
 // Save gives the state store all that the replica has applied. Every tick does that. A host calls Save between two Advances before it
 // closes the disk, so that the state is whole without the log.
 func (r *Replica) Save() {
-	if r.failed == nil && r.state.batch.Size() > 0 {
+	if r.failed == nil && r.state.Dirty() {
 		r.saveState()
 	}
 }
@@ -64,7 +65,7 @@ func (r *Replica) saveState() bool {
 	if !r.machineOK() {
 		return false
 	}
-	if err := r.state.commit(r.applied); err != nil {
+	if err := r.state.Commit(r.applied); err != nil {
 		r.fail(fmt.Errorf("write the state: %w", err))
 		return false
 	}
@@ -83,10 +84,10 @@ func (r *Replica) machineOK() bool {
 
 // applyEntry applies one entry's commands in order.
 func (r *Replica) applyEntry(e *raftpb.Entry) error {
-	if e.GetIndex() != r.applied.index+1 {
-		panic(fmt.Sprintf("entry %d to be applied behind entry %d", e.GetIndex(), r.applied.index))
+	if e.GetIndex() != r.applied.Index+1 {
+		panic(fmt.Sprintf("entry %d to be applied behind entry %d", e.GetIndex(), r.applied.Index))
 	}
-	r.applied.index, r.applied.term = e.GetIndex(), e.GetTerm()
+	r.applied.Index, r.applied.Term = e.GetIndex(), e.GetTerm()
 	r.applying.entry = e.GetIndex()
 	if r.env.Observer != nil {
 		r.env.Observer.Committed(r.cfg.Shard, e.GetIndex(), e.GetTerm())
@@ -101,26 +102,26 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 		r.service.resolveEntry(e.GetTerm(), nil)
 		return nil
 	}
-	header, commands, err := readEntry(e.GetData(), r.cfg.Format)
+	header, commands, err := store.ReadEntry(e.GetData(), r.cfg.Format)
 	if err == nil {
 		err = r.applyFormat(&header)
 	}
 	if err != nil {
-		return corrupt(err)
+		return store.Corrupt(err)
 	}
 	own := r.service.resolveEntry(e.GetTerm(), &header)
-	at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Time: header.stamp.Time, Proposer: header.proposer, Boot: header.boot}
-	ran, err := header.run(r.machine, commands, func(i int, cmd wire.Request) {
+	at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Time: header.Stamp.Time, Proposer: header.Proposer, Boot: header.Boot}
+	ran, err := header.Run(r.machine, commands, func(i int, cmd wire.Request) {
 		r.applying.command = cmd
-		at.Sub, at.Seq = uint32(i), header.seq+uint64(i)
-		r.applyCommand(cmd, own, at, header.format)
+		at.Sub, at.Seq = uint32(i), header.Seq+uint64(i)
+		r.applyCommand(cmd, own, at, header.Format)
 	})
 	if err != nil {
 		return err
 	}
-	if r.env.Observer != nil && (!ran || header.count == 0) { // what was due has happened, or a part of it, as in a tick
+	if r.env.Observer != nil && (!ran || header.Count == 0) { // what was due has happened, or a part of it, as in a tick
 		at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Time: r.machine.Now()}
-		r.env.Observer.Applied(at, header.format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})
+		r.env.Observer.Applied(at, header.Format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})
 	}
 	if !ran {
 		r.env.Host.Mark("entry passed over, too much was due")

@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -34,7 +35,7 @@ func BenchmarkStep(b *testing.B) {
 
 // stepper is a state machine with a FIFO queue.
 type stepper struct {
-	store   *stateStore
+	store   *store.State
 	machine *queue.Machine
 	now     wire.Time
 }
@@ -47,7 +48,7 @@ func newStepper(b *testing.B) *stepper {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { db.Close() })
-	s := &stepper{store: newStateStore(db, 0, 1), now: 1000}
+	s := &stepper{store: store.NewState(db, 0, 1), now: 1000}
 	if s.machine, err = queue.Open(s.store, queue.Config{}); err != nil {
 		b.Fatal(err)
 	}
@@ -65,7 +66,7 @@ func (s *stepper) entry(b *testing.B, commands ...wire.Request) time.Duration {
 		}
 	}
 	s.machine.Flush()
-	if err := s.store.commit(applied{}); err != nil {
+	if err := s.store.Commit(store.Applied{}); err != nil {
 		b.Fatal(err)
 	}
 	return time.Since(begin)

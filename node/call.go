@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -88,7 +89,7 @@ func (s *service) open(c *Call) bool {
 	c.holder, c.emptyAt = nil, Position{}
 	c.deadline = c.arrived + s.cfg.CallTimeout + longestWait(c.Request)
 	s.calls.add(c)
-	if s.shardFormat() < secondFormat { // the leader may not know what an attempt is
+	if s.shardFormat() < codec.Format2 { // the leader may not know what an attempt is
 		c.Request.By().Attempt = wire.Attempt{}
 	}
 	s.encoding = queue.AppendCommand(s.encoding[:0], c.Request)
@@ -100,7 +101,7 @@ func (s *service) open(c *Call) bool {
 }
 
 // knows says whether all replicas of the shard know a request. A node outside of the shard cannot tell, so the leader judges, too.
-func (s *service) knows(req wire.Request) bool { return Format(queue.Since(req)) <= s.applied.format }
+func (s *service) knows(req wire.Request) bool { return Format(queue.Since(req)) <= s.applied.Format }
 
 const tooNew = "this action works when all nodes have the new version"
 

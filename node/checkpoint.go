@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"sqsd/node/disk"
+	"sqsd/node/store"
 )
 
 // catchUpBytes bounds the applied entries that the log keeps while a node that was sent a snapshot needs them. The bytes are
@@ -22,21 +23,18 @@ type checkpointer struct {
 	running  bool // a sync of the state store is under way
 }
 
-// weight is about how many bytes an entry takes in the log.
-func weight(e *raftpb.Entry) int { return len(e.GetData()) + 32 }
-
 // count adds an entry that was applied.
 func (c *checkpointer) count(e *raftpb.Entry) {
-	c.logBytes += weight(e)
+	c.logBytes += store.EntrySize(e)
 	c.entries++
 }
 
 // resume counts the applied entries of a log that was just opened; their bytes are estimated from the average entry. If each
 // start began at zero, a node that is started often would never trim its log.
-func (c *checkpointer) resume(l *logStore, applied uint64) {
-	if all := int(l.last - l.meta.index); all > 0 {
-		c.entries = int(applied - l.meta.index)
-		c.logBytes = l.loadedBytes / all * c.entries
+func (c *checkpointer) resume(l *store.Log, applied uint64) {
+	if all := int(l.Last() - l.Meta().Index); all > 0 {
+		c.entries = int(applied - l.Meta().Index)
+		c.logBytes = l.LoadedBytes() / all * c.entries
 	}
 }
 
@@ -50,7 +48,7 @@ func (r *Replica) checkpoint() {
 	size := uint64(c.logBytes / c.entries)
 	keep, most := min(r.cfg.KeepEntries, uint64(r.cfg.KeepBytes)/size), catchUpBytes/size
 	c.running, c.logBytes, c.entries = true, 0, 0
-	covered, generation := r.applied.index, r.state.generation
+	covered, generation := r.applied.Index, r.state.Generation()
 	r.env.Disk.State.Sync(&disk.Batch{}, func(err error) {
 		if err != nil {
 			r.fail(fmt.Errorf("sync the state: %w", err))
@@ -58,7 +56,7 @@ func (r *Replica) checkpoint() {
 		}
 		r.completions = append(r.completions, func() {
 			c.running = false
-			if generation == r.state.generation {
+			if generation == r.state.Generation() {
 				r.trim(covered, keep, most)
 			}
 		})
@@ -67,13 +65,13 @@ func (r *Replica) checkpoint() {
 
 // trim removes log entries that are in the durable state, except the latest ones, which followers may still need.
 func (r *Replica) trim(covered, keep, most uint64) {
-	if r.members.isOnly(r.cfg.Node) && len(r.members.Learners) == 0 {
+	if r.members.IsOnly(r.cfg.Node) && len(r.members.Learners) == 0 {
 		keep = 0
 	}
 	if covered <= keep {
 		return
 	}
-	if err := r.log.trimTo(max(r.trimLimit(covered-keep), covered-min(covered, most))); err != nil {
+	if err := r.log.TrimTo(max(r.trimLimit(covered-keep), covered-min(covered, most))); err != nil {
 		r.fail(fmt.Errorf("trim the log: %w", err))
 	}
 }

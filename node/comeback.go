@@ -17,7 +17,7 @@ import (
 
 // mayForget says that this replica was removed, and waits for a leader to say that nobody needs it. Leaders do when their shard has format 3,
 // which it may have got since.
-func (r *Replica) mayForget() bool { return r.isRemoved() && r.cfg.Format > secondFormat }
+func (r *Replica) mayForget() bool { return r.isRemoved() && r.cfg.Format > codec.Format2 }
 
 // comeBack makes this replica the member that a leader takes it for. It does nothing while the disk is at work, as the leader speaks again.
 func (r *Replica) comeBack(id MemberID, said *raftpb.Message) {
@@ -36,11 +36,8 @@ func (r *Replica) comeBack(id MemberID, said *raftpb.Message) {
 	// The new beginning of the log says which generation is the state. The old one is dropped when that is durable. No earlier incarnation of
 	// the node has used its number: a crash may bring back what was deleted.
 	var b disk.Batch
-	b.DeleteRange(logPrefix(r.cfg.Shard), logPrefix(r.cfg.Shard+1))
-	b.Set(metaKey(r.cfg.Shard), codec.Append(nil, &logMeta{
-		generation: max(s.lastGeneration, r.state.generation, r.cfg.Incarnation<<16) + 1, member: id,
-	}))
-	r.beginning, r.log.restarting = true, true // a checkpoint may be done before that, and has nothing to trim
+	r.log.Reset(&b, max(s.lastGeneration, r.state.Generation(), r.cfg.Incarnation<<16)+1, id)
+	r.beginning = true
 	r.writeLog(&b, r.beginAnew)
 }
 

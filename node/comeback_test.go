@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -67,9 +68,13 @@ func TestACheckpointMayEndWhileANodeBeginsAnew(t *testing.T) {
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	w.do(w.leader(), sendTo("q", "a"))
 	back := w.replicas[2]
-	back.log.cache = nil // older entries are on the disk alone
+	back.cfg.LogCacheBytes = 0 // older entries are read from the disk
+	back.Save()
+	if err := back.openMember(); err != nil {
+		t.Fatal(err)
+	}
 	back.comeBack(MemberID(3).Next(), &raftpb.Message{})
-	back.trim(back.applied.index-1, 0, 1<<60)
+	back.trim(back.applied.Index-1, 0, 1<<60)
 	if back.failed != nil {
 		t.Error(back.failed)
 	}
@@ -78,7 +83,7 @@ func TestACheckpointMayEndWhileANodeBeginsAnew(t *testing.T) {
 func TestANodeThatWasRemovedBeforeTheRaiseForgetsTheShardAfterIt(t *testing.T) {
 	w := newWorld(t, 3)
 	for _, r := range w.replicas {
-		r.cfg.Format = secondFormat
+		r.cfg.Format = codec.Format2
 	}
 	w.changeMembers(RemoveMember, 3)
 	removed := w.replicas[2]
@@ -86,7 +91,7 @@ func TestANodeThatWasRemovedBeforeTheRaiseForgetsTheShardAfterIt(t *testing.T) {
 		t.Fatal("it has forgotten the shard already")
 	}
 	for _, r := range w.replicas {
-		r.cfg.Format = thirdFormat
+		r.cfg.Format = codec.Format3
 	}
 	w.run(2 * removed.electionTimeout())
 	if got := removed.Status().Applied; got != 0 {

@@ -65,7 +65,7 @@ func (s *service) readConfirmed(c raft.ReadState) {
 // runConfirmed goes on with what was confirmed, once the read index is applied.
 func (s *service) runConfirmed() {
 	t := &s.confirmations
-	if t.context == nil || t.index == 0 || s.applied.index < t.index {
+	if t.context == nil || t.index == 0 || s.applied.Index < t.index {
 		return
 	}
 	confirmed := t.confirming

@@ -18,7 +18,7 @@
 //   - All calls into one replica come from one thread at a time. Replicas share nothing but [Clocks];
 //     different replicas may run on different threads.
 //   - After any event, Advance is called before the thread goes idle. [Replica.Save] is called before the disk is closed.
-//   - The node has one [Identity]. Config.Incarnation comes from it. No frame passes between two nodes before they have greeted each
+//   - The node has one [identity.Identity]. Config.Incarnation comes from it. No frame passes between two nodes before they have greeted each
 //     other and each has been admitted.
 //   - Network may lose, repeat, delay and reorder frames. Frames from a node to itself are delivered like others.
 //   - Clock.WakeAt asks for one future call of Wake; a later call of WakeAt replaces it. Waking early is harmless.
@@ -37,7 +37,7 @@
 //
 // # Words
 //
-//   - incarnation: the time from one start of a node to the next, see [Incarnation]. boot: a random number that each replica and each
+//   - incarnation: the time from one start of a node to the next, see [identity.Incarnation]. boot: a random number that each replica and each
 //     node's process draws when it starts.
 //   - replicated time: the state machine's clock. Only log entries advance it. A tick is a command that does nothing else.
 //   - generation: one version of a shard's state on disk. Each received snapshot is written into a new one.
@@ -77,7 +77,6 @@
 //	split.go          queues that go to a later shard
 //	trace.go          how far a call has got
 //
-//	entry.go          log entries
 //	apply.go          committed entries are applied
 //	checkpoint.go     the state is made durable, and the log trimmed
 //
@@ -87,7 +86,6 @@
 //	clock.go          the leader's time
 //	ping.go           measurements of the peers' clocks, once for all replicas of a node
 //	space.go          a disk that is nearly full
-//	membership.go     the members of a shard
 //	member_change.go  changes of the members
 //	comeback.go       a node that comes back to a shard
 //	view.go           what a shard held at a cut, for backups
@@ -97,17 +95,4 @@
 //	peers.go          raft messages; peers whose disk is an older copy
 //	snapshot.go       snapshots that are received
 //	snapshot_send.go  snapshots that are sent
-//
-//	records.go        keys and records on disk
-//	logstore.go       the raft log
-//	statestore.go     the store of the queue machine
-//
-//	stopped.go        what a node that does not run holds
-//	examine.go        whether it is whole
-//	mend.go           a state of which a part is lost
-//	redo.go           the log runs again on it
-//
-//	identity.go       the data and the incarnations of a node, and of its peers
-//	identity_judge.go which data a node must not run on
-//	address.go        where the nodes are
 package node

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -9,43 +8,25 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"sqsd/node/disk"
+	"sqsd/node/codec"
+	"sqsd/node/store"
 )
 
-// Format is a version of the data format. Every record and frame begins with the format in which it got its layout.
+// Format is a version of the data format; see [codec.Format].
 //
-// A shard has a format too: that of its log entries. It is part of the replicated state, as the first byte of the applied
-// record. A shard begins with the first format. When every member has announced that it knows a newer one, the leader
-// proposes an entry of that format, without commands. So all replicas change at the same position in the log. A shard never goes
-// back to an older format, and a binary that does not know the shard's format refuses its data.
-type Format uint8
+// Each shard has a format too: that of its log entries. It is part of the replicated state, as the first byte of the applied record. A
+// shard starts in format 1. When every member has announced a newer format, the leader proposes an empty entry in that format, so all
+// replicas upgrade at the same log position. A shard never downgrades, and a binary that does not know a shard's format rejects its data.
+type Format = codec.Format
 
-const (
-	firstFormat  Format = 1 // release 0.1.0
-	secondFormat Format = 2
-	thirdFormat  Format = 3
-
-	// NextFormat is a format that no release writes yet. Tests raise shards to it, so that this works when it is needed.
-	NextFormat = thirdFormat + 1
-)
+// NextFormat is the format that no release writes yet.
+const NextFormat = codec.NextFormat
 
 // NewestFormat is the newest format that this program writes. Only tests change it: the next version knows NextFormat.
 var NewestFormat = NextFormat - 1
 
-// ErrNewerFormat says that data has a newer format than this node knows. The data is unharmed; it needs a newer binary.
-var ErrNewerFormat = errors.New("written by a newer version")
-
-func newerFormat(has, newest Format) error {
-	return fmt.Errorf("%w: this is format %d, and this binary knows formats up to %d", ErrNewerFormat, has, newest)
-}
-
-// corrupt turns an error of decoding into disk.ErrCorrupt, unless the data only has a newer format.
-func corrupt(err error) error {
-	if errors.Is(err, ErrNewerFormat) {
-		return err
-	}
-	return fmt.Errorf("%w: %w", disk.ErrCorrupt, err)
-}
+// ErrNewerFormat reports intact data that needs a newer binary.
+var ErrNewerFormat = codec.ErrNewerFormat
 
 // formatTable holds what a leader knows of the members' formats.
 type formatTable struct {
@@ -72,9 +53,9 @@ const (
 // appendFields adds formatField to a heartbeat response if this node knows a newer format than the shard has, and to heartbeats that only
 // show who leads; and sleepField.
 func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
-	field, said := formatField, r.applied.format
+	field, said := formatField, r.applied.Format
 	switch {
-	case m.GetType() == raftpb.MsgHeartbeatResp && r.cfg.Format > r.applied.format:
+	case m.GetType() == raftpb.MsgHeartbeatResp && r.cfg.Format > r.applied.Format:
 		said = r.cfg.Format
 	case m.GetType() == raftpb.MsgHeartbeat && !r.members.Has(MemberID(m.GetTo())):
 	case m.GetType() == raftpb.MsgHeartbeat && r.lead.asleep:
@@ -88,7 +69,7 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 
 // announcedFormat reads formatField. A member that does not send it may know only the first format.
 func announcedFormat(m *raftpb.Message) Format {
-	return max(firstFormat, Format(min(additional(m, formatField), uint64(NextFormat))))
+	return max(codec.Format1, Format(min(additional(m, formatField), uint64(NextFormat))))
 }
 
 // additional is what an additional field of a message says; 0 if it is not there.
@@ -140,11 +121,11 @@ func (r *Replica) commonFormat() Format {
 // raiseFormat proposes an entry that raises the shard to a newer format, once all members know that. It waits while a change
 // of the members is under way.
 func (r *Replica) raiseFormat() {
-	if !r.lead.ready || r.cfg.Format <= max(r.applied.format, r.formats.proposed) || r.changeUnderWay() || !r.service.mayPropose() {
+	if !r.lead.ready || r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeUnderWay() || !r.service.mayPropose() {
 		return
 	}
 	to := r.commonFormat()
-	if to <= max(r.applied.format, r.formats.proposed) {
+	if to <= max(r.applied.Format, r.formats.proposed) {
 		if !r.formats.delayed {
 			r.env.Host.Mark("newer format waits for a member")
 		}
@@ -157,16 +138,16 @@ func (r *Replica) raiseFormat() {
 }
 
 // shardFormat is the format that the shard writes, as far as this node knows.
-func (r *Replica) shardFormat() Format { return max(r.applied.format, r.shown) }
+func (r *Replica) shardFormat() Format { return max(r.applied.Format, r.shown) }
 
 // applyFormat raises the shard to the format of an entry that is being applied, if that format is newer.
-func (r *Replica) applyFormat(h *entryHeader) error {
-	if h.format <= r.applied.format {
+func (r *Replica) applyFormat(h *store.EntryHeader) error {
+	if h.Format <= r.applied.Format {
 		return nil
 	}
-	if h.count > 0 {
+	if h.Count > 0 {
 		return fmt.Errorf("commands in format %d come before the shard is raised from format %d",
-			h.format, r.applied.format)
+			h.Format, r.applied.Format)
 	}
 	if r.foundLast > 1 { // else the shard is new on this node, and no older binary has had its data
 		logf := r.env.Host.Debugf
@@ -174,9 +155,9 @@ func (r *Replica) applyFormat(h *entryHeader) error {
 			logf = r.env.Host.Logf
 		}
 		logf(r.cfg.Shard, "the format is raised from %d to %d; older binaries cannot be started any more",
-			r.applied.format, h.format)
+			r.applied.Format, h.Format)
 	}
 	r.env.Host.Mark("format raised")
-	r.applied.format = h.format
+	r.applied.Format = h.Format
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 )
 
@@ -94,7 +95,7 @@ func (s *service) seekLeader() {
 // room for other shards.
 func (s *service) showLeader(to MemberID) {
 	if s.lead.leading && !s.members.Has(to) {
-		if next := s.members.ID(to.Node()); to < next && s.applied.format > secondFormat && !s.changeUnderWay() {
+		if next := s.members.ID(to.Node()); to < next && s.applied.Format > codec.Format2 && !s.changeUnderWay() {
 			to = next
 		}
 		s.env.Host.Mark("leader shows itself to a node outside")

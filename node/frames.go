@@ -43,15 +43,15 @@ const (
 
 // startFrame begins a frame; its body follows. size is about that of the body.
 func startFrame(kind frameKind, size int) []byte {
-	return append(make([]byte, 0, size+2), byte(firstFormat), byte(kind))
+	return append(make([]byte, 0, size+2), byte(codec.Format1), byte(kind))
 }
 
 // startFrameOf begins a frame that says which member it is about: the sender of a ping or pong, the receiver of a chunk or of frameRemoved.
 // Format 1 does not say it: there it is the first member of its node.
 func startFrameOf(member MemberID, kind frameKind, size int) []byte {
 	b := startFrame(kind, size)
-	if !member.isFirst() {
-		b[0] = byte(secondFormat)
+	if !member.IsFirst() {
+		b[0] = byte(codec.Format2)
 		b = binary.AppendUvarint(b, uint64(member))
 	}
 	return b
@@ -75,17 +75,17 @@ type frameHead struct {
 
 // openFrame returns what a frame begins with, and its body.
 func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
-	if err := checkFormat(b, newest); err != nil {
+	if err := codec.CheckFormat(b, newest); err != nil {
 		return h, nil, fmt.Errorf("frame: %w", err)
 	}
-	if len(b) < 2 || Format(b[0]) != firstFormat && Format(b[0]) != secondFormat {
+	if len(b) < 2 || Format(b[0]) != codec.Format1 && Format(b[0]) != codec.Format2 {
 		return h, nil, errors.New("frame without a known format and a kind")
 	}
 	h.kind, body = frameKind(b[1]), b[2:]
 	if h.kind < frameRaft || h.kind > frameRolledBack {
 		return h, nil, fmt.Errorf("frame of unknown kind %d", h.kind)
 	}
-	if Format(b[0]) == secondFormat {
+	if Format(b[0]) == codec.Format2 {
 		id, n := binary.Uvarint(body)
 		if n <= 0 {
 			return h, nil, fmt.Errorf("frame: %w", codec.ErrShort)
@@ -108,7 +108,7 @@ type forwardFrame struct {
 
 // Code implements codec.Record.
 func (f *forwardFrame) Code(c *codec.Coder) {
-	uints(c, &f.term, &f.boot, &f.id, &f.low, &f.age)
+	c.Uints(&f.term, &f.boot, &f.id, &f.low, &f.age)
 	codeAccess(c, &f.by)
 }
 
@@ -120,7 +120,7 @@ type replyFrame struct {
 
 // Code implements codec.Record.
 func (f *replyFrame) Code(c *codec.Coder) {
-	uints(c, &f.boot, &f.id)
+	c.Uints(&f.boot, &f.id)
 	f.result.At.code(c)
 	result := queue.Result{Response: f.result.Response, Err: f.result.Err}
 	result.Code(c)
@@ -135,7 +135,7 @@ type rejectFrame struct {
 
 // Code implements codec.Record.
 func (f *rejectFrame) Code(c *codec.Coder) {
-	uints(c, &f.boot, &f.id)
+	c.Uints(&f.boot, &f.id)
 	empty := f.emptyAt != (Position{})
 	c.Bool(&empty)
 	f.emptyAt.code(c)
@@ -145,7 +145,7 @@ func (f *rejectFrame) Code(c *codec.Coder) {
 type cancelFrame struct{ boot, id uint64 }
 
 // Code implements codec.Record.
-func (f *cancelFrame) Code(c *codec.Coder) { uints(c, &f.boot, &f.id) }
+func (f *cancelFrame) Code(c *codec.Coder) { c.Uints(&f.boot, &f.id) }
 
 // clockFrame is the body of framePing and framePong.
 type clockFrame struct {
@@ -176,8 +176,8 @@ func (p *Position) code(c *codec.Coder) {
 	c.Uint32(&p.Sub)
 	c.Bool(&p.Read)
 	c.Time(&p.Time)
-	codeID(c, &p.Proposer)
-	uints(c, &p.Boot, &p.Seq)
+	codec.ID(c, &p.Proposer)
+	c.Uints(&p.Boot, &p.Seq)
 }
 
 // receiveFrame takes a frame from a replica of another node, or from one of this node's other shards. It drops malformed

@@ -181,7 +181,7 @@ func (r *Replica) caughtUp(p NodeID) bool {
 	caught, heard := false, r.heard(p)
 	r.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 		if MemberID(id).Node() == p {
-			caught = heard != 0 && r.elapsed()-heard < r.electionTimeout() && pr.State == tracker.StateReplicate && pr.Match+8 >= r.applied.index
+			caught = heard != 0 && r.elapsed()-heard < r.electionTimeout() && pr.State == tracker.StateReplicate && pr.Match+8 >= r.applied.Index
 		}
 	})
 	return caught

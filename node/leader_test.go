@@ -29,7 +29,7 @@ func TestAFollowerThatMayNotStandForElectionForgetsASilentLeader(t *testing.T) {
 // Node 4 is removed. Node 2 knows that, and node 3 does not, but it has a longer log. Then nodes 1 and 4 go.
 func TestTheOneWithTheLongestLogIsElectedThoughItMissedARemoval(t *testing.T) {
 	w := newWorld(t, 4)
-	leader, last := w.replicas[0], w.replicas[0].log.last
+	leader, last := w.replicas[0], w.replicas[0].log.Last()
 	removal := last + 1
 	w.lose = func(f onTheWay) bool {
 		m := RaftMessage(f.frame)
@@ -41,8 +41,8 @@ func TestTheOneWithTheLongestLogIsElectedThoughItMissedARemoval(t *testing.T) {
 	leader.ChangeMembers(MemberChange{Kind: RemoveMember, Member: 4}, func(error) {})
 	submit(leader, &wire.CreateQueueRequest{QueueName: "q"})
 	w.run(2 * leader.cfg.Tick)
-	if second, third := w.replicas[1], w.replicas[2]; !second.members.WasRemoved(4) || third.members.WasRemoved(4) || third.log.last <= second.log.last {
-		t.Fatalf("node 2 has entries up to %d and members %v, node 3 up to %d and %v", second.log.last, second.members, third.log.last, third.members)
+	if second, third := w.replicas[1], w.replicas[2]; !second.members.WasRemoved(4) || third.members.WasRemoved(4) || third.log.Last() <= second.log.Last() {
+		t.Fatalf("node 2 has entries up to %d and members %v, node 3 up to %d and %v", second.log.Last(), second.members, third.log.Last(), third.members)
 	}
 	w.lose = func(f onTheWay) bool { return f.from == 1 || f.to == 1 || f.from == 4 || f.to == 4 }
 	w.run(10 * time.Second)

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 )
 
@@ -116,24 +118,24 @@ func (r *Replica) startChange(a requestedChange) error {
 		return ErrWasRemoved
 	case a.Member > m.ID(id):
 		return ErrNotMember
-	case !a.Member.isFirst() && r.applied.format < secondFormat:
+	case !a.Member.IsFirst() && r.applied.Format < codec.Format2:
 		return ErrOldFormat
-	case a.Kind == AddMember && id != 0 && !m.isMember(id):
+	case a.Kind == AddMember && id != 0 && !m.IsMember(id):
 		return r.proposeChange(raftpb.ConfChangeAddLearnerNode, id, a.By, a.done)
 	case a.Kind == AddMember && id != 0:
 		return ErrIsMember
-	case a.Kind != RemoveMember || !m.isMember(id):
+	case a.Kind != RemoveMember || !m.IsMember(id):
 		return ErrNotMember
-	case m.isOnly(id):
+	case m.IsOnly(id):
 		return ErrLastVoter
 	case id == r.cfg.Node:
 		r.env.Host.Mark("leader asked to remove itself")
 		r.transferLeadership()
 		return ErrLeads
-	case m.isVoter(id) && len(m.Voters) <= a.Keep:
+	case m.IsVoter(id) && len(m.Voters) <= a.Keep:
 		r.env.Host.Mark("removal refused, too few would stay")
 		return ErrTooFewStay
-	case m.isVoter(id) && !r.quorumWithout(id):
+	case m.IsVoter(id) && !r.quorumWithout(id):
 		r.env.Host.Mark("removal refused, too few are alive")
 		return ErrTooFewAlive
 	}
@@ -142,12 +144,12 @@ func (r *Replica) startChange(a requestedChange) error {
 
 // changeUnderWay says whether there may be a change that too few members know.
 func (r *Replica) changeUnderWay() bool {
-	return r.changes.pending != nil || r.applied.index < r.changes.spread
+	return r.changes.pending != nil || r.applied.Index < r.changes.spread
 }
 
 // quorumWithout says whether the voters other than one still have a majority that answers.
 func (r *Replica) quorumWithout(id NodeID) bool {
-	left := without(r.members.Voters, id)
+	left := slices.DeleteFunc(slices.Clone(r.members.Voters), func(v NodeID) bool { return v == id })
 	alive := 0
 	for _, v := range left {
 		if v == r.cfg.Node || r.answersPings(v) {
@@ -199,19 +201,19 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 	if err := proto.Unmarshal(e.GetData(), change); err != nil {
 		return fmt.Errorf("%w: %w", disk.ErrCorrupt, err)
 	}
-	members, err := r.members.after(change)
+	members, err := r.members.After(change)
 	if err != nil {
 		return fmt.Errorf("%w: %w", disk.ErrCorrupt, err)
 	}
 	r.members = members
-	r.state.setMembers(members)
+	r.state.SetMembers(members)
 	if !r.saveState() {
 		return r.failed
 	}
-	if conf := r.raft.ApplyConfChange(change); !members.matches(conf) {
+	if conf := r.raft.ApplyConfChange(change); !members.Matches(conf) {
 		return fmt.Errorf("broken invariant: raft has the members %v, the state %v", conf, members)
 	}
-	r.changes.spread = r.log.written + 1
+	r.changes.spread = r.log.Written() + 1
 	r.service.confirmations.restart()
 	r.markChange(e.GetIndex(), change.GetChanges()[0])
 	if p := r.changes.pending; p != nil { // there is one at a time
@@ -236,8 +238,8 @@ func (r *Replica) spreadChange() {
 	if !r.lead.ready || !r.changeUnderWay() {
 		return
 	}
-	if r.applied.index < r.changes.spread {
-		if r.log.written < r.changes.spread {
+	if r.applied.Index < r.changes.spread {
+		if r.log.Written() < r.changes.spread {
 			r.service.enqueueTick()
 		}
 		return
@@ -261,7 +263,7 @@ func (r *Replica) abandonChange() {
 func (r *Replica) isRemoved() bool { return r.changes.toldRemoved || r.members.WasRemoved(r.cfg.Node) }
 
 // isOutside says that this node has no part in the shard: it was not added yet, or was removed. It only passes on calls.
-func (r *Replica) isOutside() bool { return r.members.isEmpty() || r.isRemoved() }
+func (r *Replica) isOutside() bool { return r.members.IsEmpty() || r.isRemoved() }
 
 // noteRemoved is called when a member says that this node was removed.
 func (r *Replica) noteRemoved() {
@@ -269,4 +271,38 @@ func (r *Replica) noteRemoved() {
 		r.env.Host.Mark("removed node told so by a member")
 	}
 	r.changes.toldRemoved = true
+}
+
+// shareCommitted tells a member that asks for a vote what is committed, or learns it from that member. Raft leaves this to leaders. But a
+// node with a removal in its log that does not know that it is committed waits for votes of nodes that are gone. If its log is the
+// longest, nobody else can be elected either. (raft-rs sends commit indexes with votes for the same reason.)
+//
+// The message is an append without entries, as if from a leader. Raft believes it only if its log has the last entry that the append
+// names, and so all entries before. After it the node stands for election.
+func (r *Replica) shareCommitted(m *raftpb.Message) {
+	if m.GetType() != raftpb.MsgPreVote || m.GetIndex() > r.log.Last() {
+		return
+	}
+	if term, err := r.log.Term(m.GetIndex()); err != nil || term != m.GetLogTerm() {
+		return // raft would not believe it, and yet put off an election of its own
+	}
+	switch own := r.raft.BasicStatus(); {
+	case r.members.WasRemoved(r.cfg.Node):
+		committed := min(m.GetIndex(), r.applied.Index)
+		term, err := r.log.Term(committed)
+		if err == nil && m.GetIndex() < r.log.Last() { // it must refuse its vote, and never stands for election itself
+			r.env.Host.Mark("removed node tells a member what is committed")
+			r.sendRaft(&raftpb.Message{
+				Type: raftpb.MsgApp.Enum(), From: m.To, To: m.From, Term: new(m.GetTerm() - 1),
+				Index: &committed, LogTerm: &term, Commit: &committed,
+			})
+		}
+	case own.Lead == raft.None && m.GetCommit() > own.GetCommit():
+		r.env.Host.Mark("member learns what is committed from one that asks for its vote")
+		r.step(&raftpb.Message{
+			Type: raftpb.MsgApp.Enum(), From: m.From, To: m.To, Term: new(own.GetTerm()),
+			Index: m.Index, LogTerm: m.LogTerm, Commit: m.Commit,
+		})
+		_ = r.raft.ForgetLeader() // raft takes the sender for one
+	}
 }

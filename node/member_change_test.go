@@ -5,66 +5,10 @@ import (
 	"reflect"
 	"testing"
 
-	"go.etcd.io/raft/v3/raftpb"
-
 	"sqsd/node/codec"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/wire"
 )
-
-const (
-	addLearner = raftpb.ConfChangeAddLearnerNode
-	promote    = raftpb.ConfChangeAddNode
-	remove     = raftpb.ConfChangeRemoveNode
-)
-
-func TestMembershipChanges(t *testing.T) {
-	three := Members{Voters: []NodeID{1, 2, 3}}
-	lone := Members{Voters: []NodeID{2}, Learners: []NodeID{1}, Claims: []Claim{{1, "a:1"}}}
-	for _, c := range []struct {
-		name   string
-		before Members
-		kind   raftpb.ConfChangeType
-		node   uint64
-		after  Members
-		err    error
-	}{
-		{"a node comes as a learner", three, addLearner, 4, Members{Voters: []NodeID{1, 2, 3}, Learners: []NodeID{4}}, nil},
-		{"a learner becomes a voter", lone, promote, 1, Members{Voters: []NodeID{1, 2}}, nil},
-		{"a voter is removed for ever", three, remove, 2, Members{Voters: []NodeID{1, 3}, Removed: []MemberID{2}}, nil},
-		{"a learner is removed for ever", lone, remove, 1, Members{Voters: []NodeID{2}, Removed: []MemberID{1}}, nil},
-		{"a voter does not become a learner", three, addLearner, 3, three, errChange},
-		{"a stranger does not become a voter", three, promote, 4, three, errChange},
-		{"a stranger is not removed", three, remove, 4, three, errChange},
-		{"the last voter stays", lone, remove, 2, lone, errChange},
-		{"a node comes back as another member", Members{Voters: []NodeID{1}, Removed: []MemberID{2}}, addLearner, uint64(second(2)),
-			Members{Voters: []NodeID{1}, Learners: []NodeID{2}, Removed: []MemberID{2}}, nil},
-		{"who has come back is removed", Members{Voters: []NodeID{1, 2}, Removed: []MemberID{2, 3}}, remove, uint64(second(2)),
-			Members{Voters: []NodeID{1}, Removed: []MemberID{3, second(2)}}, nil},
-		{"who was removed is not removed as the next member", Members{Voters: []NodeID{1, 2}, Removed: []MemberID{2}}, remove, 2,
-			Members{Voters: []NodeID{1, 2}, Removed: []MemberID{2}}, errChange},
-		{"who was removed does not come back as the same member", Members{Voters: []NodeID{1}, Removed: []MemberID{2}}, addLearner, 2,
-			Members{Voters: []NodeID{1}, Removed: []MemberID{2}}, errChange},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			before := codec.Append(nil, &c.before)
-			got, err := c.before.after(&raftpb.ConfChangeV2{
-				Changes: []*raftpb.ConfChangeSingle{{Type: c.kind.Enum(), NodeId: &c.node}},
-			})
-			same := reflect.DeepEqual(codec.Append(nil, &got), codec.Append(nil, &c.after))
-			if !errors.Is(err, c.err) || !same {
-				t.Errorf("got %v, %v; want %v, %v", got, err, c.after, c.err)
-			}
-			if !reflect.DeepEqual(codec.Append(nil, &c.before), before) {
-				t.Errorf("the membership before has become %v", c.before)
-			}
-		})
-	}
-	two := &raftpb.ConfChangeV2{Changes: []*raftpb.ConfChangeSingle{{}, {}}}
-	if _, err := three.after(two); !errors.Is(err, errChange) {
-		t.Errorf("two changes at once: %v", err)
-	}
-}
 
 // change asks for a change and lets the replica work until it has an outcome, or none yet.
 func (r *Replica) change(kind MemberChangeKind, id MemberID) (err error, done bool) {
@@ -111,7 +55,7 @@ func TestALearnerIsKnownByItsClaim(t *testing.T) {
 	r.Advance()
 	r.Advance()
 	r = openLone(t, log, state)
-	if got := r.Status().Members.Claims; !reflect.DeepEqual(got, []Claim{{2, "b:1"}}) {
+	if got := r.Status().Members.Claims; !reflect.DeepEqual(got, []Claim{{Node: 2, By: "b:1"}}) {
 		t.Errorf("claims %v after a restart", got)
 	}
 	r.change(RemoveMember, 2)
@@ -123,7 +67,7 @@ func TestALearnerIsKnownByItsClaim(t *testing.T) {
 // Two changes that come together are not in the log together.
 func TestMemberChangesGoOneByOne(t *testing.T) {
 	r := openLone(t, openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State))
-	var first, second error = errChange, nil
+	var first, second error = errors.New("not called"), nil
 	r.ChangeMembers(MemberChange{Kind: AddMember, Member: 2}, func(err error) { first = err })
 	r.ChangeMembers(MemberChange{Kind: AddMember, Member: 3}, func(err error) { second = err })
 	r.Advance()
@@ -173,9 +117,9 @@ func TestNodeThatJoinsKnowsNoMember(t *testing.T) {
 func TestARemovedNodeSaysSoWhenTheOthersCanDoWithoutIt(t *testing.T) {
 	w := newWorld(t, 4)
 	for _, r := range w.replicas {
-		r.cfg.Format = secondFormat // later it also forgets the shard, and then says nothing
+		r.cfg.Format = codec.Format2 // later it also forgets the shard, and then says nothing
 	}
-	leader, removed, before := w.replicas[0], w.replicas[3], w.replicas[0].log.last
+	leader, removed, before := w.replicas[0], w.replicas[3], w.replicas[0].log.Last()
 	answered := false
 	leader.ChangeMembers(MemberChange{Kind: RemoveMember, Member: 4}, func(error) { answered = true })
 	w.lose = func(f onTheWay) bool {

@@ -11,14 +11,14 @@ func TestARemovedNodeTellsAMemberWhatIsCommitted(t *testing.T) {
 	w := newWorld(t, 2)
 	member, removed := w.replicas[0], w.replicas[1]
 	ahead := removed.raft.BasicStatus().GetTerm() + 1
-	before := removed.log.last
+	before := removed.log.Last()
 	member.ChangeMembers(MemberChange{Kind: RemoveMember, Member: 2}, func(err error) {
 		if err != nil {
 			t.Error(err)
 		}
 	})
 	w.settle()
-	if !removed.Status().Removed || removed.log.last <= before {
+	if !removed.Status().Removed || removed.log.Last() <= before {
 		t.Fatalf("node 2 is not removed: %+v", removed.Status())
 	}
 	ask := func(kind raftpb.MessageType, last, term uint64) (said []*raftpb.Message) {
@@ -44,7 +44,7 @@ func TestARemovedNodeTellsAMemberWhatIsCommitted(t *testing.T) {
 		kind       raftpb.MessageType
 		last, term uint64
 	}{
-		{"it would vote for one that lacks nothing", raftpb.MsgPreVote, removed.log.last, term},
+		{"it would vote for one that lacks nothing", raftpb.MsgPreVote, removed.log.Last(), term},
 		{"the election is under way", raftpb.MsgVote, before, term},
 	} {
 		if said := ask(c.kind, c.last, c.term); len(said) > 0 {
@@ -57,7 +57,7 @@ func TestARemovedNodeTellsAMemberWhatIsCommitted(t *testing.T) {
 func TestAMemberDoesNotBelieveOneWhoseLogDiffers(t *testing.T) {
 	w := newWorld(t, 3)
 	member := w.replicas[2]
-	term, last := member.raft.BasicStatus().GetTerm(), member.log.last
+	term, last := member.raft.BasicStatus().GetTerm(), member.log.Last()
 	next := last + 1
 	hear := func(m *raftpb.Message) {
 		m.To = new(uint64(3))
@@ -73,8 +73,8 @@ func TestAMemberDoesNotBelieveOneWhoseLogDiffers(t *testing.T) {
 		})
 	}
 	appends(1, term)
-	if member.log.last != next {
-		t.Fatalf("the disk has entries up to %d, want %d", member.log.last, next)
+	if member.log.Last() != next {
+		t.Fatalf("the disk has entries up to %d, want %d", member.log.Last(), next)
 	}
 	member.hang()
 	appends(2, term+1)

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsd/node/codec"
+	"sqsd/node/identity"
+	"sqsd/node/store"
 )
 
 // sendRaft sends a message of raft to a peer. A snapshot is sent in chunks instead.
@@ -60,7 +62,7 @@ func (r *Replica) send(to NodeID, frame []byte) { r.env.Network.Send(to, r.cfg.S
 type incarnations struct{ from, to uint64 }
 
 // Code implements codec.Record.
-func (l *incarnations) Code(c *codec.Coder) { uints(c, &l.from, &l.to) }
+func (l *incarnations) Code(c *codec.Coder) { c.Uints(&l.from, &l.to) }
 
 // RaftMessage returns the raft message in a frame, or nil if there is none. It is for observers of a network.
 func RaftMessage(frame []byte) *raftpb.Message {
@@ -101,7 +103,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		return nil
 	case r.beginning:
 		return nil
-	case to > r.member && r.cfg.Format >= secondFormat && (m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat):
+	case to > r.member && r.cfg.Format >= codec.Format2 && (m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat):
 		r.comeBack(to, m)
 		return nil
 	case to != r.member, sender < r.peer(from).member:
@@ -109,7 +111,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		return nil
 	case m.GetType() == raftpb.MsgSnap || m.GetType() == raftpb.MsgProp:
 		return fmt.Errorf("raft message of type %v", m.GetType())
-	case r.members.isEmpty() && (m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote):
+	case r.members.IsEmpty() && (m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote):
 		return fmt.Errorf("asked for a vote before it has joined the shard")
 	case m.GetType() == raftpb.MsgTimeoutNow && !r.clock.mayCampaign(r):
 		r.env.Host.Mark("leadership declined because of the clock")
@@ -148,7 +150,7 @@ func appendProto(dst []byte, m *raftpb.Message) ([]byte, error) {
 }
 
 // Detection of rollbacks. If a replica's disk is replaced by an older copy, it has lost votes and entries that it has acknowledged. The
-// node's [Identity] detects a copy from an earlier incarnation. The peers' replicas detect a copy from the latest one: each remembers, in
+// node's [identity.Identity] detects a copy from an earlier incarnation. The peers' replicas detect a copy from the latest one: each remembers, in
 // memory, the most that each peer has acknowledged to it. This is the peer's promise. After a start, a replica sends with its pings what
 // its disk had when it was opened: its startState. The peer compares this with the promise. Before that it ignores the replica's raft
 // messages.
@@ -193,12 +195,12 @@ type startState struct {
 	lastTerm, last uint64 // of the log's last entry
 }
 
-func (s *startState) code(c *codec.Coder) { uints(c, &s.term, &s.vote, &s.lastTerm, &s.last) }
+func (s *startState) code(c *codec.Coder) { c.Uints(&s.term, &s.vote, &s.lastTerm, &s.last) }
 
-// startState is that of a log that was just opened.
-func (l *logStore) startState() (startState, error) {
-	term, err := l.Term(l.last)
-	return startState{term: l.hard.GetTerm(), vote: l.hard.GetVote(), lastTerm: term, last: l.last}, err
+// startStateOf returns the startState of a log that was just opened.
+func startStateOf(l *store.Log) (startState, error) {
+	term, err := l.Term(l.Last())
+	return startState{term: l.HardState().GetTerm(), vote: l.HardState().GetVote(), lastTerm: term, last: l.Last()}, err
 }
 
 // keeps says whether a peer's disk still had what the peer had promised to a replica. If the disk was in a later term than
@@ -300,12 +302,12 @@ func (r *Replica) firstOfTerm() (first uint64) {
 type rolledBackFrame struct{ incarnation, term, last uint64 }
 
 // Code implements codec.Record.
-func (f *rolledBackFrame) Code(c *codec.Coder) { uints(c, &f.incarnation, &f.term, &f.last) }
+func (f *rolledBackFrame) Code(c *codec.Coder) { c.Uints(&f.incarnation, &f.term, &f.last) }
 
 // receiveRolledBack stops this replica, because its disk lacks what a peer relies on.
 func (r *Replica) receiveRolledBack(from NodeID, f rolledBackFrame) {
 	if f.incarnation == r.cfg.Incarnation {
 		r.fail(fmt.Errorf("%w: it had promised node %d to keep term %d and entry %d, its disk had term %d and entry %d of term %d",
-			ErrRolledBack, from, f.term, f.last, r.startState.term, r.startState.last, r.startState.lastTerm))
+			identity.ErrRolledBack, from, f.term, f.last, r.startState.term, r.startState.last, r.startState.lastTerm))
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 )
 
 // proposer turns waiting commands into log entries, one at a time. It remembers what it has proposed until that is applied or lost.
@@ -95,7 +96,7 @@ func (s *service) propose() bool {
 		n++
 	}
 	n = otherCalls(p.waiting[:n])
-	if !s.proposeEntry(s.applied.format, p.waiting[:n]) {
+	if !s.proposeEntry(s.applied.Format, p.waiting[:n]) {
 		return false
 	}
 	p.waiting = append([]pending(nil), p.waiting[n:]...)
@@ -134,9 +135,9 @@ func (s *service) mayPropose() bool {
 // proposeEntry proposes one entry of some commands and says whether raft took it.
 func (s *service) proposeEntry(format Format, commands []pending) bool {
 	p := &s.proposer
-	header := entryHeader{format: format, proposer: s.cfg.Node, boot: s.boot, seq: p.seq + 1, count: len(commands)}
-	header.stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Cut: max(s.cut, s.machine.Cut())}
-	if _, err := io.ReadFull(s.env.Random, header.stamp.Seed[:]); err != nil {
+	header := store.EntryHeader{Format: format, Proposer: s.cfg.Node, Boot: s.boot, Seq: p.seq + 1, Count: len(commands)}
+	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Cut: max(s.cut, s.machine.Cut())}
+	if _, err := io.ReadFull(s.env.Random, header.Stamp.Seed[:]); err != nil {
 		s.fail(fmt.Errorf("read random bytes: %w", err))
 		return false
 	}
@@ -165,9 +166,9 @@ func (s *service) proposeEntry(format Format, commands []pending) bool {
 // resolveEntry is called when an entry of a term is applied. It returns the commands of this entry, or nil if this replica did not
 // propose it since it was started. An entry that this replica has proposed in an earlier term is lost for good then: another
 // one has its place in the log. Its commands have had no effect.
-func (s *service) resolveEntry(term uint64, h *entryHeader) []pending {
+func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 	own := s.proposer.entry
-	mine := h != nil && h.proposer == s.cfg.Node && h.boot == s.boot
+	mine := h != nil && h.Proposer == s.cfg.Node && h.Boot == s.boot
 	if own == nil || own.term > term || own.term == term && !mine {
 		return nil
 	}

@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -20,7 +22,7 @@ func attempt(number uint8, req wire.Request) wire.Request {
 func newSends(t *testing.T, queueName string) *world {
 	w := newWorld(t, 3)
 	w.run(10 * w.leader().cfg.Tick)
-	if f := w.leader().applied.format; f < secondFormat {
+	if f := w.leader().applied.Format; f < codec.Format2 {
 		t.Fatalf("the shard writes format %d", f)
 	}
 	attributes := wire.Pairs{{Name: wire.AttrMaximumMessageSize, Value: "1024"}}
@@ -137,17 +139,17 @@ func TestARepeatedSendIsForgottenAfterAWhile(t *testing.T) {
 // Nodes of version 0.1.0 cannot read what attempt a command is.
 func TestInFormat1NothingSaysWhatAttemptASendIs(t *testing.T) {
 	u := newUpgraded(t)
-	if err := u.open(firstFormat); err != nil {
+	if err := u.open(codec.Format1); err != nil {
 		t.Fatal(err)
 	}
 	u.do(&wire.CreateQueueRequest{QueueName: "q"})
 	u.do(attempt(1, sendTo("q", "1")))
 	log := u.replica.log
-	entries, err := log.Entries(log.last, log.last+1, ^uint64(0))
+	entries, err := log.Entries(log.Last(), log.Last()+1, ^uint64(0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, commands, err := readEntry(entries[0].GetData(), firstFormat)
+	_, commands, err := store.ReadEntry(entries[0].GetData(), codec.Format1)
 	if want := queue.AppendCommand(nil, sendTo("q", "1")); err != nil || len(commands) != 1 || !bytes.Equal(commands[0], want) {
 		t.Errorf("the log has %x, %v; want %x", commands, err, want)
 	}

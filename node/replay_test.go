@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
@@ -27,6 +29,20 @@ func (still) Mark(string)                     {}
 func (s still) Fail(shard ShardID, err error) { s.t.Errorf("shard %d failed: %v", shard, err) }
 func (still) Read(random []byte) (n int, _ error) {
 	return copy(random, bytes.Repeat([]byte{7}, len(random))), nil
+}
+
+// testStore is a store whose syncs complete before Sync returns.
+type testStore struct{ *pebbledisk.DB }
+
+func (s testStore) Sync(b *disk.Batch, done func(error)) { done(s.Commit(b)) }
+
+func openTestStore(t testing.TB, role pebbledisk.Role) testStore {
+	db, err := pebbledisk.Open(pebbledisk.Options{Dir: "store", FS: vfs.NewMem(), MemTableBytes: 1 << 20}, role)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = db.Close() })
+	return testStore{db}
 }
 
 // measuredStore remembers how large its largest batch was, and counts writes and syncs.
@@ -101,12 +117,12 @@ func TestLongLogIsAppliedInBatchesOfBoundedSize(t *testing.T) {
 		}
 		do(t, r, req)
 	}
-	before, err := r.state.hash()
+	before, err := r.state.Hash()
 	if err != nil {
 		t.Fatal(err)
 	}
 	again := &measuredStore{testStore: openTestStore(t, pebbledisk.State)}
-	after, err := openLone(t, log, again).state.hash()
+	after, err := openLone(t, log, again).state.Hash()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,17 +131,6 @@ func TestLongLogIsAppliedInBatchesOfBoundedSize(t *testing.T) {
 	}
 	if again.sum < sends*each || again.largest > 2*r.cfg.StateBatchKeys {
 		t.Errorf("%d writes, up to %d of them in one batch", again.sum, again.largest)
-	}
-}
-
-func TestAfterSaveTheStateIsWholeWithoutTheLog(t *testing.T) {
-	log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
-	r := openLone(t, log, state)
-	do(t, r, &wire.CreateQueueRequest{QueueName: "q"})
-	r.Save()
-	m, _, _ := ReadStopped(lone(), openTestStore(t, pebbledisk.Log), state)
-	if _, found := m.Lookup("q"); !found {
-		t.Error("the state lacks the queue")
 	}
 }
 
@@ -165,7 +170,7 @@ func TestANodeThatIsStartedOftenTrimsItsLog(t *testing.T) {
 		}
 		do(t, r, &wire.CreateQueueRequest{QueueName: "q"})
 		r.Advance()
-		if held := r.log.last - r.log.meta.index; held > 1000/32 {
+		if held := r.log.Last() - r.log.Meta().Index; held > 1000/32 {
 			t.Fatalf("the log holds %d entries", held)
 		}
 	}

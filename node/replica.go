@@ -12,8 +12,10 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 )
 
 // Replica is one member of one shard; see the package comment.
@@ -28,10 +30,10 @@ type Replica struct {
 	member    MemberID // that this replica is
 	beginning bool     // another member is about to begin here, and raft does nothing
 	raft      *raft.RawNode
-	log       *logStore
-	state     *stateStore
+	log       *store.Log
+	state     *store.State
 	machine   *queue.Machine
-	applied   applied
+	applied   store.Applied
 	applying  applying
 	members   Members           // as of applied
 	foundLast uint64            // the log's last entry when Open read it
@@ -90,9 +92,9 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	if err := r.openMember(); err != nil {
 		return nil, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 	}
-	r.lead.term = r.log.hard.GetTerm()
+	r.lead.term = r.log.HardState().GetTerm()
 	r.startTables()
-	if r.members.isOnly(cfg.Node) {
+	if r.members.IsOnly(cfg.Node) {
 		return r, r.raft.Campaign() // there is nobody to wait for
 	}
 	return r, nil
@@ -102,14 +104,14 @@ func Open(cfg Config, env Env) (*Replica, error) {
 func (r *Replica) openMember() error {
 	err := r.openStores()
 	if err == nil {
-		r.startState, err = r.log.startState()
+		r.startState, err = startStateOf(r.log)
 	}
 	if err != nil {
 		return err
 	}
 	r.raft, err = raft.NewRawNode(&raft.Config{
 		ID: uint64(r.member), ElectionTick: r.cfg.ElectionTicks, HeartbeatTick: 1,
-		Storage: r.log, Applied: r.applied.index, AsyncStorageWrites: true,
+		Storage: r.log, Applied: r.applied.Index, AsyncStorageWrites: true,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxInflightBytes: 64 << 20,
 		MaxCommittedSizePerReady: 8 << 20, MaxUncommittedEntriesSize: uint64(r.cfg.MaxPendingBytes),
 		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
@@ -128,8 +130,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("node %d is not among the peers %v", c.Node, c.Peers)
 	case c.Incarnation == 0:
 		return errors.New("the node's life is not numbered")
-	case c.Format < firstFormat || c.Format > NextFormat:
-		return fmt.Errorf("format %d is not among those known, %d to %d", c.Format, firstFormat, NextFormat)
+	case c.Format < codec.Format1 || c.Format > NextFormat:
+		return fmt.Errorf("format %d is not among those known, %d to %d", c.Format, codec.Format1, NextFormat)
 	case c.Shards < 1:
 		return errors.New("a cluster begins with one shard at least")
 	case c.Tick <= 0 || c.ElectionTicks < 2 || c.CallTimeout <= 0 || c.MaxSkew <= 0:
@@ -145,51 +147,46 @@ func (c Config) validate() error {
 
 // openStores loads log, state and queue machine, or creates them.
 func (r *Replica) openStores() error {
-	log, found, err := openLog(r.cfg.Shard, r.env.Disk.Log, r.cfg.LogCacheBytes, r.cfg.Format)
+	log, found, err := store.OpenLog(r.cfg.Shard, r.env.Disk.Log, r.cfg.LogCacheBytes, r.cfg.Format)
 	if err != nil {
 		return err
 	}
-	r.log, r.foundLast = log, log.last
-	r.member = cmp.Or(log.meta.member, MemberID(r.cfg.Node))
-	log.fail, log.snapshot = r.fail, r.makeSnapshot
+	r.log, r.foundLast = log, log.Last()
+	r.member = cmp.Or(log.Meta().Member, MemberID(r.cfg.Node))
 	if !found {
 		r.createShard()
 	}
-	r.state = newStateStore(r.env.Disk.State, r.cfg.Shard, log.meta.generation)
-	r.applied, err = r.state.loadApplied(r.cfg.Format)
+	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, log.Meta().Generation)
+	r.applied, err = r.state.LoadApplied(r.cfg.Format)
 	if errors.Is(err, disk.ErrNotFound) {
 		// No part of the state has reached the disk yet, so the whole log is applied to an empty state.
-		r.applied, err = firstApplied(log.meta.voters), nil
+		r.applied, err = log.Meta().FirstApplied(), nil
 	}
 	if err != nil {
 		return err
 	}
-	if r.members, err = r.state.loadMembers(log.meta.voters, r.cfg.Format); err != nil {
+	if r.members, err = r.state.LoadMembers(log.Meta().Voters, r.cfg.Format); err != nil {
 		return err
 	}
-	log.conf = r.members.confState()
+	log.Attach(r.members.ConfState(), r.applied.Index, r.makeSnapshot, r.fail)
 	switch {
-	case r.applied.index < log.meta.index:
-		return fmt.Errorf("%w: the state is at entry %d, and the log begins behind entry %d", disk.ErrCorrupt, r.applied.index, log.meta.index)
-	case r.applied.index > log.last:
-		return fmt.Errorf("%w: the state is at entry %d, and the log ends at entry %d", disk.ErrCorrupt, r.applied.index, log.last)
+	case r.applied.Index < log.Meta().Index:
+		return fmt.Errorf("%w: the state is at entry %d, and the log begins behind entry %d", disk.ErrCorrupt, r.applied.Index, log.Meta().Index)
+	case r.applied.Index > log.Last():
+		return fmt.Errorf("%w: the state is at entry %d, and the log ends at entry %d", disk.ErrCorrupt, r.applied.Index, log.Last())
 	}
-	r.checkpoints.resume(log, r.applied.index)
-	if err := r.state.dropOthers(); err != nil {
+	r.checkpoints.resume(log, r.applied.Index)
+	if err := r.state.DropOthers(); err != nil {
 		return err
 	}
-	// Applied entries are committed. The commit index on the disk may be older, as it is not synced for its own sake.
-	if log.hard.GetCommit() < r.applied.index {
-		log.hard.Commit = new(r.applied.index)
-	}
-	r.machine, err = queue.Open(r.state, r.cfg.machine(r.env.Host.Mark))
+	r.machine, err = queue.Open(r.state, r.cfg.Machine(r.env.Host.Mark))
 	return err
 }
 
-// machine is the configuration of the queue machine. mark may be nil.
-func (c *Config) machine(mark func(string)) queue.Config {
+// Machine returns the configuration of the shard's queue machine. probe may be nil.
+func (c *Config) Machine(probe func(string)) queue.Config {
 	return queue.Config{
-		Account: c.Account, Region: c.Region, Shard: uint32(c.Shard), PageKeys: c.PageKeys, Users: c.Users, Mark: mark,
+		Account: c.Account, Region: c.Region, Shard: uint32(c.Shard), PageKeys: c.PageKeys, Users: c.Users, Mark: probe,
 		ShardOf: func(queueName string) uint32 { return uint32(ShardOf(queueName, c.Shards)) },
 		NextShard: func(queueName string, shard uint32) uint32 {
 			return uint32(NextShard(queueName, c.Shards, ShardID(shard)))
@@ -197,23 +194,15 @@ func (c *Config) machine(mark func(string)) queue.Config {
 	}
 }
 
-// firstApplied is the applied record of the empty state that a shard's log starts from.
-func firstApplied(voters []uint64) applied {
-	if len(voters) == 0 {
-		return applied{format: firstFormat}
-	}
-	return applied{index: 1, term: 1, format: firstFormat}
-}
-
 // createShard writes the first records of a new replica. Nothing waits for this write, because every later one is durable
 // only after it.
 func (r *Replica) createShard() {
 	var voters []uint64
 	if !r.cfg.Join {
-		voters = Members{}.rawIDs(slices.Sorted(slices.Values(r.cfg.Peers)))
+		voters = Members{Voters: slices.Sorted(slices.Values(r.cfg.Peers))}.ConfState().GetVoters()
 	}
 	var b disk.Batch
-	r.log.create(&b, voters)
+	r.log.Create(&b, voters)
 	r.writeLog(&b, func() {})
 }
 
@@ -230,12 +219,12 @@ func (r *Replica) elapsed() time.Duration { return r.env.Clock.Elapsed() }
 // position is the place in the shard's history right behind everything applied.
 func (r *Replica) position() Position {
 	return Position{
-		Shard: r.cfg.Shard, Index: r.applied.index, Sub: ^uint32(0), Read: true, Time: r.machine.Now(),
+		Shard: r.cfg.Shard, Index: r.applied.Index, Sub: ^uint32(0), Read: true, Time: r.machine.Now(),
 	}
 }
 
 // StateHash is a hash of the queue state. It is the same on all replicas that have applied the same entries.
-func (r *Replica) StateHash() (uint64, error) { return r.state.hash() }
+func (r *Replica) StateHash() (uint64, error) { return r.state.Hash() }
 
 // Check compares the state in memory with the one in its store.
 func (r *Replica) Check() error { return r.machine.Check() }

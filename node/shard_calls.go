@@ -35,7 +35,7 @@ type crossCallFrame struct {
 
 // Code implements codec.Record.
 func (f *crossCallFrame) Code(c *codec.Coder) {
-	uints(c, &f.boot, &f.id)
+	c.Uints(&f.boot, &f.id)
 	c.Uint32((*uint32)(&f.shard))
 }
 

@@ -4,6 +4,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+
+	"sqsd/node/codec"
 )
 
 // A shard in which nothing happens sleeps: its leader sends no heartbeats. It falls asleep when raft has had nothing to do for drowsyTicks,
@@ -37,7 +39,7 @@ func (r *Replica) mayNap() bool {
 
 // isDrowsy says whether the leader may let the shard sleep, as far as it can see.
 func (r *Replica) isDrowsy() bool {
-	if !r.lead.ready || r.applied.format < thirdFormat || r.applied.format < r.cfg.Format || r.preferred() != r.cfg.Node ||
+	if !r.lead.ready || r.applied.Format < codec.Format3 || r.applied.Format < r.cfg.Format || r.preferred() != r.cfg.Node ||
 		r.wantsOthersToLead() || r.leaving.requested || r.changeUnderWay() || len(r.members.Learners) > 0 {
 		return false
 	}
@@ -47,8 +49,8 @@ func (r *Replica) isDrowsy() bool {
 		}
 	}
 	all := true
-	r.raft.WithProgress(func(_ uint64, _ raft.ProgressType, pr tracker.Progress) { all = all && pr.Match == r.log.last })
-	return all && r.applied.index == r.log.last
+	r.raft.WithProgress(func(_ uint64, _ raft.ProgressType, pr tracker.Progress) { all = all && pr.Match == r.log.Last() })
+	return all && r.applied.Index == r.log.Last()
 }
 
 // isWell says that a node answers pings, and does not want others to lead.
@@ -76,7 +78,7 @@ func (r *Replica) wake() { r.lead.asleep, r.lead.worked = false, r.clock.ticks }
 // followLeader is called at every tick of a follower.
 func (r *Replica) followLeader() {
 	l := &r.lead
-	if l.leading || l.leader == 0 || r.isOutside() || r.applied.format < thirdFormat {
+	if l.leading || l.leader == 0 || r.isOutside() || r.applied.Format < codec.Format3 {
 		return
 	}
 	said := &raftpb.Message{From: new(uint64(r.members.ID(l.leader))), To: new(uint64(r.member)), Term: new(l.term)}
@@ -115,5 +117,5 @@ func (r *Replica) noteSleep(m *raftpb.Message) {
 		}
 		return
 	}
-	r.lead.asleep = said && m.GetCommit() == r.log.last && m.GetTerm() == r.lead.term && MemberID(m.GetFrom()).Node() == r.lead.leader
+	r.lead.asleep = said && m.GetCommit() == r.log.Last() && m.GetTerm() == r.lead.term && MemberID(m.GetFrom()).Node() == r.lead.leader
 }

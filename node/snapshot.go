@@ -12,6 +12,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 )
 
 // snapshotTable holds the snapshots that are being sent and received.
@@ -51,7 +52,7 @@ type incomingSnapshot struct {
 type chunkHead struct{ index, term, number uint64 }
 
 // Code implements codec.Record.
-func (h *chunkHead) Code(c *codec.Coder) { uints(c, &h.index, &h.term, &h.number) }
+func (h *chunkHead) Code(c *codec.Coder) { c.Uints(&h.index, &h.term, &h.number) }
 
 // chunkFrame is the body of frameChunk. The data follows the other fields: in the last chunk raft's MsgSnap, and then keys
 // and values.
@@ -90,9 +91,9 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 	case r.space == Full, r.elapsed() < r.snapshots.refusedUntil:
 		r.env.Host.Mark("snapshot not taken, the disk is full")
 		return nil
-	case r.log.restarting, in != nil && in.syncing && in.index > r.applied.index:
+	case r.log.Restarting(), in != nil && in.syncing && in.index > r.applied.Index:
 		return nil // another snapshot is about to become the state; this chunk will be sent again
-	case head.index <= r.applied.index:
+	case head.index <= r.applied.Index:
 		// An earlier acknowledgement may have been lost, so the sender does not know that this replica has the snapshot.
 		r.env.Host.Mark("snapshot sent to a node that has it")
 		r.send(from, ack)
@@ -113,7 +114,7 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 		r.send(from, ack)
 		return nil
 	}
-	message, batch, err := f.read(statePrefix(r.cfg.Shard, in.generation))
+	message, batch, err := f.read(store.GenerationPrefix(r.cfg.Shard, in.generation))
 	if err != nil {
 		return err
 	}
@@ -154,20 +155,20 @@ func (r *Replica) replaces(from NodeID, head chunkHead, in *incomingSnapshot) bo
 // its leader, or the log has caught up with it. The next leader may have to send the same one again.
 func (r *Replica) dropUseless() {
 	in := r.snapshots.incoming
-	if in == nil || r.log.restarting || in.syncing && !in.durable {
+	if in == nil || r.log.Restarting() || in.syncing && !in.durable {
 		return
 	}
 	switch refused := in.durable && r.raft.BasicStatus().GetCommit() < in.index; {
 	case refused:
 		r.env.Host.Mark("snapshot of an earlier leader refused")
-	case in.index <= r.applied.index:
+	case in.index <= r.applied.Index:
 	case r.space == Full && !in.syncing:
 		r.snapshots.refusedUntil = r.elapsed() + crowdedTime
 	default:
 		return
 	}
 	r.snapshots.incoming = nil
-	if err := r.state.dropOthers(); err != nil {
+	if err := r.state.DropOthers(); err != nil {
 		r.fail(fmt.Errorf("drop a snapshot: %w", err))
 	}
 }
@@ -202,9 +203,9 @@ func (f *chunkFrame) read(prefix []byte) (message *raftpb.Message, batch *disk.B
 // beginIncoming prepares a new generation for a snapshot, and deletes one that has not arrived completely.
 func (r *Replica) beginIncoming(from NodeID, head chunkHead) error {
 	s := &r.snapshots
-	s.lastGeneration = max(s.lastGeneration, r.state.generation) + 1
+	s.lastGeneration = max(s.lastGeneration, r.state.Generation()) + 1
 	s.incoming = &incomingSnapshot{from: from, index: head.index, term: head.term, generation: s.lastGeneration}
-	if err := r.state.dropOthers(); err != nil {
+	if err := r.state.DropOthers(); err != nil {
 		r.fail(fmt.Errorf("write a snapshot: %w", err))
 		return err
 	}
@@ -218,15 +219,15 @@ func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
 	if in == nil || !in.durable || in.index != meta.GetIndex() || in.term != meta.GetTerm() {
 		panic(fmt.Sprintf("raft wants snapshot %d, which is not on the disk", meta.GetIndex()))
 	}
-	r.log.restart(b, in.generation, meta)
+	r.log.Restart(b, in.generation, meta)
 	if len(m.Entries) > 0 {
-		r.log.append(b, m.Entries)
+		r.log.Append(b, m.Entries)
 	}
 	entries, responses := m.Entries, m.Responses
 	r.writeLog(b, func() {
-		r.log.restarted(in.generation, meta)
+		r.log.Restarted(in.generation, meta)
 		if len(entries) > 0 {
-			r.log.appended(entries)
+			r.log.Appended(entries)
 		}
 		r.install(in.generation, meta)
 		if r.failed == nil {
@@ -238,37 +239,37 @@ func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
 // install makes a received snapshot the replica's state.
 func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 	r.env.Host.Mark("snapshot installed")
-	if r.members.isEmpty() {
+	if r.members.IsEmpty() {
 		r.env.Host.Mark("snapshot installed by a node that joins")
 	}
 	r.snapshots.incoming = nil
-	r.state = newStateStore(r.env.Disk.State, r.cfg.Shard, generation)
-	got, err := r.state.loadApplied(r.cfg.Format)
-	if err == nil && (got.index != meta.GetIndex() || got.term != meta.GetTerm()) {
-		err = fmt.Errorf("%w: snapshot of entry %d holds the state at %d", disk.ErrCorrupt, meta.GetIndex(), got.index)
+	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, generation)
+	got, err := r.state.LoadApplied(r.cfg.Format)
+	if err == nil && (got.Index != meta.GetIndex() || got.Term != meta.GetTerm()) {
+		err = fmt.Errorf("%w: snapshot of entry %d holds the state at %d", disk.ErrCorrupt, meta.GetIndex(), got.Index)
 	}
 	if err == nil {
 		r.applied = got
-		r.members, err = r.state.loadMembers(meta.GetConfState().GetVoters(), r.cfg.Format)
+		r.members, err = r.state.LoadMembers(meta.GetConfState().GetVoters(), r.cfg.Format)
 	}
-	if err == nil && !r.members.matches(meta.GetConfState()) {
-		err = fmt.Errorf("%w: snapshot of entry %d has the members %v, raft %v", disk.ErrCorrupt, got.index, r.members,
+	if err == nil && !r.members.Matches(meta.GetConfState()) {
+		err = fmt.Errorf("%w: snapshot of entry %d has the members %v, raft %v", disk.ErrCorrupt, got.Index, r.members,
 			meta.GetConfState())
 	}
 	if err == nil {
-		err = r.state.dropOthers()
+		err = r.state.DropOthers()
 	}
 	if err != nil {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
 	}
-	if r.machine, err = queue.Open(r.state, r.cfg.machine(r.env.Host.Mark)); err != nil {
+	if r.machine, err = queue.Open(r.state, r.cfg.Machine(r.env.Host.Mark)); err != nil {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
 	}
 	r.dropViews()
 	r.service.hideEntry()
 	if r.env.Observer != nil {
-		r.env.Observer.Restored(r.cfg.Shard, r.applied.index)
+		r.env.Observer.Restored(r.cfg.Shard, r.applied.Index)
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
-	"sqsd/node/queue"
+	"sqsd/node/store"
 )
 
 const (
@@ -56,11 +56,11 @@ func (r *Replica) makeSnapshot() (*raftpb.Snapshot, error) {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	s.dropPrepared()
-	index, term := r.applied.index, r.applied.term
+	index, term := r.applied.Index, r.applied.Term
 	meta := &raftpb.SnapshotMetadata{
-		Index: &index, Term: &term, ConfState: r.members.confState(),
+		Index: &index, Term: &term, ConfState: r.members.ConfState(),
 	}
-	prefix, end := r.state.bounds()
+	prefix, end := r.state.Bounds()
 	total, _ := r.machine.Total()
 	s.prepared = &outgoingSnapshot{
 		meta: meta, view: r.env.Disk.State.Snapshot(), prefix: prefix, end: end, next: prefix, of: total.Visible + total.InFlight + total.Delayed,
@@ -116,7 +116,7 @@ func (r *Replica) sendChunk() {
 			next = slices.Clone(key)
 			return false
 		}
-		if key = key[len(o.prefix):]; key[0] == queueKind && queue.IsMessage(key[1:]) {
+		if key = key[len(o.prefix):]; store.IsMessageKey(key) {
 			o.sent++
 		}
 		pairs = codec.AppendBytes(pairs, key)
@@ -175,7 +175,7 @@ func (r *Replica) resendChunk() {
 	o := r.snapshots.outgoing
 	switch {
 	case o == nil:
-	case !r.lead.leading || o.frame != nil && r.elapsed()-o.firstSent >= giveUpTicks*r.cfg.Tick || !r.members.isMember(o.to):
+	case !r.lead.leading || o.frame != nil && r.elapsed()-o.firstSent >= giveUpTicks*r.cfg.Tick || !r.members.IsMember(o.to):
 		r.env.Host.Mark("snapshot given up")
 		r.endOutgoing(raft.SnapshotFailure)
 	case o.frame != nil && r.elapsed()-o.lastSent >= o.ackTimeout:

@@ -12,6 +12,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -32,14 +33,14 @@ func snapshotFrame(t *testing.T, from, term uint64) []byte {
 	message, err := proto.Marshal(&raftpb.Message{
 		Type: raftpb.MsgSnap.Enum(), From: &from, To: new(uint64(4)), Term: &term,
 		Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
-			Index: new(uint64(10)), Term: new(uint64(2)), ConfState: members.confState()}},
+			Index: new(uint64(10)), Term: new(uint64(2)), ConfState: members.ConfState()}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	state := applied{index: 10, term: 2, format: firstFormat}
+	state := store.Applied{Index: 10, Term: 2, Format: codec.Format1}
 	var data []byte
-	for _, b := range [][]byte{message, {appliedKind}, codec.Append(nil, &state), {membersKind}, codec.Append(nil, &members)} {
+	for _, b := range [][]byte{message, {'a'}, codec.Append(nil, &state), {'m'}, codec.Append(nil, &members)} {
 		data = codec.AppendBytes(data, b)
 	}
 	return newFrameWith(frameChunk, &chunkFrame{chunkHead: chunkHead{10, 2, 0}, last: true}, data)
@@ -85,8 +86,8 @@ func TestASnapshotThatCameTooLateIsTakenFromTheNextLeader(t *testing.T) {
 func TestARefusedSnapshotLeavesNoKeys(t *testing.T) {
 	r := openJoining(t)
 	keys := func() (n int) {
-		_, others := r.state.bounds()
-		if err := r.state.disk.Scan(others, statePrefix(1, 0), func(_, _ []byte) bool { n++; return true }); err != nil {
+		_, others := r.state.Bounds()
+		if err := r.env.Disk.State.Scan(others, store.GenerationPrefix(1, 0), func(_, _ []byte) bool { n++; return true }); err != nil {
 			t.Fatal(err)
 		}
 		return n
@@ -260,11 +261,11 @@ func TestHalfASnapshotGoesWhenTheLogHasOvertakenIt(t *testing.T) {
 	w := newWorld(t, 3)
 	follower := w.replicas[2]
 	pairs := codec.AppendBytes(codec.AppendBytes(nil, []byte("key")), []byte("value"))
-	follower.Deliver(1, newFrameWith(frameChunk, &chunkFrame{chunkHead: chunkHead{follower.applied.index + 1, 2, 0}}, pairs))
+	follower.Deliver(1, newFrameWith(frameChunk, &chunkFrame{chunkHead: chunkHead{follower.applied.Index + 1, 2, 0}}, pairs))
 	w.settle()
 	keys := func() (n int) {
-		_, others := follower.state.bounds()
-		if err := follower.env.Disk.State.Scan(others, statePrefix(1, 0), func(_, _ []byte) bool { n++; return true }); err != nil {
+		_, others := follower.state.Bounds()
+		if err := follower.env.Disk.State.Scan(others, store.GenerationPrefix(1, 0), func(_, _ []byte) bool { n++; return true }); err != nil {
 			t.Fatal(err)
 		}
 		return n

@@ -56,18 +56,18 @@ func TestAFullNodeStepsAsideAndComesBackWhenItHasRoom(t *testing.T) {
 		}
 		r.SetSpace(Full)
 		w.run(time.Second)
-		before := r.log.last
+		before := r.log.Last()
 		for range 10 {
 			w.do(w.leader(), sendTo("q", "m"))
 		}
 		w.run(time.Second)
-		if r.log.last != before {
-			t.Errorf("node %d has stored entries %d to %d although its disk is full", full+1, before+1, r.log.last)
+		if r.log.Last() != before {
+			t.Errorf("node %d has stored entries %d to %d although its disk is full", full+1, before+1, r.log.Last())
 		}
 		r.SetSpace(Ample)
 		w.run(5 * time.Second)
-		if leader := w.leader(); r.applied.index != leader.applied.index {
-			t.Errorf("node %d has applied %d entries of %d after there was room again", full+1, r.applied.index, leader.applied.index)
+		if leader := w.leader(); r.applied.Index != leader.applied.Index {
+			t.Errorf("node %d has applied %d entries of %d after there was room again", full+1, r.applied.Index, leader.applied.Index)
 		}
 	}
 }

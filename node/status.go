@@ -53,8 +53,8 @@ type Lag struct {
 func (r *Replica) Status() Status {
 	ahead, _ := r.clock.skew(r)
 	return Status{
-		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.last, Applied: r.applied.index,
-		Time: r.machine.Now(), Format: r.applied.format,
+		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(), Applied: r.applied.Index,
+		Time: r.machine.Now(), Format: r.applied.Format,
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Skew: ahead, Drained: r.drained, Asleep: r.lead.asleep, Failed: r.failed,
 		Crowded: r.elapsed() < r.snapshots.refusedUntil,
 		Members: r.members, Removed: r.changes.toldRemoved,
@@ -89,7 +89,7 @@ func (r *Replica) lags() (all []Lag) {
 		if MemberID(id) == r.member {
 			return
 		}
-		lag := Lag{Node: MemberID(id).Node(), Entries: r.log.last - min(pr.Match, r.log.last), Copied: 1}
+		lag := Lag{Node: MemberID(id).Node(), Entries: r.log.Last() - min(pr.Match, r.log.Last()), Copied: 1}
 		if o := r.snapshots.outgoing; o != nil && o.to == lag.Node {
 			lag.Copied = o.copied()
 		} else if pr.IsLearner && pr.Match == 0 {

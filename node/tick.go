@@ -46,7 +46,8 @@ func (r *Replica) onTick() {
 		return
 	}
 	if r.mayNap() { // it needs no room for writes
-		r.state.batch, r.appending = disk.Batch{}, disk.Batch{}
+		r.state.ReleaseBuffer()
+		r.appending = disk.Batch{}
 	}
 	r.keepClocksFresh()
 	r.tellHang()

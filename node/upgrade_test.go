@@ -13,6 +13,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -82,12 +83,12 @@ func (u *upgraded) send(body string) {
 func (u *upgraded) formats() (list []Format) {
 	u.t.Helper()
 	log := u.replica.log
-	entries, err := log.Entries(log.meta.index+1, log.last+1, ^uint64(0))
+	entries, err := log.Entries(log.Meta().Index+1, log.Last()+1, ^uint64(0))
 	if err != nil {
 		u.t.Fatal(err)
 	}
 	for _, e := range entries {
-		if f := entryFormat(e); f != 0 {
+		if f := store.EntryFormat(e); f != 0 {
 			list = append(list, f)
 		}
 	}
@@ -112,15 +113,15 @@ func TestAShardIsRaisedOnceAndStays(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	must(u.open(firstFormat))
+	must(u.open(codec.Format1))
 	u.do(&wire.CreateQueueRequest{QueueName: "q"})
 	u.tick()
-	u.want(firstFormat, 1)
+	u.want(codec.Format1, 1)
 
 	must(u.open(NextFormat))
 	u.send("by a new binary in the old format")
-	u.want(firstFormat, 1, 1)
-	must(u.open(firstFormat)) // nothing has happened yet that it could not read
+	u.want(codec.Format1, 1, 1)
+	must(u.open(codec.Format1)) // nothing has happened yet that it could not read
 	must(u.open(NextFormat))
 	u.tick()
 	u.send("in the new format")
@@ -130,7 +131,7 @@ func TestAShardIsRaisedOnceAndStays(t *testing.T) {
 	before, err := u.replica.StateHash()
 	must(err)
 	for range 2 {
-		err := u.open(firstFormat)
+		err := u.open(codec.Format1)
 		if !errors.Is(err, ErrNewerFormat) || errors.Is(err, disk.ErrCorrupt) {
 			t.Errorf("an old binary starts with error %v, want one that says that the data is newer", err)
 		}
@@ -154,7 +155,7 @@ func TestAnOldBinaryRefusesALogWhoseRaiseIsNotAppliedYet(t *testing.T) {
 	u.tick()
 	u.want(NextFormat, NextFormat)
 	u.state = openTestStore(t, pebbledisk.State)
-	if err := u.open(firstFormat); !errors.Is(err, ErrNewerFormat) || errors.Is(err, disk.ErrCorrupt) {
+	if err := u.open(codec.Format1); !errors.Is(err, ErrNewerFormat) || errors.Is(err, disk.ErrCorrupt) {
 		t.Errorf("an old binary starts with error %v, want one that says that the data is newer", err)
 	}
 	if err := u.open(NextFormat); err != nil {
@@ -166,10 +167,10 @@ func TestAnOldBinaryRefusesALogWhoseRaiseIsNotAppliedYet(t *testing.T) {
 // A replica that has not heard of an action would stop at its command.
 func TestANewActionWaitsForTheShardsFormat(t *testing.T) {
 	u := newUpgraded(t)
-	if err := u.open(firstFormat); err != nil {
+	if err := u.open(codec.Format1); err != nil {
 		t.Fatal(err)
 	}
-	u.replica.applied.format = firstFormat - 1 // older than every command
+	u.replica.applied.Format = codec.Format1 - 1 // older than every command
 	var got Result
 	u.replica.Submit(&Call{Request: &wire.CreateQueueRequest{QueueName: "q"}, Done: func(res Result) { got = res }})
 	u.replica.Advance()
@@ -181,16 +182,16 @@ func TestANewActionWaitsForTheShardsFormat(t *testing.T) {
 }
 
 // apply gives a replica one entry behind what it has applied.
-func (u *upgraded) apply(h entryHeader, commands ...wire.Request) {
-	h.proposer, h.boot, h.seq, h.count = 2, 1, 1, len(commands)
-	h.stamp = queue.Stamp{Time: 1, Limits: queue.DefaultLimits()}
+func (u *upgraded) apply(h store.EntryHeader, commands ...wire.Request) {
+	h.Proposer, h.Boot, h.Seq, h.Count = 2, 1, 1, len(commands)
+	h.Stamp = queue.Stamp{Time: 1, Limits: queue.DefaultLimits()}
 	data := codec.Append(nil, &h)
 	for _, c := range commands {
 		data = codec.AppendBytes(data, queue.AppendCommand(nil, c))
 	}
 	r := u.replica
 	r.apply([]*raftpb.Entry{{
-		Index: new(r.applied.index + 1), Term: new(r.applied.term), Data: data, Type: new(raftpb.EntryNormal),
+		Index: new(r.applied.Index + 1), Term: new(r.applied.Term), Data: data, Type: new(raftpb.EntryNormal),
 	}})
 }
 
@@ -201,15 +202,15 @@ func TestAnEntryThatIsTooNewStopsTheReplica(t *testing.T) {
 		commands []wire.Request
 		newer    bool
 	}{
-		{"raise beyond what the node knows", firstFormat, nil, true},
-		{"commands in a format that the node does not know", firstFormat, []wire.Request{&queue.TickCommand{}}, true},
+		{"raise beyond what the node knows", codec.Format1, nil, true},
+		{"commands in a format that the node does not know", codec.Format1, []wire.Request{&queue.TickCommand{}}, true},
 		{"commands before the raise", NextFormat, []wire.Request{&queue.TickCommand{}}, false},
 	} {
 		u := newUpgraded(t)
 		if err := u.open(test.knows); err != nil {
 			t.Fatal(err)
 		}
-		u.apply(entryHeader{format: NextFormat}, test.commands...)
+		u.apply(store.EntryHeader{Format: NextFormat}, test.commands...)
 		err := *u.world.failed
 		if err == nil || errors.Is(err, ErrNewerFormat) != test.newer || errors.Is(err, disk.ErrCorrupt) == test.newer {
 			t.Errorf("%s: the replica failed with %v", test.name, err)
@@ -224,10 +225,10 @@ func TestOnlyEntriesOfTheShardsOwnHaveAFormat(t *testing.T) {
 		want Format
 	}{
 		{raftpb.EntryNormal, "", 0},
-		{raftpb.EntryNormal, "\x02\x01", secondFormat},
+		{raftpb.EntryNormal, "\x02\x01", codec.Format2},
 		{raftpb.EntryConfChangeV2, "\x12\x04", 0},
 	} {
-		if got := entryFormat(&raftpb.Entry{Type: &test.kind, Data: []byte(test.data)}); got != test.want {
+		if got := store.EntryFormat(&raftpb.Entry{Type: &test.kind, Data: []byte(test.data)}); got != test.want {
 			t.Errorf("%v %q: format %d, want %d", test.kind, test.data, got, test.want)
 		}
 	}

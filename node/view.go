@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 )
 
 // View is the state of a shard at one position of its log, while the shard goes on. It may be used on any thread, and must be
@@ -20,7 +21,7 @@ type View struct {
 
 // Machine opens the state for reading. It takes the longer, the more queues there are.
 func (v *View) Machine() (*queue.Machine, error) {
-	return queue.Open(newStateStore(readOnly{v.snapshot}, v.shard, v.generation), v.config)
+	return queue.Open(store.NewReadOnlyState(v.snapshot, v.shard, v.generation), v.config)
 }
 
 // Close lets the disk delete what only the view needs.
@@ -50,18 +51,18 @@ func (r *Replica) Cut() uint64 { return r.machine.Cut() }
 // takeViews opens the views at a cut, if the next entry is the first one behind it. It returns false if the state could not be
 // written.
 func (r *Replica) takeViews(e *raftpb.Entry) bool {
-	if len(r.views) == 0 || entryFormat(e) == 0 {
+	if len(r.views) == 0 || store.EntryFormat(e) == 0 {
 		return true
 	}
-	h, _, err := readEntry(e.GetData(), r.cfg.Format)
-	if err != nil || h.stamp.Cut <= r.machine.Cut() {
+	h, _, err := store.ReadEntry(e.GetData(), r.cfg.Format)
+	if err != nil || h.Stamp.Cut <= r.machine.Cut() {
 		return true
 	}
 	if !r.saveState() {
 		return false
 	}
-	r.eachView(h.stamp.Cut, func(v awaitedView) {
-		v.done(&View{r.env.Disk.State.Snapshot(), r.cfg.Shard, r.state.generation, r.cfg.machine(nil)}, nil)
+	r.eachView(h.Stamp.Cut, func(v awaitedView) {
+		v.done(&View{r.env.Disk.State.Snapshot(), r.cfg.Shard, r.state.Generation(), r.cfg.Machine(nil)}, nil)
 	})
 	return true
 }
@@ -83,11 +84,3 @@ func (r *Replica) eachView(cut uint64, f func(awaitedView)) {
 		}
 	}
 }
-
-// readOnly is a store that takes no writes.
-type readOnly struct{ disk.Reader }
-
-var errReadOnly = errors.New("the store is for reading only")
-
-// Apply implements batchStore.
-func (readOnly) Apply(*disk.Batch) error { return errReadOnly }

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
+	"sqsd/node/salvage"
 )
 
 // A node alone whose state cannot be read in parts makes another one, from what is left and from its log. This is tried out on copies
@@ -40,7 +41,7 @@ func (w *World) checkRepair(p *process, r random) {
 		first := r.between(0, 999)
 		old.holes = append(old.holes, part(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
 	}
-	hit, err := node.Mend(config, log, old, made)
+	hit, err := salvage.Repair(config, log, old, made)
 	p.printf("repaired: %d holes, hit %+v, error %v", len(old.holes), hit, err)
 	if errors.Is(err, disk.ErrCorrupt) && old.gaps > 0 {
 		w.mark(repairImpossible)
@@ -50,7 +51,7 @@ func (w *World) checkRepair(p *process, r random) {
 	for shard := 0; shard < len(p.members) && err == nil; shard++ {
 		var m *queue.Machine
 		config.Shard = node.ShardID(shard)
-		if m, _, err = node.ReadStopped(config, log, made); err == nil {
+		if m, _, err = salvage.Read(config, log, made); err == nil {
 			err = m.Check()
 		}
 		all = append(all, m)
@@ -101,7 +102,7 @@ func (s mendedStore) Apply(b *disk.Batch) error {
 	return s.Write(copied)
 }
 
-// holed is a store of which some ranges cannot be read. It implements node.DamagedStore.
+// holed is a store of which some ranges cannot be read. It implements salvage.CorruptStore.
 type holed struct {
 	*memdisk.Content
 	holes []*damage

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
+	"sqsd/node/identity"
 )
 
 // Fault model of data loss: a part of a store cannot be read, once or for good; or a node comes back with empty stores, or with
@@ -73,7 +73,7 @@ var faultLost = &faultKind{
 	check: checkLoss,
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		if !f.lose(p, node.ErrForgotten) {
+		if !f.lose(p, identity.ErrForgotten) {
 			return
 		}
 		f.happens(e)

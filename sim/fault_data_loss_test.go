@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/node/identity"
 	"sqsd/wire"
 )
 
@@ -41,16 +42,16 @@ func TestANodeWhoseDiskLiesEndsAndTheOthersGoOn(t *testing.T) {
 	}{
 		{"lost", func(s *scene, p *process, _ *diskCopy) {
 			s.faults.inject(FaultEvent{Kind: faultLost, Node: p.id, Lasts: time.Second})
-		}, node.ErrForgotten},
+		}, identity.ErrForgotten},
 		{"rolled back within its incarnation", func(s *scene, p *process, before *diskCopy) {
 			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Lasts: time.Second}, before, 2)
-		}, node.ErrRolledBack},
+		}, identity.ErrRolledBack},
 		{"rolled back to an earlier incarnation", func(s *scene, p *process, before *diskCopy) {
 			p.crash("test")
 			p.start()
 			s.until(s.now+2*time.Second, nil)
 			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Lasts: time.Second}, before, 1)
-		}, node.ErrRolledBack},
+		}, identity.ErrRolledBack},
 		{"log unreadable for good", func(s *scene, p *process, _ *diskCopy) {
 			s.faults.inject(FaultEvent{Kind: faultCorrupt, Node: p.id, Last: 1000, Lasting: true})
 			p.crash("test")

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/disk/memdisk"
+	"sqsd/node/identity"
 )
 
 // Fault model of rollbacks: a node comes back with what its stores held some time ago, in this incarnation or an earlier one. If
@@ -51,7 +51,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	e.Lasts = min(e.Lasts, time.Second)
 	lasts := e.Lasts
 	if f.rolledBack != nil || !f.othersKnowBetter(p, c) || c.boot == p.boot && !w.network.suspendFaults(lasts+rollbackNotice) ||
-		!f.lose(p, node.ErrRolledBack) {
+		!f.lose(p, identity.ErrRolledBack) {
 		if tries > 1 {
 			f.at(w.now+100*time.Millisecond, func() { f.rollBack(e, c, tries-1) })
 		}

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/identity"
 )
 
 // Fault model: two boots of nodes greet each other before frames pass, as when a connection is opened: greeting, answer,
@@ -39,7 +40,7 @@ func (p *process) openIdentity() (err error) {
 	for i := range p.sessions {
 		p.sessions[i] = session{accepted: map[uint64]bool{}, dialled: -dialEvery}
 	}
-	p.identity, err = node.OpenIdentity(node.IdentityConfig{
+	p.identity, err = identity.Open(identity.Config{
 		Node: p.id, Peers: w.plan.nodes(), Join: w.plan.joins(p.id), Address: p.address(),
 		Store:  &store{volume: p.log, process: p, boot: p.boot, shard: ofNode},
 		Random: newByteStream(w.plan.environment(), fmt.Sprintf("identity of node %d boot %d", p.id, p.boot)),
@@ -61,7 +62,7 @@ func (p *process) send(to node.NodeID, shard node.ShardID, frame []byte) {
 		p.dial(w.processes[to-1])
 		return
 	}
-	if p.loss != nil && p.loss.expected == node.ErrForgotten && p.loss.mustBeNoticed {
+	if p.loss != nil && p.loss.expected == identity.ErrForgotten && p.loss.mustBeNoticed {
 		w.violate(model.NothingSilent, "", "node %d takes part, but should have found out: %v", p.id, p.loss.expected)
 	}
 	if !p.admitted {
@@ -91,7 +92,7 @@ func (p *process) dial(to *process) {
 }
 
 // greeted checks a greeting and answers it.
-func (p *process) greeted(from *process, boot uint64, g node.Greeting) {
+func (p *process) greeted(from *process, boot uint64, g identity.Greeting) {
 	p.handshake(boot, func() {
 		if !p.identity.Ready() {
 			return
@@ -109,7 +110,7 @@ func (p *process) greeted(from *process, boot uint64, g node.Greeting) {
 }
 
 // answered checks the answer of a peer. confirm arrives at the peer.
-func (p *process) answered(own uint64, peer *process, g node.Greeting, confirm func()) {
+func (p *process) answered(own uint64, peer *process, g identity.Greeting, confirm func()) {
 	if p.boot != own {
 		return
 	}
@@ -119,7 +120,7 @@ func (p *process) answered(own uint64, peer *process, g node.Greeting, confirm f
 }
 
 // confirmed accepts a boot of a peer that has accepted this one, and says so.
-func (p *process) confirmed(own uint64, peer *process, boot uint64, g node.Greeting) {
+func (p *process) confirmed(own uint64, peer *process, boot uint64, g identity.Greeting) {
 	if p.boot != own {
 		return
 	}
@@ -155,7 +156,7 @@ func (p *process) handshake(boot uint64, take func()) {
 }
 
 // meet lets the node check and note a greeting. noted is called if it does not refuse it.
-func (p *process) meet(peer *process, g node.Greeting, noted func()) {
+func (p *process) meet(peer *process, g identity.Greeting, noted func()) {
 	p.identity.Meet(peer.id, g, func(err error) {
 		if err == nil {
 			if peer.identity != nil && peer.identity.Incarnation() == g.Self { // and not one that has ended since
@@ -168,7 +169,7 @@ func (p *process) meet(peer *process, g node.Greeting, noted func()) {
 }
 
 // refused checks that a node has a good reason to refuse a greeting.
-func (p *process) refused(peer *process, g node.Greeting, err error) {
+func (p *process) refused(peer *process, g identity.Greeting, err error) {
 	if err == nil {
 		return
 	}

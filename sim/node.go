@@ -10,6 +10,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/identity"
 )
 
 // Fault model: a crash takes everything that a node has in memory, at any instant between two events. Frames that it has sent
@@ -27,7 +28,7 @@ type process struct {
 	log      *volume
 	state    *volume
 
-	identity *node.Identity
+	identity *identity.Identity
 	sessions []session // by peer
 
 	moves         int      // to another address

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"sqsd/node"
+	"sqsd/node/identity"
 )
 
 // sender is a node's network.
@@ -22,7 +23,7 @@ type host struct {
 
 func (h host) Fail(shard node.ShardID, err error) {
 	h.process.world.record(Event{Kind: EventFail, Node: h.process.id, Shard: shard, Text: err.Error()})
-	if errors.Is(err, node.ErrRolledBack) {
+	if errors.Is(err, identity.ErrRolledBack) {
 		h.process.identity.Refuse(err)
 		return
 	}

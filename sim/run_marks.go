@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/node/identity"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -123,8 +123,8 @@ var lieMarks = []string{
 	"data loss: rollback to an earlier incarnation",
 	"data loss: rollback within an incarnation",
 	"data loss: the cluster may stop",
-	"data loss: " + node.ErrForgotten.Error(),
-	"data loss: " + node.ErrRolledBack.Error(),
+	"data loss: " + identity.ErrForgotten.Error(),
+	"data loss: " + identity.ErrRolledBack.Error(),
 	"data loss: " + disk.ErrCorrupt.Error(),
 }
 

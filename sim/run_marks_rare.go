@@ -1,8 +1,8 @@
 package sim
 
 import (
-	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/node/identity"
 )
 
 // usual says that one of so many runs at least reaches a mark, if nothing else is declared.
@@ -18,8 +18,8 @@ var rareMarks = map[string]map[Profile]int{
 	"data loss: rollback to an earlier incarnation":                                          {Default: 300, Moves: 300, Ruin: 12},
 	"data loss: rollback within an incarnation":                                              {Default: 2000, Moves: 2000, Ruin: 60},
 	"data loss: the cluster may stop":                                                        {Ruin: 5},
-	"data loss: " + node.ErrForgotten.Error():                                                {Default: 200, Moves: 200, Ruin: 6},
-	"data loss: " + node.ErrRolledBack.Error():                                               {Default: 400, Moves: 400, Ruin: 15},
+	"data loss: " + identity.ErrForgotten.Error():                                            {Default: 200, Moves: 200, Ruin: 6},
+	"data loss: " + identity.ErrRolledBack.Error():                                           {Default: 400, Moves: 400, Ruin: 15},
 	"data loss: " + disk.ErrCorrupt.Error():                                                  {Default: 300, Moves: 300, Ruin: 10},
 	"stop: a shard was handed over":                                                          {Default: 60, Moves: 60, Ruin: 100},
 	"leadership declined before the node stops":                                              {Default: 300, Moves: 300, Ruin: 300},

@@ -231,3 +231,20 @@ func List[S ~[]E, E any](c *Coder, list *S, least, most int, element func(*Coder
 		element(c, &(*list)[i])
 	}
 }
+
+// Unbounded is the limit of a [List] whose length only the size of its record bounds.
+const Unbounded = math.MaxInt
+
+// Uints codes several numbers, each like [Coder.Uint].
+func (c *Coder) Uints(numbers ...*uint64) {
+	for _, n := range numbers {
+		c.Uint(n)
+	}
+}
+
+// ID codes an identifier like [Coder.Uint].
+func ID[T ~uint64](c *Coder, id *T) {
+	raw := uint64(*id)
+	c.Uint(&raw)
+	*id = T(raw)
+}

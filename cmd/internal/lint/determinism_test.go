@@ -13,7 +13,9 @@ import (
 // simulated are the directories that the simulator runs, and exempt those in them that it does not.
 var (
 	simulated = []string{"model", "sim", "node"}
-	exempt    = []string{"model/internal/modeltest", "node/disk/pebbledisk", "node/disk/disktest", "sim/mutants", "sim/explain"}
+	exempt    = []string{
+		"model/internal/modeltest", "node/disk/pebbledisk", "node/disk/disktest", "node/codec/codectest", "sim/mutants", "sim/explain",
+	}
 )
 
 // forbiddenImports are packages without a place in deterministic code.

@@ -12,6 +12,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node"
+	"sqsd/node/identity"
 )
 
 // Peers are nodes of a cluster and where they are. Who of them takes part is said by the replicated membership of each shard
@@ -56,7 +57,7 @@ func CheckAddress(address string) error {
 	if n, numeric := strconv.ParseUint(port, 10, 16); err != nil || numeric != nil || n == 0 || host == "" {
 		return errors.New("must be host:port")
 	}
-	if len(address) > node.MaxAddress || strings.ContainsAny(host, " /,=") {
+	if len(address) > identity.MaxAddress || strings.ContainsAny(host, " /,=") {
 		return errors.New("has an invalid host name")
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 )
 
 // Config is what a host is told.
@@ -78,7 +79,7 @@ func Start(cfg Config) (*Host, error) {
 		h.loops = append(h.loops, newLoop(start, cfg.Peers))
 	}
 	log := cfg.Disk.Shard(func(func()) {}).Log
-	for shard := node.ShardID(0); int(shard) < cfg.Replica.Shards || node.HasShard(log, shard); shard++ {
+	for shard := node.ShardID(0); int(shard) < cfg.Replica.Shards || store.HasShard(log, shard); shard++ {
 		replica := cfg.Replica
 		replica.Join = replica.Join || int(shard) >= cfg.Replica.Shards // that has begun before, and knows its members
 		m, err := h.open(shard, replica)

@@ -6,18 +6,19 @@ import (
 	"sync/atomic"
 
 	"sqsd/node"
+	"sqsd/node/identity"
 )
 
-// Identity lets many goroutines use the node's one [node.Identity]. It is a peer.Identity.
+// Identity lets many goroutines use the node's one [identity.Identity]. It is a peer.Identity.
 type Identity struct {
 	mu       sync.Mutex
-	node     *node.Identity
+	node     *identity.Identity
 	admitted atomic.Bool
 }
 
 // OpenIdentity begins the node's next incarnation, which is on stable storage when it returns. Store and Random are filled in. Fail is
 // called when the node must stop, and must not wait.
-func OpenIdentity(d Disk, c node.IdentityConfig) (i *Identity, err error) {
+func OpenIdentity(d Disk, c identity.Config) (i *Identity, err error) {
 	i = &Identity{}
 	failed, ready, fail := make(chan error, 1), make(chan struct{}), c.Fail
 	c.Store, c.Random = d.Shard(i.complete).Log, rand.Reader
@@ -29,7 +30,7 @@ func OpenIdentity(d Disk, c node.IdentityConfig) (i *Identity, err error) {
 		fail(err)
 	}
 	i.mu.Lock()
-	i.node, err = node.OpenIdentity(c, func() { close(ready) })
+	i.node, err = identity.Open(c, func() { close(ready) })
 	i.mu.Unlock()
 	if err != nil {
 		return nil, err
@@ -53,28 +54,28 @@ func (i *Identity) complete(completed func()) {
 func (i *Identity) Incarnation() uint64 { return i.node.Incarnation().Number }
 
 // Greet implements peer.Identity.
-func (i *Identity) Greet(id node.NodeID) node.Greeting {
+func (i *Identity) Greet(id node.NodeID) identity.Greeting {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.Greet(id)
 }
 
 // Judge implements peer.Identity.
-func (i *Identity) Judge(id node.NodeID, g node.Greeting) (self bool, err error) {
+func (i *Identity) Judge(id node.NodeID, g identity.Greeting) (self bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.Judge(id, g)
 }
 
 // JudgeStranger implements peer.Identity.
-func (i *Identity) JudgeStranger(id node.NodeID, g node.Greeting) (self bool, err error) {
+func (i *Identity) JudgeStranger(id node.NodeID, g identity.Greeting) (self bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.JudgeStranger(id, g)
 }
 
 // JudgeSuccessor implements peer.Identity.
-func (i *Identity) JudgeSuccessor(id node.NodeID, g node.Greeting) error {
+func (i *Identity) JudgeSuccessor(id node.NodeID, g identity.Greeting) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.JudgeSuccessor(id, g)
@@ -88,7 +89,7 @@ func (i *Identity) Refuse(err error) {
 }
 
 // Meet implements peer.Identity.
-func (i *Identity) Meet(id node.NodeID, g node.Greeting) error {
+func (i *Identity) Meet(id node.NodeID, g identity.Greeting) error {
 	judged := make(chan error, 1)
 	i.mu.Lock()
 	i.node.Meet(id, g, func(err error) { judged <- err })
@@ -115,7 +116,7 @@ func (i *Identity) Admitted() bool {
 }
 
 // Addresses implements peer.Identity.
-func (i *Identity) Addresses() node.AddressBook {
+func (i *Identity) Addresses() identity.AddressBook {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.Addresses()

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/identity"
 )
 
 func must(t *testing.T, err error) {
@@ -22,19 +23,19 @@ func openTestIdentity(t *testing.T, fs vfs.FS, fail func(error)) (*Identity, fun
 	t.Helper()
 	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: "disk", FS: fs, CacheBytes: 1 << 20})
 	must(t, err)
-	i, err := OpenIdentity(d, node.IdentityConfig{Node: 1, Peers: []node.NodeID{1, 2}, Fail: fail})
+	i, err := OpenIdentity(d, identity.Config{Node: 1, Peers: []node.NodeID{1, 2}, Fail: fail})
 	must(t, err)
 	return i, func() { must(t, d.Close()) }
 }
 
 func TestAnIdentityIsKeptOnTheDisk(t *testing.T) {
 	fs := vfs.NewMem()
-	peer := node.Incarnation{Data: node.DataID{2}, Number: 3, Boot: 4}
+	peer := identity.Incarnation{Data: identity.DataID{2}, Number: 3, Boot: 4}
 	first, closeFirst := openTestIdentity(t, fs, func(err error) { t.Error(err) })
 	if first.Incarnation() != 1 || first.Admitted() {
 		t.Errorf("a new node is in incarnation %d, admitted %t", first.Incarnation(), first.Admitted())
 	}
-	must(t, first.Meet(2, node.Greeting{Self: peer, New: true}))
+	must(t, first.Meet(2, identity.Greeting{Self: peer, New: true}))
 	closeFirst()
 
 	stopped := make(chan error, 1)
@@ -43,8 +44,8 @@ func TestAnIdentityIsKeptOnTheDisk(t *testing.T) {
 	if second.Incarnation() != 2 || !second.Admitted() || second.Greet(2).Peer != peer || second.Greet(2).Self.Data != first.Greet(2).Self.Data {
 		t.Errorf("after a restart: incarnation %d, greets with %+v, before with %+v", second.Incarnation(), second.Greet(2), first.Greet(2))
 	}
-	err := second.Meet(2, node.Greeting{Self: peer, Peer: node.Incarnation{Data: node.DataID{9}, Number: 1}})
-	if got := <-stopped; !errors.Is(err, node.ErrForgotten) || !errors.Is(got, node.ErrForgotten) {
+	err := second.Meet(2, identity.Greeting{Self: peer, Peer: identity.Incarnation{Data: identity.DataID{9}, Number: 1}})
+	if got := <-stopped; !errors.Is(err, identity.ErrForgotten) || !errors.Is(got, identity.ErrForgotten) {
 		t.Errorf("a node that is known with other data goes on: %v, %v", err, got)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/store"
 )
 
 // sizeFor is for how long the size of a shard is taken for what it was. It may cost some reads to find it out.
@@ -27,7 +28,7 @@ func (s *sizes) get(d Disk, shard node.ShardID) uint64 {
 	defer s.mu.Unlock()
 	is := s.known[shard]
 	if !s.stopped && time.Since(is.at) > sizeFor {
-		is = size{d.StateSizeOf(node.StateRange(shard)), time.Now()}
+		is = size{d.StateSizeOf(store.StateRange(shard)), time.Now()}
 		s.known[shard] = is
 	}
 	return is.bytes

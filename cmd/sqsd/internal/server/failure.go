@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/identity"
 )
 
 // fail takes the first failure; it never waits.
@@ -42,7 +43,7 @@ func (v *Server) explain(err error) error {
 	case errors.Is(err, node.ErrNewerFormat):
 		return fmt.Errorf("data directory %q is intact but needs a newer sqsd: start the version that last used it: %w",
 			v.cfg.DataDir, err)
-	case node.IsRefusal(err):
+	case identity.IsRefusal(err):
 		return fmt.Errorf("%w (detected in an earlier run)", v.refused(err))
 	case errors.Is(err, disk.ErrCorrupt):
 		return fmt.Errorf("data directory %q is corrupt and cannot be served: %w", v.cfg.DataDir, err)
@@ -52,7 +53,7 @@ func (v *Server) explain(err error) error {
 
 // replicaFailed takes the failure of a replica. One that the node's data is to blame for stops it for good.
 func (v *Server) replicaFailed(err error) {
-	if errors.Is(err, node.ErrRolledBack) {
+	if errors.Is(err, identity.ErrRolledBack) {
 		v.identity.Refuse(err)
 		return
 	}
@@ -61,7 +62,7 @@ func (v *Server) replicaFailed(err error) {
 
 // refused says which data it is that peers refuse.
 func (v *Server) refused(err error) error {
-	if node.IsRefusal(err) {
+	if identity.IsRefusal(err) {
 		return fmt.Errorf("data directory %q: %w", v.cfg.DataDir, err)
 	}
 	return err

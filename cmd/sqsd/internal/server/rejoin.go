@@ -12,6 +12,7 @@ import (
 	"sqsd/cmd/sqsd/internal/cluster/membership"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
+	"sqsd/node/identity"
 )
 
 // A node of a cluster whose data is damaged, lost or an older copy must not take part with it: it does not know what it had
@@ -24,7 +25,7 @@ var ErrAgain = errors.New("the process must restart")
 
 // useless says that an error means that a node must not go on with the data that it has.
 func useless(err error) bool {
-	return isDamage(err) || errors.Is(err, datadir.ErrDamaged) || node.IsRefusal(err) || errors.Is(err, errCrowded)
+	return isDamage(err) || errors.Is(err, datadir.ErrDamaged) || identity.IsRefusal(err) || errors.Is(err, errCrowded)
 }
 
 // rejoin gives this node another number, under which it has no data yet.
@@ -35,7 +36,7 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 		go v.host.Stop()
 	}
 	of := v.dir.Cluster
-	if errors.Is(reason, node.ErrForgotten) { // then it was made from a list of nodes that may not be the first one
+	if errors.Is(reason, identity.ErrForgotten) { // then it was made from a list of nodes that may not be the first one
 		of = cluster.ID{}
 	}
 	m, err := v.join(ctx, of)
@@ -45,7 +46,7 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 	// Who was at this address was this node.
 	m.Was, m.Before = append(m.Was, m.Before...), nil
 	// A cluster that began with this node alone may have begun once more when the disk was empty, until another node came.
-	if m.KeepAside = errors.Is(reason, node.ErrForgotten) && len(v.dir.Founders) == 1; m.KeepAside {
+	if m.KeepAside = errors.Is(reason, identity.ErrForgotten) && len(v.dir.Founders) == 1; m.KeepAside {
 		v.logger.Warn("keeping the quarantined data: it may hold messages that this node accepted before it met any peer", "dir", filepath.Join(v.cfg.DataDir, datadir.Aside))
 	}
 	if err := v.dir.Renew(m); err != nil {

@@ -32,6 +32,7 @@ import (
 	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/node"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/identity"
 	"sqsd/wire"
 )
 
@@ -185,7 +186,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 
 // openIdentity begins the node's next incarnation.
 func (v *Server) openIdentity() (err error) {
-	v.identity, err = host.OpenIdentity(v.disk, node.IdentityConfig{
+	v.identity, err = host.OpenIdentity(v.disk, identity.Config{
 		Node: v.dir.Node, Peers: v.dir.Founders, Join: v.dir.Joined(), Address: v.cfg.Address,
 		Fail: func(err error) { v.fail(v.refused(err)) },
 	})

@@ -22,6 +22,7 @@ import (
 	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/identity"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -67,7 +68,7 @@ func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *
 	fail := func(err error) { t.Errorf("node %d: %v", id, err) }
 	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
 	must(t, err)
-	identity, err := host.OpenIdentity(d, node.IdentityConfig{Node: id, Peers: at.IDs(), Address: at[id], Fail: fail})
+	identity, err := host.OpenIdentity(d, identity.Config{Node: id, Peers: at.IDs(), Address: at[id], Fail: fail})
 	must(t, err)
 	n := &testNode{}
 	logger := slog.New(slog.DiscardHandler)

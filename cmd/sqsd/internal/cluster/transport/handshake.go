@@ -11,6 +11,7 @@ import (
 	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
 	"sqsd/node/codec"
+	"sqsd/node/identity"
 )
 
 // version is that of the handshake and of the frames that follow it.
@@ -24,16 +25,16 @@ const version = 1
 type hello struct {
 	cluster  cluster.ID
 	from, to node.NodeID
-	greeting node.Greeting
+	greeting identity.Greeting
 }
 
 // helloHead is on the wire field by field, each in its own size, little endian.
 type helloHead struct {
 	Cluster      cluster.ID
 	From, To     node.NodeID
-	Self         node.Incarnation
+	Self         identity.Incarnation
 	New          bool
-	Peer         node.Incarnation
+	Peer         identity.Incarnation
 	AddressBytes uint16
 }
 
@@ -120,7 +121,7 @@ func readGreeting(r io.Reader) (h hello, err error) {
 	if crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, addresses) != sum {
 		return hello{}, fmt.Errorf("%w: handshake checksum mismatch", errNotPeer)
 	}
-	h = hello{head.Cluster, head.From, head.To, node.Greeting{Self: head.Self, New: head.New, Peer: head.Peer}}
+	h = hello{head.Cluster, head.From, head.To, identity.Greeting{Self: head.Self, New: head.New, Peer: head.Peer}}
 	if err := codec.Read(addresses, &h.greeting.Addresses); err != nil {
 		return hello{}, fmt.Errorf("%w: addresses in the handshake: %w", errNotPeer, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/identity"
 )
 
 // Config is what a transport is told.
@@ -39,23 +40,23 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Identity is what a node knows of its own data and of its peers', see [node.Identity]. Its methods are called from many
+// Identity is what a node knows of its own data and of its peers', see [identity.Identity]. Its methods are called from many
 // goroutines.
 type Identity interface {
 	// Greet is what to tell a peer when a connection is opened.
-	Greet(node.NodeID) node.Greeting
+	Greet(node.NodeID) identity.Greeting
 	// Judge says why a peer with this greeting is to be refused; self that this node is, and must not answer.
-	Judge(node.NodeID, node.Greeting) (self bool, err error)
+	Judge(node.NodeID, identity.Greeting) (self bool, err error)
 	// JudgeStranger does the same for a peer that names another cluster, as far as that proves anything.
-	JudgeStranger(node.NodeID, node.Greeting) (self bool, err error)
+	JudgeStranger(node.NodeID, identity.Greeting) (self bool, err error)
 	// JudgeSuccessor says why this node must stop, when it has found a node of its cluster at the address of another one.
-	JudgeSuccessor(node.NodeID, node.Greeting) error
+	JudgeSuccessor(node.NodeID, identity.Greeting) error
 	// Meet judges as well, for a peer that has judged this node. What there is to note is durable when it returns.
-	Meet(node.NodeID, node.Greeting) error
+	Meet(node.NodeID, identity.Greeting) error
 	// Admitted says that frames may pass between this node and its peers; once true it stays so.
 	Admitted() bool
 	// Addresses are where nodes are, as far as this node knows.
-	Addresses() node.AddressBook
+	Addresses() identity.AddressBook
 	// Forget drops the place of a node until it is told again.
 	Forget(node.NodeID)
 }
@@ -162,7 +163,7 @@ func (t *Transport) check(h hello, from node.NodeID) (self bool, err error) {
 
 // level is that of the log for a handshake that failed. That this node has to stop is told when it does.
 func level(err error) slog.Level {
-	if node.IsRefusal(err) {
+	if identity.IsRefusal(err) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn

@@ -16,6 +16,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/identity"
 )
 
 // patience bounds waits for what must happen; a test fails when it runs out.
@@ -88,35 +89,35 @@ func listenLocal(t *testing.T) net.Listener {
 }
 
 // incarnationOf is a node's incarnation in these tests, unless it has lost its data.
-func incarnationOf(id node.NodeID) node.Incarnation {
-	return node.Incarnation{Data: node.DataID{byte(id)}, Number: 1}
+func incarnationOf(id node.NodeID) identity.Incarnation {
+	return identity.Incarnation{Data: identity.DataID{byte(id)}, Number: 1}
 }
 
 // memory is an identity that keeps nothing on a disk.
 type memory struct {
 	mu          sync.Mutex
-	incarnation node.Incarnation
+	incarnation identity.Incarnation
 	starts      uint64
-	met         map[node.NodeID]node.Incarnation
-	places      map[node.NodeID]node.NodeAddress
+	met         map[node.NodeID]identity.Incarnation
+	places      map[node.NodeID]identity.NodeAddress
 	outside     bool // not admitted yet
 	forgotten   chan<- error
 }
 
-func (m *memory) Greet(id node.NodeID) node.Greeting {
+func (m *memory) Greet(id node.NodeID) identity.Greeting {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return node.Greeting{Self: m.incarnation, Peer: m.met[id], Addresses: m.known()}
+	return identity.Greeting{Self: m.incarnation, Peer: m.met[id], Addresses: m.known()}
 }
 
-func (m *memory) known() (all node.AddressBook) {
+func (m *memory) known() (all identity.AddressBook) {
 	for _, id := range slices.Sorted(maps.Keys(m.places)) {
 		all = append(all, m.places[id])
 	}
 	return all
 }
 
-func (m *memory) Addresses() node.AddressBook {
+func (m *memory) Addresses() identity.AddressBook {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.known()
@@ -132,23 +133,23 @@ func (m *memory) Admitted() bool { return !m.outside }
 
 var errOtherLife = errors.New("known otherwise")
 
-func (m *memory) Judge(id node.NodeID, g node.Greeting) (self bool, err error) {
+func (m *memory) Judge(id node.NodeID, g identity.Greeting) (self bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	err = m.judge(id, g)
-	return err == node.ErrForgotten, err
+	return err == identity.ErrForgotten, err
 }
 
-func (*memory) JudgeSuccessor(node.NodeID, node.Greeting) error { return nil }
+func (*memory) JudgeSuccessor(node.NodeID, identity.Greeting) error { return nil }
 
-func (m *memory) JudgeStranger(id node.NodeID, g node.Greeting) (self bool, err error) {
+func (m *memory) JudgeStranger(id node.NodeID, g identity.Greeting) (self bool, err error) {
 	if !m.outside {
 		return false, nil
 	}
 	return m.Judge(id, g)
 }
 
-func (m *memory) Meet(id node.NodeID, g node.Greeting) error {
+func (m *memory) Meet(id node.NodeID, g identity.Greeting) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := m.judge(id, g); err != nil {
@@ -163,13 +164,13 @@ func (m *memory) Meet(id node.NodeID, g node.Greeting) error {
 	return nil
 }
 
-func (m *memory) judge(id node.NodeID, g node.Greeting) error {
-	if g.Peer != (node.Incarnation{}) && g.Peer != m.incarnation {
+func (m *memory) judge(id node.NodeID, g identity.Greeting) error {
+	if g.Peer != (identity.Incarnation{}) && g.Peer != m.incarnation {
 		select {
-		case m.forgotten <- node.ErrForgotten:
+		case m.forgotten <- identity.ErrForgotten:
 		default:
 		}
-		return node.ErrForgotten
+		return identity.ErrForgotten
 	}
 	if known, ok := m.met[id]; ok && known != g.Self {
 		return errOtherLife
@@ -190,9 +191,9 @@ func startAs(
 		got: make(chan received, 1000), gone: make(chan node.NodeID, 10),
 		log: &logBuffer{changed: make(chan struct{}, 1)}, forgotten: make(chan error, 1),
 	}
-	as.met, as.forgotten = map[node.NodeID]node.Incarnation{}, e.forgotten
+	as.met, as.forgotten = map[node.NodeID]identity.Incarnation{}, e.forgotten
 	as.starts++
-	as.places = map[node.NodeID]node.NodeAddress{self: {Node: self, Address: l.Addr().String(), Incarnation: as.starts}}
+	as.places = map[node.NodeID]identity.NodeAddress{self: {Node: self, Address: l.Addr().String(), Incarnation: as.starts}}
 	e.Transport = New(Config{
 		Cluster: cluster, Self: self, Address: l.Addr().String(), Hints: peers, Identity: as,
 		Deliver: func(from node.NodeID, frames []Frame) {
@@ -356,7 +357,7 @@ func TestANodeThatHasLostItsDataIsRefusedAndTold(t *testing.T) {
 	second.Send(1, []Frame{{0, []byte("after")}})
 	select {
 	case err := <-second.forgotten:
-		if !errors.Is(err, node.ErrForgotten) {
+		if !errors.Is(err, identity.ErrForgotten) {
 			t.Error(err)
 		}
 	case <-time.After(patience):

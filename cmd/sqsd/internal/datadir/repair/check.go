@@ -12,6 +12,8 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
+	"sqsd/node/salvage"
+	"sqsd/node/store"
 )
 
 // Findings is what is wrong with the data of a node.
@@ -75,13 +77,13 @@ func (f *Findings) check(path string, shards int) error {
 		f.State = err.Error()
 	}
 	readable := state.Readable()
-	for shard := node.ShardID(0); int(shard) < shards || node.HasShard(log, shard); shard++ {
+	for shard := node.ShardID(0); int(shard) < shards || store.HasShard(log, shard); shard++ {
 		cfg := node.Config{Shard: shard, Shards: shards, Format: node.NewestFormat}
-		if err := node.ExamineLog(cfg, log); err != nil {
+		if err := salvage.CheckLog(cfg, log); err != nil {
 			f.Log = fmt.Sprintf("shard %d: %v", shard, err)
 			continue
 		}
-		hit, err := node.ExamineState(cfg, log, readable)
+		hit, err := salvage.CheckState(cfg, log, readable)
 		if f.Queues = append(f.Queues, hit...); err != nil {
 			f.State = fmt.Sprintf("shard %d: %v", shard, err)
 		}

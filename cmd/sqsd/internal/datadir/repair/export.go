@@ -16,6 +16,8 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
+	"sqsd/node/salvage"
+	"sqsd/node/store"
 )
 
 // Exported says what an export may lack.
@@ -60,7 +62,7 @@ func Export(paths []string, account, region string, out io.Writer) (*Exported, e
 	got := &Exported{}
 	var all []*queue.Machine
 	cfg := node.Config{Shards: nodes[0].Shards, Format: node.NewestFormat, Account: account, Region: region}
-	exists := func(n stopped) bool { return node.HasShard(n.log, cfg.Shard) }
+	exists := func(n stopped) bool { return store.HasShard(n.log, cfg.Shard) }
 	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || slices.ContainsFunc(nodes, exists); cfg.Shard++ {
 		m, err := got.read(cfg, nodes)
 		if err != nil {
@@ -86,10 +88,10 @@ func (e *Exported) read(cfg node.Config, nodes []stopped) (*queue.Machine, error
 	var damage error
 	for _, n := range nodes {
 		cfg.Node = n.Node
-		if node.HasLeft(cfg, n.log, n.state) {
+		if salvage.HasLeft(cfg, n.log, n.state) {
 			continue
 		}
-		m, lost, err := node.ReadStopped(cfg, n.log, n.state)
+		m, lost, err := salvage.Read(cfg, n.log, n.state)
 		if m == nil {
 			return nil, fmt.Errorf("%s: shard %d: %w", n.path, cfg.Shard, err)
 		}

@@ -13,6 +13,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
+	"sqsd/node/salvage"
 )
 
 // The directories in that of a node, see doc.go.
@@ -137,7 +138,7 @@ func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeDama
 	return mend(dir, cfg, log, whole{old})
 }
 
-func mend(dir string, cfg node.Config, log disk.Reader, from node.DamagedStore) ([]queue.Damage, error) {
+func mend(dir string, cfg node.Config, log disk.Reader, from salvage.CorruptStore) ([]queue.Damage, error) {
 	path := filepath.Join(dir, newDir)
 	if err := os.RemoveAll(path); err != nil {
 		return nil, err
@@ -146,7 +147,7 @@ func mend(dir string, cfg node.Config, log disk.Reader, from node.DamagedStore) 
 	if err != nil {
 		return nil, err
 	}
-	hit, err := node.Mend(cfg, log, from, next)
+	hit, err := salvage.Repair(cfg, log, from, next)
 	return hit, errors.Join(err, next.Close())
 }
 

@@ -1,4 +1,4 @@
-package node
+package salvage
 
 import (
 	"errors"
@@ -6,36 +6,38 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/store"
 	"sqsd/wire"
 )
 
-// DamagedStore reads what is left of a damaged store. Gaps is how many ranges of keys it has skipped so far.
-type DamagedStore interface {
+// CorruptStore reads what is left of a damaged store. Gaps is how many ranges of keys it has skipped so far.
+type CorruptStore interface {
 	disk.Reader
 	Gaps() int
 }
 
-// Mend makes a new state for a node from what is left of its damaged one, and applies the rest of the log to it. It returns
+// Repair makes a new state for a node from what is left of its damaged one, and applies the rest of the log to it. It returns
 // the damaged queues. The node must be the only one of its cluster, and its log must be whole. Nothing writes to the log.
 //
 // The old state is that of a checkpoint. If the log of a shard still has its first entry, nothing is lost, because the whole
 // log is applied again. In the other shards, only damaged queues change.
-func Mend(cfg Config, log disk.Reader, from DamagedStore, to batchStore) ([]queue.Damage, error) {
-	var all []*mender
+func Repair(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backend) ([]queue.Damage, error) {
+	var all []*repairer
 	var stores []queue.Store
 	var hit []queue.Damage
-	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || HasShard(log, cfg.Shard); cfg.Shard++ {
-		m := &mender{cfg: cfg, from: from}
-		if err := m.mend(log, to); err != nil {
+	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || store.HasShard(log, cfg.Shard); cfg.Shard++ {
+		m := &repairer{cfg: cfg, from: from}
+		if err := m.run(log, to); err != nil {
 			return nil, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 		}
 		all, stores, hit = append(all, m), append(stores, m.state), append(hit, m.Hit...)
 	}
 	err := queue.JoinMoves(stores)
 	for _, m := range all {
-		if m.state.batch.Len() > 0 {
+		if m.state.Dirty() {
 			m.commit()
 		}
 		err = errors.Join(err, m.failed)
@@ -43,35 +45,29 @@ func Mend(cfg Config, log disk.Reader, from DamagedStore, to batchStore) ([]queu
 	return hit, err
 }
 
-// HasShard says whether a log has a shard, which the cluster may have got later.
-func HasShard(log disk.Reader, shard ShardID) bool {
-	_, err := log.Get(metaKey(shard))
-	return err == nil
-}
-
-// mender makes the new state of one shard.
-type mender struct {
-	cfg     Config
-	from    DamagedStore
-	log     *logStore
-	state   *stateStore // the new one
-	applied applied
+// repairer makes the new state of one shard.
+type repairer struct {
+	cfg     node.Config
+	from    CorruptStore
+	log     *store.Log
+	state   *store.State // the new one
+	applied store.Applied
 	redo
 	failed error // of a commit
 }
 
-func (m *mender) mend(log disk.Reader, to batchStore) error {
-	l, found, err := openLog(m.cfg.Shard, log, m.cfg.LogCacheBytes, m.cfg.Format)
+func (m *repairer) run(log disk.Reader, to store.Backend) error {
+	l, found, err := store.OpenLog(m.cfg.Shard, log, m.cfg.LogCacheBytes, m.cfg.Format)
 	if err != nil {
 		return err
 	}
-	m.log, m.state = l, newStateStore(to, m.cfg.Shard, l.meta.generation)
+	m.log, m.state = l, store.NewState(to, m.cfg.Shard, l.Meta().Generation)
 	if !found {
 		return nil
 	}
-	m.applied = firstApplied(l.meta.voters)
+	m.applied = l.Meta().FirstApplied()
 	gaps := m.from.Gaps()
-	if l.meta.index > m.applied.index {
+	if l.Meta().Index > m.applied.Index {
 		if err := m.copy(to); err != nil {
 			return err
 		}
@@ -79,7 +75,7 @@ func (m *mender) mend(log disk.Reader, to batchStore) error {
 	if m.from.Gaps() == gaps {
 		return m.catchUp(false)
 	}
-	queue.RecoverLatest(m.state, func(key []byte) ([]byte, error) { return m.from.Get(m.state.full(key)) })
+	queue.RecoverLatest(m.state, m.old().Get)
 	if m.Hit, err = m.repair(); err != nil {
 		return err
 	}
@@ -96,30 +92,32 @@ func (m *mender) mend(log disk.Reader, to batchStore) error {
 	return err
 }
 
+// old returns the readable part of the corrupt state.
+func (m *repairer) old() *store.State {
+	return store.NewReadOnlyState(m.from, m.cfg.Shard, m.state.Generation())
+}
+
 // copyBytes is about how much is copied at a time.
 const copyBytes = 1 << 20
 
 // copy copies what is left of the shard's state.
-func (m *mender) copy(to batchStore) error {
+func (m *repairer) copy(to store.Backend) error {
 	// This record is written with every batch. So the latest one may be readable even if an older one is not.
-	key := appliedKey(m.cfg.Shard, m.state.generation)
-	latest, err := m.from.Get(key)
+	var err error
+	m.applied, err = m.old().LoadApplied(m.cfg.Format)
 	if errors.Is(err, disk.ErrNotFound) {
 		return fmt.Errorf("%w: what can be read of the state does not say which entry of the log it has come to", disk.ErrCorrupt)
 	}
-	if err == nil {
-		err = readRecord("applied index", latest, &m.applied, m.cfg.Format)
-	}
-	if err == nil && (m.applied.index < m.log.meta.index || m.applied.index > m.log.last) {
-		err = fmt.Errorf("%w: the state has come to entry %d, and the log has entries %d to %d", disk.ErrCorrupt, m.applied.index,
-			m.log.meta.index+1, m.log.last)
+	if err == nil && (m.applied.Index < m.log.Meta().Index || m.applied.Index > m.log.Last()) {
+		err = fmt.Errorf("%w: the state has come to entry %d, and the log has entries %d to %d", disk.ErrCorrupt, m.applied.Index,
+			m.log.Meta().Index+1, m.log.Last())
 	}
 	if err != nil {
 		return err
 	}
 	var b disk.Batch
 	var failed error
-	lo, hi := m.state.bounds()
+	lo, hi := m.state.Bounds()
 	err = m.from.Scan(lo, hi, func(key, value []byte) bool {
 		if b.Set(key, value); b.Size() >= copyBytes {
 			failed = to.Apply(&b)
@@ -127,36 +125,35 @@ func (m *mender) copy(to batchStore) error {
 		}
 		return failed == nil
 	})
-	b.Set(key, latest)
-	return errors.Join(err, failed, to.Apply(&b))
+	return errors.Join(err, failed, to.Apply(&b), m.state.Commit(m.applied))
 }
 
-func (m *mender) repair() ([]queue.Damage, error) {
-	hit, err := queue.Repair(m.state, m.cfg.machine(nil), m.commit)
+func (m *repairer) repair() ([]queue.Damage, error) {
+	hit, err := queue.Repair(m.state, m.cfg.Machine(nil), m.commit)
 	m.commit()
 	return hit, errors.Join(err, m.failed)
 }
 
-func (m *mender) commit() { m.failed = errors.Join(m.failed, m.state.commit(m.applied)) }
+func (m *repairer) commit() { m.failed = errors.Join(m.failed, m.state.Commit(m.applied)) }
 
 // catchUp applies the rest of the log.
-func (m *mender) catchUp(isRepaired bool) error {
-	machine, err := queue.Open(m.state, m.cfg.machine(nil))
+func (m *repairer) catchUp(isRepaired bool) error {
+	machine, err := queue.Open(m.state, m.cfg.Machine(nil))
 	apply := func(_ queue.Stamp, cmd wire.Request) { machine.Apply(cmd, false) }
 	var passed map[uint64]bool
 	if err == nil && isRepaired {
 		apply = func(at queue.Stamp, cmd wire.Request) { m.redo.apply(machine, at, cmd) }
-		passed, err = m.log.passedOver(m.applied.index)
+		passed, err = passedOver(m.log, m.applied.Index, m.cfg.Format)
 	}
-	for err == nil && m.failed == nil && m.applied.index < m.log.last {
+	for err == nil && m.failed == nil && m.applied.Index < m.log.Last() {
 		var entries []*raftpb.Entry
-		entries, err = m.log.read(m.applied.index+1, m.log.last+1, copyBytes)
+		entries, err = m.log.Read(m.applied.Index+1, m.log.Last()+1, copyBytes)
 		for _, e := range entries {
 			if err == nil && e.GetType() != raftpb.EntryNormal {
 				err = errors.New("other nodes have taken part in the shard")
 			}
 			if err == nil {
-				m.applied = applied{e.GetIndex(), e.GetTerm(), max(m.applied.format, entryFormat(e))}
+				m.applied = store.Applied{Index: e.GetIndex(), Term: e.GetTerm(), Format: max(m.applied.Format, store.EntryFormat(e))}
 				err = replay(machine, e, m.cfg.Format, passed, apply)
 			}
 		}

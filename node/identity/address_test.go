@@ -1,15 +1,15 @@
-package node
+package identity
 
 import (
 	"errors"
 	"fmt"
 	"testing"
 
-	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/topology"
 )
 
 // wantFound checks where a node believes another one to be.
-func (m *meeting) wantFound(by, id NodeID, want string) {
+func (m *meeting) wantFound(by, id topology.NodeID, want string) {
 	m.t.Helper()
 	got := ""
 	for _, p := range m.nodes[by].Addresses() {
@@ -46,7 +46,7 @@ func TestNodesThatHaveMovedFindEachOtherThroughAThird(t *testing.T) {
 }
 
 // move starts a node at another address.
-func (m *meeting) move(id NodeID, address string) {
+func (m *meeting) move(id topology.NodeID, address string) {
 	m.addresses[id] = address
 	m.start(id)
 }
@@ -58,7 +58,7 @@ func TestANodeThatHasLostItsDataLearnsWhereTheOthersAre(t *testing.T) {
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
 	}
-	m.stores[2] = openTestStore(t, pebbledisk.Log)
+	m.stores[2] = newStore()
 	m.start(2)
 	if err := m.meet(1, 2); !errors.Is(err, ErrForgotten) {
 		t.Errorf("it is let in: %v", err)
@@ -68,7 +68,7 @@ func TestANodeThatHasLostItsDataLearnsWhereTheOthersAre(t *testing.T) {
 
 func TestAnAddressBookIsBounded(t *testing.T) {
 	var b AddressBook
-	for id := range NodeID(2 * maxAddresses) {
+	for id := range topology.NodeID(2 * maxAddresses) {
 		b = b.with(AddressBook{{id + 1, fmt.Sprint("a:", id), 1}})
 	}
 	if len(b) != maxAddresses {

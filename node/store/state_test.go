@@ -1,4 +1,4 @@
-package node
+package store
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 )
@@ -21,7 +22,7 @@ func TestStateStoreReadsItsWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer db.Close()
-		s := newStateStore(testStore{db}, 2, 1)
+		s := NewState(testStore{db}, 2, 1)
 		want := map[string]string{}
 		key := rapid.Map(rapid.IntRange(0, 15), func(i int) []byte { return []byte{byte('a' + i)} })
 		bounds := func(t *rapid.T) (lo, hi []byte) {
@@ -64,7 +65,7 @@ func TestStateStoreReadsItsWrites(t *testing.T) {
 				}
 			},
 			"commit": func(t *rapid.T) {
-				if err := s.commit(applied{5, 2, firstFormat}); err != nil {
+				if err := s.Commit(Applied{5, 2, codec.Format1}); err != nil {
 					t.Fatal(err)
 				}
 			},
@@ -80,7 +81,7 @@ func TestStateStoreReadsItsWrites(t *testing.T) {
 	})
 }
 
-func compareGets(t *rapid.T, s *stateStore, want map[string]string) {
+func compareGets(t *rapid.T, s *State, want map[string]string) {
 	for k, v := range want {
 		if got, err := s.Get([]byte(k)); err != nil || string(got) != v {
 			t.Fatalf("get %q: %q, %v; want %q", k, got, err, v)
@@ -92,7 +93,7 @@ func compareGets(t *rapid.T, s *stateStore, want map[string]string) {
 }
 
 // compareScan scans a range until it has seen so many keys.
-func compareScan(t *rapid.T, s *stateStore, want map[string]string, lo, hi []byte, most int) {
+func compareScan(t *rapid.T, s *State, want map[string]string, lo, hi []byte, most int) {
 	var keys, got []string
 	for k, v := range want {
 		if k >= string(lo) && k < string(hi) {
@@ -110,16 +111,27 @@ func compareScan(t *rapid.T, s *stateStore, want map[string]string, lo, hi []byt
 	}
 }
 
+// countingStore counts the writes that reach it.
+type countingStore struct {
+	testStore
+	sum int
+}
+
+func (s *countingStore) Apply(b *disk.Batch) error {
+	s.sum += b.Len()
+	return s.testStore.Apply(b)
+}
+
 func TestOnlyTheLatestWritesReachTheDisk(t *testing.T) {
-	store := &measuredStore{testStore: openTestStore(t, pebbledisk.State)}
-	s := newStateStore(store, 2, 1)
+	store := &countingStore{testStore: openTestStore(t, pebbledisk.State)}
+	s := NewState(store, 2, 1)
 	for i := range 100 {
 		message := fmt.Append(nil, "message ", i)
 		s.Set(message, []byte("body"))
 		s.Set([]byte("count"), message)
 		s.SingleDelete(message)
 	}
-	if err := s.commit(applied{5, 2, firstFormat}); err != nil {
+	if err := s.Commit(Applied{5, 2, codec.Format1}); err != nil {
 		t.Fatal(err)
 	}
 	if count, err := s.Get([]byte("count")); store.sum != 2 || string(count) != "message 99" {
@@ -130,7 +142,7 @@ func TestOnlyTheLatestWritesReachTheDisk(t *testing.T) {
 // A command may write any number of keys and scan between them, such as one that lowers a queue's retention.
 func TestAScanDoesNotGatherWhatTheBatchHas(t *testing.T) {
 	cost := func(keys int) float64 {
-		s := newStateStore(nothing{}, 2, 1)
+		s := NewState(nothing{}, 2, 1)
 		for i := range keys {
 			s.Set(fmt.Appendf(nil, "%08d", i), nil)
 		}

@@ -1,4 +1,4 @@
-package node
+package identity
 
 import (
 	"errors"
@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/topology"
 )
 
 func TestAnOlderCopyIsRefused(t *testing.T) {
@@ -30,7 +30,7 @@ func TestANodeThatLostItsDataIsToldByStrangers(t *testing.T) {
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
 	}
-	m.stores[2] = openTestStore(t, pebbledisk.Log)
+	m.stores[2] = newStore()
 	m.start(2)
 	self, err := m.nodes[1].JudgeStranger(2, m.nodes[2].Greet(1))
 	m.wantRefused(err, "node 2 is known with other data")
@@ -51,8 +51,8 @@ func TestNodesOfTwoClustersDoNotStopEachOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	stranger := m.nodes[1]
-	for _, id := range []NodeID{1, 2} { // another cluster
-		m.stores[id] = openTestStore(t, pebbledisk.Log)
+	for _, id := range []topology.NodeID{1, 2} { // another cluster
+		m.stores[id] = newStore()
 		m.start(id)
 	}
 	indifferent := func(a, b *Identity) {
@@ -89,7 +89,7 @@ func TestAnOlderCopyIsRefusedHoweverOftenItIsStarted(t *testing.T) {
 				m.start(2) // and ends before it meets anybody
 			}
 			known := m.nodes[1].Greet(2).Peer
-			a, b := NodeID(1), NodeID(2)
+			a, b := topology.NodeID(1), topology.NodeID(2)
 			if dials {
 				a, b = b, a
 			}
@@ -157,8 +157,8 @@ func TestAPeerThatIsRefusedDoesNotStopAHealthyNode(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
 	m.meetAll()
 	stale := m.stores[3]
-	for _, id := range []NodeID{1, 2, 3} {
-		m.stores[id] = openTestStore(t, pebbledisk.Log)
+	for _, id := range []topology.NodeID{1, 2, 3} {
+		m.stores[id] = newStore()
 		m.start(id)
 	}
 	m.meetAll()
@@ -166,7 +166,7 @@ func TestAPeerThatIsRefusedDoesNotStopAHealthyNode(t *testing.T) {
 	m.start(3)
 	m.wantRefused(m.meet(3, 1), "node 3 is known with other data")
 	m.wantRefused(m.meet(2, 3), "node 3 is known with other data")
-	for _, id := range []NodeID{1, 2} {
+	for _, id := range []topology.NodeID{1, 2} {
 		if m.failed[id] != nil {
 			t.Errorf("node %d stops: %v", id, m.failed[id])
 		}

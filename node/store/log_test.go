@@ -1,4 +1,4 @@
-package node
+package store
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 )
@@ -30,7 +31,7 @@ func openTestStore(t testing.TB, role pebbledisk.Role) testStore {
 }
 
 // anyFormat is known to a log whose entries hold anything.
-const anyFormat = ^Format(0)
+const anyFormat = ^codec.Format(0)
 
 func entriesOf(term, from, to uint64) []*raftpb.Entry {
 	var entries []*raftpb.Entry
@@ -41,7 +42,7 @@ func entriesOf(term, from, to uint64) []*raftpb.Entry {
 }
 
 // describe lists the log as raft sees it: index@term.
-func (l *logStore) describe(t *testing.T) string {
+func (l *Log) describe(t *testing.T) string {
 	first, _ := l.FirstIndex()
 	last, _ := l.LastIndex()
 	if first > last {
@@ -65,20 +66,20 @@ func (l *logStore) describe(t *testing.T) string {
 
 // TestLogStore runs writes against a log and looks at it in memory and as a restart finds it on disk.
 func TestLogStore(t *testing.T) {
-	write := func(entries []*raftpb.Entry) func(*logStore, *disk.Batch) {
-		return func(l *logStore, b *disk.Batch) { l.append(b, entries); l.addTrim(b) }
+	write := func(entries []*raftpb.Entry) func(*Log, *disk.Batch) {
+		return func(l *Log, b *disk.Batch) { l.Append(b, entries); l.AddTrim(b) }
 	}
 	snapshot := &raftpb.SnapshotMetadata{Index: new(uint64(9)), Term: new(uint64(4)), ConfState: &raftpb.ConfState{Voters: []uint64{1}}}
 	type step struct {
-		write func(*logStore, *disk.Batch)
-		then  func(*testing.T, *logStore)
+		write func(*Log, *disk.Batch)
+		then  func(*testing.T, *Log)
 	}
 	appendStep := func(entries []*raftpb.Entry) step {
-		return step{write(entries), func(_ *testing.T, l *logStore) { l.appended(entries) }}
+		return step{write(entries), func(_ *testing.T, l *Log) { l.Appended(entries) }}
 	}
 	trimStep := func(index uint64) step {
-		return step{nil, func(t *testing.T, l *logStore) {
-			if err := l.trimTo(index); err != nil {
+		return step{nil, func(t *testing.T, l *Log) {
+			if err := l.TrimTo(index); err != nil {
 				t.Fatal(err)
 			}
 		}}
@@ -98,22 +99,22 @@ func TestLogStore(t *testing.T) {
 		{"a trim never goes back",
 			[]step{appendStep(entriesOf(1, 2, 5)), trimStep(4), trimStep(3), appendStep(entriesOf(1, 6, 6))}, "(4) 5@1 6@1"},
 		{"a snapshot restarts the log", []step{appendStep(entriesOf(1, 2, 5)), {
-			func(l *logStore, b *disk.Batch) { l.restart(b, 2, snapshot) },
-			func(_ *testing.T, l *logStore) { l.restarted(2, snapshot) }}}, "(9)"},
+			func(l *Log, b *disk.Batch) { l.Restart(b, 2, snapshot) },
+			func(_ *testing.T, l *Log) { l.Restarted(2, snapshot) }}}, "(9)"},
 		{"a trim under way gives way to a snapshot", []step{appendStep(entriesOf(1, 2, 5)), {
-			func(l *logStore, b *disk.Batch) { l.restart(b, 2, snapshot) },
-			func(t *testing.T, l *logStore) { _ = l.trimTo(3); l.restarted(2, snapshot) }},
+			func(l *Log, b *disk.Batch) { l.Restart(b, 2, snapshot) },
+			func(t *testing.T, l *Log) { _ = l.TrimTo(3); l.Restarted(2, snapshot) }},
 			appendStep(entriesOf(5, 10, 10))}, "(9) 10@5"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			store := openTestStore(t, pebbledisk.Log)
-			l, found, err := openLog(3, store, 1<<20, anyFormat)
+			l, found, err := OpenLog(3, store, 1<<20, anyFormat)
 			if err != nil || found {
 				t.Fatalf("found %v, %v", found, err)
 			}
 			l.fail = func(err error) { t.Error(err) }
 			var b disk.Batch
-			l.create(&b, []uint64{1})
+			l.Create(&b, []uint64{1})
 			sync(t, store, &b)
 			for _, s := range c.steps {
 				if s.write != nil {
@@ -126,7 +127,7 @@ func TestLogStore(t *testing.T) {
 			if got := l.describe(t); got != c.want {
 				t.Errorf("in memory: %s, want %s", got, c.want)
 			}
-			again, found, err := openLog(3, store, 1<<20, anyFormat)
+			again, found, err := OpenLog(3, store, 1<<20, anyFormat)
 			if err != nil || !found {
 				t.Fatalf("reopened: found %v, %v", found, err)
 			}
@@ -148,13 +149,13 @@ func sync(t *testing.T, store disk.Store, b *disk.Batch) {
 // TestLogWithGapIsCorrupt removes an entry in the middle.
 func TestLogWithGapIsCorrupt(t *testing.T) {
 	store := openTestStore(t, pebbledisk.Log)
-	l, _, _ := openLog(3, store, 1<<20, anyFormat)
+	l, _, _ := OpenLog(3, store, 1<<20, anyFormat)
 	var b disk.Batch
-	l.create(&b, []uint64{1})
-	l.append(&b, entriesOf(1, 2, 9))
+	l.Create(&b, []uint64{1})
+	l.Append(&b, entriesOf(1, 2, 9))
 	b.Delete(entryKey(3, 5))
 	sync(t, store, &b)
-	if _, _, err := openLog(3, store, 1<<20, anyFormat); !errors.Is(err, disk.ErrCorrupt) {
+	if _, _, err := OpenLog(3, store, 1<<20, anyFormat); !errors.Is(err, disk.ErrCorrupt) {
 		t.Fatalf("got %v, want %v", err, disk.ErrCorrupt)
 	}
 }
@@ -167,12 +168,12 @@ func TestLogWithFallingTermIsCorrupt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			store := openTestStore(t, pebbledisk.Log)
-			l, _, _ := openLog(3, store, 1<<20, anyFormat)
+			l, _, _ := OpenLog(3, store, 1<<20, anyFormat)
 			var b disk.Batch
-			l.create(&b, []uint64{1})
-			l.append(&b, entries)
+			l.Create(&b, []uint64{1})
+			l.Append(&b, entries)
 			sync(t, store, &b)
-			if _, _, err := openLog(3, store, 1<<20, anyFormat); !errors.Is(err, disk.ErrCorrupt) {
+			if _, _, err := OpenLog(3, store, 1<<20, anyFormat); !errors.Is(err, disk.ErrCorrupt) {
 				t.Fatalf("got %v, want %v", err, disk.ErrCorrupt)
 			}
 		})
@@ -182,17 +183,17 @@ func TestLogWithFallingTermIsCorrupt(t *testing.T) {
 // TestLogReadsBehindItsCache reads entries that memory no longer holds.
 func TestLogReadsBehindItsCache(t *testing.T) {
 	store := openTestStore(t, pebbledisk.Log)
-	l, _, _ := openLog(0, store, 1<<20, anyFormat)
+	l, _, _ := OpenLog(0, store, 1<<20, anyFormat)
 	l.fail = func(err error) { t.Error(err) }
 	var b disk.Batch
-	l.create(&b, []uint64{1})
+	l.Create(&b, []uint64{1})
 	entries := entriesOf(1, 2, 20)
 	for _, e := range entries {
 		e.Data = append(e.Data, make([]byte, 1<<17)...)
 	}
-	l.append(&b, entries)
+	l.Append(&b, entries)
 	sync(t, store, &b)
-	l.appended(entries)
+	l.Appended(entries)
 	if l.cacheStart() == 2 {
 		t.Fatal("the cache holds everything")
 	}

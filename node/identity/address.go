@@ -1,15 +1,16 @@
-package node
+package identity
 
 import (
 	"cmp"
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/topology"
 )
 
 // NodeAddress is where a node was in one of its incarnations.
 type NodeAddress struct {
-	Node        NodeID
+	Node        topology.NodeID
 	Address     string // host:port
 	Incarnation uint64 // its number
 }
@@ -30,7 +31,7 @@ const (
 // with returns the book with the newer addresses of another one.
 func (b AddressBook) with(told AddressBook) AddressBook {
 	for _, p := range told {
-		at, known := slices.BinarySearchFunc(b, p.Node, func(q NodeAddress, id NodeID) int { return cmp.Compare(q.Node, id) })
+		at, known := slices.BinarySearchFunc(b, p.Node, func(q NodeAddress, id topology.NodeID) int { return cmp.Compare(q.Node, id) })
 		switch {
 		case known && p.Incarnation > b[at].Incarnation:
 			b = slices.Clone(b)
@@ -42,14 +43,14 @@ func (b AddressBook) with(told AddressBook) AddressBook {
 	return b
 }
 
-func (b AddressBook) without(id NodeID) AddressBook {
+func (b AddressBook) without(id topology.NodeID) AddressBook {
 	return slices.DeleteFunc(slices.Clone(b), func(p NodeAddress) bool { return p.Node == id })
 }
 
 // Code implements codec.Record.
 func (b *AddressBook) Code(c *codec.Coder) {
 	codec.List(c, b, 3, maxAddresses, func(c *codec.Coder, p *NodeAddress) {
-		codeID(c, &p.Node)
+		codec.ID(c, &p.Node)
 		if c.String(&p.Address); len(p.Address) > MaxAddress {
 			c.Fail(codec.ErrNumber)
 		}

@@ -1,4 +1,4 @@
-package node
+package salvage
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"sqsd/node"
 	"sqsd/node/disk"
-	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -44,10 +44,8 @@ func (h *holed) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 
 // workers send, receive and delete messages, and remember what must be there.
 type workers struct {
-	t       *testing.T
-	r       *Replica
+	*server
 	rng     *rand.Rand
-	now     wire.Time
 	manages bool // queues come and go
 	sent    int
 	ids     map[string]bool
@@ -80,7 +78,6 @@ func (w *workers) send() {
 // manage creates, deletes or purges a queue, or is refused.
 func (w *workers) manage() {
 	w.now += wire.Time(w.rng.IntN(40_000))
-	w.r.env.Clock = sometime{still{w.t}, w.now}
 	name := workQueues[w.rng.IntN(len(workQueues))]
 	switch w.rng.IntN(4) {
 	case 0, 1:
@@ -140,56 +137,34 @@ func (w *workers) work(steps int) {
 	}
 }
 
-// sometime is a world at a time.
-type sometime struct {
-	still
-	now wire.Time
-}
-
-func (s sometime) Now() wire.Time { return s.now }
-
-// open makes a replica lead at a time.
-func (w *workers) open(c Config, d disk.Disk, now wire.Time) {
-	w.t.Helper()
-	w.now = now
-	world := sometime{still{w.t}, now}
-	r, err := Open(c, Env{Clock: world, Network: world, Random: rand.NewChaCha8([32]byte{byte(now)}), Host: world, Disk: d})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	for w.r = r; !r.Status().Leading; {
-		r.Advance()
-	}
-}
-
 // A node is killed with a state that is older than its log, and some of that state cannot be read.
-func TestMendingLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
+func TestRepairLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
+			log, state := newStore(), newStore()
 			c := lone()
 			c.KeepEntries = 0
 			if seed%5 > 0 {
 				c.CheckpointBytes = 1000 // else the log goes back to the beginning
 			}
-			w := &workers{t: t, rng: rand.New(rand.NewPCG(seed, 0)), manages: seed%2 == 1, left: map[string]string{}, ids: map[string]bool{}}
+			w := &workers{server: &server{t: t}, rng: rand.New(rand.NewPCG(seed, 0)), manages: seed%2 == 1, left: map[string]string{}, ids: map[string]bool{}}
 			w.open(c, disk.Disk{Log: log, State: state}, 1_000_000)
 			for _, name := range workQueues {
 				w.create(name)
 			}
 			w.work(200)
 			w.r.Save()
-			w.r.cfg.CheckpointBytes = 1 << 30
+			w.stopCheckpoints()
 			damaged := &holed{Reader: state.Snapshot(), lost: map[string]bool{}}
 			w.work(80)
 			lost := damaged.damage(t, w.rng)
-			mended := openTestStore(t, pebbledisk.State)
-			hit, err := Mend(c, log, damaged, mended)
+			repaired := newStore()
+			hit, err := Repair(c, log, damaged, repaired)
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Logf("%d keys are lost, hit are %+v", len(damaged.lost), hit)
-			w.open(c, disk.Disk{Log: log, State: mended}, 1_000_000+wire.MaxVisibilityTimeout*1000)
+			w.open(c, disk.Disk{Log: log, State: repaired}, 1_000_000+wire.MaxVisibilityTimeout*1000)
 			if err := w.r.Check(); err != nil {
 				t.Fatal(err)
 			}
@@ -245,30 +220,38 @@ func (w *workers) wantLeft(lost map[string]bool, logIsWhole, forgotten bool) {
 	}
 }
 
-// mendAfter mends what damageAfter leaves.
-func mendAfter(t *testing.T, before func(*workers), lose func(key, value string) bool, after func(*workers)) *workers {
-	w, c, log, damaged := damageAfter(t, before, lose, after)
-	mended := openTestStore(t, pebbledisk.State)
-	if _, err := Mend(c, log, damaged, mended); err != nil {
+// tuning changes the configuration of the server.
+type tuning func(*node.Config)
+
+func oneDuePerEntry(c *node.Config) { c.Limits.DueBatch = 1 }
+
+// repairAfter repairs what corruptAfter leaves.
+func repairAfter(t *testing.T, before func(*workers), lose func(key, value string) bool, after func(*workers), tune ...tuning) *workers {
+	w, c, log, damaged := corruptAfter(t, before, lose, after, tune...)
+	repaired := newStore()
+	if _, err := Repair(c, log, damaged, repaired); err != nil {
 		t.Fatal(err)
 	}
-	w.open(c, disk.Disk{Log: log, State: mended}, 1_000_000+wire.MaxVisibilityTimeout*1000)
+	w.open(c, disk.Disk{Log: log, State: repaired}, 1_000_000+wire.MaxVisibilityTimeout*1000)
 	return w
 }
 
-// damageAfter makes a state, loses the keys in it that a function chooses, and does some more.
-func damageAfter(t *testing.T, before func(*workers), lose func(key, value string) bool, after func(*workers)) (
-	w *workers, c Config, log testStore, damaged *holed) {
-	log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
+// corruptAfter makes a state, loses the keys in it that a function chooses, and does some more.
+func corruptAfter(t *testing.T, before func(*workers), lose func(key, value string) bool, after func(*workers), tune ...tuning) (
+	w *workers, c node.Config, log disk.Store, damaged *holed) {
+	log, state := newStore(), newStore()
 	c = lone()
 	c.KeepEntries, c.CheckpointBytes = 0, 1000
-	w = &workers{t: t, rng: rand.New(rand.NewPCG(1, 0)), left: map[string]string{}, ids: map[string]bool{}}
+	for _, change := range tune {
+		change(&c)
+	}
+	w = &workers{server: &server{t: t}, rng: rand.New(rand.NewPCG(1, 0)), left: map[string]string{}, ids: map[string]bool{}}
 	w.open(c, disk.Disk{Log: log, State: state}, 1_000_000)
 	before(w)
 	for range 40 { // so that there is a checkpoint behind it
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: "another"})
 	}
-	w.r.cfg.CheckpointBytes = 1 << 30
+	w.stopCheckpoints()
 	damaged = &holed{Reader: state.Snapshot(), lost: map[string]bool{}}
 	if err := damaged.Reader.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
 		if lose(string(key), string(value)) {
@@ -282,14 +265,14 @@ func damageAfter(t *testing.T, before func(*workers), lose func(key, value strin
 	return w, c, log, damaged
 }
 
-func TestReadingADamagedStateKeepsWhatMendingKeeps(t *testing.T) {
+func TestReadingADamagedStateKeepsWhatRepairKeeps(t *testing.T) {
 	const name = "was-empty"
-	_, c, log, damaged := damageAfter(t, func(w *workers) {
+	_, c, log, damaged := corruptAfter(t, func(w *workers) {
 		w.create(name)
 	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
 		do(t, w.r, sendTo(name, "m"))
 	})
-	m, _, err := ReadStopped(c, log, damaged)
+	m, _, err := Read(c, log, damaged)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,9 +281,9 @@ func TestReadingADamagedStateKeepsWhatMendingKeeps(t *testing.T) {
 	}
 }
 
-func TestMendingTakesNoOldHandleForADelete(t *testing.T) {
+func TestRepairTakesNoOldHandleForADelete(t *testing.T) {
 	var old string
-	w := mendAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workers) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: "plain"})
 		do(t, w.r, sendTo("plain", "stays"))
 		for range 2 {
@@ -318,10 +301,10 @@ func TestMendingTakesNoOldHandleForADelete(t *testing.T) {
 	}
 }
 
-func TestMendingBringsNothingBackToAQueueThatHasForgottenDeduplicationIDs(t *testing.T) {
+func TestRepairBringsNothingBackToAQueueThatHasForgottenDeduplicationIDs(t *testing.T) {
 	const name = "order.fifo"
 	var handle string
-	w := mendAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workers) {
 		w.create(name)
 		send := sendTo(name, "m")
 		send.MessageGroupID, send.MessageDeduplicationID = "g", "d"
@@ -338,14 +321,14 @@ func TestMendingBringsNothingBackToAQueueThatHasForgottenDeduplicationIDs(t *tes
 }
 
 // The log refused a duplicate. Now that is a message, and the handles in the log mean others than at first.
-func TestMendingDeletesNothingElseInAQueueThatHasForgottenDeduplicationIDs(t *testing.T) {
+func TestRepairDeletesNothingElseInAQueueThatHasForgottenDeduplicationIDs(t *testing.T) {
 	const name = "order.fifo"
 	send := func(w *workers, body, id string) {
 		send := sendTo(name, body)
 		send.MessageGroupID, send.MessageDeduplicationID = "g", id
 		do(t, w.r, send)
 	}
-	w := mendAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workers) {
 		w.create(name)
 		send(w, "first", "first")
 		w.receive(name, true)
@@ -363,7 +346,7 @@ func TestMendingDeletesNothingElseInAQueueThatHasForgottenDeduplicationIDs(t *te
 	}
 }
 
-func TestMendingKeepsWhatWasSentToAnEmptyQueueThatHasLostItsName(t *testing.T) {
+func TestRepairKeepsWhatWasSentToAnEmptyQueueThatHasLostItsName(t *testing.T) {
 	for _, create := range []*wire.CreateQueueRequest{
 		{QueueName: "was-empty"},
 		{QueueName: "was-empty.fifo", Attributes: wire.Pairs{
@@ -371,7 +354,7 @@ func TestMendingKeepsWhatWasSentToAnEmptyQueueThatHasLostItsName(t *testing.T) {
 		}},
 	} {
 		t.Run(create.QueueName, func(t *testing.T) {
-			w := mendAfter(t, func(w *workers) {
+			w := repairAfter(t, func(w *workers) {
 				do(t, w.r, create)
 			}, func(_, value string) bool { return strings.Contains(value, "was-empty") }, func(w *workers) {
 				send := sendTo(create.QueueName, "m")
@@ -385,10 +368,10 @@ func TestMendingKeepsWhatWasSentToAnEmptyQueueThatHasLostItsName(t *testing.T) {
 	}
 }
 
-func TestMendingPurgesNothingForAPurgeThatWasRefused(t *testing.T) {
+func TestRepairPurgesNothingForAPurgeThatWasRefused(t *testing.T) {
 	const name = "was-purged"
 	purge := &wire.PurgeQueueRequest{QueueRef: refTo(name)}
-	w := mendAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workers) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name})
 		do(t, w.r, purge)
 	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
@@ -404,15 +387,15 @@ func TestMendingPurgesNothingForAPurgeThatWasRefused(t *testing.T) {
 }
 
 // A queue without a record exists as soon as the log uses it, so commands that were refused at first have an effect.
-func TestMendingKeepsWhatWasSentToAQueueThatWasCreatedAgain(t *testing.T) {
+func TestRepairKeepsWhatWasSentToAQueueThatWasCreatedAgain(t *testing.T) {
 	const name = "was-deleted"
 	create := &wire.CreateQueueRequest{QueueName: name}
-	w := mendAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workers) {
 		do(t, w.r, create)
 	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
 		remove := &wire.DeleteQueueRequest{QueueRef: refTo(name)}
 		do(t, w.r, remove)
-		w.r.env.Clock = sometime{still{t}, 1_100_000}
+		w.now = 1_100_000
 		w.try(sendTo(name, "refused"))
 		w.try(remove)
 		do(t, w.r, create)
@@ -423,10 +406,10 @@ func TestMendingKeepsWhatWasSentToAQueueThatWasCreatedAgain(t *testing.T) {
 	}
 }
 
-func TestMendingPurgesNoQueueThatTheLogOnlySeemsToCreate(t *testing.T) {
+func TestRepairPurgesNoQueueThatTheLogOnlySeemsToCreate(t *testing.T) {
 	const name = "was-purged"
 	create, purge := &wire.CreateQueueRequest{QueueName: name}, &wire.PurgeQueueRequest{QueueRef: refTo(name)}
-	w := mendAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workers) {
 		do(t, w.r, create)
 		do(t, w.r, purge)
 	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
@@ -439,7 +422,7 @@ func TestMendingPurgesNoQueueThatTheLogOnlySeemsToCreate(t *testing.T) {
 	}
 }
 
-func TestMendingKeepsWhatAChangeForbidsThatWasRefused(t *testing.T) {
+func TestRepairKeepsWhatAChangeForbidsThatWasRefused(t *testing.T) {
 	withoutID := sendTo("was-deleted.fifo", "m")
 	withoutID.MessageGroupID = "g"
 	for _, c := range []struct {
@@ -453,11 +436,11 @@ func TestMendingKeepsWhatAChangeForbidsThatWasRefused(t *testing.T) {
 	} {
 		name := c.send.Name
 		create := &wire.CreateQueueRequest{QueueName: name, Attributes: c.attributes}
-		w := mendAfter(t, func(w *workers) {
+		w := repairAfter(t, func(w *workers) {
 			do(t, w.r, create)
 		}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
 			do(t, w.r, &wire.DeleteQueueRequest{QueueRef: refTo(name)})
-			w.r.env.Clock = sometime{still{t}, 1_100_000}
+			w.now = 1_100_000
 			w.try(sendTo(name, "refused"))
 			w.try(&wire.SetQueueAttributesRequest{QueueRef: refTo(name), Attributes: wire.Pairs{c.change}})
 			do(t, w.r, create)
@@ -469,9 +452,9 @@ func TestMendingKeepsWhatAChangeForbidsThatWasRefused(t *testing.T) {
 	}
 }
 
-func TestMendingKeepsWhatOnlyALostAttributeAllowed(t *testing.T) {
+func TestRepairKeepsWhatOnlyALostAttributeAllowed(t *testing.T) {
 	const name = "was-liberal.fifo"
-	w := mendAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workers) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{
 			{Name: wire.AttrContentBasedDedup, Value: "true"}, {Name: wire.AttrDedupScope, Value: "messageGroup"},
 			{Name: wire.AttrFIFOQueue, Value: "true"},
@@ -490,18 +473,17 @@ func TestMendingKeepsWhatOnlyALostAttributeAllowed(t *testing.T) {
 }
 
 // The messages were in flight. That is lost, so they are delayed again.
-func TestMendingKeepsWhatWasSentWhenMoreIsDueThanThereWas(t *testing.T) {
+func TestRepairKeepsWhatWasSentWhenMoreIsDueThanThereWas(t *testing.T) {
 	const name = "order.fifo"
 	send := func(w *workers, body string) {
 		req := sendTo(name, body)
 		req.MessageGroupID, req.MessageDeduplicationID = body, body
 		do(t, w.r, req)
 	}
-	w := mendAfter(t, func(w *workers) {
-		w.r.cfg.Limits.DueBatch = 1
+	w := repairAfter(t, func(w *workers) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
 		for i := range 3 {
-			w.r.env.Clock = sometime{still{t}, 1_000_000 + wire.Time(i)}
+			w.now = 1_000_000 + wire.Time(i)
 			send(w, fmt.Sprint("m", i))
 		}
 		do(t, w.r, &wire.ReceiveMessageRequest{
@@ -509,9 +491,9 @@ func TestMendingKeepsWhatWasSentWhenMoreIsDueThanThereWas(t *testing.T) {
 		})
 		do(t, w.r, &wire.SetQueueAttributesRequest{QueueRef: refTo(name), Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: "5"}}})
 	}, func(key, _ string) bool { return len(key) > 22 && key[22] == 'r' }, func(w *workers) {
-		w.r.env.Clock = sometime{still{t}, 1_010_000}
+		w.now = 1_010_000
 		send(w, "m3")
-	})
+	}, oneDuePerEntry)
 	got := w.receive(name, true)
 	if slices.Sort(got); !slices.Equal(got, []string{"m0", "m1", "m2", "m3"}) {
 		t.Errorf("received %q", got)
@@ -519,22 +501,21 @@ func TestMendingKeepsWhatWasSentWhenMoreIsDueThanThereWas(t *testing.T) {
 }
 
 // The delays of more messages end than an entry may do, so that the next one is passed over, and its command proposed again.
-func TestMendingSendsNothingTwiceThatWasProposedAgain(t *testing.T) {
+func TestRepairSendsNothingTwiceThatWasProposedAgain(t *testing.T) {
 	const name = "plain"
-	w := mendAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workers) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name})
 		do(t, w.r, sendTo(name, "is lost"))
 	}, func(_, value string) bool { return strings.HasSuffix(value, "is lost") }, func(w *workers) {
-		w.r.cfg.Limits.DueBatch = 1
 		for i := range 3 {
-			w.r.env.Clock = sometime{still{t}, 1_000_000 + wire.Time(i)}
+			w.now = 1_000_000 + wire.Time(i)
 			send := sendTo(name, fmt.Sprint("m", i))
 			send.DelaySeconds = wire.Int(5)
 			do(t, w.r, send)
 		}
-		w.r.env.Clock = sometime{still{t}, 1_010_000}
+		w.now = 1_010_000
 		do(t, w.r, sendTo(name, "m3"))
-	})
+	}, oneDuePerEntry)
 	got := w.receive(name, true)
 	if slices.Sort(got); !slices.Equal(got, []string{"m0", "m1", "m2", "m3"}) {
 		t.Errorf("received %q", got)

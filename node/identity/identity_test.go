@@ -1,4 +1,4 @@
-package node
+package identity
 
 import (
 	"bytes"
@@ -7,26 +7,30 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/node/codec"
 	"sqsd/node/disk"
-	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/store"
+	"sqsd/node/topology"
 )
+
+// newStore returns an empty store whose syncs complete before Sync returns.
+func newStore() disk.Store { return memdisk.Open(func(done func()) { done() }).Log }
 
 // meeting is two or three nodes whose identities meet in memory.
 type meeting struct {
 	t      *testing.T
-	nodes  map[NodeID]*Identity
-	stores map[NodeID]testStore
-	failed map[NodeID]error
+	nodes  map[topology.NodeID]*Identity
+	stores map[topology.NodeID]disk.Store
+	failed map[topology.NodeID]error
 	seed   byte
 
-	addresses map[NodeID]string
+	addresses map[topology.NodeID]string
 }
 
-func newMeeting(t *testing.T, ids ...NodeID) *meeting {
-	m := &meeting{t: t, nodes: map[NodeID]*Identity{}, stores: map[NodeID]testStore{}, failed: map[NodeID]error{}, addresses: map[NodeID]string{}}
+func newMeeting(t *testing.T, ids ...topology.NodeID) *meeting {
+	m := &meeting{t: t, nodes: map[topology.NodeID]*Identity{}, stores: map[topology.NodeID]disk.Store{}, failed: map[topology.NodeID]error{}, addresses: map[topology.NodeID]string{}}
 	for _, id := range ids {
-		m.stores[id] = openTestStore(t, pebbledisk.Log)
+		m.stores[id] = newStore()
 	}
 	for _, id := range ids {
 		m.start(id)
@@ -35,24 +39,24 @@ func newMeeting(t *testing.T, ids ...NodeID) *meeting {
 }
 
 // start begins the next incarnation of a node on what its store has.
-func (m *meeting) start(id NodeID) { m.open(id, len(m.stores), false) }
+func (m *meeting) start(id topology.NodeID) { m.open(id, len(m.stores), false) }
 
 // open starts a node of a cluster that begins with some, numbered from 1.
-func (m *meeting) open(id NodeID, nodes int, join bool) {
+func (m *meeting) open(id topology.NodeID, nodes int, join bool) {
 	m.t.Helper()
 	if err := m.try(id, nodes, join); err != nil {
 		m.t.Fatal(err)
 	}
 }
 
-func (m *meeting) try(id NodeID, nodes int, join bool) error {
+func (m *meeting) try(id topology.NodeID, nodes int, join bool) error {
 	m.seed++
 	m.failed[id] = nil
-	var all []NodeID
-	for p := range NodeID(nodes) {
+	var all []topology.NodeID
+	for p := range topology.NodeID(nodes) {
 		all = append(all, p+1)
 	}
-	i, err := OpenIdentity(IdentityConfig{
+	i, err := Open(Config{
 		Node: id, Peers: all, Join: join, Address: m.addresses[id], Store: m.stores[id],
 		Random: bytes.NewReader(bytes.Repeat([]byte{m.seed}, 100)), Fail: func(err error) { m.failed[id] = err },
 	}, func() {})
@@ -61,14 +65,14 @@ func (m *meeting) try(id NodeID, nodes int, join bool) error {
 }
 
 // copyOf is a store with what a node's store has now.
-func (m *meeting) copyOf(id NodeID) testStore {
+func (m *meeting) copyOf(id topology.NodeID) disk.Store {
 	m.t.Helper()
 	var b disk.Batch
 	err := m.stores[id].Scan(nil, []byte{0xff}, func(key, value []byte) bool {
 		b.Set(key, value)
 		return true
 	})
-	store := openTestStore(m.t, pebbledisk.Log)
+	store := newStore()
 	if err = errors.Join(err, store.Apply(&b)); err != nil {
 		m.t.Fatal(err)
 	}
@@ -76,13 +80,13 @@ func (m *meeting) copyOf(id NodeID) testStore {
 }
 
 // greet lets one node judge the greeting of another.
-func (m *meeting) greet(from, to NodeID) (err error) {
+func (m *meeting) greet(from, to topology.NodeID) (err error) {
 	m.nodes[to].Meet(from, m.nodes[from].Greet(to), func(e error) { err = e })
 	return err
 }
 
 // meet lets one node greet another, which answers unless it must stop, and notes the first when that has confirmed.
-func (m *meeting) meet(a, b NodeID) error {
+func (m *meeting) meet(a, b topology.NodeID) error {
 	greeting := m.nodes[a].Greet(b)
 	self, err := m.nodes[b].Judge(a, greeting)
 	if !self {
@@ -102,7 +106,7 @@ func (m *meeting) meetAll() {
 	}
 }
 
-func (m *meeting) wantStopped(id NodeID, want error) {
+func (m *meeting) wantStopped(id topology.NodeID, want error) {
 	m.t.Helper()
 	if !errors.Is(m.failed[id], want) {
 		m.t.Errorf("node %d stops with %v, want %v", id, m.failed[id], want)
@@ -118,7 +122,7 @@ func (m *meeting) wantRefused(err error, part string) {
 
 func TestANodeThatJoinsIsKnownLikeTheOthers(t *testing.T) {
 	m := newMeeting(t, 1, 2)
-	m.stores[3] = openTestStore(t, pebbledisk.Log)
+	m.stores[3] = newStore()
 	m.open(3, 2, true)
 	if !m.nodes[3].Admitted() || m.nodes[3].Greet(1).New {
 		t.Error("node 3 waits for others, or calls itself new")
@@ -129,7 +133,7 @@ func TestANodeThatJoinsIsKnownLikeTheOthers(t *testing.T) {
 	if err := m.meet(1, 2); err != nil || !m.nodes[1].Admitted() {
 		t.Errorf("node 1 has met all that the cluster starts with: %v", err)
 	}
-	m.stores[3] = openTestStore(t, pebbledisk.Log)
+	m.stores[3] = newStore()
 	m.open(3, 2, true)
 	m.wantRefused(m.meet(3, 1), "other data")
 	m.wantStopped(3, ErrForgotten)
@@ -137,7 +141,7 @@ func TestANodeThatJoinsIsKnownLikeTheOthers(t *testing.T) {
 
 func TestANewClusterTakesPartWhenAllHaveMet(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
-	for _, pair := range [][2]NodeID{{1, 2}, {1, 3}} {
+	for _, pair := range [][2]topology.NodeID{{1, 2}, {1, 3}} {
 		if m.nodes[1].Admitted() {
 			t.Errorf("node 1 takes part before it has met %v", pair)
 		}
@@ -165,8 +169,8 @@ func TestNodesWithLostDisksDoNotStartANewCluster(t *testing.T) {
 	if err := errors.Join(m.meet(1, 2), m.meet(2, 3), m.meet(3, 1)); err != nil {
 		t.Fatal(err)
 	}
-	for _, id := range []NodeID{1, 2} {
-		m.stores[id] = openTestStore(t, pebbledisk.Log)
+	for _, id := range []topology.NodeID{1, 2} {
+		m.stores[id] = newStore()
 		m.start(id)
 	}
 	if err := m.meet(1, 2); err != nil || m.nodes[1].Admitted() || m.nodes[2].Admitted() {
@@ -183,14 +187,14 @@ func TestNodesWithLostDisksDoNotStartANewCluster(t *testing.T) {
 // A new node may meet the others one after the other, in several incarnations.
 func TestANewNodeRemembersWhoItHasMet(t *testing.T) {
 	m := newMeeting(t, 1, 2, 3)
-	if got := m.nodes[2].Missing(); !slices.Equal(got, []NodeID{1, 3}) {
+	if got := m.nodes[2].Missing(); !slices.Equal(got, []topology.NodeID{1, 3}) {
 		t.Errorf("node 2 waits for %v", got)
 	}
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
 	}
 	m.start(2)
-	if got := m.nodes[2].Missing(); !slices.Equal(got, []NodeID{3}) {
+	if got := m.nodes[2].Missing(); !slices.Equal(got, []topology.NodeID{3}) {
 		t.Errorf("after a restart node 2 waits for %v", got)
 	}
 	if err := m.meet(2, 3); err != nil || !m.nodes[2].Admitted() || len(m.nodes[2].Missing()) > 0 {
@@ -217,12 +221,12 @@ func TestARestartAndALateGreetingAreNoRollback(t *testing.T) {
 func TestAStoreThatHasLostItsIdentityIsCorrupt(t *testing.T) {
 	m := newMeeting(t, 1)
 	var b disk.Batch
-	b.Set(metaKey(0), codec.Append(nil, &logMeta{}))
-	b.Delete(identityKey)
+	b.Set([]byte("log"), []byte("entry"))
+	b.Delete([]byte(store.IdentityKey))
 	if err := m.stores[1].Apply(&b); err != nil {
 		t.Fatal(err)
 	}
-	_, err := OpenIdentity(IdentityConfig{Node: 1, Store: m.stores[1], Random: bytes.NewReader(make([]byte, 100))}, func() {})
+	_, err := Open(Config{Node: 1, Store: m.stores[1], Random: bytes.NewReader(make([]byte, 100))}, func() {})
 	if !errors.Is(err, disk.ErrCorrupt) {
 		t.Errorf("opened: %v", err)
 	}

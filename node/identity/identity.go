@@ -1,4 +1,4 @@
-package node
+package identity
 
 import (
 	"encoding/binary"
@@ -10,6 +10,8 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/store"
+	"sqsd/node/topology"
 )
 
 // DataID identifies a node's data. It is random, so that a node which starts again with an empty disk gets another one.
@@ -36,12 +38,12 @@ type Greeting struct {
 	Addresses AddressBook
 }
 
-// IdentityConfig configures an [Identity].
-type IdentityConfig struct {
-	Node NodeID
+// Config configures an [Identity].
+type Config struct {
+	Node topology.NodeID
 	// Peers are the nodes that the cluster starts with, including this one unless it joins later.
-	Peers []NodeID
-	// Join says that the node is to be added to a cluster that exists: see [Config].
+	Peers []topology.NodeID
+	// Join says that the node is to be added to a cluster that exists.
 	Join bool
 	// Address is where the other nodes reach this one. It is empty if there are none.
 	Address string
@@ -78,16 +80,16 @@ func IsRefusal(err error) bool { return errors.Is(err, ErrForgotten) || errors.I
 //  3. A judges the answer, notes B's incarnation and confirms.
 //  4. B notes A's incarnation and takes frames from A.
 type Identity struct {
-	cfg             IdentityConfig
+	cfg             Config
 	self            Incarnation
-	admitted        bool                  // now or in an earlier incarnation, see Admitted
-	incarnations    []Incarnation         // of this node on this data; the present one is the last
-	peers           map[NodeID]*knownPeer // the peers that it has met
-	addresses       AddressBook           // of other nodes
-	refused         error                 // why this node must never run on this data again
-	saving          int                   // writes under way
-	durable         bool                  // the present incarnation is durable
-	durablyAdmitted bool                  // admitted is durable
+	admitted        bool                           // now or in an earlier incarnation, see Admitted
+	incarnations    []Incarnation                  // of this node on this data; the present one is the last
+	peers           map[topology.NodeID]*knownPeer // the peers that it has met
+	addresses       AddressBook                    // of other nodes
+	refused         error                          // why this node must never run on this data again
+	saving          int                            // writes under way
+	durable         bool                           // the present incarnation is durable
+	durablyAdmitted bool                           // admitted is durable
 }
 
 // knownPeer is what a node knows of a peer.
@@ -97,18 +99,18 @@ type knownPeer struct {
 	admits      bool        // the peer was new as well, or knew this node: see Missing
 }
 
-// OpenIdentity begins the next incarnation of a node. If the store is empty, the node gets a new data id. ready is called when
+// Open begins the next incarnation of a node. If the store is empty, the node gets a new data id. ready is called when
 // the incarnation is durable; before that, the node must not greet a peer.
 //
 // The error wraps disk.ErrCorrupt if the store has data but no identity. It is [ErrForgotten] or [ErrRolledBack] if the node
 // has stopped with this error before.
-func OpenIdentity(cfg IdentityConfig, ready func()) (*Identity, error) {
-	i := &Identity{cfg: cfg, peers: map[NodeID]*knownPeer{}}
-	b, err := cfg.Store.Get(identityKey)
+func Open(cfg Config, ready func()) (*Identity, error) {
+	i := &Identity{cfg: cfg, peers: map[topology.NodeID]*knownPeer{}}
+	b, err := cfg.Store.Get([]byte(store.IdentityKey))
 	switch {
 	case err == nil:
-		if err = readRecord("record", b, identityRecord{i}, NextFormat); err != nil {
-			err = corrupt(err)
+		if err = codec.ReadVersioned("record", b, record{i}, codec.NextFormat); err != nil {
+			err = store.Corrupt(err)
 		} else {
 			err = i.refused
 		}
@@ -180,7 +182,7 @@ func (i *Identity) Incarnation() Incarnation { return i.self }
 func (i *Identity) Ready() bool { return i.durable && i.refused == nil }
 
 // Greet is the greeting for a peer.
-func (i *Identity) Greet(peer NodeID) Greeting {
+func (i *Identity) Greet(peer topology.NodeID) Greeting {
 	g := Greeting{Self: i.self, New: !i.admitted, Addresses: i.Addresses()}
 	if p := i.peers[peer]; p != nil {
 		g.Peer = p.incarnation
@@ -197,7 +199,7 @@ func (i *Identity) Addresses() AddressBook {
 }
 
 // Forget drops the address of a node that has left the cluster. It comes back if another node still tells it.
-func (i *Identity) Forget(id NodeID) { i.addresses = i.addresses.without(id) }
+func (i *Identity) Forget(id topology.NodeID) { i.addresses = i.addresses.without(id) }
 
 // Admitted says whether this node takes part in the cluster. Only then may frames pass between it and its peers. A node that
 // joins takes part at once. Another one must have met all nodes that the cluster starts with, in any incarnation.
@@ -211,7 +213,7 @@ func (i *Identity) Admitted() bool { return i.durablyAdmitted }
 //
 // A node that joins an existing cluster cannot do that harm: its replicas do nothing before a leader has added them and sent a
 // snapshot. So it need not meet anybody. The nodes that the cluster started with may not exist any more.
-func (i *Identity) Missing() (peers []NodeID) {
+func (i *Identity) Missing() (peers []topology.NodeID) {
 	for _, p := range i.cfg.Peers {
 		if met := i.peers[p]; !i.admitted && !i.cfg.Join && p != i.cfg.Node && (met == nil || !met.admits) {
 			peers = append(peers, p)
@@ -223,7 +225,7 @@ func (i *Identity) Missing() (peers []NodeID) {
 // Meet judges a greeting and notes the peer's incarnation and the addresses that it knows. It calls done, possibly at once:
 // with nil when all that is durable, else with the reason to refuse the peer. The peer must have judged this node's greeting
 // before, see [Identity].
-func (i *Identity) Meet(peer NodeID, g Greeting, done func(error)) {
+func (i *Identity) Meet(peer topology.NodeID, g Greeting, done func(error)) {
 	if _, err := i.Judge(peer, g); err != nil {
 		done(err)
 		return
@@ -262,7 +264,7 @@ func (i *Identity) Refuse(err error) {
 // save writes the identity and calls done when it is durable. After an error the node must stop.
 func (i *Identity) save(done func(error)) {
 	var b disk.Batch
-	b.Set(identityKey, codec.Append(nil, identityRecord{i}))
+	b.Set([]byte(store.IdentityKey), codec.Append(nil, record{i}))
 	i.saving++
 	admitted := i.admitted
 	i.cfg.Store.Sync(&b, func(err error) {

@@ -1,4 +1,4 @@
-package node
+package store
 
 import (
 	"bytes"
@@ -11,14 +11,15 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/topology"
 )
 
-// stateStore is the queue machine's store: the keys with a prefix in the node's state store. It collects the writes of the
+// State is the queue machine's store: the keys with a prefix in the node's state store. It collects the writes of the
 // latest entries in one batch, and reads see these writes. The batch reaches the disk together with the applied index, so the disk
 // always has the state after some entry. What is set and deleted meanwhile never reaches it.
-type stateStore struct {
-	disk       batchStore
-	shard      ShardID
+type State struct {
+	disk       Backend
+	shard      topology.ShardID
 	generation uint64
 	prefix     []byte // of the machine's keys
 
@@ -29,8 +30,8 @@ type stateStore struct {
 	writes  int                    // so far, for observers
 }
 
-// batchStore is what a stateStore needs of the node's.
-type batchStore interface {
+// Backend is what a State needs of the node's.
+type Backend interface {
 	disk.Reader
 	Apply(*disk.Batch) error
 }
@@ -39,31 +40,57 @@ type keyRange struct{ lo, hi []byte }
 
 func (r keyRange) holds(key string) bool { return key >= string(r.lo) && key < string(r.hi) }
 
-// removed is the value in stateStore.written of a key that the batch removes.
+// removed is the value in State.written of a key that the batch removes.
 const removed = -1
 
-func newStateStore(store batchStore, shard ShardID, generation uint64) *stateStore {
-	return &stateStore{
-		disk: store, shard: shard, generation: generation,
-		prefix: append(statePrefix(shard, generation), queueKind),
+// NewState returns one generation of a shard's state.
+func NewState(backend Backend, shard topology.ShardID, generation uint64) *State {
+	return &State{
+		disk: backend, shard: shard, generation: generation,
+		prefix: append(GenerationPrefix(shard, generation), queueKind),
 	}
 }
 
+// NewReadOnlyState is like [NewState] on a store that cannot be written. Writes stay in the batch, and Commit fails.
+func NewReadOnlyState(r disk.Reader, shard topology.ShardID, generation uint64) *State {
+	return NewState(readOnly{r}, shard, generation)
+}
+
+// readOnly is a Backend that rejects writes.
+type readOnly struct{ disk.Reader }
+
+var errReadOnly = errors.New("the store is for reading only")
+
+// Apply implements Backend.
+func (readOnly) Apply(*disk.Batch) error { return errReadOnly }
+
+// Generation returns the generation that s reads and writes.
+func (s *State) Generation() uint64 { return s.generation }
+
+// Writes returns the number of writes so far, committed or not.
+func (s *State) Writes() int { return s.writes }
+
+// Dirty reports whether there are writes to commit.
+func (s *State) Dirty() bool { return s.batch.Size() > 0 }
+
+// ReleaseBuffer frees the batch's memory, for a replica that is idle. The state must not be dirty.
+func (s *State) ReleaseBuffer() { s.batch = disk.Batch{} }
+
 // full returns the key in the node's store; it is valid until the next call.
-func (s *stateStore) full(key []byte) []byte {
+func (s *State) full(key []byte) []byte {
 	s.key = append(append(s.key[:0], s.prefix...), key...)
 	return s.key
 }
 
 // Set implements queue.Store.
-func (s *stateStore) Set(key, value []byte) {
+func (s *State) Set(key, value []byte) {
 	k := s.full(key)
 	s.replace(k, s.batch.Size())
 	s.batch.Set(k, value)
 }
 
 // replace notes the latest write of a key. If the batch has set the key before, it takes that back and says so.
-func (s *stateStore) replace(key []byte, at int) bool {
+func (s *State) replace(key []byte, at int) bool {
 	s.writes++
 	before, ok := s.written.Set(string(key), at)
 	if ok = ok && before != removed; ok {
@@ -73,21 +100,21 @@ func (s *stateStore) replace(key []byte, at int) bool {
 }
 
 // Delete implements queue.Store.
-func (s *stateStore) Delete(key []byte) {
+func (s *State) Delete(key []byte) {
 	k := s.full(key)
 	s.replace(k, removed)
 	s.batch.Delete(k)
 }
 
 // SingleDelete implements queue.Store.
-func (s *stateStore) SingleDelete(key []byte) {
+func (s *State) SingleDelete(key []byte) {
 	if k := s.full(key); !s.replace(k, removed) {
 		s.batch.SingleDelete(k)
 	}
 }
 
 // DeleteRange implements queue.Store.
-func (s *stateStore) DeleteRange(lo, hi []byte) {
+func (s *State) DeleteRange(lo, hi []byte) {
 	r := keyRange{slices.Clone(s.full(lo)), slices.Clone(s.full(hi))}
 	var covered []string
 	s.written.Ascend(string(r.lo), func(key string, _ int) bool {
@@ -105,12 +132,12 @@ func (s *stateStore) DeleteRange(lo, hi []byte) {
 }
 
 // hidden says whether a range deletion of the batch covers a key. If the key was written after that, it is in s.written.
-func (s *stateStore) hidden(key string) bool {
+func (s *State) hidden(key string) bool {
 	return slices.ContainsFunc(s.ranges, func(r keyRange) bool { return r.holds(key) })
 }
 
 // Get implements queue.Store.
-func (s *stateStore) Get(key []byte) ([]byte, error) {
+func (s *State) Get(key []byte) ([]byte, error) {
 	k := s.full(key)
 	if at, ok := s.written.Get(string(k)); ok {
 		if at == removed {
@@ -125,7 +152,7 @@ func (s *stateStore) Get(key []byte) ([]byte, error) {
 }
 
 // Scan implements queue.Store. It merges the keys of the disk and of the batch.
-func (s *stateStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
+func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	from, to := slices.Clone(s.full(lo)), slices.Clone(s.full(hi))
 	more, fresh := true, s.written.Iter()
 	left := fresh.Seek(string(from))
@@ -156,14 +183,14 @@ func (s *stateStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 // batchBytes is how large the batch may get before it is written. Each busy replica has a buffer of about that size.
 const batchBytes = 512 << 10
 
-// isFull says that the batch should be written. Reads cost more with each key, and with each range that it removes.
-func (s *stateStore) isFull(keys int) bool {
+// IsFull says that the batch should be written. Reads cost more with each key, and with each range that it removes.
+func (s *State) IsFull(keys int) bool {
 	return s.written.Len() >= keys || s.batch.Size() >= batchBytes || len(s.ranges) > 0
 }
 
-// commit writes the batch together with the applied record.
-func (s *stateStore) commit(a applied) error {
-	s.batch.Set(append(statePrefix(s.shard, s.generation), appliedKind), codec.Append(nil, &a))
+// Commit writes the batch together with the applied record.
+func (s *State) Commit(a Applied) error {
+	s.batch.Set(append(GenerationPrefix(s.shard, s.generation), appliedKind), codec.Append(nil, &a))
 	err := s.disk.Apply(&s.batch)
 	s.batch.Reset()
 	s.written.Clear()
@@ -171,53 +198,53 @@ func (s *stateStore) commit(a applied) error {
 	return err
 }
 
-// loadApplied reads the applied record. A newer format than newest is an error.
-func (s *stateStore) loadApplied(newest Format) (applied, error) {
+// LoadApplied reads the applied record. A newer format than newest is an error.
+func (s *State) LoadApplied(newest codec.Format) (Applied, error) {
 	b, err := s.disk.Get(appliedKey(s.shard, s.generation))
 	if err != nil {
-		return applied{}, err
+		return Applied{}, err
 	}
-	var a applied
-	err = readRecord("applied index", b, &a, newest)
+	var a Applied
+	err = codec.ReadVersioned("applied index", b, &a, newest)
 	return a, err
 }
 
-// setMembers writes the membership with the next commit.
-func (s *stateStore) setMembers(m Members) {
+// SetMembers writes the membership with the next commit.
+func (s *State) SetMembers(m topology.Members) {
 	s.batch.Set(membersKey(s.shard, s.generation), codec.Append(nil, &m))
 }
 
-// loadMembers reads the membership. If it has never changed there is no record of it, and the first voters are the members. A
+// LoadMembers reads the membership. If it has never changed there is no record of it, and the first voters are the members. A
 // newer format than newest is an error.
-func (s *stateStore) loadMembers(first []uint64, newest Format) (Members, error) {
+func (s *State) LoadMembers(first []uint64, newest codec.Format) (topology.Members, error) {
 	b, err := s.disk.Get(membersKey(s.shard, s.generation))
 	if errors.Is(err, disk.ErrNotFound) {
-		return firstMembers(first), nil
+		return topology.FirstMembers(first), nil
 	}
 	if err != nil {
-		return Members{}, err
+		return topology.Members{}, err
 	}
-	var m Members
-	err = readRecord("membership", b, &m, newest)
+	var m topology.Members
+	err = codec.ReadVersioned("membership", b, &m, newest)
 	return m, err
 }
 
-// bounds is the range of all keys of this generation.
-func (s *stateStore) bounds() (lo, hi []byte) {
-	return statePrefix(s.shard, s.generation), statePrefix(s.shard, s.generation+1)
+// Bounds is the range of all keys of this generation.
+func (s *State) Bounds() (lo, hi []byte) {
+	return GenerationPrefix(s.shard, s.generation), GenerationPrefix(s.shard, s.generation+1)
 }
 
-// dropOthers removes all generations but this one.
-func (s *stateStore) dropOthers() error {
+// DropOthers removes all generations but this one.
+func (s *State) DropOthers() error {
 	var b disk.Batch
-	lo, hi := s.bounds()
-	b.DeleteRange(statePrefix(s.shard, 0), lo)
-	b.DeleteRange(hi, statePrefix(s.shard+1, 0))
+	lo, hi := s.Bounds()
+	b.DeleteRange(GenerationPrefix(s.shard, 0), lo)
+	b.DeleteRange(hi, GenerationPrefix(s.shard+1, 0))
 	return s.disk.Apply(&b)
 }
 
-// hash is a hash of the queue machine's keys and values.
-func (s *stateStore) hash() (uint64, error) {
+// Hash is a hash of the queue machine's keys and values.
+func (s *State) Hash() (uint64, error) {
 	h := fnv.New64a()
 	var length [8]byte
 	sum := func(b []byte) {
@@ -231,4 +258,14 @@ func (s *stateStore) hash() (uint64, error) {
 		return true
 	})
 	return h.Sum64(), err
+}
+
+// OldestGeneration finds a generation of a shard's state that is whole: while there are two, the later one may be in the making.
+func OldestGeneration(shard topology.ShardID, state disk.Reader) (generation uint64, err error) {
+	lo := GenerationPrefix(shard, 0)
+	err = state.Scan(lo, GenerationPrefix(shard, ^uint64(0)), func(key, _ []byte) bool {
+		generation = binary.BigEndian.Uint64(key[len(lo)-8:])
+		return false
+	})
+	return generation, err
 }

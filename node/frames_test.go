@@ -1,0 +1,83 @@
+package node
+
+import (
+	"testing"
+
+	"sqsd/node/codec"
+	"sqsd/node/codec/codectest"
+	"sqsd/wire"
+)
+
+var position = Position{Shard: 3, Index: 70, Sub: 2, Time: 1_700_000_000_123, Proposer: 1, Boot: 99, Seq: 12}
+
+// examples returns examples of the frames between replicas.
+func examples() []codectest.Example {
+	example := func(name string, data []byte, decode codectest.Decoder) codectest.Example {
+		return codectest.Example{Name: "frame-" + name, Data: data, Decode: decode}
+	}
+	raw, unavailable := []byte("raw"), Result{Err: wire.Errorf(wire.ServiceUnavailable, "no"), At: position}
+	return []codectest.Example{
+		example("forward", newFrameWith(frameForward, &forwardFrame{term: 7, boot: 99, id: 5, low: 4, age: 30}, raw), decodeFrame[forwardFrame]),
+		example("forward-access", newFrameWith(frameForward, &forwardFrame{term: 7, boot: 99, id: 5, low: 4, age: 30, by: &guest}, raw),
+			decodeFrame[forwardFrame]),
+		example("reply", newFrame(frameReply, &replyFrame{boot: 99, id: 5, result: unavailable}), decodeFrame[replyFrame]),
+		example("reject", newFrame(frameReject, &rejectFrame{boot: 99, id: 5, emptyAt: position}), decodeFrame[rejectFrame]),
+		example("cancel", newFrame(frameCancel, &cancelFrame{boot: 99, id: 5}), decodeFrame[cancelFrame]),
+		example("cross-call", newFrameWith(frameCrossCall, &crossCallFrame{boot: 99, id: 5, shard: 3}, raw), decodeFrame[crossCallFrame]),
+		example("rolled-back", newFrame(frameRolledBack, &rolledBackFrame{incarnation: 4, term: 7, last: 41}), decodeFrame[rolledBackFrame]),
+		example("removed", startFrame(frameRemoved, 0), decodeFrame[noBody]),
+		example("removed-again", startFrameOf(second(3), frameRemoved, 0), decodeFrame[noBody]),
+		example("ping", ping(3), decodeFrame[clockFrame]),
+		example("ping-returned", ping(second(3)), decodeFrame[clockFrame]),
+		example("chunk-ack", newFrame(frameChunkAck, &chunkHead{index: 41, term: 7, number: 3}), decodeFrame[chunkHead]),
+	}
+}
+
+// second is the id of a node that has come back to a shard.
+func second(node NodeID) MemberID { return Members{Removed: []MemberID{MemberID(node)}}.ID(node) }
+
+func ping(sender MemberID) []byte {
+	return codec.Append(startFrameOf(sender, framePing, 0), &clockFrame{sent: 5, incarnation: 4, startState: startState{7, 2, 6, 41}})
+}
+
+// noBody is a body without fields.
+type noBody struct{}
+
+func (*noBody) Code(*codec.Coder) {}
+
+// decodeFrame is the codectest.Decoder for frames with a body of type T.
+func decodeFrame[T any, R interface {
+	*T
+	codec.Record
+}](b []byte, newest Format) ([]byte, error) {
+	head, body, err := openFrame(b, newest)
+	if err != nil {
+		return nil, err
+	}
+	r := R(new(T))
+	var request []byte
+	if head.kind == frameForward || head.kind == frameCrossCall {
+		request, err = codec.ReadHead(body, r)
+	} else {
+		err = codec.Read(body, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return append(codec.Append(startFrameOf(head.member, head.kind, 0), r), request...), nil
+}
+
+func TestFormats(t *testing.T) { codectest.Check(t, examples()) }
+
+func FuzzFormats(f *testing.F) { codectest.Fuzz(f, examples()) }
+
+// FuzzChunk checks that a snapshot chunk cannot expand into a much larger batch.
+func FuzzChunk(f *testing.F) {
+	f.Add(codec.AppendBytes(codec.AppendBytes(nil, []byte("key")), []byte("value")))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		chunk := chunkFrame{data: b}
+		if _, batch, err := chunk.read([]byte("s")); err == nil && batch.Size() > 4*len(b)+64 {
+			t.Errorf("a chunk of %d bytes became a batch of %d", len(b), batch.Size())
+		}
+	})
+}

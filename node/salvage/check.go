@@ -1,0 +1,37 @@
+package salvage
+
+import (
+	"errors"
+	"fmt"
+
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/queue"
+	"sqsd/node/store"
+)
+
+// CheckLog returns what is wrong with the log of a shard. The node must not run.
+func CheckLog(cfg node.Config, log disk.Reader) error {
+	_, _, err := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
+	return err
+}
+
+// CheckState returns the damaged queues of a shard. The node must not run, and the log must be whole.
+func CheckState(cfg node.Config, log, state disk.Reader) ([]queue.Damage, error) {
+	l, found, err := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
+	if err != nil || !found {
+		return nil, err
+	}
+	s := store.NewReadOnlyState(state, cfg.Shard, l.Meta().Generation)
+	a, err := s.LoadApplied(cfg.Format)
+	if errors.Is(err, disk.ErrNotFound) {
+		a, err = l.Meta().FirstApplied(), nil
+	}
+	if err == nil && (a.Index < l.Meta().Index || a.Index > l.Last()) {
+		err = fmt.Errorf("%w: the state is at entry %d, and the log has entries %d to %d", disk.ErrCorrupt, a.Index, l.Meta().Index+1, l.Last())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return queue.Examine(s, cfg.Machine(nil))
+}

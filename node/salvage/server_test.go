@@ -1,0 +1,96 @@
+package salvage
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/wire"
+)
+
+// server is a single-node server with one shard, and its environment. Time passes only when a test sets now.
+type server struct {
+	t     *testing.T
+	r     *node.Replica
+	state *stallingStore
+	now   wire.Time
+}
+
+func (s *server) Now() wire.Time                       { return s.now }
+func (*server) Elapsed() time.Duration                 { return time.Hour }
+func (*server) WakeAt(time.Duration)                   {}
+func (*server) Send(node.NodeID, node.ShardID, []byte) {}
+func (*server) Logf(node.ShardID, string, ...any)      {}
+func (*server) Debugf(node.ShardID, string, ...any)    {}
+func (*server) Mark(string)                            {}
+func (s *server) Fail(_ node.ShardID, err error)       { s.t.Errorf("the replica failed: %v", err) }
+
+// open starts the replica at a given time and waits until it leads.
+func (s *server) open(c node.Config, d disk.Disk, now wire.Time) {
+	s.t.Helper()
+	s.now, s.state = now, &stallingStore{Store: d.State}
+	d.State = s.state
+	r, err := node.Open(c, node.Env{Clock: s, Network: s, Random: rand.NewChaCha8([32]byte{byte(now)}), Host: s, Disk: d})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for s.r = r; !r.Status().Leading; {
+		r.Advance()
+	}
+}
+
+// stopCheckpoints keeps all further entries in the log.
+func (s *server) stopCheckpoints() { s.state.stalled = true }
+
+// stallingStore is a store whose syncs never complete once it is stalled.
+type stallingStore struct {
+	disk.Store
+	stalled bool
+}
+
+func (s *stallingStore) Sync(b *disk.Batch, done func(error)) {
+	if !s.stalled {
+		s.Store.Sync(b, done)
+	}
+}
+
+// newStore returns an empty store whose syncs complete before Sync returns.
+func newStore() disk.Store { return memdisk.Open(func(done func()) { done() }).Log }
+
+// lone configures a single-node server that takes no checkpoints.
+func lone() node.Config {
+	c := node.DefaultConfig()
+	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, 1, []node.NodeID{1}, "000000000000", "us-east-1"
+	c.Tick, c.CallTimeout, c.MaxSkew, c.CheckpointBytes = time.Second, time.Minute, time.Minute, 1<<30
+	return c
+}
+
+// clientCall is a request and its outcome.
+type clientCall struct {
+	res   node.Result
+	ended bool
+}
+
+func submit(r *node.Replica, req wire.Request) *clientCall {
+	c := &clientCall{}
+	r.Submit(&node.Call{Request: req, Done: func(res node.Result) { c.res, c.ended = res, true }})
+	return c
+}
+
+// do executes a request that must succeed.
+func do(t *testing.T, r *node.Replica, req wire.Request) {
+	t.Helper()
+	c := submit(r, req)
+	if r.Advance(); !c.ended || c.res.Err != nil {
+		t.Fatalf("%s: ended %t, %v", req.Action(), c.ended, c.res.Err)
+	}
+}
+
+func refTo(queue string) wire.QueueRef { return wire.QueueRef{Name: queue} }
+
+func sendTo(queue, body string) *wire.SendMessageRequest {
+	return &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: body}}
+}

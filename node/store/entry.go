@@ -1,0 +1,98 @@
+package store
+
+import (
+	"fmt"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/node/codec"
+	"sqsd/node/disk"
+	"sqsd/node/queue"
+	"sqsd/node/topology"
+	"sqsd/wire"
+)
+
+// EntryHeader is the beginning of a log entry's data. The commands follow, each with its length. An entry of a newer format
+// than its shard's has no commands: it raises the shard to its format.
+type EntryHeader struct {
+	Format   codec.Format // that the entry is written in
+	Proposer topology.NodeID
+	Boot     uint64 // nonce of the proposer's process
+	Seq      uint64 // number of the first command; the others follow it. A process uses the numbers again that had no effect
+	Stamp    queue.Stamp
+	Count    int
+}
+
+// Code implements codec.Record.
+func (h *EntryHeader) Code(c *codec.Coder) {
+	h.Format.Code(c)
+	codec.ID(c, &h.Proposer)
+	c.Word(&h.Boot)
+	c.Uint(&h.Seq)
+	stamp := ""
+	if !c.Reading() {
+		stamp = string(codec.Append(nil, &h.Stamp))
+	}
+	if c.String(&stamp); c.Reading() {
+		if err := new(codec.Coder).Read(stamp, &h.Stamp); err != nil {
+			c.Fail(err)
+		}
+	}
+	count := uint32(h.Count)
+	c.Uint32(&count)
+	h.Count = int(count)
+}
+
+// ReadEntry reads an entry's header and separates its commands, which share the memory of data.
+func ReadEntry(data []byte, newest codec.Format) (h EntryHeader, commands [][]byte, err error) {
+	rest, err := readHead(data, &h, newest)
+	if err != nil {
+		return h, nil, err
+	}
+	if h.Count > len(rest) {
+		return h, nil, codec.ErrShort
+	}
+	commands = make([][]byte, h.Count)
+	for i := range commands {
+		if commands[i], rest, err = codec.CutBytes(rest); err != nil {
+			return h, nil, fmt.Errorf("command %d: %w", i, err)
+		}
+	}
+	if len(rest) > 0 {
+		return h, nil, codec.ErrTrailer
+	}
+	return h, commands, nil
+}
+
+// EntryFormat is the format that an entry is written in; 0 for one of raft's own, which has none.
+func EntryFormat(e *raftpb.Entry) codec.Format {
+	if e.GetType() != raftpb.EntryNormal || len(e.GetData()) == 0 {
+		return 0
+	}
+	return codec.Format(e.GetData()[0])
+}
+
+// Run advances a machine to the time of an entry and gives it the entry's commands: each is decoded and passed to apply.
+//
+// If more was due than one entry may do, the machine's clock does not reach the entry's time. Commands must not run at an earlier time
+// than their stamp, or a timeout that begins now would end too early. So all of them are skipped, and ran is false.
+func (h *EntryHeader) Run(m *queue.Machine, commands [][]byte, apply func(i int, cmd wire.Request)) (ran bool, err error) {
+	stamp := h.Stamp
+	stamp.Format = byte(h.Format)
+	if m.Begin(stamp); m.Err() != nil || m.Now() < stamp.Time {
+		return false, m.Err()
+	}
+	for i, data := range commands {
+		cmd, err := queue.DecodeCommand(data)
+		if err != nil {
+			return false, fmt.Errorf("%w: command %d: %w", disk.ErrCorrupt, i, err)
+		}
+		if apply(i, cmd); m.Err() != nil {
+			return false, m.Err()
+		}
+	}
+	return true, nil
+}
+
+// EntrySize estimates how many bytes an entry occupies in the log.
+func EntrySize(e *raftpb.Entry) int { return len(e.GetData()) + 32 }

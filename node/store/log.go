@@ -1,0 +1,363 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/node/codec"
+	"sqsd/node/disk"
+	"sqsd/node/topology"
+)
+
+// Log is a shard's raft log. Raft reads it through [raft.Storage]; the replica writes it.
+//
+// Raft reads only durable entries from it: appended entries become readable when the disk has synced them. Until then raft
+// reads its own unstable copy.
+type Log struct {
+	shard       topology.ShardID
+	disk        disk.Reader
+	newest      codec.Format // that the node knows
+	meta        LogMeta
+	conf        *raftpb.ConfState // for raft's start
+	hard        *raftpb.HardState // the latest that was given to the disk
+	last        uint64            // of the durable log
+	loadedBytes int               // of the entries that it had when it was opened
+
+	written    uint64          // last index given to the disk, durable or not
+	cache      []*raftpb.Entry // the newest entries, consecutive, up to last
+	bytes      int             // in the cache
+	cacheBytes int             // the most that it may have
+	trim       uint64          // entries up to here are deleted with the next write; 0 if there are none
+
+	restarting bool // a write that restarts the log behind a snapshot is under way; meanwhile nothing else writes the meta record
+
+	// snapshot makes the state's snapshot when raft asks for one.
+	snapshot func() (*raftpb.Snapshot, error)
+	// fail reports a read error. Raft itself could only panic.
+	fail func(error)
+}
+
+var (
+	errLogGap = errors.New("the log has a gap")
+	errTerm   = errors.New("the term goes down")
+)
+
+// OpenLog reads a shard's log. found is false if the shard was never created on this disk. Up to cacheBytes of the newest
+// entries stay in memory; older ones are read from the disk. Records of a newer format than newest are an error.
+func OpenLog(shard topology.ShardID, r disk.Reader, cacheBytes int, newest codec.Format) (l *Log, found bool, err error) {
+	l = &Log{shard: shard, disk: r, newest: newest, cacheBytes: cacheBytes, hard: &raftpb.HardState{}}
+	l.meta, err = ReadLogMeta(r, shard, newest)
+	if errors.Is(err, disk.ErrNotFound) {
+		return l, false, nil
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	b, err := r.Get(hardKey(shard))
+	if err == nil {
+		l.hard, err = decodeHardState(b, newest)
+	}
+	if err != nil && !errors.Is(err, disk.ErrNotFound) {
+		return nil, false, err
+	}
+	return l, true, l.load()
+}
+
+// ReadLogMeta reads a shard's meta record without loading its log. It returns disk.ErrNotFound if the shard was never created.
+func ReadLogMeta(r disk.Reader, shard topology.ShardID, newest codec.Format) (m LogMeta, err error) {
+	b, err := r.Get(metaKey(shard))
+	if err != nil {
+		return m, err
+	}
+	if err = codec.ReadVersioned("log meta", b, &m, newest); err != nil {
+		return m, Corrupt(err)
+	}
+	return m, nil
+}
+
+// Attach prepares the log for use as raft.Storage. conf is the membership as of the applied index, snapshot implements
+// raft.Storage.Snapshot, and fail receives read errors, on which raft itself could only panic.
+func (l *Log) Attach(conf *raftpb.ConfState, applied uint64, snapshot func() (*raftpb.Snapshot, error), fail func(error)) {
+	l.conf, l.snapshot, l.fail = conf, snapshot, fail
+	// Applied entries are committed. The stored commit index may be older, because it is never synced on its own.
+	if l.hard.GetCommit() < applied {
+		l.hard.Commit = &applied
+	}
+}
+
+// Meta returns the meta record, including a trim that has not been written yet.
+func (l *Log) Meta() LogMeta { return l.meta }
+
+// Last returns the index of the last durable entry.
+func (l *Log) Last() uint64 { return l.last }
+
+// Written returns the index of the last entry that was passed to Append, durable or not.
+func (l *Log) Written() uint64 { return l.written }
+
+// LoadedBytes returns the total [EntrySize] of the entries that OpenLog found.
+func (l *Log) LoadedBytes() int { return l.loadedBytes }
+
+// Restarting reports whether the write of a Restart or Reset is in flight.
+func (l *Log) Restarting() bool { return l.restarting }
+
+// HardState returns the latest hard state that was written, durable or not.
+func (l *Log) HardState() *raftpb.HardState { return l.hard }
+
+// SetHardState adds a hard state to b.
+func (l *Log) SetHardState(b *disk.Batch, h *raftpb.HardState) {
+	b.Set(hardKey(l.shard), encodeHardState(h))
+	l.hard = h
+}
+
+// load finds the end of the log and fills the cache. It checks that the log has no gap, that terms do not decrease, and that
+// the node knows the format of every entry.
+func (l *Log) load() error {
+	l.last = l.meta.Index
+	term := l.meta.Term
+	var bad error
+	err := l.disk.Scan(entryKey(l.shard, l.meta.Index+1), entryKey(l.shard, ^uint64(0)), func(key, value []byte) bool {
+		e, err := decodeLogEntry(l.last+1, value, l.newest)
+		if err == nil && string(key) != string(entryKey(l.shard, l.last+1)) {
+			err = errLogGap
+		}
+		if err == nil && e.GetTerm() < term {
+			err = errTerm
+		}
+		if err == nil {
+			err = EntryFormat(e).Check(l.newest)
+		}
+		if err != nil {
+			bad = Corrupt(fmt.Errorf("entry %d: %w", l.last+1, err))
+			return false
+		}
+		l.last++
+		l.loadedBytes += EntrySize(e)
+		term = e.GetTerm()
+		l.push(e)
+		return true
+	})
+	l.written = l.last
+	return errors.Join(err, bad)
+}
+
+// Create fills b with the first records of a shard. All voters begin with the same: entry 1 counts as committed, and the log
+// starts behind it. A node that waits to join has an empty log and no voters.
+func (l *Log) Create(b *disk.Batch, voters []uint64) {
+	l.meta = LogMeta{Generation: 1, Voters: voters}
+	if len(voters) > 0 {
+		l.meta.Index, l.meta.Term = 1, 1
+		l.SetHardState(b, &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))})
+	}
+	l.last, l.written = l.meta.Index, l.meta.Index
+	b.Set(metaKey(l.shard), codec.Append(nil, &l.meta))
+}
+
+// Append fills b with entries, and with the deletion of the old entries that they replace.
+func (l *Log) Append(b *disk.Batch, entries []*raftpb.Entry) {
+	first, end := entries[0].GetIndex(), entries[len(entries)-1].GetIndex()+1
+	if end <= l.written {
+		b.DeleteRange(entryKey(l.shard, end), entryKey(l.shard, l.written+1))
+	}
+	if first > l.written+1 {
+		panic(fmt.Sprintf("append at %d behind a log that ends at %d", first, l.written))
+	}
+	for _, e := range entries {
+		b.Set(entryKey(l.shard, e.GetIndex()), logEntryHead(e), e.GetData())
+	}
+	l.written = end - 1
+}
+
+// Appended makes entries readable that are durable now.
+func (l *Log) Appended(entries []*raftpb.Entry) {
+	first := entries[0].GetIndex()
+	if first <= l.meta.Index {
+		return // a trim has passed them already
+	}
+	if start := l.cacheStart(); first < start {
+		l.cache, l.bytes = nil, 0
+	} else if keep := first - start; keep < uint64(len(l.cache)) {
+		for _, e := range l.cache[keep:] {
+			l.bytes -= len(e.GetData())
+		}
+		l.cache = l.cache[:keep:keep]
+	}
+	l.last = first - 1
+	for _, e := range entries {
+		l.last = e.GetIndex()
+		l.push(e)
+	}
+}
+
+// push adds the newest entry to the cache and drops the oldest ones if it gets too large.
+func (l *Log) push(e *raftpb.Entry) {
+	l.cache = append(l.cache, e)
+	l.bytes += len(e.GetData())
+	for l.bytes > l.cacheBytes && len(l.cache) > 1 {
+		l.bytes -= len(l.cache[0].GetData())
+		l.cache[0] = nil
+		l.cache = l.cache[1:]
+	}
+}
+
+// cacheStart is the index of the oldest cached entry.
+func (l *Log) cacheStart() uint64 { return l.last + 1 - uint64(len(l.cache)) }
+
+// TrimTo removes the entries up to index. The next write deletes them from the disk.
+func (l *Log) TrimTo(index uint64) error {
+	if index <= l.meta.Index || l.restarting {
+		return nil
+	}
+	term, err := l.Term(index)
+	if err != nil {
+		return err
+	}
+	for len(l.cache) > 0 && l.cacheStart() <= index {
+		l.bytes -= len(l.cache[0].GetData())
+		l.cache[0] = nil
+		l.cache = l.cache[1:]
+	}
+	l.meta.Index, l.meta.Term = index, term
+	l.trim = index
+	return nil
+}
+
+// AddTrim fills b with the deletion of trimmed entries, if there are any.
+func (l *Log) AddTrim(b *disk.Batch) {
+	if l.trim == 0 {
+		return
+	}
+	b.Set(metaKey(l.shard), codec.Append(nil, &l.meta))
+	b.DeleteRange(entryKey(l.shard, 0), entryKey(l.shard, l.trim+1))
+	l.trim = 0
+}
+
+// Restart fills b with an empty log that begins behind a snapshot, and makes the snapshot's generation the state.
+func (l *Log) Restart(b *disk.Batch, generation uint64, snap *raftpb.SnapshotMetadata) {
+	l.trim, l.restarting = 0, true
+	b.DeleteRange(entryKey(l.shard, 0), entryKey(l.shard, ^uint64(0)))
+	m := l.metaAfter(generation, snap)
+	b.Set(metaKey(l.shard), codec.Append(nil, &m))
+	l.written = m.Index
+}
+
+func (l *Log) metaAfter(generation uint64, snap *raftpb.SnapshotMetadata) LogMeta {
+	return LogMeta{
+		Generation: generation, Index: snap.GetIndex(), Term: snap.GetTerm(), Voters: snap.GetConfState().GetVoters(), Member: l.meta.Member,
+	}
+}
+
+// Restarted is called when the writes of restart are durable.
+func (l *Log) Restarted(generation uint64, snap *raftpb.SnapshotMetadata) {
+	l.meta = l.metaAfter(generation, snap)
+	l.last = l.meta.Index
+	l.cache, l.bytes = nil, 0
+	l.restarting = false
+}
+
+// Reset adds to b the deletion of the whole log and hard state, and a meta record for a new member with an empty generation. The caller
+// must open the log again once b is durable. Until then TrimTo does nothing.
+func (l *Log) Reset(b *disk.Batch, generation uint64, member topology.MemberID) {
+	b.DeleteRange(logPrefix(l.shard), logPrefix(l.shard+1))
+	b.Set(metaKey(l.shard), codec.Append(nil, &LogMeta{Generation: generation, Member: member}))
+	l.restarting = true
+}
+
+// InitialState implements raft.Storage.
+func (l *Log) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
+	return l.hard, l.conf, nil
+}
+
+// Entries implements raft.Storage.
+func (l *Log) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
+	if lo <= l.meta.Index {
+		return nil, raft.ErrCompacted
+	}
+	if hi > l.last+1 {
+		return nil, raft.ErrUnavailable
+	}
+	if start := l.cacheStart(); lo >= start {
+		return limitSize(append([]*raftpb.Entry(nil), l.cache[lo-start:hi-start]...), maxSize), nil
+	}
+	entries, err := l.Read(lo, hi, maxSize)
+	if err != nil {
+		l.fail(err)
+		return nil, raft.ErrUnavailable
+	}
+	return entries, nil
+}
+
+// Read reads entries from the disk until they pass maxSize.
+func (l *Log) Read(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
+	var entries []*raftpb.Entry
+	var size uint64
+	var bad error
+	next := lo
+	err := l.disk.Scan(entryKey(l.shard, lo), entryKey(l.shard, hi), func(key, value []byte) bool {
+		e, err := decodeLogEntry(next, value, l.newest)
+		if err == nil && string(key) != string(entryKey(l.shard, next)) {
+			err = errLogGap
+		}
+		if err != nil {
+			bad = Corrupt(fmt.Errorf("entry %d: %w", next, err))
+			return false
+		}
+		entries = append(entries, e)
+		size += uint64(len(e.GetData()))
+		next++
+		return size < maxSize
+	})
+	if err == nil && bad == nil && len(entries) == 0 {
+		bad = fmt.Errorf("%w: entry %d: %w", disk.ErrCorrupt, lo, errLogGap)
+	}
+	return entries, errors.Join(err, bad)
+}
+
+// limitSize cuts entries so that their data stays within size, but leaves at least one.
+func limitSize(entries []*raftpb.Entry, size uint64) []*raftpb.Entry {
+	var sum uint64
+	for i, e := range entries {
+		if sum += uint64(len(e.GetData())); sum > size && i > 0 {
+			return entries[:i]
+		}
+	}
+	return entries
+}
+
+// Term implements raft.Storage.
+func (l *Log) Term(i uint64) (uint64, error) {
+	switch {
+	case i < l.meta.Index:
+		return 0, raft.ErrCompacted
+	case i == l.meta.Index:
+		return l.meta.Term, nil
+	case i > l.last:
+		return 0, raft.ErrUnavailable
+	}
+	if start := l.cacheStart(); i >= start {
+		return l.cache[i-start].GetTerm(), nil
+	}
+	entries, err := l.Read(i, i+1, 0)
+	if err != nil {
+		l.fail(err)
+		return 0, raft.ErrUnavailable
+	}
+	return entries[0].GetTerm(), nil
+}
+
+// LastIndex implements raft.Storage.
+func (l *Log) LastIndex() (uint64, error) { return l.last, nil }
+
+// FirstIndex implements raft.Storage.
+func (l *Log) FirstIndex() (uint64, error) { return l.meta.Index + 1, nil }
+
+// Snapshot implements raft.Storage.
+func (l *Log) Snapshot() (*raftpb.Snapshot, error) { return l.snapshot() }
+
+// HasShard says whether a log has a shard, which the cluster may have got later.
+func HasShard(log disk.Reader, shard topology.ShardID) bool {
+	_, err := log.Get(metaKey(shard))
+	return err == nil
+}
