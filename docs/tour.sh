@@ -89,4 +89,4 @@ for i in {1..20}; do sqsd queue send "jobs-$i" after; done
 
 step "check that the console shows the node as unreachable"
 deadline=$((SECONDS + 10))
-until [[ $(curl -fsS http://127.0.0.1:19421/console/cluster) == *"not for"* ]]; do [ $SECONDS -lt $deadline ]; done
+until [[ $(curl -fsS http://127.0.0.1:19421/console/cluster) == *"no, for"* ]]; do [ $SECONDS -lt $deadline ]; done

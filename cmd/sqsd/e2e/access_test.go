@@ -209,7 +209,7 @@ func TestADecisionIsExplained(t *testing.T) {
 		"--key admin --action PurgeQueue --queue q":                    "allowed: the caller owns the account, and no policy binds it\n",
 		"--action GetQueueUrl --queue q":                               "denied: no policy allows sqs:GetQueueUrl\n",
 		"--key nobody --action GetQueueUrl --queue q":                  "Nobody has the access key nobody,",
-		"--key admin --action Nonsense":                                "there is no action of this name",
+		"--key admin --action Nonsense":                                "unknown action",
 	} {
 		var out strings.Builder
 		cli.Run(t.Context(), append([]string{"access", "test", "--data-dir", p.dir}, strings.Fields(words)...), &out, &out)
@@ -230,8 +230,8 @@ func TestTheConsoleShowsWhatItsCallerMayDo(t *testing.T) {
 		{"readonly", "settings?name=q", "Visibility timeout", "Save"},
 		{"producer", "queue?name=q", `href="send?name=q"`, "secret"},
 		{"consumer", "queue?name=q", "secret", `href="send?name=q"`},
-		{"consumer", "", "<b>1</b> queue", "New queue"},
-		{"operator", "", "New queue", "not authorized"},
+		{"consumer", "", "<b>1</b> queue", "Create queue"},
+		{"operator", "", "Create queue", "not authorized"},
 	} {
 		g := p.guest(t)
 		g.sees("login", url.Values{"key": {c.name}, "secret": {c.name}}, http.StatusOK, "<bdi>"+c.name+"</bdi>")
@@ -241,9 +241,9 @@ func TestTheConsoleShowsWhatItsCallerMayDo(t *testing.T) {
 	g := p.guest(t)
 	g.sees("login", url.Values{"key": {"consumer"}, "secret": {"consumer"}}, http.StatusOK, "Log out")
 	g.sees("send?name=q", url.Values{"body": {"b"}}, http.StatusForbidden, "not authorized to perform: sqs:SendMessage")
-	g.sees("leave?node=1", nil, http.StatusForbidden, "may change the cluster")
+	g.sees("leave?node=1", nil, http.StatusForbidden, "can manage the cluster")
 	must(t, setPolicy(t, p.member("admin"), queue, `{"Effect":"Deny","Principal":"*","Action":"sqs:GetQueueAttributes"}`))
-	g.sees("queue?name=q", nil, http.StatusForbidden, "Policies do not let you see")
+	g.sees("queue?name=q", nil, http.StatusForbidden, "You do not have permission to view")
 	wantCounters(t, p.member("admin"), queue, 1, 0)
 }
 

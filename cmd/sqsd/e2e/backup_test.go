@@ -220,7 +220,7 @@ func savedQueues(t *testing.T) (file string) {
 // wantImport imports a file, which must bring in some new messages and skip others.
 func (p *process) wantImport(t *testing.T, file string, queues, added, skipped int, flags ...string) {
 	t.Helper()
-	want := fmt.Sprintf("%d queues and %d new messages came from %s\n", queues, added, file)
+	want := fmt.Sprintf("restored %d queues and %d new messages from %s\n", queues, added, file)
 	if skipped > 0 {
 		want += fmt.Sprintf("%d messages were skipped", skipped)
 	}
@@ -266,7 +266,7 @@ func TestAQueueComesBackWithoutItsDeadLetterQueue(t *testing.T) {
 	}
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")
 	said, code := p.archiveCommand(t, "import", file)
-	if code != exitOK || !strings.Contains(said, "1 new messages") || !strings.Contains(said, "left out: queue jobs: ") {
+	if code != exitOK || !strings.Contains(said, "1 new messages") || !strings.Contains(said, "not restored: queue jobs: ") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }

@@ -25,27 +25,27 @@ const longName = "orders-that-the-warehouse-has-refused-three-times-as-no-shelf-
 
 // tour are the pages of a server that furnish has prepared.
 var tour = []sight{
-	{"", "of 1 queue"},
-	{"?find=none", "No queue has"},
-	{"create", "New queue"},
+	{"", "has 1 source queue"},
+	{"?find=none", "No queue name contains"},
+	{"create", "Create queue"},
 	{"queue?name=jobs", "&lt;b&gt;not bold"},
 	{"queue?name=jobs&find=kind%3Dx", "مرحبا"},
 	{"queue?name=jobs&state=delayed", "ستصل"},
-	{"queue?name=" + longName, "Dead letters come from"},
-	{"queue?name=orders.fifo", "Release"},
+	{"queue?name=" + longName, "This is the dead-letter queue for"},
+	{"queue?name=orders.fifo", "Make visible"},
 	{"message?name=jobs&place=1", "&#34;id&#34;: 7"},
-	{"message?name=jobs&place=99", "not in the queue any more"},
+	{"message?name=jobs&place=99", "no longer in the queue"},
 	{"send?name=jobs&place=1", `value="kind"`},
-	{"send?name=orders.fifo", "Deduplication id"},
+	{"send?name=orders.fifo", "Message deduplication ID"},
 	{"settings?name=jobs", `value="team"`},
-	{"settings?name=orders.fifo", "Deduplicate by content"},
-	{"remove?name=jobs", "<b>3 messages</b> will be gone"},
-	{"redrive?name=" + longName, "Nothing was moved"},
+	{"settings?name=orders.fifo", "Content-based deduplication"},
+	{"remove?name=jobs", "<b>3 messages</b> will be deleted permanently"},
+	{"redrive?name=" + longName, "no move tasks yet"},
 	{"moves", "1 of 1"},
-	{"cluster", "Nodes, as node 1 sees them"},
+	{"cluster", "Nodes, as seen by node 1"},
 	{"leave?node=3", "Remove node 3"},
 	{"users", "shop"},
-	{"queue?name=none", "There is no queue of this name"},
+	{"queue?name=none", "The queue does not exist"},
 }
 
 // furnish makes some queues with messages in some states, in which they stay.
@@ -123,7 +123,7 @@ func TestLookingAtTheConsoleChangesNothing(t *testing.T) {
 	p.waitReady(t) // and it is complete
 	g := p.guest(t)
 	shards := func() string {
-		_, table, _ := strings.Cut(g.sees("cluster", nil, http.StatusOK, "Entry</th>"), "<caption>Shards")
+		_, table, _ := strings.Cut(g.sees("cluster", nil, http.StatusOK, "Applied index</th>"), "<caption>Shards")
 		return table
 	}
 	before := shards()
@@ -148,11 +148,11 @@ func TestFormsOfTheConsoleDoWhatTheySay(t *testing.T) {
 	g := p.guest(t)
 	for _, c := range []struct{ path, form, shows string }{
 		{"create", "name=failed", "The queue was created."},
-		{"create", "name=jobs&dead-letters=failed&receives=2", "Dead letters go to"},
+		{"create", "name=jobs&dead-letters=failed&receives=2", "The dead-letter queue is"},
 		{"send?name=jobs", "body=a%0D%0Ab&attribute=kind&attribute-kind=Binary&attribute-value=3q2%2B", "The message was sent."},
 		{"settings?name=jobs", "VisibilityTimeout=7&was-VisibilityTimeout=30&dead-letters=failed&receives=5", `value="7"`},
 		{"settings?name=jobs", "form=tags&tag=team&tag-value=a&tag=&tag-value=", `value="team"`},
-		{"redrive?name=failed", "to=&rate=10", "The messages are on their way."},
+		{"redrive?name=failed", "to=&rate=10", "The redrive has started."},
 		{"remove?name=jobs", "typed=jobs&what=messages", "The queue is empty."},
 		{"remove?name=jobs", "typed=jobs&what=queue", "<b>1</b> queue"},
 	} {
@@ -169,12 +169,12 @@ func TestDeadLettersWithATextAreSentBackFromTheConsole(t *testing.T) {
 		send(t, c, new("failed"), body)
 	}
 	g.sees("queue?name=failed&find=timeout", nil, http.StatusOK, `href="redrive?name=failed&amp;find=timeout"`)
-	g.sees("redrive?name=failed", formOf(t, "find=typo"), http.StatusBadRequest, "no visible message has this text")
-	g.sees("redrive?name=failed", formOf(t, "find=TIMEOUT&to=jobs"), http.StatusOK, "The messages are on their way.")
+	g.sees("redrive?name=failed", formOf(t, "find=typo"), http.StatusBadRequest, "no visible message matches the filter")
+	g.sees("redrive?name=failed", formOf(t, "find=TIMEOUT&to=jobs"), http.StatusOK, "The redrive has started.")
 	if got := receive(t, c, new("jobs"), 10); len(got) != 1 || *got[0].Body != "a timeout" {
 		t.Errorf("%d messages are back, want the one with the text", len(got))
 	}
-	g.sees("queue?name=failed&find=timeout", nil, http.StatusOK, "Nothing found among 2 messages.")
+	g.sees("queue?name=failed&find=timeout", nil, http.StatusOK, "No matches in 2 messages.")
 }
 
 func TestAMessageThatWasReceivedCanBeReleasedAndDeletedInTheConsole(t *testing.T) {
@@ -194,11 +194,11 @@ func TestAMessageThatWasReceivedCanBeReleasedAndDeletedInTheConsole(t *testing.T
 	const page = "message?name=jobs&place=1"
 	first := receive()
 	g.sees(page, nil, http.StatusOK, `value="`+first+`"`)
-	g.sees(page, url.Values{"what": {"release"}, "handle": {first}}, http.StatusOK, "The message can be received again.")
+	g.sees(page, url.Values{"what": {"release"}, "handle": {first}}, http.StatusOK, "The message is visible again.")
 	second := receive()
 	g.sees(page, url.Values{"what": {"delete"}, "handle": {first}}, http.StatusBadRequest, "Nothing was deleted")
 	g.sees(page, url.Values{"what": {"delete"}, "handle": {second}}, http.StatusOK, "The message was deleted.")
-	g.sees(page, nil, http.StatusNotFound, "not in the queue any more")
+	g.sees(page, nil, http.StatusNotFound, "no longer in the queue")
 }
 
 func TestANodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
@@ -209,9 +209,9 @@ func TestANodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
 		t.Errorf("the drained node leads: %s", body)
 	}
 	g.sees("drain", formOf(t, "node=9&change=drain"), http.StatusServiceUnavailable, "node 9 is unreachable")
-	g.sees("cluster", nil, http.StatusOK, "One more node joins by")
+	g.sees("cluster", nil, http.StatusOK, "To add a node, run")
 	g.sees("leave?node=3", formOf(t, "typed=2"), http.StatusBadRequest, "Nothing was removed")
-	g.sees("leave?node=3", formOf(t, "typed=3"), http.StatusOK, "is being removed")
+	g.sees("leave?node=3", formOf(t, "typed=3"), http.StatusOK, "Removal in progress")
 	nodes[2].waitLog(t, "this node has been removed from the cluster")
 	nodes[0].waitLog(t, `action="RemoveNode 3"`)
 }
@@ -224,8 +224,8 @@ func TestTheFirstPageOfTheConsoleSaysWhatToSeeTo(t *testing.T) {
 	p := start(t, m.founder(1, 1, "--peer-certs", certs, "--admin-listen", "127.0.0.1:0")...)
 	p.waitReady(t)
 	g := p.guest(t)
-	g.sees("", nil, http.StatusOK, "<b>A certificate ends within a month</b>: node 1: ")
-	g.misses("moves", "A certificate ends")
+	g.sees("", nil, http.StatusOK, "<b>A certificate expires within 30 days</b>: node 1: ")
+	g.misses("moves", "A certificate expires")
 	g.sees("cluster", nil, http.StatusOK, "<td>"+m.addresses[0]+"</td>")
 }
 
@@ -285,9 +285,9 @@ func TestWhoHasAKeyPairLogsInToTheConsoleBehindAProxy(t *testing.T) {
 	g.console = proxy.URL + "/ops/console/"
 	g.sees("", nil, http.StatusOK, "Log in")
 	g.sees("create", formOf(t, "name=q"), http.StatusOK, "Log in")
-	g.sees("login", url.Values{"key": {"AKIAWORKER"}, "secret": {"wrong"}}, http.StatusForbidden, "No key pair")
+	g.sees("login", url.Values{"key": {"AKIAWORKER"}, "secret": {"wrong"}}, http.StatusForbidden, "Invalid access key")
 	g.sees("login", url.Values{"key": {"AKIAWORKER"}, "secret": {"wJalrXUtnFEMI/K7MDENG"}}, http.StatusOK, "There are no queues yet")
-	g.sees("create", formOf(t, "name=q"), http.StatusForbidden, "for looking only")
+	g.sees("create", formOf(t, "name=q"), http.StatusForbidden, "is read-only")
 	g.sees("logout", url.Values{}, http.StatusOK, "Log in")
 	g.sees("moves", nil, http.StatusOK, "Log in")
 }

@@ -193,7 +193,7 @@ func TestARemovedNodeSaysSoAndPassesOnCalls(t *testing.T) {
 	m := newMembership(t, 3)
 	nodes := m.start(t, 2)
 	m.refuse(t, 1, "remove 9", "there is no node 9 in this cluster")
-	if _, asked, _ := m.ask(t, 1, "remove", "3"); !strings.Contains(asked, "stops as soon as it misses 1 of them") {
+	if _, asked, _ := m.ask(t, 1, "remove", "3"); !strings.Contains(asked, "lose quorum if 1 of them fail") {
 		t.Errorf("before the removal it says %q", asked)
 	}
 	m.waitMembers(t, 3, 2, 1, 2, 3) // nobody has confirmed it
@@ -202,8 +202,8 @@ func TestARemovedNodeSaysSoAndPassesOnCalls(t *testing.T) {
 	if status, body := nodes[2].get(t, "/health/ready"); status != http.StatusServiceUnavailable {
 		t.Errorf("/health/ready of the removed node answers %d %s", status, body)
 	}
-	m.want(t, 3, "", "node 3, asked here, was removed from 2 shards")
-	m.want(t, 1, "", "node 3 was removed and still runs: stop it")
+	m.want(t, 3, "", "this node .3. was removed from 2 shards")
+	m.want(t, 1, "", "node 3 was removed but is still running: stop it")
 	nodes[0].waitReady(t)
 	createQueue(t, nodes[1].client(), "q")
 	got, err := nodes[2].client(func(o *sqs.Options) { o.RetryMaxAttempts = 1 }).ListQueues(t.Context(), &sqs.ListQueuesInput{})
@@ -245,7 +245,7 @@ func TestANodeThatDoesNotFitIsRefused(t *testing.T) {
 func TestANodeAloneHasNoMembers(t *testing.T) {
 	dir := shortDir(t)
 	start(t, "--data-dir", dir, "--shards", "2")
-	if code, out, stderr := askMembers(t, dir); code != exitOK || !strings.Contains(out, "node 1 is alone, with 2 shards") {
+	if code, out, stderr := askMembers(t, dir); code != exitOK || !strings.Contains(out, "node 1 is a single-node server with 2 shards") {
 		t.Errorf("sqsd members exits with %d: %s%s", code, out, stderr)
 	}
 	for id, says := range map[string]string{"1": "not part of a cluster", "2": "not part of a cluster", "0": "from 1 to 65535"} {

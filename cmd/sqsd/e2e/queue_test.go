@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -33,13 +34,14 @@ func (p *process) wantSaid(t *testing.T, parts []string, words ...string) {
 
 func TestAPersonWorksWithQueuesAtATerminal(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
-	p.wantSaid(t, []string{"made the queue failed", "/jobs"}, "create", "jobs", "--dead-letters", "failed", "--max-receives", "1", "--tag", "team=a")
+	p.wantSaid(t, []string{"created dead-letter queue failed", "/jobs"},
+		"create", "jobs", "--dead-letter-queue", "failed", "--max-receives", "1", "--tag", "team=a")
 	p.wantSaid(t, nil, "send", "jobs", `{"id": 7}`, "--attribute", "kind=x")
 	p.wantSaid(t, nil, "send", "jobs", "later", "--delay", "60")
 	p.wantSaid(t, []string{"jobs                                      1        0          1"}, "list")
 	p.wantSaid(t, []string{`"visible": 1`}, "list", "jo", "--output", "json")
 	p.wantSaid(t, []string{"VisibilityTimeout", `"maxReceiveCount":1`, "tag team"}, "show", "jobs")
-	p.wantSaid(t, []string{"dead letters of"}, "show", "failed")
+	p.wantSaid(t, []string{"dead-letter queue for"}, "show", "failed")
 	p.wantSaid(t, nil, "set", "jobs", "VisibilityTimeout=77", "DelaySeconds=0")
 	p.wantSaid(t, []string{"77", `"maxReceiveCount":1`}, "show", "jobs")
 	p.wantSaid(t, []string{"1  visible, received 0 times", `{"id": 7}`, "kind (String): x", "2  delayed for"}, "peek", "jobs")
@@ -60,20 +62,46 @@ func TestAPersonWorksWithQueuesAtATerminal(t *testing.T) {
 	p.wantSaid(t, nil, "delete", "jobs", "--yes")
 }
 
+func TestStandardAndOlderNamesHaveTheSameEffect(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
+	queue := createQueue(t, p.client(), "q")
+	for range 3 {
+		send(t, p.client(), queue, "m")
+	}
+	for _, name := range []string{"limit", "most"} {
+		p.wantSaid(t, []string{"more: --after 2\n"}, "peek", "q", "--"+name, "2")
+		if _, body := p.admin(t).get(t, "/queues/q/messages?"+name+"=2"); strings.Count(body, `"Position"`) != 2 {
+			t.Errorf("%s=2 returns %s", name, body)
+		}
+	}
+	for _, name := range []string{"dead-letter-queue", "dead-letters"} {
+		p.wantSaid(t, nil, "set", "q", "--"+name, name)
+		p.wantSaid(t, []string{":" + name + `"`}, "show", "q")
+	}
+	for _, path := range []string{"/corruption", "/damage", "/trace?sample=1&for=1ms", "/trace?every=1&for=1ms"} {
+		if status, body := p.admin(t).get(t, path); status != http.StatusOK {
+			t.Errorf("%s returns %d %s", path, status, body)
+		}
+	}
+	if help, _ := p.queueCommand(t, "peek", "--help"); !strings.Contains(help, "--limit") || strings.Contains(help, "--most") {
+		t.Errorf("the help must show only the standard name:\n%s", help)
+	}
+}
+
 func TestMistakesAtATerminalAreExplained(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
 	createQueue(t, p.client(), "q")
 	for _, c := range []struct{ words, says string }{
-		{"show none", "there is no such queue"},
+		{"show none", "the queue does not exist; run sqsd queue list"},
 		{"peek none", "queue does not exist"},
-		{"peek q --most 1000", "MaxResults"},
-		{"peek q --admin http://127.0.0.1:1", "name its --admin-listen"},
-		{"list --endpoint http://127.0.0.1:1", "no server answers at http://127.0.0.1:1"},
+		{"peek q --limit 1000", "MaxResults"},
+		{"peek q --admin http://127.0.0.1:1", "specify the node's --admin-listen"},
+		{"list --endpoint http://127.0.0.1:1", "cannot connect to the server at http://127.0.0.1:1"},
 		{"list --output xml", "must be text or json"},
-		{"create a --dead-letters none.fifo", "must be of one kind"},
+		{"create a --dead-letters none.fifo", "must be of the same type"},
 		{"set q VisibilityTimeout", "VisibilityTimeout=60"},
-		{"set none VisibilityTimeout=60", "there is no such queue"},
-		{"purge q", "was not confirmed"},
+		{"set none VisibilityTimeout=60", "the queue does not exist; run sqsd queue list"},
+		{"purge q", "not confirmed"},
 		{"remove q", "unknown command"},
 	} {
 		if said, code := p.queueCommand(t, strings.Fields(c.words)...); code != exitFailed || !strings.Contains(said, c.says) {
@@ -105,7 +133,7 @@ func TestWhoHasNoKeysIsToldHowToNameThem(t *testing.T) {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", "absent")
 	t.Setenv("AWS_CONFIG_FILE", "absent")
 	if code, said := try(t, "queue", "list", "--endpoint", strings.TrimPrefix(p.endpoint, "http://")); code != exitFailed ||
-		!strings.Contains(said, "no keys were found: name a profile by AWS_PROFILE") {
+		!strings.Contains(said, "no credentials were found: set AWS_PROFILE") {
 		t.Errorf("exit code %d, %s", code, said)
 	}
 }

@@ -47,7 +47,7 @@ func TestMoreShardsThatNobodyConfirmsMayStillCome(t *testing.T) {
 	for _, c := range nodes[1:] {
 		c.end(t, os.Kill)
 	}
-	if code, said := askShards(t, m.dirs[0], "2"); code != exitFailed || !strings.Contains(said, "it may take effect all the same: sqsd shards shows") {
+	if code, said := askShards(t, m.dirs[0], "2"); code != exitFailed || !strings.Contains(said, "may still take effect: check with sqsd shards") {
 		t.Errorf("without a majority sqsd shards 2 exits with %d and says\n%s", code, said)
 	}
 }

@@ -46,9 +46,9 @@ func TestExitCodesAndWhereACommandPrints(t *testing.T) {
 		stdout, stderr string // what is printed begins so
 	}{
 		{"-help", exitOK, "sqsd serves", ""},
-		{"queue", exitOK, "Lists queues", ""},
-		{"queue list -h", exitOK, "Queues and how many", ""},
-		{"help members drain", exitOK, "Let others lead", ""},
+		{"queue", exitOK, "Lists, inspects and manages queues", ""},
+		{"queue list -h", exitOK, "List queues and their message counts", ""},
+		{"help members drain", exitOK, "Transfer leadership away", ""},
 		{"serve", exitUsage, "", `sqsd: unknown command "serve"`},
 		{"--open-access=maybe", exitUsage, "", `sqsd: invalid argument "maybe"`},
 		{"-listen", exitUsage, "", "sqsd: flag needs an argument: --listen"},

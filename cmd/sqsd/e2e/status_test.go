@@ -27,9 +27,9 @@ func TestAnyNodeTellsHowTheClusterIs(t *testing.T) {
 			}
 		}
 	}
-	ask(exitOK, []string{"queues 2, messages: 1 visible", "shards 4, 0 without leader", "\n1 ", "\n2 ", "\n3 "}, "status", "--wait", "10s")
-	ask(int(cli.FoundLater), []string{"dead letters wait: dead: 1 messages", "sqsd queue redrive"}, "doctor")
+	ask(exitOK, []string{"queues 2, messages: 1 visible", "shards 4, 0 without a leader", "\n1 ", "\n2 ", "\n3 "}, "status", "--wait", "10s")
+	ask(int(cli.FoundLater), []string{"a dead-letter queue has messages: dead: 1 messages", "sqsd queue redrive"}, "doctor")
 	nodes[2].stop(t)
-	ask(int(cli.FoundNow), []string{`"problem": "nodes are away"`, `"node 3 for `}, "status", "-o", "json")
-	nodes[1].guest(t).sees("", nil, http.StatusOK, "<b>Nodes are away</b>: node 3 for ")
+	ask(int(cli.FoundNow), []string{`"problem": "nodes are unreachable"`, `"node 3 for `}, "status", "-o", "json")
+	nodes[1].guest(t).sees("", nil, http.StatusOK, "<b>Nodes are unreachable</b>: node 3 for ")
 }

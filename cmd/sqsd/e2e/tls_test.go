@@ -73,7 +73,7 @@ func TestClientsAndOperatorsUseHTTPS(t *testing.T) {
 	}
 	for _, command := range []string{"health", "queue list"} {
 		code, said := try(t, append(strings.Fields(command), "--admin", p.admin(t).endpoint)...)
-		if code != exitFailed || !strings.Contains(said, "name a file with it by --ca") {
+		if code != exitFailed || !strings.Contains(said, "specify the CA certificate with --ca") {
 			t.Errorf("sqsd %s believes a server whose authority nobody knows: exit code %d: %s", command, code, said)
 		}
 	}
@@ -127,7 +127,7 @@ func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
 		m.want(t, id+1, "", says)
 		var said strings.Builder
 		cli.Run(t.Context(), []string{"doctor", "--data-dir", m.dirs[id]}, &said, &said)
-		if want := "a certificate has expired, and whoever sees it refuses it: node 2: "; !strings.Contains(said.String(), want) {
+		if want := "a certificate has expired, so peers and clients reject it: node 2: "; !strings.Contains(said.String(), want) {
 			t.Errorf("sqsd doctor at node %d says\n%s\nwant %s", id+1, &said, want)
 		}
 	}

@@ -13,14 +13,14 @@ func TestATraceShowsWhereCallsSpendTheirTime(t *testing.T) {
 	traced := make(chan string)
 	go func() {
 		var out strings.Builder
-		cli.Run(t.Context(), []string{"trace", "--for", "500ms", "--every", "2", "--admin", p.admin(t).endpoint}, &out, &out)
+		cli.Run(t.Context(), []string{"trace", "--for", "500ms", "--sample", "2", "--admin", p.admin(t).endpoint}, &out, &out)
 		traced <- out.String()
 	}()
 	for {
 		send(t, p.client(), url, "m")
 		select {
 		case said := <-traced:
-			if !strings.Contains(said, "SendMessage ") || !strings.Contains(said, "  is in the log ") {
+			if !strings.Contains(said, "SendMessage ") || !strings.Contains(said, "  commit and apply ") {
 				t.Error(said)
 			}
 			return

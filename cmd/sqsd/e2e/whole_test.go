@@ -65,7 +65,7 @@ func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
 		}
 	}
 	file := filepath.Join(t.TempDir(), "export.jsonl")
-	for dirs, want := range map[int]string{1: "are missing: name the directories of other nodes, too", 5: "20 queues and 20 messages"} {
+	for dirs, want := range map[int]string{1: "are missing: add the data directories of other nodes", 5: "20 queues and 20 messages"} {
 		var out strings.Builder
 		code := cli.Run(t.Context(), append(append([]string{"export"}, m.dirs[:dirs]...), file), &out, &out)
 		if code != exitOK || !strings.Contains(out.String(), want) {

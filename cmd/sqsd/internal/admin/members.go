@@ -19,7 +19,11 @@ import (
 // wantShards has the cluster get more shards, as many as POST /shards?number=16 says.
 func (n *Node) wantShards(w http.ResponseWriter, r *http.Request) {
 	wanted, err := strconv.Atoi(r.FormValue("number"))
-	for again := err == nil; again; again = errors.Is(err, controller.ErrOvertaken) {
+	if err != nil {
+		http.Error(w, fmt.Sprintf("invalid number %q: must be an integer", r.FormValue("number")), http.StatusBadRequest)
+		return
+	}
+	for again := true; again; again = errors.Is(err, controller.ErrOvertaken) {
 		err = n.Members.WantShards(r.Context(), wanted)
 	}
 	if open, ok := errors.AsType[*wire.Error](err); ok { // the shard with the record may still write it
@@ -29,8 +33,8 @@ func (n *Node) wantShards(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// changeMembers makes one of the [members.Changes] to a node, and answers while that goes on: with [members.News], a line of JSON for each
-// piece. An example is POST /members/remove/4?within=10m.
+// changeMembers applies one of [membership.Changes] to a node, as in POST /members/remove/4?timeout=10m. It streams the progress as one
+// line of JSON per update.
 func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
 	change := r.PathValue("change")
 	if membership.Changes[change] == "" {
@@ -42,15 +46,13 @@ func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("node %q %v", r.PathValue("node"), err), http.StatusBadRequest)
 		return
 	}
-	within, err := time.ParseDuration(r.FormValue("within"))
-	if err == nil && within <= 0 {
-		err = fmt.Errorf("a change cannot be complete within %v", within)
-	}
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
+	text := param(r, "timeout", "within")
+	timeout, err := time.ParseDuration(text)
+	if err != nil || timeout <= 0 {
+		http.Error(w, fmt.Sprintf("invalid timeout %q: must be a positive duration, such as 10m", text), http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeoutCause(r.Context(), within, fmt.Errorf("not complete within %v, and may go on", within))
+	ctx, cancel := context.WithTimeoutCause(r.Context(), timeout, fmt.Errorf("not complete within %v; it may still be in progress", timeout))
 	defer cancel()
 	conn := http.NewResponseController(w)
 	conn.SetReadDeadline(time.Time{}) // there may be no news for long

@@ -15,20 +15,20 @@ import (
 type nodeCollector struct{ Node }
 
 var (
-	shards        = figure("sqsd_shards", "Shards of the cluster.")
+	shards        = figure("sqsd_shards", "Number of shards in the cluster.")
 	shardsLed     = figure("sqsd_shards_led", "Shards that this node leads.")
-	shardsVoter   = figure("sqsd_shards_voter", "Shards in which this node votes.")
-	shardsOrphan  = figure("sqsd_shards_without_leader", "Shards that this node has and whose leader it does not know.")
-	pollsWaiting  = figure("sqsd_polls_waiting", "Receives that wait for messages at shards led here.")
-	clockSkew     = figure("sqsd_clock_skew_seconds", "How far this clock is ahead of the cluster's median.")
-	diskFree      = figure("sqsd_disk_free_bytes", "Free space of the file system with the data.")
-	diskReserve   = figure("sqsd_disk_reserve_bytes", "Free space below which the disk counts as nearly full.")
-	diskShort     = figure("sqsd_disk_short", "1 while this node's disk is nearly full.")
-	tlsExpires    = figure("sqsd_certificate_expires_seconds", "Time until the first certificate of this node ends; +Inf if it has none.")
-	eventsWaiting = figure("sqsd_loop_events_waiting", "Events in the inboxes of the event loops.")
-	inboxDropped  = figure("sqsd_loop_frames_dropped_total", "Frames dropped at full inboxes.")
-	peerQueue     = figure("sqsd_peer_queue_bytes", "Bytes of frames that wait for peers.")
-	peerDropped   = figure("sqsd_peer_frames_dropped_total", "Frames dropped before slow or absent peers.")
+	shardsVoter   = figure("sqsd_shards_voter", "Shards in which this node is a voter.")
+	shardsOrphan  = figure("sqsd_shards_without_leader", "Shards with a replica on this node and no known leader.")
+	pollsWaiting  = figure("sqsd_polls_waiting", "Long polls waiting in the shards that this node leads.")
+	clockSkew     = figure("sqsd_clock_skew_seconds", "Offset of this node's clock from the cluster median; positive if it is ahead.")
+	diskFree      = figure("sqsd_disk_free_bytes", "Free space on the data directory's file system.")
+	diskReserve   = figure("sqsd_disk_reserve_bytes", "Free space below which this node is low on disk space.")
+	diskShort     = figure("sqsd_disk_short", "1 if this node is low on disk space, otherwise 0.")
+	tlsExpires    = figure("sqsd_certificate_expires_seconds", "Time until this node's earliest certificate expiry; +Inf if it has none.")
+	eventsWaiting = figure("sqsd_loop_events_waiting", "Events queued for the event loops.")
+	inboxDropped  = figure("sqsd_loop_frames_dropped_total", "Frames dropped because an event loop's inbox was full.")
+	peerQueue     = figure("sqsd_peer_queue_bytes", "Bytes queued for sending to peers.")
+	peerDropped   = figure("sqsd_peer_frames_dropped_total", "Frames dropped because a peer was slow or unreachable.")
 )
 
 func figure(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, nil, nil) }

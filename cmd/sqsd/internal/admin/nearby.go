@@ -18,13 +18,14 @@ func (n *Node) trusted(h http.Handler) http.Handler {
 	if !n.Unsigned {
 		return owned(h)
 	}
-	return only(n.Trusts, "operators reach this on the node's own machine only, unless it has --open-access", h)
+	return only(n.Trusts, "this route accepts only local requests, unless the node runs with --open-access", h)
 }
 
 // owned lets only the node's own user and root through.
 func owned(h http.Handler) http.Handler {
 	return only(func(r *http.Request) bool { return isAtSocket(r) && isNearby(r) },
-		"this is for the node's own user and root: run the command on its machine, as that user or with sudo, and name its --data-dir", h)
+		"this route requires the node's OS user or root: run the command on the node's machine, as that user or with sudo, "+
+			"and pass --data-dir", h)
 }
 
 func only(may func(*http.Request) bool, refusal string, h http.Handler) http.Handler {

@@ -81,7 +81,7 @@ func New(logger *slog.Logger) *Operator {
 	o := &Operator{
 		registry: prometheus.NewRegistry(),
 		syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "sqsd_log_sync_seconds", Help: "Time until a write to the log was on stable storage.",
+			Name: "sqsd_log_sync_seconds", Help: "Time to sync a raft log write to disk.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 16),
 		}),
 		started: time.Now(),
@@ -95,7 +95,7 @@ func New(logger *slog.Logger) *Operator {
 	o.http.Handler = http.NewCrossOriginProtection().Handler(o.all) // pages of other sites get here through an operator's browser
 	setAside := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsd_messages_set_aside",
-		Help: "Messages that could not be read when this start made a damaged state anew; at least 1 for a queue of which nobody knows how many.",
+		Help: "Unreadable messages dropped by the repair of a corrupt state store at startup. A queue with an unknown loss counts as 1.",
 	}, func() float64 { return float64(o.lost()) })
 	o.registry.MustRegister(o.syncs, setAside, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return o
@@ -132,7 +132,9 @@ func (o *Operator) Open(n Node) {
 	all.Handle("/members", owned(ofMembers))
 	all.Handle("/members/", owned(ofMembers))
 	all.Handle("POST /shards", owned(http.HandlerFunc(n.wantShards)))
-	all.Handle("GET /damage", answer(func(*http.Request) ([]queue.Damage, error) { return o.hit, nil }))
+	corruption := answer(func(*http.Request) ([]queue.Damage, error) { return o.hit, nil })
+	all.Handle("GET /corruption", corruption)
+	all.Handle("GET /damage", corruption) // its older name
 	all.Handle("GET /queues", answer(o.queues))
 	all.Handle("GET /status", answer(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
 	all.Handle("GET /metrics/queues", promhttp.HandlerFor(queues, promhttp.HandlerOpts{}))

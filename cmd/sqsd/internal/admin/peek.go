@@ -13,13 +13,13 @@ func (n *Node) peek(r *http.Request) (found wire.Response, err error) {
 	req := &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}
 	if after := r.FormValue("after"); after != "" {
 		if req.After, err = strconv.ParseUint(after, 10, 63); err != nil {
-			return nil, wire.Errorf(wire.InvalidParameterValue, "after must be the place of a message")
+			return nil, wire.Errorf(wire.InvalidParameterValue, "invalid after %q: must be a message position", after)
 		}
 	}
-	if most := r.FormValue("most"); most != "" {
-		n, err := strconv.ParseInt(most, 10, 32)
+	if limit := param(r, "limit", "most"); limit != "" {
+		n, err := strconv.ParseInt(limit, 10, 32)
 		if err != nil {
-			return nil, wire.Errorf(wire.InvalidParameterValue, "most must be a number")
+			return nil, wire.Errorf(wire.InvalidParameterValue, "invalid limit %q: must be an integer", limit)
 		}
 		req.MaxResults = wire.Int(int32(n))
 	}

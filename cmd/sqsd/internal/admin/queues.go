@@ -19,18 +19,19 @@ type measure struct {
 }
 
 var measures = []measure{
-	{"receives_waiting", "Receives that wait for messages.", prometheus.GaugeValue, func(s *node.QueueStatus) uint64 { return uint64(s.Polls) }},
+	{"receives_waiting", "Long polls waiting for messages.", prometheus.GaugeValue,
+		func(s *node.QueueStatus) uint64 { return uint64(s.Polls) }},
 	{"sent_total", "Messages sent.", prometheus.CounterValue, func(s *node.QueueStatus) uint64 { return s.Sent }},
-	{"sent_bytes_total", "Size of the messages sent, with their attributes.", prometheus.CounterValue,
+	{"sent_bytes_total", "Size of the messages sent, including attributes.", prometheus.CounterValue,
 		func(s *node.QueueStatus) uint64 { return s.SentBytes }},
-	{"deduplicated_total", "Messages sent to a FIFO queue that were duplicates.", prometheus.CounterValue,
+	{"deduplicated_total", "Sends to a FIFO queue that were deduplicated.", prometheus.CounterValue,
 		func(s *node.QueueStatus) uint64 { return s.Duplicates }},
-	{"received_total", "Messages received, each time that they were.", prometheus.CounterValue,
+	{"received_total", "Messages received, including redeliveries.", prometheus.CounterValue,
 		func(s *node.QueueStatus) uint64 { return s.Received }},
-	{"empty_receives_total", "Receives that came back empty, since this node leads the shard.", prometheus.CounterValue,
+	{"empty_receives_total", "Receives that returned no messages since this node became the shard's leader.", prometheus.CounterValue,
 		func(s *node.QueueStatus) uint64 { return s.EmptyReceives }},
 	{"deleted_total", "Messages deleted by a consumer.", prometheus.CounterValue, func(s *node.QueueStatus) uint64 { return s.Deleted }},
-	{"expired_total", "Messages that reached the end of their retention.", prometheus.CounterValue,
+	{"expired_total", "Messages deleted at the end of their retention period.", prometheus.CounterValue,
 		func(s *node.QueueStatus) uint64 { return s.Expired }},
 	{"dead_lettered_total", "Messages that the redrive policy moved to the dead-letter queue.", prometheus.CounterValue,
 		func(s *node.QueueStatus) uint64 { return s.DeadLettered }},
@@ -75,12 +76,14 @@ var (
 	ofShard = newFamily("sqsd_shard_", "shard")
 	ofQueue = newFamily("sqsd_queue_", "queue")
 
-	shardVoters   = prometheus.NewDesc("sqsd_shard_voters", "Nodes that vote.", []string{"shard"}, nil)
-	shardCopied   = prometheus.NewDesc("sqsd_shard_copied_ratio", "Part of the messages that a node has which gets the shard.", []string{"shard", "to"}, nil)
-	shardQueues   = prometheus.NewDesc("sqsd_shard_queues", "Queues.", []string{"shard"}, nil)
-	shardToMove   = prometheus.NewDesc("sqsd_shard_queues_to_move", "Queues that are to go to new shards.", []string{"shard"}, nil)
-	queueAge      = prometheus.NewDesc("sqsd_queue_oldest_message_age_seconds", "Age of the oldest message; 0 if there is none.", []string{"queue"}, nil)
-	queuesLeftOut = figure("sqsd_queues_left_out", "Queues of shards led here that are not shown: see --metrics-queues.")
+	shardVoters = prometheus.NewDesc("sqsd_shard_voters", "Number of voters in the shard.", []string{"shard"}, nil)
+	shardCopied = prometheus.NewDesc("sqsd_shard_copied_ratio", "Fraction of the shard's messages copied to a new replica.",
+		[]string{"shard", "to"}, nil)
+	shardQueues = prometheus.NewDesc("sqsd_shard_queues", "Number of queues in the shard.", []string{"shard"}, nil)
+	shardToMove = prometheus.NewDesc("sqsd_shard_queues_to_move", "Queues left to move to new shards.", []string{"shard"}, nil)
+	queueAge    = prometheus.NewDesc("sqsd_queue_oldest_message_age_seconds", "Age of the oldest message; 0 if the queue is empty.",
+		[]string{"queue"}, nil)
+	queuesLeftOut = figure("sqsd_queues_left_out", "Queues in shards that this node leads whose metrics are omitted; see --metrics-queues.")
 )
 
 // shardCollector reports the sums over the queues of each shard that this node leads. Only leaders report, so sums over the

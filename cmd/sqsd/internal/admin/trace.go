@@ -34,10 +34,10 @@ type Span struct {
 
 // trace follows one in some calls for a while.
 func (o *Operator) trace(w http.ResponseWriter, r *http.Request) {
-	every, err := strconv.ParseUint(r.FormValue("every"), 10, 32)
+	every, err := strconv.ParseUint(param(r, "sample", "every"), 10, 32)
 	long, late := time.ParseDuration(r.FormValue("for"))
 	if err != nil || late != nil || every == 0 || long <= 0 || long > writeTimeout/2 {
-		http.Error(w, "want a number of calls as every, and up to 30s as for", http.StatusBadRequest)
+		http.Error(w, "sample must be a positive integer and for must be a duration of up to 30s, as in ?sample=10&for=5s", http.StatusBadRequest)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), long)

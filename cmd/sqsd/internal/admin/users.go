@@ -48,7 +48,7 @@ const maxChangeBytes = 2 << 20
 func (n *Node) changeUsers(r *http.Request) (Users, error) {
 	var c users.Change
 	if err := json.UnmarshalRead(http.MaxBytesReader(nil, r.Body, maxChangeBytes), &c); err != nil {
-		return Users{}, wire.Errorf(wire.InvalidParameterValue, "the change is not understood")
+		return Users{}, wire.Errorf(wire.InvalidParameterValue, "the body must be a user change in JSON, up to %d bytes", maxChangeBytes)
 	}
 	made, behind, refused := n.Users.Change(r.Context(), "", &c)
 	if refused != nil {
@@ -64,12 +64,12 @@ func (n *Node) explain(r *http.Request) (found auth.Explanation, err error) {
 	by := &wire.Caller{Identity: r.FormValue("key"), Access: &wire.Access{Secure: r.FormValue("tls") == "true"}}
 	if from := r.FormValue("from"); from != "" {
 		if by.Access.Address, err = netip.ParseAddr(from); err != nil {
-			return found, wire.Errorf(wire.InvalidParameterValue, "from must be an IP address")
+			return found, wire.Errorf(wire.InvalidParameterValue, "invalid from %q: must be an IP address", from)
 		}
 	}
 	action := r.FormValue("action")
 	if _, known := wire.NewRequest(action); !known {
-		return found, wire.Errorf(wire.InvalidParameterValue, "there is no action of this name; one is SendMessage")
+		return found, wire.Errorf(wire.InvalidParameterValue, "unknown action %q: must be an SQS action, such as SendMessage", action)
 	}
 	found, refused := n.Gate.Explain(r.Context(), by, action, r.FormValue("queue"))
 	if refused != nil {

@@ -171,25 +171,25 @@ func verifyImport(name string, in io.Reader, queues []string) error {
 func (s *session) restore(cmd *cobra.Command, name string, in io.Reader, choice backup.Choice) error {
 	shown, query := newProgress(cmd.ErrOrStderr()), url.Values{"queue": choice.Queues, "again": {choice.Again}}
 	var got backup.Restored
-	resp, err := s.change(cmd, "/archive?"+query.Encode(), io.TeeReader(in, shown), "a repeated import skips what has come")
+	resp, err := s.change(cmd, "/archive?"+query.Encode(), io.TeeReader(in, shown), "retry the import, which is idempotent")
 	err = read(resp, err, &got)
 	shown.end()
 	if err != nil && choice.Again != "" {
-		return fmt.Errorf("%w; --again=%s goes on with this import", err, choice.Again)
+		return fmt.Errorf("%w; resume this import with --again=%s", err, choice.Again)
 	}
 	if err != nil {
 		return err
 	}
 	w := cmd.OutOrStdout()
-	fmt.Fprintf(w, "%d queues and %d new messages came from %s\n", got.Queues, got.Messages, name)
+	fmt.Fprintf(w, "restored %d queues and %d new messages from %s\n", got.Queues, got.Messages, name)
 	if got.Skipped > 0 {
-		fmt.Fprintf(w, "%d messages were skipped: they came with an earlier import of this file; --again brings them in once more\n", got.Skipped)
+		fmt.Fprintf(w, "%d messages were skipped: an earlier import of this file restored them; use --again to restore them again\n", got.Skipped)
 	}
 	for _, policy := range got.Unlinked {
-		fmt.Fprintf(w, "a policy was left out: %s\n", policy)
+		fmt.Fprintf(w, "a policy was not restored: %s\n", policy)
 	}
 	if got.Homeless > 0 {
-		return fmt.Errorf("%d messages were left out: their queues have been deleted meanwhile", got.Homeless)
+		return fmt.Errorf("%d messages were not restored: their queues were deleted during the import", got.Homeless)
 	}
 	return nil
 }
@@ -213,14 +213,14 @@ The exit code is 1 if anything is corrupt.
 				return err
 			}
 			err = s.print(cmd, found, func(w io.Writer) {
-				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", cmp.Or(found.Log, "whole"), cmp.Or(found.State, "whole"))
+				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", cmp.Or(found.Log, "intact"), cmp.Or(found.State, "intact"))
 				for _, d := range found.Queues {
 					fmt.Fprintf(w, "queue %s\t%s\n", d.Queue, d)
 				}
-				fmt.Fprintf(w, "next\t%s\n", found.Next)
+				fmt.Fprintf(w, "next step\t%s\n", found.Next)
 			})
 			if err == nil && !found.IsWhole() {
-				err = errors.New("the data is damaged")
+				err = errors.New("the data is corrupt")
 			}
 			return err
 		},
@@ -234,7 +234,7 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return s.print(cmd, got, func(w io.Writer) { fmt.Fprintf(w, "whole, with %d queues and %d messages\n", got.Queues, got.Messages) })
+	return s.print(cmd, got, func(w io.Writer) { fmt.Fprintf(w, "intact: %d queues and %d messages\n", got.Queues, got.Messages) })
 }
 
 // export is the command "sqsd export".
@@ -260,10 +260,10 @@ the directories of several nodes.
 			w := out.summary
 			fmt.Fprintf(w, "wrote %d queues and %d messages to %s\n", got.Queues, got.Messages, out)
 			if len(got.Missing) > 0 {
-				fmt.Fprintf(w, "shards %v are missing: name the directories of other nodes, too\n", got.Missing)
+				fmt.Fprintf(w, "shards %v are missing: add the data directories of other nodes\n", got.Missing)
 			}
 			if !got.Until.IsZero() {
-				fmt.Fprintf(w, "what happened after %s may be missing\n", got.Until.Format(time.RFC3339))
+				fmt.Fprintf(w, "changes after %s may be missing\n", got.Until.Format(time.RFC3339))
 			}
 			for _, d := range got.Damage {
 				fmt.Fprintln(w, d)
@@ -271,7 +271,7 @@ the directories of several nodes.
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `id` that the server was started with")
+	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `ID` that the server was started with")
 	cmd.Flags().StringVar(&region, "region", defaultRegion, "`region` that the server was started with")
 	return interruptible(cmd)
 }

@@ -52,7 +52,7 @@ type format string
 
 func (s *session) outputFlag(flags *pflag.FlagSet) {
 	s.output = "text"
-	flags.VarP(&s.output, "output", "o", "text or json")
+	flags.VarP(&s.output, "output", "o", "output `format`: text or json")
 }
 
 // Set is part of [pflag.Value], as are the other methods.
@@ -88,8 +88,8 @@ func (s *session) print(cmd *cobra.Command, value any, text func(w io.Writer)) e
 func watched(cmd *cobra.Command) *cobra.Command {
 	var watch bool
 	var every time.Duration
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show it again and again")
-	durationVar(cmd.Flags(), &every, "every", 2*time.Second, "how often, with --watch")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh the output until interrupted")
+	durationVar(cmd.Flags(), &every, "every", 2*time.Second, "refresh interval for --watch")
 	show := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for watch {
@@ -108,11 +108,11 @@ func watched(cmd *cobra.Command) *cobra.Command {
 
 // confirm has a person enter the name of what will be lost.
 func confirm(cmd *cobra.Command, name, loss string) error {
-	fmt.Fprintf(cmd.OutOrStdout(), "%s\nEnter %s to go on: ", loss, name)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s\nType %s to confirm: ", loss, name)
 	var answer string
 	fmt.Fscanln(cmd.InOrStdin(), &answer)
 	if answer != name {
-		return errors.New("nothing was changed, because that was not confirmed; scripts give --yes")
+		return errors.New("not confirmed, so nothing was changed; use --yes to skip the prompt")
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ const (
 // doctor is the command "sqsd doctor".
 func (s *session) doctor() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Look for what makes trouble, now or later; exit code 1 if there is something",
+		Use: "doctor", Short: "Diagnose current and upcoming problems; exit code 1 if any are found",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f := s.look(cmd)
@@ -36,7 +36,7 @@ func (s *session) doctor() *cobra.Command {
 			found := doctor.Examine(f)
 			return s.report(cmd, found, found, FoundLater, func(w io.Writer) {
 				if len(found) == 0 {
-					fmt.Fprintf(w, "nothing is wrong with %d nodes and %d queues\n", len(f.Nodes), len(f.QueueList))
+					fmt.Fprintf(w, "no problems found in %d nodes and %d queues\n", len(f.Nodes), len(f.QueueList))
 				}
 			})
 		},

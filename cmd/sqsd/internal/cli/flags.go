@@ -15,7 +15,18 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
-// duration is a flag that is read as durations are everywhere.
+// olderName makes a command accept the name that a flag had in an earlier release. The help shows only the current name.
+func olderName(flags *pflag.FlagSet, older, current string) {
+	previous := flags.GetNormalizeFunc()
+	flags.SetNormalizeFunc(func(f *pflag.FlagSet, name string) pflag.NormalizedName {
+		if name == older {
+			name = current
+		}
+		return previous(f, name)
+	})
+}
+
+// duration is a flag with the same syntax as the server's duration settings.
 type duration struct{ *time.Duration }
 
 func durationVar(flags *pflag.FlagSet, target *time.Duration, name string, byDefault time.Duration, usage string) {
@@ -51,7 +62,7 @@ func (p pairs) Set(text string) error {
 	for _, pair := range list {
 		name, value, found := strings.Cut(pair, "=")
 		if name = strings.TrimSpace(name); name == "" || !found {
-			return fmt.Errorf("%q must be a name with its value, such as kind=order", pair)
+			return fmt.Errorf("%q must have the form name=value, such as kind=order", pair)
 		}
 		p[name] = value
 	}
@@ -110,12 +121,12 @@ func (q queueAttributes) Set(text string) error {
 func checkText(cmd *cobra.Command, args []string) (err error) {
 	for i, arg := range args {
 		if !utf8.ValidString(arg) {
-			return fmt.Errorf("argument %d of %s is not UTF-8: %q", i+1, cmd.CommandPath(), arg)
+			return fmt.Errorf("argument %d of %s is not valid UTF-8: %q", i+1, cmd.CommandPath(), arg)
 		}
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if !utf8.ValidString(f.Value.String()) {
-			err = fmt.Errorf("--%s is not UTF-8", f.Name)
+			err = fmt.Errorf("--%s is not valid UTF-8", f.Name)
 		}
 	})
 	return err

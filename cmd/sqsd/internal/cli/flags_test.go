@@ -22,7 +22,7 @@ func TestPairsAreCutAtTheirFirstEqualsSign(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"kind", "=x", ""} {
-		if err := (pairs{}).Set(text); err == nil || !strings.Contains(err.Error(), "must be a name with its value") {
+		if err := (pairs{}).Set(text); err == nil || !strings.Contains(err.Error(), "must have the form name=value") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

@@ -10,9 +10,11 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/users"
 )
 
+const keyHelp = "KEY is an access key ID, or the name of a user who has exactly one key."
+
 // key is the command "sqsd key".
 func (s *session) key() *cobra.Command {
-	root := group(&cobra.Command{Use: "key", Short: "The keys of users, by which they sign requests: for all nodes at once"},
+	root := group(&cobra.Command{Use: "key", Short: "Manage the access keys with which users sign requests"},
 		s.createKey(), s.rotateKey(), s.revokeKey(), s.listKeys())
 	s.addFlags(root.PersistentFlags())
 	return root
@@ -21,30 +23,30 @@ func (s *session) key() *cobra.Command {
 func (s *session) createKey() *cobra.Command {
 	c := users.Change{Do: "CreateKey"}
 	cmd := &cobra.Command{
-		Use: "create USER", Short: "Make a key, and show its secret this once", Args: cobra.ExactArgs(1),
-		Long: `Makes a key for a user. What it prints is a profile of ~/.aws/credentials. With --output json it is what credential_process
-of AWS's SDKs wants.`,
+		Use: "create USER", Short: "Create an access key; its secret is shown only once", Args: cobra.ExactArgs(1),
+		Long: `Creates an access key for a user and prints it as a profile for ~/.aws/credentials. With --output json, it prints
+the format that the credential_process setting of the AWS SDKs expects.`,
 		Example: "  sqsd key create shop\n  sqsd key create ci --for 1h",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c.User = args[0]
 			return s.changeUsers(cmd, c)
 		},
 	}
-	cmd.Flags().StringVar(&c.For, "for", "", "how long the key is good, as a `duration` such as 1h; it has a session token then")
+	cmd.Flags().StringVar(&c.For, "for", "", "create a temporary key, with a session token, that expires after this `duration`, such as 1h")
 	return cmd
 }
 
 func (s *session) rotateKey() *cobra.Command {
 	c := users.Change{Do: "RotateKey"}
 	cmd := &cobra.Command{
-		Use: "rotate KEY", Short: "Make a key in the place of another one, which ends", Args: cobra.ExactArgs(1),
-		Long: "Makes a key for the same user. KEY may be the name of a user who has only one.",
+		Use: "rotate KEY", Short: "Replace an access key with a new one", Args: cobra.ExactArgs(1),
+		Long: "Creates a new access key for the same user and revokes the old key.\n" + keyHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c.Key = args[0]
 			return s.changeUsers(cmd, c)
 		},
 	}
-	cmd.Flags().StringVar(&c.For, "keep", "", "how long the old one stays good, as a `duration`, so that programs can change over")
+	cmd.Flags().StringVar(&c.For, "keep", "", "keep the old key valid for this `duration`, so that applications can switch over")
 	return cmd
 }
 
@@ -66,9 +68,8 @@ func (s *session) printKey(cmd *cobra.Command, user string, k *users.Key) error 
 
 func (s *session) revokeKey() *cobra.Command {
 	return &cobra.Command{
-		Use: "revoke KEY", Short: "End a key at once, at all nodes", Args: cobra.ExactArgs(1),
-		Long: `When it has answered, nothing is carried out any more that was signed with the key. KEY may be the name of a user who has only
-one.`,
+		Use: "revoke KEY", Short: "Revoke an access key immediately on all nodes", Args: cobra.ExactArgs(1),
+		Long: "Revokes an access key. Once the command succeeds, no node executes a request signed with the key.\n" + keyHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.changeUsers(cmd, users.Change{Do: "RevokeKey", Key: args[0]})
 		},
@@ -77,10 +78,10 @@ one.`,
 
 func (s *session) listKeys() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Keys, also those that ended within an hour", Args: cobra.NoArgs,
+		Use: "list", Short: "List access keys, including keys that expired or were revoked in the last hour", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return s.showUsers(cmd, func(w io.Writer, all []*users.User) {
-				fmt.Fprintln(w, "KEY\tUSER\tCREATED\tENDS\tLAST USED")
+				fmt.Fprintln(w, "KEY\tUSER\tCREATED\tEXPIRES\tLAST USED")
 				for _, u := range all {
 					for _, k := range u.Keys {
 						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", k.ID, u.Name, k.Created.Format(time.RFC3339), endOf(k), k.Use())
@@ -96,7 +97,7 @@ func endOf(k *users.Key) string {
 	case k.Ends.IsZero():
 		return "-"
 	case k.Ended(time.Now()):
-		return "ended " + k.Ends.Format(time.RFC3339)
+		return "expired " + k.Ends.Format(time.RFC3339)
 	}
 	return k.Ends.Format(time.RFC3339)
 }

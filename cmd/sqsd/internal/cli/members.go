@@ -21,8 +21,9 @@ import (
 // members is the command "sqsd members".
 func (s *session) members() *cobra.Command {
 	root := &cobra.Command{
-		Use: "members", Short: "The nodes of a cluster; drain or remove one",
-		Long: `Lists the nodes, in how many shards each takes part, and which cannot be reached since when. To add a node start it with --join.`,
+		Use: "members", Short: "List, drain or remove the nodes of a cluster",
+		Long: `Lists the nodes, the number of shards in which each is a voter, a learner and the leader, and which nodes are
+unreachable. To add a node, start it with --join.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var now membership.Standing
@@ -34,9 +35,9 @@ func (s *session) members() *cobra.Command {
 	}
 	s.addFlags(root.PersistentFlags())
 	root.AddCommand(
-		s.changeMembers("drain", "Let others lead in the place of a node, until it restarts or that is undone by undrain"),
-		s.changeMembers("undrain", "Let a node lead its share again"),
-		s.changeMembers("remove", "Take a node out of every shard, for ever; may be repeated after any failure"))
+		s.changeMembers("drain", "Transfer leadership away from a node until it restarts or is undrained"),
+		s.changeMembers("undrain", "Allow a drained node to lead shards again"),
+		s.changeMembers("remove", "Remove a node from the cluster permanently; safe to retry after any failure"))
 	return root
 }
 
@@ -60,7 +61,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 				change = "empty"
 			}
 			path := fmt.Sprintf("/members/%s/%d?within=%v", change, id, within)
-			resp, err := s.change(cmd, path, nil, "repeat the command")
+			resp, err := s.change(cmd, path, nil, "retry the command")
 			if err != nil {
 				return err
 			}
@@ -68,12 +69,12 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 			return follow(cmd.Context(), cmd.OutOrStdout(), resp.Body)
 		},
 	}
-	durationVar(cmd.Flags(), &within, "timeout", 10*time.Minute, "how long it may take")
+	durationVar(cmd.Flags(), &within, "timeout", 10*time.Minute, "how long to wait for the change to complete")
 	if change == "drain" {
-		cmd.Flags().BoolVar(&empty, "empty", false, "also let others have its shards, until that is undone by undrain")
+		cmd.Flags().BoolVar(&empty, "empty", false, "also move the node's replicas to other nodes, until it is undrained")
 	}
 	if !sure {
-		cmd.Flags().BoolVar(&sure, "yes", false, "do not ask")
+		cmd.Flags().BoolVar(&sure, "yes", false, "skip the confirmation prompt")
 	}
 	return cmd
 }
@@ -95,8 +96,8 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 	if last := votes && stay == 0; last || !known {
 		return nil // the node that is asked refuses it
 	}
-	return confirm(cmd, fmt.Sprint(id), fmt.Sprintf("Node %d will leave the cluster for ever. Nodes that stay: %d. "+
-		"The cluster then stops as soon as it misses %d of them.", id, stay, (stay+1)/2))
+	return confirm(cmd, fmt.Sprint(id), fmt.Sprintf("Node %d will be removed from the cluster permanently. Remaining nodes: %d. "+
+		"The cluster will then lose quorum if %d of them fail.", id, stay, (stay+1)/2))
 }
 
 // follow prints news until the change has ended.
@@ -116,17 +117,17 @@ func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 	}
 	switch err := lines.Err(); {
 	case ctx.Err() != nil:
-		return errors.New("interrupted before the change was complete: it may go on, and the command may be repeated")
+		return errors.New("interrupted before the change was complete: it may still be in progress, and the command is safe to retry")
 	case err != nil:
-		return fmt.Errorf("no more news of the change, repeat the command: %w", err)
+		return fmt.Errorf("lost the connection before the change was complete; retry the command: %w", err)
 	}
-	return errors.New("the server has ended before the change was complete: repeat the command")
+	return errors.New("the server stopped before the change was complete: retry the command")
 }
 
 // printMembers shows what a node knows of its cluster.
 func printMembers(w io.Writer, now *membership.Standing) {
 	if now.Cluster == (cluster.ID{}) {
-		fmt.Fprintf(w, "node %d is alone, with %d shards\n", now.Node, now.Shards)
+		fmt.Fprintf(w, "node %d is a single-node server with %d shards\n", now.Node, now.Shards)
 		return
 	}
 	fmt.Fprintf(w, "cluster %s\nshards  %d\n\n", now.Cluster, now.Shards)
@@ -144,13 +145,13 @@ func printMembers(w io.Writer, now *membership.Standing) {
 	}
 	for _, n := range now.Nodes {
 		if n.Problem != "" {
-			fmt.Fprintf(w, "\nnode %d is not reached: %s\n", n.ID, n.Problem)
+			fmt.Fprintf(w, "\nnode %d is unreachable: %s\n", n.ID, n.Problem)
 		}
 		if n.Leaves {
-			fmt.Fprintf(w, "\nnode %d leaves its shards to others; it has %d\n", n.ID, n.Voter+n.Learner)
+			fmt.Fprintf(w, "\nnode %d is moving its replicas to other nodes; %d left\n", n.ID, n.Voter+n.Learner)
 		}
 		if n.Gone {
-			fmt.Fprintf(w, "\nnode %d was removed and still runs: stop it\n", n.ID)
+			fmt.Fprintf(w, "\nnode %d was removed but is still running: stop it\n", n.ID)
 		}
 	}
 	if len(now.Moves) > 0 {
@@ -160,12 +161,12 @@ func printMembers(w io.Writer, now *membership.Standing) {
 		fmt.Fprintf(w, "%d\t%d\t%d\t%.0f %%\n", m.Shard, m.From, m.To, 100*m.Copied)
 	}
 	if len(now.Missing) > 0 {
-		fmt.Fprintf(w, "\nnode %d, asked here, is new and takes no part before it has met nodes %v\n", now.Node, now.Missing)
+		fmt.Fprintf(w, "\nthis node (%d) is new and stays inactive until it has contacted nodes %v\n", now.Node, now.Missing)
 	}
 	if now.Waiting > 0 {
-		fmt.Fprintf(w, "\nnode %d, asked here, joins, and lacks %d shards\n", now.Node, now.Waiting)
+		fmt.Fprintf(w, "\nthis node (%d) is joining and is waiting for %d shards\n", now.Node, now.Waiting)
 	}
 	if now.Removed > 0 {
-		fmt.Fprintf(w, "\nnode %d, asked here, was removed from %d shards, and knows no news of them\n", now.Node, now.Removed)
+		fmt.Fprintf(w, "\nthis node (%d) was removed from %d shards, so its view of them may be stale\n", now.Node, now.Removed)
 	}
 }

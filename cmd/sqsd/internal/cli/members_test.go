@@ -16,9 +16,9 @@ func TestWhyThereIsNoMoreNewsOfAChange(t *testing.T) {
 		ctx  context.Context
 		body io.Reader
 	}{
-		"the server has ended":   {t.Context(), strings.NewReader(`{"text":"x"}` + "\n")},
+		"the server stopped":     {t.Context(), strings.NewReader(`{"text":"x"}` + "\n")},
 		"interrupted":            {interrupted, iotest.ErrReader(context.Canceled)},
-		"no more news":           {t.Context(), iotest.ErrReader(errors.New("broken"))},
+		"lost the connection":    {t.Context(), iotest.ErrReader(errors.New("broken"))},
 		"late":                   {t.Context(), strings.NewReader(`{"end":true,"error":"late"}`)},
 		"interrupted before the": {interrupted, strings.NewReader("")},
 	} {

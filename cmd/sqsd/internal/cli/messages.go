@@ -22,7 +22,7 @@ func (s *session) send() *cobra.Command {
 	var delay int32
 	attributes := pairs{}
 	cmd := &cobra.Command{
-		Use: "send QUEUE [BODY]", Short: "Send a message; without BODY it is read from standard input",
+		Use: "send QUEUE [BODY]", Short: "Send a message; without BODY, read it from standard input",
 		Example: "  sqsd queue send jobs '{\"id\": 7}'\n  sqsd queue send orders.fifo --group customer-3 < order.json",
 		Args:    cobra.RangeArgs(1, 2), ValidArgsFunction: s.names,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -53,23 +53,23 @@ func (s *session) send() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&group, "group", "", "message group `id`; a FIFO queue needs one")
-	flags.StringVar(&dedup, "deduplication-id", "", "`id` by which a FIFO queue finds duplicates")
-	flags.Int32Var(&delay, "delay", 0, "`seconds` until it can be received")
-	flags.Var(attributes, "attribute", "message attributes, as text")
+	flags.StringVar(&group, "group", "", "message group `ID` (required for FIFO queues)")
+	flags.StringVar(&dedup, "deduplication-id", "", "message deduplication `ID` (FIFO queues only)")
+	flags.Int32Var(&delay, "delay", 0, "delivery delay in `seconds`")
+	flags.Var(attributes, "attribute", "message attributes of type String")
 	return cmd
 }
 
 func (s *session) peek() *cobra.Command {
 	var after uint64
-	var most int
+	var limit int
 	cmd := &cobra.Command{
-		Use: "peek QUEUE", Short: "Look at messages in every state, which changes nothing",
-		Long: `Shows messages in the order in which they were sent, whatever their state. Nothing changes: they are not received, and
-nobody has to wait for them. Each has a position; --after goes on behind one.`,
+		Use: "peek QUEUE", Short: "Show messages in any state without receiving them",
+		Long: `Shows visible, in-flight and delayed messages in the order in which they were sent. Peeking changes neither their
+visibility nor their receive count. Each message has a position; pass it to --after to show the next page.`,
 		Args: cobra.ExactArgs(1), ValidArgsFunction: s.names,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			query := url.Values{"after": {strconv.FormatUint(after, 10)}, "most": {strconv.Itoa(most)}}
+			query := url.Values{"after": {strconv.FormatUint(after, 10)}, "most": {strconv.Itoa(limit)}} // every release understands "most"
 			var seen wire.PeekResponse
 			if err := s.ask(cmd, "/queues/"+url.PathEscape(args[0])+"/messages?"+query.Encode(), &seen); err != nil {
 				return err
@@ -77,8 +77,9 @@ nobody has to wait for them. Each has a position; --after goes on behind one.`,
 			return s.print(cmd, seen, func(w io.Writer) { printMessages(w, &seen, time.Now()) })
 		},
 	}
-	cmd.Flags().Uint64Var(&after, "after", 0, "`position` of the last message that you know")
-	cmd.Flags().IntVar(&most, "most", 10, fmt.Sprintf("how many to show, up to %d", wire.MaxPeekResults))
+	cmd.Flags().Uint64Var(&after, "after", 0, "show only messages after this `position`")
+	cmd.Flags().IntVar(&limit, "limit", 10, fmt.Sprintf("maximum number of messages to show, up to %d", wire.MaxPeekResults))
+	olderName(cmd.Flags(), "most", "limit")
 	return cmd
 }
 
@@ -117,7 +118,7 @@ func (s *session) redrive() *cobra.Command {
 	var to string
 	var rate int32
 	cmd := &cobra.Command{
-		Use: "redrive QUEUE", Short: "Move the messages of a dead-letter queue back to where they came from",
+		Use: "redrive QUEUE", Short: "Move messages from a dead-letter queue back to their source queues",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: s.names,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			source, err := s.attributes(cmd.Context(), args[0])
@@ -141,8 +142,8 @@ func (s *session) redrive() *cobra.Command {
 			return s.followTask(cmd, in.SourceArn)
 		},
 	}
-	cmd.Flags().StringVar(&to, "to", "", "another `queue` to move them to")
-	cmd.Flags().Int32Var(&rate, "rate", 0, "most messages a second")
+	cmd.Flags().StringVar(&to, "to", "", "move the messages to this `queue` instead of their source queues")
+	cmd.Flags().Int32Var(&rate, "rate", 0, "maximum number of messages per second (default: no limit)")
 	return cmd
 }
 
@@ -167,10 +168,10 @@ func (s *session) followTask(cmd *cobra.Command, source *string) error {
 			return nil
 		default:
 			fmt.Fprintln(out)
-			return fmt.Errorf("the task ended as %s: %s", status, aws.ToString(task.FailureReason))
+			return fmt.Errorf("the move task ended with status %s: %s", status, aws.ToString(task.FailureReason))
 		}
 		if !pause(cmd.Context(), lookEvery) {
-			fmt.Fprintln(out, "; the task goes on")
+			fmt.Fprintln(out, "; the move task continues in the background")
 			return nil
 		}
 	}

@@ -40,11 +40,11 @@ func (s *session) addFlags(flags *pflag.FlagSet) {
 
 // operatorFlags say how operators reach a node.
 func (s *session) operatorFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.dataDir, "data-dir", "", "`directory` of a node's data: ask that node, as its user or with sudo "+
-		"(default: that of a node on this machine, if you may open it)")
+	flags.StringVar(&s.dataDir, "data-dir", "", "connect to the node with this data `directory`; requires the node's OS user or root "+
+		"(default: a local node whose data directory is accessible)")
 	flags.StringVar(&s.admin, "admin", value.Unquote(os.Getenv(config.AdminVariable)),
-		"`URL` of a node's listener for operators, or in the environment "+config.AdminVariable+" (default: "+s.defaultAdmin+")")
-	flags.StringVar(&s.ca, "ca", "", "`file` with the authority of the server's certificate, for HTTPS, if the system does not know it")
+		"`URL` of a node's admin endpoint (default: $"+config.AdminVariable+", or "+s.defaultAdmin+")")
+	flags.StringVar(&s.ca, "ca", "", "CA certificate `file` for HTTPS, if the system does not trust the server's CA")
 }
 
 // connect makes a client for operators. It asks a node on this machine at the socket in its data directory, because a node allows everything
@@ -90,8 +90,8 @@ func (s *session) checkEndpoint() error {
 	if u, err := url.Parse(withScheme(endpoint)); err == nil && cluster.IsLoopback(u.Hostname()) && u.Port() == defaultPort {
 		return nil
 	}
-	return fmt.Errorf("your server is %s, and nothing says where operators reach that: name its directory by --data-dir, or its "+
-		"--admin-listen by --admin or %s", endpoint, config.AdminVariable)
+	return fmt.Errorf("cannot determine the admin endpoint of the server at %s: specify its data directory with --data-dir, "+
+		"or its --admin-listen address with --admin or %s", endpoint, config.AdminVariable)
 }
 
 func withScheme(server string) string {
@@ -117,7 +117,7 @@ func (s *session) reach(server *string) (*http.Client, error) {
 	return &http.Client{Transport: transport}, err
 }
 
-var errDistrusted = errors.New("the system does not know the authority of the server's certificate: name a file with it by --ca")
+var errDistrusted = errors.New("the server's certificate is signed by an unknown CA: specify the CA certificate with --ca")
 
 func isDistrusted(err error) bool {
 	var unknown x509.UnknownAuthorityError
@@ -145,7 +145,7 @@ type unanswered struct{ error }
 func (s *session) change(cmd *cobra.Command, path string, body io.Reader, shown string) (*http.Response, error) {
 	resp, err := s.operate(cmd, http.MethodPost, path, body)
 	if _, open := errors.AsType[unanswered](err); open {
-		err = fmt.Errorf("%s; it may take effect all the same: %s", strings.TrimSuffix(err.Error(), "."), shown)
+		err = fmt.Errorf("%s; the change may still take effect: %s", strings.TrimSuffix(err.Error(), "."), shown)
 	}
 	return resp, err
 }
@@ -168,16 +168,16 @@ func (s *session) operate(cmd *cobra.Command, method, path string, body io.Reade
 	resp, err := s.operators.Do(req)
 	switch {
 	case err != nil && method != http.MethodGet && sent.Load():
-		return nil, unanswered{fmt.Errorf("the node has not answered: %w", err)}
+		return nil, unanswered{fmt.Errorf("no response from the node: %w", err)}
 	case isDistrusted(err):
 		return nil, errDistrusted
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("only the node's own user and root may ask it: run this as that user or with sudo: %w", err)
+		return nil, fmt.Errorf("the admin socket requires the node's OS user or root: run the command as that user or with sudo: %w", err)
 	case err != nil && s.dataDir != "":
-		return nil, fmt.Errorf("no node runs on %s, unless one is still starting or waits to join: %w", s.dataDir, err)
+		return nil, fmt.Errorf("no node is running on %s, or it is still starting or waiting to join: %w", s.dataDir, err)
 	case err != nil:
-		return nil, fmt.Errorf("no node answers operators at %s: name its --admin-listen by --admin, or its directory by --data-dir: %w",
-			s.admin, err)
+		return nil, fmt.Errorf("cannot reach the admin endpoint at %s: specify the node's --admin-listen address with --admin, "+
+			"or its data directory with --data-dir: %w", s.admin, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		defer resp.Body.Close()

@@ -26,14 +26,14 @@ func TestAChangeThatFailsSaysWhetherItMayBeMade(t *testing.T) {
 			node := httptest.NewServer(c.answer)
 			defer node.Close()
 			for command, shown := range map[string]string{
-				"shards 2": "sqsd shards shows", "user add shop": "sqsd user list", "members drain 2": "repeat the command",
+				"shards 2": "check with sqsd shards", "user add shop": "check with sqsd user list", "members drain 2": "retry the command",
 			} {
 				root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
 				root.AddCommand(subcommands(node.Listener.Addr().String())...)
 				root.SetArgs(append(strings.Fields(command), "--admin", node.URL))
 				root.SetOut(io.Discard)
 				err := root.Execute()
-				if err == nil || strings.Contains(err.Error(), "may take effect all the same: "+shown) != c.open {
+				if err == nil || strings.Contains(err.Error(), "may still take effect: "+shown) != c.open {
 					t.Errorf("sqsd %s: %v", command, err)
 				}
 			}

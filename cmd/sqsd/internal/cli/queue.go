@@ -28,11 +28,12 @@ const (
 func (s *session) queue() *cobra.Command {
 	root := group(&cobra.Command{
 		Use:   "queue",
-		Short: "List queues, look into them and change them",
-		Long: `Lists queues, looks into them and changes them.
+		Short: "List, inspect and manage queues",
+		Long: `Lists, inspects and manages queues.
 
-The server is the one at AWS_ENDPOINT_URL_SQS, or else at ` + defaultEndpoint + `. Keys, profile and region come from the
-environment and the files that the AWS CLI reads; a server with open access needs none.`,
+The server is --endpoint, or else AWS_ENDPOINT_URL_SQS, or else ` + defaultEndpoint + `. Credentials, profile and
+region come from the same environment variables and files as for the AWS CLI. A server without authentication needs
+no credentials.`,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkText(cmd, args); err != nil {
 				return err
@@ -88,9 +89,9 @@ func (s *session) explain(err error) error {
 	var refused smithy.APIError
 	switch {
 	case isMissing(err):
-		return errors.New("there is no such queue; sqsd queue list shows those that are")
+		return errors.New("the queue does not exist; run sqsd queue list to see the existing queues")
 	case errors.As(err, &refused) && s.keyless && refused.ErrorCode() == wire.UnrecognizedClient.Query():
-		return errors.New("the server wants signed requests, and no keys were found: name a profile by AWS_PROFILE, or a key pair by " +
+		return errors.New("the server requires signed requests, but no credentials were found: set AWS_PROFILE, or " +
 			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	case errors.As(err, &refused):
 		return fmt.Errorf("%s: %s", refused.ErrorCode(), refused.ErrorMessage())
@@ -98,7 +99,7 @@ func (s *session) explain(err error) error {
 		return errDistrusted
 	}
 	if i := strings.LastIndex(err.Error(), "dial tcp"); i >= 0 {
-		return fmt.Errorf("no server answers at %s: %s", s.endpoint, err.Error()[i:])
+		return fmt.Errorf("cannot connect to the server at %s: %s", s.endpoint, err.Error()[i:])
 	}
 	return err
 }

@@ -18,9 +18,10 @@ import (
 func (s *session) apply() *cobra.Command {
 	var look bool
 	cmd := &cobra.Command{
-		Use: "apply FILE", Short: "Make the queues of a file, and change those that differ from it",
-		Long: `Makes the queues that a file names, and changes those that differ from it. What the file does not name stays as it is, and no
-queue is deleted. The file is a list, as "sqsd queue export" writes it, a CloudFormation or SAM template, or an ElasticMQ configuration.`,
+		Use: "apply FILE", Short: "Create or update queues to match a queue file",
+		Long: `Creates the queues that FILE declares, and updates existing queues that differ from it. Attributes and tags that the
+file does not mention are left unchanged, and no queue is deleted. FILE is a queue list as written by sqsd queue export,
+a CloudFormation or SAM template, or an ElasticMQ configuration.`,
 		Example: "  sqsd queue apply queues.yaml --dry-run\n  sqsd queue apply template.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,7 +52,7 @@ queue is deleted. The file is a list, as "sqsd queue export" writes it, a CloudF
 			}
 		},
 	}
-	cmd.Flags().BoolVar(&look, "dry-run", false, "only say what would be done")
+	cmd.Flags().BoolVar(&look, "dry-run", false, "show the changes without applying them")
 	return cmd
 }
 
@@ -136,7 +137,7 @@ func mapOf(all wire.Pairs) map[string]string {
 
 func (s *session) exportQueues() *cobra.Command {
 	return &cobra.Command{
-		Use: "export [PREFIX]", Short: "Write queues as a file for apply and for sqsd --queues; messages are not in it",
+		Use: "export [PREFIX]", Short: "Print queue definitions, without messages, for sqsd queue apply or sqsd --queues",
 		Example: "  sqsd queue export > queues.yaml",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -35,7 +35,7 @@ const (
 func (s *session) list() *cobra.Command {
 	return watched(&cobra.Command{
 		Use:     "list [PREFIX]",
-		Short:   "Queues and how many messages they hold",
+		Short:   "List queues and their message counts",
 		Example: "  sqsd queue list --watch\n  sqsd queue list jobs- --output json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -101,7 +101,7 @@ func printHoldings(w io.Writer, queues []holding, heading bool) {
 
 func (s *session) show() *cobra.Command {
 	return &cobra.Command{
-		Use: "show QUEUE", Short: "Attributes, counters and tags of a queue",
+		Use: "show QUEUE", Short: "Show a queue's attributes, message counts and tags",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: s.names,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
@@ -132,7 +132,7 @@ func (s *session) show() *cobra.Command {
 					fmt.Fprintf(w, "tag %s\t%s\n", key, queue.Tags[key])
 				}
 				for _, source := range queue.Sources {
-					fmt.Fprintf(w, "dead letters of\t%s\n", source)
+					fmt.Fprintf(w, "dead-letter queue for\t%s\n", source)
 				}
 			})
 		},
@@ -143,8 +143,8 @@ func (s *session) create() *cobra.Command {
 	attributes, tags := pairs{}, pairs{}
 	var dead deadLetters
 	cmd := &cobra.Command{
-		Use: "create QUEUE", Short: "Make a queue; one whose name ends in .fifo is a FIFO queue",
-		Example: "  sqsd queue create jobs --dead-letters jobs-failed --set VisibilityTimeout=120",
+		Use: "create QUEUE", Short: "Create a queue; a name that ends in .fifo creates a FIFO queue",
+		Example: "  sqsd queue create jobs --dead-letter-queue jobs-failed --set VisibilityTimeout=120",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
@@ -158,8 +158,8 @@ func (s *session) create() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.Var(queueAttributes{attributes}, "set", "attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
-	flags.Var(tags, "tag", "tags")
+	flags.Var(queueAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
+	flags.Var(tags, "tag", "queue tags, such as team=billing")
 	dead.addFlags(flags)
 	return cmd
 }
@@ -167,15 +167,15 @@ func (s *session) create() *cobra.Command {
 func (s *session) set() *cobra.Command {
 	var dead deadLetters
 	cmd := &cobra.Command{
-		Use: "set QUEUE [ATTRIBUTE=VALUE]…", Short: "Change attributes of a queue; the others stay",
-		Example: "  sqsd queue set jobs VisibilityTimeout=60 DelaySeconds=5\n  sqsd queue set jobs --dead-letters jobs-failed",
+		Use: "set QUEUE [ATTRIBUTE=VALUE]...", Short: "Set attributes of a queue, leaving the others unchanged",
+		Example: "  sqsd queue set jobs VisibilityTimeout=60 DelaySeconds=5\n  sqsd queue set jobs --dead-letter-queue jobs-failed",
 		Args:    cobra.MinimumNArgs(1), ValidArgsFunction: s.names,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			attributes := map[string]string{}
 			for _, arg := range args[1:] {
 				name, text, ok := strings.Cut(arg, "=")
 				if !ok {
-					return fmt.Errorf("%q must be an attribute with its value, such as VisibilityTimeout=60", arg)
+					return fmt.Errorf("%q must have the form ATTRIBUTE=VALUE, such as VisibilityTimeout=60", arg)
 				}
 				plain, err := value.OfAttribute(name, text)
 				if err != nil {
@@ -212,8 +212,9 @@ type deadLetters struct {
 }
 
 func (d *deadLetters) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&d.queue, "dead-letters", "", "`queue` that takes what is received too often; it is made if there is none")
-	flags.IntVar(&d.maxReceives, "max-receives", 5, "how often a message is received before that")
+	flags.StringVar(&d.queue, "dead-letter-queue", "", "`name` of the dead-letter queue, which is created if it does not exist")
+	olderName(flags, "dead-letters", "dead-letter-queue")
+	flags.IntVar(&d.maxReceives, "max-receives", 5, "number of receives after which a message moves to the dead-letter queue")
 }
 
 // addRedrivePolicy adds the attribute that sends a queue's dead letters to theirs.
@@ -222,12 +223,12 @@ func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLette
 		return nil
 	}
 	if wire.IsFIFO(queue) != wire.IsFIFO(d.queue) {
-		return fmt.Errorf("%s and %s must be of one kind: the names of both end in .fifo, or of none", queue, d.queue)
+		return fmt.Errorf("%s and %s must be of the same type: either both names end in .fifo or neither does", queue, d.queue)
 	}
 	target, err := s.attributes(cmd.Context(), d.queue)
 	if isMissing(err) {
 		if _, err = s.createQueue(cmd.Context(), d.queue, map[string]string{}, nil); err == nil {
-			fmt.Fprintf(cmd.ErrOrStderr(), "made the queue %s for the dead letters\n", d.queue)
+			fmt.Fprintf(cmd.ErrOrStderr(), "created dead-letter queue %s\n", d.queue)
 			target, err = s.attributes(cmd.Context(), d.queue)
 		}
 	}
@@ -236,7 +237,7 @@ func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLette
 }
 
 func (s *session) delete() *cobra.Command {
-	return s.irreversible("delete QUEUE", "Delete a queue with everything in it", "The queue and its %d messages will be gone for ever.",
+	return s.irreversible("delete QUEUE", "Delete a queue and all its messages", "The queue and its %d messages will be deleted permanently.",
 		func(ctx context.Context, name *string) error {
 			_, err := s.sqs.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: name})
 			return err
@@ -244,7 +245,7 @@ func (s *session) delete() *cobra.Command {
 }
 
 func (s *session) purge() *cobra.Command {
-	return s.irreversible("purge QUEUE", "Delete all messages of a queue", "%d messages will be gone for ever.",
+	return s.irreversible("purge QUEUE", "Delete all messages in a queue", "%d messages will be deleted permanently.",
 		func(ctx context.Context, name *string) error {
 			_, err := s.sqs.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: name})
 			return err
@@ -267,6 +268,6 @@ func (s *session) irreversible(use, short, loss string, act func(ctx context.Con
 			return act(cmd.Context(), &args[0])
 		},
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }

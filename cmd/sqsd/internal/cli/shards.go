@@ -15,11 +15,12 @@ import (
 // shards is the command "sqsd shards".
 func (s *session) shards() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "shards [NUMBER]", Short: "How many shards the cluster has; give it more",
-		Long: `Shows how many shards the cluster has, or gives it more. Some of the queues go to the new ones, one after another. Each stands still
-for the moment that this takes, and nothing else about it changes. There can never be fewer shards again.
+		Use: "shards [NUMBER]", Short: "Show or increase the number of shards",
+		Long: `Shows the number of shards, or splits shards until the cluster has NUMBER of them. Some queues move to the new
+shards, one at a time. Each is frozen briefly for its cutover and is otherwise unaffected. The number of shards can
+never be reduced.
 
-The cluster goes on with it whatever becomes of this command, which only shows how far it is.`,
+The command only reports progress: the split continues if the command is interrupted.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -31,9 +32,9 @@ The cluster goes on with it whatever becomes of this command, which only shows h
 			}
 			wanted, err := strconv.Atoi(args[0])
 			if err != nil || wanted < 1 {
-				return fmt.Errorf("shards %q: want how many there are to be", args[0])
+				return fmt.Errorf("invalid number of shards %q: must be a positive integer", args[0])
 			}
-			resp, err := s.change(cmd, fmt.Sprintf("/shards?number=%d", wanted), nil, "sqsd shards shows how many there are")
+			resp, err := s.change(cmd, fmt.Sprintf("/shards?number=%d", wanted), nil, "check with sqsd shards")
 			if err != nil {
 				return err
 			}
@@ -54,7 +55,7 @@ type shardsNow struct {
 func (n shardsNow) String() string {
 	text := fmt.Sprintf("%d shards", n.Shards)
 	if n.ToMove > 0 {
-		text += fmt.Sprintf(", %d queues on their way to new ones", n.ToMove)
+		text += fmt.Sprintf(", %d queues left to move to new shards", n.ToMove)
 	}
 	return text
 }
@@ -70,7 +71,7 @@ func (s *session) awaitShards(cmd *cobra.Command, wanted int) error {
 	for said := (shardsNow{}); ; {
 		now, err := s.shardsNow(cmd)
 		if err != nil {
-			return fmt.Errorf("the cluster goes on, but cannot be asked how far it is: %w", err)
+			return fmt.Errorf("the shard split continues, but its progress is unavailable: %w", err)
 		}
 		if now != said {
 			fmt.Fprintln(cmd.OutOrStdout(), now)
@@ -79,7 +80,7 @@ func (s *session) awaitShards(cmd *cobra.Command, wanted int) error {
 			return nil
 		}
 		if !pause(cmd.Context(), time.Second) {
-			return errors.New("interrupted; the cluster goes on")
+			return errors.New("interrupted; the shard split continues")
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -19,8 +20,8 @@ import (
 func (s *session) status() *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
-		Use: "status", Short: "How the cluster is; exit code 10 if something is wrong",
-		Example: "  sqsd status --watch\n  sqsd status --wait 30s && echo all is well",
+		Use: "status", Short: "Show cluster status; exit code 10 if there is a problem",
+		Example: "  sqsd status --watch\n  sqsd status --wait 30s && echo healthy",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), wait)
@@ -39,7 +40,7 @@ func (s *session) status() *cobra.Command {
 		},
 	}
 	s.addFlags(cmd.Flags())
-	durationVar(cmd.Flags(), &wait, "wait", 0, "how long to wait until nothing is wrong")
+	durationVar(cmd.Flags(), &wait, "wait", 0, "wait up to this long for the cluster to become healthy")
 	return watched(cmd)
 }
 
@@ -69,18 +70,18 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		return
 	}
 	fmt.Fprintf(w, "queues %d, messages: %d visible, %d in flight, %d delayed\n", now.Queues, now.Visible, now.InFlight, now.Delayed)
-	fmt.Fprintf(w, "shards %d, %d without leader", now.Shards, len(now.Leaderless))
+	fmt.Fprintf(w, "shards %d, %d without a leader", now.Shards, len(now.Leaderless))
 	if len(now.Unknown) > 0 {
-		fmt.Fprintf(w, ", %d of which nothing is known: their queues are not counted", len(now.Unknown))
+		fmt.Fprintf(w, ", %d unreachable (their queues are not counted)", len(now.Unknown))
 	}
 	if now.ToMove > 0 {
-		fmt.Fprintf(w, ", %d queues on their way to new ones", now.ToMove)
+		fmt.Fprintf(w, ", %d queues left to move to new shards", now.ToMove)
 	}
 	fmt.Fprint(w, "\n\n")
-	fmt.Fprintln(w, "NODE\tLEADS\tUP\tCLOCK\tDATA\tDISK FREE\tVERSION")
+	fmt.Fprintln(w, "NODE\tLEADER\tUPTIME\tCLOCK SKEW\tDATA\tDISK FREE\tVERSION")
 	for _, n := range now.Nodes {
 		if n.Report == nil {
-			fmt.Fprintf(w, "%d\t%d\tno\t-\t-\t-\t-\n", n.ID, n.Leads)
+			fmt.Fprintf(w, "%d\t%d\tdown\t-\t-\t-\t-\n", n.ID, n.Leads)
 			continue
 		}
 		r := n.Report
@@ -92,7 +93,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 // health is the command "sqsd health", for containers, which have no other program.
 func (s *session) health() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "health", Short: "Whether a node is ready to serve; exit code 1 if not",
+		Use: "health", Short: "Check that a node is ready to serve requests; exit code 1 if it is not",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.endpoint = defaultEndpoint // a container asks its own node, whatever server its environment names
@@ -114,12 +115,12 @@ func (s *session) trace() *cobra.Command {
 	var every uint32
 	var long time.Duration
 	cmd := &cobra.Command{
-		Use: "trace", Short: "Where calls spend their time in a node",
-		Long: `Follows one in some of the calls that come to a node, for a while, and shows how long they were at each stage.
-Decoding a call and writing its answer are not in it.`,
+		Use: "trace", Short: "Show a node's request latency by stage",
+		Long: `Samples the API requests that a node receives for a while, and shows how long they spent in each stage.
+The times exclude decoding the request and writing the response.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			query := url.Values{"every": {strconv.Itoa(int(every))}, "for": {long.String()}}
+			query := url.Values{"every": {strconv.Itoa(int(every))}, "for": {long.String()}} // every release understands "every"
 			var ways []admin.Way
 			if err := s.ask(cmd, "/trace?"+query.Encode(), &ways); err != nil {
 				return err
@@ -128,24 +129,40 @@ Decoding a call and writing its answer are not in it.`,
 		},
 	}
 	s.addFlags(cmd.Flags())
-	cmd.Flags().Uint32Var(&every, "every", 10, "follow one in `N` calls")
-	durationVar(cmd.Flags(), &long, "for", 5*time.Second, "how long, up to 30s")
+	cmd.Flags().Uint32Var(&every, "sample", 10, "trace one in `N` requests")
+	olderName(cmd.Flags(), "every", "sample")
+	durationVar(cmd.Flags(), &long, "for", 5*time.Second, "how long to trace, up to 30s")
 	return cmd
+}
+
+// stageLabels maps the stage names in the JSON of /trace, which are a stable interface, to the labels in the table.
+var stageLabels = map[string]string{
+	"waits for the event loop":                "event loop wait",
+	"waits for a leader":                      "leader election wait",
+	"is at the leader":                        "forwarded to leader",
+	"waits for its log entry":                 "proposal wait",
+	"is in the log":                           "commit and apply",
+	"waits until reads are safe":              "read confirmation",
+	"waits for messages":                      "long poll",
+	"waits for dead letters to arrive":        "dead-letter transfer",
+	"waits for other shards":                  "cross-shard request",
+	"waits while its queue changes its shard": "shard split cutover",
+	"is answered":                             "response wait",
 }
 
 func printWays(w io.Writer, ways []admin.Way) {
 	if len(ways) == 0 {
-		fmt.Fprintln(w, "No call came.")
+		fmt.Fprintln(w, "No requests were sampled.")
 		return
 	}
-	fmt.Fprintln(w, "ACTION\tCALLS\tMEDIAN\tP99\tSHARE")
+	fmt.Fprintln(w, "ACTION\tREQUESTS\tMEDIAN\tP99\tSHARE")
 	for _, way := range ways {
 		row := func(name string, s admin.Span) {
 			fmt.Fprintf(w, "%s\t%d\t%.2f ms\t%.2f ms\t%.0f %%\n", name, s.Calls, 1000*s.Median, 1000*s.P99, 100*s.Sum/max(way.Whole.Sum, 1e-9))
 		}
 		row(way.Action, way.Whole)
 		for _, s := range way.Stages {
-			row("  "+s.Stage, s)
+			row("  "+cmp.Or(stageLabels[s.Stage], s.Stage), s)
 		}
 	}
 }

@@ -22,12 +22,12 @@ import (
 
 // user is the command "sqsd user".
 func (s *session) user() *cobra.Command {
-	root := group(&cobra.Command{Use: "user", Short: "Who may call, and what they may do: for all nodes at once"},
+	root := group(&cobra.Command{Use: "user", Short: "Manage the cluster's users and their policies"},
 		s.listUsers(), s.setPolicies(), s.exportUsers(), s.importUsers(),
-		s.changeUser("add", "AddUser", "Add a user, who may do nothing before it has policies"),
-		s.changeUser("disable", "DisableUser", "Refuse all calls of a user"),
-		s.changeUser("enable", "EnableUser", "Take that back"),
-		s.changeUser("remove", "RemoveUser", "Remove a user with all keys"))
+		s.changeUser("add", "AddUser", "Add a user, who has no permissions until it has a policy"),
+		s.changeUser("disable", "DisableUser", "Disable a user: all its requests are denied"),
+		s.changeUser("enable", "EnableUser", "Enable a disabled user"),
+		s.changeUser("remove", "RemoveUser", "Remove a user and all its access keys"))
 	s.addFlags(root.PersistentFlags())
 	return root
 }
@@ -43,7 +43,9 @@ func (s *session) changeUser(use, do, short string) *cobra.Command {
 
 func (s *session) setPolicies() *cobra.Command {
 	return &cobra.Command{
-		Use: "policy NAME [POLICY]…", Short: "Say what a user may do, by ready-made policies and files; by none it may do nothing",
+		Use: "policy NAME [POLICY]...", Short: "Replace a user's policies",
+		Long: `Replaces all policies of a user. Each POLICY is an IAM policy file or the name of a built-in policy:
+` + strings.Join(iam.ReadyMadeNames(), ", ") + ". Without POLICY, the user loses all its policies.",
 		Example: "  sqsd user policy shop producer reports.json", Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := users.Change{Do: "SetPolicies", User: args[0]}
@@ -52,7 +54,7 @@ func (s *session) setPolicies() *cobra.Command {
 				if _, ready := iam.ReadyMade(name); !ready {
 					var err error
 					if p.Text, err = text.ReadFile(name, maxPolicy); err != nil {
-						return fmt.Errorf("policy %s is not ready-made, and cannot be read: %w", name, err)
+						return fmt.Errorf("%s is neither a built-in policy nor a readable file: %w", name, err)
 					}
 				}
 				c.Policies = append(c.Policies, p)
@@ -70,7 +72,7 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 		return err
 	}
 	var now admin.Users
-	resp, err := s.change(cmd, "/users", bytes.NewReader(body), "sqsd user list and sqsd key list show what there is")
+	resp, err := s.change(cmd, "/users", bytes.NewReader(body), "check with sqsd user list and sqsd key list")
 	if err := read(resp, err, &now); err != nil {
 		return err
 	}
@@ -85,18 +87,18 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 // checkInForce fails if shards still have the users of before.
 func checkInForce(cmd *cobra.Command, now *admin.Users) error {
 	if now.Open {
-		fmt.Fprintln(cmd.ErrOrStderr(), "This node serves everybody: with --access enforce or --credentials it wants signed requests.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "Authentication is off on this node: enable it with --access enforce or --credentials.")
 	}
 	if len(now.Behind) > 0 {
-		return fmt.Errorf("shards %v cannot be reached, and still have the users of before: they get the others as soon as they can be; "+
-			"sqsd user list says when all have them", now.Behind)
+		return fmt.Errorf("shards %v are unreachable and still have the previous users; they are updated as soon as they are reachable: "+
+			"check with sqsd user list", now.Behind)
 	}
 	return nil
 }
 
 func (s *session) listUsers() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Users with their policies", Args: cobra.NoArgs,
+		Use: "list", Short: "List users and their policies", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return s.showUsers(cmd, func(w io.Writer, all []*users.User) {
 				fmt.Fprintln(w, "USER\tSTATE\tPOLICIES")
@@ -203,7 +205,7 @@ func (f *userFile) read(name string, in io.Reader) error {
 
 // access is the command "sqsd access".
 func (s *session) access() *cobra.Command {
-	root := group(&cobra.Command{Use: "access", Short: "Who may do what, and why"}, s.testAccess())
+	root := group(&cobra.Command{Use: "access", Short: "Inspect authorization decisions"}, s.testAccess())
 	s.addFlags(root.PersistentFlags())
 	return root
 }
@@ -212,9 +214,9 @@ func (s *session) testAccess() *cobra.Command {
 	var key, action, queue, from string
 	var tls bool
 	cmd := &cobra.Command{
-		Use: "test --action ACTION --queue NAME [--key KEY]", Short: "Explain a decision: which statement allows or denies an action",
-		Long: `Asks a node what its policies and that of the queue say to a call, without making it.
-Without --key it is one that nobody has signed.`,
+		Use: "test --action ACTION --queue NAME [--key KEY]", Short: "Show which policy statement allows or denies an action",
+		Long: `Evaluates the user's policies and the queue's access policy for a request, without executing it.
+Without --key, the request is treated as unsigned.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{"key": {key}, "action": {action}, "queue": {queue}, "from": {from}, "tls": {strconv.FormatBool(tls)}}
@@ -229,17 +231,17 @@ Without --key it is one that nobody has signed.`,
 				}
 				fmt.Fprintf(w, "%s: %s\n", word, found.Reason)
 				if found.Access != auth.Enforce {
-					fmt.Fprintf(w, "but the node does not enforce policies: --access is %s\n", found.Access)
+					fmt.Fprintf(w, "note: this node does not enforce policies: --access is %s\n", found.Access)
 				}
 			})
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&key, "key", "", "`access key` of the caller")
-	flags.StringVar(&action, "action", "", "`name` of the action, such as SendMessage")
+	flags.StringVar(&key, "key", "", "access key `ID` of the caller")
+	flags.StringVar(&action, "action", "", "`name` of the API action, such as SendMessage")
 	flags.StringVar(&queue, "queue", "", "`name` of the queue")
-	flags.StringVar(&from, "from", "", "`address` that the call comes from")
-	flags.BoolVar(&tls, "tls", false, "the call is encrypted")
+	flags.StringVar(&from, "from", "", "source IP `address` of the request")
+	flags.BoolVar(&tls, "tls", false, "treat the request as sent over TLS")
 	cmd.MarkFlagRequired("action")
 	return cmd
 }

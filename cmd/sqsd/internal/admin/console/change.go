@@ -14,7 +14,7 @@ type createPage struct {
 
 func create(v *visit) page {
 	f := &createPage{Name: v.PostFormValue("name"), DeadLetters: redriveFields{v.PostFormValue("dead-letters"), v.PostFormValue("receives")}}
-	p := page{template: "create", title: "New queue", data: f}
+	p := page{template: "create", title: "Create queue", data: f}
 	if v.Method != http.MethodPost {
 		return p
 	}
@@ -50,7 +50,7 @@ func remove(v *visit) page {
 	case v.Method != http.MethodPost:
 		return p
 	case f.Typed != h.Name:
-		return p.refused(wire.Errorf(wire.InvalidParameterValue, "Nothing was deleted: to confirm it, type the name of the queue, %s.", h.Name))
+		return p.refused(wire.Errorf(wire.InvalidParameterValue, "Nothing was deleted. To confirm, type the queue name: %s.", h.Name))
 	case v.PostFormValue("what") == "queue":
 		p.next = "./?done=deleted"
 		_, err = v.do(&wire.DeleteQueueRequest{QueueRef: ref(h.Name)})

@@ -38,7 +38,7 @@ type shardRow struct {
 
 // role is what a node is in a shard.
 type role struct {
-	Name string // leads, follows, learns, away, or empty
+	Name string // leader, follower, learner, unreachable, or empty; also a CSS class
 	Lag  uint64 // entries that it lacks; only the leader knows
 }
 
@@ -77,16 +77,16 @@ func (n *nodeRow) in(s *node.Status) (r role) {
 	switch {
 	case slices.Contains(s.Members.Learners, n.ID):
 		n.Learns++
-		r.Name = "learns"
+		r.Name = "learner"
 	case !slices.Contains(s.Members.Voters, n.ID):
 	case s.Leader == n.ID:
 		n.Votes++
-		r.Name = "leads"
+		r.Name = "leader"
 	default:
 		n.Votes++
-		r.Name = "follows"
+		r.Name = "follower"
 		if !n.Away.IsZero() {
-			r.Name = "away"
+			r.Name = "unreachable"
 		}
 	}
 	return r

@@ -92,7 +92,7 @@ func (c *Console) serve(needed Rights, answer func(*visit) page) http.Handler {
 		switch {
 		case v.caller.Rights >= needed:
 		case v.caller.Rights >= Change:
-			c.write(w, v, failed(http.StatusForbidden, "Only those whom no policy binds may change the cluster."))
+			c.write(w, v, failed(http.StatusForbidden, "Only administrators (users that no policy restricts) can manage the cluster."))
 			return
 		case v.caller.Rights >= Look:
 			c.write(w, v, failed(http.StatusForbidden, forLooking))
@@ -101,12 +101,12 @@ func (c *Console) serve(needed Rights, answer func(*visit) page) http.Handler {
 			goTo(w, "login")
 			return
 		default:
-			c.write(w, v, page{template: "stranger", title: "Not from here", status: http.StatusForbidden})
+			c.write(w, v, page{template: "stranger", title: "Remote access denied", status: http.StatusForbidden})
 			return
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 		if err := r.ParseForm(); err != nil {
-			c.write(w, v, failed(http.StatusBadRequest, "The form was not understood: it may be larger than a message can be."))
+			c.write(w, v, failed(http.StatusBadRequest, "The form could not be parsed. It may exceed the maximum message size."))
 			return
 		}
 		p := answer(v)
@@ -124,7 +124,7 @@ func goTo(w http.ResponseWriter, address string) {
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-const forLooking = "This console is for looking only."
+const forLooking = "This console is read-only."
 
 // do has a request carried out if its caller may make it. All that the console asks and changes goes through here.
 func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
@@ -161,7 +161,7 @@ func (v *visit) look(req wire.Request) (wire.Response, *wire.Error) {
 // inTime is an error of the backend in words for people if it took too long.
 func inTime(ctx context.Context, err *wire.Error) *wire.Error {
 	if err != nil && ctx.Err() != nil {
-		return wire.Errorf(wire.ServiceUnavailable, "The shard of this queue has no leader just now.")
+		return wire.Errorf(wire.ServiceUnavailable, "This queue's shard currently has no leader.")
 	}
 	return err
 }

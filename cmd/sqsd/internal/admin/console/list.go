@@ -82,7 +82,7 @@ func queues(v *visit) page {
 	p := page{template: "queues", title: "Queues", data: l}
 	all, err := v.watch.all(v.Context())
 	if err != nil {
-		p.problem = "This list is not whole or not of now: " + err.Error() + "."
+		p.problem = "This list may be incomplete or stale: " + err.Error() + "."
 	}
 	now, _ := v.checkup.look(v.Context())
 	l.ToMove = now.ToMove

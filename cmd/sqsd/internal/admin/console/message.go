@@ -37,7 +37,8 @@ type fact struct{ Name, Kind, Value string }
 
 // facts are the system attributes that have no place of their own, with words for them.
 var facts = []struct{ attribute, name string }{
-	{"MessageDeduplicationId", "Deduplication id"}, {"SequenceNumber", "Sequence number"}, {"SenderId", "Sender"}, {"AWSTraceHeader", "Trace"},
+	{"MessageDeduplicationId", "Message deduplication ID"}, {"SequenceNumber", "Sequence number"}, {"SenderId", "Sender ID"},
+	{"AWSTraceHeader", "Trace header"},
 }
 
 func newMessage(m *wire.PeekedMessage) message {
@@ -174,7 +175,7 @@ func (v *visit) act(h *queueHead) page {
 	p.next = "queue?done=dropped&name=" + h.Name
 	_, err := v.do(&wire.DeleteMessageRequest{QueueRef: name, ReceiptHandle: handle})
 	if left, _ := v.message(h.Name); err == nil && left != nil {
-		err = wire.Errorf(wire.InvalidParameterValue, "Nothing was deleted: somebody has received the message since you saw it.")
+		err = wire.Errorf(wire.InvalidParameterValue, "Nothing was deleted: a consumer has received the message since this page was loaded.")
 	}
 	return p.refused(err)
 }

@@ -63,7 +63,7 @@ func (v *visit) places(queueName, find string) (places []uint64, err *wire.Error
 	l := &messageList{Find: find, State: wire.Visible.String(), More: true}
 	for until := time.Now().Add(choiceTime); l.More; {
 		if time.Now().After(until) {
-			return nil, wire.Errorf(wire.ServiceUnavailable, "Nothing was moved: the queue has too many messages to search them all.")
+			return nil, wire.Errorf(wire.ServiceUnavailable, "Nothing was moved: the queue has too many messages to filter in time.")
 		}
 		resp, err := v.do(&wire.PeekRequest{QueueRef: ref(queueName), After: l.Seen, MaxResults: wire.Int(wire.MaxPeekResults)})
 		if err != nil {
@@ -81,7 +81,7 @@ func (v *visit) places(queueName, find string) (places []uint64, err *wire.Error
 		}
 	}
 	if len(places) == 0 {
-		return nil, wire.Errorf(wire.InvalidParameterValue, "Nothing was moved: no visible message has this text.")
+		return nil, wire.Errorf(wire.InvalidParameterValue, "Nothing was moved: no visible message matches the filter.")
 	}
 	return places, nil
 }

@@ -54,7 +54,7 @@ func (v *visit) movesFrom(queueName string) (all []move) {
 
 // moves lists those of all queues, and cancels one.
 func moves(v *visit) page {
-	p := page{template: "moves", title: "Moves"}
+	p := page{template: "moves", title: "Move tasks"}
 	if v.Method == http.MethodPost {
 		_, err := v.do(&wire.CancelMessageMoveTaskRequest{TaskHandle: v.PostFormValue("task")})
 		p.next = "moves?done=canceled"
@@ -86,7 +86,7 @@ func redrive(v *visit) page {
 	if f.To != "" {
 		req.DestinationARN = v.arn(f.To)
 	}
-	req.MaxNumberOfMessagesPerSecond, err = number("Messages a second", f.Rate)
+	req.MaxNumberOfMessagesPerSecond, err = number("Messages per second", f.Rate)
 	if err == nil && f.Find != "" {
 		req.Positions, err = v.places(h.Name, f.Find)
 	}

@@ -19,18 +19,18 @@ type leavePage struct{ Node, Typed string }
 
 func leave(v *visit) page {
 	f := &leavePage{v.FormValue("node"), v.PostFormValue("typed")}
-	p := page{template: "leave", title: "Remove a node", data: f}
+	p := page{template: "leave", title: "Remove node", data: f}
 	id, err := cluster.ParseNode(f.Node)
 	switch {
 	case err != nil:
-		return failed(http.StatusNotFound, "There is no such node.")
+		return failed(http.StatusNotFound, "The node does not exist.")
 	case v.Method != http.MethodPost:
 		return p
 	case f.Typed != f.Node:
-		return p.refused(wire.Errorf(wire.InvalidParameterValue, "Nothing was removed: to confirm it, type the number of the node, %s.", f.Node))
+		return p.refused(wire.Errorf(wire.InvalidParameterValue, "Nothing was removed. To confirm, type the node ID: %s.", f.Node))
 	}
 	r := v.Request.Clone(context.WithoutCancel(v.Context()))
-	v.removals.Store(id, "is being removed")
+	v.removals.Store(id, "Removal in progress")
 	go v.remove(r, id)
 	p.next = "cluster"
 	return p
@@ -40,25 +40,25 @@ func leave(v *visit) page {
 func (c *Console) remove(r *http.Request, id node.NodeID) {
 	ctx, cancel := context.WithTimeout(r.Context(), leaveTime)
 	defer cancel()
-	err := c.cfg.Members.Change(r.WithContext(ctx), "remove", id, func(text string) { c.removals.Store(id, "is being removed; "+text) })
+	err := c.cfg.Members.Change(r.WithContext(ctx), "remove", id, func(text string) { c.removals.Store(id, "Removal in progress: "+text) })
 	if err != nil {
-		c.removals.Store(id, "is not removed: "+err.Error())
+		c.removals.Store(id, "Removal failed: "+err.Error())
 		return
 	}
-	c.removals.Store(id, "is removed")
+	c.removals.Store(id, "Removed")
 }
 
 // drainTime is how long a page waits until a node has handed over what it leads.
 const drainTime = 10 * time.Second
 
-var errSlowDrain = errors.New("it goes on while it is drained")
+var errSlowDrain = errors.New("the drain is still in progress")
 
 // drain lets others lead in the place of a node, or ends that.
 func drain(v *visit) page {
 	id, err := cluster.ParseNode(v.PostFormValue("node"))
 	change := v.PostFormValue("change")
 	if err != nil || change != "drain" && change != "undrain" {
-		return failed(http.StatusNotFound, "There is no such node.")
+		return failed(http.StatusNotFound, "The node does not exist.")
 	}
 	ctx, cancel := context.WithTimeoutCause(v.Context(), drainTime, errSlowDrain)
 	defer cancel()

@@ -42,7 +42,7 @@ type page struct {
 
 // failed is a page that has nothing but a problem.
 func failed(status int, problem string) page {
-	return page{template: "problem", title: "This did not work", status: status, problem: problem}
+	return page{template: "problem", title: "Request failed", status: status, problem: problem}
 }
 
 // refused is the same page with the reason if a request was refused, in the place of what was to come next. The input stays in its data.
@@ -57,13 +57,13 @@ func (p page) refused(err *wire.Error) page {
 var notices = map[string]string{
 	"created":  "The queue was created.",
 	"deleted":  "The queue was deleted.",
-	"purged":   "All messages were deleted.",
+	"purged":   "The queue was purged.",
 	"saved":    "The changes were saved.",
 	"sent":     "The message was sent.",
-	"released": "The message can be received again.",
+	"released": "The message is visible again.",
 	"dropped":  "The message was deleted.",
-	"started":  "The messages are on their way.",
-	"canceled": "The move was canceled. What it had moved stays where it is.",
+	"started":  "The redrive has started.",
+	"canceled": "The move task was canceled. Messages that were already moved stay in the destination queue.",
 }
 
 // view is what the frame of a page shows.
@@ -91,8 +91,8 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 	}
 	var b bytes.Buffer
 	if err := templates[p.template].Execute(&b, shown); err != nil {
-		c.cfg.Logger.Error("a page of the console could not be made", "page", p.template, "error", err)
-		http.Error(w, "This page could not be made: the log of the node says why.", http.StatusInternalServerError)
+		c.cfg.Logger.Error("cannot render console page", "page", p.template, "error", err)
+		http.Error(w, "This page could not be rendered. See the node's log for details.", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -42,7 +42,7 @@ func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 	}
 	h.Name = name
 	if !h.May("GetQueueAttributes") {
-		return nil, wire.Errorf(wire.AccessDenied, "Policies do not let you see what is in this queue.")
+		return nil, wire.Errorf(wire.AccessDenied, "You do not have permission to view this queue.")
 	}
 	for i := range all {
 		if all[i].DeadLetterQueue == name {
@@ -58,7 +58,7 @@ func ref(name string) wire.QueueRef { return wire.QueueRef{QueueURL: name, Name:
 // noQueue is the page in the place of one of a queue that cannot be shown.
 func noQueue(err *wire.Error) page {
 	if err.Code == wire.QueueDoesNotExist || err.Code == wire.InvalidParameterValue {
-		return failed(http.StatusNotFound, "There is no queue of this name. It may have been deleted.")
+		return failed(http.StatusNotFound, "The queue does not exist. It may have been deleted.")
 	}
 	return failed(err.Code.Status(), err.Text)
 }
@@ -106,6 +106,6 @@ func queueCharts(samples []sample, now *node.QueueStatus) []chart {
 	}
 	return []chart{
 		newChart("Messages", func(n float64) string { return count(int(n)) }, states...),
-		newChart("Messages a second", rateText, events...),
+		newChart("Messages per second", rateText, events...),
 	}
 }

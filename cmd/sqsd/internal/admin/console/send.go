@@ -63,7 +63,7 @@ func (v *visit) sendAgain(s *sendPage) *wire.Error {
 	case err != nil:
 		return err
 	case m == nil:
-		return wire.Errorf(wire.ResourceNotFound, "The message is not in the queue any more.")
+		return wire.Errorf(wire.ResourceNotFound, "The message is no longer in the queue.")
 	case m.Sealed:
 		return wire.Errorf(wire.ServiceUnavailable, "%s", m.Message.Body)
 	}
@@ -117,7 +117,7 @@ func (s *sendPage) request() (*wire.SendMessageRequest, *wire.Error) {
 		MessageBody: s.Body, MessageGroupID: s.Group, MessageDeduplicationID: s.Dedup,
 	}}
 	var err *wire.Error
-	if req.DelaySeconds, err = number("Delay", s.Delay); err != nil {
+	if req.DelaySeconds, err = number("Delivery delay", s.Delay); err != nil {
 		return nil, err
 	}
 	for _, row := range s.Given {
@@ -125,7 +125,7 @@ func (s *sendPage) request() (*wire.SendMessageRequest, *wire.Error) {
 		if a.IsBinary() {
 			bytes, err := base64.StdEncoding.DecodeString(strings.TrimSpace(row.Value))
 			if err != nil {
-				return nil, wire.BadValue(row.Name, row.Value, "A binary value is written in base64.")
+				return nil, wire.BadValue(row.Name, row.Value, "A Binary value must be base64-encoded.")
 			}
 			a.StringValue, a.BinaryValue = "", bytes
 		}
@@ -139,7 +139,7 @@ func inOrder(attributes wire.MessageAttributes) *wire.Error {
 	slices.SortFunc(attributes, func(a, b wire.MessageAttribute) int { return strings.Compare(a.Name, b.Name) })
 	for i := 1; i < len(attributes); i++ {
 		if name := attributes[i].Name; name == attributes[i-1].Name {
-			return wire.BadValue("Attribute", name, "There are two of this name.")
+			return wire.BadValue("Attribute", name, "Attribute names must be unique.")
 		}
 	}
 	return nil

@@ -123,7 +123,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	refused := wire.Errorf(wire.UnrecognizedClient,
-		"No key pair is like this. One with a session token, or one that has expired, cannot log in.")
+		"Invalid access key ID or secret. Expired keys and keys with a session token cannot log in.")
 	c.cfg.Audit.Call(r, &wire.Observed{Caller: r.FormValue("key"), Refused: refused})
 	c.askForKeys(w, r, r.FormValue("key"), refused.Text)
 }

@@ -22,25 +22,29 @@ type setting struct {
 
 var allSettings = []setting{
 	{Attribute: wire.AttrVisibilityTimeout, Title: "Visibility timeout",
-		Rule: fmt.Sprintf("Seconds that a received message stays hidden, 0 to %d. Longer than consumers need for one.", wire.MaxVisibilityTimeout)},
-	{Attribute: wire.AttrMessageRetentionPeriod, Title: "Retention",
-		Rule: fmt.Sprintf("Seconds after which a message is removed unread, %d to %d. A day has 86400.", wire.MinRetentionSeconds, wire.MaxRetentionSeconds)},
-	{Attribute: wire.AttrDelaySeconds, Title: "Delay",
-		Rule: fmt.Sprintf("Seconds until a new message can be received, 0 to %d.", wire.MaxDelaySeconds)},
-	{Attribute: wire.AttrReceiveMessageWaitTime, Title: "Long poll",
-		Rule: fmt.Sprintf("Seconds that a receive waits for messages if it does not say itself, 0 to %d.", wire.MaxWaitTimeSeconds)},
-	{Attribute: wire.AttrMaximumMessageSize, Title: "Largest message",
-		Rule: fmt.Sprintf("Bytes of body and attributes, %d to %d.", wire.MinMaximumMessageSize, wire.MaxMessageBytes)},
-	{Attribute: wire.AttrContentBasedDedup, Title: "Deduplicate by content", Choices: []string{"false", "true"}, fifo: true,
-		Rule: "Messages without deduplication id are duplicates if their bodies are the same."},
-	{Attribute: wire.AttrDedupScope, Title: "Duplicates are found in", Choices: []string{"queue", "messageGroup"}, fifo: true,
-		Rule: "The whole queue, or each message group for itself."},
-	{Attribute: wire.AttrFIFOThroughputLimit, Title: "Throughput limit", Choices: []string{"perQueue", "perMessageGroupId"}, fifo: true,
-		Rule: "Kept for clients that read it; sqsd has no such limit. perMessageGroupId needs duplicates by messageGroup."},
-	{Attribute: wire.AttrRedriveAllowPolicy, Title: "Who may send dead letters here", IsJSON: true,
-		Rule: `Empty for all queues, or {"redrivePermission":"denyAll"}, or {"redrivePermission":"byQueue","sourceQueueArns":["…"]}.`},
+		Rule: fmt.Sprintf("Seconds that a received message stays hidden, 0 to %d. Set it higher than the time to process a message.",
+			wire.MaxVisibilityTimeout)},
+	{Attribute: wire.AttrMessageRetentionPeriod, Title: "Message retention period",
+		Rule: fmt.Sprintf("Seconds that the queue keeps a message that is not deleted, %d to %d. One day is 86400.",
+			wire.MinRetentionSeconds, wire.MaxRetentionSeconds)},
+	{Attribute: wire.AttrDelaySeconds, Title: "Delivery delay",
+		Rule: fmt.Sprintf("Seconds until a new message becomes visible, 0 to %d.", wire.MaxDelaySeconds)},
+	{Attribute: wire.AttrReceiveMessageWaitTime, Title: "Receive message wait time",
+		Rule: fmt.Sprintf("Seconds that a receive waits for messages by default (long polling), 0 to %d.", wire.MaxWaitTimeSeconds)},
+	{Attribute: wire.AttrMaximumMessageSize, Title: "Maximum message size",
+		Rule: fmt.Sprintf("Size of the body and attributes in bytes, %d to %d.", wire.MinMaximumMessageSize, wire.MaxMessageBytes)},
+	{Attribute: wire.AttrContentBasedDedup, Title: "Content-based deduplication", Choices: []string{"false", "true"}, fifo: true,
+		Rule: "Treats messages that have no deduplication ID as duplicates if their bodies are identical."},
+	{Attribute: wire.AttrDedupScope, Title: "Deduplication scope", Choices: []string{"queue", "messageGroup"}, fifo: true,
+		Rule: "Detects duplicates across the whole queue, or within each message group."},
+	{Attribute: wire.AttrFIFOThroughputLimit, Title: "FIFO throughput limit", Choices: []string{"perQueue", "perMessageGroupId"}, fifo: true,
+		Rule: "Stored for compatibility; sqsd does not limit throughput. perMessageGroupId requires the deduplication scope messageGroup."},
+	{Attribute: wire.AttrRedriveAllowPolicy, Title: "Redrive allow policy", IsJSON: true,
+		Rule: "Which queues can use this queue as their dead-letter queue. Leave empty to allow all, " +
+			`or enter {"redrivePermission":"denyAll"} or {"redrivePermission":"byQueue","sourceQueueArns":["…"]}.`},
 	{Attribute: wire.AttrPolicy, Title: "Access policy", IsJSON: true,
-		Rule: fmt.Sprintf("A policy document as in AWS, up to %d bytes. In force at once, if the server enforces any.", wire.MaxPolicyBytes)},
+		Rule: fmt.Sprintf("An IAM policy document of up to %d bytes. It takes effect immediately if the server enforces policies.",
+			wire.MaxPolicyBytes)},
 }
 
 // settingsPage are the forms of a queue's attributes and tags, as they were filled in.
@@ -168,14 +172,14 @@ func (v *visit) redrivePolicy(f redriveFields) (string, *wire.Error) {
 		return "", nil
 	}
 	if !wire.IsQueueName(name) {
-		return "", wire.BadValue("Dead-letter queue", name, "It must be the name of a queue.")
+		return "", wire.BadValue("Dead-letter queue", name, "It must be a queue name.")
 	}
-	receives, err := number("Receives", f.Receives)
+	receives, err := number("Maximum receives", f.Receives)
 	if err != nil {
 		return "", err
 	}
 	if !receives.Set {
-		return "", wire.Errorf(wire.MissingParameter, "Say how often a message is received before it moves to %s.", name)
+		return "", wire.Errorf(wire.MissingParameter, "Maximum receives is required for the dead-letter queue %s.", name)
 	}
 	return wire.RedrivePolicy{TargetARN: v.arn(name), MaxReceiveCount: int(receives.Value)}.String(), nil
 }

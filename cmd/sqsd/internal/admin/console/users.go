@@ -121,7 +121,7 @@ func rulesOf(p users.Policy) string {
 	if actions, _ := iam.ReadyMade(p.Name); len(actions) > 0 {
 		return "On all queues: " + strings.Join(actions, ", ")
 	}
-	return "Everything, also the cluster and its users. No policy of a queue binds an admin."
+	return "All actions, including cluster and user management. Queue policies do not restrict an admin."
 }
 
 // works says whether a key can sign.

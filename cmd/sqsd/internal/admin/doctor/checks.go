@@ -33,20 +33,20 @@ const (
 
 // checks are in the order in which to see to them: one may be the cause of those below.
 var checks = []check{
-	{"the cluster cannot be seen", "start the node, or ask another one", true, func(f *Facts) []string {
+	{"cluster status is unavailable", "start the node, or query another node", true, func(f *Facts) []string {
 		if f.Unanswered == nil {
 			return nil
 		}
 		return []string{f.Unanswered.Error()}
 	}},
-	{"the node that was asked has left the cluster", "stop it, and ask another one", true,
+	{"this node has been removed from the cluster", "stop it, and query another node", true,
 		func(f *Facts) []string {
 			if f.Removed == 0 {
 				return nil
 			}
 			return []string{fmt.Sprintf("node %d", f.Node)}
 		}},
-	{"a certificate has expired, and whoever sees it refuses it", certs.Renewal, true, func(f *Facts) (found []string) {
+	{"a certificate has expired, so peers and clients reject it", certs.Renewal, true, func(f *Facts) (found []string) {
 		for _, n := range f.Nodes {
 			end := n.CertificateExpired
 			if n.Report != nil {
@@ -58,7 +58,7 @@ var checks = []check{
 		}
 		return found
 	}},
-	{"nodes are away", "start them, or replace those that are lost: sqsd members", true, func(f *Facts) (found []string) {
+	{"nodes are unreachable", "restart them, or replace lost nodes: see sqsd members", true, func(f *Facts) (found []string) {
 		for _, n := range f.Nodes {
 			text := ""
 			switch {
@@ -67,7 +67,7 @@ var checks = []check{
 			case !n.Away.IsZero():
 				text = fmt.Sprintf("node %d for %v", n.ID, time.Since(n.Away).Round(time.Second))
 			case n.Report == nil:
-				text = fmt.Sprintf("node %d does not answer", n.ID)
+				text = fmt.Sprintf("node %d is not responding", n.ID)
 			default:
 				continue
 			}
@@ -78,25 +78,25 @@ var checks = []check{
 		}
 		return found
 	}},
-	{"nothing is known of some shards, and their queues are missing here", "start the nodes that have them", true,
+	{"shards are unreachable, so their queues are not listed", "start the nodes that hold their replicas", true,
 		func(f *Facts) []string { return shards(f.Unknown) }},
-	{"shards have no leader", "most of the nodes must run and reach each other", true,
+	{"shards have no leader", "restore quorum: a majority of each shard's nodes must be running and connected", true,
 		func(f *Facts) []string { return shards(f.Leaderless) }},
-	{"messages are refused, because too few disks have room", moreRoom, true, func(f *Facts) []string {
+	{"sends are rejected because too many nodes are low on disk space", moreRoom, true, func(f *Facts) []string {
 		if len(f.Full) == 0 {
 			return nil
 		}
 		return diskShort(f)
 	}},
-	{"a disk is nearly full, and other nodes do the work of its node", moreRoom, true, func(f *Facts) []string {
+	{"a node is low on disk space, so other nodes have taken over its work", moreRoom, true, func(f *Facts) []string {
 		if len(f.Full) > 0 {
 			return nil
 		}
 		return diskShort(f)
 	}},
-	{"a clock is wrong, so that its node leads nothing", "run a time daemon there (NTP)", true,
+	{"a node cannot lead shards because of clock skew", "synchronize its clock with NTP", true,
 		nodes(func(r *admin.Report) string { return when(skew(r) > maxSkew, "%+.3f s", r.ClockAhead) })},
-	{"the cluster has two nodes, and stops when either of them does", "add a third one: sqsd --join", false, func(f *Facts) (voters []string) {
+	{"a two-node cluster loses quorum if either node fails", "add a third node with sqsd --join", false, func(f *Facts) (voters []string) {
 		for _, n := range f.Nodes {
 			if n.Votes > 0 {
 				voters = append(voters, fmt.Sprintf("node %d", n.ID))
@@ -107,72 +107,73 @@ var checks = []check{
 		}
 		return voters
 	}},
-	{"damaged messages were set aside when a node started", "a backup may have them: the node's log and /damage name the queues", false,
+	{"a node dropped corrupt messages at startup",
+		"restore them from a backup, if you have one: the node's log and GET /corruption list the affected queues", false,
 		nodes(func(r *admin.Report) string { return when(r.SetAside > 0, "%d", r.SetAside) })},
-	{"a clock is not exact", "run a time daemon there (NTP): more than 0.5 s off a node leads nothing", false,
+	{"a node's clock is skewed", "synchronize its clock with NTP: a node with more than 0.5 s of skew cannot lead shards", false,
 		nodes(func(r *admin.Report) string {
 			return when(skew(r) > goodSkew && skew(r) <= maxSkew, "%+.3f s", r.ClockAhead)
 		})},
-	{"a disk will soon be too full for messages", "let consumers catch up, or give the disk more room", false,
+	{"a node will soon be low on disk space", "let consumers catch up, or enlarge the disk", false,
 		nodes(func(r *admin.Report) string {
-			return when(!r.DiskShort && r.DiskFree < 2*r.DiskReserve, "%s free, %s are needed", Size(r.DiskFree), Size(r.DiskReserve))
+			return when(!r.DiskShort && r.DiskFree < 2*r.DiskReserve, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 		})},
-	{"a disk is slow, and every send waits for it", "use a disk of its own, best an SSD, for --data-dir", false,
+	{"a slow disk is delaying sends", "put --data-dir on a dedicated disk, preferably an SSD", false,
 		nodes(func(r *admin.Report) string {
-			return when(r.SlowSync >= slowSync.Seconds(), "one write in a hundred takes %.1f s or more", r.SlowSync)
+			return when(r.SlowSync >= slowSync.Seconds(), "p99 log sync latency is at least %.1f s", r.SlowSync)
 		})},
-	{"clients may have more connections than the system allows", "raise the limit of open files (LimitNOFILE), or lower --max-connections",
+	{"the open file limit is too low for --max-connections", "raise the limit (LimitNOFILE), or lower --max-connections",
 		false, nodes(func(r *admin.Report) string {
 			return when(r.Files > 0 && r.Files < uint64(r.Connections+otherFiles), "%d files for %d connections", r.Files, r.Connections)
 		})},
-	{"a certificate ends within a month", certs.Renewal, false,
+	{"a certificate expires within 30 days", certs.Renewal, false,
 		nodes(func(r *admin.Report) string {
 			end := r.CertificateExpires
 			return when(time.Now().Before(end) && time.Until(end) < renewal, "%s", end.Format(time.DateTime))
 		})},
-	{"a node is drained", "undrain it when its maintenance is over: sqsd members", false,
-		nodes(func(r *admin.Report) string { return when(r.Drained, "others lead in its place") })},
-	{"nodes run different versions", "finish the upgrade: new formats are used when all nodes know them", false,
+	{"a node is drained", "when its maintenance is complete, run sqsd members undrain", false,
+		nodes(func(r *admin.Report) string { return when(r.Drained, "its leadership was transferred") })},
+	{"nodes run different versions", "finish the rolling upgrade: a new format takes effect only when all nodes support it", false,
 		differences(func(r *admin.Report) string { return fmt.Sprintf("%s, format %d", r.Version, r.Format) })},
-	{"nodes have different keys of messages",
-		"give all the same file as --seal-keys: some may store messages in plain, or cannot open them", false,
+	{"nodes have different encryption keys",
+		"use the same --encryption-keys file on all nodes: otherwise some may store messages unencrypted or fail to decrypt them", false,
 		differences(func(r *admin.Report) string { return cmp.Or(r.SealKeys, "none") })},
-	{"nodes differ in who may call",
-		"give all the same --access, or --credentials: by a node that serves everybody, everybody reaches all queues", false,
+	{"nodes have different authentication settings",
+		"use the same --access or --credentials on all nodes: a node without authentication exposes every queue", false,
 		differences(func(r *admin.Report) string {
 			if r.Signed {
 				return fmt.Sprintf("requests must be signed, --access is %s", r.Access)
 			}
-			return when(r.Access != "", "it serves everybody")
+			return when(r.Access != "", "authentication is off")
 		})},
-	{"a policy of a user does not do what it seems to", "write what is named as it should be: sqsd user policy, or the file of the policy", false,
+	{"a user policy does not work as written", "correct the reported element with sqsd user policy, or in the policy file", false,
 		nodes(func(r *admin.Report) string { return r.PolicyFaults })},
-	{"the policy of a queue does not do what it seems to", "set it again with what is named as it should be", false,
+	{"a queue's access policy does not work as written", "correct the reported element and set the policy again", false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.PolicyFault })},
-	{"a dead-letter queue does not exist", "create it, or change the redrive policy: messages are received for ever meanwhile", false,
+	{"a dead-letter queue does not exist", "create it, or change the redrive policy: until then, messages are redelivered without limit", false,
 		queues(func(f *Facts, q *admin.Queue) string {
 			missing := q.DeadLetterQueue != "" && !f.exists[q.DeadLetterQueue] && len(f.QueueList) == f.Queues
-			return when(missing, "its dead letters should go to %s", q.DeadLetterQueue)
+			return when(missing, "its redrive policy targets %s", q.DeadLetterQueue)
 		})},
-	{"dead letters wait", "look at them (sqsd queue peek), then send them back (sqsd queue redrive) or purge them", false,
+	{"a dead-letter queue has messages", "inspect them with sqsd queue peek, then run sqsd queue redrive or sqsd queue purge", false,
 		queues(func(f *Facts, q *admin.Queue) string {
 			return when(f.targets[q.Name] && q.Visible > 0, "%d messages", q.Visible)
 		})},
-	{"messages wait, and nobody receives them", "start consumers", false,
+	{"a queue has a backlog and no active consumers", "start consumers", false,
 		queues(func(f *Facts, q *admin.Queue) string {
-			return when(f.Idle[q.Name] && !f.targets[q.Name], "%d messages, the oldest for %v", q.Visible, age(q))
+			return when(f.Idle[q.Name] && !f.targets[q.Name], "%d messages, the oldest is %v old", q.Visible, age(q))
 		})},
-	{"messages are older than half their retention, and will be deleted", "start more consumers, or raise MessageRetentionPeriod", false,
+	{"messages are past half their retention period and may expire", "start more consumers, or raise MessageRetentionPeriod", false,
 		queues(func(_ *Facts, q *admin.Queue) string {
-			return when(q.Age > q.Retention/2, "the oldest is %v old, of %v", age(q), seconds(q.Retention))
+			return when(q.Age > q.Retention/2, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
 		})},
 }
 
 // moreRoom is what helps at once.
-const moreRoom = "remove other files from the disk, give it more room, or let consumers catch up"
+const moreRoom = "delete other files from the disk, enlarge the disk, or let consumers catch up"
 
 var diskShort = nodes(func(r *admin.Report) string {
-	return when(r.DiskShort, "%s free, %s are needed", Size(r.DiskFree), Size(r.DiskReserve))
+	return when(r.DiskShort, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 })
 
 func shards(all []node.ShardID) (found []string) {

@@ -33,49 +33,49 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		t.Errorf("in a cluster that is well: %v", found)
 	}
 	spoil := map[string]func(f *Facts, r *admin.Report, q *admin.Queue){
-		"the cluster cannot be seen":                   func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Unanswered = errors.New("refused") },
-		"the node that was asked has left the cluster": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Removed = 8 },
-		"nothing is known of some shards, and their queues are missing here": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+		"cluster status is unavailable":               func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Unanswered = errors.New("refused") },
+		"this node has been removed from the cluster": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Removed = 8 },
+		"shards are unreachable, so their queues are not listed": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Unknown = []node.ShardID{7}
 		},
-		"a certificate has expired, and whoever sees it refuses it": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+		"a certificate has expired, so peers and clients reject it": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			n := &f.Nodes[0]
 			n.Away, n.CertificateExpired, n.Report = time.Now(), time.Now().Add(-time.Hour), nil
 		},
-		"nodes are away":        func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].Away = time.Now() },
+		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].Away = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
-		"messages are refused, because too few disks have room": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+		"sends are rejected because too many nodes are low on disk space": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[1].Report.DiskShort, f.Nodes[2].Report.DiskShort, f.Full = true, true, []node.ShardID{7}
 		},
-		"a disk is nearly full, and other nodes do the work of its node": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+		"a node is low on disk space, so other nodes have taken over its work": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.DiskShort = true
 		},
-		"a clock is wrong, so that its node leads nothing": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -0.6 },
-		"the cluster has two nodes, and stops when either of them does": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+		"a node cannot lead shards because of clock skew": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -0.6 },
+		"a two-node cluster loses quorum if either node fails": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Votes = 0
 		},
-		"damaged messages were set aside when a node started": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SetAside = 1 },
-		"a clock is not exact":                                func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = 0.2 },
-		"a disk will soon be too full for messages":           func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.DiskFree = 3 << 30 },
-		"a disk is slow, and every send waits for it":         func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SlowSync = 0.2 },
-		"clients may have more connections than the system allows": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+		"a node dropped corrupt messages at startup": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SetAside = 1 },
+		"a node's clock is skewed":                   func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = 0.2 },
+		"a node will soon be low on disk space":      func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.DiskFree = 3 << 30 },
+		"a slow disk is delaying sends":              func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SlowSync = 0.2 },
+		"the open file limit is too low for --max-connections": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.Files = 4096
 		},
-		"a certificate ends within a month": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+		"a certificate expires within 30 days": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.CertificateExpires = time.Now().Add(renewal - time.Hour)
 		},
-		"a node is drained":                     func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
-		"nodes run different versions":          func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
-		"nodes have different keys of messages": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SealKeys = "" },
-		"nodes differ in who may call":          func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Access, r.Signed = auth.Off, false },
-		"a policy of a user does not do what it seems to": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+		"a node is drained":                            func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
+		"nodes run different versions":                 func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
+		"nodes have different encryption keys":         func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SealKeys = "" },
+		"nodes have different authentication settings": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Access, r.Signed = auth.Off, false },
+		"a user policy does not work as written": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.PolicyFaults = "shop: policy x"
 		},
-		"the policy of a queue does not do what it seems to": func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.PolicyFault = "x" },
-		"a dead-letter queue does not exist":                 func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.DeadLetterQueue = "none" },
-		"dead letters wait":                                  func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.QueueList[1].Visible = 1 },
-		"messages wait, and nobody receives them":            func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Idle["jobs"] = true },
-		"messages are older than half their retention, and will be deleted": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
+		"a queue's access policy does not work as written": func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.PolicyFault = "x" },
+		"a dead-letter queue does not exist":               func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.DeadLetterQueue = "none" },
+		"a dead-letter queue has messages":                 func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.QueueList[1].Visible = 1 },
+		"a queue has a backlog and no active consumers":    func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Idle["jobs"] = true },
+		"messages are past half their retention period and may expire": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
 			q.Age = 1801
 		},
 	}
