@@ -57,12 +57,12 @@ func (w *World) checkImport(a *model.Archive, all []*queue.Machine) {
 	}
 	imported, err := importArchive(all, w.random.backups.between(1, 3), now)
 	if err != nil {
-		w.violate(model.NothingSilent, "", "%s cannot be imported: %v", a.Name, err)
+		w.violate(model.NothingSilent, "", "cannot import %s: %v", a.Name, err)
 	}
 	got, want := byQueue(&imported, now), byQueue(a, now)
 	for i := range max(len(got), len(want)) {
 		if i == len(got) || i == len(want) || fmt.Sprint(got[i]) != fmt.Sprint(want[i]) {
-			w.violate(model.OnePlace, "", "%s has %d messages, and an import of it brings %d; the first difference is %+v, want %+v", a.Name,
+			w.violate(model.OnePlace, "", "%s has %d messages, but importing it restores %d; first difference: got %+v, want %+v", a.Name,
 				len(want), len(got), got[min(i, len(got)):min(i+1, len(got))], want[min(i, len(want)):min(i+1, len(want))])
 		}
 	}

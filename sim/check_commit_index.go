@@ -37,8 +37,9 @@ func (n *network) checkCommitIndex(from node.NodeID, shard node.ShardID, m *raft
 	if said >= uint64(len(n.world.observer.entries[shard])) {
 		voters := n.world.processes[from-1].members[shard].replica.Status().Members.Voters
 		if !c.hasQuorum(said, len(voters)/2+1) {
-			n.world.violate(model.Durable, "", "node %d tells node %d that entry %d of %v is committed, but nobody has applied it, and "+
-				"no majority of %v has said that it has it", from, m.GetTo(), said, model.Shard(shard), voters)
+			n.world.violate(model.Durable, "",
+				"node %d told node %d that entry %d of %v is committed, but no node has applied it and no quorum of %v has acknowledged it",
+				from, m.GetTo(), said, model.Shard(shard), voters)
 		}
 	}
 	c.upTo = said

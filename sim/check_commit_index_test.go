@@ -9,7 +9,7 @@ import (
 )
 
 func TestWhatIsCalledCommittedIsHeldByAMajority(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096)
+	s := newScenario(t, 3, 1, 1<<20, 4096)
 	last := uint64(len(s.observer.entries[0])) - 1
 	say := func(kind raftpb.MessageType, from, index, commit uint64) *model.Violation {
 		return breaks(func() {

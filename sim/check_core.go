@@ -9,14 +9,14 @@ import (
 	"sqsd/node"
 )
 
-// Liveness with a majority core (G10: while a majority can talk and has working disks, requests complete). In some runs the
-// faults of a random majority end first, the same nodes for every shard. All others stay down, paused, cut off or out of space until the
-// faults of all end. When its slow disks are done, the core must
+// This file checks liveness (G10): requests complete while a quorum can communicate and has working disks. In some runs the faults
+// of a random quorum, the core, end first; the core is the same for every shard. The other nodes stay down, paused, partitioned or
+// out of space until the heal phase. Once its pending syncs have finished, the core must
 //
-//   - have leaders that serve, within recovery: 15 s for a few elections;
-//   - have applied on all its nodes what any of them had applied, within catchingUp: 60 s for a snapshot over a slow link;
-//   - keep its leaders for two seconds, within another recovery;
-//   - answer each call in these two seconds before its client gives up.
+//   - elect leaders that serve requests within recovery (15 s, enough for a few elections);
+//   - apply on all its nodes what any of them had applied, within catchingUp (60 s, enough for a snapshot over a slow link);
+//   - keep the same leaders for two seconds, within another recovery;
+//   - respond to every request in those two seconds before its client times out.
 
 // drawCore draws a majority in some of the runs with several nodes.
 func drawCore(r random, nodes int) []node.NodeID {
@@ -35,8 +35,8 @@ func (p *Plan) checkCore() error {
 	n := len(p.core)
 	distinct := slices.Compact(slices.Sorted(slices.Values(p.core)))
 	most := p.cluster.nodes
-	if n > 0 && (p.calm || p.cluster.spares > 0 || n <= most/2 || len(distinct) != n || int(distinct[n-1]) > most) {
-		return fmt.Errorf("core is %s, want a majority of %d nodes, in a run that is not calm and has no spares",
+	if n > 0 && (p.faultFree || p.cluster.spares > 0 || n <= most/2 || len(distinct) != n || int(distinct[n-1]) > most) {
+		return fmt.Errorf("core is %s, want a quorum of %d nodes, in a plan that has faults and no spares",
 			listText(p.core, nodeText), most)
 	}
 	return nil
@@ -58,7 +58,7 @@ func (w *World) liveCore() {
 		led := w.now
 		w.until(w.now+w.plan.settle, nil)
 		if !w.observer.electedSince(int64(led)) {
-			w.demandAnswers(led)
+			w.demandResponses(led)
 			break
 		}
 	}
@@ -67,7 +67,7 @@ func (w *World) liveCore() {
 
 func (w *World) demandLeaders(deadline time.Duration) {
 	if !w.until(deadline, w.coreLed) || w.now > deadline {
-		w.violate(model.Live, "", "a shard has no leader in the core %s that lasts, %v after it healed", listText(w.plan.core, nodeText),
+		w.violate(model.Live, "", "a shard has no stable leader in core %s, %v after the core healed", listText(w.plan.core, nodeText),
 			recovery)
 	}
 }
@@ -83,21 +83,21 @@ func (w *World) coreLed() bool {
 	return true
 }
 
-// demandAnswers checks that calls to nodes of the core are answered that began at an instant or later.
-func (w *World) demandAnswers(since time.Duration) {
+// demandResponses checks that calls to nodes of the core are answered that began at an instant or later.
+func (w *World) demandResponses(since time.Duration) {
 	var calls []*operation
-	var patience time.Duration
+	var timeout time.Duration
 	for _, op := range w.clients.history {
 		if time.Duration(op.Call) >= since && w.inCore(int(op.node.id)-1) {
 			calls = append(calls, op)
-			patience = max(patience, w.plan.patience(op.Request))
+			timeout = max(timeout, w.plan.clientTimeout(op.Request))
 		}
 	}
-	w.until(w.now+patience, func() bool { return !slices.ContainsFunc(calls, func(op *operation) bool { return !op.ended }) })
+	w.until(w.now+timeout, func() bool { return !slices.ContainsFunc(calls, func(op *operation) bool { return !op.ended }) })
 	w.until(w.now+time.Millisecond, nil) // clients begin their next calls first
 	for _, op := range calls {
-		if op.Unknown && op.step.Patience == 0 && !op.neverArrived && !w.excused(op) {
-			w.violate(model.Live, op.Request.Queue(), "operation %d at node %d of the core %s gets no answer: %s",
+		if op.Unknown && op.step.Timeout == 0 && !op.neverArrived && !w.excused(op) {
+			w.violate(model.Live, op.Request.Queue(), "operation %d on node %d of core %s got no response: %s",
 				model.OperationID(op.ID), op.node.id, listText(w.plan.core, nodeText), describeRequest(op.Request))
 		}
 	}
@@ -112,13 +112,13 @@ func (w *World) demandEntries(shard int) {
 	}
 	behind := func(id node.NodeID) bool { return applied(id) < most }
 	if !w.until(w.now+catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) }) {
-		w.violate(model.Live, "", "the replicas of %v in the core %s do not reach entry %d within %v", model.Shard(shard),
+		w.violate(model.Live, "", "the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard),
 			listText(w.plan.core, nodeText), most, catchingUp)
 	}
 }
 
-// keepOut takes out all nodes outside of the core that are neither down, paused nor cut off. A disk without room is enough for that:
-// the core must take messages all the same.
+// keepOut disables every node outside the core that is not already down, paused or partitioned. A disk without free space is enough
+// for that: the core must take messages all the same.
 func (f *faults) keepOut() {
 	w, r := f.world, newRandom(f.world.plan.environment(), "core")
 	n := len(w.processes)
@@ -128,15 +128,15 @@ func (f *faults) keepOut() {
 			continue
 		}
 		for _, id := range w.plan.core {
-			deaf[i] = deaf[i] || w.network.links[id-1][i].cut
-			mute[i] = mute[i] || w.network.links[i][id-1].cut
+			deaf[i] = deaf[i] || w.network.links[id-1][i].blocked
+			mute[i] = mute[i] || w.network.links[i][id-1].blocked
 		}
 		if !p.alive || p.paused || deaf[i] || mute[i] {
 			continue
 		}
 		switch r.IntN(8) {
 		case 0:
-			p.crash("it is not in the core")
+			p.crash("not in the core")
 		case 1:
 			p.pause(longest)
 		case 2:
@@ -149,7 +149,7 @@ func (f *faults) keepOut() {
 			p.shorten(oneOf(r, node.Low, node.Full), w.now+longest)
 		}
 	}
-	w.network.cut(func(from, to int) bool {
-		return w.network.links[from][to].cut || w.inCore(from) && deaf[to] || mute[from] && w.inCore(to)
+	w.network.partition(func(from, to int) bool {
+		return w.network.links[from][to].blocked || w.inCore(from) && deaf[to] || mute[from] && w.inCore(to)
 	})
 }

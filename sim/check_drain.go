@@ -23,7 +23,7 @@ func (w *World) emptying() time.Duration {
 // drain receives and deletes everything until all queues stay empty. From here on every call must be answered.
 func (w *World) drain() {
 	if !w.until(w.now+recovery, w.led) {
-		w.violate(model.Live, "", "a shard has no leader %v after everything healed", recovery)
+		w.violate(model.Live, "", "a shard has no leader %v after all faults ended", recovery)
 	}
 	w.recoveredAt = w.now
 	w.converge() // while there is something in the queues
@@ -54,7 +54,7 @@ func (w *World) empty(drainers []*drainer) {
 	}
 	for _, d := range drainers {
 		if !d.empty {
-			w.violate(model.Live, d.queue, "the queue cannot be emptied within %v; its counters are %s", within, d.counters)
+			w.violate(model.Live, d.queue, "the queue could not be drained within %v; its counters are %s", within, d.counters)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func (d *drainer) mustCall(req wire.Request, then func(op *operation)) {
 			return
 		}
 		if op.Unknown {
-			d.client.world.violate(model.Live, d.queue, "operation %d gets no answer in a healthy cluster: %s", model.OperationID(op.ID),
+			d.client.world.violate(model.Live, d.queue, "operation %d got no response from a healthy cluster: %s", model.OperationID(op.ID),
 				describeRequest(req))
 		}
 		then(op)
@@ -126,7 +126,7 @@ func (d *drainer) readCounters() {
 			return
 		}
 		if op.Err != nil {
-			d.client.world.violate(model.Linearizable, d.queue, "GetQueueAttributes of a queue is refused: %v", op.Err)
+			d.client.world.violate(model.Linearizable, d.queue, "GetQueueAttributes failed during the drain: %v", op.Err)
 		}
 		d.empty, d.counters = true, ""
 		for _, p := range op.Response.(*wire.GetQueueAttributesResponse).Attributes {

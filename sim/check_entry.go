@@ -53,8 +53,8 @@ func (r *round) applied(cmd wire.Request, result queue.Result, format node.Forma
 	r.from = now
 }
 
-// beginnings counts the messages that commands may have changed at one time. What began together is due together, in the same shard or in the
-// one to which its queue goes. Time may stand still for many entries, behind a leader whose clock was ahead.
+// beginnings counts the messages that commands may have changed at one time. What began together is due together, in the same
+// shard or in the one to which its queue goes. Time may stand still for many entries, behind a leader whose clock was ahead.
 type beginnings struct {
 	latest []int // at the time of the latest entry, by shard
 	most   int
@@ -115,7 +115,7 @@ func (w *World) checkRound(shard, writes int) {
 	commands, batches := r.messages+r.entries, (2*r.entries+r.changes)*w.plan.cluster.limits.DueBatch
 	check := func(what string, n, most int) {
 		if n > most {
-			w.violate(model.Live, "", "%v waits for %d %s of %d entries up to %v: more than the %d that their commands need",
+			w.violate(model.Live, "", "%v performed %d %s for %d entries up to %v; their commands need at most %d",
 				model.Shard(shard), n, what, r.entries, model.Location{Shard: uint32(shard), Index: r.last}, most)
 		}
 	}

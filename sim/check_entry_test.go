@@ -48,7 +48,7 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 // A changed delay concerns all messages of a FIFO queue that were sent lately.
 func TestAChangedDelayTakesEffectInSteps(t *testing.T) {
 	const name = "a.fifo"
-	s := newScene(t, 1, 1, 1<<20, 4, name)
+	s := newScenario(t, 1, 1, 1<<20, 4, name)
 	ref := wire.QueueRef{QueueURL: name, Name: name}
 	newest := func() bool { return s.processes[0].members[0].replica.Status().Format == node.NewestFormat }
 	if !s.until(s.now+recovery, newest) {

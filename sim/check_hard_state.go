@@ -30,8 +30,9 @@ func (n *network) checkHardState(id node.NodeID, s node.Status) {
 		return
 	}
 	if s.Term < p.term {
-		n.world.violate(model.Durable, "", "node %d starts in term %d of %v, but it has answered in term %d before: the term "+
-			"was not on stable storage", id, s.Term, model.Shard(s.Shard), p.term)
+		n.world.violate(model.Durable, "",
+			"node %d started in term %d of %v, but had already responded in term %d: the term was not on stable storage", id, s.Term,
+			model.Shard(s.Shard), p.term)
 	}
 }
 
@@ -50,8 +51,9 @@ func (n *network) checkMessage(from node.NodeID, shard node.ShardID, frame []byt
 	case m.GetType() != raftpb.MsgVoteResp && m.GetType() != raftpb.MsgAppResp:
 		return
 	case m.GetTerm() < p.term:
-		n.world.violate(model.Durable, "", "node %d answers in term %d of %v, but it has answered in term %d before: the term "+
-			"was not on stable storage", from, m.GetTerm(), model.Shard(shard), p.term)
+		n.world.violate(model.Durable, "",
+			"node %d responded in term %d of %v, but had already responded in term %d: the term was not on stable storage", from,
+			m.GetTerm(), model.Shard(shard), p.term)
 	case m.GetTerm() > p.term:
 		p.term, p.vote = m.GetTerm(), 0
 	}
@@ -60,8 +62,9 @@ func (n *network) checkMessage(from node.NodeID, shard node.ShardID, frame []byt
 	}
 	to := node.MemberID(m.GetTo())
 	if p.vote != 0 && p.vote != to {
-		n.world.violate(model.Durable, "", "node %d votes for node %d in term %d of %v, but it has voted for node %d before: the "+
-			"vote was not on stable storage", from, to.Node(), p.term, model.Shard(shard), p.vote.Node())
+		n.world.violate(model.Durable, "",
+			"node %d voted for node %d in term %d of %v, but had already voted for node %d: the vote was not on stable storage", from,
+			to.Node(), p.term, model.Shard(shard), p.vote.Node())
 	}
 	p.vote = to
 }

@@ -10,8 +10,8 @@ import (
 	"sqsd/model"
 )
 
-// FailureClass says which failures count as the same when a plan is shrunk: those that break the same promise, or panic at the
-// same line.
+// FailureClass identifies the failures that shrinking treats as equal: violations of the same guarantee, or panics at the same
+// line.
 func FailureClass(v *model.Violation) string {
 	if v.Panic != "" {
 		return v.Kind()

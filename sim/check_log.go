@@ -98,14 +98,14 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 		w.observer.extend(commit)
 	case comparePositions(log[o.next].At, commit.At) != 0:
 		missed := log[o.next]
-		w.violate(model.Durable, missed.Request.Queue(), "node %d applies %s at %v and leaves out what was committed at "+
-			"%d.%d: %s", o.process.id, cmd.Action(), commit.At.Location(), missed.At.Index, missed.At.Sub,
-			describe(missed.Request, missed.Response, missed.Err))
+		w.violate(model.Durable, missed.Request.Queue(), "node %d applied %s at %v and skipped the command committed at %d.%d: %s",
+			o.process.id, cmd.Action(), commit.At.Location(), missed.At.Index, missed.At.Sub, describe(missed.Request, missed.Response, missed.Err))
 	case log[o.next].At.Proposer != commit.At.Proposer && (log[o.next].At.Proposer == 0 || commit.At.Proposer == 0):
 		o.diverged = true
-		w.differ(model.Linearizable, commit.Request.Queue(), "replicas diverge: time stops within entry %d of %v for one, and not for "+
-			"the other: node %d applies %s of %v, the first was %s of %v", at.Index, model.Shard(at.Shard), o.process.id, cmd.Action(),
-			commit.At, log[o.next].Request.Action(), log[o.next].At)
+		w.differ(model.Linearizable, commit.Request.Queue(),
+			"replicas diverged: queue time stopped within entry %d of %v on only one of them: node %d applied %s of %v, the first "+
+				"replica applied %s of %v", at.Index, model.Shard(at.Shard), o.process.id, cmd.Action(), commit.At,
+			log[o.next].Request.Action(), log[o.next].At)
 	default:
 		w.observer.compare(o.process.id, log[o.next], commit)
 	}
@@ -121,8 +121,8 @@ func (o *replicaObserver) Committed(shard node.ShardID, index, term uint64) {
 		*log = append(*log, 0)
 	}
 	if first := (*log)[index]; first != 0 && first != term {
-		w.violate(model.Durable, "", "node %d takes entry %d of term %d for committed in %v, but that of term %d is", o.process.id,
-			index, term, model.Shard(shard), first)
+		w.violate(model.Durable, "", "node %d considers entry %d of term %d committed in %v, but the committed entry has term %d",
+			o.process.id, index, term, model.Shard(shard), first)
 	}
 	(*log)[index] = term
 }
@@ -135,7 +135,7 @@ func (o *replicaObserver) Wrote(shard node.ShardID, writes int) {
 // Restored implements node.Observer.
 func (o *replicaObserver) Restored(shard node.ShardID, index uint64) {
 	o.world.trace.hash(kindRestore, uint64(o.process.id), index)
-	o.process.printf("shard %d: state is replaced by a snapshot at %d", shard, index)
+	o.process.printf("shard %d: installs a snapshot at entry %d", shard, index)
 	o.process.restored[shard] = true
 	o.world.observer.restored[shard] = o.world.now
 	o.world.record(Event{Kind: EventRestore, Node: o.process.id, Shard: shard, Number: index})
@@ -152,24 +152,24 @@ func (o *observer) extend(c model.Commit) {
 	if n := len(log); n > 0 {
 		last := log[n-1].At
 		if comparePositions(last, c.At) >= 0 {
-			w.violate(model.Durable, c.Request.Queue(), "%s is applied at %v, behind %d.%d which is gone",
+			w.violate(model.Durable, c.Request.Queue(), "%s was applied at %v, after %d.%d, which has been lost",
 				c.Request.Action(), c.At.Location(), last.Index, last.Sub)
 		}
 		if c.At.Time < last.Time {
-			w.violate(model.ReplicatedNow, c.Request.Queue(), "replicated time goes back from %d to %d at %v",
+			w.violate(model.ReplicatedNow, c.Request.Queue(), "queue time went backwards from %d to %d at %v",
 				last.Time, c.At.Time, c.At.Location())
 		}
 	}
 	if c.At.Proposer != 0 {
 		id := origin{node.ShardID(shard), node.NodeID(c.At.Proposer), c.At.Boot, c.At.Seq}
 		if first, twice := o.origins[id]; twice {
-			w.violate(model.OneEffect, c.Request.Queue(), "one proposal of %s is applied twice, at %d.%d and at %v",
+			w.violate(model.OneEffect, c.Request.Queue(), "one proposal of %s was applied twice, at %d.%d and at %v",
 				c.Request.Action(), first.Index, first.Sub, c.At.Location())
 		}
 		o.origins[id] = c.At
 	}
 	o.shards[shard] = append(log, c)
-	w.markCommit(&c)
+	w.probeCommit(&c)
 	o.all = append(o.all, c)
 }
 
@@ -179,17 +179,17 @@ func (o *observer) compare(who node.NodeID, want, got model.Commit) {
 	at := got.At
 	at.Time = want.At.Time
 	if want.At != at || !reflect.DeepEqual(want.Request, got.Request) {
-		w.violate(model.Durable, got.Request.Queue(), "node %d applies another command at %v than was committed:\n"+
-			"  committed %v %s\n  applied   %v %s", who, got.At.Location(), want.At,
-			describe(want.Request, want.Response, want.Err), got.At, describe(got.Request, got.Response, got.Err))
+		w.violate(model.Durable, got.Request.Queue(),
+			"node %d applied a different command at %v than the committed one:\n  committed %v %s\n  applied   %v %s", who,
+			got.At.Location(), want.At, describe(want.Request, want.Response, want.Err), got.At, describe(got.Request, got.Response, got.Err))
 	}
 	if want.At.Time != got.At.Time || !reflect.DeepEqual(want.Response, got.Response) || !reflect.DeepEqual(want.Err, got.Err) {
 		if w.difference == nil {
 			w.otherResult = &got
 		}
-		w.differ(model.Linearizable, got.Request.Queue(), "replicas diverge: node %d gives another result at %v:\n"+
-			"  first at %d: %s\n  now at %d: %s", who, at.Location(), want.At.Time,
-			describe(want.Request, want.Response, want.Err), got.At.Time, describe(got.Request, got.Response, got.Err))
+		w.differ(model.Linearizable, got.Request.Queue(),
+			"replicas diverged: node %d returned a different result at %v:\n  first at %d: %s\n  now at %d: %s", who, at.Location(),
+			want.At.Time, describe(want.Request, want.Response, want.Err), got.At.Time, describe(got.Request, got.Response, got.Err))
 	}
 }
 
@@ -212,12 +212,12 @@ func (o *observer) advanced(p *process, shard int) {
 		return
 	}
 	if queue, why := m.replica.CheckPolls(); why != "" && status.Failed == nil {
-		o.world.violate(model.Prompt, queue, "at node %d a receive waits, although %s", p.id, why)
+		o.world.violate(model.Prompt, queue, "a receive is still waiting on node %d, although %s", p.id, why)
 	}
 	p.ledAt = o.world.now
 	for _, v := range status.Members.Voters {
 		if int(v) > o.world.plan.cluster.nodes && !o.world.processes[v-1].restored[shard] {
-			o.world.violate(model.Live, "", "node %d has a vote in %v and has not received its state", v, model.Shard(shard))
+			o.world.violate(model.Live, "", "node %d is a voter of %v but has not received the shard's state", v, model.Shard(shard))
 		}
 	}
 	t := term{shard, status.Term}

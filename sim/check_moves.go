@@ -48,8 +48,8 @@ func (w *World) checkMovesArrived(op *operation, result node.Result) {
 	most := w.plan.cluster.callTimeout / 5
 	if len(got.Messages) == 0 && a.reached[[2]uint32{uint32(op.shard), sent.To}] < sent.Next &&
 		a.deposed[op.shard] < time.Duration(op.Call) && w.now-time.Duration(op.Call) < most-most/50 {
-		w.violate(model.OnePlace, op.Request.Queue(), "operation %d is answered before the dead letters that it moved have arrived",
-			model.OperationID(op.ID))
+		w.violate(model.OnePlace, op.Request.Queue(),
+			"operation %d got its response before the messages it moved reached the dead-letter queue", model.OperationID(op.ID))
 	}
 }
 

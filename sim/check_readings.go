@@ -45,7 +45,7 @@ func (w *World) readFiguresAt(p *process, shard int) {
 		})
 	}
 	if len(r.Queues) != queues {
-		w.violate(model.Linearizable, "", "node %d has %d queues in shard %d, and lists %d", p.id, queues, shard, len(r.Queues))
+		w.violate(model.Linearizable, "", "node %d has %d queues in shard %d but lists %d", p.id, queues, shard, len(r.Queues))
 	}
 	w.readings = append(w.readings, r)
 }

@@ -8,14 +8,15 @@ import (
 	"sqsd/wire"
 )
 
-// attemptID marks a receive, so that its command can be found in the log. Standard queues ignore it. Half of the receives from
+// attemptID tags a receive, so that its command can be found in the log. Standard queues ignore it. Half of the receives from
 // FIFO queues have none, or no message would ever be released there.
 func attemptID(operation int) string { return fmt.Sprintf("operation-%d", operation) }
 
 // checkAbandonedReceives checks receives that were answered ServiceUnavailable and took messages all the same. The node must
-// release these, unless the receive can be repeated. In a calm run nothing keeps it from that but a snapshot that hides what they were.
+// release these, unless the receive can be repeated. In a fault-free run nothing keeps it from that but a snapshot that hides
+// what they were.
 func (w *World) checkAbandonedReceives() *model.Violation {
-	if !w.plan.calm || w.marks["outcome of commands hidden in a snapshot"] > 0 {
+	if !w.plan.faultFree || w.probes["outcome of commands hidden in a snapshot"] > 0 {
 		return nil
 	}
 	left, asked := map[string]*operation{}, map[string]int{}
@@ -29,7 +30,7 @@ func (w *World) checkAbandonedReceives() *model.Violation {
 			left[r.ReceiveRequestAttemptID] = op
 		}
 	}
-	for id, n := range asked { // order: each id is judged alone
+	for id, n := range asked { // order: each id is checked alone
 		if n > 1 { // the messages are another call's
 			delete(left, id)
 		}
@@ -43,7 +44,7 @@ func (w *World) checkAbandonedReceives() *model.Violation {
 			for _, m := range log[i].Response.(*wire.ReceiveMessageResponse).Messages {
 				if !released(log[i+1:], m.ReceiptHandle) {
 					return model.NewViolation(model.ByResult, model.Prompt, req.Name, m.MessageID,
-						"given to a receive whose client had gone, operation %d, at %v, and not released",
+						"delivered to an abandoned receive, operation %d, at %v, and never released",
 						model.OperationID(left[req.ReceiveRequestAttemptID].ID), log[i].At.Location())
 				}
 			}
@@ -75,7 +76,7 @@ func (w *World) checkReleasedDeliveries() *model.Violation {
 			for _, handle := range r.Handles {
 				if got, ok := has[handle]; ok {
 					return model.NewViolation(model.ByResult, model.OneHolder, r.QueueName, got.message,
-						"released at %v, but operation %d has it", c.At.Location(), model.OperationID(got.op.ID))
+						"released at %v although operation %d holds it", c.At.Location(), model.OperationID(got.op.ID))
 				}
 			}
 		}

@@ -40,9 +40,9 @@ func (o *operator) watch(p *process, s *node.Status) {
 		o.observer.removalKnown(p)
 	}
 	o.checkClaims(p, s)
-	if o.places != nil {
-		o.places.checkStrength(s)
-		o.places.checkVoters(s)
+	if o.rebalancer != nil {
+		o.rebalancer.checkStrength(s)
+		o.rebalancer.checkVoters(s)
 	}
 	if change.Kind == 0 || change.Kind == node.PromoteMember {
 		return
@@ -61,7 +61,8 @@ func claimOf(id node.NodeID) string { return fmt.Sprint("node ", id) }
 func (o *operator) checkClaims(p *process, s *node.Status) {
 	for _, id := range s.Members.Learners {
 		if !slices.Contains(s.Members.Claims, node.Claim{Node: id, By: claimOf(id)}) {
-			o.world.violate(model.NothingSilent, "", "node %d does not know for whom node %d was added to %v", p.id, id, model.Shard(s.Shard))
+			o.world.violate(model.NothingSilent, "", "node %d lost the claim under which node %d was added to %v", p.id, id,
+				model.Shard(s.Shard))
 		}
 	}
 }
@@ -80,8 +81,9 @@ func (o *operator) checkRemoval(leader *process, s *node.Status, id node.NodeID)
 		}
 	}
 	if len(alive) <= len(stay)/2 {
-		w.violate(model.Live, "", "node %d begins to remove node %d from %v, but of the voters %v that stay it can have heard "+
-			"lately of %v alone", leader.id, id, model.Shard(s.Shard), stay, alive)
+		w.violate(model.Live, "",
+			"node %d began to remove node %d from %v, but of the remaining voters %v it can have heard recently only from %v", leader.id,
+			id, model.Shard(s.Shard), stay, alive)
 	}
 }
 
@@ -101,8 +103,8 @@ func (o *operator) checkConfirmed(leader *process, shard node.ShardID, id node.M
 		}
 	}
 	if len(know) <= len(stay)/2 {
-		w.violate(model.Live, "", "node %d says that node %d is removed from %v, but of the voters %v that stay only %v know", leader.id,
-			id.Node(), model.Shard(shard), stay, know)
+		w.violate(model.Live, "", "node %d confirmed the removal of node %d from %v, but of the remaining voters %v only %v know of it",
+			leader.id, id.Node(), model.Shard(shard), stay, know)
 	}
 }
 
@@ -119,8 +121,8 @@ func (w *World) lastContact(p, q *process) time.Duration {
 		last = q.silentSince
 	}
 	for _, l := range []*link{&w.network.links[p.id-1][q.id-1], &w.network.links[q.id-1][p.id-1]} {
-		if l.cut {
-			last = min(last, l.cutSince)
+		if l.blocked {
+			last = min(last, l.blockedSince)
 		}
 	}
 	return last

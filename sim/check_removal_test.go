@@ -10,26 +10,26 @@ import (
 )
 
 func TestNobodyIsRemovedWhomADeafNodeWouldHaveToReplace(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096)
+	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
-	s.network.cut(func(_, to int) bool { return to == int(others[1].id)-1 })
+	s.network.partition(func(_, to int) bool { return to == int(others[1].id)-1 })
 	s.until(s.now+2*time.Second, nil)
 	if err := s.changeAt(t, leader, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrTooFewAlive) {
 		t.Errorf("the removal of the only other one that hears the leader is answered %v", err)
 	}
 }
 
-func TestARemovalIsJudgedByWhomTheLeaderCanHaveHeard(t *testing.T) {
+func TestARemovalIsCheckedAgainstTheNodesTheLeaderCanHaveHeard(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		goes func(s *scene, p *process)
+		goes func(s *scenario, p *process)
 	}{
-		{"down", func(_ *scene, p *process) { p.crash("test") }},
-		{"paused", func(_ *scene, p *process) { p.pause(time.Minute) }},
-		{"deaf", func(s *scene, p *process) { s.network.cut(func(_, to int) bool { return to == int(p.id)-1 }) }},
+		{"down", func(_ *scenario, p *process) { p.crash("test") }},
+		{"paused", func(_ *scenario, p *process) { p.pause(time.Minute) }},
+		{"deaf", func(s *scenario, p *process) { s.network.partition(func(_, to int) bool { return to == int(p.id)-1 }) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newScene(t, 3, 1, 1<<20, 4096)
+			s := newScenario(t, 3, 1, 1<<20, 4096)
 			leader, others := s.leaderAndOthers()
 			removes := func() *model.Violation {
 				status := leader.members[0].replica.Status()
@@ -48,14 +48,14 @@ func TestARemovalIsJudgedByWhomTheLeaderCanHaveHeard(t *testing.T) {
 }
 
 func TestALostNodeGoesFirstWhereItIsMissed(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096)
+	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.plan.cluster.fewest = 1
 	s.leaderAndOthers()
 	s.operator.add(memberTask{remove: 2, lost: 3})
 	if !s.until(s.now+recovery, s.operator.isIdle) {
 		t.Fatal("the nodes are never removed")
 	}
-	if s.marks["removal refused, too few are alive"] == 0 {
+	if s.probes["removal refused, too few are alive"] == 0 {
 		t.Error("the one that is alive could go before the lost one")
 	}
 	if v := s.finish(); v != nil {

@@ -14,19 +14,20 @@ import (
 	"sqsd/node/salvage"
 )
 
-// A node alone whose state cannot be read in parts makes another one, from what is left and from its log. This is tried out on copies
-// of what the disks of nodes hold, when no call is open. What the new state must have, the specification says at the end.
+// A single-node server repairs a corrupt state store by rebuilding it from the readable remainder and its log. The simulator runs
+// this repair on copies of the nodes' disks while no request is in flight. At the end of the run the specification checks the
+// rebuilt state.
 
 // repairs is how many copies a run damages and repairs.
 const repairs = 3
 
 func (w *World) checkRepairs() {
-	if w.plan.backups > 0 { // one that is under way would be a cut partly before and partly behind this time
-		w.until(w.now+backupPatience, nil)
+	if w.plan.backups > 0 { // the barrier of a backup in progress would straddle this instant
+		w.until(w.now+backupTimeout, nil)
 	}
 	r := newRandom(w.plan.environment(), "repairs")
 	for range repairs {
-		if sound := w.sound(); len(sound) > 0 && w.plan.cluster.spares == 0 { // Mend refuses a log in which members change
+		if sound := w.sound(); len(sound) > 0 && w.plan.cluster.spares == 0 { // a repair rejects a log in which members change
 			w.checkRepair(oneOf(r, sound...), r)
 		}
 	}
@@ -35,16 +36,16 @@ func (w *World) checkRepairs() {
 func (w *World) checkRepair(p *process, r random) {
 	config := w.plan.config(p.id, 0, 0)
 	config.Format = node.NextFormat
-	log, made := p.log.durable.Clone(), mendedStore{memdisk.New()}
+	log, made := p.log.durable.Clone(), repairedStore{memdisk.New()}
 	old := &holed{Content: p.state.durable.Clone()}
 	for range r.between(0, 2) {
 		first := r.between(0, 999)
 		old.holes = append(old.holes, part(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
 	}
 	hit, err := salvage.Repair(config, log, old, made)
-	p.printf("repaired: %d holes, hit %+v, error %v", len(old.holes), hit, err)
+	p.printf("repairs its state: %d unreadable ranges, affected %+v, error %v", len(old.holes), hit, err)
 	if errors.Is(err, disk.ErrCorrupt) && old.gaps > 0 {
-		w.mark(repairImpossible)
+		w.probe(repairImpossible)
 		return
 	}
 	var all []*queue.Machine
@@ -57,11 +58,11 @@ func (w *World) checkRepair(p *process, r random) {
 		all = append(all, m)
 	}
 	if err != nil {
-		w.violate(model.NothingSilent, "", "the state of node %d cannot be repaired: %v", p.id, err)
+		w.violate(model.NothingSilent, "", "cannot repair the state of node %d: %v", p.id, err)
 	}
 	repair := model.Repair{Unreadable: old.bodies()}
 	if repair.Archive, err = readArchive(all); err != nil {
-		w.violate(model.OnePlace, "", "the repaired state of node %d has messages twice or not at all: %v", p.id, err)
+		w.violate(model.OnePlace, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
 	for shard, m := range all {
 		s := p.members[shard].replica.Status()
@@ -74,29 +75,29 @@ func (w *World) checkRepair(p *process, r random) {
 		}
 		repair.Cut = append(repair.Cut, model.Position{Shard: uint32(shard), Index: s.Applied, Read: true, Time: s.Time})
 	}
-	repair.Forgotten = w.marks[passedOver] > 0
+	repair.Forgotten = w.probes[entrySkipped] > 0
 	for _, d := range hit {
 		repair.Forgotten = repair.Forgotten || d.IsVague()
 	}
-	w.mark(repaired)
+	w.probe(repaired)
 	if old.gaps > 0 {
 		w.repairs = append(w.repairs, repair)
 		return
 	}
-	repair.Name = fmt.Sprintf("what node %d has made of its log", p.id) // and of a whole state, so that nothing may differ
+	repair.Name = fmt.Sprintf("the state that node %d rebuilt from its log", p.id) // and of a whole state, so that nothing may differ
 	w.archives = append(w.archives, repair.Archive)
 }
 
 const (
 	repaired         = "repair: complete"
 	repairImpossible = "repair: the state does not say how far it has come"
-	passedOver       = "entry passed over, too much was due"
+	entrySkipped     = "entry passed over, too much was due"
 )
 
-// mendedStore takes the new state.
-type mendedStore struct{ *memdisk.Content }
+// repairedStore takes the new state.
+type repairedStore struct{ *memdisk.Content }
 
-func (s mendedStore) Apply(b *disk.Batch) error {
+func (s repairedStore) Apply(b *disk.Batch) error {
 	copied := new(disk.Batch)
 	copied.Append(b)
 	return s.Write(copied)
@@ -105,7 +106,7 @@ func (s mendedStore) Apply(b *disk.Batch) error {
 // holed is a store of which some ranges cannot be read. It implements salvage.CorruptStore.
 type holed struct {
 	*memdisk.Content
-	holes []*damage
+	holes []*corruption
 	gaps  int
 }
 

@@ -30,9 +30,9 @@ func (w *World) converge() {
 			for _, p := range nodes {
 				w.trace.printf(uint64(p.id), "shard %d has applied %d", g, p.members[g].replica.Status().Applied)
 			}
-			w.violate(model.Live, "", "the replicas of %v do not reach the same entry within %v", model.Shard(g), catchingUp)
+			w.violate(model.Live, "", "the replicas of %v did not converge within %v", model.Shard(g), catchingUp)
 		}
-		w.formats.raised(g)
+		w.formats.upgraded(g)
 		w.compareMembers(nodes, g)
 		w.checkForgotten(g)
 		w.compareStates(nodes, g)
@@ -55,7 +55,7 @@ func (w *World) checkForgotten(shard int) {
 		return !slices.Contains(w.operator.voters(shard), p.id) && p.members[shard].replica.Status().Applied > 0
 	}
 	if !w.until(w.now+recovery, func() bool { return !slices.ContainsFunc(w.remaining(), has) }) {
-		w.violate(model.Live, "", "a node that has given up %v still has its data after %v", model.Shard(shard), recovery)
+		w.violate(model.Live, "", "a node that was removed from %v still holds its data after %v", model.Shard(shard), recovery)
 	}
 }
 
@@ -64,7 +64,7 @@ func (w *World) compareMembers(nodes []*process, shard int) {
 	voters := w.operator.voters(shard)
 	for _, p := range nodes {
 		if m := p.members[shard].replica.Status().Members; !slices.Equal(m.Voters, voters) || len(m.Learners) > 0 {
-			w.violate(model.Durable, "", "node %d has the voters %v and learners %v of %v, but should have %v", p.id, m.Voters,
+			w.violate(model.Durable, "", "node %d has voters %v and learners %v for %v, want %v", p.id, m.Voters,
 				m.Learners, model.Shard(shard), voters)
 		}
 	}
@@ -81,7 +81,7 @@ func (w *World) compareStates(nodes []*process, shard int) {
 	for _, p := range nodes {
 		replica := p.members[shard].replica
 		if err := replica.Check(); err != nil {
-			w.differ(model.NothingSilent, "", "memory and disk of node %d, %v, differ: %v", p.id, model.Shard(shard), err)
+			w.differ(model.NothingSilent, "", "the in-memory and on-disk state of node %d, %v, differ: %v", p.id, model.Shard(shard), err)
 		}
 		hash, err := replica.StateHash()
 		if err != nil {
@@ -134,7 +134,7 @@ func (w *World) compareHealthy() {
 // sound are the nodes that are up and have nothing wrong with their disks.
 func (w *World) sound() (some []*process) {
 	for _, p := range w.remaining() {
-		if p.alive && !p.damaged() && !p.hasLostData() && !p.sawDeviceError && p.failure == nil {
+		if p.alive && !p.isCorrupt() && !p.hasLostData() && !p.sawDeviceError && p.failure == nil {
 			some = append(some, p)
 		}
 	}

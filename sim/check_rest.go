@@ -17,7 +17,8 @@ func (w *World) checkLogsTrimmed() {
 	}
 	for _, p := range w.remaining() {
 		if n := p.log.visible.Tree.Len(); n > most {
-			w.violate(model.Live, "", "the logs of node %d hold %d records, but should be trimmed to %d: the disk will be full", p.id, n, most)
+			w.violate(model.Live, "", "the logs of node %d hold %d records, want at most %d after truncation: the disk would fill up", p.id,
+				n, most)
 		}
 	}
 }
@@ -33,7 +34,7 @@ func (w *World) checkPreferredLeaders() {
 	for g := range w.plan.cluster.shards {
 		p := w.processes[w.preferred(g)-1]
 		if p.stoppedFor == nil && !w.until(w.now+catchingUp, func() bool { return w.leads(p, g) }) {
-			w.violate(model.Live, "", "%v is not led by node %d %v after everything healed", model.Shard(g), p.id, catchingUp)
+			w.violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended", model.Shard(g), p.id, catchingUp)
 		}
 	}
 }
@@ -54,7 +55,7 @@ func (w *World) checkIdle() {
 	w.until(w.now+ticks*c.tick, nil)
 	nodes := len(w.remaining())
 	if n := int(w.events - before); n > most*ticks*nodes*nodes*c.shards {
-		w.violate(model.Live, "", "%d idle nodes have %d events in %d ticks: something never comes to rest", nodes, n, ticks)
+		w.violate(model.Live, "", "%d idle nodes processed %d events in %d ticks: the cluster never becomes idle", nodes, n, ticks)
 	}
 }
 
@@ -63,11 +64,12 @@ func (w *World) checkAsleep(leader *process, shard int) {
 	s := leader.members[shard].replica.Status()
 	for _, id := range s.Members.Voters {
 		p := w.processes[id-1]
-		if !p.alive || p.damaged() || p.hasLostData() || p.sawDeviceError || p.failure != nil {
+		if !p.alive || p.isCorrupt() || p.hasLostData() || p.sawDeviceError || p.failure != nil {
 			continue
 		}
 		if has := p.members[shard].replica.Status().Last; has < s.Last {
-			w.violate(model.Live, "", "%v sleeps, but node %d has entries up to %d only, and its leader up to %d", model.Shard(shard), id, has, s.Last)
+			w.violate(model.Live, "", "%v is asleep, but the log of node %d ends at %d and the leader's at %d", model.Shard(shard), id, has,
+				s.Last)
 		}
 	}
 }
@@ -80,7 +82,7 @@ func (w *World) checkCallsForgotten() {
 	for _, p := range w.remaining() {
 		for g, m := range p.members {
 			if n := m.replica.Status().Forwarded; n > 0 {
-				w.violate(model.Live, "", "node %d waits for the answers to %d calls of %v, but all clients have given up", p.id, n,
+				w.violate(model.Live, "", "node %d still tracks %d pending requests for %v, although all clients have timed out", p.id, n,
 					model.Shard(g))
 			}
 		}

@@ -8,11 +8,11 @@ import (
 	"sqsd/wire"
 )
 
-// newBrief is a scene of three nodes whose logs are trimmed all the time, so that one that was away needs a snapshot, in many
+// newBrief is a scenario of three nodes whose logs are trimmed all the time, so that one that was away needs a snapshot, in many
 // small chunks. Node 3 has been away.
-func newBrief(t *testing.T) *scene {
+func newBrief(t *testing.T) *scenario {
 	t.Helper()
-	s := newScene(t, 3, 1, 1<<20, 4096, "q")
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.plan.cluster.checkpoint, s.plan.cluster.keep, s.plan.cluster.chunk = 4000, 0, 100
 	for _, p := range s.processes[:3] {
 		p.crash("test")
@@ -21,17 +21,17 @@ func newBrief(t *testing.T) *scene {
 	s.until(s.now+recovery, s.led)
 	s.until(s.now+5*time.Second, nil) // node 1 leads, as it should
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
-	s.cutOff(true)
+	s.isolate(true)
 	s.sendMany(t, 200)
 	return s
 }
 
-// cutOff cuts the links between node 3 and the others, or heals them.
-func (s *scene) cutOff(yes bool) {
-	s.network.cut(func(from, to int) bool { return yes && (from == 2) != (to == 2) })
+// isolate partitions node 3 from the others, or heals them.
+func (s *scenario) isolate(yes bool) {
+	s.network.partition(func(from, to int) bool { return yes && (from == 2) != (to == 2) })
 }
 
-func (s *scene) sendMany(t *testing.T, n int) {
+func (s *scenario) sendMany(t *testing.T, n int) {
 	t.Helper()
 	for i := range n {
 		s.call(t, &wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: wire.NewMessage{MessageBody: fmt.Sprint("m", i)}})
@@ -39,9 +39,9 @@ func (s *scene) sendMany(t *testing.T, n int) {
 }
 
 // begun waits until the leader begins to send a snapshot, and a little longer.
-func (s *scene) begun(t *testing.T) {
+func (s *scenario) begun(t *testing.T) {
 	t.Helper()
-	if !s.until(s.now+recovery, func() bool { return s.marks[snapshotSent] > 0 }) {
+	if !s.until(s.now+recovery, func() bool { return s.probes[snapshotSent] > 0 }) {
 		t.Fatal("no snapshot is sent")
 	}
 	s.until(s.now+20*time.Millisecond, nil)
@@ -49,12 +49,12 @@ func (s *scene) begun(t *testing.T) {
 
 func TestLogsMayHoldWhatWasKeptForASnapshotThatWasGivenUp(t *testing.T) {
 	s := newBrief(t)
-	s.cutOff(false)
+	s.isolate(false)
 	s.begun(t)
-	s.cutOff(true)
+	s.isolate(true)
 	s.sendMany(t, 500)
 	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo("q")}) // little is left to do that would make a checkpoint
-	if !s.until(s.now+recovery, func() bool { return s.marks["snapshot given up"] > 0 }) {
+	if !s.until(s.now+recovery, func() bool { return s.probes["snapshot given up"] > 0 }) {
 		t.Fatal("the snapshot is never given up")
 	}
 	if v := s.finish(); v != nil {
@@ -64,12 +64,12 @@ func TestLogsMayHoldWhatWasKeptForASnapshotThatWasGivenUp(t *testing.T) {
 
 func TestANodeThatRestartsWithHalfASnapshotGetsAnotherOneAtOnce(t *testing.T) {
 	s := newBrief(t)
-	s.cutOff(false)
+	s.isolate(false)
 	s.begun(t)
 	p := s.processes[2]
 	p.crash("test")
 	p.start()
-	if !s.until(s.now+time.Second, func() bool { return s.marks["snapshot installed"] > 0 }) {
+	if !s.until(s.now+time.Second, func() bool { return s.probes["snapshot installed"] > 0 }) {
 		t.Error("the node has no snapshot a second after its restart")
 	}
 	if v := s.finish(); v != nil {

@@ -56,7 +56,8 @@ func documentOf(version uint64) string {
 
 func (l *keyRotation) checkDocument(p *process, u queue.Users) {
 	if want := documentOf(u.Version); u.Document != want {
-		l.world.violate(model.NothingSilent, "", "node %d has %q as version %d of the users, want %q", p.id, u.Document, u.Version, want)
+		l.world.violate(model.NothingSilent, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
+			want)
 	}
 }
 
@@ -96,7 +97,8 @@ func (l *keyRotation) later(mean time.Duration, then func()) {
 // put gives a shard the latest document, and tries again until some node has answered.
 func (l *keyRotation) put(shard int, then func()) {
 	answered := false
-	l.ask(shard, &queue.PutUsersCommand{Users: queue.Users{Version: l.latest, Document: documentOf(l.latest)}}, func(p *process, r node.Result) {
+	users := queue.Users{Version: l.latest, Document: documentOf(l.latest)}
+	l.ask(shard, &queue.PutUsersCommand{Users: users}, func(p *process, r node.Result) {
 		if r.Err == nil && !answered {
 			answered = true
 			l.checkDocument(p, *r.Response.(*queue.Users))
@@ -140,21 +142,23 @@ func (l *keyRotation) oneOfLatest(r random) string {
 // isBarred says that a call was refused because of its key.
 func isBarred(r node.Result) bool { return r.Err != nil && r.Err.Code == wire.UnrecognizedClient }
 
-// judge checks the answer to a call. valid is the key that all shards knew as the valid one when the call came.
-func (l *keyRotation) judge(p *process, req wire.Request, valid uint64, r node.Result) {
+// checkResponse checks that a request was served or denied correctly. valid is the access key that all shards accepted when the
+// request arrived.
+func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, r node.Result) {
 	key := keyOf(req)
 	switch {
 	case key == 0:
 	case r.Err == nil && key < valid && req.By().Attempt.Number > 1 && queue.Grows(req):
 		// An earlier attempt may have had its effect before. If this one has had any, checkApplied sees it.
 	case r.Err == nil && key < valid:
-		l.world.violate(model.Linearizable, req.Queue(), "node %d answers %s with key %d, which was revoked before it came", p.id, req.Action(), key)
+		l.world.violate(model.Linearizable, req.Queue(),
+			"node %d served %s with access key %d, which was revoked before the request arrived", p.id, req.Action(), key)
 	case isBarred(r) && key == valid && key == l.latest:
-		l.world.violate(model.Linearizable, req.Queue(), "node %d refuses %s with key %d, which is good", p.id, req.Action(), key)
+		l.world.violate(model.Linearizable, req.Queue(), "node %d denied %s with access key %d, which is valid", p.id, req.Action(), key)
 	case isBarred(r) && key < valid:
-		l.world.mark(keyRefused)
+		l.world.probe(keyDenied)
 	case isBarred(r) && key == valid:
-		l.world.mark(keyRefusedLater)
+		l.world.probe(keyDeniedLater)
 	}
 }
 
@@ -163,7 +167,7 @@ func (l *keyRotation) call() {
 	valid, by := l.valid, wire.Caller{Identity: l.oneOfLatest(l.random)}
 	req := oneOf[wire.Request](l.random, &queue.CutCommand{Caller: by}, &queue.GetUsersCommand{Caller: by})
 	l.ask(l.random.IntN(len(l.applied)), req, func(p *process, r node.Result) {
-		l.judge(p, req, valid, r)
+		l.checkResponse(p, req, valid, r)
 		if u, ok := r.Response.(*queue.Users); ok {
 			l.checkDocument(p, *u)
 		}
@@ -172,8 +176,8 @@ func (l *keyRotation) call() {
 }
 
 const (
-	keyRefused      = "key: refused after it was revoked"
-	keyRefusedLater = "key: revoked while its call waited"
+	keyDenied      = "key: refused after it was revoked"
+	keyDeniedLater = "key: revoked while its call waited"
 )
 
 // checkApplied checks a command when the first replica applies it.
@@ -183,7 +187,7 @@ func (l *keyRotation) checkApplied(at node.Position, cmd wire.Request) {
 		*last = keyPut{put.Version, at.Index}
 	}
 	if key := keyOf(cmd); key != 0 && key < last.version && at.Index > last.entry {
-		l.world.violate(model.Linearizable, "", "%s with key %d is carried out in entry %d of %v, and the key was revoked in entry %d",
+		l.world.violate(model.Linearizable, "", "%s with access key %d was executed in entry %d of %v, but the key was revoked in entry %d",
 			cmd.Action(), key, at.Index, model.Shard(at.Shard), last.entry)
 	}
 }

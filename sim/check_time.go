@@ -19,7 +19,7 @@ func (w *World) checkEffectTimes() *model.Violation {
 		early := at < called-w.clockError(called) && !op.At.Read
 		if early || at > answered+w.clockError(answered) {
 			return model.NewViolation(model.ByResult, model.ReplicatedNow, op.Request.Queue(), "",
-				"%s, operation %d, took effect at the replicated time %v, but was called at %v and answered at %v", op.Request.Action(),
+				"%s, operation %d, took effect at queue time %v, but started at %v and returned at %v", op.Request.Action(),
 				model.OperationID(op.ID), at, called, answered)
 		}
 	}

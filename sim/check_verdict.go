@@ -10,9 +10,9 @@ import (
 	"sqsd/model/spec"
 )
 
-// judge runs all checks on the history and picks the violation that says most. A difference between replicas that no client could
-// notice counts only if there is nothing else.
-func (r *Report) judge(w *World) {
+// check runs all checkers on the history and picks the most specific violation. A difference between replicas that no client could
+// observe is reported only if there is no other violation.
+func (r *Report) check(w *World) {
 	found := check.Run(&r.History)
 	if found.Unknown > 0 {
 		r.Unknown = append(r.Unknown, fmt.Sprintf("%d of %d porcupine searches took too many steps", found.Unknown, found.Partitions))
@@ -42,8 +42,8 @@ func (r *Report) judge(w *World) {
 	r.Also = slices.DeleteFunc(all, func(v *model.Violation) bool { return v == r.Violation })
 }
 
-// specificity ranks violations. Every wrong answer breaks linearizability, so any other promise says more, and so does a
-// violation that names a message.
+// specificity ranks violations. Every wrong response violates linearizability, so any other guarantee is more informative, and so
+// is a violation that names a message.
 func specificity(v *model.Violation) (rank int) {
 	if v.Promise != model.Linearizable {
 		rank += 2
@@ -61,7 +61,7 @@ func (w *World) lostByDifference(h *model.History) *model.Violation {
 	}
 	v := spec.CheckDivergence(h, w.otherResult)
 	if v != nil {
-		v.Text = model.NewPhrase("%v, as %v", v.Text, w.difference.Text)
+		v.Text = model.NewPhrase("%v, because %v", v.Text, w.difference.Text)
 	}
 	return v
 }

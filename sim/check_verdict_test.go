@@ -27,7 +27,8 @@ func TestALossSaysMoreThanTheDifferenceThatShowsIt(t *testing.T) {
 	w := newWorld(quietPlan(1, 2), Options{})
 	first, second := &replicaObserver{world: w, process: w.processes[0]}, &replicaObserver{world: w, process: w.processes[1]}
 	answers := func(o *replicaObserver, err *wire.Error) {
-		o.Applied(place(2, 0, 1), node.NewestFormat, &wire.CreateQueueRequest{QueueName: "q"}, queue.Result{Response: &wire.CreateQueueResponse{QueueURL: "q"}})
+		o.Applied(place(2, 0, 1), node.NewestFormat, &wire.CreateQueueRequest{QueueName: "q"},
+			queue.Result{Response: &wire.CreateQueueResponse{QueueURL: "q"}})
 		result := queue.Result{Response: &wire.ReceiveMessageResponse{}}
 		if err != nil {
 			result = queue.Result{Err: err}

@@ -11,9 +11,9 @@ import (
 	"sqsd/wire"
 )
 
-// Fault model: a client talks to any node over a lossy hop. A lost request or a node that is down never did anything,
-// but the client cannot always tell; a lost answer, a crash of the node and the client's own timeout leave the outcome
-// unknown. A client may give a call up at any time, and the node learns of it later or never.
+// Fault model of clients: a client sends requests to any node over a lossy hop. A lost request, or one sent to a node that is down,
+// has no effect, but the client cannot always tell. A lost response, a node crash or a client timeout leaves the outcome unknown. A
+// client may abandon a request at any time, and the node finds out late or never.
 
 // clients are all clients of a run, with what they know together.
 type clients struct {
@@ -187,9 +187,9 @@ func (c *client) begin(s Step, then func()) *operation {
 	if !p.healed {
 		if c.random.perMille(w.plan.work.impatient) {
 			// Often so short that the call may still be on its way.
-			s.Patience = c.random.duration(time.Millisecond, oneOf(c.random, 10*time.Millisecond, 1500*time.Millisecond))
+			s.Timeout = c.random.duration(time.Millisecond, oneOf(c.random, 10*time.Millisecond, 1500*time.Millisecond))
 		}
-		for _, way := range []Loss{LoseRequest, LoseAnswer, LoseHangUp} {
+		for _, way := range []Loss{LoseRequest, LoseResponse, LoseHangUp} {
 			if c.random.perMille(w.plan.work.loss) {
 				s.Loses |= way
 			}
@@ -250,10 +250,10 @@ func (c *client) perform(s Step, then func()) *operation {
 	w.clients.open++
 	w.trace.hash(kindCall, uint64(s.Node), uint64(op.ID))
 	if w.trace.writing() {
-		w.trace.printf(0, "client %d calls n%d, operation %d: %s", c.id, s.Node, op.ID, describeRequest(req))
+		w.trace.printf(0, "client %d sends to n%d, operation %d: %s", c.id, s.Node, op.ID, describeRequest(req))
 	}
-	w.record(Event{Kind: EventCall, Node: s.Node, Operation: op.ID})
-	w.after(cmp.Or(s.Patience, w.plan.patience(req)), op.giveUp)
+	w.record(Event{Kind: EventRequest, Node: s.Node, Operation: op.ID})
+	w.after(cmp.Or(s.Timeout, w.plan.clientTimeout(req)), op.giveUp)
 	if !op.loses(LoseRequest) {
 		w.after(op.hops.request, op.arrive)
 	}

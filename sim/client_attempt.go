@@ -34,8 +34,9 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	return req
 }
 
-// nextAttempt is what follows a send. Mostly a client repeats one that has no answer. Rarely it sends a recorded request again, once: that is a
-// call of its own, but nobody can tell its attempts from those of the first one. ok is false if the client goes on with something else.
+// nextAttempt is what follows a send. Mostly a client repeats one that has no answer. Rarely it sends a recorded request again,
+// once: that is a call of its own, but nobody can tell its attempts from those of the first one. ok is false if the client goes
+// on with something else.
 func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	sends := op.Request.By().Attempt != wire.Attempt{}
 	next = Step{Request: op.step.Request, Attempt: max(1, op.step.Attempt), Of: op.step.Of}
@@ -63,8 +64,8 @@ func (c *client) sendAgain(next Step) {
 	})
 }
 
-// findFirst finds out where a send that was recognised took effect: at the command of the same call with the same answer. The call began with
-// its first attempt. If there is no such command, the message is lost.
+// findFirst finds out where a send that was recognised took effect: at the command of the same call with the same answer. The
+// call began with its first attempt. If there is no such command, the message is lost.
 func (op *operation) findFirst(at *model.Position) {
 	w := op.client.world
 	log := w.observer.shards[op.shard]

@@ -41,8 +41,8 @@ func (c *client) fifoMessage() wire.NewMessage {
 	switch {
 	case again && before.MessageDeduplicationID != "" && c.random.chance(20): // group and id differ, but not when they are joined
 		both := before.MessageGroupID + before.MessageDeduplicationID
-		cut := 1 + c.random.IntN(len(both)-1)
-		out.MessageGroupID, out.MessageDeduplicationID = both[:cut], both[cut:]
+		at := 1 + c.random.IntN(len(both)-1)
+		out.MessageGroupID, out.MessageDeduplicationID = both[:at], both[at:]
 	case again:
 		out.MessageDeduplicationID = before.MessageDeduplicationID
 	case c.random.chance(80): // the others need content-based deduplication
@@ -84,9 +84,9 @@ func (c *client) sendBatch(ref wire.QueueRef) wire.Request {
 		}
 		r.Entries = append(r.Entries, e)
 	}
-	refuseEntries(r)
+	validateEntries(r)
 	return r
 }
 
-// refuseEntries makes the front end judge each entry of a batch.
-func refuseEntries(r *wire.SendMessageBatchRequest) { _ = wire.Validate(r) }
+// validateEntries validates each batch entry as the front end does.
+func validateEntries(r *wire.SendMessageBatchRequest) { _ = wire.Validate(r) }

@@ -65,7 +65,7 @@ func (op *operation) arrive() {
 func (op *operation) done(result node.Result) {
 	w := op.client.world
 	if op.settled {
-		w.violate(model.Linearizable, op.Request.Queue(), "operation %d is answered twice", model.OperationID(op.ID))
+		w.violate(model.Linearizable, op.Request.Queue(), "operation %d got two responses", model.OperationID(op.ID))
 	}
 	if op.follow(result) {
 		return
@@ -73,21 +73,21 @@ func (op *operation) done(result node.Result) {
 	op.forget()
 	w.checkMovesArrived(op, result)
 	w.checkSpace(op, result)
-	w.keys.judge(op.node, op.Request, op.validKey, result)
+	w.keys.checkResponse(op.node, op.Request, op.validKey, result)
 	op.unavailable = result.Err != nil && result.Err.Code == wire.ServiceUnavailable
 	if op.unavailable && !op.ended {
 		op.refusedAt = w.now
 	}
-	w.record(Event{Kind: EventAnswer, Node: op.node.id, Operation: op.ID, Text: refusal(result.Err)})
-	w.trace.hash(kindAnswer, uint64(op.node.id), digestAnswer(result.Response, result.Err)^uint64(op.ID))
+	w.record(Event{Kind: EventResponse, Node: op.node.id, Operation: op.ID, Text: errorCode(result.Err)})
+	w.trace.hash(kindResponse, uint64(op.node.id), digestResponse(result.Response, result.Err)^uint64(op.ID))
 	if w.trace.writing() {
-		w.trace.printf(uint64(op.node.id), "answers operation %d at %d/%d.%d: %s", op.ID, result.At.Shard,
+		w.trace.printf(uint64(op.node.id), "responds to operation %d at %d/%d.%d: %s", op.ID, result.At.Shard,
 			result.At.Index, result.At.Sub, describe(op.Request, result.Response, result.Err))
 	}
-	if op.loses(LoseAnswer) {
+	if op.loses(LoseResponse) {
 		return
 	}
-	w.after(op.hops.answer, func() { op.answer(result) })
+	w.after(op.hops.answer, func() { op.respond(result) })
 }
 
 func (op *operation) forget() {
@@ -98,8 +98,8 @@ func (op *operation) forget() {
 	}
 }
 
-// answer reaches the client.
-func (op *operation) answer(result node.Result) {
+// respond reaches the client.
+func (op *operation) respond(result node.Result) {
 	if op.ended {
 		return
 	}
@@ -116,7 +116,7 @@ func (op *operation) answer(result node.Result) {
 			op.At = &at
 		}
 		op.client.remember(op)
-		w.markAnswer(op)
+		w.probeResponse(op)
 	}
 	op.end()
 }
@@ -127,7 +127,7 @@ func (op *operation) giveUp() {
 		return
 	}
 	w := op.client.world
-	w.trace.printf(0, "client %d gives up operation %d", op.Client, op.ID)
+	w.trace.printf(0, "client %d times out on operation %d", op.Client, op.ID)
 	if op.call != nil && !op.settled && !op.loses(LoseHangUp) {
 		w.after(op.hops.hangUp, op.cancel)
 	}

@@ -14,7 +14,7 @@ func TestInASwapAQueueIsReplacedUnderReceivesInLine(t *testing.T) {
 	if report.Violation != nil {
 		t.Fatal(report.Violation)
 	}
-	if report.Marks["queue replaced under a waiting receive"] == 0 {
+	if report.Probes["queue replaced under a waiting receive"] == 0 {
 		t.Error("it never was")
 	}
 }

@@ -12,13 +12,13 @@ import (
 	"sqsd/node/disk/memdisk"
 )
 
-// Fault model: a sync takes the latency of the disk, which may be a hundred times longer for a while (a stall). A crash keeps all
-// batches up to the last completed sync, and none, some or all of those after it, in order. When a disk fails, the next write or
-// sync returns an error, and so does everything until the node starts again. A full disk may stay full over restarts. A range of
-// keys may be unreadable, see disk_damage.go. What is read is what was written: the tests of node/disk/pebbledisk show how Pebble
-// notices other bytes. Reads and writes take time, see disk_work.go.
+// Fault model of a disk: a sync takes the disk's latency, or up to a hundred times as long during a stall. A crash keeps all
+// batches up to the last completed sync, and any prefix of the later ones. Once a disk fails, every write and sync returns an error
+// until the node restarts. A full disk may stay full across restarts. A key range may become unreadable (disk_corruption.go), but a
+// read never returns wrong bytes: the tests of node/disk/pebbledisk show that Pebble detects those. Reads and writes take time
+// (disk_work.go).
 //
-// The stores also check how they are used: see memdisk.Content for SingleDelete, and store.usable.
+// The stores also detect misuse: see memdisk.Content for SingleDelete, and store.usable.
 
 // device is the disk that the stores of a node share.
 type device struct {
@@ -44,8 +44,8 @@ type volume struct {
 	lastWrite   uint64           // number of the last write
 	lastVisible uint64           // number of the last write that is in visible
 	syncedAt    time.Duration
-	damage      *damage // nil if all can be read
-	mirror      mirror  // nil unless the run is on real Pebble
+	corruption  *corruption // nil if all can be read
+	mirror      mirror      // nil unless the run is on real Pebble
 }
 
 type write struct {
@@ -123,7 +123,7 @@ func (s *store) Sync(b *disk.Batch, done func(error)) {
 // usable returns the error of a failed disk. It reports a replica that goes on after its node has crashed.
 func (s *store) usable() error {
 	if s.boot != s.process.boot || !s.process.alive {
-		s.volume.world.violate(model.NothingSilent, "", "the %s is used after its node has crashed", s.volume.name)
+		s.volume.world.violate(model.NothingSilent, "", "the %s was used after its node crashed", s.volume.name)
 		return disk.ErrIO
 	}
 	if err := s.volume.device.failing; err != nil {
@@ -138,9 +138,9 @@ func (s *store) reader() disk.Reader {
 		s.usable()
 	}
 	if s.volume.mirror != nil {
-		return s.damageAware(s.volume.mirror)
+		return s.withCorruption(s.volume.mirror)
 	}
-	return s.damageAware(s.volume.visible)
+	return s.withCorruption(s.volume.visible)
 }
 
 // Get implements disk.Reader.
@@ -154,9 +154,9 @@ func (s *store) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 // Snapshot implements disk.Store.
 func (s *store) Snapshot() disk.Snapshot {
 	if s.volume.mirror != nil {
-		return damagedSnapshot{s.volume.mirror.snapshot(), s}
+		return corruptSnapshot{s.volume.mirror.snapshot(), s}
 	}
-	return damagedSnapshot{s.volume.visible.Clone(), s}
+	return corruptSnapshot{s.volume.visible.Clone(), s}
 }
 
 func (v *volume) add(b *disk.Batch) (number uint64) {
@@ -220,7 +220,7 @@ func (v *volume) crash() {
 	}
 	v.world.trace.hash(kindCrash, 0, uint64(keep)<<32|uint64(len(v.pending)))
 	if n := len(v.pending); n > 0 {
-		v.world.trace.printf(0, "%s loses %d writes", v.name, n)
+		v.world.trace.printf(0, "%s loses %d unsynced writes", v.name, n)
 	}
 	v.visible, v.pending, v.lastVisible, v.syncedAt = v.durable.Clone(), v.pending[:0], v.lastWrite, v.world.now
 	if v.mirror != nil {

@@ -42,7 +42,7 @@ func TestReadsAndWritesTakeTheirPrice(t *testing.T) {
 
 // What one queue does holds up the others of its shard.
 func TestACallWaitsUntilItsShardIsFree(t *testing.T) {
-	s := newScene(t, 1, 1, 1<<20, 4096, "a", "b")
+	s := newScenario(t, 1, 1, 1<<20, 4096, "a", "b")
 	for _, name := range s.plan.work.queues {
 		s.call(t, &wire.CreateQueueRequest{QueueName: name})
 	}

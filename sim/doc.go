@@ -1,138 +1,151 @@
-// Package sim is a simulated world in which whole clusters of node.Replica run, driven by one seed.
+// Package sim is the deterministic simulator. It runs a whole cluster of [node.Replica], its clients and its faults on one
+// goroutine, driven by one seed, and checks the result against the specification in package model.
 //
-// [Run] draws everything from the seed: the size of the cluster, its (deliberately small) limits, what clients do and
-// what goes wrong. One thread pops events from a queue ordered by virtual time; nothing sleeps, and nothing happens
-// that is not an event. The same seed on the same code gives the same trace hash on any machine.
+//	report := sim.Run(sim.NewPlan(seed, sim.Default), sim.Options{})
 //
-// # Words
+// [NewPlan] draws a [Plan] from the seed: the cluster size, deliberately small limits, the workload and the enabled fault kinds.
+// [Run] executes the plan and returns a [Report] with the client history, the trace hash and any [model.Violation] of the
+// guarantees G1 to G12. The report's plan includes a [Script] of every request and fault. It can be saved with [Plan.Text], edited,
+// minimized with package shrink, and run again. Command sqssim does all this; docs/simulation.md is its manual.
 //
-// A seed draws a plan: the cluster, its limits, and how clients and faults behave. A script is a plan with every call and every
-// fault decided. A run has phases:
+// The replicas are the code that ships, on an injected clock, network, disk and source of randomness. The parts of sqsd around them
+// (routing, handshakes, membership, backup and import) are represented by stand-ins in this package.
 //
-//	chaos      clients work, and things go wrong
-//	core       in some runs: only a majority is healthy, and must serve
-//	heal       all faults end, clients go on for a while
-//	quiet      nothing happens, in some runs for as long as messages are kept
-//	drain      all queues are emptied
-//	converge   all replicas must be the same
+// # Determinism
 //
-// The chaos phase of some runs has periods of its own: the idle period, in which messages expire; the solo period, in which one
-// client has a shard to itself; and the recreate period, in which a queue is deleted and created again and again.
+// The same seed, profile and code produce the same trace hash on any machine. Four rules keep it so:
+//
+//   - Everything that happens is an event in one queue ordered by virtual time. The package starts no goroutine, never sleeps and
+//     reads no real clock.
+//   - Each purpose draws from its own random stream, so an extra draw in one component does not shift the others.
+//   - Nothing depends on map order, addresses or the store implementation. A run on Pebble has the same hash as one in memory.
+//   - Raft draws election timeouts from crypto/rand.Reader, so Run replaces that variable. A process can therefore execute only one
+//     run at a time.
+//
+// # Phases of a run
+//
+//	chaos     clients send requests while faults are injected
+//	core      in some runs, only a quorum (the core) is healed, and it must serve requests
+//	heal      all faults end, and clients continue briefly
+//	quiet     no requests; in some runs long enough for messages to expire
+//	drain     every queue is emptied, which exposes lost and stuck messages
+//	converge  all replicas must reach the same state
+//
+// The chaos phase may contain special periods: an idle period, in which messages expire; a solo period, in which one client has a
+// shard to itself; and a recreate period, in which a queue is repeatedly deleted and created. A fault-free run injects no faults and
+// also checks latency bounds.
+//
+// # Coverage probes
+//
+// A passing run proves little if it never reaches the hard cases. A probe counts a rare situation, such as a snapshot from a
+// deposed leader. [Rarity] states how often each of the [Probes] should be hit, and a sweep can fail when one is not. Package
+// mutants tests the simulator from the other side, with deliberate bugs that it must catch.
 //
 // # Files
 //
-// The beginning of a file's name says what it is for. In reading order:
+// The prefix of a file name is its component. Each file that injects faults begins with its fault model. In reading order:
 //
-// The run, from its seed to its verdict:
-//
-//	run.go             the phases of a run
-//	run_seed.go        random streams, one for each purpose
-//	run_events.go      the event queue
-//	run_trace.go       the hash of everything that happened, and its text
-//	run_record.go      events for those who draw the run
-//	run_answers.go     requests and answers as text and as hashes
-//	run_marks.go       rare situations that were reached
-//	run_marks_rare.go  how rare they are
+//	run.go              the phases of a run
+//	run_seed.go         random streams, one per purpose
+//	run_events.go       the event queue
+//	run_trace.go        the trace hash and the trace text
+//	run_record.go       structured events, for package explain
+//	run_responses.go    requests and responses as text and as hashes
+//	run_probes.go       coverage probes
+//	run_probes_rare.go  how often each probe is expected
 //
 // Plans:
 //
-//	plan.go               what a plan has
-//	plan_draw.go          the plan that a seed draws
-//	plan_text.go          a plan as text, and back
-//	plan_script.go        calls and faults as data
-//	plan_reference.go     what stands for receipt handles in a script
-//	plan_script_text.go   calls as text, and back
-//	plan_request_text.go  requests as text, and back
-//	plan_value.go         single values as text, and back
+//	plan.go               settings and profiles
+//	plan_draw.go          drawing a plan from a seed
+//	plan_script.go        requests and faults as data
+//	plan_reference.go     references, which stand for receipt handles in a script
+//	plan_text.go          the .plan file format
+//	plan_script_text.go   steps in a .plan file
+//	plan_request_text.go  requests in a .plan file
+//	plan_value.go         values in a .plan file
 //	plan_simpler.go       simpler settings, for package shrink
 //	plan_simpler_step.go  simpler requests, for package shrink
 //
 // Nodes:
 //
-//	node.go          start, crash, restart
-//	node_events.go   what happens to a node, at its time
-//	node_address.go  where a node is, and who knows that
-//	node_clock.go    its hardware clock: offset, drift, jumps
-//	node_pause.go    it does nothing for a while
-//	node_host.go     what a replica reports to, and sends by
-//	node_operator.go nodes are added to the cluster and removed from it
-//	node_places.go   each shard lives on some of the nodes
-//	node_record.go   the record of the cluster's nodes
-//	node_split.go    shards are added while the run goes on
+//	node.go            start, crash and restart
+//	node_events.go     the event loop
+//	node_host.go       the host and transport that a replica is given
+//	node_clock.go      the hardware clock: offset, drift and jumps
+//	node_pause.go      pauses
+//	node_address.go    addresses, and how peers learn them
+//	node_operator.go   an operator who adds and removes nodes
+//	node_placement.go  the controller loop: replica placement and rebalancing
+//	node_registry.go   updates of the node registry
+//	node_split.go      shard splits
 //
-// The network between them:
+// Network:
 //
-//	net.go           links: latency, loss, repetition, reordering, partitions
-//	net_handshake.go how two nodes greet each other before frames pass
-//	net_refusal.go   what nodes notice when the process of another one ends
+//	net.go            links: latency, loss, duplication, reordering and partitions
+//	net_handshake.go  the handshake between two nodes
+//	net_refusal.go    refused connections after a process ends
 //
-// Their disks:
+// Disks:
 //
-//	disk.go         sync latency, stalls, failures, what a crash keeps
-//	disk_work.go    how long reads and writes take
-//	disk_damage.go  a part of a store that cannot be read
-//	disk_pebble.go  the same on real Pebble over a memory file system
+//	disk.go             sync latency, stalls, errors, and what survives a crash
+//	disk_work.go        the cost of reads and writes
+//	disk_corruption.go  unreadable key ranges
+//	disk_pebble.go      real Pebble on an in-memory file system
 //
 // Clients:
 //
-//	client.go           what a client does, and what it knows
-//	client_operation.go a call on its way between client and node
-//	client_requests.go  draws requests
-//	client_message.go   draws messages
-//	client_attempt.go   repeats sends as an SDK does
-//	client_form.go      single requests as batches of one, and back
-//	client_settings.go  draws attributes, tags, permissions and move tasks
-//	client_follow_up.go draws what follows from an answer, or from an idle period
-//	client_recreate.go  the recreate period
-//	client_solo.go      the solo period
+//	client.go            the client loop and its state
+//	client_operation.go  a request in flight between client and node
+//	client_requests.go   random requests
+//	client_message.go    random messages
+//	client_settings.go   random attributes, tags, permissions and move tasks
+//	client_follow_up.go  requests that follow from a response or an idle period
+//	client_attempt.go    SDK retries of sends
+//	client_form.go       single requests as batches of one, and the reverse
+//	client_recreate.go   the recreate period
+//	client_solo.go       the solo period
 //
 // Faults:
 //
-//	fault.go               draws and injects faults; the table of their kinds
-//	fault_draw.go          which faults a run has
-//	fault_text.go          faults as text, and back
-//	fault_process.go       crashes, pauses
-//	fault_network.go       partitions, slow links, strange frames
-//	fault_echo.go          frames that arrive again after a crash
-//	fault_disk.go          slow, failing and full disks
-//	fault_data_loss.go     disks that are damaged or lost
-//	fault_rollback.go      disks that come back with older data
-//	fault_clock.go         wrong clocks
-//	fault_members.go       nodes that are added, removed and replaced
-//	fault_upgrade.go       binaries that are replaced by newer and older ones
-//	fault_trigger.go       faults that wait for the moment at which they do most harm
-//	fault_member_change.go the same while the members change
+//	fault.go                the injector and the table of fault kinds
+//	fault_draw.go           which kinds a run enables
+//	fault_text.go           faults in a .plan file
+//	fault_process.go        crashes and pauses
+//	fault_network.go        partitions, slow links and malformed frames
+//	fault_redeliver.go      frames redelivered after a crash
+//	fault_disk.go           slow, failing and full disks
+//	fault_data_loss.go      corrupt and lost disks
+//	fault_rollback.go       disks restored from an older copy
+//	fault_clock.go          clock skew and drift
+//	fault_members.go        nodes that are added, removed and replaced
+//	fault_upgrade.go        upgrades and downgrades
+//	fault_trigger.go        faults timed to do most harm
+//	fault_member_change.go  faults timed to membership changes
 //
-// Checks while a run goes on:
+// Invariants checked during a run:
 //
-//	check_entry.go        a log entry takes little work, however long queues are
-//	check_log.go          all replicas apply the same commands with the same results
-//	check_commit_index.go what nodes call committed is committed
-//	check_hard_state.go   a crash loses neither term nor vote
-//	check_removal.go      nobody is removed whom a majority needs
-//	check_moves.go        a receive is answered when its dead letters have arrived
-//	check_core.go         a healthy majority serves its clients
-//	check_cut.go          a backup has each message once that moves between shards
-//	check_archive.go      what a backup holds, and what an import of it brings
-//	check_revoked.go      a revoked key has no effect
-//	check_repair.go       the state of a node alone can be repaired
-//	check_replicas.go     memory agrees with the store, and replicas with each other
-//	check_readings.go     what operators read, for the specification
+//	check_log.go           all replicas apply the same commands with the same results
+//	check_commit_index.go  an entry announced as committed is on a quorum
+//	check_hard_state.go    terms and votes survive a crash
+//	check_entry.go         the work per log entry is independent of queue length
+//	check_removal.go       no removal leaves a shard without a quorum
+//	check_moves.go         a receive returns only after its dead letters have arrived
+//	check_core.go          a healthy quorum serves requests
+//	check_backup.go        a backup contains each message in transfer exactly once
+//	check_archive.go       an import restores what the backup contains
+//	check_revoked.go       a revoked access key has no effect
+//	check_repair.go        a single-node server can repair its state
+//	check_replicas.go      memory matches disk, and replicas match each other
+//	check_readings.go      queue statistics, sampled for the specification
 //
-// Checks at its end:
+// Checks at the end of a run:
 //
-//	check_drain.go    every message can be received and deleted
-//	check_rest.go     leaders are spread, logs trimmed, calls forgotten, and nobody is busy; who sleeps lacks nothing
-//	check_released.go messages of receives without a client are visible again
-//	check_calm.go     without faults there are few elections, and no call is refused
-//	check_time.go     calls take effect near the true time
-//	check_verdict.go  which broken promise a run is reported with
-//	check_kind.go     which failures are the same
-//
-// # Promises and violations
-//
-// A broken promise is a [model.Violation]; it names the promise (G1 to G12 of the design) and the message or queue.
-//
-// The package starts no goroutine and reads no clock. raft draws election timeouts from crypto/rand.Reader, so Run
-// replaces that variable: one run at a time in a process.
+//	check_drain.go       every message can be received and deleted
+//	check_rest.go        leaders are balanced, logs are truncated, and the cluster becomes idle
+//	check_released.go    messages delivered to abandoned receives become visible again
+//	check_fault_free.go  without faults, elections are rare and no request fails
+//	check_time.go        queue time stays close to true time
+//	check_verdict.go     runs the checkers of package model and picks the violation to report
+//	check_kind.go        classifies failures and panics
 package sim

@@ -1,24 +1,26 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 )
 
-// Fault model: every so often a fault is drawn from those that the run has turned on, which are a random subset with random
-// weights. It is aimed, often at a leader, and ends after a while. Several faults may last at the same time, but only one cut of
-// links: the next one replaces it. All nodes may be down at once. A crash never loses what was synced, so there is a good copy of
-// everything, except on the few nodes whose disks lose data. A fault that is not possible when its time has come is left out.
-// When the chaos phase ends, all faults end.
+// Fault model: each run enables a random subset of the fault kinds, with random weights, and draws faults from it at random
+// intervals. A fault targets a node, often a leader, and ends after a while. Faults may overlap, except that a new partition
+// replaces the previous one. All nodes may be down at once. A crash never loses synced data, so every node that suffers no data
+// loss keeps an intact copy. A fault that is impossible when its time comes is skipped. All faults end with the chaos phase.
 //
-// The files fault_*.go have the kinds of faults, by subject. Some wait for the moment at which they do most harm: see
+// The files fault_*.go define the fault kinds by subject. Some faults wait for the moment at which they do most harm: see
 // fault_trigger.go and fault_member_change.go.
 
 // faultKind is a kind of fault: what it is called, which runs have it, and how it is drawn, checked and injected.
 type faultKind struct {
 	name  string
-	about string // what it does to its victim, for the page of a failed run
+	about string // its effect, for the page of a failed run
+	// formerly is the older name, if any. Plan files may still use it, and the probe keeps it.
+	formerly string
 
 	// fields are what a script says behind the victim: see FaultEvent.settings.
 	fields []string
@@ -28,12 +30,12 @@ type faultKind struct {
 	lite bool
 	// betweenNodes says that it needs several nodes.
 	betweenNodes bool
-	// cutsOff says that it may keep nodes from hearing each other.
-	cutsOff bool
+	// disconnects is set if the fault may make nodes unreachable.
+	disconnects bool
 	// rare says that few runs have it.
 	rare bool
-	// neverWithCuts says that no run has it together with kinds that cut off.
-	neverWithCuts bool
+	// needsConnectivity is set if the fault is never combined with one that disconnects.
+	needsConnectivity bool
 	// ownDraw says that a separate draw turns it on, mostly together with something else that it needs.
 	ownDraw bool
 
@@ -50,30 +52,33 @@ type faultKind struct {
 
 // faultKinds are all kinds. The order counts: traces have their numbers, and weights are drawn in it.
 var faultKinds = []*faultKind{
-	faultCrash, faultStop, faultPowerLoss, faultFlicker, faultPause, faultSuspend,
-	faultSplit, faultOneWay, faultIsolate, faultDeaf, faultMute, faultBridge, faultClog,
-	faultStall, faultDevice,
+	faultCrash, faultStop, faultPowerLoss, faultCrashLoop, faultPause, faultSuspend,
+	faultPartition, faultOneWay, faultIsolate, faultDeaf, faultMute, faultBridge, faultClog,
+	faultStall, faultDiskError,
 	faultJump, faultDrift,
-	faultStranger,
-	faultAstray,
+	faultBadFrame,
+	faultBadClock,
 	faultFlap, faultSlowLink, faultSlow, faultFreeze, faultStuck, faultFull,
 	faultUpgrade, faultDowngrade,
-	faultCorrupt, faultLost, faultRollback,
+	faultCorrupt, faultDiskLoss, faultRollback,
 	faultJoin, faultRemove, faultReplace,
-	faultDoze, faultEcho,
+	faultShortPause, faultRedeliver,
 	faultLowSpace,
 	faultDrain,
-	faultReturn,
+	faultRejoin,
 }
 
 // number is the place of the kind among all.
 func (k *faultKind) number() int { return slices.Index(faultKinds, k) }
 
+// probe is the name of the probe that counts faults of this kind.
+func (k *faultKind) probe() string { return "fault: " + cmp.Or(k.formerly, k.name) }
+
 // word is the name of the kind in a script.
 func (k *faultKind) word() string { return strings.ReplaceAll(k.name, " ", "-") }
 
-// FaultText says what a kind of fault does to its victim. It is empty for an unknown name.
-func FaultText(name string) string {
+// FaultDescription describes the effect of the named fault kind. It returns "" for an unknown name.
+func FaultDescription(name string) string {
 	for _, k := range faultKinds {
 		if k.name == name {
 			return k.about
@@ -91,7 +96,7 @@ type faults struct {
 	events         []FaultEvent // of the plan's script that are left
 	script         []FaultEvent // all that were injected, possible or not
 	stopped        bool
-	cuts           int           // number of the latest cut
+	partitions     int           // number of the latest partition
 	wrongClock     *process      // whose clock is too far off to lead; nil if there is none
 	hadWrongClock  bool          // there has been one
 	majorityLostAt time.Duration // when most nodes had lost data; 0 if they have not
@@ -106,8 +111,8 @@ func newFaults(w *World) *faults {
 	if w.plan.Script != nil {
 		f.events = w.plan.Script.Faults
 	}
-	isEcho := func(e FaultEvent) bool { return e.Kind == faultEcho }
-	if f.plan.has(func(k *faultKind) bool { return k == faultEcho }) || slices.ContainsFunc(f.events, isEcho) {
+	isEcho := func(e FaultEvent) bool { return e.Kind == faultRedeliver }
+	if f.plan.has(func(k *faultKind) bool { return k == faultRedeliver }) || slices.ContainsFunc(f.events, isEcho) {
 		f.echoes = newEchoes(w)
 	}
 	return f
@@ -172,11 +177,11 @@ func (f *faults) inject(e FaultEvent) {
 // happens notes that a fault really happens.
 func (f *faults) happens(e FaultEvent) {
 	w := f.world
-	w.mark("fault: " + e.Kind.name)
+	w.probe(e.Kind.probe())
 	if w.trace.writing() {
 		w.trace.printf(uint64(e.Node), "fault: %s", e.text())
 	}
-	w.record(Event{Kind: EventFault, Node: e.Node, Text: e.Kind.name, Until: w.now + e.Lasts})
+	w.record(Event{Kind: EventFault, Node: e.Node, Text: e.Kind.name, Until: w.now + e.Duration})
 }
 
 // happensOnce is happens for a fault that strikes several times: only the first one counts.
@@ -196,7 +201,7 @@ func (f *faults) victim(e FaultEvent) *process { return f.world.processes[e.Node
 func (f *faults) heal(nodes func(i int) bool) {
 	w, r := f.world, newRandom(f.world.plan.environment(), "heal")
 	f.stopped, f.wrongClock, f.rolledBack = true, nil, nil
-	f.cuts++
+	f.partitions++
 	w.network.heal(nodes)
 	w.formats.allNewest()
 	for i, p := range w.processes {
@@ -213,16 +218,16 @@ func (f *faults) healNode(p *process, skew time.Duration) {
 	p.reportSpace()
 	f.world.stallsEnd = max(f.world.stallsEnd, p.log.syncedAt, p.state.syncedAt)
 	if p.device.failing != nil && p.alive {
-		p.crash("its device is replaced by a healthy one")
+		p.crash("failed disk replaced")
 	}
 	crowded := func(m member) bool { return m.replica.Status().Crowded }
 	if p.alive && slices.ContainsFunc(p.members, crowded) {
-		p.crash("its disk has room again") // else it takes no snapshot for minutes
+		p.crash("disk space freed") // else it takes no snapshot for minutes
 	}
 	if p.stopping && p.alive {
 		p.crash("stopped")
 	}
-	if p.damaged() && p.stoppedFor == nil {
+	if p.isCorrupt() && p.stoppedFor == nil {
 		p.takeOut()
 	}
 	p.hardware.thaw()

@@ -9,17 +9,17 @@ import (
 	"sqsd/model"
 )
 
-// Fault model of clocks: wall clocks jump, and clocks run too fast or too slow, within bounds. A wall clock stands still for a
-// while and is then right again. One clock at a time may be so wrong that its node must not lead. That happens only in runs in
-// which no node is down or cut off: of two clocks that disagree nobody knows which one is wrong, and then the nodes prefer to
-// have a leader. See node_clock.go for what a node reads.
+// Fault model of clocks: wall clocks jump and drift within bounds. A wall clock may stop for a while and then be corrected. One
+// clock at a time may be so skewed that its node must not lead. That happens only in runs in which no node is down or unreachable:
+// two clocks that disagree cannot show which is wrong, and in that case the nodes prefer to have a leader. See node_clock.go for
+// what a node reads.
 
 var faultJump = &faultKind{
-	name: "jump", about: "its wall clock jumps",
+	name: "jump", about: "the wall clock jumps",
 	fields: []string{"skew"},
 	draw: func(f *faults, e *FaultEvent) {
 		skew := f.world.plan.clock.skew
-		e.Lasts, e.Skew = 0, f.random.duration(-skew, skew)
+		e.Duration, e.Skew = 0, f.random.duration(-skew, skew)
 	},
 	check: func(e *FaultEvent, p *Plan) error { return e.checkSkew(e.Skew, p) },
 	inject: func(f *faults, e FaultEvent) {
@@ -31,15 +31,15 @@ var faultJump = &faultKind{
 }
 
 var faultDrift = &faultKind{
-	name: "drift", about: "its clock changes its speed",
+	name: "drift", about: "the clock rate changes",
 	fields: []string{"ppm"},
 	draw: func(f *faults, e *FaultEvent) {
 		drift := f.world.plan.clock.drift
-		e.Lasts, e.Drift = 0, f.random.between(-drift, drift)
+		e.Duration, e.Drift = 0, f.random.between(-drift, drift)
 	},
 	check: func(e *FaultEvent, p *Plan) error {
 		if abs(e.Drift) > p.clock.drift {
-			return fmt.Errorf("a clock leaves clock-drift, which is %d", p.clock.drift)
+			return fmt.Errorf("the drift exceeds clock-drift (%d)", p.clock.drift)
 		}
 		return nil
 	},
@@ -49,23 +49,23 @@ var faultDrift = &faultKind{
 	},
 }
 
-var faultAstray = &faultKind{
-	name: "astray", about: "its wall clock leaves the bound within which a node may lead",
-	fields: []string{"skew", "for", "then"}, betweenNodes: true, neverWithCuts: true,
+var faultBadClock = &faultKind{
+	name: "bad clock", formerly: "astray", about: "the wall clock is too skewed for the node to lead",
+	fields: []string{"skew", "for", "then"}, betweenNodes: true, needsConnectivity: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r, clock := f.random, &f.world.plan.clock
-		e.Lasts *= 3
-		e.Skew, e.Then = r.duration(2, 5)*clock.maxSkew, r.duration(-clock.skew, clock.skew)
+		e.Duration *= 3
+		e.Skew, e.SkewAfter = r.duration(2, 5)*clock.maxSkew, r.duration(-clock.skew, clock.skew)
 		if r.chance(50) {
 			e.Skew = -e.Skew
 		}
 	},
 	check: func(e *FaultEvent, p *Plan) error {
-		return cmp.Or(checkMajority(p), e.checkSkew(e.Then, p))
+		return cmp.Or(checkMajority(p), e.checkSkew(e.SkewAfter, p))
 	},
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		if !p.hardware.frozen && f.misset(p, e.Lasts, func() { p.hardware.setSkew(e.Then) }) {
+		if !p.hardware.frozen && f.misset(p, e.Duration, func() { p.hardware.setSkew(e.SkewAfter) }) {
 			f.happens(e)
 			p.hardware.setSkew(e.Skew)
 		}
@@ -73,14 +73,14 @@ var faultAstray = &faultKind{
 }
 
 var faultFreeze = &faultKind{
-	name: "freeze", about: "its wall clock stands still for a while, and is then right again",
+	name: "freeze", about: "the wall clock stops, then is corrected",
 	fields: []string{"for"},
 	draw: func(f *faults, e *FaultEvent) {
-		e.Lasts = f.random.duration(0, f.world.plan.clock.maxSkew-f.world.plan.clock.skew)
+		e.Duration = f.random.duration(0, f.world.plan.clock.maxSkew-f.world.plan.clock.skew)
 	},
 	check: func(e *FaultEvent, p *Plan) error {
-		if e.Lasts+p.clock.skew > p.clock.maxSkew {
-			return fmt.Errorf("a wall clock leaves clock-max-skew, which is %v: that is stuck", p.clock.maxSkew)
+		if e.Duration+p.clock.skew > p.clock.maxSkew {
+			return fmt.Errorf("the skew would exceed clock-max-skew (%v): use the fault stuck", p.clock.maxSkew)
 		}
 		return nil
 	},
@@ -90,22 +90,22 @@ var faultFreeze = &faultKind{
 			return
 		}
 		f.happens(e)
-		f.longestFreeze = max(f.longestFreeze, e.Lasts)
+		f.longestFreeze = max(f.longestFreeze, e.Duration)
 		p.hardware.freeze()
-		f.world.after(e.Lasts, p.hardware.thaw)
+		f.world.after(e.Duration, p.hardware.thaw)
 	},
 }
 
 var faultStuck = &faultKind{
-	name: "stuck", about: "its wall clock stands still, until it has left the bound within which a node may lead",
-	fields: []string{"for"}, betweenNodes: true, neverWithCuts: true,
+	name: "stuck", about: "the wall clock stops until it is too skewed for the node to lead",
+	fields: []string{"for"}, betweenNodes: true, needsConnectivity: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Lasts = f.random.duration(1, 5)*f.world.plan.clock.maxSkew + f.random.duration(0, time.Second)
+		e.Duration = f.random.duration(1, 5)*f.world.plan.clock.maxSkew + f.random.duration(0, time.Second)
 	},
 	check: func(_ *FaultEvent, p *Plan) error { return checkMajority(p) },
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		if !p.hardware.frozen && f.misset(p, e.Lasts, p.hardware.thaw) {
+		if !p.hardware.frozen && f.misset(p, e.Duration, p.hardware.thaw) {
 			f.happens(e)
 			p.hardware.freeze()
 		}
@@ -115,14 +115,14 @@ var faultStuck = &faultKind{
 // checkMajority refuses a cluster that is too small to find out which clock is wrong.
 func checkMajority(p *Plan) error {
 	if p.cluster.nodes < 3 {
-		return fmt.Errorf("one wrong clock is found out only among three or more")
+		return fmt.Errorf("detecting a skewed clock takes at least three nodes")
 	}
 	return nil
 }
 
 func (e *FaultEvent) checkSkew(skew time.Duration, p *Plan) error {
 	if abs(skew) > p.clock.skew {
-		return fmt.Errorf("a wall clock leaves clock-skew, which is %v", p.clock.skew)
+		return fmt.Errorf("the skew exceeds clock-skew (%v)", p.clock.skew)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (f *faults) watchLeaders(p *process, led time.Duration) {
 		led = w.now
 	}
 	if w.now-led > leaderless {
-		w.violate(model.Live, "", "a shard has no leader for %v, although only the clock of node %d is wrong", leaderless, p.id)
+		w.violate(model.Live, "", "a shard had no leader for %v, although only the clock of node %d is skewed", leaderless, p.id)
 	}
 	w.after(100*time.Millisecond, func() {
 		if f.wrongClock == p {

@@ -12,17 +12,17 @@ import (
 	"sqsd/node/identity"
 )
 
-// Fault model of data loss: a part of a store cannot be read, once or for good; or a node comes back with empty stores, or with
-// an older copy of them (fault_rollback.go). In a run that happens to a minority of the nodes. They must not serve wrong data:
-// they stop, because they notice it or because a peer tells them. They refuse to start again, unless the data can be read after a
-// restart. In the profile ruin all nodes but one lose data; then the cluster may stop.
+// Fault model of data loss: part of a store becomes unreadable, once or permanently, or a node restarts with empty stores or with
+// an older copy of them (fault_rollback.go). This affects a minority of the nodes. They must not serve wrong data: they stop when
+// they detect the loss or a peer reports it, and they refuse to restart unless the data has become readable again. In the
+// corruption profile all nodes but one lose data, and the cluster may stop.
 //
-// A plan with data loss is refused where promises could be broken without a bug: in a cluster of one or two nodes, which has no
-// minority (in ruin one of two may lose data); with spare nodes, because the members that are just then in office would decide
-// who may lose data; and with a core, which has to serve.
+// A plan with data loss is rejected where guarantees could be violated without a bug: in a cluster of one or two nodes, which has
+// no minority (in the corruption profile one of two may lose data); with spare nodes, because the current membership would decide
+// which nodes may lose data; and with a core, which must stay available.
 //
-// Nobody could notice some losses, so these are not drawn: a loss before all nodes have met, when there is nothing yet to be
-// lost; the loss of all disks, which is a new cluster; and some older copies.
+// Undetectable losses are never drawn: a loss before all nodes have met, the loss of all disks (which is a new cluster), and some
+// rollbacks.
 
 // dataLoss is what the disk of a node has done.
 type dataLoss struct {
@@ -32,17 +32,17 @@ type dataLoss struct {
 }
 
 var faultCorrupt = &faultKind{
-	name: "corrupt", about: "a part of its disk cannot be read",
-	fields: []string{"state", "lasting", "first", "last", "for"}, betweenNodes: true, cutsOff: true, rare: true,
+	name: "corrupt", about: "a key range on the disk becomes unreadable",
+	fields: []string{"state", "lasting", "first", "last", "for"}, betweenNodes: true, disconnects: true, rare: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
-		e.State, e.Lasting = r.chance(50), r.chance(50)
+		e.State, e.Persistent = r.chance(50), r.chance(50)
 		e.First = r.between(0, 999)
 		e.Last = min(1000, e.First+oneOf(r, 1, 30, 1000))
 	},
 	check: func(e *FaultEvent, p *Plan) error {
 		if e.First < 0 || e.Last > 1000 || e.First >= e.Last {
-			return fmt.Errorf("the part from %d to %d of 1000 is none", e.First, e.Last)
+			return fmt.Errorf("the range from %d to %d of 1000 is empty", e.First, e.Last)
 		}
 		return checkLoss(e, p)
 	},
@@ -55,21 +55,21 @@ var faultCorrupt = &faultKind{
 		if e.State {
 			v = p.state
 		}
-		p.device.repairTime = e.Lasts
-		v.damage = part(v.visible, e.First, e.Last)
-		if v.damage == nil {
+		p.device.repairTime = e.Duration
+		v.corruption = part(v.visible, e.First, e.Last)
+		if v.corruption == nil {
 			return
 		}
-		v.damage.lasting = e.Lasting
-		if p.alive || e.Lasting {
+		v.corruption.lasting = e.Persistent
+		if p.alive || e.Persistent {
 			f.happens(e)
 		}
 	},
 }
 
-var faultLost = &faultKind{
-	name: "lost", about: "its disk is replaced by an empty one",
-	fields: []string{"for"}, betweenNodes: true, cutsOff: true, rare: true,
+var faultDiskLoss = &faultKind{
+	name: "disk loss", formerly: "lost", about: "the disk is replaced with an empty one",
+	fields: []string{"for"}, betweenNodes: true, disconnects: true, rare: true,
 	check: checkLoss,
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
@@ -77,10 +77,10 @@ var faultLost = &faultKind{
 			return
 		}
 		f.happens(e)
-		p.crash("its disk is lost")
+		p.crash("disk lost")
 		p.restore(&diskCopy{log: memdisk.New(), state: memdisk.New()})
 		p.loss.mustBeNoticed = slices.ContainsFunc(f.world.cluster(), func(q *process) bool { return q.loss == nil })
-		f.restart(p, e.Lasts)
+		f.restart(p, e.Duration)
 	},
 }
 
@@ -91,7 +91,7 @@ func (p *process) restore(c *diskCopy) {
 }
 
 func (v *volume) restore(c *memdisk.Content) {
-	v.visible, v.durable, v.pending, v.lastVisible, v.damage = c.Clone(), c.Clone(), nil, v.lastWrite, nil
+	v.visible, v.durable, v.pending, v.lastVisible, v.corruption = c.Clone(), c.Clone(), nil, v.lastWrite, nil
 	if v.mirror != nil {
 		v.mirror.restart(v.visible, true)
 	}
@@ -104,23 +104,23 @@ func minority(nodes int) int { return (nodes - 1) / 2 }
 
 // maxLosses is how many nodes may lose data.
 func (p Profile) maxLosses(nodes int) int {
-	if p == Ruin {
+	if p == Corruption {
 		return nodes - 1
 	}
 	return minority(nodes)
 }
 
-// checkLoss refuses data loss in a plan in which promises could be broken without a bug.
+// checkLoss refuses data loss in a plan in which guarantees could be violated without a bug.
 func checkLoss(_ *FaultEvent, p *Plan) error {
 	switch {
 	case p.Profile.maxLosses(p.cluster.nodes) == 0:
-		return fmt.Errorf("a cluster of %d has too few nodes that could notice data loss", p.cluster.nodes)
+		return fmt.Errorf("a cluster of %d has too few nodes to detect data loss", p.cluster.nodes)
 	case p.cluster.spares > 0:
-		return fmt.Errorf("no node loses data in a plan with spares: which ones may would depend on who the members are")
+		return fmt.Errorf("data loss is not allowed in a plan with spares: which nodes may lose data would depend on the membership")
 	case p.cluster.moving > 0:
-		return fmt.Errorf("no node loses data in a plan in which nodes move: it could forget where the others are")
+		return fmt.Errorf("data loss is not allowed in a plan in which nodes change address: a node could forget its peers")
 	case len(p.core) > 0:
-		return fmt.Errorf("no node loses data in a plan with a core, which must serve")
+		return fmt.Errorf("data loss is not allowed in a plan with a core, which must stay available")
 	}
 	return nil
 }
@@ -175,24 +175,24 @@ func (p *process) hasLostData() bool {
 	return p.loss != nil && p.loss.expected != disk.ErrCorrupt
 }
 
-// damaged says that a part of its disk cannot be read.
-func (p *process) damaged() bool { return p.log.damage != nil || p.state.damage != nil }
+// isCorrupt says that a part of its disk cannot be read.
+func (p *process) isCorrupt() bool { return p.log.corruption != nil || p.state.corruption != nil }
 
 // isExpectedLoss says that a node stops with the error that belongs to its data loss.
 func (p *process) isExpectedLoss(err error) bool {
-	return p.loss != nil && errors.Is(err, p.loss.expected) && (p.hasLostData() || p.readDamage)
+	return p.loss != nil && errors.Is(err, p.loss.expected) && (p.hasLostData() || p.readCorrupt)
 }
 
 // stopForLoss stops a node that has noticed its data loss. It starts again only if the data can be read then.
 func (p *process) stopForLoss(err error) {
 	p.crash(err.Error())
-	lasting := p.hasLostData() || p.log.damage.isLasting() || p.state.damage.isLasting()
+	lasting := p.hasLostData() || p.log.corruption.isLasting() || p.state.corruption.isLasting()
 	if !lasting {
 		p.world.faults.restart(p, p.device.repairTime)
 		return
 	}
 	p.stoppedFor = err
-	p.world.mark("data loss: " + p.loss.expected.Error())
+	p.world.probe(lossProbes[p.loss.expected])
 	if f := p.world.faults; f.rolledBack == p {
 		f.rolledBack = nil
 	}
@@ -211,14 +211,14 @@ func (p *process) restartAfterLoss(err error) {
 		p.stoppedFor = nil
 		p.start()
 		if p.alive {
-			p.world.violate(model.NothingSilent, "", "node %d starts again, but had found out: %v", p.id, err)
+			p.world.violate(model.NothingSilent, "", "node %d restarted although it had detected data loss: %v", p.id, err)
 		}
 		p.stoppedFor = err
 	})
 }
 
 // takeOut stops a node whose disk cannot be read, though it has not noticed that yet.
-func (p *process) takeOut() { p.stopForLoss(fmt.Errorf("%w: taken out", disk.ErrCorrupt)) }
+func (p *process) takeOut() { p.stopForLoss(fmt.Errorf("%w: taken out of service", disk.ErrCorrupt)) }
 
 // checkLossesNoticed waits until all nodes have stopped whose data loss their peers must notice.
 func (w *World) checkLossesNoticed() {
@@ -227,7 +227,7 @@ func (w *World) checkLossesNoticed() {
 		return
 	}
 	p := w.processes[slices.IndexFunc(w.processes, serving)]
-	w.violate(model.NothingSilent, "", "node %d goes on, but should have found out: %v", p.id, p.loss.expected)
+	w.violate(model.NothingSilent, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
 }
 
 // remaining are the nodes of the cluster that have not stopped for good.

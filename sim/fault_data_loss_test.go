@@ -13,7 +13,7 @@ import (
 )
 
 // follower is a node that does not lead the shard and will not, once the preferred node does.
-func (s *scene) follower() *process {
+func (s *scenario) follower() *process {
 	s.until(s.now+5*time.Second, nil)
 	for _, p := range s.cluster() {
 		if p.id != s.lastLeader[0] {
@@ -24,7 +24,7 @@ func (s *scene) follower() *process {
 }
 
 // sendSome has the cluster acknowledge something.
-func (s *scene) sendSome(t *testing.T) {
+func (s *scenario) sendSome(t *testing.T) {
 	t.Helper()
 	for i := range 5 {
 		s.call(t, &wire.SendMessageRequest{
@@ -37,29 +37,29 @@ func (s *scene) sendSome(t *testing.T) {
 func TestANodeWhoseDiskLiesEndsAndTheOthersGoOn(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		lie  func(s *scene, p *process, before *diskCopy)
+		lie  func(s *scenario, p *process, before *diskCopy)
 		want error
 	}{
-		{"lost", func(s *scene, p *process, _ *diskCopy) {
-			s.faults.inject(FaultEvent{Kind: faultLost, Node: p.id, Lasts: time.Second})
+		{"lost", func(s *scenario, p *process, _ *diskCopy) {
+			s.faults.inject(FaultEvent{Kind: faultDiskLoss, Node: p.id, Duration: time.Second})
 		}, identity.ErrForgotten},
-		{"rolled back within its incarnation", func(s *scene, p *process, before *diskCopy) {
-			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Lasts: time.Second}, before, 2)
+		{"rolled back within its incarnation", func(s *scenario, p *process, before *diskCopy) {
+			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
 		}, identity.ErrRolledBack},
-		{"rolled back to an earlier incarnation", func(s *scene, p *process, before *diskCopy) {
+		{"rolled back to an earlier incarnation", func(s *scenario, p *process, before *diskCopy) {
 			p.crash("test")
 			p.start()
 			s.until(s.now+2*time.Second, nil)
-			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Lasts: time.Second}, before, 1)
+			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 1)
 		}, identity.ErrRolledBack},
-		{"log unreadable for good", func(s *scene, p *process, _ *diskCopy) {
-			s.faults.inject(FaultEvent{Kind: faultCorrupt, Node: p.id, Last: 1000, Lasting: true})
+		{"log unreadable for good", func(s *scenario, p *process, _ *diskCopy) {
+			s.faults.inject(FaultEvent{Kind: faultCorrupt, Node: p.id, Last: 1000, Persistent: true})
 			p.crash("test")
 			p.start()
 		}, disk.ErrCorrupt},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newScene(t, 3, 1, 1<<20, 4096, "q")
+			s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 			s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 			p := s.follower()
 			before := &diskCopy{boot: p.boot, at: s.now, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
@@ -83,12 +83,12 @@ func TestANodeWhoseDiskLiesEndsAndTheOthersGoOn(t *testing.T) {
 }
 
 func TestACopyThatLacksNothingGoesOn(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096, "q")
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.until(s.now+time.Second, nil)
 	p := s.follower()
 	before := &diskCopy{boot: p.boot, at: s.now, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
-	s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Lasts: time.Second}, before, 2)
+	s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
 	s.until(s.now+200*time.Millisecond, nil)
 	s.sendSome(t)
 	if p.loss == nil || p.stoppedFor != nil || !p.alive {
@@ -97,11 +97,11 @@ func TestACopyThatLacksNothingGoesOn(t *testing.T) {
 }
 
 func TestDisksOfAMinorityLie(t *testing.T) {
-	for profile, want := range map[Profile]int{Default: 1, Ruin: 2} {
-		s := newScene(t, 3, 1, 1<<20, 4096, "q")
+	for profile, want := range map[Profile]int{Default: 1, Corruption: 2} {
+		s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 		s.plan.Profile = profile
 		for _, p := range s.cluster() {
-			s.faults.inject(FaultEvent{Kind: faultLost, Node: p.id, Lasts: time.Hour})
+			s.faults.inject(FaultEvent{Kind: faultDiskLoss, Node: p.id, Duration: time.Hour})
 		}
 		if got := s.nodesWithLoss(); got != want {
 			t.Errorf("%s: %d nodes lose data, want %d", profile, got, want)
@@ -120,12 +120,12 @@ func TestDisksLieOnlyWhereOthersKnowBetter(t *testing.T) {
 		{Default, 3, 1, nil, false},
 		{Default, 3, 0, []node.NodeID{1, 2}, false},
 		{Default, 2, 0, nil, false},
-		{Ruin, 2, 0, nil, true},
-		{Ruin, 1, 0, nil, false},
+		{Corruption, 2, 0, nil, true},
+		{Corruption, 1, 0, nil, false},
 	} {
 		p := quietPlan(1, c.nodes)
-		p.calm, p.Profile, p.cluster.spares, p.core = false, c.profile, c.spares, c.core
-		for _, e := range []FaultEvent{{Kind: faultCorrupt, Last: 1000}, {Kind: faultLost}, {Kind: faultRollback}} {
+		p.faultFree, p.Profile, p.cluster.spares, p.core = false, c.profile, c.spares, c.core
+		for _, e := range []FaultEvent{{Kind: faultCorrupt, Last: 1000}, {Kind: faultDiskLoss}, {Kind: faultRollback}} {
 			e.Node = 1
 			if err := e.check(&p); (err == nil) != c.want {
 				t.Errorf("%s in a plan with %+v: %v", e.Kind.name, c, err)
@@ -145,7 +145,7 @@ func TestDamagedKeysAreNotRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	view := s.Snapshot()
-	p.state.damage = part(p.state.visible, 300, 500)
+	p.state.corruption = part(p.state.visible, 300, 500)
 	for i := range 10 {
 		for _, r := range []disk.Reader{s, view} {
 			if _, err := r.Get(key(i)); errors.Is(err, disk.ErrCorrupt) != (i == 3 || i == 4) {
@@ -158,7 +158,7 @@ func TestDamagedKeysAreNotRead(t *testing.T) {
 		read = append(read, string(key))
 		return true
 	})
-	if !errors.Is(err, disk.ErrCorrupt) || len(read) != 2 || !p.readDamage {
+	if !errors.Is(err, disk.ErrCorrupt) || len(read) != 2 || !p.readCorrupt {
 		t.Errorf("a scan reads %v: %v", read, err)
 	}
 	if err := s.Scan(key(5), key(9), func([]byte, []byte) bool { return true }); err != nil {

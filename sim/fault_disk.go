@@ -10,24 +10,24 @@ import (
 	"sqsd/wire"
 )
 
-// Fault model of disks: a disk is slow for a while. It fails or is full until the node starts again, or it is full for a while,
-// whatever the node does. Or it is nearly full. See disk.go for what a node sees of that.
+// Fault model of disk faults: a disk is slow for a while, fails or is full until the node restarts, stays full for a while across
+// restarts, or runs low on space. See disk.go for what the node observes.
 
 var faultStall = &faultKind{
-	name: "stall", about: "its device is slow",
+	name: "stall", about: "disk syncs are slow",
 	fields: []string{"for"},
 	inject: func(f *faults, e FaultEvent) {
 		w, d := f.world, &f.victim(e).device
-		if until := w.now + e.Lasts; until > max(d.stalledUntil, w.now) {
+		if until := w.now + e.Duration; until > max(d.stalledUntil, w.now) {
 			f.happens(e)
 			d.stalledUntil = until
 		}
 	},
 }
 
-var faultDevice = &faultKind{
-	name: "device", about: "its device fails",
-	fields: []string{"full", "for"}, cutsOff: true,
+var faultDiskError = &faultKind{
+	name: "disk error", formerly: "device", about: "the disk returns errors",
+	fields: []string{"full", "for"}, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) { e.Full = f.random.chance(50) },
 	inject: func(f *faults, e FaultEvent) {
 		err := disk.ErrIO
@@ -38,20 +38,21 @@ var faultDevice = &faultKind{
 		if p.alive || p.device.fullUntil > f.world.now { // otherwise a restart makes it healthy
 			f.happens(e)
 		}
-		p.device.fail(err, e.Lasts)
+		p.device.fail(err, e.Duration)
 	},
 }
 
 var faultLowSpace = &faultKind{
-	name: "short", about: "its device is nearly full for a while: others lead, and when it is full they do without it",
-	fields: []string{"full", "for"}, cutsOff: true,
+	name: "low space", formerly: "short",
+	about:  "the node is low on disk space: it gives up leadership, and stops taking part if the disk is full",
+	fields: []string{"full", "for"}, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) { e.Full = f.random.chance(50) },
 	inject: func(f *faults, e FaultEvent) {
 		p, space := f.victim(e), node.Low
 		if e.Full {
 			space = node.Full
 		}
-		if until := f.world.now + e.Lasts; until > p.device.shortUntil {
+		if until := f.world.now + e.Duration; until > p.device.shortUntil {
 			f.happens(e)
 			p.shorten(space, until)
 		}
@@ -79,7 +80,7 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 	}
 	leader := w.processes[result.At.Proposer-1]
 	if d := &leader.device; d.space(w.now) == node.Full && time.Duration(op.Call) > d.shortSince {
-		w.violate(model.NothingSilent, op.Request.Queue(), "operation %d was taken although the disk of node %d, which leads, is full",
+		w.violate(model.NothingSilent, op.Request.Queue(), "operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
 	}
 }
@@ -106,14 +107,14 @@ func (p *process) reportSpace() {
 const restarts = 4
 
 var faultFull = &faultKind{
-	name: "full", about: "its device is full until there is space again",
-	fields: []string{"for"}, cutsOff: true,
+	name: "full", about: "the disk stays full, even across restarts",
+	fields: []string{"for"}, disconnects: true,
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
 		w, d := f.world, &f.victim(e).device
-		d.fail(disk.ErrNoSpace, e.Lasts/restarts)
-		d.fullUntil = max(d.fullUntil, w.now+e.Lasts)
-		w.after(e.Lasts, func() {
+		d.fail(disk.ErrNoSpace, e.Duration/restarts)
+		d.fullUntil = max(d.fullUntil, w.now+e.Duration)
+		w.after(e.Duration, func() {
 			if d.fullUntil <= w.now && errors.Is(d.failing, disk.ErrNoSpace) {
 				d.failing = nil
 			}

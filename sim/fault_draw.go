@@ -10,7 +10,7 @@ import (
 type faultPlan struct {
 	weights []int         // by number of the kind
 	every   time.Duration // mean time between faults: the more kinds there are, the more often one of them happens
-	lasts   time.Duration // mean time until one is mended
+	lasts   time.Duration // mean time until a fault ends
 	leaders int           // percent of faults aimed at a leader
 }
 
@@ -26,10 +26,10 @@ func drawFaults(r random, profile Profile, nodes int) faultPlan {
 			continue
 		}
 		f.weights[i] = oneOf(r, 0, 0, 1, 1, 5)
-		if nodes == 1 && k.betweenNodes || profile == Lite && !k.lite || k.rare && profile != Ruin && !r.chance(25) {
+		if nodes == 1 && k.betweenNodes || profile == Lite && !k.lite || k.rare && profile != Corruption && !r.chance(25) {
 			f.weights[i] = 0
 		}
-		if k.rare && profile == Ruin && nodes > 1 {
+		if k.rare && profile == Corruption && nodes > 1 {
 			f.weights[i] = 2
 		}
 	}
@@ -47,15 +47,15 @@ func drawn() (n int) {
 	return n
 }
 
-// separate leaves out either the kinds that cut nodes off, or those that never happen together with them.
+// separate disables either the fault kinds that disconnect nodes or those that need connectivity.
 func (f *faultPlan) separate(r random) {
-	neverWithCuts := func(k *faultKind) bool { return k.neverWithCuts }
-	if !f.has(neverWithCuts) {
+	needsConnectivity := func(k *faultKind) bool { return k.needsConnectivity }
+	if !f.has(needsConnectivity) {
 		return
 	}
-	leave := func(k *faultKind) bool { return k.cutsOff }
+	leave := func(k *faultKind) bool { return k.disconnects }
 	if r.chance(75) {
-		leave = neverWithCuts
+		leave = needsConnectivity
 	}
 	for i, k := range faultKinds {
 		if leave(k) {
@@ -85,7 +85,7 @@ func (f *faultPlan) names() []string {
 }
 
 func (f *faults) decide(k *faultKind) FaultEvent {
-	e := FaultEvent{Kind: k, Node: f.aim(), Lasts: f.random.spread(f.plan.lasts)}
+	e := FaultEvent{Kind: k, Node: f.aim(), Duration: f.random.spread(f.plan.lasts)}
 	if k.everyone {
 		e.Node = 0
 	}

@@ -8,15 +8,15 @@ import (
 	"sqsd/node"
 )
 
-// Fault model of changes of members: a shard is most in danger while its members change. Most changes that are drawn are
-// disturbed in one of these ways:
+// Fault model of membership changes: a shard is most vulnerable while its membership changes, so most changes are disturbed in one
+// of these ways:
 //
-//   - As many others as the shard can do without are down for long when a node is to be removed. The removal has to wait.
-//   - The leader crashes or is cut off as soon as it has accepted the change. The node that confirms the change crashes, too.
-//   - The members crash when the removed node knows of its removal. The leader, whose disk was slow, lacks entries that the
-//     removed node has, and meets that node before the others are back.
-//   - Where shards live on some of the nodes, that leader may be lost for ever.
-//   - A member is cut off before another node is removed, and then hears only that one.
+//   - When a node is to be removed, as many other nodes as the shard tolerates are down for a long time. The removal must wait.
+//   - The leader crashes or is isolated as soon as it has accepted the change. The node that confirms the change crashes too.
+//   - The members crash once the removed node knows of its removal. The leader, whose disk was slow, lacks entries that the removed
+//     node has, and meets that node before the others are back.
+//   - If shards are placed on a subset of the nodes, that leader may be lost permanently.
+//   - A member is isolated before another node is removed, and afterwards reaches only the removed node.
 
 // disturbance is how a change of the members is disturbed.
 type disturbance int
@@ -65,17 +65,17 @@ func (f *faults) changeBegins(t memberTask, members []node.NodeID) {
 
 // disturbsPlacement draws whether the next change of a shard's places is disturbed. There are many.
 func (f *faults) disturbsPlacement() bool {
-	return f.world.plan.cluster.places.replicas > 0 && f.world.plan.Script == nil && !f.stopped && f.triggers.random.chance(15)
+	return f.world.plan.cluster.placement.replicas > 0 && f.world.plan.Script == nil && !f.stopped && f.triggers.random.chance(15)
 }
 
 // takeDown lets nodes be down, or hear nobody, for long.
 func (f *faults) takeDown(nodes []node.NodeID) {
 	for _, id := range nodes {
-		f.injectAfter(0, FaultEvent{Kind: oneOf(f.triggers.random, faultCrash, faultDeaf), Node: id, Lasts: f.drawTimeouts(4, 16)})
+		f.injectAfter(0, FaultEvent{Kind: oneOf(f.triggers.random, faultCrash, faultDeaf), Node: id, Duration: f.drawTimeouts(4, 16)})
 	}
 }
 
-// isolateMember cuts off a member, often a leader.
+// isolateMember partitions one member, often a leader, from the others.
 func (f *faults) isolateMember(members []node.NodeID) {
 	r := f.triggers.random
 	if len(members) == 0 || f.memberChange.removed == 0 {
@@ -85,14 +85,14 @@ func (f *faults) isolateMember(members []node.NodeID) {
 	if leader := oneOf(r, f.world.lastLeader...); slices.Contains(members, leader) && r.chance(50) {
 		f.memberChange.isolated = leader
 	}
-	f.injectAfter(0, FaultEvent{Kind: faultIsolate, Node: f.memberChange.isolated, Lasts: f.drawTimeouts(10, 20)})
+	f.injectAfter(0, FaultEvent{Kind: faultIsolate, Node: f.memberChange.isolated, Duration: f.drawTimeouts(10, 20)})
 }
 
 // changeAccepted is called when a leader has accepted a change.
 func (f *faults) changeAccepted(leader *process) {
 	switch f.memberChange.how {
 	case leaderDown:
-		if f.world.operator.places != nil && f.triggers.random.chance(30) {
+		if f.world.operator.rebalancer != nil && f.triggers.random.chance(30) {
 			if spare := f.world.operator.spare(); spare != 0 { // the others must know enough
 				f.injectAfter(f.triggers.random.duration(0, 20*time.Millisecond), FaultEvent{Kind: faultReplace, Node: leader.id, Peer: spare})
 				f.memberChange.how = undisturbed
@@ -100,17 +100,17 @@ func (f *faults) changeAccepted(leader *process) {
 			}
 		}
 		kind := oneOf(f.triggers.random, faultCrash, faultIsolate)
-		f.injectAfter(0, FaultEvent{Kind: kind, Node: leader.id, Lasts: f.drawTimeouts(1, 4)})
+		f.injectAfter(0, FaultEvent{Kind: kind, Node: leader.id, Duration: f.drawTimeouts(1, 4)})
 	case membersCrash:
 		f.memberChange.isolated = leader.id
-		f.injectAfter(0, FaultEvent{Kind: faultStall, Node: leader.id, Lasts: f.drawTimeouts(1, 2)})
+		f.injectAfter(0, FaultEvent{Kind: faultStall, Node: leader.id, Duration: f.drawTimeouts(1, 2)})
 	}
 }
 
 // changeConfirmed is called when a node answers that a node is removed.
 func (f *faults) changeConfirmed(p *process) {
 	if f.memberChange.how == leaderDown {
-		f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: p.id, Lasts: f.triggers.random.spread(100 * time.Millisecond)})
+		f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: p.id, Duration: f.triggers.random.spread(100 * time.Millisecond)})
 		f.memberChange.how = undisturbed
 	}
 }
@@ -123,14 +123,15 @@ func (f *faults) removalKnown(p *process) {
 	switch f.memberChange.how {
 	case membersCrash:
 		for _, id := range f.world.operator.members {
-			e := FaultEvent{Kind: faultCrash, Node: id, Lasts: f.drawTimeouts(2, 5)}
+			e := FaultEvent{Kind: faultCrash, Node: id, Duration: f.drawTimeouts(2, 5)}
 			if id == f.memberChange.isolated {
-				e.Lasts = f.triggers.random.duration(0, 50*time.Millisecond)
+				e.Duration = f.triggers.random.duration(0, 50*time.Millisecond)
 			}
 			f.injectAfter(0, e)
 		}
 	case memberIsolated:
-		f.injectAfter(0, FaultEvent{Kind: faultSplit, Node: p.id, Side: []node.NodeID{f.memberChange.isolated}, Lasts: f.drawTimeouts(3, 6)})
+		side := []node.NodeID{f.memberChange.isolated}
+		f.injectAfter(0, FaultEvent{Kind: faultPartition, Node: p.id, Side: side, Duration: f.drawTimeouts(3, 6)})
 	default:
 		return
 	}

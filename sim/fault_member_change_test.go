@@ -12,18 +12,18 @@ func TestWhatHappensWhenANodeKnowsThatItWasRemoved(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		way  disturbance
-		want func(s *scene) bool
+		want func(s *scenario) bool
 	}{
-		{"the members crash", membersCrash, func(s *scene) bool {
+		{"the members crash", membersCrash, func(s *scenario) bool {
 			return !s.processes[0].alive && !s.processes[1].alive && !s.processes[3].alive && s.processes[2].alive
 		}},
-		{"a member hears it alone", memberIsolated, func(s *scene) bool {
+		{"a member hears it alone", memberIsolated, func(s *scenario) bool {
 			links := s.network.links
-			return links[1][0].cut && links[0][1].cut && !links[1][2].cut && !links[2][1].cut
+			return links[1][0].blocked && links[0][1].blocked && !links[1][2].blocked && !links[2][1].blocked
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newScene(t, 3, 1, 1<<20, 4096)
+			s := newScenario(t, 3, 1, 1<<20, 4096)
 			s.leaderAndOthers()
 			s.operator.add(memberTask{add: 4})
 			if !s.until(s.now+recovery, s.operator.isIdle) {
@@ -42,7 +42,7 @@ func TestWhatHappensWhenANodeKnowsThatItWasRemoved(t *testing.T) {
 }
 
 func TestARemovalHasToWaitForNodesThatAreDown(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096)
+	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.plan.cluster.fewest = 2
 	s.leaderAndOthers()
 	s.faults.takeDown([]node.NodeID{2})
@@ -51,7 +51,7 @@ func TestARemovalHasToWaitForNodesThatAreDown(t *testing.T) {
 	if !s.until(s.now+recovery, s.operator.isIdle) {
 		t.Fatal("node 3 is never removed")
 	}
-	if s.marks["removal refused, too few are alive"] == 0 {
+	if s.probes["removal refused, too few are alive"] == 0 {
 		t.Error("node 3 could go at once")
 	}
 }

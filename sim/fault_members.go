@@ -7,18 +7,18 @@ import (
 	"sqsd/node"
 )
 
-// Fault model of membership: nodes are added and removed while the cluster works, and a lost node is replaced by a new one.
-// A node may also leave the shards and come back to them. One operator makes these changes in all shards, one after another. At most one
-// node is lost at a time, until it is replaced or removed. In half of the runs a cluster of three keeps three voters, but for those that come
-// back. Nobody is lost or removed before all nodes have met. The operator leaves out what is not possible.
+// Fault model of membership: nodes are added, removed and replaced while the cluster serves requests. A node may also leave its
+// shards and rejoin them. One operator applies each change to all shards in turn, and skips changes that are impossible. At most
+// one node is lost at a time. In half of the runs a three-node cluster keeps three voters, except while a node rejoins. No node is
+// lost or removed before all nodes have met.
 
 var faultJoin = &faultKind{
-	name: "join", about: "it is added to the cluster",
-	ownDraw: true, cutsOff: true,
-	draw: func(f *faults, e *FaultEvent) { e.Lasts, e.Node = 0, f.world.operator.spare() },
+	name: "join", about: "the node joins the cluster",
+	ownDraw: true, disconnects: true,
+	draw: func(f *faults, e *FaultEvent) { e.Duration, e.Node = 0, f.world.operator.spare() },
 	check: func(e *FaultEvent, p *Plan) error {
 		if int(e.Node) <= p.cluster.nodes {
-			return fmt.Errorf("n%d is in the cluster from the beginning", e.Node)
+			return fmt.Errorf("n%d is a bootstrap member, want a spare node", e.Node)
 		}
 		return nil
 	},
@@ -26,17 +26,17 @@ var faultJoin = &faultKind{
 }
 
 var faultRemove = &faultKind{
-	name: "remove", about: "it is removed from the cluster",
-	fields: []string{"lost"}, ownDraw: true, cutsOff: true,
+	name: "remove", about: "the node is removed from the cluster",
+	fields: []string{"lost"}, ownDraw: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Lasts = 0
+		e.Duration = 0
 		if lost := oneOf(f.random, f.world.cluster()...).id; lost != e.Node && f.random.chance(30) {
 			e.Side = []node.NodeID{lost}
 		}
 	},
 	check: func(e *FaultEvent, _ *Plan) error {
 		if len(e.Side) > 1 {
-			return fmt.Errorf("%d nodes are lost at a time", len(e.Side))
+			return fmt.Errorf("%d nodes are lost at once, want at most one", len(e.Side))
 		}
 		return nil
 	},
@@ -50,17 +50,17 @@ var faultRemove = &faultKind{
 }
 
 var faultReplace = &faultKind{
-	name: "replace", about: "it is lost for ever, and a new node takes its place",
-	fields: []string{"by"}, ownDraw: true, cutsOff: true, betweenNodes: true,
+	name: "replace", about: "the node is permanently lost and replaced by a new one",
+	fields: []string{"by"}, ownDraw: true, disconnects: true, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Lasts, e.Peer = 0, f.world.operator.spare()
+		e.Duration, e.Peer = 0, f.world.operator.spare()
 		if e.Peer == 0 {
 			e.Node = 0
 		}
 	},
 	check: func(e *FaultEvent, p *Plan) error {
 		if int(e.Peer) <= p.cluster.nodes {
-			return fmt.Errorf("n%d is in the cluster from the beginning", e.Peer)
+			return fmt.Errorf("n%d is a bootstrap member, want a spare node", e.Peer)
 		}
 		return nil
 	},
@@ -69,22 +69,22 @@ var faultReplace = &faultKind{
 	},
 }
 
-var faultReturn = &faultKind{
-	name: "return", about: "it is removed from the shards, and comes back to them",
-	ownDraw: true, cutsOff: true, betweenNodes: true,
-	draw:   func(_ *faults, e *FaultEvent) { e.Lasts = 0 },
+var faultRejoin = &faultKind{
+	name: "rejoin", formerly: "return", about: "the node is removed from its shards and then added again",
+	ownDraw: true, disconnects: true, betweenNodes: true,
+	draw:   func(_ *faults, e *FaultEvent) { e.Duration = 0 },
 	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{back: e.Node, fault: &e}) },
 }
 
 // memberFaults are in runs with spare nodes.
-var memberFaults = []*faultKind{faultJoin, faultRemove, faultReplace, faultReturn}
+var memberFaults = []*faultKind{faultJoin, faultRemove, faultReplace, faultRejoin}
 
 // drawMembers decides whether the members change in the run. They do not if nodes may lose data, see fault_data_loss.go.
 func (p *Plan) drawMembers(r random) {
-	if p.calm || p.Profile == Places || r.chance(50) {
+	if p.faultFree || p.Profile == Placement || r.chance(50) {
 		return
 	}
-	if p.faults.has(func(k *faultKind) bool { return k.neverWithCuts || k.rare }) {
+	if p.faults.has(func(k *faultKind) bool { return k.needsConnectivity || k.rare }) {
 		return
 	}
 	p.cluster.spares, p.cluster.fewest = r.between(1, mostSpares), r.IntN(2)
@@ -99,15 +99,15 @@ func (p *Plan) drawMembers(r random) {
 	}
 }
 
-// drawPlaces lets each shard live on three nodes of up to seven.
-func (p *Plan) drawPlaces(r random) {
-	p.cluster.spares, p.cluster.places = r.between(6, 7)-p.cluster.nodes, placesPlan{
+// drawPlacement lets each shard live on three nodes of up to seven.
+func (p *Plan) drawPlacement(r random) {
+	p.cluster.spares, p.cluster.placement = r.between(6, 7)-p.cluster.nodes, placementPlan{
 		replicas: 3, zones: oneOf(r, 0, 2, 3), replaceAfter: oneOf(r, 500*time.Millisecond, 3*time.Second, 10*time.Second),
 	}
 	p.core = nil
 	others := 0
 	for i, k := range faultKinds {
-		if k.neverWithCuts || k.rare {
+		if k.needsConnectivity || k.rare {
 			p.faults.weights[i] = 0
 		}
 		others += p.faults.weights[i]

@@ -8,80 +8,80 @@ import (
 	"sqsd/node"
 )
 
-// Fault model of the network: nodes do not hear each other, in one direction or both. There may be two sides, which may share a
-// node. A cut may come and go several times in quick succession, and replaces the cut before. A link may hold frames back, or be
-// slow. A frame may be of a newer version. See net.go for what links do in any case.
+// Fault model of partitions: links drop frames in one or both directions. A partition may have two sides, which may share a node;
+// it may flap; and it replaces the previous partition. A link may also be clogged or slow, and a frame may have an unknown version.
+// See net.go for the behaviour of healthy links.
 
-var faultSplit = &faultKind{
-	name: "split", about: "two sides do not hear each other",
-	fields: []string{"with", "for"}, lite: true, betweenNodes: true, cutsOff: true,
+var faultPartition = &faultKind{
+	name: "partition", formerly: "split", about: "the network is partitioned into two sides",
+	fields: []string{"with", "for"}, lite: true, betweenNodes: true, disconnects: true,
 	draw: drawSide,
 	inject: func(f *faults, e FaultEvent) {
 		side := f.side(e)
-		f.cutLinks(e, func(from, to int) bool { return side[from] != side[to] })
+		f.injectPartition(e, func(from, to int) bool { return side[from] != side[to] })
 	},
 }
 
 var faultOneWay = &faultKind{
-	name: "one way", about: "its side does not hear the other one, which hears it",
-	fields: []string{"with", "for"}, lite: true, betweenNodes: true, cutsOff: true,
+	name: "one way", about: "one-way partition: the node's side can send but not receive",
+	fields: []string{"with", "for"}, lite: true, betweenNodes: true, disconnects: true,
 	draw: drawSide,
 	inject: func(f *faults, e FaultEvent) {
 		side := f.side(e)
-		f.cutLinks(e, func(from, to int) bool { return !side[from] && side[to] })
+		f.injectPartition(e, func(from, to int) bool { return !side[from] && side[to] })
 	},
 }
 
 var faultIsolate = &faultKind{
-	name: "isolate", about: "it hears nobody and is not heard",
-	fields: []string{"for"}, lite: true, betweenNodes: true, cutsOff: true,
+	name: "isolate", about: "the node can neither send nor receive",
+	fields: []string{"for"}, lite: true, betweenNodes: true, disconnects: true,
 	inject: func(f *faults, e FaultEvent) {
 		victim := int(e.Node) - 1
-		f.cutLinks(e, func(from, to int) bool { return from == victim || to == victim })
+		f.injectPartition(e, func(from, to int) bool { return from == victim || to == victim })
 	},
 }
 
 var faultDeaf = &faultKind{
-	name: "deaf", about: "it hears nobody",
-	fields: []string{"for"}, lite: true, betweenNodes: true, cutsOff: true,
+	name: "deaf", about: "the node can send but not receive",
+	fields: []string{"for"}, lite: true, betweenNodes: true, disconnects: true,
 	inject: func(f *faults, e FaultEvent) {
-		f.cutLinks(e, func(_, to int) bool { return to == int(e.Node)-1 })
+		f.injectPartition(e, func(_, to int) bool { return to == int(e.Node)-1 })
 	},
 }
 
 var faultMute = &faultKind{
-	name: "mute", about: "nobody hears it",
-	fields: []string{"for"}, lite: true, betweenNodes: true, cutsOff: true,
+	name: "mute", about: "the node can receive but not send",
+	fields: []string{"for"}, lite: true, betweenNodes: true, disconnects: true,
 	inject: func(f *faults, e FaultEvent) {
-		f.cutLinks(e, func(from, _ int) bool { return from == int(e.Node)-1 })
+		f.injectPartition(e, func(from, _ int) bool { return from == int(e.Node)-1 })
 	},
 }
 
 var faultBridge = &faultKind{
-	name: "bridge", about: "two sides share this node alone",
-	fields: []string{"with", "for"}, lite: true, betweenNodes: true, cutsOff: true,
+	name: "bridge", about: "the network is partitioned, and only this node reaches both sides",
+	fields: []string{"with", "for"}, lite: true, betweenNodes: true, disconnects: true,
 	draw: drawSide,
 	inject: func(f *faults, e FaultEvent) {
 		side, victim := f.side(e), int(e.Node)-1
-		f.cutLinks(e, func(from, to int) bool { return from != victim && to != victim && side[from] != side[to] })
+		f.injectPartition(e, func(from, to int) bool { return from != victim && to != victim && side[from] != side[to] })
 	},
 }
 
 var faultClog = &faultKind{
-	name: "clog", about: "a link holds frames back",
-	fields: []string{"to", "for"}, betweenNodes: true, cutsOff: true,
+	name: "clog", about: "a link delays all frames",
+	fields: []string{"to", "for"}, betweenNodes: true, disconnects: true,
 	draw: drawPeer,
 	inject: func(f *faults, e FaultEvent) {
 		if e.Peer != e.Node {
 			f.happens(e)
 		}
-		f.world.network.clog(int(e.Node)-1, int(e.Peer)-1, f.world.now+e.Lasts)
+		f.world.network.clog(int(e.Node)-1, int(e.Peer)-1, f.world.now+e.Duration)
 	},
 }
 
 var faultFlap = &faultKind{
-	name: "flap", about: "it and others hear each other now and then",
-	fields: []string{"off", "times"}, lite: true, betweenNodes: true, cutsOff: true,
+	name: "flap", about: "a partition comes and goes",
+	fields: []string{"off", "times"}, lite: true, betweenNodes: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
 		one := oneOf(r, f.world.processes...).id // a link, if it is not the victim itself
@@ -91,12 +91,12 @@ var faultFlap = &faultKind{
 			}
 		}
 		mean := oneOf(r, 10*time.Millisecond, 50*time.Millisecond, 250*time.Millisecond)
-		e.Lasts, e.Times = 0, []time.Duration{r.spread(mean)}
+		e.Duration, e.Times = 0, []time.Duration{r.spread(mean)}
 		for range r.between(2, 6) {
 			e.Times = append(e.Times, r.spread(mean), r.spread(mean))
 		}
 	},
-	check: func(e *FaultEvent, _ *Plan) error { return e.checkTimes("cut, whole, ..., cut") },
+	check: func(e *FaultEvent, _ *Plan) error { return e.checkTimes("partitioned, healed, ..., partitioned") },
 	inject: func(f *faults, e FaultEvent) {
 		off, victim := f.side(e), int(e.Node)-1
 		off[victim] = false
@@ -109,14 +109,14 @@ var faultFlap = &faultKind{
 }
 
 var faultSlowLink = &faultKind{
-	name: "slow link", about: "a link is ten times as slow",
-	fields: []string{"to", "for"}, betweenNodes: true, cutsOff: true,
+	name: "slow link", about: "a link is ten times slower",
+	fields: []string{"to", "for"}, betweenNodes: true, disconnects: true,
 	draw: drawPeer,
 	inject: func(f *faults, e FaultEvent) {
 		if e.Peer != e.Node {
 			f.happens(e)
 		}
-		f.world.network.slow(int(e.Node)-1, int(e.Peer)-1, f.world.now+e.Lasts)
+		f.world.network.slow(int(e.Node)-1, int(e.Peer)-1, f.world.now+e.Duration)
 	},
 }
 
@@ -126,12 +126,12 @@ const (
 	strangeKind    = 0xf0
 )
 
-var faultStranger = &faultKind{
-	name: "stranger", about: "it gets a frame of an unknown version or kind",
+var faultBadFrame = &faultKind{
+	name: "bad frame", formerly: "stranger", about: "the node receives a frame of an unknown version or kind",
 	fields: []string{"from", "shard", "frame"},
 	draw: func(f *faults, e *FaultEvent) {
 		drawPeer(f, e)
-		e.Lasts, e.Frame = 0, []byte{strangeVersion}
+		e.Duration, e.Frame = 0, []byte{strangeVersion}
 		n := f.random.IntN(40)
 		if n%2 == 1 {
 			e.Frame = []byte{byte(oldest), strangeKind}
@@ -145,7 +145,7 @@ var faultStranger = &faultKind{
 		if bytes.HasPrefix(e.Frame, []byte{strangeVersion}) || bytes.HasPrefix(e.Frame, []byte{byte(oldest), strangeKind}) {
 			return nil
 		}
-		return fmt.Errorf("want a frame that begins with %02x, a version that no node knows, or with %02x%02x, a kind", strangeVersion,
+		return fmt.Errorf("want a frame that begins with %02x (an unknown version) or %02x%02x (an unknown kind)", strangeVersion,
 			oldest, strangeKind)
 	},
 	inject: func(f *faults, e FaultEvent) {
@@ -179,14 +179,14 @@ func (f *faults) side(e FaultEvent) []bool {
 	return side
 }
 
-func (f *faults) cutLinks(e FaultEvent, lost func(from, to int) bool) {
+func (f *faults) injectPartition(e FaultEvent, lost func(from, to int) bool) {
 	if f.world.separates(lost) {
 		f.happens(e)
 	}
-	f.cut(e.Lasts, lost)
+	f.partition(e.Duration, lost)
 }
 
-// separates says whether a cut keeps a node of the cluster from hearing another one.
+// separates reports whether a partition blocks a link between two cluster members.
 func (w *World) separates(lost func(from, to int) bool) bool {
 	for _, p := range w.cluster() {
 		for _, q := range w.cluster() {
@@ -198,28 +198,28 @@ func (w *World) separates(lost func(from, to int) bool) bool {
 	return false
 }
 
-// cut cuts links and repairs them after a while, unless another cut has replaced this one.
-func (f *faults) cut(lasts time.Duration, lost func(from, to int) bool) {
+// partition blocks links and heals them after a while, unless another partition has replaced this one.
+func (f *faults) partition(lasts time.Duration, lost func(from, to int) bool) {
 	w := f.world
-	f.cuts++
-	cuts := f.cuts
-	w.network.cut(lost)
+	f.partitions++
+	number := f.partitions
+	w.network.partition(lost)
 	w.after(lasts, func() {
-		if f.cuts == cuts {
-			w.network.cut(func(int, int) bool { return false })
+		if f.partitions == number {
+			w.network.partition(func(int, int) bool { return false })
 		}
 	})
 }
 
-// flap cuts links for the first of some times, repairs them for the second, and so on.
+// flap blocks links for times[0], heals them for times[1], and so on.
 func (f *faults) flap(times []time.Duration, lost func(from, to int) bool) {
-	f.cut(times[0], lost)
+	f.partition(times[0], lost)
 	if len(times) < 3 {
 		return
 	}
-	cuts := f.cuts
+	number := f.partitions
 	f.world.after(times[0]+times[1], func() {
-		if f.cuts == cuts && f.rolledBack == nil {
+		if f.partitions == number && f.rolledBack == nil {
 			f.flap(times[2:], lost)
 		}
 	})

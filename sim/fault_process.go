@@ -6,28 +6,27 @@ import (
 	"time"
 )
 
-// Fault model of processes: a node crashes at any instant between two events and starts again after a while. It may hand over its
-// shards before. All nodes may crash at once, or one again and again while it recovers. A node may pause, as in a long garbage
-// collection, and may lose what is sent to it meanwhile, as a virtual machine does that is moved. It may be slow. An operator may
-// drain it.
+// Fault model of processes: a node crashes between any two events and restarts after a while. It may transfer its leaderships
+// first. All nodes may crash at once, or one node repeatedly during recovery. A node may pause, as in a long garbage collection,
+// and may lose incoming frames meanwhile, like a migrating virtual machine. It may also be slow, or be drained by an operator.
 
 var faultCrash = &faultKind{
-	name: "crash", about: "it crashes",
-	fields: []string{"for"}, lite: true, cutsOff: true,
+	name: "crash", about: "the node crashes",
+	fields: []string{"for"}, lite: true, disconnects: true,
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
 		if p.alive {
 			f.happens(e)
 		}
 		p.crash("fault")
-		f.restart(p, e.Lasts)
+		f.restart(p, e.Duration)
 	},
 }
 
 var faultStop = &faultKind{
-	name: "stop", about: "it hands over what it leads and stops",
-	fields: []string{"late", "for"}, lite: true, cutsOff: true,
-	draw: func(f *faults, e *FaultEvent) { e.Late = f.random.duration(0, 500*time.Millisecond) },
+	name: "stop", about: "the node transfers its leaderships and stops",
+	fields: []string{"late", "for"}, lite: true, disconnects: true,
+	draw: func(f *faults, e *FaultEvent) { e.Delay = f.random.duration(0, 500*time.Millisecond) },
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
 		if p.alive {
@@ -40,14 +39,14 @@ var faultStop = &faultKind{
 
 // end ends a node that was told to stop.
 func (f *faults) end(p *process, boot uint64, e FaultEvent) {
-	f.at(f.world.now+e.Late, func() {
+	f.at(f.world.now+e.Delay, func() {
 		switch {
 		case p.boot != boot:
 		case f.rolledBack != nil:
 			f.end(p, boot, e)
 		default:
 			p.crash("stopped")
-			f.restart(p, e.Lasts)
+			f.restart(p, e.Duration)
 		}
 	})
 }
@@ -59,7 +58,7 @@ func (p *process) leave() {
 			led := p.world.leads(p, g)
 			p.members[g].replica.Leave(func() {
 				if led {
-					p.world.mark("stop: a shard was handed over")
+					p.world.probe("stop: a shard was handed over")
 				}
 			})
 		})
@@ -67,9 +66,9 @@ func (p *process) leave() {
 }
 
 var faultDrain = &faultKind{
-	name: "drain", about: "others lead in its place, as far as they can, until it starts again or is not drained any more",
+	name: "drain", about: "the node is drained: other nodes lead where they can, until it restarts or the drain ends",
 	fields: []string{"for"}, betweenNodes: true,
-	draw: func(_ *faults, e *FaultEvent) { e.Lasts *= 5 },
+	draw: func(_ *faults, e *FaultEvent) { e.Duration *= 5 },
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
 		if !p.alive {
@@ -78,7 +77,7 @@ var faultDrain = &faultKind{
 		f.happens(e)
 		p.drain(true)
 		boot := p.boot
-		f.world.after(e.Lasts, func() {
+		f.world.after(e.Duration, func() {
 			if p.alive && p.boot == boot {
 				p.drain(false)
 			}
@@ -94,16 +93,16 @@ func (p *process) drain(drained bool) {
 
 var faultPowerLoss = &faultKind{
 	name: "power loss", about: "all nodes crash",
-	fields: []string{"restarts"}, everyone: true, lite: true, cutsOff: true,
+	fields: []string{"restarts"}, everyone: true, lite: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		for range f.world.processes {
-			e.Times = append(e.Times, f.random.spread(e.Lasts))
+			e.Times = append(e.Times, f.random.spread(e.Duration))
 		}
-		e.Lasts = 0
+		e.Duration = 0
 	},
 	check: func(e *FaultEvent, p *Plan) error {
 		if nodes := p.cluster.nodes + p.cluster.spares; len(e.Times) != nodes {
-			return fmt.Errorf("want a time for each of %d nodes", nodes)
+			return fmt.Errorf("want a restart time for each of %d nodes", nodes)
 		}
 		return nil
 	},
@@ -118,12 +117,12 @@ var faultPowerLoss = &faultKind{
 	},
 }
 
-var faultFlicker = &faultKind{
-	name: "flicker", about: "it crashes, and again while it recovers",
-	fields: []string{"times"}, lite: true, cutsOff: true,
+var faultCrashLoop = &faultKind{
+	name: "crash loop", formerly: "flicker", about: "the node crashes repeatedly during recovery",
+	fields: []string{"times"}, lite: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
-		e.Lasts, e.Times = 0, []time.Duration{r.duration(0, 50*time.Millisecond)}
+		e.Duration, e.Times = 0, []time.Duration{r.duration(0, 50*time.Millisecond)}
 		for range r.between(1, 3) {
 			e.Times = append(e.Times, r.spread(100*time.Millisecond), r.duration(0, 50*time.Millisecond))
 		}
@@ -133,20 +132,20 @@ var faultFlicker = &faultKind{
 }
 
 var faultPause = &faultKind{
-	name: "pause", about: "it pauses",
-	fields: []string{"for"}, lite: true, cutsOff: true,
+	name: "pause", about: "the node pauses",
+	fields: []string{"for"}, lite: true, disconnects: true,
 	inject: func(f *faults, e FaultEvent) { f.pause(e) },
 }
 
 var faultSuspend = &faultKind{
-	name: "suspend", about: "it pauses, and what is sent to it gets lost",
-	fields: []string{"for"}, lite: true, cutsOff: true,
+	name: "suspend", about: "the node pauses, and frames sent to it are lost",
+	fields: []string{"for"}, lite: true, disconnects: true,
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
 		if p.isRunning() {
 			f.happens(e)
 		}
-		p.suspend(e.Lasts)
+		p.suspend(e.Duration)
 	},
 }
 
@@ -155,16 +154,16 @@ func (f *faults) pause(e FaultEvent) {
 	if p.isRunning() {
 		f.happens(e)
 	}
-	p.pause(e.Lasts)
+	p.pause(e.Duration)
 }
 
 var faultSlow = &faultKind{
-	name: "slow", about: "all that it does takes long",
-	fields: []string{"late", "for"}, cutsOff: true,
-	draw: func(f *faults, e *FaultEvent) { e.Late = f.random.duration(5*time.Millisecond, 80*time.Millisecond) },
+	name: "slow", about: "the node processes events slowly",
+	fields: []string{"late", "for"}, disconnects: true,
+	draw: func(f *faults, e *FaultEvent) { e.Delay = f.random.duration(5*time.Millisecond, 80*time.Millisecond) },
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
-		f.victim(e).slow(e.Late, f.world.now+e.Lasts)
+		f.victim(e).slow(e.Delay, f.world.now+e.Duration)
 	},
 }
 

@@ -7,23 +7,23 @@ import (
 	"sqsd/node/identity"
 )
 
-// Fault model of rollbacks: a node comes back with what its stores held some time ago, in this incarnation or an earlier one. If
-// the copy lacks something that the node has promised, a peer tells it. Otherwise the node rightly goes on.
+// Fault model of rollbacks: a node restarts with an older copy of its stores, from its current incarnation or an earlier one. If
+// the copy lacks a vote or an entry that the node had acknowledged, a peer tells it. Otherwise the node may continue.
 //
-// Nobody could notice some rollbacks, so these are not drawn:
+// Undetectable rollbacks are never drawn:
 //
-//   - The nodes that know better are down or cut off: a majority that does not know what is missing goes on without it. So no
-//     other fault happens until the rollback is noticed, all others are up, and all have met the incarnation that is forgotten.
-//   - The copy is of the same incarnation, and a node that got a promise has restarted since, or the rolled back node has led
-//     since. A leader tells nobody that its own log counts.
-//   - The copy is of the same incarnation, and the leader is slow to say so, or about to lose its leadership. Nodes that lack the
-//     missing entries could elect one of them, with the vote of the rolled back node. So all nodes follow one leader, none is
-//     slow, and links lose and delay nothing.
+//   - The nodes that could detect it are down or unreachable, so a quorum continues without the missing data. Therefore all other
+//     nodes must be up and must have met the forgotten incarnation, and no other fault starts until the rollback is detected.
+//   - The copy is of the same incarnation, and since then a node that received an acknowledgement has restarted, or the rolled-back
+//     node has led. A leader tells no peer that it counts its own log.
+//   - The copy is of the same incarnation, and the leader is slow to report it or about to lose leadership. Nodes that lack the
+//     missing entries could then elect one of themselves with the rolled-back node's vote. Therefore all nodes must follow one
+//     leader, none may be slow, and links must neither lose nor delay frames.
 
 var faultRollback = &faultKind{
-	name: "rolled back", about: "its disk is replaced by a copy that is older by some time",
-	fields: []string{"older", "for"}, betweenNodes: true, cutsOff: true, rare: true,
-	draw:  func(f *faults, e *FaultEvent) { e.Older = f.random.spread(oneOf(f.random, time.Second, 5*time.Second)) },
+	name: "rolled back", about: "the disk is replaced with an older copy",
+	fields: []string{"older", "for"}, betweenNodes: true, disconnects: true, rare: true,
+	draw:  func(f *faults, e *FaultEvent) { e.Age = f.random.spread(oneOf(f.random, time.Second, 5*time.Second)) },
 	check: checkLoss,
 	inject: func(f *faults, e FaultEvent) {
 		w, p := f.world, f.victim(e)
@@ -31,7 +31,7 @@ var faultRollback = &faultKind{
 			return
 		}
 		copied := &diskCopy{boot: p.boot, at: w.now, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
-		f.at(w.now+e.Older, func() { f.rollBack(e, copied, 100) })
+		f.at(w.now+e.Age, func() { f.rollBack(e, copied, 100) })
 	},
 }
 
@@ -48,8 +48,8 @@ const rollbackNotice = 3 * time.Second
 // rollBack crashes the victim and starts it on an older copy, as soon as others would notice. It gives up after some tries.
 func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	w, p := f.world, f.victim(e)
-	e.Lasts = min(e.Lasts, time.Second)
-	lasts := e.Lasts
+	e.Duration = min(e.Duration, time.Second)
+	lasts := e.Duration
 	if f.rolledBack != nil || !f.othersKnowBetter(p, c) || c.boot == p.boot && !w.network.suspendFaults(lasts+rollbackNotice) ||
 		!f.lose(p, identity.ErrRolledBack) {
 		if tries > 1 {
@@ -60,11 +60,11 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	f.happens(e)
 	p.loss.mustBeNoticed = c.boot != p.boot
 	if p.loss.mustBeNoticed {
-		w.mark("data loss: rollback to an earlier incarnation")
+		w.probe("data loss: rollback to an earlier incarnation")
 	} else {
-		w.mark("data loss: rollback within an incarnation")
+		w.probe("data loss: rollback within an incarnation")
 	}
-	p.crash("its disk is rolled back")
+	p.crash("disk rolled back")
 	p.restore(c)
 	f.rolledBack = p
 	f.restart(p, lasts)
@@ -82,7 +82,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 func (f *faults) startTwice(p *process, soon time.Duration) {
 	f.at(f.world.now+soon+20*time.Millisecond, func() {
 		if p.alive && p.failure == nil {
-			p.crash("ends before it is judged")
+			p.crash("stopped before its first handshake")
 			f.restart(p, 10*time.Millisecond)
 		}
 	})
@@ -102,7 +102,7 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 		switch {
 		case q == p || q.stoppedFor != nil && !sameLife:
 			continue
-		case !q.isHealthy() || q.damaged() || !q.sessions[p.id-1].accepted[p.boot]:
+		case !q.isHealthy() || q.isCorrupt() || !q.sessions[p.id-1].accepted[p.boot]:
 			return false
 		case sameLife && (q.startedAt > c.at || q.slowUntil > w.now || q.device.stalledUntil > w.now):
 			return false

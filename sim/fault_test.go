@@ -72,18 +72,18 @@ func TestALinkIsSlowForAWhile(t *testing.T) {
 }
 
 func TestAFlapEndsWhole(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096)
+	s := newScenario(t, 3, 1, 1<<20, 4096)
 	const ms = time.Millisecond
 	at := s.now
 	s.faults.inject(FaultEvent{Kind: faultFlap, Node: 1, Side: []node.NodeID{2}, Times: []time.Duration{10 * ms, 20 * ms, 10 * ms}})
 	for _, c := range []struct {
-		at  time.Duration
-		cut bool
+		at      time.Duration
+		blocked bool
 	}{{5, true}, {15, false}, {35, true}, {45, false}} {
 		s.until(at+c.at*ms, nil)
 		links := s.network.links
-		if links[0][1].cut != c.cut || links[1][0].cut != c.cut || links[0][2].cut || links[2][1].cut {
-			t.Errorf("%v ms after the beginning: links %+v, want that between n1 and n2 cut: %v", int(c.at), links, c.cut)
+		if links[0][1].blocked != c.blocked || links[1][0].blocked != c.blocked || links[0][2].blocked || links[2][1].blocked {
+			t.Errorf("%v ms after the beginning: links %+v, want that between n1 and n2 blocked: %v", int(c.at), links, c.blocked)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func TestAFrozenWallClockIsRightAgain(t *testing.T) {
 }
 
 func TestASlowNodeAnswersLate(t *testing.T) {
-	s := newScene(t, 1, 1, 1<<20, 4096)
+	s := newScenario(t, 1, 1, 1<<20, 4096)
 	took := func() time.Duration {
 		at := s.now
 		op := s.ask(&wire.ListQueuesRequest{})
@@ -114,15 +114,15 @@ func TestASlowNodeAnswersLate(t *testing.T) {
 		return s.now - at
 	}
 	usual := took()
-	s.faults.inject(FaultEvent{Kind: faultSlow, Node: 1, Late: 50 * time.Millisecond, Lasts: time.Second})
+	s.faults.inject(FaultEvent{Kind: faultSlow, Node: 1, Delay: 50 * time.Millisecond, Duration: time.Second})
 	if slow := took(); slow < usual+40*time.Millisecond {
 		t.Errorf("an answer takes %v, and %v of a slow node", usual, slow)
 	}
 }
 
 func TestAFullDeviceGetsSpaceAgain(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096, "q0")
-	s.faults.inject(FaultEvent{Kind: faultFull, Node: 1, Lasts: 2 * time.Second})
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
+	s.faults.inject(FaultEvent{Kind: faultFull, Node: 1, Duration: 2 * time.Second})
 	p := s.processes[0]
 	for i := 0; s.now < 10*time.Second; i++ {
 		s.askAt(1, &wire.CreateQueueRequest{QueueName: fmt.Sprintf("q%d", i)})

@@ -26,11 +26,11 @@ func (e *FaultEvent) settings() []setting {
 func (e *FaultEvent) setting(name string) setting {
 	switch name {
 	case "for":
-		return duration(name, &e.Lasts, 0, longest)
+		return duration(name, &e.Duration, 0, longest)
 	case "restarts", "times":
 		return list(name, &e.Times, time.Duration.String, time.ParseDuration)
 	case "late":
-		return duration(name, &e.Late, 0, time.Second)
+		return duration(name, &e.Delay, 0, time.Second)
 	case "with", "off":
 		return nodeList(name, &e.Side)
 	case "back", "lost":
@@ -38,11 +38,11 @@ func (e *FaultEvent) setting(name string) setting {
 	case "to", "from", "by":
 		return value(name, &e.Peer, nodeText, parseNode)
 	case "older":
-		return duration(name, &e.Older, 0, longest)
+		return duration(name, &e.Age, 0, longest)
 	case "state":
 		return boolean(name, &e.State)
 	case "lasting":
-		return boolean(name, &e.Lasting)
+		return boolean(name, &e.Persistent)
 	case "first":
 		return number(name, &e.First, 0, 1000)
 	case "last":
@@ -52,7 +52,7 @@ func (e *FaultEvent) setting(name string) setting {
 	case "skew":
 		return duration(name, &e.Skew, -longest, longest)
 	case "then":
-		return duration(name, &e.Then, -longest, longest)
+		return duration(name, &e.SkewAfter, -longest, longest)
 	case "ppm":
 		return number(name, &e.Drift, -fastest, fastest)
 	case "shard":
@@ -82,7 +82,7 @@ func (e *FaultEvent) text() string {
 func parseFault(words []string) (e FaultEvent, err error) {
 	k := -1
 	if len(words) > 0 {
-		k = slices.IndexFunc(faultKinds, func(k *faultKind) bool { return k.word() == words[0] })
+		k = slices.IndexFunc(faultKinds, func(k *faultKind) bool { return k.word() == words[0] || k.formerly == words[0] })
 	}
 	if k < 0 {
 		return e, fmt.Errorf("unknown fault %q", strings.Join(words, " "))
@@ -91,10 +91,10 @@ func parseFault(words []string) (e FaultEvent, err error) {
 	words = words[1:]
 	if !e.Kind.everyone {
 		if len(words) == 0 {
-			return e, fmt.Errorf("the fault has no victim")
+			return e, fmt.Errorf("the fault names no node")
 		}
 		if e.Node, err = parseNode(words[0]); err != nil {
-			return e, fmt.Errorf("victim %q: %w", words[0], err)
+			return e, fmt.Errorf("node %q: %w", words[0], err)
 		}
 		words = words[1:]
 	}
@@ -103,22 +103,22 @@ func parseFault(words []string) (e FaultEvent, err error) {
 
 // checkFaults refuses what cannot go wrong in a plan.
 func checkFaults(events []FaultEvent, p *Plan) error {
-	var neverWithCuts, cut *faultKind
+	var needsConnectivity, disconnects *faultKind
 	for i := range events {
 		e := &events[i]
 		if err := e.check(p); err != nil {
 			return fmt.Errorf("fault %s at %v: %w", e.Kind.word(), e.At, err)
 		}
-		if e.Kind.neverWithCuts {
-			neverWithCuts = e.Kind
+		if e.Kind.needsConnectivity {
+			needsConnectivity = e.Kind
 		}
-		if e.Kind.cutsOff {
-			cut = e.Kind
+		if e.Kind.disconnects {
+			disconnects = e.Kind
 		}
 	}
-	if neverWithCuts != nil && cut != nil {
-		return fmt.Errorf("%s is in a plan with %s: a clock goes astray only if no node is ever down or cut off, "+
-			"as of two clocks nobody can say which is wrong", neverWithCuts.word(), cut.word())
+	if needsConnectivity != nil && disconnects != nil {
+		return fmt.Errorf("%s cannot be combined with %s: detecting a skewed clock requires that no node is down or unreachable",
+			needsConnectivity.word(), disconnects.word())
 	}
 	return nil
 }
@@ -131,8 +131,8 @@ func (e *FaultEvent) check(p *Plan) error {
 		}
 	}
 	switch {
-	case p.calm:
-		return fmt.Errorf("there are no faults in a calm run")
+	case p.faultFree:
+		return fmt.Errorf("faults are not allowed in a fault-free run")
 	case int(e.Shard) >= p.cluster.shards || int(e.Shard) < 0:
 		return fmt.Errorf("there is no shard %d, the cluster has %d", e.Shard, p.cluster.shards)
 	case slices.ContainsFunc(e.Times, func(d time.Duration) bool { return d < 0 || d > longest }):

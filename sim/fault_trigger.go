@@ -8,9 +8,9 @@ import (
 	"sqsd/wire"
 )
 
-// Fault model of triggers: some faults do most harm at moments that a random time hardly ever hits, so most of them wait for one.
-// A leader is suspended while it confirms a read, until another one leads. The disk of a node becomes slow while it writes a
-// snapshot, and the sender hands over the shard meanwhile. While a clock is wrong a leader pauses, so that there is an election.
+// Fault model of triggers: some faults do most harm at moments that random timing rarely hits, so they usually wait for such a
+// moment. A leader is suspended while it confirms a read, until another node leads. A disk becomes slow while it writes a snapshot,
+// and the sender transfers leadership meanwhile. A leader pauses while a clock is skewed, which forces an election.
 
 // trigger is a moment that faults wait for.
 type trigger int
@@ -23,8 +23,8 @@ const (
 	triggerKinds
 )
 
-// readPatience is how long other faults are left out at most, so that the moment for the first suspended leader can come.
-const readPatience = 5 * time.Second
+// readTimeout is how long other faults are left out at most, so that the moment for the first suspended leader can come.
+const readTimeout = 5 * time.Second
 
 // triggers are the faults that wait, and what they have found so far.
 type triggers struct {
@@ -60,14 +60,14 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 	case m != atOnce && f.triggers.random.chance(75):
 		f.waiting[m] = true
 		if m == onRead && !f.hadExclusive {
-			f.hadExclusive, f.exclusiveUntil = true, f.world.now+readPatience
+			f.hadExclusive, f.exclusiveUntil = true, f.world.now+readTimeout
 		}
 	default:
 		f.waiting[onMemberChange] = f.waiting[onMemberChange] || slices.Contains(memberFaults, e.Kind)
 		before := f.wrongClock
 		f.inject(e)
 		if f.wrongClock != before {
-			f.pauseLeader(e.Lasts)
+			f.pauseLeader(e.Duration)
 		}
 	}
 }
@@ -102,16 +102,16 @@ func (f *faults) seeCall(op *operation) {
 	if !f.waiting[onRead] || w.lastLeader[op.shard] != op.node.id || !w.isWhole() || !f.fires(onRead) {
 		return
 	}
-	e := FaultEvent{Kind: faultSuspend, Node: op.node.id, Lasts: f.drawTimeouts(3, 4)}
+	e := FaultEvent{Kind: faultSuspend, Node: op.node.id, Duration: f.drawTimeouts(3, 4)}
 	f.injectAfter(w.plan.batching+f.triggers.random.duration(0, w.plan.link.latency), e)
-	f.exclusiveUntil, f.suspendedLeader = w.now+e.Lasts, op.node
+	f.exclusiveUntil, f.suspendedLeader = w.now+e.Duration, op.node
 }
 
 // isWhole says that all nodes are up and hear each other.
 func (w *World) isWhole() bool {
 	for _, p := range w.cluster() {
 		for _, q := range w.cluster() {
-			if !p.alive || p.paused || w.network.links[p.id-1][q.id-1].cut {
+			if !p.alive || p.paused || w.network.links[p.id-1][q.id-1].blocked {
 				return false
 			}
 		}
@@ -142,35 +142,35 @@ func (f *faults) seeSnapshotSent(leader *process, shard int) {
 		}
 	}
 	if to != nil && f.fires(onSnapshot) {
-		f.injectAfter(0, FaultEvent{Kind: faultStall, Node: to.id, Lasts: f.drawTimeouts(1, 4)})
+		f.injectAfter(0, FaultEvent{Kind: faultStall, Node: to.id, Duration: f.drawTimeouts(1, 4)})
 		f.snapshotReceiver, f.snapshotShard = to, shard
 	}
 }
 
-// seeSync sees that a node begins to write a whole snapshot. If its disk was made slow for that, the sender hands over the shard.
+// seeSync is called when a node begins to write a snapshot. If its disk was slowed for that, the sender transfers leadership.
 func (f *faults) seeSync(p *process, shard int) {
 	if p != f.snapshotReceiver || shard != f.snapshotShard || f.stopped {
 		return
 	}
 	f.snapshotReceiver = nil
 	leader, r := f.world.lastLeader[shard], f.triggers.random
-	if leader == 0 || leader == p.id || f.plan.has(func(k *faultKind) bool { return k.neverWithCuts }) {
+	if leader == 0 || leader == p.id || f.plan.has(func(k *faultKind) bool { return k.needsConnectivity }) {
 		return
 	}
 	f.injectAfter(r.duration(0, 5*time.Millisecond), FaultEvent{
-		Kind: faultStop, Node: leader, Late: r.duration(0, 500*time.Millisecond), Lasts: r.spread(f.plan.lasts),
+		Kind: faultStop, Node: leader, Delay: r.duration(0, 500*time.Millisecond), Duration: r.spread(f.plan.lasts),
 	})
 }
 
 // mostDozeTicks is for how long a node may pause while the others still trust its clock.
 const mostDozeTicks = 20
 
-var faultDoze = &faultKind{
-	name: "doze", about: "it pauses, but not for so long that the others lose sight of its clock",
+var faultShortPause = &faultKind{
+	name: "short pause", formerly: "doze", about: "the node pauses so briefly that its peers keep tracking its clock",
 	fields: []string{"for"}, secondary: true, betweenNodes: true,
 	check: func(e *FaultEvent, p *Plan) error {
-		if most := mostDozeTicks * p.cluster.tick; e.Lasts > most {
-			return fmt.Errorf("a doze of %v, want at most %v", e.Lasts, most)
+		if most := mostDozeTicks * p.cluster.tick; e.Duration > most {
+			return fmt.Errorf("the pause lasts %v, want at most %v", e.Duration, most)
 		}
 		return nil
 	},
@@ -184,6 +184,6 @@ func (f *faults) pauseLeader(lasts time.Duration) {
 	if leader == 0 || leader == f.wrongClock.id {
 		return
 	}
-	e := FaultEvent{Kind: faultDoze, Node: leader, Lasts: min(f.drawTimeouts(1, 2), mostDozeTicks*w.plan.cluster.tick)}
+	e := FaultEvent{Kind: faultShortPause, Node: leader, Duration: min(f.drawTimeouts(1, 2), mostDozeTicks*w.plan.cluster.tick)}
 	f.injectAfter(r.duration(0, lasts/2), e)
 }

@@ -9,10 +9,10 @@ import (
 )
 
 // leader is the node that was last seen to begin to lead shard 0.
-func (s *scene) leader() *process { return s.processes[s.lastLeader[0]-1] }
+func (s *scenario) leader() *process { return s.processes[s.lastLeader[0]-1] }
 
 func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096)
+	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.until(s.now+5*time.Second, nil)
 	old := s.leader()
 	s.faults.waiting[onRead] = true
@@ -35,7 +35,7 @@ func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
 	if p := s.faults.outdated(); p != old {
 		t.Error("the suspended node is not known to be outdated")
 	}
-	if n := s.marks["fault: power loss"]; n > 0 {
+	if n := s.probes["fault: power loss"]; n > 0 {
 		t.Error("something else has gone wrong meanwhile")
 	}
 	if !s.until(s.now+recovery, func() bool { return !old.paused }) || s.faults.outdated() != nil {
@@ -44,7 +44,7 @@ func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
 }
 
 func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096, "q")
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.until(s.now+5*time.Second, nil)
 	sender := s.leader()
@@ -54,28 +54,28 @@ func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
 	if !s.until(s.now+recovery, func() bool { return joins.device.stalledUntil > 0 }) {
 		t.Fatal("the device of the node that joins is never slow")
 	}
-	if !s.until(s.now+recovery, func() bool { return s.leader() != sender }) || s.marks["fault: stop"] != 1 {
+	if !s.until(s.now+recovery, func() bool { return s.leader() != sender }) || s.probes["fault: stop"] != 1 {
 		t.Error("the sender leads on")
 	}
 	installed := func() bool { return joins.restored[0] }
-	if s.marks["snapshot of an earlier leader refused"] == 0 && !s.until(s.now+recovery, installed) {
+	if s.probes["snapshot of an earlier leader refused"] == 0 && !s.until(s.now+recovery, installed) {
 		t.Error("the snapshot is neither refused nor installed")
 	}
 }
 
 func TestALeaderDozesWhileAnotherClockIsWrong(t *testing.T) {
-	s := newScene(t, 3, 1, 1<<20, 4096)
+	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.until(s.now+5*time.Second, nil)
 	old := s.leader()
 	wrong := node.NodeID(int(old.id)%3 + 1)
-	s.faults.injectOrDefer(FaultEvent{Kind: faultAstray, Node: wrong, Skew: 2 * time.Second, Lasts: 10 * time.Second})
-	again := s.marks["fault: doze"]
-	s.faults.injectOrDefer(FaultEvent{Kind: faultAstray, Node: old.id, Skew: 2 * time.Second, Lasts: 10 * time.Second})
+	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: wrong, Skew: 2 * time.Second, Duration: 10 * time.Second})
+	again := s.probes["fault: doze"]
+	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: old.id, Skew: 2 * time.Second, Duration: 10 * time.Second})
 	s.until(s.now+6*time.Second, nil)
 	if s.leader().id == wrong {
 		t.Error("the node with the wrong clock leads")
 	}
-	if n := s.marks["fault: doze"]; again != 0 || n != 1 {
+	if n := s.probes["fault: doze"]; again != 0 || n != 1 {
 		t.Errorf("a leader dozes %d times, want once: of two clocks only one goes wrong", n)
 	}
 }

@@ -9,18 +9,18 @@ import (
 	"sqsd/node/queue"
 )
 
-// Fault model of upgrades: some or all nodes begin with an old binary, which knows only the first format. Nodes are restarted
-// with the newest binary or with the old one. Sometimes a node goes back just when the last one is upgraded, so that the format
-// may be raised without it. Before a shard can be raised, every binary must run. Afterwards the old one must refuse the data,
-// when it starts or when it comes to the raise, and the newest must find everything. At the end all nodes have the newest binary,
-// and all shards must be raised.
+// Fault model of upgrades: some or all nodes start with an old binary that supports only the first format, and are restarted with
+// the newest binary or the old one. Sometimes a node is downgraded just as the last one is upgraded, so the format may be upgraded
+// without it. Before a format upgrade every binary must run. After it the old binary must reject the data, at startup or when it
+// reaches the upgrade entry, and the newest binary must find all data intact. At the end all nodes run the newest binary, and all
+// shards must be upgraded.
 
 // oldest is the only format of the old binary.
 const oldest node.Format = 1
 
 var faultUpgrade = &faultKind{
-	name: "upgrade", about: "it is started with a newer binary",
-	fields: []string{"for", "back"}, ownDraw: true, cutsOff: true,
+	name: "upgrade", about: "the node restarts with a newer binary",
+	fields: []string{"for", "back"}, ownDraw: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		others := f.aimAt(e, func(p *process) bool { return p.format == oldest })
 		if others == 0 && f.random.chance(30) {
@@ -31,10 +31,10 @@ var faultUpgrade = &faultKind{
 	},
 	inject: func(f *faults, e FaultEvent) {
 		f.startWith(node.NewestFormat, e)
-		f.world.after(e.Lasts, func() {
+		f.world.after(e.Duration, func() {
 			for _, id := range e.Side {
 				if !f.stopped {
-					f.replaceBinary(f.world.processes[id-1], oldest, e.Lasts)
+					f.replaceBinary(f.world.processes[id-1], oldest, e.Duration)
 				}
 			}
 		})
@@ -42,8 +42,8 @@ var faultUpgrade = &faultKind{
 }
 
 var faultDowngrade = &faultKind{
-	name: "downgrade", about: "it is started with an older binary",
-	fields: []string{"for"}, ownDraw: true, cutsOff: true,
+	name: "downgrade", about: "the node restarts with an older binary",
+	fields: []string{"for"}, ownDraw: true, disconnects: true,
 	draw:   func(f *faults, e *FaultEvent) { f.aimAt(e, func(p *process) bool { return p.format > oldest }) },
 	inject: func(f *faults, e FaultEvent) { f.startWith(oldest, e) },
 }
@@ -69,7 +69,7 @@ func (f *faults) startWith(format node.Format, e FaultEvent) {
 	if p.inCluster() && (p.alive || p.format != format) {
 		f.happens(e)
 	}
-	f.replaceBinary(p, format, e.Lasts)
+	f.replaceBinary(p, format, e.Duration)
 }
 
 // replaceBinary restarts a node with the binary of a format. One that is down starts with it later.
@@ -79,15 +79,15 @@ func (f *faults) replaceBinary(p *process, format node.Format, down time.Duratio
 	}
 	p.format = format
 	if p.alive {
-		p.crash("its binary is replaced")
+		p.crash("binary replaced")
 		f.restart(p, down)
 	}
 }
 
 func (p *Plan) drawUpgrade(r random) {
 	turnedOn := func(k *faultKind) bool { return p.faults.weights[k.number()] > 0 }
-	neverWithCuts := func(k *faultKind) bool { return k.neverWithCuts && turnedOn(k) }
-	if p.calm || p.Profile == Ruin || !r.chance(40) || slices.ContainsFunc(faultKinds, neverWithCuts) {
+	needsConnectivity := func(k *faultKind) bool { return k.needsConnectivity && turnedOn(k) }
+	if p.faultFree || p.Profile == Corruption || !r.chance(40) || slices.ContainsFunc(faultKinds, needsConnectivity) {
 		return
 	}
 	if r.chance(30) {
@@ -99,7 +99,7 @@ func (p *Plan) drawUpgrade(r random) {
 			p.cluster.old = append(p.cluster.old, node.NodeID(i+1))
 		}
 	}
-	for _, k := range []*faultKind{faultCorrupt, faultLost, faultRollback} {
+	for _, k := range []*faultKind{faultCorrupt, faultDiskLoss, faultRollback} {
 		p.faults.weights[k.number()] = 0 // a shard is raised when all members know the format
 	}
 	others := 0
@@ -133,23 +133,24 @@ func (f *formats) watch(p *process, shard int, s *node.Status) {
 	switch from := &f.from[shard]; {
 	case s.Failed != nil:
 	case s.Format > oldest:
-		f.mayBeRaised(p, shard)
+		f.mayBeUpgraded(p, shard)
 		f.seen[p.id-1][shard] = true
 		if *from == 0 || s.Applied < *from {
 			*from = s.Applied
 		}
 	case *from != 0 && s.Applied >= *from:
-		f.world.violate(model.Durable, "", "node %d has %v in format %d at entry %d, but another replica has it in a "+
-			"newer one at entry %d", p.id, model.Shard(shard), s.Format, s.Applied, *from)
+		f.world.violate(model.Durable, "", "node %d has %v in format %d at entry %d, but another replica had a newer format at entry %d",
+			p.id, model.Shard(shard), s.Format, s.Applied, *from)
 	}
 }
 
-// mayBeRaised checks that every member has run the newest binary before a shard is raised.
-func (f *formats) mayBeRaised(p *process, shard int) {
+// mayBeUpgraded checks that every member has run the newest binary before a shard is raised.
+func (f *formats) mayBeUpgraded(p *process, shard int) {
 	for _, id := range f.world.operator.members {
 		if !f.knew[id-1] && id != f.world.operator.away {
-			f.world.violate(model.Live, "", "node %d finds %v raised to a newer format, but node %d has never run a "+
-				"binary that knows it", p.id, model.Shard(shard), id)
+			f.world.violate(model.Live, "",
+				"node %d finds %v upgraded to a newer format, but node %d has never run a binary that supports it", p.id,
+				model.Shard(shard), id)
 		}
 	}
 }
@@ -157,18 +158,18 @@ func (f *formats) mayBeRaised(p *process, shard int) {
 // started checks a replica that has just started.
 func (f *formats) started(p *process, shard int) {
 	if p.format == oldest && f.seen[p.id-1][shard] {
-		f.world.violate(model.NothingSilent, "", "node %d starts with an old binary on %v, which it has seen in a "+
-			"newer format", p.id, model.Shard(shard))
+		f.world.violate(model.NothingSilent, "", "node %d started with an old binary on %v, which it had seen in a newer format", p.id,
+			model.Shard(shard))
 	}
 }
 
 // tooOld restarts a node with the newest binary after the old one has refused the format of a shard.
 func (f *formats) tooOld(p *process, shard int, err error) {
 	if p.format > oldest {
-		f.world.violate(model.NothingSilent, "", "node %d refuses the data of %v, although its binary is the newest: %v",
+		f.world.violate(model.NothingSilent, "", "node %d rejected the data of %v although it runs the newest binary: %v",
 			p.id, model.Shard(shard), err)
 	}
-	f.mayBeRaised(p, shard)
+	f.mayBeUpgraded(p, shard)
 	p.crash(err.Error())
 	p.format = node.NewestFormat
 	f.world.faults.restart(p, 10*time.Millisecond)
@@ -178,14 +179,14 @@ func (f *formats) tooOld(p *process, shard int, err error) {
 func (f *formats) allNewest() {
 	for _, p := range f.world.processes {
 		if p.format == oldest {
-			p.crash("its binary is replaced")
+			p.crash("binary replaced")
 			p.format = node.NewestFormat
 		}
 	}
 }
 
-// raised waits until a shard is raised, unless a node has stopped for good: that one cannot say that it knows the format.
-func (f *formats) raised(shard int) {
+// upgraded waits until a shard is raised, unless a node has stopped for good: that one cannot say that it knows the format.
+func (f *formats) upgraded(shard int) {
 	w := f.world
 	if len(w.remaining()) < len(w.cluster()) {
 		return
@@ -196,7 +197,7 @@ func (f *formats) raised(shard int) {
 		})
 	}
 	if !w.until(w.now+recovery, all) {
-		w.violate(model.Live, "", "%v is not raised to format %d within %v, although all nodes know it",
+		w.violate(model.Live, "", "%v was not upgraded to format %d within %v, although all nodes support it",
 			model.Shard(shard), node.NewestFormat, recovery)
 	}
 }

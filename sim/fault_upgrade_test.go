@@ -14,7 +14,7 @@ import (
 func upgrades(t *testing.T, old []node.NodeID, faults ...string) Plan {
 	t.Helper()
 	p := quietPlan(4, 3)
-	p.calm, p.cluster.old, p.Chaos, p.quiet, p.idle = false, old, 12*time.Second, 0, idlePlan{}
+	p.faultFree, p.cluster.old, p.Chaos, p.quiet, p.idle = false, old, 12*time.Second, 0, idlePlan{}
 	p.Script = &Script{}
 	for _, line := range faults {
 		if err := p.Script.parseLine(line); err != nil {
@@ -32,7 +32,7 @@ func TestRollingUpgrade(t *testing.T) {
 		name   string
 		old    []node.NodeID
 		faults []string
-		marks  []string
+		probes []string
 		never  []string
 	}{
 		{
@@ -41,8 +41,8 @@ func TestRollingUpgrade(t *testing.T) {
 				"1s fault upgrade n1 for 100ms", "2s fault upgrade n2 for 100ms", "3s fault downgrade n1 for 100ms",
 				"4s fault upgrade n3 for 1s", "6s fault downgrade n2 for 100ms", "8s fault crash n1 for 100ms",
 			},
-			marks: []string{"format raised", "newer format waits for a member"},
-			never: []string{"upgrade: old binary refuses to start", "upgrade: old binary stops at the raise"},
+			probes: []string{"format raised", "newer format waits for a member"},
+			never:  []string{"upgrade: old binary refuses to start", "upgrade: old binary stops at the raise"},
 		},
 		{
 			name: "downgraded after the raise", old: []node.NodeID{1, 3},
@@ -50,13 +50,13 @@ func TestRollingUpgrade(t *testing.T) {
 				"1s fault upgrade n1 for 100ms", "2s fault upgrade n3 for 100ms", "6s fault downgrade n2 for 100ms",
 				"8s fault downgrade n3 for 1s",
 			},
-			marks: []string{"format raised", "newer format waits for a member", "upgrade: old binary refuses to start"},
-			never: []string{"upgrade: old binary stops at the raise"},
+			probes: []string{"format raised", "newer format waits for a member", "upgrade: old binary refuses to start"},
+			never:  []string{"upgrade: old binary stops at the raise"},
 		},
 		{
 			name: "downgraded while the raise is under way", old: []node.NodeID{3},
 			faults: []string{"4s fault upgrade n3 for 350ms back n2"},
-			marks:  []string{"format raised", "upgrade: old binary stops at the raise"},
+			probes: []string{"format raised", "upgrade: old binary stops at the raise"},
 			never:  []string{"upgrade: old binary refuses to start"},
 		},
 	} {
@@ -65,14 +65,14 @@ func TestRollingUpgrade(t *testing.T) {
 			if report.Violation != nil {
 				t.Fatal(report.Violation)
 			}
-			for _, m := range test.marks {
-				if report.Marks[m] == 0 {
-					t.Errorf("the mark %q was not reached", m)
+			for _, m := range test.probes {
+				if report.Probes[m] == 0 {
+					t.Errorf("the probe %q was not reached", m)
 				}
 			}
 			for _, m := range test.never {
-				if report.Marks[m] > 0 {
-					t.Errorf("the mark %q was reached", m)
+				if report.Probes[m] > 0 {
+					t.Errorf("the probe %q was reached", m)
 				}
 			}
 		})
@@ -145,12 +145,12 @@ func TestOldNodesKeepTheirBinariesWhenNodesAreTakenOut(t *testing.T) {
 func TestAPlanIsRefusedWhoseOldNodesCannotBe(t *testing.T) {
 	for _, spoil := range []func(*Plan){
 		func(p *Plan) { p.cluster.old = []node.NodeID{4} },
-		func(p *Plan) { p.calm = true },
+		func(p *Plan) { p.faultFree = true },
 	} {
 		p := upgrades(t, []node.NodeID{1})
 		spoil(&p)
 		if _, err := ParsePlan(p.Text("")); err == nil {
-			t.Errorf("a plan with old %v of %d nodes, calm %t, is taken", p.cluster.old, p.cluster.nodes, p.calm)
+			t.Errorf("a plan with old %v of %d nodes, fault-free %t, is taken", p.cluster.old, p.cluster.nodes, p.faultFree)
 		}
 	}
 }

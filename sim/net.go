@@ -10,13 +10,13 @@ import (
 	"sqsd/node"
 )
 
-// Fault model: a frame takes the base latency of its link and a random time. It may be lost, or come twice, the second time
-// perhaps seconds late. Some links are many times slower than others, and so are some frames. Unless links keep the order, frames
-// overtake each other. The bandwidth may be limited: then frames wait in a queue, and are lost if it is full. A link can be cut
-// in one direction or both; what arrives at a cut link is lost. It can be slow, or clogged, which holds frames back for a while.
-// Frames are never damaged. Frames of a node to itself always arrive.
+// Fault model of links: a frame takes the link's base latency plus jitter. It may be lost or duplicated, and the duplicate may
+// arrive seconds late. Some links, and some frames, are many times slower than others. Frames are reordered unless the plan orders
+// links. With limited bandwidth frames are queued, and dropped when the queue is full. A link can be blocked in one or both
+// directions, which drops frames on arrival; it can also be slow, or clogged, which delays all frames for a while. Frames are never
+// corrupted, and those that a node sends to itself always arrive.
 
-// linkPlan is how the links of a run behave when nothing is cut.
+// linkPlan describes the links of a run in the absence of faults.
 type linkPlan struct {
 	latency time.Duration // mean of the base latency of a link
 	jitter  time.Duration // mean of the random part
@@ -31,17 +31,17 @@ type linkPlan struct {
 }
 
 const (
-	linkQueue     = 8 << 10 // bytes that may wait for a link
-	frameOverhead = 64      // bytes that a frame takes beside its own
-	greetingBytes = 100     // that a greeting takes
-	slowness      = 10      // how many times longer a frame takes on a slow link
+	linkQueue      = 8 << 10 // bytes that may wait for a link
+	frameOverhead  = 64      // bytes that a frame takes beside its own
+	handshakeBytes = 100     // that a greeting takes
+	slowness       = 10      // how many times longer a frame takes on a slow link
 )
 
 // link is one direction between two nodes.
 type link struct {
 	latency      time.Duration
-	cut          bool
-	cutSince     time.Duration // when it was cut, if it is
+	blocked      bool
+	blockedSince time.Duration // valid while blocked
 	healthy      bool          // its faults have ended
 	cloggedUntil time.Duration // frames arrive no earlier than this
 	slowUntil    time.Duration // until when it is slow
@@ -89,7 +89,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	w := n.world
 	w.trace.hash(kindSend, uint64(from), xxhash.Sum64(frame)^uint64(to)<<32^uint64(shard))
 	if to == 0 || int(to) > len(n.links) {
-		w.violate(model.NothingSilent, "", "node %d sends to node %d, which does not exist", from, to)
+		w.violate(model.NothingSilent, "", "node %d sent a frame to node %d, which does not exist", from, to)
 	}
 	boot := w.processes[from-1].boot
 	if to == from {
@@ -103,16 +103,16 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	})
 }
 
-func (n *network) greet(from, to node.NodeID, take func()) {
+func (n *network) sendHandshake(from, to node.NodeID, take func()) {
 	n.world.trace.hash(kindSend, uint64(from), uint64(to))
-	n.sendBytes(from, to, greetingBytes, take, take)
+	n.sendBytes(from, to, handshakeBytes, take, take)
 }
 
 // sendBytes sends something that take receives. again receives a second copy, if there is one.
 func (n *network) sendBytes(from, to node.NodeID, bytes int, take, again func()) {
 	w := n.world
 	l := &n.links[from-1][to-1]
-	if l.cut || n.drawFault(l, n.plan.loss) {
+	if l.blocked || n.drawFault(l, n.plan.loss) {
 		w.trace.hash(kindDrop, uint64(to), 0)
 		return
 	}
@@ -136,7 +136,7 @@ func (n *network) carry(l *link, to node.NodeID, bytes int, take func()) {
 	sent, fits := n.transmit(l, bytes+frameOverhead)
 	if !fits {
 		n.world.trace.hash(kindDrop, uint64(to), 3)
-		n.world.mark("network: queue of a link full")
+		n.world.probe("network: queue of a link full")
 		return
 	}
 	at := max(sent+n.travelTime(l), l.cloggedUntil)
@@ -177,11 +177,11 @@ func (n *network) travelTime(l *link) time.Duration {
 	return d
 }
 
-// arrive schedules an arrival. It is lost if the link is cut then.
+// arrive schedules a frame's arrival. The frame is dropped if the link is blocked at that time.
 func (n *network) arrive(l *link, at time.Duration, to node.NodeID, take func()) {
 	w := n.world
 	w.queue.push(at, func() {
-		if l.cut {
+		if l.blocked {
 			w.trace.hash(kindDrop, uint64(to), 1)
 			return
 		}
@@ -189,15 +189,15 @@ func (n *network) arrive(l *link, at time.Duration, to node.NodeID, take func())
 	})
 }
 
-// cut cuts some links and repairs all others.
-func (n *network) cut(lost func(from, to int) bool) {
+// partition blocks the links for which lost is true and unblocks all others.
+func (n *network) partition(lost func(from, to int) bool) {
 	for from := range n.links {
 		for to := range n.links[from] {
-			l, cut := &n.links[from][to], from != to && lost(from, to)
-			if cut && !l.cut {
-				l.cutSince = n.world.now
+			l, blocked := &n.links[from][to], from != to && lost(from, to)
+			if blocked && !l.blocked {
+				l.blockedSince = n.world.now
 			}
-			l.cut = cut
+			l.blocked = blocked
 		}
 	}
 	n.recordLinks()
@@ -220,7 +220,7 @@ func (n *network) heal(nodes func(i int) bool) {
 	for from := range n.links {
 		for to := range n.links[from] {
 			if l := &n.links[from][to]; nodes(from) && nodes(to) {
-				l.healthy, l.cut, l.cloggedUntil, l.slowUntil, l.lastArrival = true, false, 0, 0, 0
+				l.healthy, l.blocked, l.cloggedUntil, l.slowUntil, l.lastArrival = true, false, 0, 0, 0
 			}
 		}
 	}
@@ -229,7 +229,7 @@ func (n *network) heal(nodes func(i int) bool) {
 
 func (n *network) isWhole() bool {
 	return !slices.ContainsFunc(n.links, func(links []link) bool {
-		return slices.ContainsFunc(links, func(l link) bool { return l.cut || max(l.cloggedUntil, l.slowUntil) > n.world.now })
+		return slices.ContainsFunc(links, func(l link) bool { return l.blocked || max(l.cloggedUntil, l.slowUntil) > n.world.now })
 	})
 }
 

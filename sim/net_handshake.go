@@ -9,10 +9,10 @@ import (
 	"sqsd/node/identity"
 )
 
-// Fault model: two boots of nodes greet each other before frames pass, as when a connection is opened: greeting, answer,
-// confirmation, and word that frames are accepted. Each of them may be lost or late. Meanwhile frames wait; if there are too
-// many, the oldest are dropped. A node takes frames of every boot that it has accepted, late ones too. When a process ends, its
-// peers know at once that the connection is gone.
+// Fault model of handshakes: before frames pass, two node incarnations exchange a hello, a reply, a confirmation and an acceptance,
+// as on a new connection. Each may be lost or late. Meanwhile frames are queued, and the oldest are dropped if there are too many.
+// A node accepts frames, even late ones, from every incarnation it has accepted. When a process ends, its peers know at once that
+// the connection is closed.
 
 const (
 	// dialEvery is the time between two greetings if there is no answer.
@@ -63,7 +63,7 @@ func (p *process) send(to node.NodeID, shard node.ShardID, frame []byte) {
 		return
 	}
 	if p.loss != nil && p.loss.expected == identity.ErrForgotten && p.loss.mustBeNoticed {
-		w.violate(model.NothingSilent, "", "node %d takes part, but should have found out: %v", p.id, p.loss.expected)
+		w.violate(model.NothingSilent, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
 	}
 	if !p.admitted {
 		p.admitted = true
@@ -88,34 +88,34 @@ func (p *process) dial(to *process) {
 	}
 	s.dialled = w.now
 	boot, greeting := p.boot, p.identity.Greet(to.id)
-	w.network.greet(p.id, to.id, func() { to.greeted(p, boot, greeting) })
+	w.network.sendHandshake(p.id, to.id, func() { to.handleHandshake(p, boot, greeting) })
 }
 
-// greeted checks a greeting and answers it.
-func (p *process) greeted(from *process, boot uint64, g identity.Greeting) {
+// handleHandshake checks a greeting and answers it.
+func (p *process) handleHandshake(from *process, boot uint64, g identity.Greeting) {
 	p.handshake(boot, func() {
 		if !p.identity.Ready() {
 			return
 		}
 		self, err := p.identity.Judge(from.id, g)
-		p.refused(from, g, err)
+		p.rejected(from, g, err)
 		if self {
 			return
 		}
 		own, answer := p.boot, p.identity.Greet(from.id)
-		p.world.network.greet(p.id, from.id, func() {
-			from.answered(boot, p, answer, func() { p.confirmed(own, from, boot, g) })
+		p.world.network.sendHandshake(p.id, from.id, func() {
+			from.handleHandshakeReply(boot, p, answer, func() { p.confirmed(own, from, boot, g) })
 		})
 	})
 }
 
-// answered checks the answer of a peer. confirm arrives at the peer.
-func (p *process) answered(own uint64, peer *process, g identity.Greeting, confirm func()) {
+// handleHandshakeReply checks the answer of a peer. confirm arrives at the peer.
+func (p *process) handleHandshakeReply(own uint64, peer *process, g identity.Greeting, confirm func()) {
 	if p.boot != own {
 		return
 	}
 	p.handshake(own, func() {
-		p.meet(peer, g, func() { p.world.network.greet(p.id, peer.id, confirm) })
+		p.meet(peer, g, func() { p.world.network.sendHandshake(p.id, peer.id, confirm) })
 	})
 }
 
@@ -127,7 +127,7 @@ func (p *process) confirmed(own uint64, peer *process, boot uint64, g identity.G
 	p.handshake(boot, func() {
 		p.meet(peer, g, func() {
 			p.sessions[peer.id-1].accepted[boot] = true
-			p.world.network.greet(p.id, peer.id, func() { peer.opened(boot, p, own) })
+			p.world.network.sendHandshake(p.id, peer.id, func() { peer.opened(boot, p, own) })
 		})
 	})
 }
@@ -150,7 +150,7 @@ func (p *process) opened(own uint64, peer *process, boot uint64) {
 
 func (p *process) handshake(boot uint64, take func()) {
 	if p.reachable() {
-		p.trace(kindGreeting, boot)
+		p.trace(kindHandshake, boot)
 		p.event(ofNode, take)
 	}
 }
@@ -164,17 +164,17 @@ func (p *process) meet(peer *process, g identity.Greeting, noted func()) {
 			}
 			noted()
 		}
-		p.refused(peer, g, err)
+		p.rejected(peer, g, err)
 	})
 }
 
-// refused checks that a node has a good reason to refuse a greeting.
-func (p *process) refused(peer *process, g identity.Greeting, err error) {
+// rejected checks that a node has a good reason to refuse a greeting.
+func (p *process) rejected(peer *process, g identity.Greeting, err error) {
 	if err == nil {
 		return
 	}
-	p.printf("refuses node %d: %v", peer.id, err)
+	p.printf("rejects node %d: %v", peer.id, err)
 	if p.failure == nil && peer.loss == nil && p.loss == nil && peer.alive && peer.identity.Incarnation() == g.Self {
-		p.world.violate(model.Live, "", "node %d is refused although its disk is what it was: %v", peer.id, err)
+		p.world.violate(model.Live, "", "node %d was rejected although its disk is intact: %v", peer.id, err)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"sqsd/node"
 )
 
-// Fault model: when a process ends, its connections break and new ones are refused. Its peers notice that and tell their
-// replicas: most at once, some late, when it may be back, some never. Now and then they name a wrong node, as if somebody had
-// restarted a proxy.
+// Fault model of refused connections: when a process ends, its connections break and new ones are refused. Peers report this to
+// their replicas: most at once, some late, when the node may be back, and some never. Occasionally they name the wrong node, as if
+// a proxy had restarted.
 
 func (w *World) reportEnd(ended *process) {
 	r := w.random.refusals
@@ -25,7 +25,7 @@ func (w *World) reportEnd(ended *process) {
 		}
 		boot := p.boot
 		w.faults.at(w.now+late, func() {
-			if p.alive && p.boot == boot && p.id != gone && !w.network.links[p.id-1][gone-1].cut {
+			if p.alive && p.boot == boot && p.id != gone && !w.network.links[p.id-1][gone-1].blocked {
 				p.reportGone(gone)
 			}
 		})
@@ -33,7 +33,7 @@ func (w *World) reportEnd(ended *process) {
 }
 
 func (p *process) reportGone(gone node.NodeID) {
-	p.printf("is refused by node %d", gone)
+	p.printf("connection refused by node %d", gone)
 	for g := range p.members {
 		p.event(g, func() { p.members[g].replica.Gone(gone) })
 	}

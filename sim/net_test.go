@@ -47,12 +47,12 @@ func TestNetwork(t *testing.T) {
 	}
 }
 
-func TestCutsAreDirectedAndLoseWhatArrivesMeanwhile(t *testing.T) {
+func TestPartitionsAreDirectedAndDropFramesInFlight(t *testing.T) {
 	w := newWorld(quietPlan(3, 3), Options{})
 	got := collect(w)
 	w.network.send(1, 2, 0, []byte("on its way"))
-	w.network.cut(func(from, to int) bool { return from == 0 && to == 1 })
-	w.network.send(1, 2, 0, []byte("sent while cut"))
+	w.network.partition(func(from, to int) bool { return from == 0 && to == 1 })
+	w.network.send(1, 2, 0, []byte("sent while blocked"))
 	w.network.send(2, 1, 0, []byte("other direction"))
 	w.network.send(1, 3, 0, []byte("other link"))
 	w.until(w.now+time.Second, nil)
@@ -69,12 +69,12 @@ func TestCutsAreDirectedAndLoseWhatArrivesMeanwhile(t *testing.T) {
 	}
 }
 
-func TestANodeReachesItselfWhateverIsCut(t *testing.T) {
+func TestANodeReachesItselfInAnyPartition(t *testing.T) {
 	plan := quietPlan(3, 3)
 	plan.link.loss = 1000
 	w := newWorld(plan, Options{})
 	got := collect(w)
-	w.network.cut(func(int, int) bool { return true })
+	w.network.partition(func(int, int) bool { return true })
 	w.network.send(2, 2, 0, []byte("loopback"))
 	w.until(w.now+time.Millisecond, nil)
 	if len(*got) != 1 || (*got)[0].to != node.NodeID(2) {

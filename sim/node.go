@@ -13,10 +13,10 @@ import (
 	"sqsd/node/identity"
 )
 
-// Fault model: a crash takes everything that a node has in memory, at any instant between two events. Frames that it has sent
-// stay on their way. A restart opens the replicas on what the stores have kept. A paused node does nothing until the pause ends;
-// then all its events happen. Its clock goes on, and its disk finishes what it was asked for. A suspended node also loses what is
-// sent to it. What a replica does takes the time of its reads and writes; a slow node takes longer for each round of work.
+// Fault model of a node: a crash between any two events discards all its memory; frames already sent stay in flight. A restart
+// opens the replicas on whatever the stores have kept. A paused node handles no events until the pause ends, but its clock advances
+// and its disk completes pending writes. A suspended node also loses incoming frames. A replica's work takes the time of its reads
+// and writes, and a slow node takes longer for each round.
 
 // process is a node, through all its boots.
 type process struct {
@@ -59,7 +59,7 @@ type process struct {
 	retired  bool   // it is out of the cluster for good
 	restored []bool // by shard: it has had a snapshot
 
-	readDamage     bool  // this boot has read a damaged part
+	readCorrupt    bool  // this boot has read a corrupt range
 	sawDeviceError bool  // this boot has seen an error of its device
 	failure        error // this boot has called Host.Fail
 }
@@ -107,10 +107,10 @@ func (p *process) start() {
 		p.learnAddresses()
 	}
 	p.drawAddress()
-	p.startedAt, p.readDamage, p.stopping = w.now, false, false
+	p.startedAt, p.readCorrupt, p.stopping = w.now, false, false
 	for _, v := range []*volume{p.log, p.state} {
-		if !v.damage.isLasting() {
-			v.damage = nil
+		if !v.corruption.isLasting() {
+			v.corruption = nil
 		}
 	}
 	p.alive, p.paused, p.losesFrom, p.backlog = true, false, 0, nil
@@ -143,15 +143,15 @@ func (p *process) start() {
 			Observer: &replicaObserver{world: w, process: p},
 		}
 		config := w.plan.config(p.id, node.ShardID(g), p.identity.Incarnation().Number)
-		config.Format, config.Users, config.Judge, config.Pace = p.format, p.learnUsers, p.checkKey, snapshotPace
-		if w.operator.places != nil {
+		config.Format, config.Users, config.Judge, config.Pace = p.format, p.learnUsers, p.checkKey, snapshotDelay
+		if w.operator.rebalancer != nil {
 			config.Known = p.knownNodes
 		}
 		var replica *node.Replica
 		var err error
 		p.work(m, func() { replica, err = node.Open(config, env) })
 		if errors.Is(err, node.ErrNewerFormat) {
-			w.mark("upgrade: old binary refuses to start")
+			w.probe("upgrade: old binary refuses to start")
 			w.formats.tooOld(p, g, err)
 			return
 		}
@@ -169,8 +169,8 @@ func (p *process) start() {
 	}
 }
 
-// snapshotPace makes snapshots wait between their chunks, for less time than a tick.
-func snapshotPace(bytes int) time.Duration {
+// snapshotDelay makes snapshots wait between their chunks, for less time than a tick.
+func snapshotDelay(bytes int) time.Duration {
 	return time.Duration(min(bytes, 10_000)) * time.Microsecond
 }
 
@@ -182,7 +182,7 @@ func (p *process) failToStart(err error) {
 		return
 	}
 	if !p.isExpectedLoss(err) {
-		p.world.violate(model.Durable, "", "node %d does not start on what its healthy disk has kept: %v", p.id, err)
+		p.world.violate(model.Durable, "", "node %d failed to start from an intact disk: %v", p.id, err)
 	}
 	p.stopForLoss(err)
 }

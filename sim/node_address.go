@@ -8,17 +8,18 @@ import (
 	"sqsd/node"
 )
 
-// Fault model: a node may come back at another address. Others can greet it only if they know where it is, from itself or from a
-// third node. At first a node knows the addresses that it was started with.
+// Fault model of addresses: a node may restart at another address. Peers can connect to it only once they have learned the address,
+// from the node itself or from a third node. Initially a node knows the addresses it was started with.
 //
-// Two nodes that know only old addresses of each other would never meet. So a node moves, or leaves the cluster, only if then of any
-// two nodes one knows where the other one is, or two others that stay know both. No node moves in runs with data loss or a core.
+// Two nodes that know only each other's old addresses would never meet. A node therefore moves or leaves only if, afterwards, in
+// every pair of nodes one knows the other's address or two remaining nodes know both. No node moves in runs with data loss or a
+// core.
 
 // dialAllEvery is how often a node greets those that it has no connection to, if addresses change.
 const dialAllEvery = time.Second
 
 func (p *Plan) drawMoving(r random) {
-	if !p.calm && len(p.core) == 0 && !p.faults.has(func(k *faultKind) bool { return k.rare }) {
+	if !p.faultFree && len(p.core) == 0 && !p.faults.has(func(k *faultKind) bool { return k.rare }) {
 		p.cluster.moving = oneOf(r, 0, 0, 20, 60)
 	}
 }
@@ -31,15 +32,15 @@ func (p *process) address() string { return fmt.Sprintf("n%d-%d:1", p.id, p.move
 // drawAddress gives a node that is about to start another address, or not.
 func (p *process) drawAddress() {
 	w := p.world
-	if percent := w.plan.cluster.moving; percent == 0 || p.boot == 1 || !w.random.places.chance(percent) {
+	if percent := w.plan.cluster.moving; percent == 0 || p.boot == 1 || !w.random.placement.chance(percent) {
 		return
 	}
 	if p.moves++; !w.allCanFind(w.operator.members) {
 		p.moves--
 		return
 	}
-	w.mark("address: a node comes back at another address")
-	p.printf("is at %s now", p.address())
+	w.probe("address: a node comes back at another address")
+	p.printf("moves to address %s", p.address())
 }
 
 // allCanFind says that all nodes of the cluster will find each other, if some of them stay.
@@ -80,7 +81,7 @@ func (p *process) learnAddresses() {
 	others := slices.DeleteFunc(slices.Clone(w.operator.members), func(id node.NodeID) bool {
 		return id == p.id || w.processes[id-1].identity == nil
 	})
-	for _, known := range w.processes[oneOf(w.random.places, others...)-1].identity.Addresses() {
+	for _, known := range w.processes[oneOf(w.random.placement, others...)-1].identity.Addresses() {
 		p.toldAddresses[known.Node-1] = known.Address
 	}
 }

@@ -104,7 +104,7 @@ func (p *process) advanceSoon(shard int) {
 		if p.failure != nil {
 			p.stopAfterFailure(shard)
 		} else if m.sawDiskError {
-			p.world.violate(model.NothingSilent, "", "node %d goes on, but its %v has seen an error of the disk: %v", p.id, model.Shard(shard),
+			p.world.violate(model.NothingSilent, "", "node %d kept running after %v saw a disk error: %v", p.id, model.Shard(shard),
 				cmp.Or(p.device.failing, disk.ErrCorrupt))
 		}
 	})
@@ -133,12 +133,12 @@ func (p *process) stopAfterFailure(shard int) {
 		return
 	}
 	if errors.Is(p.failure, node.ErrNewerFormat) {
-		p.world.mark("upgrade: old binary stops at the raise")
+		p.world.probe("upgrade: old binary stops at the raise")
 		p.world.formats.tooOld(p, shard, p.failure)
 		return
 	}
 	if !p.isDeviceError(p.failure) {
-		p.world.violate(model.NothingSilent, "", "node %d stops for another reason than its device: %v", p.id, p.failure)
+		p.world.violate(model.NothingSilent, "", "node %d stopped although its disk had not failed: %v", p.id, p.failure)
 		return
 	}
 	p.crash(p.failure.Error())

@@ -46,14 +46,14 @@ func (h host) Debugf(shard node.ShardID, format string, args ...any) { h.Logf(sh
 
 func (h host) Mark(name string) {
 	w := h.process.world
-	w.mark(name)
+	w.probe(name)
 	switch name {
 	case snapshotSent:
 		w.faults.seeSnapshotSent(h.process, w.advancing.shard)
 	case asleep:
 		w.checkAsleep(h.process, w.advancing.shard)
-	case handedOver:
-		w.splits.seeHandover(node.ShardID(w.advancing.shard))
+	case transferSent:
+		w.splits.seeTransfer(node.ShardID(w.advancing.shard))
 	case leaderDeposed:
 		w.observer.arrivals.deposed[w.advancing.shard] = w.now
 	}

@@ -13,19 +13,19 @@ import (
 // operator changes the members of the cluster, one change after another. In every shard it asks until it is told that the change
 // is made.
 type operator struct {
-	world    *World
-	random   random
-	tasks    []memberTask      // that are waiting
-	members  []node.NodeID     // when the change under way is complete
-	steps    []shardChange     // that are left of it
-	away     node.NodeID       // who leaves shards and comes back; 0 if nobody does
-	ids      [][]node.MemberID // by shard and node: the member that it is when the steps are done, or would be
-	toStop   *process          // the node that it stops in the end; nil if there is none
-	busy     bool
-	leaders  []node.NodeID // by shard: the node to ask next; 0 for any
-	attempt  int           // number of the latest request
-	places   *places       // nil if every node has every shard
-	observer memberObserver
+	world      *World
+	random     random
+	tasks      []memberTask      // that are waiting
+	members    []node.NodeID     // when the change under way is complete
+	steps      []shardChange     // that are left of it
+	away       node.NodeID       // who leaves shards and comes back; 0 if nobody does
+	ids        [][]node.MemberID // by shard and node: the member that it is when the steps are done, or would be
+	toStop     *process          // the node that it stops in the end; nil if there is none
+	busy       bool
+	leaders    []node.NodeID // by shard: the node to ask next; 0 for any
+	attempt    int           // number of the latest request
+	rebalancer *rebalancer   // nil if every node has every shard
+	observer   memberObserver
 }
 
 // memberObserver is told how changes go on, and may disturb them. It is [faults]; a direct call would be an initialization cycle.
@@ -65,13 +65,13 @@ func newOperator(w *World) *operator {
 		}
 		o.ids = append(o.ids, ids)
 	}
-	o.places = newPlaces(o)
+	o.rebalancer = newRebalancer(o)
 	return o
 }
 
 func (o *operator) start() {
-	if o.places != nil {
-		o.places.start()
+	if o.rebalancer != nil {
+		o.rebalancer.start()
 	}
 }
 
@@ -92,9 +92,9 @@ func (o *operator) spare() node.NodeID {
 }
 
 func (o *operator) add(t memberTask) {
-	if o.places != nil {
-		if o.places.isPossible(t) {
-			o.places.begin(t)
+	if o.rebalancer != nil {
+		if o.rebalancer.isPossible(t) {
+			o.rebalancer.begin(t)
 		}
 		return
 	}
@@ -115,7 +115,7 @@ func (o *operator) next() {
 		if o.busy {
 			o.begin(t)
 		} else {
-			w.mark("operator: change not possible")
+			w.probe("operator: change not possible")
 		}
 	}
 }
@@ -142,7 +142,8 @@ func (o *operator) isPossible(t memberTask) bool {
 
 // leavesAWay says that the other nodes will find each other.
 func (o *operator) leavesAWay(t memberTask) bool {
-	return o.world.allCanFind(slices.DeleteFunc(slices.Clone(o.members), func(id node.NodeID) bool { return slices.Contains(t.removed(), id) }))
+	removed := func(id node.NodeID) bool { return slices.Contains(t.removed(), id) }
+	return o.world.allCanFind(slices.DeleteFunc(slices.Clone(o.members), removed))
 }
 
 func (o *operator) begin(t memberTask) {
@@ -156,7 +157,7 @@ func (o *operator) begin(t memberTask) {
 		o.toStop = w.processes[t.remove-1]
 	}
 	if t.lost != 0 {
-		w.processes[t.lost-1].retire("lost for ever")
+		w.processes[t.lost-1].retire("permanently lost")
 	}
 	if t.add != 0 {
 		p := w.processes[t.add-1]
@@ -216,8 +217,8 @@ func (o *operator) addReturn(id node.NodeID) {
 	}
 }
 
-// operatorPatience is how long the operator waits for an answer.
-const operatorPatience = 3 * time.Second
+// operatorTimeout is how long the operator waits for an answer.
+const operatorTimeout = 3 * time.Second
 
 // askNext asks some node for the next change of a shard.
 func (o *operator) askNext() {
@@ -234,7 +235,7 @@ func (o *operator) askNext() {
 	}
 	answered := func(err error) {
 		if o.attempt == attempt {
-			o.answered(s, err)
+			o.handleResponse(s, err)
 		}
 	}
 	p := o.chooseNode(s.shard)
@@ -247,12 +248,12 @@ func (o *operator) askNext() {
 			p.askChange(s, func(err error) { w.after(o.hop(), func() { answered(err) }) })
 		})
 	})
-	w.after(operatorPatience, func() { answered(errNoAnswer) })
+	w.after(operatorTimeout, func() { answered(errNoResponse) })
 }
 
 var (
-	errNodeDown = errors.New("the node is down")
-	errNoAnswer = errors.New("the node does not answer")
+	errNodeDown   = errors.New("the node is down")
+	errNoResponse = errors.New("the node does not respond")
 )
 
 func (o *operator) hop() time.Duration {
@@ -282,11 +283,11 @@ func isVoter(s *node.Status, id node.MemberID) bool {
 	return s.Members.Has(id) && slices.Contains(s.Members.Voters, id.Node())
 }
 
-func (o *operator) answered(s shardChange, err error) {
+func (o *operator) handleResponse(s shardChange, err error) {
 	w := o.world
 	o.attempt++ // no other answer counts
 	if w.trace.writing() {
-		w.trace.printf(0, "the operator asks shard %d for change %d of node %d: %v", s.shard, s.change.Kind, s.change.Member.Node(), err)
+		w.trace.printf(0, "operator requests from shard %d change %d of node %d: %v", s.shard, s.change.Kind, s.change.Member.Node(), err)
 	}
 	var other node.NotLeaderError
 	o.leaders[s.shard] = 0
@@ -295,10 +296,11 @@ func (o *operator) answered(s shardChange, err error) {
 		s.change.Kind == node.AddMember && (err == nil || errors.Is(err, node.ErrIsMember)):
 		o.done()
 		return
-	case o.places != nil: // it looks again
+	case o.rebalancer != nil: // it looks again
 		o.steps = nil
 	case s.change.Kind == node.AddMember && errors.Is(err, node.ErrWasRemoved):
-		w.violate(model.NothingSilent, "", "%v says that node %d was removed before it was added", model.Shard(s.shard), s.change.Member.Node())
+		w.violate(model.NothingSilent, "", "%v reported node %d as removed before it was added", model.Shard(s.shard),
+			s.change.Member.Node())
 	case errors.As(err, &other):
 		o.leaders[s.shard] = other.Leader
 	case errors.Is(err, node.ErrTooFewAlive) && o.away == 0: // another node may have to go first
@@ -319,8 +321,8 @@ func (o *operator) done() {
 func (o *operator) repeatLate(s shardChange) {
 	w := o.world
 	w.after(o.random.duration(0, 5*time.Second), func() {
-		if id := w.lastLeader[s.shard]; id != 0 && (o.places == nil || !o.places.ending) {
-			w.mark("operator: request repeated late")
+		if id := w.lastLeader[s.shard]; id != 0 && (o.rebalancer == nil || !o.rebalancer.ending) {
+			w.probe("operator: request repeated late")
 			o.tell(id, s)
 		}
 	})
@@ -336,8 +338,8 @@ func (o *operator) tell(id node.NodeID, s shardChange) {
 // complete ends a change. A removed node runs on for a while before it is stopped.
 func (o *operator) complete() {
 	w := o.world
-	if o.places != nil {
-		o.places.next()
+	if o.rebalancer != nil {
+		o.rebalancer.next()
 		return
 	}
 	if o.toStop == nil {
@@ -352,8 +354,8 @@ func (o *operator) complete() {
 
 // voters are those that a shard should have in the end, in rising order.
 func (o *operator) voters(shard int) []node.NodeID {
-	if o.places != nil {
-		return o.places.final[shard].Voters
+	if o.rebalancer != nil {
+		return o.rebalancer.final[shard].Voters
 	}
 	return slices.Sorted(slices.Values(o.members))
 }
@@ -363,15 +365,15 @@ func (o *operator) isIdle() bool { return !o.busy }
 // finish waits until the change under way is made. No other one begins.
 func (o *operator) finish() {
 	w := o.world
-	if o.places != nil {
-		o.places.finish()
+	if o.rebalancer != nil {
+		o.rebalancer.finish()
 		return
 	}
 	o.tasks = nil
 	within := recovery + time.Duration(len(o.steps))*catchingUp
 	if !w.until(w.now+within, o.isIdle) {
 		s := o.steps[0]
-		w.violate(model.Live, "", "a change of the members of %v, node %d, is not made %v after everything healed", model.Shard(s.shard),
+		w.violate(model.Live, "", "a membership change of %v, node %d, is still pending %v after all faults ended", model.Shard(s.shard),
 			s.change.Member.Node(), within)
 	}
 }

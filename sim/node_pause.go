@@ -35,7 +35,7 @@ func (p *process) resume() {
 	}
 	p.paused, p.losesFrom = false, 0
 	p.trace(kindResume, uint64(len(p.backlog)))
-	p.printf("goes on with %d events", len(p.backlog))
+	p.printf("resumes with %d pending events", len(p.backlog))
 	p.world.record(Event{Kind: EventResume, Node: p.id})
 	backlog := p.backlog
 	p.backlog = nil

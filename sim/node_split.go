@@ -10,9 +10,9 @@ import (
 	"sqsd/wire"
 )
 
-// A cluster may get more shards while it works. The new ones have their replicas from the beginning, but no queue belongs to them. An
-// operator tells shard 0 that there is one more, then the new one itself, and then its parent, which lets queues go there. In some runs the
-// operator waits with that until the parent hands messages over to another shard, and these are slow then.
+// Shards may be added while the cluster serves requests. A new shard has its replicas from the start, but owns no queues. An
+// operator announces it to shard 0, then to the new shard, then to its parent, which moves queues there. In some runs the operator
+// delays the last step until the parent transfers messages to another shard, and that transfer is slowed.
 
 // splits are the shards that come later.
 type splits struct {
@@ -52,22 +52,22 @@ func (s *splits) next() {
 	s.shards++
 	latest := s.shards - 1
 	s.parent = node.ParentOf(node.ShardID(latest), s.world.plan.cluster.first())
-	s.tell(0, false, func() { s.tell(latest, false, s.awaitHandover) })
+	s.tell(0, false, func() { s.tell(latest, false, s.awaitTransfer) })
 }
 
-// awaitHandover tells the parent now, or when it hands messages over within a while.
-func (s *splits) awaitHandover() {
+// awaitTransfer notifies the parent now, or as soon as it starts a transfer within a time limit.
+func (s *splits) awaitTransfer() {
 	w, told := s.world, false
 	letGo := func() {
 		if !told {
 			told, s.letGo = true, nil
 			s.tell(int(s.parent), true, func() {
-				w.mark("operator: shard added")
+				w.probe("operator: shard added")
 				s.start()
 			})
 		}
 	}
-	if w.plan.cluster.slowHandover == 0 {
+	if w.plan.cluster.slowTransfer == 0 {
 		letGo()
 		return
 	}
@@ -75,8 +75,8 @@ func (s *splits) awaitHandover() {
 	s.after(w.plan.Chaos/3, letGo)
 }
 
-// seeHandover is called when a shard is about to send messages to another one.
-func (s *splits) seeHandover(shard node.ShardID) {
+// seeTransfer is called when a shard is about to send messages to another one.
+func (s *splits) seeTransfer(shard node.ShardID) {
 	if s.letGo != nil && shard == s.parent {
 		s.world.after(0, s.letGo)
 		s.slow = true
@@ -86,7 +86,7 @@ func (s *splits) seeHandover(shard node.ShardID) {
 // takeDelay is how much longer the frame takes that a node sends to itself now.
 func (s *splits) takeDelay() (d time.Duration) {
 	if s.slow {
-		s.slow, d = false, s.world.plan.cluster.slowHandover
+		s.slow, d = false, s.world.plan.cluster.slowTransfer
 	}
 	return d
 }
@@ -139,7 +139,7 @@ func (s *splits) finish() {
 		return true
 	}
 	if !w.until(w.now+w.plan.Chaos+4*recovery, isOver) {
-		w.violate(model.Live, "", "queues have not come to their new shards long after everything healed")
+		w.violate(model.Live, "", "a shard split is still unfinished long after all faults ended")
 	}
 }
 
@@ -153,12 +153,13 @@ func (s *splits) noteCommand(cmd wire.Request, result queue.Result) {
 	}
 }
 
-// checkStill is called when a replica has advanced. Nothing may go on in a queue that stands still. It does so only for a moment, so that nobody
-// else would notice.
+// checkStill is called when a replica has advanced. Nothing may go on in a queue that stands still. It does so only for a
+// moment, so that nobody else would notice.
 func (s *splits) checkStill(p *process, shard int) {
 	if s.still && slices.Contains(s.world.sound(), p) {
 		if err := p.members[shard].replica.Check(); err != nil {
-			s.world.violate(model.NothingSilent, "", "node %d, %v, lets a queue stand still, and something goes on: %v", p.id, model.Shard(shard), err)
+			s.world.violate(model.NothingSilent, "", "node %d, %v: a queue changed while frozen for the cutover: %v", p.id,
+				model.Shard(shard), err)
 		}
 	}
 	s.still = false
@@ -170,7 +171,7 @@ func (op *operation) follow(result node.Result) bool {
 		return false
 	}
 	w, p := op.client.world, op.node
-	w.mark("call follows its queue to a later shard")
+	w.probe("call follows its queue to a later shard")
 	op.shard = node.NextShard(op.Request.Queue(), w.plan.cluster.first(), op.shard)
 	p.event(int(op.shard), func() { p.members[op.shard].replica.Submit(op.call) })
 	return true

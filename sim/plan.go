@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -10,40 +11,40 @@ import (
 	"sqsd/wire"
 )
 
-// Plan is a run before it starts: its settings, and what clients and faults do, or how that is drawn.
+// Plan describes a run: its settings, and either a script of requests and faults or the parameters from which they are drawn.
 type Plan struct {
-	// Seed is what everything is drawn from, Profile how the configuration was.
+	// Seed determines all random choices, and Profile the distribution from which the settings were drawn.
 	Seed    uint64
 	Profile Profile
-	// Variation, if not 0, makes network, disks, clocks and schedules draw other numbers than the seed alone.
+	// A non-zero Variation reseeds the network, disks, clocks and scheduling, and leaves the settings and the script unchanged.
 	Variation uint64
-	// Script is what clients and faults do. If it is nil, that is drawn while the run goes on.
+	// Script lists the requests and faults. If it is nil, they are drawn during the run.
 	Script *Script
 
-	cluster  clusterPlan
-	link     linkPlan
-	disk     diskPlan
-	clock    clockPlan
-	work     workPlan
-	faults   faultPlan
-	calm     bool          // nothing goes wrong between nodes: promptness is judged throughout
-	batching time.Duration // how long a node collects events at most before it advances
-	Chaos    time.Duration // how long clients work while things go wrong
-	settle   time.Duration // how long they go on after everything has healed
-	core     []node.NodeID // the majority whose faults end first; empty if all end together
-	quiet    time.Duration // how long nothing happens then, so that messages expire
-	backups  time.Duration // mean time between two backups; 0 for none
-	keys     time.Duration // mean time until a key is replaced; 0 for none
-	idle     idlePlan
-	solo     soloPlan
-	recreate recreatePlan
+	cluster   clusterPlan
+	link      linkPlan
+	disk      diskPlan
+	clock     clockPlan
+	work      workPlan
+	faults    faultPlan
+	faultFree bool          // nothing goes wrong between nodes: promptness is checked throughout
+	batching  time.Duration // how long a node collects events at most before it advances
+	Chaos     time.Duration // how long clients work while things go wrong
+	settle    time.Duration // how long they go on after everything has healed
+	core      []node.NodeID // the majority whose faults end first; empty if all end together
+	quiet     time.Duration // how long nothing happens then, so that messages expire
+	backups   time.Duration // mean time between two backups; 0 for none
+	keys      time.Duration // mean time until a key is replaced; 0 for none
+	idle      idlePlan
+	solo      soloPlan
+	recreate  recreatePlan
 }
 
 // clusterPlan is the cluster and its limits.
 type clusterPlan struct {
 	nodes, shards int
 	later         int           // of the shards: they are added while the run goes on
-	slowHandover  time.Duration // of the messages that a parent hands over as it lets its queues go; 0 if nobody waits for that moment
+	slowTransfer  time.Duration // of the messages that a parent shard transfers during a split; 0 if the split does not wait for one
 	spares        int           // nodes that may be added
 	fewest        int           // voters that it keeps; 0 stands for those that it begins with, up to three
 	old           []node.NodeID // those that begin with an old binary
@@ -58,7 +59,7 @@ type clusterPlan struct {
 	batchKeys     int
 	logCache      int
 	chunk         int
-	places        placesPlan
+	placement     placementPlan
 	moving        int // percent of restarts at another address
 	page          int // keys, of the first node's pages; 0 if all nodes have the usual ones
 }
@@ -111,12 +112,12 @@ const (
 	beyondRetention = 70               // seconds, of delays and timeouts that outlast it
 )
 
-// Profile names a way of drawing plans.
+// Profile names a distribution of plans. A seed identifies a run only together with its profile.
 type Profile string
 
 // The profiles.
 const (
-	// Default is three nodes mostly, every fault, 15 to 35 simulated seconds of chaos.
+	// Default has mostly three nodes, all fault kinds, and a chaos phase of 15 to 35 simulated seconds.
 	Default Profile = "default"
 	// Lite is short, three nodes, crashes and partitions only.
 	Lite Profile = "lite"
@@ -124,26 +125,31 @@ const (
 	Deep Profile = "deep"
 	// Moves is Default with redrive policies and move tasks on most queues.
 	Moves Profile = "moves"
-	// Ruin is Default with data loss on all nodes but one.
-	Ruin Profile = "ruin"
-	// Places is up to seven nodes, and each shard lives on three of them. More shards come meanwhile.
-	Places Profile = "places"
+	// Corruption is Default with data loss on all nodes but one.
+	Corruption Profile = "corruption"
+	// Placement has up to seven nodes, a replication factor of three, rebalancing and shard splits.
+	Placement Profile = "placement"
 )
 
-// ParseProfile returns the profile of a name.
+// standard resolves the older names of profiles.
+func (p Profile) standard() Profile {
+	return cmp.Or(map[Profile]Profile{"ruin": Corruption, "places": Placement}[p], p)
+}
+
+// ParseProfile validates a profile name. An older name keeps its spelling, so that a sweep's summary echoes what it was given.
 func ParseProfile(name string) (Profile, error) {
-	switch p := Profile(name); p {
-	case Default, Lite, Deep, Moves, Ruin, Places:
+	switch p := Profile(name); p.standard() {
+	case Default, Lite, Deep, Moves, Corruption, Placement:
 		return p, nil
 	}
-	return "", fmt.Errorf("unknown profile %q: want %s, %s, %s, %s, %s or %s", name, Default, Lite, Deep, Moves, Ruin, Places)
+	return "", fmt.Errorf("unknown profile %q: want %s, %s, %s, %s, %s or %s", name, Default, Lite, Deep, Moves, Corruption, Placement)
 }
 
 // environment is the seed of everything that neither plan nor script decides.
 func (p *Plan) environment() uint64 { return p.Seed + p.Variation*oddStep }
 
-// promptness is how long a long poll of a calm run may take once a message is there: a few round trips and syncs, and the work of many
-// clients that call at once.
+// promptness bounds the time a long poll in a fault-free run may take once a message is available: a few round trips and syncs,
+// plus the work for many concurrent clients.
 func (p *Plan) promptness() time.Duration {
 	way := p.link.latency*3/2 + p.link.jitter*5 + p.batching
 	sync := p.disk.latency * 2 * 5
@@ -194,8 +200,8 @@ const (
 	region  = "us-east-1"
 )
 
-// patience is how long a client waits for an answer.
-func (p *Plan) patience(req wire.Request) time.Duration {
+// clientTimeout is how long a client waits for the response to a request.
+func (p *Plan) clientTimeout(req wire.Request) time.Duration {
 	d := p.cluster.callTimeout + time.Second
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		// The queue's own waiting time, at most that of settings, counts if the request has none.
@@ -204,7 +210,7 @@ func (p *Plan) patience(req wire.Request) time.Duration {
 	return d
 }
 
-// String says in one line what kind of run the seed makes.
+// String summarizes the plan in one line.
 func (p *Plan) String() string {
 	run := fmt.Sprintf("seed %d %s: %d nodes, %d shards, %d clients, queues %v, chaos %v", p.Seed, p.Profile, p.cluster.nodes,
 		p.cluster.shards, p.work.clients, p.work.queues, p.Chaos)

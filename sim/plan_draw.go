@@ -12,6 +12,7 @@ import (
 
 // NewPlan draws the plan of a seed.
 func NewPlan(seed uint64, profile Profile) Plan {
+	profile = profile.standard()
 	r := newRandom(seed, "plan")
 	p := Plan{Seed: seed, Profile: profile}
 	p.cluster = drawCluster(r, profile)
@@ -51,7 +52,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p.core = drawCore(newRandom(seed, "core"), p.cluster.nodes)
 	p.faults = drawFaults(r, profile, p.cluster.nodes)
 	p.faults.drawEcho(newRandom(seed, "echo"), profile, p.cluster.nodes)
-	if p.faults.has(func(k *faultKind) bool { return k.neverWithCuts }) {
+	if p.faults.has(func(k *faultKind) bool { return k.needsConnectivity }) {
 		p.link.tail, p.link.bandwidth = 0, 0 // else nodes may not hear of a third clock for long
 	}
 	switch profile {
@@ -68,8 +69,8 @@ func NewPlan(seed uint64, profile Profile) Plan {
 		}
 	}
 	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos)) // healthy clocks must stay within their bound
-	if r.chance(20) && profile != Ruin && profile != Places {
-		p.makeCalm(r)
+	if r.chance(20) && profile != Corruption && profile != Placement {
+		p.makeFaultFree(r)
 	}
 	p.drawChanges(seed)
 	return p
@@ -77,8 +78,8 @@ func NewPlan(seed uint64, profile Profile) Plan {
 
 // drawChanges decides what changes about the nodes: their binaries, shards, members and addresses.
 func (p *Plan) drawChanges(seed uint64) {
-	if p.Profile == Places {
-		p.drawPlaces(newRandom(seed, "placement"))
+	if p.Profile == Placement {
+		p.drawPlacement(newRandom(seed, "placement"))
 	}
 	if p.Profile != Lite {
 		p.drawSplits(newRandom(seed, "splits"))
@@ -91,9 +92,9 @@ func (p *Plan) drawChanges(seed uint64) {
 	}
 }
 
-// drawSplits lets some clusters get more shards, and all of profile Places.
+// drawSplits adds shards during some runs, and during all runs of the Placement profile.
 func (p *Plan) drawSplits(r random) {
-	if p.Profile == Ruin || p.calm || p.solo.until != 0 || !r.chance(25) && p.Profile != Places {
+	if p.Profile == Corruption || p.faultFree || p.solo.until != 0 || !r.chance(25) && p.Profile != Placement {
 		return
 	}
 	p.cluster.later = r.between(1, 3)
@@ -108,7 +109,7 @@ func (p *Plan) drawSplits(r random) {
 		}
 	}
 	if p.Profile == Moves && r.chance(75) {
-		p.cluster.slowHandover = r.duration(100*time.Millisecond, time.Second)
+		p.cluster.slowTransfer = r.duration(100*time.Millisecond, time.Second)
 	}
 }
 
@@ -142,7 +143,7 @@ func (p *Plan) drawExpiring(r random) {
 		w.weights[a] = 0
 	}
 	w.clients = max(w.clients, 30)
-	w.pace()
+	w.setThinkTime()
 }
 
 // drawPiling lets messages pile up before some idle periods. Clients set a shorter retention after them, which then takes many steps.
@@ -169,9 +170,9 @@ func (l *linkPlan) drawUneven(r random, c *clusterPlan) {
 	l.farther = min(20*l.latency, time.Duration(c.electionTicks)*c.tick/10)
 }
 
-// makeCalm removes everything that could delay an answer.
-func (p *Plan) makeCalm(r random) {
-	p.calm = true
+// makeFaultFree removes everything that could delay an answer.
+func (p *Plan) makeFaultFree(r random) {
+	p.faultFree = true
 	p.core = nil
 	p.work.loss = 0
 	if r.chance(60) {
@@ -211,11 +212,11 @@ func drawCluster(r random, profile Profile) clusterPlan {
 	switch profile {
 	case Lite:
 		c.nodes = 3
-	case Ruin:
+	case Corruption:
 		c.nodes = oneOf(r, 3, 3, 5)
 	case Moves:
 		c.shards = oneOf(r, 1, 2, 3, 3)
-	case Places:
+	case Placement:
 		c.nodes, c.shards = r.between(3, 5), r.between(2, 4)
 	}
 	return c
@@ -240,11 +241,11 @@ func drawWork(r random, profile Profile) workPlan {
 		w.clients *= 2
 	case Moves:
 		queues, w.redriven, w.grouped = r.between(2, 4), oneOf(r, 30, 60), oneOf(r, 0, 50, 100)
-	case Places:
+	case Placement:
 		queues, w.redriven = r.between(2, 5), oneOf(r, 0, 40)
 	}
 	w.queues = drawQueues(r, queues)
-	w.pace()
+	w.setThinkTime()
 	w.beat, w.together = oneOf(r, 100*time.Millisecond, 500*time.Millisecond), oneOf(r, 0, 20, 70)
 	w.weights = drawWeights(r)
 	if profile == Moves {
@@ -262,8 +263,8 @@ func drawWork(r random, profile Profile) workPlan {
 	return w
 }
 
-// pace makes about 150 calls a second over all clients, so that all runs take about the same time.
-func (w *workPlan) pace() { w.think = time.Duration(w.clients) * 7 * time.Millisecond }
+// setThinkTime yields about 150 requests per second over all clients, so that all runs take similar time.
+func (w *workPlan) setThinkTime() { w.think = time.Duration(w.clients) * 7 * time.Millisecond }
 
 const countersEvery = 300 * time.Millisecond
 

@@ -128,9 +128,9 @@ func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
 	}
 	req, _ = mapHandles(s.Request, c.handle)
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok && r.ReceiveRequestAttemptID == "" && (s.Number%2 == 0 || !wire.IsFIFO(r.Name)) {
-		marked := *r
-		marked.ReceiveRequestAttemptID = attemptID(s.Number)
-		req = &marked
+		tagged := *r
+		tagged.ReceiveRequestAttemptID = attemptID(s.Number)
+		req = &tagged
 	}
 	return s, req, true
 }

@@ -26,12 +26,15 @@ func TestReferencesStandForWhatAnswersSay(t *testing.T) {
 		asks, known wire.Request
 		wants       wire.Request
 	}{
-		{name: "a message", asks: &wire.DeleteMessageRequest{ReceiptHandle: second}, wants: &wire.DeleteMessageRequest{ReceiptHandle: "second"}},
+		{name: "a message", asks: &wire.DeleteMessageRequest{ReceiptHandle: second},
+			wants: &wire.DeleteMessageRequest{ReceiptHandle: "second"}},
 		{name: "a message too many", asks: &wire.DeleteMessageRequest{ReceiptHandle: third}},
 		{name: "no answer", asks: &wire.ChangeMessageVisibilityRequest{ReceiptHandle: other}},
 		{name: "a message of a task", asks: &wire.DeleteMessageRequest{ReceiptHandle: messageReference(4, 1)}},
-		{name: "no reference", asks: &wire.DeleteMessageRequest{ReceiptHandle: "#/"}, wants: &wire.DeleteMessageRequest{ReceiptHandle: "#/"}},
-		{name: "a part of a batch", asks: entries(third, second, other, "#x"), known: entries(second, "#x"), wants: entries("second", "#x")},
+		{name: "no reference", asks: &wire.DeleteMessageRequest{ReceiptHandle: "#/"},
+			wants: &wire.DeleteMessageRequest{ReceiptHandle: "#/"}},
+		{name: "a part of a batch", asks: entries(third, second, other, "#x"), known: entries(second, "#x"), wants: entries("second",
+			"#x")},
 		{name: "none of a batch", asks: entries(third, other)},
 		{
 			name: "a task", asks: &wire.CancelMessageMoveTaskRequest{TaskHandle: taskReference(4)},

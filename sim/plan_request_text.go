@@ -23,11 +23,11 @@ func parseRequest(action, text string) (wire.Request, error) {
 		return nil, fmt.Errorf("%s %s: %w", action, text, err)
 	}
 	// Validation may change a request, so it gets a second one.
-	judged, _ := wire.NewRequest(action)
-	if err := json.Unmarshal([]byte(text), withPositions(judged)); err != nil {
+	validated, _ := wire.NewRequest(action)
+	if err := json.Unmarshal([]byte(text), withPositions(validated)); err != nil {
 		return nil, err
 	}
-	if err := validateRequest(judged); err != nil {
+	if err := validateRequest(validated); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", action, text, err)
 	}
 	return req, nil
@@ -70,7 +70,7 @@ func completeRequest(req wire.Request) error {
 	if r, ok := req.(wire.QueueRequest); ok {
 		ref := r.Ref()
 		if !wire.IsQueueName(ref.QueueURL) {
-			return fmt.Errorf("QueueUrl is %q, want the name of a queue", ref.QueueURL)
+			return fmt.Errorf("QueueUrl is %q, want a queue name", ref.QueueURL)
 		}
 		ref.Name = ref.QueueURL
 	}
@@ -80,7 +80,7 @@ func completeRequest(req wire.Request) error {
 	case *wire.ListDeadLetterSourceQueuesRequest:
 		r.After = r.NextToken
 	case *wire.SendMessageBatchRequest:
-		refuseEntries(r)
+		validateEntries(r)
 	case *wire.StartMessageMoveTaskRequest:
 		return errors.Join(completeARN(r.SourceARN, &r.Source), completeARN(r.DestinationARN, &r.Destination))
 	case *wire.ListMessageMoveTasksRequest:
@@ -94,7 +94,7 @@ func completeRequest(req wire.Request) error {
 func completeARN(arn string, name *string) error {
 	var ok bool
 	if _, _, *name, ok = wire.ParseARN(arn); arn != "" && !ok {
-		return fmt.Errorf("%q is not the ARN of a queue", arn)
+		return fmt.Errorf("%q is not a queue ARN", arn)
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // replayed are the seeds of each profile that are recorded and run again from their text.
-var replayed = map[Profile]uint64{Lite: 30, Default: 20, Moves: 10, Deep: 3, Places: 5}
+var replayed = map[Profile]uint64{Lite: 30, Default: 20, Moves: 10, Deep: 3, Placement: 5}
 
 func TestARunFromItsScriptIsTheSameRun(t *testing.T) {
 	for profile, seeds := range replayed {
@@ -33,7 +33,7 @@ func TestARunFromItsScriptIsTheSameRun(t *testing.T) {
 	}
 }
 
-// Each plan in testdata/fixed broke a promise once, or does so with a planted bug; its comment says which situation it makes.
+// Each plan in testdata/fixed once violated a guarantee, or does so with a mutant; its comment describes the situation.
 func TestWhatWasFixedStaysFixed(t *testing.T) {
 	files, err := filepath.Glob("testdata/fixed/*.plan")
 	if err != nil || len(files) == 0 {

@@ -15,7 +15,7 @@ import (
 //
 //	12.031s #17 client 3 -> n2 SendMessage {"QueueUrl":"q0","MessageBody":"m-3-5"}
 //	12.4s #18 client 3 -> n1 attempt 2 of #17 SendMessage {"QueueUrl":"q0","MessageBody":"m-3-5"}
-//	12.5s #19 client 0 -> n1 loses answer patience 300ms DeleteMessage {"QueueUrl":"q0","ReceiptHandle":"#12/1"}
+//	12.5s #19 client 0 -> n1 loses response timeout 300ms DeleteMessage {"QueueUrl":"q0","ReceiptHandle":"#12/1"}
 //	14.2s fault crash n1 for 800ms
 
 // longest is the longest time in a script.
@@ -25,7 +25,7 @@ const longest = 24 * time.Hour
 var losses = []struct {
 	way  Loss
 	name string
-}{{LoseRequest, "request"}, {LoseAnswer, "answer"}, {LoseHangUp, "hang-up"}}
+}{{LoseRequest, "request"}, {LoseResponse, "response"}, {LoseHangUp, "hang-up"}}
 
 // text is the step without its time.
 func (s *Step) text() string {
@@ -37,8 +37,8 @@ func (s *Step) text() string {
 	if s.Loses != 0 {
 		b.WriteByte(' ')
 	}
-	if s.Patience != 0 {
-		fmt.Fprintf(&b, "patience %v ", s.Patience)
+	if s.Timeout != 0 {
+		fmt.Fprintf(&b, "timeout %v ", s.Timeout)
 	}
 	if s.Attempt != 0 {
 		fmt.Fprintf(&b, "attempt %d of #%d ", s.Attempt, s.Of)
@@ -66,17 +66,17 @@ func parseStep(line string) (s Step, err error) {
 	number, hash := strings.CutPrefix(word(), "#")
 	s.Number, err = strconv.Atoi(number)
 	if !hash || err != nil || s.Number < 0 {
-		return s, fmt.Errorf("want fault, or a step's number such as #17")
+		return s, fmt.Errorf("want fault, or a step number such as #17")
 	}
 	if word() != "client" {
-		return s, fmt.Errorf("step #%d: want client and its number behind the step's", s.Number)
+		return s, fmt.Errorf("step #%d: want client and a client number after the step number", s.Number)
 	}
 	client := word()
 	if s.Client, err = strconv.Atoi(client); err != nil || s.Client < 0 {
 		return s, fmt.Errorf("step #%d: client %q: want a number", s.Number, client)
 	}
 	if word() != "->" {
-		return s, fmt.Errorf("step #%d: want -> and a node behind the client", s.Number)
+		return s, fmt.Errorf("step #%d: want -> and a node after the client", s.Number)
 	}
 	called := word()
 	if s.Node, err = parseNode(called); err != nil {
@@ -89,8 +89,8 @@ func parseStep(line string) (s Step, err error) {
 		}
 		action = word()
 	}
-	if action == "patience" {
-		if err := duration("patience", &s.Patience, 1, longest).parse(word()); err != nil {
+	if keyword(action) == "timeout" {
+		if err := duration("timeout", &s.Timeout, 1, longest).parse(word()); err != nil {
 			return s, fmt.Errorf("step #%d: %w", s.Number, err)
 		}
 		action = word()
@@ -112,12 +112,12 @@ func parseLosses(text string) (ways Loss, err error) {
 names:
 	for name := range strings.SplitSeq(text, ",") {
 		for _, l := range losses {
-			if l.name == name {
+			if l.name == keyword(name) {
 				ways |= l.way
 				continue names
 			}
 		}
-		return 0, fmt.Errorf("nothing called %q can get lost: want request, answer or hang-up", name)
+		return 0, fmt.Errorf("unknown loss %q: want request, response or hang-up", name)
 	}
 	return ways, nil
 }
@@ -181,8 +181,8 @@ func (s *Script) check(p *Plan) error {
 		case int(step.Node) > p.cluster.nodes+p.cluster.spares:
 			return fmt.Errorf("step #%d: there is no node n%d, the cluster has %d", step.Number, step.Node,
 				p.cluster.nodes+p.cluster.spares)
-		case p.calm && step.Loses != 0:
-			return fmt.Errorf("step #%d: nothing gets lost in a calm run", step.Number)
+		case p.faultFree && step.Loses != 0:
+			return fmt.Errorf("step #%d: loses is not allowed in a fault-free run", step.Number)
 		}
 		if err := checkReferences(step.Request, earlier); err != nil {
 			return fmt.Errorf("step #%d: %w", step.Number, err)

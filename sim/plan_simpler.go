@@ -7,8 +7,8 @@ import (
 	"sqsd/node"
 )
 
-// Simplifications are changes after which there is less to think about, or rare things happen sooner. Seeds could draw all of
-// them.
+// Simplifications each reset a setting to a value that is easier to reason about, or that makes rare events happen sooner. They
+// modify the plan and its script in place, and yield only settings that a seed could draw.
 var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.quiet = 0 },
 	func(p *Plan) { p.core = nil },
@@ -17,7 +17,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.EndSoon(time.Second) },
 	func(p *Plan) { p.EndSoon(3 * time.Second) },
 	func(p *Plan) { p.oneShard() },
-	func(p *Plan) { p.cluster.places = placesPlan{} },
+	func(p *Plan) { p.cluster.placement = placementPlan{} },
 	func(p *Plan) { p.noSpares() },
 	func(p *Plan) { p.onlyNodes(1) },
 	func(p *Plan) { p.onlyNodes(1, 2, 3) },
@@ -76,7 +76,7 @@ func (p *Plan) oneShard() {
 
 // onlyNodes leaves only some nodes in the cluster. They get the calls to the others.
 func (p *Plan) onlyNodes(stay ...node.NodeID) {
-	if p.cluster.spares > 0 || p.cluster.nodes <= len(stay) || p.cluster.places.replicas > len(stay) || int(slices.Max(stay)) > p.cluster.nodes {
+	if c := &p.cluster; c.spares > 0 || c.nodes <= len(stay) || c.placement.replicas > len(stay) || int(slices.Max(stay)) > c.nodes {
 		return
 	}
 	number := func(old node.NodeID) node.NodeID { return node.NodeID(slices.Index(stay, old) + 1) }
@@ -151,12 +151,12 @@ func (p *Plan) steadyClocks() {
 	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool { return e.Kind == faultDrift })
 }
 
-// rightClocks lets clocks show the true time, except those with the fault astray.
+// rightClocks lets clocks show the true time, except those with the fault bad-clock.
 func (p *Plan) rightClocks() {
 	p.clock.skew = 0
 	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool { return e.Kind == faultJump })
 	for i := range p.Script.Faults {
-		p.Script.Faults[i].Then = 0
+		p.Script.Faults[i].SkewAfter = 0
 	}
 }
 

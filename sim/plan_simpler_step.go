@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// Simpler are the step without one thing, for each thing.
+// Simpler returns variants of the step that each lack one detail: a loss, the timeout, or a part of the request.
 func (s *Step) Simpler() []Step {
 	var list []Step
 	for _, l := range losses {
@@ -19,9 +19,9 @@ func (s *Step) Simpler() []Step {
 			list = append(list, less)
 		}
 	}
-	if s.Patience != 0 {
+	if s.Timeout != 0 {
 		less := *s
-		less.Patience = 0
+		less.Timeout = 0
 		list = append(list, less)
 	}
 	for _, req := range simplerRequests(s.Request) {
@@ -32,7 +32,7 @@ func (s *Step) Simpler() []Step {
 	return list
 }
 
-// shortText is the length to which texts are cut.
+// shortText is the length to which strings are truncated.
 const shortText = 24
 
 // simplerRequests are valid requests that lack a member or an element of the JSON, or have a shorter text.

@@ -12,6 +12,15 @@ import (
 // planHeader is the first line of a plan's text. A text of another version is refused.
 const planHeader = "sqssim plan 1"
 
+// olderKeywords maps the spellings of releases 0.1.0 and 0.2.0 to the keywords that are written now. Both are read. Fault kinds carry
+// their older names themselves: see faultKind.formerly.
+var olderKeywords = map[string]string{
+	"answer": "response", "calm": "fault-free", "link-repeat": "link-duplicate", "patience": "timeout", "slow-handover": "slow-transfer",
+}
+
+// keyword returns the current spelling of a word in a plan file.
+func keyword(word string) string { return cmp.Or(olderKeywords[word], word) }
+
 // settings are what a run with a script needs.
 func (p *Plan) settings() []setting {
 	c, l := &p.cluster, &p.cluster.limits
@@ -24,13 +33,13 @@ func (p *Plan) settings() []setting {
 		omitEmpty(number("later-shards", &c.later, 0, 63)),
 		omitEmpty(number("spares", &c.spares, 0, mostSpares)),
 		omitEmpty(number("fewest", &c.fewest, 0, 9)),
-		omitEmpty(number("replicas", &c.places.replicas, 0, 9)),
-		omitEmpty(number("zones", &c.places.zones, 0, 9)),
-		omitEmpty(duration("replace-after", &c.places.replaceAfter, 0, longest)),
+		omitEmpty(number("replicas", &c.placement.replicas, 0, 9)),
+		omitEmpty(number("zones", &c.placement.zones, 0, 9)),
+		omitEmpty(duration("replace-after", &c.placement.replaceAfter, 0, longest)),
 		omitEmpty(nodeList("old", &c.old)),
 		number("clients", &p.work.clients, 1, 10_000),
 		list("queues", &p.work.queues, strings.Clone, parseQueue), // that are drained at the end
-		boolean("calm", &p.calm),
+		boolean("fault-free", &p.faultFree),
 		duration("chaos", &p.Chaos, 0, longest),
 		duration("settle", &p.settle, 0, longest),
 		duration("quiet", &p.quiet, 0, longest),
@@ -53,7 +62,7 @@ func (p *Plan) settings() []setting {
 		duration("link-latency", &p.link.latency, 1, time.Minute),
 		duration("link-jitter", &p.link.jitter, 0, time.Minute),
 		number("link-loss", &p.link.loss, 0, 999),
-		number("link-repeat", &p.link.repeat, 0, 1000),
+		number("link-duplicate", &p.link.repeat, 0, 1000),
 		boolean("link-ordered", &p.link.ordered),
 		duration("disk-latency", &p.disk.latency, 1, time.Minute),
 		boolean("disk-late", &p.disk.late),
@@ -70,7 +79,7 @@ func (p *Plan) settings() []setting {
 		omitEmpty(number("link-bandwidth", &p.link.bandwidth, 0, math.MaxInt32)),
 		omitEmpty(duration("backups", &p.backups, 0, longest)),
 		omitEmpty(duration("keys", &p.keys, 0, longest)),
-		omitEmpty(duration("slow-handover", &c.slowHandover, 0, time.Minute)),
+		omitEmpty(duration("slow-transfer", &c.slowTransfer, 0, time.Minute)),
 	}
 }
 
@@ -116,33 +125,34 @@ func ParsePlan(text string) (Plan, error) {
 			if len(pair) != 2 {
 				return p, fmt.Errorf("line %d is %.40q, want a setting and its value", number, line)
 			}
-			words = append(words, pair...)
+			words = append(words, keyword(pair[0]), pair[1])
 		}
 	}
 	if err := parseSettings(p.settings(), words); err != nil {
 		return p, err
 	}
+	p.Profile = p.Profile.standard()
 	p.Script.sort()
 	return p, p.check()
 }
 
-// check refuses plans in which promises could be broken without a bug.
+// check refuses plans in which guarantees could be violated without a bug.
 func (p *Plan) check() error {
 	switch {
 	case p.clock.skew > p.clock.maxSkew:
 		return fmt.Errorf("clock-skew %v is more than clock-max-skew %v", p.clock.skew, p.clock.maxSkew)
 	case len(p.cluster.old) > 0 && int(slices.Max(p.cluster.old)) > p.cluster.nodes:
 		return fmt.Errorf("old is %v, but the cluster has %d nodes", p.cluster.old, p.cluster.nodes)
-	case p.cluster.places.replicas > p.cluster.nodes:
-		return fmt.Errorf("replicas is %d, but the cluster has %d nodes", p.cluster.places.replicas, p.cluster.nodes)
+	case p.cluster.placement.replicas > p.cluster.nodes:
+		return fmt.Errorf("replicas is %d, but the cluster has %d nodes", p.cluster.placement.replicas, p.cluster.nodes)
 	case p.cluster.later >= p.cluster.shards:
 		return fmt.Errorf("later-shards is %d, but the cluster has %d", p.cluster.later, p.cluster.shards)
-	case p.calm && len(p.cluster.old) > 0:
-		return fmt.Errorf("a calm run has no old binaries: their nodes are stopped")
+	case p.faultFree && len(p.cluster.old) > 0:
+		return fmt.Errorf("old binaries are not allowed in a fault-free run: an upgrade restarts nodes")
 	case p.cluster.moving > 0 && len(p.core) > 0:
-		return fmt.Errorf("nodes move only in a plan without core: it could not do without the others")
-	case p.calm && (p.link.loss > 0 || p.link.repeat > 0):
-		return fmt.Errorf("links lose and repeat nothing in a calm run")
+		return fmt.Errorf("moving cannot be combined with core: the core might need the other nodes to find new addresses")
+	case p.faultFree && (p.link.loss > 0 || p.link.repeat > 0):
+		return fmt.Errorf("link-loss and link-duplicate must be 0 in a fault-free run")
 	}
 	return cmp.Or(p.checkCore(), p.Script.check(p))
 }

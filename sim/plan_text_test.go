@@ -7,8 +7,18 @@ import (
 	"testing"
 )
 
-// golden are plans with every kind of line: their text must be read, and written the same, for ever.
+// golden are plans with every kind of line, as released versions wrote them. They must always be read, and be written back the same
+// except for the respelled keywords.
 var golden = []string{"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan"}
+
+var respelled = strings.NewReplacer(
+	"\ncalm ", "\nfault-free ", "\nlink-repeat ", "\nlink-duplicate ", " patience ", " timeout ", "loses answer", "loses response",
+	",answer", ",response",
+	"fault astray ", "fault bad-clock ", "fault stranger ", "fault bad-frame ", "fault short ", "fault low-space ",
+	"fault doze ", "fault short-pause ", "fault echo ", "fault redeliver ", "fault flicker ", "fault crash-loop ",
+	"fault return ", "fault rejoin ", "fault split ", "fault partition ", "fault device ", "fault disk-error ",
+	"fault lost ", "fault disk-loss ",
+)
 
 func readGolden(t testing.TB, file string) string {
 	text, err := os.ReadFile(file)
@@ -27,8 +37,12 @@ func TestThePlanFormatStays(t *testing.T) {
 			t.Errorf("%s: %v", file, err)
 			continue
 		}
-		if got := plan.Text(""); got != text {
+		want := respelled.Replace(text)
+		if got := plan.Text(""); got != want {
 			t.Errorf("%s is written as\n%s", file, got)
+		}
+		if again, err := ParsePlan(want); err != nil || !reflect.DeepEqual(again, plan) {
+			t.Errorf("%s is a different plan in the current spelling: %v", file, err)
 		}
 		for _, e := range plan.Script.Faults {
 			seen[e.Kind] = true
@@ -41,9 +55,32 @@ func TestThePlanFormatStays(t *testing.T) {
 	}
 }
 
+func TestOlderProfileNamesSelectTheSameRuns(t *testing.T) {
+	for name, profile := range map[string]Profile{"ruin": Corruption, "places": Placement} {
+		older, err := ParseProfile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := NewPlan(7, profile)
+		if got := NewPlan(7, older); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s draws %v, want %v", name, &got, &want)
+		}
+		for _, probe := range Probes {
+			if got, want := Rarity(probe, older), Rarity(probe, profile); got != want {
+				t.Errorf("%s expects %q in one of %d runs, want %d", name, probe, got, want)
+			}
+		}
+		want.Script = &Script{}
+		text := strings.Replace(want.Text(""), "profile "+string(profile), "profile "+name, 1)
+		if got, err := ParsePlan(text); err != nil || got.Profile != profile {
+			t.Errorf("profile %s in a plan file is read as %s: %v", name, got.Profile, err)
+		}
+	}
+}
+
 func TestATextHoldsAllOfAPlan(t *testing.T) {
 	for seed := range uint64(200) {
-		drawn := NewPlan(seed, []Profile{Default, Places}[seed%2])
+		drawn := NewPlan(seed, []Profile{Default, Placement}[seed%2])
 		drawn.Script = &Script{}
 		read, err := ParsePlan(drawn.Text(""))
 		if err != nil {
@@ -52,7 +89,7 @@ func TestATextHoldsAllOfAPlan(t *testing.T) {
 		}
 		for _, part := range [][2]any{
 			{drawn.cluster, read.cluster}, {drawn.link, read.link}, {drawn.disk, read.disk}, {drawn.clock, read.clock},
-			{drawn.Chaos, read.Chaos}, {drawn.settle, read.settle}, {drawn.quiet, read.quiet}, {drawn.calm, read.calm},
+			{drawn.Chaos, read.Chaos}, {drawn.settle, read.settle}, {drawn.quiet, read.quiet}, {drawn.faultFree, read.faultFree},
 			{drawn.batching, read.batching}, {drawn.work.hop, read.work.hop}, {drawn.promptness(), read.promptness()},
 		} {
 			if !reflect.DeepEqual(part[0], part[1]) {
@@ -75,14 +112,14 @@ func TestWhatIsWrongWithAPlanIsSaid(t *testing.T) {
 		{"tick 50ms", "tick 1us", "want 1ms to 10s"},
 		{"profile default", "profile odd", "unknown profile"},
 		{"clock-skew 200ms", "clock-skew 1s", "is more than clock-max-skew"},
-		{"calm false", "calm true", "in a calm run"},
+		{"calm false", "calm true", "in a fault-free run"},
 		{"nodes 3\n", "nodes 3\nreplicas 5\n", "replicas is 5, but the cluster has 3 nodes"},
 		{"-> n3 loses", "-> n4 loses", "step #2: there is no node n4"},
 		{"#2 client 0", "#2 client 2", "step #2: there is no client 2"},
 		{"#2 client 0", "#2 client x", `client "x"`},
 		{"#2 client 0", "#1 client 0", "two steps #1"},
-		{"loses request", "loses heart", `nothing called "heart" can get lost`},
-		{"patience 1.2s", "patience 0s", `patience "0s": want 1ns to 24h`},
+		{"loses request", "loses heart", `unknown loss "heart"`},
+		{"patience 1.2s", "patience 0s", `timeout "0s": want 1ns to 24h`},
 		{"attempt 2 of #1", "attempt 5 of #1", "want a number up to 4"},
 		{"attempt 2 of #1", "attempt 2 in #1", "a step such as 2 of #12"},
 		{`"#3/1"`, `"#12/1"`, "#12/1 refers to no earlier step"},
@@ -93,23 +130,23 @@ func TestWhatIsWrongWithAPlanIsSaid(t *testing.T) {
 		{"fault crash", "fault crush", `unknown fault "crush`},
 		{"crash n1 for 800ms", "crash n1", "for is missing"},
 		{"crash n1 for 800ms", "crash n9 for 800ms", "no node n9"},
-		{"crash n1 for 800ms", "crash for 800ms", `victim "for"`},
+		{"crash n1 for 800ms", "crash for 800ms", `node "for"`},
 		{"crash n1 for 800ms", "crash n1 for -1s", "want 0s to 24h"},
 		{"times 20ms,100ms,0s", "times 20ms,100ms", "odd number of times"},
-		{"restarts 0s,100ms,2s", "restarts 0s,100ms", "a time for each of 3 nodes"},
+		{"restarts 0s,100ms,2s", "restarts 0s,100ms", "a restart time for each of 3 nodes"},
 		{"shard 1 frame", "shard 2 frame", "no shard 2"},
 		{"frame f00102", "frame f0010", "frame"},
 		{"frame f00102", "frame 010102", "begins with f0"},
-		{"fault jump n1 skew -12.5ms", "fault astray n1 skew 1s for 1s then 0s", "goes astray only"},
-		{"skew -12.5ms", "skew -201ms", "leaves clock-skew"},
-		{"ppm -100", "ppm -101", "leaves clock-drift"},
-		{"fault jump n1 skew -12.5ms", "fault join n1", "in the cluster from the beginning"},
+		{"fault jump n1 skew -12.5ms", "fault astray n1 skew 1s for 1s then 0s", "bad-clock cannot be combined with"},
+		{"skew -12.5ms", "skew -201ms", "exceeds clock-skew"},
+		{"ppm -100", "ppm -101", "exceeds clock-drift"},
+		{"fault jump n1 skew -12.5ms", "fault join n1", "is a bootstrap member"},
 		{"fault jump n1 skew -12.5ms", "fault join n4", "no node n4"},
 		{"link-latency", "link-farther 2m\nlink-latency", `link-farther "2m": want 0s to 1m0s`},
-		{"link-latency", "core n1,n2\nlink-latency", "no node loses data in a plan with a core"},
+		{"link-latency", "core n1,n2\nlink-latency", "not allowed in a plan with a core"},
 		{"shards 2\n", "shards 2\nspares 5\n", `spares "5": want 0 to 4`},
 		{"10ms #0", "10 #0", `time "10"`},
-		{"10ms #0", "10ms 0", "want fault, or a step's number"},
+		{"10ms #0", "10ms 0", "want fault, or a step number"},
 	} {
 		if strings.Count(text, c.old) < 1 {
 			t.Fatalf("the golden plan has no %q", c.old)

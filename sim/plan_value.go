@@ -106,7 +106,7 @@ func parseNode(text string) (node.NodeID, error) {
 
 func parseQueue(text string) (string, error) {
 	if !wire.IsQueueName(text) {
-		return "", fmt.Errorf("want names of queues with commas between them")
+		return "", fmt.Errorf("want a comma-separated list of queue names")
 	}
 	return text, nil
 }
@@ -158,7 +158,7 @@ func settingNames(all []setting) string {
 		names = append(names, s.name)
 	}
 	if len(names) == 0 {
-		return "nothing more"
+		return "no further fields"
 	}
 	return strings.Join(names, ", ")
 }

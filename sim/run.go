@@ -12,28 +12,27 @@ import (
 	"sqsd/node"
 )
 
-// Options are how a run is watched; they do not change what happens in it.
+// Options control how a run is observed. They never change its trace.
 type Options struct {
-	// Trace receives the text of everything that happens; nil for none.
+	// Trace, if not nil, receives a text line for every event.
 	Trace io.Writer
-	// Watch is told everything that happens, in order; nil for nobody.
+	// Watch, if not nil, is called for every event, in order.
 	Watch func(Event)
 	// Pebble keeps the nodes' stores on real Pebble over a memory file system.
 	Pebble bool
 }
 
-// Report is what came of a run.
+// Report is the result of a run.
 type Report struct {
-	// Plan is that of the run, with a script of what was done, whether or not the run followed one. A run of it has the
-	// same trace.
+	// Plan is the run's plan with a script of all its requests and faults. Running it reproduces the trace.
 	Plan Plan
 	// Hash is the digest of everything that happened. It is a function of seed, profile and code.
 	Hash uint64
-	// Violation is the first broken promise, nil if none was found.
+	// Violation is the most specific violation found, or nil if the run passed.
 	Violation *model.Violation
 	// Also are the other violations that the checkers found; they often follow from one cause.
 	Also []*model.Violation
-	// Unknown names checks that ended without a verdict.
+	// Unknown lists the checks that were inconclusive.
 	Unknown []string
 	// Offending are the parts of the history that porcupine found illegal.
 	Offending []*linearize.Partition
@@ -41,13 +40,13 @@ type Report struct {
 	Virtual time.Duration
 	// Events, Operations and Commands count what happened: events of the queue, calls of clients, commands in the logs.
 	Events, Operations, Commands int
-	// Marks counts the rare situations that were reached, by name.
-	Marks map[string]int
-	// History is what the checkers were given, or as much as there was when a replica broke a promise.
+	// Probes counts the hits of each coverage probe.
+	Probes map[string]int
+	// History is the input of the checkers. It is incomplete if a violation stopped the run early.
 	History model.History
 }
 
-// World is one run.
+// World is the state of one run: the event queue, nodes, network, clients and fault injector.
 type World struct {
 	scheduler
 	plan           Plan
@@ -64,7 +63,7 @@ type World struct {
 	observer       *observer
 	formats        *formats
 	lastLeader     []node.NodeID // by shard: the newest leader; 0 if there was none
-	marks          map[string]int
+	probes         map[string]int
 	onlyCoreHealed bool             // only the core has no faults any more
 	formedAt       time.Duration    // when all nodes had met; 0 before that
 	stallsEnd      time.Duration    // when the last slow sync is done
@@ -88,7 +87,7 @@ type replicaID struct {
 
 // streams are the random streams of parts that have none of their own.
 type streams struct {
-	network, refusals, disk, clocks, schedule, spares, inspections, backups, places, readings random
+	network, refusals, disk, clocks, schedule, spares, inspections, backups, placement, readings random
 }
 
 type stop struct{ violation *model.Violation }
@@ -97,7 +96,7 @@ func (w *World) violate(promise model.Promise, queue, format string, args ...any
 	panic(stop{model.NewViolation(model.ByWatch, promise, queue, "", format, args...)})
 }
 
-// Run makes the run of a plan. Only one run at a time may happen in a process.
+// Run executes a plan and checks the result. A process can execute only one run at a time.
 func Run(plan Plan, options Options) *Report {
 	defer seedRaft(plan.environment())()
 	w := newWorld(plan, options)
@@ -109,22 +108,22 @@ func Run(plan Plan, options Options) *Report {
 	}
 	report.History = w.history()
 	if report.Violation == nil || w.difference != nil {
-		report.judge(w)
+		report.check(w)
 	}
-	report.Hash, report.Virtual, report.Marks = w.trace.sum(), w.now, w.marks
+	report.Hash, report.Virtual, report.Probes = w.trace.sum(), w.now, w.probes
 	report.Events, report.Operations, report.Commands = int(w.events), len(report.History.Operations), len(w.observer.all)
 	return report
 }
 
 func newWorld(plan Plan, options Options) *World {
-	w := &World{plan: plan, watch: options.Watch, marks: map[string]int{}, lastLeader: make([]node.NodeID, plan.cluster.shards)}
+	w := &World{plan: plan, watch: options.Watch, probes: map[string]int{}, lastLeader: make([]node.NodeID, plan.cluster.shards)}
 	w.trace = newTrace(&w.now, options.Trace)
 	w.random = streams{
 		network: newRandom(plan.environment(), "network"), refusals: newRandom(plan.environment(), "refusals"),
 		disk: newRandom(plan.environment(), "disk"), clocks: newRandom(plan.environment(), "clocks"),
 		schedule: newRandom(plan.environment(), "schedule"), spares: newRandom(plan.environment(), "spares"),
 		inspections: newRandom(plan.environment(), "inspections"), backups: newRandom(plan.environment(), "backups"),
-		places: newRandom(plan.environment(), "places"), readings: newRandom(plan.environment(), "readings"),
+		placement: newRandom(plan.environment(), "places"), readings: newRandom(plan.environment(), "readings"),
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares
 	w.network = newNetwork(w, plan.link, nodes)
@@ -141,7 +140,7 @@ func newWorld(plan Plan, options Options) *World {
 	return w
 }
 
-// run goes through the phases and returns the broken promise, if there is one.
+// run executes the phases and returns the violation that stopped them, if any.
 func (w *World) run() *model.Violation {
 	return w.guard(func() {
 		w.boot()
@@ -159,7 +158,7 @@ func (w *World) run() *model.Violation {
 	})
 }
 
-// guard runs something and returns the promise that it breaks, if any.
+// guard calls part and returns the violation or panic that stopped it, if any.
 func (w *World) guard(part func()) (violation *model.Violation) {
 	defer func() {
 		switch r := recover().(type) {
@@ -209,7 +208,7 @@ func (w *World) healAndCheck() {
 	w.finishCalls()
 	w.checkLossesNoticed()
 	if w.hasLostMajority() {
-		w.mark("data loss: the cluster may stop")
+		w.probe("data loss: the cluster may stop")
 		w.compareHealthy()
 		return
 	}
@@ -247,7 +246,7 @@ func (w *World) phase(name string) {
 func (w *World) finishCalls() {
 	var longest time.Duration
 	for _, op := range w.clients.history {
-		longest = max(longest, w.plan.patience(op.Request))
+		longest = max(longest, w.plan.clientTimeout(op.Request))
 	}
 	done := func() bool {
 		for _, calls := range w.clients.inFlight {
@@ -260,7 +259,7 @@ func (w *World) finishCalls() {
 	if !w.until(w.now+longest+recovery, done) {
 		for _, calls := range w.clients.inFlight {
 			for _, op := range calls {
-				w.violate(model.Live, op.Request.Queue(), "operation %d at node %d has no answer %v after everything healed: %s",
+				w.violate(model.Live, op.Request.Queue(), "operation %d on node %d has no response %v after all faults ended: %s",
 					model.OperationID(op.ID), op.node.id, longest+recovery, describeRequest(op.Request))
 			}
 		}
@@ -270,17 +269,18 @@ func (w *World) finishCalls() {
 
 func (w *World) history() model.History {
 	h := model.History{
-		Operations: w.clients.operations(), Commits: w.observer.all, Readings: w.readings, Archives: w.archives, Repairs: w.repairs, Config: w.plan.modelConfig(),
-		Tolerance: int64(w.tolerance()), LeaderTime: w.leaderTime, DrainedAt: int64(w.drainedAt),
+		Operations: w.clients.operations(), Commits: w.observer.all, Readings: w.readings, Archives: w.archives, Repairs: w.repairs,
+		Config: w.plan.modelConfig(), Tolerance: int64(w.tolerance()), LeaderTime: w.leaderTime, DrainedAt: int64(w.drainedAt),
 	}
 	slices.SortStableFunc(h.Archives, func(a, b model.Archive) int { return slices.CompareFunc(a.Cut, b.Cut, comparePositions) })
 	h.Disturbed, h.Promptness = append(w.disturbed(), w.waitsForMoves()...), int64(w.plan.promptness())
 	return h
 }
 
-// disturbed are the periods in which long polls may be late: until all has recovered, or in a calm run around each election.
+// disturbed returns the periods in which long polls may be late: until the cluster has recovered or, in a fault-free run, around
+// each election.
 func (w *World) disturbed() []model.Span {
-	if !w.plan.calm {
+	if !w.plan.faultFree {
 		return []model.Span{{From: 0, To: cmp.Or(int64(w.recoveredAt), math.MaxInt64)}}
 	}
 	around := time.Duration(w.plan.cluster.electionTicks+2) * w.plan.cluster.tick

@@ -9,7 +9,7 @@ import (
 )
 
 func TestAPanicWhileACommandIsAppliedNamesCommandAndQueue(t *testing.T) {
-	s := newScene(t, 1, 1, 1<<20, 4096, "jobs")
+	s := newScenario(t, 1, 1, 1<<20, 4096, "jobs")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "jobs"})
 	p := s.processes[0]
 	v := s.guard(func() {

@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// Event is something that happened in a run. Each kind uses some of the fields.
+// Event is a structured record of something that happened in a run. Each kind uses some of the fields.
 type Event struct {
 	At   time.Duration
 	Kind EventKind
@@ -25,7 +25,7 @@ type Event struct {
 	Until time.Duration
 	// Text says more, in a few words.
 	Text string
-	// Violation is what is seen to be broken.
+	// Violation is set for EventViolation.
 	Violation *model.Violation
 }
 
@@ -38,18 +38,18 @@ const (
 	EventStart     EventKind = "start"     // a node boots
 	EventCrash     EventKind = "crash"     // Text says why
 	EventPause     EventKind = "pause"     // a node does nothing Until
-	EventResume    EventKind = "resume"    // a paused node goes on
+	EventResume    EventKind = "resume"    // a paused node resumes
 	EventFault     EventKind = "fault"     // Text names it
-	EventLinks     EventKind = "links"     // Text lists the links that are cut from now on; empty if none is
+	EventLinks     EventKind = "links"     // Text lists the links that are blocked from now on; empty if none is
 	EventLeads     EventKind = "leads"     // a node leads a shard in term Number
 	EventFollows   EventKind = "follows"   // it leads the shard no longer
-	EventCall      EventKind = "call"      // a client calls a node
-	EventAnswer    EventKind = "answer"    // the node answers, Text is an error if it refuses; the client may not hear it
-	EventEnd       EventKind = "end"       // the client waits no longer: it has an answer, or knows that it gets none
+	EventRequest   EventKind = "call"      // a client sends a request
+	EventResponse  EventKind = "answer"    // the node responds; Text is the error code, if any. The response may be lost
+	EventEnd       EventKind = "end"       // the client waits no longer: it has a response, or timed out
 	EventApply     EventKind = "apply"     // a node applies a command; the first to do so shows that it is committed
 	EventRestore   EventKind = "restore"   // a replica's state is replaced by a snapshot at index Number
-	EventFail      EventKind = "fail"      // a replica stops for good, Text says why
-	EventViolation EventKind = "violation" // a promise is seen to be broken
+	EventFail      EventKind = "fail"      // a replica stops permanently, Text says why
+	EventViolation EventKind = "violation" // a violation is detected
 )
 
 func (w *World) record(e Event) {
@@ -59,8 +59,8 @@ func (w *World) record(e Event) {
 	}
 }
 
-// refusal names the error of an answer.
-func refusal(err *wire.Error) string {
+// errorCode returns the code of an error response, or "" for nil.
+func errorCode(err *wire.Error) string {
 	if err == nil {
 		return ""
 	}
@@ -75,22 +75,22 @@ func (n *network) recordLink(from, to int, what string, until time.Duration) {
 	}
 }
 
-// recordLinks records which links are cut.
+// recordLinks records which links are blocked.
 func (n *network) recordLinks() {
 	if n.world.watch == nil {
 		return
 	}
-	var cuts []string
+	var blocked []string
 	for from := range n.links {
 		var to []string
 		for other := range n.links[from] {
-			if n.links[from][other].cut {
+			if n.links[from][other].blocked {
 				to = append(to, fmt.Sprintf("n%d", other+1))
 			}
 		}
 		if len(to) > 0 {
-			cuts = append(cuts, fmt.Sprintf("n%d to %s", from+1, strings.Join(to, ", ")))
+			blocked = append(blocked, fmt.Sprintf("n%d to %s", from+1, strings.Join(to, ", ")))
 		}
 	}
-	n.world.record(Event{Kind: EventLinks, Text: strings.Join(cuts, "; ")})
+	n.world.record(Event{Kind: EventLinks, Text: strings.Join(blocked, "; ")})
 }

@@ -31,7 +31,7 @@ func TestEventsTellTheLivesOfNodesAndCalls(t *testing.T) {
 		}
 	}
 	for _, kind := range []EventKind{EventPhase, EventStart, EventCrash, EventFault, EventLinks, EventLeads, EventFollows,
-		EventCall, EventAnswer, EventEnd, EventApply} {
+		EventRequest, EventResponse, EventEnd, EventApply} {
 		if seen[kind] == 0 {
 			t.Errorf("no event %q was seen", kind)
 		}
@@ -75,7 +75,7 @@ func (l *lives) take(e Event) {
 			l.t.Errorf("%v: node %d %s shard %d, which is nothing new", e.At, e.Node, e.Kind, e.Shard)
 		}
 		l.leads[replica] = e.Kind == EventLeads
-	case EventCall:
+	case EventRequest:
 		l.open[e.Operation] = true
 	case EventEnd:
 		if !l.open[e.Operation] {

@@ -46,6 +46,6 @@ func TestALostWriteIsSeen(t *testing.T) {
 	})
 	defer seedRaft(plan.Seed)()
 	if v := w.run(); v == nil {
-		t.Error("losing all that was acknowledged breaks no promise")
+		t.Error("losing all that was acknowledged violates no guarantee")
 	}
 }

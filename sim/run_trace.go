@@ -40,13 +40,13 @@ const (
 	kindSynced
 	kindWake
 	kindCall
-	kindAnswer
+	kindResponse
 	kindApply
 	kindRestore
 	kindFault
 	kindPhase
 	kindLog
-	kindGreeting
+	kindHandshake
 	kindBackup
 )
 

@@ -14,14 +14,14 @@ import (
 	"sqsd/sim/explain"
 )
 
-// explainRun shrinks a failing run and writes the page that shows why it fails.
+// explainRun shrinks a failing run and writes its failure page.
 func explainRun(args []string) (bool, error) {
 	var from source
 	flags := flag.NewFlagSet("explain", flag.ExitOnError)
 	from.flagsFor(flags)
-	budget := flags.Duration("budget", time.Minute, "time to shrink the run; 0 explains it as it is")
-	out := flags.String("out", "", "file for the page; out/seed-N.html if empty")
-	command := flags.String("command", "", "what the page names to see the run again; the usual command if empty")
+	budget := flags.Duration("budget", time.Minute, "time limit for shrinking; 0 explains the run unshrunk")
+	out := flags.String("out", "", "write the page to this `file` (default out/seed-N.html)")
+	command := flags.String("command", "", "replay `command` to show on the page (default: sqssim replay for this run)")
 	if err := from.parse(flags, args); err != nil {
 		return false, err
 	}
@@ -34,7 +34,7 @@ func explainRun(args []string) (bool, error) {
 		return false, err
 	}
 	if report.Violation == nil {
-		fmt.Println("passed: there is nothing to explain")
+		fmt.Println("passed: nothing to explain")
 		return true, nil
 	}
 	if *out == "" {

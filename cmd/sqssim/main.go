@@ -1,33 +1,41 @@
-// Command sqssim runs simulated clusters: whole sweeps of seeds, or one seed again.
+// Command sqssim is the command line of the deterministic simulator: it sweeps seeds, and replays, shrinks and explains a failing
+// one. Run "sqssim help" for the commands, and see docs/simulation.md.
 //
-//	sqssim sweep [--start A] [--count N | --for D] [--profiles P,P,...] [--require-marks] [--max-kinds K] [--summary FILE] ...
-//	sqssim replay --seed N [--profile P] | --plan FILE [--store mem|pebble] [--out DIR] [--trace]
-//	sqssim plan --seed N [--profile P] | --plan FILE [--store mem|pebble]
-//	sqssim shrink --seed N [--profile P] | --plan FILE [--store mem|pebble] [--budget 60s] [--out FILE]
-//	sqssim explain --seed N [--profile P] | --plan FILE [--store mem|pebble] [--budget 60s] [--out FILE]
-//	sqssim mutants [--only LIST] [--seeds N] [--median N] [--shrink] [--explain DIR]
-//
-// sqssim -seed N is short for replay. Each run happens alone in its process, because raft's randomness is a global
-// variable: a sweep starts worker processes of this same program.
+// A process can execute only one run at a time, because raft draws its randomness from a global variable. Commands that need parallel
+// runs therefore start worker processes of the same binary.
 package main
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 )
 
-const usage = `usage:
-  sqssim sweep   [--start A|TEXT] [--count N] [--for D] [--profiles P,P,...] [--workers W] [--rerun-every K] [--store mem|pebble]
-                 [--require-marks] [--max-kinds K] [--run-limit D] [--summary FILE] [--hashes FILE]
-  sqssim replay  --seed N [--profile P] | --plan FILE [--store mem|pebble] [--out DIR] [--trace]
-  sqssim plan    --seed N [--profile P] | --plan FILE [--store mem|pebble]
-  sqssim shrink  --seed N [--profile P] | --plan FILE [--store mem|pebble] [--budget 60s] [--workers W] [--out FILE]
-  sqssim explain --seed N [--profile P] | --plan FILE [--store mem|pebble] [--budget 60s] [--out FILE]
-  sqssim mutants [--only 1,2,log,own,...] [--seeds N] [--median N] [--workers W] [--shrink] [--budget 60s] [--out DIR] [--explain DIR]
+const usage = `sqssim runs sqsd clusters in a deterministic simulation: the same seed and profile always produce the same run.
 
-Profiles of runs are default, lite, deep, moves, ruin and places; sqssim COMMAND -h explains the flags.
+Usage:
+  sqssim COMMAND [flags]
+
+Commands:
+  sweep     run many seeds and report the failures
+  replay    run one seed or plan; if it fails, write its trace, history, plan and failure page
+  shrink    minimize the plan of a failing run
+  explain   shrink a failing run and write its failure page
+  plan      print the requests and faults of a run as an editable plan
+  mutants   check that the simulator catches deliberate bugs
+  cover     check the statement coverage in a Go coverage profile
+
+Examples:
+  sqssim sweep --count 1000 --profiles default,moves,corruption --require-probes
+  sqssim replay --seed 7 --profile moves
+  sqssim shrink --seed 7 --profile moves
+  sqssim replay --plan out/seed-7.min.plan
+
+Profiles: default, lite, deep, moves, corruption, placement.
+Exit status: 0 on success, 1 if a run or check fails, 2 on any other error.
+Run "sqssim COMMAND --help" for the flags of a command.
 `
 
 func main() {
@@ -57,7 +65,9 @@ func main() {
 	case "explain":
 		ok, err = explainRun(args)
 	case "mutants":
-		ok, err = huntMutants(args)
+		ok, err = runMutants(args)
+	case "cover":
+		ok, err = cover(args)
 	case workerCommand:
 		ok, err = true, work(os.Stdin, os.Stdout)
 	default:
@@ -71,4 +81,30 @@ func main() {
 	if !ok {
 		os.Exit(1)
 	}
+}
+
+// parseFlags parses the arguments of a command that takes only flags. A flag without a description is an older name, and is hidden
+// from the help.
+func parseFlags(flags *flag.FlagSet, args []string) error {
+	flags.Usage = func() {
+		out := flags.Output()
+		fmt.Fprintf(out, "Usage:\n  sqssim %s [flags]\n\nFlags:\n", flags.Name())
+		flags.VisitAll(func(f *flag.Flag) {
+			value, text := flag.UnquoteUsage(f)
+			if text == "" {
+				return
+			}
+			if !slices.Contains([]string{"", "0", "0s", "false"}, f.DefValue) {
+				text += " (default " + f.DefValue + ")"
+			}
+			fmt.Fprintf(out, "  %-22s %s\n", "--"+f.Name+" "+value, text)
+		})
+	}
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	if flags.NArg() > 0 {
+		return fmt.Errorf("unexpected argument %q: this command takes only flags", flags.Arg(0))
+	}
+	return nil
 }

@@ -20,8 +20,8 @@ import (
 	"sqsd/sim/mutants"
 )
 
-// hunt is a search for mutants.
-type hunt struct {
+// mutationTest holds the settings of "sqssim mutants".
+type mutationTest struct {
 	root    string // of the source
 	dir     string // for mutated files and programs
 	seeds   uint64
@@ -33,19 +33,18 @@ type hunt struct {
 	explain string        // directory for a page of each catch; none if empty
 }
 
-// huntMutants builds every planted bug and sweeps seeds until one fails. A mutant that survives is an error of the
-// simulator.
-func huntMutants(args []string) (bool, error) {
-	h := &hunt{}
+// runMutants builds the mutants and sweeps seeds for each until one fails. A surviving mutant is a gap in the simulator.
+func runMutants(args []string) (bool, error) {
+	h := &mutationTest{}
 	flags := flag.NewFlagSet("mutants", flag.ExitOnError)
-	only := flags.String("only", "", "classes or names to try, separated by commas; own for all without a number; all if empty")
-	flags.Uint64Var(&h.seeds, "seeds", 2000, "seeds within which each must be caught")
-	flags.IntVar(&h.median, "median", 100, "seeds within which half of them must be caught")
-	flags.IntVar(&h.workers, "workers", runtime.NumCPU(), "runs at a time")
-	flags.BoolVar(&h.shrink, "shrink", false, "shrink the plan of each catch")
-	flags.DurationVar(&h.budget, "budget", time.Minute, "time to shrink each")
-	flags.StringVar(&h.out, "out", "", "directory for the shrunk plans; none are written if empty")
-	flags.StringVar(&h.explain, "explain", "", "directory for a page that explains each catch; none if empty")
+	only := flags.String("only", "", "comma-separated `list` of mutant names or classes; own selects all unnumbered mutants (default: all)")
+	flags.Uint64Var(&h.seeds, "seeds", 2000, "each mutant must be caught within this many seeds")
+	flags.IntVar(&h.median, "median", 100, "half of the mutants must be caught within this many seeds")
+	flags.IntVar(&h.workers, "workers", runtime.NumCPU(), "number of parallel runs")
+	flags.BoolVar(&h.shrink, "shrink", false, "shrink the plan that caught each mutant")
+	flags.DurationVar(&h.budget, "budget", time.Minute, "time limit for shrinking each plan")
+	flags.StringVar(&h.out, "out", "", "write the shrunk plans to this `directory`")
+	flags.StringVar(&h.explain, "explain", "", "write a failure page for each caught mutant to this `directory`")
 	if err := parseFlags(flags, args); err != nil {
 		return false, err
 	}
@@ -55,7 +54,7 @@ func huntMutants(args []string) (bool, error) {
 	}
 	all = slices.DeleteFunc(all, func(m mutants.Mutant) bool { return !wanted(*only, m) })
 	if len(all) == 0 || h.workers < 1 {
-		return false, errors.New("want at least one mutant and one worker")
+		return false, errors.New("--only must match at least one mutant, and --workers must be at least 1")
 	}
 	if h.root, err = mutants.SourceRoot(); err != nil {
 		return false, err
@@ -67,13 +66,13 @@ func huntMutants(args []string) (bool, error) {
 	if err := h.build(all); err != nil {
 		return false, err
 	}
-	fmt.Printf("%-42s %6s %-5s %-8s %8s %-s  %s\n", "mutant", "seeds", "broke", "found by", "seconds", h.columns(nil), "seen as")
+	fmt.Printf("%-42s %6s %-6s %-8s %8s %-s  %s\n", "mutant", "seeds", "breaks", "found by", "seconds", h.columns(nil), "violation")
 	return h.sum(h.tryAll(all)), nil
 }
 
 // tryAll tries mutants, several at a time, and prints the table in their order. One mutant's seeds are run one after the
 // other if there are enough mutants: what another worker ran meanwhile would mostly be in vain.
-func (h *hunt) tryAll(all []mutants.Mutant) []catch {
+func (h *mutationTest) tryAll(all []mutants.Mutant) []catch {
 	atOnce := min(h.workers, len(all))
 	h.workers /= atOnce
 	results := make([]chan catch, len(all))
@@ -104,7 +103,7 @@ func (h *hunt) tryAll(all []mutants.Mutant) []catch {
 }
 
 // sum ends the table and says whether the simulator is good enough.
-func (h *hunt) sum(catches []catch) bool {
+func (h *mutationTest) sum(catches []catch) bool {
 	var seeds, left []int
 	for _, c := range catches {
 		if c.err == nil && c.seed > 0 {
@@ -118,7 +117,7 @@ func (h *hunt) sum(catches []catch) bool {
 	slices.Sort(seeds)
 	slices.Sort(left)
 	if len(left) > 0 {
-		fmt.Printf("operations and faults left: median %d, most %d\n", left[len(left)/2], left[len(left)-1])
+		fmt.Printf("operations and faults after shrinking: median %d, maximum %d\n", left[len(left)/2], left[len(left)-1])
 	}
 	fmt.Printf("caught %d of %d", len(seeds), len(catches))
 	if len(seeds) == 0 {
@@ -126,36 +125,36 @@ func (h *hunt) sum(catches []catch) bool {
 		return false
 	}
 	median := seeds[len(seeds)/2]
-	fmt.Printf("; seeds to catch: median %d, worst %d; allowed are %d and %d\n", median, seeds[len(seeds)-1], h.median, h.seeds)
+	fmt.Printf("; seeds to catch: median %d, worst %d (limits: %d and %d)\n", median, seeds[len(seeds)-1], h.median, h.seeds)
 	return len(seeds) == len(catches) && median <= h.median
 }
 
 // catch is what came of a mutant.
 type catch struct {
-	mutant  mutants.Mutant
-	err     error // it does not apply or build, or something else went wrong
-	seed    uint64
-	promise model.Promise
-	check   model.Checker // that found it
-	text    string        // of the failure
-	small   *shrinking    // nil if the catch was not shrunk
-	page    string        // file that explains it; empty if none does
-	took    time.Duration
-	shrunk  time.Duration
+	mutant    mutants.Mutant
+	err       error // it does not apply or build, or something else went wrong
+	seed      uint64
+	guarantee model.Promise
+	check     model.Checker // that found it
+	text      string        // of the failure
+	small     *shrinking    // nil if the catch was not shrunk
+	page      string        // file that explains it; empty if none does
+	took      time.Duration
+	shrunk    time.Duration
 }
 
 // row is a mutant's line of the table.
-func (h *hunt) row(c *catch) string {
+func (h *mutationTest) row(c *catch) string {
 	m := &c.mutant
 	switch {
 	case c.err != nil:
 		return fmt.Sprintf("%-42s FAILED: %v", m.Name, c.err)
 	case c.seed == 0:
-		return fmt.Sprintf("%-42s %6s %-5s %-8s %8.1f  SURVIVED: %s", m.Name, "-", "-", "-", c.took.Seconds(),
+		return fmt.Sprintf("%-42s %6s %-6s %-8s %8.1f  SURVIVED: %s", m.Name, "-", "-", "-", c.took.Seconds(),
 			m.Description)
 	}
 	seen, _, _ := strings.Cut(c.text, "\n")
-	row := fmt.Sprintf("%-42s %6d %-5s %-8s %8.1f %s  %s", m.Name, c.seed, c.promise, c.check, c.took.Seconds(),
+	row := fmt.Sprintf("%-42s %6d %-6s %-8s %8.1f %s  %s", m.Name, c.seed, c.guarantee, c.check, c.took.Seconds(),
 		h.columns(c), seen)
 	if c.page != "" {
 		row += fmt.Sprintf("\n%47s page: %s", "", c.page)
@@ -164,7 +163,7 @@ func (h *hunt) row(c *catch) string {
 }
 
 // columns are what the table says of a shrunk plan; of none, their heads.
-func (h *hunt) columns(c *catch) string {
+func (h *mutationTest) columns(c *catch) string {
 	switch {
 	case !h.shrink:
 		return ""
@@ -176,7 +175,7 @@ func (h *hunt) columns(c *catch) string {
 }
 
 // try sweeps seeds of a mutant until one fails.
-func (h *hunt) try(m mutants.Mutant) (c catch) {
+func (h *mutationTest) try(m mutants.Mutant) (c catch) {
 	c.mutant = m
 	began := time.Now()
 	program, err := h.program(&m)
@@ -195,7 +194,7 @@ func (h *hunt) try(m mutants.Mutant) (c catch) {
 		return c
 	}
 	v := first.result.Violation
-	c.seed, c.promise, c.check, c.text = first.result.Seed, v.Promise, v.Check, v.Error()
+	c.seed, c.guarantee, c.check, c.text = first.result.Seed, v.Promise, v.Check, v.Error()
 	if h.shrink {
 		began = time.Now()
 		if c.small, c.err = h.shrinkCatch(program, m, first.job); c.err != nil {
@@ -210,7 +209,7 @@ func (h *hunt) try(m mutants.Mutant) (c catch) {
 }
 
 // sweep runs the seeds of a program in order. It returns the first run that fails, or nil.
-func (h *hunt) sweep(program string, profile sim.Profile) (first *outcome) {
+func (h *mutationTest) sweep(program string, profile sim.Profile) (first *outcome) {
 	jobs, cancel := make(chan job), make(chan struct{})
 	go func() {
 		defer close(jobs)
@@ -241,7 +240,7 @@ func wanted(only string, m mutants.Mutant) bool {
 }
 
 // explainCatch lets the program with the mutant in it write the page of its failure.
-func (h *hunt) explainCatch(m mutants.Mutant, program string, j job) (page string, err error) {
+func (h *mutationTest) explainCatch(m mutants.Mutant, program string, j job) (page string, err error) {
 	page = filepath.Join(h.explain, m.Name+".html")
 	command := fmt.Sprintf("go run ./cmd/sqssim mutants --only %s --explain DIR", m.Name)
 	which := []string{"--seed", strconv.FormatUint(j.Seed, 10), "--profile", string(j.Profile)}
@@ -254,7 +253,7 @@ func (h *hunt) explainCatch(m mutants.Mutant, program string, j job) (page strin
 }
 
 // shrinkCatch shrinks the plan with which a mutant was caught.
-func (h *hunt) shrinkCatch(program string, m mutants.Mutant, j job) (*shrinking, error) {
+func (h *mutationTest) shrinkCatch(program string, m mutants.Mutant, j job) (*shrinking, error) {
 	s, err := shrinkJob(context.Background(), program, j, h.workers, h.budget, nil)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 )
 
 // build makes a program with all mutants in it.
-func (h *hunt) build(all []mutants.Mutant) error {
+func (h *mutationTest) build(all []mutants.Mutant) error {
 	changed, err := mutants.Plant(h.root, all)
 	if err != nil {
 		return err
@@ -17,7 +17,7 @@ func (h *hunt) build(all []mutants.Mutant) error {
 }
 
 // program is the built program under the name of a mutant: by that it knows which one it has.
-func (h *hunt) program(m *mutants.Mutant) (path string, err error) {
+func (h *mutationTest) program(m *mutants.Mutant) (path string, err error) {
 	path = filepath.Join(h.dir, m.Name)
 	return path, os.Link(filepath.Join(h.dir, "sqssim"), path)
 }

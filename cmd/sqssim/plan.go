@@ -13,7 +13,7 @@ import (
 // maxPlan bounds a file with a plan. That of a long run has some hundred KB.
 const maxPlan = 16 << 20
 
-// source says which run is meant: that of a seed, or that of a file with a plan.
+// source selects a run: by seed and profile, or by plan file.
 type source struct {
 	seed    uint64
 	profile string
@@ -23,10 +23,10 @@ type source struct {
 
 // flagsFor defines the flags of a source.
 func (s *source) flagsFor(flags *flag.FlagSet) {
-	flags.Uint64Var(&s.seed, "seed", 0, "the run's seed")
-	flags.StringVar(&s.profile, "profile", "default", "default, lite, deep, moves or ruin")
-	flags.StringVar(&s.file, "plan", "", "file with a plan, in the place of a seed")
-	flags.StringVar(&s.store, "store", "mem", "mem or pebble")
+	flags.Uint64Var(&s.seed, "seed", 0, "seed of the run")
+	flags.StringVar(&s.profile, "profile", "default", "`profile` of the seed: default, lite, deep, moves, corruption or placement")
+	flags.StringVar(&s.file, "plan", "", "run the plan in this `file` instead of a seed")
+	flags.StringVar(&s.store, "store", "mem", "storage `engine` of the simulated nodes: mem or pebble")
 }
 
 // parse reads the flags, and refuses what would make another run than is meant.
@@ -38,20 +38,9 @@ func (s *source) parse(flags *flag.FlagSet, args []string) error {
 	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	switch planned := s.file != ""; {
 	case planned == given["seed"]:
-		return errors.New("want either --seed N or --plan FILE")
+		return errors.New("specify either --seed N or --plan FILE")
 	case planned && given["profile"]:
-		return errors.New("want no --profile beside --plan: a plan says everything")
-	}
-	return nil
-}
-
-// parseFlags reads the flags of a command that takes nothing else.
-func parseFlags(flags *flag.FlagSet, args []string) error {
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	if flags.NArg() > 0 {
-		return fmt.Errorf("want nothing but flags, not %q", flags.Arg(0))
+		return errors.New("--profile cannot be combined with --plan: the plan file sets the profile")
 	}
 	return nil
 }

@@ -23,13 +23,13 @@ func TestACommandRefusesWhatWouldMakeAnotherRun(t *testing.T) {
 			args string
 			want string // part of the error
 		}{
-			{"7", `not "7"`},
-			{"7 --seed 9", `not "7"`},
-			{"--seed 9 7", `not "7"`},
-			{"", "want either --seed N or --plan FILE"},
-			{"--profile lite", "want either --seed N or --plan FILE"},
-			{"--seed 0 --plan no.plan", "want either --seed N or --plan FILE"},
-			{"--plan no.plan --profile lite", "want no --profile beside --plan"},
+			{"7", `unexpected argument "7"`},
+			{"7 --seed 9", `unexpected argument "7"`},
+			{"--seed 9 7", `unexpected argument "7"`},
+			{"", "specify either --seed N or --plan FILE"},
+			{"--profile lite", "specify either --seed N or --plan FILE"},
+			{"--seed 0 --plan no.plan", "specify either --seed N or --plan FILE"},
+			{"--plan no.plan --profile lite", "--profile cannot be combined with --plan"},
 		} {
 			err := command(strings.Fields(c.args))
 			if err == nil || !strings.Contains(err.Error(), c.want) {
@@ -41,9 +41,9 @@ func TestACommandRefusesWhatWouldMakeAnotherRun(t *testing.T) {
 
 func TestACommandOfNoSingleRunRefusesArguments(t *testing.T) {
 	for name, command := range map[string]func(args []string) (bool, error){
-		"sweep": sweep, "mutants": huntMutants,
+		"sweep": sweep, "mutants": runMutants, "cover": cover,
 	} {
-		if _, err := command([]string{"7"}); err == nil || !strings.Contains(err.Error(), `not "7"`) {
+		if _, err := command([]string{"7"}); err == nil || !strings.Contains(err.Error(), `unexpected argument "7"`) {
 			t.Errorf("%s 7: %v", name, err)
 		}
 	}

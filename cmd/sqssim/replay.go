@@ -18,8 +18,8 @@ func replay(args []string) (bool, error) {
 	var from source
 	flags := flag.NewFlagSet("replay", flag.ExitOnError)
 	from.flagsFor(flags)
-	out := flags.String("out", "out", "directory for trace, plan, history and page of a failure")
-	trace := flags.Bool("trace", false, "write the trace of a run that passes, too")
+	out := flags.String("out", "out", "write the trace, plan, history and failure page to this `directory`")
+	trace := flags.Bool("trace", false, "write the trace even if the run passes")
 	if err := from.parse(flags, args); err != nil {
 		return false, err
 	}
@@ -34,10 +34,10 @@ func replay(args []string) (bool, error) {
 	fmt.Println(plan.String())
 	report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
 	fmt.Printf("trace %016x\n", report.Hash)
-	fmt.Printf("%d operations, %d commands, %d events, %v of virtual time, %s\n", report.Operations, report.Commands,
+	fmt.Printf("%d operations, %d commands, %d events, %v simulated, %s\n", report.Operations, report.Commands,
 		report.Events, report.Virtual, runtime.Version())
 	for _, u := range report.Unknown {
-		fmt.Printf("unknown: %s\n", u)
+		fmt.Printf("inconclusive: %s\n", u)
 	}
 	if report.Violation == nil {
 		fmt.Println("passed")
@@ -61,7 +61,7 @@ func writeTrace(dir string, j job, report *sim.Report) (again *sim.Report, recor
 	}
 	same = again.Hash == report.Hash
 	if !same {
-		fmt.Printf("not deterministic: trace %016x the second time\n", again.Hash)
+		fmt.Printf("not deterministic: the second run has trace %016x\n", again.Hash)
 	}
 	name := inDir(dir, report, ".trace")
 	fmt.Printf("written: %s\n", name)

@@ -38,9 +38,9 @@ func shrinkRun(args []string) error {
 	var from source
 	flags := flag.NewFlagSet("shrink", flag.ExitOnError)
 	from.flagsFor(flags)
-	budget := flags.Duration("budget", time.Minute, "time after which the smallest plan so far is taken, as on an interrupt")
-	workers := flags.Int("workers", runtime.NumCPU(), "runs at a time")
-	out := flags.String("out", "", "file for the plan; out/seed-N.min.plan if empty")
+	budget := flags.Duration("budget", time.Minute, "time limit; when it expires, or on an interrupt, the smallest plan so far is written")
+	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs")
+	out := flags.String("out", "", "write the plan to this `file` (default out/seed-N.min.plan)")
 	if err := from.parse(flags, args); err != nil {
 		return err
 	}
@@ -69,14 +69,16 @@ func shrinkRun(args []string) error {
 	if err := writeFile(*out, []byte(s.best.Plan)); err != nil {
 		return err
 	}
-	fmt.Printf("%s left after %d runs and %.0f s, written: %s\n", s.size(), s.attempts, time.Since(began).Seconds(), *out)
+	fmt.Printf("shrunk to %s in %d runs and %.0f s, written: %s\n", s.size(), s.attempts, time.Since(began).Seconds(), *out)
 	fmt.Printf("FAIL %v\n%s", s.best.Violation, indented([]string{planCommand(*out, j.Pebble)}))
 	return nil
 }
 
 // shrinkJob shrinks the plan of a failing job until nothing more can be left out, the budget is used up, or the context
 // ends. The runs happen in processes of a program, several at a time.
-func shrinkJob(ctx context.Context, program string, j job, workers int, budget time.Duration, progress func(*shrinking)) (*shrinking, error) {
+func shrinkJob(
+	ctx context.Context, program string, j job, workers int, budget time.Duration, progress func(*shrinking),
+) (*shrinking, error) {
 	stop, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
 	s := &shrinking{job: j, stop: stop, progress: progress, slots: make([]slot, max(1, workers))}
@@ -88,11 +90,11 @@ func shrinkJob(ctx context.Context, program string, j job, workers int, budget t
 	first := s.slots[0].do(s.job)
 	switch {
 	case first.err != nil:
-		return nil, fmt.Errorf("a run that does not end cannot be shrunk: %w", first.err)
+		return nil, fmt.Errorf("cannot shrink a run that hangs or crashes: %w", first.err)
 	case first.result.BadPlan != "":
 		return nil, errors.New(first.result.BadPlan)
 	case first.result.Violation == nil:
-		return nil, errors.New("the run passes: there is nothing to shrink")
+		return nil, errors.New("the run passes: nothing to shrink")
 	}
 	s.class = sim.FailureClass(first.result.Violation)
 	if err := s.accept(first.result); err != nil {
@@ -150,7 +152,7 @@ func (s *shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 		return -1, shrink.Failing{}
 	}
 	if err := s.accept(found); err != nil {
-		panic(fmt.Sprintf("unreachable: the plan of a run cannot be read: %v", err))
+		panic(fmt.Sprintf("unreachable: cannot parse the plan of a run: %v", err))
 	}
 	return first, s.failing
 }

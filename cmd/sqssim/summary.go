@@ -17,7 +17,7 @@ import (
 	"sqsd/sim"
 )
 
-// summary is what a sweep found, for people and for programs.
+// summary is the result of a sweep. CI scripts read its JSON form, so the keys never change.
 type summary struct {
 	Commit   string        `json:"commit"`
 	Go       string        `json:"go"`
@@ -38,9 +38,9 @@ type summary struct {
 	SeedsPerMinute float64 `json:"seedsPerMinute"`
 
 	Failures   []summaryFailure `json:"failures"`
-	Unknown    []string         `json:"unknown"` // checks without a verdict
-	Marks      []summaryMark    `json:"marks"`
-	NotReached []string         `json:"notReached"` // marks that should have been
+	Unknown    []string         `json:"unknown"` // inconclusive checks
+	Probes     []summaryProbe   `json:"marks"`
+	NotReached []string         `json:"notReached"` // expected probes
 }
 
 // summaryFailure is one kind of failure.
@@ -49,13 +49,13 @@ type summaryFailure struct {
 	Seeds int    `json:"seeds"` // that fail so
 	Seed  uint64 `json:"seed"`  // the lowest
 	Text  string `json:"text"`
-	// Violation is the broken promise, if one is.
+	// Violation is nil if the run hung, crashed or was not deterministic.
 	Violation *model.Violation `json:"violation,omitempty"`
 	Commands  []string         `json:"commands"` // to look into it
 }
 
-// summaryMark is how often a rare situation was reached.
-type summaryMark struct {
+// summaryProbe counts the runs that reached a probe, and its hits.
+type summaryProbe struct {
 	Name     string  `json:"name"`
 	Runs     int     `json:"runs"`
 	Times    int     `json:"times"`
@@ -76,15 +76,15 @@ func (s *sweeping) summary() *summary {
 		f := k.first
 		sum.Failures = append(sum.Failures, summaryFailure{k.kind, k.seeds, f.job.Seed, f.text, f.broken, f.commands})
 	}
-	names := slices.Clone(sim.Marks)
-	for name := range t.marks { // order: sorted below
-		if !slices.Contains(sim.Marks, name) {
+	names := slices.Clone(sim.Probes)
+	for name := range t.probes { // order: sorted below
+		if !slices.Contains(sim.Probes, name) {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		sum.Marks = append(sum.Marks, summaryMark{name, t.marks[name].runs, t.marks[name].times, t.expected(name)})
+		sum.Probes = append(sum.Probes, summaryProbe{name, t.probes[name].runs, t.probes[name].times, t.expected(name)})
 	}
 	return sum
 }
@@ -117,28 +117,37 @@ func (s *summary) write(file string) error {
 	return os.Rename(file+".new", file)
 }
 
-// print writes the summary for people.
-func (s *summary) print(out io.Writer) {
-	fmt.Fprintf(out, "%-76s %8s %10s\n", "rare situation", "runs", "times")
-	for _, m := range s.Marks {
+// printProbes prints how often each probe was reached.
+func (s *summary) printProbes(out io.Writer) {
+	fmt.Fprintf(out, "%-76s %8s %10s\n", "probe", "runs", "hits")
+	for _, m := range s.Probes {
 		if m.Runs > 0 {
 			fmt.Fprintf(out, "%-76s %8d %10d\n", m.Name, m.Runs, m.Times)
 		} else {
 			fmt.Fprintf(out, "%-76s %8s\n", m.Name, "never")
 		}
 	}
+}
+
+// print prints the failures and totals.
+func (s *summary) print(out io.Writer) {
 	if len(s.Unknown) > 0 {
-		fmt.Fprintf(out, "%d checks ended without a verdict:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
+		fmt.Fprintf(out, "%d checks were inconclusive:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
 	}
 	for _, f := range s.Failures {
-		fmt.Fprintf(out, "%d seeds fail as seed %d: %s\n%s", f.Seeds, f.Seed, f.Text, indented(f.Commands))
+		fmt.Fprintf(out, "%d seeds fail like seed %d: %s\n%s", f.Seeds, f.Seed, f.Text, indented(f.Commands))
 	}
-	fmt.Fprintf(out, "%d operations, %d commands, %d events, %s of virtual time in %s; %d runs again and %d on the other store, "+
-		"all with the hash of the first run unless said; seeds from %d, commit %s, %s\n", s.Operations, s.Commands, s.Events,
-		s.Virtual, s.Took, s.Again, s.OtherStore, s.Start, s.Commit, s.Go)
+	reached := 0
+	for _, p := range s.Probes {
+		reached += min(p.Runs, 1)
+	}
+	fmt.Fprintf(out, "seeds:     %d, starting at %d (commit %s, %s)\n", s.Seeds, s.Start, s.Commit, s.Go)
+	fmt.Fprintf(out, "simulated: %s in %s; %d operations, %d commands, %d events\n", s.Virtual, s.Took, s.Operations, s.Commands, s.Events)
+	fmt.Fprintf(out, "rerun:     %d in another process and %d on the other store, to compare trace hashes\n", s.Again, s.OtherStore)
+	fmt.Fprintf(out, "probes:    %d of %d reached\n", reached, len(s.Probes))
 	fmt.Fprintf(out, "%d passed, %d failed\n", s.Passed, s.Failed)
 	if len(s.NotReached) > 0 {
-		fmt.Fprintf(out, "%d rare situations were never reached:\n", len(s.NotReached))
+		fmt.Fprintf(out, "%d expected probes were never reached:\n", len(s.NotReached))
 		for _, name := range s.NotReached {
 			fmt.Fprintf(out, "  %s\n", name)
 		}

@@ -43,9 +43,11 @@ type sweeping struct {
 func sweep(args []string) (bool, error) {
 	flags := flag.NewFlagSet("sweep", flag.ExitOnError)
 	s, finish := sweepFlags(flags)
-	requireMarks := flags.Bool("require-marks", false, "fail if a rare situation was not reached in a sweep that should have reached it")
-	file := flags.String("summary", "", "file for a summary in JSON, written at every new kind of failure and at the end")
-	hashes := flags.String("hashes", "", "file for the trace hash of every seed")
+	requireProbes := flags.Bool("require-probes", false, "fail if a coverage probe that a sweep of this size should reach was not reached")
+	flags.BoolVar(requireProbes, "require-marks", false, "")
+	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe")
+	file := flags.String("summary", "", "write a JSON summary to this `file`, after each new kind of failure and at the end")
+	hashes := flags.String("hashes", "", "write the trace hash of every seed to this `file`")
 	if err := parseFlags(flags, args); err != nil {
 		return false, err
 	}
@@ -70,23 +72,26 @@ func sweep(args []string) (bool, error) {
 		writing = errors.Join(writing, s.total.writeHashes(*hashes))
 	}
 	sum := s.summary()
+	if *showProbes {
+		sum.printProbes(os.Stdout)
+	}
 	sum.print(os.Stdout)
-	return len(s.total.failed) == 0 && !(*requireMarks && len(sum.NotReached) > 0), writing
+	return len(s.total.failed) == 0 && !(*requireProbes && len(sum.NotReached) > 0), writing
 }
 
 // sweepFlags defines the flags of a sweep. finish reads what they say.
 func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 	s = &sweeping{now: time.Now}
-	start := flags.String("start", "1", "first seed, or a text, as a commit or a date, from which one is made")
-	profiles := flags.String("profiles", "default", "the profiles of one seed after the other, separated by commas")
-	store := flags.String("store", "mem", "mem or pebble")
-	flags.Uint64Var(&s.count, "count", 0, "number of seeds; 1000 if neither this nor a time is given")
-	flags.DurationVar(&s.lasts, "for", 0, "time after which no further runs begin")
-	flags.IntVar(&s.workers, "workers", runtime.NumCPU(), "runs at a time")
+	start := flags.String("start", "1", "first `seed`; any other text, such as a commit or a date, is hashed to a seed")
+	profiles := flags.String("profiles", "default", "comma-separated `list` of profiles; seed N uses entry N modulo the length of the list")
+	store := flags.String("store", "mem", "storage `engine` of the simulated nodes: mem or pebble")
+	flags.Uint64Var(&s.count, "count", 0, "number of seeds (default 1000 unless --for is set)")
+	flags.DurationVar(&s.lasts, "for", 0, "start no new runs after this long")
+	flags.IntVar(&s.workers, "workers", runtime.NumCPU(), "number of parallel runs")
 	flags.Uint64Var(&s.rerunEvery, "rerun-every", 20,
-		"run every K-th seed again in another process, and one on the other store; 0 is none")
-	flags.DurationVar(&s.limit, "run-limit", runLimit, "time after which a run counts as hung")
-	flags.IntVar(&s.maxKinds, "max-kinds", 0, "end the sweep after so many kinds of failures; 0 is never")
+		"check determinism: rerun one in `K` seeds in another process, and one in K on the other store; 0 disables")
+	flags.DurationVar(&s.limit, "run-limit", runLimit, "report a run as hung after this long")
+	flags.IntVar(&s.maxKinds, "max-kinds", 0, "stop after this many distinct kinds of failure; 0 means no limit")
 	return s, func() (err error) {
 		s.start = firstSeed(*start)
 		for name := range strings.SplitSeq(*profiles, ",") {
@@ -103,7 +108,7 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 			return err
 		}
 		if s.workers < 1 {
-			return errors.New("want at least one worker")
+			return errors.New("--workers must be at least 1")
 		}
 		return nil
 	}
@@ -192,6 +197,6 @@ func (s *sweeping) addOutcome(o outcome) {
 	if s.count > 0 {
 		of = fmt.Sprintf("of %d seeds", s.count)
 	}
-	s.progress.show("%d %s, %d failed, %d run again, %d on the other store, %.0f seeds/min", t.seeds, of, len(t.failed), t.again,
+	s.progress.show("%d %s, %d failed, %d rerun, %d on the other store, %.0f seeds/min", t.seeds, of, len(t.failed), t.again,
 		t.otherStore, float64(t.seeds)/s.now().Sub(s.began).Minutes())
 }

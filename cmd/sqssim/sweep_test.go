@@ -113,9 +113,9 @@ func TestSummary(t *testing.T) {
 	if err := json.Unmarshal(text, &read); err != nil {
 		t.Fatal(err)
 	}
-	if read.Seeds != 2 || read.Passed != 1 || read.Failed != 1 || read.Go == "" || len(read.Marks) < len(sim.Marks) {
-		t.Errorf("%d of %d seeds passed and %d failed, with %s, and %d marks", read.Passed, read.Seeds, read.Failed, read.Go,
-			len(read.Marks))
+	if read.Seeds != 2 || read.Passed != 1 || read.Failed != 1 || read.Go == "" || len(read.Probes) < len(sim.Probes) {
+		t.Errorf("%d of %d seeds passed and %d failed, with %s, and %d probes", read.Passed, read.Seeds, read.Failed, read.Go,
+			len(read.Probes))
 	}
 	want := []string{"go run ./cmd/sqssim replay --seed 2 --profile lite"}
 	if len(read.Failures) != 1 || !slices.Equal(read.Failures[0].Commands, want) {
@@ -123,9 +123,9 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-func TestMarksThatAreNotReachedInTimeAreMissing(t *testing.T) {
-	name := sim.Marks[0]
-	within := sim.Within(name, sim.Default)
+func TestProbesThatAreNotReachedInTimeAreMissing(t *testing.T) {
+	name := sim.Probes[0]
+	within := sim.Rarity(name, sim.Default)
 	for _, c := range []struct {
 		runs    int
 		reached bool
@@ -134,11 +134,34 @@ func TestMarksThatAreNotReachedInTimeAreMissing(t *testing.T) {
 		all := newTally()
 		all.runs[sim.Default] = c.runs
 		if c.reached {
-			all.marks[name] = mark{runs: 1, times: 1}
+			all.probes[name] = probeCount{runs: 1, times: 1}
 		}
 		if got := slices.Contains(all.missing(), name); got != c.missing {
 			t.Errorf("%d runs, reached %v: missing %v, want %v", c.runs, c.reached, got, c.missing)
 		}
+	}
+}
+
+// CI scripts written for 0.1.0 and 0.2.0 pass the older names and read the summary.
+func TestASweepAcceptsAndEchoesOlderNames(t *testing.T) {
+	var hashes []string
+	for _, names := range [][2]string{{"--require-marks", "ruin"}, {"--require-probes", "corruption"}} {
+		dir := t.TempDir()
+		summary, hash := filepath.Join(dir, "summary"), filepath.Join(dir, "hashes")
+		ok, err := sweep([]string{names[0], "--profiles", names[1], "--count", "1", "--rerun-every", "0", "--summary", summary, "--hashes",
+			hash})
+		if !ok || err != nil {
+			t.Fatalf("%v: %v, %v", names, ok, err)
+		}
+		holds(t, summary, `"`+names[1]+`"`, `"marks"`, `"fault: astray"`, `"data loss: corrupt data on disk"`)
+		text, err := os.ReadFile(hash)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hashes = append(hashes, string(text))
+	}
+	if hashes[0] != hashes[1] {
+		t.Errorf("the trace hashes differ: %q", hashes)
 	}
 }
 

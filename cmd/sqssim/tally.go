@@ -22,11 +22,11 @@ type tally struct {
 	virtual                  time.Duration
 	events                   int
 	operations, commands     int
-	marks                    map[string]mark
+	probes                   map[string]probeCount
 }
 
-// mark is how often a rare situation was reached.
-type mark struct{ runs, times int }
+// probeCount counts the runs that reached a probe, and its hits.
+type probeCount struct{ runs, times int }
 
 // failureKind is failures that are taken for the same.
 type failureKind struct {
@@ -55,7 +55,7 @@ const notDeterministic = "not deterministic"
 
 func newTally() tally {
 	return tally{
-		runs: map[sim.Profile]int{}, latest: map[uint64]traced{}, failed: map[uint64]bool{}, marks: map[string]mark{},
+		runs: map[sim.Profile]int{}, latest: map[uint64]traced{}, failed: map[uint64]bool{}, probes: map[string]probeCount{},
 	}
 }
 
@@ -84,7 +84,7 @@ func (t *tally) add(o outcome, usual bool) (failures []failure) {
 		fail(r.Violation.Kind(), r.Violation.Error(), r.Violation, commandLine("replay", o.job), commandLine("shrink", o.job))
 	}
 	if before, known := t.latest[r.Seed]; known && before.hash != r.Hash {
-		fail(notDeterministic, fmt.Sprintf("not deterministic: trace %016x here and %016x in another process", r.Hash, before.hash), nil,
+		fail(notDeterministic, fmt.Sprintf("not deterministic: trace %016x in one run and %016x in another", r.Hash, before.hash), nil,
 			compare(before.job, o.job)...)
 	}
 	t.latest[r.Seed] = traced{o.job, r.Hash}
@@ -101,9 +101,9 @@ func (t *tally) add(o outcome, usual bool) (failures []failure) {
 		for _, u := range r.Unknown {
 			t.unknown = append(t.unknown, fmt.Sprintf("seed %d: %s", r.Seed, u))
 		}
-		for name, times := range r.Marks { // order: only sums
-			m := t.marks[name]
-			t.marks[name] = mark{m.runs + 1, m.times + times}
+		for name, times := range r.Probes { // order: only sums
+			m := t.probes[name]
+			t.probes[name] = probeCount{m.runs + 1, m.times + times}
 		}
 	}
 	return failures
@@ -179,24 +179,24 @@ func storeFlag(pebble bool) string {
 	return ""
 }
 
-// expected is in how many of the sweep's runs a mark was to be reached.
-func (t *tally) expected(mark string) (runs float64) {
+// expected returns how many of the sweep's runs should have reached a probe.
+func (t *tally) expected(probe string) (runs float64) {
 	for profile, n := range t.runs { // order: a sum of a few numbers, rounded at the end
-		if within := sim.Within(mark, profile); within > 0 {
+		if within := sim.Rarity(probe, profile); within > 0 {
 			runs += float64(n) / float64(within)
 		}
 	}
 	return runs
 }
 
-// sure is from how many expected runs on a mark must have been reached: one in a thousand sweeps would miss it if its
-// runs were no more frequent than declared.
+// sure is the expected number of runs from which a probe is required. If a probe is no more frequent than declared, one sweep in a
+// thousand misses it.
 const sure = 7
 
-// missing lists the marks that were never reached though they should have been, in order.
+// missing returns the required probes that were never reached, sorted.
 func (t *tally) missing() (names []string) {
-	for _, name := range sim.Marks {
-		if t.marks[name].runs == 0 && t.expected(name) >= sure {
+	for _, name := range sim.Probes {
+		if t.probes[name].runs == 0 && t.expected(name) >= sure {
 			names = append(names, name)
 		}
 	}

@@ -23,7 +23,7 @@ func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
 		outcomes []outcome
 		want     []string
 	}{
-		{"a broken promise can be shrunk",
+		{"a violation can be shrunk",
 			[]outcome{{job: usual, result: result{Seed: 8, Violation: &model.Violation{Promise: model.Durable}}}},
 			[]string{replay, "go run ./cmd/sqssim shrink --seed 8 --profile moves"}},
 		{"a run that does not end cannot", []outcome{{job: usual, err: errHung}}, []string{replay}},

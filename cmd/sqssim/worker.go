@@ -35,7 +35,7 @@ type result struct {
 	Plan       string           // with a comment that says how it fails
 	BadPlan    string           // why the job's plan was refused
 	Unknown    []string
-	Marks      map[string]int
+	Probes     map[string]int
 	Virtual    time.Duration
 	Events     int
 	Operations int
@@ -61,7 +61,7 @@ func work(in io.Reader, out io.Writer) error {
 		}
 		report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
 		r := result{
-			Seed: plan.Seed, Hash: report.Hash, Unknown: report.Unknown, Marks: report.Marks, Virtual: report.Virtual,
+			Seed: plan.Seed, Hash: report.Hash, Unknown: report.Unknown, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
 		}
 		if report.Violation != nil && j.WantPlan {

@@ -8,17 +8,17 @@ import (
 )
 
 // before is how far back the background goes, and happenings the most that it lists.
-const before, happenings = 5 * time.Second, 14
+const before, maxEvents = 5 * time.Second, 14
 
 // background lists faults and changes of leaders before it broke.
-func (f *failure) background() []Happening {
-	var all []Happening
+func (f *failure) background() []ClusterEvent {
+	var all []ClusterEvent
 	for i := range f.events {
 		e := &f.events[i]
 		if e.At < f.brokenAt-before || e.At > f.brokenAt || e.Kind == sim.EventViolation {
 			continue
 		}
-		what := f.happening(e)
+		what := f.eventText(e)
 		if what == "" {
 			continue
 		}
@@ -28,13 +28,13 @@ func (f *failure) background() []Happening {
 		} else if e.Kind == sim.EventPhase {
 			who = "run"
 		}
-		all = append(all, Happening{since(e.At), who, f.words.plain(what)})
+		all = append(all, ClusterEvent{since(e.At), who, f.words.plain(what)})
 	}
-	return all[max(0, len(all)-happenings):]
+	return all[max(0, len(all)-maxEvents):]
 }
 
-// happening says what an event of the background is, or nothing if it does not belong there.
-func (f *failure) happening(e *sim.Event) string {
+// eventText says what an event of the background is, or nothing if it does not belong there.
+func (f *failure) eventText(e *sim.Event) string {
 	switch e.Kind {
 	case sim.EventPhase:
 		if e.At > 0 {
@@ -50,18 +50,18 @@ func (f *failure) happening(e *sim.Event) string {
 	case sim.EventPause:
 		return "pauses until " + since(e.Until)
 	case sim.EventResume:
-		return "goes on"
+		return "resumes"
 	case sim.EventFault:
 		return faultText(e.Text)
 	case sim.EventLinks:
 		if e.Text == "" {
-			return "whole again"
+			return "partition healed"
 		}
-		return "cut: " + e.Text
+		return "blocked: " + e.Text
 	case sim.EventRestore:
-		return fmt.Sprintf("shard %d: takes a snapshot at entry %d", e.Shard, e.Number)
+		return fmt.Sprintf("shard %d: installs a snapshot at entry %d", e.Shard, e.Number)
 	case sim.EventFail:
-		return fmt.Sprintf("shard %d stops for good: %s", e.Shard, e.Text)
+		return fmt.Sprintf("shard %d fails: %s", e.Shard, e.Text)
 	}
 	if f.shard >= 0 && int(e.Shard) != f.shard {
 		return ""
@@ -70,13 +70,13 @@ func (f *failure) happening(e *sim.Event) string {
 	case sim.EventLeads:
 		return fmt.Sprintf("leads shard %d in term %d", e.Shard, e.Number)
 	case sim.EventFollows:
-		return fmt.Sprintf("leads shard %d no longer", e.Shard)
+		return fmt.Sprintf("steps down as leader of shard %d", e.Shard)
 	}
 	return ""
 }
 
 func faultText(name string) string {
-	if text := sim.FaultText(name); text != "" {
+	if text := sim.FaultDescription(name); text != "" {
 		return "fault " + name + ": " + text
 	}
 	return "fault: " + name

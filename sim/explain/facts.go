@@ -15,13 +15,13 @@ import (
 // facts are where, when and by whom it was broken.
 func (f *failure) facts() []Fact {
 	phase := cmp.Or(f.index.phase(f.brokenAt), "start")
-	facts := []Fact{{"When", fmt.Sprintf("%s, in phase %s of the run", since(f.brokenAt), phase)}}
+	facts := []Fact{{"When", fmt.Sprintf("%s, in the %s phase", since(f.brokenAt), phase)}}
 	if where := f.where(); where != "" {
 		facts = append(facts, Fact{"Where", where})
 	}
 	for _, id := range f.violation.Operations {
 		if o := f.operation(id); o != nil && len(facts) < 7 {
-			facts = append(facts, Fact{"Shown by", f.describe(o)})
+			facts = append(facts, Fact{"Evidence", f.describe(o)})
 		}
 	}
 	return append(facts, Fact{"Found by", checkers[f.violation.Check]}, Fact{"Run", f.report.Plan.String()})
@@ -29,11 +29,11 @@ func (f *failure) facts() []Fact {
 
 // checkers says who finds violations.
 var checkers = map[model.Checker]string{
-	model.ByReplay:  "the replay of the log against the specification, when the run had ended",
-	model.ByAnswers: "the checks of what clients saw, when the run had ended",
-	model.BySearch:  "porcupine, which found no order of the operations that explains the answers",
-	model.ByWatch:   "the simulator, while it ran",
-	model.ByResult:  "the simulator, when the run had ended",
+	model.ByReplay:  "replaying the log against the specification, after the run",
+	model.ByAnswers: "the invariant checks on the client history, after the run",
+	model.BySearch:  "porcupine, which found no linearization of the client history",
+	model.ByWatch:   "the simulator, during the run",
+	model.ByResult:  "the simulator, after the run",
 }
 
 // where is the position in the log, and the leader at that time.
@@ -47,9 +47,9 @@ func (f *failure) where() string {
 	if f.broken >= 0 && f.steps[f.broken].Broken != nil {
 		s := &f.steps[f.broken]
 		if s.commit != nil {
-			parts = append(parts, fmt.Sprintf("command %d.%d of its log", s.commit.At.Index, s.commit.At.Sub))
+			parts = append(parts, fmt.Sprintf("log position %d.%d", s.commit.At.Index, s.commit.At.Sub))
 		} else {
-			parts = append(parts, fmt.Sprintf("a read after entry %d of its log", s.operation.At.Index))
+			parts = append(parts, fmt.Sprintf("a read after log entry %d", s.operation.At.Index))
 		}
 	}
 	if leader := f.leader(f.brokenAt); leader != "" && f.shard >= 0 {
@@ -77,7 +77,7 @@ func (f *failure) leader(at time.Duration) string {
 	}
 	var all []string
 	for _, e := range leading {
-		all = append(all, fmt.Sprintf("n%d leads in term %d since %s", e.Node, e.Number, since(e.At)))
+		all = append(all, fmt.Sprintf("n%d has led term %d since %s", e.Node, e.Number, since(e.At)))
 	}
 	return strings.Join(all, ", ")
 }
@@ -88,15 +88,15 @@ func (f *failure) describe(o *model.Operation) string {
 	if c := f.index.calls[o.ID]; c.node > 0 {
 		text += fmt.Sprintf(" via n%d", c.node)
 	}
-	text += "): called at " + since(time.Duration(o.Call))
+	text += "): sent at " + since(time.Duration(o.Call))
 	switch {
 	case o.Unknown:
-		return text + ", no answer"
+		return text + ", no response"
 	case o.Err != nil:
-		return text + ", answered " + codeOf(o.Err) + " at " + since(time.Duration(o.Return))
+		return text + ", failed with " + codeOf(o.Err) + " at " + since(time.Duration(o.Return))
 	}
 	if r, ok := o.Response.(*wire.ReceiveMessageResponse); ok {
-		return fmt.Sprintf("%s, answered at %s, messages: %d", text, since(time.Duration(o.Return)), len(r.Messages))
+		return fmt.Sprintf("%s, returned at %s, messages: %d", text, since(time.Duration(o.Return)), len(r.Messages))
 	}
-	return text + ", answered ok at " + since(time.Duration(o.Return))
+	return text + ", succeeded at " + since(time.Duration(o.Return))
 }

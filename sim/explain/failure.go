@@ -21,7 +21,7 @@ type failure struct {
 	steps     []step // the story of the message or queue, in order of time
 	attribute string // that is wrong, empty if none is
 	homeQueue string // the queue that the message was sent to, or the queue that the page is about
-	broken    int    // index of the step that broke the promise; -1 if none did
+	broken    int    // index of the step that violated the guarantee; -1 if none did
 	brokenAt  time.Duration
 	shard     int           // that the queue lives in; -1 if it is not known
 	byID      map[int]int   // indexes of the history's operations, by ID
@@ -30,13 +30,13 @@ type failure struct {
 	clients   []int         // those that take part, the most important first
 }
 
-// New makes the page of a failed run. It must have a violation.
+// New builds the page of a failed run. The report must have a violation.
 func New(report *sim.Report, recording *Recording) (*Page, error) {
 	f := newFailure(report, recording.Events)
 	page := &Page{
-		Title: fmt.Sprintf("%s broken, seed %d", f.violation.Promise, report.Plan.Seed), Promise: string(f.violation.Promise),
-		PromiseName: f.violation.Promise.Name(), Statement: f.violation.Promise.Statement(),
-		Facts: f.facts(), Life: f.life(), Background: f.background(), Timeline: f.timeline(),
+		Title: fmt.Sprintf("%s violated, seed %d", f.violation.Promise, report.Plan.Seed), Guarantee: string(f.violation.Promise),
+		GuaranteeName: f.violation.Promise.Name(), Statement: f.violation.Promise.Statement(),
+		Facts: f.facts(), Lifecycle: f.lifecycle(), Background: f.background(), Timeline: f.timeline(),
 		Trace: f.excerpt(recording.Trace.Bytes()),
 	}
 	page.Sentence, page.Details = f.sentence()
@@ -87,7 +87,7 @@ func (f *failure) findShard() {
 	}
 }
 
-// findBroken finds the step that broke the promise, and when it did.
+// findBroken finds the step that violated the guarantee, and when it did.
 func (f *failure) findBroken() {
 	for i := range f.steps {
 		s := &f.steps[i]
@@ -168,7 +168,7 @@ func (f *failure) who(s *step) string {
 		return "cluster"
 	}
 	if s.operation == nil {
-		return "unknown caller"
+		return "unknown client"
 	}
 	return f.client(s.operation.Client)
 }

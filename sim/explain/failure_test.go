@@ -76,15 +76,15 @@ func TestThePageOfAMessageTellsItsLife(t *testing.T) {
 		}
 	}
 	var broken []Row
-	for _, row := range page.Life.Rows {
+	for _, row := range page.Lifecycle.Rows {
 		if row.Broken {
 			broken = append(broken, row)
 		}
 	}
-	if len(broken) != 1 || !strings.Contains(broken[0].What, "deletes it by the handle of delivery") {
+	if len(broken) != 1 || !strings.Contains(broken[0].What, "deletes it with the handle of delivery") {
 		t.Errorf("the life has the broken rows %+v, want the delete", broken)
 	}
-	if first := page.Life.Rows[0].What; !strings.HasPrefix(first, "sends it") {
+	if first := page.Lifecycle.Rows[0].What; !strings.HasPrefix(first, "sends it") {
 		t.Errorf("the life begins with %q, want the send", first)
 	}
 	lanes := lanesOf(page)
@@ -118,7 +118,7 @@ func TestThePageOfACounterTellsWhatChangedIt(t *testing.T) {
 		t.Errorf("the sentence does not say what was answered: %s", page.Sentence)
 	}
 	states := map[string]bool{}
-	for _, row := range page.Life.Rows {
+	for _, row := range page.Lifecycle.Rows {
 		states[row.State] = true
 	}
 	if len(states) < 2 {
@@ -158,7 +158,7 @@ func TestThePageOfAStoppedRunHasNoLife(t *testing.T) {
 	if page.Sentence != "Panic: out of luck." || page.Details != "goroutine 1 [running]:" {
 		t.Errorf("the page says %q and %q", page.Sentence, page.Details)
 	}
-	if len(page.Life.Rows) > 0 || len(page.Trace) == 0 || !slices.Contains(lanesOf(page), "n1") {
+	if len(page.Lifecycle.Rows) > 0 || len(page.Trace) == 0 || !slices.Contains(lanesOf(page), "n1") {
 		t.Error("want no life, the end of the trace and the nodes")
 	}
 	render(t, page)

@@ -19,7 +19,7 @@ func replicated(at wire.Time) time.Duration { return time.Duration(at-sim.Epoch)
 
 // short is a message id as it is written on the page.
 func short(id string) string {
-	if first, _, cut := strings.Cut(id, "-"); cut {
+	if first, _, found := strings.Cut(id, "-"); found {
 		return first
 	}
 	return id

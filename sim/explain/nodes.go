@@ -31,7 +31,7 @@ func (f *failure) nodeLanes() []Lane {
 		}
 		f.addToNode(n, e)
 	}
-	f.markApplied(nodes)
+	f.addAppliedMarkers(nodes)
 	var lanes []Lane
 	for id := 1; nodes[id] != nil; id++ {
 		n := nodes[id]
@@ -48,8 +48,8 @@ func (f *failure) nodeLanes() []Lane {
 
 func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
 	at := seconds(e.At)
-	mark := func(class, label, title string) {
-		n.process.Marks = append(n.process.Marks, Mark{At: at, Class: class, Label: label, Title: title})
+	addMarker := func(class, label, title string) {
+		n.process.Markers = append(n.process.Markers, Marker{At: at, Class: class, Label: label, Title: title})
 	}
 	switch e.Kind {
 	case sim.EventStart:
@@ -58,11 +58,11 @@ func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
 		n.process.Bars = append(n.process.Bars, Bar{From: at, To: seconds(f.end), Class: "up", Label: label, Title: label})
 	case sim.EventCrash:
 		n.close(at)
-		mark("crash", "crash", "crashes: "+e.Text)
+		addMarker("crash", "crash", "crashes: "+e.Text)
 	case sim.EventPause:
 		n.paused = len(n.process.Bars)
 		n.process.Bars = append(n.process.Bars, Bar{From: at, To: seconds(min(e.Until, f.end)), Class: "paused",
-			Label: "paused", Title: "paused: it does nothing, and its clock goes on"})
+			Label: "paused", Title: "paused: the node handles no events, but its clock advances"})
 	case sim.EventResume:
 		if n.paused >= 0 {
 			n.process.Bars[n.paused].To, n.paused = at, -1
@@ -73,31 +73,31 @@ func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
 	case sim.EventFollows:
 		n.unlead(int(e.Shard), at)
 	case sim.EventFault:
-		f.addFault(n, e, mark)
+		f.addFault(n, e, addMarker)
 	case sim.EventRestore:
 		if f.shard < 0 || int(e.Shard) == f.shard {
-			mark("restore", "snapshot", fmt.Sprintf("shard %d: state replaced by a snapshot at entry %d", e.Shard, e.Number))
+			addMarker("restore", "snapshot", fmt.Sprintf("shard %d: state replaced by a snapshot at entry %d", e.Shard, e.Number))
 		}
 	case sim.EventFail:
-		mark("fail", "stops for good", fmt.Sprintf("shard %d: %s", e.Shard, e.Text))
+		addMarker("fail", "fails", fmt.Sprintf("shard %d: %s", e.Shard, e.Text))
 	}
 }
 
-// addFault marks a fault. Crashes, pauses and cuts show by themselves; a stalled device and a slow node last.
-func (f *failure) addFault(n *nodeLane, e *sim.Event, mark func(class, label, title string)) {
+// addFault draws a fault. Crashes, pauses and partitions have events of their own; a slow disk or node is drawn as a bar.
+func (f *failure) addFault(n *nodeLane, e *sim.Event, addMarker func(class, label, title string)) {
 	switch e.Text {
-	case "crash", "power loss", "flicker", "pause", "clog", "slow link":
+	case "crash", "power loss", "crash loop", "pause", "clog", "slow link":
 		return
 	case "stall":
 		n.process.Bars = append(n.process.Bars, Bar{From: seconds(e.At), To: seconds(min(e.Until, f.end)), Class: "stalled",
-			Label: "slow disk", Title: "the device is slow"})
+			Label: "slow disk", Title: "disk syncs are slow"})
 		return
 	case "slow":
 		n.process.Bars = append(n.process.Bars, Bar{From: seconds(e.At), To: seconds(min(e.Until, f.end)), Class: "stalled",
-			Label: "slow", Title: "all that it does takes long"})
+			Label: "slow", Title: "the node processes events slowly"})
 		return
 	}
-	mark("fault", e.Text, faultText(e.Text))
+	addMarker("fault", e.Text, faultText(e.Text))
 }
 
 // close ends everything that a crash ends.
@@ -127,13 +127,13 @@ func (n *nodeLane) unlead(shard int, at float64) {
 	}
 }
 
-// markApplied marks when nodes applied the steps around the one that broke.
-func (f *failure) markApplied(nodes map[int]*nodeLane) {
+// addAppliedMarkers shows when each node applied the steps around the violation.
+func (f *failure) addAppliedMarkers(nodes map[int]*nodeLane) {
 	first, _, end := f.window()
-	steps := map[place]int{}
+	steps := map[position]int{}
 	for i := first; i < end; i++ {
 		if c := f.steps[i].commit; c != nil {
-			steps[place{c.At.Shard, c.At.Sub, c.At.Index}] = i
+			steps[position{c.At.Shard, c.At.Sub, c.At.Index}] = i
 		}
 	}
 	for i := range f.events {
@@ -141,7 +141,7 @@ func (f *failure) markApplied(nodes map[int]*nodeLane) {
 		if e.Kind != sim.EventApply {
 			continue
 		}
-		step, ok := steps[place{uint32(e.Shard), e.Sub, e.Number}]
+		step, ok := steps[position{uint32(e.Shard), e.Sub, e.Number}]
 		if !ok {
 			continue
 		}
@@ -150,11 +150,11 @@ func (f *failure) markApplied(nodes map[int]*nodeLane) {
 			class = "apply broken"
 		}
 		n := nodes[int(e.Node)]
-		n.process.Marks = append(n.process.Marks, Mark{At: seconds(e.At), Class: class,
+		n.process.Markers = append(n.process.Markers, Marker{At: seconds(e.At), Class: class,
 			Title: fmt.Sprintf("%s applies %d/%d.%d: %s", nodeName(int(e.Node)), e.Shard, e.Number, e.Sub,
 				f.what(&f.steps[step]))})
 	}
 	for _, n := range nodes {
-		slices.SortStableFunc(n.process.Marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
+		slices.SortStableFunc(n.process.Markers, func(a, b Marker) int { return cmp.Compare(a.At, b.At) })
 	}
 }

@@ -1,7 +1,7 @@
-// Package explain draws the page that shows why a run failed: one HTML file that needs nothing else.
+// Package explain renders the failure page: one self-contained HTML file that shows why a simulated run failed.
 //
-// [New] makes a [Page] of a report and of what was recorded while the run happened; [Page.Write] renders it. Nothing here
-// reads or writes files. All times on a page are seconds since the start of the run.
+// [New] builds a [Page] from a run's report and its [Recording], and [Page.Write] renders it. The package does no file I/O. All
+// times on a page are seconds since the start of the run.
 package explain
 
 import (
@@ -11,23 +11,23 @@ import (
 	"io"
 )
 
-// Page is everything that stands on a page.
+// Page is the content of a failure page.
 type Page struct {
 	Title string
-	// Promise is the broken promise, its number, name and statement.
-	Promise, PromiseName, Statement string
+	// Guarantee is the number of the violated guarantee, followed by its name and statement.
+	Guarantee, GuaranteeName, Statement string
 	// Sentence says what happened; Details, if any, is a longer text such as a stack.
 	Sentence, Details string
-	// Also are other promises that were found broken.
+	// Also lists the other violations in the run.
 	Also []string
 	// Facts are where, when and who.
 	Facts []Fact
 	// Commands replay the run.
 	Commands []string
-	// Life is the story of the message or queue.
-	Life Life
-	// Background are faults and changes of leaders before it broke.
-	Background []Happening
+	// Lifecycle is the history of the affected message or queue.
+	Lifecycle Lifecycle
+	// Background lists the faults and leader changes before the violation.
+	Background []ClusterEvent
 	Timeline   Timeline
 	// Porcupine is porcupine's whole page of the offending part of the history, and PorcupineNote says what it shows.
 	Porcupine     string
@@ -41,8 +41,8 @@ type Page struct {
 // Fact is a line of the head.
 type Fact struct{ Name, Text string }
 
-// Life is the table of what happened to a message or a queue.
-type Life struct {
+// Lifecycle is the table of steps that affected a message or a queue.
+type Lifecycle struct {
 	Title string
 	// Note explains the table, Omitted counts the steps that were left out before the first row.
 	Note    string
@@ -50,19 +50,19 @@ type Life struct {
 	Rows    []Row
 }
 
-// Row is a step of a life.
+// Row is one step of a lifecycle.
 type Row struct {
-	ID               int // of bars on the time line that are the same step
+	ID               int // of bars on the timeline that are the same step
 	Time, Who, What  string
-	Answer, State    string
-	Place            string // in the log
+	Response, State  string
+	Position         string // in the log
 	Full             string // request and answer in full
 	Broken, Evidence bool
 	Expected         string // what the specification says where it broke
 }
 
-// Happening is a fault or a change of leader.
-type Happening struct{ Time, Who, What string }
+// ClusterEvent is a fault or a leader change.
+type ClusterEvent struct{ Time, Who, What string }
 
 // TraceLine is a line of the trace.
 type TraceLine struct {
@@ -73,16 +73,16 @@ type TraceLine struct {
 
 // Timeline is what the script of the page draws. Times are in seconds.
 type Timeline struct {
-	End    float64    `json:"end"`    // of the run
-	From   float64    `json:"from"`   // of what is shown first
-	To     float64    `json:"to"`     //
-	Life   [2]float64 `json:"life"`   // from the first to the last step of the life
-	Broken float64    `json:"broken"` // when it broke
-	Phases []Bar      `json:"phases"`
-	Lanes  []Lane     `json:"lanes"`
+	End       float64    `json:"end"`    // of the run
+	From      float64    `json:"from"`   // of what is shown first
+	To        float64    `json:"to"`     //
+	Lifecycle [2]float64 `json:"life"`   // from the first to the last step of the lifecycle
+	Broken    float64    `json:"broken"` // when it broke
+	Phases    []Bar      `json:"phases"`
+	Lanes     []Lane     `json:"lanes"`
 }
 
-// Lane is a row of the time line.
+// Lane is a row of the timeline.
 type Lane struct {
 	Label string `json:"label"`
 	Note  string `json:"note"` // smaller, below the label
@@ -92,22 +92,22 @@ type Lane struct {
 
 // Band is a row in a lane.
 type Band struct {
-	Bars  []Bar  `json:"bars"`
-	Marks []Mark `json:"marks"`
+	Bars    []Bar    `json:"bars"`
+	Markers []Marker `json:"markers"`
 }
 
-// Bar is something that lasts.
+// Bar is an interval on the timeline.
 type Bar struct {
 	From  float64 `json:"from"`
 	To    float64 `json:"to"`
 	Class string  `json:"class"`
 	Label string  `json:"label"`
 	Title string  `json:"title"`
-	Row   int     `json:"row"` // ID of a row of the life, 0 if it is none
+	Row   int     `json:"row"` // ID of a lifecycle row, 0 if it is none
 }
 
-// Mark is something that happens at an instant.
-type Mark struct {
+// Marker is an instant on the timeline.
+type Marker struct {
 	At    float64 `json:"at"`
 	Class string  `json:"class"`
 	Label string  `json:"label"`

@@ -16,19 +16,19 @@ const attack = `</script></pre><script>alert("1")</script>'"<b>&amp;`
 // samplePage is a small page with the attack wherever text of a run may stand.
 func samplePage() *Page {
 	return &Page{
-		Title: "G2 broken " + attack, Promise: "G2", PromiseName: "one holder", Statement: "A promise. " + attack,
+		Title: "G2 broken " + attack, Guarantee: "G2", GuaranteeName: "one holder", Statement: "A promise. " + attack,
 		Sentence: "Message m1 was given away. " + attack, Details: attack, Also: []string{attack},
 		Facts: []Fact{{"When", attack}}, Commands: []string{"go run ./cmd/sqssim replay --seed 7"},
-		Life: Life{Title: "message m1", Note: attack, Omitted: 3, Rows: []Row{
-			{ID: 1, Time: "1.000 s", Who: attack, What: attack, Answer: attack, State: attack, Place: "0/1.0", Full: attack},
+		Lifecycle: Lifecycle{Title: "message m1", Note: attack, Omitted: 3, Rows: []Row{
+			{ID: 1, Time: "1.000 s", Who: attack, What: attack, Response: attack, State: attack, Position: "0/1.0", Full: attack},
 			{ID: 2, Time: "2.000 s", Who: "client 1", What: "receives it", Broken: true, Expected: attack},
 		}},
-		Background: []Happening{{"1.500 s", "n1", attack}},
-		Timeline: Timeline{End: 3, From: 1, To: 2.5, Life: [2]float64{1, 2}, Broken: 2, Lanes: []Lane{
+		Background: []ClusterEvent{{"1.500 s", "n1", attack}},
+		Timeline: Timeline{End: 3, From: 1, To: 2.5, Lifecycle: [2]float64{1, 2}, Broken: 2, Lanes: []Lane{
 			{Label: "n1", Kind: "node", Rows: []Band{{Bars: []Bar{{From: 0, To: 3, Class: "up", Label: attack, Title: attack}}}}},
 			{Label: "client 1", Kind: "client", Rows: []Band{{
-				Bars:  []Bar{{From: 1, To: 2, Class: "receive", Label: "receive", Title: attack, Row: 2}},
-				Marks: []Mark{{At: 2, Class: "broken", Label: attack, Title: attack}},
+				Bars:    []Bar{{From: 1, To: 2, Class: "receive", Label: "receive", Title: attack, Row: 2}},
+				Markers: []Marker{{At: 2, Class: "broken", Label: attack, Title: attack}},
 			}}},
 		}},
 		Porcupine: "<html><body><script>inner(\"page\")</script></body></html>", PorcupineNote: attack, Plan: attack,

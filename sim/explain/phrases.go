@@ -18,20 +18,20 @@ func (f *failure) what(s *step) string {
 	case *wire.SendMessageRequest:
 		return "sends it: " + content(&r.NewMessage)
 	case *wire.SendMessageBatchRequest:
-		sent, _ := s.answer()
+		sent, _ := s.response()
 		if resp, ok := sent.(*wire.SendMessageBatchResponse); ok {
 			return "sends it in a batch: " + batchContent(r, resp, f.violation.Message)
 		}
 	case *wire.ReceiveMessageRequest:
 		return f.receives(s, r)
 	case *wire.DeleteMessageRequest:
-		return "deletes it by " + f.by(s, r.ReceiptHandle)
+		return "deletes it with " + f.by(s, r.ReceiptHandle)
 	case *wire.ChangeMessageVisibilityRequest:
 		return f.hides(s, r.VisibilityTimeout, r.ReceiptHandle)
 	case *wire.DeleteMessageBatchRequest:
 		for i := range r.Entries {
 			if _, known := f.words.deliveries[r.Entries[i].ReceiptHandle]; known {
-				return "deletes it in a batch by " + f.by(s, r.Entries[i].ReceiptHandle)
+				return "deletes it in a batch with " + f.by(s, r.Entries[i].ReceiptHandle)
 			}
 		}
 	case *wire.ChangeMessageVisibilityBatchRequest:
@@ -41,9 +41,9 @@ func (f *failure) what(s *step) string {
 			}
 		}
 	case *model.Release:
-		return "takes the delivery back: its client had gone"
+		return "releases the delivery: its client disconnected"
 	case *model.Accept:
-		return "takes it over from another shard"
+		return "accepts its transfer from another shard"
 	case *model.Tick, *model.Settle:
 		return "time passes"
 	case *wire.PurgeQueueRequest:
@@ -69,9 +69,9 @@ func (f *failure) by(s *step, handle string) string {
 // hides says what a change of visibility does.
 func (f *failure) hides(s *step, timeout wire.OptInt, handle string) string {
 	if timeout.Value == 0 {
-		return "makes it visible by " + f.by(s, handle)
+		return "makes it visible with " + f.by(s, handle)
 	}
-	return fmt.Sprintf("hides it for another %d s by %s", timeout.Value, f.by(s, handle))
+	return fmt.Sprintf("hides it for another %d s with %s", timeout.Value, f.by(s, handle))
 }
 
 func (f *failure) receives(s *step, r *wire.ReceiveMessageRequest) string {
@@ -82,21 +82,21 @@ func (f *failure) receives(s *step, r *wire.ReceiveMessageRequest) string {
 		}
 		text := fmt.Sprintf("receives it: delivery %d", f.words.deliveries[all[i].ReceiptHandle].number)
 		if s.After.Known && s.After.Fate == spec.Held {
-			text += ", held until " + since(replicated(s.After.Until))
+			text += ", in flight until " + since(replicated(s.After.Until))
 		} else if r.VisibilityTimeout.Set {
-			text += fmt.Sprintf(", to be held for %d s", r.VisibilityTimeout.Value)
+			text += fmt.Sprintf(", visibility timeout %d s", r.VisibilityTimeout.Value)
 		}
 		if others := len(all) - 1; others == 1 {
-			text += " (with another one)"
+			text += " (with one other message)"
 		} else if others > 1 {
-			text += fmt.Sprintf(" (with %d others)", others)
+			text += fmt.Sprintf(" (with %d other messages)", others)
 		}
 		return text
 	}
 	if len(all) == 0 {
 		return "receives nothing"
 	}
-	return "receives others: " + clip(f.words.plain(s.Answered), 60)
+	return "receives other messages: " + clip(f.words.plain(s.Answered), 60)
 }
 
 func content(o *wire.NewMessage) string {
@@ -122,9 +122,9 @@ func batchContent(r *wire.SendMessageBatchRequest, resp *wire.SendMessageBatchRe
 	return ""
 }
 
-// answered says how a step ended for its client.
-func (f *failure) answered(s *step) string {
-	resp, err := s.answer()
+// responseText says how a step ended for its client.
+func (f *failure) responseText(s *step) string {
+	resp, err := s.response()
 	text := "ok"
 	switch {
 	case err != nil:
@@ -143,11 +143,11 @@ func (f *failure) answered(s *step) string {
 	if s.operation == nil || !s.operation.Unknown {
 		return text
 	}
-	unheard := "the client did not hear it"
-	if c := f.index.calls[s.operation.ID]; c.refusal != "" {
-		unheard = "the node told its client " + c.refusal
+	unheard := "the client got no response"
+	if c := f.index.calls[s.operation.ID]; c.errorCode != "" {
+		unheard = "the client got " + c.errorCode
 	} else if c.ended > 0 {
-		unheard += " and gave up at " + since(c.ended)
+		unheard += " and timed out at " + since(c.ended)
 	}
 	return strings.TrimPrefix(text+", "+unheard, ", ")
 }
@@ -163,7 +163,7 @@ func (f *failure) state(s spec.State) string {
 	text := s.Fate
 	switch s.Fate {
 	case spec.Held:
-		text = fmt.Sprintf("held until %s by %s", since(replicated(s.Until)), f.holder(s))
+		text = fmt.Sprintf("in flight until %s, held by %s", since(replicated(s.Until)), f.holder(s))
 	case spec.Delayed:
 		text = "delayed until " + since(replicated(s.Until))
 	case spec.Visible:
@@ -194,7 +194,7 @@ func queueOf(req wire.Request) string {
 	return ""
 }
 
-// triple are the counters of a queue as they stand in the table and on the time line.
+// triple are the counters of a queue as they stand in the table and on the timeline.
 func triple(c spec.Counts) string {
 	return fmt.Sprintf("%d / %d / %d", c.Visible, c.InFlight, c.Delayed)
 }

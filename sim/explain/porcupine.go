@@ -24,10 +24,10 @@ func (f *failure) addPorcupine(page *Page) error {
 	if p.Message != "" {
 		what = fmt.Sprintf("message %s of queue %s", short(p.Message), p.Queue)
 	}
-	page.PorcupineNote = fmt.Sprintf("Porcupine judges every message and queue name by itself, from what clients saw "+
-		"alone. Of %s it says: %s.", what, p.Verdict)
+	page.PorcupineNote = fmt.Sprintf("Porcupine checks the linearizability of each message and queue name separately, using only the "+
+		"client history. Its verdict for %s: %s.", what, p.Verdict)
 	if p.Verdict == linearize.Legal {
-		page.PorcupineNote += " Clients alone could not tell: the log shows what they did not see."
+		page.PorcupineNote += " No client could have noticed this violation; only the log reveals it."
 	}
 	return nil
 }
@@ -63,13 +63,13 @@ func (f *failure) notes(p *linearize.Partition) []linearize.Note {
 		e := &f.events[i]
 		switch e.Kind {
 		case sim.EventLeads, sim.EventFollows:
-			if text := f.happening(e); text != "" {
+			if text := f.eventText(e); text != "" {
 				add("leaders", e, 0, nodeName(int(e.Node))+" "+text)
 			}
 		case sim.EventStart, sim.EventCrash, sim.EventPause, sim.EventFail, sim.EventRestore:
-			add("nodes", e, int64(e.Until), nodeName(int(e.Node))+" "+f.happening(e))
+			add("nodes", e, int64(e.Until), nodeName(int(e.Node))+" "+f.eventText(e))
 		case sim.EventLinks:
-			add("network", e, 0, f.happening(e))
+			add("network", e, 0, f.eventText(e))
 		}
 	}
 	return notes

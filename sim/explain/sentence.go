@@ -17,7 +17,7 @@ const longest = 80
 func (f *failure) sentence() (sentence, details string) {
 	whole := f.words.phrase(f.violation.Text)
 	first, details, _ := strings.Cut(whole, "\n")
-	if told := cmp.Or(f.wrongDelivery(), f.wrongAnswer()); told != "" {
+	if told := cmp.Or(f.wrongDelivery(), f.wrongResponse()); told != "" {
 		return told, details
 	}
 	text, _, _ := strings.Cut(f.words.plain(f.violation.Text.Show(func(value any) (string, bool) {
@@ -38,7 +38,7 @@ func (f *failure) sentence() (sentence, details string) {
 		return text + ".", details
 	}
 	s := &f.steps[f.broken]
-	return fmt.Sprintf("%s. It shows in the answer to the %s that %s called at %s.", text, s.request().Action(), f.who(s),
+	return fmt.Sprintf("%s. This showed in the response to the %s that %s sent at %s.", text, s.request().Action(), f.who(s),
 		since(f.called(s))), details
 }
 
@@ -55,7 +55,7 @@ func (f *failure) wrongDelivery() string {
 	if !given || !s.Before.Known || s.Broken == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%s was given to %s at %s", upper(f.subject()), f.who(s), since(s.at))
+	text := fmt.Sprintf("%s was delivered to %s at %s", upper(f.subject()), f.who(s), since(s.at))
 	since := since(replicated(s.Before.Since))
 	switch s.Before.Fate {
 	case spec.Held:
@@ -67,7 +67,7 @@ func (f *failure) wrongDelivery() string {
 	case "purged":
 		return text + " although it had been purged at " + since + "."
 	case "expired":
-		return text + " although its retention had ended at " + since + "."
+		return text + " although its retention period had ended at " + since + "."
 	case "in a deleted queue":
 		return text + " although its queue had been deleted at " + since + "."
 	case "in another queue":
@@ -76,17 +76,17 @@ func (f *failure) wrongDelivery() string {
 	return ""
 }
 
-// wrongAnswer is the sentence for an answer that is not the one that the specification wants; empty if that is not
+// wrongResponse is the sentence for an answer that is not the one that the specification wants; empty if that is not
 // what happened.
-func (f *failure) wrongAnswer() string {
+func (f *failure) wrongResponse() string {
 	if f.violation.Want == "" || f.broken < 0 || f.steps[f.broken].Broken == nil {
 		return ""
 	}
 	s, answered := &f.steps[f.broken], model.Success
-	if _, err := s.answer(); err != nil {
+	if _, err := s.response(); err != nil {
 		answered = codeOf(err)
 	}
-	sentence := fmt.Sprintf("%s was answered %s when it called %s at %s, but the specification wants %s", upper(f.who(s)), answered,
+	sentence := fmt.Sprintf("%s got %s for the %s sent at %s, but the specification requires %s", upper(f.who(s)), answered,
 		s.request().Action(), since(f.called(s)), f.words.plain(f.violation.Want))
 	why := f.words.phrase(f.violation.Why)
 	switch before := f.state(s.Before); {
@@ -106,7 +106,7 @@ func (f *failure) whoDeleted() string {
 			return f.who(s)
 		}
 	}
-	return "somebody"
+	return "a client"
 }
 
 func (f *failure) called(s *step) time.Duration {

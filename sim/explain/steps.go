@@ -30,7 +30,7 @@ func (f *failure) addSteps() {
 		case s.Commit >= 0:
 			each.commit = &f.history.Commits[s.Commit]
 			at := each.commit.At
-			each.at = f.index.committed[place{at.Shard, at.Sub, at.Index}]
+			each.at = f.index.committed[position{at.Shard, at.Sub, at.Index}]
 		default:
 			each.at = seen(each.operation)
 		}
@@ -113,15 +113,15 @@ func (f *failure) numberDeliveries() {
 
 // received are the messages that a step handed out.
 func (s *step) received() []wire.Message {
-	resp, _ := s.answer()
+	resp, _ := s.response()
 	if r, ok := resp.(*wire.ReceiveMessageResponse); ok {
 		return r.Messages
 	}
 	return nil
 }
 
-// answer is what the server answered, as far as it is known.
-func (s *step) answer() (wire.Response, *wire.Error) {
+// response is what the server answered, as far as it is known.
+func (s *step) response() (wire.Response, *wire.Error) {
 	if s.commit != nil {
 		return s.commit.Response, s.commit.Err
 	}

@@ -9,14 +9,14 @@ import (
 	"sqsd/sim"
 )
 
-// timeline draws the whole run. At first it shows the last steps before the promise was broken.
+// timeline draws the whole run. At first it shows the last steps before the violation.
 func (f *failure) timeline() Timeline {
 	t := Timeline{Broken: seconds(f.brokenAt), Phases: f.phases()}
 	first, last := f.brokenAt, f.brokenAt
 	if len(f.steps) > 0 {
 		first, last = min(first, f.steps[0].at), max(last, f.steps[len(f.steps)-1].at)
 	}
-	t.Life = [2]float64{seconds(first), seconds(last)}
+	t.Lifecycle = [2]float64{seconds(first), seconds(last)}
 	span := f.focus()
 	t.From = max(0, t.Broken-span)
 	t.To = t.Broken + span/3
@@ -69,13 +69,13 @@ func (f *failure) phases() []Bar {
 func (f *failure) subjectLane() (Lane, bool) {
 	lane := Lane{Label: f.subject(), Note: "visible / in flight / delayed", Kind: "message", Rows: make([]Band, 1)}
 	if f.violation.Message != "" {
-		lane.Label, lane.Note = "message "+short(f.violation.Message), "by the specification"
+		lane.Label, lane.Note = "message "+short(f.violation.Message), "per the specification"
 	}
 	band := &lane.Rows[0]
 	for i := range f.steps {
 		s := &f.steps[i]
 		if i == f.broken {
-			band.Marks = append(band.Marks, Mark{At: seconds(f.brokenAt), Class: "broken", Label: f.violation.Promise.Name(),
+			band.Markers = append(band.Markers, Marker{At: seconds(f.brokenAt), Class: "broken", Label: f.violation.Promise.Name(),
 				Title: f.words.phrase(f.violation.Text)})
 		}
 		if !s.After.Known {
@@ -117,7 +117,7 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	return []Bar{bar, {From: bar.To, To: seconds(end), Class: spec.Visible, Label: again, Title: again}}
 }
 
-// networkLane is when links were cut.
+// networkLane is when the network was partitioned.
 func (f *failure) networkLane() (Lane, bool) {
 	lane := Lane{Label: "network", Kind: "network", Rows: make([]Band, 1)}
 	band, open := &lane.Rows[0], -1
@@ -131,8 +131,8 @@ func (f *failure) networkLane() (Lane, bool) {
 		}
 		if e.Text != "" {
 			open = len(band.Bars)
-			band.Bars = append(band.Bars, Bar{From: seconds(e.At), To: seconds(f.end), Class: "cut", Label: "cut: " + e.Text,
-				Title: "links cut: " + e.Text})
+			band.Bars = append(band.Bars, Bar{From: seconds(e.At), To: seconds(f.end), Class: "partition", Label: "blocked: " + e.Text,
+				Title: "links blocked: " + e.Text})
 		}
 	}
 	return lane, len(band.Bars) > 0
@@ -140,7 +140,7 @@ func (f *failure) networkLane() (Lane, bool) {
 
 // clientLanes are the operations of the clients that take part.
 func (f *failure) clientLanes() []Lane {
-	rows := map[int]int{} // ID of the row of the life, by place of the operation
+	rows := map[int]int{} // ID of the row of the lifecycle, by place of the operation
 	for i := range f.steps {
 		if f.steps[i].Operation >= 0 {
 			rows[f.steps[i].Operation] = i + 1
@@ -185,7 +185,7 @@ func (f *failure) operationBar(o *model.Operation, row int) Bar {
 		bar.Class += " unknown"
 	}
 	if o.Err != nil {
-		bar.Class += " refused"
+		bar.Class += " rejected"
 	}
 	if f.isEvidence(o) {
 		bar.Class += " evidence"

@@ -1,11 +1,11 @@
-// Draws the time line, and again at every change of what part of the run is shown.
+// Draws the timeline, and redraws it whenever the visible range changes.
 'use strict';
 (() => {
   const data = JSON.parse(document.getElementById('data').textContent);
   const drawing = document.getElementById('drawing');
   const overview = document.getElementById('overview');
   const tip = document.getElementById('tip');
-  const gutter = 150, axis = 34, rowHeight = 18, markRow = 13, pad = 7, letter = 6;
+  const gutter = 150, axis = 34, rowHeight = 18, markerRow = 13, pad = 7, letter = 6;
   const colored = ['send', 'receive', 'delete', 'change', 'other'];
   const views = {focus: [data.from, data.to], life: around(data.life), run: [0, data.end]};
   let view = views.focus, name = 'focus';
@@ -29,10 +29,10 @@
     return most < 4 ? '' : text.slice(0, most - 1) + '…';
   }
 
-  function hasMarkLabels(lane) { return lane.rows.some(r => (r.marks || []).some(m => m.label)); }
+  function hasMarkerLabels(lane) { return lane.rows.some(r => (r.markers || []).some(m => m.label)); }
 
   function laneHeight(lane) {
-    const rows = lane.rows.length * rowHeight + (hasMarkLabels(lane) ? markRow : 0);
+    const rows = lane.rows.length * rowHeight + (hasMarkerLabels(lane) ? markerRow : 0);
     return Math.max(rows, lane.note ? 32 : 0) + pad * 2;
   }
 
@@ -41,7 +41,7 @@
     const x = t => gutter + (t - from) / (to - from) * (width - gutter);
     const height = axis + data.lanes.reduce((sum, lane) => sum + laneHeight(lane), 0);
     drawing.replaceChildren();
-    const svg = element(drawing, 'svg', {height, viewBox: `0 0 ${width} ${height}`, role: 'img', 'aria-label': 'time line'});
+    const svg = element(drawing, 'svg', {height, viewBox: `0 0 ${width} ${height}`, role: 'img', 'aria-label': 'timeline'});
     drawAxis(svg, x, width, height);
     let y = axis;
     for (const lane of data.lanes) {
@@ -76,10 +76,10 @@
   function drawLane(svg, lane, x, y, width) {
     element(svg, 'line', {class: 'rule', x1: 0, x2: width, y1: y, y2: y});
     const clip = element(svg, 'svg', {x: 0, y, width, height: laneHeight(lane)});
-    let top = pad + (hasMarkLabels(lane) ? markRow : 0);
+    let top = pad + (hasMarkerLabels(lane) ? markerRow : 0);
     for (const row of lane.rows) {
       for (const bar of row.bars || []) drawBar(clip, bar, x, top, width);
-      drawMarks(clip, row.marks || [], x, top, width);
+      drawMarkers(clip, row.markers || [], x, top, width);
       top += rowHeight;
     }
     element(clip, 'rect', {class: 'gutter', x: 0, y: 1, width: gutter - 4, height: laneHeight(lane) - 1});
@@ -102,20 +102,20 @@
     text.style.pointerEvents = 'none';
   }
 
-  function drawMarks(svg, marks, x, y, width) {
+  function drawMarkers(svg, markers, x, y, width) {
     let free = gutter;
-    for (const [i, m] of marks.entries()) {
+    for (const [i, m] of markers.entries()) {
       const at = x(m.at);
       if (at < gutter || at > width) continue;
       const tick = m.class.startsWith('apply');
       const shape = tick
-        ? element(svg, 'rect', {class: 'mark ' + m.class, x: at - 1, y: y - 2, width: 2.5, height: rowHeight + 2})
-        : element(svg, 'path', {class: 'mark ' + m.class, d: `M${at - 5} ${y - 6}h10l-5 8z`});
+        ? element(svg, 'rect', {class: 'marker ' + m.class, x: at - 1, y: y - 2, width: 2.5, height: rowHeight + 2})
+        : element(svg, 'path', {class: 'marker ' + m.class, d: `M${at - 5} ${y - 6}h10l-5 8z`});
       describe(shape, `${m.at.toFixed(3)} s\n${m.title}`, 0);
       if (!m.label) continue;
       const needed = m.label.length * letter + 4;
       const start = at + 8 + needed > width ? at - 8 - needed : at + 8;
-      const next = marks.slice(i + 1).find(other => other.label);
+      const next = markers.slice(i + 1).find(other => other.label);
       if (start < free || next && x(next.at) - 6 < start + needed) continue;
       element(svg, 'text', {class: 'small', x: start, y: y - 3}, m.label);
       free = start + needed;
@@ -152,8 +152,8 @@
     }
     for (const lane of data.lanes) {
       if (lane.kind !== 'node') continue;
-      for (const m of lane.rows[0].marks || []) {
-        if (m.label) element(svg, 'rect', {class: 'mark', x: x(m.at), y: 0, width: 1, height: 4});
+      for (const m of lane.rows[0].markers || []) {
+        if (m.label) element(svg, 'rect', {class: 'marker', x: x(m.at), y: 0, width: 1, height: 4});
       }
     }
     element(svg, 'line', {class: 'now', x1: x(data.broken), x2: x(data.broken), y1: 0, y2: height});

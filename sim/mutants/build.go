@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// SourceRoot is the directory of the module's source, at or above the working directory.
+// SourceRoot returns the module root at or above the working directory.
 func SourceRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -20,12 +20,12 @@ func SourceRoot() (string, error) {
 			return dir, nil
 		}
 		if dir == filepath.Dir(dir) {
-			return "", errors.New("no go.mod here or above: mutants are built from the source")
+			return "", errors.New("no go.mod in this directory or its parents: run this command in the sqsd source tree")
 		}
 	}
 }
 
-// Build builds a program of the module in root, with files that are changed or added: their texts, by path.
+// Build compiles a command of the module in root, with changed overlaid on the source: file contents by path.
 func Build(root, program, output string, changed map[string]string) error {
 	dir, err := os.MkdirTemp("", "mutants-")
 	if err != nil {

@@ -1,21 +1,21 @@
-// Package mutants holds planted bugs: realistic mistakes in node that the simulator must catch. They test the
-// simulator; nothing of them is ever part of a shipped program. "sqssim mutants" builds a program that has them all, runs it
-// under the name of each, and sweeps seeds until one fails.
+// Package mutants is the simulator's mutation test: a catalog of realistic bugs in node/... that the simulator must catch. No
+// mutant is ever part of a released binary. "sqssim mutants" builds one binary that contains them all, runs it under the name of
+// each mutant, and sweeps seeds until one fails.
 //
-// The bugs stand in the text files of this directory, with an empty line between them:
+// Mutants are defined in the text files of this directory, separated by empty lines:
 //
 //	02-stale-handle-deletes
-//	The receipt handle of an earlier delivery deletes the message as well.
+//	The receipt handle of an earlier delivery also deletes the message.
 //	@ node/queue Machine.resolve
-//	- s != nil && s.token == h.token
-//	+ s != nil
+//	- s.token == h.token
+//	+ true
 //
-// The part of the name before the first hyphen is the class: a number for a kind of bug that systems like this one really
-// had, or the area of the code. The name of a profile may follow, if only runs of that one catch the bug.
+// The name up to its first hyphen is the class: a number for a kind of bug that similar systems have really had, or an area of the
+// code. If only one profile catches the mutant, its name follows the mutant's.
 //
-// An edit names a package and a function or method in it, in whatever file that is. The code behind the minus signs stands
-// there exactly once, and what is behind the plus signs replaces it. White space and comments do not count. Name as little
-// code as possible: then the bug still fits when the code around it changes.
+// An edit names a package and one of its functions or methods. The code after the minus signs must occur there exactly once,
+// ignoring white space and comments, and is replaced by the code after the plus signs. Quote as little code as possible, so that
+// the edit still applies when the surrounding code changes.
 package mutants
 
 import (
@@ -30,7 +30,7 @@ import (
 //go:embed *.txt
 var files embed.FS
 
-// Mutant is one planted bug.
+// Mutant is one deliberate bug.
 type Mutant struct {
 	Name string
 	// Class is a number or an area of the code.
@@ -85,7 +85,7 @@ func parse(text string) (all []Mutant, err error) {
 		m.Name, m.Profile, _ = strings.Cut(head, " ")
 		class, _, ok := strings.Cut(m.Name, "-")
 		if m.Class = strings.TrimLeft(class, "0"); !ok {
-			return nil, fmt.Errorf("%q is no name: it has no class", head)
+			return nil, fmt.Errorf("invalid mutant name %q: want CLASS-NAME", head)
 		}
 		for line := range strings.SplitSeq(rest, "\n") {
 			if err := m.add(line); err != nil {
@@ -93,7 +93,7 @@ func parse(text string) (all []Mutant, err error) {
 			}
 		}
 		if m.Description == "" || len(m.Edits) == 0 {
-			return nil, fmt.Errorf("%s has no description or changes nothing", m.Name)
+			return nil, fmt.Errorf("mutant %s needs a description and at least one edit", m.Name)
 		}
 		all = append(all, m)
 	}
@@ -106,7 +106,7 @@ func (m *Mutant) add(line string) error {
 	if sign == "@" {
 		dir, function, ok := strings.Cut(text, " ")
 		if !ok {
-			return fmt.Errorf("%q names no package and function", line)
+			return fmt.Errorf("invalid edit %q: want @ PACKAGE FUNCTION", line)
 		}
 		m.Edits = append(m.Edits, Edit{Package: dir, Function: function})
 		return nil
@@ -122,7 +122,7 @@ func (m *Mutant) add(line string) error {
 	case "+":
 		e.New += text + "\n"
 	default:
-		return fmt.Errorf("%q in an edit begins with neither - nor +", line)
+		return fmt.Errorf("invalid edit line %q: want - or + at its start", line)
 	}
 	return nil
 }

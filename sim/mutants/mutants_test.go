@@ -70,9 +70,10 @@ func do() { g(1, 2); g(3, 4); g(3, 4) }
 	}{
 		{"white space and comments do not count", []Edit{{"code", "Machine.do", "g(1, 2)", "h()"}}, "{\n\th()\n\tg(3, 4)\n\nreturn\n}"},
 		{"several edits", []Edit{{"code", "Machine.do", "1", "5"}, {"code", "Machine.do", "(3, 4)", "()"}}, "g(5, // one\n\t\t2)\n\tg()\n"},
-		{"code that is gone", []Edit{{"code", "Machine.do", "g(5)", ""}}, "Machine.do of code must have this code once, and has it 0 times"},
-		{"code that stands twice", []Edit{{"code", "do", "g(3, 4)", ""}}, "has it 2 times"},
-		{"function that is gone", []Edit{{"code", "done", "g(1, 2)", ""}}, "no function done; this code is in [Machine.do do]"},
+		{"code that is gone", []Edit{{"code", "Machine.do", "g(5)", ""}},
+			"Machine.do in code must contain this code once, but contains it 0 times"},
+		{"code that stands twice", []Edit{{"code", "do", "g(3, 4)", ""}}, "contains it 2 times"},
+		{"function that is gone", []Edit{{"code", "done", "g(1, 2)", ""}}, "no function done; the code occurs in [Machine.do do]"},
 	} {
 		changed, err := Plant(root, []Mutant{{Name: "wrong", Edits: c.edits}})
 		if err == nil && !strings.Contains(changed[path], c.want) || err != nil && !strings.Contains(err.Error(), c.want) {

@@ -76,16 +76,16 @@ func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
 	return needed
 }
 
-// cutEnd leaves out as much of the end as possible.
-func (s *shrinker) cutEnd() {
+// truncate leaves out as much of the end as possible.
+func (s *shrinker) truncate() {
 	parts := []int{1, 2, 4, 8, 12, 14} // sixteenths
 	for {
 		items := itemsOf(&s.best)
 		i := s.try(1, len(parts), func(i int) sim.Plan {
 			end := len(items) * parts[i] / 16
-			cut := keeping(&s.best, func(i int, _ item) bool { return i < end })
-			cut.EndSoon(time.Second)
-			return cut
+			truncated := keeping(&s.best, func(i int, _ item) bool { return i < end })
+			truncated.EndSoon(time.Second)
+			return truncated
 		})
 		if i < 0 || len(items) < len(parts) {
 			return

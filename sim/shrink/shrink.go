@@ -33,7 +33,7 @@ type Attempt func(candidates int, candidate func(i int) sim.Plan) (first int, fa
 func Minimize(failing Failing, attempt Attempt) sim.Plan {
 	s := &shrinker{best: failing.Plan, shown: failing.Operations, attempt: attempt}
 	s.focus()
-	s.cutEnd()
+	s.truncate()
 	for range maxRounds {
 		before := s.best.Text("")
 		s.removeKinds()

@@ -9,8 +9,8 @@ import (
 	"sqsd/wire"
 )
 
-// judgedBy is an Attempt for failures that are told by a function.
-func judgedBy(t *testing.T, fails func(p sim.Plan) (sim.Plan, bool)) Attempt {
+// failsIf is an Attempt for failures that are told by a function.
+func failsIf(t *testing.T, fails func(p sim.Plan) (sim.Plan, bool)) Attempt {
 	return func(candidates int, candidate func(i int) sim.Plan) (int, Failing) {
 		for i := range candidates {
 			text := new(candidate(i)).Text("")
@@ -46,7 +46,7 @@ func TestShrinkingKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 			continue
 		}
 		shrunk++
-		attempt := judgedBy(t, hasCrashAfterDelete)
+		attempt := failsIf(t, hasCrashAfterDelete)
 		small := Minimize(Failing{Plan: plan}, attempt)
 		if steps, faults := small.Size(); steps != 2 || faults != 1 {
 			t.Errorf("seed %d: %d steps and %d faults are left:\n%s", seed, steps, faults, small.Text(""))
@@ -66,7 +66,7 @@ func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
 		for seed := range uint64(4) {
 			plan := sim.Run(sim.NewPlan(seed, profile), sim.Options{}).Plan
 			left := 150 // candidates that are looked at, of which every third fails
-			Minimize(Failing{Plan: plan}, judgedBy(t, func(p sim.Plan) (sim.Plan, bool) {
+			Minimize(Failing{Plan: plan}, failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
 				left--
 				return p, left > 0 && left%3 == 0
 			}))
@@ -75,16 +75,16 @@ func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
 }
 
 func TestAShrunkPlanReachesTheSameOnItsOwn(t *testing.T) {
-	const mark = "long poll: given messages"
+	const probe = "long poll: given messages"
 	reaches := func(p sim.Plan) (sim.Plan, bool) {
 		report := sim.Run(p, sim.Options{})
-		return report.Plan, report.Marks[mark] > 0
+		return report.Plan, report.Probes[probe] > 0
 	}
 	plan, ok := reaches(sim.NewPlan(4, sim.Lite))
 	if !ok {
-		t.Fatalf("the seed does not reach %q", mark)
+		t.Fatalf("the seed does not reach %q", probe)
 	}
-	small := Minimize(Failing{Plan: plan}, judgedBy(t, reaches))
+	small := Minimize(Failing{Plan: plan}, failsIf(t, reaches))
 	// To make a queue, send a message, and poll for it.
 	if steps, faults := small.Size(); steps != 3 || faults != 0 {
 		t.Errorf("%d steps and %d faults are left:\n%s", steps, faults, small.Text(""))

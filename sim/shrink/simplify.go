@@ -89,7 +89,7 @@ func rounded(p *sim.Plan, unit time.Duration) sim.Plan {
 	for _, it := range itemsOf(&r) {
 		it.move(it.at().Round(unit))
 		if it.fault != nil {
-			it.fault.Lasts = it.fault.Lasts.Round(unit)
+			it.fault.Duration = it.fault.Duration.Round(unit)
 			it.fault.Times = slices.Clone(it.fault.Times)
 			for i := range it.fault.Times {
 				it.fault.Times[i] = it.fault.Times[i].Round(unit)

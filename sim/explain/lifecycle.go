@@ -1,0 +1,127 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/wire"
+)
+
+// The table shows so many steps before the one that violated the guarantee, and so many after it.
+const (
+	stepsOfMessage = 40
+	stepsOfQueue   = 14
+	stepsAfter     = 6
+)
+
+func (f *failure) lifecycle() Lifecycle {
+	l := Lifecycle{Title: f.subject()}
+	first, last, end := f.window()
+	l.Omitted = first
+	for i := first; i < end; i++ {
+		l.Rows = append(l.Rows, f.row(i))
+	}
+	if f.broken < 0 && len(l.Rows) > 0 {
+		l.Rows = slices.Insert(l.Rows, max(0, last-first+1), f.violationRow())
+	}
+	switch {
+	case len(f.steps) == 0:
+		l.Note = "The violation does not concern a particular queue."
+	case f.violation.Message == "":
+		l.Note = "Every request and command that affects the queue, and the resulting message counts according to the specification: " +
+			"visible / in flight / delayed."
+	default:
+		l.Note = "Every request and command that affects the message, and its resulting state according to the specification."
+	}
+	return l
+}
+
+// violationRow is the row for a violation that no step shows.
+func (f *failure) violationRow() Row {
+	text, _, _ := strings.Cut(f.words.phrase(f.violation.Text), "\n")
+	return Row{
+		Time: since(f.brokenAt), Who: "simulator", What: "detects the violation", Broken: true, Expected: text,
+	}
+}
+
+// lastStep is the step that violated the guarantee or, if none did, the last one before it was seen to be broken; -1 if there
+// is none.
+func (f *failure) lastStep() int {
+	last := f.broken
+	for i := 0; f.broken < 0 && i < len(f.steps) && f.steps[i].at <= f.brokenAt; i++ {
+		last = i
+	}
+	return last
+}
+
+// window is the range of steps in the table, and the last one in it before the violation.
+func (f *failure) window() (first, last, end int) {
+	last = f.lastStep()
+	before := stepsOfMessage
+	if f.violation.Message == "" {
+		before = stepsOfQueue
+	}
+	return max(0, last-before), last, min(len(f.steps), last+1+stepsAfter)
+}
+
+// subject names what the page is about.
+func (f *failure) subject() string {
+	v := f.violation
+	switch {
+	case v.Message != "":
+		return fmt.Sprintf("message %s of queue %s", short(v.Message), f.homeQueue)
+	case v.Queue != "":
+		return "queue " + v.Queue
+	}
+	return "the cluster"
+}
+
+// setsAttribute says whether a request gives the attribute a value that is wrong in an answer.
+func (f *failure) setsAttribute(req wire.Request) bool {
+	var given wire.Pairs
+	switch r := req.(type) {
+	case *wire.CreateQueueRequest:
+		given = r.Attributes
+	case *wire.SetQueueAttributesRequest:
+		given = r.Attributes
+	}
+	_, set := given.Get(f.attribute)
+	return set
+}
+
+func (f *failure) row(i int) Row {
+	s := &f.steps[i]
+	r := Row{ID: i + 1, Time: since(s.at), Who: f.who(s), Full: s.Asked}
+	if s.Answered != "" {
+		r.Full += " → " + s.Answered
+	}
+	if o := s.operation; o != nil {
+		if c := f.index.calls[o.ID]; c.node > 0 {
+			r.Who += fmt.Sprintf(" via n%d", c.node)
+		}
+		r.Evidence = f.isEvidence(o) || f.setsAttribute(o.Request)
+		r.Full = fmt.Sprintf("operation %d, sent at %s: ", o.ID, since(time.Duration(o.Call))) + r.Full
+	}
+	r.What, r.Response = f.what(s), f.responseText(s)
+	r.State = f.state(s.After)
+	if s.commit != nil {
+		r.Position = fmt.Sprintf("%d/%d.%d", s.commit.At.Shard, s.commit.At.Index, s.commit.At.Sub)
+	} else if s.operation.At != nil {
+		r.Position = fmt.Sprintf("%d/%d read", s.operation.At.Shard, s.operation.At.Index)
+	}
+	switch {
+	case s.Broken != nil && i != f.broken:
+		r.Expected = "Another violation: " + f.words.phrase(s.Broken.Text)
+	case s.Broken != nil:
+		r.Broken = true
+		r.Expected = "Violation: " + f.words.phrase(s.Broken.Text)
+		r.State = "before: " + f.state(s.Before)
+	case i == f.broken:
+		r.Broken = true
+		text, _, _ := strings.Cut(f.words.phrase(f.violation.Text), "\n")
+		r.Expected = "Observed: " + text
+	}
+	return r
+}

@@ -1,0 +1,89 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/node"
+)
+
+// Fault model of redelivery: a node crashes, and after its restart receives copies of frames from before the crash. It no longer
+// remembers how it handled them, and their senders may still be waiting for responses.
+
+var faultRedeliver = &faultKind{
+	name: "redeliver", formerly: "echo", about: "the node crashes, and receives old frames again after its restart",
+	fields: []string{"late", "for"}, betweenNodes: true, disconnects: true, ownDraw: true,
+	draw: func(f *faults, e *FaultEvent) {
+		// Soon enough, because the senders give up after an election.
+		e.Duration, e.Delay = f.random.duration(0, 100*time.Millisecond), f.random.duration(5*time.Millisecond, 400*time.Millisecond)
+	},
+	inject: func(f *faults, e FaultEvent) {
+		p := f.victim(e)
+		boot, copies := p.boot, f.echoes.of(p)
+		happens := f.happensOnce(e)
+		if p.alive {
+			happens()
+		}
+		p.crash("echo")
+		f.restart(p, e.Duration)
+		f.at(f.world.now+e.Duration+e.Delay, func() {
+			if p.boot != boot+1 || f.rolledBack != nil {
+				return
+			}
+			for _, again := range copies {
+				happens()
+				f.echoes.deliver(p.id, again.from, again.boot, again.shard, slices.Clone(again.frame))
+			}
+		})
+	},
+}
+
+func (f *faultPlan) drawEcho(r random, profile Profile, nodes int) {
+	needsConnectivity := f.has(func(k *faultKind) bool { return k.needsConnectivity })
+	if nodes > 1 && profile != Lite && !needsConnectivity {
+		f.weights[faultRedeliver.number()] = oneOf(r, 0, 0, 2, 5)
+	}
+}
+
+const (
+	// mostEchoes is how many frames to a node are kept.
+	mostEchoes = 100
+	// echoAge is how old a frame is at most that arrives again.
+	echoAge = 500 * time.Millisecond
+)
+
+// echoes keeps copies of the latest frames.
+type echoes struct {
+	world   *World
+	deliver func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte)
+	latest  [][]echo // by receiver
+}
+
+type echo struct {
+	at    time.Duration
+	from  node.NodeID
+	boot  uint64
+	shard node.ShardID
+	frame []byte
+}
+
+// newEchoes listens to what the network delivers.
+func newEchoes(w *World) *echoes {
+	e := &echoes{world: w, deliver: w.network.deliver, latest: make([][]echo, len(w.network.links))}
+	w.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
+		if to != from {
+			e.latest[to-1] = appendBounded(e.latest[to-1], echo{w.now, from, boot, shard, frame}, mostEchoes)
+		}
+		e.deliver(to, from, boot, shard, frame)
+	}
+	return e
+}
+
+func (e *echoes) of(p *process) (recent []echo) {
+	for _, sent := range e.latest[p.id-1] {
+		if sent.at >= e.world.now-echoAge {
+			recent = append(recent, sent)
+		}
+	}
+	return recent
+}

@@ -1,0 +1,200 @@
+package mutants
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/scanner"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// addedFile is added to each package that mutants change. Its variable has the name that the program was started by.
+const addedFile = "active_mutant.go"
+
+const addedText = `package %s
+
+import (
+	"os"
+	"path/filepath"
+)
+
+var activeMutant = filepath.Base(os.Args[0])
+`
+
+// Plant applies mutants to the module in root, without writing files. It returns the new text of every changed or added file, by
+// path. A binary built from these activates the mutant whose name it is started under, so one build serves all mutants.
+func Plant(root string, all []Mutant) (changed map[string]string, err error) {
+	packages := map[string][]*function{}
+	var errs []error
+	for _, m := range all {
+		errs = append(errs, m.apply(root, packages))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	changed = map[string]string{}
+	for dir, functions := range packages {
+		changed[filepath.Join(root, dir, addedFile)] = fmt.Sprintf(addedText, functions[0].file.name)
+		for _, f := range slices.Backward(functions) { // the last one first, so that the others stay where they are
+			if f.mutants == "" {
+				continue
+			}
+			text, ok := changed[f.file.path]
+			if !ok {
+				text = f.file.text
+			}
+			changed[f.file.path] = text[:f.begin] + f.mutants + text[f.begin:]
+		}
+	}
+	return changed, nil
+}
+
+// apply adds the functions of a mutant to those that it changes.
+func (m *Mutant) apply(root string, packages map[string][]*function) error {
+	bodies := map[*function]string{}
+	for _, e := range m.Edits {
+		if packages[e.Package] == nil {
+			functions, err := functionsIn(filepath.Join(root, e.Package))
+			if err != nil {
+				return err
+			}
+			packages[e.Package] = functions
+		}
+		f, err := e.find(packages[e.Package])
+		if err != nil {
+			return fmt.Errorf("%s: %w", m.Name, err)
+		}
+		body, ok := bodies[f]
+		if !ok {
+			body = f.body
+		}
+		found := places(body, e.Old)
+		if len(found) != 1 {
+			return fmt.Errorf("%s: function %s in %s must contain this code once, but contains it %d times:\n%s\n{%s}", m.Name, e.Function,
+				e.Package, len(found), e.Old, body)
+		}
+		bodies[f] = body[:found[0].begin] + strings.TrimSpace(e.New) + body[found[0].end:]
+	}
+	for f, body := range bodies {
+		end := ""
+		if !f.hasResults {
+			end = "\nreturn\n"
+		}
+		f.mutants += fmt.Sprintf("\nif activeMutant == %q {%s%s}\n", m.Name, body, end)
+	}
+	return nil
+}
+
+// find finds the function of an edit. If it is gone, the error says where its code is now.
+func (e *Edit) find(functions []*function) (*function, error) {
+	var others []string
+	for _, f := range functions {
+		if f.name == e.Function {
+			return f, nil
+		}
+		if len(places(f.body, e.Old)) > 0 {
+			others = append(others, f.name)
+		}
+	}
+	return nil, fmt.Errorf("package %s has no function %s; the code occurs in %v:\n%s", e.Package, e.Function, others, e.Old)
+}
+
+// function is a function or method.
+type function struct {
+	name       string // as in [Edit]
+	file       *file
+	begin      int    // of its body, in the file
+	body       string // without the braces
+	hasResults bool
+	mutants    string // what is to stand before its body
+}
+
+// file is a file of Go.
+type file struct{ path, text, name string }
+
+// functionsIn returns the functions of a package without its tests, those of each file in order.
+func functionsIn(dir string) (all []*function, err error) {
+	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
+	if err != nil {
+		return nil, err
+	}
+	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		positions := token.NewFileSet()
+		tree, err := parser.ParseFile(positions, path, text, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		file := &file{path, string(text), tree.Name.Name}
+		for _, d := range tree.Decls {
+			if d, ok := d.(*ast.FuncDecl); ok && d.Body != nil {
+				begin, end := positions.Position(d.Body.Lbrace).Offset+1, positions.Position(d.Body.Rbrace).Offset
+				all = append(all, &function{
+					name: functionName(d), file: file, begin: begin, body: file.text[begin:end], hasResults: d.Type.Results != nil,
+				})
+			}
+		}
+	}
+	return all, nil
+}
+
+// functionName has the receiver's type before the name of a method, without a star and type parameters.
+func functionName(d *ast.FuncDecl) string {
+	if d.Recv == nil {
+		return d.Name.Name
+	}
+	receiver, _, _ := strings.Cut(types.ExprString(d.Recv.List[0].Type), "[")
+	return strings.TrimPrefix(receiver, "*") + "." + d.Name.Name
+}
+
+// word is a token of Go, and where it stands.
+type word struct {
+	text       string
+	begin, end int
+}
+
+// places returns where some code stands in a text, whatever the white space and comments are.
+func places(text, code string) (found []word) {
+	words, wanted := split(text), split(code)
+	same := func(a, b word) bool { return a.text == b.text }
+	for i := range words {
+		if n := i + len(wanted); n <= len(words) && slices.EqualFunc(words[i:n], wanted, same) {
+			found = append(found, word{code, words[i].begin, words[n-1].end})
+		}
+	}
+	return found
+}
+
+// split splits code into words. The end of a line counts as the semicolon that Go takes it for, but not at the very end.
+func split(code string) (words []word) {
+	var s scanner.Scanner
+	f := token.NewFileSet().AddFile("", 1, len(code))
+	s.Init(f, []byte(code), nil, 0)
+	for {
+		pos, kind, text := s.Scan()
+		if kind == token.EOF {
+			break
+		}
+		if kind.IsOperator() {
+			text = kind.String()
+		}
+		begin := f.Offset(pos)
+		words = append(words, word{text, begin, begin + len(text)})
+	}
+	if last := len(words) - 1; last >= 0 && words[last].text == ";" {
+		words = words[:last]
+	}
+	return words
+}

@@ -1,0 +1,188 @@
+package sim
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node/disk"
+	"sqsd/node/identity"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// Probes lists the coverage probes: rare situations that node reports through its Host, injected faults, and unusual responses. A
+// sweep reports the probes that no seed reached. Probe names appear in the summary JSON of sqssim, so they never change.
+var Probes = slices.Concat(nodeProbes, queue.Marks[:], responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes())
+
+// snapshotSent says that a leader begins to send a snapshot, which triggers faults.
+const snapshotSent = "snapshot sent"
+
+// asleep is the probe at which a leader lets its shard sleep.
+const asleep = "shard falls asleep"
+
+// leaderDeposed is the probe at which a node ceases to lead.
+const leaderDeposed = "leader deposed"
+
+// transferSent is the probe at which a leader sends messages to another shard.
+const transferSent = "moves handed over to another shard"
+
+var nodeProbes = []string{
+	"answer held back until dead letters have arrived",
+	"election called because the leader has gone",
+	"entries not sent twice in a tick",
+	"entries not taken, the disk is full",
+	"leader reminded by a follower",
+	entrySkipped,
+	"format raised",
+	"forwarded call repeated by the network",
+	"forwarded in a leadership that is forgotten",
+	"forwarded to a node that does not lead",
+	"frame of a newer format dropped",
+	"leader asked to remove itself",
+	leaderDeposed,
+	"leader forgotten because its process has ended",
+	"leader hands over before its node stops",
+	"leader shows itself to a node outside",
+	"leader steps aside because of its clock or disk",
+	"leadership declined because of the clock",
+	"leadership declined before the node stops",
+	"leadership handed to the preferred node",
+	"learner promoted",
+	"malformed frame dropped",
+	"membership change applied again after a restart",
+	"membership change left undecided by its leader",
+	"message refused, a disk is nearly full",
+	"messages of a client that has gone left for its next attempt",
+	transferSent,
+	"moves not handed over, tried again",
+	"newer format waits for a member",
+	"outcome of commands hidden in a snapshot",
+	"peer rolled back",
+	"poll of a silent node ended",
+	"proposal lost to another leader",
+	"proposal refused by raft",
+	"queue replaced under a waiting receive",
+	"raft message of a life that does not count",
+	"raft message of a removed member dropped",
+	"raft message of or for an earlier member dropped",
+	"receive overtaken, waits on",
+	"release messages of a client that has gone",
+	"removed node comes back as another member",
+	"removal refused, too few are alive", "removal refused, too few would stay",
+	"member learns what is committed from one that asks for its vote",
+	"removed node tells a member what is committed",
+	"removed node told so by a member",
+	"repeated send recognised",
+	"request waits for a queue that changes its shard",
+	asleep,
+	"silent leader forgotten by a node that may not stand for election",
+	"sleeping leader woken by a peer",
+	"sleeping shard has lost its leader",
+	"snapshot forgotten by its receiver",
+	"snapshot not taken, the disk is full",
+	"snapshot given up",
+	"snapshot installed",
+	"snapshot installed by a node that joins",
+	"snapshot of an earlier leader refused",
+	snapshotSent,
+	"snapshot sent to a node that has it",
+	"too many pending bytes",
+	"wall clock set",
+}
+
+var responseProbes = []string{
+	"answer: ChangeMessageVisibility InvalidParameterValue",
+	"answer: ChangeMessageVisibility ReceiptHandleIsInvalid",
+	"answer: CreateQueue AWS.SimpleQueueService.QueueDeletedRecently",
+	"answer: CreateQueue QueueAlreadyExists",
+	"answer: DeleteMessage ReceiptHandleIsInvalid",
+	"answer: PurgeQueue AWS.SimpleQueueService.PurgeQueueInProgress",
+	"answer: ReceiveMessage AWS.SimpleQueueService.NonExistentQueue",
+	"answer: ReceiveMessage OverLimit",
+	"answer: Release",
+	"answer: SendMessage InvalidParameterValue",
+	"command: received again",
+	"command: several in one entry",
+	"long poll: given messages",
+	"long poll: empty",
+}
+
+var upgradeProbes = []string{
+	"upgrade: old binary refuses to start",
+	"upgrade: old binary stops at the raise",
+}
+
+var operatorProbes = []string{
+	keyDenied, keyDeniedLater, "operator: change not possible", "operator: request repeated late",
+	"backup: complete", "backup: message on its way between shards",
+	repaired, repairImpossible,
+	"address: a node comes back at another address",
+}
+
+var dataLossProbes = []string{
+	"data loss: rollback to an earlier incarnation",
+	"data loss: rollback within an incarnation",
+	"data loss: the cluster may stop",
+	lossProbes[identity.ErrForgotten], lossProbes[identity.ErrRolledBack], lossProbes[disk.ErrCorrupt],
+}
+
+// lossProbes names the probe for each error with which a node detects data loss.
+var lossProbes = map[error]string{
+	identity.ErrForgotten:  "data loss: this node has lost its data, or was started with other data",
+	identity.ErrRolledBack: "data loss: this node's data is an older copy of what it had",
+	disk.ErrCorrupt:        "data loss: corrupt data on disk",
+}
+
+func faultProbes() []string {
+	probes := []string{"network: queue of a link full", "stop: a shard was handed over"}
+	for _, k := range faultKinds {
+		probes = append(probes, k.probe())
+	}
+	return probes
+}
+
+// probe counts a hit of a coverage probe.
+func (w *World) probe(name string) { w.probes[name]++ }
+
+// probeCommit counts the probes that a committed command hits.
+func (w *World) probeCommit(c *model.Commit) {
+	if c.At.Sub > 0 {
+		w.probe("command: several in one entry")
+	}
+	if _, ok := c.Request.(*model.Release); ok {
+		w.probe("answer: Release")
+	}
+	if c.Err != nil {
+		w.probe("answer: " + c.Request.Action() + " " + c.Err.Code.Query())
+	}
+	if r, ok := c.Response.(*wire.ReceiveMessageResponse); ok {
+		for i := range r.Messages {
+			if attribute(r.Messages[i].Attributes, "ApproximateReceiveCount") != "1" {
+				w.probe("command: received again")
+			}
+		}
+	}
+}
+
+// probeResponse counts the probes hit by a response that reached its client.
+func (w *World) probeResponse(op *operation) {
+	r, ok := op.Request.(*wire.ReceiveMessageRequest)
+	if !ok || r.WaitTimeSeconds.Or(0) == 0 || op.Err != nil {
+		return
+	}
+	if len(op.Response.(*wire.ReceiveMessageResponse).Messages) > 0 {
+		w.probe("long poll: given messages")
+	} else {
+		w.probe("long poll: empty")
+	}
+}
+
+// attribute is the value of a name, empty if absent.
+func attribute(pairs wire.Pairs, name string) string {
+	for _, p := range pairs {
+		if p.Name == name {
+			return p.Value
+		}
+	}
+	return ""
+}

@@ -1,0 +1,74 @@
+package sim
+
+import (
+	"sqsd/node/disk"
+	"sqsd/node/identity"
+)
+
+// defaultRarity applies to probes not listed in rareProbes: at least one run in this many reaches them.
+const defaultRarity = 30
+
+// rareProbes gives, by profile, the number of runs in which a probe is reached at least once. Profiles that are not listed may
+// never reach it. Deep counts as Default, and Placement must reach only the probes listed for it.
+var rareProbes = map[string]map[Profile]int{
+	"fault: corrupt":     {Default: 150, Moves: 150, Corruption: 20},
+	"fault: lost":        {Default: 150, Moves: 150, Corruption: 20},
+	"fault: rolled back": {Default: 250, Moves: 250, Corruption: 20},
+	"peer rolled back":   {Default: 2000, Moves: 2000, Corruption: 60},
+	"data loss: rollback to an earlier incarnation":                                          {Default: 300, Moves: 300, Corruption: 12},
+	"data loss: rollback within an incarnation":                                              {Default: 2000, Moves: 2000, Corruption: 60},
+	"data loss: the cluster may stop":                                                        {Corruption: 5},
+	lossProbes[identity.ErrForgotten]:                                                        {Default: 200, Moves: 200, Corruption: 6},
+	lossProbes[identity.ErrRolledBack]:                                                       {Default: 400, Moves: 400, Corruption: 15},
+	lossProbes[disk.ErrCorrupt]:                                                              {Default: 300, Moves: 300, Corruption: 10},
+	"stop: a shard was handed over":                                                          {Default: 60, Moves: 60, Corruption: 100},
+	"leadership declined before the node stops":                                              {Default: 300, Moves: 300, Corruption: 300},
+	"leadership declined because of the clock":                                               {Default: 90, Moves: 200},
+	"address: a node comes back at another address":                                          {Default: 80, Moves: 80},
+	"removal refused, too few are alive":                                                     {Default: 60, Moves: 60},
+	"removal refused, too few would stay":                                                    {Placement: 100},
+	"removed node tells a member what is committed":                                          {Default: 150, Moves: 150},
+	"moves not handed over, tried again":                                                     {Default: 400, Moves: 40},
+	"outcome of commands hidden in a snapshot":                                               {Default: 150, Moves: 150},
+	"poll of a silent node ended":                                                            {Default: 200, Moves: 200},
+	"queue: changed attributes take more than two steps":                                     {Default: 60, Moves: 60},
+	"queue: deduplication id used again after its window":                                    {Default: 1000, Moves: 1000},
+	"queue: many messages expired at once":                                                   {Default: 300, Moves: 150},
+	"queue: message delivered because its dead-letter queue is missing or of the other type": {Default: 200, Moves: 80},
+	"queue: message expired when it was moved to its dead-letter queue":                      {Default: 600, Moves: 150},
+	"queue: message from another queue expired by its first sent time":                       {Default: 150, Moves: 80},
+	"queue: more was to be forgotten than an entry may do":                                   {Default: 200, Moves: 200},
+	"queue: move from another shard accepted before":                                         {Default: 400, Moves: 60},
+	"queue: move from another shard refused":                                                 {Default: 150, Moves: 30},
+	"queue: move task cancelled with messages on their way":                                  {Default: 1500, Moves: 120},
+	"queue: move refused after its task was cancelled":                                       {Moves: 100},
+	"queue: move withdrawn because its task has failed":                                      {Moves: 500},
+	"queue: dead letter with a message group id expired":                                     {Moves: 300},
+	"queue: dead letter of a FIFO queue expired":                                             {Moves: 300},
+	"queue: move task waits for the outboxes":                                                {Default: 600, Moves: 80},
+	"queue: move to another shard settled before":                                            {Default: 2000, Moves: 250},
+	"queue: receive ended by as many moves as it may make":                                   {Default: 150, Moves: 50},
+	"queue: refused message back in its queue":                                               {Default: 150, Moves: 30},
+	"queue: purged or deleted while it was copied to a later shard":                          {Default: 2000, Moves: 2000},
+	"queue: refused message of a queue that was deleted":                                     {Default: 1000, Moves: 250},
+	"queue: refused message of a queue that was purged":                                      {Default: 1000, Moves: 200},
+	"queue: refused message past its retention":                                              {Moves: 400},
+	"snapshot forgotten by its receiver":                                                     {Default: 150, Moves: 150},
+	"snapshot of an earlier leader refused":                                                  {Default: 200, Moves: 200},
+	"too many pending bytes":                                                                 {Default: 100, Moves: 100},
+	"upgrade: old binary stops at the raise":                                                 {Default: 150, Moves: 150},
+}
+
+// Rarity returns n if at least one in n runs of the profile is expected to reach the probe, and 0 if none is, as with Lite.
+func Rarity(probe string, profile Profile) int {
+	if profile = profile.standard(); profile == Deep {
+		profile = Default
+	}
+	if runs, rare := rareProbes[probe]; rare {
+		return runs[profile]
+	}
+	if profile == Lite || profile == Placement {
+		return 0
+	}
+	return defaultRarity
+}

@@ -1,0 +1,41 @@
+package sim
+
+import (
+	"errors"
+	"testing"
+
+	"sqsd/node"
+)
+
+func TestAKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, others := s.leaderAndOthers()
+	leader.crash("test")
+	for _, p := range others {
+		p.reportGone(leader.id)
+	}
+	if !s.until(s.now+4*s.plan.cluster.tick, s.led) {
+		t.Fatal("nobody leads")
+	}
+	// The new leader knows whom a majority needs now.
+	next := s.leader()
+	if next == others[0] {
+		others[0] = others[1]
+	}
+	if err := s.changeAt(t, next, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrTooFewAlive) {
+		t.Errorf("the removal of one of two that are left is answered %v", err)
+	}
+}
+
+func TestALeaderStaysIfOneNodeAloneTakesItForDead(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, others := s.leaderAndOthers()
+	term := leader.members[0].replica.Status().Term
+	for _, p := range others {
+		p.reportGone(leader.id)
+		s.until(s.now+recovery, nil)
+	}
+	if now := leader.members[0].replica.Status(); !now.Leading || now.Term != term {
+		t.Errorf("it led term %d, now it leads: %v, in term %d", term, now.Leading, now.Term)
+	}
+}

@@ -1,0 +1,155 @@
+package sim
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+)
+
+// change asks a node for a change of shard 0 and lets the world go on until it is answered.
+func (s *scenario) changeAt(t *testing.T, p *process, kind node.MemberChangeKind, id node.NodeID) error {
+	t.Helper()
+	return s.changeKeeping(t, p, node.MemberChange{Kind: kind, Member: node.MemberID(id), By: claimOf(id)})
+}
+
+func (s *scenario) changeKeeping(t *testing.T, p *process, change node.MemberChange) error {
+	t.Helper()
+	answer, answers := error(nil), 0
+	p.event(0, func() {
+		p.members[0].replica.ChangeMembers(change, func(err error) {
+			answer = err
+			answers++
+		})
+	})
+	if !s.until(s.now+recovery, func() bool { return answers > 0 }) {
+		t.Fatal("no answer")
+	}
+	s.until(s.now+time.Second, nil)
+	if answers != 1 {
+		t.Fatalf("answered %d times", answers)
+	}
+	return answer
+}
+
+// leaderAndOthers are the nodes of a scenario of three, once the preferred one leads and clocks are known.
+func (s *scenario) leaderAndOthers() (leader *process, others []*process) {
+	s.until(s.now+3*time.Second, nil)
+	for _, p := range s.cluster() {
+		if p.id == s.lastLeader[0] {
+			leader = p
+		} else {
+			others = append(others, p)
+		}
+	}
+	return leader, others
+}
+
+func TestOnlyTheLeaderChangesMembers(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, others := s.leaderAndOthers()
+	var refused node.NotLeaderError
+	if err := s.changeAt(t, others[0], node.AddMember, 4); !errors.As(err, &refused) || refused.Leader != leader.id {
+		t.Errorf("a follower answers %v, want the name of node %d", err, leader.id)
+	}
+}
+
+func TestALeaderThatIsToBeRemovedHandsLeadershipOver(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, _ := s.leaderAndOthers()
+	asked := int64(s.now)
+	if err := s.changeAt(t, leader, node.RemoveMember, leader.id); !errors.Is(err, node.ErrLeads) {
+		t.Errorf("the leader answers %v", err)
+	}
+	if !s.observer.electedSince(asked) {
+		t.Error("nobody else was elected")
+	}
+}
+
+func TestNobodyIsRemovedWhomAMajorityNeeds(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, others := s.leaderAndOthers()
+	others[1].crash("test")
+	s.until(s.now+2*time.Second, nil)
+	if err := s.changeAt(t, leader, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrTooFewAlive) {
+		t.Errorf("the removal of one of two that are up is answered %v", err)
+	}
+	if err := s.changeAt(t, leader, node.RemoveMember, others[1].id); err != nil {
+		t.Errorf("the removal of the one that is down is answered %v", err)
+	}
+}
+
+func TestARemovalThatWasDecidedOfMoreVotersIsRefused(t *testing.T) {
+	s := newScenario(t, 4, 1, 1<<20, 4096)
+	leader, others := s.leaderAndOthers()
+	for i, want := range []error{nil, node.ErrTooFewStay} {
+		change := node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(others[i].id), Keep: 3}
+		if err := s.changeKeeping(t, leader, change); !errors.Is(err, want) {
+			t.Errorf("removal %d of four voters, three of which have to stay, is answered %v", i+1, err)
+		}
+	}
+}
+
+func TestNobodyIsRemovedBeforeAllHaveMet(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	s.leaderAndOthers()
+	for _, formed := range []bool{true, false} {
+		s.processes[0].admitted = formed
+		if got := s.operator.isPossible(memberTask{add: 4, lost: 2}); got != formed {
+			t.Errorf("all have met %t: the replacement of a node is possible %t", formed, got)
+		}
+	}
+}
+
+func TestAnIsolatedLeaderDoesNotKnowWhatBecameOfAChange(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, _ := s.leaderAndOthers()
+	s.network.partition(func(from, to int) bool { return from == int(leader.id)-1 || to == int(leader.id)-1 })
+	if err := s.changeAt(t, leader, node.AddMember, 4); !errors.Is(err, node.ErrOutcomeUnknown) {
+		t.Errorf("answered %v", err)
+	}
+}
+
+func TestARemovalOfWhichTheLeaderAloneKnowsIsNotAnswered(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, others := s.leaderAndOthers()
+	replica, removed := leader.members[0].replica, others[0].id
+	var answers []error
+	leader.event(0, func() {
+		replica.ChangeMembers(node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(removed)},
+			func(err error) { answers = append(answers, err) })
+	})
+	s.until(s.now+recovery, func() bool { return !slices.Contains(replica.Status().Members.Voters, removed) })
+	if v := breaks(func() { s.operator.checkConfirmed(leader, 0, node.MemberID(removed)) }); v == nil || v.Promise != model.Live {
+		t.Errorf("the leader must not say yet that it is done: %v", v)
+	}
+	s.network.partition(func(from, to int) bool { return from == int(leader.id)-1 || to == int(leader.id)-1 })
+	s.until(s.now+recovery, func() bool { return len(answers) > 0 })
+	if len(answers) != 1 || !errors.Is(answers[0], node.ErrOutcomeUnknown) {
+		t.Errorf("answered %v", answers)
+	}
+}
+
+func TestARemovedNodeLearnsThatItIs(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096)
+	leader, others := s.leaderAndOthers()
+	removed := others[0]
+	s.network.partition(func(_, to int) bool { return to == int(removed.id)-1 })
+	if err := s.changeAt(t, leader, node.RemoveMember, removed.id); err != nil {
+		t.Fatal(err)
+	}
+	if status := removed.members[0].replica.Status(); status.Removed || !slices.Contains(status.Members.Voters, removed.id) {
+		t.Fatalf("status of a node that cannot know: %+v", status)
+	}
+	s.network.heal(func(int) bool { return true })
+	s.until(s.now+3*time.Second, nil)
+	if status := removed.members[0].replica.Status(); slices.Contains(status.Members.Voters, removed.id) {
+		t.Errorf("status %+v", status)
+	}
+	if status := leader.members[0].replica.Status(); !status.Leading || slices.Contains(status.Members.Voters, removed.id) {
+		t.Errorf("status of the leader %+v", status)
+	}
+}

@@ -1,0 +1,93 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"sqsd/node/disk/memdisk"
+	"sqsd/wire"
+)
+
+// A cluster of three grows. Whatever its size, each node has its share of an even load: 3/N of all bytes in the logs and of all commands.
+func TestEachNodeHasItsShareOfAnEvenLoad(t *testing.T) {
+	const shards = 64
+	sizes := []int{3, 5, 9, 15}
+	if testing.Short() {
+		sizes = sizes[:2]
+	}
+	queues := inShards(shards, "")
+	plan := scenarioPlan(3, shards, 1<<20, 4096)
+	plan.cluster.tick, plan.cluster.checkpoint = 200*time.Millisecond, 1<<30 // idle shards are most of the work; and no log is trimmed
+	plan.cluster.spares, plan.cluster.placement = 12, placementPlan{replicas: 3, replaceAfter: time.Minute}
+	s := playScenario(t, plan)
+	places, commands := s.operator.rebalancer, make([]int, len(s.processes))
+	s.watch = func(e Event) {
+		if e.Kind == EventApply {
+			commands[e.Node-1]++
+		}
+	}
+	s.faults.stopped = true
+	s.operator.start()
+	s.callAll(queues, func(q string) wire.Request { return &wire.CreateQueueRequest{QueueName: q} })
+	for _, nodes := range sizes {
+		for places.free() > len(s.processes)-nodes {
+			s.operator.add(memberTask{add: s.operator.spare()})
+			s.until(s.now+recovery, func() bool { return places.joining == 0 })
+		}
+		if !places.settle(10 * time.Minute) {
+			t.Fatalf("the shards do not come to rest on %d nodes", nodes)
+		}
+		s.until(s.now+recovery, nil) // nodes forget the shards that they have given up
+		clear(commands)
+		before := s.logBytes()
+		for range 10 {
+			s.callAll(queues, func(q string) wire.Request {
+				return &wire.SendMessageRequest{QueueRef: refTo(q), NewMessage: wire.NewMessage{MessageBody: "hello"}}
+			})
+		}
+		bytes := s.logBytes()
+		for i := range bytes {
+			bytes[i] -= before[i]
+		}
+		checkShares(t, "commands", commands[:nodes])
+		checkShares(t, "bytes in the log", bytes[:nodes])
+	}
+}
+
+// checkShares checks that all nodes have the same share of something, but for 15 percent.
+func checkShares(t *testing.T, what string, of []int) {
+	t.Helper()
+	sum := 0
+	for _, n := range of {
+		sum += n
+	}
+	t.Logf("%d nodes, %s: %d", len(of), what, of)
+	for i, n := range of {
+		if share := float64(n*len(of)) / float64(sum); share < 0.85 || share > 1.15 {
+			t.Errorf("node %d of %d has %.2f of its share of %s", i+1, len(of), share, what)
+		}
+	}
+}
+
+// callAll calls all queues at once, by all nodes of the beginning, and waits for the answers.
+func (s *scenario) callAll(queues []string, request func(queue string) wire.Request) {
+	var calls []*operation
+	for i, q := range queues {
+		calls = append(calls, s.askAt(i%s.plan.cluster.nodes, request(q)))
+	}
+	s.until(s.now+recovery, func() bool { return !slices.ContainsFunc(calls, func(op *operation) bool { return !op.ended }) })
+}
+
+// logBytes are those in the log of each node.
+func (s *scenario) logBytes() (bytes []int) {
+	for _, p := range s.processes {
+		sum := 0
+		p.log.visible.Tree.Scan(func(r memdisk.Record) bool {
+			sum += len(r.Key) + len(r.Value)
+			return true
+		})
+		bytes = append(bytes, sum)
+	}
+	return bytes
+}
