@@ -10,7 +10,7 @@ import (
 var replayed = map[Profile]uint64{Lite: 30, Default: 20, Moves: 10, Deep: 3, Placement: 5}
 
 func TestARunFromItsScriptIsTheSameRun(t *testing.T) {
-	for profile, seeds := range replayed {
+	for profile, seeds := range scaled(replayed, map[Profile]uint64{Lite: 2}) {
 		for seed := range seeds {
 			recorded := Run(NewPlan(seed, profile), Options{})
 			text := recorded.Plan.Text("")

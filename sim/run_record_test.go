@@ -9,7 +9,7 @@ import (
 )
 
 func TestWatchingChangesNothing(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range scaled[uint64](4, 1) {
 		plan := NewPlan(seed, Lite)
 		events := 0
 		watched := Run(plan, Options{Watch: func(Event) { events++ }})

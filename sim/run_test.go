@@ -6,8 +6,16 @@ import (
 	"sqsd/node/disk/memdisk"
 )
 
+// scaled returns short under -short, and full otherwise.
+func scaled[T any](full, short T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
 func TestSeedsPass(t *testing.T) {
-	for seed := range uint64(15) {
+	for seed := range scaled[uint64](15, 3) {
 		if report := Run(NewPlan(seed, Lite), Options{}); report.Violation != nil {
 			t.Errorf("%v: %v", report.Plan.String(), report.Violation)
 		}
@@ -16,8 +24,8 @@ func TestSeedsPass(t *testing.T) {
 
 func TestARunIsAFunctionOfItsSeed(t *testing.T) {
 	hashes := map[uint64]uint64{}
-	for seed := range uint64(6) {
-		plan := NewPlan(seed, Default)
+	for seed := range scaled[uint64](6, 1) {
+		plan := NewPlan(seed, scaled(Default, Lite))
 		first, again, onPebble := Run(plan, Options{}), Run(plan, Options{}), Run(plan, Options{Pebble: true})
 		if first.Hash != again.Hash {
 			t.Errorf("seed %d: trace %016x, and %016x the second time", seed, first.Hash, again.Hash)

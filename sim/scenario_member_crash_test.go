@@ -53,7 +53,7 @@ func TestAChangeOfMembersSurvivesACrash(t *testing.T) {
 				}
 				return steps
 			}
-			const points = 40
+			points := scaled[uint64](40, 2)
 			steps := run(nil, 0)
 			for step := uint64(1); step <= steps; step += 1 + steps/points {
 				run(c.victims, step)

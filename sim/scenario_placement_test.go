@@ -11,11 +11,11 @@ import (
 
 // A cluster of three grows. Whatever its size, each node has its share of an even load: 3/N of all bytes in the logs and of all commands.
 func TestEachNodeHasItsShareOfAnEvenLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("rebalances 64 shards")
+	}
 	const shards = 64
 	sizes := []int{3, 5, 9, 15}
-	if testing.Short() {
-		sizes = sizes[:2]
-	}
 	queues := inShards(shards, "")
 	plan := scenarioPlan(3, shards, 1<<20, 4096)
 	plan.cluster.tick, plan.cluster.checkpoint = 200*time.Millisecond, 1<<30 // idle shards are most of the work; and no log is trimmed

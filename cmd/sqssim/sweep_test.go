@@ -30,6 +30,9 @@ func newSweep(t *testing.T, count uint64, profiles ...sim.Profile) *sweeping {
 }
 
 func TestASweepRunsProfilesInTurn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a full-length seed on Pebble")
+	}
 	s := newSweep(t, 3, sim.Lite, sim.Moves, sim.Lite)
 	s.start, s.rerunEvery = 3, 2
 	s.run(context.Background(), func() {})

@@ -55,6 +55,9 @@ func TestShrinkingKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 		if small.Text("") != again.Text("") {
 			t.Errorf("seed %d: shrunk to\n%s\nand to\n%s", seed, small.Text(""), again.Text(""))
 		}
+		if testing.Short() {
+			return
+		}
 	}
 	if shrunk < 2 {
 		t.Errorf("only %d seeds fail", shrunk)
@@ -62,8 +65,12 @@ func TestShrinkingKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 }
 
 func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
+	seeds := uint64(4)
+	if testing.Short() {
+		seeds = 1
+	}
 	for _, profile := range []sim.Profile{sim.Default, sim.Moves} {
-		for seed := range uint64(4) {
+		for seed := range seeds {
 			plan := sim.Run(sim.NewPlan(seed, profile), sim.Options{}).Plan
 			left := 150 // candidates that are looked at, of which every third fails
 			Minimize(Failing{Plan: plan}, failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
@@ -75,6 +82,9 @@ func TestShrinkingEveryKindOfPlanGivesPlans(t *testing.T) {
 }
 
 func TestAShrunkPlanReachesTheSameOnItsOwn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs every candidate")
+	}
 	const probe = "long poll: given messages"
 	reaches := func(p sim.Plan) (sim.Plan, bool) {
 		report := sim.Run(p, sim.Options{})
