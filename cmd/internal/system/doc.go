@@ -1,2 +1,2 @@
-// Package system has what operating systems do not have in common.
+// Package system hides the differences between operating systems.
 package system

@@ -9,13 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What the system says of a port that another process has, and of one where nobody listens.
+// Errors for an address that is in use and for a refused connection.
 const (
 	ErrInUse   = syscall.EADDRINUSE
 	ErrRefused = syscall.ECONNREFUSED
 )
 
-// MaxFiles is how many files and connections this process may have open; 0 if that is not known.
+// MaxFiles returns this process's limit on open file descriptors, or 0 if it is unknown.
 func MaxFiles() uint64 {
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
@@ -24,7 +24,7 @@ func MaxFiles() uint64 {
 	return uint64(files.Cur)
 }
 
-// CPUTime is what this process has used of processors, for itself and for work that the system did for it.
+// CPUTime returns the user and system CPU time that this process has used.
 func CPUTime() time.Duration {
 	var used syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &used) != nil {

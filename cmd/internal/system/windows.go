@@ -9,17 +9,16 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// What the system says of a port that another process has, and of one where nobody listens. Package syscall has the names of Unix for it,
-// which no error of Windows is.
+// Errors for an address that is in use and for a refused connection. The Unix names in package syscall match no Windows error.
 const (
 	ErrInUse   = windows.WSAEADDRINUSE
 	ErrRefused = windows.WSAECONNREFUSED
 )
 
-// MaxFiles is 0: only memory bounds how many files and connections a process has.
+// MaxFiles returns 0: on Windows only memory limits the open files and connections.
 func MaxFiles() uint64 { return 0 }
 
-// CPUTime is what this process has used of processors, for itself and for work that the system did for it.
+// CPUTime returns the user and kernel CPU time that this process has used.
 func CPUTime() time.Duration {
 	var created, exited, kernel, user syscall.Filetime
 	self, err := syscall.GetCurrentProcess()

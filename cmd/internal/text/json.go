@@ -12,17 +12,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// ReadJSON reads a file of one value in JSON. Names that the value does not have are refused, as are those in other letters: they are
-// mistakes.
-func ReadJSON(name string, most int, to any) error {
-	content, err := ReadFile(name, most)
-	if err != nil {
-		return err
-	}
-	return DecodeJSON(name, content, to)
-}
-
-// DecodeJSON is ReadJSON for content that has already been read. The name appears in errors.
+// DecodeJSON decodes the content of a file that holds one JSON value; name appears in errors. It rejects unknown fields and fields in the
+// wrong case, which are typos.
 func DecodeJSON(name, content string, to any) error {
 	err := json.Unmarshal([]byte(content), to, json.RejectUnknownMembers(true))
 	syntax, _ := errors.AsType[*jsontext.SyntacticError](err)
@@ -36,7 +27,8 @@ func DecodeJSON(name, content string, to any) error {
 	case meaning != nil && errors.Is(err, json.ErrUnknownName):
 		offset, err = meaning.ByteOffset, fmt.Errorf("unknown field %q", meaning.JSONPointer.LastToken())
 	case meaning != nil:
-		offset, err = meaning.ByteOffset, fmt.Errorf("%s must be %s", cmp.Or(string(meaning.JSONPointer), "the top-level value"), wanted(meaning.GoType))
+		path := cmp.Or(string(meaning.JSONPointer), "the top-level value")
+		offset, err = meaning.ByteOffset, fmt.Errorf("%s must be %s", path, wanted(meaning.GoType))
 	}
 	before := content[:min(int(offset), len(content))]
 	return fmt.Errorf("%s: line %d: %w", name, 1+strings.Count(before, "\n"), err)

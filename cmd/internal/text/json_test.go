@@ -29,7 +29,10 @@ func TestAMistakeInJSONIsFoundInItsLine(t *testing.T) {
 			t.Fatal(err)
 		}
 		var to file
-		err := ReadJSON(name, 1000, &to)
+		read, err := ReadFile(name, 1000)
+		if err == nil {
+			err = DecodeJSON(name, read, &to)
+		}
 		if says == "" && (err != nil || !to.Users[0].Disabled) || says != "" && (err == nil || !strings.Contains(err.Error(), name+": "+says)) {
 			t.Errorf("%s: got %v, want %s", content, err, says)
 		}

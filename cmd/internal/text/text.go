@@ -1,13 +1,13 @@
-// Package text reads the files that people write, as their editors and shells save them.
+// Package text reads user-written text files in the encodings and line endings that editors and shells produce.
 //
-// Whoever reads such a file, or standard input, takes it from here:
+// Use it for every such file and for standard input:
 //
 //	content, err := text.ReadFile(name, 1<<20)
 //	content, err := text.Read(os.Stdin, 1<<20)
-//	err := text.ReadJSON(name, 1<<20, &value)
+//	err := text.DecodeJSON(name, content, &value)
 //	for number, line := range text.Lines(content) { … }
 //
-// Their errors say what is wrong with the file, and in which line. [NewReader] is for what does not fit into the memory.
+// Errors name the problem and its line. [NewReader] streams input that does not fit in memory.
 package text
 
 import (
@@ -24,13 +24,13 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// mark is the byte order mark, with which Windows begins files in UTF-8.
-const mark = "\ufeff"
+// bom is the byte order mark, with which Windows begins files in UTF-8.
+const bom = "\ufeff"
 
-// ReadFile is what a file says in UTF-8, without a byte order mark. One of more than most bytes is refused.
+// ReadFile returns a file's content as UTF-8, without a byte order mark. It rejects content longer than most bytes.
 func ReadFile(name string, most int) (string, error) { return read(name, most, Read) }
 
-// ReadCommented is ReadFile for files that have comments: those may be in any encoding, so whatever is not UTF-8 stays as it is.
+// ReadCommented is ReadFile for formats with comments. Comments may be in any encoding, so invalid UTF-8 is kept as it is.
 func ReadCommented(name string, most int) (string, error) { return read(name, most, decode) }
 
 func read(name string, most int, read func(io.Reader, int) (string, error)) (string, error) {
@@ -46,7 +46,7 @@ func read(name string, most int, read func(io.Reader, int) (string, error)) (str
 	return content, nil
 }
 
-// Read is ReadFile for what is open already. Its errors go on behind a name: "has more than …".
+// Read is ReadFile for a reader. Its error texts are predicates that follow the input's name: "exceeds the limit of …".
 func Read(in io.Reader, most int) (string, error) {
 	content, err := decode(in, most)
 	if err != nil || utf8.ValidString(content) {
@@ -89,31 +89,31 @@ func isUTF16(head []byte) bool {
 	return bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff"))
 }
 
-// NewReader decodes while it reads. What it cannot read in UTF-16 becomes U+FFFD.
+// NewReader returns a reader that strips a byte order mark and converts UTF-16 to UTF-8. Invalid UTF-16 becomes U+FFFD.
 func NewReader(in io.Reader) *bufio.Reader {
 	r := bufio.NewReaderSize(in, 64<<10)
-	if head, _ := r.Peek(len(mark)); string(head) == mark {
-		r.Discard(len(mark))
+	if head, _ := r.Peek(len(bom)); string(head) == bom {
+		r.Discard(len(bom))
 	} else if isUTF16(head) {
 		return bufio.NewReaderSize(unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(r), 64<<10)
 	}
 	return r
 }
 
-// LineEnds gives the lines of a text the ends that they have here, whatever system they come from.
+// LineEnds converts CRLF and CR line endings to LF.
 func LineEnds(content string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(content, "\r\n", "\n"), "\r", "\n")
 }
 
-// Lines are those of a text with their numbers, from 1, without the space around them. They may end as those of any system, and files that
-// were joined may have byte order marks between them.
+// Lines yields the trimmed lines of a text, numbered from 1. It accepts any line ending, and strips the byte order marks that concatenated
+// files contain.
 func Lines(content string) iter.Seq2[int, string] {
 	content = LineEnds(content)
 	return func(yield func(int, string) bool) {
 		number := 0
 		for line := range strings.Lines(content) {
 			number++
-			if !yield(number, strings.TrimSpace(strings.TrimPrefix(line, mark))) {
+			if !yield(number, strings.TrimSpace(strings.TrimPrefix(line, bom))) {
 				return
 			}
 		}

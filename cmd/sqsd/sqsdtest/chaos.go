@@ -35,16 +35,16 @@ func (s *Server) Chaos(seed uint64, rates Rates) {
 	s.t.Helper()
 	plan := chaos.Plan{Seed: seed, Rates: chaos.Rates(rates)}
 	if rates == (Rates{}) {
-		plan.Rates = chaos.Usual()
+		plan.Rates = chaos.DefaultRates()
 	}
 	if err := plan.Rates.Check(); err != nil {
 		s.t.Fatalf("sqsdtest: %v", err)
 	}
-	s.queues.Misbehave(plan)
+	s.queues.StartChaos(plan)
 }
 
 // StopChaos stops the fault injection that [Server.Chaos] started.
-func (s *Server) StopChaos() { s.queues.Behave() }
+func (s *Server) StopChaos() { s.queues.StopChaos() }
 
 // Calm is the older name of [Server.StopChaos].
 func (s *Server) Calm() { s.StopChaos() }

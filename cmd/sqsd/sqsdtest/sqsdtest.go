@@ -109,7 +109,7 @@ func (s *Server) Config() aws.Config {
 // visible or expire, long polls end, and deduplication IDs expire. No other clock is affected.
 func (s *Server) Advance(d time.Duration) {
 	s.t.Helper()
-	if err := s.queues.Forward(d); err != nil {
+	if err := s.queues.Advance(d); err != nil {
 		s.t.Fatalf("sqsdtest: %v", err)
 	}
 }

@@ -1,14 +1,14 @@
-// Package backup is the file that backups are kept in: queues and messages as text, which any cluster can take in.
+// Package backup implements the backup file format: queues and messages as text that any cluster can import.
 //
-// An archive is a sequence of lines of JSON, perhaps packed by gzip. Each is an object with one member, which says what it is:
+// A backup is a sequence of JSON lines, optionally compressed with gzip. Each line is an object whose single key gives the record type:
 //
 //	{"archive": {"format": 1, "id": "9f…", "made": "2026-…", "account": "000000000000", "region": "us-east-1"}}
-//	{"queue":   {"name": "jobs", "attributes": {…}, "tags": {…}}}               all queues come first
-//	{"message": {"queue": "jobs", "id": "…", "sent": 1700000000123, "body": "…"}}   in the order in which they were sent
-//	{"lost":    {"queue": "jobs", "messages": 3}}                               what could not be read
-//	{"end":     {"queues": 1, "messages": 1, "sha256": "…"}}                    the checksum is that of all lines before
+//	{"queue":   {"name": "jobs", "attributes": {…}, "tags": {…}}}                   all queues come first
+//	{"message": {"queue": "jobs", "id": "…", "sent": 1700000000123, "body": "…"}}   in the order they were sent
+//	{"lost":    {"queue": "jobs", "messages": 3}}                                   messages that could not be read
+//	{"end":     {"queues": 1, "messages": 1, "sha256": "…"}}                        the checksum covers all earlier lines
 //
-// An archive without its end is not complete and is refused. package queue has the members of queues and messages.
+// A backup without its end record is incomplete and is rejected. Package queue defines the fields of queues and messages.
 //
-// [Write] makes an archive of the machines of all shards, [Read] reads one, and [Restore] brings it into a cluster.
+// [Write] creates a backup from the state machines of all shards, [Read] reads and verifies one, and [Restore] imports one into a cluster.
 package backup

@@ -11,30 +11,30 @@ import (
 // format is the version of the layout.
 const format = 1
 
-// Header is the first line of an archive.
+// Header is the first record of a backup.
 type Header struct {
 	Format int       `json:"format"`
-	ID     string    `json:"id"` // random: a cluster knows by it what it has taken in already
+	ID     string    `json:"id"` // random; lets a cluster recognize messages that it has already imported
 	Made   time.Time `json:"made"`
-	// Account and Region are those in the ARNs that attributes of queues may hold.
+	// Account and Region are the values in the ARNs that queue attributes may contain.
 	Account string `json:"account"`
 	Region  string `json:"region"`
 }
 
-// NewHeader is the header of an archive that is made now.
+// NewHeader returns the header for a new backup.
 func NewHeader(account, region string) Header {
 	var id [16]byte
 	rand.Read(id[:])
 	return Header{format, hex.EncodeToString(id[:]), time.Now().UTC().Truncate(time.Second), account, region}
 }
 
-// Lost is what could not be read.
+// Lost counts the messages of a queue that could not be read.
 type Lost struct {
 	Queue    string `json:"queue"`
 	Messages int    `json:"messages"`
 }
 
-// Summary is the last line of an archive.
+// Summary is the last record of a backup.
 type Summary struct {
 	Queues   int    `json:"queues"`
 	Messages int    `json:"messages"`

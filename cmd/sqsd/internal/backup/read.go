@@ -20,17 +20,17 @@ import (
 // maxLine bounds a line. A message has a MiB at most, and attributes; text may take twice as much in JSON.
 const maxLine = 8 << 20
 
-// ErrIncomplete says that an archive ends too early.
-var ErrIncomplete = errors.New("the backup is incomplete")
+// errIncomplete means that a backup is truncated.
+var errIncomplete = errors.New("the backup is incomplete")
 
-// Visitor gets what is in an archive, in order. Its methods may be nil.
+// Visitor receives the records of a backup in order. Any of its functions may be nil.
 type Visitor struct {
 	Header  func(Header) error
 	Queue   func(*queue.ArchivedQueue) error
 	Message func(*queue.ArchivedMessage) error
 }
 
-// Read gives a visitor all of an archive, and checks it. What the visitor has got is only known to be right if the error is nil.
+// Read passes all records of a backup to v and verifies the backup. The records are known to be intact only if Read returns nil.
 func Read(in io.Reader, v Visitor) (Summary, error) {
 	lines, err := unpack(in)
 	if err != nil {
@@ -40,24 +40,25 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 	for n := 1; ; n++ {
 		raw, err := readLine(lines)
 		if err == io.EOF {
-			return counted, ErrIncomplete
+			return counted, errIncomplete
 		}
 		if n == 1 && err == nil && !bytes.HasPrefix(raw, []byte(`{"archive"`)) {
-			return counted, errors.New("the file does not begin with a backup header: it is not an sqsd backup, or another program has reformatted it")
+			return counted, errors.New("the file does not begin with a backup header: it is not an sqsd backup, " +
+				"or another program has reformatted it")
 		}
 		var l line
 		if err == nil {
 			err = json.Unmarshal(raw, &l, json.RejectUnknownMembers(true))
 		}
 		if err != nil && len(raw) > 0 && !bytes.HasSuffix(raw, []byte("\n")) { // the archive ends within this line
-			return counted, ErrIncomplete
+			return counted, errIncomplete
 		}
 		kind := l.kind()
 		if err == nil && (kind == 0 || kind < last || (kind == isHeader) != (n == 1)) {
 			err = errors.New("the record is invalid or out of order")
 		}
 		if err == nil && l.End != nil {
-			if _, err := readLine(lines); err == ErrIncomplete {
+			if _, err := readLine(lines); err == errIncomplete {
 				return counted, err
 			} else if err != io.EOF {
 				return counted, fmt.Errorf("the backup ends on line %d, but more data follows: remove that data, or pass one backup at a time", n)
@@ -111,7 +112,7 @@ func readLine(r *bufio.Reader) (raw []byte, err error) {
 		case len(raw) > maxLine:
 			return nil, fmt.Errorf("the line is longer than %d bytes", maxLine)
 		case errors.Is(err, io.ErrUnexpectedEOF):
-			return nil, ErrIncomplete
+			return nil, errIncomplete
 		case err == bufio.ErrBufferFull:
 			continue
 		}
@@ -170,14 +171,14 @@ func (v *Visitor) visit(l *line, counted *Summary) error {
 	return nil
 }
 
-// check refuses a message that nobody could have sent.
+// check rejects a message that SendMessage would not have accepted.
 func check(a *queue.ArchivedMessage) error {
 	send := sent(a)
 	if a.Sealed != nil {
 		if _, _, ok := wire.CutSealedHead(string(a.Sealed)); !ok || len(a.Sealed) > wire.MaxSealedBytes {
 			return fmt.Errorf("message %s: the encrypted body is malformed", a.ID)
 		}
-		send.MessageBody = "sealed" // what it says was judged when it was sent
+		send.MessageBody = "sealed" // the plaintext was validated when it was sent
 	}
 	if err := wire.Validate(send); err != nil {
 		return fmt.Errorf("message %s: %s", a.ID, err.Text)

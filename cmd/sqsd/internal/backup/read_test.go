@@ -68,7 +68,7 @@ func TestABackupHasNoMessageThatNobodyCouldHaveSent(t *testing.T) {
 	} {
 		text := fmt.Sprintf("{\"archive\":{\"format\":%d}}\n{\"message\":{\"queue\":\"q\",%s}}\n", format, content)
 		_, err := Read(strings.NewReader(text), Visitor{})
-		if says == "" && err != ErrIncomplete || !strings.Contains(err.Error(), says) {
+		if says == "" && err != errIncomplete || !strings.Contains(err.Error(), says) {
 			t.Errorf("%.60s: %v, want %q", content, err, says)
 		}
 	}

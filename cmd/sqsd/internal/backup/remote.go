@@ -28,7 +28,7 @@ type remote struct {
 	out io.WriteCloser
 }
 
-// Remote is the part that another node sends by [Send].
+// Remote returns the part that another node streams with [Send].
 func Remote(in io.Reader, out io.WriteCloser) Part {
 	return &remote{bufio.NewReaderSize(in, 64<<10), out}
 }
@@ -91,8 +91,8 @@ func brokenOff(err error) error {
 	return err
 }
 
-// Send sends what some shards hold to the node that makes an archive. in is what that says; it says
-// nothing if it wants no messages.
+// Send streams the content of some shards to the node that writes the backup. in carries that node's reply, which is empty if it wants no
+// messages.
 func Send(out io.Writer, in io.Reader, all []*queue.Machine) error {
 	w, p := &writer{}, &local{all: all}
 	w.out.Reset(out)

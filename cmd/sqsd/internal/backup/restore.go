@@ -16,45 +16,45 @@ import (
 	"sqsd/wire"
 )
 
-// Cluster is where an archive is restored to.
+// Cluster is the target of a restore.
 type Cluster struct {
-	Shards          int // that it began with: messages are numbered for each
+	Shards          int // initial number of shards; messages are numbered per shard
 	Account, Region string
-	// Do carries out a client's request.
+	// Do executes an API request.
 	Do func(context.Context, wire.Request) (wire.Response, *wire.Error)
-	// Insist has a shard carry out a command that may come twice.
+	// Insist executes an idempotent command on a shard, and retries while the shard is unavailable.
 	Insist func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
-	// Seal encrypts a message that is sent, if the cluster wants that.
+	// Seal encrypts a send request if encryption at rest is on.
 	Seal func(wire.Request) wire.Request
 }
 
-// Choice says what to restore of an archive.
+// Choice selects what to restore from a backup.
 type Choice struct {
 	Queues []string // names; all if there are none
-	Again  string   // any word: messages come once for each
+	Again  string   // any token; messages are imported once per token
 }
 
 func (c Choice) has(queueName string) bool {
 	return len(c.Queues) == 0 || slices.Contains(c.Queues, queueName)
 }
 
-// Restored is what came of an archive.
+// Restored is the result of a restore.
 type Restored struct {
 	Queues   int `json:"queues"`
 	Messages int `json:"messages"` // that are new
-	// Skipped counts messages that came with an earlier import of the same choice of this archive.
+	// Skipped counts messages that an earlier import of the same backup and selection restored.
 	Skipped int `json:"skipped,omitzero"`
-	// Homeless counts messages whose queue was deleted meanwhile.
+	// Homeless counts messages whose queue was deleted during the restore.
 	Homeless int `json:"homeless,omitzero"`
-	// Unlinked says which policies that name other queues were left out, and why.
+	// Unlinked lists the redrive policies that were not restored, with the reasons.
 	Unlinked []string `json:"unlinked,omitempty"`
 }
 
-// Restore brings the queues and messages of an archive into a cluster. Queues that exist get the attributes and tags of the
-// archive. It may be repeated after any failure: messages come into a cluster once for each choice.
+// Restore imports the queues and messages of a backup into a cluster. Existing queues get the backup's attributes and tags. Restore is
+// idempotent, so it can be retried after any failure: each message is imported once per selection.
 //
-// Messages come like those that another shard hands over: numbered without gaps, so that the shard passes over what it has had.
-// In the place of the other shard stands a number made from the archive's id and the choice, which no shard has.
+// Messages arrive as cross-shard transfers, numbered without gaps, so a shard skips the ones it already has. The source shard ID is derived
+// from the backup's ID and the selection, and lies outside the range of real shards.
 func Restore(ctx context.Context, c Cluster, choice Choice, in io.Reader) (Restored, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -83,7 +83,7 @@ func Restore(ctx context.Context, c Cluster, choice Choice, in io.Reader) (Resto
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
-	return Restored{r.queues, int(r.messages.Load()), int(r.skipped.Load()), int(r.homeless.Load()), r.unlinked}, err
+	return Restored{r.queues, int(r.messages.Load()), int(r.skipped.Load()), int(r.orphaned.Load()), r.unlinked}, err
 }
 
 type restoring struct {
@@ -98,7 +98,7 @@ type restoring struct {
 
 	queues                      int
 	unlinked                    []string
-	messages, skipped, homeless atomic.Int64
+	messages, skipped, orphaned atomic.Int64
 }
 
 func (r *restoring) begin(h Header, stop context.CancelCauseFunc) {
@@ -201,7 +201,7 @@ const (
 	maxBytes = 256 << 10
 )
 
-// deliver hands messages over to a shard. How they are divided does not matter: each has its number.
+// deliver transfers messages to a shard. Each message has its own number, so batch boundaries do not matter.
 func (r *restoring) deliver(shard node.ShardID, moves <-chan queue.Move) error {
 	// Number 0 is no message and goes nowhere. The answer to it says how many came earlier.
 	cmd := &queue.AcceptCommand{From: r.session, To: uint32(shard), Moves: []queue.Move{{Reason: queue.Restored}}}
@@ -244,7 +244,7 @@ func (r *restoring) count(cmd *queue.AcceptCommand, got *queue.AcceptResponse, h
 	for i := range cmd.Moves {
 		switch at := cmd.First + uint64(i); {
 		case at >= got.First && got.Outcomes[at-got.First] == queue.Refused:
-			r.homeless.Add(1)
+			r.orphaned.Add(1)
 		case at < max(had, got.First):
 			r.skipped.Add(1)
 		default:

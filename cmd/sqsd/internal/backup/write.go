@@ -21,14 +21,14 @@ type writer struct {
 	err error
 }
 
-// Options are what an archive is to have.
+// Options controls the content of a backup.
 type Options struct {
 	QueuesOnly bool
-	// Lost is what is known to be missing.
+	// Lost lists messages that are known to be missing.
 	Lost []Lost
 }
 
-// Write makes an archive of all parts of a cluster at a cut, see node/queue/cut.go.
+// Write writes a backup from parts that together cover all shards at one barrier.
 func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 	w := &writer{sum: sha256.New()}
 	w.out.Reset(io.MultiWriter(out, w.sum))
@@ -87,7 +87,7 @@ func (w *writer) fail(err error) {
 	}
 }
 
-// Part is what some shards hold at a cut. Its methods are called once each, in this order.
+// Part is the content of some shards at a barrier. Its methods are called once each, in this order.
 type Part interface {
 	// queues writes them, and returns what the other parts need to know.
 	queues(*writer) []queue.Arrivals
@@ -104,7 +104,8 @@ type local struct {
 	uneven  func(error)
 }
 
-// Local is the part of some machines. uneven is told if the shards do not stand at a cut; if it is nil, there is no archive then.
+// Local returns the part for local state machines. uneven is called if the shards are not at a common barrier; if uneven is nil, that fails
+// the backup.
 func Local(all []*queue.Machine, uneven func(error)) Part { return &local{all: all, uneven: uneven} }
 
 func (p *local) queues(w *writer) (arrivals []queue.Arrivals) {

@@ -62,7 +62,7 @@ func greet(t *testing.T, dials, answers *Pair) (dialler, answerer error) {
 	}()
 	conn, err := net.Dial("tcp", plain.Addr().String())
 	must(t, err)
-	return hear(dials.Dialled(conn)), <-heard
+	return hear(dials.Client(conn)), <-heard
 }
 
 func TestNodesTalkToThoseOfTheirAuthorityAlone(t *testing.T) {
@@ -90,16 +90,16 @@ func TestFilesThatWouldLockANodeOutChangeNothing(t *testing.T) {
 	p := open(t, dir)
 	before, certificate, key := p.latest.Load(), read(dir, certificateFile), read(dir, keyFile)
 	for says, texts := range map[string][]string{
-		"private key does not match":              {certificate, read(other, keyFile), read(dir, authorityFile)},
-		"certificate signed by unknown authority": {certificate, key, read(other, authorityFile)},
+		"private key does not match":              {certificate, read(other, keyFile), read(dir, caFile)},
+		"certificate signed by unknown authority": {certificate, key, read(other, caFile)},
 		"contains no certificate":                 {certificate, key, ""},
-		"begins on line 1 is truncated":           {certificate[:100], key, read(dir, authorityFile)},
+		"begins on line 1 is truncated":           {certificate[:100], key, read(dir, caFile)},
 	} {
 		if err := p.use(texts); err == nil || !strings.Contains(err.Error(), says) || p.latest.Load() != before {
 			t.Errorf("got %v, want %s", err, says)
 		}
 	}
-	must(t, p.use([]string{certificate, key, read(other, authorityFile) + read(dir, authorityFile)}))
+	must(t, p.use([]string{certificate, key, read(other, caFile) + read(dir, caFile)}))
 }
 
 func TestAllCertificatesOfAFileAreReadHoweverTheyWereSaved(t *testing.T) {
@@ -109,7 +109,7 @@ func TestAllCertificatesOfAFileAreReadHoweverTheyWereSaved(t *testing.T) {
 		must(t, err)
 		return string(content)
 	}
-	p, ours, theirs := open(t, dir), read(dir, authorityFile), read(other, authorityFile)
+	p, ours, theirs := open(t, dir), read(dir, caFile), read(other, caFile)
 	for name, both := range map[string]string{
 		"byte order marks": "\ufeff" + theirs + "\ufeff" + ours,
 		"no line between":  strings.TrimSpace(theirs) + strings.TrimSpace(ours),
@@ -133,7 +133,7 @@ func TestAllCertificatesOfAFileAreReadHoweverTheyWereSaved(t *testing.T) {
 
 func TestKeysAreForTheirOwnerAndNeverOverwritten(t *testing.T) {
 	dir := newNode(t, 0)
-	for _, name := range []string{filepath.Join(dir, keyFile), filepath.Join(dir, "..", authorityKeyFile)} {
+	for _, name := range []string{filepath.Join(dir, keyFile), filepath.Join(dir, "..", caKeyFile)} {
 		info, err := os.Stat(name)
 		must(t, err)
 		if info.Mode().Perm() != 0o600 {

@@ -1,12 +1,12 @@
-// Package certs protects connections by TLS: it holds the certificates of a node, and makes new ones.
+// Package certs loads, verifies and creates TLS certificates.
 //
-// A [Pair] is a certificate with its key, from files that package reload reads again when they change. New connections use what
-// the files say by then; those that are open stay. There are two kinds:
+// A [Pair] is a certificate with its key, reloaded when the files change. New connections use the current certificate, and open connections
+// are not affected. There are two kinds:
 //
-//   - [Open] has what clients see. Who they are is not asked here: requests may be signed.
-//   - [OpenNode] has what nodes show each other. Both sides of a connection must have a certificate of an authority in ca.crt, and
-//     whoever has one is a node. Its names do not matter: nodes move, and are told apart by their data.
+//   - [Open] loads the server certificate for the SQS and admin endpoints. Clients authenticate by signing requests, not with TLS.
+//   - [OpenNode] loads the certificate for mutual TLS between nodes. Any certificate issued by a CA in ca.crt identifies a node. Host names
+//     are not verified, because nodes change addresses and are identified by their data.
 //
-// [NewAuthority] and [NewNode] make all that is needed, for the command "sqsd cert"; those of other programs do as well. The files
-// have the names that Kubernetes uses: ca.crt, tls.crt and tls.key.
+// [NewCA] and [NewNode] create certificates for "sqsd cert"; certificates from other tools work too. The files have the names that
+// Kubernetes uses: ca.crt, tls.crt and tls.key.
 package certs

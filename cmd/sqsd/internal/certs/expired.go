@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// Renewal is what to do about a certificate that has expired, or will soon.
+// Renewal tells an operator what to do about a certificate that has expired or expires soon.
 const Renewal = "replace it with a new certificate from sqsd cert node; the node reloads it without a restart"
 
-// Expired is why a certificate is refused whose time is over.
+// Expired is the verification error for an expired certificate.
 type Expired struct{ x509.CertificateInvalidError }
 
-// At is since when.
+// At returns the expiry time.
 func (e *Expired) At() time.Time { return e.Cert.NotAfter }
 
 // Error names the certificate, and says what to do.
@@ -22,10 +22,10 @@ func (e *Expired) Error() string {
 	return fmt.Sprintf("certificate has expired: %q was valid until %s: %s", e.Cert.Subject.CommonName, e.At().Format(time.RFC3339), Renewal)
 }
 
-// Unwrap is what package x509 says of it.
+// Unwrap returns the error from package x509.
 func (e *Expired) Unwrap() error { return e.CertificateInvalidError }
 
-// asExpired makes an error of package x509 an [Expired] if it is for that.
+// asExpired makes an error of package x509 an [ExpiredError] if the certificate has expired.
 func asExpired(err error) error {
 	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 	if invalid.Reason == x509.Expired && invalid.Cert != nil && time.Now().After(invalid.Cert.NotAfter) {
@@ -34,7 +34,7 @@ func asExpired(err error) error {
 	return err
 }
 
-// Explain finds out why a connection to another node has failed: that one does not say what it has against this node's certificate.
+// Explain replaces a peer's TLS alert, which gives no details, with a clear error if this node's own certificate has expired.
 func (p *Pair) Explain(err error) error {
 	said, _ := errors.AsType[*net.OpError](err)
 	if p == nil || said == nil || said.Op != "remote error" {

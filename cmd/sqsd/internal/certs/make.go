@@ -22,35 +22,36 @@ import (
 )
 
 const (
-	authorityYears = 10
+	caYears = 10
 	// nodeYears is as long as browsers accept.
 	nodeYears = 2
 	// early is how far the clocks of other machines may be behind.
 	early = time.Hour
 
-	authorityKeyFile = "ca.key"
+	caKeyFile = "ca.key"
 )
 
-// NewAuthority makes an authority in a directory: ca.crt for everybody, and ca.key, which makes certificates.
+// NewAuthority creates a CA in dir: the public ca.crt, and ca.key, which signs certificates.
 func NewAuthority(dir string, now time.Time) error {
 	authority := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "sqsd CA " + now.Format(time.DateOnly)},
-		NotBefore: now.Add(-early), NotAfter: now.AddDate(authorityYears, 0, 0),
+		NotBefore: now.Add(-early), NotAfter: now.AddDate(caYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
-	return save(authority, nil, dir, authorityFile, authorityKeyFile)
+	return save(authority, nil, dir, caFile, caKeyFile)
 }
 
 // hostPattern is a name in DNS, which may begin with *.
 var hostPattern = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_-][A-Za-z0-9_.-]*$`)
 
-// NewNode makes a directory with all that a node needs, in that of the authority. It is called by the first name of the node.
+// NewNode issues a node certificate from the CA in dir. It writes ca.crt, tls.crt and tls.key to a subdirectory named after the first host,
+// and returns that directory.
 func NewNode(dir string, hosts []string, now time.Time) (made string, err error) {
-	public, err := text.ReadCommented(filepath.Join(dir, authorityFile), maxAuthorities)
+	public, err := text.ReadCommented(filepath.Join(dir, caFile), maxCABytes)
 	if err != nil {
 		return "", err
 	}
-	secret, err := text.ReadCommented(filepath.Join(dir, authorityKeyFile), maxAuthorities)
+	secret, err := text.ReadCommented(filepath.Join(dir, caKeyFile), maxCABytes)
 	if err != nil {
 		return "", err
 	}
@@ -81,10 +82,10 @@ func NewNode(dir string, hosts []string, now time.Time) (made string, err error)
 	if err := save(node, &authority, made, certificateFile, keyFile); err != nil {
 		return "", err
 	}
-	return made, os.WriteFile(filepath.Join(made, authorityFile), []byte(public), 0o644)
+	return made, os.WriteFile(filepath.Join(made, caFile), []byte(public), 0o644)
 }
 
-// save has a certificate signed by an authority, or by itself without one, and writes it and its new key into a directory. It overwrites
+// save has a certificate signed by a CA, or self-signed if by is nil, and writes it and its new key into a directory. It overwrites
 // no key.
 func save(c *x509.Certificate, by *tls.Certificate, dir, certificate, private string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -18,12 +18,12 @@ import (
 
 // The files that a node needs to be one.
 const (
-	authorityFile   = "ca.crt"
+	caFile          = "ca.crt"
 	certificateFile = "tls.crt"
 	keyFile         = "tls.key"
 )
 
-// Pair is a certificate with its key. Without one, which is nil, connections are not protected.
+// Pair is a certificate with its key. A nil Pair is valid and leaves connections unencrypted.
 type Pair struct {
 	file   string
 	logger *slog.Logger
@@ -37,7 +37,7 @@ type held struct {
 	authorities *x509.CertPool // of nodes; nil if clients need no certificate
 }
 
-// Open reads the certificate that clients see, and again whenever it has changed, until ctx ends.
+// Open loads a server certificate, and reloads it on changes until ctx ends.
 func Open(ctx context.Context, certificate, key string, logger *slog.Logger) (*Pair, error) {
 	p := &Pair{file: certificate, logger: logger}
 	// HTTP/2 is not offered: it would put any number of clients into one connection, and connections are what is bounded.
@@ -45,7 +45,7 @@ func Open(ctx context.Context, certificate, key string, logger *slog.Logger) (*P
 	return p, reload.Watch(ctx, logger, reload.All(p.use, reload.File{Name: certificate}, reload.File{Name: key, Secret: true}))
 }
 
-// OpenNode reads what nodes show each other from a directory, and again whenever it has changed, until ctx ends.
+// OpenNode loads the files for mutual TLS from dir, and reloads them on changes until ctx ends.
 func OpenNode(ctx context.Context, dir string, logger *slog.Logger) (*Pair, error) {
 	p := &Pair{file: filepath.Join(dir, certificateFile), logger: logger}
 	p.config = &tls.Config{
@@ -55,7 +55,7 @@ func OpenNode(ctx context.Context, dir string, logger *slog.Logger) (*Pair, erro
 		VerifyConnection: func(c tls.ConnectionState) error { return verify(c.PeerCertificates, p.latest.Load().authorities) },
 	}
 	return p, reload.Watch(ctx, logger, reload.All(p.use, reload.File{Name: p.file},
-		reload.File{Name: filepath.Join(dir, keyFile), Secret: true}, reload.File{Name: filepath.Join(dir, authorityFile)}))
+		reload.File{Name: filepath.Join(dir, keyFile), Secret: true}, reload.File{Name: filepath.Join(dir, caFile)}))
 }
 
 func (p *Pair) toClient(*tls.ClientHelloInfo) (*tls.Certificate, error) {
@@ -73,8 +73,8 @@ func (p *Pair) use(contents []string) (err error) {
 		return fmt.Errorf("%s: %w", p.file, err)
 	}
 	if len(contents) > 2 {
-		if h.authorities, err = authoritiesOf(contents[2]); err != nil {
-			return fmt.Errorf("%s: %w", filepath.Join(filepath.Dir(p.file), authorityFile), err)
+		if h.authorities, err = parseCAs(contents[2]); err != nil {
+			return fmt.Errorf("%s: %w", filepath.Join(filepath.Dir(p.file), caFile), err)
 		}
 		err := h.fits()
 		invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
@@ -89,7 +89,7 @@ func (p *Pair) use(contents []string) (err error) {
 	return nil
 }
 
-// fits says why other nodes with the same authorities would refuse this one.
+// fits returns the error with which a peer that trusts the same CAs would reject this certificate.
 func (h *held) fits() error {
 	chain, err := x509.ParseCertificates(bytes.Join(h.Certificate.Certificate, nil))
 	if err != nil {
@@ -98,7 +98,7 @@ func (h *held) fits() error {
 	return verify(chain, h.authorities)
 }
 
-// verify checks that a certificate, which comes with those between it and an authority, is good now, whatever its names and uses.
+// verify checks that a certificate chain is currently valid, ignoring names and key usages.
 func verify(chain []*x509.Certificate, authorities *x509.CertPool) error {
 	between := x509.NewCertPool()
 	for _, c := range chain[1:] {
@@ -110,7 +110,7 @@ func verify(chain []*x509.Certificate, authorities *x509.CertPool) error {
 	return asExpired(err)
 }
 
-// Listen protects the connections that a listener takes.
+// Listen wraps a listener in TLS.
 func (p *Pair) Listen(l net.Listener) net.Listener {
 	if p == nil {
 		return l
@@ -118,15 +118,15 @@ func (p *Pair) Listen(l net.Listener) net.Listener {
 	return tls.NewListener(l, p.config)
 }
 
-// Dialled protects a connection that this node has opened to another one.
-func (p *Pair) Dialled(conn net.Conn) net.Conn {
+// Client wraps an outgoing peer connection in TLS.
+func (p *Pair) Client(conn net.Conn) net.Conn {
 	if p == nil {
 		return conn
 	}
 	return tls.Client(conn, p.config)
 }
 
-// Expires is when the first of some certificates ends; zero if there is none.
+// Expires returns the earliest expiry time of the certificates, or zero if there are none.
 func Expires(all ...*Pair) (first time.Time) {
 	for _, p := range all {
 		if p == nil {

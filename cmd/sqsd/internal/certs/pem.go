@@ -12,8 +12,8 @@ import (
 	"sqsd/cmd/internal/text"
 )
 
-// wholePEM is what a file of certificates and keys says, as the standard library reads it. That passes over whatever it does not understand,
-// so a part that is damaged is refused here. Files that were joined may lack the line end between them.
+// wholePEM normalizes a PEM file, and rejects a corrupt block, which package pem would skip silently. Concatenated files may lack the
+// newline between them.
 func wholePEM(content string) ([]byte, error) {
 	const begin = "-----BEGIN "
 	var whole, part strings.Builder
@@ -42,7 +42,7 @@ func wholePEM(content string) ([]byte, error) {
 	return []byte(whole.String()), err
 }
 
-// keyPair is a certificate, with those between it and its authority, and its key.
+// keyPair parses a certificate chain and its private key.
 func keyPair(certificate, key string) (tls.Certificate, error) {
 	chain, err := wholePEM(certificate)
 	if err != nil {
@@ -62,8 +62,8 @@ func keyPair(certificate, key string) (tls.Certificate, error) {
 	return pair, err
 }
 
-// authoritiesOf are those of a file, all of them.
-func authoritiesOf(content string) (*x509.CertPool, error) {
+// parseCAs parses all CA certificates in a file's content.
+func parseCAs(content string) (*x509.CertPool, error) {
 	rest, err := wholePEM(content)
 	if err != nil {
 		return nil, err

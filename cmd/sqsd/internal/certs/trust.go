@@ -9,19 +9,19 @@ import (
 	"sqsd/cmd/sqsd/internal/cluster"
 )
 
-// maxAuthorities bounds a file of authorities. Those of a whole system have some 200 KB.
-const maxAuthorities = 4 << 20
+// maxCABytes limits the size of a CA file. A system bundle has about 200 KB.
+const maxCABytes = 4 << 20
 
-// Trust is how a command checks the server at a host: its certificate must be of an authority in a file, or without a file of one that
-// the system knows. A server on the same machine may have any name, because its certificate has the one that others use.
+// Trust returns the TLS configuration with which a command verifies the server at host: against the CAs in file, or against the
+// system's CAs if file is empty. The name of a loopback host is not verified, because the certificate carries the server's external name.
 func Trust(file, host string) (*tls.Config, error) {
 	var authorities *x509.CertPool
 	if file != "" {
-		content, err := text.ReadCommented(file, maxAuthorities)
+		content, err := text.ReadCommented(file, maxCABytes)
 		if err != nil {
 			return nil, err
 		}
-		if authorities, err = authoritiesOf(content); err != nil {
+		if authorities, err = parseCAs(content); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 	}

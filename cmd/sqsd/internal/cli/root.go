@@ -21,11 +21,11 @@ import (
 // Exit codes.
 const (
 	exitOK     = 0
-	exitFailed = 1 // the server had to stop, or a command has failed
+	exitFailed = 1 // the server stopped on an error, or a command failed
 	exitUsage  = 2 // the server did not start: settings, data directory or port
-	exitAgain  = 3 // the service manager is to start it again
+	exitAgain  = 3 // systemd must restart the server
 
-	again = -1 // not for the system: the program is to start again
+	again = -1 // internal: Main must restart the process
 )
 
 // Main runs the process and exits.
@@ -38,9 +38,9 @@ func Main() {
 	os.Exit(code)
 }
 
-// restart puts the same program in the place of this process. It returns only if that is not possible.
+// restart re-executes the binary. It returns an exit code if that fails, or if systemd must perform the restart.
 func restart(stderr io.Writer) int {
-	if systemd.KeepsPorts() {
+	if systemd.HasFDStore() {
 		return exitAgain
 	}
 	program, err := os.Executable()
@@ -51,8 +51,8 @@ func restart(stderr io.Writer) int {
 	return exitFailed
 }
 
-// untilSignal returns a context that the first signal ends, for a graceful shutdown. By then signals act as usual
-// again, so that a second one kills.
+// untilSignal returns a context that the first signal cancels, for a graceful shutdown. It then restores the default signal handling, so a
+// second signal kills the process.
 func untilSignal() context.Context {
 	signalled, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -63,7 +63,7 @@ func untilSignal() context.Context {
 	return ctx
 }
 
-// Run is the whole program: it carries out a command, or serves until ctx ends or something fails, and returns the exit code.
+// Run executes a command, or runs the server until ctx ends or the server fails. It returns the exit code.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := Root()
 	root.SetArgs(config.LongFlags(root.Flags(), args))
@@ -76,7 +76,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return exitOK
 	case isFinding:
 		return int(found)
-	case errors.Is(err, server.ErrAgain):
+	case errors.Is(err, server.ErrRestart):
 		return again
 	}
 	fmt.Fprintf(stderr, "%s: %v\n", command.CommandPath(), err)
@@ -86,7 +86,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return exitFailed
 }
 
-// Root is the whole command line: sqsd itself is the server, and its subcommands work with servers that run.
+// Root returns the command tree. The root command runs the server.
 func Root() *cobra.Command {
 	s := config.New()
 	root := &cobra.Command{
@@ -108,7 +108,7 @@ Flags override environment variables, which override the file.`,
 		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          refuseCommand,
+		Args:          rejectCommand,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return serve(cmd, s) },
 	}
 	root.SetFlagErrorFunc(explainFlag)
@@ -129,14 +129,14 @@ func usageTemplate(template string, s *config.Settings) string {
 	return strings.ReplaceAll(template, ".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", config.HelpWidth))
 }
 
-// errStopped is why a server ended that had started.
+// errStopped wraps an error that stopped the server after a successful start.
 var errStopped = errors.New("stopped")
 
 func serve(cmd *cobra.Command, s *config.Settings) error {
 	err := s.Complete()
 	logger := s.Logger(cmd.ErrOrStderr())
 	s.WarnUnknownVariables(logger, os.Environ())
-	s.WarnOddDirectory(logger)
+	s.WarnSuspiciousDataDir(logger)
 	if err != nil {
 		return seeHelp(cmd, err)
 	}
@@ -151,7 +151,7 @@ func serve(cmd *cobra.Command, s *config.Settings) error {
 		return err
 	}
 	running.Announce(cmd.OutOrStdout())
-	if err := systemd.Ready(); err != nil {
+	if err := systemd.NotifyReady(); err != nil {
 		logger.Warn("cannot notify systemd of readiness; it may treat this start as failed", "error", err)
 	}
 	if err := running.Serve(cmd.Context()); err != nil && !errors.Is(err, context.Canceled) {

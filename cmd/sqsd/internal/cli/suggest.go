@@ -10,8 +10,8 @@ import (
 	"sqsd/cmd/sqsd/internal/config"
 )
 
-// refuseCommand says that there is no such command.
-func refuseCommand(root *cobra.Command, args []string) error {
+// rejectCommand reports an unknown command and suggests similar ones.
+func rejectCommand(root *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -23,7 +23,7 @@ func refuseCommand(root *cobra.Command, args []string) error {
 		config.DidYouMean("sqsd ", args[0], known)))
 }
 
-// explainFlag says what is wrong with a flag of any command.
+// explainFlag adds suggestions to a flag error of any command.
 func explainFlag(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
 		name := unknown.GetSpecifiedName()

@@ -7,15 +7,15 @@ import (
 	"fmt"
 )
 
-// ID tells clusters apart: nodes talk only if theirs are equal. It is zero for a node alone.
+// ID identifies a cluster. Nodes connect only if their IDs are equal. It is zero for a single-node server.
 type ID [16]byte
 
 // MaxShards bounds the shards of a cluster.
 const MaxShards = 256
 
-// New is the id of a cluster that starts with these nodes.
-func New(founders Peers, shards int) ID {
-	sum := sha256.Sum256(fmt.Appendf(nil, "sqsd cluster 1\nshards %d\npeers %s\n", shards, founders))
+// New derives a cluster's ID from its bootstrap members and its initial number of shards.
+func New(bootstrap Peers, shards int) ID {
+	sum := sha256.Sum256(fmt.Appendf(nil, "sqsd cluster 1\nshards %d\npeers %s\n", shards, bootstrap))
 	return ID(sum[:16])
 }
 

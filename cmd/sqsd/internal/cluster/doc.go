@@ -1,5 +1,4 @@
-// Package cluster says which cluster a node belongs to, and where its nodes are.
+// Package cluster defines cluster IDs, node IDs and peer addresses, and parses them from settings.
 //
-// It holds values and how operators write them: the id of a cluster, the number of a node, addresses and lists of them. It opens
-// nothing and knows nothing of who takes part: the shards replicate that. All packages of sqsd may import it.
+// It has values only: it opens no connections and does not track membership, which the shards replicate. Any sqsd package may import it.
 package cluster

@@ -15,8 +15,7 @@ import (
 	"sqsd/node/identity"
 )
 
-// Peers are nodes of a cluster and where they are. Who of them takes part is said by the replicated membership of each shard
-// alone.
+// Peers maps node IDs to peer addresses. It says nothing about membership, which each shard replicates.
 type Peers map[node.NodeID]string
 
 // MaxNodes bounds a cluster; every node keeps two connections to each other one.
@@ -51,7 +50,7 @@ func ParsePeers(list string) (Peers, error) {
 	return peers, nil
 }
 
-// CheckAddress says why a node cannot be reached at an address.
+// CheckAddress returns an error unless address is a host:port that peers can dial.
 func CheckAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if n, numeric := strconv.ParseUint(port, 10, 16); err != nil || numeric != nil || n == 0 || host == "" {
@@ -63,7 +62,7 @@ func CheckAddress(address string) error {
 	return nil
 }
 
-// IsLoopback says whether a host is always the machine itself.
+// IsLoopback reports whether host always refers to the local machine.
 func IsLoopback(host string) bool {
 	host = strings.ToLower(host)
 	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
@@ -82,7 +81,7 @@ func ParseAddresses(list string) (all []string, err error) {
 	return all, nil
 }
 
-// ParseNode reads the number of a node.
+// ParseNode parses a node ID.
 func ParseNode(value string) (node.NodeID, error) {
 	id, err := strconv.ParseUint(value, 10, 16)
 	if err != nil || id == 0 {
@@ -91,7 +90,7 @@ func ParseNode(value string) (node.NodeID, error) {
 	return node.NodeID(id), nil
 }
 
-// String is the list as ParsePeers reads it, in rising order.
+// String returns the list in the form that ParsePeers accepts, sorted by ID.
 func (p Peers) String() string {
 	var entries []string
 	for _, id := range p.IDs() {
@@ -100,7 +99,7 @@ func (p Peers) String() string {
 	return strings.Join(entries, ",")
 }
 
-// IDs are the nodes of the list, in rising order.
+// IDs returns the node IDs in ascending order.
 func (p Peers) IDs() []node.NodeID { return slices.Sorted(maps.Keys(p)) }
 
 // MarshalText implements encoding.TextMarshaler.

@@ -16,7 +16,7 @@ import (
 
 var regionPattern = regexp.MustCompile(`^[a-z0-9-]{1,40}$`)
 
-// check refuses what single flags cannot, and fills in defaults that depend on others.
+// check validates combinations of settings, and fills in defaults that depend on other settings.
 func (s *Settings) check() error {
 	if s.DataDir == "" {
 		return errors.New("--data-dir is empty: specify a directory")
@@ -66,7 +66,7 @@ func (s *Settings) checkListen() error {
 	return nil
 }
 
-// findSelf tells nodes that start a cluster from those that join it, by their addresses. So all of them may have the same settings.
+// findSelf decides from this node's address whether it is a bootstrap member or a joining node, so all nodes can share one configuration.
 func (s *Settings) findSelf() {
 	for id, address := range s.Peers {
 		if s.Node == 0 && value.SameAddress(address, s.Address) {
@@ -82,7 +82,7 @@ func (s *Settings) findSelf() {
 	}
 }
 
-// checkPeers checks what belongs to a cluster. A node that has a data directory needs nothing of it but its address.
+// checkPeers validates the cluster settings. A node with an existing data directory needs only its address.
 func (s *Settings) checkPeers() error {
 	s.findSelf()
 	switch self := s.Peers[s.Node]; {
@@ -110,7 +110,7 @@ func (s *Settings) checkPeers() error {
 	return s.checkPeerNetwork()
 }
 
-// checkPeerNetwork refuses to talk to other nodes where anybody could listen or take part, unless that is meant.
+// checkPeerNetwork rejects unauthenticated peer connections on a non-loopback address, unless --insecure-peers allows them.
 func (s *Settings) checkPeerNetwork() error {
 	if s.PeerCerts != "" && s.insecurePeers {
 		return errors.New("--peer-certs conflicts with --insecure-peers: use --peer-certs for mutual TLS between nodes, " +

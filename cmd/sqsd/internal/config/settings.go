@@ -21,7 +21,7 @@ import (
 	"sqsd/wire"
 )
 
-// Settings is the configuration of a server, with the flags that set it.
+// Settings is a server's configuration, together with the flags that set it.
 type Settings struct {
 	server.Config
 	insecurePeers       bool
@@ -82,7 +82,7 @@ func (s *Settings) addSecuritySettings() {
 			"--access nor --credentials is set")
 	s.addPath("tls-cert", &s.TLSCert, "", "certificate chain `file`; enables HTTPS on --listen and --admin-listen")
 	s.addPath("tls-key", &s.TLSKey, "", "private key `file` for --tls-cert")
-	s.addPath("encryption-keys", &s.SealKeys, "",
+	s.addPath("encryption-keys", &s.EncryptionKeys, "",
 		"`file` of keys, one per line, for encrypting messages at rest; must be the same on all nodes")
 	s.addSwitch("trust-forwarded", &s.TrustForwarded,
 		"trust X-Forwarded-Proto and X-Forwarded-Host; use only if all requests come through a proxy that sets them")
@@ -114,7 +114,8 @@ func (s *Settings) addClusterSettings() {
 		"`name` of this node's failure domain, such as a rack or data centre; a shard's replicas are spread across zones")
 	s.add("replace-after", window(&s.ReplaceAfter), "10m",
 		"with --replicas: `duration` for which a node may be unreachable before its replicas are rebuilt on other nodes")
-	s.add("move-rate", rate(&s.MoveRate), "32MiB", "rate limit, in `bytes` per second, for the data this node sends to rebalance or split shards")
+	s.add("move-rate", rate(&s.MoveRate), "32MiB",
+		"rate limit, in `bytes` per second, for the data this node sends to rebalance or split shards")
 }
 
 func (s *Settings) addSQSSettings() {
@@ -166,7 +167,7 @@ func (s *Settings) setWebOrigins(text string) error {
 	s.WebOrigins = nil
 	for origin := range strings.SplitSeq(text, ",") {
 		if origin = strings.TrimSpace(origin); origin != api.AnyOrigin {
-			site, err := value.Site(origin)
+			site, err := value.Origin(origin)
 			if err != nil {
 				return fmt.Errorf("%q %w, or *", origin, err)
 			}
@@ -177,6 +178,7 @@ func (s *Settings) setWebOrigins(text string) error {
 	return nil
 }
 
+// Logger returns a logger with the configured level and format.
 func (s *Settings) Logger(w io.Writer) *slog.Logger {
 	var level slog.Level
 	_ = level.UnmarshalText([]byte(s.logLevel)) // it knows the four

@@ -17,7 +17,8 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
-// Complete takes the settings that no flag gives from the environment, or else from the configuration file, and checks all.
+// Complete fills in the settings that no flag has set, first from environment variables and then from the configuration file, and validates
+// the result.
 func (s *Settings) Complete() error {
 	if err := s.readEnvironment(); err != nil {
 		return err
@@ -42,7 +43,7 @@ const variablePrefix = "SQSD_"
 // AdminVariable is the environment variable for the --admin flag of the commands. It is not a server setting.
 const AdminVariable = variablePrefix + "ADMIN"
 
-// variable is what a setting is called in the environment.
+// variable returns a setting's environment variable.
 func variable(setting string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
 }
@@ -97,7 +98,7 @@ func (s *Settings) readFile(name string) error {
 	return nil
 }
 
-// setLine sets what a line of a configuration file gives. The setting may stand in an earlier line as well.
+// setLine applies one line of the configuration file. earlier is the number of a previous line with the same setting, or 0.
 func (s *Settings) setLine(name, text string, earlier int) error {
 	f := s.Flags.Lookup(name)
 	switch {
@@ -146,19 +147,19 @@ func Names(flags *pflag.FlagSet) (all []string) {
 	return all
 }
 
-// WarnOddDirectory logs that the name of the data directory has what a shell or a quote should have taken away. It is taken as it stands,
-// because it is there.
-func (s *Settings) WarnOddDirectory(logger *slog.Logger) {
+// WarnSuspiciousDataDir warns if the data directory's name looks like a quoting or expansion mistake. Such a name is accepted only if the
+// directory exists, because it may hold messages.
+func (s *Settings) WarnSuspiciousDataDir(logger *slog.Logger) {
 	if _, err := value.Clean(s.DataDir); err != nil || value.Unquote(s.DataDir) != s.DataDir {
 		logger.Warn("the data directory name looks like a quoting mistake; using it because it exists: stop the server, rename the "+
 			"directory and update --data-dir", "dir", fmt.Sprintf("%q", s.DataDir))
 	}
 }
 
-// serviceVariable matches what Kubernetes and Docker tell a process of a service that is called sqsd or sqsd-….
+// serviceVariable matches the variables that Kubernetes and Docker inject for a service named sqsd or sqsd-….
 var serviceVariable = regexp.MustCompile(`^SQSD_([^=]*_)?(SERVICE_HOST|SERVICE_PORT|PORT_\d+_|PORT=[a-z]+://)`)
 
-// WarnUnknownVariables logs variables of the environment that look like settings and are none.
+// WarnUnknownVariables warns about SQSD_ environment variables that match no setting.
 func (s *Settings) WarnUnknownVariables(logger *slog.Logger, environment []string) {
 	known, current := variables(s.allNames()), variables(Names(s.Flags))
 	for _, entry := range environment {

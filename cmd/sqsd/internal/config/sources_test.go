@@ -103,7 +103,7 @@ func TestAnOddDataDirectoryThatIsThereStaysInUse(t *testing.T) {
 	must(t, os.Mkdir("= x", 0o700))
 	s, err := parseSettings([]string{"--config", "sqsd.conf"})
 	log := &strings.Builder{}
-	if s.WarnOddDirectory(slog.New(slog.NewTextHandler(log, nil))); err != nil || s.DataDir != "= x" || !strings.Contains(log.String(), "quoting mistake") {
+	if s.WarnSuspiciousDataDir(slog.New(slog.NewTextHandler(log, nil))); err != nil || s.DataDir != "= x" || !strings.Contains(log.String(), "quoting mistake") {
 		t.Errorf("the data is in %q: %v; the log says %s", s.DataDir, err, log)
 	}
 }
@@ -172,7 +172,7 @@ func TestBothNamesOfASettingInOneSource(t *testing.T) {
 
 func wantKeys(t *testing.T, want string, args ...string) {
 	t.Helper()
-	if s, err := parseSettings(args); err != nil || s.SealKeys != want {
-		t.Errorf("%q: the key file is %q (%v), want %q", args, s.SealKeys, err, want)
+	if s, err := parseSettings(args); err != nil || s.EncryptionKeys != want {
+		t.Errorf("%q: the key file is %q (%v), want %q", args, s.EncryptionKeys, err, want)
 	}
 }

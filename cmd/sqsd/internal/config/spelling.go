@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// LongFlags gives flags of the server two dashes where they have one. It stops at the first other word, which is a command: there one dash
-// is for flags of one letter.
+// LongFlags rewrites the server's -name flags as --name. It stops at the first non-flag argument, which is a command: commands use a single
+// dash for one-letter flags.
 func LongFlags(flags *pflag.FlagSet, args []string) []string {
 	args = slices.Clone(args)
 	for i := 0; i < len(args) && strings.HasPrefix(args[i], "-") && strings.Trim(args[i], "-") != ""; i++ {
@@ -26,8 +26,8 @@ func LongFlags(flags *pflag.FlagSet, args []string) []string {
 	return args
 }
 
-// DidYouMean suggests names that are like a wrong one, and puts a prefix before each. It leaves it to cobra, which compares commands, to say
-// what is alike.
+// DidYouMean returns a parenthesized suggestion of the names that resemble wrong, each preceded by prefix, or "" if none does. It uses
+// cobra's similarity rules.
 func DidYouMean(prefix, wrong string, names []string) string {
 	all := cobra.Command{SuggestionsMinimumDistance: 2}
 	for _, name := range names {

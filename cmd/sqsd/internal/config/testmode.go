@@ -21,7 +21,7 @@ func (s *Settings) checkTest() error {
 	switch {
 	case !s.Test && (s.URLFile != "" || s.Chaos != nil):
 		return errors.New("--url-file and --chaos require --test")
-	case s.Test && (s.Signed() || s.SealKeys != "" || s.Address != ""):
+	case s.Test && (s.Signed() || s.EncryptionKeys != "" || s.Address != ""):
 		return errors.New("--test runs a single-node server without authentication or encryption: remove --access, --credentials, " +
 			"--encryption-keys and the cluster flags, or remove --test")
 	}

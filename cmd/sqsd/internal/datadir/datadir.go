@@ -20,12 +20,12 @@ import (
 
 const lockName = "LOCK"
 
-// Claim is who a node says it is.
+// Claim is the identity that a node's settings specify.
 type Claim struct {
 	Node   node.NodeID   // 0 if not given
 	Shards int           // 0 if not given
-	Peers  cluster.Peers // with which it starts a cluster; empty if not given
-	// Address is where the other nodes of its cluster reach it. It is empty for a node alone.
+	Peers  cluster.Peers // bootstrap members; empty if not given
+	// Address is the node's peer address. It is empty for a single-node server.
 	Address string
 }
 
@@ -36,8 +36,7 @@ type Dir struct {
 	lock io.Closer
 }
 
-// Open locks the directory, and makes it if there is none. If the server has ended while a new marker was put in place, Open
-// completes that.
+// Open locks the directory, and creates it if necessary. It commits a staged marker that an earlier process left behind.
 func Open(path string) (*Dir, error) {
 	if err := pebbledisk.MakeDir(vfs.Default, path); err != nil {
 		return nil, fmt.Errorf("cannot create data directory %q: %w", path, err)
@@ -50,20 +49,20 @@ func Open(path string) (*Dir, error) {
 		return nil, fmt.Errorf("data directory %q is in use by another sqsd: stop that process or choose another --data-dir", path)
 	}
 	d := &Dir{path: path, lock: lock}
-	if err := d.Complete(); err != nil {
+	if err := d.CommitMarker(); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
 }
 
-// readMarker reads what a person may have written: failures of a start say how.
+// readMarker tolerates any editor's encoding, because a startup error can tell the operator to recreate the file.
 func readMarker(dir string) ([]byte, error) {
 	content, err := text.ReadFile(filepath.Join(dir, markerName), 1<<20)
 	return []byte(content), err
 }
 
-// Visit locks the directory of a node that does not run, whoever that is.
-func Visit(path string) (*Dir, error) {
+// OpenStopped locks the existing directory of a stopped node, whichever node owns it.
+func OpenStopped(path string) (*Dir, error) {
 	data, err := readMarker(path)
 	if err != nil {
 		return nil, fmt.Errorf("%q is not a data directory: %w", path, err)
@@ -79,13 +78,13 @@ func Visit(path string) (*Dir, error) {
 	return &Dir{Marker: m, path: path, lock: lock}, nil
 }
 
-// Close lets others use the directory.
+// Close unlocks the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// ErrNew says that the directory is new, and that the node has to get a number before it can begin there.
+// ErrNew means that the directory is new, and that the node must obtain an ID from its cluster first.
 var ErrNew = errors.New("is new")
 
-// Claim checks that the directory belongs to a node, or makes it the node's if it is new.
+// Claim verifies that the directory belongs to the node, or writes the marker if the directory is new.
 func (d *Dir) Claim(c Claim) error {
 	data, err := readMarker(d.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -96,11 +95,11 @@ func (d *Dir) Claim(c Claim) error {
 		case len(c.Peers) > 0:
 		case c.Address != "":
 			return fmt.Errorf("data directory %q %w", d.path, ErrNew)
-		case c.Node != 0: // somebody means a cluster, and would get a server alone
+		case c.Node != 0: // the operator intends a cluster, and would get a single-node server
 			return fmt.Errorf("data directory %q is new, and --id %d is given without --peers: add --peers to start a cluster; "+
 				"omit --id to join one with --join or to run a single-node server", d.path, c.Node)
 		}
-		return d.mark(newMarker(c))
+		return d.setMarker(newMarker(c))
 	}
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
@@ -110,15 +109,15 @@ func (d *Dir) Claim(c Claim) error {
 		return fmt.Errorf("data directory %q: %s %w", d.path, markerName, err)
 	}
 	d.Marker = m
-	grows := d.Cluster == (cluster.ID{}) && slices.Equal(c.Peers.IDs(), d.Founders)
+	grows := d.Cluster == (cluster.ID{}) && slices.Equal(c.Peers.IDs(), d.BootstrapMembers)
 	if err := d.compare(c, grows); err != nil || !grows {
 		return err
 	}
 	m.Peers, m.Cluster = c.Peers, cluster.New(c.Peers, m.Shards)
-	return d.mark(m)
+	return d.setMarker(m)
 }
 
-// compare refuses a node that is not the one that the directory was created for. A node alone may grow: it becomes a cluster of one node.
+// compare rejects settings that differ from the marker. With grows, a single-node server becomes a cluster of one node.
 func (d *Dir) compare(c Claim, grows bool) error {
 	var differences []string
 	differ := func(name string, was, is any) {
@@ -161,8 +160,8 @@ func (d *Dir) checkEmpty() error {
 	return nil
 }
 
-// mark writes the marker so that it is there whole or as it was, and stays.
-func (d *Dir) mark(m Marker) error {
+// setMarker replaces the marker atomically and durably.
+func (d *Dir) setMarker(m Marker) error {
 	if err := d.write(markerName, m); err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
@@ -179,7 +178,7 @@ func (d *Dir) write(file string, m Marker) error {
 	return err
 }
 
-// WriteFile makes a file of what write writes, so that it is there whole or as it was, and stays.
+// WriteFile atomically and durably replaces a file with the output of write.
 func WriteFile(name string, mode os.FileMode, write func(io.Writer) error) error {
 	part := name + ".new"
 	os.Remove(part) // one that is there may be open to others
@@ -200,7 +199,7 @@ func WriteFile(name string, mode os.FileMode, write func(io.Writer) error) error
 	return pebbledisk.SyncDir(vfs.Default, filepath.Dir(name))
 }
 
-// Bytes is for a file that has these.
+// Bytes returns a function for [WriteFile] that writes data.
 func Bytes(data []byte) func(io.Writer) error {
 	return func(w io.Writer) error {
 		_, err := w.Write(data)

@@ -39,7 +39,7 @@ func TestAFileWithSecretsIsItsUsersOnlyWhateverWasThere(t *testing.T) {
 // A server may be killed at any moment while a directory gets another marker.
 func TestWhatIsOfNoUseIsSetAsideWhole(t *testing.T) {
 	alone := Claim{Address: "c:1"}
-	joined := Marker{Node: 4, Shards: 8, Cluster: cluster.New(somePeers, 8), Was: []node.NodeID{3}}
+	joined := Marker{Node: 4, Shards: 8, Cluster: cluster.New(somePeers, 8), FormerIDs: []node.NodeID{3}}
 	for moved := range 4 { // files, when the server is killed
 		path := t.TempDir()
 		d, err := Open(path)
@@ -48,12 +48,12 @@ func TestWhatIsOfNoUseIsSetAsideWhole(t *testing.T) {
 		for _, store := range []string{"log", "state"} {
 			must(t, os.Mkdir(filepath.Join(path, store), 0o700))
 		}
-		must(t, d.Renew(joined))
+		must(t, d.StageMarker(joined))
 		if moved > 0 {
-			must(t, os.Mkdir(d.aside(), 0o700))
+			must(t, os.Mkdir(d.quarantineDir(), 0o700))
 		}
 		for _, name := range []string{"log", markerName, "state"}[:moved] {
-			must(t, os.Rename(filepath.Join(path, name), filepath.Join(d.aside(), name)))
+			must(t, os.Rename(filepath.Join(path, name), filepath.Join(d.quarantineDir(), name)))
 		}
 		must(t, d.Close())
 
@@ -65,11 +65,11 @@ func TestWhatIsOfNoUseIsSetAsideWhole(t *testing.T) {
 			t.Errorf("it is the directory of node %d", d.Node)
 		}
 		for _, name := range []string{"log", markerName, "state"} {
-			if _, err := os.Stat(filepath.Join(d.aside(), name)); err != nil {
+			if _, err := os.Stat(filepath.Join(d.quarantineDir(), name)); err != nil {
 				t.Error(err)
 			}
 		}
-		must(t, d.Drop())
+		must(t, d.DropQuarantine())
 		must(t, d.Close())
 	}
 }

@@ -1,12 +1,12 @@
-// Package datadir keeps the directory with a node's data: one server at a time uses it, and it belongs to one node.
+// Package datadir manages a node's data directory. One process at a time uses it, and it belongs to one node.
 //
-// [Open] locks the directory. [Dir.Claim] is told who the node says it is, and compares that with the directory's marker, or writes
-// one if the directory is new. So a node cannot be started on another one's data, or with another number of shards.
+// [Open] locks the directory. [Dir.Claim] compares the node's settings with the directory's marker file, or writes the marker if the
+// directory is new. A node therefore cannot start on another node's data or with a different shard count.
 //
-// A node whose data is of no use any more comes back under another number: [Dir.Renew] gives the directory another marker, and sets
-// aside what is in it.
+// A node with unusable data rejoins under a new ID: [Dir.StageMarker] and [Dir.CommitMarker] replace the marker and quarantine the old
+// data.
 //
-// [Space] watches the room on its disk.
+// [Space] monitors free disk space.
 //
-// What is in the stores is not looked at: that is for packages pebbledisk and node.
+// The package does not read the stores; packages pebbledisk and node do.
 package datadir

@@ -21,26 +21,26 @@ const (
 // DefaultShards is the number of shards of a new data directory.
 const DefaultShards = 8
 
-// Marker is the file that says whose data a directory holds. It is written when the directory is created.
+// Marker is the content of sqsd.json, which identifies the owner of a data directory.
 type Marker struct {
 	Format int         `json:"format"`
 	Node   node.NodeID `json:"node"`
 	Shards int         `json:"shards"`
-	// Cluster is absent for a node alone.
+	// Cluster is absent for a single-node server.
 	Cluster cluster.ID `json:"cluster,omitzero"`
-	// Founders are the nodes that the cluster, or the node alone, started with; none if this node joined it.
-	Founders []node.NodeID `json:"founders,omitempty"`
-	// Peers are nodes of the cluster and where they were when this was written.
+	// BootstrapMembers are the nodes that bootstrapped the cluster or single-node server. It is empty if this node joined later.
+	BootstrapMembers []node.NodeID `json:"founders,omitempty"`
+	// Peers are the peer addresses that were known when the marker was written.
 	Peers cluster.Peers `json:"peers,omitempty"`
-	// Was are the numbers that this node had before, with data that it has no more.
-	Was []node.NodeID `json:"was,omitempty"`
-	// Before are nodes that were at this node's address when it joined.
-	Before []node.NodeID `json:"before,omitempty"`
-	// KeepAside says that what was set aside has messages that no other node has.
-	KeepAside bool `json:"keepSetAside,omitzero"`
+	// FormerIDs are the IDs that this node had before it lost its data.
+	FormerIDs []node.NodeID `json:"was,omitempty"`
+	// Predecessors are the members that had this node's address when it joined.
+	Predecessors []node.NodeID `json:"before,omitempty"`
+	// KeepQuarantine means that the quarantined data may hold messages that no other node has.
+	KeepQuarantine bool `json:"keepSetAside,omitzero"`
 }
 
-// newMarker is the marker of the directory of a node that starts alone or with a cluster.
+// newMarker returns the marker of a single-node server or a bootstrap member.
 func newMarker(c Claim) Marker {
 	m := Marker{Format: markerFormat, Node: c.Node, Shards: c.Shards, Peers: c.Peers}
 	if m.Node == 0 {
@@ -49,36 +49,36 @@ func newMarker(c Claim) Marker {
 	if m.Shards == 0 {
 		m.Shards = DefaultShards
 	}
-	m.Founders = []node.NodeID{m.Node}
+	m.BootstrapMembers = []node.NodeID{m.Node}
 	if len(c.Peers) > 0 {
-		m.Founders, m.Cluster = c.Peers.IDs(), cluster.New(c.Peers, m.Shards)
+		m.BootstrapMembers, m.Cluster = c.Peers.IDs(), cluster.New(c.Peers, m.Shards)
 	}
 	return m
 }
 
-// Joined says that the node came to a cluster that existed.
-func (m Marker) Joined() bool { return len(m.Founders) == 0 }
+// Joined reports whether the node joined an existing cluster.
+func (m Marker) Joined() bool { return len(m.BootstrapMembers) == 0 }
 
 // is says that the node has a number, or had it.
-func (m Marker) is(id node.NodeID) bool { return m.Node == id || slices.Contains(m.Was, id) }
+func (m Marker) is(id node.NodeID) bool { return m.Node == id || slices.Contains(m.FormerIDs, id) }
 
-// ErrDamaged is said of a file of the data directory.
-var ErrDamaged = errors.New("is corrupt")
+// ErrCorrupt means that the marker is corrupt. Its text follows the file name.
+var ErrCorrupt = errors.New("is corrupt")
 
 // parseMarker reads a marker.
 func parseMarker(data []byte) (Marker, error) {
 	var m Marker
 	if err := json.Unmarshal(data, &m, json.RejectUnknownMembers(false)); err != nil {
-		return m, fmt.Errorf("%w: %w", ErrDamaged, err)
+		return m, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	if m.Format > markerFormat {
 		return m, fmt.Errorf("has format %d, but this sqsd supports formats up to %d: use a newer version", m.Format, markerFormat)
 	}
 	if m.Format < 1 || m.Node == 0 || m.Shards < 1 || m.Shards > cluster.MaxShards {
-		return m, fmt.Errorf("%w: format %d, node %d, shards %d", ErrDamaged, m.Format, m.Node, m.Shards)
+		return m, fmt.Errorf("%w: format %d, node %d, shards %d", ErrCorrupt, m.Format, m.Node, m.Shards)
 	}
-	if alone := m.Cluster == (cluster.ID{}); alone && m.Joined() || !m.Joined() && !slices.Contains(m.Founders, m.Node) {
-		return m, fmt.Errorf("%w: node %d, cluster %v, bootstrap members %d", ErrDamaged, m.Node, m.Cluster, m.Founders)
+	if alone := m.Cluster == (cluster.ID{}); alone && m.Joined() || !m.Joined() && !slices.Contains(m.BootstrapMembers, m.Node) {
+		return m, fmt.Errorf("%w: node %d, cluster %v, bootstrap members %d", ErrCorrupt, m.Node, m.Cluster, m.BootstrapMembers)
 	}
 	return m, nil
 }

@@ -26,8 +26,8 @@ func must(t *testing.T, err error) {
 }
 
 func TestTheMarkerFormatIsFixed(t *testing.T) {
-	joined := Marker{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, Was: []node.NodeID{3, 4}, Before: []node.NodeID{3},
-		KeepAside: true}
+	joined := Marker{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, FormerIDs: []node.NodeID{3, 4}, Predecessors: []node.NodeID{3},
+		KeepQuarantine: true}
 	for name, c := range map[string]Claim{
 		"marker-alone.json":   {},
 		"marker-cluster.json": {Node: 2, Shards: 16, Peers: somePeers, Address: somePeers[2]},
@@ -37,7 +37,7 @@ func TestTheMarkerFormatIsFixed(t *testing.T) {
 		d, err := Open(dir)
 		must(t, err)
 		if err = d.Claim(c); errors.Is(err, ErrNew) {
-			must(t, errors.Join(d.Renew(joined), d.Close()))
+			must(t, errors.Join(d.StageMarker(joined), d.Close()))
 			d, err = Open(dir)
 			must(t, err)
 			err = d.Claim(c)

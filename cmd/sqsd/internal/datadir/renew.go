@@ -15,17 +15,16 @@ import (
 
 const (
 	nextName = "next.json"
-	// Aside is the directory in a data directory with what was set aside.
-	Aside = "set-aside"
+	// QuarantineDir is the subdirectory that holds quarantined data.
+	QuarantineDir = "set-aside"
 )
 
-// Renew gives the directory another marker, which counts from [Dir.Complete] on or the next [Open]. What was set aside before is
-// gone.
-func (d *Dir) Renew(m Marker) error {
+// StageMarker stages a new marker, which takes effect at [Dir.CommitMarker] or the next [Open]. It deletes previously quarantined data.
+func (d *Dir) StageMarker(m Marker) error {
 	m.Format = markerFormat
-	slices.Sort(m.Was)
-	m.Was = slices.Compact(m.Was)
-	err := os.RemoveAll(d.aside())
+	slices.Sort(m.FormerIDs)
+	m.FormerIDs = slices.Compact(m.FormerIDs)
+	err := os.RemoveAll(d.quarantineDir())
 	if err == nil {
 		err = d.write(nextName, m)
 	}
@@ -35,24 +34,24 @@ func (d *Dir) Renew(m Marker) error {
 	return nil
 }
 
-// Complete puts the next marker in place, if there is one, and sets aside what else there is. Nobody may use that any more.
-// Whenever it ends too early, it can be repeated.
-func (d *Dir) Complete() error {
+// CommitMarker quarantines the directory's content and installs the staged marker, if there is one. The stores must be closed. It is
+// idempotent, so it can be retried after a crash.
+func (d *Dir) CommitMarker() error {
 	next := filepath.Join(d.path, nextName)
 	if _, err := os.Stat(next); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	entries, err := os.ReadDir(d.path)
 	if err == nil {
-		err = pebbledisk.MakeDir(vfs.Default, d.aside())
+		err = pebbledisk.MakeDir(vfs.Default, d.quarantineDir())
 	}
 	for _, e := range entries {
-		if stay := []string{nextName, Aside, lockName, ballastName, "lost+found"}; err == nil && !slices.Contains(stay, e.Name()) {
-			err = os.Rename(filepath.Join(d.path, e.Name()), filepath.Join(d.aside(), e.Name()))
+		if stay := []string{nextName, QuarantineDir, lockName, ballastName, "lost+found"}; err == nil && !slices.Contains(stay, e.Name()) {
+			err = os.Rename(filepath.Join(d.path, e.Name()), filepath.Join(d.quarantineDir(), e.Name()))
 		}
 	}
 	if err == nil {
-		err = pebbledisk.SyncDir(vfs.Default, d.aside())
+		err = pebbledisk.SyncDir(vfs.Default, d.quarantineDir())
 	}
 	if err == nil {
 		err = os.Rename(next, filepath.Join(d.path, markerName))
@@ -66,12 +65,12 @@ func (d *Dir) Complete() error {
 	return nil
 }
 
-func (d *Dir) aside() string { return filepath.Join(d.path, Aside) }
+func (d *Dir) quarantineDir() string { return filepath.Join(d.path, QuarantineDir) }
 
-// Drop removes what was set aside, if others have all of it.
-func (d *Dir) Drop() error {
-	if d.KeepAside {
+// DropQuarantine deletes the quarantined data, unless it may hold messages that no other node has.
+func (d *Dir) DropQuarantine() error {
+	if d.KeepQuarantine {
 		return nil
 	}
-	return os.RemoveAll(d.aside())
+	return os.RemoveAll(d.quarantineDir())
 }

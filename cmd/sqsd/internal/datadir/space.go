@@ -25,21 +25,21 @@ const (
 	minBallast = 16 << 20
 	maxBallast = 256 << 20
 	// interval is how often the free space is looked up. A fast producer fills some ten megabytes meanwhile. Where much more is free than
-	// the reserve, it is looked up every calmInterval.
+	// the reserve, it is looked up every idleInterval.
 	interval     = 100 * time.Millisecond
-	calmInterval = time.Second
-	// much is what nobody writes in calmInterval.
+	idleInterval = time.Second
+	// much is what nobody writes in idleInterval.
 	much = 4 << 30
 
 	ballastName = "ballast"
 )
 
-// Space is the file system that a node's data is on, and keeps it from filling up.
+// Space monitors the file system that holds a node's data, and keeps it from filling up.
 //
-// A node whose disk has no space at all must stop, because it can promise nothing any more. So a part of the file system is a reserve. As
-// soon as less is free the disk is low, and when half of the reserve is gone it is full: see [node.Space]. Should the space end all the
-// same, as when something else writes to the disk, the node stops, and then needs some to start. That is kept by a file without use, the
-// ballast, which is removed at the start if there is no other way. It grows with what the node has stored, because a start replays the log.
+// A node that runs out of space must stop, because it can no longer persist its votes and log. Part of the file system is therefore a
+// reserve: with less than the reserve free the disk is low, and with less than half of it the disk is full (see [node.Space]). If space
+// runs out anyway, for example because another process writes to the disk, the node stops and needs space to restart. The ballast file
+// holds that space, and is deleted at startup if necessary. It grows with the stored data, because startup replays the log.
 type Space struct {
 	dir     string
 	logger  *slog.Logger
@@ -50,7 +50,7 @@ type Space struct {
 	kept    uint64 // size of the ballast that is there, or cannot be made; only Watch uses it
 }
 
-// OpenSpace looks at the file system of a directory. If it is full, the ballast goes, so that a node can start.
+// OpenSpace measures the file system that holds dir. If it is full, OpenSpace deletes the ballast file so that the node can start.
 func OpenSpace(dir string, logger *slog.Logger) (*Space, error) {
 	s := &Space{dir: dir, logger: logger}
 	if err := s.look(); err != nil {
@@ -81,28 +81,29 @@ func (s *Space) look() error {
 // mostBallast is how large that file can become.
 func (s *Space) mostBallast() uint64 { return min(s.reserve/2, maxBallast) }
 
-// Total is the size of the file system, Free what of it is free, and Reserve how much of that is not for messages.
+// Total, Free and Reserve return the size of the file system, its free space, and the space that messages may not use.
 func (s *Space) Total() uint64   { return s.total }
 func (s *Space) Free() uint64    { return s.free.Load() }
 func (s *Space) Reserve() uint64 { return s.reserve }
 
-// Left says how much of the reserve is left.
+// Left returns whether disk space is ample, low or full.
 func (s *Space) Left() node.Space { return node.Space(s.left.Load()) }
 
-// Watch reports each change of what is left, until ctx ends. stored says how many bytes the node has stored.
+// Watch calls report whenever the level changes, and maintains the ballast file, until ctx ends. stored returns the size of the node's
+// data.
 func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(node.Space)) {
 	for {
 		if err := s.look(); err != nil {
 			s.logger.Error("cannot check the free disk space", "error", err)
 		} else {
-			if s.judge() {
+			if s.updateLevel() {
 				report(s.Left())
 			}
 			s.keepBallast(stored)
 		}
 		wait := interval
 		if s.Free() > 2*s.reserve+much {
-			wait = calmInterval
+			wait = idleInterval
 		}
 		if !ticker.Wait(ctx, wait) {
 			return
@@ -118,15 +119,15 @@ var spaceText = map[node.Space]string{
 	node.Full: "the disk is full: this node stops storing data as long as a quorum of other nodes has free space; add disk space",
 }
 
-// judge decides anew how much is left, and says whether that has changed.
-func (s *Space) judge() (changed bool) {
+// updateLevel recomputes the level, and reports whether it changed.
+func (s *Space) updateLevel() (changed bool) {
 	was, left := s.Left(), node.Ample
 	for _, at := range []struct {
 		space node.Space
 		free  uint64
 	}{{node.Low, s.reserve}, {node.Full, s.reserve / 2}} {
 		if was >= at.space {
-			at.free += at.free / 4 // or it would go to and fro
+			at.free += at.free / 4 // hysteresis
 		}
 		if s.Free() < at.free {
 			left = at.space
@@ -144,8 +145,8 @@ func (s *Space) judge() (changed bool) {
 	return true
 }
 
-// keepBallast makes the ballast if there is room, and a larger one when that would be too small for what is stored: a start may write the log
-// twice, into tables of its own store and into those of the state's.
+// keepBallast creates the ballast file if there is space, and grows it with the stored data. Startup may write the log twice: to the tables
+// of the log store and to those of the state store.
 func (s *Space) keepBallast(stored func() uint64) {
 	if s.kept == s.mostBallast() || s.Left() != node.Ample || s.Free() < 2*s.reserve {
 		return

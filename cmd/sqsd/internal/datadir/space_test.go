@@ -22,7 +22,7 @@ func TestTheReserveIsTouchedAndIsThereAgain(t *testing.T) {
 	} {
 		s.free.Store(step.free)
 		was := s.Left()
-		if changed := s.judge(); changed != (was != step.left) || s.Left() != step.left {
+		if changed := s.updateLevel(); changed != (was != step.left) || s.Left() != step.left {
 			t.Errorf("step %d, %d free: %d is left, changed %t; want %d", i+1, step.free, s.Left(), changed, step.left)
 		}
 	}

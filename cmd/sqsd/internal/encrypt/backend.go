@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// Backend is a wire.Backend that gives another one only sealed messages.
+// Backend is a wire.Backend that encrypts messages on their way to another backend, and decrypts them in its responses.
 type Backend struct {
 	wire.Backend
 	Keys *Keys
@@ -18,14 +18,14 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	resp, err := b.Backend.Do(ctx, b.Keys.Seal(req))
 	switch got := resp.(type) {
 	case *wire.ReceiveMessageResponse:
-		if err := b.Keys.open(got, wire.IsFIFO(req.Queue())); err != nil {
+		if err := b.Keys.decrypt(got, wire.IsFIFO(req.Queue())); err != nil {
 			return nil, err
 		}
 	case *wire.PeekResponse:
 		r := b.Keys.ring.Load()
 		for i := range got.Messages {
 			m := &got.Messages[i].Message
-			if err := r.open(m); err != nil {
+			if err := r.decrypt(m); err != nil {
 				m.Body, got.Messages[i].Sealed = err.Text, true
 			}
 		}
@@ -33,7 +33,8 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	return resp, err
 }
 
-// Seal is a request as replicas may see it. The one that is given stays as it is: its answer has digests of what was sent.
+// Seal returns a copy of a send request with its messages encrypted, and any other request as it is. The original stays unchanged,
+// because the response carries digests of the plaintext.
 func (k *Keys) Seal(req wire.Request) wire.Request {
 	r := k.ring.Load()
 	if r.off {
@@ -42,14 +43,14 @@ func (k *Keys) Seal(req wire.Request) wire.Request {
 	switch req := req.(type) {
 	case *wire.SendMessageRequest:
 		sealed := *req
-		r.seal(&sealed.NewMessage, wire.IsFIFO(req.Name))
+		r.encrypt(&sealed.NewMessage, wire.IsFIFO(req.Name))
 		return &sealed
 	case *wire.SendMessageBatchRequest:
 		sealed := *req
 		sealed.Entries = slices.Clone(req.Entries)
 		for i := range sealed.Entries {
-			if e := &sealed.Entries[i]; e.Err == nil { // of those that are refused replicas get nothing
-				r.seal(&e.NewMessage, wire.IsFIFO(req.Name))
+			if e := &sealed.Entries[i]; e.Err == nil { // rejected entries never reach the replicas
+				r.encrypt(&e.NewMessage, wire.IsFIFO(req.Name))
 			}
 		}
 		return &sealed
@@ -57,9 +58,9 @@ func (k *Keys) Seal(req wire.Request) wire.Request {
 	return req
 }
 
-// open opens what was received. A message that cannot be opened is left out: it comes again after its visibility timeout, as if its
-// consumer had failed, and so do those behind it in its group of a FIFO queue. It is an error if nothing is left.
-func (k *Keys) open(got *wire.ReceiveMessageResponse, fifo bool) (failed *wire.Error) {
+// decrypt handles a receive response. It omits a message that cannot be decrypted, and in a FIFO queue the later messages of its group.
+// They become visible again after their visibility timeout, as if the consumer had failed. It returns an error if no message remains.
+func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, fifo bool) (failed *wire.Error) {
 	r, kept := k.ring.Load(), got.Messages[:0]
 	var held []string
 	for _, m := range got.Messages {
@@ -67,7 +68,7 @@ func (k *Keys) open(got *wire.ReceiveMessageResponse, fifo bool) (failed *wire.E
 		if fifo && slices.Contains(held, group) {
 			continue
 		}
-		if err := r.open(&m); err != nil {
+		if err := r.decrypt(&m); err != nil {
 			k.failed.Add("reason", err.Text)
 			failed, held = err, append(held, group)
 			continue

@@ -1,14 +1,14 @@
-// Package encrypt encrypts messages before the replicas get them, and decrypts them in answers. So disks, backups and the connections between
-// nodes have only what is sealed, and package node need not know of it.
+// Package encrypt implements encryption at rest. It encrypts messages before they reach the replicas and decrypts them in responses, so
+// disks, backups and peer connections carry only ciphertext, and package node needs no keys.
 //
-// What is sealed is the body with the attributes. It takes the place of the body, behind a [wire.SealedHead]:
+// The body and the message attributes are encrypted together. The result replaces the body, after a header that package wire defines:
 //
-//	id of the key, 8 bytes | salt, 16 bytes | AES-256-GCM, which covers all before it as well
+//	key ID, 8 bytes | salt, 16 bytes | AES-256-GCM ciphertext, which also authenticates all preceding bytes
 //
-// GCM with random nonces is good for 2^32 messages of one key, which a busy queue has within days. So each message has a key of its own,
-// made from that of the file and the salt, and the nonce is always the same.
+// GCM with random nonces is safe for 2^32 messages per key, which a busy queue reaches within days. Each message therefore has its own key,
+// derived from a key in the file and the salt, and the nonce is constant.
 //
-// The file has a key a line, each new one at the end. All of them open. The last one but one seals: so nodes may get a longer file one
-// after the other, and yet each can open what the others seal. The first one makes deduplication ids from contents, so they stay the same
-// when keys are added.
+// The key file has one key per line, newest last. All keys decrypt. The second-to-last key encrypts, so nodes can receive a longer file one
+// at a time and still decrypt each other's messages. The first key derives content-based deduplication IDs, which thus stay the same when
+// keys are added.
 package encrypt

@@ -47,7 +47,7 @@ func FuzzOpen(f *testing.F) {
 	k := keysOf(f, "a")
 	f.Add(k.send("q", "body", "").MessageBody, "\x00body")
 	f.Fuzz(func(t *testing.T, body, plain string) {
-		if m := (wire.Message{Body: body}); k.ring.Load().open(&m) != nil && m.Body != body {
+		if m := (wire.Message{Body: body}); k.ring.Load().decrypt(&m) != nil && m.Body != body {
 			t.Errorf("%q cannot be opened, and was changed", body)
 		}
 		var c content

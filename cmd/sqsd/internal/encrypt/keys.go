@@ -21,14 +21,14 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
-// Keys are those of a file, as it was when it was last good.
+// Keys holds the encryption keys from the last valid version of the key file.
 type Keys struct {
 	ring   atomic.Pointer[ring]
 	failed *limit.Notice
 }
 
-// Open reads the keys of a file, and again whenever it has changed, until ctx ends. Without a name there are none: then nothing is
-// sealed, and what is sealed cannot be opened.
+// Open loads a key file, and reloads it on changes until ctx ends. With an empty name, nothing is encrypted, and encrypted messages cannot
+// be decrypted.
 func Open(ctx context.Context, name string, logger *slog.Logger) (*Keys, error) {
 	k := &Keys{failed: limit.NewNotice(logger, "cannot decrypt a message")}
 	k.ring.Store(&ring{off: true})
@@ -46,19 +46,19 @@ func Open(ctx context.Context, name string, logger *slog.Logger) (*Keys, error) 
 	}, reload.File{Name: name, Secret: true}))
 }
 
-// String names the key that seals and those that open. It is empty if there are none.
+// String returns the IDs of the active key and of all keys, or "" if there are none. Nodes compare this text, so it must not change.
 func (k *Keys) String() string {
 	r := k.ring.Load()
 	if len(r.keys) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s of %v", r.sealing(), r.keys)
+	return fmt.Sprintf("%s of %v", r.activeKey(), r.keys)
 }
 
 // ring is what a file says.
 type ring struct {
 	keys []*key
-	off  bool // nothing is sealed, only opened
+	off  bool // decrypt only
 }
 
 const secretLength = 32
@@ -93,8 +93,8 @@ func (r *ring) has(secret []byte) bool {
 	return slices.ContainsFunc(r.keys, func(k *key) bool { return bytes.Equal(k.secret, secret) })
 }
 
-// sealing is the key that seals; nil if nothing is sealed.
-func (r *ring) sealing() *key {
+// activeKey returns the key that encrypts, or nil if encryption is off.
+func (r *ring) activeKey() *key {
 	if r.off {
 		return nil
 	}

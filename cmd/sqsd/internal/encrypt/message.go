@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// content is what is sealed of a message.
+// content is the encrypted part of a message.
 type content struct {
 	attributes wire.MessageAttributes
 	body       string
@@ -36,9 +36,9 @@ func (k *key) cipher(salt string) cipher.AEAD {
 	return aead
 }
 
-// seal puts a sealed message in the place of one that is sent.
-func (r *ring) seal(o *wire.NewMessage, fifo bool) {
-	k, head := r.sealing(), wire.SealedHead{Size: wire.MessageSize(o)}
+// encrypt encrypts a message in place.
+func (r *ring) encrypt(o *wire.NewMessage, fifo bool) {
+	k, head := r.activeKey(), wire.SealedHead{Size: wire.MessageSize(o)}
 	if id := o.MessageDeduplicationID; fifo && (id == "" || id == contentID(o.MessageBody)) {
 		head.ContentID = r.contentID(o.MessageBody)
 		if id != "" { // a bare hash would tell who can guess the body that it is right
@@ -53,8 +53,8 @@ func (r *ring) seal(o *wire.NewMessage, fifo bool) {
 	o.MessageBody, o.MessageAttributes = string(k.cipher(string(salt[:])).Seal(ahead, nonce[:], plain, ahead)), nil
 }
 
-// open puts the content of a message in the place of what was sealed. One that was never sealed stays as it is.
-func (r *ring) open(m *wire.Message) *wire.Error {
+// decrypt decrypts a message in place. It leaves an unencrypted message unchanged.
+func (r *ring) decrypt(m *wire.Message) *wire.Error {
 	head, rest, sealed := wire.CutSealedHead(m.Body)
 	if !sealed {
 		return nil
@@ -72,19 +72,19 @@ func (r *ring) open(m *wire.Message) *wire.Error {
 
 const dedupID = "MessageDeduplicationId"
 
-var errDamaged = errors.New("it is corrupt or has been tampered with")
+var errCorrupt = errors.New("it is corrupt or has been tampered with")
 
-// content opens a body. rest is what follows its head.
+// content decrypts a body. rest is the part after its header.
 func (r *ring) content(body, rest string) (c content, err error) {
 	if len(rest) < idLength+saltLength {
-		return c, errDamaged
+		return c, errCorrupt
 	}
 	id, salt, secret := rest[:idLength], rest[idLength:idLength+saltLength], []byte(rest[idLength+saltLength:])
 	for _, k := range r.keys {
 		if k.id == id {
 			plain, err := k.cipher(salt).Open(secret[:0], nonce[:], secret, []byte(body[:len(body)-len(secret)]))
 			if err != nil {
-				return c, errDamaged
+				return c, errCorrupt
 			}
 			return c, codec.Read(plain, &c)
 		}

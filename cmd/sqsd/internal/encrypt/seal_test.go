@@ -199,7 +199,7 @@ func BenchmarkSealAndOpen(b *testing.B) {
 	for b.Loop() {
 		o := k.send("q", body, "")
 		m := wire.Message{Body: o.MessageBody}
-		if err := k.ring.Load().open(&m); err != nil {
+		if err := k.ring.Load().decrypt(&m); err != nil {
 			b.Fatal(err)
 		}
 	}

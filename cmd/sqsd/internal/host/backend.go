@@ -8,8 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// Do executes a request: it goes to this node's replica of the queue's shard, which answers it or forwards it. It
-// makes Host a wire.Backend.
+// Do implements wire.Backend. It submits the request to the local replica of the queue's shard, which executes or forwards it.
 func (h *Host) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	return h.do(ctx, node.Route(req, h.cfg.Replica.Shards), req)
 }
@@ -59,8 +58,7 @@ func mayPoll(req wire.Request) bool {
 	return ok && r.WaitTimeSeconds.Or(1) > 0
 }
 
-// EndPolls answers all waiting receives, now and from now on, with what they have: nothing. It is called when the
-// server shuts down; clients poll again elsewhere.
+// EndPolls makes all current and future long polls return empty. The server calls it at shutdown, so clients poll another node.
 func (h *Host) EndPolls() { h.drain.Do(func() { close(h.ending) }) }
 
 // endPoll cancels a receive. If it got messages all the same, they are the answer.

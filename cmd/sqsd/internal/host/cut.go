@@ -15,11 +15,11 @@ import (
 // Shards is the cluster's number of shards.
 func (h *Host) Shards() int { return len(h.members()) }
 
-// FirstShards is how many the cluster began with.
+// FirstShards returns the cluster's initial number of shards.
 func (h *Host) FirstShards() int { return h.cfg.Replica.Shards }
 
-// Cut is what replicas of this node hold at a cut, see queue/cut.go. It must be closed.
-type Cut struct {
+// BarrierView holds the state of some local replicas at a backup barrier. It must be closed.
+type BarrierView struct {
 	host   *Host
 	shards []node.ShardID
 	ended  chan error // nil when all views are there
@@ -30,9 +30,10 @@ type Cut struct {
 	over  bool         // nobody waits any more
 }
 
-// ViewAt asks for the states of some shards at a cut. It does not wait: the caller lets the shards pass the cut then.
-func (h *Host) ViewAt(number uint64, shards []node.ShardID) *Cut {
-	c := &Cut{host: h, shards: shards, ended: make(chan error, 1), views: make([]*node.View, len(shards)), left: len(shards)}
+// ViewAt requests the state of some shards at the barrier with the given number. It does not block; the caller then commits the barrier to
+// the shards.
+func (h *Host) ViewAt(number uint64, shards []node.ShardID) *BarrierView {
+	c := &BarrierView{host: h, shards: shards, ended: make(chan error, 1), views: make([]*node.View, len(shards)), left: len(shards)}
 	for i, shard := range shards {
 		m := h.members()[shard]
 		m.loop.post(event{member: m, run: func() {
@@ -46,7 +47,7 @@ func (h *Host) ViewAt(number uint64, shards []node.ShardID) *Cut {
 }
 
 // take is called on the event loops.
-func (c *Cut) take(i int, v *node.View, err error) {
+func (c *BarrierView) take(i int, v *node.View, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -62,15 +63,15 @@ func (c *Cut) take(i int, v *node.View, err error) {
 	}
 }
 
-func (c *Cut) end(err error) {
+func (c *BarrierView) end(err error) {
 	select {
 	case c.ended <- err:
 	default:
 	}
 }
 
-// Close ends the use of the states.
-func (c *Cut) Close() {
+// Close releases the state.
+func (c *BarrierView) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.over = true
@@ -81,9 +82,9 @@ func (c *Cut) Close() {
 	}
 }
 
-// Machines are the states in order of the shards, when all replicas have passed the cut. The error is [node.ErrCutPassed] if one of them had
-// done so before it was asked.
-func (c *Cut) Machines(ctx context.Context) (all []*queue.Machine, err error) {
+// Machines waits until all replicas have reached the barrier, and returns their state machines in shard order. It fails if a replica had
+// already passed the barrier when ViewAt was called.
+func (c *BarrierView) Machines(ctx context.Context) (all []*queue.Machine, err error) {
 	select {
 	case err = <-c.ended:
 	case <-c.host.failed:
@@ -97,7 +98,7 @@ func (c *Cut) Machines(ctx context.Context) (all []*queue.Machine, err error) {
 	for i, v := range c.views {
 		m, err := v.Machine()
 		if err != nil {
-			c.mayBeDamaged(i, err)
+			c.failIfCorrupt(i, err)
 			return nil, err
 		}
 		all = append(all, m)
@@ -105,23 +106,23 @@ func (c *Cut) Machines(ctx context.Context) (all []*queue.Machine, err error) {
 	return all, nil
 }
 
-// Examine stops the replicas in whose states a reader has found damage.
-func (c *Cut) Examine(all []*queue.Machine) {
+// ReportCorruption stops the replicas in whose state a reader has found corruption.
+func (c *BarrierView) ReportCorruption(all []*queue.Machine) {
 	for i, m := range all {
-		c.mayBeDamaged(i, m.Err())
+		c.failIfCorrupt(i, m.Err())
 	}
 }
 
-func (c *Cut) mayBeDamaged(i int, err error) {
+func (c *BarrierView) failIfCorrupt(i int, err error) {
 	if errors.Is(err, disk.ErrCorrupt) {
 		reports{c.host}.Fail(c.shards[i], err)
 	}
 }
 
-// insistPause is between two attempts at a command.
-const insistPause = 100 * time.Millisecond
+// retryPause is the delay between two attempts.
+const retryPause = 100 * time.Millisecond
 
-// Insist has a shard carry out a command that may come twice. It tries again while the shard has no leader, until ctx ends.
+// Insist executes an idempotent command on a shard. It retries while the shard is unavailable, until ctx ends.
 func (h *Host) Insist(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
 	for {
 		resp, err := h.do(ctx, shard, cmd)
@@ -129,7 +130,7 @@ func (h *Host) Insist(ctx context.Context, shard node.ShardID, cmd wire.Request)
 			return resp, err
 		}
 		select {
-		case <-time.After(insistPause):
+		case <-time.After(retryPause):
 		case <-ctx.Done():
 		}
 	}

@@ -1,12 +1,11 @@
-// Package host runs the replicas of one node: it owns the threads that package node must not have.
+// Package host runs the replicas of one node. It owns the goroutines that package node must not have.
 //
-// Each event loop is one goroutine with an inbox. A shard belongs to one loop for ever, so everything that happens to
-// a replica happens on one thread: calls from the HTTP front end, frames from peers, completions of the disk, its
-// clock. A loop takes all that has arrived, gives it to the replicas, lets each touched replica advance once, and
-// sleeps when there is nothing more: what arrives while it works is the next batch.
+// An event loop is one goroutine with an inbox. Each shard is permanently assigned to one loop, so all of a replica's events run on one
+// goroutine: API requests, frames from peers, disk completions and timers. A loop takes everything in its inbox, passes it to the replicas,
+// advances each affected replica once, and sleeps when the inbox is empty. Events that arrive in the meantime form the next batch.
 //
-// The node's [Identity] is not a replica and belongs to no loop: connections of all peers ask it, so a lock guards it. Another one guards what
-// its replicas know together of other nodes' clocks.
+// The node's [Identity] belongs to no loop. All peer connections use it, so a mutex guards it. Another mutex guards the table of peer
+// clocks that the replicas share.
 //
-// A host is given the disk and the way to other nodes, and owns neither. Packages server and endpoint import this package.
+// The caller provides the disk and the transport, and closes them.
 package host

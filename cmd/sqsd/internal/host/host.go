@@ -18,19 +18,19 @@ import (
 	"sqsd/node/store"
 )
 
-// Config is what a host is told.
+// Config configures a host. All fields except MoveRate are required.
 type Config struct {
 	// Replica is the configuration of every replica; Shard is filled in.
 	Replica node.Config
-	// Loops is the number of event loops; more than shards are not made.
+	// Loops is the number of event loops, capped at the initial number of shards.
 	Loops int
-	// MoveRate is how many bytes of snapshots a second all replicas together send; 0 for as many as they can.
+	// MoveRate limits the snapshot bytes per second that all replicas together send; 0 means no limit.
 	MoveRate int
 	// Disk gives each shard its view of the node's disk.
 	Disk Disk
 	// Peers sends frames to other nodes.
 	Peers Sender
-	// OnFail is told when a replica has stopped for good. It is called on a loop's thread and must not wait.
+	// OnFail is called when a replica has stopped permanently. It runs on an event loop and must not block.
 	OnFail func(error)
 	Logger *slog.Logger
 }
@@ -69,7 +69,7 @@ type Host struct {
 // Start opens all replicas and runs them.
 func Start(cfg Config) (*Host, error) {
 	if cfg.MoveRate > 0 {
-		cfg.Replica.Pace = (&pace{rate: cfg.MoveRate}).spend
+		cfg.Replica.Pace = (&rateLimiter{rate: cfg.MoveRate}).spend
 	}
 	h := &Host{cfg: cfg, clocks: &clocks{table: node.ClockTable{}}, failed: make(chan struct{}), ending: make(chan struct{})}
 	h.sizes.known = map[node.ShardID]size{}
@@ -115,13 +115,13 @@ func (h *Host) open(shard node.ShardID, cfg node.Config) (*member, error) {
 // members are the replicas, by shard.
 func (h *Host) members() []*member { return *h.replicas.Load() }
 
-// AddShards opens the replicas of shards that the cluster has got since it began. founders are the first members of each.
-func (h *Host) AddShards(founders [][]node.NodeID) error {
+// AddShards opens the replicas of shards that were added by splits. bootstrap lists the initial members of each such shard.
+func (h *Host) AddShards(bootstrap [][]node.NodeID) error {
 	h.adding.Lock()
 	defer h.adding.Unlock()
-	for shard := len(h.members()); shard < h.cfg.Replica.Shards+len(founders); shard++ {
+	for shard := len(h.members()); shard < h.cfg.Replica.Shards+len(bootstrap); shard++ {
 		cfg := h.cfg.Replica
-		cfg.Peers = founders[shard-cfg.Shards]
+		cfg.Peers = bootstrap[shard-cfg.Shards]
 		cfg.Join = !slices.Contains(cfg.Peers, cfg.Node)
 		m, err := h.open(node.ShardID(shard), cfg)
 		if err != nil {
@@ -137,7 +137,7 @@ func (h *Host) AddShards(founders [][]node.NodeID) error {
 	return nil
 }
 
-// Deliver hands in frames from a peer. Frames for shards that do not exist are dropped.
+// Deliver passes frames from a peer to the replicas. It drops frames for unknown shards.
 func (h *Host) Deliver(from node.NodeID, frames []transport.Frame) {
 	for _, l := range h.loops {
 		l.deliver(from, frames, h.members())
@@ -151,10 +151,10 @@ func (h *Host) each(do func(*node.Replica)) {
 	}
 }
 
-// Gone tells all replicas that the process of another node seems to have ended.
-func (h *Host) Gone(id node.NodeID) { h.each(func(r *node.Replica) { r.Gone(id) }) }
+// PeerDown tells all replicas that a peer's process appears to have exited.
+func (h *Host) PeerDown(id node.NodeID) { h.each(func(r *node.Replica) { r.Gone(id) }) }
 
-// SetSpace tells all replicas how much room the disk has.
+// SetSpace tells all replicas how much disk space is left.
 func (h *Host) SetSpace(s node.Space) {
 	h.adding.Lock()
 	defer h.adding.Unlock()
@@ -162,7 +162,7 @@ func (h *Host) SetSpace(s node.Space) {
 	h.each(func(r *node.Replica) { r.SetSpace(s) })
 }
 
-// Drain tells all replicas whether others are to lead in their place.
+// Drain tells all replicas whether to yield leadership to other nodes.
 func (h *Host) Drain(drained bool) {
 	h.adding.Lock()
 	defer h.adding.Unlock()
@@ -173,19 +173,20 @@ func (h *Host) Drain(drained bool) {
 // broken stops the host because a replica panicked.
 func (h *Host) broken(m *member, p any, stack []byte) {
 	applying := m.replica.Applying()
-	h.cfg.Logger.Error("a replica stopped on an invariant violation", "shard", m.shard, "panic", p, "applying", applying, "stack", string(stack))
-	err := fmt.Errorf("%w: %v", ErrInvariant, p)
+	h.cfg.Logger.Error("a replica stopped on an invariant violation", "shard", m.shard, "panic", p,
+		"applying", applying, "stack", string(stack))
+	err := fmt.Errorf("%w: %v", errInvariant, p)
 	if applying != "" {
 		err = fmt.Errorf("apply %s: %w", applying, err)
 	}
 	reports{h}.Fail(m.shard, err)
 }
 
-// ErrInvariant says that a replica found its state or its log to be what it can never be, and stopped.
-var ErrInvariant = errors.New("invariant violation")
+// errInvariant means that a replica stopped because its state or log violated an invariant.
+var errInvariant = errors.New("invariant violation")
 
-// Leave hands over what this node leads, as far as other nodes can take it before ctx ends. It leads nothing more from then on.
-func (h *Host) Leave(ctx context.Context) error {
+// TransferLeadership transfers leadership of all shards to other nodes, and waits for that until ctx ends. The node does not lead again.
+func (h *Host) TransferLeadership(ctx context.Context) error {
 	all := h.members()
 	left := make(chan struct{}, len(all))
 	for _, m := range all {
@@ -203,7 +204,7 @@ func (h *Host) Leave(ctx context.Context) error {
 	return nil
 }
 
-// Stop ends the loops. Calls that wait end with ServiceUnavailable. The disk may be closed then.
+// Stop stops the event loops. Pending requests fail with ServiceUnavailable. The caller may then close the disk.
 func (h *Host) Stop() {
 	h.sizes.stop()
 	for _, l := range h.loops {
@@ -241,19 +242,19 @@ const statusTimeout = 2 * time.Second
 // Status returns the status of all replicas, indexed by shard, or an error if an event loop does not respond in time. The error texts are
 // bodies of /health/ready and must not change.
 func (h *Host) Status() ([]node.Status, error) {
-	return Ask(h, h.All(), func(r *node.Replica) node.Status { return r.Status() })
+	return Ask(h, h.ShardIDs(), func(r *node.Replica) node.Status { return r.Status() })
 }
 
-// All are the shards.
-func (h *Host) All() (shards []node.ShardID) {
+// ShardIDs returns the IDs of all shards.
+func (h *Host) ShardIDs() (shards []node.ShardID) {
 	for shard := range node.ShardID(h.Shards()) {
 		shards = append(shards, shard)
 	}
 	return shards
 }
 
-// Nodes is the record of the cluster's nodes as this node's replica of shard 0 has it.
-func (h *Host) Nodes() (*queue.Nodes, error) {
+// Registry returns the node registry from the local replica of shard 0.
+func (h *Host) Registry() (*queue.Nodes, error) {
 	got, err := Ask(h, []node.ShardID{0}, (*node.Replica).Nodes)
 	if err != nil {
 		return nil, err
@@ -261,8 +262,8 @@ func (h *Host) Nodes() (*queue.Nodes, error) {
 	return got[0], nil
 }
 
-// Ask puts a question to the replicas of some shards. It returns their answers in the same order, or an error if a loop does not answer in
-// time.
+// Ask runs a function on the replicas of some shards, each on its event loop. It returns the results in the order of shards, or an error if
+// a loop does not respond in time.
 func Ask[T any](h *Host, shards []node.ShardID, question func(*node.Replica) T) ([]T, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()

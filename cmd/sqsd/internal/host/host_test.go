@@ -226,7 +226,7 @@ func TestAPanicWhileACommandIsAppliedNamesCommandAndQueue(t *testing.T) {
 	}})
 	select {
 	case err := <-n.fails:
-		if said := err.Error(); !errors.Is(err, ErrInvariant) || !strings.Contains(said, "SendMessage of queue jobs") ||
+		if said := err.Error(); !errors.Is(err, errInvariant) || !strings.Contains(said, "SendMessage of queue jobs") ||
 			!strings.Contains(said, "a bug") || strings.Contains(said, "secret") {
 			t.Errorf("OnFail was told %v", err)
 		}
@@ -242,7 +242,7 @@ func TestAReplicaThatPanicsEndsTheService(t *testing.T) {
 	broken.loop.post(event{member: broken, run: func() { panic("entry 7 behind entry 3") }})
 	select {
 	case err := <-n.fails:
-		if !errors.Is(err, ErrInvariant) || !strings.Contains(err.Error(), "shard 1") ||
+		if !errors.Is(err, errInvariant) || !strings.Contains(err.Error(), "shard 1") ||
 			!strings.Contains(err.Error(), "entry 7 behind entry 3") {
 			t.Errorf("OnFail was told %v", err)
 		}
@@ -299,7 +299,7 @@ func TestTotalsSayHowLargeShardsAre(t *testing.T) {
 	if err := <-flushed; err != nil {
 		t.Fatal(err)
 	}
-	all, err := n.Totals(n.All())
+	all, err := n.Totals(n.ShardIDs())
 	if err != nil {
 		t.Fatal(err)
 	}

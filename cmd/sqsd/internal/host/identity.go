@@ -9,7 +9,7 @@ import (
 	"sqsd/node/identity"
 )
 
-// Identity lets many goroutines use the node's one [identity.Identity]. It is a peer.Identity.
+// Identity makes the node's identity safe for concurrent use. It implements transport.Identity.
 type Identity struct {
 	mu       sync.Mutex
 	node     *identity.Identity
@@ -53,58 +53,58 @@ func (i *Identity) complete(completed func()) {
 // Incarnation is the number of the node's incarnation.
 func (i *Identity) Incarnation() uint64 { return i.node.Incarnation().Number }
 
-// Greet implements peer.Identity.
-func (i *Identity) Greet(id node.NodeID) identity.Greeting {
+// Hello implements transport.Identity.
+func (i *Identity) Hello(id node.NodeID) identity.Greeting {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.Greet(id)
 }
 
-// Judge implements peer.Identity.
-func (i *Identity) Judge(id node.NodeID, g identity.Greeting) (self bool, err error) {
+// Verify implements transport.Identity.
+func (i *Identity) Verify(id node.NodeID, g identity.Greeting) (self bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.Judge(id, g)
 }
 
-// JudgeStranger implements peer.Identity.
-func (i *Identity) JudgeStranger(id node.NodeID, g identity.Greeting) (self bool, err error) {
+// VerifyForeign implements transport.Identity.
+func (i *Identity) VerifyForeign(id node.NodeID, g identity.Greeting) (self bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.JudgeStranger(id, g)
 }
 
-// JudgeSuccessor implements peer.Identity.
-func (i *Identity) JudgeSuccessor(id node.NodeID, g identity.Greeting) error {
+// VerifyReplacement implements transport.Identity.
+func (i *Identity) VerifyReplacement(id node.NodeID, g identity.Greeting) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.JudgeSuccessor(id, g)
 }
 
-// Refuse stops the node for good. It does not wait.
-func (i *Identity) Refuse(err error) {
+// Fence stops the node permanently because its data is unusable. It does not block.
+func (i *Identity) Fence(err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.node.Refuse(err)
 }
 
-// Meet implements peer.Identity.
+// Meet implements transport.Identity.
 func (i *Identity) Meet(id node.NodeID, g identity.Greeting) error {
-	judged := make(chan error, 1)
+	verified := make(chan error, 1)
 	i.mu.Lock()
-	i.node.Meet(id, g, func(err error) { judged <- err })
+	i.node.Meet(id, g, func(err error) { verified <- err })
 	i.mu.Unlock()
-	return <-judged
+	return <-verified
 }
 
-// Missing are the peers that the node waits to meet before it takes part.
+// Missing returns the bootstrap members that a new node must connect to before it takes part in raft.
 func (i *Identity) Missing() []node.NodeID {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.Missing()
 }
 
-// Admitted implements peer.Identity.
+// Admitted implements transport.Identity.
 func (i *Identity) Admitted() bool {
 	if i.admitted.Load() {
 		return true
@@ -115,14 +115,14 @@ func (i *Identity) Admitted() bool {
 	return i.admitted.Load()
 }
 
-// Addresses implements peer.Identity.
+// Addresses implements transport.Identity.
 func (i *Identity) Addresses() identity.AddressBook {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.node.Addresses()
 }
 
-// Forget implements peer.Identity.
+// Forget implements transport.Identity.
 func (i *Identity) Forget(id node.NodeID) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -41,8 +41,8 @@ func TestAnIdentityIsKeptOnTheDisk(t *testing.T) {
 	stopped := make(chan error, 1)
 	second, closeSecond := openTestIdentity(t, fs, func(err error) { stopped <- err })
 	defer closeSecond()
-	if second.Incarnation() != 2 || !second.Admitted() || second.Greet(2).Peer != peer || second.Greet(2).Self.Data != first.Greet(2).Self.Data {
-		t.Errorf("after a restart: incarnation %d, greets with %+v, before with %+v", second.Incarnation(), second.Greet(2), first.Greet(2))
+	if second.Incarnation() != 2 || !second.Admitted() || second.Hello(2).Peer != peer || second.Hello(2).Self.Data != first.Hello(2).Self.Data {
+		t.Errorf("after a restart: incarnation %d, greets with %+v, before with %+v", second.Incarnation(), second.Hello(2), first.Hello(2))
 	}
 	err := second.Meet(2, identity.Greeting{Self: peer, Peer: identity.Incarnation{Data: identity.DataID{9}, Number: 1}})
 	if got := <-stopped; !errors.Is(err, identity.ErrForgotten) || !errors.Is(got, identity.ErrForgotten) {

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// pace lets all replicas together send so many bytes of snapshots a second. They read no more than that either.
-type pace struct {
+// rateLimiter limits the snapshot bytes per second that all replicas together read and send.
+type rateLimiter struct {
 	rate int
 
 	mu   sync.Mutex
-	free time.Time // when what was sent so far has had its time
+	free time.Time // when the bytes sent so far are paid for
 }
 
-// spend is a function for node.Config.
-func (p *pace) spend(bytes int) time.Duration {
+// spend accounts for sent bytes, and returns how long to wait before sending more.
+func (p *rateLimiter) spend(bytes int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()

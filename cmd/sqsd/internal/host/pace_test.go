@@ -8,7 +8,7 @@ import (
 
 func TestAllReplicasShareTheRateOfMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &pace{rate: 1000}
+		p := &rateLimiter{rate: 1000}
 		for _, step := range []struct {
 			after time.Duration
 			bytes int

@@ -9,15 +9,18 @@ import (
 	"sqsd/wire"
 )
 
-// Led, Heard and Held say what a replica is to its shard: its leader, a voter that hears the leader and so knows what happened but for the
-// last moment, or any member. Only a leader knows of receives that wait or come back empty, and how far the others are behind.
+// Led reports whether a replica leads its shard. Only the leader knows about long polls, empty receives and follower lag.
 func Led(s node.Status) bool { return s.Leading }
-func Heard(s node.Status) bool {
+
+// IsActiveVoter reports whether a replica is a voter that knows its leader, so that its state is at most slightly stale.
+func IsActiveVoter(s node.Status) bool {
 	return Held(s) && s.Leader != 0 && slices.Contains(s.Members.Voters, s.Member.Node())
 }
+
+// Held reports whether a replica is a member of its shard.
 func Held(s node.Status) bool { return !s.Removed && s.Members.Has(s.Member) }
 
-// ShardsOf are the shards to which this node's replicas are something.
+// ShardsOf returns the shards whose local replica has a role, such as [IsLeader].
 func (h *Host) ShardsOf(role func(node.Status) bool) (found []node.ShardID, err error) {
 	all, err := h.Status()
 	for _, s := range all {
@@ -28,22 +31,22 @@ func (h *Host) ShardsOf(role func(node.Status) bool) (found []node.ShardID, err 
 	return found, err
 }
 
-// What follows reports on some of the shards, in the order in which they are named.
+// The methods below return one result per shard, in the order of their shards argument.
 
-// Total is how a shard is, and the sum over its queues.
+// Total is a shard's status and the sum over its queues. Nodes exchange it as gob, so its field names must not change.
 type Total struct {
 	node.Status
-	Cut    uint64 // the latest that it has passed
+	Cut    uint64 // number of the latest backup barrier
 	Queues int
-	ToMove int    // of them, those that are to go to later shards
-	Bytes  uint64 // on the disk of the node that says so, not long ago
+	ToMove int    // queues that a split has yet to move
+	Bytes  uint64 // recent size on the reporting node's disk
 	Sum    node.QueueStatus
 }
 
-// Messages is how many there are, in all states.
+// Messages returns the number of messages in all states.
 func (t *Total) Messages() int { return t.Sum.Visible + t.Sum.InFlight + t.Sum.Delayed }
 
-// Totals reports on the shards as a whole.
+// Totals returns the totals of some shards.
 func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
 	all, err := Ask(h, shards, func(r *node.Replica) Total {
 		sum, queues := r.Total()
@@ -55,7 +58,7 @@ func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
 	return all, err
 }
 
-// TotalsOf reports on the shards to which this node's replicas are something.
+// TotalsOf returns the totals of the shards whose local replica has a role.
 func (h *Host) TotalsOf(role func(node.Status) bool) ([]Total, error) {
 	shards, err := h.ShardsOf(role)
 	if err != nil {
@@ -67,8 +70,8 @@ func (h *Host) TotalsOf(role func(node.Status) bool) ([]Total, error) {
 // queuesAtOnce bounds how long a report keeps a replica from its work.
 const queuesAtOnce = 100
 
-// Queues reports on their queues, in order of name, and ends when there are at least so many. The age of messages costs much more than the
-// rest.
+// Queues returns the shards' queues by name, and stops after it has at least most of them. With aged it also finds each queue's oldest
+// message, which is much more expensive.
 func (h *Host) Queues(shards []node.ShardID, most int, aged bool) ([][]node.QueueStatus, error) {
 	all := make([][]node.QueueStatus, len(shards))
 	reported := map[node.ShardID]string{} // the last name
@@ -98,14 +101,14 @@ func (h *Host) Queues(shards []node.ShardID, most int, aged bool) ([][]node.Queu
 	return all, nil
 }
 
-// InOrder are queues of several shards in order of name, and at most so many.
+// InOrder merges the queues of several shards by name, and returns up to most of them.
 func InOrder(byShard [][]node.QueueStatus, most int) []node.QueueStatus {
 	all := slices.Concat(byShard...)
 	slices.SortFunc(all, func(a, b node.QueueStatus) int { return cmp.Compare(a.Name, b.Name) })
 	return all[:min(len(all), most)]
 }
 
-// Oldest is when the oldest message was sent of those queues with some names that are in the shards. Empty ones are left out.
+// Oldest returns the send time of the oldest message in each named queue. It omits queues that are empty or in other shards.
 func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.Time, error) {
 	all := make([]map[string]wire.Time, len(shards))
 	for i := range all {
@@ -132,7 +135,7 @@ func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.
 	return all, nil
 }
 
-// MoveTasks are the latest move tasks from their queues.
+// MoveTasks returns the latest move tasks of the shards' queues.
 func (h *Host) MoveTasks(shards []node.ShardID) ([][]wire.MoveTaskResult, error) {
 	return Ask(h, shards, (*node.Replica).MoveTasks)
 }

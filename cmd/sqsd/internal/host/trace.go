@@ -18,7 +18,7 @@ type tracer struct {
 	ended chan *Traced
 }
 
-// Traced is a call whose way is followed.
+// Traced is a sampled request with the times of its stages.
 type Traced struct {
 	Action string
 	Steps  node.Trace // the last one is its end
@@ -27,7 +27,7 @@ type Traced struct {
 	clock  *member
 }
 
-// Trace follows one in so many calls that come to this node until ctx ends, and calls note for each. Only one can do so at a time.
+// Trace samples one in every requests to this node and calls note for each, until ctx ends. Only one trace can run at a time.
 func (h *Host) Trace(ctx context.Context, every uint64, note func(*Traced)) error {
 	t := &tracer{every: every, ended: make(chan *Traced, maxTraced)}
 	if !h.tracer.CompareAndSwap(nil, t) {

@@ -11,59 +11,60 @@ import (
 	"sqsd/node"
 )
 
-// A node whose disk is full takes nothing more, not even the news that its messages are deleted. Later the others may have much less, and
-// the log since then is gone. A snapshot of what they have needs room beside the old state. Where there is none the node begins anew, as if
-// its data were damaged: it leaves all shards, which shows that the others have everything, and joins again on an empty directory.
+// A node with a full disk stops appending to its log, so it does not even learn that its messages were deleted. By the time its peers hold
+// much less data, they have truncated the log entries that it needs, and a snapshot needs free space next to the old state. If there is
+// none, the node rejoins as if its data were corrupt: it leaves all shards, which proves that the peers have all its data, and then joins
+// with an empty data directory.
 
-var errCrowded = errors.New("the disk is full, and a snapshot from the peers fits only if it replaces the local data")
+var errNoSpaceForSnapshot = errors.New("the disk is full, and a snapshot from the peers fits only if it replaces the local data")
 
-// crowdedPause is how often a node on a full disk looks whether that would help.
-const crowdedPause = 5 * time.Second
+// fullDiskInterval is how often a node with a full disk checks whether rejoining would help.
+const fullDiskInterval = 5 * time.Second
 
-// leaveCrowdedDisk has this node begin anew when that helps it to come back.
-func (v *Server) leaveCrowdedDisk(ctx context.Context) {
-	for crowded := v.isCrowded(); ticker.Wait(ctx, crowdedPause); {
+// rejoinIfDiskFull makes this node rejoin when that is the only way for it to catch up.
+func (v *Server) rejoinIfDiskFull(ctx context.Context) {
+	for crowded := v.lacksSnapshotSpace(); ticker.Wait(ctx, fullDiskInterval); {
 		was := crowded
-		if crowded = v.isCrowded(); !was || !crowded {
+		if crowded = v.lacksSnapshotSpace(); !was || !crowded {
 			continue
 		}
-		now, err := v.operator.Status(ctx)
-		if r := (room{v.disk.StateSize(), v.space.Free(), v.space.Reserve()}); err != nil || !r.fitsOnlyInPlace(v.dir.Node, now.Nodes) {
+		now, err := v.admin.Status(ctx)
+		if r := (diskUsage{v.disk.StateSize(), v.space.Free(), v.space.Reserve()}); err != nil || !r.fitsOnlyInPlace(v.dir.Node, now.Nodes) {
 			continue
 		}
-		v.logger.Warn("leaving the cluster to rejoin with an empty data directory", "reason", errCrowded)
+		v.logger.Warn("leaving the cluster to rejoin with an empty data directory", "reason", errNoSpaceForSnapshot)
 		if err := v.members.Leave(ctx); err != nil {
 			v.logger.Warn("cannot leave the cluster; will retry", "reason", err)
 			continue
 		}
-		v.fail(errCrowded)
+		v.fail(errNoSpaceForSnapshot)
 		return
 	}
 }
 
-// isCrowded says that this node cannot keep up, because its disk is full or has no room for a snapshot.
-func (v *Server) isCrowded() bool {
+// lacksSnapshotSpace reports whether this node cannot catch up because its disk is full or has no space for a snapshot.
+func (v *Server) lacksSnapshotSpace() bool {
 	all, err := v.host.Status()
 	return err == nil && (v.space.Left() == node.Full || slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }))
 }
 
-// room is what a node knows of its disk, in bytes.
-type room struct{ state, free, reserve uint64 }
+// diskUsage describes this node's disk, in bytes.
+type diskUsage struct{ state, free, reserve uint64 }
 
-// fitsOnlyInPlace says whether what most others have fits on the disk of a node in place of its own state, and not beside it: the disk may
-// have got room since it was seen to be full. The size is guessed from the number of messages.
-func (r room) fitsOnlyInPlace(self node.NodeID, nodes []admin.NodeStatus) bool {
-	own, most, roomy := 0, 0, 0
+// fitsOnlyInPlace reports whether the peers' state would fit on this disk in place of the local state, but not next to it (space may have
+// been freed since the disk was seen full). A quorum of nodes must have free space. The size is estimated from message counts.
+func (r diskUsage) fitsOnlyInPlace(self node.NodeID, nodes []admin.NodeStatus) bool {
+	own, most, withSpace := 0, 0, 0
 	for _, n := range nodes {
 		switch {
 		case n.Report == nil || n.Report.Messages == nil:
 		case n.ID == self:
 			own = *n.Report.Messages
 		case !n.Report.DiskShort:
-			roomy++
+			withSpace++
 			most = max(most, *n.Report.Messages)
 		}
 	}
 	needed := r.reserve*5/4 + r.state/uint64(max(own, 1))*uint64(most)*5/4
-	return own > 0 && roomy > len(nodes)/2 && r.free < needed && needed <= r.free+r.state
+	return own > 0 && withSpace > len(nodes)/2 && r.free < needed && needed <= r.free+r.state
 }

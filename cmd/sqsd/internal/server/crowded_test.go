@@ -9,10 +9,10 @@ import (
 
 func TestANodeBeginsAnewOnlyIfThatMakesRoomForWhatTheOthersHave(t *testing.T) {
 	const unknown = -1
-	full := room{state: 90, free: 4, reserve: 10}
+	full := diskUsage{state: 90, free: 4, reserve: 10}
 	for _, c := range []struct {
 		name     string
-		room     room
+		room     diskUsage
 		messages [3]int // of node 1, which asks, and the others
 		want     bool
 	}{
@@ -20,9 +20,9 @@ func TestANodeBeginsAnewOnlyIfThatMakesRoomForWhatTheOthersHave(t *testing.T) {
 		{"the others have little", full, [3]int{9, 1, 1}, true},
 		{"one of the others has much", full, [3]int{9, 1, 9}, false},
 		{"the others have nothing", full, [3]int{9, 0, 0}, true},
-		{"a snapshot does not fit beside, but in place of the state", room{state: 90, free: 60, reserve: 10}, [3]int{9, 9, 9}, true},
-		{"the disk has just got room again", room{state: 90, free: 200, reserve: 10}, [3]int{9, 9, 9}, false},
-		{"others fill the disk", room{state: 1, free: 4, reserve: 10}, [3]int{9, 0, 0}, false},
+		{"a snapshot does not fit beside, but in place of the state", diskUsage{state: 90, free: 60, reserve: 10}, [3]int{9, 9, 9}, true},
+		{"the disk has just got room again", diskUsage{state: 90, free: 200, reserve: 10}, [3]int{9, 9, 9}, false},
+		{"others fill the disk", diskUsage{state: 1, free: 4, reserve: 10}, [3]int{9, 0, 0}, false},
 		{"the others are of a release that does not say", full, [3]int{9, unknown, unknown}, false},
 	} {
 		var nodes []admin.NodeStatus

@@ -1,17 +1,18 @@
-// Package server is one running node: it opens what the other packages make, connects them, and stops them in order.
+// Package server runs one node. It opens the other packages, wires them together, and stops them in order:
 //
-//	certificate   how connections are protected
-//	users         who may sign requests
-//	seal          how messages are encrypted
-//	datadir       whose data the directory holds
-//	host          the replicas and the node's identity, on the stores of package pebbledisk
-//	peer          the connections to other nodes
-//	members       how nodes come and go, and what operators ask of that
-//	endpoint      what clients ask
-//	console       what people see
+//	certs                TLS certificates
+//	auth/users           users and access keys
+//	encrypt              encryption at rest
+//	datadir              the data directory and its owner
+//	host                 the replicas and the node's identity, on pebbledisk stores
+//	cluster/transport    connections to peers
+//	cluster/membership   joins, removals and rebalancing
+//	api                  the SQS endpoint
+//	admin                the admin endpoint and the console
 //
-// [Start] opens everything, so that a server that cannot serve says so before it says that it serves; [Server.Serve] runs until it is
-// told to stop, or until something fails. It stops at the first failure of the disk or of a replica. If others have the data that
-// it cannot use, the node joins them anew (rejoin.go); else the error says what an operator is to do. It is given checked settings.
-// Only package main imports it.
+// [Start] opens everything, so a server that cannot serve fails before it announces itself. [Server.Serve] runs until its context ends or
+// until the first disk or replica failure. A cluster node with unusable data rejoins as a new member (rejoin.go), and a single-node server
+// repairs a corrupt state store (repair.go). Any other failure ends the process with an error that tells the operator what to do.
+//
+// [StartTest] starts the in-memory server behind sqsd --test. Package config validates the settings for both.
 package server

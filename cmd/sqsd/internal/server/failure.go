@@ -12,7 +12,7 @@ import (
 	"sqsd/node/identity"
 )
 
-// fail takes the first failure; it never waits.
+// fail records the first failure. It never blocks.
 func (v *Server) fail(err error) {
 	select {
 	case v.failed <- err:
@@ -20,22 +20,22 @@ func (v *Server) fail(err error) {
 	}
 }
 
-// judge decides what becomes of a node after a failure: it begins anew if others have the data that it cannot use, or if it can do
-// without the part that is damaged. Else it ends, and the error says what an operator is to do.
-func (v *Server) judge(ctx context.Context, err error) error {
+// handleFailure responds to a fatal error. A cluster node with unusable data rejoins, and a single-node server with a corrupt state store
+// schedules a repair; both return [ErrRestart]. Otherwise the returned error tells the operator what to do.
+func (v *Server) handleFailure(ctx context.Context, err error) error {
 	switch {
 	case v.dir == nil:
 	case v.cfg.Address != "" && len(v.others()) > 0:
-		if useless(err) {
+		if isUnusableData(err) {
 			return v.rejoin(ctx, err)
 		}
-	case isDamage(err) && !errors.Is(err, errNotMended):
-		return v.startMending(err)
+	case isCorruption(err) && !errors.Is(err, errRepairFailed):
+		return v.scheduleRepair(err)
 	}
 	return v.advise(err)
 }
 
-// explain says what an error at the start means for the data directory.
+// explain adds to a startup error what it means for the data directory.
 func (v *Server) explain(err error) error {
 	switch {
 	case errors.Is(err, pebbledisk.ErrLocked):
@@ -44,37 +44,37 @@ func (v *Server) explain(err error) error {
 		return fmt.Errorf("data directory %q is intact but needs a newer sqsd: start the version that last used it: %w",
 			v.cfg.DataDir, err)
 	case identity.IsRefusal(err):
-		return fmt.Errorf("%w (detected in an earlier run)", v.refused(err))
+		return fmt.Errorf("%w (detected in an earlier run)", v.explainRejection(err))
 	case errors.Is(err, disk.ErrCorrupt):
 		return fmt.Errorf("data directory %q is corrupt and cannot be served: %w", v.cfg.DataDir, err)
 	}
 	return fmt.Errorf("cannot open data directory %q: %w", v.cfg.DataDir, err)
 }
 
-// replicaFailed takes the failure of a replica. One that the node's data is to blame for stops it for good.
+// replicaFailed handles a replica's failure. Rolled-back data is recorded in the node's identity, so that later starts fail too.
 func (v *Server) replicaFailed(err error) {
 	if errors.Is(err, identity.ErrRolledBack) {
-		v.identity.Refuse(err)
+		v.identity.Fence(err)
 		return
 	}
 	v.fail(err)
 }
 
-// refused says which data it is that peers refuse.
-func (v *Server) refused(err error) error {
+// explainRejection names the data directory if err means that peers reject its data.
+func (v *Server) explainRejection(err error) error {
 	if identity.IsRefusal(err) {
 		return fmt.Errorf("data directory %q: %w", v.cfg.DataDir, err)
 	}
 	return err
 }
 
-// advise adds to an error what an operator is to do next, if the only data there is cannot be used.
+// advise appends recovery instructions to an error that concerns the only copy of the data.
 func (v *Server) advise(err error) error {
 	switch {
-	case errors.Is(err, datadir.ErrDamaged):
+	case errors.Is(err, datadir.ErrCorrupt):
 		return fmt.Errorf("%w\nThe queues are not affected. Restore this file from a copy of the directory, or recreate it as "+
 			`{"format":1,"node":1,"shards":%d,"founders":[1]}, with the --shards value of the first start`, err, datadir.DefaultShards)
-	case useless(err):
+	case isUnusableData(err):
 		return fmt.Errorf("%w\nNo other node has this data. Restore a copy of the whole data directory, or save the readable data with "+
 			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/operations.md", err, v.cfg.DataDir)
 	}

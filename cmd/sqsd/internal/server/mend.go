@@ -12,39 +12,39 @@ import (
 	"sqsd/node/disk"
 )
 
-// A node alone has the only copy of its data. When a part of its state cannot be read, it starts again, sets that part aside, and
-// serves everything else. Damage to the log is another matter: it may hide anything that was acknowledged.
+// A single-node server has the only copy of its data. When part of its state store is unreadable, it restarts, drops that part and serves
+// the rest. A corrupt log is not repaired automatically, because the lost entries may include any acknowledged write.
 
-var errNotMended = errors.New("cannot repair the state store")
+var errRepairFailed = errors.New("cannot repair the state store")
 
 const (
-	// closeTimeout is how long stores have for writing out what they can before the process is replaced.
+	// closeTimeout is how long the stores may take to flush before the process is replaced.
 	closeTimeout = 10 * time.Second
-	// mendInterval keeps a node from mending without end: if it has just been done, somebody should see that.
-	mendInterval = time.Minute
+	// repairInterval prevents a repair loop: corruption this soon after a repair stops the server, so that an operator notices.
+	repairInterval = time.Minute
 )
 
-// startMending has the next start set aside what cannot be read, which is at once.
-func (v *Server) startMending(reason error) error {
+// scheduleRepair flags the state store for repair at the next start, and requests an immediate restart.
+func (v *Server) scheduleRepair(reason error) error {
 	v.logger.Error("the state store is corrupt; restarting to repair it, which drops unreadable messages", "reason", reason)
 	v.abandon()
-	if err := repair.Report(v.cfg.DataDir, reason); err != nil {
+	if err := repair.Schedule(v.cfg.DataDir, reason); err != nil {
 		return v.advise(errors.Join(reason, err))
 	}
-	if v.mended != nil && time.Since(v.started) < mendInterval {
+	if v.repaired != nil && time.Since(v.started) < repairInterval {
 		return fmt.Errorf("%w\nThe state store is corrupt again within a minute of its repair: check the disk. The next start repairs it "+
 			"again", reason)
 	}
-	return ErrAgain
+	return ErrRestart
 }
 
-// isDamage says that a part of the disk has other content than was written, or cannot be read.
-func isDamage(err error) bool {
+// isCorruption reports whether err means that stored data differs from what was written, or cannot be read.
+func isCorruption(err error) bool {
 	failed := (*fs.PathError)(nil)
 	return errors.Is(err, disk.ErrCorrupt) || errors.As(err, &failed) && failed.Op == "read" && errors.Is(err, syscall.EIO)
 }
 
-// abandon closes the stores as far as they can be closed.
+// abandon closes the stores, and gives up if a failed store hangs.
 func (v *Server) abandon() {
 	if v.host == nil {
 		return
@@ -61,18 +61,18 @@ func (v *Server) abandon() {
 	}
 }
 
-// mend makes a damaged state anew before it is opened.
-func (v *Server) mend() error {
+// repairState rebuilds the state store if it is flagged as corrupt. It runs before the stores are opened.
+func (v *Server) repairState() error {
 	c := node.DefaultConfig()
 	c.Node, c.Shards, c.Format, c.Account, c.Region = v.dir.Node, v.dir.Shards, v.cfg.MaxFormat, v.cfg.SQS.Account, v.cfg.SQS.Region
-	r, err := repair.Mend(v.cfg.DataDir, c, v.space.Free())
+	r, err := repair.Run(v.cfg.DataDir, c, v.space.Free())
 	if err != nil {
-		return fmt.Errorf("%w: %w", errNotMended, err)
+		return fmt.Errorf("%w: %w", errRepairFailed, err)
 	}
-	if v.mended = r; r == nil {
+	if v.repaired = r; r == nil {
 		return nil
 	}
-	v.operator.SetAside(r.Queues)
+	v.admin.SetAside(r.Queues)
 	for _, d := range r.Queues {
 		v.logger.Error("disk corruption affected a queue", "queue", d.Queue, "impact", d.String())
 	}

@@ -19,7 +19,7 @@ import (
 	"sqsd/wire"
 )
 
-// openCertificates reads those that the settings name.
+// openCertificates loads the configured certificates.
 func (v *Server) openCertificates(ctx context.Context) (err error) {
 	if v.cfg.TLSCert != "" {
 		if v.tls, err = certs.Open(ctx, v.cfg.TLSCert, v.cfg.TLSKey, v.logger); err != nil {
@@ -34,7 +34,7 @@ func (v *Server) openCertificates(ctx context.Context) (err error) {
 	return nil
 }
 
-// openEndpoint reads certificates, who may sign requests and the keys of messages, and takes the ports.
+// openEndpoint loads certificates, credentials and encryption keys, and opens the listeners.
 func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	if err := v.openCertificates(ctx); err != nil {
 		return err
@@ -46,7 +46,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 			return fmt.Errorf("--credentials: %w", err)
 		}
 	}
-	if v.seals, err = encrypt.Open(ctx, v.cfg.SealKeys, v.logger); err != nil {
+	if v.keys, err = encrypt.Open(ctx, v.cfg.EncryptionKeys, v.logger); err != nil {
 		return fmt.Errorf("--encryption-keys: %w", err)
 	}
 	if v.cfg.Signed() {
@@ -58,13 +58,13 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	v.endpoint = api.New(api.Config{
 		SQS: sqs, Audit: v.audit.Call, TrustForwarded: v.cfg.TrustForwarded, WebOrigins: v.cfg.WebOrigins,
 		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls,
-		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.operator.Metrics(), Logger: v.logger,
+		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
 	})
-	if v.listener = systemd.Kept(v.cfg.Listen); v.listener == nil {
+	if v.listener = systemd.StoredListener(v.cfg.Listen); v.listener == nil {
 		if v.listener, err = listen("--listen", v.cfg.Listen); err != nil {
 			return err
 		}
-		if err := systemd.Keep(v.cfg.Listen, v.listener); err != nil {
+		if err := systemd.StoreListener(v.cfg.Listen, v.listener); err != nil {
 			v.logger.Warn("cannot store the listener in systemd; connections will be refused during restarts", "error", err)
 		}
 	}
@@ -77,18 +77,17 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	return v.openAdminPort()
 }
 
-// DefaultAdminListen is where operators reach a node that was not told otherwise.
+// DefaultAdminListen is the default address of the admin endpoint.
 const DefaultAdminListen = "127.0.0.1:9320"
 
 // nextAdminListen are tried if that is taken.
 var nextAdminListen = []string{"127.0.0.1:9321", "127.0.0.1:9322", "127.0.0.1:9323"}
 
-// ownConnections bounds the connections to each port that is not for clients. Without a bound, whoever can reach one could take all file
-// descriptors of the process.
+// ownConnections limits the connections to the admin and peer listeners, so that they cannot exhaust the file descriptors.
 const ownConnections = 1000
 
-// openAdminPort takes the operators' port. Several nodes on one machine need not be told a port each: they take the next free one, and
-// do without if there is none.
+// openAdminPort opens the admin listener. Without --admin-listen, several nodes on one machine each take the next free default port, and a
+// node that finds none runs without an admin endpoint.
 func (v *Server) openAdminPort() error {
 	port, err := listen("--admin-listen", cmp.Or(v.cfg.AdminListen, DefaultAdminListen))
 	for _, next := range nextAdminListen {
@@ -107,7 +106,7 @@ func (v *Server) openAdminPort() error {
 	return nil
 }
 
-// openSocket makes the socket in the data directory. The queues are served without it as well.
+// openSocket creates the admin socket in the data directory. The server also runs without it.
 func (v *Server) openSocket() {
 	var err error
 	if v.socket, err = admin.ListenAtSocket(v.cfg.DataDir); err != nil {

@@ -11,18 +11,18 @@ import (
 	"sqsd/wire"
 )
 
-// firstQueues makes the queues of a file that a server does not have yet. Those that exist stay as they are: somebody may have changed them on
-// purpose. All nodes of a cluster may do it at once.
-type firstQueues struct {
+// queueCreator creates the missing queues from the queue file. It leaves existing queues unchanged, because they may have been changed on
+// purpose. All nodes of a cluster may run it concurrently.
+type queueCreator struct {
 	file    *queuefile.File
 	backend wire.Backend
 	logger  *slog.Logger
-	// waiting says that the log tells of a wait.
+	// waiting is set once the wait has been logged.
 	waiting bool
 }
 
 const (
-	// clientsWait is how long clients of a node wait for the queues at its start. A cluster may have no majority for longer than that.
+	// clientsWait is how long startup waits for the queues before it serves clients. A cluster may lack a quorum for longer.
 	clientsWait = 10 * time.Second
 	againAfter  = 200 * time.Millisecond
 )
@@ -62,16 +62,16 @@ func (v *TestServer) makeQueues(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	(&firstQueues{file: file, backend: v.queues, logger: v.logger}).makeAll(ctx)
+	(&queueCreator{file: file, backend: v.queues, logger: v.logger}).makeAll(ctx)
 	return nil
 }
 
 // makeAll returns when all queues are there, or ctx has ended.
-func (f *firstQueues) makeAll(ctx context.Context) {
+func (f *queueCreator) makeAll(ctx context.Context) {
 	missing := 0
 	for _, q := range f.file.Queues {
 		for ctx.Err() == nil {
-			isNew, err := f.settle(ctx, q)
+			isNew, err := f.ensure(ctx, q)
 			if isNew {
 				missing++
 			}
@@ -93,8 +93,8 @@ func (f *firstQueues) makeAll(ctx context.Context) {
 	}
 }
 
-// settle makes a queue, or compares the one that is there. An error is one that passes.
-func (f *firstQueues) settle(ctx context.Context, q *wire.CreateQueueRequest) (isNew bool, _ *wire.Error) {
+// ensure creates a queue, or compares an existing one with the file. It returns only transient errors.
+func (f *queueCreator) ensure(ctx context.Context, q *wire.CreateQueueRequest) (isNew bool, _ *wire.Error) {
 	ref := wire.QueueRef{QueueURL: q.QueueName, Name: q.QueueName}
 	resp, err := f.backend.Do(ctx, &wire.GetQueueAttributesRequest{QueueRef: ref})
 	if err != nil && err.Code == wire.QueueDoesNotExist {
@@ -118,7 +118,7 @@ func (f *firstQueues) settle(ctx context.Context, q *wire.CreateQueueRequest) (i
 	return false, nil
 }
 
-func (f *firstQueues) compare(q *wire.CreateQueueRequest, attributes, tags wire.Pairs) {
+func (f *queueCreator) compare(q *wire.CreateQueueRequest, attributes, tags wire.Pairs) {
 	for _, d := range queuefile.Compare(q, attributes, tags) {
 		f.logger.Warn("queue differs from the queue file and is left unchanged: run sqsd queue apply to update it",
 			"queue", d.Queue, "setting", d.What(), "actual", d.Is, "wanted", d.Wanted)

@@ -15,20 +15,19 @@ import (
 	"sqsd/node/identity"
 )
 
-// A node of a cluster whose data is damaged, lost or an older copy must not take part with it: it does not know what it had
-// promised to the others. They have all of it. So the node asks them for another number, as a new node does, and begins on an
-// empty directory. What it has is set aside only when it has the number: then a majority has shown that it can do without.
+// A cluster node whose data is corrupt, lost or rolled back must not take part in raft: it may have forgotten its votes and acknowledged
+// log entries. Its peers have all the data, so the node requests a new ID, as a new node does, and starts with an empty directory. It
+// quarantines the old data only after it has the new ID, which proves that a quorum exists without it.
 
-// ErrAgain says that the program is to start again in a new process: a store that has failed keeps its threads and locks until
-// its process ends.
-var ErrAgain = errors.New("the process must restart")
+// ErrRestart asks the caller to restart sqsd in a new process. A failed store keeps its threads and locks until its process exits.
+var ErrRestart = errors.New("the process must restart")
 
-// useless says that an error means that a node must not go on with the data that it has.
-func useless(err error) bool {
-	return isDamage(err) || errors.Is(err, datadir.ErrDamaged) || identity.IsRefusal(err) || errors.Is(err, errCrowded)
+// isUnusableData reports whether err means that the node must not continue with its data.
+func isUnusableData(err error) bool {
+	return isCorruption(err) || errors.Is(err, datadir.ErrCorrupt) || identity.IsRefusal(err) || errors.Is(err, errNoSpaceForSnapshot)
 }
 
-// rejoin gives this node another number, under which it has no data yet.
+// rejoin obtains a new node ID and stages an empty data directory for it.
 func (v *Server) rejoin(ctx context.Context, reason error) error {
 	v.logger.Error("local data is unusable; rejoining the cluster as a new member", "reason", reason)
 	if v.host != nil { // each may have to wait for a store that has failed
@@ -36,28 +35,29 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 		go v.host.Stop()
 	}
 	of := v.dir.Cluster
-	if errors.Is(reason, identity.ErrForgotten) { // then it was made from a list of nodes that may not be the first one
+	if errors.Is(reason, identity.ErrForgotten) { // the local cluster ID may derive from a different --peers list
 		of = cluster.ID{}
 	}
 	m, err := v.join(ctx, of)
 	if err != nil {
 		return fmt.Errorf("%w\nThe automatic rejoin failed: %w", reason, err)
 	}
-	// Who was at this address was this node.
-	m.Was, m.Before = append(m.Was, m.Before...), nil
-	// A cluster that began with this node alone may have begun once more when the disk was empty, until another node came.
-	if m.KeepAside = errors.Is(reason, identity.ErrForgotten) && len(v.dir.Founders) == 1; m.KeepAside {
-		v.logger.Warn("keeping the quarantined data: it may hold messages that this node accepted before it met any peer", "dir", filepath.Join(v.cfg.DataDir, datadir.Aside))
+	// The previous members at this address were this node.
+	m.FormerIDs, m.Predecessors = append(m.FormerIDs, m.Predecessors...), nil
+	// The sole bootstrap member may have bootstrapped again on an empty disk, and accepted messages until a peer contacted it.
+	if m.KeepQuarantine = errors.Is(reason, identity.ErrForgotten) && len(v.dir.BootstrapMembers) == 1; m.KeepQuarantine {
+		v.logger.Warn("keeping the quarantined data: it may hold messages that this node accepted before it met any peer",
+			"dir", filepath.Join(v.cfg.DataDir, datadir.QuarantineDir))
 	}
-	if err := v.dir.Renew(m); err != nil {
+	if err := v.dir.StageMarker(m); err != nil {
 		return err
 	}
-	return ErrAgain
+	return ErrRestart
 }
 
-// join asks the others for a number in a cluster, in any if that is zero. It returns whose the data directory is to be.
+// join requests a node ID in the given cluster, or in any cluster if the ID is zero. It returns the data directory's new marker.
 func (v *Server) join(ctx context.Context, of cluster.ID) (datadir.Marker, error) {
-	others, was := v.others(), slices.Clone(v.dir.Was)
+	others, was := v.others(), slices.Clone(v.dir.FormerIDs)
 	if len(others) == 0 {
 		return datadir.Marker{}, errors.New("no peer address is known: pass one with --join")
 	}
@@ -66,13 +66,15 @@ func (v *Server) join(ctx context.Context, of cluster.ID) (datadir.Marker, error
 			was = append(was, id)
 		}
 	}
-	got, err := membership.Apply(ctx, v.peerTLS, others, membership.Application{
-		Address: v.cfg.Address, Cluster: of, Account: v.cfg.SQS.Account, Region: v.cfg.SQS.Region, Shards: v.cfg.Shards, Was: was,
+	got, err := membership.Join(ctx, v.peerTLS, others, membership.JoinRequest{
+		Address: v.cfg.Address, Cluster: of, Account: v.cfg.SQS.Account, Region: v.cfg.SQS.Region, Shards: v.cfg.Shards, FormerIDs: was,
 	}, v.logger)
-	return datadir.Marker{Node: got.Node, Shards: got.Shards, Cluster: got.Cluster, Peers: got.Peers, Was: was, Before: got.Before}, err
+	return datadir.Marker{
+		Node: got.Node, Shards: got.Shards, Cluster: got.Cluster, Peers: got.Peers, FormerIDs: was, Predecessors: got.Predecessors,
+	}, err
 }
 
-// others are the addresses at which other nodes of the cluster may be.
+// others returns the known addresses of peers.
 func (v *Server) others() []string {
 	all := slices.Concat(v.cfg.Join, slices.Collect(maps.Values(v.cfg.Peers)), slices.Collect(maps.Values(v.dir.Peers)))
 	if v.identity != nil {
@@ -84,14 +86,14 @@ func (v *Server) others() []string {
 	return slices.DeleteFunc(slices.Compact(all), func(a string) bool { return a == v.cfg.Address })
 }
 
-// settle makes a node that has joined a voter everywhere, and drops the data that it had before.
-func (v *Server) settle(ctx context.Context) {
-	err := v.members.Settle(ctx, v.dir.Was)
+// completeJoin makes a joined node a voter, deletes its quarantined data, and removes the members that it replaces.
+func (v *Server) completeJoin(ctx context.Context) {
+	err := v.members.CompleteJoin(ctx, v.dir.FormerIDs)
 	if err == nil {
-		err = v.dir.Drop()
+		err = v.dir.DropQuarantine()
 	}
 	if err == nil {
-		err = v.members.Succeed(ctx, v.dir.Before)
+		err = v.members.RemovePredecessors(ctx, v.dir.Predecessors)
 	}
 	if err != nil && ctx.Err() == nil {
 		v.logger.Warn("cannot finish joining the cluster", "reason", err)

@@ -16,7 +16,7 @@ import (
 	"sqsd/node"
 )
 
-// Announce prints where the server is and how to try it.
+// Announce prints the server's endpoints and a first command to try.
 func (v *Server) Announce(w io.Writer) {
 	scheme := "http://"
 	if v.tls != nil {
@@ -24,7 +24,7 @@ func (v *Server) Announce(w io.Writer) {
 	}
 	endpoint := v.cfg.SQS.PublicURL
 	if endpoint == "" {
-		endpoint = scheme + here(v.listener)
+		endpoint = scheme + localAddress(v.listener)
 	}
 	environment, signing := "", "--no-sign-request"
 	if v.cfg.Signed() {
@@ -39,7 +39,7 @@ func (v *Server) Announce(w io.Writer) {
 		if v.console != nil {
 			what = "Console, health checks"
 		}
-		operators = fmt.Sprintf("%s and metrics are at %s%s\n", what, scheme, here(v.adminPort))
+		operators = fmt.Sprintf("%s and metrics are at %s%s\n", what, scheme, localAddress(v.adminPort))
 	}
 	if v.cfg.Signed() && v.users.Nobody() && !v.dir.Joined() { // a node that joins hears of the users later
 		dir, _ := filepath.Abs(v.cfg.DataDir)
@@ -58,8 +58,8 @@ Requests must be signed, but no access key exists yet. Create the first one as t
 `, endpoint, operators, environment, endpoint, v.cfg.SQS.Region, signing)
 }
 
-// here is where programs on this machine reach a listener: the address of one that listens at all addresses leads nowhere.
-func here(l net.Listener) string {
+// localAddress returns the address at which local clients reach a listener. A wildcard address is replaced with the loopback address.
+func localAddress(l net.Listener) string {
 	at := l.Addr().(*net.TCPAddr)
 	if at.IP.IsUnspecified() {
 		return net.JoinHostPort("127.0.0.1", strconv.Itoa(at.Port))
@@ -67,7 +67,7 @@ func here(l net.Listener) string {
 	return at.String()
 }
 
-// Serve answers requests until ctx ends, then shuts down gracefully, or until something fails.
+// Serve serves requests until ctx ends, and then shuts down gracefully. It returns early if a disk, replica or listener fails.
 func (v *Server) Serve(ctx context.Context) error {
 	watching, stop := context.WithCancel(ctx)
 	if v.peerPort != nil {
@@ -77,17 +77,17 @@ func (v *Server) Serve(ctx context.Context) error {
 		}
 	}
 	if v.dir.Joined() {
-		go v.settle(watching)
+		go v.completeJoin(watching)
 	}
 	if v.peerPort != nil {
-		go v.leaveCrowdedDisk(watching)
+		go v.rejoinIfDiskFull(watching)
 	}
-	go v.members.Place(watching)
+	go v.members.RunController(watching)
 	var watched, making sync.WaitGroup
 	defer watched.Wait()
 	defer stop()
 	watched.Go(func() { v.space.Watch(watching, v.disk.Size, v.host.SetSpace) })
-	making.Go(func() { v.makeRoom(watching) }) // which may hang when the store has failed
+	making.Go(func() { v.reclaimSpace(watching) }) // which may hang when the store has failed
 	watched.Go(func() { v.users.WatchUses(watching) })
 	if v.console != nil {
 		watched.Go(func() { v.console.Watch(watching) })
@@ -95,26 +95,26 @@ func (v *Server) Serve(ctx context.Context) error {
 	served := make(chan error, 3)
 	go func() {
 		v.makeQueues(watching)
-		served <- v.endpoint.Serve(v.listener, v.gate, v.operator)
+		served <- v.endpoint.Serve(v.listener, v.authorizer, v.admin)
 	}()
 	if v.adminPort != nil {
-		go func() { served <- v.operator.Serve(v.tls.Listen(v.adminPort)) }()
+		go func() { served <- v.admin.Serve(v.tls.Listen(v.adminPort)) }()
 	}
 	if v.socket != nil {
-		go func() { served <- v.operator.Serve(v.socket) }()
+		go func() { served <- v.admin.Serve(v.socket) }()
 	}
 	select {
 	case err := <-v.failed:
-		return v.judge(ctx, err)
+		return v.handleFailure(ctx, err)
 	case err := <-served:
 		return err
 	case <-ctx.Done():
 	}
 	v.logger.Info("shutting down")
-	farewell := v.leave()
+	drain := v.leave()
 	v.host.EndPolls()
-	v.endpoint.Shutdown(farewell)
-	v.operator.Shutdown()
+	v.endpoint.Shutdown(drain)
+	v.admin.Shutdown()
 	v.users.Close()
 	v.peers.Close()
 	v.host.Stop()
@@ -129,13 +129,13 @@ func (v *Server) Serve(ctx context.Context) error {
 	return errors.Join(v.disk.Close(), v.dir.Close())
 }
 
-// makeRoom gives back the space of what was set aside, and that of deleted messages, whenever the disk is nearly full. Most of the time
-// goes to other work.
-func (v *Server) makeRoom(ctx context.Context) {
+// reclaimSpace deletes quarantined data and compacts the stores while the node is low on disk space. It pauses five times as long as it
+// works.
+func (v *Server) reclaimSpace(ctx context.Context) {
 	for {
 		start := time.Now()
 		if v.space.Left() != node.Ample {
-			if err := v.dir.Drop(); err != nil {
+			if err := v.dir.DropQuarantine(); err != nil {
 				v.logger.Warn("cannot delete quarantined data", "error", err)
 			}
 			if v.disk.Compact(ctx, v.space.Free) != nil {
@@ -149,46 +149,45 @@ func (v *Server) makeRoom(ctx context.Context) {
 }
 
 const (
-	// noticeTimeout is how long load balancers have to notice that a node is about to stop. Three questions fit into it if they
-	// ask every five seconds.
+	// noticeTimeout is how long load balancers have to notice a shutdown: three health checks at five-second intervals.
 	noticeTimeout = 15 * time.Second
-	// handOverTimeout is how long a node that stops waits for others to lead its shards: a few round trips and syncs.
-	handOverTimeout = 3 * time.Second
-	// farewellTime is how long those are still served who come although their balancer has noticed, because they were on their way.
-	farewellTime = time.Second
+	// transferTimeout limits leadership transfer at shutdown, which takes a few round trips and syncs.
+	transferTimeout = 3 * time.Second
+	// drainTime is how long the node still serves requests that were in flight when the load balancers noticed the shutdown.
+	drainTime = time.Second
 )
 
-// leave lets the other nodes take over, if there are any, while this one still serves. It returns how long the farewell to clients
-// should be: none if they do not come through load balancers.
-func (v *Server) leave() (farewell time.Duration) {
+// leave transfers leadership and waits for load balancers while this node still serves. It returns how long to drain client connections,
+// which is zero without peers or load balancers.
+func (v *Server) leave() (drain time.Duration) {
 	if all, err := v.host.Status(); err == nil && !slices.ContainsFunc(all, v.othersVote) {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), noticeTimeout)
 	defer cancel()
-	v.operator.Stop()
-	v.handOver(ctx)
-	if !v.operator.AwaitBalancers(ctx) {
+	v.admin.Stop()
+	v.transferLeadership(ctx)
+	if !v.admin.AwaitBalancers(ctx) {
 		return 0
 	}
 	if ctx.Err() != nil {
 		v.logger.Warn("a load balancer may still route requests to this node: have it check /health/ready at least every five seconds")
 	}
-	return farewellTime
+	return drainTime
 }
 
-// handOver hands over what this node leads, so that its shards are not without leader until the others miss it.
-func (v *Server) handOver(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+// transferLeadership transfers leadership of this node's shards, so that they do not have to wait for an election timeout.
+func (v *Server) transferLeadership(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
-	if err := v.host.Leave(ctx); err != nil {
+	if err := v.host.TransferLeadership(ctx); err != nil {
 		v.logger.Info("leadership transfer is incomplete; peers will elect new leaders", "reason", err)
 		return
 	}
 	v.logger.Info("transferred leadership of all shards")
 }
 
-// othersVote says that this node is not the only one that votes in a shard.
+// othersVote reports whether a shard has a voter other than this node.
 func (v *Server) othersVote(s node.Status) bool {
 	return slices.ContainsFunc(s.Members.Voters, func(id node.NodeID) bool { return id != v.dir.Node })
 }

@@ -36,78 +36,78 @@ import (
 	"sqsd/wire"
 )
 
-// Config is what a server is told, checked.
+// Config holds a server's settings. Package config fills in the defaults and validates them; Start does not check them again.
 type Config struct {
 	datadir.Claim
-	Join           []string // addresses of nodes of the cluster to join on a new data directory
+	Join           []string // peer addresses to join through; used with a new data directory
 	DataDir        string
 	Listen         string
-	AdminListen    string // for operators; empty for DefaultAdminListen, or the next free one
-	MetricsQueues  int    // queues that have metrics of their own
+	AdminListen    string // empty for DefaultAdminListen or the next free port
+	MetricsQueues  int    // maximum number of queues with per-queue metrics
 	Console        console.Rights
 	PeerListen     string
-	TLSCert        string      // file with the certificate for HTTPS; empty for plain HTTP
-	TLSKey         string      // file with its key
-	PeerCerts      string      // directory with what nodes show each other; empty if the network between them is private
-	Credentials    string      // file; empty if nothing says who calls
-	Access         auth.Mode   // what policies are for
-	SealKeys       string      // file; empty if messages are not encrypted
-	Queues         string      // file with queues that are made if they are missing; empty if there is none
-	OpenAccess     bool        // also for those who are not on this machine
+	TLSCert        string      // certificate file; empty for plain HTTP
+	TLSKey         string      // private key file; set if and only if TLSCert is
+	PeerCerts      string      // certificate directory for mutual TLS; empty for plain TCP between nodes
+	Credentials    string      // access key file; optional
+	Access         auth.Mode   // whether policies are enforced; never empty
+	EncryptionKeys string      // key file; empty disables encryption at rest
+	Queues         string      // queue file; optional
+	OpenAccess     bool        // serve remote clients without authentication; excludes Signed
 	SQS            wire.Config // account, region and public URL
 	TrustForwarded bool
-	WebOrigins     []string // sites whose pages may call though nobody signs
+	WebOrigins     []string // origins allowed to send requests when authentication is off
 	MaxConnections int
 	Zone           string
-	Replicas       int // nodes on which each shard is to live; 0 for all
+	Replicas       int // replication factor; 0 for all nodes
 	ReplaceAfter   time.Duration
-	MoveRate       int // bytes a second that this node sends to new replicas
+	MoveRate       int // snapshot rate limit, in bytes per second
 	DeletedWindow  time.Duration
 	PurgeWindow    time.Duration
 	MaxFormat      node.Format
-	Test           bool        // the server is for tests: see TestServer
-	URLFile        string      // gets the URL of a server for tests
-	Chaos          *chaos.Plan // how that misbehaves; nil if it does not
+	Test           bool        // test mode, see TestServer
+	URLFile        string      // test mode: file that receives the endpoint URL
+	Chaos          *chaos.Plan // test mode: faults to inject; nil for none
 }
 
 // Server is one running node.
 type Server struct {
-	cfg       Config
-	logger    *slog.Logger
-	users     *users.Register
-	seals     *encrypt.Keys
-	tls       *certs.Pair // what clients and operators see; nil for plain HTTP
-	peerTLS   *certs.Pair // what other nodes see; nil if the network between them is private
-	policies  *iam.Cache
-	gate      *auth.Gate
-	listener  net.Listener
-	adminPort net.Listener // nil if there is none
-	peerPort  net.Listener // nil if the node is alone
-	socket    net.Listener // in the data directory, for operators; nil if it cannot be there
-	endpoint  *api.Endpoint
-	operator  *admin.Operator
-	audit     *audit.Log
-	console   *console.Console // nil if there is none
-	dir       *datadir.Dir
-	space     *datadir.Space
-	sizes     sizes
-	disk      *pebbledisk.Disk
-	identity  *host.Identity
-	peers     *transport.Transport
-	host      *host.Host
-	survey    *gather.Survey
-	members   *membership.Reconciler
-	started   time.Time
-	queues    firstQueues
-	mended    *repair.Reported // what was found in the state that this start has made anew, or nil
-	failed    chan error       // the first failure of disk or replica
+	cfg        Config
+	logger     *slog.Logger
+	users      *users.Register
+	keys       *encrypt.Keys
+	tls        *certs.Pair // for the SQS and admin endpoints; nil for plain HTTP
+	peerTLS    *certs.Pair // for mutual TLS; nil for plain TCP between nodes
+	policies   *iam.Cache
+	authorizer *auth.Gate
+	listener   net.Listener
+	adminPort  net.Listener // nil if there is none
+	peerPort   net.Listener // nil on a single-node server
+	socket     net.Listener // admin socket in the data directory; nil if it cannot be created
+	endpoint   *api.Endpoint
+	admin      *admin.Operator
+	audit      *audit.Log
+	console    *console.Console // nil if there is none
+	dir        *datadir.Dir
+	space      *datadir.Space
+	sizes      sizes
+	disk       *pebbledisk.Disk
+	identity   *host.Identity
+	peers      *transport.Transport
+	host       *host.Host
+	gatherer   *gather.Survey
+	members    *membership.Reconciler
+	started    time.Time
+	queues     queueCreator
+	repaired   *repair.Result // result of the repair at this start, or nil
+	failed     chan error     // the first failure of disk or replica
 }
 
-// Start brings a node up to the point where it takes connections. A new node joins its cluster first, which may take until ctx
-// ends. What Start has opened it closes again on an error, except after a failure of the disk, when the process ends anyway.
+// Start opens a node and its listeners. A new node first joins its cluster, which can block until ctx ends. On an error, Start closes what
+// it opened, except after a disk failure, when the process exits anyway.
 func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error) {
 	v := &Server{
-		cfg: cfg, logger: logger, operator: admin.New(logger), audit: audit.New(logger), started: time.Now(),
+		cfg: cfg, logger: logger, admin: admin.New(logger), audit: audit.New(logger), started: time.Now(),
 		policies: iam.NewCache(iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}), failed: make(chan error, 1),
 	}
 	var err error
@@ -120,7 +120,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		return nil, errors.Join(err, v.closePorts())
 	}
 	if err := v.openData(ctx); err != nil {
-		err = errors.Join(v.closePorts(), v.judge(ctx, err))
+		err = errors.Join(v.closePorts(), v.handleFailure(ctx, err))
 		if v.dir != nil {
 			err = errors.Join(err, v.dir.Close())
 		}
@@ -134,7 +134,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 	return v, nil
 }
 
-// openDir opens the data directory of this node. A new node gets its number for that.
+// openDir opens the data directory. A new node first obtains its ID from the cluster.
 func (v *Server) openDir(ctx context.Context) (err error) {
 	if v.dir, err = datadir.Open(v.cfg.DataDir); err != nil {
 		return err
@@ -146,7 +146,7 @@ func (v *Server) openDir(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("cannot join the cluster: %w", err)
 	}
-	if err := errors.Join(v.dir.Renew(m), v.dir.Complete()); err != nil {
+	if err := errors.Join(v.dir.StageMarker(m), v.dir.CommitMarker()); err != nil {
 		return err
 	}
 	return v.dir.Claim(v.cfg.Claim)
@@ -160,7 +160,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if v.space, err = datadir.OpenSpace(v.cfg.DataDir, v.logger); err != nil {
 		return err
 	}
-	if err := v.mend(); err != nil {
+	if err := v.repairState(); err != nil {
 		return v.explain(err)
 	}
 	v.sizes = sizesFor(v.space.Total(), v.dir.Shards)
@@ -169,7 +169,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 		LogMemTableBytes: v.sizes.logMemTable, StateMemTableBytes: v.sizes.stateMemTable,
 		OnFail:    func(err error) { v.fail(fmt.Errorf("data directory %q: %w", v.cfg.DataDir, err)) },
 		Logf:      func(format string, args ...any) { v.logger.Warn(fmt.Sprintf(format, args...)) },
-		OnLogSync: v.operator.LogSynced,
+		OnLogSync: v.admin.LogSynced,
 	})
 	if err != nil {
 		return v.explain(err)
@@ -187,8 +187,8 @@ func (v *Server) openData(ctx context.Context) (err error) {
 // openIdentity begins the node's next incarnation.
 func (v *Server) openIdentity() (err error) {
 	v.identity, err = host.OpenIdentity(v.disk, identity.Config{
-		Node: v.dir.Node, Peers: v.dir.Founders, Join: v.dir.Joined(), Address: v.cfg.Address,
-		Fail: func(err error) { v.fail(v.refused(err)) },
+		Node: v.dir.Node, Peers: v.dir.BootstrapMembers, Join: v.dir.Joined(), Address: v.cfg.Address,
+		Fail: func(err error) { v.fail(v.explainRejection(err)) },
 	})
 	return err
 }
@@ -202,18 +202,18 @@ func (v *Server) openReplicas() (err error) {
 			v.members.Deliver(from, frames)
 			v.host.Deliver(from, frames)
 		},
-		Answer: func(ctx context.Context, question []byte) []byte {
+		Respond: func(ctx context.Context, question []byte) []byte {
 			switch string(question) {
 			case admin.Question:
-				return v.operator.Answer()
+				return v.admin.Answer()
 			case users.UsesQuestion:
 				return v.users.AnswerUses()
 			}
-			return v.members.Admit(ctx, question)
+			return v.members.HandleJoin(ctx, question)
 		},
-		HTTP:   http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { v.survey.ServeHTTP(w, r) }),
-		Gone:   func(id node.NodeID) { v.host.Gone(id) },
-		Logger: v.logger,
+		HTTP:       http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { v.gatherer.ServeHTTP(w, r) }),
+		OnPeerDown: func(id node.NodeID) { v.host.PeerDown(id) },
+		Logger:     v.logger,
 	})
 	v.users.OpenUses(users.UsesConfig{
 		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: v.identity.Incarnation() == 1, Unsigned: !v.cfg.Signed(), Others: v.askForUses,
@@ -225,29 +225,29 @@ func (v *Server) openReplicas() (err error) {
 	if err != nil {
 		return err
 	}
-	v.survey = gather.New(v.dir.Node, v.host, v.peers)
+	v.gatherer = gather.New(v.dir.Node, v.host, v.peers)
 	v.users.Open(v.host)
-	v.gate = auth.New(auth.Config{
+	v.authorizer = auth.New(auth.Config{
 		Mode: v.cfg.Access, Policies: v.policies, Users: v.users, Unsigned: !v.cfg.Signed(),
-		Backend: &encrypt.Backend{Backend: v.host, Keys: v.seals}, Audit: v.audit,
+		Backend: &encrypt.Backend{Backend: v.host, Keys: v.keys}, Audit: v.audit,
 	})
 	v.members = membership.New(membership.Config{
 		Self: v.dir.Node, Cluster: v.dir.Cluster, Shards: v.dir.Shards, Account: v.cfg.SQS.Account, Region: v.cfg.SQS.Region,
-		Address: v.cfg.Address, Zone: v.cfg.Zone, Wanted: v.cfg.Replicas, ReplaceAfter: v.cfg.ReplaceAfter,
-		Missing: v.identity.Missing, Members: v.survey.Members, Replicas: v.host, Network: v.peers, Audit: v.audit, Logger: v.logger,
+		Address: v.cfg.Address, Zone: v.cfg.Zone, ReplicationFactor: v.cfg.Replicas, ReplaceAfter: v.cfg.ReplaceAfter,
+		Missing: v.identity.Missing, Members: v.gatherer.Members, Replicas: v.host, Network: v.peers, Audit: v.audit, Logger: v.logger,
 	})
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
-		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Host: v.host, Survey: v.survey, Gate: v.gate, Users: v.users,
-		Peers: v.peers, Members: v.members, Space: v.space, DataSize: v.disk.Size, Audit: v.audit, Seals: v.seals,
+		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Host: v.host, Survey: v.gatherer, Gate: v.authorizer,
+		Users: v.users, Peers: v.peers, Members: v.members, Space: v.space, DataSize: v.disk.Size, Audit: v.audit, Seals: v.keys,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS},
 	}
-	v.operator.Open(n)
+	v.admin.Open(n)
 	v.openConsole(n)
 	return nil
 }
 
-// askForUses asks the nodes that can be reached when keys were used.
+// askForUses asks the reachable peers when access keys were last used.
 func (v *Server) askForUses(ctx context.Context) (answers [][]byte) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -261,16 +261,16 @@ func (v *Server) askForUses(ctx context.Context) (answers [][]byte) {
 	return slices.Collect(maps.Values(all))
 }
 
-// openConsole adds the console to what operators have, unless it is not wanted.
+// openConsole adds the console to the admin endpoint, unless it is disabled.
 func (v *Server) openConsole(n admin.Node) {
 	if v.adminPort == nil || v.cfg.Console == console.None {
 		return
 	}
-	v.console = console.New(console.Config{Node: n, Status: v.operator.Status, Rights: v.cfg.Console, Logger: v.logger})
-	v.operator.Show(v.console)
+	v.console = console.New(console.Config{Node: n, Status: v.admin.Status, Rights: v.cfg.Console, Logger: v.logger})
+	v.admin.Show(v.console)
 }
 
-// hints are where peers may be: as the settings say, or as it was when this node began.
+// hints returns the peer addresses from the settings and from the data directory's marker.
 func (v *Server) hints() cluster.Peers {
 	hints := cluster.Peers{}
 	maps.Copy(hints, v.dir.Peers)
@@ -281,7 +281,7 @@ func (v *Server) hints() cluster.Peers {
 func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
 	c.Node, c.Incarnation = v.dir.Node, v.identity.Incarnation()
-	c.Shards, c.Peers, c.Join = v.dir.Shards, v.dir.Founders, v.dir.Joined()
+	c.Shards, c.Peers, c.Join = v.dir.Shards, v.dir.BootstrapMembers, v.dir.Joined()
 	if c.Join {
 		c.Peers = v.dir.Peers.IDs()
 	}

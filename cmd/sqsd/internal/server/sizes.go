@@ -16,7 +16,7 @@ const (
 	gcPercent = 300
 )
 
-// LimitMemory sets what the collector aims at, unless the environment does (GOMEMLIMIT, GOGC).
+// LimitMemory tunes the garbage collector, unless GOMEMLIMIT or GOGC is set.
 func LimitMemory() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)

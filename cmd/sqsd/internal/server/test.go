@@ -21,7 +21,7 @@ import (
 	"sqsd/wire"
 )
 
-// TestServer is sqsd --test: the endpoint of every node before queues in memory, whose time can be moved on.
+// TestServer implements sqsd --test: the regular SQS endpoint in front of in-memory queues with a clock that tests can advance.
 type TestServer struct {
 	cfg       Config
 	url       string
@@ -32,7 +32,7 @@ type TestServer struct {
 	adminPort net.Listener // for health checks; nil if the settings name none
 }
 
-// StartTest starts a server for tests, up to the point where it takes connections.
+// StartTest opens a test server and its listeners.
 func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestServer, err error) {
 	v = &TestServer{cfg: cfg, logger: logger}
 	var tls *certs.Pair
@@ -50,7 +50,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 		return nil, err
 	}
 	if cfg.Chaos != nil {
-		v.queues.Misbehave(*cfg.Chaos)
+		v.queues.StartChaos(*cfg.Chaos)
 	}
 	v.endpoint = api.New(api.Config{
 		SQS: cfg.SQS, TrustForwarded: cfg.TrustForwarded, WebOrigins: cfg.WebOrigins, MaxConnections: cfg.MaxConnections, Certificate: tls,
@@ -61,7 +61,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	if v.listener, err = listen("--listen", cfg.Listen); err != nil {
 		return nil, err
 	}
-	v.url = scheme + here(v.listener)
+	v.url = scheme + localAddress(v.listener)
 	if cfg.AdminListen != "" {
 		if v.adminPort, err = listen("--admin-listen", cfg.AdminListen); err != nil {
 			return nil, err
@@ -79,7 +79,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	return v, nil
 }
 
-// Announce prints where the server is.
+// Announce prints the server's endpoint and how to advance its clock.
 func (v *TestServer) Announce(w io.Writer) {
 	fmt.Fprintf(w, `sqsd serves the SQS API for tests at %s
 Queues are kept in memory only. To advance the clock:
@@ -89,7 +89,7 @@ Queues are kept in memory only. To advance the clock:
 `, v.url, testserver.ControlPath)
 }
 
-// Serve answers requests until ctx ends, or until something fails.
+// Serve serves requests until ctx ends or a listener fails.
 func (v *TestServer) Serve(ctx context.Context) error {
 	health := http.NewServeMux()
 	health.HandleFunc("GET /health/", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("ready\n")) })

@@ -22,20 +22,20 @@ import (
 //	POST chaos                   stops fault injection
 const ControlPath = "/_sqsd/"
 
-// Control answers below ControlPath.
+// Control returns the handler for the routes under [ControlPath].
 func (s *Server) Control() http.Handler {
 	mux := http.NewServeMux()
-	advance := answer(func(r *http.Request) (any, error) {
+	advance := respond(func(r *http.Request) (any, error) {
 		seconds, err := strconv.ParseFloat(r.FormValue("seconds"), 64)
-		if err != nil || !(seconds >= 0 && seconds <= MaxForward.Seconds()) {
+		if err != nil || !(seconds >= 0 && seconds <= maxAdvance.Seconds()) {
 			return nil, errors.New("seconds must be a number from 0 to 315360000 (ten years)")
 		}
-		return nil, s.Forward(time.Duration(seconds * float64(time.Second)))
+		return nil, s.Advance(time.Duration(seconds * float64(time.Second)))
 	})
 	mux.Handle("POST "+ControlPath+"advance", advance)
 	mux.Handle("POST "+ControlPath+"forward", advance)
-	mux.Handle("POST "+ControlPath+"purge", answer(func(r *http.Request) (any, error) { return nil, s.Purge(r.Context()) }))
-	mux.Handle("GET "+ControlPath+"messages", answer(func(r *http.Request) (any, error) {
+	mux.Handle("POST "+ControlPath+"purge", respond(func(r *http.Request) (any, error) { return nil, s.Purge(r.Context()) }))
+	mux.Handle("GET "+ControlPath+"messages", respond(func(r *http.Request) (any, error) {
 		seen, err := s.Messages(r.Context(), r.FormValue("queue"))
 		all := make([]shownMessage, len(seen))
 		for i := range seen {
@@ -44,17 +44,17 @@ func (s *Server) Control() http.Handler {
 		}
 		return all, err
 	}))
-	mux.Handle("POST "+ControlPath+"chaos", answer(func(r *http.Request) (any, error) {
+	mux.Handle("POST "+ControlPath+"chaos", respond(func(r *http.Request) (any, error) {
 		seed := r.FormValue("seed")
 		if seed == "" {
-			s.Behave()
+			s.StopChaos()
 			return nil, nil
 		}
 		plan, err := chaos.Parse(seed)
 		if err != nil {
 			return nil, fmt.Errorf("seed %w", err)
 		}
-		s.Misbehave(*plan)
+		s.StartChaos(*plan)
 		return nil, nil
 	}))
 	return mux
@@ -70,8 +70,8 @@ type shownMessage struct {
 	MessageAttributes wire.MessageAttributes
 }
 
-// answer says what came of a request: nothing, something in JSON, or what is wrong with it.
-func answer(do func(*http.Request) (any, error)) http.Handler {
+// respond adapts do to HTTP. The response is an error, a JSON value, or empty.
+func respond(do func(*http.Request) (any, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		found, err := do(r)
 		switch refused, isRefusal := errors.AsType[*wire.Error](err); {

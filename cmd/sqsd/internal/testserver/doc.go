@@ -1,8 +1,8 @@
-// Package testserver is a server for tests: one replica on a disk in memory, whose time can be moved on.
+// Package testserver is the in-memory server for tests: one replica on an in-memory disk, with a clock that tests can advance.
 //
-// It runs the same package node as every server, without anything around it: no files, no peers, and no goroutine of its own. Whoever calls
-// does the replica's work (engine.go), so a call has taken effect when it returns, and nothing is left over when nobody calls any more.
+// It runs the same package node as a production server, but has no files, peers or goroutines. The caller of a request does the replica's
+// work (engine.go), so a request has taken effect when it returns, and an idle server does nothing.
 //
-// Package sqsdtest serves it inside a Go test, and package server as sqsd --test. It is in the build of everybody who tests with sqsdtest,
-// so its imports are few: neither a store on disk nor metrics.
+// Package sqsdtest serves it inside a Go test, and package server as sqsd --test. Every user of sqsdtest compiles it, so it imports neither
+// Pebble nor the metrics library.
 package testserver

@@ -14,8 +14,7 @@ import (
 	"sqsd/wire"
 )
 
-// tick is the time between two ticks of raft, which nobody needs here: there is no other replica. Each is a step on the way when time is
-// moved on.
+// tick is raft's tick interval. A single replica needs no ticks, and each one is a step when the clock advances, so it is long.
 const tick = time.Hour
 
 // engine runs a replica under a lock. It is the replica's clock, network and host.
@@ -26,8 +25,8 @@ type engine struct {
 	replica *node.Replica
 	events  []func() // completions of the disk, and frames of the replica to itself
 	start   time.Time
-	ahead   time.Duration // by how much time was moved on
-	now     time.Duration // since start; it stands still while the replica works
+	ahead   time.Duration // how far the clock has been advanced
+	now     time.Duration // since start; constant while the replica works
 	wakeAt  time.Duration
 	timer   *time.Timer // for wakeAt
 	stopped bool
@@ -35,7 +34,7 @@ type engine struct {
 
 // startEngine creates a shard on an empty disk.
 func startEngine(account, region string, logger *slog.Logger) (*engine, error) {
-	// A new leader raises the shard to the newest format at its second tick. So the replica begins one tick ago.
+	// A new leader upgrades the shard to the newest format at its second tick, so the replica starts one tick in the past.
 	e := &engine{logger: logger, start: time.Now().Add(-tick)}
 	c := node.DefaultConfig()
 	c.Node, c.Incarnation, c.Shards, c.Peers = 1, 1, 1, []node.NodeID{1}
@@ -91,8 +90,8 @@ func (e *engine) work() {
 	}
 }
 
-// forward moves time on.
-func (e *engine) forward(d time.Duration) {
+// advance advances the clock.
+func (e *engine) advance(d time.Duration) {
 	e.enter(func() {
 		e.passUntil(e.now + d)
 		e.ahead += d
@@ -130,7 +129,7 @@ func (e *engine) Send(to node.NodeID, _ node.ShardID, frame []byte) {
 	e.post(func() { e.replica.Deliver(to, frame) })
 }
 
-// Fail implements node.Host, as do Logf, Debugf and Mark.
+// Fail implements node.Host, as do the methods below.
 func (e *engine) Fail(_ node.ShardID, err error) { crash(err) }
 
 func (e *engine) Logf(_ node.ShardID, format string, args ...any) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Web is an HTTP server on a free port of this machine, whose end is complete.
+// Web is an HTTP server on a free loopback port. It leaves no goroutines behind after Close.
 type Web struct {
 	URL string
 
@@ -14,7 +14,7 @@ type Web struct {
 	ended sync.WaitGroup // its connections, and itself
 }
 
-// Listen starts to serve.
+// Listen starts serving h.
 func Listen(h http.Handler) (*Web, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -33,7 +33,7 @@ func Listen(h http.Handler) (*Web, error) {
 	return w, nil
 }
 
-// Close cuts all connections, and returns when nobody is served any more.
+// Close closes all connections and waits for their handlers to return.
 func (w *Web) Close() {
 	w.http.Close()
 	w.ended.Wait()

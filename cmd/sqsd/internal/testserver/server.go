@@ -14,7 +14,7 @@ import (
 	"sqsd/wire"
 )
 
-// Config is what a server for tests is told.
+// Config configures a test server. All fields are required; Account and Region appear in queue ARNs.
 type Config struct {
 	Account, Region string
 	Logger          *slog.Logger
@@ -24,7 +24,7 @@ type Config struct {
 type Server struct {
 	engine *engine
 	logger *slog.Logger
-	chaos  atomic.Pointer[chaos.Chaos] // nil while the server behaves
+	chaos  atomic.Pointer[chaos.Chaos] // nil unless fault injection is on
 	ending chan struct{}               // closed when receives should no longer wait
 	end    sync.Once
 }
@@ -46,16 +46,18 @@ func (s *Server) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	return s.do(ctx, req)
 }
 
-// Misbehave lets the server do what SQS may do and rarely does, from the first call of each kind again.
-func (s *Server) Misbehave(plan chaos.Plan) { s.chaos.Store(chaos.New(honest(s.do), plan, s.logger)) }
+// StartChaos starts injecting the plan's faults. Request counting restarts, so the same plan yields the same faults again.
+func (s *Server) StartChaos(plan chaos.Plan) {
+	s.chaos.Store(chaos.New(faultFree(s.do), plan, s.logger))
+}
 
-// Behave ends that.
-func (s *Server) Behave() { s.chaos.Store(nil) }
+// StopChaos stops injecting faults.
+func (s *Server) StopChaos() { s.chaos.Store(nil) }
 
-// honest is the server without misbehaviour, as a wire.Backend.
-type honest func(context.Context, wire.Request) (wire.Response, *wire.Error)
+// faultFree is the server without fault injection, as a wire.Backend.
+type faultFree func(context.Context, wire.Request) (wire.Response, *wire.Error)
 
-func (do honest) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+func (do faultFree) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	return do(ctx, req)
 }
 
@@ -82,24 +84,24 @@ func (s *Server) do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	}
 }
 
-// EndPolls answers all waiting receives, now and from now on, with what they have: nothing.
+// EndPolls makes all current and future long polls return empty.
 func (s *Server) EndPolls() { s.end.Do(func() { close(s.ending) }) }
 
-// Stop ends the server. Nobody may call any more.
+// Stop stops the server. It must not be used afterwards.
 func (s *Server) Stop() {
 	s.EndPolls()
 	s.engine.stop()
 }
 
-// MaxForward bounds how far time can be moved on at once.
-const MaxForward = 10 * 365 * 24 * time.Hour
+// maxAdvance limits one advance of the clock.
+const maxAdvance = 10 * 365 * 24 * time.Hour
 
-// Forward moves time on. What becomes due on the way happens in its order, before Forward returns.
-func (s *Server) Forward(d time.Duration) error {
-	if d < 0 || d > MaxForward {
-		return fmt.Errorf("cannot advance the clock by %v: the duration must be from 0s to %v", d, MaxForward)
+// Advance advances the clock by d. Everything that falls due in that time happens in order, before the method returns.
+func (s *Server) Advance(d time.Duration) error {
+	if d < 0 || d > maxAdvance {
+		return fmt.Errorf("cannot advance the clock by %v: the duration must be from 0s to %v", d, maxAdvance)
 	}
-	s.engine.forward(d)
+	s.engine.advance(d)
 	return nil
 }
 
@@ -124,7 +126,7 @@ func (s *Server) Purge(ctx context.Context) error {
 	}
 }
 
-// Messages are those of a queue in every state, in the order in which they were sent. The queue is given by its URL or its name.
+// Messages returns a queue's messages in all states, in the order they were sent. queue is a URL or a name.
 func (s *Server) Messages(ctx context.Context, queue string) (all []wire.PeekedMessage, err error) {
 	peek := &wire.PeekRequest{QueueRef: wire.QueueRef{Name: path.Base(queue)}, MaxResults: wire.Int(wire.MaxPeekResults)}
 	for {

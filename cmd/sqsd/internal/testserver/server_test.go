@@ -47,7 +47,7 @@ func (w world) send(queue string, m wire.NewMessage) {
 
 func (w world) forward(d time.Duration) {
 	w.Helper()
-	if err := w.Forward(d); err != nil {
+	if err := w.Advance(d); err != nil {
 		w.Fatal(err)
 	}
 }

@@ -21,23 +21,23 @@ import (
 )
 
 const (
-	// cutTime is how long the shards may take to pass a cut. They do so at once, unless one has no leader.
-	cutTime = 10 * time.Second
-	// cutPause is between two attempts.
-	cutPause = 100 * time.Millisecond
+	// barrierTimeout is how long the shards may take to reach a barrier. They reach it at once unless one has no leader.
+	barrierTimeout = 10 * time.Second
+	// barrierRetryPause is the delay between two attempts.
+	barrierRetryPause = 100 * time.Millisecond
 )
 
-var errNoCut = fmt.Errorf("not all shards reached the backup barrier within %v", cutTime)
+var errBarrierTimeout = fmt.Errorf("not all shards reached the backup barrier within %v", barrierTimeout)
 
-// cutReached is what a node says first when its shards are at a cut. Else it says why not.
-const cutReached = "reached"
+// barrierReached is the first line of a node's response once its shards are at the barrier. Any other line is an error.
+const barrierReached = "reached"
 
-// Cut gives f what all shards hold at one consistent cut, see node/queue/cut.go. The shards go on meanwhile. It tries again for a while if
-// that fails before f is called: another cut was made, or a shard has moved.
+// Cut calls f with a consistent snapshot of all shards at one barrier, while the shards continue to serve. It retries for a while if
+// it fails before f is called, as it does when another backup interferes or a replica moves.
 func (s *Survey) Cut(ctx context.Context, f func([]backup.Part) error) error {
 	called := false
-	for until := time.Now().Add(cutTime); ; {
-		err := s.cut(ctx, func(parts []backup.Part) error {
+	for until := time.Now().Add(barrierTimeout); ; {
+		err := s.tryBarrier(ctx, func(parts []backup.Part) error {
 			called = true
 			return f(parts)
 		})
@@ -45,14 +45,14 @@ func (s *Survey) Cut(ctx context.Context, f func([]backup.Part) error) error {
 			return err
 		}
 		select {
-		case <-time.After(cutPause):
+		case <-time.After(barrierRetryPause):
 		case <-ctx.Done():
 			return err
 		}
 	}
 }
 
-func (s *Survey) cut(ctx context.Context, f func([]backup.Part) error) error {
+func (s *Survey) tryBarrier(ctx context.Context, f func([]backup.Part) error) error {
 	all, err := totals.ask(ctx, s, asked{}, anyone)
 	if err != nil {
 		return err
@@ -64,9 +64,9 @@ func (s *Survey) cut(ctx context.Context, f func([]backup.Part) error) error {
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	patience := time.AfterFunc(cutTime, func() { cancel(errNoCut) })
+	timeout := time.AfterFunc(barrierTimeout, func() { cancel(errBarrierTimeout) })
 
-	// All wait for the cut before the first shard passes it.
+	// Every node must wait for the barrier before the first shard passes it.
 	here := s.host.ViewAt(number, at[s.self])
 	defer here.Close()
 	delete(at, s.self)
@@ -79,7 +79,7 @@ func (s *Survey) cut(ctx context.Context, f func([]backup.Part) error) error {
 		defer p.close()
 		others = append(others, p)
 	}
-	for _, shard := range s.host.All() {
+	for _, shard := range s.host.ShardIDs() {
 		go s.host.Insist(ctx, shard, &queue.CutCommand{Number: number})
 	}
 	machines, err := here.Machines(ctx)
@@ -93,9 +93,9 @@ func (s *Survey) cut(ctx context.Context, f func([]backup.Part) error) error {
 		}
 		parts = append(parts, backup.Remote(p, p.tell))
 	}
-	patience.Stop()
+	timeout.Stop()
 	err = f(parts)
-	here.Examine(machines)
+	here.ReportCorruption(machines)
 	return err
 }
 
@@ -107,7 +107,7 @@ func causeOf(ctx context.Context, err error) error {
 	return err
 }
 
-// otherPart is what another node sends of a cut.
+// otherPart is the stream of another node's shards at a barrier.
 type otherPart struct {
 	node node.NodeID
 	in   *bufio.Reader
@@ -115,7 +115,7 @@ type otherPart struct {
 	tell *io.PipeWriter
 }
 
-// viewAt asks another node for the states of some of its shards at a cut. When it returns, that node waits for the cut.
+// viewAt requests the state of some shards at a barrier from another node. When it returns, that node is waiting for the barrier.
 func (s *Survey) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID) (*otherPart, error) {
 	query := url.Values{"number": {strconv.FormatUint(number, 10)}}
 	for _, shard := range shards {
@@ -146,7 +146,7 @@ func (p *otherPart) Read(b []byte) (int, error) {
 // await waits until the node has the states.
 func (p *otherPart) await() error {
 	said, err := p.in.ReadString('\n')
-	if said = strings.TrimSpace(said); err == nil && said != cutReached {
+	if said = strings.TrimSpace(said); err == nil && said != barrierReached {
 		err = errors.New(said)
 	}
 	if err != nil {
@@ -155,8 +155,8 @@ func (p *otherPart) await() error {
 	return nil
 }
 
-// serveCut sends the node that makes a backup what shards here hold at its cut.
-func (s *Survey) serveCut(w http.ResponseWriter, r *http.Request) {
+// serveBarrier streams the state of local shards at a barrier to the node that writes a backup. Released nodes use the path /cut.
+func (s *Survey) serveBarrier(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	number, err := strconv.ParseUint(query.Get("number"), 10, 64)
 	held, failed := s.host.ShardsOf(host.Held)
@@ -174,19 +174,19 @@ func (s *Survey) serveCut(w http.ResponseWriter, r *http.Request) {
 	}
 	conn := http.NewResponseController(w)
 	conn.EnableFullDuplex() // which HTTP/1 can
-	cut := s.host.ViewAt(number, shards)
-	defer cut.Close()
+	view := s.host.ViewAt(number, shards)
+	defer view.Close()
 	conn.Flush()
-	ctx, cancel := context.WithTimeoutCause(r.Context(), cutTime, errNoCut)
+	ctx, cancel := context.WithTimeoutCause(r.Context(), barrierTimeout, errBarrierTimeout)
 	defer cancel()
-	all, err := cut.Machines(ctx)
+	all, err := view.Machines(ctx)
 	if err != nil {
 		fmt.Fprintln(w, err)
 		return
 	}
-	fmt.Fprintln(w, cutReached)
+	fmt.Fprintln(w, barrierReached)
 	err = backup.Send(flushed{w, conn}, r.Body, all)
-	cut.Examine(all)
+	view.ReportCorruption(all)
 	if err != nil {
 		panic(http.ErrAbortHandler) // so that the other node sees that something is missing
 	}

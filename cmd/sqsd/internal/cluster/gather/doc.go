@@ -1,8 +1,8 @@
-// Package gather asks what is in all shards of the cluster, whichever nodes have them.
+// Package gather runs scatter-gather queries over all shards, wherever their replicas are.
 //
-// A question goes to one member of each shard: to this node if it hears the shard's leader, which costs nothing; else to the leader; else, and
-// if that takes long, to any node that has the shard. Nobody keeps a list of where shards are: each node is asked about those that are missing, and answers for
-// those that it has. What cannot be learned is named, see [Missing].
+// One member responds for each shard. The local replica is preferred if it follows a leader, then the leader, and if the leader is slow,
+// any member. There is no directory of shard locations: each node is asked about the shards that are still missing, and responds for those
+// it has. A [PartialError] names the shards without a response.
 //
-// A backup is made in the same way ([Survey.Cut]).
+// Backups locate the shards in the same way ([Gatherer.AtBarrier]).
 package gather

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// first are what nodes of the first version with a survey ask and answer.
+// first holds the requests and responses of the first version that had these queries.
 var first = map[string]any{
 	"asked": &asked{Shards: []node.ShardID{1, 7}, Leading: true, Most: 100, Names: []string{"jobs"}, Aged: true},
 	"totals": &[]answer[host.Total]{{Shard: 7, Is: host.Total{

@@ -12,24 +12,24 @@ import (
 type tasks = []wire.MoveTaskResult
 
 var (
-	totals = question[host.Total]{"/totals", func(h *host.Host, shards []node.ShardID, _ *asked) ([]host.Total, error) {
+	totals = query[host.Total]{"/totals", func(h *host.Host, shards []node.ShardID, _ *asked) ([]host.Total, error) {
 		return h.Totals(shards)
 	}}
-	queues = question[[]node.QueueStatus]{"/queues", func(h *host.Host, shards []node.ShardID, a *asked) ([][]node.QueueStatus, error) {
+	queues = query[[]node.QueueStatus]{"/queues", func(h *host.Host, shards []node.ShardID, a *asked) ([][]node.QueueStatus, error) {
 		return h.Queues(shards, a.Most, a.Aged)
 	}}
-	oldest = question[map[string]wire.Time]{"/oldest", func(h *host.Host, shards []node.ShardID, a *asked) ([]map[string]wire.Time, error) {
+	oldest = query[map[string]wire.Time]{"/oldest", func(h *host.Host, shards []node.ShardID, a *asked) ([]map[string]wire.Time, error) {
 		return h.Oldest(shards, a.Names)
 	}}
-	moveTasks = question[tasks]{"/tasks", func(h *host.Host, shards []node.ShardID, _ *asked) ([]tasks, error) { return h.MoveTasks(shards) }}
+	moveTasks = query[tasks]{"/tasks", func(h *host.Host, shards []node.ShardID, _ *asked) ([]tasks, error) { return h.MoveTasks(shards) }}
 )
 
-// anyoneWhoKnowsMoves is the leader of a shard that another node gets: nobody else knows how far that is.
+// anyoneWhoKnowsMoves prefers the leader of a shard that has learners, because only the leader knows their progress.
 var anyoneWhoKnowsMoves = source{
-	func(s node.Status) bool { return host.Led(s) || host.Heard(s) && len(s.Members.Learners) == 0 }, anyone.prompt,
+	func(s node.Status) bool { return host.Led(s) || host.IsActiveVoter(s) && len(s.Members.Learners) == 0 }, anyone.prompt,
 }
 
-// Totals reports on all shards, in their order.
+// Totals returns the totals of all shards, in shard order.
 func (s *Survey) Totals(ctx context.Context) (all []host.Total, err error) {
 	answers, err := totals.ask(ctx, s, asked{}, anyoneWhoKnowsMoves)
 	for _, a := range answers {
@@ -38,7 +38,7 @@ func (s *Survey) Totals(ctx context.Context) (all []host.Total, err error) {
 	return all, err
 }
 
-// Members says who has which shard, as the leaders know it, or else somebody.
+// Members returns each shard's membership, from its leader if possible.
 func (s *Survey) Members(ctx context.Context) (all []controller.View) {
 	answers, _ := totals.ask(ctx, s, asked{}, leaders)
 	for _, a := range answers {
@@ -47,8 +47,8 @@ func (s *Survey) Members(ctx context.Context) (all []controller.View) {
 	return all
 }
 
-// Queues reports on the queues of the cluster, in order of name, and on at most so many. Only where it matters the age of their messages is
-// found out, which costs much more.
+// Queues returns up to most of the cluster's queues, sorted by name. With aged it also finds each queue's oldest message, which is much
+// more expensive.
 func (s *Survey) Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error) {
 	answers, err := queues.ask(ctx, s, asked{Most: most, Aged: aged}, anyone)
 	var byShard [][]node.QueueStatus
@@ -58,7 +58,7 @@ func (s *Survey) Queues(ctx context.Context, most int, aged bool) ([]node.QueueS
 	return host.InOrder(byShard, most), err
 }
 
-// Oldest is when the oldest message of each queue was sent; 0 if there is none.
+// Oldest returns the send time of the oldest message in each named queue, or 0 for an empty queue.
 func (s *Survey) Oldest(ctx context.Context, names []string) ([]wire.Time, error) {
 	answers, err := oldest.ask(ctx, s, asked{Names: names}, anyone)
 	sent := make([]wire.Time, len(names))
@@ -70,7 +70,7 @@ func (s *Survey) Oldest(ctx context.Context, names []string) ([]wire.Time, error
 	return sent, err
 }
 
-// MoveTasks are the latest move tasks from all queues.
+// MoveTasks returns the latest move tasks of all queues.
 func (s *Survey) MoveTasks(ctx context.Context) (all []wire.MoveTaskResult, err error) {
 	answers, err := moveTasks.ask(ctx, s, asked{}, anyone)
 	for _, a := range answers {

@@ -24,11 +24,11 @@ type Network interface {
 	Peers() cluster.Peers
 	Reaches(node.NodeID) bool
 	Failure(node.NodeID) error
-	// Request sends a request to the [Survey] of another node, and returns the body of its answer.
+	// Request sends a request to another node's [Gatherer], and returns the response body.
 	Request(ctx context.Context, id node.NodeID, path string, body io.Reader) (io.ReadCloser, error)
 }
 
-// Survey asks about all shards, and answers other nodes about those that are here.
+// Survey queries all shards of the cluster, and serves other nodes' queries about the local shards.
 type Survey struct {
 	self    node.NodeID
 	host    *host.Host
@@ -36,24 +36,24 @@ type Survey struct {
 	http    http.ServeMux
 }
 
-// New makes the survey of a node.
+// New returns the gatherer of a node.
 func New(self node.NodeID, h *host.Host, network Network) *Survey {
 	s := &Survey{self: self, host: h, network: network}
 	totals.serve(s)
 	queues.serve(s)
 	oldest.serve(s)
 	moveTasks.serve(s)
-	s.http.HandleFunc("POST /cut", s.serveCut)
+	s.http.HandleFunc("POST /cut", s.serveBarrier)
 	return s
 }
 
-// ServeHTTP answers other nodes.
+// ServeHTTP serves queries from other nodes.
 func (s *Survey) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.http.ServeHTTP(w, r) }
 
-// Missing is the error if nothing could be learned of some shards. There are answers about the others all the same.
+// Missing is the error of a query that got no response for some shards. The results for the other shards are still returned.
 type Missing struct {
 	Shards []node.ShardID
-	Why    map[node.NodeID]error // why nodes that may have them have not answered
+	Why    map[node.NodeID]error // errors from the nodes that may have these shards
 }
 
 func (m *Missing) Error() string {
@@ -74,9 +74,9 @@ type answer[T any] struct {
 	from  node.NodeID
 }
 
-// question is something that nodes can tell of their shards. Nodes of several versions ask each other, so its path stays, and members of T
-// may be added and never change.
-type question[T any] struct {
+// query is a query about shards. Nodes of different versions query each other with gob, so the path and the field names of T, answer and
+// asked must never change. Fields may be added.
+type query[T any] struct {
 	path string
 	// of finds the answers for some shards with a replica here, in the same order.
 	of func(h *host.Host, shards []node.ShardID, a *asked) ([]T, error)
@@ -92,8 +92,8 @@ type asked struct {
 	Aged  bool
 }
 
-// answerTime is how long a node has to answer.
-const answerTime = 3 * time.Second
+// queryTimeout is how long a node has to answer.
+const queryTimeout = 3 * time.Second
 
 // source says whose answers are good.
 type source struct {
@@ -103,19 +103,19 @@ type source struct {
 }
 
 var (
-	anyone  = source{host.Heard, 300 * time.Millisecond}
+	anyone  = source{host.IsActiveVoter, 300 * time.Millisecond}
 	leaders = source{host.Led, time.Second}
 )
 
 // ask returns the answers in order of the shards, and an error if some are missing.
-func (q question[T]) ask(ctx context.Context, s *Survey, a asked, from source) ([]answer[T], error) {
-	shards := s.host.All()
+func (q query[T]) ask(ctx context.Context, s *Survey, a asked, from source) ([]answer[T], error) {
+	shards := s.host.ShardIDs()
 	a.Shards = shards
 	all, err := q.here(s, &a, from.here)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	prompt := time.NewTimer(from.prompt)
 	defer prompt.Stop()
@@ -180,7 +180,7 @@ func left[T any](shards []node.ShardID, all []answer[T]) (missing []node.ShardID
 }
 
 // here answers for those shards to which a replica here is something.
-func (q question[T]) here(s *Survey, a *asked, role func(node.Status) bool) (all []answer[T], err error) {
+func (q query[T]) here(s *Survey, a *asked, role func(node.Status) bool) (all []answer[T], err error) {
 	shards, err := s.host.ShardsOf(role)
 	if err != nil {
 		return nil, err
@@ -195,13 +195,13 @@ func (q question[T]) here(s *Survey, a *asked, role func(node.Status) bool) (all
 
 // others asks all other nodes, and says how many replies will come. It notes why some cannot be asked. When members are asked, so is this
 // node: it may have a shard whose leader it does not hear.
-func (q question[T]) others(ctx context.Context, s *Survey, a asked, why map[node.NodeID]error, tell func(reply[T])) (asked int) {
+func (q query[T]) others(ctx context.Context, s *Survey, a asked, why map[node.NodeID]error, tell func(reply[T])) (asked int) {
 	for _, id := range s.network.Peers().IDs() {
 		switch {
 		case id == s.self && a.Leading:
 			continue
 		case id != s.self && !s.network.Reaches(id):
-			why[id] = cmp.Or(s.network.Failure(id), errAway)
+			why[id] = cmp.Or(s.network.Failure(id), errUnreachable)
 			continue
 		}
 		asked++
@@ -218,10 +218,10 @@ func (q question[T]) others(ctx context.Context, s *Survey, a asked, why map[nod
 	return asked
 }
 
-var errAway = errors.New("unreachable")
+var errUnreachable = errors.New("unreachable")
 
 // at asks one node.
-func (q question[T]) at(ctx context.Context, s *Survey, id node.NodeID, a *asked) (answers []answer[T], err error) {
+func (q query[T]) at(ctx context.Context, s *Survey, id node.NodeID, a *asked) (answers []answer[T], err error) {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(a); err != nil {
 		return nil, err
@@ -236,7 +236,7 @@ func (q question[T]) at(ctx context.Context, s *Survey, id node.NodeID, a *asked
 }
 
 // serve answers other nodes.
-func (q question[T]) serve(s *Survey) {
+func (q query[T]) serve(s *Survey) {
 	s.http.HandleFunc("POST "+q.path, func(w http.ResponseWriter, r *http.Request) {
 		a := &asked{}
 		if err := gob.NewDecoder(r.Body).Decode(a); err != nil {

@@ -27,8 +27,8 @@ import (
 	"sqsd/wire"
 )
 
-// patience bounds waits for what must happen.
-const patience = 20 * time.Second
+// timeout bounds waits for what must happen.
+const timeout = 20 * time.Second
 
 const (
 	testNodes  = 5
@@ -81,7 +81,7 @@ func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *
 			}
 			n.ServeHTTP(w, r)
 		}),
-		Gone: func(id node.NodeID) { n.host.Gone(id) },
+		OnPeerDown: func(id node.NodeID) { n.host.PeerDown(id) },
 	})
 	c := node.DefaultConfig()
 	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = id, 1, testShards, at.IDs(), "000000000000", "us-east-1"
@@ -113,7 +113,7 @@ func must(t *testing.T, err error) {
 func eventually(t *testing.T, what string, is func() error) {
 	t.Helper()
 	var err error
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
 		if err = is(); err == nil {
 			return
 		}
@@ -204,7 +204,7 @@ func TestANodeThatHangsKeepsNobodyWaiting(t *testing.T) {
 	nodes[1].hangs.Store(true)
 	began := time.Now()
 	totals, err := nodes[0].Totals(t.Context())
-	if took := time.Since(began); err != nil || len(totals) != testShards || took >= answerTime {
+	if took := time.Since(began); err != nil || len(totals) != testShards || took >= queryTimeout {
 		t.Errorf("after %v there are %d of %d shards, %v", took, len(totals), testShards, err)
 	}
 }

@@ -16,39 +16,39 @@ import (
 	"sqsd/node"
 )
 
-// Application is what a node says of itself that wants to be one of a cluster and has no number there.
-type Application struct {
-	Address string     `json:"address"`          // at which the others are to reach it
-	Cluster cluster.ID `json:"cluster,omitzero"` // of which it was one; zero if it does not know
+// JoinRequest is the request of a node that needs an ID in a cluster.
+type JoinRequest struct {
+	Address string     `json:"address"`          // the node's peer address
+	Cluster cluster.ID `json:"cluster,omitzero"` // the node's former cluster; zero if unknown
 	Account string     `json:"account"`
 	Region  string     `json:"region"`
-	Shards  int        `json:"shards,omitzero"` // that it was told; 0 if it was not
-	// Was are numbers that it had, with data that it has no more.
-	Was []node.NodeID `json:"was,omitempty"`
+	Shards  int        `json:"shards,omitzero"` // the node's --shards; 0 if not set
+	// FormerIDs are the IDs that the node had before it lost its data.
+	FormerIDs []node.NodeID `json:"was,omitempty"`
 }
 
-// Admission is the answer.
-type Admission struct {
-	Node    node.NodeID   `json:"node,omitzero"` // the number of the new node; 0 if it has none
+// JoinResponse is the response to a [JoinRequest].
+type JoinResponse struct {
+	Node    node.NodeID   `json:"node,omitzero"` // the assigned ID, or 0
 	Cluster cluster.ID    `json:"cluster,omitzero"`
 	Shards  int           `json:"shards,omitzero"`
-	Peers   cluster.Peers `json:"peers,omitempty"` // where others are
-	// Before are nodes that were at the address of the new one.
-	Before []node.NodeID `json:"before,omitempty"`
-	// Why says why there is no number. If it is Refused there will never be one.
-	Why     string `json:"why,omitempty"`
-	Refused bool   `json:"refused,omitzero"`
+	Peers   cluster.Peers `json:"peers,omitempty"` // addresses of the reachable nodes
+	// Predecessors are the members that had the new node's address.
+	Predecessors []node.NodeID `json:"before,omitempty"`
+	// Reason is the reason if no ID was assigned. If the request was also rejected, retrying is useless.
+	Reason   string `json:"why,omitempty"`
+	Rejected bool   `json:"refused,omitzero"`
 }
 
-// applyAgain is the pause after all addresses have been tried.
-const applyAgain = 500 * time.Millisecond
+// joinRetryPause is the pause after all addresses have been tried.
+const joinRetryPause = 500 * time.Millisecond
 
-// Apply asks at one address after the other until the cluster there gives this node a number, refuses it, or ctx ends. The node shows a
-// certificate if it has one.
-func Apply(ctx context.Context, as *certs.Pair, addresses []string, a Application, logger *slog.Logger) (Admission, error) {
+// Join sends a join request to each address in turn, until the cluster assigns an ID or rejects the node, or ctx ends. as is the node's
+// certificate, or nil.
+func Join(ctx context.Context, as *certs.Pair, addresses []string, a JoinRequest, logger *slog.Logger) (JoinResponse, error) {
 	question, err := json.Marshal(a)
 	if err != nil {
-		return Admission{}, err
+		return JoinResponse{}, err
 	}
 	reasons := map[string]string{} // by address: the latest reason why there is no number
 	for {
@@ -57,7 +57,7 @@ func Apply(ctx context.Context, as *certs.Pair, addresses []string, a Applicatio
 			switch {
 			case got.Node != 0:
 				return got, nil
-			case got.Refused:
+			case got.Rejected:
 				return got, fmt.Errorf("the cluster at %s rejected this node: %s", at, why)
 			case ctx.Err() != nil:
 				return got, context.Cause(ctx)
@@ -66,14 +66,14 @@ func Apply(ctx context.Context, as *certs.Pair, addresses []string, a Applicatio
 				logger.Warn("cannot join the cluster yet; retrying", "address", at, "reason", why)
 			}
 		}
-		if err := wait(ctx, applyAgain); err != nil {
-			return Admission{}, err
+		if err := wait(ctx, joinRetryPause); err != nil {
+			return JoinResponse{}, err
 		}
 	}
 }
 
 // askAt asks the node at an address, and says why there is no number.
-func askAt(ctx context.Context, as *certs.Pair, address string, question []byte) (got Admission, why string) {
+func askAt(ctx context.Context, as *certs.Pair, address string, question []byte) (got JoinResponse, why string) {
 	answer, err := transport.Ask(ctx, as, address, question)
 	if err == nil {
 		err = json.Unmarshal(answer, &got)
@@ -82,7 +82,7 @@ func askAt(ctx context.Context, as *certs.Pair, address string, question []byte)
 		err = failed.Err // without the ports, which differ each time
 	}
 	if err != nil {
-		return Admission{}, err.Error()
+		return JoinResponse{}, err.Error()
 	}
-	return got, got.Why
+	return got, got.Reason
 }

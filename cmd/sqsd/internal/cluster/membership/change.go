@@ -11,19 +11,19 @@ import (
 	"sqsd/node"
 )
 
-// Changes are what an operator may want of a node, each with its name in the audit log.
+// Changes maps the operations on a node to their names in the audit log.
 var Changes = map[string]string{
 	string(remove): "RemoveNode", string(drain): "DrainNode", string(empty): "EmptyNode", string(undrain): "UndrainNode",
 }
 
-// News is a line of the answer to a change of members. The last one has End.
+// News is one line of the streamed response to a membership change. The last line has End set.
 type News struct {
 	Text  string `json:"text,omitempty"`
 	End   bool   `json:"end,omitempty"`
 	Error string `json:"error,omitempty"` // why the change is not complete; with End only
 }
 
-// Change makes one of the changes to a node, for whoever has sent a request. That may take long; report is told what it waits for.
+// Change applies one of the [Changes] to a node and audits it as the caller of req. It can take long, and calls report with its progress.
 func (r *Reconciler) Change(req *http.Request, change string, id node.NodeID, report func(text string)) error {
 	err := r.change(req.Context(), desired(change), id, report)
 	r.cfg.Audit.Operator(req, fmt.Sprintf("%s %d", Changes[change], id), err)
@@ -41,23 +41,23 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 	}
 	say := func(_ node.ShardID, text string) { report(text) }
 	if change == undrain && r.known().Version > 0 { // that it is to leave may not have come here yet
-		if _, err := r.insist(ctx, request{Desired: stay, Node: id}, say); err != nil {
+		if _, err := r.retry(ctx, request{Desired: stay, Node: id}, say); err != nil {
 			return err
 		}
 	}
-	a, err := r.insist(ctx, request{Desired: change, Node: id}, say)
-	if err != nil && change == empty && a.State != refused {
+	a, err := r.retry(ctx, request{Desired: change, Node: id}, say)
+	if err != nil && change == empty && a.State != rejected {
 		return fmt.Errorf("%w; its replicas may still move to other nodes until you undrain it", err)
 	}
 	return err
 }
 
-// Leave removes this node from all shards. Then the others have everything that it has.
+// Leave removes this node from all shards. When it succeeds, the other nodes have all of this node's data.
 func (r *Reconciler) Leave(ctx context.Context) error {
 	return r.remove(ctx, r.cfg.Self, func(text string) { r.cfg.Logger.Debug("membership: " + text) })
 }
 
-// remove removes a node from all shards. It passes on calls from then on.
+// remove removes a node from all shards. The node then only forwards requests.
 func (r *Reconciler) remove(ctx context.Context, id node.NodeID, report func(text string)) error {
 	err := r.reconcile(ctx, remove, id, func(shard node.ShardID, text string) { report(fmt.Sprintf("shard %d: %s", shard, text)) })
 	if err != nil {
@@ -82,12 +82,12 @@ func (r *Reconciler) knows(id node.NodeID) bool {
 var ofNode = []desired{drain, undrain}
 
 // changeHere brings about such a state of this node, if it is the one that is meant.
-func (r *Reconciler) changeHere(q request, all []node.Status) answer {
+func (r *Reconciler) changeHere(q request, all []node.Status) response {
 	switch {
 	case q.Node != r.cfg.Self && r.cfg.Network.Reaches(q.Node):
-		return answer{State: elsewhere, Leader: q.Node}
+		return response{State: elsewhere, Leader: q.Node}
 	case q.Node != r.cfg.Self:
-		return answer{State: refused, Text: fmt.Sprintf("node %d is unreachable", q.Node)}
+		return response{State: rejected, Text: fmt.Sprintf("node %d is unreachable", q.Node)}
 	}
 	r.cfg.Replicas.Drain(q.Desired == drain)
 	leads := 0
@@ -98,9 +98,9 @@ func (r *Reconciler) changeHere(q request, all []node.Status) answer {
 	}
 	switch {
 	case q.Desired == undrain:
-		return answer{State: done, Text: fmt.Sprintf("node %d can lead shards again", q.Node)}
+		return response{State: done, Text: fmt.Sprintf("node %d can lead shards again", q.Node)}
 	case leads > 0:
-		return answer{State: waits, Text: fmt.Sprintf("node %d still leads %d shards; transferring leadership", q.Node, leads)}
+		return response{State: waits, Text: fmt.Sprintf("node %d still leads %d shards; transferring leadership", q.Node, leads)}
 	}
-	return answer{State: done, Text: fmt.Sprintf("node %d is drained", q.Node)}
+	return response{State: done, Text: fmt.Sprintf("node %d is drained", q.Node)}
 }

@@ -16,21 +16,20 @@ import (
 // why. report is called when there is something new to say about a shard.
 func (r *Reconciler) reconcile(ctx context.Context, want desired, id node.NodeID, report func(shard node.ShardID, text string)) error {
 	for shard := range node.ShardID(r.shards()) {
-		if _, err := r.insist(ctx, request{Shard: shard, Desired: want, Node: id}, report); err != nil {
+		if _, err := r.retry(ctx, request{Shard: shard, Desired: want, Node: id}, report); err != nil {
 			return fmt.Errorf("shard %d: %w", shard, err)
 		}
 	}
 	return nil
 }
 
-// insist asks the leader of a shard until that has done it or refuses, less often when that takes long. It returns the last
-// answer.
-func (r *Reconciler) insist(ctx context.Context, q request, report func(node.ShardID, string)) (a answer, err error) {
+// retry sends a request to the shard's leader, with backoff, until the leader completes or rejects it. It returns the last response.
+func (r *Reconciler) retry(ctx context.Context, q request, report func(node.ShardID, string)) (a response, err error) {
 	to, said := r.cfg.Self, ""
 	for pause := minPause; ; pause = min(pause*5/4, maxPause) {
 		a = r.ask(ctx, to, q)
 		switch {
-		case a.State == refused:
+		case a.State == rejected:
 			return a, errors.New(a.Text)
 		case a.Text != "" && a.Text != said && a.Leader == 0:
 			said = a.Text
@@ -48,90 +47,90 @@ func (r *Reconciler) insist(ctx context.Context, q request, report func(node.Sha
 }
 
 // reconcileHere does what a request asks for if this node leads the shard.
-func (r *Reconciler) reconcileHere(ctx context.Context, q request) answer {
+func (r *Reconciler) reconcileHere(ctx context.Context, q request) response {
 	all, err := r.cfg.Replicas.Status()
 	switch {
 	case err != nil:
-		return answer{State: elsewhere, Text: fmt.Sprintf("node %d: %v", r.cfg.Self, err)}
+		return response{State: elsewhere, Text: fmt.Sprintf("node %d: %v", r.cfg.Self, err)}
 	case q.Desired == look:
 		return r.lookHere(q)
 	case slices.Contains(ofNode, q.Desired):
 		return r.changeHere(q, all)
 	case int(q.Shard) >= len(all):
-		return answer{State: refused, Text: fmt.Sprintf("node %d has %d shards", r.cfg.Self, len(all))}
+		return response{State: rejected, Text: fmt.Sprintf("node %d has %d shards", r.cfg.Self, len(all))}
 	case all[q.Shard].Leader == 0 && !all[q.Shard].Members.Has(all[q.Shard].Member): // this node does not have the shard
-		return answer{State: elsewhere, Text: "looking for the leader"}
+		return response{State: elsewhere, Text: "looking for the leader"}
 	case !all[q.Shard].Leading:
 		return r.notHere(all[q.Shard].Leader)
 	}
 	if q.Desired == admit {
-		if a, refused := r.refuseHere(q); refused {
+		if a, final := r.rejectJoin(q); final {
 			return a
 		}
 	}
 	if controller.HasRecord(all[q.Shard]) {
-		if a, answered := r.byRecord(ctx, q, all[q.Shard].Members); answered {
+		if a, answered := r.reconcileInRegistry(ctx, q, all[q.Shard].Members); answered {
 			return a
 		}
 	}
 	members, change := all[q.Shard].Members, node.MemberChange{Kind: node.RemoveMember, Member: q.member(), Keep: q.Keep}
 	if now := members.ID(q.Node); now > q.member() && !members.WasRemoved(q.Node) {
-		return answer{State: waits, Member: now, Text: fmt.Sprintf("node %d has been added again since the request", q.Node)}
+		return response{State: waits, Member: now, Text: fmt.Sprintf("node %d has been added again since the request", q.Node)}
 	}
 	switch q.Desired {
 	case admit:
-		return r.number(ctx, q, members)
+		return r.assignID(ctx, q, members)
 	case vote, add, promote:
 		change.Kind = node.AddMember
 		switch {
 		case slices.Contains(members.Voters, q.Node):
-			return answer{State: done, Text: fmt.Sprintf("node %d is a voter", q.Node)}
+			return response{State: done, Text: fmt.Sprintf("node %d is a voter", q.Node)}
 		case q.Desired == promote, q.Desired == vote && slices.Contains(members.Learners, q.Node):
 			change.Kind = node.PromoteMember
 		case slices.Contains(members.Learners, q.Node):
 			return learns(q.Node)
 		case q.Desired == vote && slices.ContainsFunc(all, func(a node.Status) bool { return a.Members.WasRemoved(q.Node) }):
-			return answer{State: refused, Text: node.ErrWasRemoved.Error()}
+			return response{State: rejected, Text: node.ErrWasRemoved.Error()}
 		case !r.cfg.Network.Reaches(q.Node):
-			return answer{State: waits, Text: fmt.Sprintf("the leader, node %d, cannot reach node %d", r.cfg.Self, q.Node)}
+			return response{State: waits, Text: fmt.Sprintf("the leader, node %d, cannot reach node %d", r.cfg.Self, q.Node)}
 		}
 	case replace:
 		if r.cfg.Network.Reaches(q.Node) {
-			return answer{State: waits, Text: fmt.Sprintf("node %d can still reach node %d", r.cfg.Self, q.Node)}
+			return response{State: waits, Text: fmt.Sprintf("node %d can still reach node %d", r.cfg.Self, q.Node)}
 		}
 	case remove, drop:
 	case empty, stay:
-		return answer{State: refused, Text: "this operation needs format 3: finish the rolling upgrade of all nodes first"}
+		return response{State: rejected, Text: "this operation needs format 3: finish the rolling upgrade of all nodes first"}
 	default:
-		return answer{State: refused, Text: fmt.Sprintf("node %d does not support the operation %q", r.cfg.Self, q.Desired)}
+		return response{State: rejected, Text: fmt.Sprintf("node %d does not support the operation %q", r.cfg.Self, q.Desired)}
 	}
-	return r.judge(q, r.cfg.Replicas.ChangeMembers(ctx, q.Shard, change))
+	return r.responseFor(q, r.cfg.Replicas.ChangeMembers(ctx, q.Shard, change))
 }
 
-// judge says what the outcome of a change means for the request.
-func (r *Reconciler) judge(q request, err error) answer {
+// responseFor maps the outcome of a membership change to a response.
+func (r *Reconciler) responseFor(q request, err error) response {
 	var other node.NotLeaderError
 	adds := q.Desired == vote || q.Desired == add || q.Desired == promote || q.Desired == admit
 	switch {
 	case errors.As(err, &other):
 		return r.notHere(other.Leader)
 	case err != nil && q.Desired == admit: // somebody else may have got the number
-		return answer{State: waits, Text: err.Error()}
+		return response{State: waits, Text: err.Error()}
 	case err == nil && adds:
 		return learns(q.Node)
 	case err == nil, !adds && errors.Is(err, node.ErrWasRemoved):
-		return answer{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
+		return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 	case !adds && errors.Is(err, node.ErrNotMember):
-		return answer{State: done, Text: fmt.Sprintf("node %d is not a member", q.Node)}
+		return response{State: done, Text: fmt.Sprintf("node %d is not a member", q.Node)}
 	case errors.Is(err, node.ErrWasRemoved), errors.Is(err, node.ErrNotMember), errors.Is(err, node.ErrLastVoter):
-		return answer{State: refused, Text: err.Error()}
+		return response{State: rejected, Text: err.Error()}
 	case errors.Is(err, node.ErrLeads):
-		return answer{State: waits, Text: fmt.Sprintf("node %d is the leader; transferring leadership", q.Node)}
+		return response{State: waits, Text: fmt.Sprintf("node %d is the leader; transferring leadership", q.Node)}
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return answer{State: waits, Text: "the change is in progress and waits for a quorum of voters"}
+		return response{State: waits, Text: "the change is in progress and waits for a quorum of voters"}
 	}
-	return answer{State: waits, Text: err.Error()}
+	return response{State: waits, Text: err.Error()}
 }
 
 // wait waits for a while.
@@ -145,18 +144,18 @@ func wait(ctx context.Context, d time.Duration) error {
 }
 
 // learns says that a node has been added and does not vote yet.
-func learns(id node.NodeID) answer {
-	return answer{State: waits, Text: fmt.Sprintf("node %d is catching up as a learner", id)}
+func learns(id node.NodeID) response {
+	return response{State: waits, Text: fmt.Sprintf("node %d is catching up as a learner", id)}
 }
 
 // notHere says who leads.
-func (r *Reconciler) notHere(leader node.NodeID) answer {
+func (r *Reconciler) notHere(leader node.NodeID) response {
 	text := fmt.Sprintf("node %d is the leader", leader)
 	switch {
 	case leader == r.cfg.Self: // it has just been elected
-		return answer{State: waits, Text: text}
+		return response{State: waits, Text: text}
 	case leader == 0:
 		text = "no leader is known"
 	}
-	return answer{State: elsewhere, Leader: leader, Text: text}
+	return response{State: elsewhere, Leader: leader, Text: text}
 }

@@ -18,21 +18,21 @@ import (
 	"sqsd/wire"
 )
 
-// Config is what a reconciler is told.
+// Config configures a reconciler. All functions and interfaces are required.
 type Config struct {
 	Self    node.NodeID
-	Cluster cluster.ID // zero for a node alone
-	Shards  int        // that the cluster began with
-	// Account and Region are those of the cluster.
+	Cluster cluster.ID // zero for a single-node server
+	Shards  int        // initial number of shards
+	// Account and Region must match those of a joining node.
 	Account, Region string
-	// Address, Zone and Wanted are what the node says of itself in the record of nodes.
-	Address, Zone string
-	Wanted        int // on how many nodes each shard is to live; 0 if nobody has said it
-	// ReplaceAfter is how long a node may be away until others get its shards.
+	// These fields are this node's entry in the node registry.
+	Address, Zone     string
+	ReplicationFactor int // 0 if not set
+	// ReplaceAfter is how long a node may be unreachable before its replicas are rebuilt on other nodes.
 	ReplaceAfter time.Duration
-	// Members says who has which shard, as far as the nodes that can be reached know it.
+	// Members returns each shard's membership, as far as the reachable nodes know it.
 	Members func(context.Context) []controller.View
-	// Missing are the peers that the node waits to meet before it takes part.
+	// Missing returns the bootstrap members that a new node must connect to before it takes part in raft.
 	Missing  func() []node.NodeID
 	Replicas Replicas
 	Network  Network
@@ -40,7 +40,7 @@ type Config struct {
 	Logger   *slog.Logger
 }
 
-// Replicas are this node's.
+// Replicas is the reconciler's view of this node's replicas.
 type Replicas interface {
 	// Status reports on all of them, by shard.
 	Status() ([]node.Status, error)
@@ -48,13 +48,13 @@ type Replicas interface {
 	ChangeMembers(context.Context, node.ShardID, node.MemberChange) error
 	// Drain tells all of them whether others are to lead in their place.
 	Drain(bool)
-	// Nodes is the record of nodes as this node has it.
-	Nodes() (*queue.Nodes, error)
+	// Registry returns the local copy of the node registry.
+	Registry() (*queue.Nodes, error)
 	// Do has shard 0 carry out a request about no queue.
 	Do(context.Context, wire.Request) (wire.Response, *wire.Error)
-	// Insist has a shard carry out a request that may come twice, and tries again while that has no leader.
+	// Insist executes an idempotent command on a shard, and retries while the shard is unavailable.
 	Insist(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
-	// AddShards opens the replicas of shards that the cluster has got since it began, of which these are the first members.
+	// AddShards opens the replicas of shards that were added by splits, given their bootstrap members.
 	AddShards([][]node.NodeID) error
 }
 
@@ -63,41 +63,41 @@ type Network interface {
 	Send(to node.NodeID, frames []transport.Frame)
 	// Peers are all nodes with a known address, this one among them.
 	Peers() cluster.Peers
-	// Reaches says that a node takes frames of this one.
+	// Reaches reports whether this node is connected to a peer.
 	Reaches(node.NodeID) bool
-	// Away says since when a node with a known address has not been reachable; it is zero for others.
+	// Away returns since when a peer has been unreachable. It is zero if the peer is reachable or has no known address.
 	Away(node.NodeID) time.Time
 	// Failure is why a node is not reachable, as far as that is known.
 	Failure(node.NodeID) error
-	// Forget ends the search for a node that is no member any more.
+	// Forget stops dialing a node that is no longer a member.
 	Forget(node.NodeID)
 }
 
 // Reconciler brings about desired states in the shards that this node leads, and asks other leaders for the same.
 type Reconciler struct {
-	cfg    Config
-	began  time.Time
-	mu     sync.Mutex
-	asks   map[uint64]chan answer // requests under way, by id
-	record *controller.Record     // see known
-	opened int                    // shards to which queues may go, as this steward has seen to it
+	cfg      Config
+	began    time.Time
+	mu       sync.Mutex
+	asks     map[uint64]chan response // requests under way, by id
+	registry *controller.Record       // see known
+	opened   int                      // shards to which queues may go, as enabled by this controller
 }
 
 // New makes a reconciler.
 func New(cfg Config) *Reconciler {
-	return &Reconciler{cfg: cfg, began: time.Now(), asks: map[uint64]chan answer{}, record: &controller.Record{}}
+	return &Reconciler{cfg: cfg, began: time.Now(), asks: map[uint64]chan response{}, registry: &controller.Record{}}
 }
 
 const (
-	// patience is how long a node has for an answer, and answerWithin how long it takes at most to give one.
-	patience     = 3 * time.Second
-	answerWithin = 2 * time.Second
+	// requestTimeout is how long a requester waits for a response, and responseTimeout is how long the responder works on one.
+	requestTimeout  = 3 * time.Second
+	responseTimeout = 2 * time.Second
 	// The pauses between two requests to one shard grow from minPause to maxPause.
 	minPause = 50 * time.Millisecond
 	maxPause = time.Second
 )
 
-// Deliver takes those of the frames that are requestShard. It does not wait.
+// Deliver handles the membership frames among frames. It does not block.
 func (r *Reconciler) Deliver(from node.NodeID, frames []transport.Frame) {
 	for _, f := range frames {
 		m, ok := readMessage(f)
@@ -118,7 +118,7 @@ func (r *Reconciler) Deliver(from node.NodeID, frames []transport.Frame) {
 
 // reply answers another node's request.
 func (r *Reconciler) reply(to node.NodeID, m message) {
-	ctx, cancel := context.WithTimeout(context.Background(), answerWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 	defer cancel()
 	a := r.reconcileHere(ctx, *m.Request)
 	r.cfg.Logger.Debug("membership: handled a peer's request", "peer", to, "desired", m.Request.Desired, "node", m.Request.Node,
@@ -136,13 +136,13 @@ func (r *Reconciler) send(to node.NodeID, m message) {
 }
 
 // ask sends a request to a node, perhaps this one.
-func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) answer {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) response {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if to == r.cfg.Self {
 		return r.reconcileHere(ctx, q)
 	}
-	id, answered := rand.Uint64(), make(chan answer, 1)
+	id, answered := rand.Uint64(), make(chan response, 1)
 	r.mu.Lock()
 	r.asks[id] = answered
 	r.mu.Unlock()
@@ -154,13 +154,13 @@ func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) answer 
 		r.mu.Lock()
 		delete(r.asks, id)
 		r.mu.Unlock()
-		return answer{State: elsewhere, Text: fmt.Sprintf("node %d is not responding", to)}
+		return response{State: elsewhere, Text: fmt.Sprintf("node %d is not responding", to)}
 	}
 }
 
 // next chooses the node to ask after one that could not do it: the leader that this has named, or the next node if that one
 // cannot be asked.
-func (r *Reconciler) next(asked node.NodeID, a answer) node.NodeID {
+func (r *Reconciler) next(asked node.NodeID, a response) node.NodeID {
 	reached := r.reached()
 	switch {
 	case a.State != elsewhere:

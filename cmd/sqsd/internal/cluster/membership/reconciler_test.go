@@ -91,7 +91,7 @@ func (r replicas) Status() (all []node.Status, err error) {
 	return all, nil
 }
 
-func (r replicas) Nodes() (*queue.Nodes, error) {
+func (r replicas) Registry() (*queue.Nodes, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return new(r.record), nil
@@ -302,12 +302,12 @@ func TestWhatALeaderSaysDecidesWhatHappensNext(t *testing.T) {
 }
 
 // apply has node 2 answer the application of a new node, twice if it comes to nothing.
-func (w *world) apply(t *testing.T, a Application) (got Admission) {
+func (w *world) apply(t *testing.T, a JoinRequest) (got JoinResponse) {
 	t.Helper()
 	question, err := json.Marshal(a)
 	for try := 0; try < 2 && got.Node == 0 && err == nil; try++ {
-		got = Admission{}
-		err = json.Unmarshal(w.reconcilers[2].Admit(t.Context(), question), &got)
+		got = JoinResponse{}
+		err = json.Unmarshal(w.reconcilers[2].HandleJoin(t.Context(), question), &got)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -320,27 +320,27 @@ func TestANewNodeGetsTheNextNumberHoweverOftenItAsks(t *testing.T) {
 		w := newWorld(t, 1, 2)
 		w.places = cluster.Peers{1: "a:1", 2: "b:2", 3: "c:3"}
 		w.shards[0].Removed = []node.MemberID{4}
-		e := Application{Address: "e:5", Account: "1", Region: "here"}
+		e := JoinRequest{Address: "e:5", Account: "1", Region: "here"}
 		for range 2 {
 			w.lose = 1
 			if got := w.apply(t, e); got.Node != 5 || got.Cluster != (cluster.ID{1}) || got.Shards != 2 || len(got.Peers) != 3 {
 				t.Errorf("admitted with %+v", got)
 			}
 		}
-		if got := w.apply(t, Application{Address: "f:6", Account: "1", Region: "here", Shards: 2}); got.Node != 6 {
+		if got := w.apply(t, JoinRequest{Address: "f:6", Account: "1", Region: "here", Shards: 2}); got.Node != 6 {
 			t.Errorf("the next one is admitted with %+v", got)
 		}
-		e.Was = []node.NodeID{5} // it has lost its data before it has voted
+		e.FormerIDs = []node.NodeID{5} // it has lost its data before it has voted
 		if got := w.apply(t, e); got.Node != 7 {
 			t.Errorf("without its data it is admitted with %+v", got)
 		}
 		e.Cluster = cluster.ID{2}
-		if got := w.apply(t, e); got.Node != 0 || got.Refused || !strings.Contains(got.Why, "now belongs to cluster 01") {
+		if got := w.apply(t, e); got.Node != 0 || got.Rejected || !strings.Contains(got.Reason, "now belongs to cluster 01") {
 			t.Errorf("a node of another cluster gets %+v", got)
 		}
 		e.Cluster = cluster.ID{1}
 		w.places[7] = "e:5"
-		if got := w.apply(t, e); got.Node != 0 || got.Refused || !strings.Contains(got.Why, "node 7 is already at e:5") {
+		if got := w.apply(t, e); got.Node != 0 || got.Rejected || !strings.Contains(got.Reason, "node 7 is already at e:5") {
 			t.Errorf("another one at its address gets %+v", got)
 		}
 	})
@@ -348,11 +348,11 @@ func TestANewNodeGetsTheNextNumberHoweverOftenItAsks(t *testing.T) {
 
 func TestApplicationsAreWrittenSo(t *testing.T) {
 	for want, v := range map[string]any{
-		`{"address":"e:5","cluster":"02000000000000000000000000000000","account":"1","region":"here","shards":2,"was":[3]}`: Application{
-			Address: "e:5", Cluster: cluster.ID{2}, Account: "1", Region: "here", Shards: 2, Was: []node.NodeID{3}},
-		`{"node":5,"cluster":"01000000000000000000000000000000","shards":2,"peers":"1=a:1","before":[3]}`: Admission{
-			Node: 5, Cluster: cluster.ID{1}, Shards: 2, Peers: cluster.Peers{1: "a:1"}, Before: []node.NodeID{3}},
-		`{"why":"no","refused":true}`: Admission{Why: "no", Refused: true},
+		`{"address":"e:5","cluster":"02000000000000000000000000000000","account":"1","region":"here","shards":2,"was":[3]}`: JoinRequest{
+			Address: "e:5", Cluster: cluster.ID{2}, Account: "1", Region: "here", Shards: 2, FormerIDs: []node.NodeID{3}},
+		`{"node":5,"cluster":"01000000000000000000000000000000","shards":2,"peers":"1=a:1","before":[3]}`: JoinResponse{
+			Node: 5, Cluster: cluster.ID{1}, Shards: 2, Peers: cluster.Peers{1: "a:1"}, Predecessors: []node.NodeID{3}},
+		`{"why":"no","refused":true}`: JoinResponse{Reason: "no", Rejected: true},
 	} {
 		if got, err := json.Marshal(v); err != nil || string(got) != want {
 			t.Errorf("written as %s, %v, want %s: nodes of different versions would not understand each other", got, err, want)
@@ -362,13 +362,13 @@ func TestApplicationsAreWrittenSo(t *testing.T) {
 
 func TestANodeThatContradictsTheClusterIsRefused(t *testing.T) {
 	w := newWorld(t, 1)
-	for says, a := range map[string]Application{
+	for says, a := range map[string]JoinRequest{
 		"the cluster has --account 1, not 2":       {Address: "e:5", Account: "2", Region: "here"},
 		"the cluster has --region here, not there": {Address: "e:5", Account: "1", Region: "there"},
 		"the cluster has --shards 1, not 8":        {Address: "e:5", Account: "1", Region: "here", Shards: 8},
 		`--peer-address "e" must be host:port`:     {Address: "e", Account: "1", Region: "here"},
 	} {
-		if got := w.apply(t, a); !got.Refused || got.Why != says {
+		if got := w.apply(t, a); !got.Rejected || got.Reason != says {
 			t.Errorf("%+v gets %+v, want %q", a, got, says)
 		}
 	}
@@ -399,7 +399,7 @@ func TestANewNodeReplacesTheOneAtItsAddress(t *testing.T) {
 				}
 			}
 			for range 2 { // as after a restart
-				if err := w.reconcilers[3].Settle(t.Context(), c.was); err != nil {
+				if err := w.reconcilers[3].CompleteJoin(t.Context(), c.was); err != nil {
 					t.Error(err)
 				}
 				want("soon", c.soon)
@@ -407,7 +407,7 @@ func TestANewNodeReplacesTheOneAtItsAddress(t *testing.T) {
 			if c.moves {
 				w.places[2] = "e:2"
 			}
-			if err := w.reconcilers[3].Succeed(t.Context(), c.before); err != nil {
+			if err := w.reconcilers[3].RemovePredecessors(t.Context(), c.before); err != nil {
 				t.Error(err)
 			}
 			want("late", c.late)

@@ -7,8 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// changeRecord makes a change of the record of nodes, unless change finds that there is nothing to do. This node leads shard 0.
-func (r *Reconciler) changeRecord(ctx context.Context, change func(*controller.Record) bool) (rec *controller.Record, err error) {
+// updateRegistry updates the node registry, unless change returns false. This node must lead shard 0.
+func (r *Reconciler) updateRegistry(ctx context.Context, change func(*controller.Record) bool) (rec *controller.Record, err error) {
 	ask := func(req wire.Request, then func(wire.Response, error)) {
 		got, refused := r.cfg.Replicas.Do(ctx, req)
 		if refused != nil {
@@ -21,21 +21,21 @@ func (r *Reconciler) changeRecord(ctx context.Context, change func(*controller.R
 	return rec, err
 }
 
-// known is the latest record that this node has heard of.
+// known returns the latest version of the node registry that this node has seen.
 func (r *Reconciler) known() *controller.Record {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.record
+	return r.registry
 }
 
-// hear takes a record if it is newer, and begins replicas of shards that are new. Records are not changed after that.
+// hear adopts a newer version of the registry, and opens the replicas of new shards. rec must not be modified afterwards.
 func (r *Reconciler) hear(rec *controller.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if rec == nil || rec.Version <= r.record.Version {
+	if rec == nil || rec.Version <= r.registry.Version {
 		return
 	}
-	r.record = rec
+	r.registry = rec
 	if err := r.cfg.Replicas.AddShards(rec.Later); err != nil {
 		r.cfg.Logger.Error("cannot open the replica of a new shard: restart this node to retry", "error", err)
 	}

@@ -16,11 +16,11 @@ const requestShard node.ShardID = 1 << 16
 // desired is the state that a node is to have.
 type desired string
 
-// The desired states.
+// The desired states. Released nodes exchange these values and the JSON keys below, so they must not change.
 const (
 	admit   desired = "admit"   // a new node is to have a number
 	vote    desired = "vote"    // the node is to vote
-	remove  desired = "remove"  // the node is to be no member, for ever
+	remove  desired = "remove"  // the node is to be removed permanently
 	replace desired = "replace" // the same, once nobody is reached under its number
 	drain   desired = "drain"   // the node is to lead nothing while others can, until it restarts
 	undrain desired = "undrain" // it is to lead its share again
@@ -41,15 +41,15 @@ type request struct {
 	// one. Release 0.1.0 knows only the first ones.
 	Member node.MemberID      `json:"member,omitzero"`
 	Keep   int                `json:"keep,omitzero"`   // voters that have to stay at least when one is removed
-	Since  uint64             `json:"since,omitzero"`  // version of the record of nodes when this was asked first; 0 if that is not known yet
-	For    *Application       `json:"for,omitzero"`    // of the new node to admit
+	Since  uint64             `json:"since,omitzero"`  // version of the node registry when this was asked first; 0 if that is not known yet
+	For    *JoinRequest       `json:"for,omitzero"`    // of the new node to admit
 	Record *controller.Record `json:"record,omitzero"` // the latest one that the sender knows
 }
 
 func (q request) member() node.MemberID { return cmp.Or(q.Member, node.MemberID(q.Node)) }
 
-// answer is what came of it.
-type answer struct {
+// response is what came of it.
+type response struct {
 	State state `json:"state"`
 	// Leader is the node to ask instead; 0 if nobody is known to lead.
 	Leader node.NodeID `json:"leader,omitempty"`
@@ -57,7 +57,7 @@ type answer struct {
 	Node node.NodeID `json:"node,omitzero"`
 	// Member is the member that the node is by now, if the request meant an earlier one.
 	Member node.MemberID `json:"member,omitzero"`
-	// Since says to somebody who has just begun to ask which version the record of nodes has.
+	// Since says to somebody who has just begun to ask which version the node registry has.
 	Since uint64           `json:"since,omitzero"`
 	Self  *controller.Self `json:"self,omitzero"`
 	Text  string           `json:"text"`
@@ -69,14 +69,14 @@ const (
 	done      state = "done"
 	waits     state = "waits"     // the leader cannot do it yet: ask it again
 	elsewhere state = "elsewhere" // ask another node
-	refused   state = "refused"   // it cannot be done
+	rejected  state = "refused"   // it cannot be done
 )
 
 // message is the body of a frame: a membership request or the answer to one.
 type message struct {
-	ID      uint64   `json:"id"` // of the request, random
-	Request *request `json:"question,omitempty"`
-	Answer  *answer  `json:"answer,omitempty"`
+	ID      uint64    `json:"id"` // of the request, random
+	Request *request  `json:"question,omitempty"`
+	Answer  *response `json:"answer,omitempty"`
 }
 
 func (m message) frame() (transport.Frame, error) {

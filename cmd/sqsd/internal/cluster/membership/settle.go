@@ -10,12 +10,11 @@ import (
 	"sqsd/node"
 )
 
-// Settle makes this node a voter of one shard after the other. was are the numbers that it had before, with data that it has no
-// more: they are removed at once where it votes, because until then the shard bears the loss of one node less. It returns when all
-// that is done, or an error if it can never be.
-func (r *Reconciler) Settle(ctx context.Context, was []node.NodeID) error {
+// CompleteJoin makes this node a voter of each shard in turn. was lists its former IDs. They are removed from a shard as soon as this node
+// votes there, because until then the shard tolerates one failure fewer. It returns when that is done, or with an error if it never can be.
+func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error {
 	for shard := range node.ShardID(r.shards()) {
-		_, err := r.insist(ctx, request{Shard: shard, Desired: vote, Node: r.cfg.Self}, r.debug)
+		_, err := r.retry(ctx, request{Shard: shard, Desired: vote, Node: r.cfg.Self}, r.debug)
 		if err == nil {
 			err = r.replace(ctx, shard, was)
 		}
@@ -37,12 +36,12 @@ func (r *Reconciler) Settle(ctx context.Context, was []node.NodeID) error {
 	return err
 }
 
-// abandoned is how long nobody may have been reached at an address under its old number until the next node there replaces it.
+// abandoned is how long a member must stay unreachable before a new node at its address replaces it.
 const abandoned = 10 * time.Minute
 
-// Succeed removes members that were at this node's address when it joined. It may be one of them that has lost its disk, and
-// cannot know. But a machine may also have got the address of another one, whose node comes back elsewhere: it has time for that.
-func (r *Reconciler) Succeed(ctx context.Context, before []node.NodeID) error {
+// RemovePredecessors removes the members that had this node's address when it joined. This node may be one of them after a disk loss, but
+// cannot know. The address may also have been reassigned while its former owner restarts elsewhere, so the removal is delayed.
+func (r *Reconciler) RemovePredecessors(ctx context.Context, before []node.NodeID) error {
 	if len(before) == 0 {
 		return nil
 	}
@@ -63,7 +62,7 @@ func (r *Reconciler) replace(ctx context.Context, shard node.ShardID, ids []node
 		if at := r.cfg.Network.Peers(); at[id] != at[r.cfg.Self] {
 			continue
 		}
-		if _, err := r.insist(ctx, request{Shard: shard, Desired: replace, Node: id}, r.debug); err != nil {
+		if _, err := r.retry(ctx, request{Shard: shard, Desired: replace, Node: id}, r.debug); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // shards is how many the cluster has, as far as this node knows.
 func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().Later) }
 
-// WantShards has the cluster get more shards, one after another. The steward adds them, and this does not wait for it.
+// WantShards increases the cluster's target shard count. The controller then splits shards one at a time; this method does not wait for it.
 func (r *Reconciler) WantShards(ctx context.Context, wanted int) error {
 	if wanted > cluster.MaxShards {
 		return fmt.Errorf("%d shards are too many: a cluster has at most %d", wanted, cluster.MaxShards)
@@ -28,7 +28,7 @@ func (r *Reconciler) WantShards(ctx context.Context, wanted int) error {
 		return errors.New("adding shards needs format 3: finish the rolling upgrade of all nodes first")
 	}
 	var refusal error
-	_, err = r.changeRecord(ctx, func(rec *controller.Record) bool {
+	_, err = r.updateRegistry(ctx, func(rec *controller.Record) bool {
 		switch has := max(rec.Shards, r.cfg.Shards+len(rec.Later)); {
 		case rec.Version == 0:
 			refusal = errors.New("the node registry is still being initialized: try again in a moment")
@@ -46,8 +46,8 @@ func (r *Reconciler) WantShards(ctx context.Context, wanted int) error {
 	return err
 }
 
-// addShard takes the next step to another shard, if one is wanted, and says whether it did. One comes after the other: nodes begin it,
-// and when it has a leader, its parent is told to let queues go there.
+// addShard takes the next step towards the target shard count, and reports whether it added a shard. Shards are added one at a time: the
+// nodes open the new shard, and once it has a leader, its parent starts moving queues to it.
 func (r *Reconciler) addShard(ctx context.Context, rec *controller.Record, now *controller.Survey) (changed bool, err error) {
 	if has := r.cfg.Shards + len(rec.Later); len(rec.Later) > 0 && r.opened < has {
 		if shard := node.ShardID(has - 1); int(shard) >= len(now.Shards) || !now.Leads(shard) {
@@ -61,7 +61,7 @@ func (r *Reconciler) addShard(ctx context.Context, rec *controller.Record, now *
 	if !rec.MayAddShard(r.cfg.Shards) {
 		return false, nil
 	}
-	rec, err = r.changeRecord(ctx, func(rec *controller.Record) bool {
+	rec, err = r.updateRegistry(ctx, func(rec *controller.Record) bool {
 		changed = rec.AddShard(now, r.cfg.Shards)
 		return changed
 	})
@@ -71,11 +71,10 @@ func (r *Reconciler) addShard(ctx context.Context, rec *controller.Record, now *
 	return changed && err == nil, err
 }
 
-// openShards lets queues go to the latest shards, which must know the users before. All nodes that this one reaches have heard of the shards
-// by now, so they tell them of later changes. A shard that has not been raised to the format for this refuses, as long as one of its first
-// members is away.
+// openShards copies the users to the newest shards, and then lets queues move there. All reachable nodes know these shards by now, so they
+// replicate later user changes to them. A shard rejects this until it has upgraded its format, which needs all its bootstrap members.
 func (r *Reconciler) openShards(ctx context.Context, has int) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var failed error
 	insist := func(shard node.ShardID, cmd wire.Request) wire.Response {

@@ -11,16 +11,16 @@ import (
 	"sqsd/node/controller"
 )
 
-// Standing is what a node knows of the members of its cluster.
+// Standing is one node's view of the cluster's membership.
 type Standing struct {
-	Cluster cluster.ID  `json:"cluster,omitzero"` // absent for a node alone
-	Node    node.NodeID `json:"node"`             // the one that was asked
+	Cluster cluster.ID  `json:"cluster,omitzero"` // absent for a single-node server
+	Node    node.NodeID `json:"node"`             // the reporting node
 	Shards  int         `json:"shards"`
 	Waiting int         `json:"waiting"` // shards of which this node is no member yet
 	Removed int         `json:"removed"` // shards that this node was removed from
-	// Missing are the nodes that this one, which is new, waits to meet before it takes part.
+	// Missing are the bootstrap members that this new node must connect to before it takes part in raft.
 	Missing []node.NodeID `json:"missing,omitempty"`
-	// Moves are the replicas that nodes are getting.
+	// Moves are the replica moves in progress.
 	Moves []node.Move `json:"moves,omitempty"`
 	// Nodes are the members of any shard and the nodes with a known address, in rising order.
 	Nodes []NodeStanding `json:"nodes"`
@@ -29,7 +29,7 @@ type Standing struct {
 	joins bool          // this node has begun without any shard, and is not ready yet
 }
 
-// NodeStanding is one node's part in the cluster, in numbers of shards.
+// NodeStanding is one node's status. Voter, Learner and Leads count shards.
 type NodeStanding struct {
 	ID      node.NodeID `json:"id"`
 	Address string      `json:"address,omitempty"` // empty if it has not been met
@@ -39,31 +39,32 @@ type NodeStanding struct {
 	Voter   int         `json:"voter"`
 	Learner int         `json:"learner"`
 	Leads   int         `json:"leads"`
-	// Away is since when the node that was asked has not reached this one; absent if it does, or has no address.
+	// Away is since when the reporting node has been unable to reach this node. It is absent if the node is reachable or has no address.
 	Away    time.Time `json:"unreachableSince,omitzero"`
 	Problem string    `json:"problem,omitempty"` // why it does not
 }
 
-// Standing is what this node knows now. Where there is a record of nodes it asks the others, as they may have other shards.
+// Standing returns the current membership status. With a node registry it queries the peers, which may hold other shards.
 func (r *Reconciler) Standing() (Standing, error) {
 	all, err := r.cfg.Replicas.Status()
 	if err != nil {
 		return Standing{}, err
 	}
 	var views []controller.View
-	if r.hasRecord(all) {
+	if r.hasRegistry(all) {
 		views = r.cfg.Members(context.Background())
 	}
-	return r.standing(all, views), nil
+	return r.buildStatus(all, views), nil
 }
 
-// Known is what this node knows without asking others: of the shards, if there is a record of nodes, nothing. all are its replicas.
-func (r *Reconciler) Known(all []node.Status) Standing { return r.standing(all, nil) }
+// Known returns the membership status without querying peers; with a node registry it has no shard counts. all are the local
+// replicas.
+func (r *Reconciler) Known(all []node.Status) Standing { return r.buildStatus(all, nil) }
 
-// standing is that of some replicas of this node, and of all shards; views may be nil.
-func (r *Reconciler) standing(all []node.Status, views []controller.View) Standing {
+// buildStatus builds the status from the local replicas and from views of all shards, which may be nil.
+func (r *Reconciler) buildStatus(all []node.Status, views []controller.View) Standing {
 	now := Standing{Cluster: r.cfg.Cluster, Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
-	addresses, rec, recorded := r.cfg.Network.Peers(), r.known(), r.hasRecord(all)
+	addresses, rec, recorded := r.cfg.Network.Peers(), r.known(), r.hasRegistry(all)
 	at := func(id node.NodeID) *NodeStanding {
 		i, found := slices.BinarySearchFunc(now.Nodes, id, func(n NodeStanding, id node.NodeID) int { return int(n.ID) - int(id) })
 		if !found {
@@ -117,27 +118,27 @@ func (r *Reconciler) standing(all []node.Status, views []controller.View) Standi
 	return now
 }
 
-// hasRecord says that the cluster has a record of nodes, even if this one has not heard it yet. Then that alone says who has joined or
-// left.
-func (r *Reconciler) hasRecord(all []node.Status) bool {
+// hasRegistry reports whether the cluster has a node registry, even if this node has not seen it yet. If it does, only the registry
+// determines which nodes have joined or left.
+func (r *Reconciler) hasRegistry(all []node.Status) bool {
 	return r.known().Version > 0 || slices.ContainsFunc(all, controller.HasRecord)
 }
 
-// HasLeft says that this node was removed from its cluster, as far as it knows. all are its replicas.
+// HasLeft reports whether this node knows that it was removed from the cluster. all are the local replicas.
 func (r *Reconciler) HasLeft(all []node.Status) bool {
-	if r.hasRecord(all) {
+	if r.hasRegistry(all) {
 		return r.known().Is(r.cfg.Self, controller.Gone)
 	}
 	return !slices.ContainsFunc(all, func(s node.Status) bool { return !s.Removed })
 }
 
-// Joins says that this node is new, and that some shards do not have all their replicas yet. Until then the loss of another node may stop them.
+// Joins reports whether this node is new and some shards still lack replicas. Until they have them, losing another node can stop them.
 func (r *Reconciler) Joins(all []node.Status) bool {
 	if self := r.known().Node(r.cfg.Self); self != nil {
 		return !self.Settled
 	}
 	votes := func(s node.Status) bool { return slices.Contains(s.Members.Voters, r.cfg.Self) }
-	if r.hasRecord(all) { // which this node has not heard since its start
+	if r.hasRegistry(all) { // which this node has not heard since its start
 		return !slices.ContainsFunc(all, votes)
 	}
 	return slices.ContainsFunc(all, func(s node.Status) bool { return !votes(s) })
@@ -157,22 +158,22 @@ func hasLeft(id node.NodeID, all []node.Status) (removed bool) {
 }
 
 const (
-	// watchEvery is how often a node looks whether there is something to say of its standing, and watchNewEvery how often a new one does.
-	watchEvery, watchNewEvery = stewardEvery, time.Second
+	// watchEvery is how often a node checks its status for changes to log, and watchNewEvery is the same for a new node.
+	watchEvery, watchNewEvery = controllerInterval, time.Second
 	// A cluster that has just begun or been upgraded has the record soon. If it takes longer, the log says at times what --replicas waits for.
 	soon, atTimes = 10 * time.Second, 10 * time.Minute
 )
 
-// Watch logs what an operator must know of this node's standing, until ctx ends.
+// Watch logs changes in this node's membership status until ctx ends.
 func (r *Reconciler) Watch(ctx context.Context) {
 	var before Standing
 	say := time.Now().Add(soon)
 	for {
 		if all, err := r.cfg.Replicas.Status(); err == nil {
-			if r.cfg.Wanted > 0 && !r.hasRecord(all) && time.Now().After(say) {
+			if r.cfg.ReplicationFactor > 0 && !r.hasRegistry(all) && time.Now().After(say) {
 				say = time.Now().Add(atTimes)
 				r.cfg.Logger.Warn("--replicas has no effect until the cluster upgrades to format 3: all nodes must be up, run this version, "+
-					"and have no lower --max-format", "replicas", r.cfg.Wanted, "format", all[0].Format)
+					"and have no lower --max-format", "replicas", r.cfg.ReplicationFactor, "format", all[0].Format)
 			}
 			now := r.Known(all)
 			now.joins = now.Waiting > 0 || before.joins && r.Joins(all)
@@ -190,7 +191,7 @@ func (r *Reconciler) Watch(ctx context.Context) {
 	}
 }
 
-// ForgetRemoved ends the search for nodes that have left the cluster.
+// ForgetRemoved stops dialing nodes that have left the cluster.
 func (r *Reconciler) ForgetRemoved() {
 	if all, err := r.cfg.Replicas.Status(); err == nil {
 		r.forget(r.Known(all).gone)

@@ -10,17 +10,18 @@ import (
 	"sqsd/node/controller"
 )
 
-// Since there is a record of nodes, the steward alone changes who has which shard. What is wanted of a node is written into the record,
-// where shard 0 is led, and is done when the shards are so.
+// With a node registry, only the controller changes shard membership. The leader of shard 0 writes a requested node state to the registry,
+// and the request is done when the shards match it.
 
-// byRecord answers a request to the leader of a shard that has the format of the record. It leaves to the shard what only concerns that.
-func (r *Reconciler) byRecord(ctx context.Context, q request, m node.Members) (a answer, answered bool) {
+// reconcileInRegistry handles a request on a shard leader in a cluster with a node registry. answered is false for a request that concerns
+// only the shard's own membership.
+func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.Members) (a response, answered bool) {
 	has := slices.Contains(m.Voters, q.Node) || slices.Contains(m.Learners, q.Node)
 	switch q.Desired {
 	case add, promote, drop:
 		return a, false
 	case vote:
-		return answer{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}, true
+		return response{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}, true
 	case admit, empty, stay:
 		return r.stateHere(ctx, q, m), true
 	case replace:
@@ -34,15 +35,15 @@ func (r *Reconciler) byRecord(ctx context.Context, q request, m node.Members) (a
 		}
 	} else if has || !r.known().Is(q.Node, controller.Gone) {
 		// The node was taken out of shard 0 when there was no record yet, or this asks for what is so.
-		if a, err := r.insist(ctx, request{Desired: q.Desired, Node: q.Node}, r.debug); err != nil && a.State != refused {
-			return answer{State: waits, Text: a.Text}, true
+		if a, err := r.retry(ctx, request{Desired: q.Desired, Node: q.Node}, r.debug); err != nil && a.State != rejected {
+			return response{State: waits, Text: a.Text}, true
 		}
 	}
-	return answer{State: waits, Text: fmt.Sprintf("node %d still has a replica", q.Node)}, has
+	return response{State: waits, Text: fmt.Sprintf("node %d still has a replica", q.Node)}, has
 }
 
-// stateHere gives a node the state in the record that a request asks for, and says whether the shards are so.
-func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) answer {
+// stateHere writes the requested node state to the registry, and responds whether the shards match it yet.
+func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) response {
 	if q.Desired == admit {
 		return r.enter(ctx, q, m)
 	}
@@ -55,7 +56,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) a
 	}
 	var refusal error
 	wasToLeave := false
-	rec, err := r.changeRecord(ctx, func(rec *controller.Record) (changed bool) {
+	rec, err := r.updateRegistry(ctx, func(rec *controller.Record) (changed bool) {
 		if q.Since > 0 {
 			wasToLeave = rec.Is(q.Node, controller.Leaves)
 			changed, refusal = rec.Want(q.Node, wanted, q.Since)
@@ -64,59 +65,59 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) a
 	})
 	switch {
 	case err != nil:
-		return answer{State: waits, Text: err.Error()}
+		return response{State: waits, Text: err.Error()}
 	case rec.Version == 0:
 		return begins
 	case q.Since == 0: // this may be a late request, whose sender has given up
-		return answer{State: waits, Since: rec.Version}
+		return response{State: waits, Since: rec.Version}
 	case refusal != nil:
-		return answer{State: refused, Text: refusal.Error()}
+		return response{State: rejected, Text: refusal.Error()}
 	case q.Desired == stay && !wasToLeave:
-		return answer{State: done}
+		return response{State: done}
 	case q.Desired == stay:
-		return answer{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}
+		return response{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}
 	case rec.Is(q.Node, controller.Gone):
-		return answer{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
+		return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 	}
-	r.hear(rec) // so that the survey asks for the latest shards, too
-	now := r.survey(ctx)
+	r.hear(rec) // so that the view includes the newest shards
+	now := r.collectView(ctx)
 	switch has := now.Has(q.Node); {
 	case has > 0:
-		return answer{State: waits, Text: fmt.Sprintf("node %d still has %d replicas", q.Node, has)}
+		return response{State: waits, Text: fmt.Sprintf("node %d still has %d replicas", q.Node, has)}
 	case !now.Whole():
-		return answer{State: waits, Text: "some shards have no leader"}
+		return response{State: waits, Text: "some shards have no leader"}
 	case q.Desired == empty:
-		return answer{State: done, Text: fmt.Sprintf("node %d is empty", q.Node)}
+		return response{State: done, Text: fmt.Sprintf("node %d is empty", q.Node)}
 	}
-	after, err := r.changeRecord(ctx, func(after *controller.Record) bool { return after.Dismiss(q.Node, rec, now) })
+	after, err := r.updateRegistry(ctx, func(after *controller.Record) bool { return after.Dismiss(q.Node, rec, now) })
 	switch {
 	case err != nil:
-		return answer{State: waits, Text: err.Error()}
+		return response{State: waits, Text: err.Error()}
 	case !after.Is(q.Node, controller.Gone):
-		return answer{State: waits, Text: "the node registry changed; retrying"}
+		return response{State: waits, Text: "the node registry changed; retrying"}
 	}
-	return answer{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
+	return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 }
 
 // enter gives a new node its number.
-func (r *Reconciler) enter(ctx context.Context, q request, m node.Members) answer {
+func (r *Reconciler) enter(ctx context.Context, q request, m node.Members) response {
 	var number node.NodeID
-	rec, err := r.changeRecord(ctx, func(rec *controller.Record) (changed bool) {
+	rec, err := r.updateRegistry(ctx, func(rec *controller.Record) (changed bool) {
 		if rec.Version > 0 {
-			number, changed = rec.Enter(controller.Application{Address: q.For.Address, Was: q.For.Was}, m.Known(), cluster.MaxNodes)
+			number, changed = rec.Enter(controller.Application{Address: q.For.Address, Was: q.For.FormerIDs}, m.Known(), cluster.MaxNodes)
 		}
 		return changed
 	})
 	switch {
 	case err != nil:
-		return answer{State: waits, Text: err.Error()}
+		return response{State: waits, Text: err.Error()}
 	case rec.Version == 0:
 		return begins
 	case number == 0:
 		return tooMany(cluster.MaxNodes)
 	}
-	return answer{State: done, Node: number}
+	return response{State: done, Node: number}
 }
 
-// begins is said until the steward has made the first record.
-var begins = answer{State: waits, Text: "the node registry is still being initialized"}
+// begins is the response until the controller has created the node registry.
+var begins = response{State: waits, Text: "the node registry is still being initialized"}

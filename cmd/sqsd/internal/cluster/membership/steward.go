@@ -11,22 +11,21 @@ import (
 )
 
 const (
-	// stewardEvery is how often the steward looks whether there is something to do, learnPause the pause while nodes learn what a shard has,
-	// and minPause that after a change.
-	stewardEvery = 3 * time.Second
-	learnPause   = 200 * time.Millisecond
+	// controllerInterval is how often an idle controller checks for work. It pauses for learnPause while learners catch up, and for minPause
+	// after a change.
+	controllerInterval = 3 * time.Second
+	learnPause         = 200 * time.Millisecond
 	// changesAtOnce is how many shards change their members at a time.
 	changesAtOnce = 8
 )
 
-// Place keeps the record of nodes and has each shard live where it should, until ctx ends. The node that leads shard 0 does that for all.
-// No plan is kept: each change follows from the record and from where the shards are. So a crash does no harm, nor does another node that
-// believes to lead.
-func (r *Reconciler) Place(ctx context.Context) {
-	for pause := stewardEvery; ticker.Wait(ctx, pause); {
+// RunController maintains the node registry and rebalances replicas until ctx ends. It acts only while this node leads shard 0. It stores
+// no plan: each change follows from the registry and the current placement, so neither a crash nor a stale leader does harm.
+func (r *Reconciler) RunController(ctx context.Context) {
+	for pause := controllerInterval; ticker.Wait(ctx, pause); {
 		all, err := r.cfg.Replicas.Status()
 		if err != nil || !all[0].Leading || !controller.HasRecord(all[0]) {
-			pause = stewardEvery
+			pause = controllerInterval
 			continue
 		}
 		if pause, err = r.placeNext(ctx, all[0].Members.Claims); err != nil {
@@ -35,23 +34,23 @@ func (r *Reconciler) Place(ctx context.Context) {
 	}
 }
 
-// placeNext brings the record up to date and makes the next changes of the members of shards, if there are any. claims are those of new nodes
-// that got their number before there was a record. It returns the pause until there may be more to do.
+// placeNext updates the registry and starts the next membership changes, if any. claims are the IDs that were assigned before the registry
+// existed. It returns the delay until the next round.
 func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause time.Duration, err error) {
-	now := r.survey(ctx)
-	has, err := r.cfg.Replicas.Nodes() // shard 0 sleeps while there is nothing to do, and a call would wake it
+	now := r.collectView(ctx)
+	has, err := r.cfg.Replicas.Registry() // shard 0 sleeps while there is nothing to do, and a call would wake it
 	if err != nil {
-		return stewardEvery, err
+		return controllerInterval, err
 	}
 	rec, err := controller.Read(has)
 	if err == nil && (rec.Note(now, claims) || now.Learns()) { // a learner votes by the latest record only
-		rec, err = r.changeRecord(ctx, func(rec *controller.Record) bool { return rec.Note(now, claims) })
+		rec, err = r.updateRegistry(ctx, func(rec *controller.Record) bool { return rec.Note(now, claims) })
 	}
 	if err != nil {
-		return stewardEvery, err
+		return controllerInterval, err
 	}
 	r.hear(rec)
-	pause = stewardEvery
+	pause = controllerInterval
 	var making sync.WaitGroup
 	defer making.Wait()
 	begin := func(c controller.Change) { making.Go(func() { r.debug(c.Shard, r.carryOut(ctx, c).Text) }) }
@@ -62,7 +61,7 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 		}
 	}
 	for range changesAtOnce {
-		next, found := controller.Next(rec, now, r.away, r.cfg.ReplaceAfter)
+		next, found := controller.Next(rec, now, r.downtime, r.cfg.ReplaceAfter)
 		if !found {
 			break
 		}
@@ -70,7 +69,7 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 		now.Begin(next)
 		begin(next)
 	}
-	if pause == stewardEvery { // all shards are where they should be
+	if pause == controllerInterval { // all shards are where they should be
 		added, err := r.addShard(ctx, rec, now)
 		if added {
 			pause = minPause
@@ -80,24 +79,24 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 	return pause, nil
 }
 
-// carryOut asks the leader of a shard for a change. One that is to be removed only hands over. Its successor is asked at once: the shard may
-// prefer the old leader, and be back with it before the steward looks again.
-func (r *Reconciler) carryOut(ctx context.Context, c controller.Change) answer {
+// carryOut asks a shard's leader for a change. A leader that is to be removed only transfers leadership, so its successor is asked at once:
+// the shard may prefer the old leader, and return to it before the controller's next round.
+func (r *Reconciler) carryOut(ctx context.Context, c controller.Change) response {
 	want := map[node.MemberChangeKind]desired{node.AddMember: add, node.PromoteMember: promote, node.RemoveMember: drop}[c.Kind]
 	q := request{Shard: c.Shard, Desired: want, Node: c.Member.Node(), Member: c.Member, Keep: c.Keep}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	for to := c.At; ; {
 		a := r.ask(ctx, to, q)
-		if q.Node != c.At || a.State == done || a.State == refused || wait(ctx, minPause) != nil {
+		if q.Node != c.At || a.State == done || a.State == rejected || wait(ctx, minPause) != nil {
 			return a
 		}
 		to = r.next(to, a)
 	}
 }
 
-// away is for how long this node has not reached another one; 0 if it does.
-func (r *Reconciler) away(id node.NodeID) time.Duration {
+// downtime returns how long a peer has been unreachable, or 0 if it is reachable.
+func (r *Reconciler) downtime(id node.NodeID) time.Duration {
 	if id == r.cfg.Self || r.cfg.Network.Reaches(id) {
 		return 0
 	}

@@ -23,7 +23,7 @@ func placed(ctx context.Context, t *testing.T, wanted int, leaders ...node.NodeI
 		id := node.NodeID(id + 1)
 		w.places[id] = name
 		cfg := w.reconcilers[1].cfg
-		cfg.Self, cfg.Address, cfg.Wanted, cfg.ReplaceAfter = id, name, wanted, time.Minute
+		cfg.Self, cfg.Address, cfg.ReplicationFactor, cfg.ReplaceAfter = id, name, wanted, time.Minute
 		cfg.Replicas, cfg.Network = replicas{w, id}, network{w, id}
 		w.reconcilers[id] = New(cfg)
 	}
@@ -31,7 +31,7 @@ func placed(ctx context.Context, t *testing.T, wanted int, leaders ...node.NodeI
 		s.Voters = []node.NodeID{1, 2, 3, 4, 5}
 	}
 	for _, r := range w.reconcilers {
-		go r.Place(ctx)
+		go r.RunController(ctx)
 	}
 	return w
 }
@@ -87,8 +87,8 @@ func TestShardsFollowTheRecordOfNodes(t *testing.T) {
 	})
 }
 
-// It hands over, and would lead again before the next steward has looked.
-func TestTheStewardCanGiveUpItsOwnShard(t *testing.T) {
+// It transfers leadership, and would lead again before the next controller's first round.
+func TestTheControllerCanGiveUpItsOwnShard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -114,9 +114,9 @@ func TestALateRequestDoesNotEmptyANode(t *testing.T) {
 			since  uint64
 			want   state
 			leaves bool
-		}{{0, waits, false}, {before, refused, false}, {before + 1, done, true}} {
+		}{{0, waits, false}, {before, rejected, false}, {before + 1, done, true}} {
 			got := r.reconcileHere(t.Context(), request{Desired: empty, Node: 4, Since: c.since})
-			rec, err := r.changeRecord(t.Context(), func(*controller.Record) bool { return false })
+			rec, err := r.updateRegistry(t.Context(), func(*controller.Record) bool { return false })
 			if got.State != c.want || err != nil || rec.Is(4, controller.Leaves) != c.leaves {
 				t.Errorf("a request since version %d of %d: %+v, %+v, %v", c.since, before, got, rec, err)
 			}
@@ -132,10 +132,10 @@ func TestARemovalThatBeganBeforeTheRecordEndsInIt(t *testing.T) {
 		w := placed(ctx, t, 0, slices.Repeat([]node.NodeID{1, 2}, 50)...)
 		time.Sleep(2 * time.Second)
 		r := w.reconcilers[1]
-		if _, err := r.insist(t.Context(), request{Shard: 1, Desired: remove, Node: 5}, r.debug); err != nil {
+		if _, err := r.retry(t.Context(), request{Shard: 1, Desired: remove, Node: 5}, r.debug); err != nil {
 			t.Fatal(err)
 		}
-		if rec, err := r.changeRecord(t.Context(), func(*controller.Record) bool { return false }); err != nil || !rec.Is(5, controller.Gone) {
+		if rec, err := r.updateRegistry(t.Context(), func(*controller.Record) bool { return false }); err != nil || !rec.Is(5, controller.Gone) {
 			t.Errorf("the record has %+v, %v", rec, err)
 		}
 	})
@@ -170,7 +170,7 @@ func TestANodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
 			all, err := w.reconcilers[5].cfg.Replicas.Status()
 			return err != nil || w.reconcilers[5].Joins(all)
 		}
-		time.Sleep(stewardEvery + time.Second)
+		time.Sleep(controllerInterval + time.Second)
 		if !joins() {
 			t.Error("a node has joined while a shard lacks a replica")
 		}
@@ -179,7 +179,7 @@ func TestANodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
 			t.Error("a node still joins when all shards have their replicas")
 		}
 		w.loseReplica()
-		time.Sleep(stewardEvery + time.Second)
+		time.Sleep(controllerInterval + time.Second)
 		if joins() {
 			t.Error("a node that has joined joins again when a shard loses a replica")
 		}
@@ -240,7 +240,7 @@ func TestEachNewsOfAChangeHasWords(t *testing.T) {
 			w.lose = messages
 		}
 		lose(1000)
-		time.AfterFunc(patience, func() { lose(0) })
+		time.AfterFunc(requestTimeout, func() { lose(0) })
 		var said []string
 		if err := w.reconcilers[2].change(t.Context(), empty, 4, func(text string) { said = append(said, text) }); err != nil {
 			t.Fatal(err)
@@ -259,7 +259,7 @@ func TestANewNodeKeepsTheNumberThatItGotBeforeTheRecord(t *testing.T) {
 		w := placed(ctx, t, 0, 1)
 		w.shards[0].Learners, w.shards[0].Claims = []node.NodeID{6}, []node.Claim{{Node: 6, By: "f:6"}}
 		time.Sleep(time.Second + minPause)
-		if got := w.apply(t, Application{Address: "f:6", Account: "1", Region: "here"}); got.Node != 6 {
+		if got := w.apply(t, JoinRequest{Address: "f:6", Account: "1", Region: "here"}); got.Node != 6 {
 			t.Errorf("admitted with %+v", got)
 		}
 	})
@@ -271,16 +271,16 @@ func TestANewNodeIsEnteredInTheRecord(t *testing.T) {
 		defer cancel()
 		w := placed(ctx, t, 0, 1)
 		time.Sleep(time.Second + minPause)
-		f := Application{Address: "f:6", Account: "1", Region: "here"}
+		f := JoinRequest{Address: "f:6", Account: "1", Region: "here"}
 		for range 2 {
 			if got := w.apply(t, f); got.Node != 6 {
 				t.Errorf("admitted with %+v", got)
 			}
 		}
-		if got := w.apply(t, Application{Address: "g:7", Account: "1", Region: "here"}); got.Node != 7 {
+		if got := w.apply(t, JoinRequest{Address: "g:7", Account: "1", Region: "here"}); got.Node != 7 {
 			t.Errorf("the next one is admitted with %+v", got)
 		}
-		f.Was = []node.NodeID{6}
+		f.FormerIDs = []node.NodeID{6}
 		if got := w.apply(t, f); got.Node != 8 {
 			t.Errorf("without its data it is admitted with %+v", got)
 		}

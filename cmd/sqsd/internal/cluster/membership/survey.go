@@ -11,8 +11,8 @@ import (
 // selfTime is how long nodes have to say something of themselves.
 const selfTime = time.Second
 
-// survey is what all nodes know, who hear the record of nodes with that.
-func (r *Reconciler) survey(ctx context.Context) *controller.Survey {
+// collectView collects the state of all reachable nodes and shards. The same request distributes the node registry.
+func (r *Reconciler) collectView(ctx context.Context) *controller.Survey {
 	var mu sync.Mutex
 	var asked sync.WaitGroup
 	s := controller.NewSurvey(r.shards())
@@ -38,8 +38,8 @@ func (r *Reconciler) survey(ctx context.Context) *controller.Survey {
 	return s
 }
 
-// lookHere answers a survey.
-func (r *Reconciler) lookHere(q request) answer {
+// lookHere responds with this node's registry entry.
+func (r *Reconciler) lookHere(q request) response {
 	r.hear(q.Record)
-	return answer{State: done, Self: &controller.Self{Address: r.cfg.Address, Zone: r.cfg.Zone, Replicas: r.cfg.Wanted}}
+	return response{State: done, Self: &controller.Self{Address: r.cfg.Address, Zone: r.cfg.Zone, Replicas: r.cfg.ReplicationFactor}}
 }

@@ -18,9 +18,8 @@ const (
 	maxQuestionBytes = 64 << 10
 )
 
-// Ask asks the node at an address a question for which one need not be its peer: a node that wants to be one has no number yet.
-// The connection opens for that, and carries one frame each way. What is asked and answered is for packages members and
-// operator.
+// Ask sends one request to the node at address on a new connection, and returns the response. The caller need not be a member, so a joining
+// node without an ID can use it. Packages membership and admin define the contents.
 func Ask(ctx context.Context, as *certs.Pair, address string, question []byte) (answer []byte, err error) {
 	conn, answer, err := askBy(ctx, as, address, question)
 	if err == nil {
@@ -60,12 +59,12 @@ func exchange(conn net.Conn, question []byte) (answer []byte, err error) {
 	return f.Body, unexpected(err)
 }
 
-// Ask asks a peer.
+// Ask sends one request to a peer.
 func (t *Transport) Ask(ctx context.Context, id node.NodeID, question []byte) (answer []byte, err error) {
 	return Ask(ctx, t.cfg.Certificate, t.Peers()[id], question)
 }
 
-// AskAll asks some peers the same, and returns their answers and why there is none of others.
+// AskAll sends the same request to several peers concurrently, and returns the responses and the errors by peer.
 func (t *Transport) AskAll(ctx context.Context, peers []node.NodeID, question string) (map[node.NodeID][]byte, map[node.NodeID]error) {
 	var mu sync.Mutex
 	var asked sync.WaitGroup
@@ -93,11 +92,11 @@ func dial(ctx context.Context, as *certs.Pair, address string) (net.Conn, error)
 	if err != nil {
 		return nil, err
 	}
-	return as.Dialled(conn), nil
+	return as.Client(conn), nil
 }
 
-// answerQuestion answers the question with which a connection has opened.
-func (t *Transport) answerQuestion(ctx context.Context, conn net.Conn) error {
+// serveRequest answers the question with which a connection has opened.
+func (t *Transport) serveRequest(ctx context.Context, conn net.Conn) error {
 	f, err := readFrame(bufio.NewReader(io.LimitReader(conn, frameHeader+maxQuestionBytes)))
 	if err != nil {
 		return fmt.Errorf("read request: %w", unexpected(err))
@@ -105,7 +104,7 @@ func (t *Transport) answerQuestion(ctx context.Context, conn net.Conn) error {
 	if string(f.Body) == httpQuestion {
 		return t.serveHTTP(conn)
 	}
-	answer := t.cfg.Answer(ctx, f.Body)
+	answer := t.cfg.Respond(ctx, f.Body)
 	if err := conn.SetDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}

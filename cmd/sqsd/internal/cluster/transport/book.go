@@ -79,7 +79,7 @@ func (t *Transport) sender(id node.NodeID) *sender {
 	return t.senders[id]
 }
 
-// Peers are all nodes with a known address, this one among them.
+// Peers returns all nodes with a known address, including this one.
 func (t *Transport) Peers() cluster.Peers {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -93,7 +93,7 @@ func (t *Transport) Peers() cluster.Peers {
 	return all
 }
 
-// Forget ends the search for a peer that is no member any more. If it greets this node it has an address again.
+// Forget stops dialing a node that is no longer a member. If the node connects again, its address is learned again.
 func (t *Transport) Forget(id node.NodeID) {
 	t.cfg.Identity.Forget(id)
 	t.mu.Lock()
@@ -102,14 +102,14 @@ func (t *Transport) Forget(id node.NodeID) {
 	t.follow()
 }
 
-// Reaches says that a peer takes frames of this node.
+// Reaches reports whether this node is connected to a peer.
 func (t *Transport) Reaches(id node.NodeID) bool {
 	s := t.sender(id)
 	return s != nil && s.connected.Load()
 }
 
-// Away says since when a peer with a known address has not been reachable: since it was last heard, or since this node was
-// started. It is zero for others.
+// Away returns when an unreachable peer was last heard from, or when this node started. It is zero if the peer is reachable or has no known
+// address.
 func (t *Transport) Away(id node.NodeID) time.Time {
 	s := t.sender(id)
 	if s == nil || s.connected.Load() {
@@ -118,7 +118,7 @@ func (t *Transport) Away(id node.NodeID) time.Time {
 	return time.UnixMilli(s.heard.Load())
 }
 
-// Failure is why a peer is not reachable, as far as that is known; nil if it is.
+// Failure returns the latest connection error for a peer, or nil if the peer is reachable.
 func (t *Transport) Failure(id node.NodeID) error {
 	s := t.sender(id)
 	if s == nil {

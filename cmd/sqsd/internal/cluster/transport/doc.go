@@ -1,19 +1,17 @@
 // Package transport carries frames between the nodes of a cluster over TCP.
 //
-// A node dials every other node and sends frames over that connection; it receives over the connections that others
-// dial. A connection opens with a handshake in which both sides say which cluster and which node they are, and what they
-// know of each other's data. Then frames go one way and a beat every second goes the other way, so that a sender notices
-// a dead path and dials anew.
+// A node dials every peer and sends frames over that connection; it receives over the connections that peers dial. A connection begins with
+// a handshake in which both sides exchange their cluster and node IDs and what they know about each other's data. Frames then flow one way
+// and a heartbeat per second flows back, so the sender detects a dead path and redials.
 //
-// The transport is unreliable, as package node allows: frames that wait for a slow or dead peer are dropped, oldest
-// first, and a broken connection loses what was on its way. It never changes a frame: a checksum guards each one.
+// The transport is unreliable, as package node allows. Frames queued for a slow or dead peer are dropped, oldest first, and a broken
+// connection loses the frames in flight. A checksum protects each frame from corruption.
 //
-// A connection may also open with a question, which gets one answer, or with the wish for HTTP, by which peers ask for what is long or is
-// asked often.
+// A connection can instead carry a single request and response ([Ask]), or switch to HTTP for frequent or large requests
+// ([Transport.Request]).
 //
-// Connections are protected by mutual TLS, those that ask a question among them: package certificate says who is a node, and nobody
-// else gets a byte. Without certificates nothing here authenticates or encrypts, and the network between peers must be private.
+// With certificates, all connections use mutual TLS (package certs). Without them there is no authentication or encryption, and the peer
+// network must be private.
 //
-// What a frame means is for others: package host has those of replicas, package members its own. These, endpoint and server import
-// this package.
+// Frames are opaque here: package host handles those of replicas, and package membership its own.
 package transport

@@ -17,15 +17,15 @@ type Frame struct {
 	Body  []byte
 }
 
-// MaxFrameBytes bounds the body of one frame. The largest that a replica makes is a raft message with entries: a megabyte of
+// maxFrameBytes bounds the body of one frame. The largest that a replica makes is a raft message with entries: a megabyte of
 // commands and one command more, a batch of messages.
-const MaxFrameBytes = 16 << 20
+const maxFrameBytes = 16 << 20
 
 // A frame on the wire: length of the body, checksum of shard and body, shard, body. Integers are little endian.
 const frameHeader = 12
 
-// ErrBadFrame says that what came is not a frame.
-var ErrBadFrame = errors.New("bad frame")
+// errBadFrame means that received bytes are not a valid frame.
+var errBadFrame = errors.New("bad frame")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -45,8 +45,8 @@ func readFrame(r *bufio.Reader) (Frame, error) {
 		return Frame{}, err
 	}
 	length := binary.LittleEndian.Uint32(h[0:])
-	if length > MaxFrameBytes {
-		return Frame{}, fmt.Errorf("%w: length %d exceeds the limit of %d", ErrBadFrame, length, MaxFrameBytes)
+	if length > maxFrameBytes {
+		return Frame{}, fmt.Errorf("%w: length %d exceeds the limit of %d", errBadFrame, length, maxFrameBytes)
 	}
 	body, err := readBody(r, int(length))
 	if err != nil {
@@ -54,7 +54,7 @@ func readFrame(r *bufio.Reader) (Frame, error) {
 	}
 	sum := crc32.Update(crc32.Checksum(h[8:], castagnoli), castagnoli, body)
 	if want := binary.LittleEndian.Uint32(h[4:]); sum != want {
-		return Frame{}, fmt.Errorf("%w: checksum %08x does not match %08x", ErrBadFrame, sum, want)
+		return Frame{}, fmt.Errorf("%w: checksum %08x does not match %08x", errBadFrame, sum, want)
 	}
 	return Frame{node.ShardID(binary.LittleEndian.Uint32(h[8:])), body}, nil
 }

@@ -69,10 +69,10 @@ func TestDamagedFramesAreRefused(t *testing.T) {
 		change func([]byte) []byte
 		want   error
 	}{
-		{"body", func(b []byte) []byte { b[len(b)-1] ^= 1; return b }, ErrBadFrame},
-		{"shard", func(b []byte) []byte { b[8] ^= 1; return b }, ErrBadFrame},
-		{"checksum", func(b []byte) []byte { b[4] ^= 1; return b }, ErrBadFrame},
-		{"length over the limit", func(b []byte) []byte { b[3] = 0xff; return b }, ErrBadFrame},
+		{"body", func(b []byte) []byte { b[len(b)-1] ^= 1; return b }, errBadFrame},
+		{"shard", func(b []byte) []byte { b[8] ^= 1; return b }, errBadFrame},
+		{"checksum", func(b []byte) []byte { b[4] ^= 1; return b }, errBadFrame},
+		{"length over the limit", func(b []byte) []byte { b[3] = 0xff; return b }, errBadFrame},
 		{"cut in the header", func(b []byte) []byte { return b[:5] }, io.ErrUnexpectedEOF},
 		{"cut in the body", func(b []byte) []byte { return b[:len(b)-1] }, io.ErrUnexpectedEOF},
 		{"cut before the body", func(b []byte) []byte { return b[:frameHeader] }, io.ErrUnexpectedEOF},
@@ -97,7 +97,7 @@ func FuzzReadFrame(f *testing.F) {
 			whole := buffered(r)
 			f, err := readFrame(r)
 			if err != nil {
-				if whole && !errors.Is(err, ErrBadFrame) {
+				if whole && !errors.Is(err, errBadFrame) {
 					t.Errorf("a frame that is there could not be read: %v", err)
 				}
 				break

@@ -17,8 +17,8 @@ import (
 // version is that of the handshake and of the frames that follow it.
 const version = 1
 
-// A connection begins with the dialer's hello and the receiver's. Each judges the other's, the receiver before it answers.
-// Then the dialer confirms, the receiver notes who it is and sends its first beat, and frames follow.
+// The handshake begins with the dialer's hello and the receiver's. Each side verifies the other's hello, the receiver before it responds.
+// The dialer then confirms, the receiver records the peer and sends its first heartbeat, and frames follow.
 
 // hello is what both sides open with: magic, version, a helloHead, the addresses that the sender knows, and the checksum of all that.
 // Magic and version stay where they are in every version.
@@ -80,7 +80,7 @@ func brokenOff(err error) error {
 	return fmt.Errorf("%w: handshake: %w", errNotPeer, unexpected(err))
 }
 
-// confirmation is what the dialer says when it has judged the answer.
+// confirmation is sent by the dialer after it has verified the receiver's hello.
 const confirmation = '!'
 
 func (h hello) encode() []byte {

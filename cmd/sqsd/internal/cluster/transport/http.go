@@ -25,10 +25,10 @@ const (
 	httpIdle     = time.Minute // for a connection that nobody uses
 )
 
-// ErrOldVersion says that a node runs a version that does not answer this yet.
-var ErrOldVersion = errors.New("the node runs an older version that does not support this request")
+// errOldVersion means that a peer's version does not support a request.
+var errOldVersion = errors.New("the node runs an older version that does not support this request")
 
-// Request sends a peer a request, with a body if there is one. It returns the body of the answer, which is to be closed.
+// Request sends an HTTP request to a peer; body may be nil. The caller must close the returned response body.
 func (t *Transport) Request(ctx context.Context, id node.NodeID, path string, body io.Reader) (io.ReadCloser, error) {
 	method := http.MethodGet // which is repeated if the connection was just closed
 	if body != nil {
@@ -46,7 +46,7 @@ func (t *Transport) Request(ctx context.Context, id node.NodeID, path string, bo
 	case http.StatusOK:
 		return resp.Body, nil
 	case http.StatusNotFound:
-		err = ErrOldVersion
+		err = errOldVersion
 	default:
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1000))
 		err = errors.New(strings.TrimSpace(string(text)))
@@ -71,7 +71,7 @@ func (t *Transport) dialHTTP(ctx context.Context, _, address string) (net.Conn, 
 	}
 	if string(answer) != httpAnswer {
 		conn.Close()
-		return nil, ErrOldVersion
+		return nil, errOldVersion
 	}
 	return conn, nil
 }

@@ -83,8 +83,8 @@ func TestAnOldVersionIsNamedAsTheReason(t *testing.T) {
 	older := New(Config{Self: 2, Identity: &memory{}, Hints: hints, Logger: slog.New(slog.DiscardHandler)})
 	defer older.Close()
 	for name, asks := range map[string]*Transport{"a question that it does not know": newer, "HTTP": older} {
-		if _, err := asks.Request(t.Context(), 1, "/", nil); !errors.Is(err, ErrOldVersion) {
-			t.Errorf("%s: %v, want %v", name, err, ErrOldVersion)
+		if _, err := asks.Request(t.Context(), 1, "/", nil); !errors.Is(err, errOldVersion) {
+			t.Errorf("%s: %v, want %v", name, err, errOldVersion)
 		}
 	}
 }

@@ -90,18 +90,18 @@ func (t *Transport) open(ctx context.Context, conn net.Conn) (node.NodeID, error
 		return 0, err
 	}
 	if o == askOpening {
-		return 0, t.answerQuestion(ctx, conn)
+		return 0, t.serveRequest(ctx, conn)
 	}
-	return t.greet(conn)
+	return t.acceptHandshake(conn)
 }
 
-// greet shakes hands and returns who is there.
-func (t *Transport) greet(conn net.Conn) (node.NodeID, error) {
+// acceptHandshake performs the receiver's side of the handshake, and returns the peer's ID.
+func (t *Transport) acceptHandshake(conn net.Conn) (node.NodeID, error) {
 	h, err := readGreeting(conn)
 	if err != nil {
 		return 0, err
 	}
-	if err := t.answer(conn, h); err != nil {
+	if err := t.respondToHello(conn, h); err != nil {
 		return 0, err
 	}
 	var b [1]byte
@@ -120,12 +120,11 @@ func (t *Transport) greet(conn net.Conn) (node.NodeID, error) {
 	return h.from, conn.SetDeadline(time.Time{})
 }
 
-// answer judges a hello and answers it, also that of a peer that does not fit, so that it can say on its side what is
-// wrong.
-func (t *Transport) answer(conn net.Conn, h hello) error {
+// respondToHello verifies a hello and responds to it. It also responds to a rejected peer, so that the peer can log the reason.
+func (t *Transport) respondToHello(conn net.Conn, h hello) error {
 	self, refused := t.check(h, h.from)
 	if refused == nil {
-		self, refused = t.cfg.Identity.Judge(h.from, h.greeting)
+		self, refused = t.cfg.Identity.Verify(h.from, h.greeting)
 	}
 	if self {
 		return refused

@@ -19,7 +19,7 @@ const (
 	dialTimeout  = 2 * time.Second
 	writeTimeout = 5 * time.Second
 	// beatEvery is how often a receiver tells the sender that it is there; a sender that hears nothing for beatTimeout
-	// dials anew.
+	// redials.
 	beatEvery   = time.Second
 	beatTimeout = 4 * time.Second
 	minBackoff  = 50 * time.Millisecond
@@ -53,7 +53,7 @@ func (s *sender) run(ctx context.Context) {
 		conn, err := s.dial(ctx, address)
 		if broken && errors.Is(err, system.ErrRefused) {
 			broken = false
-			s.transport.cfg.Gone(s.to)
+			s.transport.cfg.OnPeerDown(s.to)
 		}
 		if err == nil {
 			if silent {

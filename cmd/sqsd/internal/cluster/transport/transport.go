@@ -16,48 +16,46 @@ import (
 	"sqsd/node/identity"
 )
 
-// Config is what a transport is told.
+// Config configures a transport. Certificate and Hints are optional.
 type Config struct {
 	Cluster cluster.ID
 	Self    node.NodeID
 	Address string // at which the peers reach this node
-	// Certificate is what nodes show each other; nil if the network between them is private.
+	// Certificate enables mutual TLS. If it is nil, the peer network must be private.
 	Certificate *certs.Pair
-	// Hints are where peers may be that are not where they were, or have not been met yet.
+	// Hints are additional addresses to try, for peers that have moved or have not connected yet.
 	Hints cluster.Peers
-	// Identity tells this node's data and its peers' from data that they had before, and knows where the peers are.
+	// Identity detects lost or rolled-back data, on this node and on peers, and stores the peers' addresses.
 	Identity Identity
-	// Deliver takes frames that came from a peer. Their bodies are its own, the slice is not. It is called from many
-	// goroutines and must not wait.
+	// Deliver receives frames from a peer. It may keep their bodies but not the slice. It is called concurrently and must not block.
 	Deliver func(from node.NodeID, frames []Frame)
-	// Answer answers a question of somebody who need not be a peer, see Ask.
-	Answer func(ctx context.Context, question []byte) (answer []byte)
-	// HTTP answers what peers ask by [Transport.Request].
+	// Respond handles a request sent with [Ask]. The sender need not be a member.
+	Respond func(ctx context.Context, question []byte) (answer []byte)
+	// HTTP handles requests sent with [Transport.Request].
 	HTTP http.Handler
-	// Gone is told of a peer that refuses connections after one with it has broken: its process has ended, it seems. It must not
-	// wait.
-	Gone   func(node.NodeID)
-	Logger *slog.Logger
+	// OnPeerDown is called when a peer refuses connections after its connection broke, which suggests that its process has exited. It must not
+	// block.
+	OnPeerDown func(node.NodeID)
+	Logger     *slog.Logger
 }
 
-// Identity is what a node knows of its own data and of its peers', see [identity.Identity]. Its methods are called from many
-// goroutines.
+// Identity is a node's record of its own and its peers' data incarnations. Its methods are called concurrently.
 type Identity interface {
-	// Greet is what to tell a peer when a connection is opened.
-	Greet(node.NodeID) identity.Greeting
-	// Judge says why a peer with this greeting is to be refused; self that this node is, and must not answer.
-	Judge(node.NodeID, identity.Greeting) (self bool, err error)
-	// JudgeStranger does the same for a peer that names another cluster, as far as that proves anything.
-	JudgeStranger(node.NodeID, identity.Greeting) (self bool, err error)
-	// JudgeSuccessor says why this node must stop, when it has found a node of its cluster at the address of another one.
-	JudgeSuccessor(node.NodeID, identity.Greeting) error
-	// Meet judges as well, for a peer that has judged this node. What there is to note is durable when it returns.
+	// Hello returns what to send to a peer in the handshake.
+	Hello(node.NodeID) identity.Greeting
+	// Verify returns an error if a peer must be rejected. self means that this node's own data is at fault, and that it must not respond.
+	Verify(node.NodeID, identity.Greeting) (self bool, err error)
+	// VerifyForeign does the same for a peer that names another cluster, as far as its handshake proves anything.
+	VerifyForeign(node.NodeID, identity.Greeting) (self bool, err error)
+	// VerifyReplacement returns an error if this node must stop, after it found a different member at a peer's address.
+	VerifyReplacement(node.NodeID, identity.Greeting) error
+	// Meet verifies a peer that has verified this node, and records it durably before it returns.
 	Meet(node.NodeID, identity.Greeting) error
-	// Admitted says that frames may pass between this node and its peers; once true it stays so.
+	// Admitted reports whether this node may exchange frames with peers. Once true, it stays true.
 	Admitted() bool
-	// Addresses are where nodes are, as far as this node knows.
+	// Addresses returns the known addresses of nodes.
 	Addresses() identity.AddressBook
-	// Forget drops the place of a node until it is told again.
+	// Forget deletes a node's address until it is learned again.
 	Forget(node.NodeID)
 }
 
@@ -78,7 +76,7 @@ type Transport struct {
 	gone     map[node.NodeID]bool // whose hints do not count any more
 }
 
-// New makes a transport that does nothing yet, but takes frames to send.
+// New returns a transport that queues frames but does not connect until Start.
 func New(cfg Config) *Transport {
 	t := &Transport{cfg: cfg, logger: cfg.Logger, senders: map[node.NodeID]*sender{}, gone: map[node.NodeID]bool{},
 		expired: limit.NewNotice(cfg.Logger, "rejected a peer connection")}
@@ -113,8 +111,8 @@ func (t *Transport) Send(to node.NodeID, frames []Frame) {
 		return
 	}
 	for i, f := range frames {
-		if len(f.Body) > MaxFrameBytes {
-			t.logger.Error("dropped a frame that exceeds the size limit", "bytes", len(f.Body), "limit", MaxFrameBytes, "peer", to)
+		if len(f.Body) > maxFrameBytes {
+			t.logger.Error("dropped a frame that exceeds the size limit", "bytes", len(f.Body), "limit", maxFrameBytes, "peer", to)
 			s.outbox.put(frames[:i]...)
 			t.Send(to, frames[i+1:])
 			return
@@ -134,24 +132,24 @@ func (t *Transport) meet(h hello) error {
 
 // hello is what this node opens a connection to a peer with.
 func (t *Transport) hello(to node.NodeID) hello {
-	return hello{t.cfg.Cluster, t.cfg.Self, to, t.cfg.Identity.Greet(to)}
+	return hello{t.cfg.Cluster, t.cfg.Self, to, t.cfg.Identity.Hello(to)}
 }
 
 // check says why a peer that sent h is not the node that is expected; self that this node must stop, and must not answer.
 func (t *Transport) check(h hello, from node.NodeID) (self bool, err error) {
 	err = h.check(t.cfg.Cluster, from, t.cfg.Self)
 	if h.from != from && h.cluster == t.cfg.Cluster {
-		if lost := t.cfg.Identity.JudgeSuccessor(h.from, h.greeting); lost != nil {
+		if lost := t.cfg.Identity.VerifyReplacement(h.from, h.greeting); lost != nil {
 			return true, lost
 		}
 	}
 	if !errors.Is(err, errOtherCluster) {
 		return false, err
 	}
-	if self, lost := t.cfg.Identity.JudgeStranger(h.from, h.greeting); lost != nil {
+	if self, lost := t.cfg.Identity.VerifyForeign(h.from, h.greeting); lost != nil {
 		return self, lost
 	}
-	switch selfNew := t.cfg.Identity.Greet(from).New; {
+	switch selfNew := t.cfg.Identity.Hello(from).New; {
 	case selfNew && h.greeting.New:
 		err = fmt.Errorf("%w: all bootstrap members need the same --peers and --shards", err)
 	case selfNew:
@@ -175,10 +173,10 @@ func isExpired(err error) bool {
 	return is
 }
 
-// Stats are counters of the transport.
+// Stats holds the transport's counters.
 type Stats struct {
 	QueuedBytes int    // in frames that wait for peers
-	Dropped     uint64 // frames dropped because a peer was slow or away, since the start
+	Dropped     uint64 // frames dropped because a peer was slow or unreachable, since the start
 }
 
 // Stats reports the counters.

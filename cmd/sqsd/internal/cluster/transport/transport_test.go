@@ -104,7 +104,7 @@ type memory struct {
 	forgotten   chan<- error
 }
 
-func (m *memory) Greet(id node.NodeID) identity.Greeting {
+func (m *memory) Hello(id node.NodeID) identity.Greeting {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return identity.Greeting{Self: m.incarnation, Peer: m.met[id], Addresses: m.known()}
@@ -133,26 +133,26 @@ func (m *memory) Admitted() bool { return !m.outside }
 
 var errOtherLife = errors.New("known otherwise")
 
-func (m *memory) Judge(id node.NodeID, g identity.Greeting) (self bool, err error) {
+func (m *memory) Verify(id node.NodeID, g identity.Greeting) (self bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	err = m.judge(id, g)
+	err = m.verify(id, g)
 	return err == identity.ErrForgotten, err
 }
 
-func (*memory) JudgeSuccessor(node.NodeID, identity.Greeting) error { return nil }
+func (*memory) VerifyReplacement(node.NodeID, identity.Greeting) error { return nil }
 
-func (m *memory) JudgeStranger(id node.NodeID, g identity.Greeting) (self bool, err error) {
+func (m *memory) VerifyForeign(id node.NodeID, g identity.Greeting) (self bool, err error) {
 	if !m.outside {
 		return false, nil
 	}
-	return m.Judge(id, g)
+	return m.Verify(id, g)
 }
 
 func (m *memory) Meet(id node.NodeID, g identity.Greeting) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err := m.judge(id, g); err != nil {
+	if err := m.verify(id, g); err != nil {
 		return err
 	}
 	m.met[id] = g.Self
@@ -164,7 +164,7 @@ func (m *memory) Meet(id node.NodeID, g identity.Greeting) error {
 	return nil
 }
 
-func (m *memory) judge(id node.NodeID, g identity.Greeting) error {
+func (m *memory) verify(id node.NodeID, g identity.Greeting) error {
 	if g.Peer != (identity.Incarnation{}) && g.Peer != m.incarnation {
 		select {
 		case m.forgotten <- identity.ErrForgotten:
@@ -201,8 +201,8 @@ func startAs(
 				e.got <- received{from, f.Shard, string(f.Body)}
 			}
 		},
-		Gone:   func(id node.NodeID) { e.gone <- id },
-		Logger: slog.New(slog.NewTextHandler(e.log, nil)),
+		OnPeerDown: func(id node.NodeID) { e.gone <- id },
+		Logger:     slog.New(slog.NewTextHandler(e.log, nil)),
 	})
 	e.Start(l)
 	t.Cleanup(e.Close)
@@ -239,7 +239,7 @@ func TestLargeFramesArrive(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
-	body := bytes.Repeat([]byte("0123456789abcdef"), MaxFrameBytes/16)
+	body := bytes.Repeat([]byte("0123456789abcdef"), maxFrameBytes/16)
 	a.Send(2, []Frame{{0, []byte("before")}, {0, append(body, 'x')}, {0, body}}) // one is a byte over the limit
 	b.expect(t, received{1, 0, "before"})
 	b.expect(t, received{1, 0, string(body)})
@@ -295,7 +295,7 @@ func TestAQuestionNeedsNoPeer(t *testing.T) {
 	e := endpoint{log: &logBuffer{changed: make(chan struct{}, 1)}}
 	e.Transport = New(Config{
 		Self: 1, Identity: &memory{}, Logger: slog.New(slog.NewTextHandler(e.log, nil)),
-		Answer: func(_ context.Context, question []byte) []byte { return append(question, '!') },
+		Respond: func(_ context.Context, question []byte) []byte { return append(question, '!') },
 	})
 	e.Start(l)
 	defer e.Close()

@@ -1,8 +1,8 @@
-// Package reload keeps up with files that an operator changes while the server runs.
+// Package reload reloads files that an operator changes while the server runs.
 //
-// Files that make sense only together, such as a certificate and its key, are read together. [Watch] hands over what they say, and
-// does so again when one of them has changed. A file that is still being written is left alone until it has settled. Files that are
-// gone or make no sense change nothing, and the log says so once.
+// Files that belong together, such as a certificate and its key, are loaded together. [Watch] loads them once, and again whenever one of
+// them changes. It skips a file that is still being written. If a file is missing or invalid, the previous configuration stays in effect
+// and the error is logged once.
 //
-// What the files mean is for those who read them: packages users, certificate and seal.
+// Packages users, certs and encrypt parse the contents.
 package reload

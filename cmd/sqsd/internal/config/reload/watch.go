@@ -15,22 +15,22 @@ import (
 const (
 	// every is how often the files are looked at.
 	every = time.Second
-	// patience is how long files that were of no use are left alone. They may be good later: a certificate begins at some time.
-	patience = time.Minute
+	// retryInterval is the interval between attempts to load unchanged, invalid files. They can become valid: a certificate has a start time.
+	retryInterval = time.Minute
 	// maxBytes bounds each file.
 	maxBytes = 1 << 20
 )
 
-// File is one of the files that are read together.
+// File is one of a set of files that are loaded together.
 type File struct {
 	Name   string
-	Secret bool // a warning is logged if everyone on this machine may open it
+	Secret bool // warn if the file is accessible to all users
 }
 
-// Read reads one of the files that belong together, which is watched from then on.
+// Read returns a file's content and adds the file to the watched set.
 type Read func(File) (content string, err error)
 
-// All lets use have what some files say, in their order.
+// All returns a loader for [Watch] that passes the contents of files to use, in order.
 func All(use func(contents []string) error, files ...File) func(Read) error {
 	return func(read Read) error {
 		contents := make([]string, len(files))
@@ -44,8 +44,8 @@ func All(use func(contents []string) error, files ...File) func(Read) error {
 	}
 }
 
-// Watch lets use read files, and again whenever one of them has changed, until ctx ends. If use fails, what it took before stays.
-// An error of the first time is returned, and nothing is watched.
+// Watch calls use to load a set of files, and again whenever one of them changes, until ctx ends. If the first call fails, Watch returns
+// its error and watches nothing. Later errors are logged; use must then keep its previous state.
 func Watch(ctx context.Context, logger *slog.Logger, use func(Read) error) error {
 	w := &watcher{use: use, logger: logger}
 	if err := w.load(); err != nil {
@@ -90,7 +90,7 @@ func (w *watcher) look() {
 	settled := slices.EqualFunc(now, w.seen, same)
 	w.seen = now
 	w.again = slices.EqualFunc(now, w.read, same)
-	if !settled || w.again && (w.failed.IsZero() || time.Since(w.failed) < patience) {
+	if !settled || w.again && (w.failed.IsZero() || time.Since(w.failed) < retryInterval) {
 		return
 	}
 	if err := w.load(); err != nil && !w.again && err.Error() != w.complaint {
@@ -133,7 +133,7 @@ func (w *watcher) open(f File) (content string, err error) {
 		return "", err
 	}
 	if !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s is not a regular file", f.Name) // reading a pipe could wait for ever
+		return "", fmt.Errorf("%s is not a regular file", f.Name) // reading a pipe could block forever
 	}
 	if mode := info.Mode(); f.Secret && !w.again && mode.Perm()&0o007 != 0 {
 		w.logger.Warn("a file with secrets is accessible to all users of this machine: restrict it with chmod o=", "file", f.Name, "mode", mode)

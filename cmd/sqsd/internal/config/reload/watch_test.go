@@ -118,7 +118,7 @@ func TestFilesThatAreOfNoUseYetAreReadAgainLater(t *testing.T) {
 		x.save(t, 1, "two second", 0o604)
 		for range 3 {
 			x.want(t, 3, "first", 1)
-			time.Sleep(patience)
+			time.Sleep(retryInterval)
 		}
 		x.want(t, 1, "second", 1)
 		if warned := strings.Count(x.log.String(), "level=WARN"); warned != 2 { // once for each time that it has changed

@@ -8,14 +8,14 @@ import (
 	"sqsd/wire"
 )
 
-// OfAttribute is how the server wants to have the value of a queue's attribute. What counts seconds may have another unit, and so may what
-// counts bytes.
+// OfAttribute converts a queue attribute's value to the form that the API expects: durations to seconds and sizes to bytes.
 func OfAttribute(name, text string) (string, error) {
 	if _, err := strconv.Atoi(text); err == nil {
 		return text, nil
 	}
 	switch name {
-	case wire.AttrDelaySeconds, wire.AttrVisibilityTimeout, wire.AttrMessageRetentionPeriod, wire.AttrReceiveMessageWaitTime, wire.AttrKMSReusePeriod:
+	case wire.AttrDelaySeconds, wire.AttrVisibilityTimeout, wire.AttrMessageRetentionPeriod, wire.AttrReceiveMessageWaitTime,
+		wire.AttrKMSReusePeriod:
 		d, err := Duration(text)
 		if err == nil && d%time.Second != 0 {
 			err = errors.New("must be a whole number of seconds")

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Host is the one form of the name or address of a machine, by which two are the same.
+// Host returns the canonical form of a host name or IP address.
 func Host(text string) string {
 	text = strings.TrimSuffix(strings.ToLower(strings.Trim(text, "[]")), ".")
 	if ip, err := netip.ParseAddr(text); err == nil {
@@ -19,7 +19,7 @@ func Host(text string) string {
 	return text
 }
 
-// SameAddress says whether two addresses, as host:port, are the same.
+// SameAddress reports whether two host:port addresses have the same canonical form.
 func SameAddress(a, b string) bool { return address(a) == address(b) }
 
 func address(text string) string {
@@ -30,7 +30,7 @@ func address(text string) string {
 	return net.JoinHostPort(Host(host), strings.TrimLeft(port, "0"))
 }
 
-// URL reads the address of a server with its scheme. Capitals in its name mean nothing, nor do zeros before its port.
+// URL parses a server's URL. It lowercases the host and strips leading zeros from the port.
 func URL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || strings.ContainsAny(u.Host, "*,;!$&'()+=") {
@@ -47,8 +47,8 @@ func URL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// Site reads scheme://host:port as browsers name it: in small letters, without a port that the scheme implies.
-func Site(text string) (string, error) {
+// Origin parses a web origin and returns it as browsers send it: scheme://host:port in lowercase, without the scheme's default port.
+func Origin(text string) (string, error) {
 	text, err := Clean(text)
 	if err != nil {
 		return "", err

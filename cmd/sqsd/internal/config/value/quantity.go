@@ -39,7 +39,7 @@ var quantity = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) ?([A-Za-z]+)$`)
 
 var sizes = map[string]int64{"b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
 
-// Size reads a number of bytes, such as 262144 or 256 KiB. A KB may be 1000 bytes or 1024, so it is refused.
+// Size parses a number of bytes, such as 262144 or 256 KiB. It rejects KB, which can mean 1000 or 1024 bytes.
 func Size(text string) (int64, error) {
 	text, err := Clean(text)
 	if err != nil {

@@ -1,7 +1,7 @@
-// Package value reads the values that people type, whether they stand in a flag, a variable of the environment or a file.
+// Package value parses values that users type in flags, environment variables and files.
 //
-// [Clean] is for every value, and takes off what does not belong to it. The others read one kind each: [Duration], [Size], and [Host] for the
-// names and addresses of machines. What could mean two things is refused; the errors say what would be right, and go on behind the value.
+// [Clean] strips the quotes and spaces around any value. [Duration], [Size] and [Host] each parse one kind of value. Ambiguous input is
+// rejected. Error texts are predicates that follow the value ("must be …") and show the accepted form.
 package value
 
 import (
@@ -17,7 +17,7 @@ import (
 // quotes are those that stand around values: of shells, and of programs that make them typographic.
 var quotes = map[rune]rune{'"': '"', '\'': '\'', '“': '”', '‘': '’', '„': '“', '«': '»'}
 
-// Unquote takes spaces and quotes off that surround a value. Docker keeps those of a file of variables, and people write them into others.
+// Unquote strips surrounding spaces and quotes. Docker keeps the quotes in an --env-file, and users add them in other files.
 func Unquote(text string) string {
 	for {
 		text = strings.TrimSpace(text)
@@ -33,7 +33,7 @@ func Unquote(text string) string {
 // ending is what stood behind a value where it was copied from.
 var ending = regexp.MustCompile(` [#;]|[,;]$| \\$`)
 
-// Clean is a value without what surrounds it. It refuses what was meant for a shell, and what nobody can see.
+// Clean unquotes a value. It rejects unexpanded shell syntax, stray punctuation and invisible characters.
 func Clean(text string) (string, error) {
 	text = Unquote(text)
 	first, _ := utf8.DecodeRuneInString(text)
@@ -63,7 +63,7 @@ func Clean(text string) (string, error) {
 // joins says whether a character says how the letters beside it are written, as in Persian.
 func joins(r rune) bool { return r == '\u200c' || r == '\u200d' }
 
-// Path is the file or directory that a value names. One that is there is taken as it stands, whatever its name.
+// Path cleans a file system path. An existing path is returned unchanged, whatever its name.
 func Path(text string) (string, error) {
 	if _, err := os.Stat(text); err == nil {
 		return text, nil

@@ -93,14 +93,14 @@ func TestSitesAreNamedAsBrowsersDo(t *testing.T) {
 		"http://localhost:3000": "http://localhost:3000", "HTTPS://App.Example.org:443/": "https://app.example.org", "http://a:80": "http://a",
 		"http://a:443": "http://a:443", "http://localhost:03000": "http://localhost:3000", "https://a:0443": "https://a", "capacitor://localhost": "capacitor://localhost", "http://[::1]:80": "http://[::1]",
 	} {
-		if got, err := Site(text); err != nil || got != want {
+		if got, err := Origin(text); err != nil || got != want {
 			t.Errorf("%q is read as %q, %v; want %q", text, got, err, want)
 		}
 	}
 	for _, text := range []string{
 		"localhost:3000", "http://", "http://a/app", "http://a?b", "http://u@a", "http://bücher.example", "http://*.example", "http://a,http://b", "http://a http://b", "a", "http://a:70000",
 	} {
-		if got, err := Site(text); err == nil {
+		if got, err := Origin(text); err == nil {
 			t.Errorf("%q is read as %q", text, got)
 		}
 	}

@@ -16,23 +16,23 @@ import (
 	"sqsd/node/store"
 )
 
-// Findings is what is wrong with the data of a node.
+// Findings is the result of checking a node's data.
 type Findings struct {
-	// Log and State say what is wrong with them; empty if nothing is.
+	// Log and State describe corruption in each store; they are empty if there is none.
 	Log   string `json:"log"`
 	State string `json:"state"`
-	// Queues are those that were hit, as far as the state can be read.
+	// Queues are the affected queues, as far as the state store is readable.
 	Queues []queue.Damage `json:"queues"`
-	// Next is what an operator is to do.
+	// Next tells the operator what to do.
 	Next string `json:"next"`
 }
 
-// IsWhole says that nothing is wrong.
+// IsWhole reports whether the check found no corruption.
 func (f *Findings) IsWhole() bool { return f.Log == "" && f.State == "" && len(f.Queues) == 0 }
 
-// Check reads all data of a node that does not run.
+// Check reads and verifies all data of a stopped node.
 func Check(path string) (*Findings, error) {
-	dir, err := datadir.Visit(path)
+	dir, err := datadir.OpenStopped(path)
 	if err != nil {
 		return nil, err
 	}
@@ -55,18 +55,18 @@ func Check(path string) (*Findings, error) {
 	return f, nil
 }
 
-// check reads the stores. It returns an error if they cannot be opened for another reason than damage.
+// check reads the stores. It returns an error if they cannot be opened for a reason other than corruption.
 func (f *Findings) check(path string, shards int) error {
 	log, err := open(vfs.Default, path, logDir, pebbledisk.Log)
 	if err != nil {
 		f.Log = err.Error()
-		return notDamage(err)
+		return unlessCorruption(err)
 	}
 	defer log.Close()
 	state, err := open(vfs.Default, path, stateDir, pebbledisk.State)
 	if err != nil {
 		f.State = err.Error()
-		return notDamage(err)
+		return unlessCorruption(err)
 	}
 	defer state.Close()
 	whole := func(_, _ []byte) bool { return true }
@@ -91,7 +91,7 @@ func (f *Findings) check(path string, shards int) error {
 	return nil
 }
 
-func notDamage(err error) error {
+func unlessCorruption(err error) error {
 	if errors.Is(err, disk.ErrCorrupt) {
 		return nil
 	}

@@ -1,13 +1,13 @@
-// Package repair finds damage in the data of a node that does not run, and mends the state of a node alone, which has the only copy.
+// Package repair checks and exports the data of a stopped node, and repairs the state store of a single-node server, which has the only
+// copy.
 //
-// A store has no rest that could simply be used: Pebble's compactions would meet the damage for ever, and the queues
-// contradict themselves when keys are missing. So the state is made anew, from what can be read of it and from the log
-// (package node), and takes the place of the old one:
+// A corrupt store cannot simply stay in use: Pebble's compactions would fail on it permanently, and missing keys leave the queues
+// inconsistent. The repair therefore builds a new state store from the log and the readable part of the old one, and swaps it in:
 //
-//	state           what is served
-//	state.new       one in the making; whatever it is after a crash, it is made again
-//	state.damaged   the old one, until the next start that finds nothing to mend
+//	state           the store in use
+//	state.new       the store being built; rebuilt after a crash
+//	state.damaged   the old store, kept until the next start that needs no repair
 //
-// [Report] writes down in the state that it is damaged. [Mend] is called at each start, before the stores are opened. [Check] changes
+// [Schedule] flags the state store as corrupt. [Run] is called at every start, before the stores are opened. [Check] and [Export] change
 // nothing.
 package repair

@@ -20,14 +20,14 @@ import (
 	"sqsd/node/store"
 )
 
-// Exported says what an export may lack.
+// Exported describes an export and what it may lack.
 type Exported struct {
 	backup.Summary
-	// Until is since when something may have happened that the export does not have; zero if it has everything.
+	// Until is the time after which changes may be missing. It is zero if the export is complete.
 	Until time.Time `json:"until,omitzero"`
-	// Missing are the shards that no node had that was read.
+	// Missing are the shards of which none of the nodes has a replica.
 	Missing []node.ShardID `json:"missing,omitempty"`
-	// Damage is what could not be read.
+	// Damage describes the data that could not be read.
 	Damage []string `json:"damage,omitempty"`
 
 	lost []backup.Lost
@@ -40,12 +40,12 @@ type stopped struct {
 	log, state disk.Reader
 }
 
-// Export writes all queues and messages that can be read of some nodes of a cluster, or of a node alone, which do not run. Their disks stay
-// as they are. account and region are those that the nodes were started with.
+// Export writes a backup of all readable queues and messages from a stopped single-node server, or from stopped nodes of one cluster. It
+// does not modify their data. account and region must be the values that the nodes ran with.
 func Export(paths []string, account, region string, out io.Writer) (*Exported, error) {
 	var nodes []stopped
 	for _, path := range paths {
-		dir, err := datadir.Visit(path)
+		dir, err := datadir.OpenStopped(path)
 		if err != nil {
 			return nil, err
 		}
@@ -85,7 +85,7 @@ func Export(paths []string, account, region string, out io.Writer) (*Exported, e
 func (e *Exported) read(cfg node.Config, nodes []stopped) (*queue.Machine, error) {
 	var best *queue.Machine
 	var hit []queue.Damage
-	var damage error
+	var corruption error
 	for _, n := range nodes {
 		cfg.Node = n.Node
 		if salvage.HasLeft(cfg, n.log, n.state) {
@@ -96,21 +96,21 @@ func (e *Exported) read(cfg node.Config, nodes []stopped) (*queue.Machine, error
 			return nil, fmt.Errorf("%s: shard %d: %w", n.path, cfg.Shard, err)
 		}
 		if best == nil || m.Now() > best.Now() {
-			best, hit, damage = m, lost, err
+			best, hit, corruption = m, lost, err
 		}
 	}
 	if best == nil {
 		e.Missing = append(e.Missing, cfg.Shard)
 		return nil, nil
 	}
-	if damage != nil {
-		e.Damage = append(e.Damage, fmt.Sprintf("shard %d: changes after this point are missing: %v", cfg.Shard, damage))
+	if corruption != nil {
+		e.Damage = append(e.Damage, fmt.Sprintf("shard %d: changes after this point are missing: %v", cfg.Shard, corruption))
 	}
 	for _, d := range hit {
 		e.Damage = append(e.Damage, fmt.Sprintf("queue %s: %v", d.Queue, d))
 		e.lost = append(e.lost, backup.Lost{Queue: d.Queue, Messages: max(0, d.Lost)})
 	}
-	if alone := nodes[0].Cluster == (cluster.ID{}); best.Now() > 0 && (damage != nil || !alone) {
+	if alone := nodes[0].Cluster == (cluster.ID{}); best.Now() > 0 && (corruption != nil || !alone) {
 		if until := time.UnixMilli(int64(best.Now())).UTC(); e.Until.IsZero() || until.Before(e.Until) {
 			e.Until = until
 		}

@@ -24,9 +24,9 @@ const (
 	damagedDir = "state.damaged"
 )
 
-// Mend makes the state of a node alone anew if there is a report of damage to it, and returns that with the queues that were hit. It
-// returns nil if there is nothing to mend. cfg is that of all replicas. free is how much space there is.
-func Mend(dir string, cfg node.Config, free uint64) (*Reported, error) {
+// Run rebuilds a single-node server's state store if it is flagged as corrupt, and returns the report with the affected queues. It returns
+// nil if no repair is needed. cfg applies to all replicas, and free is the free disk space in bytes.
+func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
 	state, next, damaged := filepath.Join(dir, stateDir), filepath.Join(dir, newDir), filepath.Join(dir, damagedDir)
 	if _, err := os.Stat(state); errors.Is(err, fs.ErrNotExist) && exists(next) {
 		if err := move(dir, next, state); err != nil { // the process has ended between the two moves below
@@ -104,12 +104,12 @@ func makeState(dir string, cfg node.Config) ([]queue.Damage, error) {
 		return nil, err
 	}
 	var first error
-	for _, mayBeDamaged := range []bool{false, true} {
+	for _, mayBeCorrupt := range []bool{false, true} {
 		for i, fs := range contents {
 			if i == 0 && first != nil {
 				continue
 			}
-			hit, err := makeFrom(fs, dir, cfg, log, i == 0 || mayBeDamaged)
+			hit, err := makeFrom(fs, dir, cfg, log, i == 0 || mayBeCorrupt)
 			if err == nil || !errors.Is(err, disk.ErrCorrupt) {
 				return hit, err
 			}
@@ -118,7 +118,7 @@ func makeState(dir string, cfg node.Config) ([]queue.Damage, error) {
 			}
 		}
 	}
-	hit, err := mend(dir, cfg, log, nothing{})
+	hit, err := rebuild(dir, cfg, log, nothing{})
 	if err != nil && first != nil {
 		err = first
 	}
@@ -126,19 +126,19 @@ func makeState(dir string, cfg node.Config) ([]queue.Damage, error) {
 }
 
 // makeFrom makes a state from one content of the old one.
-func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeDamaged bool) ([]queue.Damage, error) {
+func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeCorrupt bool) ([]queue.Damage, error) {
 	old, err := open(fs, dir, stateDir, pebbledisk.State)
 	if err != nil {
 		return nil, err
 	}
 	defer old.Close()
-	if mayBeDamaged {
-		return mend(dir, cfg, log, old.Readable())
+	if mayBeCorrupt {
+		return rebuild(dir, cfg, log, old.Readable())
 	}
-	return mend(dir, cfg, log, whole{old})
+	return rebuild(dir, cfg, log, whole{old})
 }
 
-func mend(dir string, cfg node.Config, log disk.Reader, from salvage.CorruptStore) ([]queue.Damage, error) {
+func rebuild(dir string, cfg node.Config, log disk.Reader, from salvage.CorruptStore) ([]queue.Damage, error) {
 	path := filepath.Join(dir, newDir)
 	if err := os.RemoveAll(path); err != nil {
 		return nil, err
@@ -156,7 +156,7 @@ func open(fs vfs.FS, dir, name string, role pebbledisk.Role) (*pebbledisk.DB, er
 	return pebbledisk.Open(pebbledisk.Options{Dir: filepath.Join(dir, name), FS: fs, ReadOnly: true}, role)
 }
 
-// whole is a store that may not have damage.
+// whole is a store in which any corruption is an error.
 type whole struct{ *pebbledisk.DB }
 
 func (whole) Gaps() int { return 0 }

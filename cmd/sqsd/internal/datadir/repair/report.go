@@ -12,21 +12,21 @@ import (
 	"sqsd/node/queue"
 )
 
-// Reported is what is known of damage to a state. It is kept in the state's directory, and so goes with that.
-type Reported struct {
+// Result describes corruption in a state store. It is saved in the store's directory, so it moves with the store.
+type Result struct {
 	Reason string `json:"reason"`
-	// Queues are those that were hit, once the state has been made anew.
+	// Queues are the affected queues. The repair fills them in.
 	Queues []queue.Damage `json:"queues"`
 }
 
 const reportName = "damage.json"
 
-// Report writes down that a state is damaged, so that the next start makes it anew.
-func Report(dir string, reason error) error {
-	return (&Reported{Reason: reason.Error()}).write(filepath.Join(dir, stateDir))
+// Schedule flags the state store as corrupt, so that the next start repairs it.
+func Schedule(dir string, reason error) error {
+	return (&Result{Reason: reason.Error()}).write(filepath.Join(dir, stateDir))
 }
 
-func (r *Reported) write(state string) error {
+func (r *Result) write(state string) error {
 	data, err := json.Marshal(r)
 	if err == nil {
 		err = datadir.WriteFile(filepath.Join(state, reportName), 0o644, datadir.Bytes(data))
@@ -35,12 +35,12 @@ func (r *Reported) write(state string) error {
 }
 
 // read returns the report in a state, or nil if there is none. One that cannot be read is one, too.
-func read(state string) *Reported {
+func read(state string) *Result {
 	data, err := os.ReadFile(filepath.Join(state, reportName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	r := &Reported{}
+	r := &Result{}
 	if err == nil {
 		err = json.Unmarshal(data, r)
 	}

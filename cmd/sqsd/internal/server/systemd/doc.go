@@ -1,6 +1,6 @@
-// Package systemd talks to the service manager that has started this process, as sd_notify(3) and sd_listen_fds(3) say. Nothing happens
-// if there is none.
+// Package systemd implements the parts of sd_notify(3) and sd_listen_fds(3) that sqsd uses. Outside systemd its functions do nothing.
 //
-// The manager keeps the port for clients open while the service restarts, also after a crash. So clients wait for a moment and are not
-// refused. This needs FileDescriptorStoreMax in the unit, and systemd 254, which says by the variable FDSTORE that it is there.
+// systemd's file descriptor store keeps the SQS listener open while the service restarts, even after a crash, so client connections wait
+// instead of being refused. This needs FileDescriptorStoreMax in the unit, and systemd 254 or later, which announces the store in the
+// FDSTORE environment variable.
 package systemd

@@ -11,16 +11,17 @@ import (
 	"syscall"
 )
 
-// Ready lets "systemctl start" end.
-func Ready() error { return notify("READY=1", nil) }
+// NotifyReady tells systemd that startup is complete, which lets "systemctl start" return.
+func NotifyReady() error { return notify("READY=1", nil) }
 
-// KeepsPorts says whether the manager keeps ports. A process must not take the place of this one without it then: the port is in use.
-func KeepsPorts() bool { return os.Getenv("FDSTORE") != "" }
+// HasFDStore reports whether systemd stores this service's listener. If it does, systemd must perform restarts: a process that re-executes
+// itself would find the port in use.
+func HasFDStore() bool { return os.Getenv("FDSTORE") != "" }
 
-// Keep gives a port to the manager, for the next process that listens at the same address.
-func Keep(address string, port net.Listener) error {
+// StoreListener puts a listener into systemd's store, for the next process that listens on the same address.
+func StoreListener(address string, port net.Listener) error {
 	tcp, ok := port.(*net.TCPListener)
-	if !ok || !KeepsPorts() {
+	if !ok || !HasFDStore() {
 		return nil
 	}
 	// Not tcp.File().Fd(): that puts the socket into blocking mode, and Close cannot interrupt a blocked accept(2).
@@ -33,11 +34,11 @@ func Keep(address string, port net.Listener) error {
 	return errors.Join(err, sendErr)
 }
 
-// firstPort is the file descriptor of the first port that the manager passes on.
+// firstPort is the first file descriptor that systemd passes (SD_LISTEN_FDS_START).
 const firstPort = 3
 
-// Kept returns the port at an address that an earlier process has given to the manager, or nil. It closes all others.
-func Kept(address string) net.Listener {
+// StoredListener returns the listener that an earlier process stored for address, or nil. It removes all other listeners from the store.
+func StoredListener(address string) net.Listener {
 	if os.Getenv("LISTEN_PID") != strconv.Itoa(os.Getpid()) {
 		return nil
 	}
@@ -56,7 +57,7 @@ func Kept(address string) net.Listener {
 	return kept
 }
 
-// nameOf is a name for an address without the characters that the manager does not allow.
+// nameOf returns the FDNAME for an address. systemd does not allow colons in it.
 func nameOf(address string) string { return "listen-" + strings.ReplaceAll(address, ":", "_") }
 
 // notify sends a state to systemd. rights is a control message with file descriptors, or nil.

@@ -1,4 +1,5 @@
-// Package ticker lets periodic work wake up together. To wake up costs an idle process more than most of what it then does.
+// Package ticker aligns periodic work to the wall clock. For an idle process a wakeup costs more than the work itself, and aligned tasks
+// share one wakeup.
 package ticker
 
 import (
@@ -6,8 +7,8 @@ import (
 	"time"
 )
 
-// Wait waits for about one period, until the wall clock shows a multiple of it. So the work of other nodes comes at that moment, too.
-// False says that ctx has ended.
+// Wait sleeps for about one period, until the wall clock reaches a multiple of it, so the wakeups of different nodes coincide too. It
+// returns false if ctx ends first.
 func Wait(ctx context.Context, period time.Duration) bool {
 	now := time.Now()
 	select {

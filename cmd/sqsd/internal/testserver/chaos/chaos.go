@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// Chaos is a backend before another one.
+// Chaos is a wire.Backend that injects faults into the requests to another backend.
 type Chaos struct {
 	node   wire.Backend
 	plan   Plan
@@ -28,7 +28,7 @@ type Chaos struct {
 // place is where calls are counted.
 type place struct{ queue, action string }
 
-// New makes a Chaos, and logs the seed.
+// New wraps node, and logs the seed and the rates.
 func New(node wire.Backend, plan Plan, logger *slog.Logger) *Chaos {
 	logger.Info("fault injection is on", "seed", plan.Seed, "rates", plan.Rates)
 	return &Chaos{
@@ -52,13 +52,13 @@ func (c *Chaos) begin(req wire.Request) call {
 	return call{c, at, c.calls[at]}
 }
 
-// suffers draws whether a mishap happens to the call, or to one of its entries.
+// suffers draws whether a fault applies to the request, or to one of its batch entries.
 func (c call) suffers(k kind, entry int) bool {
 	drawn := sha256.Sum256(fmt.Appendf(nil, "%d %s %s %d %s %d", c.plan.Seed, c.queue, c.action, c.number, k.name, entry))
 	return float64(binary.BigEndian.Uint64(drawn[:]))/math.MaxUint64 < *k.rate(&c.plan.Rates)
 }
 
-// note logs a mishap that has happened.
+// note logs an injected fault. Users' scripts match the message and its keys, so they must not change.
 func (c call) note(k kind) {
 	c.logger.Info("mishap", "kind", k.name, "queue", c.queue, "action", c.action, "call", c.number, "seed", c.plan.Seed)
 }
@@ -92,8 +92,8 @@ func (c *Chaos) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.
 	return c.node.Do(ctx, req)
 }
 
-// refusal is the error that a call is answered with instead of being carried out, or nil.
-func (c call) refusal() *wire.Error {
+// rejection returns the injected error that rejects the request without executing it, or nil.
+func (c call) rejection() *wire.Error {
 	switch {
 	case c.suffers(unavailable, 0):
 		c.note(unavailable)
@@ -108,7 +108,7 @@ func (c call) refusal() *wire.Error {
 }
 
 func (c call) pass(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
-	if err := c.refusal(); err != nil {
+	if err := c.rejection(); err != nil {
 		return nil, err
 	}
 	return c.node.Do(ctx, req)

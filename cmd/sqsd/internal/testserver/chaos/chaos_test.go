@@ -38,7 +38,7 @@ func start(t *testing.T, queue string, plan string) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Misbehave(*p)
+	s.StartChaos(*p)
 	return w
 }
 
@@ -145,7 +145,7 @@ func TestLostMessagesComeAgain(t *testing.T) {
 			t.Fatalf("%s: the answer %v is not lost", queue, resp)
 		}
 		w.want(w.receive(10), "")
-		if err := w.server.Forward(30e9); err != nil {
+		if err := w.server.Advance(30e9); err != nil {
 			t.Fatal(err)
 		}
 		w.want(w.receive(10), "a b")

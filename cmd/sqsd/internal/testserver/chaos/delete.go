@@ -8,7 +8,7 @@ import (
 )
 
 func (c call) delete(ctx context.Context, req *wire.DeleteMessageRequest) (wire.Response, *wire.Error) {
-	if err := c.refusal(); err != nil {
+	if err := c.rejection(); err != nil {
 		return nil, err
 	}
 	if c.keeps(ctx, req.ReceiptHandle, 0) {
@@ -19,7 +19,7 @@ func (c call) delete(ctx context.Context, req *wire.DeleteMessageRequest) (wire.
 
 // deleteBatch deletes those entries that do not suffer, and answers for all.
 func (c call) deleteBatch(ctx context.Context, req *wire.DeleteMessageBatchRequest) (wire.Response, *wire.Error) {
-	if err := c.refusal(); err != nil {
+	if err := c.rejection(); err != nil {
 		return nil, err
 	}
 	answer, kept := &wire.BatchResponse{}, map[string]bool{}

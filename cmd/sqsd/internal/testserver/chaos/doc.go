@@ -1,8 +1,10 @@
-// Package chaos does what SQS may do and rarely does: it stands between the front end and the node, and neither knows of it.
+// Package chaos injects faults that SQS permits but rarely shows. It is a wire.Backend between the HTTP front end and the replica, and
+// neither is aware of it.
 //
-// What happens to a call follows from the seed, the queue, the action, and which call of that action on that queue it is. So a client with
-// one connection sees the same again. Each kind of mishap is drawn by itself: another rate of one changes nothing about the others.
+// Whether a request gets a fault depends only on the seed, the queue, the action, and the number of earlier requests with that action and
+// queue. A client with one connection therefore sees the same faults for the same seed. Each kind of fault is drawn independently, so
+// changing one rate does not affect the others.
 //
-// A message has a mishap only when it is delivered for the first time. So each costs it one delivery at most, and a client without mistakes
-// finds nothing in a dead-letter queue whose maxReceiveCount is more than one.
+// Only a message's first delivery can get a fault. Faults thus cost each message at most one extra delivery, and a correct client sends
+// nothing to a dead-letter queue if maxReceiveCount is above one.
 package chaos

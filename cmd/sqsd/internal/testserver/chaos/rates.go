@@ -9,16 +9,16 @@ import (
 	"strings"
 )
 
-// Rates says how often each kind of mishap happens where it can: from 0, never, to 1, always.
+// Rates holds the probability of each fault, from 0 (never) to 1 (at every opportunity).
 type Rates struct {
 	Twice, Undeleted, Reordered, Empty, Lost, Partial, Unavailable, Throttled, Lagging float64
 }
 
-// kind is a mishap. AWS's documentation says of each that it happens.
+// kind is a kind of fault. AWS documents each of them.
 type kind struct {
-	name  string
-	rate  func(*Rates) *float64
-	usual float64
+	name        string
+	rate        func(*Rates) *float64
+	defaultRate float64
 }
 
 // The kinds, with where they can happen and what AWS says.
@@ -53,21 +53,21 @@ var (
 
 var kinds = []kind{twice, undeleted, reordered, empty, lost, partial, unavailable, throttled, lagging}
 
-// Usual are rates at which most mistakes show within some dozen seeds, and a client without mistakes gets on.
-func Usual() (r Rates) {
+// DefaultRates returns rates that expose most client bugs within a few dozen seeds, and still let a correct client make progress.
+func DefaultRates() (r Rates) {
 	for _, k := range kinds {
-		*k.rate(&r) = k.usual
+		*k.rate(&r) = k.defaultRate
 	}
 	return r
 }
 
-// Plan is what happens.
+// Plan determines the injected faults.
 type Plan struct {
 	Seed  uint64
 	Rates Rates
 }
 
-// Parse reads a seed, as in 7, and perhaps the rates of what alone is to happen, as in 7,twice=0.5,lost=1. Else the usual rates count.
+// Parse parses a seed with the default rates ("7"), or a seed with the only faults to inject ("7,twice=0.5,lost=1").
 func Parse(text string) (*Plan, error) {
 	seed, rates, some := strings.Cut(text, ",")
 	n, err := strconv.ParseUint(strings.TrimSpace(seed), 10, 64)
@@ -76,7 +76,7 @@ func Parse(text string) (*Plan, error) {
 	}
 	p := &Plan{Seed: n}
 	if !some {
-		p.Rates = Usual()
+		p.Rates = DefaultRates()
 		return p, nil
 	}
 	for one := range strings.SplitSeq(rates, ",") {
@@ -100,7 +100,7 @@ func names() string {
 	return strings.Join(all, ", ")
 }
 
-// Check refuses rates that cannot be.
+// Check rejects rates outside the range from 0 to 1.
 func (r *Rates) Check() error {
 	for _, k := range kinds {
 		if rate := *k.rate(r); !(rate >= 0 && rate <= 1) {
@@ -110,7 +110,7 @@ func (r *Rates) Check() error {
 	return nil
 }
 
-// LogValue has the rates that are not 0.
+// LogValue implements slog.LogValuer. It omits zero rates.
 func (r Rates) LogValue() slog.Value {
 	var set []slog.Attr
 	for _, k := range kinds {

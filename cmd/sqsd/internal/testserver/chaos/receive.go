@@ -7,9 +7,9 @@ import (
 	"sqsd/wire"
 )
 
-// receive is where most mishaps are.
+// receive is where most faults are injected.
 func (c call) receive(ctx context.Context, req *wire.ReceiveMessageRequest) (wire.Response, *wire.Error) {
-	if err := c.refusal(); err != nil {
+	if err := c.rejection(); err != nil {
 		return nil, err
 	}
 	isStandard := !wire.IsFIFO(c.queue)
