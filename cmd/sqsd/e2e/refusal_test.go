@@ -14,7 +14,7 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		args string
 		says []string // what is wrong, and what would be right
 	}{
-		{"serve", []string{`no command "serve"`, "--name value"}},
+		{"serve", []string{`unknown command "serve"`, "--name value"}},
 		{"queu", []string{`unknown command "queu"`, "did you mean sqsd queue?"}},
 		{"version", []string{"did you mean sqsd --version?"}},
 		{"--no-such-flag", []string{"--no-such-flag", "sqsd -h"}},
