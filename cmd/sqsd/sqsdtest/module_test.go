@@ -28,17 +28,16 @@ func TestAnotherModuleTakesThePackageFromAGitServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	repository := []string{"--git-dir", filepath.Join(server, "tools/sqsd.git"), "--work-tree", root, "-c", "user.name=test", "-c", "user.email="}
-	m.run("git", "init", "-q", "--bare", repository[1])
+	m.run("git", "init", "-q", "--bare", "--initial-branch=main", repository[1])
 	m.run("git", append(repository, "-C", root, "add", "-A")...)
 	m.run("git", append(repository, "commit", "-q", "-m", "as it is here")...)
-	m.run("git", append(repository, "tag", "v0.2.0")...)
 
 	// What is in the module cache need not come from the network. The package itself is new each time.
 	cache := strings.TrimSpace(m.run("go", "env", "GOMODCACHE"))
 	proxy := strings.TrimSpace(m.run("go", "env", "GOPROXY"))
 	m.env = append(m.env, "GOMODCACHE="+filepath.Join(dir, "cache"), "GOPROXY=file://"+cache+"/cache/download,"+proxy)
 	m.run("go", "mod", "init", "example.org/module")
-	m.run("go", "mod", "edit", "-require=sqsd@v0.2.0", "-replace=sqsd=git.invalid/tools/sqsd.git@v0.2.0")
+	m.run("go", "mod", "edit", "-require=sqsd@v0.0.0", "-replace=sqsd=git.invalid/tools/sqsd.git@main")
 	m.run("go", "mod", "tidy")
 	t.Log(m.run("go", "test", "-v", "."))
 }
