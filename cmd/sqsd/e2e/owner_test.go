@@ -54,7 +54,7 @@ func TestACommandFindsTheNodeOfThisMachine(t *testing.T) {
 	t.Setenv("SQSD_DATA_DIR", p.dir)
 	for words, want := range map[string]string{
 		"user list": "USER", "members": "node 1 is a single-node server", "health": "ready", "user list --admin " + p.admin(t).endpoint: "run the command on the node's machine",
-		"user list --data-dir none": "no node runs on none",
+		"user list --data-dir none": "no node is running on none",
 	} {
 		var out strings.Builder
 		if cli.Run(t.Context(), strings.Fields(words), &out, &out); !strings.Contains(out.String(), want) {

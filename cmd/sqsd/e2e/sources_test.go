@@ -54,8 +54,8 @@ func TestExitCodesAndWhereACommandPrints(t *testing.T) {
 		{"-listen", exitUsage, "", "sqsd: flag needs an argument: --listen"},
 		{"queue remove q", exitFailed, "", `sqsd queue: unknown command "remove"`},
 		{"queue list --outptu json", exitFailed, "", "sqsd queue list: unknown flag --outptu (did you mean --output?)\n"},
-		{"--data-dir absent health", exitFailed, "", "sqsd health: no node runs on absent"},
-		{"status --data-dir absent", int(cli.FoundNow), "\nthe cluster cannot be seen: no node runs on absent", ""},
+		{"--data-dir absent health", exitFailed, "", "sqsd health: no node is running on absent"},
+		{"status --data-dir absent", 10, "\ncluster status is unavailable: no node is running on absent", ""},
 	} {
 		stdout, stderr := newOutput(), newOutput()
 		code := cli.Run(t.Context(), strings.Fields(c.args), stdout, stderr)

@@ -28,8 +28,8 @@ func TestAnyNodeTellsHowTheClusterIs(t *testing.T) {
 		}
 	}
 	ask(exitOK, []string{"queues 2, messages: 1 visible", "shards 4, 0 without a leader", "\n1 ", "\n2 ", "\n3 "}, "status", "--wait", "10s")
-	ask(int(cli.FoundLater), []string{"a dead-letter queue has messages: dead: 1 messages", "sqsd queue redrive"}, "doctor")
+	ask(1, []string{"a dead-letter queue has messages: dead: 1 messages", "sqsd queue redrive"}, "doctor")
 	nodes[2].stop(t)
-	ask(int(cli.FoundNow), []string{`"problem": "nodes are unreachable"`, `"node 3 for `}, "status", "-o", "json")
+	ask(10, []string{`"problem": "nodes are unreachable"`, `"node 3 for `}, "status", "-o", "json")
 	nodes[1].guest(t).sees("", nil, http.StatusOK, "<b>Nodes are unreachable</b>: node 3 for ")
 }

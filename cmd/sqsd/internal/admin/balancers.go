@@ -6,40 +6,40 @@ import (
 	"time"
 )
 
-// Load balancers stop sending clients to a node when it has said two or three times in a row that it is not ready. So a node that
-// is about to stop says so and serves on until each balancer has heard it often enough. Nobody configures who they are: they are
-// those who keep asking.
+// A load balancer stops routing to a node after two or three consecutive failed readiness checks. A stopping node therefore fails its
+// checks and keeps serving until every balancer has seen enough failures. Balancers are not configured: any address that checks
+// readiness regularly counts as one.
 
 const (
-	// enough refusals in a row make a balancer turn away.
-	enough = 3
-	// regular is who has asked so many times within recent.
+	// enoughFailures is the number of consecutive failed checks after which a balancer stops routing to the node.
+	enoughFailures = 3
+	// An address is a balancer if it has made regular checks within the recent period.
 	regular = 4
 	recent  = time.Minute
-	// late is how much longer than usual a balancer may take for its next question before it counts as gone.
+	// late is how overdue a balancer's next check may be before the balancer counts as gone.
 	late = time.Second
 	// maxBalancers bounds the addresses that are remembered.
 	maxBalancers = 100
 )
 
-// balancers are the addresses that ask whether the node is ready.
+// balancers tracks the addresses that check this node's readiness.
 type balancers struct {
-	mu      sync.Mutex
-	all     map[string]*balancer
-	refused chan struct{} // has a token after a refusal
+	mu     sync.Mutex
+	all    map[string]*balancer
+	failed chan struct{} // signaled after a failed check
 }
 
 type balancer struct {
-	asked    [regular]time.Time // its latest questions, the newest at the end
-	refusals int                // since it was last told that the node is ready
+	asked    [regular]time.Time // times of its latest checks, newest last
+	failures int                // since its last successful check
 }
 
 func newBalancers() *balancers {
-	return &balancers{all: map[string]*balancer{}, refused: make(chan struct{}, 1)}
+	return &balancers{all: map[string]*balancer{}, failed: make(chan struct{}, 1)}
 }
 
-// answered notes what an address was told.
-func (b *balancers) answered(address string, ready bool, now time.Time) {
+// record notes the result of a readiness check from an address.
+func (b *balancers) record(address string, ready bool, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	one := b.all[address]
@@ -56,12 +56,12 @@ func (b *balancers) answered(address string, ready bool, now time.Time) {
 	copy(one.asked[:], one.asked[1:])
 	one.asked[regular-1] = now
 	if ready {
-		one.refusals = 0
+		one.failures = 0
 		return
 	}
-	one.refusals++
+	one.failures++
 	select {
-	case b.refused <- struct{}{}:
+	case b.failed <- struct{}{}:
 	default:
 	}
 }
@@ -84,7 +84,7 @@ func (one *balancer) gone(now time.Time) time.Time {
 	return last.Add(last.Sub(first) + late)
 }
 
-// await waits until all balancers have been refused often enough or have gone, or ctx ends. It says whether there are any.
+// await waits until every balancer has seen enough failures or is gone, or ctx ends. It reports whether there are any balancers.
 func (b *balancers) await(ctx context.Context) bool {
 	for {
 		some, left := b.waiting(time.Now())
@@ -92,7 +92,7 @@ func (b *balancers) await(ctx context.Context) bool {
 			return some
 		}
 		select {
-		case <-b.refused:
+		case <-b.failed:
 		case <-time.After(left):
 		case <-ctx.Done():
 			return true
@@ -100,14 +100,14 @@ func (b *balancers) await(ctx context.Context) bool {
 	}
 }
 
-// waiting says whether there are balancers, and how long those that have not been refused often enough may still take to ask.
+// waiting reports whether there are balancers, and how long to wait at most for the next check of any that has not seen enough failures.
 func (b *balancers) waiting(now time.Time) (some bool, left time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, one := range b.all {
 		until := one.gone(now).Sub(now)
 		some = some || until > 0
-		if one.refusals < enough {
+		if one.failures < enoughFailures {
 			left = max(left, until)
 		}
 	}

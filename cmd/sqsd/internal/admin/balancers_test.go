@@ -28,14 +28,14 @@ func TestANodeThatLeavesWaitsUntilBalancersHaveNoticed(t *testing.T) {
 				b := newBalancers()
 				for range c.asks {
 					time.Sleep(c.every)
-					b.answered("10.0.0.1", true, time.Now())
+					b.record("10.0.0.1", true, time.Now())
 				}
 				var asking sync.WaitGroup
 				defer asking.Wait()
 				asking.Go(func() {
 					for range c.after {
 						time.Sleep(c.every)
-						b.answered("10.0.0.1", false, time.Now())
+						b.record("10.0.0.1", false, time.Now())
 					}
 				})
 				ctx, cancel := context.WithTimeout(t.Context(), noticed)

@@ -1,10 +1,9 @@
-// Package admin is where those who run a node reach it: health checks, metrics of the node and of its queues, the state of the
-// cluster, and a look into queues.
+// Package admin implements a node's admin endpoint: health checks, metrics, cluster status, and the admin API for membership, users,
+// backup and restore, peeking and tracing. [Operator.Open] lists the routes.
 //
-// It has a listener of its own, so that clients who take all connections of the SQS endpoint do not hide how the node is.
-// Health checks and the node's metrics are served at the SQS endpoint too, for load balancers and where one port is all there
-// is.
+// The admin endpoint has its own listener, so it stays responsive when clients exhaust the connections of the SQS endpoint. The SQS
+// endpoint also serves the health checks and the node's metrics, for load balancers and single-port deployments.
 //
-// Whoever may do everything is known by the system: they can open a socket in the data directory, which is for the node's own user and
-// for root. Where requests need no signature, programs of the same machine may do most of it by the listener, too.
+// The admin API uses no credentials. File permissions protect it: the admin socket in the data directory serves every route, and only the
+// node's OS user and root can open it. When authentication is off, local clients can also use most routes over TCP.
 package admin

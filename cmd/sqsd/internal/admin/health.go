@@ -19,12 +19,12 @@ type leaderReport struct {
 	Leads []node.ShardID `json:"leads"`
 }
 
-// registerHealth adds the endpoints for load balancers and operators:
+// registerHealth adds the health checks:
 //
-//	/health/live    200 if the event loops answer
-//	/health/ready   200 if requests complete: every shard with a replica here has a leader, this node reaches most of the others, which
-//	                have the rest, and is not about to stop; a new node waits until all shards have their replicas
-//	/health/leader  how many shards there are and which of them this node leads, as JSON
+//	/health/live    200 if the event loops respond
+//	/health/ready   200 if requests can complete: every local replica has a leader, the node reaches a majority of the cluster and is
+//	                not stopping; a joining node also waits until all shards have their replicas
+//	/health/leader  the number of shards and the shards that this node leads, as JSON
 func (o *Operator) registerHealth() {
 	o.shared.HandleFunc("GET /health/live", func(w http.ResponseWriter, _ *http.Request) {
 		if _, err := o.node.Host.Status(); err != nil {
@@ -36,21 +36,21 @@ func (o *Operator) registerHealth() {
 	o.shared.HandleFunc("GET /health/ready", func(w http.ResponseWriter, r *http.Request) {
 		why := o.unready()
 		address, _, _ := net.SplitHostPort(r.RemoteAddr)
-		o.balancers.answered(address, why == "", time.Now())
+		o.balancers.record(address, why == "", time.Now())
 		if why != "" {
 			http.Error(w, why, http.StatusServiceUnavailable)
 			return
 		}
 		w.Write([]byte("ready\n"))
 	})
-	o.shared.HandleFunc("GET /health/leader", answer(func(*http.Request) (leaderReport, error) {
+	o.shared.HandleFunc("GET /health/leader", jsonHandler(func(*http.Request) (leaderReport, error) {
 		all, err := o.node.Host.Status()
 		return reportLeaders(all), err
 	}))
 }
 
-// unready says why clients should go to another node; it is empty if they need not. By the words "this node" docs/deploy/haproxy.cfg
-// sees that the node still ends the calls that it has.
+// unready returns the reason why clients should use another node, or "" if this node is ready. The texts are a stable interface:
+// docs/deploy/haproxy.cfg matches "this node" to detect a node that still completes its requests in progress.
 func (o *Operator) unready() string {
 	if o.stopping.Load() {
 		return "this node is about to stop"
@@ -60,20 +60,20 @@ func (o *Operator) unready() string {
 		return err.Error()
 	}
 	switch {
-	case o.node.Members.HasLeft(all): // it passes on calls until it is stopped
+	case o.node.Members.HasLeft(all): // it still forwards requests until it is stopped
 		return "this node was removed from the cluster"
-	case o.node.Members.Joins(all): // it passes on calls, but whoever restarts nodes in turn must wait for it
+	case o.node.Members.Joins(all): // it forwards requests, but a rolling restart must wait for it
 		return "this node is new, and some shards lack a replica"
 	case reportLeaders(all).WithoutLeader > 0:
 		return "some shards have no leader"
-	case !o.reachesMost():
+	case !o.reachesMajority():
 		return "too few of the other nodes can be reached"
 	}
 	return ""
 }
 
-// reachesMost says that this node and those that it reaches are a majority.
-func (o *Operator) reachesMost() bool {
+// reachesMajority reports whether this node and its reachable peers form a majority of the cluster.
+func (o *Operator) reachesMajority() bool {
 	known := o.node.Peers.Peers()
 	reached := 1
 	for id := range known {
@@ -84,10 +84,10 @@ func (o *Operator) reachesMost() bool {
 	return 2*reached > len(known)
 }
 
-// Stop says from now on that the node is not ready.
+// Stop makes /health/ready fail from now on.
 func (o *Operator) Stop() { o.stopping.Store(true) }
 
-// AwaitBalancers waits until the load balancers have noticed that the node is not ready, or ctx ends. It says whether there are any.
+// AwaitBalancers waits until the load balancers have seen that the node is not ready, or ctx ends. It reports whether there are any.
 func (o *Operator) AwaitBalancers(ctx context.Context) bool { return o.balancers.await(ctx) }
 
 func reportLeaders(all []node.Status) leaderReport {

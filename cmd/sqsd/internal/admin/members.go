@@ -16,7 +16,7 @@ import (
 	"sqsd/wire"
 )
 
-// wantShards has the cluster get more shards, as many as POST /shards?number=16 says.
+// wantShards starts a shard split, as in POST /shards?number=16.
 func (n *Node) wantShards(w http.ResponseWriter, r *http.Request) {
 	wanted, err := strconv.Atoi(r.FormValue("number"))
 	if err != nil {

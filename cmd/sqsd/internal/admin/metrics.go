@@ -15,28 +15,28 @@ import (
 type nodeCollector struct{ Node }
 
 var (
-	shards        = figure("sqsd_shards", "Number of shards in the cluster.")
-	shardsLed     = figure("sqsd_shards_led", "Shards that this node leads.")
-	shardsVoter   = figure("sqsd_shards_voter", "Shards in which this node is a voter.")
-	shardsOrphan  = figure("sqsd_shards_without_leader", "Shards with a replica on this node and no known leader.")
-	pollsWaiting  = figure("sqsd_polls_waiting", "Long polls waiting in the shards that this node leads.")
-	clockSkew     = figure("sqsd_clock_skew_seconds", "Offset of this node's clock from the cluster median; positive if it is ahead.")
-	diskFree      = figure("sqsd_disk_free_bytes", "Free space on the data directory's file system.")
-	diskReserve   = figure("sqsd_disk_reserve_bytes", "Free space below which this node is low on disk space.")
-	diskShort     = figure("sqsd_disk_short", "1 if this node is low on disk space, otherwise 0.")
-	tlsExpires    = figure("sqsd_certificate_expires_seconds", "Time until this node's earliest certificate expiry; +Inf if it has none.")
-	eventsWaiting = figure("sqsd_loop_events_waiting", "Events queued for the event loops.")
-	inboxDropped  = figure("sqsd_loop_frames_dropped_total", "Frames dropped because an event loop's inbox was full.")
-	peerQueue     = figure("sqsd_peer_queue_bytes", "Bytes queued for sending to peers.")
-	peerDropped   = figure("sqsd_peer_frames_dropped_total", "Frames dropped because a peer was slow or unreachable.")
+	shards        = newDesc("sqsd_shards", "Number of shards in the cluster.")
+	shardsLed     = newDesc("sqsd_shards_led", "Shards that this node leads.")
+	shardsVoter   = newDesc("sqsd_shards_voter", "Shards in which this node is a voter.")
+	shardsOrphan  = newDesc("sqsd_shards_without_leader", "Shards with a replica on this node and no known leader.")
+	pollsWaiting  = newDesc("sqsd_polls_waiting", "Long polls waiting in the shards that this node leads.")
+	clockSkew     = newDesc("sqsd_clock_skew_seconds", "Offset of this node's clock from the cluster median; positive if it is ahead.")
+	diskFree      = newDesc("sqsd_disk_free_bytes", "Free space on the data directory's file system.")
+	diskReserve   = newDesc("sqsd_disk_reserve_bytes", "Free space below which this node is low on disk space.")
+	diskShort     = newDesc("sqsd_disk_short", "1 if this node is low on disk space, otherwise 0.")
+	tlsExpires    = newDesc("sqsd_certificate_expires_seconds", "Time until this node's earliest certificate expiry; +Inf if it has none.")
+	eventsWaiting = newDesc("sqsd_loop_events_waiting", "Events queued for the event loops.")
+	inboxDropped  = newDesc("sqsd_loop_frames_dropped_total", "Frames dropped because an event loop's inbox was full.")
+	peerQueue     = newDesc("sqsd_peer_queue_bytes", "Bytes queued for sending to peers.")
+	peerDropped   = newDesc("sqsd_peer_frames_dropped_total", "Frames dropped because a peer was slow or unreachable.")
 )
 
-func figure(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, nil, nil) }
+func newDesc(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, nil, nil) }
 
-// Describe lists the figures.
+// Describe implements [prometheus.Collector].
 func (c *nodeCollector) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, out) }
 
-// Collect reads the figures. Those of the replicas are left out if the event loops do not answer.
+// Collect implements [prometheus.Collector]. It omits the replica metrics if the event loops do not respond.
 func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v)

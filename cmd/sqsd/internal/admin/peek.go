@@ -23,12 +23,12 @@ func (n *Node) peek(r *http.Request) (found wire.Response, err error) {
 		}
 		req.MaxResults = wire.Int(int32(n))
 	}
-	refused := wire.Validate(req)
-	if refused == nil {
-		found, refused = n.Gate.Do(r.Context(), req)
+	rejected := wire.Validate(req)
+	if rejected == nil {
+		found, rejected = n.Gate.Do(r.Context(), req)
 	}
-	if refused != nil {
-		return nil, refused
+	if rejected != nil {
+		return nil, rejected
 	}
 	return found, nil
 }

@@ -83,17 +83,17 @@ var (
 	shardToMove = prometheus.NewDesc("sqsd_shard_queues_to_move", "Queues left to move to new shards.", []string{"shard"}, nil)
 	queueAge    = prometheus.NewDesc("sqsd_queue_oldest_message_age_seconds", "Age of the oldest message; 0 if the queue is empty.",
 		[]string{"queue"}, nil)
-	queuesLeftOut = figure("sqsd_queues_left_out", "Queues in shards that this node leads whose metrics are omitted; see --metrics-queues.")
+	queuesLeftOut = newDesc("sqsd_queues_left_out", "Queues in shards that this node leads whose metrics are omitted; see --metrics-queues.")
 )
 
 // shardCollector reports the sums over the queues of each shard that this node leads. Only leaders report, so sums over the
 // nodes are right.
 type shardCollector struct{ host *host.Host }
 
-// Describe lists the figures.
+// Describe implements [prometheus.Collector].
 func (c shardCollector) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, out) }
 
-// Collect asks the leaders.
+// Collect implements [prometheus.Collector].
 func (c shardCollector) Collect(out chan<- prometheus.Metric) {
 	totals, err := c.host.TotalsOf(host.Led)
 	if err != nil {
@@ -117,10 +117,10 @@ type queueCollector struct {
 	most int
 }
 
-// Describe says nothing: which queues there are is not known before.
+// Describe sends nothing, which makes this an unchecked collector: the set of queues changes.
 func (c queueCollector) Describe(chan<- *prometheus.Desc) {}
 
-// Collect asks the leaders.
+// Collect implements [prometheus.Collector].
 func (c queueCollector) Collect(out chan<- prometheus.Metric) {
 	led, err := c.host.ShardsOf(host.Led)
 	if err != nil {

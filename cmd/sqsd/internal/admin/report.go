@@ -20,49 +20,50 @@ import (
 	"sqsd/node/queue"
 )
 
-// Report is what a node says of itself. Nodes tell it each other, so members may be added and none may change.
+// Report is a node's description of itself. Nodes of different versions exchange it as JSON, so keys may be added but never changed.
 type Report struct {
-	Version string      `json:"version"` // of the program
-	Format  node.Format `json:"format"`  // the newest that it writes and reads
+	Version string      `json:"version"` // of the binary
+	Format  node.Format `json:"format"`  // the newest format that the node supports
 	Started time.Time   `json:"started"`
-	Drained bool        `json:"drained"` // others lead in its place
-	// ClockAhead is how far its clock is ahead of the cluster's median, in seconds.
+	Drained bool        `json:"drained"` // it has transferred all its leadership
+	// ClockAhead is the offset of the node's clock from the cluster median, in seconds.
 	ClockAhead  float64 `json:"clockAheadSeconds"`
-	DataSize    uint64  `json:"dataBytes,omitzero"` // what queues and logs take on the disk
+	DataSize    uint64  `json:"dataBytes,omitzero"` // bytes used by the state store and the log
 	DiskFree    uint64  `json:"diskFreeBytes"`
 	DiskReserve uint64  `json:"diskReserveBytes"`
-	DiskShort   bool    `json:"diskShort"` // the reserve is touched
-	// Messages is how many it holds; nil if it does not say.
+	DiskShort   bool    `json:"diskShort"` // free space is below DiskReserve
+	// Messages is the number of messages in the node's replicas, or nil if the node does not report it.
 	Messages *int `json:"messages,omitempty"`
-	// SetAside is how many messages could not be read when this start made a damaged state anew, as far as that is known.
-	SetAside int `json:"messagesSetAside"`
-	// SlowSync is how long one in a hundred writes to the log takes at least until it is on stable storage, in seconds.
-	SlowSync float64 `json:"slowSyncSeconds"`
-	// Connections is how many clients may have, and Files how many files and connections the system lets the process have.
+	// Dropped is the number of unreadable messages that the repair at startup dropped, as far as it is known.
+	Dropped int `json:"messagesSetAside"`
+	// SyncP99 is a lower bound on the 99th percentile of the log sync latency, in seconds.
+	SyncP99 float64 `json:"slowSyncSeconds"`
+	// Connections is the limit on client connections, and Files is the process's open file limit.
 	Connections int    `json:"maxConnections"`
 	Files       uint64 `json:"maxFiles"`
-	// SealKeys says with which key it encrypts messages, and which ones it has; empty if it has none.
-	SealKeys string `json:"sealKeys,omitempty"`
-	// Access is what policies are for, and Signed says that requests must be signed; Access is empty if the node does not say.
+	// EncryptionKeys names the active encryption key and all loaded keys. It is empty if encryption at rest is off.
+	EncryptionKeys string `json:"sealKeys,omitempty"`
+	// Access is the --access mode, or empty if the node does not report it. Signed is true if authentication is on.
 	Access auth.Mode `json:"access,omitempty"`
 	Signed bool      `json:"signed,omitzero"`
-	// PolicyFaults names what cannot exist in policies of users.
+	// PolicyFaults lists the elements of user policies that can never match.
 	PolicyFaults string `json:"policyFaults,omitempty"`
-	// CertificateExpires is when the first of its certificates ends; absent if it has none.
+	// CertificateExpires is the earliest expiry of the node's certificates, or zero if it has none.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
 }
 
-// report is that of this node.
+// report builds this node's report.
 func (o *Operator) report(all []node.Status) Report {
 	r := Report{
 		Version: version.Current().Version(), Format: o.node.Format, Started: o.started, Connections: o.node.MaxConnections,
-		DataSize: o.node.DataSize(), DiskFree: o.node.Space.Free(), DiskReserve: o.node.Space.Reserve(), DiskShort: o.node.Space.Left() != node.Ample,
-		ClockAhead: skewOf(all).Seconds(), SlowSync: quantile(o.syncs, 0.99),
+		DataSize: o.node.DataSize(), DiskFree: o.node.Space.Free(), DiskReserve: o.node.Space.Reserve(),
+		DiskShort:  o.node.Space.Left() != node.Ample,
+		ClockAhead: skewOf(all).Seconds(), SyncP99: quantile(o.syncs, 0.99),
 		CertificateExpires: certs.Expires(o.node.Certificates...),
-		SealKeys:           o.node.Seals.String(),
+		EncryptionKeys:     o.node.Seals.String(),
 		Access:             o.node.Gate.Mode(),
 		Signed:             !o.node.Unsigned,
-		SetAside:           o.lost(),
+		Dropped:            o.droppedMessages(),
 		Files:              system.MaxFiles(),
 		PolicyFaults:       strings.Join(o.node.Users.Faults(), "; "),
 		Drained:            slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
@@ -103,25 +104,25 @@ func quantile(h prometheus.Histogram, part float64) (value float64) {
 	return value
 }
 
-// Question is what nodes ask each other for their reports.
+// Question is the peer request for a node's report. Released versions send this exact text.
 const Question = "how are you?"
 
-// surveyTime is how long nodes have to answer.
-const surveyTime = time.Second
+// reportTimeout is how long a peer has to return its report.
+const reportTimeout = time.Second
 
-// Answer is the answer to Question; empty if the node cannot tell.
+// Answer returns this node's report as JSON, in response to a peer's request. It returns nil if the node's status is unavailable.
 func (o *Operator) Answer() []byte {
 	all, err := o.node.Host.Status()
 	if err != nil {
 		return nil
 	}
-	answer, _ := json.Marshal(o.report(all)) // a report can always be written
+	answer, _ := json.Marshal(o.report(all)) // cannot fail for a Report
 	return answer
 }
 
-// survey asks some nodes for their reports, and returns why others have not answered.
-func (o *Operator) survey(ctx context.Context, nodes []node.NodeID) (map[node.NodeID]Report, map[node.NodeID]error) {
-	ctx, cancel := context.WithTimeout(ctx, surveyTime)
+// fetchReports requests the reports of the given nodes, and returns an error for each node that did not deliver one.
+func (o *Operator) fetchReports(ctx context.Context, nodes []node.NodeID) (map[node.NodeID]Report, map[node.NodeID]error) {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	reports := map[node.NodeID]Report{}
 	answers, failures := o.node.Peers.AskAll(ctx, nodes, Question)
@@ -136,12 +137,12 @@ func (o *Operator) survey(ctx context.Context, nodes []node.NodeID) (map[node.No
 	return reports, failures
 }
 
-// SetAside tells the operator which queues were hit by damage that this start has mended.
-func (o *Operator) SetAside(hit []queue.Damage) { o.hit = hit }
+// SetAside records the queues that lost messages in the repair at startup.
+func (o *Operator) SetAside(queues []queue.Damage) { o.corrupt = queues }
 
-// lost is how many messages the damage has cost; it counts 1 for a queue of which nobody knows how many.
-func (o *Operator) lost() (messages int) {
-	for _, d := range o.hit {
+// droppedMessages is the number of messages that the repair dropped. A queue with an unknown loss counts as 1.
+func (o *Operator) droppedMessages() (messages int) {
+	for _, d := range o.corrupt {
 		if d.Lost == queue.Unknown {
 			d.Lost = 1
 		}

@@ -18,38 +18,37 @@ import (
 	"sqsd/wire"
 )
 
-// Status is the body of /status: how the cluster is, as far as the node that was asked can find out.
+// Status gathers the state of the cluster from all reachable nodes.
 type Status struct {
-	Node  node.NodeID  `json:"node"` // the one that was asked
+	Node  node.NodeID  `json:"node"` // the responding node
 	Nodes []NodeStatus `json:"nodes"`
-	// Shards is how many there are, Leaderless are those without a leader, and Unknown those of which no node that can be reached knows
-	// anything.
+	// Shards is the number of shards. Leaderless lists shards without a leader, and Unknown lists shards with no reachable replica.
 	Shards     int            `json:"shards"`
 	Leaderless []node.ShardID `json:"withoutLeader"`
 	Unknown    []node.ShardID `json:"unknown,omitempty"`
-	// Full are those that take no messages, because too few disks have room.
-	Full     []node.ShardID `json:"withoutRoom,omitempty"`
-	Removed  int            `json:"removed,omitzero"` // shards that the node was removed from, if those are all
+	// LowDisk lists the shards that reject sends because no quorum of their voters has enough disk space.
+	LowDisk  []node.ShardID `json:"withoutRoom,omitempty"`
+	Removed  int            `json:"removed,omitzero"` // equal to Shards if the node was removed from the cluster
 	Queues   int            `json:"queues"`
-	ToMove   int            `json:"queuesToMove,omitzero"` // of them, those that are to go to new shards
+	ToMove   int            `json:"queuesToMove,omitzero"` // queues left to move in a shard split
 	Visible  int            `json:"visible"`               // messages, here and below
 	InFlight int            `json:"inFlight"`
 	Delayed  int            `json:"delayed"`
-	// All are the shards that are known.
+	// All has the totals of every reachable shard.
 	All []host.Total `json:"-"`
 }
 
-// NodeStatus is how one node is.
+// NodeStatus is the state of one node.
 type NodeStatus struct {
 	ID    node.NodeID `json:"id"`
-	Leads int         `json:"leads"` // shards
-	Votes int         `json:"votes"` // in so many shards
-	// Away is since when the node that was asked has not reached this one; absent if it does.
+	Leads int         `json:"leads"` // number of shards that it leads
+	Votes int         `json:"votes"` // number of shards in which it is a voter
+	// Away is when the responding node lost contact with this node, or zero if this node is reachable.
 	Away time.Time `json:"unreachableSince,omitzero"`
-	// Problem is why this one is not reached, or has not answered; CertificateExpired is since when, if it is for that.
+	// Problem is why this node is unreachable or did not respond. If the cause is an expired certificate, CertificateExpired is its expiry.
 	Problem            string    `json:"problem,omitempty"`
 	CertificateExpired time.Time `json:"certificateExpired,omitzero"`
-	// Report is absent if the node has not answered.
+	// Report is nil if the node did not respond.
 	Report *Report `json:"report,omitempty"`
 }
 
@@ -59,12 +58,12 @@ type Queue struct {
 	Visible  int    `json:"visible"`
 	InFlight int    `json:"inFlight"`
 	Delayed  int    `json:"delayed"`
-	Received uint64 `json:"received"` // how often messages were received so far
-	// Age is that of the oldest message, and Retention how old messages get, both in seconds.
+	Received uint64 `json:"received"` // total receives so far
+	// Age is the age of the oldest message, and Retention is the retention period, both in seconds.
 	Age             float64 `json:"oldestMessageAgeSeconds"`
 	Retention       float64 `json:"retentionSeconds"`
 	DeadLetterQueue string  `json:"deadLetterQueue,omitempty"`
-	// PolicyFault is why its access policy does not do what it seems to.
+	// PolicyFault explains why the queue's access policy does not work as written.
 	PolicyFault string `json:"policyFault,omitempty"`
 }
 
@@ -87,7 +86,7 @@ func (o *Operator) Status(ctx context.Context) (now Status, err error) {
 	var reports map[node.NodeID]Report
 	var failures map[node.NodeID]error
 	var asking sync.WaitGroup
-	asking.Go(func() { reports, failures = o.survey(ctx, there) })
+	asking.Go(func() { reports, failures = o.fetchReports(ctx, there) })
 	totals, err := o.node.Survey.Totals(ctx)
 	asking.Wait()
 	missing, some := errors.AsType[*gather.Missing](err)
@@ -131,27 +130,27 @@ func (o *Operator) Status(ctx context.Context) (now Status, err error) {
 	}
 	for _, t := range totals {
 		if isFull(t.Members.Voters, reports) {
-			now.Full = append(now.Full, t.Shard)
+			now.LowDisk = append(now.LowDisk, t.Shard)
 		}
 	}
 	return now, nil
 }
 
-// isFull says whether a shard takes no messages, because too few of its voters are known to have room.
+// isFull reports whether a shard rejects sends because no quorum of its voters is known to have enough disk space.
 func isFull(voters []node.NodeID, reports map[node.NodeID]Report) bool {
-	roomy, short := 0, 0
+	ample, short := 0, 0
 	for _, id := range voters {
 		switch r, ok := reports[id]; {
 		case ok && r.DiskShort:
 			short++
 		case ok:
-			roomy++
+			ample++
 		}
 	}
-	return short > 0 && roomy <= len(voters)/2
+	return short > 0 && ample <= len(voters)/2
 }
 
-// explain notes why a node has not answered.
+// explain records why a node did not respond.
 func (n *NodeStatus) explain(failure error) {
 	if failure == nil {
 		return
@@ -162,7 +161,7 @@ func (n *NodeStatus) explain(failure error) {
 	}
 }
 
-// queues lists what queues hold.
+// queues lists the queues with their message counts.
 func (o *Operator) queues(r *http.Request) ([]Queue, error) {
 	all, err := o.node.Survey.Queues(r.Context(), MaxQueues, true)
 	list, now := []Queue{}, time.Now()
@@ -176,12 +175,12 @@ func (o *Operator) queues(r *http.Request) ([]Queue, error) {
 	return list, err
 }
 
-// answer answers with what a function finds out, as JSON, or with the reason why it could not.
-func answer[T any](find func(*http.Request) (T, error)) http.HandlerFunc {
+// jsonHandler responds with the result of find as JSON, or with its error as text.
+func jsonHandler[T any](find func(*http.Request) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		found, err := find(r)
-		if refused, ok := errors.AsType[*wire.Error](err); ok {
-			http.Error(w, refused.Text, refused.Code.Status())
+		if rejected, ok := errors.AsType[*wire.Error](err); ok {
+			http.Error(w, rejected.Text, rejected.Code.Status())
 			return
 		}
 		if err != nil {

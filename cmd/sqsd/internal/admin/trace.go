@@ -11,28 +11,28 @@ import (
 	"sqsd/cmd/sqsd/internal/host"
 )
 
-// maxTraced is how many calls are followed for one answer.
+// maxTraced limits the requests that one trace records.
 const maxTraced = 100_000
 
-// Way is where the calls of an action spent their time.
-type Way struct {
+// ActionTrace is the latency of one action's sampled requests, in total and by stage.
+type ActionTrace struct {
 	Action string `json:"action"`
-	Whole  Span   `json:"whole"`
-	Stages []Span `json:"stages"` // in the order in which most calls come to them
+	Total  Span   `json:"whole"`
+	Stages []Span `json:"stages"` // in the order in which they were first seen
 }
 
-// Span is a part of the way. Times are in seconds.
+// Span is the latency distribution of one stage, or of whole requests. Times are in seconds.
 type Span struct {
-	Stage  string  `json:"stage,omitempty"`
-	Calls  int     `json:"calls"`
-	Median float64 `json:"median"`
-	P99    float64 `json:"p99"`
-	Sum    float64 `json:"sum"`
+	Stage    string  `json:"stage,omitempty"`
+	Requests int     `json:"calls"`
+	Median   float64 `json:"median"`
+	P99      float64 `json:"p99"`
+	Sum      float64 `json:"sum"`
 
 	took []time.Duration
 }
 
-// trace follows one in some calls for a while.
+// trace samples requests for a while and responds with their latency by action and stage.
 func (o *Operator) trace(w http.ResponseWriter, r *http.Request) {
 	every, err := strconv.ParseUint(param(r, "sample", "every"), 10, 32)
 	long, late := time.ParseDuration(r.FormValue("for"))
@@ -42,54 +42,54 @@ func (o *Operator) trace(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), long)
 	defer cancel()
-	ways, calls := []*Way{}, 0
+	traces, calls := []*ActionTrace{}, 0
 	err = o.node.Host.Trace(ctx, every, func(c *host.Traced) {
 		if calls++; calls <= maxTraced {
-			ways = note(ways, c)
+			traces = addTrace(traces, c)
 		}
 	})
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
-	for _, way := range ways {
-		way.Whole.sum()
-		for i := range way.Stages {
-			way.Stages[i].sum()
+	for _, trace := range traces {
+		trace.Total.sum()
+		for i := range trace.Stages {
+			trace.Stages[i].sum()
 		}
 	}
-	slices.SortFunc(ways, func(a, b *Way) int { return b.Whole.Calls - a.Whole.Calls })
-	writeJSON(w, ways)
+	slices.SortFunc(traces, func(a, b *ActionTrace) int { return b.Total.Requests - a.Total.Requests })
+	writeJSON(w, traces)
 }
 
-// note adds a call to the way of its action.
-func note(ways []*Way, c *host.Traced) []*Way {
-	i := slices.IndexFunc(ways, func(w *Way) bool { return w.Action == c.Action })
+// addTrace adds a sampled request to the trace of its action.
+func addTrace(traces []*ActionTrace, c *host.Traced) []*ActionTrace {
+	i := slices.IndexFunc(traces, func(w *ActionTrace) bool { return w.Action == c.Action })
 	if i < 0 {
-		i, ways = len(ways), append(ways, &Way{Action: c.Action})
+		i, traces = len(traces), append(traces, &ActionTrace{Action: c.Action})
 	}
-	way, last := ways[i], len(c.Steps)-1
-	way.Whole.took = append(way.Whole.took, c.Steps[last].At-c.Steps[0].At)
+	trace, last := traces[i], len(c.Steps)-1
+	trace.Total.took = append(trace.Total.took, c.Steps[last].At-c.Steps[0].At)
 	for i, step := range c.Steps[:last] {
-		s := slices.IndexFunc(way.Stages, func(s Span) bool { return s.Stage == step.Stage })
+		s := slices.IndexFunc(trace.Stages, func(s Span) bool { return s.Stage == step.Stage })
 		if s < 0 {
-			s, way.Stages = len(way.Stages), append(way.Stages, Span{Stage: step.Stage})
+			s, trace.Stages = len(trace.Stages), append(trace.Stages, Span{Stage: step.Stage})
 		}
-		way.Stages[s].took = append(way.Stages[s].took, c.Steps[i+1].At-step.At)
+		trace.Stages[s].took = append(trace.Stages[s].took, c.Steps[i+1].At-step.At)
 	}
-	return ways
+	return traces
 }
 
 func (s *Span) sum() {
 	slices.Sort(s.took)
-	s.Calls = len(s.took)
-	s.Median, s.P99 = s.took[s.Calls/2].Seconds(), s.took[s.Calls*99/100].Seconds()
+	s.Requests = len(s.took)
+	s.Median, s.P99 = s.took[s.Requests/2].Seconds(), s.took[s.Requests*99/100].Seconds()
 	for _, d := range s.took {
 		s.Sum += d.Seconds()
 	}
 }
 
-// profiles says where the node spends its time and memory, in the form that go tool pprof reads. There are no messages in it.
+// profiles serves the pprof profiles, which contain no message data.
 func profiles() http.Handler {
 	all := http.NewServeMux()
 	all.HandleFunc("GET /debug/pprof/", pprof.Index)

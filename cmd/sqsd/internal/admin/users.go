@@ -12,54 +12,54 @@ import (
 	"sqsd/wire"
 )
 
-// Users is the body of the answers at /users.
+// Users is the response body of the /users routes.
 type Users struct {
-	All  []*users.User `json:"users,omitempty"`
-	Made *users.Key    `json:"made,omitempty"` // a new key. Its secret is told this once
-	User string        `json:"user,omitempty"` // whose it is
-	// Behind are the shards that could not be reached, and Open says that nobody has to sign at this node.
-	Behind []node.ShardID `json:"behind,omitempty"`
-	Open   bool           `json:"open,omitzero"`
+	All    []*users.User `json:"users,omitempty"`
+	NewKey *users.Key    `json:"made,omitempty"` // a key that was just created; no other response has its secret
+	User   string        `json:"user,omitempty"` // the owner of NewKey
+	// StaleShards lists unreachable shards, which may still have the previous users. Open is true if authentication is off on this node.
+	StaleShards []node.ShardID `json:"behind,omitempty"`
+	Open        bool           `json:"open,omitzero"`
 }
 
-// listUsers lists those whom all nodes know.
+// listUsers lists the cluster's users, without secrets.
 func (n *Node) listUsers(r *http.Request) (Users, error) {
 	all, behind, err := n.Users.List(r.Context())
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return Users{All: all.Users, Behind: behind, Open: n.Unsigned}, nil
+	return Users{All: all.Users, StaleShards: behind, Open: n.Unsigned}, nil
 }
 
-// exportUsers lists all of them, keys included, as far as this node knows them.
+// exportUsers lists the users that this node knows, including their secret keys.
 func (n *Node) exportUsers(r *http.Request) (Users, error) {
 	all, behind, err := n.Users.Export(r.Context())
 	n.Audit.Operator(r, "ExportUsers", err)
 	if err != nil {
 		return Users{}, wire.Errorf(wire.InternalFailure, "%v", err)
 	}
-	return Users{All: all.Users, Behind: behind, Open: n.Unsigned}, nil
+	return Users{All: all.Users, StaleShards: behind, Open: n.Unsigned}, nil
 }
 
-// maxChangeBytes bounds a change of users, which may bring all of them.
+// maxChangeBytes limits the body of POST /users, which may import all users at once.
 const maxChangeBytes = 2 << 20
 
-// changeUsers makes a change of them.
+// changeUsers applies one change to the users.
 func (n *Node) changeUsers(r *http.Request) (Users, error) {
 	var c users.Change
 	if err := json.UnmarshalRead(http.MaxBytesReader(nil, r.Body, maxChangeBytes), &c); err != nil {
 		return Users{}, wire.Errorf(wire.InvalidParameterValue, "the body must be a user change in JSON, up to %d bytes", maxChangeBytes)
 	}
-	made, behind, refused := n.Users.Change(r.Context(), "", &c)
-	if refused != nil {
-		n.Audit.Operator(r, c.String(), refused)
-		return Users{}, refused
+	made, behind, rejected := n.Users.Change(r.Context(), "", &c)
+	if rejected != nil {
+		n.Audit.Operator(r, c.String(), rejected)
+		return Users{}, rejected
 	}
 	n.Audit.Operator(r, c.String(), nil)
-	return Users{Made: made, User: c.User, Behind: behind, Open: n.Unsigned}, nil
+	return Users{NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned}, nil
 }
 
-// explain finds out whether the holder of an access key may do something to a queue, and why.
+// explain evaluates whether an access key may perform an action on a queue, and why.
 func (n *Node) explain(r *http.Request) (found auth.Explanation, err error) {
 	by := &wire.Caller{Identity: r.FormValue("key"), Access: &wire.Access{Secure: r.FormValue("tls") == "true"}}
 	if from := r.FormValue("from"); from != "" {
@@ -71,9 +71,9 @@ func (n *Node) explain(r *http.Request) (found auth.Explanation, err error) {
 	if _, known := wire.NewRequest(action); !known {
 		return found, wire.Errorf(wire.InvalidParameterValue, "unknown action %q: must be an SQS action, such as SendMessage", action)
 	}
-	found, refused := n.Gate.Explain(r.Context(), by, action, r.FormValue("queue"))
-	if refused != nil {
-		return found, refused
+	found, rejected := n.Gate.Explain(r.Context(), by, action, r.FormValue("queue"))
+	if rejected != nil {
+		return found, rejected
 	}
 	return found, nil
 }

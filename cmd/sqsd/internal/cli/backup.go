@@ -45,7 +45,7 @@ The exit code is 0 only if the backup is complete.`,
 			var got backup.Summary
 			out, shown := newOutput(cmd, args[0]), newProgress(cmd.ErrOrStderr())
 			err := writeBackup(out, func(w io.Writer) error {
-				resp, err := s.operate(cmd, http.MethodGet, path, nil)
+				resp, err := s.adminRequest(cmd, http.MethodGet, path, nil)
 				if err != nil {
 					return err
 				}
@@ -62,7 +62,7 @@ The exit code is 0 only if the backup is complete.`,
 		},
 	}
 	cmd.Flags().BoolVar(&queuesOnly, "only-queues", false, "back up queue definitions only, without messages")
-	s.operatorFlags(cmd.Flags())
+	s.adminFlags(cmd.Flags())
 	return interruptible(cmd)
 }
 
@@ -143,9 +143,9 @@ the queues still hold the messages in the backup, those messages are duplicated.
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&choice.Queues, "queue", nil, "restore only the queue with this `name`, and its messages (repeatable)")
-	flags.StringVar(&choice.Again, "again", "", "restore messages even if they were imported before; to resume such an import, pass its `label`")
+	flags.StringVar(&choice.Again, "again", "", "also restore messages that were imported before; to resume such an import, pass its `label`")
 	flags.Lookup("again").NoOptDefVal = randomLabel
-	s.operatorFlags(flags)
+	s.adminFlags(flags)
 	return interruptible(cmd)
 }
 

@@ -18,7 +18,7 @@ A node can also use its certificate to serve HTTPS to clients.`,
 		Example: `  sqsd cert ca certs
   sqsd cert node certs --host a.example.org
   sqsd --peer-certs certs/a.example.org …`,
-	}, certNode(), certAuthority())
+	}, certNode(), certCA())
 }
 
 func certNode() *cobra.Command {
@@ -41,7 +41,7 @@ directory to the node. The certificate is valid for two years.`,
 	return cmd
 }
 
-func certAuthority() *cobra.Command {
+func certCA() *cobra.Command {
 	return &cobra.Command{
 		Use: "ca DIR", Short: "Create a certificate authority (CA) for a cluster",
 		Long: `Creates a CA in DIR, valid for ten years. The cluster trusts any holder of a certificate signed by this CA as a

@@ -15,21 +15,21 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// session is the server that a command talks to, and how the command prints what it learns.
+// session holds the connection settings and the output format of a command.
 type session struct {
-	defaultAdmin string // URL for operators that a server has by default
+	defaultAdmin string // URL of the default admin endpoint
 	admin        string
-	dataDir      string // of the node that operators ask; empty for the one at admin, or for one on this machine
-	ca           string // file with authorities of the server's certificate; empty for those that the system knows
+	dataDir      string // selects a node by its admin socket; if empty, admin or a local node is used
+	ca           string // CA certificate file; if empty, the system's CAs are used
 	endpoint     string
 	output       format
 
-	operators *http.Client // for what goes to admin; nil before the first call
-	sqs       *sqs.Client  // nil for all but "sqsd queue"
-	keyless   bool         // no keys were found to sign with
+	adminClient *http.Client // nil until the first admin request
+	sqs         *sqs.Client  // nil for all but "sqsd queue"
+	keyless     bool         // no credentials were found
 }
 
-// subcommands returns all subcommands. admin is the address for operators that a server has by default.
+// subcommands returns all subcommands. admin is the default address of the admin endpoint.
 func subcommands(admin string) []*cobra.Command {
 	s := &session{defaultAdmin: "http://" + admin}
 	return []*cobra.Command{
@@ -94,7 +94,7 @@ func watched(cmd *cobra.Command) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for watch {
 			fmt.Fprint(cmd.OutOrStdout(), "\x1b[H\x1b[2J") // the top left of an empty screen
-			if err := show(cmd, args); err != nil && err != FoundNow {
+			if err := show(cmd, args); err != nil && err != exitUnhealthy {
 				return err
 			}
 			if !pause(cmd.Context(), every) {
@@ -106,7 +106,7 @@ func watched(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// confirm has a person enter the name of what will be lost.
+// confirm prints a warning and requires the user to type the name of what will be deleted.
 func confirm(cmd *cobra.Command, name, loss string) error {
 	fmt.Fprintf(cmd.OutOrStdout(), "%s\nType %s to confirm: ", loss, name)
 	var answer string

@@ -1,6 +1,7 @@
-// Package cli is what people do at a terminal and in scripts: "sqsd queue" works with queues, "sqsd status" says how the cluster is,
-// and "sqsd doctor" looks for what makes trouble. What can be wrong, and what to do then, is one table: checks.go.
+// Package cli implements the sqsd command line: the root command, which runs the server, and the subcommands that manage queues, users,
+// backups and the cluster.
 //
-// The package speaks the SQS API wherever SQS has the call, so it works against any node, with the addresses and keys that the AWS CLI
-// reads from the environment. What SQS has no call for it asks a node as operators do: see package operator.
+// Subcommands use the SQS API wherever it has a suitable action, so they work against any node, with the endpoint and credentials that
+// the AWS CLI would use. For everything else they use the admin API: see package admin. Commands such as cert, check and export work
+// offline, on files.
 package cli

@@ -11,16 +11,16 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 )
 
-// Found is the exit code of a command that has found something wrong, and has said what.
-type Found int
+// exitStatus is the error of a command that has already printed its findings and only needs to set the exit code.
+type exitStatus int
 
-// Error makes it the end of a command.
-func (f Found) Error() string { return fmt.Sprintf("exit code %d", int(f)) }
+// Error implements error.
+func (f exitStatus) Error() string { return fmt.Sprintf("exit code %d", int(f)) }
 
 // The exit codes.
 const (
-	FoundLater Found = 1  // of sqsd doctor
-	FoundNow   Found = 10 // of sqsd status
+	exitFindings  exitStatus = 1  // of sqsd doctor
+	exitUnhealthy exitStatus = 10 // of sqsd status
 )
 
 // doctor is the command "sqsd doctor".
@@ -29,12 +29,12 @@ func (s *session) doctor() *cobra.Command {
 		Use: "doctor", Short: "Diagnose current and upcoming problems; exit code 1 if any are found",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			f := s.look(cmd)
-			if f.Unanswered == nil && len(f.Unknown) == 0 { // else queues are missing, and it says so
-				f.Unanswered = s.lookIntoQueues(cmd, f)
+			f := s.clusterFacts(cmd)
+			if f.Err == nil && len(f.Unknown) == 0 { // else queues are missing, and it says so
+				f.Err = s.lookIntoQueues(cmd, f)
 			}
 			found := doctor.Examine(f)
-			return s.report(cmd, found, found, FoundLater, func(w io.Writer) {
+			return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 				if len(found) == 0 {
 					fmt.Fprintf(w, "no problems found in %d nodes and %d queues\n", len(f.Nodes), len(f.QueueList))
 				}
@@ -50,7 +50,7 @@ const watchTime = 2 * time.Second
 
 // lookIntoQueues asks what queues hold. If messages have waited in some for long it looks again, to see whether anybody receives them.
 func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
-	if err := s.ask(cmd, "/queues", &f.QueueList); err != nil {
+	if err := s.getJSON(cmd, "/queues", &f.QueueList); err != nil {
 		return err
 	}
 	f.Idle = map[string]bool{}
@@ -63,7 +63,7 @@ func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
 	if len(received) == 0 || !pause(cmd.Context(), watchTime) {
 		return nil
 	}
-	if err := s.ask(cmd, "/queues", &f.QueueList); err != nil {
+	if err := s.getJSON(cmd, "/queues", &f.QueueList); err != nil {
 		return err
 	}
 	for _, q := range f.QueueList {
@@ -74,11 +74,11 @@ func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
 }
 
 // report prints what a command has looked at, and then what is wrong, which decides on the exit code.
-func (s *session) report(cmd *cobra.Command, all any, found []doctor.Finding, code Found, text func(w io.Writer)) error {
+func (s *session) report(cmd *cobra.Command, all any, found []doctor.Finding, code exitStatus, text func(w io.Writer)) error {
 	err := s.print(cmd, all, func(w io.Writer) {
 		text(w)
 		for _, f := range found {
-			fmt.Fprintf(w, "\n%s: %s", f.Problem, strings.Join(f.Places(), "; "))
+			fmt.Fprintf(w, "\n%s: %s", f.Problem, strings.Join(f.Shown(), "; "))
 			if more := f.More(); more > 0 {
 				fmt.Fprintf(w, "; and %d more", more)
 			}

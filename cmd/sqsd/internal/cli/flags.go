@@ -117,7 +117,7 @@ func (q queueAttributes) Set(text string) error {
 	return nil
 }
 
-// checkText refuses what cannot be sent, because everything that SQS keeps is UTF-8.
+// checkText rejects arguments and flag values that are not valid UTF-8, which SQS requires.
 func checkText(cmd *cobra.Command, args []string) (err error) {
 	for i, arg := range args {
 		if !utf8.ValidString(arg) {

@@ -27,7 +27,7 @@ unreachable. To add a node, start it with --join.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var now membership.Standing
-			if err := s.ask(cmd, "/members", &now); err != nil {
+			if err := s.getJSON(cmd, "/members", &now); err != nil {
 				return err
 			}
 			return s.print(cmd, now, func(w io.Writer) { printMembers(w, &now) })
@@ -42,7 +42,7 @@ unreachable. To add a node, start it with --join.`,
 }
 
 func (s *session) changeMembers(change, short string) *cobra.Command {
-	var within time.Duration
+	var timeout time.Duration
 	var empty bool
 	sure := change != "remove"
 	cmd := &cobra.Command{
@@ -60,7 +60,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 			if empty {
 				change = "empty"
 			}
-			path := fmt.Sprintf("/members/%s/%d?within=%v", change, id, within)
+			path := fmt.Sprintf("/members/%s/%d?within=%v", change, id, timeout) // every release understands "within"
 			resp, err := s.change(cmd, path, nil, "retry the command")
 			if err != nil {
 				return err
@@ -69,7 +69,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 			return follow(cmd.Context(), cmd.OutOrStdout(), resp.Body)
 		},
 	}
-	durationVar(cmd.Flags(), &within, "timeout", 10*time.Minute, "how long to wait for the change to complete")
+	durationVar(cmd.Flags(), &timeout, "timeout", 10*time.Minute, "how long to wait for the change to complete")
 	if change == "drain" {
 		cmd.Flags().BoolVar(&empty, "empty", false, "also move the node's replicas to other nodes, until it is undrained")
 	}
@@ -82,7 +82,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 // confirmLoss asks whether a node is to leave the cluster, if it is there.
 func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 	var now membership.Standing
-	if err := s.ask(cmd, "/members", &now); err != nil {
+	if err := s.getJSON(cmd, "/members", &now); err != nil {
 		return err
 	}
 	stay, known, votes := 0, false, false
@@ -94,7 +94,7 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 		}
 	}
 	if last := votes && stay == 0; last || !known {
-		return nil // the node that is asked refuses it
+		return nil // the server rejects the removal
 	}
 	return confirm(cmd, fmt.Sprint(id), fmt.Sprintf("Node %d will be removed from the cluster permanently. Remaining nodes: %d. "+
 		"The cluster will then lose quorum if %d of them fail.", id, stay, (stay+1)/2))

@@ -71,7 +71,7 @@ visibility nor their receive count. Each message has a position; pass it to --af
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := url.Values{"after": {strconv.FormatUint(after, 10)}, "most": {strconv.Itoa(limit)}} // every release understands "most"
 			var seen wire.PeekResponse
-			if err := s.ask(cmd, "/queues/"+url.PathEscape(args[0])+"/messages?"+query.Encode(), &seen); err != nil {
+			if err := s.getJSON(cmd, "/queues/"+url.PathEscape(args[0])+"/messages?"+query.Encode(), &seen); err != nil {
 				return err
 			}
 			return s.print(cmd, seen, func(w io.Writer) { printMessages(w, &seen, time.Now()) })
@@ -170,7 +170,7 @@ func (s *session) followTask(cmd *cobra.Command, source *string) error {
 			fmt.Fprintln(out)
 			return fmt.Errorf("the move task ended with status %s: %s", status, aws.ToString(task.FailureReason))
 		}
-		if !pause(cmd.Context(), lookEvery) {
+		if !pause(cmd.Context(), pollInterval) {
 			fmt.Fprintln(out, "; the move task continues in the background")
 			return nil
 		}

@@ -86,17 +86,17 @@ func (s *session) explain(err error) error {
 	if !errors.As(err, &call) {
 		return err
 	}
-	var refused smithy.APIError
+	var rejected smithy.APIError
 	switch {
 	case isMissing(err):
 		return errors.New("the queue does not exist; run sqsd queue list to see the existing queues")
-	case errors.As(err, &refused) && s.keyless && refused.ErrorCode() == wire.UnrecognizedClient.Query():
+	case errors.As(err, &rejected) && s.keyless && rejected.ErrorCode() == wire.UnrecognizedClient.Query():
 		return errors.New("the server requires signed requests, but no credentials were found: set AWS_PROFILE, or " +
 			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	case errors.As(err, &refused):
-		return fmt.Errorf("%s: %s", refused.ErrorCode(), refused.ErrorMessage())
-	case isDistrusted(err):
-		return errDistrusted
+	case errors.As(err, &rejected):
+		return fmt.Errorf("%s: %s", rejected.ErrorCode(), rejected.ErrorMessage())
+	case isUnknownCA(err):
+		return errUnknownCA
 	}
 	if i := strings.LastIndex(err.Error(), "dial tcp"); i >= 0 {
 		return fmt.Errorf("cannot connect to the server at %s: %s", s.endpoint, err.Error()[i:])

@@ -16,7 +16,7 @@ import (
 )
 
 func (s *session) apply() *cobra.Command {
-	var look bool
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use: "apply FILE", Short: "Create or update queues to match a queue file",
 		Long: `Creates the queues that FILE declares, and updates existing queues that differ from it. Attributes and tags that the
@@ -35,11 +35,11 @@ a CloudFormation or SAM template, or an ElasticMQ configuration.`,
 					return err
 				}
 				queues := file.Queues
-				if !known && !look && len(queues) > 1 {
+				if !known && !dryRun && len(queues) > 1 {
 					queues = queues[:1] // which tells the account for the others
 				}
 				for _, q := range queues {
-					if err := s.settle(cmd, q, look); err != nil {
+					if err := s.applyQueue(cmd, q, dryRun); err != nil {
 						return fmt.Errorf("%s: %w", q.QueueName, s.explain(err))
 					}
 				}
@@ -52,7 +52,7 @@ a CloudFormation or SAM template, or an ElasticMQ configuration.`,
 			}
 		},
 	}
-	cmd.Flags().BoolVar(&look, "dry-run", false, "show the changes without applying them")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the changes without applying them")
 	return cmd
 }
 
@@ -70,13 +70,13 @@ func (s *session) account(ctx context.Context) (account iam.Account, known bool,
 	return account, true, err
 }
 
-// settle makes a queue, or brings the one that is there to what the file wants.
-func (s *session) settle(cmd *cobra.Command, q *wire.CreateQueueRequest, look bool) error {
+// applyQueue creates a queue, or updates an existing queue to match its definition.
+func (s *session) applyQueue(cmd *cobra.Command, q *wire.CreateQueueRequest, dryRun bool) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	found, err := s.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &q.QueueName}) // other servers know queues by their URL alone
 	if isMissing(err) {
 		fmt.Fprintf(out, "%s: new\n", q.QueueName)
-		if look {
+		if dryRun {
 			return nil
 		}
 		_, err = s.createQueue(ctx, q.QueueName, mapOf(q.Attributes), mapOf(q.Tags))
@@ -98,10 +98,10 @@ func (s *session) settle(cmd *cobra.Command, q *wire.CreateQueueRequest, look bo
 			set[d.Name] = d.Wanted
 		}
 	}
-	if len(set) > 0 && !look {
+	if len(set) > 0 && !dryRun {
 		_, err = s.sqs.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: found.QueueUrl, Attributes: set})
 	}
-	if len(tag) > 0 && !look && err == nil {
+	if len(tag) > 0 && !dryRun && err == nil {
 		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: found.QueueUrl, Tags: tag})
 	}
 	return err

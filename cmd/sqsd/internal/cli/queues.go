@@ -19,8 +19,8 @@ import (
 	"sqsd/wire"
 )
 
-// holding is what a queue holds.
-type holding struct {
+// messageCounts is one row of "sqsd queue list".
+type messageCounts struct {
 	Name     string `json:"name"`
 	Visible  int    `json:"visible"`
 	InFlight int    `json:"inFlight"`
@@ -51,7 +51,7 @@ func (s *session) list() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if err := s.print(cmd, queues, func(w io.Writer) { printHoldings(w, queues, first) }); err != nil {
+				if err := s.print(cmd, queues, func(w io.Writer) { printCounts(w, queues, first) }); err != nil {
 					return err
 				}
 			}
@@ -61,13 +61,13 @@ func (s *session) list() *cobra.Command {
 }
 
 // count asks what queues hold. One that is deleted meanwhile stays empty.
-func (s *session) count(ctx context.Context, names []string) ([]holding, error) {
-	queues := make([]holding, len(names))
+func (s *session) count(ctx context.Context, names []string) ([]messageCounts, error) {
+	queues := make([]messageCounts, len(names))
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(atOnce)
 	for i, name := range names {
 		calls.Go(func() (err error) {
-			if queues[i], err = s.holding(ctx, name); isMissing(err) {
+			if queues[i], err = s.queueCounts(ctx, name); isMissing(err) {
 				return nil
 			}
 			return err
@@ -76,19 +76,19 @@ func (s *session) count(ctx context.Context, names []string) ([]holding, error) 
 	return queues, calls.Wait()
 }
 
-func (s *session) holding(ctx context.Context, name string) (holding, error) {
+func (s *session) queueCounts(ctx context.Context, name string) (messageCounts, error) {
 	attributes, err := s.attributes(ctx, name)
 	if err != nil {
-		return holding{}, err
+		return messageCounts{}, err
 	}
 	number := func(counter string) int {
 		n, _ := strconv.Atoi(attributes["ApproximateNumberOfMessages"+counter])
 		return n
 	}
-	return holding{name, number(""), number("NotVisible"), number("Delayed")}, nil
+	return messageCounts{name, number(""), number("NotVisible"), number("Delayed")}, nil
 }
 
-func printHoldings(w io.Writer, queues []holding, heading bool) {
+func printCounts(w io.Writer, queues []messageCounts, heading bool) {
 	if heading {
 		fmt.Fprintf(w, "%-40s\tVISIBLE\tIN FLIGHT\tDELAYED\n", "QUEUE")
 	}
@@ -258,7 +258,7 @@ func (s *session) irreversible(use, short, loss string, act func(ctx context.Con
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: cobra.ExactArgs(1), ValidArgsFunction: s.names,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			h, err := s.holding(cmd.Context(), args[0])
+			h, err := s.queueCounts(cmd.Context(), args[0])
 			if err == nil && !yes {
 				err = confirm(cmd, args[0], fmt.Sprintf(loss, h.Visible+h.InFlight+h.Delayed))
 			}

@@ -70,7 +70,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	command, err := root.ExecuteContextC(ctx)
-	found, isFinding := errors.AsType[Found](err)
+	found, isFinding := errors.AsType[exitStatus](err)
 	switch {
 	case err == nil:
 		return exitOK

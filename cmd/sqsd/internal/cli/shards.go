@@ -62,7 +62,7 @@ func (n shardsNow) String() string {
 
 func (s *session) shardsNow(cmd *cobra.Command) (shardsNow, error) {
 	var now admin.Status
-	err := s.ask(cmd, "/status", &now)
+	err := s.getJSON(cmd, "/status", &now)
 	return shardsNow{now.Shards, now.ToMove}, err
 }
 

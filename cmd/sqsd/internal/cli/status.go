@@ -26,17 +26,17 @@ func (s *session) status() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), wait)
 			defer cancel()
-			f := s.look(cmd)
+			f := s.clusterFacts(cmd)
 			found := doctor.Urgent(doctor.Examine(f))
-			for len(found) > 0 && pause(ctx, lookEvery) {
-				f = s.look(cmd)
+			for len(found) > 0 && pause(ctx, pollInterval) {
+				f = s.clusterFacts(cmd)
 				found = doctor.Urgent(doctor.Examine(f))
 			}
 			all := struct {
 				admin.Status
 				Wrong []doctor.Finding `json:"wrong"`
 			}{f.Status, found}
-			return s.report(cmd, all, found, FoundNow, func(w io.Writer) { printStatus(w, &f.Status, time.Now()) })
+			return s.report(cmd, all, found, exitUnhealthy, func(w io.Writer) { printStatus(w, &f.Status, time.Now()) })
 		},
 	}
 	s.addFlags(cmd.Flags())
@@ -44,8 +44,8 @@ func (s *session) status() *cobra.Command {
 	return watched(cmd)
 }
 
-// lookEvery is how often a command looks again whether what it waits for is so.
-const lookEvery = 200 * time.Millisecond
+// pollInterval is how often a waiting command polls the server.
+const pollInterval = 200 * time.Millisecond
 
 // pause waits, and says whether ctx has not ended.
 func pause(ctx context.Context, d time.Duration) bool {
@@ -57,10 +57,10 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// look asks a node how the cluster is.
-func (s *session) look(cmd *cobra.Command) *doctor.Facts {
+// clusterFacts fetches the cluster status for the doctor's checks.
+func (s *session) clusterFacts(cmd *cobra.Command) *doctor.Facts {
 	f := &doctor.Facts{}
-	f.Unanswered = s.ask(cmd, "/status", &f.Status)
+	f.Err = s.getJSON(cmd, "/status", &f.Status)
 	return f
 }
 
@@ -85,8 +85,8 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 			continue
 		}
 		r := n.Report
-		fmt.Fprintf(w, "%d\t%d\t%v\t%+.3f s\t%s\t%s\t%s\n", n.ID, n.Leads, at.Sub(r.Started).Round(time.Second), r.ClockAhead, doctor.Size(r.DataSize),
-			doctor.Size(r.DiskFree), r.Version)
+		fmt.Fprintf(w, "%d\t%d\t%v\t%+.3f s\t%s\t%s\t%s\n", n.ID, n.Leads, at.Sub(r.Started).Round(time.Second), r.ClockAhead,
+			doctor.Size(r.DataSize), doctor.Size(r.DiskFree), r.Version)
 	}
 }
 
@@ -97,7 +97,7 @@ func (s *session) health() *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.endpoint = defaultEndpoint // a container asks its own node, whatever server its environment names
-			resp, err := s.operate(cmd, http.MethodGet, "/health/ready", nil)
+			resp, err := s.adminRequest(cmd, http.MethodGet, "/health/ready", nil)
 			if err != nil {
 				return err
 			}
@@ -106,7 +106,7 @@ func (s *session) health() *cobra.Command {
 			return err
 		},
 	}
-	s.operatorFlags(cmd.Flags())
+	s.adminFlags(cmd.Flags())
 	return cmd
 }
 
@@ -121,11 +121,11 @@ The times exclude decoding the request and writing the response.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{"every": {strconv.Itoa(int(every))}, "for": {long.String()}} // every release understands "every"
-			var ways []admin.Way
-			if err := s.ask(cmd, "/trace?"+query.Encode(), &ways); err != nil {
+			var traces []admin.ActionTrace
+			if err := s.getJSON(cmd, "/trace?"+query.Encode(), &traces); err != nil {
 				return err
 			}
-			return s.print(cmd, ways, func(w io.Writer) { printWays(w, ways) })
+			return s.print(cmd, traces, func(w io.Writer) { printTraces(w, traces) })
 		},
 	}
 	s.addFlags(cmd.Flags())
@@ -150,18 +150,18 @@ var stageLabels = map[string]string{
 	"is answered":                             "response wait",
 }
 
-func printWays(w io.Writer, ways []admin.Way) {
-	if len(ways) == 0 {
+func printTraces(w io.Writer, traces []admin.ActionTrace) {
+	if len(traces) == 0 {
 		fmt.Fprintln(w, "No requests were sampled.")
 		return
 	}
 	fmt.Fprintln(w, "ACTION\tREQUESTS\tMEDIAN\tP99\tSHARE")
-	for _, way := range ways {
+	for _, trace := range traces {
 		row := func(name string, s admin.Span) {
-			fmt.Fprintf(w, "%s\t%d\t%.2f ms\t%.2f ms\t%.0f %%\n", name, s.Calls, 1000*s.Median, 1000*s.P99, 100*s.Sum/max(way.Whole.Sum, 1e-9))
+			fmt.Fprintf(w, "%s\t%d\t%.2f ms\t%.2f ms\t%.0f %%\n", name, s.Requests, 1000*s.Median, 1000*s.P99, 100*s.Sum/max(trace.Total.Sum, 1e-9))
 		}
-		row(way.Action, way.Whole)
-		for _, s := range way.Stages {
+		row(trace.Action, trace.Total)
+		for _, s := range trace.Stages {
 			row("  "+cmp.Or(stageLabels[s.Stage], s.Stage), s)
 		}
 	}

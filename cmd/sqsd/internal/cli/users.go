@@ -76,8 +76,8 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 	if err := read(resp, err, &now); err != nil {
 		return err
 	}
-	if now.Made != nil {
-		if err := s.printKey(cmd, now.User, now.Made); err != nil {
+	if now.NewKey != nil {
+		if err := s.printKey(cmd, now.User, now.NewKey); err != nil {
 			return err
 		}
 	}
@@ -89,9 +89,9 @@ func checkInForce(cmd *cobra.Command, now *admin.Users) error {
 	if now.Open {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Authentication is off on this node: enable it with --access enforce or --credentials.")
 	}
-	if len(now.Behind) > 0 {
+	if len(now.StaleShards) > 0 {
 		return fmt.Errorf("shards %v are unreachable and still have the previous users; they are updated as soon as they are reachable: "+
-			"check with sqsd user list", now.Behind)
+			"check with sqsd user list", now.StaleShards)
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (s *session) listUsers() *cobra.Command {
 // showUsers prints the users as JSON, or by text.
 func (s *session) showUsers(cmd *cobra.Command, text func(io.Writer, []*users.User)) error {
 	var now admin.Users
-	if err := s.ask(cmd, "/users", &now); err != nil {
+	if err := s.getJSON(cmd, "/users", &now); err != nil {
 		return err
 	}
 	if err := s.print(cmd, now, func(w io.Writer) { text(w, now.All) }); err != nil {
@@ -152,7 +152,7 @@ anyone who can read it can act as these users. The command also works on a node 
 			var now admin.Users
 			out := newOutput(cmd, args[0])
 			err := out.Write(func(w io.Writer) error {
-				if err := s.ask(cmd, "/users/secrets", &now); err != nil {
+				if err := s.getJSON(cmd, "/users/secrets", &now); err != nil {
 					return err
 				}
 				saved := userFile{"this file contains secret keys: anyone who can read it can act as these users", admin.Users{All: now.All}}
@@ -162,7 +162,7 @@ anyone who can read it can act as these users. The command also works on a node 
 				return err
 			}
 			fmt.Fprintf(out.summary, "wrote %d users and their secret keys to %s: store it securely\n", len(now.All), out)
-			if len(now.Behind) > 0 {
+			if len(now.StaleShards) > 0 {
 				fmt.Fprintln(cmd.ErrOrStderr(), "Warning: this node could not reach the other nodes, so recent changes may be missing.")
 			}
 			return nil
@@ -221,7 +221,7 @@ Without --key, the request is treated as unsigned.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{"key": {key}, "action": {action}, "queue": {queue}, "from": {from}, "tls": {strconv.FormatBool(tls)}}
 			var found auth.Explanation
-			if err := s.ask(cmd, "/access?"+query.Encode(), &found); err != nil {
+			if err := s.getJSON(cmd, "/access?"+query.Encode(), &found); err != nil {
 				return err
 			}
 			return s.print(cmd, found, func(w io.Writer) {

@@ -9,17 +9,17 @@ import (
 	"sqsd/wire"
 )
 
-// Rights are what somebody may do in the console, as far as policies allow it.
+// Rights is a level of access to the console. Policies may restrict a caller further.
 type Rights int
 
-// The rights, each with those before it.
+// The levels, each including the previous ones.
 const (
 	None Rights = iota
 	Look
 	Change
-	// Own is the right to change the cluster and its users. Those have it who may change something and have no policies, whether these are
-	// enforced or not: what they do stays when they are.
-	Own
+	// Admin also allows managing the cluster and its users. It requires write access and a caller without policies, even if policies are not
+	// enforced, because the caller's changes remain once they are.
+	Admin
 )
 
 // caller is who asks, and what they may do.
@@ -30,7 +30,7 @@ type caller struct {
 }
 
 // Owns says whether the caller may change the cluster and its users.
-func (c caller) Owns() bool { return c.Rights >= Own }
+func (c caller) Owns() bool { return c.Rights >= Admin }
 
 // caller finds out who asks. Without credentials those on the node's own machine may do everything, and others nothing, unless access
 // is open.
@@ -49,7 +49,7 @@ func (c *Console) caller(r *http.Request) caller {
 	}
 	name := c.cfg.Users.User(by.Identity).Name()
 	if c.cfg.Rights == Change && c.cfg.Gate.Owns(&by) {
-		return caller{by, name, Own}
+		return caller{by, name, Admin}
 	}
 	return caller{by, name, c.cfg.Rights}
 }

@@ -30,7 +30,7 @@ func create(v *visit) page {
 		_, err = v.do(req)
 	}
 	p.next = "queue?done=created&name=" + f.Name
-	return p.refused(err)
+	return p.withError(err)
 }
 
 // removePage asks for the name of the queue before anything is lost.
@@ -50,7 +50,7 @@ func remove(v *visit) page {
 	case v.Method != http.MethodPost:
 		return p
 	case f.Typed != h.Name:
-		return p.refused(wire.Errorf(wire.InvalidParameterValue, "Nothing was deleted. To confirm, type the queue name: %s.", h.Name))
+		return p.withError(wire.Errorf(wire.InvalidParameterValue, "Nothing was deleted. To confirm, type the queue name: %s.", h.Name))
 	case v.PostFormValue("what") == "queue":
 		p.next = "./?done=deleted"
 		_, err = v.do(&wire.DeleteQueueRequest{QueueRef: ref(h.Name)})
@@ -58,5 +58,5 @@ func remove(v *visit) page {
 		p.next = "queue?done=purged&name=" + h.Name
 		_, err = v.do(&wire.PurgeQueueRequest{QueueRef: ref(h.Name)})
 	}
-	return p.refused(err)
+	return p.withError(err)
 }

@@ -26,7 +26,7 @@ func (c *checkup) look(ctx context.Context) (admin.Status, []doctor.Finding) {
 	defer c.mu.Unlock()
 	if time.Since(c.at) > time.Second {
 		f := &doctor.Facts{}
-		f.Status, f.Unanswered = c.status(context.WithoutCancel(ctx)) // the answer is for others, too
+		f.Status, f.Err = c.status(context.WithoutCancel(ctx)) // the answer is for others, too
 		c.now, c.found, c.at = f.Status, doctor.Examine(f), time.Now()
 	}
 	return c.now, c.found

@@ -44,7 +44,7 @@ type role struct {
 
 func showCluster(v *visit) page {
 	addresses := v.cfg.Peers.Peers()
-	c := &clusterPage{MayChange: v.caller.Rights >= Own, Address: addresses[v.cfg.ID]}
+	c := &clusterPage{MayChange: v.caller.Rights >= Admin, Address: addresses[v.cfg.ID]}
 	p := page{template: "cluster", title: "Cluster", data: c}
 	now, err := v.cfg.Status(v.Context())
 	if err != nil {

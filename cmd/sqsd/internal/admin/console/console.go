@@ -12,56 +12,56 @@ import (
 	"sqsd/wire"
 )
 
-// Config is what a console is told.
+// Config configures a console. All fields are required.
 type Config struct {
 	admin.Node
-	Status func(context.Context) (admin.Status, error) // of the cluster
-	Rights Rights                                      // of those who may come in
+	Status func(context.Context) (admin.Status, error) // returns the cluster status
+	Rights Rights                                      // the upper limit for every caller, from --console
 	Logger *slog.Logger
 }
 
-// Console answers browsers.
+// Console is the HTTP handler of the web console.
 type Console struct {
 	cfg      Config
 	sessions *sessions
 	watch    *watch
 	checkup  *checkup
-	removals sync.Map // of nodes that are being removed from here, each with a text: how that goes on
+	removals sync.Map // node ID to progress text, for removals started in this console
 	http     http.Handler
 }
 
 // maxFormBytes bounds what is sent by a form: the largest message, in which each byte may be written as three.
 const maxFormBytes = 4 * wire.MaxMessageBytes
 
-// New makes a console, which serves the paths at and below /console/.
+// New returns a console that serves the paths under /console/.
 func New(cfg Config) *Console {
-	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup), watch: &watch{survey: cfg.Survey},
+	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup), watch: &watch{gather: cfg.Survey},
 		checkup: &checkup{status: cfg.Status}}
 	mux := http.NewServeMux()
 	mux.Handle("GET /console/static/", http.StripPrefix("/console/", http.FileServerFS(files)))
 	mux.HandleFunc("GET /console/login", c.showLogin)
 	mux.HandleFunc("POST /console/login", c.login)
 	mux.HandleFunc("POST /console/logout", c.logout)
-	for path, answer := range map[string]func(*visit) page{
+	for path, render := range map[string]func(*visit) page{
 		"{$}": queues, "queue": showQueue, "message": showMessage, "settings": settings, "redrive": redrive, "moves": moves,
 		"cluster": showCluster,
 	} {
-		mux.Handle("/console/"+path, c.serve(Look, answer))
+		mux.Handle("/console/"+path, c.serve(Look, render))
 	}
-	for path, answer := range map[string]func(*visit) page{"create": create, "send": send, "remove": remove} {
-		mux.Handle("/console/"+path, c.serve(Change, answer))
+	for path, render := range map[string]func(*visit) page{"create": create, "send": send, "remove": remove} {
+		mux.Handle("/console/"+path, c.serve(Change, render))
 	}
-	for path, answer := range map[string]func(*visit) page{"leave": leave, "drain": drain, "users": showUsers} {
-		mux.Handle("/console/"+path, c.serve(Own, answer))
+	for path, render := range map[string]func(*visit) page{"leave": leave, "drain": drain, "users": showUsers} {
+		mux.Handle("/console/"+path, c.serve(Admin, render))
 	}
 	c.http = mux
 	return c
 }
 
-// Watch follows what queues hold, for the trends, until ctx ends.
+// Watch samples the queues for the charts until ctx ends.
 func (c *Console) Watch(ctx context.Context) { c.watch.run(ctx) }
 
-// ServeHTTP answers a request.
+// ServeHTTP implements [http.Handler].
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; "+
@@ -71,18 +71,18 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.http.ServeHTTP(w, r)
 }
 
-// visit is a request of somebody who may look.
+// visit is a request together with its caller.
 type visit struct {
 	*http.Request
 	*Console
 	caller caller
 }
 
-// serve answers a request with a page, if the caller has the right to see it.
-func (c *Console) serve(needed Rights, answer func(*visit) page) http.Handler {
+// serve returns a handler that renders a page if the caller has the needed rights.
+func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := &visit{r, c, c.caller(r)}
-		if needed == Own {
+		if needed == Admin {
 			if err := c.cfg.Users.Confirm(r.Context(), v.caller.Identity); err != nil {
 				c.write(w, v, failed(err.Code.Status(), err.Text))
 				return
@@ -95,13 +95,13 @@ func (c *Console) serve(needed Rights, answer func(*visit) page) http.Handler {
 			c.write(w, v, failed(http.StatusForbidden, "Only administrators (users that no policy restricts) can manage the cluster."))
 			return
 		case v.caller.Rights >= Look:
-			c.write(w, v, failed(http.StatusForbidden, forLooking))
+			c.write(w, v, failed(http.StatusForbidden, readOnlyText))
 			return
 		case !c.cfg.Unsigned:
 			goTo(w, "login")
 			return
 		default:
-			c.write(w, v, page{template: "stranger", title: "Remote access denied", status: http.StatusForbidden})
+			c.write(w, v, page{template: "denied", title: "Remote access denied", status: http.StatusForbidden})
 			return
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
@@ -109,7 +109,7 @@ func (c *Console) serve(needed Rights, answer func(*visit) page) http.Handler {
 			c.write(w, v, failed(http.StatusBadRequest, "The form could not be parsed. It may exceed the maximum message size."))
 			return
 		}
-		p := answer(v)
+		p := render(v)
 		if p.next != "" {
 			goTo(w, p.next)
 			return
@@ -124,12 +124,12 @@ func goTo(w http.ResponseWriter, address string) {
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-const forLooking = "This console is read-only."
+const readOnlyText = "This console is read-only."
 
-// do has a request carried out if its caller may make it. All that the console asks and changes goes through here.
+// do authorizes and executes an API request for the caller. Every queue operation of the console goes through it.
 func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
 	if !v.caller.may(req) {
-		return nil, wire.Errorf(wire.AccessDenied, forLooking)
+		return nil, wire.Errorf(wire.AccessDenied, readOnlyText)
 	}
 	*req.By() = v.caller.Caller
 	if v.caller.Access != nil {

@@ -1,9 +1,10 @@
-// Package console shows a node to people: its queues and what is in them, moves, and the cluster. Looking changes nothing.
+// Package console implements the web console, which shows and manages queues, messages, move tasks, users and the cluster. Viewing a page
+// never changes a queue.
 //
-// Pages are made on the server, from templates in pages/, and need nothing from elsewhere. All links are relative, so the console may
-// stand below any path of a proxy. A small script (static/console.js) asks for the page again every few seconds and takes over the parts
-// that are marked as live; without it everything works, and stands still.
+// Pages are rendered on the server from the templates in pages/ and load no external resources. All links are relative, so a reverse proxy
+// can mount the console under any path. static/console.js refetches the page every few seconds and patches the elements that have a
+// data-live attribute; without JavaScript, everything works except that refresh.
 //
-// Lists and figures come from the replicas of this node, which it has of all shards: see [Console.Watch]. What is in a queue comes from
-// the leader of its shard, as for every client. Who may do what is decided in access.go alone.
+// Queue lists and counts come from scatter-gather queries over the shards: see [Console.Watch]. Messages are read from the shard's leader,
+// as for any client. All authorization is in access.go.
 package console

@@ -88,7 +88,7 @@ func queues(v *visit) page {
 	l.ToMove = now.ToMove
 	rights := v.rightsFor("", "")
 	l.MayCreate = rights("CreateQueue", "")
-	if v.caller.Rights < Own {
+	if v.caller.Rights < Admin {
 		all = slices.DeleteFunc(slices.Clone(all), func(q node.QueueStatus) bool { return !rights("GetQueueAttributes", q.Name) })
 	}
 	l.All = len(all)

@@ -86,17 +86,17 @@ func (m *message) Class() string { return strings.ReplaceAll(m.State, " ", "-") 
 
 // Line is the beginning of the body in one line.
 func (m *message) Line() string {
-	start, _ := cut(m.Body, 4*maxLine)
-	line, _ := cut(strings.Join(strings.Fields(start), " "), maxLine)
+	start, _ := truncate(m.Body, 4*maxLine)
+	line, _ := truncate(strings.Join(strings.Fields(start), " "), maxLine)
 	return line
 }
 
-// Start is the beginning of the body, and IsCut says that there is more.
-func (m *message) Start() string { start, _ := cut(m.Body, maxLook); return start }
-func (m *message) IsCut() bool   { _, more := cut(m.Body, maxLook); return more }
+// Start returns the beginning of the body, and IsTruncated reports whether there is more.
+func (m *message) Start() string     { start, _ := truncate(m.Body, maxLook); return start }
+func (m *message) IsTruncated() bool { _, more := truncate(m.Body, maxLook); return more }
 
-// cut is the beginning of a text, in whole characters.
-func cut(text string, most int) (start string, more bool) {
+// truncate shortens text to a number of bytes, at a character boundary.
+func truncate(text string, most int) (start string, more bool) {
 	if len(text) <= most {
 		return text, false
 	}
@@ -137,9 +137,9 @@ func (v *visit) message(queueName string) (*wire.PeekedMessage, *wire.Error) {
 	if err != nil || place == 0 {
 		return nil, nil
 	}
-	resp, refused := v.do(&wire.PeekRequest{QueueRef: ref(queueName), After: place - 1, MaxResults: wire.Int(1)})
-	if refused != nil {
-		return nil, refused
+	resp, rejected := v.do(&wire.PeekRequest{QueueRef: ref(queueName), After: place - 1, MaxResults: wire.Int(1)})
+	if rejected != nil {
+		return nil, rejected
 	}
 	if seen := resp.(*wire.PeekResponse).Messages; len(seen) == 1 && seen[0].Position == place {
 		return &seen[0], nil
@@ -170,12 +170,12 @@ func (v *visit) act(h *queueHead) page {
 	p := page{template: "problem", title: h.Name, next: "queue?done=released&name=" + h.Name}
 	if v.PostFormValue("what") == "release" {
 		_, err := v.do(&wire.ChangeMessageVisibilityRequest{QueueRef: name, ReceiptHandle: handle, VisibilityTimeout: wire.Int(0)})
-		return p.refused(err)
+		return p.withError(err)
 	}
 	p.next = "queue?done=dropped&name=" + h.Name
 	_, err := v.do(&wire.DeleteMessageRequest{QueueRef: name, ReceiptHandle: handle})
 	if left, _ := v.message(h.Name); err == nil && left != nil {
 		err = wire.Errorf(wire.InvalidParameterValue, "Nothing was deleted: a consumer has received the message since this page was loaded.")
 	}
-	return p.refused(err)
+	return p.withError(err)
 }

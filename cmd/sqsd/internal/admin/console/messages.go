@@ -58,8 +58,8 @@ func (v *visit) messages(h *queueHead) *messageList {
 	}
 }
 
-// places finds the visible messages of a queue that have a text, the oldest ones if there are more than a task can be told.
-func (v *visit) places(queueName, find string) (places []uint64, err *wire.Error) {
+// matchingPositions returns the positions of the visible messages that match a filter, oldest first, up to the limit of a move task.
+func (v *visit) matchingPositions(queueName, find string) (places []uint64, err *wire.Error) {
 	l := &messageList{Find: find, State: wire.Visible.String(), More: true}
 	for until := time.Now().Add(choiceTime); l.More; {
 		if time.Now().After(until) {

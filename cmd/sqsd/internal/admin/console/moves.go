@@ -58,7 +58,7 @@ func moves(v *visit) page {
 	if v.Method == http.MethodPost {
 		_, err := v.do(&wire.CancelMessageMoveTaskRequest{TaskHandle: v.PostFormValue("task")})
 		p.next = "moves?done=canceled"
-		p = p.refused(err)
+		p = p.withError(err)
 	}
 	p.data = v.movesFrom("")
 	return p
@@ -88,13 +88,13 @@ func redrive(v *visit) page {
 	}
 	req.MaxNumberOfMessagesPerSecond, err = number("Messages per second", f.Rate)
 	if err == nil && f.Find != "" {
-		req.Positions, err = v.places(h.Name, f.Find)
+		req.Positions, err = v.matchingPositions(h.Name, f.Find)
 	}
 	if err == nil {
 		_, err = v.do(req)
 	}
 	p.next = "redrive?done=started&name=" + h.Name
-	return p.refused(err)
+	return p.withError(err)
 }
 
 func (v *visit) arn(queueName string) string {

@@ -27,7 +27,7 @@ func leave(v *visit) page {
 	case v.Method != http.MethodPost:
 		return p
 	case f.Typed != f.Node:
-		return p.refused(wire.Errorf(wire.InvalidParameterValue, "Nothing was removed. To confirm, type the node ID: %s.", f.Node))
+		return p.withError(wire.Errorf(wire.InvalidParameterValue, "Nothing was removed. To confirm, type the node ID: %s.", f.Node))
 	}
 	r := v.Request.Clone(context.WithoutCancel(v.Context()))
 	v.removals.Store(id, "Removal in progress")

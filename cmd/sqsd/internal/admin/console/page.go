@@ -45,8 +45,8 @@ func failed(status int, problem string) page {
 	return page{template: "problem", title: "Request failed", status: status, problem: problem}
 }
 
-// refused is the same page with the reason if a request was refused, in the place of what was to come next. The input stays in its data.
-func (p page) refused(err *wire.Error) page {
+// withError returns the page with an error message in place of its redirect, if err is not nil. The form keeps its input.
+func (p page) withError(err *wire.Error) page {
 	if err != nil {
 		p.status, p.problem, p.next = err.Code.Status(), err.Text, ""
 	}
@@ -86,7 +86,7 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 		_, found := c.checkup.look(v.Context())
 		shown.Trouble = doctor.Urgent(found)
 		if p.template == "queues" {
-			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Now })
+			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Urgent })
 		}
 	}
 	var b bytes.Buffer

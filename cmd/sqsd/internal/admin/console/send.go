@@ -39,7 +39,7 @@ func send(v *visit) page {
 	s := &sendPage{queueHead: *h}
 	p := page{template: "send", title: h.Name, data: s}
 	if v.Method != http.MethodPost {
-		return p.refused(v.sendAgain(s))
+		return p.withError(v.sendAgain(s))
 	}
 	s.read(v.Request)
 	req, err := s.request()
@@ -47,7 +47,7 @@ func send(v *visit) page {
 		_, err = v.do(req)
 	}
 	p.next = fmt.Sprintf("queue?name=%s&done=sent&after=%d", h.Name, max(h.Next, 1)-1)
-	return p.refused(err)
+	return p.withError(err)
 }
 
 // sendAgain fills the form with the message that a request names, if it names one.
@@ -134,7 +134,7 @@ func (s *sendPage) request() (*wire.SendMessageRequest, *wire.Error) {
 	return req, inOrder(req.MessageAttributes)
 }
 
-// inOrder sorts attributes by name, and refuses a name that is there twice.
+// inOrder sorts attributes by name, and rejects duplicate names.
 func inOrder(attributes wire.MessageAttributes) *wire.Error {
 	slices.SortFunc(attributes, func(a, b wire.MessageAttribute) int { return strings.Compare(a.Name, b.Name) })
 	for i := 1; i < len(attributes); i++ {

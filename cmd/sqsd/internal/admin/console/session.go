@@ -122,10 +122,10 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		goTo(w, "./")
 		return
 	}
-	refused := wire.Errorf(wire.UnrecognizedClient,
+	denied := wire.Errorf(wire.UnrecognizedClient,
 		"Invalid access key ID or secret. Expired keys and keys with a session token cannot log in.")
-	c.cfg.Audit.Call(r, &wire.Observed{Caller: r.FormValue("key"), Refused: refused})
-	c.askForKeys(w, r, r.FormValue("key"), refused.Text)
+	c.cfg.Audit.Call(r, &wire.Observed{Caller: r.FormValue("key"), Refused: denied})
+	c.askForKeys(w, r, r.FormValue("key"), denied.Text)
 }
 
 func (c *Console) logout(w http.ResponseWriter, r *http.Request) {

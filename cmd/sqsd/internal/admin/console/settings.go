@@ -94,7 +94,7 @@ func settings(v *visit) page {
 		err = v.saveAttributes(s)
 	}
 	p.next = "settings?done=saved&name=" + h.Name
-	return p.refused(err)
+	return p.withError(err)
 }
 
 // readSettings fills the forms with what the queue has.

@@ -50,7 +50,7 @@ func showUsers(v *visit) page {
 			p.next = "users?done=saved"
 			return p
 		}
-		p = p.refused(err)
+		p = p.withError(err)
 	}
 	all, behind, err := v.cfg.Users.List(v.Context())
 	if err != nil {
@@ -65,7 +65,7 @@ func showUsers(v *visit) page {
 		answer, err := v.cfg.Gate.Explain(v.Context(), by, u.Action, u.Queue)
 		if u.Answer = &answer; err != nil {
 			u.Answer = nil
-			p = p.refused(err)
+			p = p.withError(err)
 		}
 	}
 	return p

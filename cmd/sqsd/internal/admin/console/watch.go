@@ -20,7 +20,7 @@ const (
 
 // watch knows what all queues hold, and what they held in the last minutes.
 type watch struct {
-	survey *gather.Survey
+	gather *gather.Survey
 
 	mu     sync.Mutex
 	asked  time.Time          // when the shards were asked for the queues; zero after a change that was made here
@@ -41,7 +41,7 @@ func (w *watch) run(ctx context.Context) {
 func (w *watch) sample(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.look(ctx); err != nil && !isPart(err) {
+	if err := w.look(ctx); err != nil && !isPartial(err) {
 		return // the trends stand still meanwhile
 	}
 	w.now++
@@ -58,15 +58,15 @@ func (w *watch) sample(ctx context.Context) {
 // look asks the shards. If some are missing, it has the queues of the others.
 func (w *watch) look(ctx context.Context) error {
 	now := time.Now()
-	queues, err := w.survey.Queues(ctx, maxQueues, false)
-	if err == nil || isPart(err) {
+	queues, err := w.gather.Queues(ctx, maxQueues, false)
+	if err == nil || isPartial(err) {
 		w.queues, w.asked = queues, now
 	}
 	return err
 }
 
-// isPart says that an error leaves the answers of some shards.
-func isPart(err error) bool {
+// isPartial reports whether err only means that some shards are missing from the result.
+func isPartial(err error) bool {
 	_, is := errors.AsType[*gather.Missing](err)
 	return is
 }
@@ -98,7 +98,7 @@ func (w *watch) oldest(queues []*node.QueueStatus) []wire.Time {
 	for i, q := range queues {
 		names[i] = q.Name
 	}
-	sent, _ := w.survey.Oldest(context.Background(), names) // which does not wait for long
+	sent, _ := w.gather.Oldest(context.Background(), names) // which does not wait for long
 	return sent
 }
 

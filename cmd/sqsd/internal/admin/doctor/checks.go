@@ -10,11 +10,11 @@ import (
 	"sqsd/node"
 )
 
-// check is something that can be wrong.
+// check detects one kind of problem.
 type check struct {
 	problem string
 	advice  string // what to do about it
-	now     bool   // it makes trouble now, not later
+	now     bool   // the problem affects service now
 	find    func(f *Facts) []string
 }
 
@@ -27,17 +27,17 @@ const (
 	otherFiles = 1000
 	// renewal is how long before its end a certificate should have a successor.
 	renewal = 30 * 24 * time.Hour
-	// LongWait is how long messages wait that nobody seems to receive.
+	// LongWait is the message age above which a queue is checked for active consumers.
 	LongWait = 10 * time.Minute
 )
 
-// checks are in the order in which to see to them: one may be the cause of those below.
+// checks are ordered by priority: a problem may be the cause of those after it.
 var checks = []check{
 	{"cluster status is unavailable", "start the node, or query another node", true, func(f *Facts) []string {
-		if f.Unanswered == nil {
+		if f.Err == nil {
 			return nil
 		}
-		return []string{f.Unanswered.Error()}
+		return []string{f.Err.Error()}
 	}},
 	{"this node has been removed from the cluster", "stop it, and query another node", true,
 		func(f *Facts) []string {
@@ -82,17 +82,17 @@ var checks = []check{
 		func(f *Facts) []string { return shards(f.Unknown) }},
 	{"shards have no leader", "restore quorum: a majority of each shard's nodes must be running and connected", true,
 		func(f *Facts) []string { return shards(f.Leaderless) }},
-	{"sends are rejected because too many nodes are low on disk space", moreRoom, true, func(f *Facts) []string {
-		if len(f.Full) == 0 {
+	{"sends are rejected because too many nodes are low on disk space", freeSpaceAdvice, true, func(f *Facts) []string {
+		if len(f.LowDisk) == 0 {
 			return nil
 		}
-		return diskShort(f)
+		return lowDisk(f)
 	}},
-	{"a node is low on disk space, so other nodes have taken over its work", moreRoom, true, func(f *Facts) []string {
-		if len(f.Full) > 0 {
+	{"a node is low on disk space, so other nodes have taken over its work", freeSpaceAdvice, true, func(f *Facts) []string {
+		if len(f.LowDisk) > 0 {
 			return nil
 		}
-		return diskShort(f)
+		return lowDisk(f)
 	}},
 	{"a node cannot lead shards because of clock skew", "synchronize its clock with NTP", true,
 		nodes(func(r *admin.Report) string { return when(skew(r) > maxSkew, "%+.3f s", r.ClockAhead) })},
@@ -109,7 +109,7 @@ var checks = []check{
 	}},
 	{"a node dropped corrupt messages at startup",
 		"restore them from a backup, if you have one: the node's log and GET /corruption list the affected queues", false,
-		nodes(func(r *admin.Report) string { return when(r.SetAside > 0, "%d", r.SetAside) })},
+		nodes(func(r *admin.Report) string { return when(r.Dropped > 0, "%d", r.Dropped) })},
 	{"a node's clock is skewed", "synchronize its clock with NTP: a node with more than 0.5 s of skew cannot lead shards", false,
 		nodes(func(r *admin.Report) string {
 			return when(skew(r) > goodSkew && skew(r) <= maxSkew, "%+.3f s", r.ClockAhead)
@@ -120,7 +120,7 @@ var checks = []check{
 		})},
 	{"a slow disk is delaying sends", "put --data-dir on a dedicated disk, preferably an SSD", false,
 		nodes(func(r *admin.Report) string {
-			return when(r.SlowSync >= slowSync.Seconds(), "p99 log sync latency is at least %.1f s", r.SlowSync)
+			return when(r.SyncP99 >= slowSync.Seconds(), "p99 log sync latency is at least %.1f s", r.SyncP99)
 		})},
 	{"the open file limit is too low for --max-connections", "raise the limit (LimitNOFILE), or lower --max-connections",
 		false, nodes(func(r *admin.Report) string {
@@ -137,7 +137,7 @@ var checks = []check{
 		differences(func(r *admin.Report) string { return fmt.Sprintf("%s, format %d", r.Version, r.Format) })},
 	{"nodes have different encryption keys",
 		"use the same --encryption-keys file on all nodes: otherwise some may store messages unencrypted or fail to decrypt them", false,
-		differences(func(r *admin.Report) string { return cmp.Or(r.SealKeys, "none") })},
+		differences(func(r *admin.Report) string { return cmp.Or(r.EncryptionKeys, "none") })},
 	{"nodes have different authentication settings",
 		"use the same --access or --credentials on all nodes: a node without authentication exposes every queue", false,
 		differences(func(r *admin.Report) string {
@@ -155,7 +155,8 @@ var checks = []check{
 			missing := q.DeadLetterQueue != "" && !f.exists[q.DeadLetterQueue] && len(f.QueueList) == f.Queues
 			return when(missing, "its redrive policy targets %s", q.DeadLetterQueue)
 		})},
-	{"a dead-letter queue has messages", "inspect them with sqsd queue peek, then run sqsd queue redrive or sqsd queue purge", false,
+	{"a dead-letter queue has messages",
+		"inspect them with sqsd queue peek, then run sqsd queue redrive or sqsd queue purge", false,
 		queues(func(f *Facts, q *admin.Queue) string {
 			return when(f.targets[q.Name] && q.Visible > 0, "%d messages", q.Visible)
 		})},
@@ -169,10 +170,10 @@ var checks = []check{
 		})},
 }
 
-// moreRoom is what helps at once.
-const moreRoom = "delete other files from the disk, enlarge the disk, or let consumers catch up"
+// freeSpaceAdvice is the advice for all findings about low disk space.
+const freeSpaceAdvice = "delete other files from the disk, enlarge the disk, or let consumers catch up"
 
-var diskShort = nodes(func(r *admin.Report) string {
+var lowDisk = nodes(func(r *admin.Report) string {
 	return when(r.DiskShort, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 })
 
@@ -240,10 +241,10 @@ func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Se
 
 func age(q *admin.Queue) time.Duration { return seconds(q.Age).Round(time.Second) }
 
-// Size is for people to read.
+// Size formats a number of bytes in MiB or GiB.
 func Size(n uint64) string {
 	if n < 1<<30 {
-		return fmt.Sprintf("%d MB", n>>20)
+		return fmt.Sprintf("%d MiB", n>>20)
 	}
-	return fmt.Sprintf("%.1f GB", float64(n)/(1<<30))
+	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
 }

@@ -22,7 +22,7 @@ func well() *Facts {
 	}
 	for id := range node.NodeID(3) {
 		f.Nodes = append(f.Nodes, admin.NodeStatus{ID: id + 1, Votes: 8, Report: &admin.Report{
-			Version: "v1", Format: 1, SealKeys: "k1 of [k1 k2]", Access: auth.Enforce, Signed: true, DiskFree: 100 << 30, DiskReserve: 2 << 30, SlowSync: 0.002, Connections: 10_000, Files: 1 << 20,
+			Version: "v1", Format: 1, EncryptionKeys: "k1 of [k1 k2]", Access: auth.Enforce, Signed: true, DiskFree: 100 << 30, DiskReserve: 2 << 30, SyncP99: 0.002, Connections: 10_000, Files: 1 << 20,
 		}})
 	}
 	return f
@@ -33,7 +33,7 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		t.Errorf("in a cluster that is well: %v", found)
 	}
 	spoil := map[string]func(f *Facts, r *admin.Report, q *admin.Queue){
-		"cluster status is unavailable":               func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Unanswered = errors.New("refused") },
+		"cluster status is unavailable":               func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Err = errors.New("refused") },
 		"this node has been removed from the cluster": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Removed = 8 },
 		"shards are unreachable, so their queues are not listed": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Unknown = []node.ShardID{7}
@@ -45,7 +45,7 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].Away = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
 		"sends are rejected because too many nodes are low on disk space": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.Nodes[1].Report.DiskShort, f.Nodes[2].Report.DiskShort, f.Full = true, true, []node.ShardID{7}
+			f.Nodes[1].Report.DiskShort, f.Nodes[2].Report.DiskShort, f.LowDisk = true, true, []node.ShardID{7}
 		},
 		"a node is low on disk space, so other nodes have taken over its work": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.DiskShort = true
@@ -54,10 +54,10 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a two-node cluster loses quorum if either node fails": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Votes = 0
 		},
-		"a node dropped corrupt messages at startup": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SetAside = 1 },
+		"a node dropped corrupt messages at startup": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Dropped = 1 },
 		"a node's clock is skewed":                   func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = 0.2 },
 		"a node will soon be low on disk space":      func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.DiskFree = 3 << 30 },
-		"a slow disk is delaying sends":              func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SlowSync = 0.2 },
+		"a slow disk is delaying sends":              func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SyncP99 = 0.2 },
 		"the open file limit is too low for --max-connections": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.Files = 4096
 		},
@@ -66,7 +66,7 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		},
 		"a node is drained":                            func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
 		"nodes run different versions":                 func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
-		"nodes have different encryption keys":         func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SealKeys = "" },
+		"nodes have different encryption keys":         func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.EncryptionKeys = "" },
 		"nodes have different authentication settings": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Access, r.Signed = auth.Off, false },
 		"a user policy does not work as written": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.PolicyFaults = "shop: policy x"

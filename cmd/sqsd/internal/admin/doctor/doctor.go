@@ -1,28 +1,28 @@
-// Package doctor knows what can be wrong with a cluster, and what to do about it. The commands "sqsd status" and "sqsd doctor" say what it
-// finds, and so does the console.
+// Package doctor diagnoses a cluster: it checks the cluster's status and queues for known problems and recommends a fix for each. "sqsd
+// status", "sqsd doctor" and the console display its findings. The checks are one table, in checks.go.
 package doctor
 
 import "sqsd/cmd/sqsd/internal/admin"
 
-// Facts are what the checks look at.
+// Facts is the input of the checks.
 type Facts struct {
-	Unanswered error // why no node has said anything
+	Err error // why the status is unavailable
 	admin.Status
-	QueueList []admin.Queue   // if it is empty, only nodes and shards are looked at
-	Idle      map[string]bool // by name: those of which nobody received anything while they were watched
+	QueueList []admin.Queue   // if empty, only nodes and shards are checked
+	Idle      map[string]bool // queues with a backlog and no receives while they were observed
 
-	exists, targets map[string]bool // by name: queues, and those that dead letters go to
+	exists, targets map[string]bool // all queues, and the dead-letter queues
 }
 
-// Finding is a check that has found something.
+// Finding is a problem that a check detected, with the affected nodes, shards or queues.
 type Finding struct {
 	Problem string   `json:"problem"`
 	Where   []string `json:"where"`
 	Advice  string   `json:"advice"`
-	Now     bool     `json:"-"` // it makes trouble now, not later
+	Urgent  bool     `json:"-"` // it affects service now
 }
 
-// Examine goes through the checks.
+// Examine runs all checks.
 func Examine(f *Facts) []Finding {
 	f.exists, f.targets = map[string]bool{}, map[string]bool{}
 	for _, q := range f.QueueList {
@@ -37,20 +37,20 @@ func Examine(f *Facts) []Finding {
 	return found
 }
 
-// Urgent are the findings that make trouble now.
+// Urgent returns the findings that affect service now.
 func Urgent(all []Finding) []Finding {
 	found := []Finding{}
 	for _, f := range all {
-		if f.Now {
+		if f.Urgent {
 			found = append(found, f)
 		}
 	}
 	return found
 }
 
-// MostPlaces is how many places of one finding people are shown.
-const MostPlaces = 5
+// maxShown limits the locations that are displayed for one finding.
+const maxShown = 5
 
-// Places are the first ones, and More is how many there are besides.
-func (f *Finding) Places() []string { return f.Where[:min(len(f.Where), MostPlaces)] }
-func (f *Finding) More() int        { return len(f.Where) - len(f.Places()) }
+// Shown returns the locations to display, and More the number of locations that it omits.
+func (f *Finding) Shown() []string { return f.Where[:min(len(f.Where), maxShown)] }
+func (f *Finding) More() int       { return len(f.Where) - len(f.Shown()) }

@@ -29,24 +29,24 @@ import (
 	"sqsd/wire"
 )
 
-// Limits of the listener. Nothing here waits for long.
+// Limits of the admin endpoint. Handlers that stream extend their own deadlines.
 const (
 	readTimeout     = 10 * time.Second
 	writeTimeout    = time.Minute
 	idleTimeout     = 3 * time.Minute
 	maxHeaderBytes  = 64 << 10
-	maxScrapes      = 10 // at a time: they cost more than other requests, and anybody can make them
+	maxScrapes      = 10 // concurrent; scrapes are expensive and unauthenticated
 	shutdownTimeout = time.Second
 )
 
-// Node is the one that an operator tells of.
+// Node holds the components and settings of the local node that the admin API exposes. All pointers must be set before [Operator.Open].
 type Node struct {
 	ID             node.NodeID
-	Format         node.Format // the newest that it writes and reads
-	MaxConnections int         // to the SQS endpoint
-	MaxQueues      int         // that have metrics of their own
-	OpenAccess     bool        // also for operators
-	Unsigned       bool        // nobody has to sign requests
+	Format         node.Format // the newest format that this binary supports
+	MaxConnections int         // limit of the SQS endpoint
+	MaxQueues      int         // limit on queues with per-queue metrics
+	OpenAccess     bool        // --open-access: remote clients are trusted like local ones
+	Unsigned       bool        // authentication is off
 	Host           *host.Host
 	Survey         *gather.Survey
 	Gate           *auth.Gate
@@ -54,29 +54,29 @@ type Node struct {
 	Members        *membership.Reconciler
 	Peers          *transport.Transport
 	Space          *datadir.Space
-	DataSize       func() uint64 // of queues and logs on the disk, in bytes
+	DataSize       func() uint64 // bytes that the state store and the log use on disk
 	SQS            wire.Config
 	Audit          *audit.Log
 	Seals          *encrypt.Keys
-	Certificates   []*certs.Pair // that the node shows to others
+	Certificates   []*certs.Pair // the certificates that this node presents
 }
 
-// Operator tells how a node is.
+// Operator serves the admin API, the health checks and the metrics of one node.
 type Operator struct {
 	node     Node
 	started  time.Time
 	registry *prometheus.Registry
 	syncs    prometheus.Histogram
-	hit      []queue.Damage // queues, by damage that this start has mended
-	shared   *http.ServeMux // what is served at the SQS endpoint as well
-	all      *http.ServeMux // what is served at the operators' listener
+	corrupt  []queue.Damage // queues affected by the repair at startup
+	shared   *http.ServeMux // routes that the SQS endpoint also serves
+	all      *http.ServeMux // all routes of the admin endpoint
 	http     http.Server
 
 	balancers *balancers
-	stopping  atomic.Bool // the node is about to stop
+	stopping  atomic.Bool // shutdown has begun
 }
 
-// New makes an operator that has nothing to tell yet, but counts.
+// New returns a server that collects metrics but has no routes until Open is called.
 func New(logger *slog.Logger) *Operator {
 	o := &Operator{
 		registry: prometheus.NewRegistry(),
@@ -92,22 +92,22 @@ func New(logger *slog.Logger) *Operator {
 			ErrorLog:       slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 		},
 	}
-	o.http.Handler = http.NewCrossOriginProtection().Handler(o.all) // pages of other sites get here through an operator's browser
-	setAside := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	o.http.Handler = http.NewCrossOriginProtection().Handler(o.all) // prevents cross-site request forgery
+	dropped := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsd_messages_set_aside",
 		Help: "Unreadable messages dropped by the repair of a corrupt state store at startup. A queue with an unknown loss counts as 1.",
-	}, func() float64 { return float64(o.lost()) })
-	o.registry.MustRegister(o.syncs, setAside, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	}, func() float64 { return float64(o.droppedMessages()) })
+	o.registry.MustRegister(o.syncs, dropped, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return o
 }
 
-// LogSynced counts a write to the log, which was on stable storage after d.
+// LogSynced records the latency of one log sync.
 func (o *Operator) LogSynced(d time.Duration) { o.syncs.Observe(d.Seconds()) }
 
-// Metrics is where other parts of the node add theirs.
+// Metrics returns the registry in which other components register their metrics.
 func (o *Operator) Metrics() prometheus.Registerer { return o.registry }
 
-// Open gives the operator a node to tell of.
+// Open attaches the node and registers all routes. It must be called once, before Serve.
 func (o *Operator) Open(n Node) {
 	o.node = n
 	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host})
@@ -117,30 +117,30 @@ func (o *Operator) Open(n Node) {
 	queues.MustRegister(queueCollector{n.Host, n.MaxQueues})
 	all := o.all
 	all.Handle("/", o.shared)
-	all.Handle("GET /queues/{name}/messages", n.trusted(answer(n.peek)))
+	all.Handle("GET /queues/{name}/messages", n.trusted(jsonHandler(n.peek)))
 	all.Handle("GET /archive", n.trusted(serveBackup(n)))
 	all.Handle("POST /archive", n.trusted(restore(n)))
-	all.Handle("GET /access", n.trusted(answer(n.explain)))
+	all.Handle("GET /access", n.trusted(jsonHandler(n.explain)))
 	all.Handle("GET /debug/pprof/", n.trusted(profiles()))
 	all.Handle("GET /trace", n.trusted(http.HandlerFunc(o.trace)))
-	all.Handle("GET /users", n.trusted(answer(n.listUsers)))
-	all.Handle("POST /users", n.trusted(answer(n.changeUsers)))
-	all.Handle("GET /users/secrets", owned(answer(n.exportUsers)))
-	ofMembers := http.NewServeMux() // all below /members is refused to others, whether it exists or not
-	ofMembers.Handle("GET /members", answer(func(*http.Request) (membership.Standing, error) { return n.Members.Standing() }))
-	ofMembers.HandleFunc("POST /members/{change}/{node}", n.changeMembers)
-	all.Handle("/members", owned(ofMembers))
-	all.Handle("/members/", owned(ofMembers))
-	all.Handle("POST /shards", owned(http.HandlerFunc(n.wantShards)))
-	corruption := answer(func(*http.Request) ([]queue.Damage, error) { return o.hit, nil })
+	all.Handle("GET /users", n.trusted(jsonHandler(n.listUsers)))
+	all.Handle("POST /users", n.trusted(jsonHandler(n.changeUsers)))
+	all.Handle("GET /users/secrets", ownerOnly(jsonHandler(n.exportUsers)))
+	members := http.NewServeMux() // so that unknown paths under /members are also restricted
+	members.Handle("GET /members", jsonHandler(func(*http.Request) (membership.Standing, error) { return n.Members.Standing() }))
+	members.HandleFunc("POST /members/{change}/{node}", n.changeMembers)
+	all.Handle("/members", ownerOnly(members))
+	all.Handle("/members/", ownerOnly(members))
+	all.Handle("POST /shards", ownerOnly(http.HandlerFunc(n.wantShards)))
+	corruption := jsonHandler(func(*http.Request) ([]queue.Damage, error) { return o.corrupt, nil })
 	all.Handle("GET /corruption", corruption)
 	all.Handle("GET /damage", corruption) // its older name
-	all.Handle("GET /queues", answer(o.queues))
-	all.Handle("GET /status", answer(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
+	all.Handle("GET /queues", jsonHandler(o.queues))
+	all.Handle("GET /status", jsonHandler(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
 	all.Handle("GET /metrics/queues", promhttp.HandlerFor(queues, promhttp.HandlerOpts{}))
 }
 
-// Show adds the console to the operators' listener, whose first page it is.
+// Show serves the console at /console/ and redirects the admin endpoint's root to it.
 func (o *Operator) Show(console http.Handler) {
 	o.all.Handle("/console/", console)
 	for _, path := range []string{"GET /{$}", "GET /console"} {
@@ -151,10 +151,10 @@ func (o *Operator) Show(console http.Handler) {
 	}
 }
 
-// ServeHTTP answers health checks and scrapes of the node's metrics.
+// ServeHTTP serves the routes that the SQS endpoint shares: health checks and node metrics.
 func (o *Operator) ServeHTTP(w http.ResponseWriter, r *http.Request) { o.shared.ServeHTTP(w, r) }
 
-// Serve answers what comes to the operators' listener or to the socket, until Shutdown or a failure.
+// Serve serves the admin API on a TCP listener or the admin socket, until Shutdown or an error.
 func (o *Operator) Serve(l net.Listener) error {
 	if err := o.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
@@ -162,7 +162,7 @@ func (o *Operator) Serve(l net.Listener) error {
 	return nil
 }
 
-// Shutdown ends Serve. Requests under way have a moment to end.
+// Shutdown stops Serve. Requests in progress get shutdownTimeout to finish.
 func (o *Operator) Shutdown() {
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()

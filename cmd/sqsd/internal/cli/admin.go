@@ -34,12 +34,12 @@ const (
 
 // addFlags declares those that commands have in common.
 func (s *session) addFlags(flags *pflag.FlagSet) {
-	s.operatorFlags(flags)
+	s.adminFlags(flags)
 	s.outputFlag(flags)
 }
 
-// operatorFlags say how operators reach a node.
-func (s *session) operatorFlags(flags *pflag.FlagSet) {
+// adminFlags declares the flags that select a node's admin endpoint.
+func (s *session) adminFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.dataDir, "data-dir", "", "connect to the node with this data `directory`; requires the node's OS user or root "+
 		"(default: a local node whose data directory is accessible)")
 	flags.StringVar(&s.admin, "admin", value.Unquote(os.Getenv(config.AdminVariable)),
@@ -47,8 +47,7 @@ func (s *session) operatorFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.ca, "ca", "", "CA certificate `file` for HTTPS, if the system does not trust the server's CA")
 }
 
-// connect makes a client for operators. It asks a node on this machine at the socket in its data directory, because a node allows everything
-// only there.
+// connect creates the admin client. It prefers the admin socket of a local node, because only the socket serves every route.
 func (s *session) connect() (*http.Client, error) {
 	own, err := value.Path(cmp.Or(s.dataDir, os.Getenv(dataVariable)))
 	if err != nil {
@@ -83,8 +82,8 @@ func (s *session) connect() (*http.Client, error) {
 	return &http.Client{Transport: transport}, nil
 }
 
-// checkEndpoint refuses to guess the address for operators if the endpoint is not the default one: another server may be at the default
-// address for operators.
+// checkEndpoint prevents falling back to the default admin endpoint when the SQS endpoint is not the default: the default admin endpoint
+// may belong to another server.
 func (s *session) checkEndpoint() error {
 	endpoint := cmp.Or(s.endpoint, os.Getenv("AWS_ENDPOINT_URL_SQS"), os.Getenv("AWS_ENDPOINT_URL"), defaultEndpoint)
 	if u, err := url.Parse(withScheme(endpoint)); err == nil && cluster.IsLoopback(u.Hostname()) && u.Port() == defaultPort {
@@ -102,7 +101,7 @@ func withScheme(server string) string {
 	return "http://" + server
 }
 
-// reach makes a client for the server at a URL. With an authority that is HTTPS.
+// reach creates an HTTP client for a server URL. With --ca, it switches the URL to HTTPS.
 func (s *session) reach(server *string) (*http.Client, error) {
 	*server = withScheme(*server)
 	if s.ca != "" {
@@ -117,47 +116,47 @@ func (s *session) reach(server *string) (*http.Client, error) {
 	return &http.Client{Transport: transport}, err
 }
 
-var errDistrusted = errors.New("the server's certificate is signed by an unknown CA: specify the CA certificate with --ca")
+var errUnknownCA = errors.New("the server's certificate is signed by an unknown CA: specify the CA certificate with --ca")
 
-func isDistrusted(err error) bool {
+func isUnknownCA(err error) bool {
 	var unknown x509.UnknownAuthorityError
 	return errors.As(err, &unknown)
 }
 
-// ask gets an answer in JSON from a node's listener for operators.
-func (s *session) ask(cmd *cobra.Command, path string, answer any) error {
-	resp, err := s.operate(cmd, http.MethodGet, path, nil)
-	return read(resp, err, answer)
+// getJSON sends a GET request to the admin API and decodes the response.
+func (s *session) getJSON(cmd *cobra.Command, path string, result any) error {
+	resp, err := s.adminRequest(cmd, http.MethodGet, path, nil)
+	return read(resp, err, result)
 }
 
-func read(resp *http.Response, err error, answer any) error {
+func read(resp *http.Response, err error, result any) error {
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
-	return json.UnmarshalRead(resp.Body, answer)
+	return json.UnmarshalRead(resp.Body, result)
 }
 
-// unanswered is the failure of a request that a node has got. Nobody knows what becomes of it.
-type unanswered struct{ error }
+// unknownOutcome is the error of a request that reached the node and may or may not have taken effect.
+type unknownOutcome struct{ error }
 
-// change has a node's listener for operators make a change. If that may be made in spite of a failure, the error says so, and what shows it.
+// change sends a POST request to the admin API. If the outcome is unknown, the error says so and ends with the advice in shown.
 func (s *session) change(cmd *cobra.Command, path string, body io.Reader, shown string) (*http.Response, error) {
-	resp, err := s.operate(cmd, http.MethodPost, path, body)
-	if _, open := errors.AsType[unanswered](err); open {
+	resp, err := s.adminRequest(cmd, http.MethodPost, path, body)
+	if _, open := errors.AsType[unknownOutcome](err); open {
 		err = fmt.Errorf("%s; the change may still take effect: %s", strings.TrimSuffix(err.Error(), "."), shown)
 	}
 	return resp, err
 }
 
-// operate asks a node's listener for operators. The answer is a success, whose body is to be closed.
-func (s *session) operate(cmd *cobra.Command, method, path string, body io.Reader) (*http.Response, error) {
-	if s.operators == nil {
+// adminRequest sends a request to the admin API. Any status but 200 is an error. The caller must close the response body.
+func (s *session) adminRequest(cmd *cobra.Command, method, path string, body io.Reader) (*http.Response, error) {
+	if s.adminClient == nil {
 		client, err := s.connect()
 		if err != nil {
 			return nil, err
 		}
-		s.operators = client
+		s.adminClient = client
 	}
 	var sent atomic.Bool
 	ctx := httptrace.WithClientTrace(cmd.Context(), &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }})
@@ -165,12 +164,12 @@ func (s *session) operate(cmd *cobra.Command, method, path string, body io.Reade
 	if err != nil {
 		return nil, err
 	}
-	resp, err := s.operators.Do(req)
+	resp, err := s.adminClient.Do(req)
 	switch {
 	case err != nil && method != http.MethodGet && sent.Load():
-		return nil, unanswered{fmt.Errorf("no response from the node: %w", err)}
-	case isDistrusted(err):
-		return nil, errDistrusted
+		return nil, unknownOutcome{fmt.Errorf("no response from the node: %w", err)}
+	case isUnknownCA(err):
+		return nil, errUnknownCA
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("the admin socket requires the node's OS user or root: run the command as that user or with sudo: %w", err)
 	case err != nil && s.dataDir != "":
@@ -184,7 +183,7 @@ func (s *session) operate(cmd *cobra.Command, method, path string, body io.Reade
 		text, _ := io.ReadAll(resp.Body)
 		err := errors.New(strings.TrimSpace(string(text)))
 		if resp.StatusCode >= http.StatusInternalServerError {
-			return nil, unanswered{err}
+			return nil, unknownOutcome{err}
 		}
 		return nil, err
 	}

@@ -12,26 +12,26 @@ import (
 	"sqsd/cmd/sqsd/internal/cluster"
 )
 
-// trusted lets only those through who may see messages. Where requests must be signed, a program on this machine is not enough: it may be
-// anybody's.
+// trusted restricts a route to clients that may read messages. With authentication on, being local is not enough, because any OS user
+// can connect to the loopback address.
 func (n *Node) trusted(h http.Handler) http.Handler {
 	if !n.Unsigned {
-		return owned(h)
+		return ownerOnly(h)
 	}
 	return only(n.Trusts, "this route accepts only local requests, unless the node runs with --open-access", h)
 }
 
-// owned lets only the node's own user and root through.
-func owned(h http.Handler) http.Handler {
-	return only(func(r *http.Request) bool { return isAtSocket(r) && isNearby(r) },
+// ownerOnly restricts a route to the node's OS user and root, which are the only users that can open the admin socket.
+func ownerOnly(h http.Handler) http.Handler {
+	return only(func(r *http.Request) bool { return isAtSocket(r) && isLocal(r) },
 		"this route requires the node's OS user or root: run the command on the node's machine, as that user or with sudo, "+
 			"and pass --data-dir", h)
 }
 
-func only(may func(*http.Request) bool, refusal string, h http.Handler) http.Handler {
+func only(may func(*http.Request) bool, message string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !may(r) {
-			http.Error(w, refusal, http.StatusForbidden)
+			http.Error(w, message, http.StatusForbidden)
 			return
 		}
 		conn := limit.From(r.Context())
@@ -41,12 +41,11 @@ func only(may func(*http.Request) bool, refusal string, h http.Handler) http.Han
 	})
 }
 
-// Trusts says whether the sender of a request may see messages, though nothing says who it is.
-func (n *Node) Trusts(r *http.Request) bool { return n.OpenAccess || isNearby(r) }
+// Trusts reports whether an unauthenticated request may read messages.
+func (n *Node) Trusts(r *http.Request) bool { return n.OpenAccess || isLocal(r) }
 
-// isNearby says whether a request comes from a program of this machine that means this machine. One that came through a proxy does not,
-// nor does a page of another site whose name leads here.
-func isNearby(r *http.Request) bool {
+// isLocal reports whether a request both comes from and is addressed to this machine. That excludes proxied requests and DNS rebinding.
+func isLocal(r *http.Request) bool {
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
 	to, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
@@ -56,11 +55,11 @@ func isNearby(r *http.Request) bool {
 		r.Header.Get("X-Forwarded-For") == "" && r.Header.Get("Forwarded") == ""
 }
 
-// Socket is the socket in a data directory. Everything that operators have is there, for the node's own user and for root: who can
-// open it needs no key.
+// Socket returns the path of the admin socket in a data directory. The socket serves the whole admin API without credentials, and only
+// the node's OS user and root can open it.
 func Socket(dir string) string { return filepath.Join(dir, "admin.sock") }
 
-// ListenAtSocket makes the socket anew.
+// ListenAtSocket creates the admin socket, replacing a stale one.
 func ListenAtSocket(dir string) (net.Listener, error) {
 	name := Socket(dir)
 	// The data directory is locked, so the socket is that of a server that has ended.
@@ -77,7 +76,7 @@ func ListenAtSocket(dir string) (net.Listener, error) {
 	return l, nil
 }
 
-// isAtSocket says whether a request has come by the socket.
+// isAtSocket reports whether a request arrived on the admin socket.
 func isAtSocket(r *http.Request) bool {
 	at, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	return at != nil && at.Network() == "unix"

@@ -8,43 +8,43 @@ import (
 	"sqsd/cmd/sqsd/internal/backup"
 )
 
-// patience is how long an archive may stand still on its way.
-const patience = time.Minute
+// streamIdleTimeout is how long a backup or restore stream may stall.
+const streamIdleTimeout = time.Minute
 
-// steady moves the deadlines of a connection on with everything that passes, so that an archive of any size can be sent.
-type steady struct {
+// idleTimeoutStream extends the connection's deadline on every read and write, so that only a stall times out, whatever the size.
+type idleTimeoutStream struct {
 	http.ResponseWriter
 	body io.Reader
 	conn *http.ResponseController
 }
 
-func newSteady(w http.ResponseWriter, r *http.Request) steady {
-	return steady{w, r.Body, http.NewResponseController(w)}
+func newIdleTimeoutStream(w http.ResponseWriter, r *http.Request) idleTimeoutStream {
+	return idleTimeoutStream{w, r.Body, http.NewResponseController(w)}
 }
 
-func (s steady) Write(p []byte) (int, error) {
-	if err := s.conn.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+func (s idleTimeoutStream) Write(p []byte) (int, error) {
+	if err := s.conn.SetWriteDeadline(time.Now().Add(streamIdleTimeout)); err != nil {
 		return 0, err
 	}
 	return s.ResponseWriter.Write(p)
 }
 
-func (s steady) Read(p []byte) (int, error) {
-	if err := s.conn.SetReadDeadline(time.Now().Add(patience)); err != nil {
+func (s idleTimeoutStream) Read(p []byte) (int, error) {
+	if err := s.conn.SetReadDeadline(time.Now().Add(streamIdleTimeout)); err != nil {
 		return 0, err
 	}
 	return s.body.Read(p)
 }
 
-// serveBackup answers with an archive of all queues, and of all messages unless only=queues is asked for. The connection breaks if
-// it cannot be completed.
+// serveBackup streams a backup of all queues and, unless the request has only=queues, all messages. It aborts the connection if the
+// backup fails midway.
 func serveBackup(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		begun := false
 		err := n.Survey.Cut(r.Context(), func(parts []backup.Part) error {
 			begun = true
 			only := backup.Options{QueuesOnly: r.FormValue("only") == "queues"}
-			_, err := backup.Write(newSteady(w, r), backup.NewHeader(n.SQS.Account, n.SQS.Region), parts, only)
+			_, err := backup.Write(newIdleTimeoutStream(w, r), backup.NewHeader(n.SQS.Account, n.SQS.Region), parts, only)
 			return err
 		})
 		n.Audit.Operator(r, "Backup", err)
@@ -57,10 +57,10 @@ func serveBackup(n Node) http.HandlerFunc {
 	}
 }
 
-// restore takes an archive in, or those queues of it that are asked for, and answers what came of it.
+// restore imports the backup in the request body, or the selected queues of it, and responds with a summary.
 func restore(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		s := newSteady(w, r)
+		s := newIdleTimeoutStream(w, r)
 		to := backup.Cluster{
 			Shards: n.Host.FirstShards(), Account: n.SQS.Account, Region: n.SQS.Region, Do: n.Host.Do, Insist: n.Host.Insist,
 			Seal: n.Seals.Seal,
@@ -68,7 +68,7 @@ func restore(n Node) http.HandlerFunc {
 		asked := r.URL.Query()
 		done, err := backup.Restore(r.Context(), to, backup.Choice{Queues: asked["queue"], Again: asked.Get("again")}, s)
 		n.Audit.Operator(r, "Import", err)
-		s.conn.SetWriteDeadline(time.Now().Add(patience))
+		s.conn.SetWriteDeadline(time.Now().Add(streamIdleTimeout))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 			return
