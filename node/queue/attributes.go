@@ -50,11 +50,11 @@ func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesReque
 	attributes := wire.MergeAttributes(q.attributes, req.Attributes)
 	err := wire.CheckAttributes(attributes)
 	if err != nil {
-		return refused(err)
+		return rejected(err)
 	}
 	settings, err := parseSettings(attributes)
 	if err != nil {
-		return refused(err)
+		return rejected(err)
 	}
 	q.attributes, q.settings = attributes, settings
 	q.modified = m.now
@@ -85,7 +85,7 @@ func (m *Machine) queueAttributes(q *queue) wire.Pairs {
 func (m *Machine) tagQueue(q *queue, req *wire.TagQueueRequest) Result {
 	tags, err := wire.MergeTags(q.tags, req.Tags)
 	if err != nil {
-		return refused(err)
+		return rejected(err)
 	}
 	q.tags = tags
 	m.saveCatalog(q)
@@ -103,7 +103,7 @@ func (m *Machine) addPermission(q *queue, req *wire.AddPermissionRequest) Result
 	current, _ := q.attributes.Get(wire.AttrPolicy)
 	text, err := wire.AddStatement(current, m.arn(q.name), req, !m.isSince(secondFormat))
 	if err != nil {
-		return refused(err)
+		return rejected(err)
 	}
 	return m.setPolicy(q, text)
 }
@@ -113,7 +113,7 @@ func (m *Machine) removePermission(q *queue, req *wire.RemovePermissionRequest) 
 	current, _ := q.attributes.Get(wire.AttrPolicy)
 	text, err := wire.RemoveStatement(current, req.Label)
 	if err != nil {
-		return refused(err)
+		return rejected(err)
 	}
 	return m.setPolicy(q, text)
 }

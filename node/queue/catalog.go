@@ -7,29 +7,30 @@ import (
 
 // createQueue makes a queue, or finds one that does not differ from the request.
 func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
-	if q, ok := m.names.Get(req.QueueName); ok && !m.standsStill(q) {
+	if q, ok := m.names.Get(req.QueueName); ok && !m.isFrozen(q) {
 		if difference := req.Difference(q.attributes, q.tags, !m.isSince(secondFormat)); difference != "" {
-			return refused(wire.Errorf(wire.QueueNameExists, "A queue already exists with the same name and a different value for %s.", difference))
+			return rejected(wire.Errorf(wire.QueueNameExists, "A queue already exists with the same name and a different value for %s.",
+				difference))
 		}
 		return created(q)
 	}
 	if m.place(req.QueueName) != Here {
 		return Result{Response: m.Elsewhere()}
 	}
-	t, deleted := m.refused[req.QueueName]
-	if deleted && m.isRefused(t) {
-		m.mark(markNameRefused)
-		return refused(wire.Errorf(wire.QueueDeletedRecently,
+	t, deleted := m.deletedNames[req.QueueName]
+	if deleted && m.isBlocked(t) {
+		m.probe(probeNameRejected)
+		return rejected(wire.Errorf(wire.QueueDeletedRecently,
 			"You must wait %d seconds after deleting a queue before you can create another with the same name.",
 			m.limits.DeletedQueueWindow/1000))
 	}
 	attributes := wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(req.QueueName)), req.Attributes)
 	settings, err := parseSettings(attributes)
 	if err != nil {
-		return refused(err)
+		return rejected(err)
 	}
 	if deleted {
-		m.mark(markRecreated)
+		m.probe(probeRecreated)
 	}
 	q := newQueue(ID(m.newNumber()), catalog{
 		name: req.QueueName, nonce: m.newNonce(req.QueueName), keyspace: m.newNumber(), attributes: attributes, tags: req.Tags,
@@ -71,7 +72,7 @@ func (m *Machine) deleteQueue(q *queue, _ *wire.DeleteQueueRequest) Result {
 		m.deletions++
 		m.put(numberKey(m.key[:0], shardKeyspace, classTombstone, t.number), &t)
 		m.tombstones = append(m.tombstones, t)
-		m.refused[t.name] = t
+		m.deletedNames[t.name] = t
 	}
 	return done()
 }
@@ -96,16 +97,16 @@ func (m *Machine) removeMessages(q *queue) {
 // purgeQueue deletes all messages at once, without reading them.
 func (m *Machine) purgeQueue(q *queue, _ *wire.PurgeQueueRequest) Result {
 	if q.purged != never && m.now-q.purged < wire.Time(m.limits.PurgeWindow) {
-		return refused(wire.Errorf(wire.PurgeQueueInProgress,
+		return rejected(wire.Errorf(wire.PurgeQueueInProgress,
 			"Only one PurgeQueue operation on %s is allowed every %d seconds.", q.name, m.limits.PurgeWindow/1000))
 	}
 	if q.inFlight.len() > 0 {
-		m.mark(markPurgedInFlight)
+		m.probe(probePurgedInFlight)
 	}
 	m.removeMessages(q)
 	q.purged = m.now
 	m.newKeyspace(q)
-	q.purgedMoves = m.outboxes.moves
+	q.purgedTransfers = m.outboxes.transfers
 	return done()
 }
 
@@ -119,8 +120,8 @@ func (m *Machine) newKeyspace(q *queue) {
 	q.ungrouped, q.inFlight = group{}, newFlight()
 }
 
-// AllowName lets a queue be created although one of its name was deleted a short while ago.
-func (m *Machine) AllowName(name string) { delete(m.refused, name) }
+// AllowName lifts the waiting period after the deletion of a queue, so that its name can be used again at once.
+func (m *Machine) AllowName(name string) { delete(m.deletedNames, name) }
 
 // tombstone is the name of a deleted queue, which is refused for a while.
 type tombstone struct {
@@ -136,21 +137,21 @@ func (t *tombstone) Code(c *codec.Coder) {
 	c.Time(&t.at)
 }
 
-func (m *Machine) isRefused(t tombstone) bool {
+func (m *Machine) isBlocked(t tombstone) bool {
 	return m.now-t.at < wire.Time(m.limits.DeletedQueueWindow)
 }
 
 // forgetTombstones deletes up to two tombstones whose time is over. Each deletion of a queue adds one, so they do not pile up.
 func (m *Machine) forgetTombstones() {
 	for range 2 {
-		if len(m.tombstones) == 0 || m.isRefused(m.tombstones[0]) {
+		if len(m.tombstones) == 0 || m.isBlocked(m.tombstones[0]) {
 			return
 		}
 		t := m.tombstones[0]
 		m.tombstones = m.tombstones[1:]
 		m.store.Delete(numberKey(m.key[:0], shardKeyspace, classTombstone, t.number))
-		if m.refused[t.name] == t {
-			delete(m.refused, t.name)
+		if m.deletedNames[t.name] == t {
+			delete(m.deletedNames, t.name)
 		}
 	}
 }

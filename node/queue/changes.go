@@ -15,7 +15,7 @@ func (m *Machine) touch(q *queue) {
 	}
 	m.touchAgain(q)
 	if q.due <= m.now {
-		m.breach("queue %s has work at %d that is not done at %d", q.name, q.due, m.now)
+		m.breach("queue %s has a timer due at %d that has not fired by %d", q.name, q.due, m.now)
 	}
 }
 
@@ -52,8 +52,8 @@ func (m *Machine) report(q *queue) {
 	}
 }
 
-// Changed calls f with each queue that was deleted, or in which more messages can be received, since the last call. The order
-// is the same on all replicas.
+// Changed calls f with each queue that was deleted, or in which more messages became available, since the previous call. The order is
+// the same on all replicas.
 func (m *Machine) Changed(f func(ID)) {
 	ids := m.changes.reports
 	for _, id := range ids {
@@ -78,7 +78,7 @@ func (m *Machine) save() {
 		c.groups[i] = nil
 	}
 	if len(m.groups) > idlePages*m.config.PageKeys {
-		m.mark(markGroupsForgotten)
+		m.probe(probeGroupsForgotten)
 		clear(m.groups)
 	}
 	for i, q := range c.queues {

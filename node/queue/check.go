@@ -10,8 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// Check reads the whole store and returns an error if it contradicts itself or the memory: each message must be in exactly one
-// place. It may be called between Flush and the next Begin. It takes the longer, the more is stored.
+// Check reads the whole store and verifies that it is consistent with itself and with memory; in particular, each message must be in
+// exactly one index. Call it between Flush and the next Begin. Its cost is proportional to the stored data.
 func (m *Machine) Check() error {
 	if m.err != nil {
 		return m.err
@@ -22,14 +22,15 @@ func (m *Machine) Check() error {
 	}
 	if m.shard != rebuilt.shard || !slices.Equal(m.tombstones, rebuilt.tombstones) || len(m.queues) != len(rebuilt.queues) ||
 		!reflect.DeepEqual(m.outboxes, rebuilt.outboxes) || !reflect.DeepEqual(m.inboxes, rebuilt.inboxes) {
-		return fmt.Errorf("the shard is %+v %+v %+v with %d queues, in the store %+v %+v %+v with %d", m.shard, m.outboxes, m.inboxes,
+		return fmt.Errorf("shard state differs: memory has %+v %+v %+v and %d queues, the store has %+v %+v %+v and %d", m.shard, m.outboxes,
+			m.inboxes,
 			len(m.queues), rebuilt.shard, rebuilt.outboxes, rebuilt.inboxes, len(rebuilt.queues))
 	}
 	if m.split != rebuilt.split {
-		return fmt.Errorf("of splits it knows %+v, in the store %+v", m.split, rebuilt.split)
+		return fmt.Errorf("split state differs: memory has %+v, the store has %+v", m.split, rebuilt.split)
 	}
 	if m.users != rebuilt.users {
-		return fmt.Errorf("the document of users has version %d, in the store %d", m.users, rebuilt.users)
+		return fmt.Errorf("user database version differs: memory has %d, the store has %d", m.users, rebuilt.users)
 	}
 	moves, err := m.checkOutboxes()
 	contents := map[uint64]bool{m.split.arriving.keyspace: true}
@@ -42,7 +43,7 @@ func (m *Machine) Check() error {
 	})
 	for _, number := range m.keyspaces() {
 		if err == nil && !contents[number] {
-			err = fmt.Errorf("messages stand under number %d, which no queue has", number)
+			err = fmt.Errorf("keyspace %d has messages but belongs to no queue", number)
 		}
 	}
 	return errors.Join(err, m.err)
@@ -68,13 +69,13 @@ func (m *Machine) checkOutboxes() (moves []outboxEntry, err error) {
 		for n := b.first; n < b.next; n++ {
 			var o outboxEntry
 			if !m.get(outboxEntryKey(nil, b.to, n), &o) {
-				return nil, errors.Join(fmt.Errorf("move %d to shard %d is not in the store", n, b.to), m.err)
+				return nil, errors.Join(fmt.Errorf("transfer %d to shard %d is missing from the store", n, b.to), m.err)
 			}
 			moves = append(moves, o)
 		}
 	}
 	if n := m.count(classKey(nil, shardKeyspace, classOutboxEntry), classKey(nil, shardKeyspace, classOutboxEntry+1)); n != len(moves) {
-		return nil, fmt.Errorf("%d moves are in the store, should be %d", n, len(moves))
+		return nil, fmt.Errorf("the store has %d transfers, want %d", n, len(moves))
 	}
 	return moves, nil
 }
@@ -91,13 +92,13 @@ func (m *Machine) count(lo, hi []byte) (n int) {
 // checkQueue compares a queue with its store, as a machine that was just opened reads it, and with the moves of the shard.
 func (m *Machine) checkQueue(q *queue, rebuilt *Machine, moves []outboxEntry) error {
 	c := &queueCheck{Machine: m, queue: q, now: m.now, rebuilt: rebuilt, other: rebuilt.queues[q.id], waits: map[string]*group{}}
-	if m.standsStill(q) {
+	if m.isFrozen(q) {
 		c.now = 0 // nothing is due
 		if slices.ContainsFunc(moves, func(o outboxEntry) bool { return o.origin == q.id }) {
-			return fmt.Errorf("queue %s leaves its shard, but messages of it may come back here", q.name)
+			return fmt.Errorf("queue %s is frozen for a cutover but still has messages in transfer", q.name)
 		}
 	}
-	findMoves := func() error { return c.holdForMoves(moves) }
+	findMoves := func() error { return c.holdForTransfers(moves) }
 	for _, run := range [...]func() error{c.checkCounts, findMoves, c.checkInFlight, c.checkSets, c.checkGroups, c.checkMessages} {
 		if err := errors.Join(run(), m.err, rebuilt.err); err != nil {
 			return fmt.Errorf("queue %s: %w", q.name, err)
@@ -123,14 +124,14 @@ type queueCheck struct {
 func (c *queueCheck) checkCounts() error {
 	if o := c.other; o == nil || !reflect.DeepEqual(c.catalog, o.catalog) || c.settings != o.settings || c.counts != o.counts ||
 		c.queue.due != o.due || c.seen != o.seen || !reflect.DeepEqual(c.tasks, o.tasks) {
-		return fmt.Errorf("%+v %+v due %d, in the store %+v", c.catalog, c.counts, c.queue.due, o)
+		return fmt.Errorf("counters differ: memory has %+v %+v, due at %d, the store has %+v", c.catalog, c.counts, c.queue.due, o)
 	}
 	return nil
 }
 
 func (c *queueCheck) checkInFlight() error {
 	if c.inFlight.len() != c.other.inFlight.len() || len(c.inFlight.byOrdinal) != c.inFlight.len() {
-		return fmt.Errorf("%d are in flight, in the store %d", c.inFlight.len(), c.other.inFlight.len())
+		return fmt.Errorf("in-flight count differs: memory has %d, the store has %d", c.inFlight.len(), c.other.inFlight.len())
 	}
 	for _, s := range c.inFlight.byEnd.items {
 		is, was := *s, state{}
@@ -138,7 +139,7 @@ func (c *queueCheck) checkInFlight() error {
 			was = *o
 		}
 		if is.slot, was.slot = 0, 0; is != was || s.until <= c.now || c.inFlight.find(s.ordinal) != s {
-			return fmt.Errorf("%+v is in flight, in the store %+v", is, was)
+			return fmt.Errorf("in-flight message differs: memory has %+v, the store has %+v", is, was)
 		}
 		if c.isFIFO {
 			c.hold(s.group, s.ordinal)
@@ -161,13 +162,13 @@ func (c *queueCheck) checkSets() error {
 		checkSet(c, &c.turns, func(*turn) error { return nil }), // checkGroups compares them
 		checkSet(c, &c.delayed, func(w *delayed) error {
 			if c.endOfDelay(w) <= c.now && !c.queue.behind {
-				return fmt.Errorf("%+v waits at %d", w, c.now)
+				return fmt.Errorf("message %+v is still delayed at %d, after its delay ended", w, c.now)
 			}
 			return nil
 		}),
 		checkSet(c, &c.ages, func(a *age) error {
 			if at, ok := c.storedFrom(c.queue, a.ordinal); !ok || at.ordinal != a.ordinal || at.sent != a.sent {
-				return fmt.Errorf("age %+v is of message %+v", a, at)
+				return fmt.Errorf("age index entry %+v does not match message %+v", a, at)
 			}
 			return nil
 		}),
@@ -179,7 +180,7 @@ func (c *queueCheck) checkSets() error {
 				e.class == classAttempt && c.get(e.valueKey(nil, c.keyspace), &receive) && receive.number == e.number {
 				return nil
 			}
-			return fmt.Errorf("%+v is of %+v %+v", e, send, receive)
+			return fmt.Errorf("deduplication record %+v matches neither send %+v nor receive attempt %+v", e, send, receive)
 		}))
 }
 
@@ -192,7 +193,7 @@ func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check fun
 		P(&e).find(key)
 		err := c.coder.Read(string(value), P(&e))
 		if n++; err == nil && n <= s.known() && e != *s.at(n - 1) {
-			err = fmt.Errorf("element %d of %T is %+v, in the store %+v", n, e, *s.at(n - 1), e)
+			err = fmt.Errorf("element %d of the %T set differs: memory has %+v, the store has %+v", n, e, *s.at(n - 1), e)
 		}
 		if err == nil {
 			err = check(&e)
@@ -201,7 +202,7 @@ func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check fun
 	})
 	c.keys += n
 	if n != int(s.count) || s.known() > n || s.known() < n && !s.more || n > 0 && s.known() == 0 {
-		return fmt.Errorf("%d of %T, %d in memory, in the store %d", s.count, *new(E), s.known(), n)
+		return fmt.Errorf("the counter is %d for the %T set, but %d elements are cached and %d are stored", s.count, *new(E), s.known(), n)
 	}
 	return nil
 }
@@ -213,15 +214,15 @@ func (c *queueCheck) checkMessages() error {
 	c.eachStored(c.queue, 0, c.next, func(at stored) bool {
 		n++
 		if !c.find(&at) || at.ordinal < c.oldest.first || at.enqueued < wire.Time(c.oldest.second) {
-			c.breach("message %+v is nowhere, or older than %v", at, c.oldest)
+			c.breach("message %+v is in no index, or precedes the recorded oldest message %v", at, c.oldest)
 		}
 		return true
 	})
 	if n != c.located || n != c.stored() {
-		return fmt.Errorf("%d messages, %d places, counted %d", n, c.located, c.stored())
+		return fmt.Errorf("the store has %d messages, the indexes have %d and the counters say %d", n, c.located, c.stored())
 	}
 	if there := c.count(classKey(nil, c.keyspace, 0), classKey(nil, c.keyspace, classChange)); there != c.keys+n {
-		return fmt.Errorf("%d keys are in the store, and %d belong to messages", there, c.keys+n)
+		return fmt.Errorf("the keyspace has %d keys, but only %d are accounted for", there, c.keys+n)
 	}
 	return nil
 }

@@ -28,13 +28,14 @@ func (c *queueCheck) waiting(name string) *group {
 	return c.waits[name]
 }
 
-// holdForMoves notes what messages on their way to other shards hold back. Those of a move task are in group.held only if an entry of the
+// holdForTransfers notes what messages in transfer to other shards hold back. Those of a move task are in group.held only if an entry of
+// the
 // first format has sent them.
-func (c *queueCheck) holdForMoves(moves []outboxEntry) error {
+func (c *queueCheck) holdForTransfers(moves []outboxEntry) error {
 	for _, o := range moves {
 		name := o.record.group
 		switch {
-		case !c.isFIFO || o.origin != c.id || o.serial < c.purgedMoves:
+		case !c.isFIFO || o.origin != c.id || o.serial < c.purgedTransfers:
 		case o.task != 0 && !slices.Contains(c.rebuilt.group(c.other, name).held, o.ordinal):
 			c.waiting(name).leaving++
 		default:
@@ -63,7 +64,7 @@ func (c *queueCheck) checkGroups() (err error) {
 		err = errors.Join(err, c.endGroup(c.beginGroup(name)))
 	}
 	if is := (groupSums{c.visible, c.ready, c.turns.count}); err == nil && is != c.sums {
-		return fmt.Errorf("the groups are %+v, should be %+v", is, c.sums)
+		return fmt.Errorf("group totals are %+v, want %+v", is, c.sums)
 	}
 	return err
 }
@@ -87,7 +88,7 @@ func (g *groupCheck) add(s *state) error {
 	}
 	g.visible.count++
 	if g.known != nil && n < g.known.visible.known() && *s != *g.known.visible.at(n) {
-		return fmt.Errorf("message %d of group %q is %+v, in the store %+v", n, g.id, *g.known.visible.at(n), *s)
+		return fmt.Errorf("message %d of group %q differs: memory has %+v, the store has %+v", n, g.id, *g.known.visible.at(n), *s)
 	}
 	return nil
 }
@@ -102,7 +103,7 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 	for _, is := range []*group{stored, g.known} {
 		if is != nil && (!slices.Equal(g.held, is.held) || g.leaving != is.leaving || g.visible.count != is.visible.count ||
 			g.visible.first() != is.visible.first() || is.turn != stored.turn) {
-			return fmt.Errorf("group %q is %+v, in the store %+v, should be %+v", g.id, is, stored, g)
+			return fmt.Errorf("group %q is %+v and is stored as %+v, want %+v", g.id, is, stored, g)
 		}
 	}
 	if g.id == "" {

@@ -78,12 +78,12 @@ func FuzzHandle(f *testing.F) {
 	})
 }
 
-func TestCommandsThatAreCutOrUnknownAreRefused(t *testing.T) {
+func TestTruncatedOrUnknownCommandsAreRejected(t *testing.T) {
 	for _, cmd := range goldenCommands() {
 		data := AppendCommand(nil, cmd)
 		for n := range data {
 			if got, err := DecodeCommand(data[:n]); err == nil {
-				t.Errorf("%s cut to %d of %d bytes decodes to %+v", cmd.Action(), n, len(data), got)
+				t.Errorf("%s truncated to %d of %d bytes decodes to %+v", cmd.Action(), n, len(data), got)
 			}
 		}
 		if _, err := DecodeCommand(append(data, 0)); err == nil {

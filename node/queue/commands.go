@@ -60,7 +60,7 @@ var commands = [...]command{
 	onQueue(26, 1, layoutCancelTask, (*Machine).cancelMoveTask).ofTask(),
 	onQueue(27, 1, layoutListTasks, (*Machine).listMoveTasks).ofTask().reading(),
 	onQueue(28, 1, layoutPeek, (*Machine).peek).reading(),
-	onShard(29, 1, layoutCut, (*Machine).passCut),
+	onShard(29, 1, layoutBarrier, (*Machine).passBarrier),
 	onShard(30, 1, layoutPutUsers, (*Machine).putUsers),
 	onShard(31, 1, layoutGetUsers, (*Machine).getUsers).reading(),
 	// 32 is attemptCode.
@@ -68,9 +68,9 @@ var commands = [...]command{
 	onShard(34, 3, func(*codec.Coder, *GetNodesCommand) {}, (*Machine).getNodes).reading(),
 	onShard(35, 3, layoutSplit, (*Machine).learnShards),
 	onShard(36, 3, func(c *codec.Coder, r *CopyCommand) { c.String(&r.QueueName) }, (*Machine).beginCopy),
-	onShard(37, 3, layoutArrive, (*Machine).arrive),
-	onShard(38, 3, func(*codec.Coder, *LeaveCommand) {}, (*Machine).leave),
-	onShard(39, 3, layoutLeft, (*Machine).endLeave),
+	onShard(37, 3, layoutIngest, (*Machine).ingest),
+	onShard(38, 3, func(*codec.Coder, *LeaveCommand) {}, (*Machine).freezeMigrating),
+	onShard(39, 3, layoutCutover, (*Machine).cutover),
 }
 
 var (
@@ -144,19 +144,20 @@ func (c command) ofTask() command {
 	return c
 }
 
-// Reads says whether a request changes nothing.
+// Reads reports whether a request is read-only.
 func Reads(req wire.Request) bool {
 	c := commandOf(req)
 	return c != nil && c.reads
 }
 
-// Grows says whether a request adds something to the store that stays until a client removes it.
+// Grows reports whether a request adds data that stays in the store until a client removes it.
 func Grows(req wire.Request) bool {
 	c := commandOf(req)
 	return c != nil && c.grows
 }
 
-// Since is the data format with which a request came: before a shard writes that, some of its replicas may not know it.
+// Since returns the data format that introduced a request. Until a shard is upgraded to that format, some of its replicas may be unable
+// to apply the request.
 func Since(req wire.Request) byte {
 	if c := commandOf(req); c != nil {
 		return c.since
@@ -192,7 +193,7 @@ func DecodeCommand(data []byte) (wire.Request, error) {
 	}
 	c := commandsByCode[data[0]]
 	if c == nil {
-		return nil, fmt.Errorf("command %d: not known", data[0])
+		return nil, fmt.Errorf("unknown command code %d", data[0])
 	}
 	req, read := c.make(), codec.Read
 	if c.grows {

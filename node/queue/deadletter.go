@@ -21,11 +21,10 @@ func parseRedrive(attributes wire.Pairs) (redrive, *wire.Error) {
 	return redrive{name, uint32(policy.MaxReceiveCount)}, nil
 }
 
-// CheckRedriveTarget says why the queue with an ARN must not have a redrive policy, or nil (sqs-semantics 2.11). target
-// is everything that GetQueueAttributes returns of the queue that the policy names, nil if it does not exist. The
-// error is InvalidParameterValue. A queue may name itself.
+// CheckRedriveTarget returns InvalidParameterValue if the queue sourceARN may not use the redrive policy (sqs-semantics 2.11). target
+// holds all attributes of the dead-letter queue, or is nil if that queue does not exist. A queue may name itself.
 //
-// The target may live in another shard, so commands do not check this: a policy may name any queue when they run.
+// The dead-letter queue may be on another shard, so commands do not make this check and must cope with a policy that names any queue.
 func CheckRedriveTarget(policy wire.RedrivePolicy, sourceARN string, target wire.Pairs) *wire.Error {
 	refused := func(why string) *wire.Error {
 		return wire.BadValue(wire.AttrRedrivePolicy, policy.String(), why)
@@ -71,15 +70,15 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	local := m.isLocal(to.target)
 	switch {
 	case local && target == nil || wire.IsFIFO(to.target) != q.isFIFO:
-		m.mark(markNoDeadLetterQueue)
+		m.probe(probeNoDeadLetterQueue)
 		return false
 	case local && !m.allows(target, q.name):
-		m.mark(markDeadLetterDenied)
+		m.probe(probeDeadLetterDenied)
 		return false
 	}
 	r := m.readMessage(q, s.ordinal)
 	if !local {
-		m.sendAway(q, g, s, outboxEntry{stays: true, Move: Move{Target: to.target, Reason: DeadLetter, record: r}})
+		m.startTransfer(q, g, s, outboxEntry{stays: true, Move: Move{Target: to.target, Reason: DeadLetter, record: r}})
 		return true
 	}
 	q.DeadLettered++
@@ -89,7 +88,8 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	return true
 }
 
-// allows says whether the redrive allow policy of a dead-letter queue lets it take messages of a source. Entries of the first format did not
+// allows says whether the redrive allow policy of a dead-letter queue lets it take messages of a source. Entries of the first format did
+// not
 // ask it.
 func (m *Machine) allows(q *queue, source string) bool {
 	text, found := q.attributes.Get(wire.AttrRedriveAllowPolicy)
@@ -112,14 +112,14 @@ func (m *Machine) takeIn(q *queue, r *message, first wire.Time, receives uint32)
 		}
 		r.sent, r.dedup = m.now, r.id.String()
 	} else if r.sent <= m.now-q.retention {
-		m.mark(markDeadLetterExpired)
+		m.probe(probeDeadLetterExpired)
 		if m.isSince(secondFormat) {
 			q.Expired++
 			m.touch(q)
 		}
 		return
 	}
-	m.mark(markDeadLetter)
+	m.probe(probeDeadLetter)
 	m.insert(q, r, &state{first: first, receives: receives})
 	m.touch(q)
 }

@@ -99,7 +99,8 @@ func (q *queue) nextSweep() wire.Time {
 	return max((over+sweepEvery-1)/sweepEvery*sweepEvery, q.swept+1)
 }
 
-// sweepDedupRecords deletes old records and returns their number. What it leaves waits for a later entry than this one, whose time is target.
+// sweepDedupRecords deletes old records and returns their number. What it leaves waits for a later entry than this one, whose time is
+// target.
 // Before the third format the clock had to pass a sweep in each millisecond, until none was left.
 func (m *Machine) sweepDedupRecords(q *queue, target wire.Time) (n int) {
 	if q.nextSweep() > m.now {
@@ -111,7 +112,7 @@ func (m *Machine) sweepDedupRecords(q *queue, target wire.Time) (n int) {
 		m.removeDedupRecord(q, *q.dedupRecords.at(0))
 	}
 	if n == most {
-		m.mark(markSweepEnded)
+		m.probe(probeSweepEnded)
 		if m.isSince(thirdFormat) {
 			q.swept = max(m.now, target) + stepInterval
 		}

@@ -31,17 +31,17 @@ func (m *Machine) attemptBefore(q *queue, id string) *attempt {
 	return a
 }
 
-// repetition says what becomes of a receive with the id of an earlier one.
-type repetition uint8
+// retryKind classifies a receive that reuses the attempt ID of an earlier receive.
+type retryKind uint8
 
 const (
-	newReceive   repetition = iota
-	sameReceive             // the messages of the attempt are still as it has left them
-	notRetryable            // one of them was deleted, expired, or had its visibility changed
+	newReceive   retryKind = iota
+	sameReceive            // the messages of the attempt are still as it has left them
+	notRetryable           // one of them was deleted, expired, or had its visibility changed
 )
 
-// repetitionOf judges an attempt. Entries of the first format refused none.
-func (m *Machine) repetitionOf(q *queue, a *attempt, mayRefuse bool) repetition {
+// classifyRetry decides how to treat a receive that reuses an attempt ID. Format 1 never rejects such a receive.
+func (m *Machine) classifyRetry(q *queue, a *attempt, mayReject bool) retryKind {
 	if a == nil || m.err != nil || m.now >= a.at+dedupInterval {
 		return newReceive
 	}
@@ -50,7 +50,7 @@ func (m *Machine) repetitionOf(q *queue, a *attempt, mayRefuse bool) repetition 
 		s := q.inFlight.find(o)
 		switch {
 		case s != nil && s.attempt == a.number && !s.changed:
-		case mayRefuse && m.wasChanged(q, a, o):
+		case mayReject && m.wasChanged(q, a, o):
 			return notRetryable
 		default:
 			found = newReceive
@@ -72,9 +72,9 @@ func (m *Machine) wasChanged(q *queue, a *attempt, ordinal uint64) bool {
 	return s != nil && s.attempt == a.number && s.changed
 }
 
-// repeat restarts the visibility timeouts of an attempt's messages and returns them.
-func (m *Machine) repeat(q *queue, a *attempt, until wire.Time) (taken []*state) {
-	m.mark(markAttemptRepeated)
+// retryReceive restarts the visibility timeouts of an attempt's messages and returns them.
+func (m *Machine) retryReceive(q *queue, a *attempt, until wire.Time) (taken []*state) {
+	m.probe(probeAttemptRetried)
 	for _, o := range a.ordinals {
 		s := q.inFlight.find(o)
 		m.unhide(q, s)
@@ -88,7 +88,7 @@ func (m *Machine) repeat(q *queue, a *attempt, until wire.Time) (taken []*state)
 // rememberAttempt makes a receive repeatable. before is the earlier receive with its id, or nil.
 func (m *Machine) rememberAttempt(q *queue, id string, before *attempt, taken []*state) {
 	if before != nil {
-		m.mark(markAttemptOver)
+		m.probe(probeAttemptOver)
 		m.removeDedupRecord(q, dedupRecord{before.at, before.number, classAttempt, "", id})
 	}
 	m.addDedupRecord(q, m.now, classAttempt, "", id, func(number uint64) codec.Record {
@@ -101,8 +101,9 @@ func (m *Machine) rememberAttempt(q *queue, id string, before *attempt, taken []
 	})
 }
 
-// Repeats says whether an earlier receive decides what a receive answers. Then that does not depend on what is visible.
+// Repeats reports whether a receive retries an earlier attempt, in which case its response does not depend on which messages are
+// visible.
 func (m *Machine) Repeats(req *wire.ReceiveMessageRequest) bool {
 	q, ok := m.names.Get(req.Name)
-	return ok && q.isFIFO && m.err == nil && m.repetitionOf(q, m.attemptBefore(q, req.ReceiveRequestAttemptID), true) != newReceive
+	return ok && q.isFIFO && m.err == nil && m.classifyRetry(q, m.attemptBefore(q, req.ReceiveRequestAttemptID), true) != newReceive
 }

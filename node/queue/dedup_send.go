@@ -66,7 +66,7 @@ func (m *Machine) rememberSend(q *queue, r *message, ordinal uint64, before *sen
 		scope = r.group
 	}
 	if old := before[scopeOf(scope)]; old.number != 0 {
-		m.mark(markDedupReused)
+		m.probe(probeDedupReused)
 		m.removeDedupRecord(q, dedupRecord{old.at, old.number, classSend, scope, r.dedup})
 	}
 	m.addDedupRecord(q, r.sent, classSend, scope, r.dedup, func(number uint64) codec.Record {

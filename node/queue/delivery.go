@@ -7,8 +7,8 @@ import (
 )
 
 func (m *Machine) deleteMessage(q *queue, req *wire.DeleteMessageRequest) Result {
-	if err := m.delete(q, req.ReceiptHandle, refuseCall); err != nil {
-		return refused(err)
+	if err := m.delete(q, req.ReceiptHandle, rejectRequest); err != nil {
+		return rejected(err)
 	}
 	return done()
 }
@@ -19,7 +19,7 @@ func (m *Machine) deleteMessageBatch(q *queue, req *wire.DeleteMessageBatchReque
 		e := &req.Entries[i]
 		err := e.Err
 		if err == nil {
-			err = m.delete(q, e.ReceiptHandle, refuseEntry)
+			err = m.delete(q, e.ReceiptHandle, rejectEntry)
 		}
 		addResult(answer, e.ID, err)
 	}
@@ -37,7 +37,7 @@ func addResult(answer *wire.BatchResponse, id string, err *wire.Error) {
 
 // delete deletes the message of a current handle. Other handles delete nothing. That is an error only in a FIFO queue that
 // still has the message.
-func (m *Machine) delete(q *queue, text string, refuse refuser) *wire.Error {
+func (m *Machine) delete(q *queue, text string, reject rejecter) *wire.Error {
 	s, w, err := m.resolve(q, text)
 	switch {
 	case w == current:
@@ -47,14 +47,14 @@ func (m *Machine) delete(q *queue, text string, refuse refuser) *wire.Error {
 		m.erase(q, s)
 		m.updateGroup(q, g)
 	case w == stale && q.isFIFO:
-		return refuse(text, hasExpired)
+		return reject(text, hasExpired)
 	}
 	return err
 }
 
 func (m *Machine) changeVisibility(q *queue, req *wire.ChangeMessageVisibilityRequest) Result {
-	if err := m.setVisibility(q, req.ReceiptHandle, req.VisibilityTimeout.Value, refuseCall); err != nil {
-		return refused(err)
+	if err := m.setVisibility(q, req.ReceiptHandle, req.VisibilityTimeout.Value, rejectRequest); err != nil {
+		return rejected(err)
 	}
 	return done()
 }
@@ -65,7 +65,7 @@ func (m *Machine) changeVisibilityBatch(q *queue, req *wire.ChangeMessageVisibil
 		e := &req.Entries[i]
 		err := e.Err
 		if err == nil {
-			err = m.setVisibility(q, e.ReceiptHandle, e.VisibilityTimeout.Value, refuseEntry)
+			err = m.setVisibility(q, e.ReceiptHandle, e.VisibilityTimeout.Value, rejectEntry)
 		}
 		addResult(answer, e.ID, err)
 	}
@@ -73,15 +73,15 @@ func (m *Machine) changeVisibilityBatch(q *queue, req *wire.ChangeMessageVisibil
 }
 
 // setVisibility hides the message of a current handle for some seconds, or makes it visible if they are 0.
-func (m *Machine) setVisibility(q *queue, text string, seconds int32, refuse refuser) *wire.Error {
+func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rejecter) *wire.Error {
 	s, w, err := m.resolve(q, text)
 	switch {
 	case w == foreign:
 		return err
 	case w == stale && q.isFIFO:
-		return refuse(text, hasExpired)
+		return reject(text, hasExpired)
 	case w != current: // the message is gone, or somebody else has received it
-		return refuse(text, isNotAvailable)
+		return reject(text, isNotAvailable)
 	}
 	until := m.now + wire.Time(seconds)*second
 	if until-s.last > wire.MaxVisibilityTimeout*second {
@@ -90,7 +90,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, refuse ref
 	}
 	m.hideAgain(q, s, until)
 	if q.inFlight.len() > m.limits.MaxInFlight {
-		m.mark(markInFlightExceeded)
+		m.probe(probeInFlightExceeded)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (m *Machine) hideAgain(q *queue, s *state, until wire.Time) {
 		if until <= m.now {
 			return
 		}
-		m.mark(markHiddenAgain)
+		m.probe(probeHiddenAgain)
 	}
 	g := m.takeOut(q, s)
 	s.until = until
@@ -112,7 +112,7 @@ func (m *Machine) hideAgain(q *queue, s *state, until wire.Time) {
 	m.updateGroup(q, g)
 }
 
-// ReleaseCommand makes messages visible again at once that never reached their client. It skips handles that are not current.
+// ReleaseCommand makes messages visible again whose delivery never reached the client. It ignores stale receipt handles.
 type ReleaseCommand struct {
 	wire.Caller
 	QueueName string
@@ -128,7 +128,7 @@ func (c *ReleaseCommand) Queue() string { return c.QueueName }
 func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 	for _, text := range cmd.Handles {
 		if s, w, _ := m.resolve(q, text); w == current && s.until > m.now {
-			m.mark(markReleased)
+			m.probe(probeReleased)
 			s.attempt = 0 // nobody has changed it
 			m.hideAgain(q, s, m.now)
 		}

@@ -1,74 +1,113 @@
-// Package queue is the state machine of one shard: what its queues hold, and how each command in the log changes that.
+// Package queue is the replicated state machine of one shard: the queues, their messages, and the effect of every log command on them.
 //
-// A [Machine] is deterministic. After the same commands, all replicas have the same state and the same bytes in their stores, whether
-// or not they were restarted in between. Time, randomness and limits come with each log entry, as a [Stamp]. The package knows nothing
-// of raft, sockets, clocks or goroutines.
+// A [Machine] is deterministic. Replicas that have applied the same log hold the same bytes in their stores, whether or not they
+// restarted along the way. Every input that could differ between replicas, namely time, randomness and configured limits, is chosen
+// by the leader and recorded in the log entry as a [Stamp]. The package does not use raft, sockets, clocks or goroutines.
 //
-// Commands are the requests of package wire that change something, and a few internal ones, the …Command types. The table in
-// commands.go has them all. Package wire has already checked what can be said of a request alone. What depends on the queue is checked
-// here, when the command is applied.
+// # Applying the log
+//
+// A command is either an SQS request from package wire or one of the internal ...Command types; commands.go lists them all. Package
+// wire has already validated the request itself. Whatever depends on the queue is validated here, when the command is applied.
+//
+//	for each entry:
+//		m.Begin(stamp)      // advance the clock and fire the timers that are due
+//		m.Apply(cmd, want)  // once per command
+//	m.Flush()               // write the counters; the caller can now commit the store's batch
+//
+// [Machine.Read] serves read-only requests without a log entry. [Machine.Changed] reports the queues in which messages became
+// available, which is how the leader wakes long polls without polling. A storage error or a violated invariant stops the machine
+// permanently; see [Machine.Err].
+//
+// A new data format may change what a command does. Each entry is applied by the rules of the format that it was written in, so a
+// newer binary replays an older log with the original results (format.go).
 //
 // # Messages
 //
-// Each message has an ordinal: its number in the send order of its queue. The store and receipt handles name messages by it. The
-// record of a message, with the body, is written once and deleted once. What changes about a message is a small state, stored where the
-// message is:
+// Each message has an ordinal, its sequence number in the queue's send order. Store keys and receipt handles refer to messages by
+// ordinal. The message record, which contains the body, is written once and deleted once. The few bytes that change, such as the
+// receive count and the visibility deadline, are a separate record in one of four indexes:
 //
-//	fresh      no message group, no delay, never received   no state, only a run of ordinals
-//	visible    can be received                              by message group, in send order
-//	in flight  received, and its timeout runs               by ordinal; also in memory, by the end of the timeout
-//	delayed    its delay is not over                        by the end of the delay
+//	state      meaning                                index
+//	fresh      no group, no delay, never received     none: only ranges of ordinals are stored
+//	visible    available to receives                  by message group, then ordinal
+//	in flight  received; its visibility timeout runs  by ordinal; in memory also by deadline
+//	delayed    its delay has not ended                by the end of the delay
+//
+// Most messages are fresh until their first receive, so a backlog normally needs neither memory nor an index.
+//
+// A receipt handle encodes the queue's nonce, the ordinal and a token. The nonce is drawn at random when the queue is created and the
+// token at every delivery, so a handle from an earlier delivery, an earlier queue of the same name or another queue never matches.
+//
+// Each queue keeps its messages in its own key range, called a keyspace (keys.go). A purge assigns a new keyspace and removes the old
+// one with a single range deletion.
 //
 // # Groups and turns
 //
-// The messages of a message group wait together. In a standard queue, those without a message group id are one more group. If one of
-// them was received and becomes visible again, it gets a group of its own, so that it delays nobody however often it fails.
+// One mechanism orders both standard and FIFO queues. The messages of a message group are delivered in send order. A group is ready
+// when it has a message to deliver, and ready groups take turns, least recently served first. A group that becomes ready joins the end
+// of the line. The order of turns is replicated state, so the log alone determines which messages a receive returns.
 //
-// A group is ready while it has a message to receive. Ready groups take turns: next is the one that was served longest ago. A group that
-// becomes ready comes behind those that wait already. Two things depend on the type of the queue:
+//	queue     a turn delivers                            a message in flight
+//	standard  one message                                is skipped
+//	FIFO      all the group's messages that are ready    blocks the messages behind it in its group
 //
-//	standard  a turn is one message, so that nobody's backlog delays others (fair queues, sqs-semantics 4.9)
-//	FIFO      a turn is all ready messages of the group; a message in flight holds back those behind it (sqs-semantics 4.4)
+// In a standard queue this keeps one group's backlog from delaying the others (fair queues, sqs-semantics 4.9). Messages without a group
+// ID share one extra group. If such a message becomes visible again after a receive, it gets a group of its own, so a poison message
+// cannot block the others.
 //
-// A group has no lock that could be forgotten or released too early. It is held back by its messages that are in flight, or on their way
-// to another shard.
+// A FIFO group has no lock that could leak or be released early. It is blocked exactly as long as one of its messages is in flight or in
+// transfer to another shard (sqs-semantics 4.4). A FIFO queue also stores deduplication IDs and receive attempt IDs for five minutes.
+// Lookups compare timestamps, so deleting expired records only reclaims space and can be done lazily (dedup.go).
 //
 // # Time
 //
-// The machine's clock is the highest time of any log entry so far. Each entry first advances the clock and does what is due by then, in
-// order of time: timeouts and delays end, messages expire, move tasks go on. To bound the work of an entry, the clock stops early after
-// Limits.DueBatch of these transitions, and the next entries continue from there. Only what is due in the same millisecond always
-// happens together.
+// The machine's clock is the highest timestamp of any entry applied so far, so it never goes backwards. [Machine.Begin] advances the
+// clock and fires due timers in time order: visibility timeouts and delays end, messages expire, and move tasks take their next step.
+// Counters are therefore exact whenever a command runs.
 //
-// The commands of an entry whose time was not reached are not applied, but proposed again. Otherwise a timeout that starts too early
-// would also end too early.
+// To bound the work of one entry, the clock stops early after [Limits.DueBatch] transitions, and later entries continue from there.
+// Timers that are due in the same millisecond always fire together. If the clock stops short of the entry's timestamp, the caller skips
+// the entry's commands and proposes them again: a visibility timeout that started at a lagging time would end too early.
 //
-// # Moves
+// Shortening the retention period, or changing the delay of a FIFO queue, can affect every message at once. The machine applies such a
+// change in bounded steps, oldest message first (step.go).
 //
-// A receive moves a message to the dead-letter queue if it was received too often. A move task moves dead letters back, a few at a time.
-// Within a shard, a move is part of the command. To another shard it takes three commands, see move.go. The leader drives them with
-// [Machine.Handovers] and [Machine.Handover].
+// # Moves and transfers
+//
+// A receive moves a message that has reached its maximum receive count to the dead-letter queue. A move task moves messages out of a
+// dead-letter queue at a limited rate. Within a shard, a move is atomic. A move to another shard is a transfer: three idempotent commands
+// that pass the message through an outbox on the source shard and an inbox on the target shard (transfer.go). The source shard's leader
+// drives transfers with [Machine.TransferTargets] and [Machine.NextTransfers].
+//
+// # Shard splits, backups and repair
+//
+// When a shard splits, its queues migrate to the new shard one at a time. A queue stays available while its keys are copied, and is frozen
+// only for the cutover (split.go). A backup reads every shard at a numbered barrier, so it contains a message in transfer exactly once
+// (barrier.go). [Machine.Check] verifies that the store is consistent, and [Repair] rebuilds a consistent store from the keys that survived
+// a corruption.
 //
 // # Memory and cost
 //
-// In memory are the attributes and counters of queues, the messages in flight without their bodies, a bounded number of groups, and the
-// first elements of the ordered sets in the store (set.go). No command walks over the backlog or over what was deleted before. These
-// take longer the more there is:
+// The machine keeps in memory the attributes and counters of each queue, the state (not the body) of each message in flight, a bounded
+// cache of groups, and the first page of each ordered set in the store (set.go). Because the head of every set is known, a command never
+// scans the backlog or the tombstones of deleted keys. Only two costs grow with the data:
 //
-//   - many messages that are due in the same millisecond;
-//   - opening a machine, for each queue and each message in flight.
+//   - firing timers, with the number that are due in the same millisecond;
+//   - [Open], with the number of queues and of messages in flight.
 //
 // # Files
 //
-// Start with queue.go and keys.go. machine.go applies the log, time.go does what is due, step.go what is too much for one entry, and
-// changes.go saves and reports what has changed.
+// Start with queue.go and keys.go. Then read machine.go, which applies the log; time.go and step.go, which fire timers; and changes.go,
+// which saves and reports changes.
 //
-//	where messages are  message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go
-//	commands            catalog.go, attributes.go, send.go, receive.go, delivery.go, handle.go, read.go, users.go, cut.go
-//	deduplication       dedup.go, dedup_send.go, dedup_receive.go
-//	moves               deadletter.go, move.go, outbox.go, inbox.go, task.go, task_step.go
-//	for operators       statistics.go, peek.go, archive.go
-//	the store           store.go, set.go, read_ahead.go, load.go
-//	damage              check.go and check_group.go find it; repair.go and its neighbours make a consistent state again
-//	formats             format.go, commands.go, layouts.go, answers.go; records are beside their types. Their golden file is testdata/golden.
+//	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go
+//	requests        catalog.go, attributes.go, send.go, receive.go, delivery.go, handle.go, read.go
+//	retries         attempt.go, dedup.go, dedup_send.go, dedup_receive.go
+//	moves           deadletter.go, task.go, task_step.go, transfer.go, outbox.go, inbox.go
+//	shard splits    split.go, split_source.go, split_target.go
+//	administration  statistics.go, peek.go, backup.go, barrier.go, users.go, nodes.go
+//	storage         store.go, set.go, heap.go, read_ahead.go, load.go
+//	corruption      check.go, check_group.go, repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
+//	encoding        format.go, commands.go, layouts.go, responses.go; testdata/golden pins every encoding
+//	simulation      probe.go
 package queue

@@ -60,7 +60,7 @@ func (q *queue) firstExpiry() wire.Time {
 func (m *Machine) expire(q *queue) (n int) {
 	limit, left := m.now-q.retention, m.stepBudget()
 	for ; q.ages.count > 0 && q.ages.at(0).sent <= limit && !left.isSpent(); n++ {
-		m.mark(markExpiredMoved)
+		m.probe(probeExpiredMoved)
 		first := *q.ages.at(0)
 		r := m.readMessage(q, first.ordinal)
 		if m.err != nil {
@@ -140,7 +140,7 @@ func (b *backlog) first() *oldMessage {
 		return len(b.page) < b.size && bytes < maxStepBytes
 	})
 	if len(b.page) == 0 {
-		b.breach("queue %s has %d messages, but none from %d on", b.queue.name, b.queue.stored(), from)
+		b.breach("queue %s counts %d messages, but has none from ordinal %d", b.queue.name, b.queue.stored(), from)
 		return nil
 	}
 	return &b.page[0]
@@ -163,7 +163,7 @@ func (b *backlog) end() {
 		b.placeGroup(b.queue, g)
 	}
 	if n := len(b.gone); n > b.config.PageKeys/2 {
-		b.mark(markExpiredBulk)
+		b.probe(probeExpiredBulk)
 		for _, ordinal := range b.gone {
 			b.noteChange(numberKey(b.key[:0], b.queue.keyspace, classMessage, ordinal))
 		}
@@ -180,7 +180,7 @@ func (b *backlog) end() {
 func (m *Machine) mustBeStored(q *queue, ordinal uint64) stored {
 	s, ok := m.storedFrom(q, ordinal)
 	if !ok {
-		m.breach("queue %s has %d messages, but none from %d on", q.name, q.stored(), ordinal)
+		m.breach("queue %s counts %d messages, but has none from ordinal %d", q.name, q.stored(), ordinal)
 	}
 	return s
 }
@@ -189,12 +189,12 @@ func (m *Machine) mustBeStored(q *queue, ordinal uint64) stored {
 func (m *Machine) removeExpired(q *queue, at *stored, isLetter bool) *group {
 	q.Expired++
 	if isLetter && q.isFIFO {
-		m.mark(markExpiredLetterInGroup)
+		m.probe(probeExpiredLetterInGroup)
 	} else if isLetter && at.group != "" {
-		m.mark(markExpiredLetter)
+		m.probe(probeExpiredLetter)
 	}
 	if s := q.inFlight.find(at.ordinal); s != nil {
-		m.mark(markExpiredInFlight)
+		m.probe(probeExpiredInFlight)
 		m.unhide(q, s)
 		g := m.group(q, at.group)
 		g.letGo(at.ordinal)
@@ -202,13 +202,13 @@ func (m *Machine) removeExpired(q *queue, at *stored, isLetter bool) *group {
 	}
 	s := &state{ordinal: at.ordinal, group: at.group}
 	if w := q.asDelayed(&at.header, s); !w.position().before(q.delayed.first()) && m.has(elementKey(m.key[:0], q.keyspace, w)) {
-		m.mark(markExpiredDelayed)
+		m.probe(probeExpiredDelayed)
 		q.delayed.remove(m, q.keyspace, w)
 		return m.group(q, at.group)
 	}
 	if at.group == "" { // it may have come back
 		if s = m.visibleState(q, at); s == nil {
-			m.breach("message %d of queue %s has expired, but is nowhere", at.ordinal, q.name)
+			m.breach("message %d of queue %s has expired, but is in no index", at.ordinal, q.name)
 			return &q.ungrouped
 		}
 	}

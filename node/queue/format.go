@@ -1,15 +1,15 @@
 package queue
 
-// A format may change what a command does. An entry keeps the results of the format that it was written in, so that all replicas and
-// later restarts agree about it. Whatever depends on that asks isSince.
+// A format may change what a command does. Each entry is applied by the rules of the format that it was written in, so that all replicas,
+// and every later replay, get the same result. Code whose behavior depends on the format calls isSince.
 const (
-	// secondFormat applies changed attributes in steps, see step.go, and lets a move task have several messages of a group on their way to
-	// another shard. CreateQueue compares tags, and policies by meaning, and a permission may be added to a policy with more conditions.
-	// A dead letter that is too old for its new queue counts as expired there. FIFO batches, repeated receives, handles of deleted queues,
-	// denied dead letters and move tasks are answered as AWS does.
+	// secondFormat applies attribute changes in steps (step.go) and lets a move task have several messages of one group in transfer.
+	// CreateQueue compares tags, and compares policies by meaning. A permission can be added to a policy with more conditions. A dead letter
+	// that is too old for its new queue counts as expired there. FIFO batches, retried receives, handles of deleted queues, denied dead
+	// letters and move tasks get the same responses as on AWS.
 	secondFormat byte = 2
-	// thirdFormat has the record of nodes, and splits. Old deduplication ids are deleted a few at a time, see dedup.go. A step
-	// expires fewer messages that have groups.
+	// thirdFormat adds the node registry and shard splits. It deletes expired deduplication IDs a few at a time (dedup.go), and expires
+	// fewer grouped messages in one step.
 	thirdFormat byte = 3
 )
 

@@ -84,7 +84,7 @@ func (m *Machine) pickFresh(q *queue, ordinal uint64) (ok bool) {
 	if !r.has(ordinal) {
 		return false
 	}
-	m.mark(markFreshPicked)
+	m.probe(probeFreshPicked)
 	m.addRun(q, run{r.first, ordinal})
 	m.addRun(q, run{ordinal + 1, r.end})
 	q.freshCount--

@@ -101,7 +101,7 @@ func goldenRecords() []codec.Record {
 	g.visible.load(2, state{ordinal: 7})
 	q := newQueue(1, catalog{}, settings{})
 	q.counts = counts{
-		next: 300, oldest: position{1, uint64(goldenSent)}, visible: 12, ready: 11, turnCount: 10, purgedMoves: 9,
+		next: 300, oldest: position{1, uint64(goldenSent)}, visible: 12, ready: 11, turnCount: 10, purgedTransfers: 9,
 		freshCounts: freshCounts{freshCount: 8, firstRun: run{4, 5}, lastRun: run{6, 7}},
 		dedupCounts: dedupCounts{recorded: 3, sendsByScope: [2]uint64{2, 1}, swept: goldenSent},
 		Statistics:  Statistics{Sent: 1, Received: 2, Deleted: 3, SentBytes: 4, Duplicates: 5, Expired: 6, DeadLettered: 7, Moved: 8},
@@ -110,7 +110,7 @@ func goldenRecords() []codec.Record {
 	delayedAgain := newQueue(1, catalog{}, settings{})
 	delayedAgain.delayTo = 300
 	return []codec.Record{
-		&shard{now: goldenSent, limits: goldenLimits, numbers: 5, deletions: 2, cut: 3, past: Statistics{Sent: 300, Moved: 1}},
+		&shard{now: goldenSent, limits: goldenLimits, numbers: 5, deletions: 2, barrier: 3, past: Statistics{Sent: 300, Moved: 1}},
 		&catalog{
 			name: "orders", nonce: 0xfeed, keyspace: 2, attributes: wire.Pairs{{Name: "DelaySeconds", Value: "5"}},
 			tags: wire.Pairs{{Name: "k", Value: "v"}}, created: goldenSent, modified: goldenSent + 1, purged: never,
@@ -121,8 +121,9 @@ func goldenRecords() []codec.Record {
 			positions: []uint64{3, 300},
 		}, &taskProgress{taskRunning, failedNot, goldenSent + 1, true, 2, 3, 0, 0}, &taskProgress{status: taskRunning, from: 300, inFlight: 2},
 		&outboxEntry{serial: 1, origin: 2, ordinal: 3, stays: true, task: 4, Move: goldenMove()},
-		&outboxes{moves: 9, boxes: []outbox{{3, 1, 5}}}, &inbox{first: 12, outcomes: []Outcome{Accepted, Refused}},
-		&m, &run{}, &s, &state{}, &changed, &letter, withGroup{&inGroup}, &delayed{state: inGroup}, &age{}, &turn{group: "lane"}, g, &group{leaving: 300},
+		&outboxes{transfers: 9, boxes: []outbox{{3, 1, 5}}}, &inbox{first: 12, outcomes: []Outcome{Accepted, Refused}},
+		&m, &run{}, &s, &state{}, &changed, &letter, withGroup{&inGroup}, &delayed{state: inGroup}, &age{}, &turn{group: "lane"}, g,
+		&group{leaving: 300},
 		&dedupRecord{class: classSend, group: "lane", id: "id"}, &acceptedSend{4, goldenSent, 7, goldenID},
 		&attempt{4, goldenSent, []uint64{7, 300}}, &Users{Version: 300, Document: "who"}, &Nodes{Version: 300, Document: "where"},
 		&split{shards: 9, gives: 9, left: 3, name: "orders", keyspace: 300, since: goldenSent, came: 1, arriving: arrival{2, 300, "m1"}},
@@ -142,10 +143,11 @@ func blank(r codec.Record) codec.Record {
 	return reflect.New(reflect.TypeOf(r).Elem()).Interface().(codec.Record)
 }
 
-// goldenNames are the names in the golden file of types that have got others since. The file of a released format does not change.
+// goldenNames maps renamed types to their names in the golden file. The file of a released format does not change.
 var goldenNames = map[string]string{
 	"*queue.group": "*queue.lane", "queue.withGroup": "queue.withLane", "*queue.delayed": "*queue.waiting",
 	"*queue.dedupRecord": "*queue.memory", "*queue.outboxEntry": "*queue.outgoing",
+	"*queue.Redirect": "*queue.Elsewhere", "*queue.IngestResponse": "*queue.ArriveResponse",
 }
 
 func recordSamples(t *testing.T) (samples []sample) {
@@ -217,7 +219,8 @@ func goldenCommands() []wire.Request {
 		&GetNodesCommand{},
 		&SplitCommand{Shards: 300, Leave: true},
 		&CopyCommand{QueueName: "orders"},
-		&ArriveCommand{Cut: 5, Number: 300, Since: never, After: "m1", Until: "z2", Changed: []string{"m1"}, Keys: []StoredKey{{"m2", "hello"}}},
+		&ArriveCommand{Cut: 5, Number: 300, Since: never, After: "m1", Until: "z2", Changed: []string{"m1"},
+			Keys: []StoredKey{{"m2", "hello"}}},
 		&LeaveCommand{},
 		&ArriveCommand{Cut: 5, Number: 300, Since: goldenSent, Last: true, Catalog: "c", Counts: "n", Tasks: []StoredTask{{"t", "p"}}},
 		&LeftCommand{Cut: 5, Number: 300},
@@ -307,10 +310,11 @@ func answerSamples(t *testing.T) (samples []sample) {
 		data := encodeResult(result)
 		back, err := decodeResult(data)
 		same(t, back, result, err)
-		samples = append(samples, sample{fmt.Sprintf("%T", result.Response), data})
+		name := fmt.Sprintf("%T", result.Response)
+		samples = append(samples, sample{cmp.Or(goldenNames[name], name), data})
 	}
-	if len(samples) != len(answers)+2 {
-		t.Errorf("%d answers of %d are here", len(samples), len(answers)+2)
+	if len(samples) != len(responseTypes)+2 {
+		t.Errorf("%d answers of %d are here", len(samples), len(responseTypes)+2)
 	}
 	return samples
 }

@@ -14,9 +14,9 @@ import (
 type group struct {
 	id      string             // message group id; empty for queue.ungrouped
 	visible set[state, *state] // without the fresh ones
-	// held are the messages of a FIFO queue that hold back those behind them: they are in flight or on their way to another shard.
+	// held are the messages of a FIFO queue that hold back those behind them: they are in flight or in transfer to another shard.
 	held []uint64
-	// leaving is how many messages of a FIFO queue the active move task has on their way to other shards. The task may send the next ones
+	// leaving is how many messages of a FIFO queue the active move task has in transfer to other shards. The task may send the next ones
 	// after them. Receives get nothing until all have arrived or are back.
 	leaving uint64
 	turn    turn // zero if the group is not ready

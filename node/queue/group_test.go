@@ -62,7 +62,7 @@ func TestMemoryIsBoundedByWhatIsInFlight(t *testing.T) {
 			t.Fatal(err)
 		}
 		round(m, 1000, &wire.CreateQueueRequest{QueueName: "a"}, createFIFO())
-		const groups, inFlight = 1000 + idlePages*DefaultPageKeys, 10
+		const groups, inFlight = 1000 + idlePages*defaultPageKeys, 10
 		for i := range groups {
 			req := sendToGroup(fmt.Sprint(i), fmt.Sprint(i))
 			req.QueueRef = ref
@@ -74,7 +74,7 @@ func TestMemoryIsBoundedByWhatIsInFlight(t *testing.T) {
 		}
 		round(m, 1000, &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: wire.Int(inFlight)})
 		q, _ := m.names.Get(ref.Name)
-		if len(m.groups) > idlePages*DefaultPageKeys || q.inFlight.len() != inFlight || q.turns.known() > DefaultPageKeys {
+		if len(m.groups) > idlePages*defaultPageKeys || q.inFlight.len() != inFlight || q.turns.known() > defaultPageKeys {
 			t.Errorf("%s: %d groups are in memory, %d messages in flight, %d turns", ref.Name, len(m.groups), q.inFlight.len(), q.turns.known())
 		}
 		if q.visible != groups-inFlight || q.ready != groups-inFlight || q.turns.count != groups-inFlight {

@@ -84,7 +84,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 		return nil, foreign, wire.NotAHandle(text)
 	}
 	if h.nonce != q.nonce {
-		m.mark(markForeignHandle)
+		m.probe(probeForeignHandle)
 		if m.isSince(secondFormat) && isNonceOf(h.nonce, q.name) { // the queue that it was of does not exist
 			return nil, foreign, wire.NoSuchQueue()
 		}
@@ -95,13 +95,13 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 	case s != nil && (s.token == h.token || m.replay.isSame(q, s, h.token)):
 		return s, current, nil
 	case s != nil:
-		m.mark(markStaleHandle)
+		m.probe(probeStaleHandle)
 		return nil, stale, nil
 	case q.isFIFO && m.exists(q, h.ordinal):
-		m.mark(markExpiredHandle)
+		m.probe(probeExpiredHandle)
 		return nil, stale, nil
 	}
-	m.mark(markGoneHandle)
+	m.probe(probeGoneHandle)
 	return nil, gone, nil
 }
 
@@ -112,13 +112,13 @@ const (
 	isNotAvailable = "Message does not exist or is not available for visibility timeout change"
 )
 
-// refuser makes an error of such a reason. The codes and forms for a call and for an entry of a batch differ, as recorded.
-type refuser func(handle, reason string) *wire.Error
+// rejecter turns such a reason into an error. AWS uses different codes and texts for a single request and for a batch entry.
+type rejecter func(handle, reason string) *wire.Error
 
-func refuseCall(handle, reason string) *wire.Error {
+func rejectRequest(handle, reason string) *wire.Error {
 	return wire.BadValue("ReceiptHandle", handle, reason+".")
 }
 
-func refuseEntry(_, reason string) *wire.Error {
+func rejectEntry(_, reason string) *wire.Error {
 	return &wire.Error{Code: wire.ReceiptHandleIsInvalid, Text: reason}
 }

@@ -6,7 +6,7 @@ import (
 	"sqsd/node/codec"
 )
 
-// inbox has the outcomes of the latest moves from one shard, which are numbered from first on. Earlier ones are settled.
+// inbox has the outcomes of the latest transfers from one shard, numbered from first. Earlier transfers are settled.
 type inbox struct {
 	from     uint32
 	first    uint64
@@ -24,15 +24,15 @@ func (b *inbox) next() uint64 { return b.first + uint64(len(b.outcomes)) }
 
 // accept adds messages from another shard to their queues.
 //
-// A command that repeats moves brings no other ones of a move task, except in entries of the first format: its sender did not know yet what
-// became of the first, and may have to withdraw the others.
+// From format 2 on, a command that resends known transfers adds no new transfers of a move task: its sender does not know the earlier
+// outcomes yet, and may have to withdraw the later messages.
 func (m *Machine) accept(cmd *AcceptCommand) Result {
 	if len(cmd.Moves) == 0 {
-		return Result{Response: &AcceptResponse{Cut: m.cut, First: cmd.First}}
+		return Result{Response: &AcceptResponse{Cut: m.barrier, First: cmd.First}}
 	}
 	box := m.inbox(cmd.From)
 	if cmd.First > box.next() {
-		m.breach("moves from shard %d come from number %d on, those before it from %d on did not", cmd.From, cmd.First,
+		m.breach("gap in transfers from shard %d: got number %d, want at most %d", cmd.From, cmd.First,
 			box.next())
 		return broken()
 	}
@@ -43,7 +43,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 	repeats := cmd.First < box.next()
 	for i := range cmd.Moves {
 		if cmd.First+uint64(i) < box.next() {
-			m.mark(markAcceptedBefore)
+			m.probe(probeAcceptedBefore)
 			continue
 		}
 		if repeats && cmd.Moves[i].Reason == Redrive && m.isSince(secondFormat) {
@@ -56,15 +56,15 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		outcome := Passed
 		switch {
 		case place == Here, cmd.Moves[i].Target == "":
-			outcome = m.takeMove(&cmd.Moves[i])
+			outcome = m.acceptTransfer(&cmd.Moves[i])
 		case cmd.Moves[i].Reason == Restored: // its sender counts messages by their first shards
-			m.sendOn(&outboxEntry{Move: cmd.Moves[i]}, m.config.next(cmd.Moves[i].Target))
+			m.appendToOutbox(&outboxEntry{Move: cmd.Moves[i]}, m.config.next(cmd.Moves[i].Target))
 			outcome = Accepted
 		}
 		box.outcomes = append(box.outcomes, outcome)
 	}
 	m.put(shardKey(m.key[:0], classInbox, box.from), box)
-	return Result{Response: &AcceptResponse{Cut: m.cut, First: box.first, Outcomes: slices.Clone(box.outcomes)}}
+	return Result{Response: &AcceptResponse{Cut: m.barrier, First: box.first, Outcomes: slices.Clone(box.outcomes)}}
 }
 
 func compareInbox(b inbox, from uint32) int { return int(int64(b.from) - int64(from)) }
@@ -95,17 +95,17 @@ func (m *Machine) taker(move *Move) *queue {
 	return q
 }
 
-// takeMove adds a message to its queue, if that takes it.
-func (m *Machine) takeMove(move *Move) Outcome {
+// acceptTransfer adds a message to its queue, if that takes it.
+func (m *Machine) acceptTransfer(move *Move) Outcome {
 	q := m.taker(move)
 	if q == nil {
-		m.mark(markMoveRefused)
+		m.probe(probeMoveRejected)
 		return Refused
 	}
 	r := move.record
 	switch move.Reason {
 	case Redrive:
-		m.sendAnew(q, &r)
+		m.sendAsNew(q, &r)
 	case Restored:
 		m.restore(q, move)
 	default:

@@ -16,12 +16,12 @@ import (
 //	'k' queue(8) task(8) move task: what was asked for
 //	'j' queue(8) task(8) its progress
 //	'x' number(8)        tombstone: the name of a deleted queue
-//	'o' shard(4) move(8) entry of an outbox: a message on its way to another shard
+//	'o' shard(4) move(8) entry of an outbox: a message in transfer to another shard
 //	'p'                  where the outboxes begin and end
 //	'i' shard(4)         inbox: what came from another shard
-//	'u'                  document of users
-//	'h'                  record of nodes
-//	'y'                  queues that come from other shards and leave for them
+//	'u'                  user database
+//	'h'                  node registry
+//	'y'                  state of shard splits
 //
 // The messages of each queue have a keyspace of their own. A purge gives the queue a new one and deletes the old one as a range, so
 // no key is used again after that:
@@ -82,7 +82,7 @@ func classKey(dst []byte, keyspace uint64, class byte) []byte {
 	return append(binary.BigEndian.AppendUint64(dst, keyspace), class)
 }
 
-// IsMessage says that a key is that of a message in a queue.
+// IsMessage reports whether a key holds a message record.
 func IsMessage(key []byte) bool { return len(key) >= prefixLen && key[prefixLen-1] == classMessage }
 
 // numberKey is a key of a class that is ordered by one number.

@@ -104,7 +104,7 @@ func layoutChangeBatch(c *codec.Coder, r *wire.ChangeMessageVisibilityBatchReque
 
 func layoutTick(*codec.Coder, *TickCommand) {}
 
-func layoutCut(c *codec.Coder, r *CutCommand) { c.Uint(&r.Number) }
+func layoutBarrier(c *codec.Coder, r *CutCommand) { c.Uint(&r.Number) }
 
 func layoutPutUsers(c *codec.Coder, r *PutUsersCommand) { layoutUsers(c, &r.Users) }
 
@@ -154,7 +154,7 @@ func layoutAccept(c *codec.Coder, r *AcceptCommand) {
 	c.Uint32(&r.To)
 	c.Uint(&r.Cut)
 	c.Uint(&r.First)
-	codec.List(c, &r.Moves, least, maxHandover, func(c *codec.Coder, v *Move) { v.code(c) })
+	codec.List(c, &r.Moves, least, maxTransfers, func(c *codec.Coder, v *Move) { v.code(c) })
 }
 
 func layoutSplit(c *codec.Coder, r *SplitCommand) {
@@ -162,12 +162,12 @@ func layoutSplit(c *codec.Coder, r *SplitCommand) {
 	c.Bool(&r.Leave)
 }
 
-func layoutLeft(c *codec.Coder, r *LeftCommand) {
+func layoutCutover(c *codec.Coder, r *LeftCommand) {
 	c.Uint(&r.Cut)
 	c.Uint(&r.Number)
 }
 
-func layoutArrive(c *codec.Coder, r *ArriveCommand) {
+func layoutIngest(c *codec.Coder, r *ArriveCommand) {
 	pair := func(c *codec.Coder, a, b *string) {
 		c.String(a)
 		c.String(b)

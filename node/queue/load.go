@@ -5,10 +5,10 @@ import "fmt"
 func (m *Machine) load() {
 	m.loadOwn()
 	m.names.Scan(func(_ string, q *queue) bool {
-		if !m.standsStill(q) {
+		if !m.isFrozen(q) {
 			m.loadQueue(q)
 		} else if m.loadQueueAt(q, m.split.since); m.err == nil {
-			m.standStill(q)
+			m.freeze(q)
 		}
 		return m.err == nil
 	})
@@ -32,7 +32,7 @@ func (m *Machine) loadOwn() {
 		t := tombstone{number: lastNumber(key)}
 		err := m.coder.Read(string(value), &t)
 		m.tombstones = append(m.tombstones, t)
-		m.refused[t.name] = t
+		m.deletedNames[t.name] = t
 		return err
 	})
 	m.eachOwn(classQueue, func(key, value []byte) error {
@@ -51,13 +51,13 @@ func (m *Machine) loadOwn() {
 		p := lastPosition(key)
 		q := m.queues[ID(p.first)]
 		if q == nil {
-			return fmt.Errorf("a move task of queue %d, which does not exist", p.first)
+			return fmt.Errorf("a move task belongs to queue %d, which does not exist", p.first)
 		}
 		t := &task{number: p.second}
 		q.tasks = append(q.tasks, t)
 		err := m.coder.Read(string(value), t)
 		if !m.get(taskKey(nil, classProgress, q.id, t.number), &t.taskProgress) {
-			return fmt.Errorf("move task %d of queue %s has no progress", t.number, q.name)
+			return fmt.Errorf("move task %d of queue %s has no progress record", t.number, q.name)
 		}
 		return err
 	})
@@ -73,7 +73,7 @@ func (m *Machine) eachOwn(class byte, f func(key, value []byte) error) {
 // loadQueue reads the counters of a queue, its messages in flight, and the first elements of its sets.
 func (m *Machine) loadQueue(q *queue) {
 	if !m.get(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q}) {
-		m.breach("queue %s has no counts", q.name)
+		m.breach("queue %s has no counters record", q.name)
 		return
 	}
 	q.fresh.fill(m, q.keyspace, 1)
@@ -83,7 +83,7 @@ func (m *Machine) loadQueue(q *queue) {
 	q.dedupRecords.fill(m, q.keyspace, 1)
 	m.loadInFlight(q)
 	if found := uint64(q.inFlight.len()); found != q.inFlight.expected {
-		m.breach("queue %s has %d messages in flight, and %d are stored", q.name, q.inFlight.expected, found)
+		m.breach("queue %s counts %d messages in flight, but the store has %d", q.name, q.inFlight.expected, found)
 	}
 	if m.err != nil {
 		return

@@ -13,32 +13,33 @@ import (
 	"sqsd/wire"
 )
 
-// Config has the settings of a machine. They must be the same on all replicas, apart from PageKeys, Users and Mark.
+// Config configures a machine. All replicas of a shard must use the same values, except for PageKeys and the two callbacks.
 type Config struct {
 	// Account and Region appear in queue ARNs.
 	Account, Region string
-	// Shard is the number of the machine's shard. ShardOf returns the first shard of a queue name, and NextShard the one to which a name may
-	// go from another one, a higher number, or one behind all shards if it never does. They must never change. If they are nil, all queues are
-	// in this shard.
+	// Shard is the number of this shard. ShardOf returns the first shard of a queue name. NextShard returns the higher-numbered shard to
+	// which
+	// the name migrates in a split, or a number above all shards if it never does. Neither mapping may ever change. If both are nil, this
+	// shard holds every queue.
 	Shard     uint32
 	ShardOf   func(queueName string) uint32
 	NextShard func(queueName string, shard uint32) uint32
-	// PageKeys is how many elements of an ordered set are read at a time and kept in memory: at least 2, or 0 for DefaultPageKeys.
-	// Neither the state nor any answer depends on it.
+	// PageKeys is how many elements of an ordered set are read and cached at a time: at least 2, or 0 for the default of 128. It affects
+	// neither the state nor any response.
 	PageKeys int
-	// Users is called with the document of users when the machine is opened and when the document changes. It may be nil.
+	// Users, if set, receives the user database when the machine is opened and whenever the database changes.
 	Users func(Users)
-	// Mark is called in rare situations, with one of Marks. It may be nil.
+	// Mark, if set, receives the name of each coverage probe that the machine reaches; see [Probes].
 	Mark func(name string)
 }
 
-// DefaultPageKeys is the default of Config.PageKeys.
-const DefaultPageKeys = 128
+// defaultPageKeys is the default of Config.PageKeys.
+const defaultPageKeys = 128
 
-// Machine holds the queues of one shard.
+// Machine is the state machine of one shard. It is not safe for concurrent use.
 //
-// The log is applied in rounds. A round is a few entries, each with one call of Begin and then one of Apply for each command, and
-// ends with Flush. Only then may the store's batch be committed. Reads may come at any time between commands.
+// The log is applied in rounds. A round covers one or more entries, each with one call of Begin and one call of Apply per command, and
+// ends with Flush. Only then may the store's batch be committed. Read may be called between any two commands.
 type Machine struct {
 	store  keyStore
 	config Config
@@ -51,14 +52,14 @@ type Machine struct {
 	names  btree.Map[string, *queue]
 	timers heap[*queue] // by queue.due
 
-	tombstones []tombstone // in order of deletion
-	refused    map[string]tombstone
+	tombstones   []tombstone // in order of deletion
+	deletedNames map[string]tombstone
 
 	outboxes outboxes
 	inboxes  []inbox  // by shard
 	busy     []*queue // queues with an active move task
 	behind   []*queue // queues that wait for a step, see step.go
-	users    uint64   // version of the document of users
+	users    uint64   // version of the user database
 	split    split    // see split.go
 	tidy     uint32   // split.gives when all queues were where they belong
 
@@ -84,7 +85,7 @@ type shard struct {
 	limits    Limits
 	numbers   uint64     // the last one given to a queue, a keyspace or a move task
 	deletions uint64     // of queues so far: each leaves a tombstone
-	cut       uint64     // number of the latest cut, see cut.go
+	barrier   uint64     // number of the latest barrier, see barrier.go
 	past      Statistics // of deleted queues
 }
 
@@ -95,11 +96,11 @@ func (s *shard) Code(c *codec.Coder) {
 	s.limits.code(c)
 	c.Uint(&s.numbers)
 	c.Uint(&s.deletions)
-	c.Uint(&s.cut)
+	c.Uint(&s.barrier)
 	s.past.code(c)
 }
 
-// Open reads the state from the store, without the messages that wait in queues.
+// Open loads a machine from its store. It does not read queued messages.
 func Open(store Store, config Config) (*Machine, error) {
 	m := newMachine(store, config)
 	m.load()
@@ -108,16 +109,16 @@ func Open(store Store, config Config) (*Machine, error) {
 
 // newMachine makes a machine that has not read its store yet.
 func newMachine(store Store, config Config) *Machine {
-	config.PageKeys = cmp.Or(config.PageKeys, DefaultPageKeys)
+	config.PageKeys = cmp.Or(config.PageKeys, defaultPageKeys)
 	m := &Machine{
-		config:  config,
-		random:  rand.NewChaCha8([32]byte{}),
-		shard:   shard{limits: DefaultLimits()},
-		queues:  map[ID]*queue{},
-		refused: map[string]tombstone{},
-		timers:  heap[*queue]{less: dueBefore, slot: func(q *queue) *int { return &q.timer }},
-		groups:  map[groupKey]*group{},
-		key:     make([]byte, 0, 64),
+		config:       config,
+		random:       rand.NewChaCha8([32]byte{}),
+		shard:        shard{limits: DefaultLimits()},
+		queues:       map[ID]*queue{},
+		deletedNames: map[string]tombstone{},
+		timers:       heap[*queue]{less: dueBefore, slot: func(q *queue) *int { return &q.timer }},
+		groups:       map[groupKey]*group{},
+		key:          make([]byte, 0, 64),
 	}
 	m.store = keyStore{store, m}
 	return m
@@ -131,7 +132,7 @@ func (m *Machine) Begin(s Stamp) {
 	m.random.Seed(s.key())
 	m.format = s.Format
 	m.changes.shard = true
-	m.cut = max(m.cut, s.Cut)
+	m.barrier = max(m.barrier, s.Cut)
 	if s.Limits != m.limits {
 		m.limits = s.Limits
 		m.names.Scan(func(_ string, q *queue) bool {
@@ -142,8 +143,8 @@ func (m *Machine) Begin(s Stamp) {
 	m.advance(s.Time)
 }
 
-// Apply applies one command of the entry. If want is false, nobody waits for the result here. The state changes exactly the
-// same, but the result may be incomplete, and no message bodies are read for it.
+// Apply applies one command of the current entry. If want is false, no client on this replica waits for the result: the state changes in
+// the same way, but the result may be incomplete and no message bodies are read.
 func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.err != nil {
 		return broken()
@@ -171,7 +172,7 @@ func (m *Machine) run(req wire.Request) Result {
 	}
 	q, ok := m.names.Get(req.Queue())
 	if !ok {
-		return refused(c.missing())
+		return rejected(c.missing())
 	}
 	result := c.queue(m, q, req)
 	if !c.reads {
@@ -187,7 +188,7 @@ func (m *Machine) Flush() {
 	}
 }
 
-// Err is the first error of the store, or a broken invariant. The machine has stopped then, and the round must not be
+// Err returns the first storage error or invariant violation. After it the machine is stopped, and the current round must not be
 // committed.
 func (m *Machine) Err() error { return m.err }
 
@@ -243,23 +244,23 @@ func (m *Machine) each(lo, hi []byte, f func(key, value []byte) (more bool, err 
 // check stops the machine if there is an error.
 func (m *Machine) check(err error) {
 	if err != nil && m.err == nil {
-		m.err = fmt.Errorf("queue machine: %w", err)
+		m.err = fmt.Errorf("queue state machine: %w", err)
 	}
 }
 
 // breach stops the machine because an invariant does not hold.
 func (m *Machine) breach(format string, args ...any) {
-	m.check(fmt.Errorf("broken invariant: "+format, args...))
+	m.check(fmt.Errorf("invariant violated: "+format, args...))
 }
 
-func done() Result                   { return Result{Response: wire.Empty{}} }
-func refused(err *wire.Error) Result { return Result{Err: err} }
+func done() Result                    { return Result{Response: wire.Empty{}} }
+func rejected(err *wire.Error) Result { return Result{Err: err} }
 
 func unsupported(req wire.Request) Result {
-	return refused(wire.Errorf(wire.UnsupportedOperation, "The operation %s is not supported.", req.Action()))
+	return rejected(wire.Errorf(wire.UnsupportedOperation, "The operation %s is not supported.", req.Action()))
 }
 
 // broken is the result of every command after the machine has stopped.
 func broken() Result {
-	return refused(wire.Errorf(wire.InternalFailure, "The queue has stopped because of an internal error."))
+	return rejected(wire.Errorf(wire.InternalFailure, "The queue has stopped because of an internal error."))
 }

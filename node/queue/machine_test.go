@@ -110,13 +110,13 @@ func TestDamagedRecordsAreNotTakenForGood(t *testing.T) {
 	m, store := filled(t)
 	for _, key := range keysOf(store) {
 		value, _ := store.values.Get(key)
-		for i, damaged := range []string{"", "\x09" + value[1:], value[:len(value)-1]} {
+		for i, corrupt := range []string{"", "\x09" + value[1:], value[:len(value)-1]} {
 			if i == 2 && key[8] == classMessage {
 				continue // a shorter body is a body too; the disk's checksums are there for that
 			}
-			store.values.Set(key, damaged)
+			store.values.Set(key, corrupt)
 			if err := m.Check(); err == nil {
-				t.Errorf("key %q with the value %q is accepted", key, damaged)
+				t.Errorf("key %q with the value %q is accepted", key, corrupt)
 			}
 			m.err = nil
 		}

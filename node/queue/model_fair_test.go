@@ -67,7 +67,7 @@ func (p *pair) sendFew(t *rapid.T) {
 		return
 	}
 	ref := p.queueRef(t)
-	for i := range rapid.IntRange(1, DefaultPageKeys+10).Draw(t, "messages") {
+	for i := range rapid.IntRange(1, defaultPageKeys+10).Draw(t, "messages") {
 		p.sendFor(t, ref, "T"+strconv.Itoa(i))
 	}
 }

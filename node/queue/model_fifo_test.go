@@ -48,7 +48,7 @@ func (p *pair) intoGroup(t *rapid.T, o *wire.NewMessage) {
 
 // manyGroups are the groups that many messages go to in turn: one, or as many as there are messages.
 func manyGroups(t *rapid.T) (groups []string) {
-	for i := range rapid.SampledFrom([]int{1, 3, 2 * DefaultPageKeys}).Draw(t, "groups") {
+	for i := range rapid.SampledFrom([]int{1, 3, 2 * defaultPageKeys}).Draw(t, "groups") {
 		groups = append(groups, "g"+strconv.Itoa(i))
 	}
 	return groups

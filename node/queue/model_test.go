@@ -119,7 +119,7 @@ func (p *pair) specify() {
 // open starts a machine, with pages of any size: they must not show.
 func (p *pair) open(t *rapid.T, i int) {
 	c := p.config
-	c.PageKeys = rapid.SampledFrom([]int{2, 3, 10, DefaultPageKeys}).Draw(t, "page")
+	c.PageKeys = rapid.SampledFrom([]int{2, 3, 10, defaultPageKeys}).Draw(t, "page")
 	m, err := Open(p.stores[i], c)
 	if err != nil {
 		t.Fatal(err)
@@ -346,7 +346,7 @@ func (p *pair) sendMany(t *rapid.T) {
 	step := wire.Time(rapid.IntRange(0, 1).Draw(t, "step"))
 	delays := rapid.SampledFrom([][]int32{{0}, {900, 1, 61}, {3, 0}}).Draw(t, "delays")
 	groups := manyGroups(t)
-	for i := range DefaultPageKeys + DefaultPageKeys/2 {
+	for i := range defaultPageKeys + defaultPageKeys/2 {
 		p.clock += step
 		p.entry++
 		for _, m := range p.both {

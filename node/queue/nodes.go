@@ -5,8 +5,8 @@ import (
 	"sqsd/wire"
 )
 
-// Nodes is the record of the cluster's nodes. Shard 0 has it, since format 3. Like the document of users it is a text with a version,
-// which the machine does not read: who puts the next version learns from the response whether somebody else was faster.
+// Nodes is the node registry, which shard 0 stores from format 3 on. The machine treats it as an opaque, versioned document that is
+// updated by compare-and-swap, like [Users].
 type Nodes struct {
 	Version  uint64 // 0 if there is none yet
 	Document string
@@ -23,7 +23,7 @@ func layoutNodes(c *codec.Coder, n *Nodes) {
 	c.String(&n.Document)
 }
 
-// PutNodesCommand stores a record, if it is newer. The response is the record that the shard has then.
+// PutNodesCommand stores a node registry if its version is newer. The response is the registry that the shard has afterwards.
 type PutNodesCommand struct {
 	wire.Caller
 	Nodes
@@ -35,7 +35,7 @@ func (*PutNodesCommand) Action() string { return "PutNodes" }
 // Queue implements wire.Request.
 func (*PutNodesCommand) Queue() string { return "" }
 
-// GetNodesCommand asks for the record.
+// GetNodesCommand reads the node registry.
 type GetNodesCommand struct{ wire.Caller }
 
 // Action names the command in traces.

@@ -7,13 +7,13 @@ import (
 	"sqsd/node/codec"
 )
 
-// outboxes are the messages on their way to other shards.
+// outboxes holds the messages in transfer to other shards.
 type outboxes struct {
-	moves uint64   // messages so far that have left for other shards
-	boxes []outbox // by shard
+	transfers uint64   // messages so far that have left for other shards
+	boxes     []outbox // by shard
 }
 
-// outbox has the moves to one shard that are not settled. Their numbers are in [first, next).
+// outbox has the unsettled transfers to one shard. Their numbers are in [first, next).
 type outbox struct {
 	to          uint32
 	first, next uint64
@@ -22,7 +22,7 @@ type outbox struct {
 // Code implements codec.Record.
 func (p *outboxes) Code(c *codec.Coder) {
 	c.Format(1)
-	c.Uint(&p.moves)
+	c.Uint(&p.transfers)
 	codec.List(c, &p.boxes, 3, math.MaxInt, func(c *codec.Coder, b *outbox) {
 		c.Uint32(&b.to)
 		c.Uint(&b.first)
@@ -40,7 +40,7 @@ func (p *outboxes) pending() (n uint64) {
 
 func compareOutbox(b outbox, to uint32) int { return int(int64(b.to) - int64(to)) }
 
-// outboxEntry is a move, and what is needed to put the message back if the other shard refuses it.
+// outboxEntry is a transfer, together with what is needed to return the message if the target shard rejects it.
 type outboxEntry struct {
 	serial  uint64 // outboxes.moves when the message left
 	origin  ID     // the queue that it was in
@@ -61,11 +61,11 @@ func (o *outboxEntry) Code(c *codec.Coder) {
 	o.Move.code(c)
 }
 
-// sendAway puts a message that was taken out into the outbox for the shard of its target. In a FIFO queue it holds back its
-// group until the move is settled; entries of the first format did not let a move task send the next one either.
-func (m *Machine) sendAway(q *queue, g *group, s *state, o outboxEntry) {
-	m.mark(markSentAway)
-	o.serial, o.origin, o.ordinal = m.outboxes.moves, q.id, s.ordinal
+// startTransfer puts a message that was taken out of its queue into the outbox for the target's shard. In a FIFO queue the message
+// blocks its group until the transfer is settled. From format 2 on, the move task that sent it may still send the next one.
+func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
+	m.probe(probeTransferStarted)
+	o.serial, o.origin, o.ordinal = m.outboxes.transfers, q.id, s.ordinal
 	o.Source, o.first, o.receives = q.name, s.first, s.receives
 	m.erase(q, s)
 	switch {
@@ -78,14 +78,14 @@ func (m *Machine) sendAway(q *queue, g *group, s *state, o outboxEntry) {
 	box := m.outbox(m.shardFor(o.Target))
 	m.put(outboxEntryKey(m.key[:0], box.to, box.next), &o)
 	box.next++
-	m.outboxes.moves++
+	m.outboxes.transfers++
 	m.changes.outboxes = true
 	if o.Reason == DeadLetter {
 		m.departure = Departure{box.to, box.next}
 	}
 }
 
-// Settled says whether all moves of a departure are settled: the messages have arrived or are back.
+// Settled reports whether all transfers before an outbox position are settled, so that each message has arrived or returned.
 func (m *Machine) Settled(d Departure) bool {
 	return m.outboxTo(d.To).first >= d.Next
 }
@@ -107,35 +107,35 @@ func (m *Machine) outbox(to uint32) *outbox {
 	return &m.outboxes.boxes[i]
 }
 
-// Handovers returns the shards to which moves are not settled, in order.
+// Handovers returns the shards to which there are unsettled transfers, in ascending order.
 func (m *Machine) Handovers() (shards []uint32) {
 	for _, b := range m.outboxes.boxes {
-		if b.first < b.next && !m.isOnLeave(b.to) {
+		if b.first < b.next && !m.isCuttingOver(b.to) {
 			shards = append(shards, b.to)
 		}
 	}
 	return shards
 }
 
-// Handover returns a command with the oldest moves to a shard, or nil if there are none. It has at most maxBytes of messages,
-// but at least one message. The caller sends it until there is a response, settles that, and only then asks for the next
-// moves.
+// Handover returns a command with the oldest unsettled transfers to a shard, or nil if there are none. The command has at least one
+// message, and otherwise at most maxBytes. The caller must retry it until it gets a response, and settle that response before it asks
+// for more.
 func (m *Machine) Handover(to uint32, maxBytes int) *AcceptCommand {
 	box := m.outboxTo(to)
 	if m.err != nil || box.first == box.next {
 		return nil
 	}
-	cmd := &AcceptCommand{From: m.config.Shard, To: to, Cut: m.cut, First: box.first}
+	cmd := &AcceptCommand{From: m.config.Shard, To: to, Cut: m.barrier, First: box.first}
 	size := 0
 	m.each(outboxEntryKey(nil, to, box.first), outboxEntryKey(nil, to, box.next), func(_, value []byte) (bool, error) {
 		size += len(value)
-		if len(cmd.Moves) > 0 && size > maxBytes || len(cmd.Moves) == maxHandover {
+		if len(cmd.Moves) > 0 && size > maxBytes || len(cmd.Moves) == maxTransfers {
 			return false, nil
 		}
 		var o outboxEntry
 		err := m.coder.Read(string(value), &o)
 		if m.isWithdrawn(&o) {
-			m.mark(markWithdrawn)
+			m.probe(probeWithdrawn)
 			o.Target = "" // no queue has this name
 		}
 		cmd.Moves = append(cmd.Moves, o.Move)
@@ -165,46 +165,46 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 	}
 	box := m.outbox(cmd.To)
 	if cmd.First > box.first || cmd.First+uint64(len(cmd.Outcomes)) > box.next {
-		m.breach("moves to shard %d from %d on are settled in %d outcomes; they are %d to %d", cmd.To, cmd.First,
+		m.breach("cannot settle transfers to shard %d from number %d with %d outcomes: the outbox holds [%d, %d)", cmd.To, cmd.First,
 			len(cmd.Outcomes), box.first, box.next)
 		return broken()
 	}
 	for i, outcome := range cmd.Outcomes {
 		if cmd.First+uint64(i) < box.first {
-			m.mark(markSettledBefore)
+			m.probe(probeSettledBefore)
 			continue
 		}
 		var o outboxEntry
 		if !m.get(outboxEntryKey(m.key[:0], box.to, box.first), &o) {
-			m.breach("move %d to shard %d is not in the outbox", box.first, box.to)
+			m.breach("transfer %d to shard %d is missing from the outbox", box.first, box.to)
 			return broken()
 		}
 		m.store.Delete(outboxEntryKey(m.key[:0], box.to, box.first))
 		box.first++
 		m.changes.outboxes = true
 		if outcome == Passed {
-			outcome = m.passOn(&o, cmd.To)
+			outcome = m.forward(&o, cmd.To)
 			if box = m.outbox(cmd.To); outcome == Passed { // the boxes may have moved in memory
 				continue
 			}
 		}
 		if q := m.queues[o.origin]; q != nil {
-			m.settleMove(q, &o, outcome)
+			m.settleTransfer(q, &o, outcome)
 			m.settleTask(q, &o, outcome)
 			m.touch(q)
 		} else if outcome != Accepted {
-			m.mark(markReturnDeleted)
+			m.probe(probeReturnDeleted)
 		}
 	}
 	m.resumeTasks()
 	return done()
 }
 
-// settleMove lets go of the group of a message that has arrived, and returns one that was refused. A refused message stays
+// settleTransfer lets go of the group of a message that has arrived, and returns one that was refused. A refused message stays
 // away if its queue was purged or its retention is over.
-func (m *Machine) settleMove(q *queue, o *outboxEntry, outcome Outcome) {
+func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 	g, r := m.group(q, o.record.group), &o.record
-	purged := o.serial < q.purgedMoves
+	purged := o.serial < q.purgedTransfers
 	if !purged && q.isFIFO && !g.letGo(o.ordinal) {
 		g.leaving--
 	}
@@ -214,21 +214,21 @@ func (m *Machine) settleMove(q *queue, o *outboxEntry, outcome Outcome) {
 	case outcome == Accepted:
 		q.DeadLettered++
 	case purged:
-		m.mark(markReturnPurged)
+		m.probe(probeReturnPurged)
 	case r.sent <= m.now-q.retention:
-		m.mark(markReturnExpired)
+		m.probe(probeReturnExpired)
 		q.Expired++
 	default:
-		m.mark(markReturned)
-		m.returnMove(q, o)
+		m.probe(probeReturned)
+		m.returnTransfer(q, o)
 	}
 	if !purged {
 		m.updateGroup(q, g)
 	}
 }
 
-// returnMove puts a refused message back under its ordinal. Its old receipt handles stay invalid.
-func (m *Machine) returnMove(q *queue, o *outboxEntry) {
+// returnTransfer puts a refused message back under its ordinal. Its old receipt handles stay invalid.
+func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	r := &o.record
 	if q.stored() == 0 || o.ordinal < q.oldest.first {
 		q.oldest = position{o.ordinal, uint64(r.enqueued)}
@@ -242,7 +242,7 @@ func (m *Machine) returnMove(q *queue, o *outboxEntry) {
 	m.makeVisible(q, s)
 }
 
-// Departure stands for the moves to a shard with numbers below Next. The zero value stands for none.
+// Departure is a position in the outbox for shard To: it covers the transfers numbered below Next. The zero value covers none.
 type Departure struct {
 	To   uint32
 	Next uint64

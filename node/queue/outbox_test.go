@@ -20,13 +20,13 @@ func TestMovesThatCannotBeStopTheMachine(t *testing.T) {
 	for name, cmd := range cases {
 		m, _ := filled(t) // has one move in its outbox for shard 1, and one from it in its inbox
 		result := round(m, 3000, cmd)
-		if result.Err == nil || m.Err() == nil || !strings.Contains(m.Err().Error(), "broken invariant") {
+		if result.Err == nil || m.Err() == nil || !strings.Contains(m.Err().Error(), "invariant violated") {
 			t.Errorf("%s: answered %+v, error %v", name, result, m.Err())
 		}
 	}
 }
 
-func TestAHandoverThatCannotBeReadStopsTheMachine(t *testing.T) {
+func TestATransferThatCannotBeReadStopsTheMachine(t *testing.T) {
 	_, store := filled(t)
 	broken := &brokenStore{memoryStore: store}
 	m, err := Open(broken, Config{ShardOf: elsewhere})
@@ -34,13 +34,13 @@ func TestAHandoverThatCannotBeReadStopsTheMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	if cmd := m.Handover(1, 1); cmd == nil || len(cmd.Moves) != 1 {
-		t.Errorf("hand-over %+v", cmd)
+		t.Errorf("transfer %+v", cmd)
 	}
 	if cmd := m.Handover(2, 1); cmd != nil {
-		t.Errorf("hand-over %+v to a shard that nothing goes to", cmd)
+		t.Errorf("transfer %+v to a shard that nothing goes to", cmd)
 	}
 	broken.broken = true
 	if cmd := m.Handover(1, 1); cmd != nil || !errors.Is(m.Err(), disk.ErrIO) {
-		t.Errorf("hand-over %+v, error %v", cmd, m.Err())
+		t.Errorf("transfer %+v, error %v", cmd, m.Err())
 	}
 }

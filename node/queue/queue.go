@@ -5,8 +5,8 @@ import (
 	"sqsd/wire"
 )
 
-// ID identifies an incarnation of a queue within its shard: the same name created again has another ID. IDs are never
-// used again.
+// ID identifies one incarnation of a queue within its shard. IDs are never reused, so a queue that is deleted and created again gets a
+// new one.
 type ID uint64
 
 // queue is one incarnation of a queue. Each of its messages is fresh, visible in a group, in flight, or delayed.
@@ -71,7 +71,7 @@ func (r *catalog) Code(c *codec.Coder) {
 	c.Time(&r.purged)
 }
 
-// stored is how many messages the queue has, apart from those on their way to other shards.
+// stored is how many messages the queue has, apart from those in transfer to other shards.
 func (q *queue) stored() int { return int(q.visible+q.delayed.count) + q.inFlight.len() }
 
 // receivable is how many messages a receive could take.
@@ -119,8 +119,8 @@ type counts struct {
 	visible   uint64 // messages that are neither in flight nor delayed
 	ready     uint64 // of them, those that can be received
 	turnCount uint64 // turns so far, if there was more than one group to choose from
-	// purgedMoves is outboxes.moves at the last purge. Moves with lower numbers are older than the purge.
-	purgedMoves uint64
+	// purgedTransfers is outboxes.moves at the last purge. Moves with lower numbers are older than the purge.
+	purgedTransfers uint64
 	// delayTo is an ordinal: the delay may have become longer for visible messages before it. It is 0 if there are none.
 	delayTo uint64
 	dedupCounts
@@ -138,7 +138,7 @@ func (q countsRecord) Code(c *codec.Coder) {
 	}
 	c.FormatUpTo(&format, secondFormat)
 	for _, n := range [...]*uint64{
-		&q.next, &q.oldest.first, &q.oldest.second, &q.visible, &q.ready, &q.turnCount, &q.purgedMoves,
+		&q.next, &q.oldest.first, &q.oldest.second, &q.visible, &q.ready, &q.turnCount, &q.purgedTransfers,
 		&q.freshCount, &q.firstRun.first, &q.firstRun.end, &q.lastRun.first, &q.lastRun.end,
 		&q.recorded, &q.sendsByScope[0], &q.sendsByScope[1],
 		&q.ungrouped.turn.number, &q.ungrouped.turn.ordinal,

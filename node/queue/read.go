@@ -6,8 +6,8 @@ import (
 	"sqsd/wire"
 )
 
-// Read answers a request that changes nothing. Listings have the queues of this shard only. ReceiveMessage is answered as if
-// there were no message. Other requests are refused.
+// Read serves a read-only request. Listings cover this shard only. A ReceiveMessage is treated as if no message were available. Any
+// other request is rejected.
 func (m *Machine) Read(req wire.Request) Result {
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		if m.place(r.Name) != Here {
@@ -16,7 +16,7 @@ func (m *Machine) Read(req wire.Request) Result {
 		if q, ok := m.names.Get(r.Name); ok {
 			return m.receiveNothing(q, r)
 		}
-		return refused(wire.NoSuchQueue())
+		return rejected(wire.NoSuchQueue())
 	}
 	if !Reads(req) {
 		return unsupported(req)
@@ -77,10 +77,10 @@ func (m *Machine) page(from, after string, size wire.OptInt, fit func(*queue) (f
 	return names, next
 }
 
-// Lookup returns the id of the queue with a name, unless it is leaving.
+// Lookup returns the ID of the named queue, unless the queue is missing or frozen.
 func (m *Machine) Lookup(name string) (ID, bool) {
 	q, ok := m.names.Get(name)
-	if !ok || m.standsStill(q) {
+	if !ok || m.isFrozen(q) {
 		return 0, false
 	}
 	return q.id, true

@@ -16,7 +16,7 @@ func TestBacklogIsReadInFewScans(t *testing.T) {
 		t.Fatal(err)
 	}
 	round(m, 1000, &wire.CreateQueueRequest{QueueName: "a"})
-	const total = 3 * DefaultPageKeys
+	const total = 3 * defaultPageKeys
 	for i := range total {
 		req := &wire.SendMessageRequest{QueueRef: testRef}
 		req.MessageBody = fmt.Sprint(i)

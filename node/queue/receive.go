@@ -12,12 +12,12 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 	var before *attempt
 	if q.isFIFO {
 		before = m.attemptBefore(q, req.ReceiveRequestAttemptID)
-		switch m.repetitionOf(q, before, m.isSince(secondFormat)) {
+		switch m.classifyRetry(q, before, m.isSince(secondFormat)) {
 		case sameReceive:
-			return m.answerReceive(q, m.repeat(q, before, until))
+			return m.receiveResult(q, m.retryReceive(q, before, until))
 		case notRetryable:
-			m.mark(markNotRetryable)
-			return refused(wire.BadValue("ReceiveRequestAttemptId", req.ReceiveRequestAttemptID,
+			m.probe(probeNotRetryable)
+			return rejected(wire.BadValue("ReceiveRequestAttemptId", req.ReceiveRequestAttemptID,
 				"The receiveRequestAttemptId is not valid anymore since the receive call is not retryable."))
 		}
 	}
@@ -33,7 +33,7 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 		m.hide(q, s)
 	}
 	q.Received += uint64(len(taken))
-	return m.answerReceive(q, taken)
+	return m.receiveResult(q, taken)
 }
 
 // take receives messages from ready groups in turn: one at a time from a standard queue, and as many as are ready from a group
@@ -66,7 +66,7 @@ func (m *Machine) take(q *queue, most int, until wire.Time) (taken []*state) {
 		m.updateGroup(q, g)
 	}
 	if moves == maxMovesPerReceive && q.ready > 0 {
-		m.mark(markMovesEndReceive)
+		m.probe(probeMovesEndReceive)
 	}
 	return taken
 }
@@ -80,7 +80,7 @@ func (m *Machine) takeFirst(q *queue, g *group) *state {
 		return s
 	}
 	if isFresh {
-		m.mark(markOvertakes)
+		m.probe(probeOvertakes)
 	}
 	g.visible.fill(m, q.keyspace, 1)
 	if m.err != nil {
@@ -105,16 +105,16 @@ func (s *state) deliver(now, until wire.Time, token uint64) {
 // refused at the in-flight limit.
 func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Result {
 	if q.inFlight.len() >= m.limits.MaxInFlight {
-		m.mark(markInFlightLimit)
+		m.probe(probeInFlightLimit)
 		if !q.isFIFO && req.WaitTimeSeconds.Or(q.wait) == 0 {
-			return refused(wire.Errorf(wire.OverLimit, "The queue has %d messages in flight, as many as it may.", q.inFlight.len()))
+			return rejected(wire.Errorf(wire.OverLimit, "The queue has %d messages in flight, as many as it may.", q.inFlight.len()))
 		}
 	}
 	return Result{Response: &wire.ReceiveMessageResponse{}}
 }
 
-// answerReceive returns the messages, if somebody waits for them.
-func (m *Machine) answerReceive(q *queue, taken []*state) Result {
+// receiveResult returns the messages, if somebody waits for them.
+func (m *Machine) receiveResult(q *queue, taken []*state) Result {
 	answer := &wire.ReceiveMessageResponse{}
 	if m.want && len(taken) > 0 {
 		answer.Messages = make([]wire.Message, len(taken))

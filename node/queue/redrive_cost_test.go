@@ -66,9 +66,9 @@ func (c *costs) redrive() {
 // step lets the task make a step.
 func (c *costs) step() (moved, read int) {
 	c.at += 100
-	before := c.outboxes.moves
+	before := c.outboxes.transfers
 	read = c.apply(&TickCommand{})
-	return int(c.outboxes.moves - before), read
+	return int(c.outboxes.transfers - before), read
 }
 
 func TestAStepOfAMoveTaskReadsLittleMoreThanItMoves(t *testing.T) {

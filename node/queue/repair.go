@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// Damage says what a queue has lost.
+// Damage describes what one queue lost to corruption.
 type Damage struct {
 	// Queue is the name of the queue, or its number, such as "#7", if the name is lost. It is empty for messages that were on their way
 	// to other shards.
 	Queue string `json:"queue"`
-	// Lost is the number of lost messages, or Unknown. If it is 0, only other records were damaged.
+	// Lost is the number of lost messages, or Unknown. If it is 0, only other records were corrupt.
 	Lost int `json:"lost"`
-	// Found says that the queue is new and has the messages of one whose name is lost.
+	// Found means that the queue was created to hold the messages of a queue whose name is lost.
 	Found bool `json:"found,omitzero"`
 	// shifted is the ordinal from which on messages may have had other ordinals; 0 if there is none. If a FIFO queue has forgotten
 	// deduplication ids, a duplicate in the log becomes a message.
@@ -24,58 +24,58 @@ type Damage struct {
 // shifts says that a message of an ordinal may have had another one.
 func (d Damage) shifts(ordinal uint64) bool { return d.shifted > 0 && ordinal >= d.shifted }
 
-// IsVague says that nobody can tell of every delete in the log which of the queue's messages it has meant.
+// IsVague reports whether it may be impossible to tell which message a delete in the log refers to.
 func (d Damage) IsVague() bool { return d.Lost == Unknown || d.shifted > 0 }
 
-// IsNameless says that the damage may have cost a queue its name.
+// IsNameless reports whether the corruption may have destroyed the name of a queue.
 func (d Damage) IsNameless() bool {
 	return d.Found || d.Lost == Unknown && (d.Queue == "" || strings.HasPrefix(d.Queue, "#"))
 }
 
-// Unknown is the value of Damage.Lost if nobody knows the number.
+// Unknown is the value of Corruption.Lost when the number of lost messages cannot be determined.
 const Unknown = -1
 
-// String describes the damage without the queue's name.
+// String describes the loss, without the queue's name.
 func (d Damage) String() string {
 	switch {
 	case d.Found:
-		return "it is new, for the messages of a queue whose name is lost"
+		return "created to hold the messages of a queue whose name was lost"
 	case strings.HasPrefix(d.Queue, "#"):
-		return "its name and attributes are lost"
+		return "its name and attributes were lost"
 	case d.Queue == "" && d.Lost == Unknown:
-		return "queues may be gone of which nothing is left"
+		return "entire queues may have been lost"
 	case d.Queue == "":
-		return fmt.Sprintf("%d messages are lost that were moving to another queue", d.Lost)
+		return fmt.Sprintf("%d messages were lost in transfer to another queue", d.Lost)
 	case d.Lost == Unknown:
-		return "an unknown number of messages is lost"
+		return "an unknown number of messages were lost"
 	case d.Lost == 0:
-		return "no message is lost"
+		return "no messages were lost"
 	}
-	return fmt.Sprintf("%d messages are lost", d.Lost)
+	return fmt.Sprintf("%d messages were lost", d.Lost)
 }
 
 // repair is a machine whose store is being repaired.
 type repair struct {
 	*Machine
-	moves  []outboxEntry // on their way to other shards
-	hit    []Damage
-	commit func()
-	puts   int // messages since the last commit
+	transfers []outboxEntry // on their way to other shards
+	hit       []Damage
+	commit    func()
+	puts      int // messages since the last commit
 }
 
-// Repair makes a store consistent after some of its keys were lost, and returns the damaged queues. [Machine.Check] finds no error then.
+// Repair makes a store consistent after some of its keys were lost, and returns the corrupt queues. [Machine.Check] finds no error then.
 //
 //   - A message whose record is left keeps its position, and stays in flight, visible or delayed. If its state is lost, it is as if it
 //     had never been received.
 //   - A message without a record is lost. A FIFO queue still remembers its deduplication id.
 //   - The name and attributes of a queue without a record are lost. A new queue gets its messages; its name begins with "recovered-".
 //
-// Ordinals, nonces and tokens stay, so that receipt handles stay valid. Queues without damage do not change. Repair calls commit from
+// Ordinals, nonces and tokens stay, so that receipt handles stay valid. Intact queues do not change. Repair calls commit from
 // time to time. Then the store may write its batch.
 func Repair(store Store, config Config, commit func()) ([]Damage, error) {
-	r, damaged := beginRepair(store, config)
+	r, corrupt := beginRepair(store, config)
 	r.commit = commit
-	for _, q := range damaged {
+	for _, q := range corrupt {
 		r.rebuild(q)
 	}
 	r.findQueues()
@@ -84,10 +84,10 @@ func Repair(store Store, config Config, commit func()) ([]Damage, error) {
 	return r.hit, r.err
 }
 
-// Examine returns the queues that Repair would have to repair. It writes a little, which must not be committed.
+// Examine returns the queues that Repair would rebuild. It writes to the store's batch, which the caller must discard.
 func Examine(store Store, config Config) ([]Damage, error) {
-	r, damaged := beginRepair(store, config)
-	for _, q := range damaged {
+	r, corrupt := beginRepair(store, config)
+	for _, q := range corrupt {
 		old, expected := r.counted(q)
 		messages := r.count(classKey(nil, old.keyspace, classMessage), classKey(nil, old.keyspace, classMessage+1))
 		r.note(q, expected, messages)
@@ -96,20 +96,20 @@ func Examine(store Store, config Config) ([]Damage, error) {
 }
 
 // beginRepair repairs what belongs to no queue, and finds the queues that are damaged.
-func beginRepair(store Store, config Config) (r *repair, damaged []*queue) {
+func beginRepair(store Store, config Config) (r *repair, corrupt []*queue) {
 	r = &repair{Machine: newMachine(store, config)}
-	r.mendMoves()
+	r.repairOutboxes()
 	r.dropStale()
 	r.loadOwn()
-	r.mendNumbers()
-	r.mendTasks()
+	r.repairNumbers()
+	r.repairTasks()
 	r.names.Scan(func(_ string, q *queue) bool {
 		if r.problem(q) != nil {
-			damaged = append(damaged, q)
+			corrupt = append(corrupt, q)
 		}
 		return r.err == nil
 	})
-	return r, damaged
+	return r, corrupt
 }
 
 // counted returns a queue with its stored counters, and the number of messages that they say; Unknown if they are lost.
@@ -130,8 +130,8 @@ func (r *repair) note(q *queue, expected, found int) {
 	r.hit = append(r.hit, hit)
 }
 
-// mendMoves makes the moves to each shard consecutive again. It replaces lost ones by moves that no queue accepts.
-func (r *repair) mendMoves() {
+// repairOutboxes makes the transfers to each shard consecutive again. It fills gaps with transfers that no queue accepts.
+func (r *repair) repairOutboxes() {
 	r.get(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
 	r.eachOwn(classOutboxEntry, func(key, value []byte) error {
 		var o outboxEntry
@@ -141,15 +141,15 @@ func (r *repair) mendMoves() {
 		}
 		b.first, b.next = min(b.first, n), max(b.next, n+1)
 		err := r.coder.Read(string(value), &o)
-		r.moves = append(r.moves, o)
-		r.outboxes.moves = max(r.outboxes.moves, o.serial+1)
+		r.transfers = append(r.transfers, o)
+		r.outboxes.transfers = max(r.outboxes.transfers, o.serial+1)
 		return err
 	})
 	missing := 0
 	for _, b := range r.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
 			if key := outboxEntryKey(nil, b.to, n); !r.get(key, &outboxEntry{}) {
-				r.put(key, fillerMove())
+				r.put(key, fillerTransfer())
 				missing++
 			}
 		}
@@ -184,8 +184,8 @@ func (r *repair) dropStale() {
 	}
 }
 
-// mendNumbers raises counters, so that no number is given twice.
-func (r *repair) mendNumbers() {
+// repairNumbers advances the shard's counters so that no number is assigned twice.
+func (r *repair) repairNumbers() {
 	for _, n := range r.keyspaces() {
 		r.numbers = max(r.numbers, n)
 	}
@@ -196,7 +196,7 @@ func (r *repair) mendNumbers() {
 		}
 		return true
 	})
-	for _, o := range r.moves {
+	for _, o := range r.transfers {
 		r.numbers = max(r.numbers, o.task)
 	}
 	if n := len(r.tombstones); n > 0 {
@@ -204,12 +204,12 @@ func (r *repair) mendNumbers() {
 	}
 }
 
-// mendTasks lets move tasks wait only for messages that are still on their way.
-func (r *repair) mendTasks() {
+// repairTasks makes move tasks wait only for transfers that still exist.
+func (r *repair) repairTasks() {
 	r.names.Scan(func(_ string, q *queue) bool {
 		for _, t := range q.tasks {
 			pending := uint64(0)
-			for _, o := range r.moves {
+			for _, o := range r.transfers {
 				if o.origin == q.id && o.task == t.number {
 					pending++
 				}
@@ -237,12 +237,12 @@ func (r *repair) problem(q *queue) error {
 	if one.loadQueue(alone); one.err != nil {
 		return one.err
 	}
-	r.outboxes.moves = max(r.outboxes.moves, alone.purgedMoves)
-	return one.checkQueue(alone, one, r.moves)
+	r.outboxes.transfers = max(r.outboxes.transfers, alone.purgedTransfers)
+	return one.checkQueue(alone, one, r.transfers)
 }
 
-// RecoverLatest restores keys that a scan of a damaged store has not found. Keys that are often written have their latest
-// value in a young part of the store. latest may find it there, even if an older value cannot be read.
+// RecoverLatest restores frequently written keys that a scan of a corrupt store has missed. Their newest value is in a recent part of
+// the store, where latest may find it even if an older value is unreadable.
 func RecoverLatest(store Store, latest func(key []byte) ([]byte, error)) {
 	var keys [][]byte
 	for _, class := range []byte{classShard, classOutboxes, classUsers} {

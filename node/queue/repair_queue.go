@@ -12,11 +12,11 @@ import (
 func (r *repair) rebuild(q *queue) {
 	old, expected := r.counted(q)
 	if expected == Unknown {
-		old.purgedMoves = r.movesBefore(q)
+		old.purgedTransfers = r.transfersBefore(q)
 	}
 	q.counts = counts{next: old.next, turnCount: old.turnCount, Statistics: old.Statistics}
 	r.newKeyspace(q)
-	q.purgedMoves = old.purgedMoves
+	q.purgedTransfers = old.purgedTransfers
 	r.recall(old, q)
 	r.loadInFlight(old)
 	known := r.findStates(old)
@@ -34,8 +34,8 @@ func (r *repair) rebuild(q *queue) {
 		}
 		r.pause(q)
 	})
-	for _, o := range r.moves {
-		if o.origin == q.id && o.serial >= q.purgedMoves {
+	for _, o := range r.transfers {
+		if o.origin == q.id && o.serial >= q.purgedTransfers {
 			q.next = max(q.next, o.ordinal+1)
 			if q.isFIFO && o.task == 0 {
 				r.holdGroup(q, o.record.group, o.ordinal)
@@ -64,9 +64,9 @@ func (r *repair) holdGroup(q *queue, name string, ordinal uint64) {
 	r.updateGroup(q, g)
 }
 
-// movesBefore is purgedMoves of a queue that has lost it, as far as the moves in the outboxes need it.
-func (r *repair) movesBefore(q *queue) (n uint64) {
-	for _, o := range r.moves {
+// transfersBefore is purgedTransfers of a queue that has lost it, as far as the moves in the outboxes need it.
+func (r *repair) transfersBefore(q *queue) (n uint64) {
+	for _, o := range r.transfers {
 		if o.origin == q.id && q.purged != never && o.record.enqueued <= q.purged {
 			n = max(n, o.serial+1)
 		}

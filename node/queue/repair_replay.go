@@ -8,11 +8,12 @@ import (
 	"sqsd/wire"
 )
 
-// Replay is a log that is applied to a repaired machine. There, other commands may have had an effect, and so drawn random numbers, than
-// at first. So receives give other tokens, even in queues without damage, and the log goes on with the old ones.
+// Replay tracks the replay of a log on a repaired machine. Commands may succeed or fail differently than they did originally, and so
+// consume different random numbers. Receives then issue different tokens, even in intact queues, while later commands in the log still
+// carry the original ones. Replay matches the two.
 type Replay struct {
 	Hit []Damage
-	// Remade are the queues whose records were lost: nobody knows what they had refused at first.
+	// Remade are the queues whose records were lost, so it is unknown which sends they originally rejected.
 	Remade []string
 
 	entries []replayedEntry
@@ -31,7 +32,7 @@ type replayedDelete struct {
 	latest uint64 // token of the latest receipt of its message; 0 if there was none
 }
 
-// Note is called before a command of the log is applied, with the stamp of its entry.
+// Note must be called before each log command is applied, with the stamp of its entry.
 func (r *Replay) Note(m *Machine, at Stamp, cmd wire.Request) {
 	m.replay = r
 	if n := len(r.entries); n == 0 || r.entries[n-1].seed != at.key() {
@@ -74,8 +75,8 @@ func (r *Replay) mayBeAnother(q *queue, ordinal uint64) bool {
 	})
 }
 
-// Spares says that a delete in the log may have meant another message than it would find now: where a duplicate became a message, those
-// behind it have other ordinals. It is better to have a message again than to lose one.
+// Spares reports whether a logged delete must be skipped because it might now hit the wrong message: once a duplicate has become a
+// message, all later ordinals have shifted. Delivering a message again is better than losing one.
 func (r *Replay) Spares(m *Machine, queueName, receipt string) bool {
 	q, ok := m.names.Get(queueName)
 	h, isHandle := parseHandle(receipt)
@@ -157,21 +158,21 @@ func (r *Replay) effective() (all []handle) {
 	return all
 }
 
-// Remove deletes the records of messages in the damaged queues whose deletes had no effect, and says whether there were any. Another
-// Repair must follow. Messages that came from other queues stay, because they may have other ordinals now.
+// Remove deletes the records of messages in corrupt queues whose logged deletes had no effect in the replay, and reports whether there
+// were any. Another Repair must follow. Messages that came from other queues are kept, because their ordinals may have changed.
 func (r *Replay) Remove(store Store) (found bool, err error) {
 	m, err := Open(store, Config{})
 	if err != nil {
 		return false, err
 	}
-	damaged := map[uint64]*queue{} // by nonce
+	corrupt := map[uint64]*queue{} // by nonce
 	for _, d := range r.Hit {
 		if q, ok := m.names.Get(d.Queue); ok {
-			damaged[q.nonce] = q
+			corrupt[q.nonce] = q
 		}
 	}
 	for _, h := range r.effective() {
-		q := damaged[h.nonce]
+		q := corrupt[h.nonce]
 		if q != nil && !r.mayBeAnother(q, h.ordinal) && m.exists(q, h.ordinal) && m.readMessage(q, h.ordinal).source == "" {
 			m.store.Delete(numberKey(nil, q.keyspace, classMessage, h.ordinal))
 			found = true
@@ -180,9 +181,9 @@ func (r *Replay) Remove(store Store) (found bool, err error) {
 	return found, m.err
 }
 
-// mendArrived repairs a queue that stood still since a time, if something of it is lost: its first parts may have come before the damage. It
-// says whether it had to.
-func (r *Replay) mendArrived(m *Machine, q *queue, since wire.Time) bool {
+// repairIngested rebuilds a queue that was frozen at the given time if any of its keys are missing, since its first chunks may predate
+// the corruption. It reports whether a rebuild was needed.
+func (r *Replay) repairIngested(m *Machine, q *queue, since wire.Time) bool {
 	one, now := repair{Machine: m, commit: func() {}}, m.now // nothing may be committed within an entry
 	m.now = since
 	damage := one.problem(q)

@@ -17,7 +17,8 @@ import (
 func TestRepairKeepsWhatIsThere(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPair(t, "a", "b", "a.fifo")
-		steps := []func(*rapid.T){p.create, p.set, p.purge, p.send, p.sendBatch, p.sendMany, p.receive, p.receiveMany, p.delete, p.change, p.advance}
+		steps := []func(*rapid.T){p.create, p.set, p.purge, p.send, p.sendBatch, p.sendMany, p.receive, p.receiveMany, p.delete, p.change,
+			p.advance}
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			rapid.SampledFrom(steps).Draw(t, "step")(t)
 		}

@@ -14,7 +14,7 @@ import (
 type sides struct {
 	stores   [2]*memoryStore
 	machines [2]*Machine
-	// commands and answers are the hand-overs on their way, by the names that the script gives them.
+	// commands and answers are the transfers on their way, by the names that the script gives them.
 	commands map[string]*AcceptCommand
 	answers  map[string]*AcceptResponse
 }
@@ -80,7 +80,7 @@ func (s *script) openAll() {
 	for i := range s.machines {
 		m, err := Open(s.stores[i], Config{
 			Account: "000000000000", Region: "local", Shard: uint32(i), ShardOf: scriptShard, NextShard: scriptNext,
-			Mark: func(name string) { s.marks[name] = true },
+			Mark: func(name string) { s.probes[name] = true },
 		})
 		if err != nil {
 			s.t.Fatal(err)
@@ -104,8 +104,8 @@ func (s *script) advance() string {
 	return ""
 }
 
-// handOver carries out a step of a hand-over; ok is false if the verb is not one.
-func (s *script) handOver(verb string, args scriptArgs) (out string, ok bool) {
+// transferStep carries out a step of a transfer; ok is false if the verb is not one.
+func (s *script) transferStep(verb string, args scriptArgs) (out string, ok bool) {
 	name := args.name(0)
 	switch verb {
 	case "pack":
@@ -146,7 +146,7 @@ func (s *script) pack(name string, args scriptArgs) string {
 	to := 1 - s.machine.config.Shard
 	cmd := s.machine.Handover(to, args.number("bytes", 1<<20))
 	if (cmd != nil) != (len(s.machine.Handovers()) > 0) {
-		return fmt.Sprintf("hand-overs to %v\n", s.machine.Handovers())
+		return fmt.Sprintf("transfers to %v\n", s.machine.Handovers())
 	}
 	delete(s.answers, name)
 	delete(s.commands, name)

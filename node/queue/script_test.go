@@ -40,21 +40,22 @@ import (
 //	cost [quiet]                store reads since the last cost
 //	start NAME [to=NAME] [rate=N] [places=N,N...]   cancel NAME [id=ID]   tasks NAME [max=N]   move tasks; cancel means the last one
 //	urgent                      when a move task goes on next
-//	pack X from=GROUP [bytes=N]   accept X   settle X   the steps of a hand-over X, each of which may be repeated
+//	pack X from=GROUP [bytes=N]   accept X   settle X   the steps of a transfer X, each of which may be repeated
 //	split                       let the queues "later…" go to the shard of the queues "far…"; copy only begins with the first one
 //
-// Together the scripts reach every mark. A HANDLE is BODY#N, the N-th receipt of the message with that body; NAME:HANDLE is one of another queue.
+// Together the scripts reach every probe. A HANDLE is BODY#N, the N-th receipt of the message with that body; NAME:HANDLE is one of
+// another queue.
 //
 // Each script runs in every format, and prints the same. Where a format has changed a result, there is a "do-in-format N…" for the
 // old ones, and a "do-since-format N".
 //
 // testdata/states has what each script leaves in the stores.
 func TestScripts(t *testing.T) {
-	marks := map[string]bool{}
+	probes := map[string]bool{}
 	datadriven.RunTest(t, "testdata/states", func(t *testing.T, d *datadriven.TestData) string {
 		var states strings.Builder
 		datadriven.Walk(t, "testdata/script", func(t *testing.T, path string) {
-			s := newScript(t, marks)
+			s := newScript(t, probes)
 			s.format = byte(wantNumber(t, d))
 			datadriven.RunTest(t, path, s.run)
 			fmt.Fprintf(&states, "%s %016x %016x\n", filepath.Base(path), s.stores[0].hash(), s.stores[1].hash())
@@ -62,7 +63,7 @@ func TestScripts(t *testing.T) {
 		return states.String()
 	})
 	for _, name := range Marks {
-		if !marks[name] {
+		if !probes[name] {
 			t.Errorf("no script reaches %q", name)
 		}
 	}
@@ -79,11 +80,11 @@ type script struct {
 	clock   wire.Time
 	entry   uint64
 	handles map[string]string // by queue:body#receipt
-	marks   map[string]bool   // reached
+	probes  map[string]bool   // reached
 }
 
-func newScript(t *testing.T, marks map[string]bool) *script {
-	s := &script{t: t, clock: 1000, limits: DefaultLimits(), handles: map[string]string{}, marks: marks}
+func newScript(t *testing.T, probes map[string]bool) *script {
+	s := &script{t: t, clock: 1000, limits: DefaultLimits(), handles: map[string]string{}, probes: probes}
 	s.sides = sides{
 		stores:   [2]*memoryStore{newMemoryStore(), newMemoryStore()},
 		commands: map[string]*AcceptCommand{}, answers: map[string]*AcceptResponse{},
@@ -166,7 +167,7 @@ func wantNumber(t *testing.T, d *datadriven.TestData) int {
 
 func (s *script) line(words []string) string {
 	verb, args := words[0], parseArgs(words[1:])
-	if out, ok := s.handOver(verb, args); ok {
+	if out, ok := s.transferStep(verb, args); ok {
 		return out
 	}
 	s.useFor(args.name(0))

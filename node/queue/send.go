@@ -9,8 +9,8 @@ import (
 )
 
 func (m *Machine) sendMessage(q *queue, req *wire.SendMessageRequest) Result {
-	if err := q.judge(&req.NewMessage); err != nil {
-		return refused(err)
+	if err := q.validate(&req.NewMessage); err != nil {
+		return rejected(err)
 	}
 	m.remember(q, req.Attempt)
 	answer := m.send(q, &req.Caller, &req.NewMessage)
@@ -18,14 +18,14 @@ func (m *Machine) sendMessage(q *queue, req *wire.SendMessageRequest) Result {
 }
 
 func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) Result {
-	if err := m.judgeBatch(q, req.Entries); err != nil {
-		return refused(wire.RefuseBatch(err))
+	if err := m.validateBatch(q, req.Entries); err != nil {
+		return rejected(wire.RefuseBatch(err))
 	}
 	m.remember(q, req.Attempt)
 	answer := &wire.SendMessageBatchResponse{}
 	for i := range req.Entries {
 		e := &req.Entries[i]
-		if err := q.judgeEntry(e); err != nil {
+		if err := q.validateEntry(e); err != nil {
 			answer.Failed = append(answer.Failed, failed(e.ID, err))
 			continue
 		}
@@ -42,12 +42,12 @@ func failed(id string, err *wire.Error) wire.BatchResultError {
 	return wire.BatchResultError{ID: id, SenderFault: err.Code.SenderFault(), Code: err.Code.Query(), Message: err.Text}
 }
 
-// judgeBatch refuses a batch for one of its messages: a FIFO queue takes all or none (sqs-semantics 3.9). In entries of the first format only
-// one without a deduplication id refused the others, too.
-func (m *Machine) judgeBatch(q *queue, entries []wire.SendMessageBatchEntry) *wire.Error {
+// validateBatch rejects a whole batch if a FIFO queue cannot accept one of its messages (sqs-semantics 3.9). In format 1, only a missing
+// deduplication ID rejects the whole batch.
+func (m *Machine) validateBatch(q *queue, entries []wire.SendMessageBatchEntry) *wire.Error {
 	for i := range entries {
 		e := &entries[i]
-		if err := q.judgeEntry(e); err != nil && q.isFIFO &&
+		if err := q.validateEntry(e); err != nil && q.isFIFO &&
 			(m.isSince(secondFormat) || e.Err == nil && q.checkDedupID(&e.NewMessage) != nil) {
 			return err
 		}
@@ -55,15 +55,15 @@ func (m *Machine) judgeBatch(q *queue, entries []wire.SendMessageBatchEntry) *wi
 	return nil
 }
 
-func (q *queue) judgeEntry(e *wire.SendMessageBatchEntry) *wire.Error {
+func (q *queue) validateEntry(e *wire.SendMessageBatchEntry) *wire.Error {
 	if e.Err != nil {
 		return e.Err
 	}
-	return q.judge(&e.NewMessage)
+	return q.validate(&e.NewMessage)
 }
 
-// judge refuses a message that the queue cannot take.
-func (q *queue) judge(o *wire.NewMessage) *wire.Error {
+// validate returns an error if the queue cannot accept the message.
+func (q *queue) validate(o *wire.NewMessage) *wire.Error {
 	if err := q.checkDedupID(o); err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage) (ordinal ui
 	r.dedup = strings.Clone(id)
 	before := m.sendsBefore(q, r)
 	if first, ok := before.original(m.now); ok && !m.replay.isOther(m, q, first.ordinal, r.body) {
-		m.mark(markDuplicate)
+		m.probe(probeDuplicate)
 		q.Duplicates++
 		r.id = first.id
 		return first.ordinal

@@ -124,7 +124,7 @@ func (s *set[E, P]) fill(m *Machine, keyspace uint64, wanted int) {
 		return true, err
 	})
 	if s.known() == 0 {
-		m.breach("a set of %d elements has none from %v on", s.count, P(&s.bound).position())
+		m.breach("a set counts %d elements, but has none from position %v", s.count, P(&s.bound).position())
 		s.head = append(s.head, s.bound) // the machine has stopped, but callers still expect an element
 	}
 }

@@ -5,19 +5,19 @@ import (
 	"sqsd/wire"
 )
 
-// A later shard of a cluster takes queues from one other, its parent. Which those are follows from their names: see Config.NextShard. The
-// queues go one after another, each with all that the store has of it, so that nothing about them changes:
+// A new shard takes queues from one existing shard, its parent. A queue's name determines whether it migrates; see Config.NextShard. Queues
+// migrate one at a time, with all their keys, so receipt handles, timeouts and ordering are unaffected:
 //
-//	SplitCommand   tells the parent that there is the new shard. From then on no queue is made here that belongs there
-//	CopyCommand    begins to copy a queue, which goes on as ever. The keys that change are noted behind all others (leave.go)
-//	ArriveCommand  brings a part of the queue to the new shard: first all keys in their order, then those that have changed (arrive.go)
-//	LeaveCommand   makes the queue stand still when little is left: commands are told to wait, and time does nothing to it
-//	LeftCommand    deletes it here when the new shard has it all. Commands are told to go on to the new shard, for ever
+//	SplitCommand    parent: announces the new shard. The parent no longer creates queues that belong there
+//	CopyCommand     parent: starts to copy a queue, which stays available. Changed keys go into a change log (split_source.go)
+//	IngestCommand   new shard: stores one chunk. All keys come first, in order, and then the change log (split_target.go)
+//	FreezeCommand   parent: freezes the queue once little is left to copy. Requests wait and its timers pause
+//	CutoverCommand  parent: deletes the queue once the new shard has all of it. Requests are redirected from then on
 //
-// Each may be repeated. The leader of the parent drives them with [Machine.ToLeave] and [Machine.Leaving]. If a queue is purged or deleted
-// while it is copied, the new shard drops what has come of it.
+// Every command is idempotent. The parent's leader drives them with [Machine.PendingMigrations] and [Machine.NextChunk]. If the queue is
+// purged or deleted during the copy, the new shard discards what it has received.
 
-// split is what a shard knows of the splits that concern it.
+// split is a shard's state of the splits in which it takes part.
 type split struct {
 	shards uint32 // how many there are, as far as this one was told; 0 if it never was
 	gives  uint32 // queues leave for shards below this one
@@ -25,7 +25,7 @@ type split struct {
 	left     uint64    // number of the latest queue that has begun to leave
 	name     string    // of that queue
 	keyspace uint64    // of its messages; 0 when it has left
-	since    wire.Time // when it began to stand still; never if it goes on as ever
+	since    wire.Time // when it was frozen; never if it is still available
 
 	came     uint64 // number of the latest queue that has come, as its parent counts them
 	arriving arrival
@@ -46,11 +46,11 @@ func (s *split) Code(c *codec.Coder) {
 
 func (m *Machine) saveSplit() { m.put(classKey(m.key[:0], shardKeyspace, classSplit), &m.split) }
 
-// SplitCommand says how many shards there are.
+// SplitCommand announces the number of shards.
 type SplitCommand struct {
 	wire.Caller
 	Shards uint32
-	Leave  bool // queues that belong to later shards are to go there
+	Leave  bool // start migrating the queues that belong to later shards
 }
 
 // Action names the command in traces.
@@ -71,8 +71,7 @@ func (m *Machine) learnShards(cmd *SplitCommand) Result {
 	return done()
 }
 
-// Listing is the answer of a shard that has let queues go to later ones, where another one lists queues: who has asked it must ask those,
-// too. Shards is how many there are.
+// Listing replaces the usual response to a listing once a shard has split. It tells the caller how many shards it has to query.
 type Listing struct {
 	Names  []string
 	Next   string
@@ -87,25 +86,25 @@ func (m *Machine) listing(names []string, next string, usual wire.Response) Resu
 	return Result{Response: usual}
 }
 
-// Elsewhere is the answer to a request for a queue that is in a later shard, or on its way there. The request has had no effect.
+// Elsewhere is the response to a request for a queue that has migrated, or is migrating, to a later shard. The request had no effect.
 type Elsewhere struct {
-	Cut uint64 // the latest that this shard has passed, so the next one must pass it before it carries out the request
+	Cut uint64 // latest barrier that this shard has passed; the next shard must pass it before it executes the request
 }
 
-// Elsewhere is the answer of this shard.
-func (m *Machine) Elsewhere() *Elsewhere { return &Elsewhere{m.cut} }
+// Elsewhere returns this shard's response for a queue that is no longer here.
+func (m *Machine) Elsewhere() *Elsewhere { return &Elsewhere{m.barrier} }
 
-// Place says where a queue is, or would be made.
+// Place tells whether this shard serves a queue name.
 type Place byte
 
-// The places of a queue.
+// The locations of a queue.
 const (
 	Here    Place = iota
-	OnLeave       // it stands still here, until the next shard has it
-	Left          // in the next shard or a later one, for ever
+	OnLeave       // frozen here until the next shard has all of it
+	Left          // permanently on the next shard or a later one
 )
 
-// Place says where the queue is that a request needs.
+// Place tells whether this shard serves the queue that a request needs.
 func (m *Machine) Place(req wire.Request) Place {
 	if accept, ok := req.(*AcceptCommand); ok {
 		for i := range accept.Moves {
@@ -128,11 +127,11 @@ func (m *Machine) place(queueName string) Place {
 		return Here
 	}
 	q, exists := m.names.Get(queueName)
-	t, deleted := m.refused[queueName]
+	t, deleted := m.deletedNames[queueName]
 	switch {
-	case exists && m.standsStill(q):
+	case exists && m.isFrozen(q):
 		return OnLeave
-	case exists, deleted && m.isRefused(t), m.config.next(queueName) >= m.split.gives:
+	case exists, deleted && m.isBlocked(t), m.config.next(queueName) >= m.split.gives:
 		return Here
 	}
 	return Left

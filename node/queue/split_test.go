@@ -12,7 +12,8 @@ import (
 	"sqsd/wire"
 )
 
-// TestAQueueThatChangesItsShardStaysWhatItIs drives queues with random commands, and lets all of them go to the next shard now and then. The
+// TestAQueueThatChangesItsShardStaysWhatItIs drives queues with random commands, and lets all of them go to the next shard now and then.
+// The
 // first one is copied while commands go on. The specification knows nothing of that.
 func TestAQueueThatChangesItsShardStaysWhatItIs(t *testing.T) {
 	for _, queues := range [][]string{{"a", "b", "ab"}, {"a.fifo", "b.fifo"}} {
@@ -83,7 +84,7 @@ func (p *leavingPair) beginCopy(t *rapid.T, m *Machine, name string) {
 	p.entryOf(t, m, m.Now(), &CopyCommand{QueueName: name})
 }
 
-// bring brings the next part of the queue that is leaving to the next shard, and says whether nothing is left of it. The queue stands still if
+// bring brings the next part of the queue that is leaving to the next shard, and says whether nothing is left of it. The queue is frozen if
 // it must and may.
 func (p *leavingPair) bring(t *rapid.T, i, most int, mayStandStill bool) (done bool) {
 	parent, next := p.both[i], p.next[i]
@@ -164,7 +165,8 @@ func inOrderOfCreation(m *Machine) (names []string) {
 	return names
 }
 
-// TestAMovedMessageFollowsItsQueue is [TestAMovedMessageIsInOnePlace] while queues go from one shard to the other. The first one has left at the
+// TestAMovedMessageFollowsItsQueue is [TestAMovedMessageIsInOnePlace] while queues go from one shard to the other. The first one has
+// left at the
 // beginning, as only then messages move between the shards.
 func TestAMovedMessageFollowsItsQueue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

@@ -5,7 +5,7 @@ import (
 	"sqsd/wire"
 )
 
-// Statistics is what happened in a queue since it was created.
+// Statistics holds the cumulative counters of a queue since its creation.
 type Statistics struct {
 	// Sent, Received and Deleted count messages, as the metrics of those names do that SQS has.
 	Sent, Received, Deleted uint64
@@ -36,7 +36,7 @@ func (s *Statistics) add(other *Statistics) {
 	}
 }
 
-// Status is what a queue has now, and what has happened in it.
+// Status is the current size and the cumulative counters of a queue.
 type Status struct {
 	Name string // empty for the sum over all queues
 	// Visible counts messages that are neither in flight nor delayed.
@@ -61,7 +61,7 @@ func (m *Machine) CountEmptyReceive(queueName string) {
 	}
 }
 
-// Statuses calls f with the queues behind a name, in order of name, until it returns false.
+// Statuses calls f with every queue whose name sorts after the given one, in name order, until f returns false.
 func (m *Machine) Statuses(after string, f func(Status) (more bool)) {
 	m.names.Ascend(after, func(name string, q *queue) bool {
 		if name == after {
@@ -73,8 +73,7 @@ func (m *Machine) Statuses(after string, f func(Status) (more bool)) {
 	})
 }
 
-// Total is the sum over all queues, and their number. What has happened includes what happened in queues that were deleted
-// since.
+// Total returns the sum over all queues, and their number. The cumulative counters include deleted queues.
 func (m *Machine) Total() (sum Status, queues int) {
 	sum.Statistics, sum.EmptyReceives = m.past, m.emptyReceives
 	m.names.Scan(func(_ string, q *queue) bool {

@@ -65,7 +65,7 @@ func (m *Machine) step(q *queue) (n int) {
 	}
 	n += m.expire(q)
 	if m.overdue(q) <= m.now {
-		m.mark(markStepEnded)
+		m.probe(probeStepEnded)
 		m.setBehind(q, true)
 	}
 	return n
@@ -81,7 +81,7 @@ func (m *Machine) stepBehind(before wire.Time) {
 	})
 	m.setBehind(q, false)
 	if m.step(q); q.behind {
-		m.mark(markManySteps)
+		m.probe(probeManySteps)
 	}
 	m.touch(q)
 }

@@ -84,8 +84,8 @@ func (t *task) due() wire.Time {
 
 func (t *task) isActive() bool { return t.status == taskRunning || t.status == taskCancelling }
 
-// pace is how many messages the task moves in a step, and the time until the next one, so that it does not exceed its rate.
-func (t *task) pace() (count int, interval wire.Time) {
+// rateLimit returns how many messages the task moves per step, and the interval between steps, so that it stays within its rate.
+func (t *task) rateLimit() (count int, interval wire.Time) {
 	rate := int(t.rate.Or(wire.MaxMoveRate))
 	count = max(1, rate/10)
 	return count, wire.Time((count*1000 + rate - 1) / rate)
@@ -183,8 +183,8 @@ func (m *Machine) removeTask(q *queue, t *task) {
 	m.store.Delete(taskKey(m.key[:0], classProgress, q.id, t.number))
 }
 
-// NextUrgent is the time of the next step of a move task, of what it waits for, or of the next step of a queue that is behind. Other timers
-// can wait until somebody uses their queue; these cannot.
+// NextUrgent returns the next time at which a move task, or a queue that is behind, needs the clock to advance. Other timers can wait
+// until their queue is used.
 func (m *Machine) NextUrgent() (wire.Time, bool) {
 	at := never
 	if len(m.behind) > 0 {
@@ -204,7 +204,7 @@ func (m *Machine) NextUrgent() (wire.Time, bool) {
 // queue and that the destination exists.
 func (m *Machine) startMoveTask(q *queue, req *wire.StartMessageMoveTaskRequest) Result {
 	if q.activeTask() != nil {
-		return refused(wire.BadValue("SourceArn", req.SourceARN, "There is already a task running. Only one active task is "+
+		return rejected(wire.BadValue("SourceArn", req.SourceARN, "There is already a task running. Only one active task is "+
 			"allowed for a source queue arn at a given time."))
 	}
 	t := &task{
@@ -218,7 +218,7 @@ func (m *Machine) startMoveTask(q *queue, req *wire.StartMessageMoveTaskRequest)
 	case m.isSince(secondFormat):
 		t.toMove += uint64(q.inFlight.len())
 	}
-	_, interval := t.pace()
+	_, interval := t.rateLimit()
 	t.status, t.step = taskRunning, m.now+interval
 	m.addTask(q, t)
 	return Result{Response: &wire.StartMessageMoveTaskResponse{TaskHandle: t.handle()}}
@@ -235,17 +235,17 @@ func (m *Machine) cancelMoveTask(q *queue, req *wire.CancelMessageMoveTaskReques
 			continue
 		}
 		if t.status != taskRunning {
-			return refused(wire.Errorf(wire.UnsupportedOperation, "The task is not running; its status is %s.",
+			return rejected(wire.Errorf(wire.UnsupportedOperation, "The task is not running; its status is %s.",
 				taskStatusNames[t.status]))
 		}
 		if t.pending > 0 {
-			m.mark(markCancelling)
+			m.probe(probeCancelling)
 		}
 		t.status, t.changed = taskCancelling, true
 		m.endSettled(q, t)
 		return Result{Response: &wire.CancelMessageMoveTaskResponse{ApproximateNumberOfMessagesMoved: int64(t.moved)}}
 	}
-	return refused(wire.Errorf(wire.ResourceNotFound, "Task does not exist."))
+	return rejected(wire.Errorf(wire.ResourceNotFound, "Task does not exist."))
 }
 
 // listMoveTasks lists the latest tasks of a source queue, newest first.

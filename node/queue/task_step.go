@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// maxPending is how many messages may be on their way to other shards when a task sends more; it is less if
+	// maxPending is how many messages may be in transfer to other shards when a task sends more; it is less if
 	// Limits.MaxInFlight is.
-	maxPending = 10 * maxHandover
+	maxPending = 10 * maxTransfers
 	// maxStepBytes bounds the messages that a task moves in a step; the last one may go beyond.
 	maxStepBytes = 4 << 20
 	// maxStepLooks bounds the messages that a step looks at. Entries of the first format had no such limit.
@@ -24,7 +24,7 @@ func (m *Machine) runTask(q *queue) (n int) {
 	if t == nil || t.due() > m.now {
 		return 0
 	}
-	count, interval := t.pace()
+	count, interval := t.rateLimit()
 	t.step, t.changed = m.now+interval, true
 	from, looked, size, more := t.end, 0, 0, false
 	visit := func(s stored) bool {
@@ -52,7 +52,7 @@ func (m *Machine) runTask(q *queue) (n int) {
 	case t.pending > 0:
 		t.waits = true
 	case m.isSince(secondFormat) && q.hasInFlight(t):
-		m.mark(markTaskWaitsForFlight)
+		m.probe(probeTaskWaitsForFlight)
 		t.inFlight = uint64(q.inFlight.len())
 	default:
 		m.endTask(q, t, taskCompleted)
@@ -132,7 +132,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		t.waits = true // earlier ones may be on their way to this queue: it may have come from another shard since
 		return 0
 	case !local && m.outboxes.pending() >= uint64(min(maxPending, m.limits.MaxInFlight)):
-		m.mark(markTaskWaits)
+		m.probe(probeTaskWaits)
 		t.waits = true
 		return 0
 	}
@@ -140,7 +140,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	s := &state{ordinal: at.ordinal}
 	if !m.pickFresh(q, at.ordinal) {
 		if s = m.visibleState(q, at); s == nil {
-			m.breach("message %d of queue %s is to be moved, but not visible", at.ordinal, q.name)
+			m.breach("message %d of queue %s was selected by a move task, but is not visible", at.ordinal, q.name)
 			return 0
 		}
 		g = m.takeOut(q, s)
@@ -148,10 +148,10 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	if local {
 		q.Moved++
 		m.erase(q, s)
-		m.sendAnew(target, &r)
+		m.sendAsNew(target, &r)
 		t.moved++
 	} else {
-		m.sendAway(q, g, s, outboxEntry{stays: s.stays, task: t.number, Move: Move{Target: to, Reason: Redrive, record: r}})
+		m.startTransfer(q, g, s, outboxEntry{stays: s.stays, task: t.number, Move: Move{Target: to, Reason: Redrive, record: r}})
 		t.pending++
 	}
 	m.updateGroup(q, g)
@@ -170,16 +170,16 @@ func (m *Machine) endSettled(q *queue, t *task) {
 	switch {
 	case t.pending > 0 && (!fails || m.isSince(secondFormat)):
 	case fails:
-		m.mark(markTaskFailed)
+		m.probe(probeTaskFailed)
 		m.endTask(q, t, taskFailed)
 	case t.status == taskCancelling:
 		m.endTask(q, t, taskCancelled)
 	}
 }
 
-// sendAnew sends the content of a message as a new message. In a FIFO queue its deduplication id is its message id, so it is
+// sendAsNew sends the content of a message as a new message. In a FIFO queue the new message ID is also the deduplication ID, so it is
 // never a duplicate.
-func (m *Machine) sendAnew(q *queue, r *message) {
+func (m *Machine) sendAsNew(q *queue, r *message) {
 	r.id, r.sent, r.firstSent, r.due, r.source = m.newMessageID(), m.now, 0, m.now, ""
 	if q.isFIFO {
 		r.dedup = r.id.String()
@@ -197,7 +197,7 @@ func (m *Machine) settleTask(q *queue, o *outboxEntry, outcome Outcome) {
 		t.pending--
 		t.changed = true
 		if t.status == taskCancelling && outcome != Accepted {
-			m.mark(markRefusedCancelled)
+			m.probe(probeRejectedCancelled)
 		}
 		switch {
 		case outcome == Accepted:
@@ -209,7 +209,7 @@ func (m *Machine) settleTask(q *queue, o *outboxEntry, outcome Outcome) {
 	}
 }
 
-// resumeTasks continues the tasks that wait for moves to be settled, at their normal pace.
+// resumeTasks resumes the tasks that wait for transfers to settle, at their normal rate.
 func (m *Machine) resumeTasks() {
 	for _, q := range m.busy {
 		if t := q.activeTask(); t.waits {

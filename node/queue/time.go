@@ -10,7 +10,7 @@ const second wire.Time = 1000
 // never is later than every time.
 const never wire.Time = 1<<63 - 1
 
-// Stamp is what a log entry gives to the commands in it. The leader fills it in when it proposes the entry.
+// Stamp holds the nondeterministic inputs of a log entry. The leader chooses them when it proposes the entry.
 type Stamp struct {
 	// Time is the leader's clock. The machine's time never goes back: an older stamp counts as the time already reached.
 	Time wire.Time
@@ -18,7 +18,7 @@ type Stamp struct {
 	Seed [16]byte
 	// Limits are the leader's settings that commands depend on, so that all replicas use the same.
 	Limits Limits
-	// Cut is the number of the latest cut that the leader has heard of, see cut.go.
+	// Cut is the number of the latest barrier that the leader knows, see barrier.go.
 	Cut uint64
 	// Format is that of the entry: an older one keeps the results that it had. The entry begins with it, so it is not encoded here.
 	Format byte
@@ -32,9 +32,9 @@ func (s *Stamp) key() (key [32]byte) {
 
 // Limits are settings that change what commands do.
 type Limits struct {
-	// DeletedQueueWindow is how long a deleted queue's name stays refused, in ms; 0 allows it at once. AWS: 60 s.
+	// DeletedQueueWindow is how long a deleted queue's name stays unavailable, in ms; 0 allows it at once. AWS: 60 s.
 	DeletedQueueWindow int64
-	// PurgeWindow is how long after a purge the next one is refused, in ms; 0 allows it at once. AWS: 60 s.
+	// PurgeWindow is how long after a purge the next one is rejected, in ms; 0 allows it at once. AWS: 60 s.
 	PurgeWindow int64
 	// MaxInFlight is how many messages of a queue may be in flight. AWS: about 120,000.
 	MaxInFlight int
@@ -87,7 +87,7 @@ func (m *Machine) advance(target wire.Time) {
 		}
 		q := m.timers.min()
 		if q.due > m.now && happened >= max(1, m.limits.DueBatch) {
-			m.mark(markTimeStopped)
+			m.probe(probeTimeStopped)
 			return
 		}
 		m.now = max(m.now, q.due)

@@ -5,11 +5,10 @@ import (
 	"sqsd/wire"
 )
 
-// Users is the document of users: who may sign requests, and what they may do. Every shard has a copy, because its leader
-// needs it to judge calls. The machine knows only the version, and keeps the newest.
+// Users is the user database: who may sign requests, and with which permissions. Every shard has a copy, because its leader authorizes
+// requests. The machine treats the document as opaque and keeps the highest version.
 //
-// So a put is a compare-and-swap: whoever has read a version and puts the next one learns from the response whether somebody
-// else was faster.
+// A put is therefore a compare-and-swap: a writer reads one version, puts the next, and learns from the response whether it lost a race.
 type Users struct {
 	Version  uint64 // 0 if there is none yet
 	Document string
@@ -21,7 +20,7 @@ func (u *Users) Code(c *codec.Coder) {
 	layoutUsers(c, u)
 }
 
-// PutUsersCommand stores a document, if it is newer. The response is the document that the shard has then.
+// PutUsersCommand stores a user database if its version is newer. The response is the database that the shard has afterwards.
 type PutUsersCommand struct {
 	wire.Caller
 	Users
@@ -33,7 +32,7 @@ func (*PutUsersCommand) Action() string { return "PutUsers" }
 // Queue implements wire.Request.
 func (*PutUsersCommand) Queue() string { return "" }
 
-// GetUsersCommand asks for the document. The response leaves it out if it is not newer than After.
+// GetUsersCommand reads the user database. The response omits the document unless its version is greater than After.
 type GetUsersCommand struct {
 	wire.Caller
 	After uint64

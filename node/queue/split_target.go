@@ -7,13 +7,13 @@ import (
 	"sqsd/wire"
 )
 
-// ArriveCommand brings a part of a queue from the parent of this shard. Parts that do not follow on what has come are passed over, so the
-// sender may repeat them. The response is an [ArriveResponse].
+// ArriveCommand stores one chunk of a queue that migrates from this shard's parent. A chunk that does not continue the previous one is
+// ignored, so the parent can retry. The response is an [IngestResponse].
 type ArriveCommand struct {
 	wire.Caller
-	Cut          uint64    // the latest that the parent has passed
-	Number       uint64    // of the queue: the parent counts those that leave
-	Since        wire.Time // when the queue began to stand still; never if it goes on there
+	Cut          uint64    // latest barrier that the parent has passed
+	Number       uint64    // of the migration, as the parent counts them
+	Since        wire.Time // when the queue was frozen; never if it is still available
 	After, Until string    // the last key before this part, and the last one of it
 	Changed      []string  // keys that were set or deleted after they may have come; if they exist, they come again
 	Keys         []StoredKey
@@ -23,7 +23,7 @@ type ArriveCommand struct {
 	Tasks           []StoredTask
 }
 
-// StoredKey is a key of a queue's keyspace, without that, and its value.
+// StoredKey is a key and its value, without the keyspace prefix.
 type StoredKey struct{ Key, Value string }
 
 // StoredTask has the two records of a move task.
@@ -35,17 +35,17 @@ func (*ArriveCommand) Action() string { return "Arrive" }
 // Queue implements wire.Request.
 func (*ArriveCommand) Queue() string { return "" }
 
-// IsAhead says that the queue is still at work in its old shard.
+// IsAhead reports whether the queue is still available on its old shard, that is, not yet frozen.
 func (c *ArriveCommand) IsAhead() bool { return c.Since == never }
 
-// Brings says that the command has the end of a queue, which goes on in this shard then.
+// Brings reports whether this is the final chunk, after which this shard serves the queue.
 func (c *ArriveCommand) Brings() bool { return c.Last && c.Catalog != "" }
 
-// ArriveResponse says how far a shard is with the queues of its parent.
+// ArriveResponse reports how much a shard has received from its parent.
 type ArriveResponse struct {
-	Cut   uint64 // the latest that the shard has passed
-	Came  uint64 // number of the latest queue that is complete, or will never come
-	After string // the last key of the next one that has come
+	Cut   uint64 // latest barrier that the shard has passed
+	Came  uint64 // number of the latest migration that is complete or abandoned
+	After string // last key received of the next migration
 }
 
 // arrival is a queue that has come in part.
@@ -61,7 +61,7 @@ func (a *arrival) code(c *codec.Coder) {
 	c.String(&a.after)
 }
 
-func (m *Machine) arrive(cmd *ArriveCommand) Result {
+func (m *Machine) ingest(cmd *ArriveCommand) Result {
 	s := &m.split
 	switch {
 	case cmd.Number <= s.came: // an old one
@@ -77,7 +77,7 @@ func (m *Machine) arrive(cmd *ArriveCommand) Result {
 		}
 	}
 	m.saveSplit()
-	return Result{Response: &ArriveResponse{m.cut, s.came, s.arriving.after}}
+	return Result{Response: &ArriveResponse{m.barrier, s.came, s.arriving.after}}
 }
 
 // dropArrival forgets what has come of a queue.
@@ -88,7 +88,8 @@ func (m *Machine) dropArrival() {
 	}
 }
 
-// takePart stores a part. After the last one the queue goes on, but not before the time at which it stood still: this shard may be behind.
+// takePart stores a chunk. After the final chunk the queue resumes, but not before this shard's clock has reached the time of the
+// freeze.
 func (m *Machine) takePart(cmd *ArriveCommand) {
 	s := &m.split
 	prefix := binary.BigEndian.AppendUint64(nil, s.arriving.keyspace)
@@ -102,12 +103,13 @@ func (m *Machine) takePart(cmd *ArriveCommand) {
 	if !cmd.Last || m.now < cmd.Since {
 		return
 	}
-	m.mark(markArrived)
+	m.probe(probeArrived)
 	m.settleIn(cmd, s.arriving.keyspace)
 	s.came, s.arriving = cmd.Number, arrival{}
 }
 
-// settleIn makes a queue of what has come. Its keys have everything that clients can see, so only numbers of the shard are new.
+// settleIn creates the queue from the ingested keys. They contain everything that clients can observe, so only shard-local numbers
+// change.
 func (m *Machine) settleIn(cmd *ArriveCommand, keyspace uint64) {
 	var c catalog
 	m.check(m.coder.Read(cmd.Catalog, &c))
@@ -117,7 +119,7 @@ func (m *Machine) settleIn(cmd *ArriveCommand, keyspace uint64) {
 		m.check(bad)
 	}
 	if _, exists := m.names.Get(c.name); exists || m.err != nil {
-		m.breach("queue %s comes from another shard, and is here", c.name)
+		m.breach("migrating queue %s already exists on this shard", c.name)
 		return
 	}
 	q := newQueue(ID(m.newNumber()), c, settings)
@@ -131,16 +133,16 @@ func (m *Machine) settleIn(cmd *ArriveCommand, keyspace uint64) {
 		m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
 		q.tasks = append(q.tasks, t)
 	}
-	if m.replay == nil || !m.replay.mendArrived(m, q, cmd.Since) {
+	if m.replay == nil || !m.replay.repairIngested(m, q, cmd.Since) {
 		m.loadQueueAt(q, cmd.Since)
 	}
-	q.purgedMoves = 0 // the moves of this shard have other numbers
+	q.purgedTransfers = 0 // the moves of this shard have other numbers
 	q.changed = true
 	m.changes.queues = append(m.changes.queues, q)
 	m.advance(m.now) // what was due since
 }
 
-// loadQueueAt is loadQueue for a queue that stands still since a time.
+// loadQueueAt is loadQueue for a queue that was frozen at the given time.
 func (m *Machine) loadQueueAt(q *queue, since wire.Time) {
 	now := m.now
 	m.now = since

@@ -2,8 +2,8 @@ package queue
 
 import "sqsd/wire"
 
-// RejoinMoves is called before a command of the log is applied to a repaired machine. That may have lost the numbers of moves, or not
-// have made all of them again.
+// RejoinMoves must be called before each log command is applied to a repaired machine. It aligns the transfer numbers with the command,
+// because the machine may have lost them or may not have repeated every transfer.
 func (m *Machine) RejoinMoves(cmd wire.Request) {
 	switch cmd := cmd.(type) {
 	case *AcceptCommand:
@@ -33,8 +33,8 @@ func (m *Machine) renumber(b *outbox, first uint64) {
 	m.changes.outboxes = true
 }
 
-// JoinMoves makes the shards of a node agree on the numbers of the moves between them, after one side has lost them. Queues that have come in
-// part come again from the beginning. The log of each shard must have been applied to its end.
+// JoinMoves makes the shards of a node agree on their transfer numbers after one side has lost them. It also discards partly ingested
+// queues, whose copy then starts again. Every shard must have applied its whole log.
 func JoinMoves(shards []Store) error {
 	for _, store := range shards {
 		m := newMachine(store, Config{})
@@ -79,10 +79,10 @@ func (m *Machine) skipTo(b *outbox, next uint64) {
 		b.first, b.next = next, next
 	}
 	for ; b.next < next; b.next++ {
-		m.put(outboxEntryKey(nil, b.to, b.next), fillerMove())
+		m.put(outboxEntryKey(nil, b.to, b.next), fillerTransfer())
 	}
 	m.put(classKey(nil, shardKeyspace, classOutboxes), &m.outboxes)
 }
 
-// fillerMove is a move that no queue accepts.
-func fillerMove() *outboxEntry { return &outboxEntry{Move: Move{Reason: DeadLetter}} }
+// fillerTransfer is a move that no queue accepts.
+func fillerTransfer() *outboxEntry { return &outboxEntry{Move: Move{Reason: DeadLetter}} }

@@ -16,7 +16,7 @@ type damagedStore struct {
 	classes string
 }
 
-func (s *damagedStore) damaged(key []byte) error {
+func (s *damagedStore) corrupt(key []byte) error {
 	if strings.IndexByte(s.classes, key[8]) < 0 {
 		return nil
 	}
@@ -24,14 +24,14 @@ func (s *damagedStore) damaged(key []byte) error {
 }
 
 func (s *damagedStore) Get(key []byte) ([]byte, error) {
-	if err := s.damaged(key); err != nil {
+	if err := s.corrupt(key); err != nil {
 		return nil, err
 	}
 	return s.memoryStore.Get(key)
 }
 
 func (s *damagedStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
-	if err := s.damaged(lo); err != nil {
+	if err := s.corrupt(lo); err != nil {
 		return err
 	}
 	return s.memoryStore.Scan(lo, hi, f)
@@ -40,7 +40,7 @@ func (s *damagedStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error
 func TestDamageNamesTheQueueThatItWasFoundAt(t *testing.T) {
 	for _, c := range []struct{ name, classes, says string }{
 		{"a message", string(classMessage), "queue second: corrupt data on disk: block 7"},
-		{"a message and the queue's name", string([]byte{classMessage, classQueue}), "queue machine: corrupt data on disk: block 7"},
+		{"a message and the queue's name", string([]byte{classMessage, classQueue}), "queue state machine: corrupt data on disk: block 7"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			store := &damagedStore{memoryStore: newMemoryStore()}

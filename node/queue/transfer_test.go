@@ -15,7 +15,7 @@ import (
 )
 
 // TestAMovedMessageIsInOnePlace drives two shards whose queues are each other's dead-letter queues, with queues that come
-// and go, move tasks, restarts, repairs, and hand-overs whose steps are lost, repeated and late. At any time each message that was
+// and go, move tasks, restarts, repairs, and transfers whose steps are lost, repeated and late. At any time each message that was
 // sent and not deleted is in exactly one place: in one queue, or on its way to one (G7).
 func TestAMovedMessageIsInOnePlace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -128,7 +128,8 @@ func (w *twoShards) apply(t *rapid.T, shard uint32, cmd wire.Request) Result {
 	return result
 }
 
-// wrongRefusals is called before a command. It returns a function that fails the test if a move was refused by it although its queue exists.
+// wrongRefusals is called before a command. It returns a function that fails the test if a move was refused by it although its queue
+// exists.
 func (w *twoShards) wrongRefusals(m *Machine, cmd wire.Request) func(*rapid.T) {
 	exists := func(name string) bool {
 		_, here := w.machines[0].names.Get(name)
@@ -292,12 +293,12 @@ func (w *twoShards) forgetNumbers(t *rapid.T) {
 func (w *twoShards) pack(t *rapid.T) {
 	shard := uint32(rapid.IntRange(0, 1).Draw(t, "shard"))
 	most := rapid.SampledFrom([]int{1, 1 << 20}).Draw(t, "bytes")
-	if cmd := w.handover(shard, most); cmd != nil {
+	if cmd := w.nextTransfers(shard, most); cmd != nil {
 		w.accepts = append(w.accepts, cmd)
 	}
 }
 
-func (w *twoShards) handover(shard uint32, most int) *AcceptCommand {
+func (w *twoShards) nextTransfers(shard uint32, most int) *AcceptCommand {
 	if !slices.Contains(w.machines[shard].Handovers(), 1-shard) {
 		return nil
 	}
@@ -372,7 +373,7 @@ func (w *twoShards) homeless() map[string]int {
 		other := w.machines[1-shard]
 		box, in := m.outboxTo(other.config.Shard), other.inboxFrom(m.config.Shard)
 		for n := box.first; n < box.next; n++ {
-			o, _ := m.move(box.to, n)
+			o, _ := m.outboxEntry(box.to, n)
 			_, exists := other.names.Get(o.Target)
 			_, here := m.names.Get(o.Target)
 			came, outcome := n < in.next(), Refused
@@ -425,7 +426,7 @@ func (w *twoShards) finish(t *rapid.T) {
 			if w.splits && w.leave(t) {
 				moves++
 			}
-			if cmd := w.handover(shard, 1<<20); cmd != nil {
+			if cmd := w.nextTransfers(shard, 1<<20); cmd != nil {
 				moves++
 				answer := w.apply(t, cmd.To, cmd).Response.(*AcceptResponse)
 				settle := &SettleCommand{To: cmd.To, First: answer.First, Outcomes: answer.Outcomes}

@@ -8,75 +8,75 @@ import (
 	"sqsd/wire"
 )
 
-// Result is the result of a command.
+// Result is the outcome of a command: a response or an error.
 type Result struct {
 	Response wire.Response
 	Err      *wire.Error
-	// Departed are the dead letters that a receive has sent to another shard. It is no part of the answer.
+	// Departed covers the dead letters that a receive sent to another shard. It is not part of the encoded response.
 	Departed Departure
 }
 
-// answer is a type of response and its layout in frames. Codes never change their meaning.
-type answer struct {
+// responseType pairs a type of response with its encoding in frames. A code never changes its meaning.
+type responseType struct {
 	code   byte
 	make   func() wire.Response
 	layout func(*codec.Coder, wire.Response)
 }
 
-// codeError stands before a refusal, codeEmpty for a success without a result.
+// codeError precedes an error; codeEmpty stands for a success without a result.
 const (
 	codeError = 1
 	codeEmpty = 2
 )
 
-var answers = [...]answer{
-	answered(3, func(c *codec.Coder, r *wire.CreateQueueResponse) { c.String(&r.QueueURL) }),
-	answered(4, func(c *codec.Coder, r *wire.GetQueueURLResponse) { c.String(&r.QueueURL) }),
-	answered(5, func(c *codec.Coder, r *wire.ListQueuesResponse) { layoutPage(c, &r.QueueURLs, &r.NextToken) }),
-	answered(6, func(c *codec.Coder, r *wire.GetQueueAttributesResponse) { c.Pairs(&r.Attributes) }),
-	answered(7, layoutSent),
-	answered(8, func(c *codec.Coder, r *wire.SendMessageBatchResponse) {
+var responseTypes = [...]responseType{
+	newResponseType(3, func(c *codec.Coder, r *wire.CreateQueueResponse) { c.String(&r.QueueURL) }),
+	newResponseType(4, func(c *codec.Coder, r *wire.GetQueueURLResponse) { c.String(&r.QueueURL) }),
+	newResponseType(5, func(c *codec.Coder, r *wire.ListQueuesResponse) { layoutPage(c, &r.QueueURLs, &r.NextToken) }),
+	newResponseType(6, func(c *codec.Coder, r *wire.GetQueueAttributesResponse) { c.Pairs(&r.Attributes) }),
+	newResponseType(7, layoutSent),
+	newResponseType(8, func(c *codec.Coder, r *wire.SendMessageBatchResponse) {
 		codec.List(c, &r.Successful, 6, wire.MaxBatchEntries, func(c *codec.Coder, e *wire.SendMessageBatchResult) {
 			c.String(&e.ID)
 			layoutSent(c, &e.SendMessageResponse)
 		})
 		layoutFailed(c, &r.Failed)
 	}),
-	answered(9, func(c *codec.Coder, r *wire.ReceiveMessageResponse) {
+	newResponseType(9, func(c *codec.Coder, r *wire.ReceiveMessageResponse) {
 		codec.List(c, &r.Messages, 7, wire.MaxReceiveMessages, layoutMessage)
 	}),
-	answered(10, func(c *codec.Coder, r *wire.BatchResponse) {
+	newResponseType(10, func(c *codec.Coder, r *wire.BatchResponse) {
 		codec.List(c, &r.Successful, 1, wire.MaxBatchEntries, func(c *codec.Coder, e *wire.BatchResultEntry) { c.String(&e.ID) })
 		layoutFailed(c, &r.Failed)
 	}),
-	answered(11, func(c *codec.Coder, r *wire.ListQueueTagsResponse) { c.Pairs(&r.Tags) }),
-	answered(12, func(c *codec.Coder, r *wire.ListDeadLetterSourceQueuesResponse) {
+	newResponseType(11, func(c *codec.Coder, r *wire.ListQueueTagsResponse) { c.Pairs(&r.Tags) }),
+	newResponseType(12, func(c *codec.Coder, r *wire.ListDeadLetterSourceQueuesResponse) {
 		layoutPage(c, &r.QueueURLs, &r.NextToken)
 	}),
-	answered(13, func(c *codec.Coder, r *AcceptResponse) {
+	newResponseType(13, func(c *codec.Coder, r *AcceptResponse) {
 		c.Uint(&r.Cut)
 		c.Uint(&r.First)
 		codeOutcomes(c, &r.Outcomes)
 	}),
-	answered(14, func(c *codec.Coder, r *wire.StartMessageMoveTaskResponse) { c.String(&r.TaskHandle) }),
-	answered(15, func(c *codec.Coder, r *wire.CancelMessageMoveTaskResponse) {
+	newResponseType(14, func(c *codec.Coder, r *wire.StartMessageMoveTaskResponse) { c.String(&r.TaskHandle) }),
+	newResponseType(15, func(c *codec.Coder, r *wire.CancelMessageMoveTaskResponse) {
 		c.Int(&r.ApproximateNumberOfMessagesMoved)
 	}),
-	answered(16, func(c *codec.Coder, r *wire.ListMessageMoveTasksResponse) {
+	newResponseType(16, func(c *codec.Coder, r *wire.ListMessageMoveTasksResponse) {
 		codec.List(c, &r.Results, 9, wire.MaxMoveTaskResults, layoutTask)
 	}),
-	answered(17, func(c *codec.Coder, r *wire.PeekResponse) {
+	newResponseType(17, func(c *codec.Coder, r *wire.PeekResponse) {
 		codec.List(c, &r.Messages, 10, wire.MaxPeekResults, layoutPeeked)
 		c.Bool(&r.More)
 	}),
-	answered(18, layoutUsers),
-	answered(19, layoutNodes),
-	answered(20, func(c *codec.Coder, r *Elsewhere) { c.Uint(&r.Cut) }),
-	answered(21, func(c *codec.Coder, r *Listing) {
+	newResponseType(18, layoutUsers),
+	newResponseType(19, layoutNodes),
+	newResponseType(20, func(c *codec.Coder, r *Elsewhere) { c.Uint(&r.Cut) }),
+	newResponseType(21, func(c *codec.Coder, r *Listing) {
 		layoutPage(c, &r.Names, &r.Next)
 		c.Uint32(&r.Shards)
 	}),
-	answered(22, func(c *codec.Coder, r *ArriveResponse) {
+	newResponseType(22, func(c *codec.Coder, r *ArriveResponse) {
 		c.Uint(&r.Cut)
 		c.Uint(&r.Came)
 		c.String(&r.After)
@@ -84,20 +84,20 @@ var answers = [...]answer{
 }
 
 var (
-	answersByCode = map[byte]*answer{}
-	answersByType = map[reflect.Type]*answer{}
+	responsesByCode = map[byte]*responseType{}
+	responsesByType = map[reflect.Type]*responseType{}
 )
 
 func init() {
-	for i := range answers {
-		a := &answers[i]
-		answersByCode[a.code] = a
-		answersByType[reflect.TypeOf(a.make())] = a
+	for i := range responseTypes {
+		a := &responseTypes[i]
+		responsesByCode[a.code] = a
+		responsesByType[reflect.TypeOf(a.make())] = a
 	}
 }
 
-func answered[R any](code byte, layout func(*codec.Coder, *R)) answer {
-	return answer{
+func newResponseType[R any](code byte, layout func(*codec.Coder, *R)) responseType {
+	return responseType{
 		code: code, make: func() wire.Response { return new(R) },
 		layout: func(c *codec.Coder, r wire.Response) { layout(c, r.(*R)) },
 	}
@@ -107,13 +107,13 @@ func answered[R any](code byte, layout func(*codec.Coder, *R)) answer {
 func (r *Result) Code(c *codec.Coder) {
 	code := r.code(c)
 	c.Byte(&code)
-	switch a := answersByCode[code]; {
+	switch a := responsesByCode[code]; {
 	case code == codeError:
 		c.Error(&r.Err)
 	case code == codeEmpty:
 		r.Response = wire.Empty{}
 	case a == nil:
-		c.Fail(fmt.Errorf("answer %d is not known", code))
+		c.Fail(fmt.Errorf("unknown response code %d", code))
 	default:
 		if c.Reading() {
 			r.Response = a.make()
@@ -124,7 +124,7 @@ func (r *Result) Code(c *codec.Coder) {
 
 // code is what stands before a result that is written.
 func (r *Result) code(c *codec.Coder) byte {
-	a := answersByType[reflect.TypeOf(r.Response)]
+	a := responsesByType[reflect.TypeOf(r.Response)]
 	switch {
 	case r.Err != nil || c.Reading():
 		return codeError

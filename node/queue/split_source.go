@@ -6,7 +6,7 @@ import (
 	"sqsd/wire"
 )
 
-// CopyCommand begins to copy a queue to the later shard that it belongs to. It has no effect while another one is leaving.
+// CopyCommand starts to copy a queue to the new shard that it belongs to. It has no effect while another queue is migrating.
 type CopyCommand struct {
 	wire.Caller
 	QueueName string
@@ -18,14 +18,14 @@ func (*CopyCommand) Action() string { return "Copy" }
 // Queue implements wire.Request.
 func (*CopyCommand) Queue() string { return "" }
 
-// ToLeave is how many queues belong to later shards, and the first of them that can be copied now; next is empty if none can.
+// ToLeave returns how many queues still have to migrate, and the first one whose copy can start now; next is empty if there is none.
 func (m *Machine) ToLeave() (n int, next string) {
 	if m.tidy == m.split.gives {
 		return 0, ""
 	}
 	m.names.Scan(func(name string, q *queue) bool {
 		if m.config.next(name) < m.split.gives {
-			if n++; next == "" && m.split.keyspace == 0 && !m.hasMoves(q) {
+			if n++; next == "" && m.split.keyspace == 0 && !m.hasTransfers(q) {
 				next = name
 			}
 		}
@@ -37,8 +37,8 @@ func (m *Machine) ToLeave() (n int, next string) {
 	return n, next
 }
 
-// hasMoves says whether messages of a queue are on their way to other shards.
-func (m *Machine) hasMoves(q *queue) (found bool) {
+// hasTransfers says whether messages of a queue are in transfer to other shards.
+func (m *Machine) hasTransfers(q *queue) (found bool) {
 	for _, b := range m.outboxes.boxes {
 		m.each(outboxEntryKey(nil, b.to, b.first), outboxEntryKey(nil, b.to, b.next), func(_, value []byte) (bool, error) {
 			var o outboxEntry
@@ -61,16 +61,16 @@ func (m *Machine) beginCopy(cmd *CopyCommand) Result {
 	return done()
 }
 
-// leaver is the queue that is leaving; nil if there is none, or if it was purged or deleted since.
-func (m *Machine) leaver() *queue {
+// migrating returns the queue that is being copied, or nil if there is none or if it has been purged or deleted since.
+func (m *Machine) migrating() *queue {
 	if q, exists := m.names.Get(m.split.name); exists && q.keyspace == m.split.keyspace {
 		return q
 	}
 	return nil
 }
 
-// standsStill says whether a queue waits for nothing but the new shard.
-func (m *Machine) standsStill(q *queue) bool {
+// isFrozen reports whether a queue is frozen for the cutover.
+func (m *Machine) isFrozen(q *queue) bool {
 	return q.keyspace == m.split.keyspace && m.split.since != never
 }
 
@@ -82,8 +82,8 @@ func (m *Machine) noteChange(key []byte) {
 	}
 }
 
-// LeaveCommand makes the queue stand still that is being copied. It is refused while messages of the queue are on their way, as they may come
-// back to it.
+// LeaveCommand freezes the queue that is being copied. It is rejected while the queue has messages in transfer, because they may return
+// to it.
 type LeaveCommand struct{ wire.Caller }
 
 // Action names the command in traces.
@@ -92,33 +92,34 @@ func (*LeaveCommand) Action() string { return "Leave" }
 // Queue implements wire.Request.
 func (*LeaveCommand) Queue() string { return "" }
 
-// MayLeave says whether a LeaveCommand would have an effect.
+// MayLeave reports whether a [FreezeCommand] would succeed.
 func (m *Machine) MayLeave() bool {
-	q := m.leaver()
-	return q != nil && !m.standsStill(q) && !m.hasMoves(q)
+	q := m.migrating()
+	return q != nil && !m.isFrozen(q) && !m.hasTransfers(q)
 }
 
-func (m *Machine) leave(*LeaveCommand) Result {
+func (m *Machine) freezeMigrating(*LeaveCommand) Result {
 	if !m.MayLeave() {
-		return refused(wire.Errorf(wire.UnsupportedOperation, "No queue can leave now."))
+		return rejected(wire.Errorf(wire.UnsupportedOperation, "No queue can leave now."))
 	}
-	q := m.leaver()
+	q := m.migrating()
 	m.split.since = m.now
 	m.saveSplit()
-	m.standStill(q)
+	m.freeze(q)
 	m.report(q) // to those that wait for its messages
 	return done()
 }
 
-// standStill takes a queue out of everything that would change it.
-func (m *Machine) standStill(q *queue) {
+// freeze stops the timers, the move task and the steps of a queue.
+func (m *Machine) freeze(q *queue) {
 	m.timers.remove(q)
 	m.idle(q)
 	m.setBehind(q, false)
 	q.due = never
 }
 
-// Behind is about how many changes the new shard has still to get when it has all up to a key; math.MaxUint64 if it has not come to them.
+// Behind estimates how many changes remain to be copied once the new shard has all keys up to after. It returns math.MaxUint64 if the
+// copy has not reached the change log yet.
 func (m *Machine) Behind(after string) uint64 {
 	if after == "" || after[0] != classChange {
 		return math.MaxUint64
@@ -129,15 +130,15 @@ func (m *Machine) Behind(after string) uint64 {
 // maxPartKeys bounds the keys of a part, which take time, too.
 const maxPartKeys = 4000
 
-// Leaving is a command with a part of the queue that is leaving, behind a key that the new shard has already; nil if none is leaving. It has
-// at most maxBytes, but at least one key.
+// Leaving returns the chunk of the migrating queue that follows the key after, or nil if no queue is migrating. The chunk has at least
+// one key, and otherwise at most maxBytes.
 func (m *Machine) Leaving(after string, maxBytes int) (cmd *ArriveCommand, to uint32) {
 	s := &m.split
 	if s.keyspace == 0 || m.err != nil {
 		return nil, 0
 	}
-	cmd, to = &ArriveCommand{Cut: m.cut, Number: s.left, After: after, Until: after, Last: true}, m.config.next(s.name)
-	q := m.leaver()
+	cmd, to = &ArriveCommand{Cut: m.barrier, Number: s.left, After: after, Until: after, Last: true}, m.config.next(s.name)
+	q := m.migrating()
 	if q == nil {
 		return cmd, to
 	}
@@ -198,11 +199,11 @@ func (m *Machine) raw(class byte, id ID) string {
 	return string(value)
 }
 
-// LeftCommand deletes the queue that is leaving, as the new shard has it.
+// LeftCommand completes a migration: it deletes the queue from the parent once the new shard has all of it.
 type LeftCommand struct {
 	wire.Caller
-	Cut    uint64 // the latest that the new shard had passed
-	Number uint64 // of the queue, see ArriveCommand
+	Cut    uint64 // latest barrier that the new shard had passed
+	Number uint64 // of the migration, as in IngestCommand
 }
 
 // Action names the command in traces.
@@ -211,43 +212,43 @@ func (*LeftCommand) Action() string { return "Left" }
 // Queue implements wire.Request.
 func (*LeftCommand) Queue() string { return "" }
 
-func (m *Machine) endLeave(cmd *LeftCommand) Result {
+func (m *Machine) cutover(cmd *LeftCommand) Result {
 	if m.split.keyspace == 0 || cmd.Number != m.split.left {
 		return done()
 	}
-	if q := m.leaver(); q != nil {
-		m.mark(markLeft)
+	if q := m.migrating(); q != nil {
+		m.probe(probeLeft)
 		m.removeQueue(q)
 	} else {
-		m.mark(markLeftNothing)
+		m.probe(probeLeftNothing)
 	}
 	m.split.name, m.split.keyspace = "", 0
 	m.saveSplit()
 	return done()
 }
 
-// isOnLeave says whether messages for a shard must wait: the queue that they are for may be on its way there.
-func (m *Machine) isOnLeave(to uint32) bool {
-	q := m.leaver()
-	return q != nil && m.standsStill(q) && m.config.next(q.name) == to
+// isCuttingOver reports whether transfers to a shard must wait because their target queue may be migrating there.
+func (m *Machine) isCuttingOver(to uint32) bool {
+	q := m.migrating()
+	return q != nil && m.isFrozen(q) && m.config.next(q.name) == to
 }
 
-// passOn sends a message on that another shard did not take because its queue has gone to a later one. If that is this one the message has
-// arrived, and the outcome is returned; else it is [Elsewhere].
-func (m *Machine) passOn(o *outboxEntry, from uint32) Outcome {
-	m.mark(markPassedOn)
+// forward sends a transfer after its target queue, which has migrated to a later shard. If that is this shard, it delivers the message
+// and returns the outcome. Otherwise it appends the message to another outbox and returns [Forwarded].
+func (m *Machine) forward(o *outboxEntry, from uint32) Outcome {
+	m.probe(probeForwarded)
 	to := m.config.NextShard(o.Target, from)
 	if to == m.config.Shard {
 		if m.place(o.Target) == Here {
-			return m.takeMove(&o.Move)
+			return m.acceptTransfer(&o.Move)
 		}
 		to = m.config.next(o.Target)
 	}
-	m.sendOn(o, to)
+	m.appendToOutbox(o, to)
 	return Passed
 }
 
-func (m *Machine) sendOn(o *outboxEntry, to uint32) {
+func (m *Machine) appendToOutbox(o *outboxEntry, to uint32) {
 	box := m.outbox(to)
 	m.put(outboxEntryKey(m.key[:0], box.to, box.next), o)
 	box.next++

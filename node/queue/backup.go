@@ -11,14 +11,14 @@ import (
 	"sqsd/wire"
 )
 
-// ArchivedQueue is a queue in an archive.
+// ArchivedQueue is a queue in a backup.
 type ArchivedQueue struct {
 	Name       string     `json:"name"`
 	Attributes wire.Pairs `json:"attributes"`
 	Tags       wire.Pairs `json:"tags,omitempty"`
 }
 
-// ArchivedMessage is a message in an archive, with everything but its receipt handles. Those end with their queue.
+// ArchivedMessage is a message in a backup. It has everything except receipt handles, which are valid only in the original queue.
 type ArchivedMessage struct {
 	Queue           string                 `json:"queue"`
 	ID              string                 `json:"id"`
@@ -37,7 +37,7 @@ type ArchivedMessage struct {
 	Sealed          []byte                 `json:"sealed,omitempty"` // in the place of a body that is encrypted: see wire.SealedHead
 }
 
-// ArchiveQueues calls f with all queues, in order of name.
+// ArchiveQueues calls f with every queue, in name order.
 func (m *Machine) ArchiveQueues(f func(ArchivedQueue)) {
 	m.names.Scan(func(_ string, q *queue) bool {
 		f(ArchivedQueue{q.name, q.attributes, q.tags})
@@ -59,20 +59,21 @@ func (r *message) archived(queueName string, first wire.Time, receives uint32, n
 	return a
 }
 
-// Move returns the move that brings the message into its queue.
+// Move returns the transfer that restores the message to its queue.
 func (a *ArchivedMessage) Move() (Move, error) {
 	r := message{
-		header: header{sent: a.Sent, firstSent: a.FirstSent, due: a.Due, group: a.Group}, sender: a.Sender, attributes: a.Attributes, system: a.System,
+		header: header{sent: a.Sent, firstSent: a.FirstSent, due: a.Due, group: a.Group}, sender: a.Sender, attributes: a.Attributes,
+		system: a.System,
 		source: a.DeadLetterOf, dedup: a.DeduplicationID, body: cmp.Or(string(a.Sealed), a.Body),
 	}
 	id, err := hex.DecodeString(strings.ReplaceAll(a.ID, "-", ""))
 	if copy(r.id[:], id); err != nil || r.id.String() != a.ID {
-		return Move{}, fmt.Errorf("message id %q is no UUID", a.ID)
+		return Move{}, fmt.Errorf("message ID %q is not a UUID", a.ID)
 	}
 	return Move{Target: a.Queue, Reason: Restored, first: a.FirstReceived, receives: a.Receives, record: r}, nil
 }
 
-// restore adds a message from an archive to its queue. It can be received at once unless it is delayed.
+// restore adds a message from a backup to its queue. The message is visible at once unless it is delayed.
 func (m *Machine) restore(q *queue, move *Move) {
 	r := move.record
 	r.sent, r.due = min(r.sent, m.now), max(r.due, m.now)
@@ -87,39 +88,39 @@ func (m *Machine) restore(q *queue, move *Move) {
 	m.touch(q)
 }
 
-// Archive is all messages of some shards at a cut. A message on its way between two shards belongs to the queue that it goes to. If that does
-// not exist, or has refused it, it stands where it will come back to. Either way it is in the archive of the shard that it has left.
+// Archive lists the messages of some shards at a barrier. A message in transfer is listed by its source shard. It belongs to its target
+// queue, unless that queue is missing or has rejected it; then it appears at the position in the source queue to which it would return.
 type Archive struct {
-	back   map[*queue][]moveKey // those that will come back, by ordinal
-	moving []moveKey            // the others
-	others []Arrivals           // of all shards
+	back   map[*queue][]transferKey // those that will come back, by ordinal
+	moving []transferKey            // the others
+	others []Arrivals               // of all shards
 }
 
-// moveKey names an entry of an outbox.
-type moveKey struct {
+// transferKey names an entry of an outbox.
+type transferKey struct {
 	from    *Machine
 	to      uint32
 	number  uint64
 	ordinal uint64
 }
 
-// Arrivals is what the archives of other shards need of one: which queues it has, and what has come of the latest moves to it.
+// Arrivals is what the backups of other shards need to know about one shard: its queue names and the state of its inboxes.
 type Arrivals struct {
 	Shard  uint32    `json:"shard"`
 	Queues []string  `json:"queues"`          // in order
-	Came   uint64    `json:"came,omitzero"`   // number of the latest queue that its parent has let go there
+	Came   uint64    `json:"came,omitzero"`   // number of the latest completed migration from its parent
 	Shards uint32    `json:"shards,omitzero"` // that the cluster has at least
 	From   []Arrived `json:"from"`            // in order
 }
 
-// Arrived are the outcomes of the latest moves from one shard, which are numbered from First on. Earlier ones are settled.
+// Arrived has the outcomes of the latest transfers from one shard, numbered from First. Earlier transfers are settled.
 type Arrived struct {
 	From     uint32    `json:"from"`
 	First    uint64    `json:"first"`
 	Outcomes []Outcome `json:"outcomes,omitempty"`
 }
 
-// Arrivals are those of this shard.
+// Arrivals returns what the backups of other shards need to know about this shard.
 func (m *Machine) Arrivals() Arrivals {
 	a := Arrivals{Shard: m.config.Shard, Came: m.split.came, Shards: m.split.shards}
 	m.names.Scan(func(name string, _ *queue) bool {
@@ -142,7 +143,7 @@ func (a *Archive) has(queueName string) bool {
 
 // hasLeft says whether a queue is on its way to a later shard, and complete there. Then that has its messages in the archive.
 func (a *Archive) hasLeft(m *Machine, q *queue) bool {
-	return m.standsStill(q) && slices.ContainsFunc(a.others, func(o Arrivals) bool {
+	return m.isFrozen(q) && slices.ContainsFunc(a.others, func(o Arrivals) bool {
 		return o.Shard == m.config.next(q.name) && o.Came >= m.split.left
 	})
 }
@@ -154,14 +155,14 @@ func (a *Arrivals) inboxFrom(from uint32) inbox {
 	return inbox{from: from}
 }
 
-// ErrNoCut says that the machines of several shards are not at one cut.
-var ErrNoCut = errors.New("the shards do not agree on what has moved between them")
+// ErrNoCut means that the machines of a backup are not at the same barrier.
+var ErrNoCut = errors.New("the shards are not at the same backup barrier")
 
-// NewArchive makes an archive of the machines of some shards. elsewhere are the other ones of the cluster. What was on its way to a shard of
-// which nothing is known counts as not arrived. If the shards are not at one cut, the error is [ErrNoCut]. The archive can be used all the
-// same, but some messages that were on their way may be missing or come twice.
+// NewArchive prepares a backup of the given machines; elsewhere describes the cluster's other shards. A transfer to an unknown shard
+// counts as not arrived. If the shards are not at the same barrier, the error is [ErrBarrierMismatch]. The backup is still usable then,
+// but messages in transfer may be missing or duplicated.
 func NewArchive(all []*Machine, elsewhere ...Arrivals) (a *Archive, err error) {
-	a = &Archive{back: map[*queue][]moveKey{}}
+	a = &Archive{back: map[*queue][]transferKey{}}
 	others := slices.Clone(elsewhere)
 	for _, m := range all {
 		others = append(others, m.Arrivals())
@@ -169,31 +170,31 @@ func NewArchive(all []*Machine, elsewhere ...Arrivals) (a *Archive, err error) {
 	a.others = others
 	for _, o := range others {
 		if int(o.Shards) > len(others) {
-			err = fmt.Errorf("%w: there are %d, and %d are here", ErrNoCut, o.Shards, len(others))
+			err = fmt.Errorf("%w: the cluster has %d shards, but only %d were read", ErrNoCut, o.Shards, len(others))
 		}
 	}
 	for _, m := range all {
 		for i := range others {
-			err = errors.Join(err, a.addMoves(m, &others[i]))
+			err = errors.Join(err, a.addTransfers(m, &others[i]))
 		}
 		for _, b := range m.outboxes.boxes {
 			if !slices.ContainsFunc(others, func(a Arrivals) bool { return a.Shard == b.to }) {
-				a.addMoves(m, &Arrivals{Shard: b.to, From: []Arrived{{m.config.Shard, b.first, nil}}})
+				a.addTransfers(m, &Arrivals{Shard: b.to, From: []Arrived{{m.config.Shard, b.first, nil}}})
 			}
 		}
 	}
 	for _, moves := range a.back { // order: each is sorted by itself
-		slices.SortFunc(moves, func(a, b moveKey) int { return cmp.Compare(a.ordinal, b.ordinal) })
+		slices.SortFunc(moves, func(a, b transferKey) int { return cmp.Compare(a.ordinal, b.ordinal) })
 	}
 	return a, err
 }
 
-// addMoves finds the messages that were on their way from a shard to another one.
-func (a *Archive) addMoves(m *Machine, other *Arrivals) error {
+// addTransfers finds the messages that were on their way from a shard to another one.
+func (a *Archive) addTransfers(m *Machine, other *Arrivals) error {
 	b, in := m.outboxTo(other.Shard), other.inboxFrom(m.config.Shard)
 	failing := map[uint64]bool{} // move tasks that have a refused message: the next ones will be withdrawn
 	for n := b.first; n < b.next; n++ {
-		o, ok := m.move(b.to, n)
+		o, ok := m.outboxEntry(b.to, n)
 		if !ok {
 			return m.err
 		}
@@ -204,30 +205,30 @@ func (a *Archive) addMoves(m *Machine, other *Arrivals) error {
 		if o.Target == "" || n < in.first || outcome == Accepted {
 			continue
 		}
-		key := moveKey{m, b.to, n, o.ordinal}
+		key := transferKey{m, b.to, n, o.ordinal}
 		failing[o.task] = o.task != 0 && m.queues[o.origin] != nil && (outcome == Refused || failing[o.task] || m.isWithdrawn(&o))
 		if a.has(o.Target) && outcome != Refused && !failing[o.task] {
 			a.moving = append(a.moving, key)
-		} else if q := m.queues[o.origin]; q != nil && o.serial >= q.purgedMoves {
+		} else if q := m.queues[o.origin]; q != nil && o.serial >= q.purgedTransfers {
 			a.back[q] = append(a.back[q], key)
 		}
 	}
 	if in.next() < b.first || in.next() > b.next {
-		return fmt.Errorf("%w: shard %d has sent %d messages to shard %d and knows that %d have come, but %d have", ErrNoCut, m.config.Shard,
+		return fmt.Errorf("%w: shard %d started %d transfers to shard %d and settled %d, but the target received %d", ErrNoCut, m.config.Shard,
 			b.next, b.to, b.first, in.next())
 	}
 	return nil
 }
 
-// move reads an entry of an outbox.
-func (m *Machine) move(to uint32, number uint64) (o outboxEntry, ok bool) {
+// outboxEntry reads an entry of an outbox.
+func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool) {
 	if ok = m.get(outboxEntryKey(m.key[:0], to, number), &o); !ok {
-		m.breach("move %d to shard %d is not in the outbox", number, to)
+		m.breach("transfer %d to shard %d is missing from the outbox", number, to)
 	}
 	return o, ok
 }
 
-// Queue calls f with the messages of a queue, whatever their state, in send order, until f returns false.
+// Queue calls f with every message of a queue, in send order, until f returns false.
 func (a *Archive) Queue(m *Machine, name string, f func(*ArchivedMessage) (more bool)) {
 	q, ok := m.names.Get(name)
 	if !ok || a.hasLeft(m, q) {
@@ -236,7 +237,7 @@ func (a *Archive) Queue(m *Machine, name string, f func(*ArchivedMessage) (more 
 	back, more := a.back[q], true
 	comeBack := func(end uint64) {
 		for ; more && len(back) > 0 && back[0].ordinal < end; back = back[1:] {
-			if o, ok := m.move(back[0].to, back[0].number); ok {
+			if o, ok := m.outboxEntry(back[0].to, back[0].number); ok {
 				more = f(o.record.archived(name, o.first, o.receives, m.now))
 			}
 		}
@@ -252,10 +253,10 @@ func (a *Archive) Queue(m *Machine, name string, f func(*ArchivedMessage) (more 
 	comeBack(q.next)
 }
 
-// Moving calls f with the messages that were on their way to queues that will take them.
+// Moving calls f with every message in transfer that its target queue will accept.
 func (a *Archive) Moving(f func(*ArchivedMessage)) {
 	for _, key := range a.moving {
-		o, ok := key.from.move(key.to, key.number)
+		o, ok := key.from.outboxEntry(key.to, key.number)
 		if !ok {
 			return
 		}

@@ -1,0 +1,120 @@
+package queue
+
+import (
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// A transfer moves a message to a queue on another shard in three idempotent commands:
+//
+//	receive or move task  source shard: removes the message from its queue and appends it to an outbox (outbox.go)
+//	AcceptCommand         target shard: adds the message to the target queue, or rejects it (inbox.go)
+//	SettleCommand         source shard: deletes the outbox entry, and returns a rejected message to its queue (outbox.go)
+//
+// Transfers are numbered consecutively for each pair of shards. The source shard's leader resends the oldest transfers until they are
+// settled. The target shard deduplicates them by storing the next expected number and the latest outcomes.
+
+// Move is a message in transfer to a queue on another shard.
+type Move struct {
+	// Source and Target are the names of the queues.
+	Source, Target string
+	// Reason is why the message moves.
+	Reason Reason
+
+	first    wire.Time // first receipt
+	receives uint32
+	record   message // as it was in its old queue
+}
+
+func (v *Move) code(c *codec.Coder) {
+	c.String(&v.Source)
+	c.String(&v.Target)
+	c.Byte((*byte)(&v.Reason))
+	c.Time(&v.first)
+	c.Uint32(&v.receives)
+	v.record.fields(c)
+	c.String(&v.record.body)
+	if v.Reason < DeadLetter || v.Reason > Restored {
+		c.Fail(codec.ErrNumber)
+	}
+}
+
+// Size estimates the encoded size of the transfer in bytes.
+func (m *Move) Size() int { return len(m.record.body) + 256 }
+
+// MessageID returns the ID that the message had in its source queue.
+func (m *Move) MessageID() string { return m.record.id.String() }
+
+// Reason is the cause of a transfer. The values are stored and must never change.
+type Reason byte
+
+// The reasons for a transfer.
+const (
+	// DeadLetter is a message that a redrive policy moves.
+	DeadLetter Reason = 1
+	// Redrive is a message that a move task moves: it is a new message in its target.
+	Redrive Reason = 2
+	// Restored is a message from a backup. It comes from no queue.
+	Restored Reason = 3
+)
+
+// Outcome is the target shard's decision about a transfer. The values are stored and must never change.
+type Outcome byte
+
+// The outcomes of a transfer.
+const (
+	// Accepted means that the message is in its target, unless it was too old for it.
+	Accepted Outcome = 1
+	// Refused means that the target queue does not exist, or does not allow dead letters from the source queue.
+	Refused Outcome = 2
+	// Passed means that the target queue has migrated to a later shard, where the message must be sent next.
+	Passed Outcome = 3
+)
+
+func codeOutcomes(c *codec.Coder, outcomes *[]Outcome) {
+	codec.List(c, outcomes, 1, maxTransfers, func(c *codec.Coder, o *Outcome) {
+		if c.Byte((*byte)(o)); *o < Accepted || *o > Passed {
+			c.Fail(codec.ErrNumber)
+		}
+	})
+}
+
+// maxTransfers is the maximum number of transfers in an AcceptCommand.
+const maxTransfers = 100
+
+// AcceptCommand delivers transfers to their target shard, which skips any that it has already seen. The response is an [AcceptResponse].
+type AcceptCommand struct {
+	wire.Caller
+	From, To uint32 // shards
+	Cut      uint64 // latest barrier that From has passed
+	First    uint64 // number of the first transfer
+	Moves    []Move
+}
+
+// Action names the command in traces.
+func (*AcceptCommand) Action() string { return "Accept" }
+
+// Queue implements wire.Request.
+func (*AcceptCommand) Queue() string { return "" }
+
+// AcceptResponse has the outcomes of all unsettled transfers, including those of the command.
+type AcceptResponse struct {
+	Cut      uint64 // latest barrier that the shard has passed
+	First    uint64
+	Outcomes []Outcome
+}
+
+// SettleCommand reports the outcomes of transfers to their source shard, which skips any that it has already settled.
+type SettleCommand struct {
+	wire.Caller
+	To       uint32 // the shard of the new queues
+	Cut      uint64 // latest barrier that To had passed
+	First    uint64
+	Outcomes []Outcome
+}
+
+// Action names the command in traces.
+func (*SettleCommand) Action() string { return "Settle" }
+
+// Queue implements wire.Request.
+func (*SettleCommand) Queue() string { return "" }
