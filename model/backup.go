@@ -2,29 +2,29 @@ package model
 
 import "sqsd/wire"
 
-// Archive is what an archive of all shards holds.
+// Archive is the content of a backup of all shards.
 type Archive struct {
 	Name string
-	// Cut is the place of each shard, by its number. What other shards did after it has had no effect there.
+	// Cut is the position of each shard, by shard number. Nothing that a shard did after its position has affected another shard.
 	Cut    []Position
-	Queues []ArchivedQueue // of one shard after the other, in order of name
-	// Stored are the messages of the queues, in the same order. Moving are those that were on their way between shards.
+	Queues []ArchivedQueue // by shard, then by name
+	// Stored are the messages of the queues, in the same order. Moving are the messages in transfer.
 	Stored, Moving []ArchivedMessage
 }
 
-// ArchivedQueue is a queue in an archive.
+// ArchivedQueue is a queue in a backup.
 type ArchivedQueue struct {
 	Name             string
 	Attributes, Tags wire.Pairs
 }
 
-// ArchivedMessage is a message in an archive.
+// ArchivedMessage is a message in a backup.
 type ArchivedMessage struct {
 	ArchivedState
 	Attributes, System wire.MessageAttributes
 }
 
-// ArchivedState is all of an archived message that can be compared at once.
+// ArchivedState is the comparable part of a message in a backup.
 type ArchivedState struct {
 	Queue, ID       string
 	Sent, Due       wire.Time // Due is the end of its delay; 0 if that is over
@@ -38,12 +38,12 @@ type ArchivedState struct {
 	Body            string
 }
 
-// Repair is what a node alone holds after its state could not be read in parts and was made anew.
+// Repair is the content of a single-node server after the repair of its corrupt state.
 type Repair struct {
 	Archive
-	// Unreadable are the beginnings of the bodies that could not be read.
+	// Unreadable are prefixes of the message bodies that could not be read.
 	Unreadable []string
-	// Forgotten says that queues were hit of which nobody can tell how many messages they had, or what was deleted last. Or the log has
-	// entries that were passed over. The next one of their leader says so, but there may be none if another node leads since.
+	// Forgotten means that removed messages may legitimately have come back: a corrupt queue lost its message count or its latest deletes,
+	// or the log has skipped entries that no later entry identifies as skipped, because the leader changed.
 	Forgotten bool
 }

@@ -2,15 +2,15 @@ package model
 
 import "sqsd/wire"
 
-// Tick is the internal command that advances the replicated time and does nothing else.
+// Tick is the internal command that only advances replicated time.
 type Tick struct{ wire.Caller }
 
 func (*Tick) Action() string { return "Tick" }
 
 func (*Tick) Queue() string { return "" }
 
-// Release is the internal command that makes deliveries visible again which never reached their client. Old handles have no
-// effect.
+// Release is the internal command that makes messages visible again whose delivery never reached the client. It ignores stale receipt
+// handles.
 type Release struct {
 	wire.Caller
 	QueueName string
@@ -21,37 +21,38 @@ func (*Release) Action() string { return "Release" }
 
 func (r *Release) Queue() string { return r.QueueName }
 
-// A message moves to a queue of another shard in three steps. A command takes it out of its queue. An [Accept] in the other shard
-// adds it there, or refuses it. A [Settle] in the first shard ends the move, or puts the message back. Meanwhile it is in no
-// queue, but it still holds up its message group in a FIFO queue.
+// A transfer moves a message to a queue on another shard in three steps. A command removes the message from its queue. An [Accept] on the
+// target shard adds or rejects it. A [Settle] on the source shard completes the transfer, or returns the message. In between, the
+// message is
+// in neither queue, but it still blocks its group in a FIFO queue.
 
-// Accept is the internal command that gives moves to the shard of their targets. Moves that it has seen before have no effect.
+// Accept is the internal command that delivers transfers to their target shard, which ignores any that it has already seen.
 type Accept struct {
 	wire.Caller
 	From  uint32 // shard
-	First uint64 // number of the first move; they are counted from 0 for each pair of shards
-	Moves []Move
+	First uint64 // number of the first transfer; transfers are counted from 0 for each pair of shards
+	Moves []Move `json:"Moves"`
 }
 
 func (*Accept) Action() string { return "Accept" }
 
 func (*Accept) Queue() string { return "" }
 
-// Move is a message on its way to a queue of another shard.
+// Move is a message in transfer to a queue on another shard.
 type Move struct {
 	Source, Target string // queue names
 	MessageID      string // in the source
-	Redriven       bool   // a task moves it: it is a new message in the target
+	Redriven       bool   // a move task sent it, so it becomes a new message in the target
 }
 
-// Outcomes is the answer to an [Accept]: what became of all moves from number First on.
+// Outcomes is the response to an [Accept]: whether each transfer from number First on was accepted.
 type Outcomes struct {
 	First    uint64
 	Accepted []bool
 }
 
-// Settle is the internal command that ends moves in the shard that they come from. A refused message comes back. Settling again
-// has no effect.
+// Settle is the internal command that completes transfers on their source shard. A rejected message returns to its queue. Settle is
+// idempotent.
 type Settle struct {
 	wire.Caller
 	To       uint32
@@ -63,24 +64,21 @@ func (*Settle) Action() string { return "Settle" }
 
 func (*Settle) Queue() string { return "" }
 
-// A queue may go to a later shard, with everything that was ever true of it. After a [Copy] it goes on as ever. It stands still from a
-// [Leave]
-// on, and goes on in the new shard when its last part has arrived there. Until a [Left] requests for it must wait, and then they are
-// made in
-// the new shard.
+// A shard split migrates queues to a new shard with all their state. A queue stays available after a [Copy]. A [Freeze] stops it, and it
+// resumes on the new shard with the final [Ingest]. Requests wait until the [Cutover], and are then redirected to the new shard.
 
-// Split is the internal command that says how many shards there are.
+// Split is the internal command that announces the number of shards.
 type Split struct {
 	wire.Caller
 	Shards uint32
-	Leave  bool // queues that belong to later shards are to go there
+	Leave  bool `json:"Leave"` // start migrating the queues that belong to later shards
 }
 
 func (*Split) Action() string { return "Split" }
 
 func (*Split) Queue() string { return "" }
 
-// Copy is the internal command that begins to copy a queue, if it belongs to a later shard and no other one is leaving.
+// Copy is the internal command that starts to copy a queue, if it belongs to a new shard and no other queue is migrating.
 type Copy struct {
 	wire.Caller
 	Name string
@@ -90,14 +88,14 @@ func (*Copy) Action() string { return "Copy" }
 
 func (*Copy) Queue() string { return "" }
 
-// Leave is the internal command that makes that queue stand still. It may be refused.
+// Leave is the internal command that freezes the queue being copied. The server may reject it.
 type Leave struct{ wire.Caller }
 
 func (*Leave) Action() string { return "Leave" }
 
 func (*Leave) Queue() string { return "" }
 
-// Arrive is the internal command that brings the last part of a queue to its new shard. Parents count the queues that leave them.
+// Arrive is the internal command that delivers the final chunk of a queue to its new shard. The parent shard numbers its migrations.
 type Arrive struct {
 	wire.Caller
 	Number uint64
@@ -107,10 +105,10 @@ func (*Arrive) Action() string { return "Arrive" }
 
 func (*Arrive) Queue() string { return "" }
 
-// Came is the answer to it: the number of the latest queue that is complete.
+// Came is the response to an [Ingest]: the number of the latest complete migration.
 type Came struct{ Number uint64 }
 
-// Left is the internal command that ends the leave of a queue.
+// Left is the internal command that completes a migration on the parent shard.
 type Left struct {
 	wire.Caller
 	Number uint64
@@ -120,5 +118,5 @@ func (*Left) Action() string { return "Left" }
 
 func (*Left) Queue() string { return "" }
 
-// Elsewhere is the answer to a request whose queue has left, or is leaving. It has had no effect.
+// Elsewhere is the response to a request whose queue has migrated or is frozen. The request had no effect.
 type Elsewhere struct{}

@@ -1,20 +1,20 @@
 package model
 
-// Config is what the specification is told about the servers.
+// Config holds the server settings that affect results. The zero value describes a single shard without waiting periods.
 type Config struct {
 	// Account and Region appear in queue ARNs.
 	Account, Region string
-	// DeletedQueueWindow is how long a deleted queue's name stays refused, in ms; 0 allows it at once.
+	// DeletedQueueWindow is how long the name of a deleted queue stays unavailable, in ms.
 	DeletedQueueWindow int64
-	// PurgeWindow is how long after a purge the next one is refused, in ms; 0 allows it at once.
+	// PurgeWindow is how long after a purge the next one is rejected, in ms.
 	PurgeWindow int64
-	// ShardOf is the first shard that a queue of a name lives in; nil if there is one shard. NextShard is the one to which it may go from
-	// another one, behind all shards if it never does, and ParentOf the one from which queues come to a later shard.
+	// ShardOf returns the first shard of a queue name; it is nil if there is only one shard. NextShard returns the shard to which the name
+	// migrates in a split, or a number above all shards if it never does. ParentOf returns the shard from which a new shard takes its queues.
 	ShardOf   func(queue string) uint32
 	NextShard func(queue string, shard uint32) uint32
 	ParentOf  func(shard uint32) uint32
-	// MaxInFlight is how many messages of a queue may be in flight; 0 is no limit.
+	// MaxInFlight limits the messages in flight per queue; 0 means no limit.
 	MaxInFlight int
-	// DueBatch is how many messages a queue expires or delays at once, at most 256; 0 is that.
+	// DueBatch limits the messages that a queue expires or delays in one step. The default and the maximum are 256.
 	DueBatch int
 }

@@ -6,90 +6,87 @@ import (
 	"sqsd/wire"
 )
 
-// Never is the Return of an operation whose outcome is unknown: it may still take effect at any time.
+// Never is the Return of an operation whose outcome is unknown, and which may therefore take effect at any later time.
 const Never = math.MaxInt64
 
-// Operation is one client call as its client saw it.
+// Operation is one API request as its client observed it.
 type Operation struct {
 	Client int
 	// ID is unique in the history and not negative.
 	ID int
-	// Call and Return are true time in ns. Return is [Never] when the outcome is unknown.
+	// Call and Return are true time in ns. Return is [Never] if the outcome is unknown.
 	Call, Return int64
 	Request      wire.Request
-	// Response is set exactly if the call succeeded, Err if it was refused.
+	// Response is set if the request succeeded, and Err if it was rejected.
 	Response wire.Response
 	Err      *wire.Error
-	// Unknown says that the outcome is unknown: ServiceUnavailable, a timeout, or a client that went away.
+	// Unknown means that the outcome is unknown: the client got ServiceUnavailable, timed out or disconnected.
 	Unknown bool
-	// At is where the operation took effect. It is nil if the outcome is unknown or was not recorded, and for an empty answer to
-	// a long poll that nobody could confirm.
+	// At is where the operation took effect. It is nil if the outcome is unknown or the position was not recorded, and for an empty long
+	// poll that no quorum confirmed.
 	At *Position
-
 	// ResponseLost means that the client never got the response: Response and Err were recovered from the log.
-	ResponseLost bool
+	ResponseLost bool `json:"-"`
 }
 
-// Position is where in the log of its shard an operation took effect.
-type Position struct {
-	Shard uint32
-	Index uint64 // of the log entry
-	Sub   uint32 // of the command in the entry
-	// Read says that the operation took effect after the entry's last command, without being in the log.
-	Read bool
-	Time wire.Time // the replicated time there
-	// Proposer, Boot and Seq identify the proposed command within its shard. They are zero for reads.
-	Proposer, Boot, Seq uint64
-}
-
-// Commit is one command of a shard's log with the answer that the state machine gave. Commands that are not requests
-// of clients are [*Tick], [*Release], [*Accept] and [*Settle].
-type Commit struct {
-	At       Position
-	Format   byte // of the log entry: some results depend on it
-	Request  wire.Request
-	Response wire.Response
-	Err      *wire.Error
-}
-
-// Span is a period of true time in ns, both ends included.
-type Span struct{ From, To int64 }
-
-// History is everything that one run showed.
-type History struct {
-	Operations []Operation
-	// Commits are the commands of all shards, those of each shard in the order of its log. Without them only what clients saw is
-	// checked.
-	Commits []Commit
-	// Readings are what operators saw.
-	Readings []Reading
-	// Archives were made of the shards, in the order of their cuts.
-	Archives []Archive
-	// Repairs were made behind all of them, of copies of the state at one time.
-	Repairs []Repair
-	// Config is the configuration that the servers ran with.
-	Config Config
-	// Tolerance is how much a span of replicated time may differ from the same span of true time, in ns: by the offsets between
-	// leaders, by drift, and by rounding to milliseconds.
-	Tolerance int64
-	// LeaderTime bounds the clock of a leader at a true time in ns. If it is nil, the time of reads is not checked.
-	LeaderTime func(at int64) (earliest, latest wire.Time)
-	// Disturbed are the periods with faults, or of recovery from them. Long polls may be late there.
-	Disturbed []Span
-	// Promptness is how long a long poll may take once there is a message, in ns; 0 if that is not checked.
-	Promptness int64
-	// DrainedAt is the true time at which all queues were known to be empty; 0 if they were not drained, and lost messages cannot
-	// be told.
-	DrainedAt int64
-}
-
-// Succeeded says that the operation is known to have done what it asked for.
+// Succeeded reports whether the operation is known to have succeeded.
 func (o *Operation) Succeeded() bool { return !o.Unknown && o.Err == nil }
 
-// End is the last instant at which the operation may have taken effect.
+// End returns the last instant at which the operation may have taken effect.
 func (o *Operation) End() int64 {
 	if o.Unknown {
 		return Never
 	}
 	return o.Return
+}
+
+// Position is the point in a shard's log at which an operation took effect.
+type Position struct {
+	Shard uint32
+	Index uint64 // of the log entry
+	Sub   uint32 // of the command in the entry
+	// Read means that the operation is not in the log, and took effect after the entry's last command.
+	Read bool
+	Time wire.Time // replicated time at this position
+	// Proposer, Boot and Seq identify the proposal within its shard. They are zero for reads.
+	Proposer, Boot, Seq uint64
+}
+
+// Commit is one command in a shard's log, with the state machine's response. Request is a client request or one of the internal commands
+// of this package, such as [*Tick].
+type Commit struct {
+	At       Position
+	Format   byte // of the log entry; some results depend on it
+	Request  wire.Request
+	Response wire.Response
+	Err      *wire.Error
+}
+
+// Span is a closed interval of true time in ns.
+type Span struct{ From, To int64 }
+
+// History is everything that one run observed. Only Operations and Config are required; each other field enables further checks.
+type History struct {
+	Operations []Operation
+	// Commits are the commands of all shards, in log order within each shard. Without them, only what clients observed is checked.
+	Commits []Commit
+	// Readings are the statistics that were read from replicas.
+	Readings []Reading
+	// Archives are the backups that were taken, in barrier order.
+	Archives []Archive
+	// Repairs are the results of repairing copies of the state, all taken at one time after the last backup.
+	Repairs []Repair
+	// Config is the configuration that the servers ran with.
+	Config Config
+	// Tolerance is how much an interval of replicated time may differ from the same interval of true time, in ns. It covers clock offsets
+	// between leaders, drift, and rounding to milliseconds.
+	Tolerance int64
+	// LeaderTime bounds a leader's clock at a true time in ns. If it is nil, reads are not checked for staleness.
+	LeaderTime func(at int64) (earliest, latest wire.Time)
+	// Disturbed are the periods of faults and of recovery from them, during which long polls may be late.
+	Disturbed []Span
+	// Promptness is how long a long poll may take once a message is available, in ns; 0 disables the check.
+	Promptness int64
+	// DrainedAt is the true time at which all queues were known to be empty. If it is 0, lost messages cannot be detected.
+	DrainedAt int64
 }

@@ -2,7 +2,7 @@ package model
 
 import "sqsd/wire"
 
-// Reading is what an operator sees of a shard at one of its replicas, which may lag behind.
+// Reading is the statistics of a shard as one replica reports them. The replica may lag.
 type Reading struct {
 	Node   uint64
 	At     Position
@@ -11,7 +11,7 @@ type Reading struct {
 	Tasks  []wire.MoveTaskResult // the latest of each queue, in order of the queues' names
 }
 
-// QueueReading is what an operator sees of a queue.
+// QueueReading is the statistics of one queue.
 type QueueReading struct {
 	Name string
 	Figures
@@ -21,13 +21,13 @@ type QueueReading struct {
 	DeadLetterQueue string
 }
 
-// Figures are what a queue holds, and what has happened in it since it was created.
+// Figures is the current size and the cumulative counters of a queue.
 type Figures struct {
 	Visible, InFlight, Delayed int
 	Happened
 }
 
-// Happened counts messages. Sends include duplicates, and receives those of a message that was received before.
+// Happened holds cumulative message counters. Sent includes duplicates, and Received includes redeliveries.
 type Happened struct {
 	Sent, SentBytes, Duplicates uint64
 	Received, Deleted, Expired  uint64

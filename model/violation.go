@@ -5,73 +5,74 @@ import (
 	"strings"
 )
 
-// Violation is a broken promise. [Violation.Error] is its text for people.
+// Violation reports that a guarantee does not hold. [Violation.Error] formats it for the user.
 type Violation struct {
-	Promise Promise
+	Promise Promise `json:"Promise"`
 	Check   Checker
-	// Queue and Message say where; Message is a message id, empty if the queue as a whole is concerned.
+	// Queue and Message are the queue name and the message ID. Message is empty if the violation concerns the whole queue.
 	Queue, Message string
-	// Location is the shard, and where in its log it shows, as far as known.
+	// Location is the shard and the log position, as far as they are known.
 	Location *Location
-	// Operations are the IDs of the client operations that show it, where known.
+	// Operations are the IDs of the client operations that exhibit the violation, if known.
 	Operations []int
 	// Attribute is the name of an attribute that is wrong.
 	Attribute string
-	// Want is the code of the right answer, or [Success], if another one was given; Why is the reason, if there is one to tell.
+	// Want is the expected error code, or [Success], if the server responded otherwise. Why is the optional reason.
 	Want string
 	Why  Phrase
 	// Panic is the line of code that panicked.
 	Panic string
-	// Text says what was seen and what would have been right.
+	// Text says what was observed and what was expected.
 	Text Phrase
 }
 
-// Success is what a violation wants that was shown by a refusal.
+// Success is the value of [Violation.Want] when a request was rejected that should have succeeded.
 const Success = "success"
 
-// Checker is who found a violation.
+// Checker names the check that found a violation.
 type Checker string
 
-// The checkers.
+// The checkers. The values appear in the output of sqssim.
 const (
-	ByReplay  Checker = "replay"  // of the log against the specification
-	ByAnswers Checker = "answers" // what clients saw, without the log
-	BySearch  Checker = "search"  // porcupine
-	ByWatch   Checker = "watch"   // the simulator, while the run happened
-	ByResult  Checker = "result"  // the simulator, when the run had ended
+	ByReplay  Checker = "replay"  // package spec
+	ByAnswers Checker = "answers" // package invariants
+	BySearch  Checker = "search"  // package linearize
+	ByWatch   Checker = "watch"   // the simulator, during the run
+	ByResult  Checker = "result"  // the simulator, after the run
 )
 
-// Location is a place in the log of a shard.
+// Location is a position in a shard's log, or a whole shard.
 type Location struct {
 	Shard uint32
 	Index uint64 // of the entry; 0 if the shard as a whole is concerned
 	Sub   uint32 // of the command in the entry
-	Read  bool   // behind the entry's last command
+	Read  bool   // after the entry's last command
 }
 
-// Shard is the place of something that concerns a shard as a whole.
+// Shard returns the location of a whole shard.
 func Shard[T ~int | ~uint32 | ~uint64](id T) Location { return Location{Shard: uint32(id)} }
 
-// Location is the position without its time and proposer.
+// Location returns the position without its time and proposal.
 func (w Position) Location() Location {
 	return Location{Shard: w.Shard, Index: w.Index, Sub: w.Sub, Read: w.Read}
 }
 
-// String names the place.
+// String describes the location.
 func (p Location) String() string {
 	switch {
 	case p.Index == 0:
 		return fmt.Sprintf("shard %d", p.Shard)
 	case p.Read:
-		return fmt.Sprintf("a read behind index %d of shard %d", p.Index, p.Shard)
+		return fmt.Sprintf("a read after index %d of shard %d", p.Index, p.Shard)
 	}
 	return fmt.Sprintf("index %d.%d of shard %d", p.Index, p.Sub, p.Shard)
 }
 
-// OperationID is the ID of a client's operation.
+// OperationID identifies a value in a violation's text as the ID of an operation.
 type OperationID int
 
-// NewViolation makes a violation. Its text has a verb of fmt for each value. Location and operations are taken from the values.
+// NewViolation returns a violation whose text is a format string with one verb per value. Values of type [Location] and [OperationID]
+// also set the fields Location and Operations.
 func NewViolation(by Checker, p Promise, queue, message, words string, values ...any) *Violation {
 	v := &Violation{Check: by, Promise: p, Queue: queue, Message: message, Text: NewPhrase(words, values...)}
 	for _, value := range values {
@@ -87,32 +88,32 @@ func NewViolation(by Checker, p Promise, queue, message, words string, values ..
 	return v
 }
 
-// By names the operations that show the violation.
+// By adds the operations that exhibit the violation, and returns v.
 func (v *Violation) By(operations ...int) *Violation {
 	v.Operations = append(v.Operations, operations...)
 	return v
 }
 
-// At says where in the log it shows.
+// At sets the log position of the violation, and returns v.
 func (v *Violation) At(w *Position) *Violation {
 	place := w.Location()
 	v.Location = &place
 	return v
 }
 
-// Of names the attribute that is wrong.
+// Of sets the name of the attribute that is wrong, and returns v.
 func (v *Violation) Of(attribute string) *Violation {
 	v.Attribute = attribute
 	return v
 }
 
-// Error is the violation as text.
+// Error formats the violation, for example "G3 violated, queue q, message m: ...".
 func (v *Violation) Error() string { return v.Show(unchanged) }
 
-// Show is the text with some values written in another way, see [Phrase.Show].
+// Show is Error with custom formatting for some values; see [Phrase.Show].
 func (v *Violation) Show(as func(value any) (text string, ok bool)) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s broken", v.Promise)
+	fmt.Fprintf(&b, "%s violated", v.Promise)
 	if v.Queue != "" {
 		fmt.Fprintf(&b, ", queue %s", v.Queue)
 	}
@@ -130,7 +131,7 @@ func (v *Violation) Show(as func(value any) (text string, ok bool)) string {
 	return b.String()
 }
 
-// Kind is the same for violations that differ only in the values of their texts.
+// Kind returns the text without its values, so that a sweep can group violations with the same cause.
 func (v *Violation) Kind() string {
 	if v.Panic != "" {
 		return fmt.Sprintf("%s panic at %s", v.Promise, v.Panic)

@@ -35,7 +35,7 @@ func TestAViolationIsTheSameInAnotherProcess(t *testing.T) {
 	if err := json.Unmarshal(text, &got); err != nil {
 		t.Fatal(err)
 	}
-	const want = `G3 broken, queue q, message m: "body" is delivered at 5 ns (0007), but operation 3 deleted it at index 4.0 of shard 1 ` +
+	const want = `G3 violated, queue q, message m: "body" is delivered at 5 ns (0007), but operation 3 deleted it at index 4.0 of shard 1 ` +
 		`(index 9.2 of shard 1) (operations [3 4])`
 	if sent.Error() != want || got.Error() != want {
 		t.Errorf("sent\n%v\nreceived\n%v\nwant\n%s", sent, &got, want)

@@ -8,19 +8,20 @@ import (
 	"strconv"
 )
 
-// Phrase is a text whose values can still be told from its words. Values may be phrases, and must not change.
+// Phrase is a format string and its values, kept apart so that a report can format the values in its own way. A value may be another
+// Phrase. Values must not be modified afterwards.
 type Phrase struct {
 	Words  string // with a verb of fmt for each value
 	Values []any
 }
 
-// TrueTime is an instant or a span of true time in ns.
+// TrueTime is an instant or a duration in ns on the test's own clock, as opposed to replicated time.
 type TrueTime int64
 
 // String is the time with its unit.
 func (t TrueTime) String() string { return strconv.FormatInt(int64(t), 10) + " ns" }
 
-// NewPhrase makes a phrase.
+// NewPhrase returns a phrase from a format string and its values.
 func NewPhrase(words string, values ...any) Phrase {
 	if false {
 		_ = fmt.Sprintf(words, values...) // so that go vet holds values against verbs
@@ -33,7 +34,7 @@ func (p Phrase) String() string { return p.Show(unchanged) }
 
 func unchanged(any) (string, bool) { return "", false }
 
-// Show is the text with some values written in another way.
+// Show formats the phrase. Each value is passed to as, and formatted by its verb if as declines.
 func (p Phrase) Show(as func(value any) (text string, ok bool)) string {
 	return p.write(func(value any, verb string) string {
 		if inner, ok := value.(Phrase); ok {
@@ -46,7 +47,7 @@ func (p Phrase) Show(as func(value any) (text string, ok bool)) string {
 	})
 }
 
-// Fixed is the text without its values.
+// Fixed returns the text with an ellipsis in place of each value.
 func (p Phrase) Fixed() string {
 	return p.write(func(value any, _ string) string {
 		if inner, ok := value.(Phrase); ok {

@@ -8,17 +8,17 @@ import (
 	"sqsd/model/spec"
 )
 
-// Report is what the checkers found in a history.
+// Report is the result of all checkers.
 type Report struct {
-	// Violations are in the order of the checks. The first one names the broken promise best.
+	// Violations are in the order of the checks. The first one is the most specific.
 	Violations []*model.Violation
-	// Partitions is how many messages and queue names were searched, Unknown how many searches took too many steps for a verdict.
+	// Partitions counts the messages and queue names that were searched, and Unknown the searches that ran out of steps.
 	Partitions, Unknown int
 	// Offending are the illegal partitions.
 	Offending []*linearize.Partition
 }
 
-// Run runs all checks: the replay of the log if there is one, the linear checks, and the searches.
+// Run checks a history, cheapest checker first: log replay if there is a log, then the invariants, then the linearizability search.
 func Run(h *model.History) *Report {
 	r := &Report{}
 	if len(h.Commits) > 0 {

@@ -26,7 +26,7 @@ func TestCheckReportsWhatItFound(t *testing.T) {
 	if err := r.Offending[0].WriteHTML(&page); err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{"delete m1#1: ok", "receive 2 by m1#2", "deleted after receipt 1", "n1 is down"} {
+	for _, text := range []string{"delete m1#1: ok", "receive 2 with handle m1#2", "deleted after delivery 1", "n1 is down"} {
 		if !strings.Contains(page.String(), text) {
 			t.Errorf("the page does not say %q", text)
 		}

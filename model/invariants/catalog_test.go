@@ -17,18 +17,18 @@ func TestLinearListings(t *testing.T) {
 	all, one := wire.ListQueuesRequest{}, wire.ListQueuesRequest{MaxResults: wire.Int(1)}
 	behind := wire.ListQueuesRequest{MaxResults: wire.Int(2), After: "a"}
 	runPasts(t, []Case{
-		{Name: "a queue is missing", Calls: three(Completed(1, 1.1, List(all, "", "a", "c"))), Promise: model.Linearizable, Searched: true},
-		{Name: "a queue is missing on the last page", Calls: three(Completed(1, 1.1, List(behind, "", "b"))), Promise: model.Linearizable},
+		{Name: "a queue is missing", Calls: three(Completed(1, 1.1, List(all, "", "a", "c"))), Violates: model.Linearizable, Searched: true},
+		{Name: "a queue is missing on the last page", Calls: three(Completed(1, 1.1, List(behind, "", "b"))), Violates: model.Linearizable},
 		{Name: "a queue is missing before the end of the page", Calls: three(Completed(1, 1.1, List(behind, "c", "c"))),
-			Promise: model.Linearizable},
-		{Name: "there is no token for the next page", Calls: three(Completed(1, 1.1, List(one, "", "a"))), Promise: model.Linearizable},
-		{Name: "the last name comes again", Calls: three(Completed(1, 1.1, List(behind, "b", "a", "b"))), Promise: model.Linearizable},
-		{Name: "more than asked for", Calls: three(Completed(1, 1.1, List(one, "b", "a", "b"))), Promise: model.Linearizable},
-		{Name: "names out of order", Calls: three(Completed(1, 1.1, List(all, "", "b", "a", "c"))), Promise: model.Linearizable},
+			Violates: model.Linearizable},
+		{Name: "there is no token for the next page", Calls: three(Completed(1, 1.1, List(one, "", "a"))), Violates: model.Linearizable},
+		{Name: "the last name comes again", Calls: three(Completed(1, 1.1, List(behind, "b", "a", "b"))), Violates: model.Linearizable},
+		{Name: "more than asked for", Calls: three(Completed(1, 1.1, List(one, "b", "a", "b"))), Violates: model.Linearizable},
+		{Name: "names out of order", Calls: three(Completed(1, 1.1, List(all, "", "b", "a", "c"))), Violates: model.Linearizable},
 		{Name: "a deleted queue", Calls: three(Completed(1, 1.1, DeleteQueue("b").OK()), Completed(2, 2.1, List(all, "", "a", "b", "c"))),
-			Promise: model.Linearizable, Searched: true},
+			Violates: model.Linearizable, Searched: true},
 		{Name: "another prefix", Calls: three(Completed(1, 1.1, List(wire.ListQueuesRequest{QueueNamePrefix: "b"}, "", "a", "b"))),
-			Promise: model.Linearizable},
+			Violates: model.Linearizable},
 
 		{Name: "all", Calls: three(Completed(1, 1.1, List(all, "", "a", "b", "c")))},
 		{Name: "page by page", Calls: three(Completed(1, 1.1, List(one, "a", "a")), Completed(2, 2.1, List(behind, "", "b", "c")))},
@@ -47,12 +47,12 @@ func TestLinearSourcesOfDeadLetters(t *testing.T) {
 		return append([]Timed{Completed(0, 0.1, Created("d")), Completed(0.2, 0.3, Created("q", Redrive("d", "2")...))}, more...)
 	}
 	runPasts(t, []Case{
-		{Name: "a source is missing", Calls: with(Completed(1, 1.1, sources())), Promise: model.Linearizable},
+		{Name: "a source is missing", Calls: with(Completed(1, 1.1, sources())), Violates: model.Linearizable},
 		{Name: "it is no source any more",
-			Calls:   with(Completed(1, 1.1, SetAttributes("q", "RedrivePolicy", "").OK()), Completed(2, 2.1, sources("q"))),
-			Promise: model.Linearizable},
+			Calls:    with(Completed(1, 1.1, SetAttributes("q", "RedrivePolicy", "").OK()), Completed(2, 2.1, sources("q"))),
+			Violates: model.Linearizable},
 		{Name: "the source was deleted", Calls: with(Completed(1, 1.1, DeleteQueue("q").OK()), Completed(2, 2.1, sources("q"))),
-			Promise: model.Linearizable},
+			Violates: model.Linearizable},
 
 		{Name: "a source", Calls: with(Completed(1, 1.1, sources("q")))},
 		{Name: "a change of the policy is under way",
@@ -75,13 +75,13 @@ func TestLinearPolicies(t *testing.T) {
 	}
 	runPasts(t, []Case{
 		{Name: "the dead-letter queue was deleted", Calls: pair(Completed(1, 1.1, DeleteQueue("d").OK()), Completed(2, 2.1, to("d").OK())),
-			Promise: model.Linearizable},
-		{Name: "the dead-letter queue is of another type", Calls: pair(Completed(1, 1.1, to("d.fifo").OK())), Promise: model.Linearizable},
+			Violates: model.Linearizable},
+		{Name: "the dead-letter queue is of another type", Calls: pair(Completed(1, 1.1, to("d.fifo").OK())), Violates: model.Linearizable},
 		{Name: "the dead-letter queue permits none", Calls: pair(Completed(1, 1.1, allow(deny).OK()), Completed(2, 2.1, to("d").OK())),
-			Promise: model.Linearizable},
+			Violates: model.Linearizable},
 		{Name: "the dead-letter queue permits another one",
-			Calls:   pair(Completed(1, 1.1, allow(only("p")).OK()), Completed(2, 2.1, to("d").OK())),
-			Promise: model.Linearizable},
+			Calls:    pair(Completed(1, 1.1, allow(only("p")).OK()), Completed(2, 2.1, to("d").OK())),
+			Violates: model.Linearizable},
 
 		{Name: "the dead-letter queue permits it", Calls: pair(Completed(1, 1.1, allow(only("q")).OK()), Completed(2, 2.1, to("d").OK()))},
 		{Name: "the policy was refused",
@@ -95,18 +95,18 @@ func TestLinearPolicies(t *testing.T) {
 	never := Case{Calls: pair(Completed(1, 1.1, to("x").OK()))}
 	h := never.History()
 	h.Commits = []model.Commit{{At: model.Position{Index: 1}, Request: &model.Tick{}}}
-	t.Run("the dead-letter queue was never created", func(t *testing.T) { WantPromise(t, invariants.Check(h), model.Linearizable) })
+	t.Run("the dead-letter queue was never created", func(t *testing.T) { WantViolation(t, invariants.Check(h), model.Linearizable) })
 }
 
 func TestLinearAnswersToOtherCalls(t *testing.T) {
 	runPasts(t, []Case{
 		{Name: "of a receive", Calls: Received(Completed(3, 3.1, GetAttributes("q").Result(&wire.ReceiveMessageResponse{}))),
-			Promise: model.OneEffect},
+			Violates: model.OneEffect},
 		{Name: "of attributes", Calls: Received(Completed(3, 3.1, Receive("q").Result(&wire.GetQueueAttributesResponse{}))),
-			Promise: model.OneEffect},
+			Violates: model.OneEffect},
 		{Name: "where there is nothing to say",
-			Calls:   Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").Result(&wire.SendMessageResponse{}))),
-			Promise: model.OneEffect},
+			Calls:    Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").Result(&wire.SendMessageResponse{}))),
+			Violates: model.OneEffect},
 	})
 }
 
@@ -126,7 +126,7 @@ func TestLinearReceiveThatMayHaveMovedAsMuchAsItMay(t *testing.T) {
 	p := Case{Calls: append(calls, Completed(40, 40.1, ReceiveMax("q", 1).Got()))}
 	h := p.History()
 	h.Config.MaxInFlight = 0
-	WantPromise(t, invariants.Check(h), "")
+	WantViolation(t, invariants.Check(h), "")
 }
 
 // Ten messages come to q as dead letters and are dead letters there as well: nobody ever sees them in q.
@@ -142,7 +142,7 @@ func TestLinearReceiveThatMayHaveMovedWhatNobodySaw(t *testing.T) {
 	p := Case{Calls: append(calls, Completed(40, 40.1, Receive("p").Got()), Completed(41, 41.1, Receive("q").Got()))}
 	h := p.History()
 	h.Config.MaxInFlight = 0
-	WantPromise(t, invariants.Check(h), "")
+	WantViolation(t, invariants.Check(h), "")
 }
 
 func TestLinearTasksStartOnDeadLetterQueues(t *testing.T) {
@@ -151,9 +151,9 @@ func TestLinearTasksStartOnDeadLetterQueues(t *testing.T) {
 	}
 	start := Completed(3, 3.1, StartTask("q", 1).Task("1"))
 	runPasts(t, []Case{
-		{Name: "of no queue", Calls: with(start), Promise: model.Linearizable},
+		{Name: "of no queue", Calls: with(start), Violates: model.Linearizable},
 		{Name: "of a queue whose policy was taken away", Calls: with(Completed(1, 1.1, SetAttributes("q", Redrive("d", "1")...).OK()),
-			Completed(2, 2.1, SetAttributes("q", "RedrivePolicy", "").OK()), start), Promise: model.Linearizable},
+			Completed(2, 2.1, SetAttributes("q", "RedrivePolicy", "").OK()), start), Violates: model.Linearizable},
 
 		{Name: "of a queue", Calls: with(Completed(1, 1.1, SetAttributes("q", Redrive("d", "1")...).OK()), start)},
 		{Name: "of a queue whose policy is being taken away", Calls: with(Completed(1, 1.1, SetAttributes("q", Redrive("d", "1")...).OK()),

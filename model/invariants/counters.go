@@ -124,7 +124,7 @@ func before(all []int64, at int64) int {
 	return n
 }
 
-// check checks the counters of a read. If messages may come from other queues, there may be some that nobody saw.
+// check checks the counters of one read. If open is set, the queue may hold moved messages that no client has seen.
 func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, disturbed []model.Span) *model.Violation {
 	resp, ok := o.Response.(*wire.GetQueueAttributesResponse)
 	if !ok {
@@ -147,19 +147,19 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, dist
 	}
 	if total < least || total > most+late && !open {
 		return violated(model.Linearizable, q.name, "",
-			"the counters are %d visible, %d in flight and %d delayed, but there are %d to %d messages",
+			"the counters report %d visible, %d in flight and %d delayed, but the queue holds between %d and %d messages",
 			visible, held, delayed, max(0, least), most+late)
 	}
 	if certain := before(c.heldFrom, o.Call) - before(c.heldBefore, o.Return+1); held < certain {
-		return violated(model.Linearizable, q.name, "", "%d messages are counted as in flight, but %d are held", held, certain)
+		return violated(model.Linearizable, q.name, "", "the counters report %d messages in flight, want at least %d", held, certain)
 	}
 	within := func(from, until []int64) int { return before(from, o.Return+1) - before(until, o.Call) + late }
 	if most := within(c.inFlightFrom, c.inFlightUntil); held > most && q.unknownReceivesBefore(o.Return) == 0 {
-		return violated(model.ReplicatedNow, q.name, "", "%d messages are counted as in flight, but no more than %d can be held", held, most)
+		return violated(model.ReplicatedNow, q.name, "", "the counters report %d messages in flight, want at most %d", held, most)
 	}
 	// A FIFO queue ends delays in steps, so it may be behind. Only the log tells how far.
 	if most := within(c.delayedFrom, c.delayedUntil); delayed > most && !wire.IsFIFO(q.name) {
-		return violated(model.ReplicatedNow, q.name, "", "%d messages are counted as delayed, but no more than %d can be", delayed, most)
+		return violated(model.ReplicatedNow, q.name, "", "the counters report %d delayed messages, want at most %d", delayed, most)
 	}
 	return nil
 }

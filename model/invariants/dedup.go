@@ -59,13 +59,14 @@ func (s *index) storedTwice(q *queueIndex, a, b *seenMessage) *model.Violation {
 	if last-first >= spec.DedupWindow*1e6-s.h.Tolerance || q.mayForget(first, last) {
 		return nil
 	}
-	return violated(model.OneEffect, q.name, b.id, "deduplication id %q is in its window the id of message %s", b.dedupName().id, a.id).
+	return violated(model.OneEffect, q.name, b.id, "stored with deduplication ID %q within the deduplication window of message %s",
+		b.dedupName().id, a.id).
 		By(a.send.ID, b.send.ID)
 }
 
 // mayForget says that a purge or the end of the queue may have taken effect in a period.
 func (q *queueIndex) mayForget(from, to int64) bool {
-	return slices.ContainsFunc(q.barriers, func(b *model.Operation) bool { return b.Call <= to && b.End() >= from })
+	return slices.ContainsFunc(q.clears, func(b *model.Operation) bool { return b.Call <= to && b.End() >= from })
 }
 
 // lateDuplicate reports a send that was taken for a duplicate although the window had certainly ended.
@@ -76,7 +77,9 @@ func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
 	byReturn := slices.SortedFunc(slices.Values(m.sends), func(a, b *model.Operation) int { return cmp.Compare(a.End(), b.End()) })
 	for _, o := range byReturn[1:] {
 		if o.Call-byReturn[0].Return > spec.DedupWindow*1e6+s.h.Tolerance {
-			return violated(model.OneEffect, m.queue, m.id, "a send was taken for a duplicate of it, %s after it had been answered",
+			return violated(model.OneEffect, m.queue, m.id,
+				"a send was deduplicated against this message %s after the original was acknowledged, "+
+					"outside the deduplication window",
 				describe.Seconds(o.Call-byReturn[0].Return)).By(byReturn[0].ID, o.ID)
 		}
 	}
@@ -98,14 +101,14 @@ func checkAttempts(s *index) (vs []*model.Violation) {
 		if before == nil || before.Unknown || o.Unknown || o.ResponseLost || before.ResponseLost || before.Return >= o.Call {
 			continue
 		}
-		if v := s.repeatedOtherwise(req.Name, before, o); v != nil {
+		if v := s.retryDiffers(req.Name, before, o); v != nil {
 			vs = append(vs, v)
 		}
 	}
 	return vs
 }
 
-func (s *index) repeatedOtherwise(queue string, before, o *model.Operation) *model.Violation {
+func (s *index) retryDiffers(queue string, before, o *model.Operation) *model.Violation {
 	first, second := before.Response.(*wire.ReceiveMessageResponse), o.Response.(*wire.ReceiveMessageResponse)
 	if len(first.Messages) == 0 || o.Return-before.Call >= spec.AttemptWindow*1e6-s.h.Tolerance {
 		return nil
@@ -125,8 +128,9 @@ func (s *index) repeatedOtherwise(queue string, before, o *model.Operation) *mod
 	if same {
 		return nil
 	}
-	return violated(model.Linearizable, queue, first.Messages[0].MessageID, "a receive was repeated while all that it had taken was "+
-		"hidden and untouched, but was not answered as before").By(before.ID, o.ID)
+	return violated(model.Linearizable, queue, first.Messages[0].MessageID,
+		"a retried receive returned a different response, although all messages of the first "+
+			"attempt were still in flight and unchanged").By(before.ID, o.ID)
 }
 
 func onlyBy(uses []*handleUse, o *model.Operation) bool {

@@ -25,7 +25,8 @@ func (s *index) deletedAndReceived(m *seenMessage) *model.Violation {
 		}
 		for _, later := range m.receipts[i+1:] {
 			if later.op.Call > u.op.Return && s.wasCurrent(r, u, later) {
-				return violated(model.FinalDelete, m.queue, m.id, "received by a call at %v, but its delete had been answered at %v",
+				return violated(model.FinalDelete, m.queue, m.id,
+					"delivered to a receive that started at %v, but its delete was acknowledged at %v",
 					model.TrueTime(later.op.Call), model.TrueTime(u.op.Return)).By(r.op.ID, u.op.ID, later.op.ID)
 			}
 		}
@@ -66,7 +67,7 @@ func checkStale(s *index) (vs []*model.Violation) {
 			}
 			for _, u := range r.usesElsewhere {
 				if u.result == Succeeded {
-					vs = append(vs, violated(model.StaleHandles, u.op.Request.Queue(), m.id, "a handle of queue %s was accepted",
+					vs = append(vs, violated(model.StaleHandles, u.op.Request.Queue(), m.id, "a receipt handle from queue %s was accepted",
 						r.op.Request.Queue()).By(r.op.ID, u.op.ID))
 				}
 			}
@@ -80,30 +81,30 @@ func (s *index) staleUse(r *receipt, u *handleUse) *model.Violation {
 	q := s.byQueue[m.queue]
 	for _, removal := range q.removals {
 		if !removal.Unknown && r.op.Return < removal.Call && removal.Return < u.op.Call && u.result == Succeeded {
-			return violated(model.StaleHandles, m.queue, m.id, "a handle of an earlier queue of that name was accepted")
+			return violated(model.StaleHandles, m.queue, m.id, "a receipt handle from an earlier queue of the same name was accepted")
 		}
 	}
 	later := r.replacedBy(u.op.Call)
 	if later == nil {
-		return s.currentRefused(r, u)
+		return s.currentRejected(r, u)
 	}
 	if wire.IsFIFO(m.queue) && u.deleting && u.result == Succeeded && s.removableFrom(m) > u.op.Return {
-		return violated(model.StaleHandles, m.queue, m.id, "a delete by an old handle was accepted; the message had been received again "+
-			"by operation %d", later.op.ID)
+		return violated(model.StaleHandles, m.queue, m.id,
+			"a delete with a stale receipt handle was accepted after operation %d had received the message again", later.op.ID)
 	}
 	if !u.deleting && u.result == Succeeded {
 		return violated(model.StaleHandles, m.queue, m.id,
-			"an old handle changed its visibility; it had been received again by operation %d",
+			"a visibility change with a stale receipt handle was accepted after operation %d had received the message again",
 			later.op.ID)
 	}
 	if u.deleting && u.code == wire.ReceiptHandleIsInvalid.Query() && len(q.removals) == 0 {
-		return violated(model.StaleHandles, m.queue, m.id, "a delete by an old handle was answered with an error")
+		return violated(model.StaleHandles, m.queue, m.id, "a delete with a stale receipt handle was rejected, want success without effect")
 	}
 	return nil
 }
 
-// currentRefused reports a FIFO queue that refused a delete although the handle was certainly current and not expired.
-func (s *index) currentRefused(r *receipt, u *handleUse) *model.Violation {
+// currentRejected reports a FIFO queue that refused a delete although the handle was certainly current and not expired.
+func (s *index) currentRejected(r *receipt, u *handleUse) *model.Violation {
 	m := r.of
 	if !wire.IsFIFO(m.queue) || !u.deleting || u.code != wire.InvalidParameterValue.Query() || !s.wasCurrent(r, u, nil) ||
 		r.heldUntil(u.op) <= u.op.Return+s.h.Tolerance {
@@ -114,5 +115,5 @@ func (s *index) currentRefused(r *receipt, u *handleUse) *model.Violation {
 	}) {
 		return nil // the handle may have been one of an earlier queue by then
 	}
-	return violated(model.Linearizable, m.queue, m.id, "a delete by the current handle was refused")
+	return violated(model.Linearizable, m.queue, m.id, "a delete with the current receipt handle was rejected")
 }

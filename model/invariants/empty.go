@@ -67,7 +67,7 @@ func (s *index) shortPoll(q *queueIndex, o *model.Operation) *model.Violation {
 	if s.h.Promptness == 0 || s.disturbedFrom(o, o.Call) || o.Return-o.Call >= wait-wait/50 {
 		return nil
 	}
-	return violated(model.Prompt, q.name, "", "nothing was received from %v to %v, but the call may wait %v",
+	return violated(model.Prompt, q.name, "", "a long poll from %v to %v returned empty before its wait time of %v had passed",
 		model.TrueTime(o.Call), model.TrueTime(o.Return), model.TrueTime(wait)).By(o.ID)
 }
 
@@ -90,8 +90,8 @@ func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePe
 	}
 	p := all[longest[n-1]]
 	return violated(model.Prompt, q.name, p.message.id,
-		"nothing was received from %v to %v, but this message is visible since %v "+
-			"and nobody took it before %v", model.TrueTime(o.Call), model.TrueTime(o.Return), model.TrueTime(p.from), model.TrueTime(p.until)).
+		"a receive from %v to %v returned empty, but this message was visible from %v until at least %v", model.TrueTime(o.Call),
+		model.TrueTime(o.Return), model.TrueTime(p.from), model.TrueTime(p.until)).
 		By(p.message.send.ID, o.ID)
 }
 
@@ -108,7 +108,8 @@ func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 		return nil
 	}
 	return violated(model.Prompt, q.name, p.message.id,
-		"received at %v by a call at %v, but visible since %v", model.TrueTime(o.Return), model.TrueTime(o.Call),
+		"delivered late, at %v, to a long poll that started at %v; the message was visible from %v", model.TrueTime(o.Return),
+		model.TrueTime(o.Call),
 		model.TrueTime(p.from)).By(p.message.send.ID, o.ID)
 }
 

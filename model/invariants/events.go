@@ -76,24 +76,24 @@ func Messages(h *model.History) (all []Message) {
 		add(m.send, sent)
 		for _, r := range m.receipts {
 			receipt := Event{Kind: Receive, Handle: r.message.ReceiptHandle, Count: r.count, Timeout: r.least}
-			receipt.IsRetry = slices.ContainsFunc(r.uses, func(u *handleUse) bool { return u.isRepeat })
+			receipt.IsRetry = slices.ContainsFunc(r.uses, func(u *handleUse) bool { return u.isRetry })
 			add(r.op, receipt)
 			for _, u := range r.uses {
 				switch {
-				case u.isRepeat && u.result == Succeeded:
+				case u.isRetry && u.result == Succeeded:
 					receipt.Timeout = u.timeout
 					add(u.op, receipt)
 				case u.code != wire.QueueDoesNotExist.Query():
-					in := u.input()
+					in := u.event()
 					held := u.op.End() - r.op.Call + s.h.Tolerance
 					in.MayBeLate = wire.IsFIFO(m.queue) || held+u.timeout > spec.MaxHeld*1e6
 					add(u.op, in)
 				}
 			}
 		}
-		for _, b := range q.barriers {
+		for _, b := range q.clears {
 			if b.End() >= m.send.Call {
-				add(b, barrierInput(b))
+				add(b, clearEvent(b))
 			}
 		}
 		all = append(all, out)
@@ -101,7 +101,7 @@ func Messages(h *model.History) (all []Message) {
 	return all
 }
 
-func (u *handleUse) input() Event {
+func (u *handleUse) event() Event {
 	in := Event{Kind: ChangeVisibility, Handle: u.handle, Timeout: u.timeout, Result: u.result, Code: u.code}
 	if u.deleting {
 		in.Kind = Delete
@@ -109,7 +109,7 @@ func (u *handleUse) input() Event {
 	return in
 }
 
-func barrierInput(o *model.Operation) Event {
+func clearEvent(o *model.Operation) Event {
 	in := Event{Kind: Purge, Result: outcomeOf(o)}
 	if _, removal := o.Request.(*wire.DeleteQueueRequest); removal {
 		in.Kind = DeleteQueue

@@ -26,11 +26,11 @@ func (s *index) heldTwice(a, b *receipt) *model.Violation {
 	}
 	m := a.of
 	if u := m.oldUse(a, b); u != nil {
-		return violated(model.StaleHandles, m.queue, m.id, "received again by %v, but held until %v: an old handle had an effect",
+		return violated(model.StaleHandles, m.queue, m.id, "delivered again by %v, but in flight until %v: a stale receipt handle took effect",
 			model.TrueTime(b.op.Return), model.TrueTime(until)).By(a.op.ID, u.op.ID, b.op.ID)
 	}
 	return violated(model.OneHolder, m.queue, m.id,
-		"received again by %v, but the receipt before it holds it until %v", model.TrueTime(b.op.Return),
+		"delivered again by %v, but the previous delivery keeps it in flight until %v", model.TrueTime(b.op.Return),
 		model.TrueTime(until)).By(a.op.ID, b.op.ID)
 }
 

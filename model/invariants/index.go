@@ -11,7 +11,7 @@ import (
 // second is a second of true time.
 const second = int64(1e9)
 
-// index is a history sorted by messages and queues.
+// index is a history organized by message and by queue.
 type index struct {
 	h        *model.History
 	messages []*seenMessage // in the order of their sends; those that nobody sent, or that were moved, come last
@@ -95,7 +95,7 @@ type handleUse struct {
 	deleting bool
 	timeout  int64 // of a change, in ns; the least that it may be
 	most     int64 // and the most
-	isRepeat bool  // it is a repeated receive
+	isRetry  bool  // it is a repeated receive
 	result   Outcome
 	code     string // of a refusal, as batches spell it
 }
@@ -135,7 +135,7 @@ func newIndex(h *model.History) *index {
 	}
 	for i := range h.Operations {
 		s.addUses(&h.Operations[i])
-		s.addUnseenRepeats(&h.Operations[i])
+		s.addUnseenRetries(&h.Operations[i])
 	}
 	s.closeContents()
 	for _, m := range s.messages {

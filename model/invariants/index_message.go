@@ -96,26 +96,26 @@ func (m *seenMessage) learnSequence(queue string, got *wire.Message) {
 	}
 }
 
-// noteRepeat notes a delivery that repeats an earlier one with the same attempt id; it returns false for any other.
-func (s *index) noteRepeat(again *receipt, handle string) bool {
+// noteRetry notes a delivery that repeats an earlier one with the same attempt id; it returns false for any other.
+func (s *index) noteRetry(again *receipt, handle string) bool {
 	r := s.receipts[handle]
 	if r == nil || again.attempt() == "" || r.attempt() != again.attempt() {
 		return false
 	}
 	r.uses = append(r.uses, &handleUse{op: again.op, handle: handle, timeout: again.least, most: again.most, result: Succeeded,
-		isRepeat: true})
+		isRetry: true})
 	return true
 }
 
-// addUnseenRepeats notes a receive without an answer that may have repeated an earlier one.
-func (s *index) addUnseenRepeats(o *model.Operation) {
+// addUnseenRetries notes a receive without an answer that may have repeated an earlier one.
+func (s *index) addUnseenRetries(o *model.Operation) {
 	req, ok := o.Request.(*wire.ReceiveMessageRequest)
 	if !ok || !o.Unknown || req.ReceiveRequestAttemptID == "" {
 		return
 	}
 	for _, r := range s.attempts[attemptName{req.Name, req.ReceiveRequestAttemptID}] {
 		r.uses = append(r.uses, &handleUse{op: o, handle: r.message.ReceiptHandle, timeout: 0, most: model.Never, result: Unknown,
-			isRepeat: true})
+			isRetry: true})
 	}
 }
 
@@ -167,7 +167,7 @@ func sortReceipts(all []*receipt) {
 
 func (s *index) addReceipt(r *receipt) {
 	req := r.op.Request.(*wire.ReceiveMessageRequest)
-	if s.noteRepeat(r, r.message.ReceiptHandle) {
+	if s.noteRetry(r, r.message.ReceiptHandle) {
 		return
 	}
 	r.of = s.seenMessageOf(req.Name, r.message)

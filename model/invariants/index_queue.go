@@ -16,7 +16,7 @@ type queueIndex struct {
 	creates         []*model.Operation // answered with success, or unknown
 	removals        []*model.Operation // DeleteQueue, answered with success, or unknown
 	changes         []*model.Operation // what may change attributes, answered with success, or unknown
-	barriers        []*model.Operation // removals and purges, by call
+	clears          []*model.Operation // removals and purges, by call
 	emptyReceives   []*model.Operation // receives that were answered with nothing
 	reads           []*model.Operation // of attributes, answered with success
 	unknownReceives []int64            // calls of receives without an answer, which may have taken messages, sorted
@@ -80,9 +80,9 @@ func (s *index) addToQueue(o *model.Operation) {
 		q.addAttributes(r.Attributes)
 	case *wire.DeleteQueueRequest:
 		q.removals = append(q.removals, o)
-		q.barriers = append(q.barriers, o)
+		q.clears = append(q.clears, o)
 	case *wire.PurgeQueueRequest:
-		q.barriers = append(q.barriers, o)
+		q.clears = append(q.clears, o)
 	case *wire.ReceiveMessageRequest:
 		q.addReceive(o)
 	case *wire.GetQueueAttributesRequest:
@@ -123,7 +123,7 @@ func (q *queueIndex) addAttributes(attributes wire.Pairs) {
 	q.scopes.whole = q.scopes.whole || ok && scope != "messageGroup"
 }
 
-// finish completes the survey. A queue that is older than the history may have had any attributes.
+// finish completes the index of a queue. A queue that predates the history may have had any attributes.
 func (q *queueIndex) finish() {
 	if len(q.creates) == 0 {
 		q.visibility = bounds{0, wire.MaxVisibilityTimeout * second, true}
@@ -132,7 +132,7 @@ func (q *queueIndex) finish() {
 		q.wait = bounds{0, wire.MaxWaitTimeSeconds * second, true}
 		q.scopes = scopes{true, true}
 	}
-	slices.SortStableFunc(q.barriers, func(a, b *model.Operation) int { return cmp.Compare(a.Call, b.Call) })
+	slices.SortStableFunc(q.clears, func(a, b *model.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	slices.Sort(q.unknownReceives)
 }
 

@@ -5,9 +5,9 @@ import (
 	"sqsd/model/spec"
 )
 
-// Check judges what clients saw. A log, if there is one, only tells unknown outcomes. Each check looks at single messages or
-// calls, so that all take O(n log n) time. A history of correct servers always passes, whatever happened between a call and its
-// answer, and however wrong clocks were within the tolerance.
+// Check returns the violations that clients could observe. A log, if present, only resolves unknown outcomes. Each check looks at
+// individual messages or requests, so the total time is O(n log n). A correct server always passes, whatever happened between a request
+// and its response, and whatever its clock error within the tolerance.
 func Check(h *model.History) []*model.Violation {
 	vs := CheckResponseTypes(h)
 	if len(vs) > 0 {
@@ -22,7 +22,7 @@ func Check(h *model.History) []*model.Violation {
 		checkDeletes,     // no delivery after a delete
 		checkStale,       // old handles do nothing
 		checkTimes,       // delays and retention
-		checkBarriers,    // purges and deleted queues
+		checkClears,      // purges and deleted queues
 		checkMoves,       // dead-letter moves and tasks
 		checkLost,        // no acknowledged send is lost
 		checkEmpty,       // no receive is falsely empty, long polls are prompt

@@ -49,26 +49,26 @@ type listing struct {
 	after string
 }
 
-// check compares the listing with the queues of which it is certain whether they belong to it.
+// check compares the listing with the queues that certainly do, or certainly do not, belong in it.
 func (l *listing) check(s *index, belongs func(*queueIndex) (is, isNot bool)) *model.Violation {
 	action := l.o.Request.Action()
 	for i, name := range l.names {
 		if i > 0 && name <= l.names[i-1] || name <= l.after {
-			return violated(model.Linearizable, name, "", "%s lists the queue out of order: %v behind %q", action, l.names, l.after)
+			return violated(model.Linearizable, name, "", "%s lists the queue out of order: %v after %q", action, l.names, l.after)
 		}
 	}
 	most := int(l.most.Or(wire.MaxListResults))
 	if len(l.names) > most || l.next != "" && (!l.most.Set || len(l.names) == 0) {
-		return violated(model.Linearizable, "", "", "%s answers %d names and the token %q, but is to have %d at most", action, len(l.names),
+		return violated(model.Linearizable, "", "", "%s returned %d names and the token %q, want at most %d names", action, len(l.names),
 			l.next, most)
 	}
 	for _, q := range s.queues {
 		is, isNot := belongs(q)
 		switch listed := slices.Contains(l.names, q.name); {
 		case listed && isNot:
-			return violated(model.Linearizable, q.name, "", "%s lists the queue, which does not belong there: %v", action, l.names)
+			return violated(model.Linearizable, q.name, "", "%s lists the queue, which should not be listed: %v", action, l.names)
 		case !listed && is && q.name > l.after && l.covers(q.name, most):
-			return violated(model.Linearizable, q.name, "", "%s leaves out the queue, which was there all the time: %v, token %q", action,
+			return violated(model.Linearizable, q.name, "", "%s omits the queue, which existed throughout the request: %v, token %q", action,
 				l.names, l.next)
 		}
 	}
@@ -77,6 +77,6 @@ func (l *listing) check(s *index, belongs func(*queueIndex) (is, isNot bool)) *m
 
 // covers says whether the listing is long enough to have the name.
 func (l *listing) covers(name string, most int) bool {
-	cut := l.next != "" || !l.most.Set && len(l.names) == most
-	return !cut || name < l.names[len(l.names)-1]
+	truncated := l.next != "" || !l.most.Set && len(l.names) == most
+	return !truncated || name < l.names[len(l.names)-1]
 }

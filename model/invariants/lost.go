@@ -17,16 +17,17 @@ func checkLost(s *index) (vs []*model.Violation) {
 			continue
 		}
 		if s.movableFrom(m) <= s.h.DrainedAt {
-			vs = append(vs, violated(model.OnePlace, m.queue, m.id, "%q was acknowledged at %v, may have moved to another queue, and is "+
-				"gone without a delete", m.content.MessageBody, model.TrueTime(m.send.Return)).By(m.send.ID))
+			vs = append(vs, violated(model.OnePlace, m.queue, m.id,
+				"lost: %q was acknowledged at %v and never deleted, and may have been moving to another queue", m.content.MessageBody,
+				model.TrueTime(m.send.Return)).By(m.send.ID))
 			continue
 		}
 		if u := m.oldDelete(); u != nil {
-			vs = append(vs, violated(model.StaleHandles, m.queue, m.id, "it is gone, and only an old handle was used to delete it").
+			vs = append(vs, violated(model.StaleHandles, m.queue, m.id, "lost: the only delete used a stale receipt handle").
 				By(m.send.ID, u.op.ID))
 			continue
 		}
-		vs = append(vs, violated(model.Durable, m.queue, m.id, "%q was acknowledged at %v and never deleted, but it is gone",
+		vs = append(vs, violated(model.Durable, m.queue, m.id, "lost: %q was acknowledged at %v and never deleted",
 			m.content.MessageBody, model.TrueTime(m.send.Return)).By(m.send.ID))
 	}
 	return vs
@@ -44,7 +45,7 @@ func (s *index) mayBeGone(m *seenMessage, at int64) bool {
 // mayBeGoneElsewhere says that a message may have been removed from another queue before anybody saw it there.
 func (s *index) mayBeGoneElsewhere(m *seenMessage, from string, at int64) bool {
 	return slices.ContainsFunc(s.queues, func(q *queueIndex) bool {
-		return s.mayMove(from, q.name, true) && (len(q.barriers) > 0 || m.send.Call+q.retention.least-s.h.Tolerance <= at)
+		return s.mayMove(from, q.name, true) && (len(q.clears) > 0 || m.send.Call+q.retention.least-s.h.Tolerance <= at)
 	})
 }
 
@@ -62,9 +63,9 @@ func (s *index) endableFrom(m *seenMessage) int64 {
 			}
 		}
 	}
-	for _, b := range q.barriers {
+	for _, b := range q.clears {
 		if b.End() >= m.send.Call {
-			return min(from, b.Call) // barriers are in the order of calls
+			return min(from, b.Call) // clears are in call order
 		}
 	}
 	return from
@@ -83,7 +84,7 @@ func (s *index) removedBy(m *seenMessage) int64 {
 		return by
 	}
 	by = min(by, s.expiredBy(m))
-	for _, b := range q.barriers {
+	for _, b := range q.clears {
 		if !b.Unknown && b.Call > m.send.Return {
 			by = min(by, b.Return)
 		}

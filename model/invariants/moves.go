@@ -27,7 +27,8 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 	home, first := m.movedFrom, m.receipts[0]
 	limit := s.limit(m.queue)
 	if m.tooEarly || first.count > 0 && first.count <= limit {
-		return violated(model.OnePlace, m.queue, m.id, "received with count %d, but it may move from queue %s only after %d receipts",
+		return violated(model.OnePlace, m.queue, m.id,
+			"delivered with receive count %d, but queue %s may dead-letter it only after %d receives",
 			first.count, home.queue, limit).By(first.op.ID)
 	}
 	if s.mayMove(m.queue, home.queue, false) {
@@ -37,13 +38,14 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 		u := r.deleted()
 		switch {
 		case r.op.Call > m.send.Return:
-			return violated(model.OnePlace, home.queue, m.id, "received by a call at %v, but it had been received from queue %s by %v",
+			return violated(model.OnePlace, home.queue, m.id,
+				"delivered to a receive that started at %v, but queue %s had already delivered it by %v",
 				model.TrueTime(r.op.Call), m.queue, model.TrueTime(m.send.Return)).By(first.op.ID, r.op.ID)
 		case r.before(first) && r.heldUntil(first.op) > first.op.Return+s.h.Tolerance:
-			return violated(model.OneHolder, m.queue, m.id, "received by %v, but a receipt from queue %s holds it until %v",
+			return violated(model.OneHolder, m.queue, m.id, "delivered by %v, but a delivery from queue %s keeps it in flight until %v",
 				model.TrueTime(first.op.Return), home.queue, model.TrueTime(r.heldUntil(first.op))).By(r.op.ID, first.op.ID)
 		case u != nil && first.op.Call > u.op.Return && s.wasCurrent(r, u, nil):
-			return violated(model.FinalDelete, m.queue, m.id, "received by a call at %v, but it had been deleted from queue %s at %v",
+			return violated(model.FinalDelete, m.queue, m.id, "delivered to a receive that started at %v, but it was deleted from queue %s at %v",
 				model.TrueTime(first.op.Call), home.queue, model.TrueTime(u.op.Return)).By(u.op.ID, first.op.ID)
 		}
 	}
@@ -57,8 +59,9 @@ func (s *index) wrongReturn(m *seenMessage) *model.Violation {
 	}
 	for _, r := range m.redrivenFrom.receipts {
 		if r.op.Call > m.send.Return && r.message.Body == m.content.MessageBody { // otherwise it was a duplicate with the content of m
-			return violated(model.OnePlace, r.of.queue, r.of.id, "received by a call at %v, but a task had moved it to queue %s, where it "+
-				"was received as %s by %v", model.TrueTime(r.op.Call), m.queue, m.id, model.TrueTime(m.send.Return)).
+			return violated(model.OnePlace, r.of.queue, r.of.id,
+				"delivered to a receive that started at %v, but a move task had moved it to queue %s, "+
+					"which delivered it as %s by %v", model.TrueTime(r.op.Call), m.queue, m.id, model.TrueTime(m.send.Return)).
 				By(m.receipts[0].op.ID, r.op.ID)
 		}
 	}

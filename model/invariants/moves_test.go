@@ -32,8 +32,8 @@ func TestLinearMessagesThatATaskMoved(t *testing.T) {
 	asC := func(m *wire.Message) { m.Body, m.MD5OfBody = "c", wire.BodyMD5("c") }
 	runPasts(t, []Case{
 		{Name: "it is still where it was",
-			Calls:   raced(Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).Got("m1#1"))),
-			Promise: model.OnePlace},
+			Calls:    raced(Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).Got("m1#1"))),
+			Violates: model.OnePlace},
 
 		{Name: "it had the other content, and the same body came from elsewhere", Calls: raced(
 			Completed(2.2, 2.3, to(p, SendDedup("a", "b", "y")).Sent("m2")), Completed(2.6, 2.7, task(p, d).Task("1")),

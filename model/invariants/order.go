@@ -50,8 +50,9 @@ func checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs []*model.Vio
 			continue
 		}
 		if m := waiting[0].message; m.send.Return < r.of.send.Call {
-			vs = append(vs, violated(model.Linearizable, m.queue, m.id, "passed over: visible since %v, but message %s, sent after it, "+
-				"was received by a call at %v", model.TrueTime(waiting[0].from), r.of.id, model.TrueTime(r.op.Call)).
+			vs = append(vs, violated(model.Linearizable, m.queue, m.id,
+				"skipped: visible from %v, but the later message %s was delivered to a receive that started at %v", model.TrueTime(waiting[0].from),
+				r.of.id, model.TrueTime(r.op.Call)).
 				By(m.send.ID, r.of.send.ID, r.op.ID))
 		}
 	}

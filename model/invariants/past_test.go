@@ -14,11 +14,11 @@ func runPasts(t *testing.T, pasts []Case) {
 	for _, p := range pasts {
 		t.Run(p.Name, func(t *testing.T) {
 			h := p.History()
-			WantPromise(t, invariants.Check(h), p.Promise)
+			WantViolation(t, invariants.Check(h), p.Violates)
 			illegal := false
 			for _, part := range linearize.Check(h, linearize.DefaultSteps()) {
 				illegal = illegal || part.Verdict == linearize.Illegal
-				if p.Promise == "" && part.Verdict != linearize.Legal {
+				if p.Violates == "" && part.Verdict != linearize.Legal {
 					t.Errorf("the search says %s of %s %s", part.Verdict, part.Queue, part.Message)
 				}
 			}

@@ -36,7 +36,7 @@ func checkTaskSources(s *index) (vs []*model.Violation) {
 		}
 		names := func(q *queueIndex) bool { return q.mayHaveTarget(r.Source, o) }
 		if !slices.ContainsFunc(s.queues, names) {
-			vs = append(vs, violated(model.Linearizable, r.Source, "", "a move task was started, but it is the dead-letter queue of none").
+			vs = append(vs, violated(model.Linearizable, r.Source, "", "a move task was started, but the queue is not a dead-letter queue").
 				By(o.ID))
 		}
 	}
@@ -59,7 +59,7 @@ func (s *index) noTarget(q *queueIndex, target string, o *model.Operation) strin
 	t := s.byQueue[target]
 	switch {
 	case wire.IsFIFO(q.name) != wire.IsFIFO(target):
-		return "is of another type"
+		return "is of a different type"
 	case t != nil && t.removedFor(o) != nil:
 		return "had been deleted"
 	case len(s.h.Commits) > 0 && (t == nil || !slices.ContainsFunc(t.creates, func(c *model.Operation) bool { return c.Call <= o.Return })):

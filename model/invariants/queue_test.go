@@ -14,18 +14,18 @@ func TestLinearLost(t *testing.T) {
 	sent := []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, Send("q", "a").Sent("m1"))}
 	also := func(more ...Timed) []Timed { return append(append([]Timed{}, sent...), more...) }
 	runPasts(t, []Case{
-		{Name: "never received", Calls: sent, Drained: 200, Promise: model.Durable},
-		{Name: "received, not deleted, and gone", Calls: Received(), Drained: 200, Promise: model.Durable},
+		{Name: "never received", Calls: sent, Drained: 200, Violates: model.Durable},
+		{Name: "received, not deleted, and gone", Calls: Received(), Drained: 200, Violates: model.Durable},
 		{Name: "purged before it was sent", Calls: append([]Timed{Completed(0.1, 0.2, Purge("q").OK())}, sent...), Drained: 200,
-			Promise: model.Durable},
+			Violates: model.Durable},
 		{Name: "deleted by an old handle only",
 			Calls: Received(Completed(33, 33.1, Receive("q").Got("m1#2")), Completed(34, 34.1, DeleteMessage("q",
 				"m1#1").OK())),
-			Drained: 200, Promise: model.StaleHandles},
+			Drained: 200, Violates: model.StaleHandles},
 		{Name: "a message of a batch", Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, BatchSend("q", "a",
 			"b").Results("a=m1", "b=m2")),
 			Completed(2, 2.1, Receive("q").Got("m1#1")), Completed(3, 3.1, DeleteMessage("q", "m1#1").OK())}, Drained: 200,
-			Promise: model.Durable},
+			Violates: model.Durable},
 
 		{Name: "the run did not drain", Calls: sent},
 		{Name: "sent after the drain", Calls: also(), Drained: 0.5},
@@ -47,17 +47,17 @@ func TestLinearEmptyReceives(t *testing.T) {
 	sent := []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, Send("q", "a").Sent("m1"))}
 	also := func(more ...Timed) []Timed { return append(append([]Timed{}, sent...), more...) }
 	runPasts(t, []Case{
-		{Name: "a message is there", Calls: also(Completed(2, 2.1, Receive("q").Got())), Promise: model.Prompt},
-		{Name: "a message is there again", Calls: Received(Completed(33, 33.1, Receive("q").Got())), Promise: model.Prompt},
+		{Name: "a message is there", Calls: also(Completed(2, 2.1, Receive("q").Got())), Violates: model.Prompt},
+		{Name: "a message is there again", Calls: Received(Completed(33, 33.1, Receive("q").Got())), Violates: model.Prompt},
 		{Name: "a message was released",
-			Calls:   Received(Completed(3, 3.1, ChangeVisibility("q", "m1#1", 0).OK()), Completed(4, 4.1, Receive("q").Got())),
-			Promise: model.Prompt},
+			Calls:    Received(Completed(3, 3.1, ChangeVisibility("q", "m1#1", 0).OK()), Completed(4, 4.1, Receive("q").Got())),
+			Violates: model.Prompt},
 		{Name: "a message was released by the last change of a batch", Calls: Received(Completed(3, 3.1, Changes("m1#1", 60, 0)),
-			Completed(4, 4.1, Receive("q").Got())), Promise: model.Prompt},
-		{Name: "a long poll ends empty", Calls: also(Completed(2, 7, Poll("q", 5).Got())), Promise: model.Prompt},
-		{Name: "a long poll misses its wake-up", Calls: also(Completed(0.5, 5.5, Poll("q", 5).Got())), Promise: model.Prompt},
-		{Name: "a long poll is late", Calls: also(Completed(0.5, 4, Poll("q", 5).Got("m1#1"))), Promise: model.Prompt},
-		{Name: "a long poll ends early", Calls: Received(Completed(4, 8, Poll("q", 5).Got())), Promise: model.Prompt},
+			Completed(4, 4.1, Receive("q").Got())), Violates: model.Prompt},
+		{Name: "a long poll ends empty", Calls: also(Completed(2, 7, Poll("q", 5).Got())), Violates: model.Prompt},
+		{Name: "a long poll misses its wake-up", Calls: also(Completed(0.5, 5.5, Poll("q", 5).Got())), Violates: model.Prompt},
+		{Name: "a long poll is late", Calls: also(Completed(0.5, 4, Poll("q", 5).Got("m1#1"))), Violates: model.Prompt},
+		{Name: "a long poll ends early", Calls: Received(Completed(4, 8, Poll("q", 5).Got())), Violates: model.Prompt},
 
 		{Name: "a long poll ends in time by its own clock", Calls: Received(Completed(4, 8.95, Poll("q", 5).Got()))},
 		{Name: "an empty receive began before the send ended", Calls: also(Completed(1.1, 1.3, Receive("q").Got()))},
@@ -81,7 +81,7 @@ func TestLinearEmptyReceives(t *testing.T) {
 	disturbed := Case{Calls: also(Completed(2, 3, Poll("q", 5).Got()))}
 	h := disturbed.History()
 	h.Disturbed = []model.Span{{From: 2 * 1e9, To: 4 * 1e9}}
-	t.Run("a long poll in a disturbance may end empty", func(t *testing.T) { WantPromise(t, invariants.Check(h), "") })
+	t.Run("a long poll in a disturbance may end empty", func(t *testing.T) { WantViolation(t, invariants.Check(h), "") })
 }
 
 func TestLinearOrder(t *testing.T) {
@@ -90,7 +90,8 @@ func TestLinearOrder(t *testing.T) {
 			Completed(1.2, 1.3, Send("q", "b").Sent("m2"))}, more...)
 	}
 	runPasts(t, []Case{
-		{Name: "an earlier message is passed over", Calls: two(Completed(2, 2.1, ReceiveMax("q", 1).Got("m2#1"))), Promise: model.Linearizable},
+		{Name: "an earlier message is passed over", Calls: two(Completed(2, 2.1, ReceiveMax("q", 1).Got("m2#1"))),
+			Violates: model.Linearizable},
 
 		{Name: "in order", Calls: two(Completed(2, 2.1, ReceiveMax("q", 1).Got("m1#1")), Completed(3, 3.1, ReceiveMax("q", 1).Got("m2#1")))},
 		{Name: "the earlier message is held", Calls: two(Completed(2, 2.1, ReceiveMax("q", 1).Got("m1#1")),
@@ -111,8 +112,8 @@ func TestLinearOrderOfTenants(t *testing.T) {
 	}
 	one := func(at float64, handle string) Timed { return Completed(at, at+0.1, ReceiveMax("q", 1).Got(handle)) }
 	runPasts(t, []Case{
-		{Name: "a message of the same tenant is passed over", Calls: sent(one(2, "m3#1")), Promise: model.Linearizable},
-		{Name: "a message without a group id is passed over for another one", Calls: sent(one(2, "m5#1")), Promise: model.Linearizable},
+		{Name: "a message of the same tenant is passed over", Calls: sent(one(2, "m3#1")), Violates: model.Linearizable},
+		{Name: "a message without a group id is passed over for another one", Calls: sent(one(2, "m5#1")), Violates: model.Linearizable},
 
 		{Name: "messages of other tenants are passed over", Calls: sent(one(2, "m2#1"), one(3, "m4#1"), one(4, "m1#1"))},
 		{Name: "so are those without a group id", Calls: sent(one(2, "m1#1"), one(3, "m3#1"), one(4, "m2#1"))},
@@ -127,18 +128,18 @@ func TestLinearCounters(t *testing.T) {
 	}
 	sending := Completed(1, 3, Send("q", "b").Sent("m2"))
 	runPasts(t, []Case{
-		{Name: "one too few", Calls: Received(Completed(3, 3.1, counts(0, 0, 0))), Promise: model.Linearizable},
-		{Name: "one too many", Calls: Received(Completed(3, 3.1, counts(1, 1, 0))), Promise: model.Linearizable},
-		{Name: "held, but counted as visible", Calls: Received(Completed(3, 3.1, counts(1, 0, 0))), Promise: model.Linearizable},
+		{Name: "one too few", Calls: Received(Completed(3, 3.1, counts(0, 0, 0))), Violates: model.Linearizable},
+		{Name: "one too many", Calls: Received(Completed(3, 3.1, counts(1, 1, 0))), Violates: model.Linearizable},
+		{Name: "held, but counted as visible", Calls: Received(Completed(3, 3.1, counts(1, 0, 0))), Violates: model.Linearizable},
 		{Name: "deleted, but counted", Calls: Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").OK()), Completed(4, 4.1, counts(0, 1, 0))),
-			Promise: model.Linearizable},
+			Violates: model.Linearizable},
 		{Name: "counted as in flight long after its timeout", Calls: Received(Completed(33, 33.1, counts(0, 1, 0))),
-			Promise: model.ReplicatedNow},
+			Violates: model.ReplicatedNow},
 		{Name: "counted as delayed long after its delay", Calls: []Timed{Completed(0, 0.1, Created("q")),
-			Completed(1, 1.1, SendDelayed("q", "a", 5).Sent("m1")), Completed(7, 7.1, counts(0, 0, 1))}, Promise: model.ReplicatedNow},
-		{Name: "counted as delayed without a delay", Calls: Received(Completed(33, 33.1, counts(0, 0, 1))), Promise: model.ReplicatedNow},
+			Completed(1, 1.1, SendDelayed("q", "a", 5).Sent("m1")), Completed(7, 7.1, counts(0, 0, 1))}, Violates: model.ReplicatedNow},
+		{Name: "counted as delayed without a delay", Calls: Received(Completed(33, 33.1, counts(0, 0, 1))), Violates: model.ReplicatedNow},
 		{Name: "purged, but counted", Calls: Received(Completed(3, 3.1, Purge("q").OK()), Completed(4, 4.1, counts(0, 1, 0))),
-			Promise: model.Linearizable},
+			Violates: model.Linearizable},
 
 		{Name: "held", Calls: Received(Completed(3, 3.1, counts(0, 1, 0)))},
 		{Name: "in flight until just now", Calls: Received(Completed(32.05, 32.15, counts(0, 1, 0)))},

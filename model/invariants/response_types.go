@@ -7,11 +7,11 @@ import (
 	"sqsd/wire"
 )
 
-// CheckResponseTypes checks that every answer is one to its request. What it finds keeps other checks from reading the history.
+// CheckResponseTypes checks that every response has the type that its request calls for. The other checks rely on this.
 func CheckResponseTypes(h *model.History) (vs []*model.Violation) {
 	for i := range h.Operations {
 		if o := &h.Operations[i]; o.Response != nil && !fits(o.Request, o.Response) {
-			vs = append(vs, violated(model.OneEffect, o.Request.Queue(), "", "%s was given the answer to another call: %s",
+			vs = append(vs, violated(model.OneEffect, o.Request.Queue(), "", "%s got the response to a different request: %s",
 				describe.Request(o.Request), describe.Response(o.Response)).By(o.ID))
 		}
 	}

@@ -21,14 +21,14 @@ func checkTimes(s *index) (vs []*model.Violation) {
 		visible := m.send.Call + q.delayOf(m.content).least
 		for _, r := range m.receipts {
 			if r.op.Return+s.h.Tolerance < visible {
-				vs = append(vs, violated(model.ReplicatedNow, m.queue, m.id, "received by %v, but delayed until %v", model.TrueTime(r.op.Return),
+				vs = append(vs, violated(model.ReplicatedNow, m.queue, m.id, "delivered by %v, but delayed until %v", model.TrueTime(r.op.Return),
 					model.TrueTime(visible)).
 					By(m.send.ID, r.op.ID))
 				break
 			}
 			atOnce := sent[m.queue] <= min(spec.MaxStep(&s.h.Config), spec.MaxStepGrouped)
-			if m.acked && atOnce && !s.mayBeAnew(m) && r.op.Call-s.h.Tolerance > m.send.Return+q.retention.most {
-				vs = append(vs, violated(model.ReplicatedNow, m.queue, m.id, "received by a call at %v, but its retention ended by %v",
+			if m.acked && atOnce && !s.retentionMayRestart(m) && r.op.Call-s.h.Tolerance > m.send.Return+q.retention.most {
+				vs = append(vs, violated(model.ReplicatedNow, m.queue, m.id, "delivered to a receive that started at %v, but it had expired by %v",
 					model.TrueTime(r.op.Call), model.TrueTime(m.send.Return+q.retention.most)).By(m.send.ID, r.op.ID))
 				break
 			}
@@ -37,19 +37,22 @@ func checkTimes(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// mayBeAnew says that the retention of a message may have started again, as it does with every move in a FIFO queue.
-func (s *index) mayBeAnew(m *seenMessage) bool { return wire.IsFIFO(m.queue) && s.mayReturn(m) }
+// retentionMayRestart says that the retention of a message may have started again, as it does with every move in a FIFO queue.
+func (s *index) retentionMayRestart(m *seenMessage) bool {
+	return wire.IsFIFO(m.queue) && s.mayReturn(m)
+}
 
-// checkBarriers checks that nothing is received after a purge, or after its queue was deleted.
-func checkBarriers(s *index) (vs []*model.Violation) {
+// checkClears checks that nothing is received after a purge, or after its queue was deleted.
+func checkClears(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		if m.send == nil || s.mayReturn(m) { // it may have been in another queue then
 			continue
 		}
 		for _, r := range m.receipts {
-			if b := s.byQueue[m.queue].barrierBetween(m.send, r.op); b != nil {
-				vs = append(vs, violated(model.Incarnations, m.queue, m.id, "received by a call at %v, but %s was answered at %v, "+
-					"and called when the message was there", model.TrueTime(r.op.Call), b.Request.Action(), model.TrueTime(b.Return)).
+			if b := s.byQueue[m.queue].clearBetween(m.send, r.op); b != nil {
+				vs = append(vs, violated(model.Incarnations, m.queue, m.id,
+					"delivered to a receive that started at %v, but %s started after the send and was acknowledged at %v", model.TrueTime(r.op.Call),
+					b.Request.Action(), model.TrueTime(b.Return)).
 					By(m.send.ID, b.ID, r.op.ID))
 				break
 			}
@@ -58,9 +61,9 @@ func checkBarriers(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// barrierBetween is a barrier that certainly took effect after one operation and before another.
-func (q *queueIndex) barrierBetween(first, second *model.Operation) *model.Operation {
-	for _, b := range q.barriers {
+// clearBetween is a purge or queue deletion that certainly took effect after one operation and before another.
+func (q *queueIndex) clearBetween(first, second *model.Operation) *model.Operation {
+	for _, b := range q.clears {
 		if !b.Unknown && first.End() < b.Call && b.Return < second.Call {
 			return b
 		}
@@ -78,7 +81,8 @@ func checkDeletedName(s *index) (vs []*model.Violation) {
 			}
 			for _, c := range q.creates {
 				if !c.Unknown && c.Call > removal.Return && c.Return+s.h.Tolerance < removal.Call+window {
-					vs = append(vs, violated(model.Incarnations, q.name, "", "created again by %v, but deleted from %v on", model.TrueTime(c.Return),
+					vs = append(vs, violated(model.Incarnations, q.name, "", "recreated by %v, too soon after its deletion started at %v",
+						model.TrueTime(c.Return),
 						model.TrueTime(removal.Call)).By(removal.ID, c.ID))
 				}
 			}
@@ -90,7 +94,7 @@ func checkDeletedName(s *index) (vs []*model.Violation) {
 			continue
 		}
 		if removal := s.byQueue[o.Request.Queue()].removedFor(o); removal != nil {
-			vs = append(vs, violated(model.Incarnations, o.Request.Queue(), "", "%s was answered, but the queue had been deleted",
+			vs = append(vs, violated(model.Incarnations, o.Request.Queue(), "", "%s succeeded, but the queue had been deleted",
 				o.Request.Action()).By(removal.ID, o.ID))
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"sqsd/model/spec"
 )
 
-// Steps bounds searches. Unlike a bound on time it gives the same verdict on every machine.
+// Steps bounds searches by a step count, which, unlike a timeout, gives the same verdict on every machine.
 type Steps struct {
 	// Partition bounds the search of one partition; Total bounds all of them together.
 	Partition, Total int
 }
 
-// DefaultSteps take about ten seconds at the most. Searches of correct histories take some steps per operation.
+// DefaultSteps returns bounds that take at most about ten seconds. A correct history needs a few steps per operation.
 func DefaultSteps() Steps { return Steps{Partition: 50_000, Total: 5_000_000} }
 
 // Verdict is the result of a search.
@@ -29,7 +29,7 @@ const (
 	Unknown Verdict = "unknown"
 )
 
-// Partition is a part of a history that porcupine judges by itself: one message, or the queues of one name.
+// Partition is a part of a history that porcupine checks independently: one message, or the queues of one name.
 type Partition struct {
 	Queue, Message string
 	Verdict        Verdict
@@ -72,17 +72,17 @@ func (p *Partition) bounded(limit int, taken *int) porcupine.Model {
 	return m
 }
 
-// Note is something that happened around the operations of a partition, for its page.
+// Note is an annotation in the visualization of a partition, such as a fault.
 type Note struct {
 	Tag      string // notes of one tag share a line
 	From, To int64  // true time in ns
 	Text     string
 }
 
-// Annotate adds notes to the page.
+// Annotate adds notes to the visualization.
 func (p *Partition) Annotate(notes []Note) { p.notes = append(p.notes, notes...) }
 
-// WriteHTML writes porcupine's page: the operations, the states, how far a linearization got, and the notes.
+// WriteHTML writes porcupine's visualization: the operations, the states, the longest partial linearization and the notes.
 func (p *Partition) WriteHTML(w io.Writer) error {
 	taken := 0
 	_, info := porcupine.CheckOperationsVerbose(p.bounded(DefaultSteps().Partition, &taken), p.operations, 0)
@@ -94,7 +94,7 @@ func (p *Partition) WriteHTML(w io.Writer) error {
 	return porcupine.Visualize(p.model, info, w)
 }
 
-// Span is from the first call to the last return that is known.
+// Span returns the interval from the first call to the last known return.
 func (p *Partition) Span() (from, to int64) {
 	from = model.Never
 	for i := range p.operations {
@@ -109,13 +109,14 @@ func (p *Partition) Span() (from, to int64) {
 
 // Violation describes the failure of an illegal partition.
 func (p *Partition) Violation() *model.Violation {
-	v := model.NewViolation(model.BySearch, p.promise(), p.Queue, p.Message,
-		"no order of its %d operations explains what the clients saw", len(p.operations))
+	v := model.NewViolation(model.BySearch, p.guarantee(), p.Queue, p.Message,
+		"its %d operations are not linearizable", len(p.operations))
 	return v.By(p.ids...)
 }
 
-// promise is what an illegal partition most likely breaks: the final delete if it is legal without deletes, else the one holder.
-func (p *Partition) promise() model.Promise {
+// guarantee returns the guarantee that an illegal partition most likely violates: G3 if it is legal without its deletes, and G2 otherwise.
+// For a queue name it is G8.
+func (p *Partition) guarantee() model.Promise {
 	if p.Message == "" {
 		return model.Linearizable
 	}
@@ -132,7 +133,8 @@ func (p *Partition) promise() model.Promise {
 	return model.OneHolder
 }
 
-// Check searches a linearization for every queue name and every message.
+// Check searches for a linearization of every queue name and every delivered message, and returns the partitions with their verdicts. It
+// returns nil if a response has the wrong type, which package invariants reports.
 func Check(h *model.History, steps Steps) []*Partition {
 	if len(invariants.CheckResponseTypes(h)) > 0 {
 		return nil

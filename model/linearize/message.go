@@ -109,11 +109,11 @@ func describeEvent(in *invariants.Event) string {
 	case invariants.Send:
 		return fmt.Sprintf("send, delay %s: %s", describe.Seconds(in.Timeout), results[in.Result])
 	case invariants.Receive:
-		return fmt.Sprintf("receive %d by %s for %s", in.Count, describe.Handle(in.Handle), describe.Seconds(in.Timeout))
+		return fmt.Sprintf("receive %d with handle %s for %s", in.Count, describe.Handle(in.Handle), describe.Seconds(in.Timeout))
 	case invariants.Delete:
 		return fmt.Sprintf("delete %s: %s", describe.Handle(in.Handle), results[in.Result])
 	case invariants.ChangeVisibility:
-		return fmt.Sprintf("change %s to %s: %s", describe.Handle(in.Handle), describe.Seconds(in.Timeout), results[in.Result])
+		return fmt.Sprintf("change visibility of %s to %s: %s", describe.Handle(in.Handle), describe.Seconds(in.Timeout), results[in.Result])
 	case invariants.Purge:
 		return "purge: " + results[in.Result]
 	}
@@ -126,15 +126,15 @@ func (s *messageState) String() string {
 	case !s.sent:
 		return "not sent"
 	case s.queueGone:
-		return "gone with its queue"
+		return "deleted with its queue"
 	case s.gone:
 		return "purged"
 	case s.deleted:
-		return fmt.Sprintf("deleted after receipt %d", s.count)
+		return fmt.Sprintf("deleted after delivery %d", s.count)
 	case s.count == 0:
 		return "visible from " + describe.Seconds(s.visibleFrom)
 	}
-	return fmt.Sprintf("receipt %d by %s, held until %s", s.count, describe.Handle(s.handle), describe.Seconds(s.visibleFrom))
+	return fmt.Sprintf("delivery %d with handle %s, in flight until %s", s.count, describe.Handle(s.handle), describe.Seconds(s.visibleFrom))
 }
 
 // messagePartitions returns one partition for each message that a client received.

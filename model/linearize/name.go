@@ -84,10 +84,10 @@ func (s nameState) perhaps(in *nameInput) []any {
 	return []any{after, s}
 }
 
-// step judges an answer and moves the state on.
+// step checks a response and advances the state.
 func (s *nameState) step(in *nameInput) bool {
 	if in.op.Err != nil {
-		return s.refuses(in)
+		return s.rejects(in)
 	}
 	switch r := in.op.Request.(type) {
 	case *wire.CreateQueueRequest:
@@ -116,7 +116,7 @@ func (s *nameState) step(in *nameInput) bool {
 	return s.exists && s.edit(in) == nil
 }
 
-func (s *nameState) refuses(in *nameInput) bool {
+func (s *nameState) rejects(in *nameInput) bool {
 	switch in.op.Err.Code {
 	case wire.QueueDoesNotExist:
 		return !s.exists

@@ -19,7 +19,7 @@ func (q *queueState) attribute(name string) string {
 func (q *queueState) number(name string) int {
 	n, err := strconv.Atoi(q.attribute(name))
 	if err != nil {
-		panic(fmt.Sprintf("model: attribute %s of queue %s: %v", name, q.name, err))
+		panic(fmt.Sprintf("spec: attribute %s of queue %s: %v", name, q.name, err))
 	}
 	return n
 }
@@ -28,12 +28,12 @@ func (q *queueState) number(name string) int {
 func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest, a answer) *model.Violation {
 	merged := wire.MergeAttributes(q.attributes, req.Attributes)
 	if err := wire.CheckAttributes(merged); err != nil {
-		return a.refused(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
+		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}
 	q.attributes = merged
 	q.modifiedAt = s.now
 	s.applyAttributes(q)
-	return a.done(model.Linearizable, q.name, "", req.Action())
+	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
 // applyAttributes applies another retention, and in a FIFO queue another delay, to the messages that are there.
@@ -53,7 +53,8 @@ func (s *Spec) getAttributes(q *queueState, a answer) *model.Violation {
 	}
 	want := s.allAttributes(q)
 	if got, want := sumOfCounters(result.Attributes), sumOfCounters(want); got != want && q.exchanges() {
-		return violated(model.OnePlace, q.name, "", "it holds %d messages, want %d, with those that came from other queues", got, want)
+		return violated(model.OnePlace, q.name, "", "the queue counts %d messages, want %d including those moved from other queues", got,
+			want)
 	}
 	for _, pair := range want {
 		if got, ok := result.Attributes.Get(pair.Name); !ok || got != pair.Value {
@@ -93,7 +94,7 @@ func (s *Spec) allAttributes(q *queueState) wire.Pairs {
 		With(wire.AttrQueueARN, s.arn(q.name))
 }
 
-// Counts are the three counters of a queue. Their sum is what is stored.
+// Counts holds the three message counters of a queue. Their sum is the number of stored messages.
 type Counts struct {
 	Visible  int // may be received now
 	InFlight int // received, and hidden

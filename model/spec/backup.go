@@ -9,10 +9,10 @@ import (
 	"sqsd/wire"
 )
 
-// checkArchive checks an archive when all shards stand at its cut.
-func (g *Shards) checkArchive(a *model.Archive) *model.Violation {
+// checkBackup checks a backup when all shards are at its barrier.
+func (g *cluster) checkBackup(a *model.Archive) *model.Violation {
 	var queues []model.ArchivedQueue
-	stored := &archiveCheck{archive: a, left: a.Stored}
+	stored := &backupCheck{backup: a, left: a.Stored}
 	for shard, at := range a.Cut {
 		s := g.Spec(uint32(shard))
 		s.advance(max(s.now, at.Time))
@@ -22,11 +22,11 @@ func (g *Shards) checkArchive(a *model.Archive) *model.Violation {
 				continue // the new shard has its messages
 			}
 			for _, m := range g.withReturning(q, s, len(a.Cut)) {
-				stored.next(s, m, s.archived(m, q.name))
+				stored.next(s, m, s.inBackup(m, q.name))
 			}
 		}
 	}
-	moving := &archiveCheck{archive: a, left: a.Moving}
+	moving := &backupCheck{backup: a, left: a.Moving}
 	for shard := range a.Cut {
 		for to := range a.Cut {
 			g.Spec(uint32(shard)).eachMoving(g.Spec(uint32(to)), moving.next)
@@ -36,13 +36,13 @@ func (g *Shards) checkArchive(a *model.Archive) *model.Violation {
 		return a.Name == b.Name && slices.Equal(a.Attributes, b.Attributes) && slices.Equal(a.Tags, b.Tags)
 	}
 	if !slices.EqualFunc(a.Queues, queues, same) {
-		return violated(model.OnePlace, "", "", "%s has the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
+		return violated(model.OnePlace, "", "", "%s contains the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
 	}
 	return cmp.Or(stored.end(), moving.end())
 }
 
-// archived is a message as an archive has it that belongs to a queue.
-func (s *Spec) archived(m *message, queue string) model.ArchivedMessage {
+// inBackup is a message as an archive has it that belongs to a queue.
+func (s *Spec) inBackup(m *message, queue string) model.ArchivedMessage {
 	a := model.ArchivedMessage{ArchivedState: model.ArchivedState{
 		Queue: queue, ID: m.id, Sent: m.sentAt, FirstSent: m.firstSent, FirstReceived: m.firstAt, Receives: m.receives,
 		Group:           m.content.MessageGroupID,
@@ -56,7 +56,7 @@ func (s *Spec) archived(m *message, queue string) model.ArchivedMessage {
 }
 
 // withReturning are the messages of a queue and those that will come back to it from their way to another shard, in send order.
-func (g *Shards) withReturning(q *queueState, s *Spec, shards int) []*message {
+func (g *cluster) withReturning(q *queueState, s *Spec, shards int) []*message {
 	all := slices.Clone(q.messages)
 	for to := range shards {
 		h := s.outbox(uint32(to))
@@ -94,7 +94,7 @@ func (s *Spec) eachMoving(to *Spec, f func(*Spec, *message, model.ArchivedMessag
 			continue
 		}
 		p := h.entries[number]
-		a := s.archived(p.message, p.target)
+		a := s.inBackup(p.message, p.target)
 		a.DeadLetterOf = p.message.queue.name
 		if p.task != nil {
 			a.Receives, a.FirstReceived, a.DeadLetterOf = 0, 0, ""
@@ -103,19 +103,19 @@ func (s *Spec) eachMoving(to *Spec, f func(*Spec, *message, model.ArchivedMessag
 	}
 }
 
-// archiveCheck compares messages in their order.
-type archiveCheck struct {
-	archive   *model.Archive
+// backupCheck compares messages in their order.
+type backupCheck struct {
+	backup    *model.Archive
 	left      []model.ArchivedMessage
 	violation *model.Violation // the first one
 }
 
-func (c *archiveCheck) next(s *Spec, m *message, want model.ArchivedMessage) {
+func (c *backupCheck) next(s *Spec, m *message, want model.ArchivedMessage) {
 	if c.violation != nil {
 		return
 	}
 	if len(c.left) == 0 {
-		c.violation = violated(model.OnePlace, want.Queue, m.id, "it is not in %s", c.archive.Name)
+		c.violation = violated(model.OnePlace, want.Queue, m.id, "missing from %s", c.backup.Name)
 		return
 	}
 	got := c.left[0]
@@ -126,16 +126,17 @@ func (c *archiveCheck) next(s *Spec, m *message, want model.ArchivedMessage) {
 		want.DeduplicationID = m.id
 	}
 	if what, a, b := firstOther(got.ArchivedState, want.ArchivedState); what != "" {
-		c.violation = violated(model.OnePlace, want.Queue, m.id, "%s has a message whose %s is %s, want %s", c.archive.Name, what,
+		c.violation = violated(model.OnePlace, want.Queue, m.id, "%s contains a message whose %s is %s, want %s", c.backup.Name, what,
 			fmt.Sprint(a), fmt.Sprint(b))
 	} else if !slices.EqualFunc(got.Attributes, want.Attributes, SameAttribute) || !slices.EqualFunc(got.System, want.System, SameAttribute) {
-		c.violation = violated(model.NothingSilent, want.Queue, m.id, "its attributes in %s are not those that were sent", c.archive.Name)
+		c.violation = violated(model.NothingSilent, want.Queue, m.id, "its attributes in %s differ from those that were sent",
+			c.backup.Name)
 	}
 }
 
-func (c *archiveCheck) end() *model.Violation {
+func (c *backupCheck) end() *model.Violation {
 	if c.violation == nil && len(c.left) > 0 {
-		return violated(model.OnePlace, c.left[0].Queue, c.left[0].ID, "%s has it, but no queue had it", c.archive.Name)
+		return violated(model.OnePlace, c.left[0].Queue, c.left[0].ID, "contained in %s, but not in any queue", c.backup.Name)
 	}
 	return c.violation
 }

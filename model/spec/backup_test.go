@@ -12,7 +12,7 @@ func archiveOf(t *testing.T) (h *model.History, right model.Archive) {
 	t.Helper()
 	h = sequence(Create("q").Req, Send("q", "a").Req, ReceiveMax("q", 1).Req)
 	last := h.Commits[len(h.Commits)-1].At
-	specs := newShards(DefaultConfig)
+	specs := newCluster(DefaultConfig)
 	for i := range h.Commits {
 		if v := specs.Spec(0).commit(&h.Commits[i]); v != nil {
 			t.Fatal(v)
@@ -23,7 +23,7 @@ func archiveOf(t *testing.T) (h *model.History, right model.Archive) {
 	for _, q := range s.queues {
 		right.Queues = append(right.Queues, model.ArchivedQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
 		for _, m := range q.messages {
-			right.Stored = append(right.Stored, s.archived(m, q.name))
+			right.Stored = append(right.Stored, s.inBackup(m, q.name))
 		}
 	}
 	return h, right
@@ -44,7 +44,7 @@ func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
 			h, a := archiveOf(t)
 			c.change(&a)
 			h.Archives = []model.Archive{a}
-			WantPromise(t, Replay(h), c.want)
+			WantViolation(t, Replay(h), c.want)
 		})
 	}
 }
@@ -64,7 +64,7 @@ func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
 			r := model.Repair{Archive: a}
 			c.change(&r)
 			h.Repairs = []model.Repair{r}
-			WantPromise(t, Replay(h), c.want)
+			WantViolation(t, Replay(h), c.want)
 		})
 	}
 }

@@ -33,7 +33,8 @@ func (b *batch[R]) accept(entry string, idOf func(*R) string) *R {
 		return nil
 	}
 	if len(b.successful) == 0 || idOf(&b.successful[0]) != entry {
-		b.violation = violated(model.Linearizable, b.queue, "", "%s: entry %q did not succeed in its place", b.action, entry)
+		b.violation = violated(model.Linearizable, b.queue, "", "%s: entry %q is missing from the successful results, or out of order",
+			b.action, entry)
 		return nil
 	}
 	r := &b.successful[0]
@@ -41,8 +42,8 @@ func (b *batch[R]) accept(entry string, idOf func(*R) string) *R {
 	return r
 }
 
-// refuse takes the result of an entry that must have failed with a code.
-func (b *batch[R]) refuse(entry string, code wire.Code, p model.Promise) {
+// reject takes the result of an entry that must have failed with a code.
+func (b *batch[R]) reject(entry string, code wire.Code, p model.Promise) {
 	if b.violation != nil {
 		return
 	}
@@ -51,7 +52,7 @@ func (b *batch[R]) refuse(entry string, code wire.Code, p model.Promise) {
 	case i < 0:
 		b.violation = violated(p, b.queue, "", "%s: entry %q did not fail, want %s", b.action, entry, code.Query())
 	case b.failed[i].Code != code.Query() || b.failed[i].SenderFault != code.SenderFault():
-		b.violation = violated(p, b.queue, "", "%s: entry %q failed with %s (sender's fault %t), want %s", b.action, entry,
+		b.violation = violated(p, b.queue, "", "%s: entry %q failed with %s (SenderFault %t), want %s", b.action, entry,
 			b.failed[i].Code, b.failed[i].SenderFault, code.Query())
 	case i > 0:
 		b.violation = violated(model.Linearizable, b.queue, "", "%s: the failure of entry %q is out of order", b.action, entry)
@@ -63,7 +64,7 @@ func (b *batch[R]) refuse(entry string, code wire.Code, p model.Promise) {
 // close checks that nothing is left over.
 func (b *batch[R]) close() *model.Violation {
 	if b.violation == nil && len(b.successful)+len(b.failed) > 0 {
-		return violated(model.Linearizable, b.queue, "", "%s: %d results and %d failures more than asked for", b.action,
+		return violated(model.Linearizable, b.queue, "", "%s: the response has %d extra results and %d extra failures", b.action,
 			len(b.successful), len(b.failed))
 	}
 	return b.violation

@@ -8,19 +8,20 @@ import (
 	"sqsd/wire"
 )
 
-// MaxListed is how many queues a listing returns at most.
+// MaxListed is the maximum number of queues in a listing.
 const MaxListed = 1000
 
 func (s *Spec) createQueue(req *wire.CreateQueueRequest, a answer) *model.Violation {
 	name := req.QueueName
 	if q := s.queue(name); q != nil {
 		if difference := req.Difference(q.attributes, q.tags, s.format < secondFormat); difference != "" {
-			return a.refused(wire.QueueNameExists, model.Linearizable, name, req.Action(), "a different value for %s", difference)
+			return a.wantError(wire.QueueNameExists, model.Linearizable, name, req.Action(), "the existing queue has a different value for %s",
+				difference)
 		}
 		return s.created(q, a)
 	}
 	if at, ok := s.deleted[name]; ok && s.now < at+wire.Time(s.config.DeletedQueueWindow) {
-		return a.refused(wire.QueueDeletedRecently, model.Incarnations, name, req.Action(), "a queue of that name was deleted just now")
+		return a.wantError(wire.QueueDeletedRecently, model.Incarnations, name, req.Action(), "a queue of that name was deleted recently")
 	}
 	attributes := wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(name)), req.Attributes)
 	tags, _ := wire.MergeTags(nil, req.Tags)
@@ -35,7 +36,7 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a answer) *model.Violat
 func (s *Spec) created(q *queueState, a answer) *model.Violation {
 	result, v := accepted[*wire.CreateQueueResponse](a, model.Linearizable, q.name, "CreateQueue")
 	if v == nil && result.QueueURL != q.name {
-		v = violated(model.Linearizable, q.name, "", "CreateQueue answered with queue %q", result.QueueURL)
+		v = violated(model.Linearizable, q.name, "", "CreateQueue returned queue %q", result.QueueURL)
 	}
 	return v
 }
@@ -51,7 +52,7 @@ func (s *Spec) deleteQueue(q *queueState, a answer) *model.Violation {
 	i, _ := s.index(q.name)
 	s.queues = slices.Delete(s.queues, i, i+1)
 	s.deleted[q.name] = s.now
-	return a.done(model.Linearizable, q.name, "", "DeleteQueue")
+	return a.wantSuccess(model.Linearizable, q.name, "", "DeleteQueue")
 }
 
 func (s *Spec) getQueueURL(req *wire.GetQueueURLRequest, a answer) *model.Violation {
@@ -61,7 +62,7 @@ func (s *Spec) getQueueURL(req *wire.GetQueueURLRequest, a answer) *model.Violat
 	}
 	result, v := accepted[*wire.GetQueueURLResponse](a, model.Linearizable, name, req.Action())
 	if v == nil && result.QueueURL != name {
-		v = violated(model.Linearizable, name, "", "GetQueueUrl answered with queue %q", result.QueueURL)
+		v = violated(model.Linearizable, name, "", "GetQueueUrl returned queue %q", result.QueueURL)
 	}
 	return v
 }
@@ -98,7 +99,7 @@ func checkPage(action string, got []string, gotToken string, want []string, toke
 	if slices.Equal(got, want) && gotToken == token {
 		return nil
 	}
-	return violated(model.Linearizable, firstDifference(got, want), "", "%s answered %q, next %q; want %q, next %q", action, got,
+	return violated(model.Linearizable, firstDifference(got, want), "", "%s returned %q with token %q, want %q with token %q", action, got,
 		gotToken, want, token)
 }
 
@@ -120,7 +121,7 @@ func firstDifference(got, want []string) string {
 
 func (s *Spec) purgeQueue(q *queueState, a answer) *model.Violation {
 	if q.purged && s.now < q.purgedAt+wire.Time(s.config.PurgeWindow) {
-		return a.refused(wire.PurgeQueueInProgress, model.Linearizable, q.name, "PurgeQueue", "the queue was purged just now")
+		return a.wantError(wire.PurgeQueueInProgress, model.Linearizable, q.name, "PurgeQueue", "the queue was purged recently")
 	}
 	for len(q.messages) > 0 {
 		s.remove(q.messages[0], purged)
@@ -131,5 +132,5 @@ func (s *Spec) purgeQueue(q *queueState, a answer) *model.Violation {
 		q.fifo.forget()
 	}
 	q.purged, q.purgedAt = true, s.now
-	return a.done(model.Linearizable, q.name, "", "PurgeQueue")
+	return a.wantSuccess(model.Linearizable, q.name, "", "PurgeQueue")
 }

@@ -35,16 +35,16 @@ func TestInvariantsWithALogSeeThroughUnknownOutcomes(t *testing.T) {
 	short := &wire.ReceiveMessageRequest{QueueRef: Ref("q"), VisibilityTimeout: wire.Int(1), MaxNumberOfMessages: wire.Int(10)}
 	h := spec.Sequence(Create("q").Req, Send("q", "a").Req, short, &model.Tick{}, Receive("q").Req, Purge("q").Req)
 	h.Operations[2].Unknown, h.Operations[2].At, h.Operations[2].Return = true, nil, model.Never
-	WantPromise(t, invariants.Check(h), "")
+	WantViolation(t, invariants.Check(h), "")
 	// The log has the receive with a visibility timeout of one second, so the message must be visible long after it.
 	const second = 1e9
 	for _, i := range []int{4, 5} {
 		h.Operations[i].Call += 20 * second
 		h.Operations[i].Return += 20 * second
 	}
-	WantPromise(t, invariants.Check(h), model.Prompt)
+	WantViolation(t, invariants.Check(h), model.Prompt)
 	h.Commits = nil
-	WantPromise(t, invariants.Check(h), "")
+	WantViolation(t, invariants.Check(h), "")
 }
 
 func TestCorruptionIsFound(t *testing.T) {

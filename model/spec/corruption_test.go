@@ -7,8 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// damages are ways to harm a server's state. Each says which queue it has harmed, or nothing if it could not.
-var damages = []struct {
+// corruptions are ways to harm a server's state. Each says which queue it has harmed, or nothing if it could not.
+var corruptions = []struct {
 	name string
 	kind kind
 	harm func(w *world) string

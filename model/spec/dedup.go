@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// DedupWindow is how long a send is remembered, in ms, from the first one on.
+// DedupWindow is how long a FIFO queue deduplicates a send, in ms from the first one.
 const DedupWindow = 300_000
 
 // fifoState is what only FIFO queues have.
@@ -86,11 +86,11 @@ func (s *Spec) checkDuplicate(q *queueState, originals []*message, result *wire.
 	}
 	m := originals[0]
 	if s.ids[result.MessageID] == nil {
-		return violated(model.OneEffect, q.name, result.MessageID, "deduplication id %q was sent at %d as message %s; sent again at %d "+
-			"it was stored once more", m.dedupID, m.sentAt, m.id, s.now)
+		return violated(model.OneEffect, q.name, result.MessageID,
+			"deduplication ID %q was sent at %d as message %s, but its duplicate at %d was stored as well", m.dedupID, m.sentAt, m.id, s.now)
 	}
-	return violated(model.OneEffect, q.name, result.MessageID, "deduplication id %q belongs to message %s, but its sender got "+
-		"another one's id", m.dedupID, m.id)
+	return violated(model.OneEffect, q.name, result.MessageID,
+		"deduplication ID %q belongs to message %s, but the duplicate was acknowledged with a different message ID", m.dedupID, m.id)
 }
 
 // learnSequence checks and keeps the sequence number of a message. In a FIFO queue it has 20 digits, does not start with zero,
@@ -100,16 +100,16 @@ func (s *Spec) learnSequence(m *message, number string) *model.Violation {
 	switch {
 	case q.fifo == nil:
 		if number != "" {
-			return violated(model.Linearizable, q.name, m.id, "a standard queue gave sequence number %s", number)
+			return violated(model.Linearizable, q.name, m.id, "a standard queue returned sequence number %s", number)
 		}
 		return nil
 	case m.sequence != "":
 		if number != m.sequence {
-			return violated(model.OneEffect, q.name, m.id, "its sequence number is %q, it was %s before", number, m.sequence)
+			return violated(model.OneEffect, q.name, m.id, "its sequence number is %q, but was %s earlier", number, m.sequence)
 		}
 		return nil
 	case !IsSequenceNumber(number):
-		return violated(model.OneEffect, q.name, m.id, "the sequence number %q does not have 20 digits", number)
+		return violated(model.OneEffect, q.name, m.id, "sequence number %q does not have 20 digits", number)
 	}
 	floor, i := m.sequenceFloor, slices.Index(q.messages, m)
 	for j, other := range q.messages {
@@ -135,6 +135,5 @@ func IsSequenceNumber(s string) bool {
 }
 
 func outOfSequence(m *message, number, other string) *model.Violation {
-	return violated(model.OneEffect, m.queue.name, m.id, "its sequence number %s does not have its place in the queue: another "+
-		"message has %s", number, other)
+	return violated(model.OneEffect, m.queue.name, m.id, "its sequence number %s is out of order relative to %s", number, other)
 }

@@ -18,7 +18,7 @@ func CorrectHistories(seeds uint64) iter.Seq2[string, *model.History] {
 	return func(yield func(string, *model.History) bool) {
 		for _, k := range kinds {
 			for seed := range seeds {
-				if !yield(fmt.Sprintf("%+v, seed %d", k, seed), newDamagedWorld(seed, 300, seed%2 == 0, k, nil).generate()) {
+				if !yield(fmt.Sprintf("%+v, seed %d", k, seed), newCorruptWorld(seed, 300, seed%2 == 0, k, nil).generate()) {
 					return
 				}
 			}
@@ -37,11 +37,11 @@ type Corruption struct {
 
 // Corruptions lists the corruptions that the checkers must detect.
 func Corruptions() (all []Corruption) {
-	for _, d := range damages {
+	for _, d := range corruptions {
 		all = append(all, Corruption{d.name, d.blackBox, func(seed uint64) (*model.History, bool) {
-			w := newDamagedWorld(seed, 200, seed%2 == 0, d.kind, d.harm)
+			w := newCorruptWorld(seed, 200, seed%2 == 0, d.kind, d.harm)
 			h := w.generate()
-			return h, w.damaged
+			return h, w.corrupted
 		}})
 	}
 	return all

@@ -90,18 +90,19 @@ func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation
 		}
 	}
 	if i >= len(want) {
-		return violated(model.Linearizable, q.name, m.id, "more messages were received than asked for or allowed")
+		return violated(model.Linearizable, q.name, m.id, "the receive returned more messages than requested or allowed")
 	}
 	switch next := want[i].content.MessageGroupID; {
 	case q.fifo == nil:
-		return explainMissing(want[i], model.Linearizable, "it was passed over for "+m.id)
+		return explainMissing(want[i], model.Linearizable, "it was skipped in favor of "+m.id)
 	case next == group:
-		return violated(model.OneEffect, q.name, m.id, "delivered before message %s of group %s, which was sent before it", want[i].id, group)
+		return violated(model.OneEffect, q.name, m.id, "delivered before the earlier message %s of group %s", want[i].id, group)
 	case i > 0 && want[i-1].content.MessageGroupID == next:
-		return violated(model.Linearizable, q.name, m.id, "taken from group %s before message %s, where group %s goes on", group, want[i].id,
+		return violated(model.Linearizable, q.name, m.id, "delivered from group %s before message %s, which continues the turn of group %s",
+			group, want[i].id,
 			next)
 	default:
-		return violated(model.Live, q.name, m.id, "taken from group %s, although it is the turn of group %s", group, next)
+		return violated(model.Live, q.name, m.id, "delivered from group %s, but it is the turn of group %s", group, next)
 	}
 }
 
@@ -109,8 +110,7 @@ func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation
 func (s *Spec) explainBlocked(m *message) *model.Violation {
 	if m.queue.isLeaving(m.content.MessageGroupID) {
 		return violated(model.OneEffect, m.queue.name, m.id,
-			"delivered at %d, but a move task has messages of its group on their way to another "+
-				"queue", s.now)
+			"delivered at %d, but a move task has messages of its group in transfer", s.now)
 	}
 	for _, before := range m.queue.line() {
 		switch {
@@ -118,11 +118,11 @@ func (s *Spec) explainBlocked(m *message) *model.Violation {
 			return nil
 		case before.content.MessageGroupID != m.content.MessageGroupID:
 		case before.fate != stored:
-			return violated(model.OneEffect, m.queue.name, m.id, "delivered at %d, but message %s of its group stands before it and is on its "+
-				"way to another queue", s.now, before.id)
+			return violated(model.OneEffect, m.queue.name, m.id, "delivered at %d, but the earlier message %s of its group is in transfer",
+				s.now, before.id)
 		case s.now < before.hiddenUntil():
-			return violated(model.OneEffect, m.queue.name, m.id, "delivered at %d, but message %s of its group stands before it and is hidden "+
-				"until %d", s.now, before.id, before.hiddenUntil())
+			return violated(model.OneEffect, m.queue.name, m.id,
+				"delivered at %d, but the earlier message %s of its group is invisible until %d", s.now, before.id, before.hiddenUntil())
 		}
 	}
 	return nil

@@ -8,15 +8,15 @@ import (
 	"sqsd/wire"
 )
 
-// MaxHeld is how long a delivery may be held in all, in ms.
+// MaxHeld is the longest total visibility timeout of one delivery, in ms.
 const MaxHeld = 43_200_000
 
 func (s *Spec) deleteMessage(q *queueState, req *wire.DeleteMessageRequest, a answer) *model.Violation {
 	d, code, p := s.delete(q, req.ReceiptHandle, wire.InvalidParameterValue)
 	if code != 0 {
-		return a.refused(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
+		return a.wantError(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
 	}
-	return a.done(p, q.name, d.message.id, req.Action())
+	return a.wantSuccess(p, q.name, d.message.id, req.Action())
 }
 
 func (s *Spec) deleteBatch(q *queueState, req *wire.DeleteMessageBatchRequest, a answer) *model.Violation {
@@ -24,9 +24,9 @@ func (s *Spec) deleteBatch(q *queueState, req *wire.DeleteMessageBatchRequest, a
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		if e.Err != nil {
-			b.refuse(e.ID, e.Err.Code, model.Linearizable)
+			b.reject(e.ID, e.Err.Code, model.Linearizable)
 		} else if _, code, p := s.delete(q, e.ReceiptHandle, wire.ReceiptHandleIsInvalid); code != 0 {
-			b.refuse(e.ID, code, p)
+			b.reject(e.ID, code, p)
 		} else {
 			b.accept(e.ID, entryOf)
 		}
@@ -45,10 +45,10 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 	case d.message.fate != stored:
 		return d, 0, model.Linearizable
 	case d.message.current != d && q.fifo == nil:
-		d.message.oldHandleUse, d.message.disputed = "a delete by an old handle", true
+		d.message.oldHandleUse, d.message.disputed = "a delete with a stale receipt handle", true
 		return d, 0, model.StaleHandles
 	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
-		d.message.oldHandleUse, d.message.disputed = "a delete by an old handle", true
+		d.message.oldHandleUse, d.message.disputed = "a delete with a stale receipt handle", true
 		return d, lapsed, model.StaleHandles
 	}
 	s.remove(d.message, deleted)
@@ -58,9 +58,9 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 func (s *Spec) changeVisibility(q *queueState, req *wire.ChangeMessageVisibilityRequest, a answer) *model.Violation {
 	d, code, p := s.change(q, req.ReceiptHandle, req.VisibilityTimeout, wire.InvalidParameterValue)
 	if code != 0 {
-		return a.refused(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
+		return a.wantError(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
 	}
-	return a.done(p, q.name, d.message.id, req.Action())
+	return a.wantSuccess(p, q.name, d.message.id, req.Action())
 }
 
 func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatchRequest, a answer) *model.Violation {
@@ -68,11 +68,11 @@ func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatch
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		if e.Err != nil {
-			b.refuse(e.ID, e.Err.Code, model.Linearizable)
+			b.reject(e.ID, e.Err.Code, model.Linearizable)
 			continue
 		}
 		if _, code, p := s.change(q, e.ReceiptHandle, e.VisibilityTimeout, wire.ReceiptHandleIsInvalid); code != 0 {
-			b.refuse(e.ID, code, p)
+			b.reject(e.ID, code, p)
 		} else {
 			b.accept(e.ID, entryOf)
 		}
@@ -91,7 +91,7 @@ func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed 
 	case d.message.fate != stored:
 		return d, lapsed, model.Linearizable
 	case d.message.current != d, q.fifo != nil && s.now >= d.message.visibleAt:
-		d.message.oldHandleUse = "a change of visibility by an old handle"
+		d.message.oldHandleUse = "a visibility change with a stale receipt handle"
 		return d, lapsed, model.StaleHandles
 	case s.now-d.at+hidden > MaxHeld:
 		return d, wire.InvalidParameterValue, model.Linearizable
@@ -136,15 +136,16 @@ func (s *Spec) describeHandle(q *queueState, handle string) model.Phrase {
 	d := s.handles[handle]
 	switch {
 	case d == nil:
-		return model.NewPhrase("nobody was given the handle %s", describe.Handle(handle))
+		return model.NewPhrase("receipt handle %s was never issued", describe.Handle(handle))
 	case d.message.queue != q:
-		return model.NewPhrase("the handle is of message %s in another queue, or an earlier one of that name", d.message.id)
+		return model.NewPhrase("the receipt handle belongs to message %s of another queue, or of an earlier queue of the same name",
+			d.message.id)
 	case d.message.fate != stored:
 		return model.NewPhrase("message %s is %s", d.message.id, d.message.fate)
 	case d.message.current != d:
-		return model.NewPhrase("message %s was delivered again since", d.message.id)
+		return model.NewPhrase("message %s has been delivered again", d.message.id)
 	case q.fifo != nil && s.now >= d.message.visibleAt:
-		return model.NewPhrase("the timeout of message %s has ended", d.message.id)
+		return model.NewPhrase("the visibility timeout of message %s has expired", d.message.id)
 	}
-	return model.NewPhrase("message %s would be held for more than 12 hours", d.message.id)
+	return model.NewPhrase("message %s would be in flight for more than 12 hours", d.message.id)
 }

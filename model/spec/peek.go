@@ -19,14 +19,14 @@ func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a answer) *model.Viola
 	for i := range result.Messages {
 		got := &result.Messages[i]
 		if i == len(rest) {
-			return violated(model.Linearizable, q.name, got.Message.MessageID, "shown at %d, but it is not stored", s.now)
+			return violated(model.Linearizable, q.name, got.Message.MessageID, "peeked at %d, but it is not in the queue", s.now)
 		}
 		if v := s.checkPeeked(rest[i], got); v != nil {
 			return v
 		}
 	}
 	if n := len(result.Messages); (n < len(rest)) != result.More {
-		return violated(model.Linearizable, q.name, "", "%d messages are shown of %d, and more: %t", n, len(rest), result.More)
+		return violated(model.Linearizable, q.name, "", "the peek returned %d of %d messages with More set to %t", n, len(rest), result.More)
 	}
 	return nil
 }
@@ -34,7 +34,8 @@ func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a answer) *model.Viola
 func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation {
 	s.learnID(m, got.Message.MessageID)
 	if got.Message.MessageID != m.id || got.Position != m.position {
-		return violated(model.Linearizable, m.queue.name, m.id, "message %s is shown at place %d, want this one at %d", got.Message.MessageID,
+		return violated(model.Linearizable, m.queue.name, m.id, "the peek returned message %s at position %d, want this message at position %d",
+			got.Message.MessageID,
 			got.Position, m.position)
 	}
 	state, until := wire.Visible, wire.Time(0)
@@ -47,11 +48,11 @@ func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation
 		}
 	}
 	if d := m.current; state == wire.InFlight && d.handle != "" && d.handle != got.Message.ReceiptHandle {
-		return violated(model.StaleHandles, m.queue.name, m.id, "shown with handle %s, want that of its last delivery, %s",
+		return violated(model.StaleHandles, m.queue.name, m.id, "peeked with receipt handle %s, want %s from its latest delivery",
 			describe.Handle(got.Message.ReceiptHandle), describe.Handle(d.handle))
 	}
 	if got.State != state || got.Until != until {
-		return violated(model.Linearizable, m.queue.name, m.id, "shown at %d as %v until %d, want %v until %d", s.now, got.State, got.Until,
+		return violated(model.Linearizable, m.queue.name, m.id, "peeked at %d as %v until %d, want %v until %d", s.now, got.State, got.Until,
 			state, until)
 	}
 	return s.checkContent(m, &got.Message)

@@ -39,6 +39,7 @@ func TestPeek(t *testing.T) {
 		{"a message in flight is shown with another handle", story(two, at(1, peeked(func(r *wire.PeekResponse) {
 			r.Messages[0].Message.ReceiptHandle = "m1#2"
 		}))), model.StaleHandles},
-		{"a body is wrong", story(two, at(1, peeked(func(r *wire.PeekResponse) { r.Messages[1].Message.Body = "c" }))), model.NothingSilent},
+		{"a body is wrong", story(two, at(1, peeked(func(r *wire.PeekResponse) { r.Messages[1].Message.Body = "c" }))),
+			model.NothingSilent},
 	})
 }

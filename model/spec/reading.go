@@ -21,7 +21,7 @@ func (q *queueState) countMoved(byTask bool) {
 // checkReading checks what an operator sees.
 func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	if r.At.Time < s.now {
-		return violated(model.ReplicatedNow, "", "", "node %d has reached the time %d, after something at %d", r.Node, r.At.Time, s.now).
+		return violated(model.ReplicatedNow, "", "", "node %d reports time %d, but the shard had already reached %d", r.Node, r.At.Time, s.now).
 			At(&r.At)
 	}
 	s.advance(r.At.Time)
@@ -29,7 +29,7 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		return nil // it may have gone on elsewhere
 	}
 	wrong := func(queue, what string, got, want any) *model.Violation {
-		return violated(model.Linearizable, queue, "", "an operator reads at node %d that %s is %s, want %s", r.Node, what,
+		return violated(model.Linearizable, queue, "", "node %d reports that %s is %s, want %s", r.Node, what,
 			fmt.Sprint(got), fmt.Sprint(want)).At(&r.At)
 	}
 	if len(r.Queues) != len(s.queues) {
@@ -49,7 +49,7 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		}
 	}
 	if what, got, want := firstOther(r.Sum, sum); what != "" {
-		return wrong("", "the sum of "+what, got, want)
+		return wrong("", "the total of "+what, got, want)
 	}
 	if len(r.Tasks) != len(tasks) {
 		return wrong("", "the number of move tasks", len(r.Tasks), len(tasks))

@@ -33,7 +33,7 @@ func TestWhatOperatorsReadIsExact(t *testing.T) {
 			r := right()
 			c.change(r)
 			h.Readings = []model.Reading{*r}
-			WantPromise(t, Replay(h), c.want)
+			WantViolation(t, Replay(h), c.want)
 		})
 	}
 }

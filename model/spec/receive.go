@@ -14,8 +14,8 @@ import (
 func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a answer) *model.Violation {
 	timeout := wire.Time(req.VisibilityTimeout.Or(int32(q.number(wire.AttrVisibilityTimeout)))) * 1000
 	if before, isRefused := s.attempted(q, req); isRefused {
-		return a.refused(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(),
-			"a message of the first attempt was changed since")
+		return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(),
+			"a message of the first attempt was deleted or had its visibility changed")
 	} else if before != nil {
 		return s.receiveAgain(before, timeout, a)
 	}
@@ -105,9 +105,9 @@ func (s *Spec) receiveNothing(q *queueState, req *wire.ReceiveMessageRequest, a 
 	}
 	if long {
 		return violated(model.Linearizable, q.name, "",
-			"ReceiveMessage answered %s at the limit of messages in flight", describeAnswer(a))
+			"ReceiveMessage returned %s at the in-flight limit, want an empty response", describeAnswer(a))
 	}
-	return a.refused(wire.OverLimit, model.Linearizable, q.name, req.Action(), "too many messages are in flight")
+	return a.wantError(wire.OverLimit, model.Linearizable, q.name, req.Action(), "too many messages are in flight")
 }
 
 func (s *Spec) deliver(m *message, timeout wire.Time) {
@@ -157,19 +157,19 @@ func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) 
 	m := s.ids[id]
 	switch {
 	case m == nil:
-		return violated(model.Linearizable, q.name, id, "delivered, but nobody sent it")
+		return violated(model.Linearizable, q.name, id, "delivered, but never sent")
 	case m.queue.name != q.name:
 		return violated(model.OnePlace, q.name, id, "delivered, but it is in queue %s", m.queue.name)
 	case m.fate == redriven:
-		return violated(model.OnePlace, q.name, id, "delivered at %d, but it left for another queue at %d", s.now, m.fateAt)
+		return violated(model.OnePlace, q.name, id, "delivered at %d, but it moved to another queue at %d", s.now, m.fateAt)
 	case m.queue != q || m.fate == goneQueue:
-		return violated(model.Incarnations, q.name, id, "delivered, but it was sent to an earlier queue of that name")
+		return violated(model.Incarnations, q.name, id, "delivered, but it was sent to an earlier queue of the same name")
 	case m.fate == purged:
 		return violated(model.Incarnations, q.name, id, "delivered at %d, but it was purged at %d", s.now, m.fateAt)
 	case m.fate == deleted:
 		return violated(model.FinalDelete, q.name, id, "delivered at %d, but it was deleted at %d", s.now, m.fateAt)
 	case m.fate == expired:
-		return violated(model.ReplicatedNow, q.name, id, "delivered at %d, but its retention ended at %d", s.now, m.fateAt)
+		return violated(model.ReplicatedNow, q.name, id, "delivered at %d, but it expired at %d", s.now, m.fateAt)
 	case slices.ContainsFunc(before, func(b wire.Message) bool { return b.MessageID == id }):
 		return violated(model.OneHolder, q.name, id, "delivered twice by one receive")
 	case s.now >= m.hiddenUntil():
@@ -177,10 +177,11 @@ func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) 
 	case m.current == nil:
 		return violated(model.ReplicatedNow, q.name, id, "delivered at %d, but it is delayed until %d", s.now, m.hiddenUntil())
 	case m.oldHandleUse != "":
-		return violated(model.StaleHandles, q.name, id, "delivered at %d, but it is held until %d: %s had an effect", s.now,
+		return violated(model.StaleHandles, q.name, id, "delivered at %d, but it is in flight until %d: %s took effect", s.now,
 			m.visibleAt, m.oldHandleUse)
 	}
-	return violated(model.OneHolder, q.name, id, "delivered at %d, but delivery %d of %d holds it until %d", s.now, m.receives,
+	return violated(model.OneHolder, q.name, id, "delivered at %d, but delivery %d at %d keeps it in flight until %d", s.now,
+		m.receives,
 		m.current.at, m.visibleAt)
 }
 
@@ -188,20 +189,20 @@ func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) 
 func explainMissing(m *message, p model.Promise, how string) *model.Violation {
 	switch q := m.queue; {
 	case m.oldHandleUse != "":
-		return violated(model.StaleHandles, q.name, m.id, "not delivered although it is visible since %d: %s had an effect",
+		return violated(model.StaleHandles, q.name, m.id, "not delivered, although visible since %d: %s took effect",
 			m.hiddenUntil(), m.oldHandleUse)
 	case q.purged && m.current == nil && m.sentAt == q.purgedAt:
-		return violated(model.Incarnations, q.name, m.id, "not delivered although it is visible since %d: it was sent at the time of a purge, "+
-			"but behind it", m.hiddenUntil())
+		return violated(model.Incarnations, q.name, m.id,
+			"not delivered, although visible since %d: it was sent after a purge, in the same millisecond", m.hiddenUntil())
 	}
-	return violated(p, m.queue.name, m.id, "not delivered although it is visible since %d and the next in line: %s",
+	return violated(p, m.queue.name, m.id, "not delivered, although visible since %d and next in line: %s",
 		m.hiddenUntil(), how)
 }
 
 // checkDelivery checks a delivery and keeps its handle.
 func (s *Spec) checkDelivery(m *message, got *wire.Message) *model.Violation {
 	if s.handles[got.ReceiptHandle] != nil || got.ReceiptHandle == "" {
-		return violated(model.StaleHandles, m.queue.name, m.id, "the receipt handle %q is not new", got.ReceiptHandle)
+		return violated(model.StaleHandles, m.queue.name, m.id, "receipt handle %q is empty or was issued before", got.ReceiptHandle)
 	}
 	m.current.handle = got.ReceiptHandle
 	s.handles[got.ReceiptHandle] = m.current
@@ -210,10 +211,10 @@ func (s *Spec) checkDelivery(m *message, got *wire.Message) *model.Violation {
 
 func (s *Spec) checkContent(m *message, got *wire.Message) *model.Violation {
 	if got.Body != m.content.MessageBody {
-		return violated(model.NothingSilent, m.queue.name, m.id, "the body is not the one that was sent")
+		return violated(model.NothingSilent, m.queue.name, m.id, "the body differs from the one that was sent")
 	}
 	if !slices.EqualFunc(got.MessageAttributes, m.content.MessageAttributes, SameAttribute) {
-		return violated(model.NothingSilent, m.queue.name, m.id, "the message attributes are not those that were sent")
+		return violated(model.NothingSilent, m.queue.name, m.id, "the message attributes differ from those that were sent")
 	}
 	if m.queue.fifo != nil {
 		number, _ := got.Attributes.Get("SequenceNumber")

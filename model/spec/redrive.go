@@ -5,7 +5,7 @@ import (
 	"sqsd/wire"
 )
 
-// MaxDeadLetters is how many messages a receive can move to the dead-letter queue. The last one ends the receive.
+// MaxDeadLetters is how many messages one receive may move to the dead-letter queue. The last such move ends the receive.
 const MaxDeadLetters = wire.MaxReceiveMessages
 
 // redrivePolicy is a queue's redrive policy; ok is false if it has none.
@@ -55,7 +55,7 @@ func (s *Spec) moveDead(m *message) {
 	s.moves++
 	target := s.deadLetters(m.queue)
 	if !s.isLocal(target) {
-		s.sendToShard(&outboxEntry{message: m, target: target, deliverFirst: true})
+		s.startTransfer(&outboxEntry{message: m, target: target, deliverFirst: true})
 		return
 	}
 	s.remove(m, redriven)

@@ -20,7 +20,8 @@ func TestDeadLetterMovesBreakPromises(t *testing.T) {
 	runScenarios(t, []scenario{
 		{"a message is delivered more often than allowed", story(poisoned(), at(1, Receive("q").Got("m1#2", "m2#1"))), model.Linearizable},
 		{"a message is moved before the limit", story(at(0, Created("d"), Created("q", Redrive("d", "2")...),
-			Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"), ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got())), model.Prompt},
+			Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"), ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got())),
+			model.Prompt},
 		{"a moved message is visible in both queues", story(moved, at(2, Receive("d").From("q", "m1#3")),
 			at(60_000, Receive("q").Got("m1#4", "m2#2"))), model.OnePlace},
 		{"a moved message is lost", story(moved, at(2, Receive("d").Got())), model.Prompt},

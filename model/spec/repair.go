@@ -11,7 +11,7 @@ import (
 // checkRepair checks that nothing is lost but what could not be read, and that nothing is there twice or again. Which queue has a
 // message, and how often it was received, may have been lost. So if messages have moved between queues, others may have moved when the
 // log was applied again, and nobody can tell. Nor can anybody always tell whether a delete in the log was by an old handle.
-func (g *Shards) checkRepair(r *model.Repair) *model.Violation {
+func (g *cluster) checkRepair(r *model.Repair) *model.Violation {
 	if g.haveMoved() {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (g *Shards) checkRepair(r *model.Repair) *model.Violation {
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
 		} else if !r.Forgotten && g.haveSeen(&got) {
-			return violated(model.FinalDelete, got.Queue, got.ID, "it was gone, and came back or is there twice when the state was repaired")
+			return violated(model.FinalDelete, got.Queue, got.ID, "the repair duplicated the message or brought it back after its removal")
 		}
 	}
 	var gone *message
@@ -54,7 +54,7 @@ func (g *Shards) checkRepair(r *model.Repair) *model.Violation {
 		}
 	}
 	if gone != nil {
-		return violated(model.Durable, gone.queue.name, gone.id, "it could be read, and was gone when the state was repaired")
+		return violated(model.Durable, gone.queue.name, gone.id, "the repair lost the message, although it was readable")
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func mayHaveLost(r *model.Repair, m *message, now wire.Time) bool {
 // was refused at first may have been taken: the reason may be lost, such as the deletion of the queue. In a FIFO queue that may be an
 // earlier
 // message with its deduplication id, and the same body. One that has moved only now may come from a queue that was deleted or purged later.
-func (g *Shards) haveSeen(a *model.ArchivedMessage) bool {
+func (g *cluster) haveSeen(a *model.ArchivedMessage) bool {
 	is := func(m *message) bool { return m.content.MessageBody == a.Body && m.queue.name == a.Queue }
 	for _, s := range g.specs { // order: any one will do
 		if m := s.ids[a.ID]; m != nil && is(m) {
@@ -89,7 +89,7 @@ func (g *Shards) haveSeen(a *model.ArchivedMessage) bool {
 }
 
 // haveMoved says whether messages have moved between queues.
-func (g *Shards) haveMoved() bool {
+func (g *cluster) haveMoved() bool {
 	for _, s := range g.specs { // order: any one will do
 		all := s.past
 		for _, q := range s.queues {

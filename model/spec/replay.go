@@ -12,34 +12,34 @@ import (
 	"sqsd/wire"
 )
 
-// Replay compares a history with the log. It runs the commits of every shard through a [Spec], evaluates reads between them, and
-// compares each operation with its commit. A history that passes is linearizable in the order of the log, because
+// Replay checks a history against its log. It runs the commits of every shard through a [Spec], evaluates reads between them, and compares
+// each operation with its commit. A history that passes is linearizable in log order, because
 //
-//   - every commit and every read has the answer that the specification gives at that position;
-//   - every completed operation is one commit or one read, and no two are the same;
-//   - every other commit that changed something is one operation of unknown outcome;
-//   - operations that followed each other in real time do so in the log.
+//   - every commit and every read has the response that the specification gives at that position;
+//   - every completed operation matches exactly one commit or read, and no two match the same;
+//   - every other commit that changed the state matches an operation of unknown outcome;
+//   - operations that do not overlap in real time are in the same order in the log.
 //
-// A shard waits where a command depends on a move that another shard has not come to yet. It stops at its first violation, unless
-// that is the answer to a read-only request. All takes O(n log n) time.
+// A shard pauses at a command that depends on a transfer which another shard has not reached yet. It stops at its first violation, unless
+// that is the response to a read-only request. Replay takes O(n log n) time.
 func Replay(h *model.History) []*model.Violation { return replay(h, match(h), nil) }
 
 // replay also gives every step to a story, if there is one.
 func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violation {
 	vs := m.violations
 	vs = append(vs, realTimeOrder(h.Operations)...)
-	specs := newShards(h.Config)
+	specs := newCluster(h.Config)
 	var all []*shardReplay
 	for _, shard := range m.shards {
 		all = append(all, &shardReplay{h: h, m: m, story: tell, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
 	}
 	for _, a := range h.Archives {
-		if v := replayTo(all, &a, (*Shards).checkArchive); v != nil {
+		if v := replayTo(all, &a, (*cluster).checkBackup); v != nil {
 			vs = append(vs, v)
 		}
 	}
 	for _, r := range h.Repairs {
-		if v := replayTo(all, &r.Archive, func(g *Shards, _ *model.Archive) *model.Violation { return g.checkRepair(&r) }); v != nil {
+		if v := replayTo(all, &r.Archive, func(g *cluster, _ *model.Archive) *model.Violation { return g.checkRepair(&r) }); v != nil {
 			vs = append(vs, v)
 		}
 	}
@@ -61,8 +61,8 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 	return vs
 }
 
-// replayTo lets all shards come to the cut of an archive and checks that, or lets them come to the end.
-func replayTo(all []*shardReplay, a *model.Archive, check func(*Shards, *model.Archive) *model.Violation) *model.Violation {
+// replayTo replays all shards up to the barrier of a backup and checks it, or to the end of their logs if a is nil.
+func replayTo(all []*shardReplay, a *model.Archive, check func(*cluster, *model.Archive) *model.Violation) *model.Violation {
 	for _, r := range all {
 		if r.end = math.MaxUint64; a != nil {
 			r.end = a.Cut[r.id].Index + 1
@@ -79,15 +79,16 @@ func replayTo(all []*shardReplay, a *model.Archive, check func(*Shards, *model.A
 	}
 	for _, r := range all {
 		if len(r.commits) > 0 && r.h.Commits[r.commits[0]].At.Index < r.end {
-			return violated(model.OnePlace, "", "", "%s is of no cut: %v had come further than others, which it depends on", a.Name,
+			return violated(model.OnePlace, "", "",
+				"%s is not a consistent snapshot: %v depends on commands that other shards applied after the barrier", a.Name,
 				model.Shard(r.id))
 		}
 	}
 	return check(all[0].spec.shards, a)
 }
 
-// CheckDivergence says what a replica breaks by answering a command in another way than the first replica. It is nil if the specification
-// accepts the answer, or if the log before it is wrong already.
+// CheckDivergence returns the guarantee that a replica violates by responding to a command differently from the first replica. It
+// returns nil if the specification accepts the other response, or if the log is already wrong before that command.
 func CheckDivergence(h *model.History, other *model.Commit) *model.Violation {
 	i := slices.IndexFunc(h.Commits, func(c model.Commit) bool {
 		return c.At.Shard == other.At.Shard && comparePositions(&c.At, &other.At) == 0
@@ -196,11 +197,11 @@ func (r *shardReplay) read() {
 func (r *shardReplay) unfinished() *model.Violation {
 	if len(r.commits) > 0 {
 		c := &r.h.Commits[r.commits[0]]
-		return violated(model.OnePlace, "", "", "%s at %v is about moves that no shard made or answered",
+		return violated(model.OnePlace, "", "", "%s at %v refers to transfers that no shard started or acknowledged",
 			describe.Request(c.Request), c.At.Location())
 	}
 	if m := r.spec.unsettled(); m != nil && r.h.DrainedAt > 0 {
-		return violated(model.Live, m.queue.name, m.id, "on its way to another shard since %d, and never came to an end", m.fateAt)
+		return violated(model.Live, m.queue.name, m.id, "its transfer to another shard started at %d and was never settled", m.fateAt)
 	}
 	return nil
 }
@@ -224,7 +225,8 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 		}
 	}
 	if got, ok := o.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
-		return violated(model.OneHolder, o.Request.Queue(), got.Messages[0].MessageID, "delivered without a command in the log").By(o.ID)
+		return violated(model.OneHolder, o.Request.Queue(), got.Messages[0].MessageID, "delivered without a command in the log").
+			By(o.ID)
 	}
 	if _, receives := o.Request.(*wire.ReceiveMessageRequest); !receives && !isReadOnly(o.Request) && o.Err == nil {
 		return violated(model.Durable, o.Request.Queue(), "", "%s succeeded without a command in the log", o.Request.Action()).At(o.At).By(o.ID)
@@ -232,7 +234,8 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 	moves := s.moves
 	v := s.step(o.At.Time, o.Request, answer{response: o.Response, err: o.Err})
 	if v == nil && s.moves > moves {
-		v = violated(model.Linearizable, o.Request.Queue(), "", "a message was due for the dead-letter queue, but was not moved")
+		v = violated(model.Linearizable, o.Request.Queue(), "",
+			"a message had reached its maximum receive count, but was not moved to the dead-letter queue")
 	}
 	if v != nil {
 		v.At(o.At).By(o.ID)
@@ -264,7 +267,7 @@ func realTimeOrder(operations []model.Operation) []*model.Violation {
 		}
 		if l := last[o.At.Shard]; l != nil && comparePositions(o.At, l.At) < 0 {
 			vs = append(vs, violated(model.Linearizable, o.Request.Queue(), "",
-				"%s was called at %v, after %s had returned at %v, but took effect before it: at index %d, not %d or later",
+				"%s started at %v, after %s had returned at %v, but took effect before it: at index %d, want %d or later",
 				o.Request.Action(), model.TrueTime(o.Call), l.Request.Action(), model.TrueTime(l.Return), o.At.Index, l.At.Index).By(l.ID, o.ID))
 		}
 	}
@@ -286,8 +289,8 @@ func comparePositions(a, b *model.Position) int {
 	return cmp.Compare(a.Sub, b.Sub)
 }
 
-// sameAnswer compares the answer of a client with that of the state machine, without the texts of errors.
-func sameAnswer(o *model.Operation, c *model.Commit) bool {
+// sameResponse compares the answer of a client with that of the state machine, without the texts of errors.
+func sameResponse(o *model.Operation, c *model.Commit) bool {
 	if o.Err != nil || c.Err != nil {
 		return o.Err != nil && c.Err != nil && o.Err.Code == c.Err.Code
 	}

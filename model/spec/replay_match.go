@@ -54,7 +54,7 @@ func (m *matching) gather(h *model.History) {
 		if n := len(g.commits); n > 0 && comparePositions(&h.Commits[g.commits[n-1]].At, &h.Commits[i].At) >= 0 {
 			at := h.Commits[i].At
 			m.violations = append(m.violations, violated(model.OneEffect, h.Commits[i].Request.Queue(), "",
-				"%s was applied at %v, which had been passed", h.Commits[i].Request.Action(), at.Location()))
+				"%s was applied out of order, at %v", h.Commits[i].Request.Action(), at.Location()))
 			continue
 		}
 		g.commits = append(g.commits, i)
@@ -109,13 +109,13 @@ func (m *matching) claim(h *model.History, operation int, commits map[identity]i
 			p = model.Durable
 		}
 		m.report(violated(p, queue, sentID(o.Response),
-			"%s was answered %s, but the log has no such command at %v",
+			"%s returned %s, but the log has no such command at %v",
 			o.Request.Action(), describe.Result(o.Response, o.Err), o.At.Location()).By(o.ID))
 		return
 	}
 	c := &h.Commits[i]
 	if other, taken := m.owner[i]; taken {
-		m.report(violated(model.Linearizable, queue, "", "two calls of %s were answered with one effect", o.Request.Action()).
+		m.report(violated(model.Linearizable, queue, "", "two %s requests were acknowledged for a single command", o.Request.Action()).
 			By(h.Operations[other].ID, o.ID))
 		return
 	}
@@ -123,12 +123,12 @@ func (m *matching) claim(h *model.History, operation int, commits map[identity]i
 	switch {
 	case *o.At != c.At:
 		m.report(violated(model.Linearizable, queue, "",
-			"%s was said to be at %+v, the log has it at %+v", o.Request.Action(), *o.At, c.At).By(o.ID).At(&c.At))
+			"%s was reported at %+v, but the log has it at %+v", o.Request.Action(), *o.At, c.At).By(o.ID).At(&c.At))
 	case !sameRequest(o.Request, c.Request):
-		m.report(violated(model.NothingSilent, queue, "", "asked for %s, the log has %s", describe.Request(o.Request),
+		m.report(violated(model.NothingSilent, queue, "", "the client sent %s, but the log has %s", describe.Request(o.Request),
 			describe.Request(c.Request)).By(o.ID).At(&c.At))
-	case !sameAnswer(o, c):
-		m.report(violated(model.Linearizable, queue, "", "%s was answered %s, the state machine had answered %s", o.Request.Action(),
+	case !sameResponse(o, c):
+		m.report(violated(model.Linearizable, queue, "", "%s returned %s, but the state machine produced %s", o.Request.Action(),
 			describe.Result(o.Response, o.Err), describe.Result(c.Response, c.Err)).
 			By(o.ID).At(&c.At))
 	}
@@ -228,13 +228,13 @@ func unexplained(h *model.History, c *model.Commit, key string) *model.Violation
 		}
 		if o.Err != nil {
 			return violated(model.Linearizable, c.Request.Queue(), sentID(c.Response),
-				"%s was answered %s, but took effect at %v", key, o.Err.Code.Query(), c.At.Location()).By(o.ID)
+				"%s was rejected with %s, but took effect at %v", key, o.Err.Code.Query(), c.At.Location()).By(o.ID)
 		}
 		return violated(model.OneEffect, c.Request.Queue(), sentID(c.Response),
-			"%s took effect once more, at %v", key, c.At.Location()).By(o.ID)
+			"%s took effect a second time, at %v", key, c.At.Location()).By(o.ID)
 	}
 	return violated(model.Linearizable, c.Request.Queue(), sentID(c.Response),
-		"%s took effect at %v, but nobody asked for it", key, c.At.Location())
+		"%s took effect at %v, but no client requested it", key, c.At.Location())
 }
 
 // sentID is the message that an answer speaks of, if it speaks of one.

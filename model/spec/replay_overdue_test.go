@@ -56,7 +56,7 @@ func TestReadsShowWhatWasDueWhenTheyWereCalled(t *testing.T) {
 		}
 		vs := Replay(h)
 		if tc.want == "" && len(vs) > 0 || tc.want != "" && (len(vs) != 1 || vs[0].Promise != tc.want) {
-			t.Errorf("%s: got %v, want promise %q broken", tc.name, vs, tc.want)
+			t.Errorf("%s: got %v, want guarantee %q violated", tc.name, vs, tc.want)
 		}
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"sqsd/model"
 )
 
-// Resolve finds out from the log what became of operations without an answer. It leaves out those that are not in the log. The
-// others get their answer, and as their end the first return of an operation behind them.
+// Resolve uses the log to determine the outcome of operations that got no response. It drops those that are not in the log. The others
+// get the logged response, and as their return time the earliest return of any operation that follows them in the log.
 func Resolve(h *model.History) *model.History {
 	if len(h.Commits) == 0 {
 		return h

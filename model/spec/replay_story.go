@@ -9,26 +9,26 @@ import (
 	"sqsd/wire"
 )
 
-// Step is something that happened to a message or a queue: a command, a read, or a call of which the log has nothing.
+// Step is one event in the story of a message or queue: a command, a read, or a request that is not in the log.
 type Step struct {
 	// Commit and Operation are indexes of the history; -1 if there is none.
 	Commit, Operation int
-	// Asked and Answered are request and answer in one line each. The server's answer counts, even if the client has not got it.
+	// Asked and Answered are the request and the server's response in one line each, even if the response never reached the client.
 	Asked, Answered string
 	// Before and After are what the specification has before and after the step.
 	Before, After State
-	// Broken is what the specification finds wrong with the step. It stops there, unless the step is read-only.
+	// Broken is what the specification finds wrong with the step. The replay stops there, unless the step is read-only.
 	Broken *model.Violation
 
 	after int // index in History.Commits of the last command of its shard
 }
 
-// State is what the specification has of a message or a queue at a position in the log. Times are replicated.
+// State is the specification's view of a message or queue at a log position. Times are replicated time.
 type State struct {
 	// Known says whether the specification has come so far and knows the subject.
 	Known bool
 	Queue string
-	// Fate of a message: visible, held or delayed while it is stored, else how it ended.
+	// Fate is [Visible], [InFlight] or [Delayed] for a stored message, and otherwise says how it was removed.
 	Fate string
 	// Until is when a held or delayed message becomes visible.
 	Until wire.Time
@@ -48,8 +48,8 @@ const (
 	Delayed = "delayed"
 )
 
-// Story is what happened to a message, or to a queue if message is empty. Steps with a position in the log come first, then all
-// others in the order of calls.
+// Story returns everything that happened to a message, or to a queue if message is empty. Steps with a log position come first, followed
+// by the others in call order.
 func Story(h *model.History, queue, message string) []Step {
 	t := &storyBuilder{h: h, subject: newSubject(h, queue, message), included: map[int]bool{}}
 	m := match(h)
@@ -59,7 +59,7 @@ func Story(h *model.History, queue, message string) []Step {
 	return t.steps
 }
 
-// StepOf is a single operation as a step.
+// StepOf describes a single operation as a step.
 func StepOf(h *model.History, operation int) Step {
 	t := &storyBuilder{h: h}
 	return t.step(-1, operation)

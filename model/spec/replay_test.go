@@ -120,7 +120,7 @@ func TestReplayFindsTampering(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			h := sent()
 			tc.change(h)
-			WantPromise(t, Replay(h), tc.promise)
+			WantViolation(t, Replay(h), tc.promise)
 		})
 	}
 }
@@ -128,7 +128,7 @@ func TestReplayFindsTampering(t *testing.T) {
 func TestReplayAcceptsCorrectHistories(t *testing.T) {
 	for _, k := range kinds {
 		for seed := range uint64(60) {
-			h := newDamagedWorld(seed, 300, seed%2 == 0, k, nil).generate()
+			h := newCorruptWorld(seed, 300, seed%2 == 0, k, nil).generate()
 			for _, v := range Replay(h) {
 				t.Errorf("%+v, seed %d: %v", k, seed, v)
 			}
@@ -136,7 +136,7 @@ func TestReplayAcceptsCorrectHistories(t *testing.T) {
 	}
 }
 
-func TestJudgeSaysWhatAnotherAnswerWouldBreak(t *testing.T) {
+func TestCheckDivergenceNamesTheViolatedGuarantee(t *testing.T) {
 	h := sequence(Create("q").Req, Send("q", "a").Req, Receive("q").Req, Receive("q").Req)
 	i := slices.IndexFunc(h.Commits, func(c model.Commit) bool { return c.Request.Action() == "ReceiveMessage" })
 	delivery := h.Commits[i].Response.(*wire.ReceiveMessageResponse).Messages[0]
@@ -148,7 +148,7 @@ func TestJudgeSaysWhatAnotherAnswerWouldBreak(t *testing.T) {
 		t.Errorf("the answer of the log: %v", v)
 	}
 	if v := CheckDivergence(h, &again); v == nil || v.Promise != model.OneHolder || v.Message != delivery.MessageID {
-		t.Errorf("a second delivery: %v, want promise %s broken", v, model.OneHolder)
+		t.Errorf("a second delivery: %v, want %s violated", v, model.OneHolder)
 	}
 	h.Commits[i].Err, h.Commits[i].Response = wire.NoSuchQueue(), nil
 	if v := CheckDivergence(h, &again); v != nil {

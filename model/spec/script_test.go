@@ -50,15 +50,15 @@ func runShardScenarios(t *testing.T, config model.Config, scenarios []scenario) 
 	t.Helper()
 	for _, sc := range scenarios {
 		t.Run(sc.name, func(t *testing.T) {
-			shards, b := newShards(config), NewLedger()
+			shards, b := newCluster(config), NewLedger()
 			for i, st := range sc.steps {
 				err := runStep(&st, shards.Spec(st.Shard), b)
 				var want model.Promise
 				if i == len(sc.steps)-1 {
 					want = sc.broken
 				}
-				if got := promiseOf(err); got != want {
-					t.Fatalf("step %d, %s: got %v, want promise %q broken", i, describe.Request(st.Req), err, want)
+				if got := guaranteeOf(err); got != want {
+					t.Fatalf("step %d, %s: got %v, want guarantee %q violated", i, describe.Request(st.Req), err, want)
 				}
 			}
 		})
@@ -71,7 +71,7 @@ func runStep(st *Exchange, s *Spec, b *Ledger) error {
 	return s.Step(st.At, st.Req, resp, err)
 }
 
-func promiseOf(err error) model.Promise {
+func guaranteeOf(err error) model.Promise {
 	var v *model.Violation
 	if errors.As(err, &v) {
 		return v.Promise

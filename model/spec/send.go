@@ -9,8 +9,8 @@ import (
 )
 
 func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a answer) *model.Violation {
-	if code := q.refuses(&req.NewMessage); code != 0 {
-		return a.refused(code, model.Linearizable, q.name, req.Action(), "the queue does not take such a message")
+	if code := q.rejects(&req.NewMessage); code != 0 {
+		return a.wantError(code, model.Linearizable, q.name, req.Action(), "the queue cannot accept this message")
 	}
 	result, v := accepted[*wire.SendMessageResponse](a, model.Live, q.name, req.Action())
 	if v != nil {
@@ -25,8 +25,8 @@ func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a answer
 func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a answer) *model.Violation {
 	for i := range req.Entries {
 		e := &req.Entries[i]
-		if e.Err == nil && q.lacksDedupID(&e.NewMessage) || s.format >= secondFormat && q.fifo != nil && q.refusesEntry(e) != 0 {
-			return a.refused(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(), "the queue does not take entry %s", e.ID)
+		if e.Err == nil && q.lacksDedupID(&e.NewMessage) || s.format >= secondFormat && q.fifo != nil && q.rejectsEntry(e) != 0 {
+			return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(), "the queue cannot accept entry %s", e.ID)
 		}
 	}
 	b := openBatch(a, q.name, req.Action(),
@@ -35,8 +35,8 @@ func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a ans
 		})
 	for i := range req.Entries {
 		e := &req.Entries[i]
-		if code := q.refusesEntry(e); code != 0 {
-			b.refuse(e.ID, code, model.Linearizable)
+		if code := q.rejectsEntry(e); code != 0 {
+			b.reject(e.ID, code, model.Linearizable)
 			continue
 		}
 		result := b.accept(e.ID, func(r *wire.SendMessageBatchResult) string { return r.ID })
@@ -50,8 +50,8 @@ func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a ans
 	return b.close()
 }
 
-// refuses says why a queue does not take a message; 0 is no reason.
-func (q *queueState) refuses(o *wire.NewMessage) wire.Code {
+// rejects says why a queue does not take a message; 0 is no reason.
+func (q *queueState) rejects(o *wire.NewMessage) wire.Code {
 	if err := wire.CheckMessageSize(o, q.number(wire.AttrMaximumMessageSize)); err != nil {
 		return err.Code
 	}
@@ -61,12 +61,12 @@ func (q *queueState) refuses(o *wire.NewMessage) wire.Code {
 	return 0
 }
 
-// refusesEntry is refuses for an entry of a batch, which validation may have refused already.
-func (q *queueState) refusesEntry(e *wire.SendMessageBatchEntry) wire.Code {
+// rejectsEntry is refuses for an entry of a batch, which validation may have refused already.
+func (q *queueState) rejectsEntry(e *wire.SendMessageBatchEntry) wire.Code {
 	if e.Err != nil {
 		return e.Err.Code
 	}
-	return q.refuses(&e.NewMessage)
+	return q.rejects(&e.NewMessage)
 }
 
 // sendAs stores a message, unless it is a duplicate, and checks the answer.
@@ -79,7 +79,7 @@ func (s *Spec) sendAs(q *queueState, o *wire.NewMessage, result *wire.SendMessag
 	}
 	id := result.MessageID
 	if old := s.ids[id]; old != nil || id == "" {
-		return violated(model.OneEffect, q.name, id, "a message was sent, but its id %q is not new", id)
+		return violated(model.OneEffect, q.name, id, "the send was acknowledged with message ID %q, which is empty or already in use", id)
 	}
 	m := s.store(q, o, id)
 	return s.learnSequence(m, result.SequenceNumber)

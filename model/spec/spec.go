@@ -22,15 +22,14 @@ const secondFormat = 2
 // thirdFormat is the format since which a step expires fewer messages that have a message group.
 const thirdFormat = 3
 
-// Spec is the state that a shard must have after the commands of its log so far. Answers are compared with it. The server chooses
-// message ids, receipt handles and sequence numbers: ids and handles must be new, and sequence numbers must go up. Everything
-// else is determined.
+// Spec is the state that a shard must have after the commands applied so far. The server chooses message IDs, receipt handles and
+// sequence numbers: IDs and handles must be unique, and sequence numbers must increase. Everything else is determined.
 //
-// Requests must have passed validation in wire. Nothing is forgotten, so that a wrong answer can be explained.
+// Requests must have passed validation in package wire. A Spec keeps removed messages, so that it can explain a wrong response.
 type Spec struct {
 	config      model.Config
 	shard       uint32
-	shards      *Shards
+	shards      *cluster
 	outboxes    map[uint32]*outbox // messages on their way to other shards
 	now         wire.Time
 	format      byte                 // of the latest log entry
@@ -47,7 +46,7 @@ type Spec struct {
 	split       splitState
 }
 
-// New returns the specification of a single shard without queues. Where there are several, see [Shards].
+// New returns the specification of a single shard without queues.
 func New(config model.Config) *Spec {
 	s := &Spec{
 		config:      config,
@@ -57,19 +56,15 @@ func New(config model.Config) *Spec {
 		handles:     map[string]*delivery{},
 		taskHandles: map[string]bool{},
 	}
-	s.shards = &Shards{config, map[uint32]*Spec{0: s}, s.handles}
+	s.shards = &cluster{config, map[uint32]*Spec{0: s}, s.handles}
 	return s
 }
 
-// SetFormat says which format the following log entries have; some results depend on it.
+// SetFormat sets the data format of the following log entries. Some results depend on it.
 func (s *Spec) SetFormat(format byte) { s.format = format }
 
-// Now is the replicated time that the specification has reached.
-func (s *Spec) Now() wire.Time { return s.now }
-
-// Step applies a request at a replicated time and compares the answer. The error is a [*Violation]; after it the specification no
-// longer follows the server. Requests may also be [*Tick], [*Release], [*Accept] and [*Settle], or have the action name of a
-// tick.
+// Step applies a client request or an internal command at a replicated time, and checks the server's response. A non-nil error is a
+// [*model.Violation], after which the specification no longer tracks the server.
 func (s *Spec) Step(at wire.Time, req wire.Request, resp wire.Response, err *wire.Error) error {
 	if v := s.step(at, req, answer{response: resp, err: err}); v != nil {
 		return v
@@ -79,7 +74,8 @@ func (s *Spec) Step(at wire.Time, req wire.Request, resp wire.Response, err *wir
 
 func (s *Spec) step(at wire.Time, req wire.Request, a answer) *model.Violation {
 	if at < s.now {
-		return violated(model.ReplicatedNow, req.Queue(), "", "%s at time %d, after something at %d", req.Action(), at, s.now)
+		return violated(model.ReplicatedNow, req.Queue(), "", "time went backwards: %s was applied at %d, after the shard had reached %d",
+			req.Action(), at, s.now)
 	}
 	s.advance(at)
 	s.caller = req.By().Identity
@@ -95,7 +91,7 @@ func (s *Spec) do(req wire.Request, a answer) *model.Violation {
 	if is, v := s.doSplit(req, a); is {
 		return v
 	}
-	if is, v := s.checkElsewhere(req, a); is || v != nil {
+	if is, v := s.checkRedirect(req, a); is || v != nil {
 		return v
 	}
 	switch r := req.(type) {
@@ -126,7 +122,7 @@ func (s *Spec) do(req wire.Request, a answer) *model.Violation {
 		if req.Action() == "Tick" {
 			return nil
 		}
-		return violated(model.Linearizable, "", "", "the specification knows no action %s", req.Action())
+		return violated(model.Linearizable, "", "", "the specification does not define the action %s", req.Action())
 	}
 	q := s.queue(r.Ref().Name)
 	if q == nil {
@@ -187,7 +183,7 @@ func (s *Spec) doQueue(q *queueState, req wire.QueueRequest, a answer) *model.Vi
 	case *wire.RemovePermissionRequest:
 		return s.removePermission(q, r, a)
 	}
-	return violated(model.Linearizable, q.name, "", "the specification knows no action %s", req.Action())
+	return violated(model.Linearizable, q.name, "", "the specification does not define the action %s", req.Action())
 }
 
 // remove takes a message out of its queue.
@@ -230,18 +226,18 @@ func (s *Spec) append(m *message) {
 func (s *Spec) noQueue(req wire.QueueRequest, a answer) *model.Violation {
 	name := req.Ref().Name
 	if at, ok := s.deleted[name]; ok {
-		return a.refused(wire.QueueDoesNotExist, model.Incarnations, name, req.Action(), "the queue was deleted at %d", at)
+		return a.wantError(wire.QueueDoesNotExist, model.Incarnations, name, req.Action(), "the queue was deleted at %d", at)
 	}
-	return a.refused(wire.QueueDoesNotExist, model.Linearizable, name, req.Action(), "no such queue was created")
+	return a.wantError(wire.QueueDoesNotExist, model.Linearizable, name, req.Action(), "the queue was never created")
 }
 
-// refused checks that an answer is an error of a kind.
-func (a answer) refused(code wire.Code, p model.Promise, queue, action, why string, values ...any) *model.Violation {
+// wantError checks that an answer is an error of a kind.
+func (a answer) wantError(code wire.Code, p model.Promise, queue, action, why string, values ...any) *model.Violation {
 	if a.err != nil && a.err.Code == code {
 		return nil
 	}
 	reason := model.NewPhrase(why, values...)
-	v := violated(p, queue, "", "%s answered %s, want %s: %s", action, describeAnswer(a), code.Query(), reason)
+	v := violated(p, queue, "", "%s returned %s, want %s: %s", action, describeAnswer(a), code.Query(), reason)
 	v.Want, v.Why = code.Query(), reason
 	return v
 }
@@ -250,21 +246,21 @@ func (a answer) refused(code wire.Code, p model.Promise, queue, action, why stri
 func accepted[T any](a answer, p model.Promise, queue, action string) (T, *model.Violation) {
 	result, ok := a.response.(T)
 	if a.err != nil || !ok {
-		return result, a.wantedSuccess(p, queue, "", action)
+		return result, a.unexpected(p, queue, "", action)
 	}
 	return result, nil
 }
 
-// done checks that an answer is a success without a result.
-func (a answer) done(p model.Promise, queue, message, action string) *model.Violation {
+// wantSuccess checks that an answer is a success without a result.
+func (a answer) wantSuccess(p model.Promise, queue, message, action string) *model.Violation {
 	if a.err == nil {
 		return nil
 	}
-	return a.wantedSuccess(p, queue, message, action)
+	return a.unexpected(p, queue, message, action)
 }
 
-func (a answer) wantedSuccess(p model.Promise, queue, message, action string) *model.Violation {
-	v := violated(p, queue, message, "%s answered %s, want success", action, describeAnswer(a))
+func (a answer) unexpected(p model.Promise, queue, message, action string) *model.Violation {
+	v := violated(p, queue, message, "%s returned %s, want success", action, describeAnswer(a))
 	v.Want = model.Success
 	return v
 }

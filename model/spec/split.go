@@ -18,8 +18,8 @@ type splitState struct {
 	came    uint64
 }
 
-// isAway says whether the queue of a name is in a later shard or on its way there. A name that is refused stays as long.
-func (s *Spec) isAway(name string) bool {
+// isRedirected says whether the queue of a name is in a later shard or on its way there. A name that is refused stays as long.
+func (s *Spec) isRedirected(name string) bool {
 	if s.split.leaving != nil && s.split.leaving.name == name {
 		return true
 	}
@@ -33,7 +33,7 @@ func (s *Spec) shardFor(name string) uint32 {
 	switch {
 	case s.config.ShardOf == nil || s.queue(name) != nil:
 		return s.shard
-	case s.isAway(name):
+	case s.isRedirected(name):
 		return s.config.NextShard(name, s.shard)
 	}
 	return s.config.ShardOf(name)
@@ -41,13 +41,14 @@ func (s *Spec) shardFor(name string) uint32 {
 
 func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard }
 
-// checkElsewhere checks whether a request must be made in another shard, and says whether it is.
-func (s *Spec) checkElsewhere(req wire.Request, a answer) (is bool, v *model.Violation) {
+// checkRedirect checks whether a request must be made in another shard, and says whether it is.
+func (s *Spec) checkRedirect(req wire.Request, a answer) (is bool, v *model.Violation) {
 	_, is = a.response.(*model.Elsewhere)
-	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Queue() == "" || listing || is == s.isAway(req.Queue()) {
+	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Queue() == "" || listing || is == s.isRedirected(req.Queue()) {
 		return is, nil
 	}
-	return is, violated(model.OnePlace, req.Queue(), "", "%s answered %s, and the queue is elsewhere: %t", req.Action(), describeAnswer(a),
+	return is, violated(model.OnePlace, req.Queue(), "", "%s returned %s, want a redirect to another shard: %t", req.Action(),
+		describeAnswer(a),
 		!is)
 }
 
@@ -65,9 +66,9 @@ func (s *Spec) doSplit(req wire.Request, a answer) (is bool, v *model.Violation)
 			s.split.copied = r.Name
 		}
 	case *model.Leave:
-		v = s.leave(a)
+		v = s.freeze(a)
 	case *model.Arrive:
-		v = s.arrive(r, a)
+		v = s.ingest(r, a)
 	case *model.Left:
 		if r.Number == s.split.left {
 			s.split.copied, s.split.leaving = "", nil
@@ -78,14 +79,15 @@ func (s *Spec) doSplit(req wire.Request, a answer) (is bool, v *model.Violation)
 	return true, v
 }
 
-func (s *Spec) leave(a answer) *model.Violation {
+func (s *Spec) freeze(a answer) *model.Violation {
 	if a.err != nil {
 		return nil
 	}
 	name := s.split.copied
 	i, exists := s.index(name)
-	if !exists || s.hasMoves(s.queues[i]) {
-		return violated(model.OnePlace, name, "", "leaves %v, but exists there: %t, and messages of it may come back", model.Shard(s.shard),
+	if !exists || s.hasTransfers(s.queues[i]) {
+		return violated(model.OnePlace, name, "", "frozen on %v, but it is missing (exists: %t) or has messages in transfer",
+			model.Shard(s.shard),
 			exists)
 	}
 	s.split.leaving, s.split.since = s.queues[i], s.now
@@ -93,8 +95,8 @@ func (s *Spec) leave(a answer) *model.Violation {
 	return nil
 }
 
-// hasMoves says whether messages of a queue are on their way.
-func (s *Spec) hasMoves(q *queueState) bool {
+// hasTransfers says whether messages of a queue are on their way.
+func (s *Spec) hasTransfers(q *queueState) bool {
 	for _, h := range s.outboxes { // order: any one will do
 		if slices.ContainsFunc(h.entries[h.settled:], func(p *outboxEntry) bool { return p.message.queue == q }) {
 			return true
@@ -106,7 +108,7 @@ func (s *Spec) hasMoves(q *queueState) bool {
 // parent is the shard that queues come from.
 func (s *Spec) parent() *Spec { return s.shards.Spec(s.config.ParentOf(s.shard)) }
 
-func (s *Spec) arrive(r *model.Arrive, a answer) *model.Violation {
+func (s *Spec) ingest(r *model.Arrive, a answer) *model.Violation {
 	got, v := accepted[*model.Came](a, model.OnePlace, "", r.Action())
 	if v != nil || got.Number < r.Number || r.Number <= s.split.came {
 		return v
@@ -114,13 +116,15 @@ func (s *Spec) arrive(r *model.Arrive, a answer) *model.Violation {
 	from := s.parent()
 	q := from.split.leaving
 	if got.Number != r.Number || r.Number != from.split.left || q == nil || s.now < from.split.since {
-		return violated(model.OnePlace, "", "", "queue %d of %v has come at %d, but the latest that leaves is %d, since %d", got.Number,
+		return violated(model.OnePlace, "", "", "migration %d from %v completed at %d, but the latest migration is %d, frozen at %d",
+			got.Number,
 			model.Shard(from.shard),
 			s.now, from.split.left, from.split.since)
 	}
 	s.split.came = r.Number
 	if s.queue(q.name) != nil {
-		return violated(model.OnePlace, q.name, "", "it comes from %v, and is in %v", model.Shard(from.shard), model.Shard(s.shard))
+		return violated(model.OnePlace, q.name, "", "migrated from %v, but it already exists on %v", model.Shard(from.shard),
+			model.Shard(s.shard))
 	}
 	s.numbered++
 	q.serial = s.numbered
@@ -143,12 +147,12 @@ func (s *Spec) adopt(from *Spec, q *queueState) {
 	}
 }
 
-// passOn follows the queue of a message to a later shard. If that is this one, the message may have arrived, and it says so.
-func (s *Spec) passOn(p *outboxEntry, from uint32) (passed, arrived bool) {
+// forward follows the queue of a message to a later shard. If that is this one, the message may have arrived, and it says so.
+func (s *Spec) forward(p *outboxEntry, from uint32) (passed, arrived bool) {
 	to := s.config.NextShard(p.target, from)
 	if to == s.shard {
-		if !s.isAway(p.target) {
-			return false, s.takeMove(p, p.target)
+		if !s.isRedirected(p.target) {
+			return false, s.acceptTransfer(p, p.target)
 		}
 		to = s.config.NextShard(p.target, s.shard)
 	}
@@ -174,7 +178,7 @@ func (s *Spec) hasArrived() bool {
 }
 
 // exists says whether some shard has a queue of a name.
-func (g *Shards) exists(name string) bool {
+func (g *cluster) exists(name string) bool {
 	for _, s := range g.specs { // order: any one will do
 		if s.queue(name) != nil || s.split.leaving != nil && s.split.leaving.name == name {
 			return true

@@ -13,15 +13,15 @@ import (
 func (s *Spec) tagQueue(q *queueState, req *wire.TagQueueRequest, a answer) *model.Violation {
 	tags, err := wire.MergeTags(q.tags, req.Tags)
 	if err != nil {
-		return a.refused(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
+		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}
 	q.tags = tags
-	return a.done(model.Linearizable, q.name, "", req.Action())
+	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
 func (s *Spec) untagQueue(q *queueState, req *wire.UntagQueueRequest, a answer) *model.Violation {
 	q.tags = wire.RemoveTags(q.tags, req.TagKeys)
-	return a.done(model.Linearizable, q.name, "", req.Action())
+	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
 func (s *Spec) listTags(q *queueState, a answer) *model.Violation {
@@ -47,11 +47,11 @@ func (s *Spec) removePermission(q *queueState, req *wire.RemovePermissionRequest
 
 func (s *Spec) setPolicy(q *queueState, text string, err *wire.Error, req wire.Request, a answer) *model.Violation {
 	if err != nil {
-		return a.refused(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
+		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}
 	q.attributes = wire.MergeAttributes(q.attributes, wire.Pairs{{Name: wire.AttrPolicy, Value: text}})
 	q.modifiedAt = s.now
-	return a.done(model.Linearizable, q.name, "", req.Action())
+	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
 func (s *Spec) arn(queue string) string {

@@ -10,8 +10,8 @@ import (
 const (
 	// defaultRate is how many messages a task moves in a second at most if it was not given a rate.
 	defaultRate = wire.MaxMoveRate
-	// maxUnderway is how many messages may be on their way from a shard. It is less if a queue may have fewer in flight.
-	maxUnderway = 1000
+	// maxPending is how many messages may be on their way from a shard. It is less if a queue may have fewer in flight.
+	maxPending = 1000
 	// maxStepBytes bounds the bodies that a task moves in a step, in bytes; the last one may go beyond.
 	maxStepBytes = 4 << 20
 	// maxTasks is how many tasks a queue remembers.
@@ -44,15 +44,15 @@ func (t *moveTask) isActive() bool {
 	return t.status == wire.MoveTaskRunning || t.status == wire.MoveTaskCancelling
 }
 
-// pace is how many messages the task moves in a step, and the ms until the next one: a tenth of what it may move in a second.
-func (t *moveTask) pace() (count int, interval wire.Time) {
+// rateLimit returns how many messages the task moves per step, a tenth of its rate, and the interval between steps in ms.
+func (t *moveTask) rateLimit() (count int, interval wire.Time) {
 	rate := int(t.request.MaxNumberOfMessagesPerSecond.Or(defaultRate))
 	count = max(1, rate/10)
 	return count, wire.Time((count*1000 + rate - 1) / rate)
 }
 
 func (t *moveTask) later(now wire.Time) {
-	_, interval := t.pace()
+	_, interval := t.rateLimit()
 	t.waits, t.step = false, now+interval
 }
 
@@ -64,12 +64,12 @@ func (q *queueState) active() *moveTask {
 	return nil
 }
 
-func (t *moveTask) goesOn() bool {
+func (t *moveTask) canStep() bool {
 	return t.status == wire.MoveTaskRunning && t.failure == "" && !t.waits && t.held == 0
 }
 
 func (t *moveTask) due() wire.Time {
-	if !t.goesOn() {
+	if !t.canStep() {
 		return never
 	}
 	return t.step
@@ -78,7 +78,7 @@ func (t *moveTask) due() wire.Time {
 // stepTask moves the oldest messages, as many as the task moves in a step. A step that passes 2,000 others goes on in the next one, but
 // no queue of a simulated run has so many.
 func (s *Spec) stepTask(q *queueState, t *moveTask) {
-	count, _ := t.pace()
+	count, _ := t.rateLimit()
 	t.later(s.now)
 	for size := 0; ; count-- {
 		m := s.taskNext(q, t)
@@ -93,7 +93,7 @@ func (s *Spec) stepTask(q *queueState, t *moveTask) {
 // taskNext is the message that the task moves next. If there is none left, the task waits for moves to other shards or for messages in
 // flight, or is complete. Entries of the first format left messages in flight where they were.
 func (s *Spec) taskNext(q *queueState, t *moveTask) *message {
-	if !t.goesOn() {
+	if !t.canStep() {
 		return nil
 	}
 	available := q.available(s.now)
@@ -155,10 +155,10 @@ func (s *Spec) redrive(m *message, t *moveTask) {
 		m.queue.countMoved(true)
 		s.addRedriven(s.queue(target), m)
 		t.moved++
-	case s.inTransit() >= min(maxUnderway, s.config.MaxInFlight):
+	case s.inTransit() >= min(maxPending, s.config.MaxInFlight):
 		t.waits = true
 	default:
-		s.sendToShard(&outboxEntry{message: m, target: target, deliverFirst: m.deliverFirst, task: t})
+		s.startTransfer(&outboxEntry{message: m, target: target, deliverFirst: m.deliverFirst, task: t})
 		t.pending++
 	}
 }

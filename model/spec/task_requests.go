@@ -9,7 +9,7 @@ import (
 
 // noTaskSource is the answer to a request about the tasks of a queue that does not exist.
 func noTaskSource(a answer, queue, action string) *model.Violation {
-	return a.refused(wire.ResourceNotFound, model.Linearizable, queue, action, "the source of the task does not exist")
+	return a.wantError(wire.ResourceNotFound, model.Linearizable, queue, action, "the source queue of the move task does not exist")
 }
 
 // startTask starts a task if none is running. The front has checked that the source is a dead-letter queue and that the
@@ -20,7 +20,7 @@ func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a answer) *model
 		return noTaskSource(a, req.Source, req.Action())
 	}
 	if q.active() != nil {
-		return a.refused(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(), "a task is active")
+		return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(), "a move task is already active")
 	}
 	t := &moveTask{request: req, started: s.now, last: q.positions, toMove: s.count(q).Visible, status: wire.MoveTaskRunning}
 	switch {
@@ -39,7 +39,7 @@ func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a answer) *model
 	t.handle = result.TaskHandle
 	task, ok := wire.ParseTaskHandle(t.handle)
 	if !ok || task.SourceARN != req.SourceARN || s.taskHandles[t.handle] {
-		return violated(model.Linearizable, q.name, "", "the task's handle %q is not a new one of a task from %s", t.handle, req.SourceARN)
+		return violated(model.Linearizable, q.name, "", "task handle %q is not a new handle for a move task from %s", t.handle, req.SourceARN)
 	}
 	s.taskHandles[t.handle] = true
 	return nil
@@ -56,11 +56,11 @@ func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a answer) *mod
 		return ok && task == req.Task
 	})
 	if i < 0 {
-		return a.refused(wire.ResourceNotFound, model.Linearizable, q.name, req.Action(), "there is no such task")
+		return a.wantError(wire.ResourceNotFound, model.Linearizable, q.name, req.Action(), "the move task does not exist")
 	}
 	t := q.tasks[i]
 	if t.status != wire.MoveTaskRunning {
-		return a.refused(wire.UnsupportedOperation, model.Linearizable, q.name, req.Action(), "the task is %s", t.status)
+		return a.wantError(wire.UnsupportedOperation, model.Linearizable, q.name, req.Action(), "the move task is %s", t.status)
 	}
 	t.status = wire.MoveTaskCancelled
 	if t.pending > 0 {
@@ -68,7 +68,8 @@ func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a answer) *mod
 	}
 	result, v := accepted[*wire.CancelMessageMoveTaskResponse](a, model.Linearizable, q.name, req.Action())
 	if v == nil && result.ApproximateNumberOfMessagesMoved != int64(t.moved) {
-		v = violated(model.OnePlace, q.name, "", "the cancelled task has moved %d messages, want %d", result.ApproximateNumberOfMessagesMoved,
+		v = violated(model.OnePlace, q.name, "", "the cancelled move task reports %d moved messages, want %d",
+			result.ApproximateNumberOfMessagesMoved,
 			t.moved)
 	}
 	return v
@@ -90,14 +91,14 @@ func (s *Spec) listTasks(req *wire.ListMessageMoveTasksRequest, a answer) *model
 		}
 	}
 	if len(want) != len(result.Results) {
-		return violated(model.Linearizable, q.name, "", "%d tasks are listed, want %d", len(result.Results), len(want))
+		return violated(model.Linearizable, q.name, "", "%d move tasks are listed, want %d", len(result.Results), len(want))
 	}
 	for i, got := range result.Results {
 		if want[i].Status == wire.MoveTaskRunning && want[i].TaskHandle == "" {
 			want[i].TaskHandle = got.TaskHandle // the answer to its start was not observed
 		}
 		if got != want[i] {
-			return violated(model.OnePlace, q.name, "", "task %d is %+v, want %+v", i, got, want[i])
+			return violated(model.OnePlace, q.name, "", "move task %d is %+v, want %+v", i, got, want[i])
 		}
 	}
 	return nil

@@ -166,7 +166,8 @@ func TestMoveTasksOfGroups(t *testing.T) {
 		{"the others are withdrawn after a refusal, and the task fails when they are back", story(refused, in1(Created(to),
 			move(1, "", "a2", "a3").Result(outcomes(1, false, false))), at(200, tasks(wire.MoveTaskRunning, ""), settled(1, false, false),
 			tasks(wire.MoveTaskFailed, noDestination), Receive(FIFOQueue).Got("a1#1", "a2#1", "a3#1"))), ""},
-		{"one is withdrawn without a reason", story(in1(Created(to)), all, in1(move(0, "", "a1").Result(outcomes(0, false)))), model.OnePlace},
+		{"one is withdrawn without a reason", story(in1(Created(to)), all, in1(move(0, "", "a1").Result(outcomes(0, false)))),
+			model.OnePlace},
 		{"a message arrives after the refusal of one before it", story(refused, in1(Created(to), move(1, to, "a2").Result(outcomes(1, true))),
 			at(200, settled(1, true))), model.OneEffect},
 		{"a command that comes again brings more", story(all, in1(move(0, to, "a1").Result(outcomes(0, false)), Created(to),
@@ -175,7 +176,7 @@ func TestMoveTasksOfGroups(t *testing.T) {
 		since(secondFormat, sc.steps...)
 		runShardScenarios(t, shardsConfig, []scenario{sc})
 	}
-	shards, b := newShards(shardsConfig), NewLedger()
+	shards, b := newCluster(shardsConfig), NewLedger()
 	for _, st := range since(secondFormat, refused...) {
 		if err := runStep(&st, shards.Spec(st.Shard), b); err != nil {
 			t.Fatal(err)

@@ -81,6 +81,5 @@ func (s *Spec) explainLimit(q *queueState, got int) *model.Violation {
 		return nil
 	}
 	return violated(model.ReplicatedNow, q.name, first.id,
-		"a receive returned %d messages, as if it were still in flight, but its retention "+
-			"ended at %d", got, first.fateAt)
+		"a receive returned %d messages, as if this message were still in flight, but it expired at %d", got, first.fateAt)
 }

@@ -8,20 +8,20 @@ import (
 	"sqsd/wire"
 )
 
-// Shards are the specifications of all shards. They share only the messages on their way.
-type Shards struct {
+// cluster holds the specifications of all shards. They share only transfers, migrating queues and receipt handles.
+type cluster struct {
 	config  model.Config
 	specs   map[uint32]*Spec
 	handles map[string]*delivery // of all: a queue may change its shard
 }
 
-// newShards returns the specification of shards without queues.
-func newShards(config model.Config) *Shards {
-	return &Shards{config, map[uint32]*Spec{}, map[string]*delivery{}}
+// newCluster returns the specification of shards without queues.
+func newCluster(config model.Config) *cluster {
+	return &cluster{config, map[uint32]*Spec{}, map[string]*delivery{}}
 }
 
 // Spec is the specification of one shard.
-func (g *Shards) Spec(shard uint32) *Spec {
+func (g *cluster) Spec(shard uint32) *Spec {
 	if g.specs[shard] == nil {
 		s := New(g.config)
 		s.shard, s.shards, s.handles = shard, g, g.handles
@@ -57,7 +57,7 @@ func (s *Spec) outbox(to uint32) *outbox {
 	return s.outboxes[to]
 }
 
-func (s *Spec) sendToShard(p *outboxEntry) {
+func (s *Spec) startTransfer(p *outboxEntry) {
 	s.remove(p.message, redriven)
 	h := s.outbox(s.shardFor(p.target))
 	h.entries = append(h.entries, p)
@@ -74,7 +74,7 @@ func (s *Spec) sendToShard(p *outboxEntry) {
 func (s *Spec) accept(req *model.Accept, a answer) *model.Violation {
 	h := s.shards.Spec(req.From).outbox(s.shard)
 	if req.First > uint64(len(h.accepted)) {
-		return violated(model.OnePlace, "", "", "moves %d and on came from %v, but those from %d on did not", req.First, model.Shard(req.From),
+		return violated(model.OnePlace, "", "", "gap in transfers: got number %d from %v, want at most %d", req.First, model.Shard(req.From),
 			len(h.accepted))
 	}
 	h.first = max(h.first, req.First)
@@ -86,7 +86,7 @@ func (s *Spec) accept(req *model.Accept, a answer) *model.Violation {
 		}
 		move := &req.Moves[i]
 		if number >= uint64(len(h.entries)) {
-			return violated(model.OnePlace, move.Target, move.MessageID, "came from queue %s as move %d of %v, which made only %d",
+			return violated(model.OnePlace, move.Target, move.MessageID, "arrived from queue %s as transfer %d of %v, which started only %d",
 				move.Source, number, model.Shard(req.From), len(h.entries))
 		}
 		if repeats && move.Redriven && s.format >= secondFormat {
@@ -100,22 +100,23 @@ func (s *Spec) accept(req *model.Accept, a answer) *model.Violation {
 			want.Target = ""
 		}
 		if *move != want {
-			return violated(model.OnePlace, move.Target, move.MessageID, "move %d of %v is %+v, want %+v", number, model.Shard(req.From), *move,
+			return violated(model.OnePlace, move.Target, move.MessageID, "transfer %d of %v is %+v, want %+v", number, model.Shard(req.From),
+				*move,
 				want)
 		}
-		if want.Target != "" && s.isAway(want.Target) {
+		if want.Target != "" && s.isRedirected(want.Target) {
 			if s.split.leaving != nil && s.split.leaving.name == want.Target {
 				break // it waits for that
 			}
 			p.passed = true
 		}
-		h.accepted = append(h.accepted, !p.passed && s.takeMove(p, want.Target))
+		h.accepted = append(h.accepted, !p.passed && s.acceptTransfer(p, want.Target))
 	}
 	return h.checkOutcomes(a)
 }
 
-// takeMove adds a message to its queue if that takes it.
-func (s *Spec) takeMove(p *outboxEntry, target string) (taken bool) {
+// acceptTransfer adds a message to its queue if that takes it.
+func (s *Spec) acceptTransfer(p *outboxEntry, target string) (taken bool) {
 	q := s.queue(target)
 	switch {
 	case q == nil || p.task == nil && !s.takesLetters(target, p.message.queue):
@@ -133,9 +134,9 @@ func (p *outboxEntry) isToReturn() bool {
 	return p.task != nil && p.task.isActive() && p.task.failure == noDestination
 }
 
-// refusedBefore is a message of the same task that was known to be refused when a message was sent; nil if there is none. Then that one
+// rejectedBefore is a message of the same task that was known to be refused when a message was sent; nil if there is none. Then that one
 // should have been withdrawn: its queue may exist by now, and would get the messages of a group in another order.
-func (h *outbox) refusedBefore(p *outboxEntry) *message {
+func (h *outbox) rejectedBefore(p *outboxEntry) *message {
 	if p.withdrawn || !p.isToReturn() {
 		return nil
 	}
@@ -150,7 +151,8 @@ func (h *outbox) refusedBefore(p *outboxEntry) *message {
 func (h *outbox) checkOutcomes(a answer) *model.Violation {
 	got, v := accepted[*model.Outcomes](a, model.OnePlace, "", "Accept")
 	if v == nil && (got.First != h.first || !slices.Equal(got.Accepted, h.accepted[h.first:])) {
-		v = violated(model.OnePlace, "", "", "the outcomes of moves from %d on are %v, want %v from %d on", got.First, got.Accepted,
+		v = violated(model.OnePlace, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First,
+			got.Accepted,
 			h.accepted[h.first:], h.first)
 	}
 	return v
@@ -159,27 +161,29 @@ func (h *outbox) checkOutcomes(a answer) *model.Violation {
 func (s *Spec) settle(req *model.Settle) *model.Violation {
 	h := s.outbox(req.To)
 	if req.First > uint64(h.settled) || req.First+uint64(len(req.Accepted)) > uint64(len(h.accepted)) {
-		return violated(model.OnePlace, "", "", "moves %d to %d to %v are settled, but %d are, and %d were answered",
+		return violated(model.OnePlace, "", "",
+			"transfers %d to %d to %v were settled, but only %d were settled before and %d have an outcome",
 			req.First, req.First+uint64(len(req.Accepted)), model.Shard(req.To), h.settled, len(h.accepted))
 	}
 	for i, accepted := range req.Accepted {
 		number := req.First + uint64(i)
 		p := h.entries[number]
 		if accepted != h.accepted[number] {
-			return violated(model.OnePlace, p.target, p.message.id, "move %d to %v is settled as accepted %t, but was answered %t", number,
+			return violated(model.OnePlace, p.target, p.message.id,
+				"transfer %d to %v was settled with accepted=%t, but its outcome was accepted=%t", number,
 				model.Shard(req.To), accepted, h.accepted[number])
 		}
 		if number < uint64(h.settled) {
 			continue
 		}
-		if m := h.refusedBefore(p); m != nil && s.queue(m.queue.name) == m.queue {
-			return violated(model.OneEffect, p.target, p.message.id, "sent here by a move task of queue %s, although message %s, which the task "+
-				"sent before, was refused", m.queue.name, m.id)
+		if m := h.rejectedBefore(p); m != nil && s.queue(m.queue.name) == m.queue {
+			return violated(model.OneEffect, p.target, p.message.id,
+				"transferred by a move task of queue %s, although the task's earlier message %s had been rejected", m.queue.name, m.id)
 		}
 		h.settled++
 		if p.passed {
 			var passed bool
-			if passed, accepted = s.passOn(p, req.To); passed {
+			if passed, accepted = s.forward(p, req.To); passed {
 				continue
 			}
 		}
@@ -225,9 +229,9 @@ func (s *Spec) returnMessage(p *outboxEntry) {
 	s.noteWaiting(m.queue)
 }
 
-// purgeOutboxes marks the messages of a queue that are on their way.
+// purgeOutboxes flags the messages of a queue that are in transfer.
 func (s *Spec) purgeOutboxes(q *queueState) {
-	for _, h := range s.outboxes { // order: each is marked by itself
+	for _, h := range s.outboxes { // order: each is flagged by itself
 		for _, p := range h.entries[h.settled:] {
 			p.purged = p.purged || p.message.queue == q
 		}
@@ -261,5 +265,5 @@ func (s *Spec) isReady(req wire.Request) bool {
 	// What is asked of a name that is new here comes behind all that happened to it in the shards before.
 	name := req.Queue()
 	isFirst := name == "" || s.config.ShardOf == nil || s.config.ShardOf(name) == s.shard
-	return isFirst || s.queue(name) != nil || s.parent().isAway(name)
+	return isFirst || s.queue(name) != nil || s.parent().isRedirected(name)
 }

@@ -52,7 +52,7 @@ func onTheWay(target ...Exchange) []Exchange {
 		ReceiveMax("q", 1).Got("m1#1"), ChangeVisibility("q", "m1#1", 0).OK()), at(1, ReceiveMax("q", 1).Got("m2#1")))
 }
 
-func TestHandoverBreaksPromises(t *testing.T) {
+func TestTransferViolations(t *testing.T) {
 	taken := story(onTheWay(Created("d")), in1(accept(0, outcomes(0, true), "m1")))
 	refused := story(onTheWay(), in1(accept(0, outcomes(0, false), "m1")))
 	runShardScenarios(t, shardsConfig, []scenario{
@@ -87,7 +87,7 @@ func TestHandoverBreaksPromises(t *testing.T) {
 	})
 }
 
-func TestHandover(t *testing.T) {
+func TestTransfer(t *testing.T) {
 	taken := story(onTheWay(Created("d")), in1(accept(0, outcomes(0, true), "m1")))
 	refused := story(onTheWay(), in1(accept(0, outcomes(0, false), "m1")))
 	runShardScenarios(t, shardsConfig, []scenario{
@@ -114,7 +114,7 @@ func TestHandover(t *testing.T) {
 	})
 }
 
-func TestFIFOHandover(t *testing.T) {
+func TestFIFOTransfer(t *testing.T) {
 	const d = "d.fifo"
 	away := at(0, Created(FIFOQueue, Redrive(d, "1")...), SendTo("a", "a1").Sent("a1"), SendTo("a", "a2").Sent("a2"),
 		SendTo("b", "b1").Sent("b1"), ReceiveMax(FIFOQueue, 1).Got("a1#1"), ChangeVisibility(FIFOQueue, "a1#1", 0).OK(),
@@ -135,15 +135,15 @@ func TestFIFOHandover(t *testing.T) {
 	})
 }
 
-// handedOver is a history of two shards: message m1 moves from q to d.
-func handedOver() *model.History {
+// transferred is a history of two shards: message m1 moves from q to d.
+func transferred() *model.History {
 	h := &model.History{Config: shardsConfig}
-	specs, b := newShards(shardsConfig), NewLedger()
+	specs, b := newCluster(shardsConfig), NewLedger()
 	index := [2]uint64{}
 	steps := story(in1(Created("d")), onTheWay(), in1(accept(0, outcomes(0, true), "m1")), at(2, settled(0, true)),
 		in1(Receive("d").From("q", "m1#2")))
 	for i, st := range steps {
-		now := max(st.At, specs.Spec(st.Shard).Now())
+		now := max(st.At, specs.Spec(st.Shard).now)
 		resp, err := st.Respond(b, now)
 		if v := specs.Spec(st.Shard).Step(now, st.Req, resp, err); v != nil {
 			panic(v)
@@ -178,9 +178,9 @@ func TestReplayFollowsMovesBetweenShards(t *testing.T) {
 		{"a move is not settled yet", func(h *model.History) { drop(h, "Settle") }, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			h := handedOver()
+			h := transferred()
 			tc.change(h)
-			WantPromise(t, Replay(h), tc.promise)
+			WantViolation(t, Replay(h), tc.promise)
 		})
 	}
 }

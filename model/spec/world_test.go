@@ -20,10 +20,10 @@ type world struct {
 	calls   int
 	faults  bool // some outcomes are unknown
 	kind    kind
-	// damage is tried before every effect in the last third of the calls, until it says that it has harmed a queue.
+	// corrupt is tried before every effect in the last third of the calls, until it says that it has harmed a queue.
 	// Then nothing is purged any more, so that the harm can be seen.
-	damage  func(w *world) (queue string)
-	damaged bool
+	corrupt   func(w *world) (queue string)
+	corrupted bool
 
 	now     int64 // ms
 	lead    int64
@@ -79,16 +79,16 @@ func (k kind) attributes(queue string) wire.Pairs {
 
 // newWorld is a world of a seed, about to make a number of calls.
 func newWorld(seed uint64, calls int, faults bool) *world {
-	return newDamagedWorld(seed, calls, faults, kind{}, nil)
+	return newCorruptWorld(seed, calls, faults, kind{}, nil)
 }
 
-func newDamagedWorld(seed uint64, calls int, faults bool, k kind, damage func(*world) string) *world {
+func newCorruptWorld(seed uint64, calls int, faults bool, k kind, damage func(*world) string) *world {
 	config := DefaultConfig
 	config.DeletedQueueWindow, config.PurgeWindow = 500, 300
 	if seed%3 > 0 {
 		config.MaxInFlight = 1000
 	}
-	w := &world{random: rand.New(rand.NewPCG(seed, 1)), server: newServer(config), faults: faults, kind: k, damage: damage, now: 1000}
+	w := &world{random: rand.New(rand.NewPCG(seed, 1)), server: newServer(config), faults: faults, kind: k, corrupt: damage, now: 1000}
 	w.clients = 1 + w.random.IntN(8)
 	w.calls = calls
 	w.history = model.History{Config: config, Tolerance: (2*skew + 5) * 1e6, Operations: make([]model.Operation, 0, 2*calls+4000)}
@@ -138,7 +138,7 @@ func (w *world) happen(e event) {
 }
 
 func (w *world) harm(before event) {
-	if w.damage == nil || w.damaged || len(w.history.Operations) < w.calls*2/3 {
+	if w.corrupt == nil || w.corrupted || len(w.history.Operations) < w.calls*2/3 {
 		return
 	}
 	for _, e := range append([]event{before}, w.events...) {
@@ -149,11 +149,11 @@ func (w *world) harm(before event) {
 			}
 		}
 	}
-	queue := w.damage(w)
+	queue := w.corrupt(w)
 	if queue == "" {
 		return
 	}
-	w.damaged = true
+	w.corrupted = true
 	for _, q := range w.kind.queues() {
 		if w.kind.redrive || q == queue {
 			w.run(GetAttributes(q).Req)
@@ -272,7 +272,7 @@ func (w *world) request() wire.Request {
 	case n < 90 && len(w.handles) > 0:
 		return &wire.ChangeMessageVisibilityRequest{QueueRef: queue, ReceiptHandle: w.handle(),
 			VisibilityTimeout: wire.Int(w.random.Int32N(4))}
-	case n <= 91 && w.damaged:
+	case n <= 91 && w.corrupted:
 		return &wire.ListQueuesRequest{}
 	case n == 90:
 		return &wire.PurgeQueueRequest{QueueRef: queue}

@@ -214,7 +214,8 @@ func (a *Archive) addTransfers(m *Machine, other *Arrivals) error {
 		}
 	}
 	if in.next() < b.first || in.next() > b.next {
-		return fmt.Errorf("%w: shard %d started %d transfers to shard %d and settled %d, but the target received %d", ErrNoCut, m.config.Shard,
+		return fmt.Errorf("%w: shard %d started %d transfers to shard %d and settled %d, but the target received %d", ErrNoCut,
+			m.config.Shard,
 			b.next, b.to, b.first, in.next())
 	}
 	return nil

@@ -9,8 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// Request is a request in one line, with everything that matters to a queue: two requests with the same line
-// have the same effect.
+// Request formats a request with every field that affects a queue, so two requests with the same text have the same effect.
 func Request(req wire.Request) string {
 	switch r := req.(type) {
 	case *wire.CreateQueueRequest:
@@ -24,7 +23,7 @@ func Request(req wire.Request) string {
 	case *wire.SendMessageBatchRequest:
 		return entries(r, r.Entries, func(e *wire.SendMessageBatchEntry) string {
 			if e.Err != nil {
-				return e.ID + ": refused before, " + e.Err.Code.Query() // its content has no effect
+				return e.ID + ": failed validation, " + e.Err.Code.Query() // its content has no effect
 			}
 			return e.ID + ": " + message(&e.NewMessage)
 		})
@@ -46,7 +45,7 @@ func Request(req wire.Request) string {
 		})
 	case *wire.StartMessageMoveTaskRequest:
 		return fmt.Sprintf("StartMessageMoveTask(%s%s%s%s)", r.Source, text(" to", r.Destination),
-			option(" rate", r.MaxNumberOfMessagesPerSecond), text(" places", strings.Trim(fmt.Sprint(r.Positions), "[]")))
+			option(" rate", r.MaxNumberOfMessagesPerSecond), text(" positions", strings.Trim(fmt.Sprint(r.Positions), "[]")))
 	case *wire.CancelMessageMoveTaskRequest:
 		return fmt.Sprintf("CancelMessageMoveTask(%s, %s)", r.Source, r.Task.TaskID)
 	case *model.Accept:
@@ -82,7 +81,7 @@ func message(o *wire.NewMessage) string {
 			fmt.Fprintf(&b, " %s:%s=%q%x", m.Name, m.DataType, m.StringValue, m.BinaryValue)
 		}
 	}
-	return b.String() + text(" group", o.MessageGroupID) + text(" once", o.MessageDeduplicationID)
+	return b.String() + text(" group", o.MessageGroupID) + text(" dedup", o.MessageDeduplicationID)
 }
 
 // Pairs formats attributes or tags as " name=value name=value".
@@ -108,7 +107,7 @@ func text(name, value string) string {
 	return name + " " + value
 }
 
-// Response is a result in one line.
+// Response formats a response.
 func Response(resp wire.Response) string {
 	switch r := resp.(type) {
 	case *wire.SendMessageResponse:
@@ -116,13 +115,13 @@ func Response(resp wire.Response) string {
 	case *wire.ReceiveMessageResponse:
 		all := make([]string, len(r.Messages))
 		for i := range r.Messages {
-			all[i] = r.Messages[i].MessageID + " by " + Handle(r.Messages[i].ReceiptHandle)
+			all[i] = r.Messages[i].MessageID + " with handle " + Handle(r.Messages[i].ReceiptHandle)
 		}
 		return fmt.Sprintf("received [%s]", strings.Join(all, ", "))
 	case *wire.SendMessageBatchResponse:
 		return fmt.Sprintf("%d sent, %d failed", len(r.Successful), len(r.Failed))
 	case *wire.BatchResponse:
-		return fmt.Sprintf("%d done, %d failed", len(r.Successful), len(r.Failed))
+		return fmt.Sprintf("%d succeeded, %d failed", len(r.Successful), len(r.Failed))
 	case *wire.GetQueueAttributesResponse:
 		return "attributes" + Pairs(r.Attributes)
 	case *wire.ListQueueTagsResponse:
@@ -134,14 +133,14 @@ func Response(resp wire.Response) string {
 		for i := range r.Messages {
 			all[i] = fmt.Sprintf("%s %v", r.Messages[i].Message.MessageID, r.Messages[i].State)
 		}
-		return fmt.Sprintf("shown [%s]", strings.Join(all, ", "))
+		return fmt.Sprintf("peeked [%s]", strings.Join(all, ", "))
 	case *wire.CreateQueueResponse, *wire.GetQueueURLResponse:
-		return "the queue"
+		return "the queue URL"
 	}
-	return "done"
+	return "success"
 }
 
-// Handle is the end of a handle: enough to tell handles apart in a report.
+// Handle abbreviates a receipt handle to its end, which is enough to tell handles apart.
 func Handle(handle string) string {
 	const shown = 12
 	if len(handle) <= shown {

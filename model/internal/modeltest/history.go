@@ -14,7 +14,7 @@ type Case struct {
 	Name     string
 	Calls    []Timed
 	Drained  float64
-	Promise  model.Promise
+	Violates model.Promise
 	Searched bool // the search must find it too
 }
 
@@ -67,11 +67,11 @@ func Changes(handle string, timeouts ...int32) Exchange {
 	return Exchange{Req: req}.Result(resp)
 }
 
-// WantPromise fails the test unless one of the violations is of the wanted guarantee. If want is empty, there must be no violation.
-func WantPromise(t *testing.T, vs []*model.Violation, want model.Promise) {
+// WantViolation fails the test unless one of the violations is of the wanted guarantee. If want is empty, there must be no violation.
+func WantViolation(t *testing.T, vs []*model.Violation, want model.Promise) {
 	t.Helper()
 	if want == "" && len(vs) == 0 || slices.ContainsFunc(vs, func(v *model.Violation) bool { return v.Promise == want }) {
 		return
 	}
-	t.Errorf("want promise %q broken, got %v", want, vs)
+	t.Errorf("want guarantee %q violated, got %v", want, vs)
 }
