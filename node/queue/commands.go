@@ -139,7 +139,7 @@ func (c command) growing() command {
 // ofTask says that the queue is the source of a move task.
 func (c command) ofTask() command {
 	c.missing = func() *wire.Error {
-		return wire.Errorf(wire.ResourceNotFound, "The source queue of the task does not exist.")
+		return wire.Errorf(wire.ResourceNotFound, "The source queue of the move task does not exist.")
 	}
 	return c
 }

@@ -88,7 +88,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 		if m.isSince(secondFormat) && isNonceOf(h.nonce, q.name) { // the queue that it was of does not exist
 			return nil, foreign, wire.NoSuchQueue()
 		}
-		return nil, foreign, wire.Errorf(wire.ReceiptHandleIsInvalid, "The receipt handle is not of this queue.")
+		return nil, foreign, wire.Errorf(wire.ReceiptHandleIsInvalid, "The receipt handle belongs to a different queue.")
 	}
 	s := m.receivedState(q, h.ordinal)
 	switch {

@@ -262,5 +262,5 @@ func unsupported(req wire.Request) Result {
 
 // broken is the result of every command after the machine has stopped.
 func broken() Result {
-	return rejected(wire.Errorf(wire.InternalFailure, "The queue has stopped because of an internal error."))
+	return rejected(wire.Errorf(wire.InternalFailure, "The shard has stopped because of an internal error. See the server log."))
 }

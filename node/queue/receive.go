@@ -107,7 +107,9 @@ func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Resu
 	if q.inFlight.len() >= m.limits.MaxInFlight {
 		m.probe(probeInFlightLimit)
 		if !q.isFIFO && req.WaitTimeSeconds.Or(q.wait) == 0 {
-			return rejected(wire.Errorf(wire.OverLimit, "The queue has %d messages in flight, as many as it may.", q.inFlight.len()))
+			return rejected(wire.Errorf(wire.OverLimit,
+				"The queue has %d messages in flight, which is the limit. Delete messages or wait for their visibility timeouts.",
+				q.inFlight.len()))
 		}
 	}
 	return Result{Response: &wire.ReceiveMessageResponse{}}

@@ -100,7 +100,7 @@ func (m *Machine) MayLeave() bool {
 
 func (m *Machine) freezeMigrating(*LeaveCommand) Result {
 	if !m.MayLeave() {
-		return rejected(wire.Errorf(wire.UnsupportedOperation, "No queue can leave now."))
+		return rejected(wire.Errorf(wire.UnsupportedOperation, "No queue is ready for a cutover."))
 	}
 	q := m.migrating()
 	m.split.since = m.now
