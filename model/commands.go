@@ -21,10 +21,9 @@ func (*Release) Action() string { return "Release" }
 
 func (r *Release) Queue() string { return r.QueueName }
 
-// A transfer moves a message to a queue on another shard in three steps. A command removes the message from its queue. An [Accept] on the
-// target shard adds or rejects it. A [Settle] on the source shard completes the transfer, or returns the message. In between, the
-// message is
-// in neither queue, but it still blocks its group in a FIFO queue.
+// A transfer moves a message to a queue on another shard in three steps. A command removes the message from its queue. An [Accept] on
+// the target shard adds or rejects it. A [Settle] on the source shard completes the transfer, or returns the message. In between, the
+// message is in neither queue, but it still blocks its group in a FIFO queue.
 
 // Accept is the internal command that delivers transfers to their target shard, which ignores any that it has already seen.
 type Accept struct {

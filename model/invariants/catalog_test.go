@@ -10,13 +10,13 @@ import (
 	"sqsd/wire"
 )
 
-func TestLinearListings(t *testing.T) {
+func TestListings(t *testing.T) {
 	three := func(more ...Timed) []Timed {
 		return append([]Timed{Completed(0, 0.1, Created("a")), Completed(0.2, 0.3, Created("b")), Completed(0.4, 0.5, Created("c"))}, more...)
 	}
 	all, one := wire.ListQueuesRequest{}, wire.ListQueuesRequest{MaxResults: wire.Int(1)}
 	behind := wire.ListQueuesRequest{MaxResults: wire.Int(2), After: "a"}
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "a queue is missing", Calls: three(Completed(1, 1.1, List(all, "", "a", "c"))), Violates: model.Linearizable, Searched: true},
 		{Name: "a queue is missing on the last page", Calls: three(Completed(1, 1.1, List(behind, "", "b"))), Violates: model.Linearizable},
 		{Name: "a queue is missing before the end of the page", Calls: three(Completed(1, 1.1, List(behind, "c", "c"))),
@@ -38,7 +38,7 @@ func TestLinearListings(t *testing.T) {
 	})
 }
 
-func TestLinearSourcesOfDeadLetters(t *testing.T) {
+func TestSourcesOfDeadLetters(t *testing.T) {
 	sources := func(names ...string) Exchange {
 		return Exchange{Req: &wire.ListDeadLetterSourceQueuesRequest{QueueRef: Ref("d")}}.
 			Result(&wire.ListDeadLetterSourceQueuesResponse{QueueURLs: names})
@@ -46,7 +46,7 @@ func TestLinearSourcesOfDeadLetters(t *testing.T) {
 	with := func(more ...Timed) []Timed {
 		return append([]Timed{Completed(0, 0.1, Created("d")), Completed(0.2, 0.3, Created("q", Redrive("d", "2")...))}, more...)
 	}
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "a source is missing", Calls: with(Completed(1, 1.1, sources())), Violates: model.Linearizable},
 		{Name: "it is no source any more",
 			Calls:    with(Completed(1, 1.1, SetAttributes("q", "RedrivePolicy", "").OK()), Completed(2, 2.1, sources("q"))),
@@ -61,7 +61,7 @@ func TestLinearSourcesOfDeadLetters(t *testing.T) {
 	})
 }
 
-func TestLinearPolicies(t *testing.T) {
+func TestPolicies(t *testing.T) {
 	pair := func(more ...Timed) []Timed {
 		return append([]Timed{Completed(0, 0.1, Created("q")), Completed(0.2, 0.3, Created("d")),
 			Completed(0.4, 0.5, Created("d.fifo", "FifoQueue", "true"))},
@@ -73,7 +73,7 @@ func TestLinearPolicies(t *testing.T) {
 	only := func(name string) string {
 		return fmt.Sprintf(`{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:here:1:%s"]}`, name)
 	}
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "the dead-letter queue was deleted", Calls: pair(Completed(1, 1.1, DeleteQueue("d").OK()), Completed(2, 2.1, to("d").OK())),
 			Violates: model.Linearizable},
 		{Name: "the dead-letter queue is of another type", Calls: pair(Completed(1, 1.1, to("d.fifo").OK())), Violates: model.Linearizable},
@@ -98,8 +98,8 @@ func TestLinearPolicies(t *testing.T) {
 	t.Run("the dead-letter queue was never created", func(t *testing.T) { WantViolation(t, invariants.Check(h), model.Linearizable) })
 }
 
-func TestLinearAnswersToOtherCalls(t *testing.T) {
-	runPasts(t, []Case{
+func TestAnswersToOtherCalls(t *testing.T) {
+	runCases(t, []Case{
 		{Name: "of a receive", Calls: Received(Completed(3, 3.1, GetAttributes("q").Result(&wire.ReceiveMessageResponse{}))),
 			Violates: model.OneEffect},
 		{Name: "of attributes", Calls: Received(Completed(3, 3.1, Receive("q").Result(&wire.GetQueueAttributesResponse{}))),
@@ -112,7 +112,7 @@ func TestLinearAnswersToOtherCalls(t *testing.T) {
 
 // Of eleven messages that were received, one is deleted before there is a redrive policy: the others are as many as end a
 // receive.
-func TestLinearReceiveThatMayHaveMovedAsMuchAsItMay(t *testing.T) {
+func TestReceiveThatMayHaveMovedAsMuchAsItMay(t *testing.T) {
 	calls := []Timed{Completed(0, 0.1, Created("d")), Completed(0.2, 0.3, Created("q"))}
 	for i := range 11 {
 		calls = append(calls, Completed(1+float64(i)/100, 1.005+float64(i)/100, Send("q", fmt.Sprint("b", i)).Sent(fmt.Sprint("m", i))))
@@ -130,7 +130,7 @@ func TestLinearReceiveThatMayHaveMovedAsMuchAsItMay(t *testing.T) {
 }
 
 // Ten messages come to q as dead letters and are dead letters there as well: nobody ever sees them in q.
-func TestLinearReceiveThatMayHaveMovedWhatNobodySaw(t *testing.T) {
+func TestReceiveThatMayHaveMovedWhatNobodySaw(t *testing.T) {
 	calls := []Timed{Completed(0, 0.1, Created("d")), Completed(0.2, 0.3, Created("q", Redrive("d", "1")...)),
 		Completed(0.4, 0.5, Created("p", Redrive("q", "1")...)),
 		Completed(0.6, 0.7, Send("q", "last").Sent("last"))}
@@ -145,12 +145,12 @@ func TestLinearReceiveThatMayHaveMovedWhatNobodySaw(t *testing.T) {
 	WantViolation(t, invariants.Check(h), "")
 }
 
-func TestLinearTasksStartOnDeadLetterQueues(t *testing.T) {
+func TestTasksStartOnDeadLetterQueues(t *testing.T) {
 	with := func(more ...Timed) []Timed {
 		return append([]Timed{Completed(0, 0.1, Created("d")), Completed(0.2, 0.3, Created("q"))}, more...)
 	}
 	start := Completed(3, 3.1, StartTask("q", 1).Task("1"))
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "of no queue", Calls: with(start), Violates: model.Linearizable},
 		{Name: "of a queue whose policy was taken away", Calls: with(Completed(1, 1.1, SetAttributes("q", Redrive("d", "1")...).OK()),
 			Completed(2, 2.1, SetAttributes("q", "RedrivePolicy", "").OK()), start), Violates: model.Linearizable},

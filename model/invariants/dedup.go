@@ -86,7 +86,7 @@ func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
 	return nil
 }
 
-// checkAttempts checks that a repeated receive has the same answer, as long as its messages are certainly hidden and unchanged.
+// checkAttempts checks that a repeated receive has the same response, as long as its messages are certainly hidden and unchanged.
 func checkAttempts(s *index) (vs []*model.Violation) {
 	last := map[attemptName]*model.Operation{}
 	for i := range s.h.Operations {

@@ -56,7 +56,7 @@ func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
 	return s.byQueue[r.of.queue].unknownReceivesBefore(u.op.Return) == 0 && !r.mayReplace(u.op.Return)
 }
 
-// checkStale checks the answers to handles that were certainly old.
+// checkStale checks the responses to handles that were certainly old.
 func checkStale(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		for _, r := range m.receipts {
@@ -103,7 +103,7 @@ func (s *index) staleUse(r *receipt, u *handleUse) *model.Violation {
 	return nil
 }
 
-// currentRejected reports a FIFO queue that refused a delete although the handle was certainly current and not expired.
+// currentRejected reports a FIFO queue that rejected a delete although the handle was certainly current and not expired.
 func (s *index) currentRejected(r *receipt, u *handleUse) *model.Violation {
 	m := r.of
 	if !wire.IsFIFO(m.queue) || !u.deleting || u.code != wire.InvalidParameterValue.Query() || !s.wasCurrent(r, u, nil) ||

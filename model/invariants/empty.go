@@ -113,7 +113,7 @@ func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 		model.TrueTime(p.from)).By(p.message.send.ID, o.ID)
 }
 
-// disturbedFrom says that there were faults when an operation began, or between an instant and its answer.
+// disturbedFrom says that there were faults when an operation began, or between an instant and its response.
 func (s *index) disturbedFrom(o *model.Operation, since int64) bool {
 	return slices.ContainsFunc(s.h.Disturbed, func(d model.Span) bool {
 		return d.From <= o.Call && o.Call <= d.To || since <= d.To && d.From <= o.Return
@@ -161,7 +161,7 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 	q := s.byQueue[m.queue]
 	gone := s.removableFrom(m)
 	if len(q.unknownReceives) > 0 {
-		gone = min(gone, q.unknownReceives[0]) // from then on it may be held by a client that has no answer
+		gone = min(gone, q.unknownReceives[0]) // from then on it may be held by a client that has no response
 	}
 	if m.acked && !q.endsDelaysLate(&s.h.Config) {
 		p := &visiblePeriod{from: m.send.Return + q.delayOf(m.content).most + s.h.Tolerance, until: gone, message: m, first: true}

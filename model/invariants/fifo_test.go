@@ -14,10 +14,10 @@ func inGroup(more ...Timed) []Timed {
 		Completed(1.2, 1.3, SendTo("a", "a2").Sent("a2"))}, more...)
 }
 
-func TestLinearGroups(t *testing.T) {
+func TestGroups(t *testing.T) {
 	first := Completed(2, 2.1, ReceiveMax(FIFOQueue, 1).Got("a1#1"))
 	both := Completed(2, 2.1, Receive(FIFOQueue).Got("a1#1", "a2#1"))
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "a successor is received first", Calls: inGroup(Completed(2, 2.1, ReceiveMax(FIFOQueue, 1).Got("a2#1"))),
 			Violates: model.OneEffect},
 		{Name: "a successor is received past a held head", Calls: inGroup(first, Completed(3, 3.1, Receive(FIFOQueue).Got("a2#1"))),
@@ -54,12 +54,12 @@ func TestLinearGroups(t *testing.T) {
 	})
 }
 
-func TestLinearSequence(t *testing.T) {
+func TestSequence(t *testing.T) {
 	numbered := func(id, number string) Exchange {
 		return SendTo("a", id).SentWith(id, func(r *wire.SendMessageResponse) { r.SequenceNumber = number })
 	}
 	const one, two = "10000000000000000001", "10000000000000000002"
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "a later send has a smaller number",
 			Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, numbered("a1", two)),
 				Completed(2, 2.1, numbered("a2", one))}, Violates: model.OneEffect},
@@ -80,10 +80,10 @@ func TestLinearSequence(t *testing.T) {
 	})
 }
 
-func TestLinearDedup(t *testing.T) {
+func TestDedup(t *testing.T) {
 	x := func(id string) Exchange { return SendTo("a", "x").Sent(id) }
 	again := SendTo("a", "x").Duplicate("m1")
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "stored twice", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")), Completed(2, 2.1, x("m2"))},
 			Violates: model.OneEffect},
 		{Name: "stored twice, racing", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")),
@@ -128,11 +128,11 @@ func TestLinearDedup(t *testing.T) {
 	})
 }
 
-func TestLinearFIFOHandlesAndAttempts(t *testing.T) {
+func TestFIFOHandlesAndAttempts(t *testing.T) {
 	taken := func(more ...Timed) []Timed {
 		return inGroup(append([]Timed{Completed(2, 2.1, Attempted("t").Got("a1#1", "a2#1"))}, more...)...)
 	}
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "a delete by the current handle is refused",
 			Calls:    taken(Completed(3, 3.1, DeleteMessage(FIFOQueue, "a1#1").Rejected(wire.InvalidParameterValue))),
 			Violates: model.Linearizable},

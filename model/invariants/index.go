@@ -41,10 +41,10 @@ type dedupName struct{ queue, id string }
 // attemptName is what repeated receives have in common.
 type attemptName struct{ queue, id string }
 
-// seenMessage is what clients saw of a message in one queue. A send without an answer counts as a message that may exist.
+// seenMessage is what clients saw of a message in one queue. A send without a response counts as a message that may exist.
 type seenMessage struct {
 	queue string
-	id    string // empty if the answer to the send is unknown and the message was never received
+	id    string // empty if the response to the send is unknown and the message was never received
 	// send has stored the message. If several sends may have done that, because they are duplicates in a FIFO queue, it is an
 	// operation from the first call to the first return.
 	send     *model.Operation
@@ -67,7 +67,7 @@ type seenMessage struct {
 	receipts []*receipt
 }
 
-// receipt is one delivery of a message to a client that got the answer.
+// receipt is one delivery of a message to a client that got the response.
 type receipt struct {
 	of      *seenMessage
 	op      *model.Operation
@@ -97,7 +97,7 @@ type handleUse struct {
 	most     int64 // and the most
 	isRetry  bool  // it is a repeated receive
 	result   Outcome
-	code     string // of a refusal, as batches spell it
+	code     string // of a rejection, as batches spell it
 }
 
 // Outcome is how an operation or a batch entry ended.

@@ -29,7 +29,7 @@ func (s *index) addSends(o *model.Operation) {
 
 func (s *index) addSend(o *model.Operation, queue string, out *wire.NewMessage, resp *wire.SendMessageResponse) {
 	if !o.Unknown && resp == nil {
-		return // refused: nothing was sent
+		return // rejected: nothing was sent
 	}
 	m := &seenMessage{queue: queue, send: o, content: out}
 	if wire.IsFIFO(queue) {
@@ -107,7 +107,7 @@ func (s *index) noteRetry(again *receipt, handle string) bool {
 	return true
 }
 
-// addUnseenRetries notes a receive without an answer that may have repeated an earlier one.
+// addUnseenRetries notes a receive without a response that may have repeated an earlier one.
 func (s *index) addUnseenRetries(o *model.Operation) {
 	req, ok := o.Request.(*wire.ReceiveMessageRequest)
 	if !ok || !o.Unknown || req.ReceiveRequestAttemptID == "" {
@@ -119,7 +119,7 @@ func (s *index) addUnseenRetries(o *model.Operation) {
 	}
 }
 
-// receiptsIn are the receipts in the answer of an operation.
+// receiptsIn are the receipts in the response of an operation.
 func (s *index) receiptsIn(o *model.Operation) []*receipt {
 	resp, ok := o.Response.(*wire.ReceiveMessageResponse)
 	if !ok || o.Unknown {
@@ -188,7 +188,7 @@ func (s *index) addID(m *seenMessage) {
 	}
 }
 
-// seenMessageOf finds a received message by its id or, if its send has no answer, by its body.
+// seenMessageOf finds a received message by its id or, if its send has no response, by its body.
 func (s *index) seenMessageOf(queue string, got *wire.Message) *seenMessage {
 	if m := s.byID[idKey{queue, got.MessageID}]; m != nil {
 		return m

@@ -19,7 +19,7 @@ type queueIndex struct {
 	clears          []*model.Operation // removals and purges, by call
 	emptyReceives   []*model.Operation // receives that were answered with nothing
 	reads           []*model.Operation // of attributes, answered with success
-	unknownReceives []int64            // calls of receives without an answer, which may have taken messages, sorted
+	unknownReceives []int64            // calls of receives without a response, which may have taken messages, sorted
 	sent            int                // messages
 	received        map[string]struct{}
 	// What the attributes may have been at any time, in ns.

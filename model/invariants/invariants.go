@@ -30,7 +30,7 @@ func Check(h *model.History) []*model.Violation {
 		checkGroups,      // order within a message group
 		checkSequence,    // sequence numbers go up
 		checkDedup,       // one message per deduplication id and window
-		checkAttempts,    // a repeated receive has the same answer
+		checkAttempts,    // a repeated receive has the same response
 		checkCounters,    // counters are possible
 		checkDeletedName, // a deleted queue answers nothing
 		checkListings,    // listings leave out nothing

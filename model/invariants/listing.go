@@ -40,7 +40,7 @@ func checkListings(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// listing is the answer to a request for names.
+// listing is the response to a request for names.
 type listing struct {
 	o     *model.Operation
 	names []string

@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-func TestLinearHolders(t *testing.T) {
-	runPasts(t, []Case{
+func TestHolders(t *testing.T) {
+	runCases(t, []Case{
 		{Name: "received again while held", Calls: Received(Completed(31, 31.8, Receive("q").Got("m1#2"))), Violates: model.OneHolder,
 			Searched: true},
 		{Name: "received again while held by an extension", Calls: Received(Completed(20, 20.1, ChangeVisibility("q", "m1#1", 30).OK()),
@@ -54,8 +54,8 @@ func TestLinearHolders(t *testing.T) {
 
 func withoutAttributes(m *wire.Message) { m.Attributes = nil }
 
-func TestLinearDeletes(t *testing.T) {
-	runPasts(t, []Case{
+func TestDeletes(t *testing.T) {
+	runCases(t, []Case{
 		{Name: "received after its delete",
 			Calls:    Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").OK()), Completed(40, 40.1, Receive("q").Got("m1#2"))),
 			Violates: model.FinalDelete, Searched: true},
@@ -92,9 +92,9 @@ func TestLinearDeletes(t *testing.T) {
 	})
 }
 
-func TestLinearOrigin(t *testing.T) {
+func TestOrigin(t *testing.T) {
 	queue := Completed(0, 0.1, Created("q"))
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "received, but nobody sent it", Calls: []Timed{queue, Completed(2, 2.1, Receive("q").Got("m9#1"))},
 			Violates: model.Linearizable},
 		{Name: "received from a queue and its dead-letter queue, but nobody sent it", Calls: []Timed{Completed(0, 0.1, Created("d")),
@@ -139,14 +139,14 @@ func TestLinearOrigin(t *testing.T) {
 
 func bodyA(m *wire.Message) { m.Body, m.MD5OfBody = "a", "" }
 
-func TestLinearTimes(t *testing.T) {
+func TestTimes(t *testing.T) {
 	minute := Completed(0, 0.1, Created("q", "MessageRetentionPeriod", "60"))
 	const other = "p.fifo"
 	circle := []Timed{Completed(0, 0.1, Created(FIFOQueue, "MessageRetentionPeriod", "60")),
 		Completed(0.2, 0.3, Created(other, Redrive(FIFOQueue, "1")...)),
 		Completed(0.4, 0.5, SetAttributes(FIFOQueue, Redrive(other, "1")...).OK()), Completed(1, 1.1, SendTo("a", "a1").Sent("a1")),
 		Completed(2, 2.1, Receive(FIFOQueue).Got("a1#1"))}
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "came back to a FIFO queue, where its retention began anew", Calls: append(circle[:5:5],
 			Completed(33, 33.1, Receive(FIFOQueue).Got()), Completed(34, 34.1, Receive(other).From(FIFOQueue, "a1#2")),
 			Completed(66, 66.1, Receive(other).Got()),
@@ -174,8 +174,8 @@ func TestLinearTimes(t *testing.T) {
 	})
 }
 
-func TestLinearBarriers(t *testing.T) {
-	runPasts(t, []Case{
+func TestPurgesAndQueueDeletions(t *testing.T) {
+	runCases(t, []Case{
 		{Name: "received after a purge", Calls: Received(Completed(3, 3.1, Purge("q").OK()), Completed(40, 40.1, Receive("q").Got("m1#2"))),
 			Violates: model.Incarnations, Searched: true},
 		{Name: "received from the next queue of the name",

@@ -16,7 +16,7 @@ func task(from, to string) Exchange {
 
 // Two sends of b and c with one deduplication id race in f. The answer to both is m1, so that a client cannot tell whose
 // content it has until m1 is received.
-func TestLinearMessagesThatATaskMoved(t *testing.T) {
+func TestMessagesThatATaskMoved(t *testing.T) {
 	const d, p = "d.fifo", "p.fifo"
 	raced := func(more ...Timed) []Timed {
 		return append([]Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(0.2, 0.3, Created(d)), Completed(0.4, 0.5, Created(p)),
@@ -30,7 +30,7 @@ func TestLinearMessagesThatATaskMoved(t *testing.T) {
 		return st
 	}
 	asC := func(m *wire.Message) { m.Body, m.MD5OfBody = "c", wire.BodyMD5("c") }
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "it is still where it was",
 			Calls:    raced(Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).Got("m1#1"))),
 			Violates: model.OnePlace},

@@ -121,7 +121,7 @@ func attributeIn(req wire.Request, name string) (value string, ok bool) {
 	return "", false
 }
 
-// mayWrite says that a request may change an attribute of a queue: a new queue has all of them anew.
+// mayWrite says that a request may change an attribute of a queue: a new queue resets all of them.
 func mayWrite(req wire.Request, attribute string) bool {
 	_, sets := req.(*wire.SetQueueAttributesRequest)
 	_, ok := attributeIn(req, attribute)

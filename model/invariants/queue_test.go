@@ -10,10 +10,10 @@ import (
 	"sqsd/wire"
 )
 
-func TestLinearLost(t *testing.T) {
+func TestLost(t *testing.T) {
 	sent := []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, Send("q", "a").Sent("m1"))}
 	also := func(more ...Timed) []Timed { return append(append([]Timed{}, sent...), more...) }
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "never received", Calls: sent, Drained: 200, Violates: model.Durable},
 		{Name: "received, not deleted, and gone", Calls: Received(), Drained: 200, Violates: model.Durable},
 		{Name: "purged before it was sent", Calls: append([]Timed{Completed(0.1, 0.2, Purge("q").OK())}, sent...), Drained: 200,
@@ -43,10 +43,10 @@ func TestLinearLost(t *testing.T) {
 	})
 }
 
-func TestLinearEmptyReceives(t *testing.T) {
+func TestEmptyReceives(t *testing.T) {
 	sent := []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, Send("q", "a").Sent("m1"))}
 	also := func(more ...Timed) []Timed { return append(append([]Timed{}, sent...), more...) }
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "a message is there", Calls: also(Completed(2, 2.1, Receive("q").Got())), Violates: model.Prompt},
 		{Name: "a message is there again", Calls: Received(Completed(33, 33.1, Receive("q").Got())), Violates: model.Prompt},
 		{Name: "a message was released",
@@ -84,12 +84,12 @@ func TestLinearEmptyReceives(t *testing.T) {
 	t.Run("a long poll in a disturbance may end empty", func(t *testing.T) { WantViolation(t, invariants.Check(h), "") })
 }
 
-func TestLinearOrder(t *testing.T) {
+func TestOrder(t *testing.T) {
 	two := func(more ...Timed) []Timed {
 		return append([]Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, Send("q", "a").Sent("m1")),
 			Completed(1.2, 1.3, Send("q", "b").Sent("m2"))}, more...)
 	}
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "an earlier message is passed over", Calls: two(Completed(2, 2.1, ReceiveMax("q", 1).Got("m2#1"))),
 			Violates: model.Linearizable},
 
@@ -103,7 +103,7 @@ func TestLinearOrder(t *testing.T) {
 	})
 }
 
-func TestLinearOrderOfTenants(t *testing.T) {
+func TestOrderOfTenants(t *testing.T) {
 	// one has two messages, another has one in between, and one has no message group id
 	sent := func(more ...Timed) []Timed {
 		return append([]Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, SendFor("A", "q", "a").Sent("m1")),
@@ -111,7 +111,7 @@ func TestLinearOrderOfTenants(t *testing.T) {
 			Completed(1.6, 1.7, Send("q", "d").Sent("m4")), Completed(1.8, 1.9, Send("q", "e").Sent("m5"))}, more...)
 	}
 	one := func(at float64, handle string) Timed { return Completed(at, at+0.1, ReceiveMax("q", 1).Got(handle)) }
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "a message of the same tenant is passed over", Calls: sent(one(2, "m3#1")), Violates: model.Linearizable},
 		{Name: "a message without a group id is passed over for another one", Calls: sent(one(2, "m5#1")), Violates: model.Linearizable},
 
@@ -120,14 +120,14 @@ func TestLinearOrderOfTenants(t *testing.T) {
 	})
 }
 
-func TestLinearCounters(t *testing.T) {
+func TestCounters(t *testing.T) {
 	counts := func(visible, held, delayed int) Exchange {
 		return GetAttributes("q").Result(&wire.GetQueueAttributesResponse{Attributes: Pairs(
 			"ApproximateNumberOfMessages", strconv.Itoa(visible), "ApproximateNumberOfMessagesNotVisible", strconv.Itoa(held),
 			"ApproximateNumberOfMessagesDelayed", strconv.Itoa(delayed))})
 	}
 	sending := Completed(1, 3, Send("q", "b").Sent("m2"))
-	runPasts(t, []Case{
+	runCases(t, []Case{
 		{Name: "one too few", Calls: Received(Completed(3, 3.1, counts(0, 0, 0))), Violates: model.Linearizable},
 		{Name: "one too many", Calls: Received(Completed(3, 3.1, counts(1, 1, 0))), Violates: model.Linearizable},
 		{Name: "held, but counted as visible", Calls: Received(Completed(3, 3.1, counts(1, 0, 0))), Violates: model.Linearizable},

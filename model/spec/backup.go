@@ -41,7 +41,7 @@ func (g *cluster) checkBackup(a *model.Archive) *model.Violation {
 	return cmp.Or(stored.end(), moving.end())
 }
 
-// inBackup is a message as an archive has it that belongs to a queue.
+// inBackup is a message as a backup has it that belongs to a queue.
 func (s *Spec) inBackup(m *message, queue string) model.ArchivedMessage {
 	a := model.ArchivedMessage{ArchivedState: model.ArchivedState{
 		Queue: queue, ID: m.id, Sent: m.sentAt, FirstSent: m.firstSent, FirstReceived: m.firstAt, Receives: m.receives,
@@ -72,7 +72,7 @@ func (g *cluster) withReturning(q *queueState, s *Spec, shards int) []*message {
 
 func (h *outbox) hasArrived(number int) bool { return number < len(h.accepted) && h.accepted[number] }
 
-// arrives says whether a message will be accepted by another shard as that is. Its task withdraws it if an earlier one was refused.
+// arrives says whether a message will be accepted by another shard as that is. Its task withdraws it if an earlier one was rejected.
 func (h *outbox) arrives(number int, to *Spec) bool {
 	p := h.entries[number]
 	if number < len(h.accepted) && !p.passed || !to.shards.exists(p.target) || p.isToReturn() {

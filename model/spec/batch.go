@@ -15,7 +15,7 @@ type batch[R any] struct {
 	violation     *model.Violation // the first one
 }
 
-// openBatch takes the results out of an answer of type T.
+// openBatch takes the results out of a response of type T.
 func openBatch[T wire.Response, R any](a answer, queue, action string, results func(T) ([]R, []wire.BatchResultError)) *batch[R] {
 	b := &batch[R]{queue: queue, action: action}
 	response, v := accepted[T](a, model.Live, queue, action)

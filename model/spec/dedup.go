@@ -16,7 +16,7 @@ type fifoState struct {
 	last      string // the greatest sequence number so far
 	sends     map[dedupKey]*message
 	attempts  map[string]*attempt
-	inTransit []*message // on their way to other shards; they still hold up their message groups
+	inTransit []*message // in transfer to other shards; they still hold up their message groups
 	leaving   []*message // the same, but the move task that sent them may send what is behind them
 }
 

@@ -35,8 +35,8 @@ func (s *Spec) deleteBatch(q *queueState, req *wire.DeleteMessageBatchRequest, a
 }
 
 // delete deletes the message of a current handle. If the message is gone already, that succeeds without effect. An old handle has
-// no effect: a standard queue accepts it, and a FIFO queue refuses it, also after its timeout. The code of that is lapsed, which
-// is another one in a batch (sqs-semantics 3.7). The promise is the one that a wrong answer breaks.
+// no effect: a standard queue accepts it, and a FIFO queue rejects it, also after its timeout. The code of that is lapsed, which
+// is another one in a batch (sqs-semantics 3.7). The guarantee is the one that a wrong response breaks.
 func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery, wire.Code, model.Promise) {
 	d, code, p := s.delivery(q, handle)
 	switch {
@@ -117,8 +117,7 @@ func (s *Spec) release(req *model.Release) {
 }
 
 // delivery finds the delivery of a handle. Handles of other queues are invalid, and so are those of earlier queues of the same name:
-// these do
-// not exist, which handles of the first format did not tell.
+// these do not exist, which handles of the first format did not tell.
 func (s *Spec) delivery(q *queueState, handle string) (*delivery, wire.Code, model.Promise) {
 	d := s.handles[handle]
 	switch {

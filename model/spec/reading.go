@@ -56,7 +56,7 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	}
 	for i, got := range r.Tasks {
 		if tasks[i].TaskHandle == "" && tasks[i].Status == wire.MoveTaskRunning {
-			tasks[i].TaskHandle = got.TaskHandle // the answer to its start was not observed
+			tasks[i].TaskHandle = got.TaskHandle // the response to its start was not observed
 		}
 		if got != tasks[i] {
 			return wrong("", "a move task", got, tasks[i])

@@ -95,7 +95,7 @@ func (m *message) hiddenUntil() wire.Time {
 	return m.visibleAt
 }
 
-// receiveNothing checks a receive at the limit of messages in flight: a short poll is refused with OverLimit, a long one is
+// receiveNothing checks a receive at the limit of messages in flight: a short poll is rejected with OverLimit, a long one is
 // empty. If there is no message anyway, both are right for a short poll.
 func (s *Spec) receiveNothing(q *queueState, req *wire.ReceiveMessageRequest, a answer, visible int) *model.Violation {
 	long := int(req.WaitTimeSeconds.Or(int32(q.number(wire.AttrReceiveMessageWaitTime)))) > 0

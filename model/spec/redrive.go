@@ -70,7 +70,7 @@ func (s *Spec) addMoved(q *queueState, from *message) {
 		receives: from.receives,
 		firstAt:  from.firstAt, fate: stored, moved: true, source: s.arn(from.queue.name)}
 	if q.fifo != nil {
-		m.firstSent = from.firstSent                                          // from a shard that is raised, it comes to others too
+		m.firstSent = from.firstSent                                          // from an upgraded shard it also reaches older ones
 		if s.format >= secondFormat && m.firstSent == 0 && m.sentAt < s.now { // it may have come in this millisecond
 			m.firstSent = m.sentAt
 		}

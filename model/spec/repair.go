@@ -59,17 +59,16 @@ func (g *cluster) checkRepair(r *model.Repair) *model.Violation {
 	return nil
 }
 
-// mayHaveLost says whether a message may be gone. One whose retention is over may wait for others to go first, which were damaged.
+// mayHaveLost says whether a message may be gone. One whose retention is over may wait for others to go first, which were corrupt.
 func mayHaveLost(r *model.Repair, m *message, now wire.Time) bool {
 	return m.disputed || now >= m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod) ||
 		slices.ContainsFunc(r.Unreadable, func(body string) bool { return strings.HasPrefix(m.content.MessageBody+"-", body+"-") })
 }
 
 // haveSeen says whether there ever was this message in its queue. Another one may have got its id when the log was applied again, and
-// one that
-// was refused at first may have been taken: the reason may be lost, such as the deletion of the queue. In a FIFO queue that may be an
-// earlier
-// message with its deduplication id, and the same body. One that has moved only now may come from a queue that was deleted or purged later.
+// one that was rejected at first may have been taken: the reason may be lost, such as the deletion of the queue. In a FIFO queue that
+// may be an earlier message with its deduplication id, and the same body. One that has moved only now may come from a queue that was
+// deleted or purged later.
 func (g *cluster) haveSeen(a *model.ArchivedMessage) bool {
 	is := func(m *message) bool { return m.content.MessageBody == a.Body && m.queue.name == a.Queue }
 	for _, s := range g.specs { // order: any one will do

@@ -127,7 +127,7 @@ type shardReplay struct {
 	spec      *Spec
 	end       uint64           // it stops before this entry
 	last      int              // index in History.Commits of the last command of the story
-	wrongRead *model.Violation // the first wrong answer to a read-only request
+	wrongRead *model.Violation // the first wrong response to a read-only request
 	violation *model.Violation
 }
 
@@ -206,7 +206,7 @@ func (r *shardReplay) unfinished() *model.Violation {
 	return nil
 }
 
-// commit takes one command. One that was refused as ServiceUnavailable has no effect.
+// commit takes one command. One that was rejected as ServiceUnavailable has no effect.
 func (s *Spec) commit(c *model.Commit) *model.Violation {
 	s.format = c.Format
 	if c.Err != nil && c.Err.Code == wire.ServiceUnavailable {
@@ -289,7 +289,7 @@ func comparePositions(a, b *model.Position) int {
 	return cmp.Compare(a.Sub, b.Sub)
 }
 
-// sameResponse compares the answer of a client with that of the state machine, without the texts of errors.
+// sameResponse compares the response of a client with that of the state machine, without the texts of errors.
 func sameResponse(o *model.Operation, c *model.Commit) bool {
 	if o.Err != nil || c.Err != nil {
 		return o.Err != nil && c.Err != nil && o.Err.Code == c.Err.Code

@@ -136,7 +136,7 @@ func (m *matching) claim(h *model.History, operation int, commits map[identity]i
 
 func (m *matching) report(v *model.Violation) { m.violations = append(m.violations, v) }
 
-// assign gives every other commit that changed something to an operation without an answer, the earliest call first. Nobody has
+// assign gives every other commit that changed something to an operation without a response, the earliest call first. Nobody has
 // asked for what is left over.
 func (m *matching) assign(h *model.History) {
 	byCall := make([]int, 0, len(h.Operations))
@@ -237,7 +237,7 @@ func unexplained(h *model.History, c *model.Commit, key string) *model.Violation
 		"%s took effect at %v, but no client requested it", key, c.At.Location())
 }
 
-// sentID is the message that an answer speaks of, if it speaks of one.
+// sentID is the message that a response speaks of, if it speaks of one.
 func sentID(resp wire.Response) string {
 	switch r := resp.(type) {
 	case *wire.SendMessageResponse:

@@ -41,7 +41,7 @@ type State struct {
 	Counts Counts
 }
 
-// Fates of a stored message.
+// The values of [State.Fate] for a stored message.
 const (
 	Visible = "visible"
 	Held    = "held"

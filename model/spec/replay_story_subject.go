@@ -24,7 +24,7 @@ func newSubject(h *model.History, queue, message string) *subject {
 	return s
 }
 
-// learn takes the handles of the message from an answer.
+// learn takes the handles of the message from a response.
 func (s *subject) learn(resp wire.Response) {
 	if r, ok := resp.(*wire.ReceiveMessageResponse); ok && s.message != "" {
 		for i := range r.Messages {

@@ -20,8 +20,7 @@ func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a answer
 }
 
 // sendBatch sends the entries in order. Each may fail alone, but a FIFO queue takes all or none. In entries of the first format it
-// refused a
-// whole batch only if one had no deduplication id.
+// rejected a whole batch only if one had no deduplication id.
 func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a answer) *model.Violation {
 	for i := range req.Entries {
 		e := &req.Entries[i]
@@ -61,7 +60,7 @@ func (q *queueState) rejects(o *wire.NewMessage) wire.Code {
 	return 0
 }
 
-// rejectsEntry is refuses for an entry of a batch, which validation may have refused already.
+// rejectsEntry is rejects for an entry of a batch, which validation may have rejected already.
 func (q *queueState) rejectsEntry(e *wire.SendMessageBatchEntry) wire.Code {
 	if e.Err != nil {
 		return e.Err.Code
@@ -69,7 +68,7 @@ func (q *queueState) rejectsEntry(e *wire.SendMessageBatchEntry) wire.Code {
 	return q.rejects(&e.NewMessage)
 }
 
-// sendAs stores a message, unless it is a duplicate, and checks the answer.
+// sendAs stores a message, unless it is a duplicate, and checks the response.
 func (s *Spec) sendAs(q *queueState, o *wire.NewMessage, result *wire.SendMessageResponse) *model.Violation {
 	q.happened.Sent++
 	q.happened.SentBytes += uint64(wire.MessageSize(o))

@@ -30,7 +30,7 @@ type Spec struct {
 	config      model.Config
 	shard       uint32
 	shards      *cluster
-	outboxes    map[uint32]*outbox // messages on their way to other shards
+	outboxes    map[uint32]*outbox // messages in transfer to other shards
 	now         wire.Time
 	format      byte                 // of the latest log entry
 	caller      string               // of the current request
@@ -222,7 +222,7 @@ func (s *Spec) append(m *message) {
 	s.noteWaiting(m.queue)
 }
 
-// noQueue checks the answer to a request for a queue that does not exist.
+// noQueue checks the response to a request for a queue that does not exist.
 func (s *Spec) noQueue(req wire.QueueRequest, a answer) *model.Violation {
 	name := req.Ref().Name
 	if at, ok := s.deleted[name]; ok {
@@ -231,7 +231,7 @@ func (s *Spec) noQueue(req wire.QueueRequest, a answer) *model.Violation {
 	return a.wantError(wire.QueueDoesNotExist, model.Linearizable, name, req.Action(), "the queue was never created")
 }
 
-// wantError checks that an answer is an error of a kind.
+// wantError checks that a response is an error of a kind.
 func (a answer) wantError(code wire.Code, p model.Promise, queue, action, why string, values ...any) *model.Violation {
 	if a.err != nil && a.err.Code == code {
 		return nil
@@ -242,7 +242,7 @@ func (a answer) wantError(code wire.Code, p model.Promise, queue, action, why st
 	return v
 }
 
-// accepted checks that an answer is a success with a result of type T.
+// accepted checks that a response is a success with a result of type T.
 func accepted[T any](a answer, p model.Promise, queue, action string) (T, *model.Violation) {
 	result, ok := a.response.(T)
 	if a.err != nil || !ok {
@@ -251,7 +251,7 @@ func accepted[T any](a answer, p model.Promise, queue, action string) (T, *model
 	return result, nil
 }
 
-// wantSuccess checks that an answer is a success without a result.
+// wantSuccess checks that a response is a success without a result.
 func (a answer) wantSuccess(p model.Promise, queue, message, action string) *model.Violation {
 	if a.err == nil {
 		return nil

@@ -18,7 +18,7 @@ type splitState struct {
 	came    uint64
 }
 
-// isRedirected says whether the queue of a name is in a later shard or on its way there. A name that is refused stays as long.
+// isRedirected says whether the queue of a name is in a later shard or on its way there. A name that is rejected stays as long.
 func (s *Spec) isRedirected(name string) bool {
 	if s.split.leaving != nil && s.split.leaving.name == name {
 		return true
@@ -95,7 +95,7 @@ func (s *Spec) freeze(a answer) *model.Violation {
 	return nil
 }
 
-// hasTransfers says whether messages of a queue are on their way.
+// hasTransfers says whether messages of a queue are in transfer.
 func (s *Spec) hasTransfers(q *queueState) bool {
 	for _, h := range s.outboxes { // order: any one will do
 		if slices.ContainsFunc(h.entries[h.settled:], func(p *outboxEntry) bool { return p.message.queue == q }) {

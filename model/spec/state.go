@@ -62,9 +62,9 @@ type message struct {
 	dedupID, sequence string
 	delayed           bool   // its delay in a FIFO queue is not over
 	moved             bool   // it came from another queue
-	returned          bool   // another shard refused it
+	returned          bool   // another shard rejected it
 	source            string // ARN of the queue that a redrive policy moved it from
-	deliverFirst      bool   // its dead-letter queue refused it, so it is delivered once more
+	deliverFirst      bool   // its dead-letter queue rejected it, so it is delivered once more
 	sequenceFloor     string // the greatest sequence number when it was sent
 	// oldHandleUse is what was last tried with an old handle, to explain what is wrong afterwards.
 	oldHandleUse string

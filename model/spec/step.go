@@ -9,15 +9,16 @@ import (
 	"sqsd/wire"
 )
 
-// Another retention, or another delay of a FIFO queue, may concern all messages of a queue at once. From the second format on, a queue does
-// so many of them in a step at most. If it leaves some it is behind, and waits for the next step: when the time comes to a new multiple of
-// stepInterval, the queue that is furthest behind makes one.
+// A change of the retention period, or of the delay of a FIFO queue, can affect every message at once. From format 2 on, a queue handles at
+// most maxStep messages in one step. If any are left, the queue is behind and waits: whenever the time reaches a new multiple of
+// stepInterval, the queue that is furthest behind takes a step.
 const (
 	stepInterval wire.Time = 10
 	maxStep      int       = 256
-	// MaxStepGrouped is how many of the messages that expire in a step may have a message group, from the third format on.
-	MaxStepGrouped = 96
 )
+
+// MaxStepGrouped is how many of the messages that expire in one step may have a message group, from format 3 on.
+const MaxStepGrouped = 96
 
 // stepping is how far a queue is with that.
 type stepping struct {

@@ -32,12 +32,12 @@ type moveTask struct {
 	last    uint64 // position of the last message that it may move
 	toMove  int    // messages that it is to move
 	status  string
-	failure string    // while it is active: why it fails when nothing of it is on its way any more
+	failure string    // while it is active: why it fails when nothing of it is in transfer any more
 	step    wire.Time // when it goes on
 	waits   bool      // it waits until moves to other shards are settled
 	held    int       // in flight in its queue when only such messages were left; it goes on when their number changes
 	moved   int       // messages that have arrived
-	pending int       // messages on their way to other shards
+	pending int       // messages in transfer to other shards
 }
 
 func (t *moveTask) isActive() bool {
@@ -173,7 +173,7 @@ func (s *Spec) addRedriven(q *queueState, from *message) {
 	s.append(m)
 }
 
-// settleTask is called when another shard has accepted or refused a message of a task.
+// settleTask is called when another shard has accepted or rejected a message of a task.
 func (s *Spec) settleTask(p *outboxEntry, accepted bool) {
 	t := p.task
 	if t == nil {
@@ -197,7 +197,7 @@ func (s *Spec) settleTask(p *outboxEntry, accepted bool) {
 	}
 }
 
-// failTask lets a task fail: at once in entries of the first format, and else when nothing of it is on its way any more.
+// failTask lets a task fail: at once in entries of the first format, and else when nothing of it is in transfer any more.
 func (s *Spec) failTask(t *moveTask, why string) {
 	t.failure = why
 	if t.status == wire.MoveTaskRunning && (t.pending == 0 || s.format < secondFormat) {
@@ -205,7 +205,7 @@ func (s *Spec) failTask(t *moveTask, why string) {
 	}
 }
 
-// resumeTasks continues tasks that wait for moves, but not faster than their pace.
+// resumeTasks continues tasks that wait for moves, but not faster than their rate.
 func (s *Spec) resumeTasks() {
 	for _, q := range s.queues {
 		if t := q.active(); t != nil && t.waits && t.status == wire.MoveTaskRunning {

@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// noTaskSource is the answer to a request about the tasks of a queue that does not exist.
+// noTaskSource is the response to a request about the tasks of a queue that does not exist.
 func noTaskSource(a answer, queue, action string) *model.Violation {
 	return a.wantError(wire.ResourceNotFound, model.Linearizable, queue, action, "the source queue of the move task does not exist")
 }
@@ -95,7 +95,7 @@ func (s *Spec) listTasks(req *wire.ListMessageMoveTasksRequest, a answer) *model
 	}
 	for i, got := range result.Results {
 		if want[i].Status == wire.MoveTaskRunning && want[i].TaskHandle == "" {
-			want[i].TaskHandle = got.TaskHandle // the answer to its start was not observed
+			want[i].TaskHandle = got.TaskHandle // the response to its start was not observed
 		}
 		if got != want[i] {
 			return violated(model.OnePlace, q.name, "", "move task %d is %+v, want %+v", i, got, want[i])

@@ -134,7 +134,7 @@ func (p *outboxEntry) isToReturn() bool {
 	return p.task != nil && p.task.isActive() && p.task.failure == noDestination
 }
 
-// rejectedBefore is a message of the same task that was known to be refused when a message was sent; nil if there is none. Then that one
+// rejectedBefore is a message of the same task that was known to be rejected when a message was sent; nil if there is none. Then that one
 // should have been withdrawn: its queue may exist by now, and would get the messages of a group in another order.
 func (h *outbox) rejectedBefore(p *outboxEntry) *message {
 	if p.withdrawn || !p.isToReturn() {
@@ -248,7 +248,7 @@ func (s *Spec) unsettled() *message {
 	return nil
 }
 
-// isReady says that other shards have done what a command depends on: the moves that it accepts, or the answers that it settles.
+// isReady says that other shards have done what a command depends on: the moves that it accepts, or the responses that it settles.
 func (s *Spec) isReady(req wire.Request) bool {
 	switch r := req.(type) {
 	case *model.Accept:

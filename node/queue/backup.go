@@ -141,7 +141,7 @@ func (a *Archive) has(queueName string) bool {
 	})
 }
 
-// hasLeft says whether a queue is on its way to a later shard, and complete there. Then that has its messages in the archive.
+// hasLeft says whether a queue is on its way to a later shard, and complete there. Then that has its messages in the backup.
 func (a *Archive) hasLeft(m *Machine, q *queue) bool {
 	return m.isFrozen(q) && slices.ContainsFunc(a.others, func(o Arrivals) bool {
 		return o.Shard == m.config.next(q.name) && o.Came >= m.split.left
@@ -192,7 +192,7 @@ func NewArchive(all []*Machine, elsewhere ...Arrivals) (a *Archive, err error) {
 // addTransfers finds the messages that were on their way from a shard to another one.
 func (a *Archive) addTransfers(m *Machine, other *Arrivals) error {
 	b, in := m.outboxTo(other.Shard), other.inboxFrom(m.config.Shard)
-	failing := map[uint64]bool{} // move tasks that have a refused message: the next ones will be withdrawn
+	failing := map[uint64]bool{} // move tasks that have a rejected message: the next ones will be withdrawn
 	for n := b.first; n < b.next; n++ {
 		o, ok := m.outboxEntry(b.to, n)
 		if !ok {

@@ -2,11 +2,10 @@ package queue
 
 import "sqsd/wire"
 
-// A backup is a consistent snapshot of all shards (the algorithm of Lai and Yang): a message in transfer is in the source queue, the target
-// queue or the outbox, and is never duplicated or missing. Barriers are numbered. Every log entry carries the latest barrier that its
-// leader
-// knows, and so does every message between shards. A shard's snapshot at a barrier is its state before the first entry with that number or
-// a higher one. Whatever a shard does after a barrier therefore reaches other shards only after they have passed it too.
+// A backup is a consistent snapshot of all shards (the algorithm of Lai and Yang): a message in transfer is in the source queue, the
+// target queue or the outbox, and is never duplicated or missing. Barriers are numbered. Every log entry carries the latest barrier that
+// its leader knows, and so does every message between shards. A shard's snapshot at a barrier is its state before the first entry with
+// that number or a higher one. Whatever a shard does after a barrier therefore reaches other shards only after they have passed it too.
 
 // Cut returns the number of the latest barrier that the machine has passed, or 0 if there was none.
 func (m *Machine) Cut() uint64 { return m.barrier }

@@ -60,7 +60,7 @@ func (m *Machine) saveCatalog(q *queue) {
 	m.put(numberKey(m.key[:0], shardKeyspace, classQueue, uint64(q.id)), &q.catalog)
 }
 
-// deleteQueue deletes a queue with everything in it. Its name is refused for a while.
+// deleteQueue deletes a queue with everything in it. Its name is rejected for a while.
 func (m *Machine) deleteQueue(q *queue, _ *wire.DeleteQueueRequest) Result {
 	m.setBehind(q, false)
 	m.timers.remove(q)
@@ -123,7 +123,7 @@ func (m *Machine) newKeyspace(q *queue) {
 // AllowName lifts the waiting period after the deletion of a queue, so that its name can be used again at once.
 func (m *Machine) AllowName(name string) { delete(m.deletedNames, name) }
 
-// tombstone is the name of a deleted queue, which is refused for a while.
+// tombstone is the name of a deleted queue, which is rejected for a while.
 type tombstone struct {
 	number uint64
 	name   string

@@ -29,8 +29,7 @@ func (c *queueCheck) waiting(name string) *group {
 }
 
 // holdForTransfers notes what messages in transfer to other shards hold back. Those of a move task are in group.held only if an entry of
-// the
-// first format has sent them.
+// the first format has sent them.
 func (c *queueCheck) holdForTransfers(moves []outboxEntry) error {
 	for _, o := range moves {
 		name := o.record.group

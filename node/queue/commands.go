@@ -13,7 +13,7 @@ type command struct {
 	// code stands for the command in the log and in frames. A code never changes its meaning or its layout: a new layout gets a new
 	// code.
 	code byte
-	// since is the data format that introduced the command. Until its shard writes that format, calls of clients are refused. A replica
+	// since is the data format that introduced the command. Until its shard writes that format, calls of clients are rejected. A replica
 	// must not propose it by itself before that either: one of an older version would stop at it.
 	since byte
 	// reads says that it changes nothing, so it is never in the log.

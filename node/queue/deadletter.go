@@ -60,7 +60,7 @@ const maxMovesPerReceive = wire.MaxReceiveMessages
 // moveToDeadLetters moves a message that was taken out to the dead-letter queue, if it was received too often. It returns
 // false if the message is to be delivered: also if there is no such queue, or if that does not allow it any more, because a
 // message is never dropped for that. A queue that names itself has no dead-letter queue. If the queue belongs to another shard,
-// that shard may refuse the message; then it comes back.
+// that shard may reject the message; then it comes back.
 func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	to := q.redrive
 	if to.target == "" || to.target == q.name || s.receives < to.maxReceives || s.stays {
@@ -89,8 +89,7 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 }
 
 // allows says whether the redrive allow policy of a dead-letter queue lets it take messages of a source. Entries of the first format did
-// not
-// ask it.
+// not ask it.
 func (m *Machine) allows(q *queue, source string) bool {
 	text, found := q.attributes.Get(wire.AttrRedriveAllowPolicy)
 	if !found || !m.isSince(secondFormat) {

@@ -7,7 +7,7 @@ import (
 
 // attempt is a receive from a FIFO queue with a ReceiveRequestAttemptId. A receive with the same id returns the same messages
 // with the same handles, as long as they are hidden. Only their timeouts start again. If one was changed or is gone, it is
-// refused, and if one has become visible by itself, it is a new receive (sqs-semantics 4.5).
+// rejected, and if one has become visible by itself, it is a new receive (sqs-semantics 4.5).
 type attempt struct {
 	number   uint64 // of its dedupRecord; state.attempt of its messages
 	at       wire.Time

@@ -5,7 +5,7 @@ import (
 	"sqsd/wire"
 )
 
-// acceptedSend is what a FIFO queue remembers of a send. A send of the same message within dedupInterval gets the same answer
+// acceptedSend is what a FIFO queue remembers of a send. A send of the same message within dedupInterval gets the same response
 // and has no effect (sqs-semantics 4.2).
 type acceptedSend struct {
 	number  uint64 // of its dedupRecord; 0 if there was no such send

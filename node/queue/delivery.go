@@ -26,7 +26,7 @@ func (m *Machine) deleteMessageBatch(q *queue, req *wire.DeleteMessageBatchReque
 	return Result{Response: answer}
 }
 
-// addResult adds the result of one entry to the answer of a batch.
+// addResult adds the result of one entry to the response of a batch.
 func addResult(answer *wire.BatchResponse, id string, err *wire.Error) {
 	if err != nil {
 		answer.Failed = append(answer.Failed, failed(id, err))

@@ -105,7 +105,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 	return nil, gone, nil
 }
 
-// Reasons to refuse a handle that was good once. Applications look for them.
+// Reasons to reject a handle that was good once. Applications look for them.
 const (
 	// hasExpired is for a FIFO queue whose message was received again or is visible again (sqs-semantics 9, row 3).
 	hasExpired     = "The receipt handle has expired"

@@ -45,7 +45,7 @@ func layoutOutgoing(c *codec.Coder, o *wire.NewMessage) {
 	c.String(&o.MessageDeduplicationID)
 }
 
-// layoutEntry is that of an entry of a batch: the error that refuses it, or its content.
+// layoutEntry is that of an entry of a batch: the error that rejects it, or its content.
 func layoutEntry(c *codec.Coder, id *string, err **wire.Error, content func()) {
 	refused := *err != nil
 	c.String(id)

@@ -18,9 +18,8 @@ type Config struct {
 	// Account and Region appear in queue ARNs.
 	Account, Region string
 	// Shard is the number of this shard. ShardOf returns the first shard of a queue name. NextShard returns the higher-numbered shard to
-	// which
-	// the name migrates in a split, or a number above all shards if it never does. Neither mapping may ever change. If both are nil, this
-	// shard holds every queue.
+	// which the name migrates in a split, or a number above all shards if it never does. Neither mapping may ever change. If both are nil,
+	// this shard holds every queue.
 	Shard     uint32
 	ShardOf   func(queueName string) uint32
 	NextShard func(queueName string, shard uint32) uint32

@@ -147,7 +147,7 @@ func (m *Machine) Handover(to uint32, maxBytes int) *AcceptCommand {
 	return cmd
 }
 
-// isWithdrawn says whether a message is to come back because one that its task sent before it was refused. Their target may have been
+// isWithdrawn says whether a message is to come back because one that its task sent before it was rejected. Their target may have been
 // created since, and must not get them in another order.
 func (m *Machine) isWithdrawn(o *outboxEntry) bool {
 	q := m.queues[o.origin]
@@ -200,7 +200,7 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 	return done()
 }
 
-// settleTransfer lets go of the group of a message that has arrived, and returns one that was refused. A refused message stays
+// settleTransfer lets go of the group of a message that has arrived, and returns one that was rejected. A rejected message stays
 // away if its queue was purged or its retention is over.
 func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 	g, r := m.group(q, o.record.group), &o.record
@@ -227,7 +227,7 @@ func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 	}
 }
 
-// returnTransfer puts a refused message back under its ordinal. Its old receipt handles stay invalid.
+// returnTransfer puts a rejected message back under its ordinal. Its old receipt handles stay invalid.
 func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	r := &o.record
 	if q.stored() == 0 || o.ordinal < q.oldest.first {

@@ -102,7 +102,7 @@ func (s *state) deliver(now, until wire.Time, token uint64) {
 }
 
 // receiveNothing is the result when no message can be taken. It is empty, except that a short poll from a standard queue is
-// refused at the in-flight limit.
+// rejected at the in-flight limit.
 func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Result {
 	if q.inFlight.len() >= m.limits.MaxInFlight {
 		m.probe(probeInFlightLimit)

@@ -57,7 +57,7 @@ func (d Damage) String() string {
 // repair is a machine whose store is being repaired.
 type repair struct {
 	*Machine
-	transfers []outboxEntry // on their way to other shards
+	transfers []outboxEntry // in transfer to other shards
 	hit       []Damage
 	commit    func()
 	puts      int // messages since the last commit
@@ -95,7 +95,7 @@ func Examine(store Store, config Config) ([]Damage, error) {
 	return r.hit, r.err
 }
 
-// beginRepair repairs what belongs to no queue, and finds the queues that are damaged.
+// beginRepair repairs what belongs to no queue, and finds the queues that are corrupt.
 func beginRepair(store Store, config Config) (r *repair, corrupt []*queue) {
 	r = &repair{Machine: newMachine(store, config)}
 	r.repairOutboxes()
@@ -121,7 +121,7 @@ func (r *repair) counted(q *queue) (old *queue, messages int) {
 	return old, int(old.visible+old.delayed.count) + int(old.inFlight.expected)
 }
 
-// note adds a damaged queue to the result.
+// note adds a corrupt queue to the result.
 func (r *repair) note(q *queue, expected, found int) {
 	hit := Damage{Queue: q.name, Lost: expected - found}
 	if expected == Unknown {
@@ -227,7 +227,7 @@ func (r *repair) repairTasks() {
 	})
 }
 
-// problem returns what is wrong with a queue. It opens a machine that has only this queue, because a machine stops at damage.
+// problem returns what is wrong with a queue. It opens a machine that has only this queue, because a machine stops at corruption.
 func (r *repair) problem(q *queue) error {
 	one := newMachine(r.store, r.config)
 	one.shard, one.outboxes = r.shard, r.outboxes

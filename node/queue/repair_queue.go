@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// rebuild puts the messages of a damaged queue into a new keyspace.
+// rebuild puts the messages of a corrupt queue into a new keyspace.
 func (r *repair) rebuild(q *queue) {
 	old, expected := r.counted(q)
 	if expected == Unknown {

@@ -63,7 +63,7 @@ func (r *Replay) noteDelete(m *Machine, queueName, text string) {
 	}
 }
 
-// isOther says whether a message that seems to repeat an earlier one is another, because that may have been refused at first.
+// isOther says whether a message that seems to repeat an earlier one is another, because that may have been rejected at first.
 func (r *Replay) isOther(m *Machine, q *queue, earlier uint64, body string) bool {
 	return r != nil && slices.Contains(r.Remade, q.name) && m.exists(q, earlier) && m.readMessage(q, earlier).body != body
 }

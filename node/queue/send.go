@@ -37,7 +37,7 @@ func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) 
 	return Result{Response: answer}
 }
 
-// failed is the result of a batch's entry that was refused.
+// failed is the result of a batch's entry that was rejected.
 func failed(id string, err *wire.Error) wire.BatchResultError {
 	return wire.BatchResultError{ID: id, SenderFault: err.Code.SenderFault(), Code: err.Code.Query(), Message: err.Text}
 }
@@ -70,7 +70,7 @@ func (q *queue) validate(o *wire.NewMessage) *wire.Error {
 	return wire.CheckMessageSize(o, q.maximumSize)
 }
 
-// checkDedupID refuses a message that a FIFO queue cannot take for want of a deduplication id.
+// checkDedupID rejects a message that a FIFO queue cannot take for want of a deduplication id.
 func (q *queue) checkDedupID(o *wire.NewMessage) *wire.Error {
 	if !q.isFIFO || o.MessageDeduplicationID != "" || q.contentBased {
 		return nil
@@ -104,7 +104,7 @@ func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (answer wi
 
 // sendOnce stores a message in a FIFO queue, unless it repeats an earlier send. Then r gets the message id of that.
 func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage) (ordinal uint64) {
-	id, _ := wire.DeduplicationID(o, true) // refuses nothing if content will do
+	id, _ := wire.DeduplicationID(o, true) // rejects nothing if content will do
 	r.dedup = strings.Clone(id)
 	before := m.sendsBefore(q, r)
 	if first, ok := before.original(m.now); ok && !m.replay.isOther(m, q, first.ordinal, r.body) {

@@ -78,7 +78,7 @@ type Listing struct {
 	Shards uint32
 }
 
-// listing is the answer to a request that lists queues of this shard.
+// listing is the response to a request that lists queues of this shard.
 func (m *Machine) listing(names []string, next string, usual wire.Response) Result {
 	if m.split.gives > 0 {
 		return Result{Response: &Listing{names, next, m.split.gives}}
@@ -121,7 +121,7 @@ func (m *Machine) Place(req wire.Request) Place {
 	return m.place(req.Queue())
 }
 
-// place says where the queue of a name is. A name that is refused because its queue was deleted stays here as long.
+// place says where the queue of a name is. A name that is rejected because its queue was deleted stays here as long.
 func (m *Machine) place(queueName string) Place {
 	if m.split.gives == 0 {
 		return Here

@@ -13,8 +13,7 @@ import (
 )
 
 // TestAQueueThatChangesItsShardStaysWhatItIs drives queues with random commands, and lets all of them go to the next shard now and then.
-// The
-// first one is copied while commands go on. The specification knows nothing of that.
+// The first one is copied while commands go on. The specification knows nothing of that.
 func TestAQueueThatChangesItsShardStaysWhatItIs(t *testing.T) {
 	for _, queues := range [][]string{{"a", "b", "ab"}, {"a.fifo", "b.fifo"}} {
 		t.Run(queues[0], rapid.MakeCheck(func(t *rapid.T) {
@@ -166,8 +165,7 @@ func inOrderOfCreation(m *Machine) (names []string) {
 }
 
 // TestAMovedMessageFollowsItsQueue is [TestAMovedMessageIsInOnePlace] while queues go from one shard to the other. The first one has
-// left at the
-// beginning, as only then messages move between the shards.
+// left at the beginning, as only then messages move between the shards.
 func TestAMovedMessageFollowsItsQueue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &twoShards{clock: 1000, places: map[string]int{}, names: []string{"a", "far-a", "far-b", "far-c"}, splits: true}

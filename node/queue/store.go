@@ -50,7 +50,7 @@ func (s keyStore) Delete(key []byte) {
 	}
 }
 
-// Get implements Store. An error that shows damage names the queue, like that of Scan.
+// Get implements Store. An error that shows corruption names the queue, like that of Scan.
 func (s keyStore) Get(key []byte) ([]byte, error) {
 	value, err := s.Store.Get(key)
 	if errors.Is(err, disk.ErrCorrupt) {

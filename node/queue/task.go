@@ -33,7 +33,7 @@ type taskProgress struct {
 	step    wire.Time   // time of the next step, unless the task waits or is over
 	waits   bool        // for moves to be settled
 	moved   uint64      // messages that have arrived
-	pending uint64      // messages on their way to other shards
+	pending uint64      // messages in transfer to other shards
 	// from is an ordinal: the task cannot take a message before it. In entries of the first format it is 0.
 	from uint64
 	// inFlight is how many messages the queue had in flight when all were moved but some of these. The task goes on as soon as the number is
@@ -228,7 +228,7 @@ func (t *task) handle() string {
 	return wire.TaskHandle{TaskID: t.id.String(), SourceARN: t.sourceARN}.Encode()
 }
 
-// cancelMoveTask ends a task when no message of it is on its way any more.
+// cancelMoveTask ends a task when no message of it is in transfer any more.
 func (m *Machine) cancelMoveTask(q *queue, req *wire.CancelMessageMoveTaskRequest) Result {
 	for _, t := range q.tasks {
 		if t.id.String() != req.Task.TaskID {

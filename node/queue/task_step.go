@@ -17,7 +17,7 @@ const (
 )
 
 // runTask makes the next step of a task if it is due, and returns the number of messages that it has moved. A step moves the first
-// messages in send order that can be received. If there are no more, the task is over, or waits for those that are on their way or in
+// messages in send order that can be received. If there are no more, the task is over, or waits for those that are in transfer or in
 // flight. Entries of the first format left those in flight where they were.
 func (m *Machine) runTask(q *queue) (n int) {
 	t := q.activeTask()
@@ -163,7 +163,7 @@ func (m *Machine) failTask(q *queue, t *task, why taskFailure) {
 	m.endSettled(q, t)
 }
 
-// endSettled ends a task that fails or is cancelled, unless messages of it are on their way: they may come back, and the next task must not
+// endSettled ends a task that fails or is cancelled, unless messages of it are in transfer: they may come back, and the next task must not
 // move others of their groups before them. Entries of the first format did not wait for that when a task failed.
 func (m *Machine) endSettled(q *queue, t *task) {
 	fails := t.status == taskRunning && t.failure != failedNot

@@ -8,10 +8,10 @@ import (
 	"sqsd/model/linearize"
 )
 
-// runPasts checks each past by the linear checkers and by search.
-func runPasts(t *testing.T, pasts []Case) {
+// runCases checks each case by the invariants and by search.
+func runCases(t *testing.T, cases []Case) {
 	t.Helper()
-	for _, p := range pasts {
+	for _, p := range cases {
 		t.Run(p.Name, func(t *testing.T) {
 			h := p.History()
 			WantViolation(t, invariants.Check(h), p.Violates)
