@@ -3,6 +3,7 @@ package console
 import (
 	"html/template"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -120,25 +121,21 @@ func (l *messageList) take(seen *wire.PeekResponse) {
 	}
 }
 
-// wants says whether a message has the state and the text that are looked for: in its body, its id, or an attribute as name=value.
+// minIDPrefix is the shortest prefix of a message ID that a filter matches. A shorter one would match random IDs.
+const minIDPrefix = 8
+
+// wants reports whether a message matches the state and the text of the filter, ignoring case. The text matches any part of what the
+// sender wrote: the body, a message attribute as name=value, or the message group ID. Generated values contain arbitrary digits, so a
+// message ID matches only by prefix, and a system attribute only as a complete Name=value.
 func (l *messageList) wants(m *wire.PeekedMessage) bool {
 	if l.State != "" && m.State.String() != l.State {
 		return false
 	}
 	find := strings.ToLower(l.Find)
 	has := func(text string) bool { return strings.Contains(strings.ToLower(text), find) }
-	if has(m.Message.Body) || has(m.Message.MessageID) {
-		return true
-	}
-	for _, a := range m.Message.Attributes {
-		if has(a.Name + "=" + a.Value) {
-			return true
-		}
-	}
-	for _, a := range m.Message.MessageAttributes {
-		if has(a.Name + "=" + a.StringValue) {
-			return true
-		}
-	}
-	return false
+	group, _ := m.Message.Attributes.Get("MessageGroupId")
+	return !m.Sealed && has(m.Message.Body) || has(group) ||
+		len(find) >= minIDPrefix && strings.HasPrefix(m.Message.MessageID, find) ||
+		slices.ContainsFunc(m.Message.MessageAttributes, func(a wire.MessageAttribute) bool { return has(a.Name + "=" + a.StringValue) }) ||
+		slices.ContainsFunc(m.Message.Attributes, func(a wire.Pair) bool { return strings.EqualFold(a.Name+"="+a.Value, find) })
 }
