@@ -162,7 +162,7 @@ func (s *service) checkRedrive(c *Call, source, text string) {
 func (s *service) checkMoveTask(c *Call, req *wire.StartMessageMoveTaskRequest) {
 	s.readAttributes(c, req.Source, func(_ wire.Pairs, err *wire.Error) {
 		if err != nil {
-			c.answer(s, Result{Err: missingARN(err, "SourceArn", req.SourceARN)})
+			c.answer(s, Result{Err: wire.MissingARN(err, "SourceArn", req.SourceARN)})
 			return
 		}
 		sources := &wire.ListDeadLetterSourceQueuesRequest{
@@ -187,7 +187,7 @@ func (s *service) checkDestination(c *Call, req *wire.StartMessageMoveTaskReques
 	s.readAttributes(c, req.Destination, func(_ wire.Pairs, err *wire.Error) {
 		switch {
 		case err != nil:
-			err = missingARN(err, "DestinationArn", req.DestinationARN)
+			err = wire.MissingARN(err, "DestinationArn", req.DestinationARN)
 		case wire.IsFIFO(req.Source) != wire.IsFIFO(req.Destination):
 			err = wire.BadValue("DestinationArn", req.DestinationARN, "It must be of the same type as the source queue.")
 		}
@@ -197,12 +197,4 @@ func (s *service) checkDestination(c *Call, req *wire.StartMessageMoveTaskReques
 		}
 		s.route(c)
 	})
-}
-
-// missingARN says which parameter names a queue that does not exist.
-func missingARN(err *wire.Error, parameter, arn string) *wire.Error {
-	if err.Code != wire.QueueDoesNotExist {
-		return err
-	}
-	return wire.Errorf(wire.ResourceNotFound, "The queue %s that the parameter %s names does not exist.", arn, parameter)
 }

@@ -166,6 +166,14 @@ const absentQueue = "The specified queue does not exist"
 // NoSuchQueue says that the queue does not exist.
 func NoSuchQueue() *Error { return Errorf(QueueDoesNotExist, absentQueue+".") }
 
+// MissingARN converts QueueDoesNotExist into the error for a queue that a parameter names by ARN. It returns other errors unchanged.
+func MissingARN(err *Error, parameter, arn string) *Error {
+	if err.Code != QueueDoesNotExist {
+		return err
+	}
+	return Errorf(ResourceNotFound, "The queue %s that the parameter %s names does not exist.", arn, parameter)
+}
+
 // queryText is the text in the Query protocol, which has other words for an absent queue.
 func (e *Error) queryText() string {
 	if rest, ok := strings.CutPrefix(e.Text, absentQueue); ok {

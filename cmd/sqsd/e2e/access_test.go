@@ -195,6 +195,12 @@ func TestMovesNeedThePermissionToSendWhereMessagesGo(t *testing.T) {
 	_, err = p.member("operator").StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: new(dead),
 		DestinationArn: new(strings.Replace(dead, "dead", "q", 1))})
 	must(t, err)
+
+	g := p.guest(t)
+	g.sees("login", url.Values{"key": {"operator"}, "secret": {"operator"}}, http.StatusOK, "<bdi>operator</bdi>")
+	g.sees("moves", nil, http.StatusOK, "name=dead")
+	must(t, setPolicy(t, p.member("admin"), new("dead"), `{"Effect":"Deny","Principal":"*","Action":"sqs:ListMessageMoveTasks"}`))
+	g.misses("moves", "name=dead")
 }
 
 func TestADecisionIsExplained(t *testing.T) {
@@ -244,6 +250,7 @@ func TestTheConsoleShowsWhatItsCallerMayDo(t *testing.T) {
 	g.sees("leave?node=1", nil, http.StatusForbidden, "can manage the cluster")
 	must(t, setPolicy(t, p.member("admin"), queue, `{"Effect":"Deny","Principal":"*","Action":"sqs:GetQueueAttributes"}`))
 	g.sees("queue?name=q", nil, http.StatusForbidden, "You do not have permission to view")
+	g.misses("", `href="queue?name=q"`)
 	wantCounters(t, p.member("admin"), queue, 1, 0)
 }
 

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -42,10 +43,19 @@ func (g *Gate) Mode() Mode { return g.cfg.Mode }
 
 // user is whoever has an access key; the zero User if nobody has it.
 func (g *Gate) user(accessKey string) iam.User {
-	if g.cfg.Unsigned {
-		return iam.User{Owner: true}
+	user, _ := g.lookup(accessKey)
+	return user
+}
+
+// lookup returns the user who holds an access key, or an error if the key is not valid. The empty key is the anonymous user.
+func (g *Gate) lookup(accessKey string) (iam.User, *wire.Error) {
+	switch {
+	case g.cfg.Unsigned:
+		return iam.User{Owner: true}, nil
+	case accessKey == "":
+		return iam.User{}, nil
 	}
-	return g.cfg.Users.User(accessKey)
+	return g.cfg.Users.Judge(accessKey)
 }
 
 // Do implements wire.Backend.
@@ -58,7 +68,9 @@ func (g *Gate) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 	if err := g.checkPolicy(ctx, req); err != nil {
 		return nil, err
 	}
-	switch user := g.user(by.Identity); {
+	switch user, invalid := g.lookup(by.Identity); {
+	case invalid != nil: // the key was removed or has expired since the signature check
+		return nil, invalid
 	case g.cfg.Mode == Enforce && (!user.Owner || users.IsKey(by.Identity)):
 		if err := g.admit(ctx, req, &user); err != nil {
 			return nil, err
@@ -120,20 +132,34 @@ func (g *Gate) ask(ctx context.Context, req wire.Request, needs []iam.Need) *wir
 	if err := permit(needs); err != nil {
 		return err
 	}
-	return permit(g.returns(ctx, req)) // last, because all shards are asked for these
+	returns, err := g.returns(ctx, req) // last, because this queries every shard
+	if err != nil {
+		return err
+	}
+	return permit(returns)
 }
 
-// returns are the permissions to send to the queues that a move takes messages back to.
-func (g *Gate) returns(ctx context.Context, req wire.Request) (all []iam.Need) {
-	if start, ok := req.(*wire.StartMessageMoveTaskRequest); ok && start.Destination == "" {
-		sources, _ := g.cfg.Backend.Do(ctx, &wire.ListDeadLetterSourceQueuesRequest{QueueRef: wire.QueueRef{Name: start.Source}})
-		if names, ok := sources.(*wire.ListDeadLetterSourceQueuesResponse); ok { // else the task is refused for the same reason
-			for _, name := range names.QueueURLs {
-				all = append(all, iam.Need{Action: "SendMessage", Queue: name})
-			}
+// returns lists the permissions that a move task without a destination needs: SendMessage on every source queue of its dead-letter queue.
+func (g *Gate) returns(ctx context.Context, req wire.Request) (needs []iam.Need, err *wire.Error) {
+	start, ok := req.(*wire.StartMessageMoveTaskRequest)
+	if !ok || start.Destination != "" {
+		return nil, nil
+	}
+	for after := ""; ; {
+		resp, err := g.cfg.Backend.Do(ctx, &wire.ListDeadLetterSourceQueuesRequest{
+			QueueRef: wire.QueueRef{Name: start.Source}, MaxResults: wire.Int(wire.MaxListResults), After: after,
+		})
+		if err != nil {
+			return nil, wire.MissingARN(err, "SourceArn", start.SourceARN)
+		}
+		page := resp.(*wire.ListDeadLetterSourceQueuesResponse)
+		for _, name := range page.QueueURLs {
+			needs = append(needs, iam.Need{Action: "SendMessage", Queue: name})
+		}
+		if after = page.NextToken; after == "" {
+			return needs, nil
 		}
 	}
-	return all
 }
 
 // Binds says whether calls of somebody can be refused because of a policy.
@@ -189,13 +215,15 @@ func Judge(policies *iam.Cache, known *users.Register) func(req wire.Request, po
 		if by.Access == nil || user.Owner {
 			return nil
 		}
-		call := iam.Call{Need: iam.NeedOf(req), By: by.Access, Time: time.Now()}
+		caller := *by.Access
+		caller.Principal = cmp.Or(user.ARN, caller.Principal) // the identity policies and the principal must be the same user's
+		call := iam.Call{Need: iam.NeedOf(req), By: &caller, Time: time.Now()}
 		own := user.Find(&call)
 		if by.Access.Allowed {
 			own.Effect = iam.Allow
 		}
 		if d := iam.Decide(own, policies.Policy(policy).Find(&call)); !d.Allowed() {
-			return policies.Refusal(by.Access.Principal, call.Need, d)
+			return policies.Refusal(caller.Principal, call.Need, d)
 		}
 		return nil
 	}

@@ -56,6 +56,9 @@ func (s *session) setPolicies() *cobra.Command {
 					if p.Text, err = text.ReadFile(name, maxPolicy); err != nil {
 						return fmt.Errorf("%s is neither a built-in policy nor a readable file: %w", name, err)
 					}
+					if p.Text == "" { // the server would take it for a built-in policy with the file's name
+						return fmt.Errorf("policy file %s is empty", name)
+					}
 				}
 				c.Policies = append(c.Policies, p)
 			}

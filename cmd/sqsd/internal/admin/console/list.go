@@ -86,10 +86,11 @@ func queues(v *visit) page {
 	}
 	now, _ := v.checkup.look(v.Context())
 	l.ToMove = now.ToMove
-	rights := v.rightsFor("", "")
-	l.MayCreate = rights("CreateQueue", "")
+	l.MayCreate = v.rightsFor("", "")("CreateQueue", "")
 	if v.caller.Rights < Admin {
-		all = slices.DeleteFunc(slices.Clone(all), func(q node.QueueStatus) bool { return !rights("GetQueueAttributes", q.Name) })
+		all = slices.DeleteFunc(slices.Clone(all), func(q node.QueueStatus) bool {
+			return !v.rightsFor(q.Name, q.Policy)("GetQueueAttributes", q.Name)
+		})
 	}
 	l.All = len(all)
 	matching := l.matching(all)

@@ -32,11 +32,13 @@ func (m move) Most() int64 {
 // movesFrom are the latest moves from a queue, or from all if it has no name. Those that go on come first, then the newest.
 func (v *visit) movesFrom(queueName string) (all []move) {
 	tasks, _ := v.cfg.Survey.MoveTasks(v.Context()) // the frame says what cannot be learned
-	rights := v.rightsFor("", "")
 	for _, t := range tasks {
 		_, _, from, _ := wire.ParseARN(t.SourceARN)
 		_, _, to, _ := wire.ParseARN(t.DestinationARN)
-		if (queueName == "" || from == queueName) && rights("ListMessageMoveTasks", from) {
+		if queueName != "" && from != queueName {
+			continue
+		}
+		if rights, err := v.rightsOn(from); err == nil && rights("ListMessageMoveTasks", from) {
 			all = append(all, move{t, from, to, rights("CancelMessageMoveTask", from)})
 		}
 	}

@@ -87,16 +87,21 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	return err
 }
 
-// chosen are policies by name: ready-made ones, and those that the user has already.
+// chosen resolves the policy names of a form. A name stands for all of the user's policies with that name, or else for a built-in policy.
 func chosen(all *users.Document, user string, names []string) (policies []users.Policy) {
-	for _, name := range names {
-		p := users.Policy{Name: name}
-		for _, u := range all.Users {
-			if i := slices.IndexFunc(u.Policies, func(has users.Policy) bool { return has.Name == name }); u.Name == user && i >= 0 {
-				p = u.Policies[i]
-			}
+	var current []users.Policy
+	if i := slices.IndexFunc(all.Users, func(u *users.User) bool { return u.Name == user }); i >= 0 {
+		current = all.Users[i].Policies
+	}
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			continue
 		}
-		policies = append(policies, p)
+		named := slices.DeleteFunc(slices.Clone(current), func(p users.Policy) bool { return p.Name != name })
+		if len(named) == 0 {
+			named = []users.Policy{{Name: name}}
+		}
+		policies = append(policies, named...)
 	}
 	return policies
 }

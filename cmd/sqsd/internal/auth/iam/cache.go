@@ -29,9 +29,7 @@ func (c *Cache) Policy(text string) *Policy {
 	}
 	p, err := c.QueuePolicy(text)
 	if err != nil {
-		p = &Policy{statements: []statement{{
-			name: "none, as the policy is not understood: " + err.Error(), effect: Deny, actions: permissions, queues: queues{not: true},
-		}}, Fault: fmt.Errorf("it is not understood, and denies everything to all but admins: %w", err)}
+		p = denyAll(err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -40,4 +38,11 @@ func (c *Cache) Policy(text string) *Policy {
 	}
 	c.policies[text] = p
 	return p
+}
+
+// denyAll replaces a policy that cannot be parsed, since any request could match one of its Deny statements.
+func denyAll(parseErr error) *Policy {
+	return &Policy{statements: []statement{{
+		name: "none, as the policy is not understood: " + parseErr.Error(), effect: Deny, actions: permissions, queues: queues{not: true},
+	}}, Fault: fmt.Errorf("it is not understood, and denies everything to all but admins: %w", parseErr)}
 }

@@ -43,38 +43,51 @@ func ReadyMade(name string) (actions []string, known bool) {
 	return actions, known || name == admin
 }
 
-// User makes a user with policies: names of ready-made ones, or else of files that read returns.
-func (a Account) User(name string, policies []string, read func(file string) (string, error)) (User, error) {
-	u := User{ARN: a.UserARN(name)}
+// User returns a user with the named policies. A name that is not built in is a file name, which is passed to read.
+func (a Account) User(name string, policies []string, read func(file string) (string, error)) (u User, err error) {
+	u.ARN = a.UserARN(name)
 	for _, policy := range policies {
-		if policy == admin {
-			u.Owner = true
-			continue
+		text := ""
+		if _, builtIn := ReadyMade(policy); !builtIn {
+			if text, err = read(policy); err != nil {
+				return u, fmt.Errorf("policy %s: it is not ready-made, and cannot be read: %w", policy, err)
+			}
 		}
-		p, err := a.namedPolicy(policy, read)
-		if err != nil {
-			return u, fmt.Errorf("policy %s: %w", policy, err)
+		if err := a.Attach(&u, policy, text); err != nil {
+			return u, err
 		}
-		if p.Fault != nil && u.Fault == nil {
-			u.Fault = fmt.Errorf("policy %s: %w", policy, p.Fault)
-		}
-		for i := range p.statements {
-			p.statements[i].name += " of " + policy
-		}
-		u.policies = append(u.policies, p)
 	}
 	return u, nil
 }
 
-func (a Account) namedPolicy(name string, read func(file string) (string, error)) (*Policy, error) {
-	if actions, ready := readyMade[name]; ready {
-		return &Policy{statements: []statement{{name: "1", effect: Allow, actions: actions, queues: queues{not: true}}}}, nil
+// Attach adds an identity-based policy to a user. If text is empty, name selects a built-in policy; otherwise name is only a label.
+func (a Account) Attach(u *User, name, text string) (err error) {
+	var p *Policy
+	switch actions, builtIn := ReadyMade(name); {
+	case text != "" || !builtIn:
+		if p, err = a.UserPolicy(text); err != nil {
+			return fmt.Errorf("policy %s: %w", name, err)
+		}
+	case name == admin:
+		u.Owner = true
+		return nil
+	default:
+		p = &Policy{statements: []statement{{name: "1", effect: Allow, actions: actions, queues: queues{not: true}}}}
 	}
-	text, err := read(name)
-	if err != nil {
-		return nil, fmt.Errorf("it is not ready-made, and cannot be read: %w", err)
+	if p.Fault != nil && u.Fault == nil {
+		u.Fault = fmt.Errorf("policy %s: %w", name, p.Fault)
 	}
-	return a.UserPolicy(text)
+	for i := range p.statements {
+		p.statements[i].name += " of " + name
+	}
+	u.policies = append(u.policies, p)
+	return nil
+}
+
+// DeniedUser replaces a user whose policies cannot be parsed. It has an explicit deny for every action, because a user without policies
+// could still be allowed by a queue policy.
+func (a Account) DeniedUser(name string, parseErr error) User {
+	return User{ARN: a.UserARN(name), policies: []*Policy{denyAll(parseErr)}}
 }
 
 // Find finds the strongest of what the user's policies say to a call.

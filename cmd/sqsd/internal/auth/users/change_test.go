@@ -84,7 +84,7 @@ func TestAChangeThatMakesNoSenseIsRefused(t *testing.T) {
 			{Change{Do: "CreateKey", User: "shop", For: "0s"}, `"0s" must be a time of a second or more`},
 			{Change{Do: "RotateKey", Key: "shop"}, "a key that ends is not rotated"},
 			{Change{Do: "RevokeKey", Key: "SQSDNONE"}, `nobody has the access key "SQSDNONE"`},
-			{Change{Do: "SetPolicies", User: "shop", Policies: []Policy{{Name: "x.json"}}}, "policy x.json: it is not ready-made"},
+			{Change{Do: "SetPolicies", User: "shop", Policies: []Policy{{Name: "x.json"}}}, "policy x.json is not built in"},
 			{Change{Do: "SetPolicies", User: "shop", Policies: []Policy{{Name: "x", Text: `{"Statement":{}}`}}}, "policy x: "},
 			{Change{Do: "SetPolicies", User: "shop", Policies: []Policy{{Name: "x", Text: long}}}, "1 MiB together"},
 			{Change{Do: "SetPolicies", User: "shop", Policies: []Policy{{Name: "x",

@@ -2,7 +2,7 @@ package users
 
 import (
 	"crypto/rand"
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -84,16 +84,16 @@ func (d *Document) public() *Document {
 	return all
 }
 
-// rights are what policies let a user do.
+// rights compiles a user's policies.
 func rights(account iam.Account, name string, policies []Policy) (iam.User, error) {
-	var names []string
+	user := iam.User{ARN: account.UserARN(name)}
 	for _, p := range policies {
-		names = append(names, p.Name)
-	}
-	return account.User(name, names, func(policy string) (string, error) {
-		if text := policies[slices.Index(names, policy)].Text; text != "" {
-			return text, nil
+		if p.Text == "" && !slices.Contains(iam.ReadyMadeNames(), p.Name) {
+			return iam.User{}, fmt.Errorf("policy %s is not built in and has no text", p.Name)
 		}
-		return "", errors.New("it has no text")
-	})
+		if err := account.Attach(&user, p.Name, p.Text); err != nil {
+			return iam.User{}, err
+		}
+	}
+	return user, nil
 }

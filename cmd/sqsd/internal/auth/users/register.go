@@ -86,7 +86,7 @@ func (r *Register) read(u queue.Users, before *edition) *edition {
 		user, err := rights(r.account, u.Name, u.Policies)
 		if err != nil {
 			r.logger.Error("a user has a policy that is not understood, and may do nothing", "user", u.Name, "error", err)
-			user = iam.User{ARN: user.ARN}
+			user = r.account.DeniedUser(u.Name, err)
 		}
 		for _, k := range u.Keys {
 			if k.Secret != "" && !u.Disabled {
