@@ -20,25 +20,24 @@ func (s *service) answerRepeated(q *request) wire.Response {
 
 func (s *service) finishRepeated(q operation) {
 	s.env.Host.Mark("repeated send recognised")
-	s.finish(q.base(), Result{Response: s.answerRepeated(q.base()), At: s.position()})
+	answer := s.answerRepeated(q.base())
+	s.machine.AcknowledgeRetry(q.base().req.By().Attempt)
+	s.finish(q.base(), Result{Response: answer, At: s.position()})
 }
 
-// otherCalls is how many of the first commands can be in one entry. The second attempt of a call waits until the first one is applied.
+// otherCalls returns how many leading commands can share an entry. A possible retry waits until the send before it has been applied.
 func otherCalls(commands []pending) int {
 	attempt := func(c pending) wire.Attempt { return c.q.base().req.By().Attempt }
-	if !slices.ContainsFunc(commands, func(c pending) bool { return attempt(c).Number > 1 || attempt(c).Via != 0 }) {
-		return len(commands)
-	}
-	calls := map[uint64]wire.Attempt{}
+	seen := map[uint64]bool{}
 	for i, c := range commands {
 		a := attempt(c)
 		if a.Number == 0 {
 			continue
 		}
-		if first, ok := calls[a.Call]; ok && a.Repeats(first) {
+		if seen[a.Call] && slices.ContainsFunc(commands[:i], func(b pending) bool { return a.Replays(attempt(b)) || a.Follows(attempt(b)) }) {
 			return i
 		}
-		calls[a.Call] = a
+		seen[a.Call] = true
 	}
 	return len(commands)
 }

@@ -3,6 +3,8 @@ package node
 import (
 	"bytes"
 	"reflect"
+	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -77,24 +79,58 @@ func TestTheNextLeaderAnswersARepeatedSendLikeTheFirstAttempt(t *testing.T) {
 	}
 }
 
-func TestOfTwoAttemptsAtOneTimeOneStoresTheMessage(t *testing.T) {
-	for _, numbers := range [][]uint8{{1, 2}, {2, 1}, {2, 3, 1}, {1, 1}} {
-		w := newSends(t, "q")
-		var calls []*clientCall
-		for _, n := range numbers {
-			send := attempt(n, sendTo("q", "1"))
-			send.By().Attempt.Via = 9 // two of the same number are from a proxy
-			calls = append(calls, submit(w.leader(), send))
-		}
-		w.settle()
-		for _, c := range calls {
-			if !c.ended || !reflect.DeepEqual(c.res.Response, calls[0].res.Response) {
-				t.Errorf("attempts %v: answered %+v and %+v", numbers, calls[0].res, c.res)
+// All requests of a case have the same invocation ID and content. Each is an attempt number, the ID of its HTTP request (0 from a 0.2.0
+// node without a proxy), and the index of the request whose message it must be acknowledged with: its own if it must be stored.
+func TestASendIsDroppedOnlyIfItIsCertainlyARetry(t *testing.T) {
+	for name, requests := range map[string][][3]int{
+		"retries":                              {{1, 1, 0}, {2, 2, 0}, {3, 3, 0}},
+		"retries after a lost first attempt":   {{2, 1, 0}, {3, 2, 0}},
+		"replays by a proxy or the server":     {{1, 1, 0}, {1, 1, 0}, {2, 2, 0}, {2, 2, 0}},
+		"retries through a 0.2.0 node":         {{1, 0, 0}, {129, 0, 0}, {2, 0, 0}, {130, 0, 0}},
+		"a replay by a 0.2.0 node":             {{1, 1, 0}, {1, 2, 1}, {129, 1, 0}, {129, 3, 3}},
+		"first attempts":                       {{1, 1, 0}, {1, 2, 1}, {1, 0, 2}, {1, 0, 3}},
+		"a first attempt after a retry":        {{2, 1, 0}, {1, 2, 1}, {1, 3, 2}},
+		"a retry of either of two sends":       {{1, 1, 0}, {1, 2, 1}, {2, 3, 2}, {3, 4, 3}},
+		"a second retry with the same number":  {{1, 1, 0}, {2, 2, 0}, {2, 3, 2}},
+		"a retry with a lower number":          {{1, 1, 0}, {3, 2, 0}, {2, 3, 2}},
+		"replays of sends that share their ID": {{1, 1, 0}, {1, 2, 1}, {1, 3, 2}, {1, 1, 0}, {1, 2, 1}, {1, 3, 2}},
+	} {
+		for _, concurrent := range []bool{false, true} {
+			w := newSends(t, "q")
+			var calls []*clientCall
+			for _, r := range requests {
+				send := attempt(uint8(r[0]), sendTo("q", "1"))
+				send.By().Attempt.Via = uint32(r[1])
+				if calls = append(calls, submit(w.leader(), send)); !concurrent {
+					w.settle()
+				}
+			}
+			w.settle()
+			stored := 0
+			for i, c := range calls {
+				got := slices.IndexFunc(calls, func(o *clientCall) bool { return reflect.DeepEqual(o.res.Response, c.res.Response) })
+				if !c.ended || c.res.Err != nil || got != requests[i][2] {
+					t.Errorf("%s, concurrent: %t: request %d has the response of request %d: %+v", name, concurrent, i, got, c.res)
+				}
+				if requests[i][2] == i {
+					stored++
+				}
+			}
+			if got := w.stored("q"); got != strconv.Itoa(stored) {
+				t.Errorf("%s, concurrent: %t: %s messages are stored, want %d", name, concurrent, got, stored)
 			}
 		}
-		if got := w.stored("q"); got != "1" {
-			t.Errorf("attempts %v: %s messages are stored", numbers, got)
-		}
+	}
+}
+
+func TestASharedInvocationIDIsRememberedAcrossGenerations(t *testing.T) {
+	w := newSends(t, "q")
+	w.do(w.leader(), attempt(1, sendTo("q", "1")))
+	w.run(21 * time.Second)
+	w.do(w.leader(), attempt(1, sendTo("q", "1")))
+	w.do(w.leader(), attempt(2, sendTo("q", "1")))
+	if got := w.stored("q"); got != "3" {
+		t.Errorf("%s messages are stored, want 3", got)
 	}
 }
 
@@ -110,6 +146,9 @@ func TestSendsThatRepeatNoAttemptAreStored(t *testing.T) {
 		{"a recorded request is sent again", attempt(1, sendTo("q", "1"))},
 		{"a recorded request is sent again by a proxy", viaProxy},
 		{"another call", other},
+		{"another action with the same body", attempt(2, &wire.SendMessageBatchRequest{
+			QueueRef: refTo("q"), Entries: wire.Batch[wire.SendMessageBatchEntry]{{ID: "a", NewMessage: wire.NewMessage{MessageBody: "1"}}},
+		})},
 		{"a client that says nothing", sendTo("q", "1")},
 	} {
 		w := newSends(t, "q")

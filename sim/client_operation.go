@@ -110,7 +110,7 @@ func (op *operation) respond(result node.Result) {
 		op.Response, op.Err, op.barred = result.Response, result.Err, isBarred(result)
 		if result.At != (node.Position{}) {
 			at := modelPosition(result.At)
-			if at.Read && result.Err == nil && op.Request.By().Attempt.Number != 0 {
+			if at.Read && result.Err == nil && op.Request.By().Attempt.Number > 1 { // a first attempt must be stored
 				op.findFirst(&at)
 			}
 			op.At = &at

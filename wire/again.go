@@ -2,12 +2,34 @@ package wire
 
 import "net/http"
 
-// again is a call that has lost its leader, for the next one, or nil if the call must not be made twice or its client would not repeat it.
-// SDKs that have attempts left would, but they soon give up if many calls fail together. Other clients shall know that the outcome is
-// unknown: a receive may have taken messages, which come back after their timeout. The new call does not wait for messages, as its time
-// may be nearly over. A send says that it is another attempt, so that it is stored once.
+// submit passes a validated request to the backend, and retries it once if its leader is lost.
+func (h *Handler) submit(r *http.Request, req Request) (Response, *Error) {
+	attempt := &req.By().Attempt
+	number := attempt.Number
+	tracked := number != 0 && r.Header.Get(proxyRequestID) == "" // a proxy's replay must look the same at every node
+	if tracked {
+		*attempt = h.failedSends.take(*attempt)
+	}
+	submitted := *attempt
+	resp, err := h.backend.Do(r.Context(), req)
+	if err != nil && err.LeaderLost {
+		if next := again(r.Header, req); next != nil {
+			resp, err = h.backend.Do(r.Context(), next)
+		}
+	}
+	if tracked && err != nil && (!err.Code.SenderFault() || err.Code == RequestThrottled) {
+		if n, limit := sdkAttempts(r.Header); n != limit {
+			h.failedSends.add(submitted, number)
+		}
+	}
+	return resp, err
+}
+
+// again returns the request to submit to the next leader, or nil if a retry is unsafe or the client would not retry. An SDK with attempts
+// left would, but it exhausts its retry quota when many requests fail together. Other clients must learn that the outcome is unknown.
+// A retried receive does not wait for messages, since its time may be nearly over. A retried send is a replay and is stored once.
 func again(header http.Header, lost Request) Request {
-	if number, most := attemptsSaid(header); number >= most {
+	if number, limit := sdkAttempts(header); number >= limit {
 		return nil
 	}
 	switch r := lost.(type) {
@@ -17,22 +39,10 @@ func again(header http.Header, lost Request) Request {
 		return &next
 	case *DeleteMessageRequest, *DeleteMessageBatchRequest:
 		return lost
-	case *SendMessageRequest:
-		next := *r
-		return nextAttempt(&next)
-	case *SendMessageBatchRequest:
-		next := *r
-		return nextAttempt(&next)
+	case *SendMessageRequest, *SendMessageBatchRequest:
+		if lost.By().Attempt.Number != 0 { // otherwise no leader could recognize the replay
+			return lost
+		}
 	}
 	return nil
-}
-
-// nextAttempt makes a send another attempt of its call, which no SDK makes. It is nil if nobody could recognise that.
-func nextAttempt(next Request) Request {
-	a := &next.By().Attempt
-	if a.Number == 0 {
-		return nil
-	}
-	a.Number |= 1 << 7
-	return next
 }

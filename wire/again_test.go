@@ -8,7 +8,7 @@ import (
 func TestACallThatLostItsLeaderIsMadeAgainForSDKsThatWouldRepeatIt(t *testing.T) {
 	poll := &ReceiveMessageRequest{WaitTimeSeconds: Int(20)}
 	send := &SendMessageRequest{}
-	send.Attempt = Attempt{Call: 7, Number: 1}
+	send.Attempt = Attempt{Call: 7, Number: 1, Via: 9}
 	for _, c := range []struct {
 		said  string
 		lost  Request
@@ -26,7 +26,7 @@ func TestACallThatLostItsLeaderIsMadeAgainForSDKsThatWouldRepeatIt(t *testing.T)
 		if (next != nil) != c.again {
 			t.Errorf("%q, %s: made again %t, want %t", c.said, c.lost.Action(), next != nil, c.again)
 		}
-		if r, ok := next.(*SendMessageRequest); ok && (r.Attempt != Attempt{Call: 7, Number: 129} || send.Attempt.Number != 1) {
+		if r, ok := next.(*SendMessageRequest); ok && r.Attempt != (Attempt{Call: 7, Number: 1, Via: 9}) {
 			t.Errorf("it is made as attempt %+v", r.Attempt)
 		}
 		if r, ok := next.(*ReceiveMessageRequest); ok && r.WaitTimeSeconds.Or(1) != 0 {

@@ -34,7 +34,7 @@ func TestAttemptsOfACallCanBeTold(t *testing.T) {
 		t.Errorf("the first attempt has number %d", first.Number)
 	}
 	second := attemptAt(t, "/", "SendMessage", json, id, "1", number, "ttl=20261224T040000Z; attempt=2; max=3")
-	if second != (Attempt{Call: first.Call, Number: 2}) {
+	if second.Call != first.Call || second.Number != 2 {
 		t.Errorf("the second attempt is %+v, the first %+v", second, first)
 	}
 	if q := attemptAt(t, "/000000000000/q", "", form, id, "1", number, "attempt=300"); q.Number != 127 || q.Call == first.Call {
@@ -43,8 +43,11 @@ func TestAttemptsOfACallCanBeTold(t *testing.T) {
 	proxied := func(request string) Attempt {
 		return attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=1; max=3", "X-Request-Id", request)
 	}
-	if a := proxied("a"); !a.Repeats(proxied("a")) || a.Repeats(proxied("b")) || first.Repeats(first) || !second.Repeats(a) {
-		t.Error("a proxy that repeats a request cannot be told from somebody who sends a recorded one")
+	if a := proxied("a"); a != proxied("a") || a == proxied("b") || a.Call != first.Call {
+		t.Error("a proxy's replay cannot be told from a new request")
+	}
+	if first == attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=1; max=3") {
+		t.Error("two first attempts look like one HTTP request")
 	}
 	for name, other := range map[string]Attempt{
 		"another id":      attemptAt(t, "/", "SendMessage", json, id, "2", number, "attempt=1; max=3"),
@@ -63,10 +66,41 @@ func TestAttemptsOfACallCanBeTold(t *testing.T) {
 		"a client that says nothing": attemptAt(t, "/", "SendMessage", json),
 		"one that has no id":         attemptAt(t, "/", "SendMessage", json, number, "attempt=1"),
 		"one that does not count":    attemptAt(t, "/", "SendMessage", json, id, "1"),
+		"a number that is no number": attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=two"),
+		"a number out of range":      attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=99999999999999999999"),
+		"a negative number":          attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=-2"),
+		"two numbers":                attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=1; attempt=2"),
 		"a receive":                  attemptAt(t, "/", "ReceiveMessage", `{"QueueUrl":"q"}`, id, "1", number, "attempt=1"),
 	} {
 		if none != (Attempt{}) {
 			t.Errorf("%s: %+v", name, none)
 		}
+	}
+}
+
+// Two calls share an invocation ID and both fail. Each retry must stand for one of the failed requests, so that it is stored unless
+// exactly that request was.
+func TestARetryOfAFailedSendReplaysThatRequest(t *testing.T) {
+	backend := &fakeBackend{}
+	h := newTestHandler(t, backend, Config{})
+	send := func(attempt string, err *Error, headers ...string) Attempt {
+		backend.err = err
+		headers = append(headers, "Amz-Sdk-Invocation-Id", "1", "Amz-Sdk-Request", "attempt="+attempt+"; max=4")
+		post(h, "SendMessage", `{"QueueUrl":"q","MessageBody":"a"}`, headers...)
+		return backend.got[len(backend.got)-1].By().Attempt
+	}
+	unavailable := Errorf(ServiceUnavailable, "The disk is full.")
+	a, b := send("1", unavailable), send("1", unavailable)
+	if got := send("1", nil); got == a || got == b {
+		t.Errorf("a first attempt replays a failed one: %+v", got)
+	}
+	if got := send("2", nil, "X-Request-Id", "x"); got.Number != 2 {
+		t.Errorf("a request that a proxy may replay at another node became %+v", got)
+	}
+	if second, third, other := send("2", unavailable), send("3", nil), send("2", nil); second != b || third != b || other != a {
+		t.Errorf("the retries are %+v, %+v and %+v; the failed requests were %+v and %+v", second, third, other, b, a)
+	}
+	if got := send("2", nil); got.Number != 2 {
+		t.Errorf("a failed request is replayed by two retries: %+v", got)
 	}
 }

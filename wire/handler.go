@@ -45,6 +45,8 @@ type Handler struct {
 	// strangers bounds how many calls are decoded at once whose callers have not proved who they are. They get one core, so that they
 	// cannot slow down the others.
 	strangers chan struct{}
+
+	failedSends failedSends
 }
 
 // NewHandler makes a Handler, or says what is wrong with the configuration.
@@ -72,7 +74,7 @@ func NewHandler(backend Backend, config Config) (*Handler, error) {
 	if config.RequestID == nil {
 		config.RequestID = randomUUID
 	}
-	return &Handler{backend, config, make(chan struct{}, 1)}, nil
+	return &Handler{backend: backend, config: config, strangers: make(chan struct{}, 1)}, nil
 }
 
 // codec is a protocol: how calls and answers are written.
@@ -156,12 +158,7 @@ func (h *Handler) do(w http.ResponseWriter, r *http.Request, protocol codec) (c 
 	if err = h.admit(r, c.req); err != nil {
 		return c, nil, err
 	}
-	resp, err = h.backend.Do(r.Context(), c.req)
-	if err != nil && err.LeaderLost {
-		if next := again(r.Header, c.req); next != nil {
-			resp, err = h.backend.Do(r.Context(), next)
-		}
-	}
+	resp, err = h.submit(r, c.req)
 	if err == nil && c.action.answer != nil {
 		c.action.answer(h.view(r), c.req, resp)
 	}

@@ -22,3 +22,6 @@ func randomUUID() string {
 	text[8], text[13], text[18], text[23] = '-', '-', '-', '-'
 	return string(text[:])
 }
+
+// randomVia returns an [Attempt.Via] for a request that no proxy has identified.
+func randomVia() uint32 { return rand.Uint32() }

@@ -8,9 +8,10 @@ import (
 	"sqsd/wire"
 )
 
-// An SDK repeats a send that has no answer, though the first attempt may have stored its messages. So each replica remembers the sends to
-// standard queues that it has applied lately, and a leader answers another attempt of the same call without storing anything. That memory
-// is no part of the state: what a command does never depends on it. FIFO queues have deduplication ids instead.
+// An SDK retries a send that got no response, although the first attempt may have stored its messages. Each replica therefore remembers
+// the recent sends to standard queues, and the leader acknowledges a retry without storing it. Distinct sends can share a wire.Attempt.Call,
+// and dropping one would lose an acknowledged message, so a request that is not certainly a retry is stored. This memory is not replicated
+// state: no command's result depends on it. FIFO queues use deduplication IDs instead.
 
 // attemptCode begins a command that says which attempt of a call it is. What wire.Attempt has follows, and then the command itself.
 // Format 1 has no such commands.
@@ -39,42 +40,74 @@ const (
 	// remembered is for how long a send is remembered at least, in queue time: so long that two attempts of a call can time out before the
 	// next one. Twice as long is the most.
 	remembered = 20 * second
-	// maxRemembered is how many messages there may be in a generation, of some 50 bytes each. It ends earlier if there are more.
+	// maxRemembered is how many messages there may be in a generation, of some 60 bytes each. It ends earlier if there are more.
 	maxRemembered = 1 << 17
 )
 
-// recentSends are the latest sends, in two generations: the older one is forgotten as a whole.
+// maxSharing is how many sends with the same Call a generation keeps for replays. Via has 32 bits, so comparing it with an unbounded
+// number of them would eventually match by chance.
+const maxSharing = 16
+
+// recentSends holds two generations of sends. The older one is discarded as a whole.
 type recentSends struct{ newer, older sendGeneration }
 
 type sendGeneration struct {
-	began wire.Time
-	calls map[uint64]recentSend
-	ids   []messageID
-	later bool // it has a send that was not the first attempt of its call
+	began     wire.Time
+	calls     map[uint64]recentSend   // the latest send of each Call
+	displaced map[uint64][]recentSend // earlier sends with the same Call
+	ids       []messageID
 }
 
-// recentSend is a send that was applied.
+func (g *sendGeneration) expiry() wire.Time { return g.began + 2*remembered }
+
+// recentSend is an applied send.
 type recentSend struct {
-	number      uint8  // of its attempt
-	via         uint32 // the same
-	first       uint32 // of its message ids
-	maximumSize int32  // of messages then: the larger ones of a batch were refused
+	stored      sendRequest // the request that stored the messages
+	latest      sendRequest // the highest attempt that was acknowledged with them
+	first       uint32      // index of its first message ID
+	maximumSize int32       // the queue's limit at the time: larger batch entries were rejected
+	isBatch     bool
+	shared      bool // another send with the same Call was stored, so a retry could belong to either
 }
 
-// remember takes down a send. The ids of its messages follow by rememberID.
-func (m *Machine) remember(q *queue, a wire.Attempt) {
+// sendRequest is a wire.Attempt without its Call.
+type sendRequest struct {
+	via    uint32
+	number uint8
+}
+
+func (r sendRequest) attempt(call uint64) wire.Attempt {
+	return wire.Attempt{Call: call, Number: r.number, Via: r.via}
+}
+
+func (s *recentSend) isReplayedBy(a wire.Attempt) bool {
+	return a.Replays(s.stored.attempt(a.Call)) || a.Replays(s.latest.attempt(a.Call))
+}
+
+// remember records a send. Its message IDs follow through rememberID.
+func (m *Machine) remember(q *queue, req wire.Request) {
+	a := req.By().Attempt
 	if a.Number == 0 || q.isFIFO {
 		return
 	}
 	s := &m.recent
 	if s.newer.calls == nil || m.now-s.newer.began >= remembered || len(s.newer.ids) >= maxRemembered {
 		s.older = s.newer
-		s.newer = sendGeneration{ // most likely it grows as large as the one before
+		s.newer = sendGeneration{ // it will probably grow as large as the previous one
 			began: m.now, calls: make(map[uint64]recentSend, len(s.older.calls)), ids: make([]messageID, 0, len(s.older.ids)),
+			displaced: map[uint64][]recentSend{},
 		}
 	}
-	s.newer.later = s.newer.later || a.Number > 1
-	s.newer.calls[a.Call] = recentSend{a.Number, a.Via, uint32(len(s.newer.ids)), int32(q.maximumSize)}
+	previous, shared := s.newer.calls[a.Call]
+	if shared {
+		earlier := s.newer.displaced[a.Call]
+		s.newer.displaced[a.Call] = append(earlier[max(0, len(earlier)+2-maxSharing):], previous)
+	} else if m.now <= s.older.expiry() {
+		_, shared = s.older.calls[a.Call]
+	}
+	_, isBatch := req.(*wire.SendMessageBatchRequest)
+	request := sendRequest{a.Via, a.Number}
+	s.newer.calls[a.Call] = recentSend{request, request, uint32(len(s.newer.ids)), int32(q.maximumSize), isBatch, shared}
 }
 
 func (m *Machine) rememberID(a wire.Attempt, id messageID) {
@@ -83,29 +116,49 @@ func (m *Machine) rememberID(a wire.Attempt, id messageID) {
 	}
 }
 
-// Repeated is the answer to a send if another attempt of the same call was applied lately; else it is nil. The answer is good until a time.
+// Repeated returns the original response if req retries or replays a recent send, and nil otherwise. The response is valid until the
+// returned time.
 func (m *Machine) Repeated(req wire.Request) (answer wire.Response, until wire.Time) {
 	a := req.By().Attempt
 	if a.Number == 0 {
 		return nil, 0
 	}
+	shared := false
 	for _, g := range [...]*sendGeneration{&m.recent.newer, &m.recent.older} {
-		if a.Number == 1 && a.Via == 0 && !g.later {
-			continue // as nearly always, without a proxy
+		sent, ok := g.calls[a.Call]
+		if !ok {
+			continue
 		}
-		if sent, ok := g.calls[a.Call]; ok {
-			if !a.Repeats(wire.Attempt{Call: a.Call, Number: sent.number, Via: sent.via}) {
-				break
+		if sent.isReplayedBy(a) || !shared && !sent.shared && a.Follows(sent.latest.attempt(a.Call)) {
+			return sent.answer(req, g.ids[sent.first:]), g.expiry()
+		}
+		for _, sent := range g.displaced[a.Call] {
+			if sent.isReplayedBy(a) {
+				return sent.answer(req, g.ids[sent.first:]), g.expiry()
 			}
-			return sent.answer(req, g.ids[sent.first:]), g.began + 2*remembered
 		}
+		shared = true
 	}
 	return nil, 0
 }
 
-// answer is what the first attempt was answered.
+// AcknowledgeRetry records that the leader has answered an attempt from Repeated. An SDK uses each attempt number once, so another request
+// with this number belongs to a different send.
+func (m *Machine) AcknowledgeRetry(a wire.Attempt) {
+	for _, g := range [...]*sendGeneration{&m.recent.newer, &m.recent.older} {
+		if sent, ok := g.calls[a.Call]; ok && !sent.shared && a.Follows(sent.latest.attempt(a.Call)) {
+			sent.latest = sendRequest{a.Via, a.Number}
+			g.calls[a.Call] = sent
+		}
+	}
+}
+
+// answer rebuilds the original response. It is nil if req is a different action with the same body.
 func (s *recentSend) answer(req wire.Request, ids []messageID) wire.Response {
 	batch, ok := req.(*wire.SendMessageBatchRequest)
+	if ok != s.isBatch {
+		return nil
+	}
 	if !ok {
 		return &wire.SendMessageResponse{MessageID: ids[0].String()}
 	}

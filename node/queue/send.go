@@ -12,7 +12,7 @@ func (m *Machine) sendMessage(q *queue, req *wire.SendMessageRequest) Result {
 	if err := q.validate(&req.NewMessage); err != nil {
 		return rejected(err)
 	}
-	m.remember(q, req.Attempt)
+	m.remember(q, req)
 	answer := m.send(q, &req.Caller, &req.NewMessage)
 	return Result{Response: &answer}
 }
@@ -21,7 +21,7 @@ func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) 
 	if err := m.validateBatch(q, req.Entries); err != nil {
 		return rejected(wire.RefuseBatch(err))
 	}
-	m.remember(q, req.Attempt)
+	m.remember(q, req)
 	answer := &wire.SendMessageBatchResponse{}
 	for i := range req.Entries {
 		e := &req.Entries[i]
