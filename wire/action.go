@@ -137,7 +137,7 @@ func completeAttributes(v *view, req Request, resp Response) {
 			value = withRoots(value)
 		}
 		if namesQueues(p.Name) {
-			value = v.abroad(value)
+			value = v.toCallerRegion(value)
 		}
 		if value != p.Value {
 			r.Attributes = r.Attributes.With(p.Name, value)
@@ -170,7 +170,7 @@ func (r *SendMessageResponse) digest(sent *NewMessage) {
 func completeTasks(v *view, _ Request, resp Response) {
 	tasks := resp.(*ListMessageMoveTasksResponse).Results
 	for i := range tasks {
-		tasks[i].SourceARN, tasks[i].DestinationARN = v.abroad(tasks[i].SourceARN), v.abroad(tasks[i].DestinationARN)
+		tasks[i].SourceARN, tasks[i].DestinationARN = v.toCallerRegion(tasks[i].SourceARN), v.toCallerRegion(tasks[i].DestinationARN)
 	}
 }
 
@@ -181,7 +181,7 @@ func completeReceive(v *view, req Request, resp Response) {
 		m := &messages[i]
 		m.Attributes = keepPairs(m.Attributes, asked.AttributeNames, asked.MessageSystemAttributeNames)
 		if source, found := m.Attributes.Get("DeadLetterQueueSourceArn"); found {
-			m.Attributes = m.Attributes.With("DeadLetterQueueSourceArn", v.abroad(source))
+			m.Attributes = m.Attributes.With("DeadLetterQueueSourceArn", v.toCallerRegion(source))
 		}
 		m.MessageAttributes = keepAttributes(m.MessageAttributes, asked.MessageAttributeNames)
 		m.MD5OfBody, m.MD5OfMessageAttributes = BodyMD5(m.Body), AttributesMD5(m.MessageAttributes)

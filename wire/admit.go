@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// admit completes a decoded request and judges it. The order is that of SQS: required members, the queue, then content,
+// admit completes a decoded request and validates it. The order is that of SQS: required members, the queue, then content,
 // so that whoever addresses a queue that does not exist hears of that first.
 func (h *Handler) admit(r *http.Request, req validator) *Error {
 	queue, _ := req.(QueueRequest)
@@ -44,7 +44,7 @@ func (h *Handler) admit(r *http.Request, req validator) *Error {
 	if err != nil {
 		return err
 	}
-	h.bringHome(r, req)
+	h.toServerRegion(r, req)
 	switch req := req.(type) {
 	case *CreateQueueRequest:
 		return h.checkSources(req.Attributes)
@@ -59,7 +59,7 @@ func (h *Handler) admit(r *http.Request, req validator) *Error {
 // noQueueURL refuses a URL that no queue can have here.
 func (h *Handler) noQueueURL(r *http.Request, url string) *Error {
 	return Errorf(QueueDoesNotExist, absentQueue+": %q is not the URL of a queue here. "+
-		"Queue URLs have this form: %s", cut(url, maxEcho/4), h.view(r).example(url))
+		"Queue URLs have this form: %s", truncate(url, maxEcho/4), h.view(r).example(url))
 }
 
 // admitARNs refuses ARNs of queues that this server cannot have.

@@ -111,7 +111,7 @@ func withReusePeriod(merged Pairs) Pairs {
 	return merged
 }
 
-// CheckAttributes judges all settable attributes of a queue together, after [MergeAttributes] or at its creation:
+// CheckAttributes validates all settable attributes of a queue together, after [MergeAttributes] or at its creation:
 // throughput limits per message group need deduplication per message group (sqs-semantics 4.7).
 func CheckAttributes(merged Pairs) *Error {
 	limit, _ := merged.Get(AttrFIFOThroughputLimit)

@@ -37,7 +37,7 @@ func (r *SendMessageBatchRequest) content() *Error {
 	return nil
 }
 
-// RefuseBatch refuses a batch of messages to a FIFO queue for what is wrong with one of them.
+// RefuseBatch rejects a whole batch to a FIFO queue with the error of one of its entries.
 func RefuseBatch(entry *Error) *Error { return &Error{Code: InvalidParameterValue, Text: entry.Text} }
 
 func (r *DeleteMessageBatchRequest) required() *Error { return nil }

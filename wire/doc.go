@@ -1,21 +1,17 @@
-// Package wire is the Amazon SQS API as bytes and types: requests, results, errors, the codecs between them and HTTP,
-// signatures, and every rule that can be decided by looking at one request alone.
+// Package wire implements the Amazon SQS API at the protocol level: request and response types, errors, the HTTP codecs, signature
+// verification, and every validation rule that depends only on the request.
 //
-// A request's way in: [Handler] tells the protocol (AWS JSON 1.0 or AWS Query), reads a bounded body, lets the
-// [Verifier] find out who sends it, decodes it into a request type, resolves the queue URL to a queue name, validates,
-// and hands the request to a [Backend]. Both protocols meet at the request types: one validation is behind both. A
-// request that reaches the backend is well formed and inside every limit that does not depend on the queue. Rules that
-// do depend on the queue (its MaximumMessageSize, its ContentBasedDeduplication) are the backend's; where such a rule is
-// a pure function of attribute values it is here, for the backend to call: [CheckAttributes], [MergeAttributes],
-// [MergeTags], [AddStatement], [ParseRedrivePolicy], [DeduplicationID] and their kin.
+// [Handler] detects the protocol (AWS JSON 1.0 or AWS Query), reads a bounded body, authenticates the caller with a [Verifier], decodes
+// the request, resolves the queue URL to a name, validates the request and passes it to a [Backend]. Both protocols share the request
+// types and their validation, so a request that reaches the backend is well formed and within every limit that does not depend on the
+// queue. The backend enforces the remaining rules, such as MaximumMessageSize. Those that are pure functions of attribute values are
+// provided here: [CheckAttributes], [MergeAttributes], [MergeTags], [AddStatement], [ParseRedrivePolicy], [DeduplicationID] and others.
 //
-// The way out is the same in reverse: the backend speaks queue names and always returns whole messages and whole
-// attribute sets; the handler turns names into URLs as the caller sees the server, keeps what the caller asked for, and
-// writes it in the caller's protocol.
+// The backend works with queue names and returns complete messages and attribute sets. The handler converts names to URLs, filters the
+// attributes as requested, and encodes the response in the caller's protocol.
 //
-// Errors are values: an [Error] is a [Code] and a text, and one table maps codes to shapes, query codes and statuses.
+// An [Error] is a [Code] and a message. One table maps each code to its JSON type, Query code and HTTP status.
 //
-// The package is the ground floor: it imports nothing of sqsd and starts no goroutine. Its only state is what makes it
-// faster: buffers, and the signing keys that a Verifier has derived. The rules of SQS that it follows are in
-// docs/sqs-semantics.md.
+// The package imports no other sqsd package and starts no goroutines. Its only state is buffer pools, a Verifier's derived signing keys,
+// and a Handler's recently failed sends. docs/sqs-semantics.md specifies the SQS behavior that it follows.
 package wire

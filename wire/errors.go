@@ -115,21 +115,21 @@ func (c Code) fault() string {
 // Known says whether c is in the table; codes read from a peer are checked with it.
 func (c Code) Known() bool { return c > 0 && int(c) < len(codes) }
 
-// Error is a refused call or batch entry.
+// Error is the rejection of a request or of a batch entry.
 type Error struct {
 	Code Code
 	Text string
-	// LeaderLost says of ServiceUnavailable that the node which had the request is gone. It may have been executed, and there will be
-	// another one to ask. Clients do not see this.
+	// LeaderLost is set on ServiceUnavailable if the leader that had the request is gone. The request may have been executed, and a new
+	// leader will be elected. Clients do not see this field.
 	LeaderLost bool
-	// Brief says of ServiceUnavailable that clients need not wait before they try again.
+	// Brief is set on ServiceUnavailable if clients may retry without waiting.
 	Brief bool
 }
 
 // Errorf makes an Error with a formatted text, of which at most 2 KiB are kept. Bytes that are no text, and characters
 // that one of the protocols cannot carry, become question marks.
 func Errorf(c Code, format string, args ...any) *Error {
-	return &Error{Code: c, Text: cut(legible(fmt.Sprintf(format, args...)), maxErrorText)}
+	return &Error{Code: c, Text: truncate(legible(fmt.Sprintf(format, args...)), maxErrorText)}
 }
 
 func (e *Error) Error() string { return e.Code.Query() + ": " + e.Text }
@@ -141,7 +141,7 @@ func BadValue(parameter, value, why string) *Error {
 	return Errorf(InvalidParameterValue, "Value %s for parameter %s is invalid. Reason: %s", clip(value), parameter, why)
 }
 
-// Missing says that a required parameter is absent.
+// Missing is the error for an absent required parameter.
 func Missing(parameter string) *Error {
 	return Errorf(MissingParameter, "The request must contain the parameter %s.", parameter)
 }
@@ -156,7 +156,7 @@ func BadAttribute(name string) *Error {
 	return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", name)
 }
 
-// NotAHandle refuses what no queue has given out as a receipt handle.
+// NotAHandle rejects a value that no queue has issued as a receipt handle.
 func NotAHandle(text string) *Error {
 	return Errorf(ReceiptHandleIsInvalid, `The input receipt handle "%s" is not a valid receipt handle.`, clip(text))
 }
@@ -182,12 +182,12 @@ func (e *Error) queryText() string {
 	return e.Text
 }
 
-// InvalidToken says that nobody has the access key.
+// InvalidToken is the error for an unknown access key or a wrong session token.
 func InvalidToken() *Error {
 	return Errorf(UnrecognizedClient, "The security token included in the request is invalid.")
 }
 
-// TokenExpired says that the access key is good no more.
+// TokenExpired is the error for an expired access key.
 func TokenExpired() *Error {
 	return Errorf(ExpiredToken, "The security token included in the request is expired.")
 }
@@ -214,17 +214,17 @@ func legible(text string) string {
 }
 
 // clip is what an error repeats of a value.
-func clip(value string) string { return cut(value, maxEcho) }
+func clip(value string) string { return truncate(value, maxEcho) }
 
-// cut is the start of a text, at most limit bytes long, with a mark if something is missing.
-func cut(text string, limit int) string {
-	const mark = "..."
+// truncate shortens a text to at most limit bytes, ending in an ellipsis if anything was removed.
+func truncate(text string, limit int) string {
+	const ellipsis = "..."
 	if len(text) <= limit {
 		return text
 	}
-	end := limit - len(mark)
+	end := limit - len(ellipsis)
 	for end > 0 && !utf8.RuneStart(text[end]) {
 		end--
 	}
-	return text[:end] + mark
+	return text[:end] + ellipsis
 }

@@ -57,13 +57,13 @@ func everyRefusals(t *testing.T) []everyRefusal {
 			}
 			return r
 		}},
-		{name: "cut off", want: Serialization, make: func(t *testing.T, protocol, operation, body string) *http.Request {
+		{name: "truncated", want: Serialization, make: func(t *testing.T, protocol, operation, body string) *http.Request {
 			if protocol == "JSON" {
 				return jsonCall(operation, body[:len(body)-1])
 			}
 			return formCall("/", wiretest.Form(t, operation, body)+"&x=%")
 		}},
-		{name: "body over the limit", want: InvalidParameterValue, config: Config{MaxBodyBytes: 10},
+		{name: "body over the limit", want: InvalidParameterValue, config: Config{maxBodyBytes: 10},
 			make: func(t *testing.T, protocol, operation, body string) *http.Request {
 				if protocol == "JSON" {
 					return jsonCall(operation, body+strings.Repeat(" ", 10))
@@ -95,11 +95,11 @@ func unauthenticated(t *testing.T) (all []everyRefusal) {
 		seen[want] = true
 		all = append(all, everyRefusal{name: name, want: want, config: config,
 			make: func(t *testing.T, protocol, operation, body string) *http.Request {
-				parameters, mark := body, asJSON(operation)
+				parameters, setProtocol := body, asJSON(operation)
 				if protocol == "Query" {
-					parameters, mark = wiretest.Form(t, operation, body), asForm
+					parameters, setProtocol = wiretest.Form(t, operation, body), asForm
 				}
-				r := signed(t, "POST", "http://sqs.test/", parameters, credentials, mark)
+				r := signed(t, "POST", "http://sqs.test/", parameters, credentials, setProtocol)
 				spoil(r)
 				return r
 			}})

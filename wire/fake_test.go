@@ -70,7 +70,7 @@ func emptyAnswer(req Request) Response {
 // newTestHandler makes a handler that gives every response the id "request-1".
 func newTestHandler(t testing.TB, backend Backend, config Config) *Handler {
 	t.Helper()
-	config.RequestID = func() string { return "request-1" }
+	config.requestID = func() string { return "request-1" }
 	h, err := NewHandler(backend, config)
 	if err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ func TestFIFOAttributePairs(t *testing.T) {
 	}
 }
 
-func TestCreateQueueJudgesFIFOAttributesTogether(t *testing.T) {
+func TestCreateQueueValidatesFIFOAttributesTogether(t *testing.T) {
 	for _, c := range []struct {
 		attributes Pairs
 		want       Code

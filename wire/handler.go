@@ -24,15 +24,15 @@ type Config struct {
 	// If it is empty they begin with the scheme and host of the request that asks. Whoever knows of a proxy that a request
 	// was addressed to by another name puts that into the request's URL.Scheme and Host.
 	PublicURL string
-	// Verifier authenticates callers, whose access keys are then their identities. If it is nil anyone may call.
+	// Verifier authenticates callers, whose access keys become their identities. If it is nil, authentication is off.
 	Verifier *Verifier
-	// Policies says that the backend asks policies who may do what. Then requests have an [Access], and those that are not signed
-	// reach the backend, too.
+	// Policies is set if the backend evaluates access policies. Requests then carry an [Access], and unsigned requests also reach the
+	// backend.
 	Policies bool
-	// MaxBodyBytes bounds a request's body; [DefaultMaxBodyBytes] if 0. A longer one is refused as InvalidParameterValue.
-	MaxBodyBytes int64
-	// RequestID gives each response its id; random UUIDs if nil. It is called from many goroutines.
-	RequestID func() string
+	// maxBodyBytes limits a request body; 0 means [DefaultMaxBodyBytes]. Tests lower it.
+	maxBodyBytes int64
+	// requestID generates response IDs concurrently. The default is random UUIDs; tests replace it.
+	requestID func() string
 	// Observe is called for each call before it is answered, from many goroutines. It may be nil.
 	Observe func(*http.Request, *Observed)
 }
@@ -42,14 +42,13 @@ type Config struct {
 type Handler struct {
 	backend Backend
 	config  Config
-	// strangers bounds how many calls are decoded at once whose callers have not proved who they are. They get one core, so that they
-	// cannot slow down the others.
-	strangers chan struct{}
+	// unauthenticated admits one unauthenticated request to decoding at a time, so that such requests use at most one core.
+	unauthenticated chan struct{}
 
 	failedSends failedSends
 }
 
-// NewHandler makes a Handler, or says what is wrong with the configuration.
+// NewHandler validates the configuration and returns a Handler.
 func NewHandler(backend Backend, config Config) (*Handler, error) {
 	if config.Account == "" {
 		config.Account = DefaultAccount
@@ -61,20 +60,20 @@ func NewHandler(backend Backend, config Config) (*Handler, error) {
 		public, err := url.Parse(config.PublicURL)
 		if err != nil || public.Scheme != "http" && public.Scheme != "https" || public.Host == "" ||
 			public.RawQuery != "" || public.Fragment != "" || public.User != nil {
-			return nil, fmt.Errorf("public URL %q: must be like http://host:port", config.PublicURL)
+			return nil, fmt.Errorf("public URL %q: must have the form http://host:port", config.PublicURL)
 		}
 		config.PublicURL = strings.TrimRight(config.PublicURL, "/")
 	}
-	if config.MaxBodyBytes < 0 {
-		return nil, fmt.Errorf("body limit %d: must not be negative", config.MaxBodyBytes)
+	if config.maxBodyBytes < 0 {
+		return nil, fmt.Errorf("body limit %d: must not be negative", config.maxBodyBytes)
 	}
-	if config.MaxBodyBytes == 0 {
-		config.MaxBodyBytes = DefaultMaxBodyBytes
+	if config.maxBodyBytes == 0 {
+		config.maxBodyBytes = DefaultMaxBodyBytes
 	}
-	if config.RequestID == nil {
-		config.RequestID = randomUUID
+	if config.requestID == nil {
+		config.requestID = randomUUID
 	}
-	return &Handler{backend: backend, config: config, strangers: make(chan struct{}, 1)}, nil
+	return &Handler{backend: backend, config: config, unauthenticated: make(chan struct{}, 1)}, nil
 }
 
 // codec is a protocol: how calls and answers are written.
@@ -106,7 +105,7 @@ var retryAfter = []string{"1000"}
 
 // ServeHTTP answers one call.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	id, protocol, header := h.config.RequestID(), h.codecOf(r), w.Header()
+	id, protocol, header := h.config.requestID(), h.codecOf(r), w.Header()
 	header["X-Amzn-Requestid"] = []string{id}
 	header["Content-Type"] = protocol.contentType()
 	c, resp, refused := h.do(w, r, protocol)
@@ -118,7 +117,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if refused == nil {
 		var err error
 		if body, err = protocol.appendAnswer(body, c.name, resp, id); err != nil {
-			refused = Errorf(InternalFailure, "The answer could not be encoded.")
+			refused = Errorf(InternalFailure, "The response could not be encoded.")
 		}
 	}
 	if refused != nil {
@@ -176,7 +175,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (
 			return c, err
 		}
 	}
-	body, err := readBody(w, r, h.config.MaxBodyBytes)
+	body, err := readBody(w, r, h.config.maxBodyBytes)
 	if err != nil {
 		return call{}, err
 	}
@@ -188,8 +187,8 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (
 			return c, err
 		}
 	} else if verifier != nil {
-		h.strangers <- struct{}{}
-		defer func() { <-h.strangers }()
+		h.unauthenticated <- struct{}{}
+		defer func() { <-h.unauthenticated }()
 	}
 	if h.config.Policies {
 		c.caller.Access = NewAccess(r)
@@ -221,7 +220,7 @@ func (h *Handler) view(r *http.Request) *view {
 // isSecure says whether a client's request was encrypted, perhaps only as far as a proxy.
 func isSecure(r *http.Request) bool { return r.TLS != nil || r.URL.Scheme == "https" }
 
-// NewAccess is what an HTTP request says of its way here. Who sends it is not in it.
+// NewAccess returns the client address and transport security of a request. It leaves the principal empty.
 func NewAccess(r *http.Request) *Access {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	address := from.Addr()

@@ -283,7 +283,7 @@ func TestReceiveAttemptIDIsIgnoredOnAStandardQueue(t *testing.T) {
 }
 
 func TestBodyLimit(t *testing.T) {
-	h := newTestHandler(t, new(fakeBackend), Config{MaxBodyBytes: 10})
+	h := newTestHandler(t, new(fakeBackend), Config{maxBodyBytes: 10})
 	for body, want := range map[string]int{`{"x":1234}`: 200, `{"x":12345}`: 400} {
 		for _, chunked := range []bool{false, true} {
 			r := httptest.NewRequest("POST", "http://sqs.test/", strings.NewReader(body))
@@ -314,7 +314,7 @@ func (failingReader) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 
 func TestNewHandlerRefusesABadConfiguration(t *testing.T) {
 	for _, config := range []Config{
-		{Account: "1"}, {Account: "00000000000x"}, {MaxBodyBytes: -1},
+		{Account: "1"}, {Account: "00000000000x"}, {maxBodyBytes: -1},
 		{PublicURL: "queues.test"}, {PublicURL: "ftp://queues.test"}, {PublicURL: "http://"}, {PublicURL: "http://h/?q"},
 		{PublicURL: "http://h/#f"}, {PublicURL: "http://u:p@h/"}, {PublicURL: "http://[::1"},
 	} {

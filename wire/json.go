@@ -87,8 +87,8 @@ func unmarshalObject(body []byte, req Request) error {
 }
 
 // replaceLoneSurrogates turns escapes of half a surrogate pair into escapes of U+FFFE and says whether it found any.
-// Such an escape is well-formed JSON but no character, so the decoder refuses the body as a whole, whereas SQS judges
-// it as it judges U+FFFE: by the rules of the member that it is in.
+// Such an escape is well-formed JSON but no character, so the decoder refuses the body as a whole, whereas SQS validates
+// it as it validates U+FFFE: by the rules of the member that it is in.
 func replaceLoneSurrogates(body []byte) bool {
 	found := false
 	for i := 0; i < len(body); i++ {

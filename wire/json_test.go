@@ -218,7 +218,7 @@ func TestDecodersKeepABoundedNumberOfMembers(t *testing.T) {
 	}
 }
 
-// Half a surrogate pair is no character: it is judged like U+FFFE, by the rule of the member that has it.
+// Half a surrogate pair is no character: it is validated like U+FFFE, by the rule of the member that has it.
 func TestLoneSurrogatesAreForbiddenCharacters(t *testing.T) {
 	for text, want := range map[string]string{
 		`\ud800`: "\ufffe", `\udc00x`: "\ufffex", `\ud800\ud800\udc00`: "\ufffe\U00010000", `\uD83D\uDE00`: "\U0001F600",

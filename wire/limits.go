@@ -50,7 +50,7 @@ const (
 	// MaxFormParameters bounds the parameters of a Query request; a full batch with all attributes has about 400.
 	MaxFormParameters = 4096
 	// MaxPairs bounds how many members of an attribute or tag map are kept; it is beyond every limit above, so that
-	// validation refuses a map that was cut.
+	// validation refuses a truncated map.
 	MaxPairs = 100
 	// MaxTaskHandleLength bounds a move task's handle; the longest that [TaskHandle.Encode] makes is about 400.
 	MaxTaskHandleLength = 1024

@@ -42,7 +42,7 @@ func CheckMessageSize(m *NewMessage, limit int) *Error {
 	return nil
 }
 
-// check judges a message with a body for a queue of a type, all but its size.
+// check validates a message with a body for a queue of a type, all but its size.
 func (m *NewMessage) check(fifo bool) *Error {
 	if at := textEnd(m.MessageBody); at < len(m.MessageBody) {
 		return Errorf(InvalidMessageContents, "Invalid binary character '%s' was found in the message body, the set of allowed characters "+
@@ -87,7 +87,7 @@ func (m *NewMessage) dropBadTrace() {
 	}
 }
 
-// checkIDs judges the group id and the deduplication id. A standard queue takes an empty deduplication id for an absent one.
+// checkIDs validates the group id and the deduplication id. A standard queue takes an empty deduplication id for an absent one.
 func (m *NewMessage) checkIDs(fifo bool) *Error {
 	emptyGroup, emptyDedup := m.emptyGroupID, fifo && m.emptyDedupID
 	m.emptyGroupID, m.emptyDedupID = false, false

@@ -192,7 +192,7 @@ func TestFIFOMessageHasNoDelayOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestACharacterIsJudgedWhereverItStands(t *testing.T) {
+func TestACharacterIsValidatedWhereverItStands(t *testing.T) {
 	for c := range 256 {
 		allowed := c == '\t' || c == '\n' || c == '\r' || c >= ' ' && c < 0x80
 		for at := range 40 {

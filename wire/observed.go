@@ -2,8 +2,7 @@ package wire
 
 import "time"
 
-// Observed is what logs and metrics get to know of a call. It has no values of attributes and tags, because policies and the
-// like may be secret.
+// Observed describes a request for logs and metrics. It omits attribute and tag values, which may be confidential.
 type Observed struct {
 	RequestID string
 	// Caller is the access key that the request names. If the request is refused, it may be forged. It is empty if anyone may call.
@@ -13,10 +12,10 @@ type Observed struct {
 	Queue  string
 	// Changes are the names of the attributes that the call sets.
 	Changes []string
-	// Refused is why nothing was changed, or nil.
+	// Refused is the request's error, or nil.
 	Refused *Error
-	// Took is the time from when the request had been read to its answer. It is 0 if the request was refused before.
-	Took time.Duration
+	// Duration is the time from the end of the request body to the response. It is 0 if the request was rejected earlier.
+	Duration time.Duration
 	// Audited says that the call belongs in an audit log.
 	Audited bool
 }
@@ -39,16 +38,16 @@ const maxObserved = 128
 
 func (c *call) observed(requestID string, refused *Error) *Observed {
 	o := &Observed{
-		RequestID: requestID, Caller: cut(c.caller.Identity, maxObserved), Action: c.name, Refused: refused,
+		RequestID: requestID, Caller: truncate(c.caller.Identity, maxObserved), Action: c.name, Refused: refused,
 		Audited: c.action.audited || c.unproven || refused != nil && refused.Code == AccessDenied,
 	}
 	if !c.began.IsZero() {
-		o.Took = time.Since(c.began)
+		o.Duration = time.Since(c.began)
 	}
 	if c.req == nil {
 		return o
 	}
-	o.Queue = cut(c.req.Queue(), maxObserved)
+	o.Queue = truncate(c.req.Queue(), maxObserved)
 	var set Pairs
 	switch req := c.req.(type) {
 	case *CreateQueueRequest:

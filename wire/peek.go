@@ -11,7 +11,7 @@ type PeekRequest struct {
 	MaxResults OptInt `json:",omitzero"`
 }
 
-// MaxPeekResults is how many messages a look may show at once.
+// MaxPeekResults is the most messages that one peek returns.
 const MaxPeekResults = 100
 
 // PeekResponse has messages in the order in which they were sent.
@@ -30,8 +30,8 @@ type PeekedMessage struct {
 	Until Time
 	// Message is what its receiver would get. It has a receipt handle only if that can be used.
 	Message Message
-	// Sealed says that the message is encrypted and cannot be opened here. Its body is the reason.
-	Sealed bool `json:",omitzero"`
+	// Sealed is set if this node cannot decrypt the message. The body then holds the reason.
+	Sealed bool `json:"Sealed,omitzero"`
 }
 
 // MessageState says whether a message can be received, and if not, why. The numbers are for ever.
@@ -68,5 +68,5 @@ func (s *MessageState) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q is no state of a message", text)
+	return fmt.Errorf("unknown message state %q", text)
 }

@@ -115,7 +115,7 @@ func adviceOn(rest string) string {
 	return ""
 }
 
-// policy judges a new value of the attribute Policy (sqs-semantics 2.10). The text is kept as it is.
+// policy validates a new value of the attribute Policy (sqs-semantics 2.10). The text is kept as it is.
 func policy(name, value string) (string, *Error) {
 	bad := func(format string, args ...any) (string, *Error) {
 		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: "+format+".", append([]any{name}, args...)...)
@@ -155,7 +155,7 @@ func policy(name, value string) (string, *Error) {
 			return "", tooMany(where, conditions, MaxPolicyConditions, "conditions")
 		}
 	}
-	if err := p.Fault(); err != nil {
+	if err := p.Lint(); err != nil {
 		return bad("%v", err)
 	}
 	return value, nil

@@ -11,19 +11,19 @@ import (
 	"time"
 )
 
-// Fault is that of the first statement that has one.
-func (p *Policy) Fault() error {
+// Lint reports the first element that can never match, or nil.
+func (p *Policy) Lint() error {
 	for i := range p.Statement {
-		if err := p.Statement[i].Fault(); err != nil {
+		if err := p.Statement[i].Lint(); err != nil {
 			return fmt.Errorf("statement %d: %w", i+1, err)
 		}
 	}
 	return nil
 }
 
-// Fault says which principal, resource or condition of a statement cannot exist anywhere, and what would be right. The statement would
-// never apply as it is meant, so that a Deny would not deny.
-func (s *PolicyStatement) Fault() error {
+// Lint reports an element that can never match, such as a misspelled principal. Such a statement would never apply, so a Deny would not
+// deny.
+func (s *PolicyStatement) Lint() error {
 	for _, listed := range []*PolicyPrincipals{s.Principal, s.NotPrincipal} {
 		if listed == nil {
 			continue

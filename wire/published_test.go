@@ -107,7 +107,7 @@ func TestPublishedRequestsVerify(t *testing.T) {
 				Lookup: func(context.Context, string) (Credential, *Error) {
 					return Credential{Secret: exampleSecret, SessionToken: r.Header.Get("X-Amz-Security-Token")}, nil
 				},
-				Now: func() time.Time { return exampleTime }, Region: "us-east-1", Service: "service",
+				Now: func() time.Time { return exampleTime }, Region: "us-east-1", service: "service",
 			})
 			if err != nil {
 				t.Fatal(err)

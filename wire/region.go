@@ -32,8 +32,8 @@ func (h *Handler) regionOf(r *http.Request) string {
 	return region
 }
 
-// bringHome puts the server's region in the place of the caller's in a request.
-func (h *Handler) bringHome(r *http.Request, req Request) {
+// toServerRegion rewrites the ARNs in a request from the caller's region to the server's.
+func (h *Handler) toServerRegion(r *http.Request, req Request) {
 	var texts []*string
 	attributes := func(all Pairs) {
 		for i := range all {
@@ -59,13 +59,13 @@ func (h *Handler) bringHome(r *http.Request, req Request) {
 	}
 	if region := h.regionOf(r); region != "" {
 		for _, text := range texts {
-			*text = h.move(*text, region, h.config.Region)
+			*text = h.rewriteRegion(*text, region, h.config.Region)
 		}
 	}
 }
 
-// move puts the ARNs of queues in a text into another region.
-func (h *Handler) move(text, from, to string) string {
+// rewriteRegion rewrites the queue ARNs in a text from one region to another.
+func (h *Handler) rewriteRegion(text, from, to string) string {
 	return strings.ReplaceAll(text, QueueARN(from, h.config.Account, ""), QueueARN(to, h.config.Account, ""))
 }
 
@@ -78,10 +78,10 @@ func namesQueues(attribute string) bool {
 	return false
 }
 
-// abroad is a text with ARNs as the caller sees them.
-func (v *view) abroad(text string) string {
+// toCallerRegion rewrites the ARNs in a text from the server's region to the caller's.
+func (v *view) toCallerRegion(text string) string {
 	if region := v.handler.regionOf(v.request); region != "" {
-		return v.handler.move(text, v.handler.config.Region, region)
+		return v.handler.rewriteRegion(text, v.handler.config.Region, region)
 	}
 	return text
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// The SDK's own decoding and digest checks judge the front end here.
+// The SDK's own decoding and digest checks validate the front end here.
 
 func newSDKClient(t *testing.T, backend Backend) *sqs.Client {
 	server := httptest.NewServer(newTestHandler(t, backend, Config{}))

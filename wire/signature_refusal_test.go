@@ -119,7 +119,7 @@ func expectUnauthenticated(t *testing.T, protocol string, r *http.Request, want 
 }
 
 // A body of somebody who knows no access key is work and memory for nothing.
-func TestWhatAStrangerSendsIsNotRead(t *testing.T) {
+func TestWhatAnUnauthenticatedClientSendsIsNotRead(t *testing.T) {
 	r := signedCall(t, "JSON", example)
 	replaceAuthorization(exampleKey, "AKIDUNKNOWN")(r)
 	r.Body = io.NopCloser(iotest.ErrReader(errors.New("somebody reads")))

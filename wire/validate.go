@@ -126,7 +126,7 @@ func (r *ListDeadLetterSourceQueuesRequest) content() *Error {
 	return readPage(r.MaxResults, r.NextToken, &r.After)
 }
 
-// readPage judges the members that ask for a page of a list and finds the name after which it begins.
+// readPage validates the members that ask for a page of a list and finds the name after which it begins.
 func readPage(maxResults OptInt, token string, after *string) *Error {
 	if err := checkRange("MaxResults", maxResults, 1, MaxListResults); err != nil {
 		return err
@@ -276,7 +276,7 @@ func checkNames(parameter string, names Names) *Error {
 	return nil
 }
 
-// checkHandle refuses what is too long to be a receipt handle; backends judge the rest.
+// checkHandle refuses what is too long to be a receipt handle; backends validate the rest.
 func checkHandle(handle string) *Error {
 	if len(handle) > MaxReceiptHandleLength {
 		return NotAHandle(handle)

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Credential is what a server knows of an access key.
+// Credential is the server-side record of an access key.
 type Credential struct {
 	// Secret signs requests; with an empty one none is accepted.
 	Secret string
@@ -26,7 +26,7 @@ type Credential struct {
 	Used *atomic.Bool
 }
 
-// MarkUsed sets Used. Most of the time it is set already, and then nothing is written that other processors read.
+// MarkUsed sets Used. It skips the write if Used is already set, to avoid cache line contention.
 func (c *Credential) MarkUsed() {
 	if c.Used != nil && !c.Used.Load() {
 		c.Used.Store(true)
@@ -38,7 +38,7 @@ func (c *Credential) Expired(now time.Time) bool {
 	return !c.Expires.IsZero() && !now.Before(c.Expires)
 }
 
-// VerifierConfig is what a [Verifier] is told.
+// VerifierConfig configures a [Verifier]. Lookup and Now are required.
 type VerifierConfig struct {
 	// Lookup finds an access key, and returns the zero Credential if nobody has it, or an error if that cannot be found out. It is called
 	// for every request, from many goroutines.
@@ -47,8 +47,8 @@ type VerifierConfig struct {
 	Now func() time.Time
 	// Region is the region that requests must be signed for; any if empty.
 	Region string
-	// Service is the service that requests must be signed for; "sqs" if empty.
-	Service string
+	// service is the service name in the credential scope. It is "sqs" except in tests with the published AWS examples.
+	service string
 }
 
 // Verifier checks that requests are signed by a known access key with Signature Version 4, in headers or in the URL
@@ -75,13 +75,13 @@ const (
 	maxSigningKeys = 1024
 )
 
-// NewVerifier makes a Verifier, or says what is wrong with the configuration.
+// NewVerifier validates the configuration and returns a Verifier.
 func NewVerifier(config VerifierConfig) (*Verifier, error) {
 	if config.Lookup == nil || config.Now == nil {
-		return nil, errors.New("signature verifier: Lookup and Now are needed")
+		return nil, errors.New("signature verifier: Lookup and Now are required")
 	}
-	if config.Service == "" {
-		config.Service = "sqs"
+	if config.service == "" {
+		config.service = "sqs"
 	}
 	return &Verifier{config: config, keys: make(map[signingScope]*signingKey)}, nil
 }
@@ -156,8 +156,8 @@ func (v *Verifier) checkScope(s *signature) *Error {
 	switch {
 	case v.config.Region != "" && s.scope.region != v.config.Region:
 		return wrong("region", v.config.Region)
-	case s.scope.service != v.config.Service:
-		return wrong("service", v.config.Service)
+	case s.scope.service != v.config.service:
+		return wrong("service", v.config.service)
 	case s.terminator != scopeTerminator:
 		return wrong("terminator", scopeTerminator)
 	case s.scope.date != s.timestamp[:len(scopeDate)]:

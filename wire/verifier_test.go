@@ -48,7 +48,7 @@ func newTestVerifier(t testing.TB, region string, now time.Time) *Verifier {
 // The worked example of AWS's user guide.
 func TestTheExampleOfTheUserGuideVerifies(t *testing.T) {
 	v, err := NewVerifier(VerifierConfig{
-		Lookup: lookupExample, Service: "iam", Region: "us-east-1", Now: func() time.Time { return exampleTime },
+		Lookup: lookupExample, service: "iam", Region: "us-east-1", Now: func() time.Time { return exampleTime },
 	})
 	if err != nil {
 		t.Fatal(err)

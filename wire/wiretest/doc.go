@@ -1,3 +1,3 @@
-// Package wiretest has what tests of the SQS API share: a valid call of every action, and any call in both protocols.
-// It knows nothing of package wire, whose own tests use it.
+// Package wiretest provides fixtures for SQS API tests: a valid request for every action, and encoders for both protocols. It does not
+// import package wire, so that the tests of wire can use it.
 package wiretest

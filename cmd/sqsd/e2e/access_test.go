@@ -164,7 +164,7 @@ func TestAPolicyIsRefusedThatIsNotUnderstoodUnlessNoneIsAsked(t *testing.T) {
 	p, queue := startTeam(t)
 	err := setPolicy(t, p.member("admin"), queue, unknown)
 	wantRefused(t, err, "InvalidAttributeValue")
-	if !strings.Contains(fmt.Sprint(err), "the condition key aws:SourceVpce is not known here") {
+	if !strings.Contains(fmt.Sprint(err), "the condition key aws:SourceVpce is not supported") {
 		t.Error(err)
 	}
 	p, queue = startTeam(t, "--access", "off")
@@ -208,14 +208,14 @@ func TestADecisionIsExplained(t *testing.T) {
 	must(t, setPolicy(t, p.member("admin"), queue, `{"Sid":"home","Effect":"Deny","Principal":"*","Action":"sqs:PurgeQueue",
 		"Condition":{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}}`))
 	for words, want := range map[string]string{
-		"--key producer --action SendMessage --queue q":                "allowed: statement 1 of producer, a policy of the caller, allows",
+		"--key producer --action SendMessage --queue q":                "allowed: statement 1 of producer, an identity policy of the caller, allows",
 		"--key producer --action ReceiveMessage --queue q":             "denied: no policy allows sqs:ReceiveMessage\n",
-		"--key operator --action PurgeQueue --queue q":                 "denied: statement home of the queue's policy denies sqs:PurgeQueue\n",
-		"--key operator --action PurgeQueue --queue q --from 10.1.1.1": "allowed: statement 1 of operator, a policy of the caller, allows",
-		"--key admin --action PurgeQueue --queue q":                    "allowed: the caller owns the account, and no policy binds it\n",
+		"--key operator --action PurgeQueue --queue q":                 "denied: statement home of the queue policy denies sqs:PurgeQueue\n",
+		"--key operator --action PurgeQueue --queue q --from 10.1.1.1": "allowed: statement 1 of operator, an identity policy of the caller, allows",
+		"--key admin --action PurgeQueue --queue q":                    "allowed: the caller is an admin, and policies do not apply to admins\n",
 		"--action GetQueueUrl --queue q":                               "denied: no policy allows sqs:GetQueueUrl\n",
-		"--key nobody --action GetQueueUrl --queue q":                  "Nobody has the access key nobody,",
 		"--key admin --action Nonsense":                                "unknown action",
+		"--key nobody --action GetQueueUrl --queue q":                  "The access key nobody is unknown,",
 	} {
 		var out strings.Builder
 		cli.Run(t.Context(), append([]string{"access", "test", "--data-dir", p.dir}, strings.Fields(words)...), &out, &out)

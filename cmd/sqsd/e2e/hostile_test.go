@@ -219,7 +219,7 @@ func TestAClientWithManyPollsLeavesConnectionsToOthers(t *testing.T) {
 	for range 5 {
 		wantCounters(t, worker, queue, 0, 0)
 	}
-	p.waitLog(t, "its client has as many under way as there are connections left")
+	p.waitLog(t, "the client exceeds its share of concurrent requests")
 }
 
 // waitBusy waits until attackers have taken all places.

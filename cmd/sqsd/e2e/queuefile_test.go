@@ -34,8 +34,8 @@ func TestAQueueThatExistsChangesOnlyWhenSomebodyAppliesTheFile(t *testing.T) {
 	if log := p.stderr.String(); !strings.Contains(log, "queue=jobs setting=VisibilityTimeout actual=7 wanted=60") || strings.Contains(log, "setting=DelaySeconds") {
 		t.Errorf("the log does not name what differs from the file, and only that: %s", log)
 	}
-	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", and the file wants "60"`}, "apply", file, "--dry-run")
-	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", and the file wants "60"`}, "apply", file)
+	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", but the file specifies "60"`}, "apply", file, "--dry-run")
+	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", but the file specifies "60"`}, "apply", file)
 	if said, code := p.queueCommand(t, "apply", file); said != "" || code != exitOK {
 		t.Errorf("there is something left to change: %s", said)
 	}
@@ -56,7 +56,7 @@ func TestAServerForTestsHasTheQueuesOfAFile(t *testing.T) {
 
 func TestAServerDoesNotStartWithAFileThatIsWrong(t *testing.T) {
 	code, stderr := try(t, "--data-dir", t.TempDir(), "--queues", writeQueues(t, "- name: jobs\n- nam: more\n"))
-	if code != exitUsage || !strings.Contains(stderr, `queues.yaml: line 2: "nam" is none of`) {
+	if code != exitUsage || !strings.Contains(stderr, `queues.yaml: line 2: unknown key "nam"`) {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

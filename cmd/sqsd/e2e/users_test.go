@@ -294,7 +294,7 @@ func TestAdminsChangeUsersInTheConsole(t *testing.T) {
 	g := p.guest(t)
 	g.sees("login", url.Values{"key": {admin.AccessKeyId}, "secret": {admin.SecretAccessKey}}, http.StatusOK, `href="users"`)
 	g.sees("users", formOf(t, "do=AddUser&user=shop"), http.StatusOK, "The changes were saved.")
-	g.sees("users", formOf(t, "do=AddUser&user=a+b"), http.StatusBadRequest, "the name of a user must be")
+	g.sees("users", formOf(t, "do=AddUser&user=a+b"), http.StatusBadRequest, "a user name must be")
 	g.sees("users", formOf(t, "do=SetPolicies&user=shop&policy=producer"), http.StatusOK, "<b>producer</b>")
 	resp, err := g.PostForm(g.console+"users", formOf(t, "do=CreateKey&user=shop&for="))
 	must(t, err)

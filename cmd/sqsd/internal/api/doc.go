@@ -1,8 +1,8 @@
-// Package api is where clients reach a node: the SQS API over HTTP or HTTPS.
+// Package api serves the SQS endpoint over HTTP or HTTPS.
 //
-// What a request means is for package wire, and who answers it for package host. This package bounds the time that a client
-// can take, and by package limit its memory and connections; believes or ignores what a proxy says; and logs a panic of the front end,
-// which touches no queue. What load balancers and operators ask at this port goes to package operator.
+// Package wire decodes requests, and package host executes them. This package enforces timeouts and, through package limit, memory and
+// connection limits. It also handles proxy headers and CORS, and logs front-end panics, which cannot affect a queue. Health checks and
+// metrics requests on this port go to package admin.
 //
-// It is given a listener, which it owns, and a backend. Only package server imports it.
+// An [Endpoint] owns the listener that it is given.
 package api

@@ -29,36 +29,37 @@ const (
 	maxHeaderBytes    = 64 << 10
 	// shutdownTimeout is how long requests under way have to end. It is longer than the replicas' call timeout.
 	shutdownTimeout = 10 * time.Second
-	// strangersBytes is for what new clients send before they are known, all together. Those that were known before have as much.
-	strangersBytes = 64 << 20
+	// unauthenticatedBytes limits the memory of all requests on new connections that are not authenticated yet. Connections of authenticated
+	// clients have a second pool of the same size.
+	unauthenticatedBytes = 64 << 20
 )
 
-// Config is what an endpoint is told.
+// Config configures an [Endpoint]. Audit, Trusts, Metrics and Logger are required, and MaxConnections must be positive.
 type Config struct {
 	SQS            wire.Config
-	Audit          func(*http.Request, *wire.Observed) // is told of calls that belong in an audit log
-	TrustForwarded bool                                // believe what a proxy says of its client's request
-	Trusts         func(*http.Request) bool            // whether its sender may look into queues without a signature
-	WebOrigins     []string                            // of pages that may call though nobody signs, as browsers name them
+	Audit          func(*http.Request, *wire.Observed) // receives the requests that belong in the audit log
+	TrustForwarded bool                                // trust the X-Forwarded-* headers
+	Trusts         func(*http.Request) bool            // reports whether the client may peek without authentication
+	WebOrigins     []string                            // CORS origins that are allowed while authentication is off
 	MaxConnections int
 	Certificate    *certs.Pair // nil for plain HTTP
 	Metrics        prometheus.Registerer
 	Logger         *slog.Logger
-	// Control answers what is below ControlPath, in servers for tests. Others have neither.
+	// Control serves the paths below ControlPath in test mode. Otherwise both are unset.
 	ControlPath string
 	Control     http.Handler
 }
 
-// Endpoint answers clients.
+// Endpoint is the HTTP server of the SQS API.
 type Endpoint struct {
-	cfg     Config
-	metrics *metrics
-	http    http.Server
-	lean    atomic.Pointer[fastpath.Listener] // answers plain requests; nil if there is TLS
-	leaving atomic.Bool                       // answers end their connections
+	cfg      Config
+	metrics  *metrics
+	http     http.Server
+	fastPath atomic.Pointer[fastpath.Listener] // nil with TLS
+	leaving  atomic.Bool                       // responses close their connections
 }
 
-// New makes an endpoint that does nothing yet, but counts.
+// New registers the metrics and returns an endpoint that is not serving yet.
 func New(cfg Config) *Endpoint {
 	return &Endpoint{cfg: cfg, metrics: newMetrics(cfg.Metrics), http: http.Server{
 		ConnContext: limit.Context,
@@ -76,12 +77,11 @@ func New(cfg Config) *Endpoint {
 	}}
 }
 
-// Serve answers what comes to the listener, until Shutdown or a failure: SQS requests by the backend, health checks and
-// scrapes by operations.
+// Serve handles connections until Shutdown or a failure. SQS requests go to backend; health checks and metrics requests go to operations.
 func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.Handler) error {
 	clients := &fair{
 		requests: limit.NewShares(e.cfg.MaxConnections), backend: backend,
-		refused: limit.NewNotice(e.cfg.Logger, "a request was refused: its client has as many under way as there are connections left"),
+		refused: limit.NewNotice(e.cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
 	}
 	observing := e.cfg.SQS
 	observing.Observe = e.observe
@@ -89,21 +89,21 @@ func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.H
 	if err != nil {
 		return err
 	}
-	limited := limit.Listen(l, e.cfg.MaxConnections, strangersBytes, e.cfg.Logger)
+	limited := limit.Listen(l, e.cfg.MaxConnections, unauthenticatedBytes, e.cfg.Logger)
 	register(e.cfg.Metrics, limited, clients.refused)
-	e.http.Handler = e.handler(sqs, e.look(backend), operations)
+	e.http.Handler = e.handler(sqs, e.peekHandler(backend), operations)
 	if e.cfg.Certificate != nil {
 		return e.http.Serve(e.cfg.Certificate.Listen(limited))
 	}
 	plain := fastpath.Listen(limited, fastpath.Config{
 		Handler: e.http.Handler, Waits: mayWait, Context: limit.Context, Idle: forget, Timeout: idleTimeout, BodyTimeout: readTimeout,
 	})
-	e.lean.Store(plain)
+	e.fastPath.Store(plain)
 	return e.http.Serve(plain)
 }
 
 // forget gives back the memory of a request when nothing of it will be read any more, also if it was refused before its body came.
-func forget(conn net.Conn) { limit.Of(conn).Forget() }
+func forget(conn net.Conn) { limit.Of(conn).ReleaseMemory() }
 
 // mayWait says whether a request may be a long poll. In the Query protocol only the body says so.
 func mayWait(r *http.Request) bool {
@@ -111,41 +111,40 @@ func mayWait(r *http.Request) bool {
 	return target == "" || strings.HasSuffix(target, ".ReceiveMessage")
 }
 
-// Shutdown takes no more requests after a farewell, and returns when those under way have ended or have had the time for it. In the
-// farewell each answer tells the client that the connection ends with it. So those who keep asking over one connection do not
-// ask at the very moment at which it is closed.
-func (e *Endpoint) Shutdown(farewell time.Duration) {
+// Shutdown drains connections, stops accepting requests, and waits for those in progress up to a timeout. While it drains, every response
+// closes its connection, so that a busy client does not send a request at the moment its connection is closed.
+func (e *Endpoint) Shutdown(drain time.Duration) {
 	e.leaving.Store(true)
-	time.Sleep(farewell)
+	time.Sleep(drain)
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
 	err := e.http.Shutdown(ctx)
-	if plain := e.lean.Load(); plain != nil {
+	if plain := e.fastPath.Load(); plain != nil {
 		err = errors.Join(err, plain.Shutdown(ctx))
 	}
 	if err != nil {
-		e.cfg.Logger.Warn("some requests did not end in time", "error", err)
+		e.cfg.Logger.Warn("shutdown timed out with requests in progress", "error", err)
 	}
 }
 
-// handler tells SQS requests from looks into queues, health checks and scrapes.
-func (e *Endpoint) handler(sqs, look, operations http.Handler) http.Handler {
+// handler routes SQS requests, peeks, health checks and metrics requests.
+func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 	if e.cfg.Control != nil {
 		sqs = e.control(sqs)
 	}
-	sqs = e.pages(sqs)
+	sqs = e.cors(sqs)
 	if e.cfg.TrustForwarded {
 		sqs = trustForwarded(sqs)
 	}
 	// SQS requests are not routed by a mux, which would clean their paths.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer e.cutOnPanic(r)
+		defer e.abortOnPanic(r)
 		// A proxy may see another end of a request in chunks. What follows such a one is not read.
 		if e.leaving.Load() || len(r.TransferEncoding) > 0 || !r.ProtoAtLeast(1, 1) {
 			w.Header().Set("Connection", "close")
 		}
-		if strings.HasPrefix(r.URL.Path, lookPath) {
-			look.ServeHTTP(w, r)
+		if strings.HasPrefix(r.URL.Path, peekPath) {
+			peek.ServeHTTP(w, r)
 			return
 		}
 		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && (r.URL.Path == "/metrics" || strings.HasPrefix(r.URL.Path, "/health/")) {
@@ -167,10 +166,10 @@ func (e *Endpoint) control(sqs http.Handler) http.Handler {
 	})
 }
 
-// cutOnPanic logs a panic of the front end, which touches no queue, and closes the connection.
-func (e *Endpoint) cutOnPanic(r *http.Request) {
+// abortOnPanic logs a front-end panic, which cannot affect a queue, and closes the connection.
+func (e *Endpoint) abortOnPanic(r *http.Request) {
 	if p := recover(); p != nil {
-		e.cfg.Logger.Error("a request ended in a panic", "method", r.Method, "path", r.URL.Path, "panic", p,
+		e.cfg.Logger.Error("request handler panicked", "method", r.Method, "path", r.URL.Path, "panic", p,
 			"stack", string(debug.Stack()))
 		panic(http.ErrAbortHandler)
 	}

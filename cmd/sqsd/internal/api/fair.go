@@ -27,11 +27,11 @@ func (f *fair) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 	if _, ok := f.requests.Take(client, 1); !ok {
 		f.refused.Add("client", client)
 		return nil, wire.Errorf(wire.ServiceUnavailable,
-			"%s has as many requests under way as there are connections left for all others.", client)
+			"Client %s exceeds its share of concurrent requests. Reduce its concurrency and retry.", client)
 	}
 	defer f.requests.Give(client, 1)
 	if !conn.Hold() {
-		return nil, wire.Errorf(wire.ServiceUnavailable, "The connection was closed to make room for others.")
+		return nil, wire.Errorf(wire.ServiceUnavailable, "The connection was closed because the server reached its connection limit. Retry.")
 	}
 	defer conn.Rest(req.By().Identity != "")
 	return f.backend.Do(ctx, req)

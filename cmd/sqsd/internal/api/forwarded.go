@@ -24,7 +24,7 @@ func trustForwarded(next http.Handler) http.Handler {
 		if by := r.Header.Values("X-Forwarded-For"); len(by) > 0 {
 			client, ok := forwardedFor(by[len(by)-1])
 			if !ok {
-				http.Error(w, "X-Forwarded-For must end with an address", http.StatusBadRequest)
+				http.Error(w, "X-Forwarded-For must end with an IP address", http.StatusBadRequest)
 				return
 			}
 			seen = *r.WithContext(context.WithValue(r.Context(), forwardedKey{}, limit.Client(client)))

@@ -25,7 +25,7 @@ func TestWhoFindsTheMemoryTakenHearsWhy(t *testing.T) {
 	go e.Serve(l, nil, nil)
 	const each = 1 << 20
 	body, answers := strings.Repeat("a", each), make(chan string)
-	for range strangersBytes/2/each + 8 { // one client can have half of the memory, and none of these requests is ever complete
+	for range unauthenticatedBytes/2/each + 8 { // one client can have half of the memory, and none of these requests is ever complete
 		conn, err := net.Dial("tcp", l.Addr().String())
 		must(t, err)
 		defer conn.Close()
@@ -40,7 +40,7 @@ func TestWhoFindsTheMemoryTakenHearsWhy(t *testing.T) {
 		t.Errorf("answered %s", answer)
 	}
 	e.http.Close()
-	if said := log.String(); !strings.Contains(said, "a request was refused: too many large ones") || !strings.Contains(said, "client=127.0.0.1") {
+	if said := log.String(); !strings.Contains(said, "rejected a request: too many large requests") || !strings.Contains(said, "client=127.0.0.1") {
 		t.Errorf("the log says %s", said)
 	}
 }
@@ -76,7 +76,7 @@ func TestRefusedRequestsTakeNoMemoryAfterwards(t *testing.T) {
 				must(t, err)
 				return string(text)
 			}
-			for range strangersBytes * 3 / 4 / len(body) { // one client can have half of the memory
+			for range unauthenticatedBytes * 3 / 4 / len(body) { // one client can have half of the memory
 				if answer := post(wrongKey); !strings.Contains(answer, "InvalidClientTokenId") {
 					t.Fatalf("a wrong key is answered %s", answer)
 				}

@@ -21,10 +21,10 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "sqsd_requests_total",
-			Help: "Requests by action and outcome: OK or the code of the error.",
+			Help: "API requests by action and outcome (OK or the error code).",
 		}, []string{"action", "code"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "sqsd_request_seconds", Help: "Time from when a request had been read to its answer, long polls included.",
+			Name: "sqsd_request_seconds", Help: "Request latency from the end of the request body to the response, including long polls.",
 			Buckets: prometheus.ExponentialBuckets(0.00025, 2, 18),
 		}, []string{"action"}),
 	}
@@ -36,13 +36,13 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 func (e *Endpoint) observe(r *http.Request, c *wire.Observed) {
 	action, outcome := cmp.Or(c.Action, "unknown"), c.Outcome()
 	e.metrics.requests.WithLabelValues(action, outcome).Inc()
-	e.metrics.seconds.WithLabelValues(action).Observe(c.Took.Seconds())
+	e.metrics.seconds.WithLabelValues(action).Observe(c.Duration.Seconds())
 	if c.Audited {
 		e.cfg.Audit(r, c)
 	}
 	if e.cfg.Logger.Enabled(r.Context(), slog.LevelDebug) {
-		e.cfg.Logger.Debug("call", "outcome", outcome, "caller", cmp.Or(c.Caller, "anonymous"), "remote", r.RemoteAddr,
-			"request", c.RequestID, "action", action, "queue", c.Queue, "took", c.Took)
+		e.cfg.Logger.Debug("request", "outcome", outcome, "caller", cmp.Or(c.Caller, "anonymous"), "remote", r.RemoteAddr,
+			"request", c.RequestID, "action", action, "queue", c.Queue, "took", c.Duration)
 	}
 }
 
@@ -50,15 +50,16 @@ func (e *Endpoint) observe(r *http.Request, c *wire.Observed) {
 func register(registry prometheus.Registerer, l *limit.Listener, unfair *limit.Notice) {
 	refused := func(reason string, n *limit.Notice) prometheus.Collector {
 		return prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "sqsd_requests_shed_total", Help: "Requests refused because there were too many: of one client, or large ones of all.",
+			Name: "sqsd_requests_shed_total", Help: "Requests rejected by load shedding: a client's concurrency share, or the memory limit.",
 			ConstLabels: prometheus.Labels{"reason": reason},
 		}, count(n))
 	}
-	registry.MustRegister(refused("client", unfair), refused("memory", l.Crowded),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "sqsd_connections", Help: "Connections to the SQS endpoint."},
+	registry.MustRegister(refused("client", unfair), refused("memory", l.OutOfMemory),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "sqsd_connections", Help: "Open connections to the SQS endpoint."},
 			func() float64 { return float64(l.Connections()) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "sqsd_connections_full_total", Help: "Times that --max-connections was reached, so that a new one took the place of an idle one, or waited.",
+			Name: "sqsd_connections_full_total",
+			Help: "New connections that waited or evicted an idle connection because --max-connections was reached.",
 		}, count(l.Full)))
 }
 

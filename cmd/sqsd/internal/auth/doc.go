@@ -1,11 +1,13 @@
-// Package auth asks policies who may do what, as package access evaluates them. It stands in front of the node's backend.
+// Package auth authorizes API requests against the policies that package iam evaluates. Its Authorizer wraps the node's backend.
 //
-// A call is judged by the leader of its queue's shard, right before it is carried out ([Judge]). That leader has the policy of the queue,
-// and the users whom all nodes know (package users). So what is changed there is in force from the answer on. The policies of callers who
-// are in a credentials file are known to the node that takes the call: it asks them before, and what they say goes with the call.
+// The leader of a queue's shard authorizes a request immediately before it executes it ([LeaderCheck]). The leader has the queue policy
+// and the replicated user database (package users), so a change to either takes effect as soon as it is acknowledged. Users from a
+// credentials file are known only to the node that receives the request: that node evaluates their identity policies and sends the result
+// with the request.
 //
-// A few calls need several permissions, look at other queues first, or are about no single one. The node that takes them asks leaders
-// for the policies and for the users, and decides. So do the console and those who ask why something is allowed or denied.
+// Some requests need several permissions, read other queues first, or concern no single queue. The receiving node authorizes these itself,
+// with policies and users that it reads from the leaders. The console and `sqsd access test` do the same.
 //
-// Calls without a wire.Access are those of the node itself and of its operators. No policy is asked about them.
+// Authorization fails closed: if a policy, a user or a list of queues cannot be read, the request fails with that error. A request without
+// a wire.Access comes from the node itself or from an operator, and no policy applies to it.
 package auth

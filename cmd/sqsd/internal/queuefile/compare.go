@@ -6,7 +6,7 @@ import (
 	"sqsd/wire"
 )
 
-// Difference is what a queue has otherwise than a file wants it.
+// Difference is an attribute or tag whose current value differs from the queue file.
 type Difference struct {
 	Queue  string
 	Name   string // of the attribute or tag
@@ -15,7 +15,7 @@ type Difference struct {
 	Wanted string
 }
 
-// What is the name for people.
+// What names the attribute or tag for display.
 func (d Difference) What() string {
 	if d.IsTag {
 		return "tag " + d.Name
@@ -24,10 +24,10 @@ func (d Difference) What() string {
 }
 
 func (d Difference) String() string {
-	return fmt.Sprintf("%s: %s is %q, and the file wants %q", d.Queue, d.What(), d.Is, d.Wanted)
+	return fmt.Sprintf("%s: %s is %q, but the file specifies %q", d.Queue, d.What(), d.Is, d.Wanted)
 }
 
-// Compare finds what a queue that exists has otherwise than wanted. What the file does not name may be anything.
+// Compare returns the differences between a declared queue and an existing one. It ignores attributes and tags that the file omits.
 func Compare(wanted *wire.CreateQueueRequest, attributes, tags wire.Pairs) (all []Difference) {
 	for _, p := range wanted.Attributes {
 		if wire.DifferingAttribute(attributes, wire.Pairs{p}) != "" {

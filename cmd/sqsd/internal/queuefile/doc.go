@@ -1,8 +1,8 @@
-// Package queuefile has the queues that somebody wants, as a file names them: it reads the file, and makes what a server does not have yet.
+// Package queuefile reads queue files, which declare the queues that a server should have, and compares them with existing queues.
 //
-// Three kinds of files become one list of requests to create queues: a plain list (list.go), the queues of a CloudFormation template
-// (template.go, function.go), and an ElasticMQ configuration (elasticmq.go, hocon.go). All of them are trees of YAML nodes first, because
-// those know their lines.
+// Three formats become one list of CreateQueue requests: a plain YAML list (list.go), a CloudFormation template (template.go, function.go)
+// and an ElasticMQ configuration (elasticmq.go, hocon.go). Each is first parsed into YAML nodes, which carry line numbers.
 //
-// What is wrong in a file refuses the whole. What only cannot be known here, such as another resource of a template, is left out and noted.
+// An error rejects the whole file. A value that cannot be resolved outside AWS, such as a reference to another resource, is skipped with a
+// warning.
 package queuefile

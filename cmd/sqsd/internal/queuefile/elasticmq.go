@@ -21,7 +21,7 @@ var durations = map[string]string{
 func (r *reader) readElasticMQ(content string) error {
 	root, err := parseHOCON(content, func(line int, what string) {
 		if !strings.HasPrefix(what, "classpath(") { // that is ElasticMQ's own
-			r.note(line, "what the file includes is not read: %s", what)
+			r.warn(line, "skipping include: %s", what)
 		}
 	})
 	if err != nil {
@@ -29,7 +29,7 @@ func (r *reader) readElasticMQ(content string) error {
 	}
 	queues := member(root, "queues")
 	if queues == nil {
-		r.note(1, "there are no queues")
+		r.warn(1, "the file declares no queues")
 		return nil
 	}
 	for name, n := range members(queues) {
@@ -50,7 +50,7 @@ func (r *reader) readElasticQueue(name string, n *yaml.Node) error {
 	q := &wire.CreateQueueRequest{QueueName: name}
 	for key, value := range members(n) {
 		if strings.Contains(value.Value, "${") {
-			r.note(value.Line, "%s of the queue %s is left out: write its value, and not %s", key.Value, name, value.Value)
+			r.warn(value.Line, "skipping %s of queue %s: replace %s with a literal value", key.Value, name, value.Value)
 			continue
 		}
 		switch key.Value {
@@ -74,7 +74,7 @@ func (r *reader) readElasticQueue(name string, n *yaml.Node) error {
 			}
 		case "fifo", "created", "lastModified":
 		default:
-			r.note(value.Line, "%s of the queue %s is left out: SQS has nothing like it", key.Value, name)
+			r.warn(value.Line, "skipping %s of queue %s: SQS has no equivalent", key.Value, name)
 		}
 	}
 	return r.add(n.Line, q)
@@ -89,7 +89,7 @@ func (r *reader) linkElasticDeadLetters(q *wire.CreateQueueRequest, n *yaml.Node
 	target := name.Value
 	if wire.IsFIFO(q.QueueName) && !wire.IsFIFO(target) {
 		target += ".fifo"
-		r.note(name.Line, "the dead letters of %s go to %s, because those of a FIFO queue need a FIFO queue", q.QueueName, target)
+		r.warn(name.Line, "the dead-letter queue of %s is %s, because a FIFO queue needs a FIFO dead-letter queue", q.QueueName, target)
 	}
 	return r.linkDeadLetters(n, q, target, receives.Value)
 }
@@ -116,5 +116,5 @@ func secondsOf(n *yaml.Node) (string, error) {
 			return strconv.Itoa(int(number * float64(u.unit) / float64(time.Second))), nil
 		}
 	}
-	return "", at(n, "%q must be a time, such as 10 seconds", n.Value)
+	return "", at(n, "%q must be a duration, such as 10 seconds", n.Value)
 }

@@ -33,11 +33,11 @@ func (e *evaluator) value(n *yaml.Node) (any, error) {
 	e.depth++
 	defer func() { e.depth-- }()
 	if e.depth > maxDepth || e.steps > maxSteps {
-		return nil, at(n, "this goes too deep, or in a circle")
+		return nil, at(n, "the value is nested too deeply or refers to itself")
 	}
 	if name, argument := function(n, e.call != nil); name != "" {
 		if e.call == nil {
-			return nil, at(n, "!%s is for CloudFormation templates: write the value", name)
+			return nil, at(n, "!%s is valid only in CloudFormation templates: use a literal value", name)
 		}
 		return e.call(name, argument)
 	}
@@ -82,7 +82,7 @@ func (e *evaluator) text(n *yaml.Node) (string, error) {
 	}
 	switch v.(type) {
 	case nil, nothing, []any, map[string]any:
-		return "", at(n, "a text or a number must stand here")
+		return "", at(n, "expected a string or a number")
 	}
 	return textOf(v), nil
 }
@@ -90,7 +90,7 @@ func (e *evaluator) text(n *yaml.Node) (string, error) {
 // pairs are names with texts. What is deeper becomes JSON, as policies are.
 func (e *evaluator) pairs(n *yaml.Node) (all wire.Pairs, err error) {
 	if n.Kind != yaml.MappingNode {
-		return nil, at(n, "names with their values must stand here, such as {VisibilityTimeout: 60}")
+		return nil, at(n, "expected a mapping, such as {VisibilityTimeout: 60}")
 	}
 	fields, err := e.fields(n)
 	if err != nil {

@@ -34,12 +34,12 @@ func (t *template) do(name string, n *yaml.Node) (any, error) {
 	arguments, _ := v.([]any)
 	carryOut, known := functions[name]
 	if !known {
-		return nil, at(n, "the function %s is not known here", name)
+		return nil, at(n, "the function %s is not supported", name)
 	}
 	if result := carryOut(arguments); result != nil {
 		return result, nil
 	}
-	return nil, at(n, "these are no arguments of the function %s", name)
+	return nil, at(n, "invalid arguments for the function %s", name)
 }
 
 // functions need nothing but their arguments. They return nil for wrong ones.
@@ -128,7 +128,7 @@ func (t *template) parameter(n *yaml.Node, name string, p *yaml.Node) (any, erro
 	case byDefault == nil:
 		return nil, at(n, "the parameter %s has no default: add one", name)
 	case kind != nil && strings.HasPrefix(kind.Value, "AWS::SSM::"):
-		return nil, at(n, "the parameter %s is in AWS", name)
+		return nil, at(n, "the value of parameter %s is stored in AWS", name)
 	case kind != nil && (kind.Value == "CommaDelimitedList" || strings.HasPrefix(kind.Value, "List<")):
 		var list []any
 		for item := range strings.SplitSeq(byDefault.Value, ",") {
@@ -157,7 +157,7 @@ func (t *template) attribute(n *yaml.Node) (any, error) {
 	case "QueueUrl":
 		return t.refer(n, resource)
 	}
-	return nil, at(n, "a queue has no attribute %q, but Arn, QueueName and QueueUrl", attribute)
+	return nil, at(n, "unknown queue attribute %q: use Arn, QueueName or QueueUrl", attribute)
 }
 
 var variable = regexp.MustCompile(`\$\{[^}]*\}`)
@@ -201,7 +201,7 @@ func (t *template) substitute(n *yaml.Node) (any, error) {
 func (t *template) holds(n *yaml.Node) (bool, error) {
 	condition := member(member(t.root, "Conditions"), n.Value)
 	if condition == nil {
-		return false, at(n, "there is no condition %s", n.Value)
+		return false, at(n, "the condition %s is not defined", n.Value)
 	}
 	v, err := t.value(condition)
 	return v == true, err
@@ -231,11 +231,11 @@ func (t *template) find(n *yaml.Node) (any, error) {
 			return nil, err
 		}
 		if found = member(found, name); found == nil {
-			return nil, at(n, "the mappings have no %s", name)
+			return nil, at(n, "Mappings has no key %s", name)
 		}
 	}
 	if found == nil {
-		return nil, at(n, "there are no mappings")
+		return nil, at(n, "the template has no Mappings")
 	}
 	return t.value(found)
 }

@@ -30,7 +30,7 @@ func parseHOCON(text string, includes func(line int, what string)) (*yaml.Node, 
 		return nil, err
 	}
 	if h.skip(); h.next() != 0 {
-		return nil, h.wrong("nothing may follow the last }")
+		return nil, h.wrong("unexpected text after the last }")
 	}
 	return root, nil
 }
@@ -91,7 +91,7 @@ func lineEnd(text string) int {
 // object reads members up to an end, and adds them to an object.
 func (h *hocon) object(o *yaml.Node, end byte) error {
 	if h.depth++; h.depth > maxDepth {
-		return h.wrong("objects are more than %d deep in each other", maxDepth)
+		return h.wrong("objects are nested more than %d levels deep", maxDepth)
 	}
 	defer func() { h.depth-- }()
 	for {
@@ -101,7 +101,7 @@ func (h *hocon) object(o *yaml.Node, end byte) error {
 			return nil
 		}
 		if h.next() == 0 {
-			return h.wrong("a } is missing")
+			return h.wrong("missing }")
 		}
 		if err := h.member(o); err != nil {
 			return err
@@ -129,7 +129,7 @@ func (h *hocon) member(o *yaml.Node) error {
 	}
 	name := path[len(path)-1]
 	if name == "" {
-		return h.wrong("a name must stand here, and not %q", h.next())
+		return h.wrong("expected a name, found %q", h.next())
 	}
 	h.skip()
 	equals := h.take('=') || h.take(':')
@@ -188,7 +188,7 @@ func (h *hocon) word(ends string) (string, error) {
 		h.pass(len(quote))
 		length := strings.Index(h.text[h.at:], quote)
 		if length < 0 || quote == `"` && lineEnd(h.text[h.at:]) < length {
-			return "", h.wrong("a quotation mark is missing")
+			return "", h.wrong("missing closing quotation mark")
 		}
 		word.WriteString(h.pass(length))
 		h.pass(len(quote))

@@ -15,7 +15,7 @@ func (r *reader) readList(list *yaml.Node) error {
 	for _, n := range list.Content {
 		n = follow(n)
 		if n.Kind != yaml.MappingNode {
-			return at(n, "must be a queue, such as {name: jobs}")
+			return at(n, "expected a queue, such as {name: jobs}")
 		}
 		q, letters, receives := &wire.CreateQueueRequest{}, "", ""
 		for key, value := range members(n) {
@@ -32,7 +32,7 @@ func (r *reader) readList(list *yaml.Node) error {
 			case "maxReceives":
 				receives, err = plain.text(value)
 			default:
-				err = at(key, "%q is none of name, attributes, tags, deadLetters and maxReceives", key.Value)
+				err = at(key, "unknown key %q: use name, attributes, tags, deadLetters or maxReceives", key.Value)
 			}
 			if err != nil {
 				return err
@@ -53,13 +53,13 @@ func (r *reader) linkDeadLetters(n *yaml.Node, q *wire.CreateQueueRequest, lette
 	_, policy := q.Attributes.Get(wire.AttrRedrivePolicy)
 	switch {
 	case letters == "" && receives != "":
-		return at(n, "maxReceives is given without deadLetters: name the queue that takes them")
+		return at(n, "maxReceives requires deadLetters, the name of the dead-letter queue")
 	case letters == "":
 		return nil
 	case policy:
-		return at(n, "deadLetters and the attribute RedrivePolicy say the same: give one of them")
+		return at(n, "deadLetters conflicts with the RedrivePolicy attribute: remove one of them")
 	case !wire.IsQueueName(letters):
-		return at(n, "deadLetters must be the name of a queue, and is %q", letters)
+		return at(n, "deadLetters must be a queue name, not %q", letters)
 	}
 	if receives == "" {
 		receives = defaultReceives

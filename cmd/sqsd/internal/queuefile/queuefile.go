@@ -25,15 +25,15 @@ const (
 // noWord is what names of queues do not have.
 var noWord = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
 
-// File is what a file says.
+// File is a parsed queue file.
 type File struct {
-	// Queues are valid. One that takes dead letters stands before those whose they are.
+	// Queues are validated. A dead-letter queue precedes its source queues.
 	Queues []*wire.CreateQueueRequest
-	// Notes say what was left out, with their lines.
+	// Notes describe what was skipped, with line numbers.
 	Notes []string
 }
 
-// Read reads a file for the queues of an account.
+// Read parses a queue file. ARNs in the result belong to account.
 func Read(name string, account iam.Account) (*File, error) {
 	content, err := text.ReadFile(name, maxBytes)
 	if err != nil {
@@ -47,7 +47,7 @@ func parse(name, content string, account iam.Account) (_ *File, err error) {
 	content = text.LineEnds(content)
 	for i, r := range content {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
-			return nil, fmt.Errorf("%s: line %d has a character that cannot be seen, %U: take it away", name, 1+strings.Count(content[:i], "\n"), r)
+			return nil, fmt.Errorf("%s: line %d contains the control character %U: remove it", name, 1+strings.Count(content[:i], "\n"), r)
 		}
 	}
 	if kind := strings.ToLower(filepath.Ext(name)); kind == ".conf" || kind == ".hocon" {
@@ -80,12 +80,12 @@ func (r *reader) readYAML(content, name string) error {
 	documents := yaml.NewDecoder(strings.NewReader(content))
 	switch err := documents.Decode(&document); {
 	case err == io.EOF:
-		return errors.New("is empty: it must have a list of queues")
+		return errors.New("the file is empty: expected a list of queues")
 	case err != nil:
 		return explain(err)
 	}
 	if err := documents.Decode(&second); err == nil {
-		return at(&second, "a second document begins here: put all queues into the first one")
+		return at(&second, "a second YAML document starts here: move all queues into the first")
 	} else if err != io.EOF {
 		return explain(err)
 	}
@@ -105,8 +105,8 @@ func (r *reader) readYAML(content, name string) error {
 			return r.readTemplate(root, resources, name)
 		}
 	}
-	return at(root, "must be a list of queues, each with its name, or a CloudFormation template with Resources; "+
-		"the name of an ElasticMQ configuration ends in .conf")
+	return at(root, "expected a list of named queues, or a CloudFormation template with Resources; "+
+		"an ElasticMQ configuration must have the extension .conf")
 }
 
 // explain says what is wrong with YAML, without what the module says around it, and where the module does not say that.
@@ -115,7 +115,7 @@ func explain(err error) error {
 		return errors.New(strings.Join(wrong.Errors, ", "))
 	}
 	says := strings.Replace(strings.TrimPrefix(err.Error(), "yaml: "), "mapping values are not allowed in this context",
-		"a name with its value cannot stand here: here or in the line above there is a wrong indentation, no space behind a colon, or a comment "+
+		"unexpected key: check this line and the previous one for wrong indentation, a missing space after a colon, or a comment "+
 			"without #", 1)
 	if !strings.HasPrefix(says, "line ") {
 		says = "line 1: " + says
@@ -126,10 +126,10 @@ func explain(err error) error {
 // add takes a queue that stands at a line.
 func (r *reader) add(line int, q *wire.CreateQueueRequest) error {
 	if first, twice := r.lines[q.QueueName]; twice {
-		return fmt.Errorf("line %d: the queue %s is already in line %d", line, q.QueueName, first)
+		return fmt.Errorf("line %d: queue %s is already declared on line %d", line, q.QueueName, first)
 	}
 	if len(r.Queues) == maxQueues {
-		return fmt.Errorf("line %d: there are more than %d queues", line, maxQueues)
+		return fmt.Errorf("line %d: the file declares more than %d queues", line, maxQueues)
 	}
 	if wire.IsFIFO(q.QueueName) {
 		q.Attributes = q.Attributes.With(wire.AttrFIFOQueue, "true")
@@ -142,8 +142,8 @@ func (r *reader) add(line int, q *wire.CreateQueueRequest) error {
 	return nil
 }
 
-// note says what was left out.
-func (r *reader) note(line int, format string, args ...any) {
+// warn records a warning.
+func (r *reader) warn(line int, format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf("line %d: ", line)+fmt.Sprintf(format, args...))
 }
 
@@ -161,12 +161,12 @@ func (r *reader) complete() error {
 		}
 		line := r.lines[q.QueueName]
 		if sources > len(r.Queues) {
-			return fmt.Errorf("line %d: the dead letters of %s come back to it", line, q.QueueName)
+			return fmt.Errorf("line %d: the dead-letter queues of %s form a cycle", line, q.QueueName)
 		}
 		if target := r.home(q); target != "" {
 			if wire.IsFIFO(target) != wire.IsFIFO(q.QueueName) {
-				return fmt.Errorf("line %d: the dead letters of %s cannot go to %s: both must be FIFO queues, whose names end in .fifo, or "+
-					"none of them", line, q.QueueName, target)
+				return fmt.Errorf("line %d: %s cannot use %s as its dead-letter queue: either both or neither must be "+
+					"FIFO queues, whose names end in .fifo", line, q.QueueName, target)
 			}
 			if r.lines[target] == 0 {
 				if err := r.add(line, &wire.CreateQueueRequest{QueueName: target}); err != nil {

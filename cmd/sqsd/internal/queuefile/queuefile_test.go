@@ -70,26 +70,26 @@ func TestWhatIsWrongIsNamedWithItsLine(t *testing.T) {
 	for _, c := range []struct{ name, content, says string }{
 		{"a.yaml", "", "is empty"},
 		{"a.yaml", "```\n- name: a\n```", "line 1: found character that cannot start any token"},
-		{"a.yaml", "- name: a\n\x1a", "line 2 has a character that cannot be seen, U+001A"},
-		{"a.yaml", "- name:a\n  tags: {}", "line 2: a name with its value cannot stand here: "},
-		{"a.yaml", "- name: a\n---\n- name: b", "line 2: a second document begins here"},
+		{"a.yaml", "- name: a\n\x1a", "line 2 contains the control character U+001A"},
+		{"a.yaml", "- name:a\n  tags: {}", "line 2: unexpected key: "},
+		{"a.yaml", "- name: a\n---\n- name: b", "line 2: a second YAML document starts here"},
 		{"a.yaml", "- name: a\n  name: b", `line 2: mapping key "name" already defined at line 1`},
-		{"a.yaml", "- name: a\n- name: a", "line 2: the queue a is already in line 1"},
-		{"a.yaml", "- name: a\n  visibility: 3", `line 2: "visibility" is none of name`},
+		{"a.yaml", "- name: a\n- name: a", "line 2: queue a is already declared on line 1"},
+		{"a.yaml", "- name: a\n  visibility: 3", `line 2: unknown key "visibility": use name`},
 		{"a.yaml", "- name: a\n- name: b\n  attributes: {VisibilityTimeout: 1x}", `line 3: VisibilityTimeout: "1x" must be a duration`},
 		{"a.yaml", "- {name: a, attributes: {VisibilityTimeout: 13h}}", `line 1: queue "a": Invalid value for the parameter VisibilityTimeout`},
 		{"a.yaml", "- name: a\n  attributes:\n    DelaySeconds:", "line 3: DelaySeconds has no value"},
 		{"a.yaml", "- name: a b", `line 1: queue "a b"`},
-		{"a.yaml", "- name: a\n  maxReceives: 3", "without deadLetters"},
-		{"a.yaml", "- {name: a, deadLetters: b}\n- {name: b, deadLetters: a}", "come back to it"},
-		{"a.yaml", "- {name: a, deadLetters: b.fifo}", "both must be FIFO queues"},
-		{"a.yaml", "- name: !Ref Name", "!Ref is for CloudFormation templates"},
+		{"a.yaml", "- name: a\n  maxReceives: 3", "maxReceives requires deadLetters"},
+		{"a.yaml", "- {name: a, deadLetters: b}\n- {name: b, deadLetters: a}", "form a cycle"},
+		{"a.yaml", "- {name: a, deadLetters: b.fifo}", "both or neither must be FIFO queues"},
+		{"a.yaml", "- name: !Ref Name", "!Ref is valid only in CloudFormation templates"},
 		{"a.yaml", "- a\n- 'b", "line 2: "},
-		{"a.yaml", "queues:\n- name: a", "must be a list of queues"},
+		{"a.yaml", "queues:\n- name: a", "expected a list of named queues"},
 		{"a.yaml", "- name: a\n  tags: &t {a: *t}", "contains itself"},
-		{"a.conf", "queues {\n  a {", "line 2: a } is missing"},
-		{"a.conf", "queues {\n  a { delay = soon }\n}", `line 2: "soon" must be a time`},
-		{"a.conf", "queues { a { name = \"x\n } }", "line 1: a quotation mark is missing"},
+		{"a.conf", "queues {\n  a {", "line 2: missing }"},
+		{"a.conf", "queues {\n  a { delay = soon }\n}", `line 2: "soon" must be a duration`},
+		{"a.conf", "queues { a { name = \"x\n } }", "line 1: missing closing quotation mark"},
 		{"a.conf", strings.Repeat("a {", 1000), "deep"},
 		{"a.yaml", strings.Repeat(" ", maxBytes+1), "limit"},
 	} {
@@ -121,9 +121,9 @@ failed.fifo [{FifoQueue true}] []
 orders.fifo [{ContentBasedDeduplication true} {FifoQueue true} `+
 		`{RedrivePolicy {"deadLetterTargetArn":"arn:aws:sqs:eu-west-1:123456789012:failed.fifo","maxReceiveCount":3}}] []
 `, `
-line 2: what the file includes is not read: more.conf
-line 9: copyTo of the queue jobs is left out: SQS has nothing like it
-line 12: the dead letters of orders.fifo go to failed.fifo, because those of a FIFO queue need a FIFO queue`)
+line 2: skipping include: more.conf
+line 9: skipping copyTo of queue jobs: SQS has no equivalent
+line 12: the dead-letter queue of orders.fifo is failed.fifo, because a FIFO queue needs a FIFO dead-letter queue`)
 }
 
 func FuzzRead(f *testing.F) {

@@ -27,7 +27,7 @@ func (r *reader) readTemplate(root, resources *yaml.Node, name string) error {
 		kind := member(resource, "Type")
 		switch {
 		case strings.HasPrefix(id.Value, "Fn::"):
-			r.note(id.Line, "%s is not carried out", id.Value)
+			r.warn(id.Line, "%s is not supported and is ignored", id.Value)
 		case kind == nil:
 		case kind.Value == queueType && t.wants(resource):
 			if err := t.readQueue(id, member(resource, "Properties")); err != nil {
@@ -38,7 +38,7 @@ func (r *reader) readTemplate(root, resources *yaml.Node, name string) error {
 		}
 	}
 	if len(r.Queues) == 0 {
-		r.note(resources.Line, "there is no queue among the resources")
+		r.warn(resources.Line, "Resources contains no queue")
 	}
 	for _, p := range policies {
 		t.readPolicy(p)
@@ -54,24 +54,24 @@ func (t *template) wants(resource *yaml.Node) bool {
 	}
 	holds, err := t.holds(condition)
 	if err != nil {
-		t.leaveOut(err, "the resource")
+		t.skip(err, "the resource")
 	}
 	return holds
 }
 
-// leaveOut notes why something is left out.
-func (t *template) leaveOut(why error, what string) {
-	t.Notes = append(t.Notes, why.Error()+": "+what+" is left out")
+// skip notes why something is left out.
+func (t *template) skip(why error, what string) {
+	t.Notes = append(t.Notes, why.Error()+": skipping "+what)
 }
 
 // queueName is the name of the queue that a resource is. One that has no name gets its id, to which AWS would add something random.
 func (t *template) queueName(n *yaml.Node, id string) (string, error) {
 	resource := member(t.resources, id)
 	if resource == nil {
-		return "", at(n, "there is no parameter and no resource %s", id)
+		return "", at(n, "%s is neither a parameter nor a resource", id)
 	}
 	if kind := member(resource, "Type"); kind == nil || kind.Value != queueType {
-		return "", at(n, "%s is no queue", id)
+		return "", at(n, "%s is not a queue", id)
 	}
 	properties := member(resource, "Properties")
 	if name := member(properties, "QueueName"); name != nil {
@@ -91,7 +91,7 @@ func (t *template) queueName(n *yaml.Node, id string) (string, error) {
 func (t *template) readQueue(id, properties *yaml.Node) error {
 	name, err := t.queueName(id, id.Value)
 	if err != nil {
-		t.leaveOut(err, "the queue "+id.Value)
+		t.skip(err, "queue "+id.Value)
 		return nil
 	}
 	q := &wire.CreateQueueRequest{QueueName: name}
@@ -105,7 +105,7 @@ func (t *template) readQueue(id, properties *yaml.Node) error {
 		v, err := t.value(value)
 		switch {
 		case err != nil:
-			t.leaveOut(err, key.Value+" of the queue "+name)
+			t.skip(err, key.Value+" of queue "+name)
 		case v == any(nothing{}) || key.Value == wire.AttrFIFOQueue: // which the name says
 		case key.Value == "Tags":
 			q.Tags = tags(v)
@@ -135,7 +135,7 @@ func (t *template) readPolicy(properties *yaml.Node) {
 			continue
 		}
 		if err := t.setPolicy(queues, member(properties, "PolicyDocument")); err != nil {
-			t.leaveOut(err, "the policy")
+			t.skip(err, "the policy")
 		}
 	}
 }
@@ -146,7 +146,7 @@ func (t *template) setPolicy(queues, document *yaml.Node) error {
 		return err
 	}
 	if document == nil {
-		return at(queues, "there is no PolicyDocument")
+		return at(queues, "PolicyDocument is missing")
 	}
 	policy, err := t.value(document)
 	if err != nil {

@@ -52,9 +52,9 @@ shop-orders-dev [{RedrivePolicy {"deadLetterTargetArn":"arn:aws:sqs:eu-west-1:12
 		`[{joined a/c} {stage dev}]
 Steps.fifo [{FifoQueue true}] []
 `, `
-line 19: the parameter Key has no default: add one: KmsMasterKeyId of the queue shop-orders-dev is left out
-line 30: the parameter Key has no default: add one: the queue Named is left out
-line 42: Function is no queue: the policy is left out`)
+line 19: the parameter Key has no default: add one: skipping KmsMasterKeyId of queue shop-orders-dev
+line 30: the parameter Key has no default: add one: skipping queue Named
+line 42: Function is not a queue: skipping the policy`)
 }
 
 func TestATemplateInJSONIsRead(t *testing.T) {

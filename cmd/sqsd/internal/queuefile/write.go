@@ -18,7 +18,7 @@ type Entry struct {
 	MaxReceives int               `yaml:"maxReceives,omitempty" json:"maxReceives,omitzero"`
 }
 
-// NewEntry describes a queue by what it has otherwise than a new one.
+// NewEntry describes a queue by its tags and non-default attributes.
 func NewEntry(name string, attributes, tags wire.Pairs) Entry {
 	e := Entry{Name: name, Attributes: map[string]any{}, Tags: map[string]string{}}
 	byDefault := wire.DefaultAttributes(wire.IsFIFO(name))

@@ -24,7 +24,7 @@ type conn struct {
 	head head
 	req  *http.Request // the latest, whose memory the next one uses again
 	body body
-	out  answer
+	out  response
 }
 
 func newConn(accepted net.Conn, l *Listener) *conn {
@@ -56,10 +56,10 @@ func (c *conn) serve() {
 			c.skipLines()
 		}
 		if !c.readHead() {
-			c.l.handOver(c)
+			c.l.fallBack(c)
 			return
 		}
-		if !c.answer() {
+		if !c.respond() {
 			break
 		}
 	}
@@ -92,8 +92,8 @@ func (c *conn) readHead() (plain bool) {
 	return err == nil
 }
 
-// answer lets the handler answer a request. It returns false if the connection is to end.
-func (c *conn) answer() (more bool) {
+// respond lets the handler answer a request. It returns false if the connection is to end.
+func (c *conn) respond() (more bool) {
 	defer func() { _ = recover() }()
 	r := c.req
 	r.URL.Path, r.RequestURI, r.Host, r.ContentLength = c.head.path, c.head.path, c.head.host, c.head.length
@@ -112,16 +112,16 @@ func (c *conn) answer() (more bool) {
 	return c.out.end() && c.body.skip()
 }
 
-// handed is a connection of which something has been read ahead.
-type handed struct {
+// bufferedConn is a connection with buffered input.
+type bufferedConn struct {
 	net.Conn
 	in *bufio.Reader
 }
 
 // NetConn is for those who look for the connection below.
-func (h *handed) NetConn() net.Conn { return h.Conn }
+func (h *bufferedConn) NetConn() net.Conn { return h.Conn }
 
-func (h *handed) Read(p []byte) (int, error) {
+func (h *bufferedConn) Read(p []byte) (int, error) {
 	if h.in == nil {
 		return h.Conn.Read(p)
 	}

@@ -1,9 +1,9 @@
-// Package fastpath answers the usual requests of an SQS client with less work than net/http.
+// Package fastpath serves common SQS requests with less overhead than net/http.
 //
-// A [Listener] stands between a listener and an http.Server. It reads each connection itself as long as its requests are plain: a POST
-// with a Content-Length, whose head comes at once and has nothing in it that needs thought. At the first request that is otherwise, the
-// http.Server accepts the connection, which looks new to it, and keeps it. So nothing is decided here about broken, old or clever HTTP.
+// A [Listener] sits between a net.Listener and an http.Server. It serves a connection itself as long as the requests are plain: an
+// HTTP/1.1 POST with a Content-Length, whose header arrives in one read and uses no special features. At the first other request it passes
+// the connection to the http.Server permanently. Malformed, legacy and advanced HTTP is therefore always handled by net/http.
 //
-// What is saved: headers that are as in the last request of a connection are not read again, and only requests that may wait for long
-// have a goroutine and a context of their own. A handler must not keep a request or its header after it has answered.
+// The savings: header lines that are unchanged since the connection's previous request are not parsed again, and only requests that may
+// wait get their own goroutine and context. A handler must not retain a request or its header after it returns.
 package fastpath

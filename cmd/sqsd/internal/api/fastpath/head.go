@@ -67,7 +67,7 @@ var newLine = []byte("\r\n")
 // readFirst reads the first line. Its path has nothing that would have to be cleaned or decoded.
 func (h *head) readFirst(line string) bool {
 	path, ok := strings.CutPrefix(line, "POST ")
-	if path, ok = cutSuffix(path, " HTTP/1.1", ok); !ok || path == "" || path[0] != '/' || strings.Contains(path, "//") || strings.Contains(path, "/.") {
+	if path, ok = trimSuffix(path, " HTTP/1.1", ok); !ok || path == "" || path[0] != '/' || strings.Contains(path, "//") || strings.Contains(path, "/.") {
 		return false
 	}
 	for i := range len(path) {
@@ -79,7 +79,7 @@ func (h *head) readFirst(line string) bool {
 	return true
 }
 
-func cutSuffix(s, suffix string, ok bool) (string, bool) {
+func trimSuffix(s, suffix string, ok bool) (string, bool) {
 	s, found := strings.CutSuffix(s, suffix)
 	return s, ok && found
 }

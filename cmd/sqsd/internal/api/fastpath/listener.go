@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// Config is what a listener is told.
+// Config configures a [Listener]. All fields are required.
 type Config struct {
-	// Handler answers plain requests. It must give its answers a Content-Length, or the connection ends with them. So it does with a
-	// panic, which is the handler's to log.
+	// Handler serves plain requests. A response without Content-Length closes the connection, and so does a panic, which the handler must
+	// log.
 	Handler http.Handler
-	// Waits says whether the answer to a request may take long. Then its context ends when the client has gone.
+	// Waits reports whether a request may block for long. Such a request's context is canceled when the client disconnects.
 	Waits func(*http.Request) bool
 	// Context is that of a connection's requests, as http.Server.ConnContext makes it.
 	Context func(context.Context, net.Conn) context.Context
@@ -24,7 +24,7 @@ type Config struct {
 	Timeout, BodyTimeout time.Duration
 }
 
-// Listener answers the connections of another one. It accepts those with requests that are not plain.
+// Listener serves plain requests itself. Accept returns only the connections that need net/http.
 type Listener struct {
 	net.Listener
 	cfg     Config
@@ -38,7 +38,7 @@ type Listener struct {
 	ended sync.WaitGroup // connections
 }
 
-// Listen begins to answer.
+// Listen starts serving the connections of l.
 func Listen(l net.Listener, cfg Config) *Listener {
 	all := &Listener{
 		Listener: l, cfg: cfg, unusual: make(chan net.Conn), failed: make(chan error), closed: make(chan struct{}), conns: map[*conn]struct{}{},
@@ -135,10 +135,10 @@ func (l *Listener) end(c *conn) {
 	delete(l.conns, c)
 }
 
-// handOver lets a connection be accepted. What was read of it is read again.
-func (l *Listener) handOver(c *conn) {
+// fallBack passes a connection, with its buffered input, to Accept.
+func (l *Listener) fallBack(c *conn) {
 	select {
-	case l.unusual <- &handed{c.Conn, c.in}:
+	case l.unusual <- &bufferedConn{c.Conn, c.in}:
 	case <-l.closed:
 		c.Close()
 	}

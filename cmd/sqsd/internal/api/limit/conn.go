@@ -53,26 +53,26 @@ func (c *Conn) Client() string {
 	return c.client
 }
 
-// Hold says that a request is under way that was read and understood: the connection keeps its place until Rest. It returns false if that
-// is gone already, so that nobody would hear an answer.
+// Hold protects the connection from eviction until Release, while a decoded request is in progress. It returns false if the connection has
+// already been evicted.
 func (c *Conn) Hold() bool {
 	if c == nil {
 		return true
 	}
-	c.Forget()
+	c.ReleaseMemory()
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
 	c.leaveLine()
 	return !c.gone
 }
 
-// Rest says that nothing is under way any more. Connections of clients who have proved who they are make room last.
+// Rest makes the connection evictable again. Connections of authenticated (known) clients are evicted last.
 func (c *Conn) Rest(known bool) {
 	if c == nil {
 		return
 	}
 	if known {
-		c.sent.forget(c.client, c.listener.proven)
+		c.sent.forget(c.client, c.listener.authenticated)
 	}
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
@@ -82,7 +82,7 @@ func (c *Conn) Rest(known bool) {
 	case known:
 		c.enter(&c.listener.idle)
 	default:
-		c.enter(&c.listener.strange)
+		c.enter(&c.listener.idleUnknown)
 	}
 	select {
 	case c.listener.rested <- struct{}{}:
@@ -102,8 +102,8 @@ func (c *Conn) leaveLine() {
 // Close closes the connection and gives its place back.
 func (c *Conn) Close() error {
 	c.close.Do(func() {
-		c.sent.refuse(net.ErrClosed)
-		c.Forget()
+		c.sent.reject(net.ErrClosed)
+		c.ReleaseMemory()
 		c.listener.mu.Lock()
 		c.leaveLine()
 		c.gone = true

@@ -1,8 +1,9 @@
-// Package limit bounds what clients can take of a node before it knows who they are, and what each can take afterwards.
+// Package limit bounds the connections and memory that clients can use, before and after authentication.
 //
-// A [Listener] has a number of places for connections. Those with a request under way keep theirs. Of the others, that which is idle
-// longest makes room when a new one comes, and those of clients who have proved who they are come last. So whoever opens connections to
-// hold them, or sends requests without end, loses them, and a client that comes with a request finds a place.
+// A [Listener] has a fixed number of connection slots. A connection with a request in progress keeps its slot. When the slots are full, a
+// new connection evicts the one that has been idle longest, unauthenticated connections first. A client that hoards connections or never
+// completes a request therefore cannot lock others out.
 //
-// What clients send before they are known takes memory, of which the listener has an amount, too. [Shares] see to it that none takes all.
+// The listener also limits the memory of requests that are not authenticated yet. [Shares] prevents one client from taking all of a
+// resource.
 package limit

@@ -14,32 +14,31 @@ import (
 // Listener is a listener with a bounded number of connections.
 type Listener struct {
 	net.Listener
-	Full    *Notice // that no place was left
-	Crowded *Notice // that no memory was left
-	// strangers and proven are memory for requests whose senders are not known yet: for those on new connections, and on connections whose
-	// clients have proved before who they are. They are nil for any amount.
-	strangers, proven *Shares
-	places            chan struct{} // one token for each connection
-	closed            chan struct{}
-	rested            chan struct{} // has a token after a connection has come back into a line
-	once              sync.Once
-	open              atomic.Int64 // connections
+	Full        *Notice // counts connections that found no free slot
+	OutOfMemory *Notice // counts requests that were rejected for lack of memory
+	// unauthenticated and authenticated are the memory pools for requests that are still being read: one for new connections, one for
+	// connections that have authenticated before. Both are nil if memory is unlimited.
+	unauthenticated, authenticated *Shares
+	places                         chan struct{} // one token for each connection
+	closed                         chan struct{}
+	rested                         chan struct{} // has a token after a connection has come back into a line
+	once                           sync.Once
+	open                           atomic.Int64 // connections
 
-	mu      sync.Mutex
-	strange list.List // connections without a request under way whose clients are not known, the one that is idle longest first
-	idle    list.List // the same of known clients
+	mu          sync.Mutex
+	idleUnknown list.List // connections without a request under way whose clients are not known, the one that is idle longest first
+	idle        list.List // the same of known clients
 }
 
-// Listen bounds the connections that are taken from a listener and, if memory is not 0, the bytes of requests whose senders are not known
-// yet: so many for new connections, and as many for those of known clients.
+// Listen limits the number of connections of l. If memory is not 0, it is the size in bytes of each of the two request memory pools.
 func Listen(l net.Listener, connections, memory int, logger *slog.Logger) *Listener {
 	b := &Listener{
 		Listener: l, places: make(chan struct{}, connections), closed: make(chan struct{}), rested: make(chan struct{}, 1),
-		Full:    NewNotice(logger, "all connections are taken: new ones take the places of idle ones, or wait"),
-		Crowded: NewNotice(logger, "a request was refused: too many large ones come at a time"),
+		Full:        NewNotice(logger, "connection limit reached; new connections evict idle ones or wait"),
+		OutOfMemory: NewNotice(logger, "rejected a request: too many large requests in progress"),
 	}
 	if memory > 0 {
-		b.strangers, b.proven = NewShares(memory), NewShares(memory)
+		b.unauthenticated, b.authenticated = NewShares(memory), NewShares(memory)
 	}
 	return b
 }
@@ -59,14 +58,14 @@ func (l *Listener) Accept() (net.Conn, error) {
 	}
 	l.open.Add(1)
 	from, _ := netip.ParseAddrPort(conn.RemoteAddr().String())
-	c := &Conn{Conn: conn, listener: l, client: Client(from.Addr()), accepted: time.Now(), sent: sent{memory: l.strangers}}
+	c := &Conn{Conn: conn, listener: l, client: Client(from.Addr()), accepted: time.Now(), sent: sent{memory: l.unauthenticated}}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c.enter(&l.strange)
+	c.enter(&l.idleUnknown)
 	return c, nil
 }
 
-// Client names the client that has an address. In version 6 everybody has a whole network of them.
+// Client returns the key by which a client is limited: its IPv4 address, or its IPv6 /64 network.
 func Client(from netip.Addr) string {
 	from = from.Unmap()
 	if from.Is6() {
@@ -106,7 +105,7 @@ const grace = 500 * time.Millisecond
 func (l *Listener) dispensable() *Conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	first := cmp.Or(l.strange.Front(), l.idle.Front())
+	first := cmp.Or(l.idleUnknown.Front(), l.idle.Front())
 	if first == nil || time.Since(first.Value.(*Conn).accepted) < grace {
 		return nil
 	}

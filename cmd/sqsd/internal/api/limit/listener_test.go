@@ -211,7 +211,7 @@ func TestAFullListenerIsCountedEachTimeAndLoggedOnceAMinute(t *testing.T) {
 			if full := p.Full.Count(); full != uint64(i) {
 				t.Errorf("counted %d times, want %d", full, i)
 			}
-			if said, want := strings.Count(p.log.String(), "all connections are taken"), (i+2)/3; said != want {
+			if said, want := strings.Count(p.log.String(), "connection limit reached"), (i+2)/3; said != want {
 				t.Errorf("after connection %d the log has %d warnings, want %d: %s", i, said, want, &p.log)
 			}
 		}
@@ -252,8 +252,8 @@ func TestStrangersShareTheMemory(t *testing.T) {
 		if read, refused := p.upload(other, 200<<10); refused != nil {
 			t.Errorf("another client was refused after %d bytes: %v", read, refused)
 		}
-		if p.Crowded.Count() != 1 || !strings.Contains(p.log.String(), "client=192.0.2.1") {
-			t.Errorf("counted %d times, and the log says %s", p.Crowded.Count(), &p.log)
+		if p.OutOfMemory.Count() != 1 || !strings.Contains(p.log.String(), "client=192.0.2.1") {
+			t.Errorf("counted %d times, and the log says %s", p.OutOfMemory.Count(), &p.log)
 		}
 	})
 }
@@ -296,7 +296,7 @@ func TestAClientWaitsAMomentForMemory(t *testing.T) {
 		go io.CopyN(client, endless{}, 400<<10)
 		_, err := io.ReadFull(first, make([]byte, 400<<10))
 		must(t, err)
-		time.AfterFunc(patience/2, func() { first.Hold() })
+		time.AfterFunc(memoryTimeout/2, func() { first.Hold() })
 		if read, refused := p.upload(p.come("192.0.2.1"), 400<<10); refused != nil {
 			t.Errorf("refused after %d bytes: %v", read, refused)
 		}

@@ -11,8 +11,8 @@ import (
 const (
 	// small is what each connection may send before it counts: small requests are read whatever others do.
 	small = 8 << 10
-	// patience is how long a client waits for memory before it is refused.
-	patience = time.Second
+	// memoryTimeout is how long a request waits for memory before it is rejected.
+	memoryTimeout = time.Second
 )
 
 // sent is what a client has sent that is not known yet.
@@ -24,8 +24,8 @@ type sent struct {
 	refused error   // why no more is read
 }
 
-// refuse ends the reading.
-func (s *sent) refuse(why error) {
+// reject ends the reading.
+func (s *sent) reject(why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused = why
@@ -50,7 +50,7 @@ func (s *sent) add(n int, client string) (given <-chan struct{}, err error) {
 
 // Read reads what the client sends, as long as there is memory for that.
 func (c *Conn) Read(b []byte) (int, error) {
-	if c.listener.strangers == nil {
+	if c.listener.unauthenticated == nil {
 		return c.Conn.Read(b)
 	}
 	if _, err := c.sent.add(0, c.client); err != nil {
@@ -67,19 +67,19 @@ func (c *Conn) Read(b []byte) (int, error) {
 			return n, err
 		}
 		if late == nil {
-			late = time.After(patience)
+			late = time.After(memoryTimeout)
 		}
 		select {
 		case <-given:
 		case <-late:
-			c.listener.Crowded.Add("client", c.client)
-			c.sent.refuse(wire.Errorf(wire.ServiceUnavailable, "Too many large requests come at a time. Try again."))
+			c.listener.OutOfMemory.Add("client", c.client)
+			c.sent.reject(wire.Errorf(wire.ServiceUnavailable, "Too many large requests are in progress. Retry later."))
 		}
 	}
 }
 
-// Forget says that what the client has sent takes no memory any more.
-func (c *Conn) Forget() {
+// ReleaseMemory returns the memory of the connection's current request to its pool.
+func (c *Conn) ReleaseMemory() {
 	if c == nil {
 		return
 	}

@@ -2,8 +2,8 @@ package limit
 
 import "sync"
 
-// Shares is an amount of something that clients share. Each can have as much as is left for all others: one alone has half of it at most,
-// and something is left for whoever comes next.
+// Shares divides a resource among clients. A client can hold at most as much as remains free, so a single client gets at most half and
+// some is always left for the next.
 type Shares struct {
 	mu    sync.Mutex
 	left  int
@@ -14,7 +14,7 @@ type Shares struct {
 // NewShares makes an amount.
 func NewShares(amount int) *Shares { return &Shares{left: amount, taken: map[string]int{}} }
 
-// Take takes something for a client, if that is not too much. Else more can be had when the channel is closed.
+// Take acquires n units for a client. If that exceeds its share, Take returns a channel that is closed when any units are released.
 func (s *Shares) Take(client string, n int) (given <-chan struct{}, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -29,7 +29,7 @@ func (s *Shares) Take(client string, n int) (given <-chan struct{}, ok bool) {
 	return nil, true
 }
 
-// Give gives something back.
+// Give releases n units.
 func (s *Shares) Give(client string, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,5 +1,6 @@
-// Package audit is the audit log: who has changed what. Its lines are those of the server's log with the message "audit".
+// Package audit writes the audit log, which records who changed what. Its entries are lines of the server log with the message "audit".
+// Programs parse them, so their fields must not change.
 //
-// Which calls of clients are in it is a column of package wire's table of actions. Package server has the front end
-// write to it, and package operator writes what operators do.
+// Package wire's action table selects the API requests that are audited. Package api records those, and package admin records operator
+// actions.
 package audit

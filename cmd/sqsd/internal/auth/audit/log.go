@@ -11,44 +11,44 @@ import (
 	"sqsd/wire"
 )
 
-// Log is the audit log. It may be used from many goroutines.
+// Log is the audit log. It is safe for concurrent use.
 type Log struct {
-	logger  *slog.Logger
-	mu      sync.Mutex
-	refused map[refusal]int // calls that the log does not have yet
+	logger   *slog.Logger
+	mu       sync.Mutex
+	rejected map[rejection]int // rejected requests that are not logged yet
 }
 
-// refusal is why a call was refused. Of those that policies deny, each caller and action has its own.
-type refusal struct {
+// rejection groups rejected requests for rate limiting: by error code, and for denied requests also by caller and action.
+type rejection struct {
 	why            wire.Code
 	caller, action string
 }
 
-// New makes a log that writes to the server's.
-func New(logger *slog.Logger) *Log { return &Log{logger: logger, refused: map[refusal]int{}} }
+// New returns an audit log that writes to logger.
+func New(logger *slog.Logger) *Log { return &Log{logger: logger, rejected: map[rejection]int{}} }
 
-// Call notes a client's call.
+// Call records an API request.
 func (l *Log) Call(r *http.Request, a *wire.Observed) {
 	line := []any{"outcome", a.Outcome(), "caller", cmp.Or(a.Caller, "anonymous"), "remote", r.RemoteAddr, "request", a.RequestID}
 	if a.Action == "" {
-		l.refuse(refusal{why: a.Refused.Code}, line)
+		l.reject(rejection{why: a.Refused.Code}, line)
 		return
 	}
 	line = append(line, "action", a.Action, "queue", a.Queue, "changes", a.Changes)
 	if a.Refused != nil && a.Refused.Code == wire.AccessDenied {
-		l.refuse(refusal{wire.AccessDenied, a.Caller, a.Action}, append(line, "reason", a.Refused.Text))
+		l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, append(line, "reason", a.Refused.Text))
 		return
 	}
 	l.logger.Info("audit", line...)
 }
 
-// Unenforced notes a call that policies deny, and that was carried out all the same, because they are not enforced.
+// Unenforced records a request that policies deny but that was executed because they are not enforced.
 func (l *Log) Unenforced(remote netip.Addr, a *wire.Observed) {
-	l.refuse(refusal{wire.AccessDenied, a.Caller, a.Action}, []any{"outcome", "WouldBeDenied", "caller", a.Caller, "remote", remote,
+	l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, []any{"outcome", "WouldBeDenied", "caller", a.Caller, "remote", remote,
 		"action", a.Action, "queue", a.Queue, "reason", a.Refused.Text})
 }
 
-// Operator notes what an operator has done, or why it failed.
+// Operator records an operator action and its outcome.
 func (l *Log) Operator(r *http.Request, action string, err error) {
 	outcome := "OK"
 	if err != nil {
@@ -57,21 +57,21 @@ func (l *Log) Operator(r *http.Request, action string, err error) {
 	l.logger.Info("audit", "outcome", outcome, "caller", "operator", "remote", r.RemoteAddr, "action", action)
 }
 
-// refusedEvery is the least time between two lines on calls that were refused for the same reason, so that nobody can fill the log.
-const refusedEvery = time.Second
+// rejectionInterval is the minimum interval between two lines for one group of rejections, so that a client cannot flood the log.
+const rejectionInterval = time.Second
 
-// refuse counts a call that was refused. The first one for a reason gets a line, a moment later, with the number of all until then.
-func (l *Log) refuse(why refusal, line []any) {
+// reject counts a rejected request. The first one of a group is logged after a delay, with the count so far.
+func (l *Log) reject(why rejection, line []any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.refused[why]++
-	if l.refused[why] > 1 {
+	l.rejected[why]++
+	if l.rejected[why] > 1 {
 		return
 	}
-	time.AfterFunc(refusedEvery, func() {
+	time.AfterFunc(rejectionInterval, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.logger.Info("audit", append(line, "callers", l.refused[why])...)
-		delete(l.refused, why)
+		l.logger.Info("audit", append(line, "callers", l.rejected[why])...)
+		delete(l.rejected, why)
 	})
 }

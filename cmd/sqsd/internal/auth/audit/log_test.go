@@ -23,7 +23,7 @@ func TestRefusedCallersDoNotFillTheAuditLog(t *testing.T) {
 		for range 2 {
 			refuse(wire.InvalidSignature, 1000)
 			refuse(wire.ExpiredToken, 1)
-			time.Sleep(refusedEvery)
+			time.Sleep(rejectionInterval)
 			synctest.Wait()
 		}
 		for part, want := range map[string]int{"\n": 4, "callers=1000": 2, "callers=1\n": 2, "outcome=SignatureDoesNotMatch caller=AKIA": 2} {

@@ -9,56 +9,54 @@ import (
 // permissions are the actions that policies can speak of: those of the API, without batches.
 var permissions = wire.PermissionNames()
 
-// Need is the permission for an action on a queue, which has no name if the action is about no single one.
-type Need struct{ Action, Queue string }
+// Permission is the permission to perform an action on a queue. Queue is empty if the action concerns no single queue.
+type Permission struct{ Action, Queue string }
 
-// NeedOf is what a request needs. A batch needs the permission for a single message. Whoever looks at messages must be allowed to
-// receive them.
-func NeedOf(req wire.Request) Need {
+// PermissionOf returns the main permission of a request. A batch needs the permission of the single action, and a peek needs ReceiveMessage.
+func PermissionOf(req wire.Request) Permission {
 	if _, ok := req.(*wire.PeekRequest); ok {
-		return Need{"ReceiveMessage", req.Queue()}
+		return Permission{"ReceiveMessage", req.Queue()}
 	}
-	return Need{strings.TrimSuffix(req.Action(), "Batch"), req.Queue()}
+	return Permission{strings.TrimSuffix(req.Action(), "Batch"), req.Queue()}
 }
 
-// NeedsFor are all permissions for an action on a queue. A move task needs several at its source ("Amazon SQS API permissions:
+// NeedsFor returns all permissions that an action on a queue needs. A move task needs several on its source ("Amazon SQS API permissions:
 // Actions and resource reference").
-func NeedsFor(action, queue string) []Need {
-	all := []Need{{strings.TrimSuffix(action, "Batch"), queue}}
+func NeedsFor(action, queue string) []Permission {
+	all := []Permission{{strings.TrimSuffix(action, "Batch"), queue}}
 	if strings.Contains(action, "MessageMoveTask") {
-		all = append(all, Need{"ReceiveMessage", queue}, Need{"DeleteMessage", queue}, Need{"GetQueueAttributes", queue})
+		all = append(all, Permission{"ReceiveMessage", queue}, Permission{"DeleteMessage", queue}, Permission{"GetQueueAttributes", queue})
 	}
 	return all
 }
 
-// Needs are all permissions for a request that needs several, or that makes its node look at other queues before its own one is
-// asked. For others there are none: [NeedOf] says it all. A move without destination needs SendMessage for the queues that its
-// messages came from, too.
-func Needs(req wire.Request) []Need {
+// PrecheckedPermissions returns the permissions that the receiving node must check, because the request needs several or reads other queues first. It is
+// nil for all other requests. A move task without a destination also needs SendMessage on its source queues, which the caller must list.
+func PrecheckedPermissions(req wire.Request) []Permission {
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:
 		if len(req.Tags) > 0 {
-			return append(needsOf(req), Need{"TagQueue", req.QueueName})
+			return append(permissionsOf(req), Permission{"TagQueue", req.QueueName})
 		}
 		if redrives(req.Attributes) {
-			return needsOf(req)
+			return permissionsOf(req)
 		}
 	case *wire.SetQueueAttributesRequest:
 		if redrives(req.Attributes) {
-			return needsOf(req)
+			return permissionsOf(req)
 		}
 	case *wire.StartMessageMoveTaskRequest:
 		if req.Destination != "" {
-			return append(needsOf(req), Need{"SendMessage", req.Destination})
+			return append(permissionsOf(req), Permission{"SendMessage", req.Destination})
 		}
-		return needsOf(req)
+		return permissionsOf(req)
 	case *wire.ListDeadLetterSourceQueuesRequest, *wire.ListMessageMoveTasksRequest, *wire.CancelMessageMoveTaskRequest:
-		return needsOf(req)
+		return permissionsOf(req)
 	}
 	return nil
 }
 
-func needsOf(req wire.Request) []Need { return NeedsFor(req.Action(), req.Queue()) }
+func permissionsOf(req wire.Request) []Permission { return NeedsFor(req.Action(), req.Queue()) }
 
 func redrives(attributes wire.Pairs) bool {
 	policy, _ := attributes.Get(wire.AttrRedrivePolicy)

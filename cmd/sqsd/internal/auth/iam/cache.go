@@ -8,18 +8,18 @@ import (
 // maxPolicies bounds the policies that a cache keeps: those of so many queues are in use at a time.
 const maxPolicies = 1000
 
-// Cache keeps policies of queues read, so that not every call has to read one. It may be used from many goroutines.
+// Cache holds parsed queue policies. It is safe for concurrent use.
 type Cache struct {
 	Account
 	mu       sync.RWMutex
 	policies map[string]*Policy // by text
 }
 
-// NewCache makes an empty one.
+// NewCache returns an empty cache.
 func NewCache(a Account) *Cache { return &Cache{Account: a, policies: map[string]*Policy{"": {}}} }
 
-// Policy is the policy of a queue, which is empty if it has none. One that is not understood was set while nobody asked
-// policies. It denies everything, because what it denies is not known.
+// Policy returns the parsed form of a queue policy, which may be empty. An unsupported policy, which can be stored while policies are off,
+// denies everything.
 func (c *Cache) Policy(text string) *Policy {
 	c.mu.RLock()
 	p, known := c.policies[text]
@@ -43,6 +43,6 @@ func (c *Cache) Policy(text string) *Policy {
 // denyAll replaces a policy that cannot be parsed, since any request could match one of its Deny statements.
 func denyAll(parseErr error) *Policy {
 	return &Policy{statements: []statement{{
-		name: "none, as the policy is not understood: " + parseErr.Error(), effect: Deny, actions: permissions, queues: queues{not: true},
-	}}, Fault: fmt.Errorf("it is not understood, and denies everything to all but admins: %w", parseErr)}
+		name: "(none: the policy cannot be parsed: " + parseErr.Error() + ")", effect: Deny, actions: permissions, queues: queues{not: true},
+	}}, Warning: fmt.Errorf("the policy cannot be parsed, so it denies every request except from admins: %w", parseErr)}
 }

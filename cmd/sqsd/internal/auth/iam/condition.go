@@ -12,7 +12,7 @@ import (
 // condition is a key of a Condition element with the values that it is compared with ("IAM JSON policy elements: Condition
 // operators").
 type condition struct {
-	key      func(Call) (v value, present bool)
+	key      func(Request) (v value, present bool)
 	tests    []test // by value; one must succeed, or with not none
 	not      bool
 	ifAbsent bool // whether it holds for a call that does not have the key
@@ -20,7 +20,7 @@ type condition struct {
 
 type test func(value) bool
 
-func (k *condition) holds(c *Call) bool {
+func (k *condition) holds(c *Request) bool {
 	v, present := k.key(*c)
 	if !present {
 		return k.ifAbsent
@@ -39,44 +39,44 @@ type value struct {
 type kind string
 
 const (
-	text    kind = "a text"
-	flag    kind = "true or false"
-	address kind = "an address"
-	moment  kind = "a time"
+	text    kind = "a string"
+	flag    kind = "a boolean"
+	address kind = "an IP address"
+	date    kind = "a date"
 )
 
 // key is a condition key ("AWS global condition context keys").
 type key struct {
 	kind kind
-	of   func(Call) (v value, present bool)
+	of   func(Request) (v value, present bool)
 }
 
 // keys are those that are known, in small letters: their case does not matter. What only services of AWS have, which call for
 // others, is never present.
 var keys = map[string]key{
-	"aws:currenttime": {moment, now},
-	"aws:epochtime":   {moment, now},
+	"aws:currenttime": {date, now},
+	"aws:epochtime":   {date, now},
 	"aws:principalaccount": {text, caller(func(arn string) string {
 		account, _, _ := strings.Cut(arn[len(userARN):], ":")
 		return account
 	})},
 	"aws:principalarn":    {text, caller(func(arn string) string { return arn })},
-	"aws:securetransport": {flag, func(c Call) (value, bool) { return value{flag: c.By.Secure}, true }},
+	"aws:securetransport": {flag, func(c Request) (value, bool) { return value{flag: c.By.Secure}, true }},
 	"aws:sourceaccount":   {text, never},
 	"aws:sourcearn":       {text, never},
-	"aws:sourceip":        {address, func(c Call) (value, bool) { return value{address: c.By.Address}, c.By.Address.IsValid() }},
+	"aws:sourceip":        {address, func(c Request) (value, bool) { return value{address: c.By.Address}, c.By.Address.IsValid() }},
 	"aws:username": {text, caller(func(arn string) string {
 		_, name, _ := strings.Cut(arn, "/")
 		return name
 	})},
 }
 
-func now(c Call) (value, bool) { return value{time: c.Time}, true }
-func never(Call) (value, bool) { return value{}, false }
+func now(c Request) (value, bool) { return value{time: c.Time}, true }
+func never(Request) (value, bool) { return value{}, false }
 
 // caller is something of the ARN of the caller. One who has not signed has none.
-func caller(part func(arn string) string) func(Call) (value, bool) {
-	return func(c Call) (value, bool) {
+func caller(part func(arn string) string) func(Request) (value, bool) {
+	return func(c Request) (value, bool) {
 		if c.By.Principal == "" {
 			return value{}, false
 		}
@@ -88,7 +88,7 @@ func caller(part func(arn string) string) func(Call) (value, bool) {
 func newCondition(operatorName, keyName string, wants []string) (k condition, err error) {
 	key, known := keys[strings.ToLower(keyName)]
 	if !known {
-		return k, fmt.Errorf("the condition key %s is not known here", keyName)
+		return k, fmt.Errorf("the condition key %s is not supported", keyName)
 	}
 	if operatorName == "Null" { // no value can be right, so only the key's presence counts
 		present := slices.Equal(wants, []string{"false"})
@@ -101,9 +101,9 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 	o, known := operators[name]
 	switch {
 	case !known:
-		return k, fmt.Errorf("the condition operator %s is not known here", operatorName)
+		return k, fmt.Errorf("the condition operator %s is not supported", operatorName)
 	case o.kind != key.kind:
-		return k, fmt.Errorf("%s compares %s, and %s is %s", operatorName, o.kind, keyName, key.kind)
+		return k, fmt.Errorf("%s compares %s, but %s is %s", operatorName, o.kind, keyName, key.kind)
 	case len(wants) == 0:
 		return k, fmt.Errorf("the condition %s has no value for %s", operatorName, keyName)
 	}

@@ -36,10 +36,10 @@ func policy(t *testing.T, statements string, read func(string) (*Policy, error))
 }
 
 // call reads a call, and what is to be decided about it.
-func call(t *testing.T, line string) (c *Call, want Effect) {
+func call(t *testing.T, line string) (c *Request, want Effect) {
 	t.Helper()
 	words := strings.Fields(line)
-	c = &Call{Need: Need{words[1], words[2]}, By: &wire.Access{Address: netip.MustParseAddr("203.0.113.7")},
+	c = &Request{Permission: Permission{words[1], words[2]}, By: &wire.Access{Address: netip.MustParseAddr("203.0.113.7")},
 		Time: time.Date(2026, 6, 15, 12, 0, 0, 0, time.UTC)}
 	if words[0] != "anyone" {
 		c.By.Principal = home.UserARN(words[0])
@@ -61,7 +61,7 @@ func call(t *testing.T, line string) (c *Call, want Effect) {
 			t.Fatal(err)
 		}
 	}
-	want, known := map[string]Effect{"allow": Allow, "deny": Deny, "none": Silent}[words[len(words)-1]]
+	want, known := map[string]Effect{"allow": Allow, "deny": Deny, "none": ImplicitDeny}[words[len(words)-1]]
 	if !known {
 		t.Fatalf("%s: the last word must be allow, deny or none", line)
 	}
@@ -78,9 +78,9 @@ func TestDecisionsAreThoseThatAWSDocuments(t *testing.T) {
 				c, want := call(t, line)
 				own := Finding{}
 				if c.By.Principal != "" {
-					own = user.Find(c)
+					own = user.Evaluate(c)
 				}
-				if d := Decide(own, queue.Find(c)); d.Effect != want {
+				if d := Decide(own, queue.Evaluate(c)); d.Effect != want {
 					t.Errorf("%s: decided %+v", strings.TrimSpace(line), d)
 				}
 			}

@@ -1,19 +1,18 @@
-// Package iam decides who may do what to a queue, by policies as Amazon Web Services evaluates them within one account.
+// Package iam evaluates access policies as AWS does within a single account.
 //
-// Policies are of two kinds. A user has identity-based ones, which say what it may do ([Account.User]). A queue may have a
-// resource-based one, its attribute Policy, which says who may use it ([Account.QueuePolicy]). A statement of a policy allows
-// or denies some actions on some queues, perhaps to some principals, and under some conditions. All that apply to a [Call]
-// count, whatever their order and whatever policy they are in ([Decide]):
+// A user has identity-based policies ([Account.User]). A queue may have a resource-based policy, its Policy attribute
+// ([Account.QueuePolicy]). A statement allows or denies actions on queues, optionally for certain principals and under conditions.
+// [Decide] combines all statements that apply to a request, regardless of their order:
 //
-//  1. one that denies the call decides;
-//  2. else one that allows it is enough;
-//  3. else the call is denied.
+//  1. an explicit deny wins;
+//  2. otherwise one allow is sufficient;
+//  3. otherwise the request is denied.
 //
-// The owner of the account is above all that: no policy binds it. So there is always somebody who can mend a policy.
+// Policies do not apply to administrators, so an administrator can always correct a policy that locks everyone else out.
 //
-// What a policy says is either understood or refused when the policy is read. So no part of it can be ignored later. Names of
-// other accounts, services and resources are understood: nobody here has them.
+// The parser rejects every element that it does not support, so evaluation never ignores part of a policy. Other accounts, services and
+// resources may be named; they match nothing here.
 //
-// The names of the rules in comments and tests are titles of pages of the AWS documentation. The package reads no clock and
-// no files, and [Cache] alone has a lock.
+// Quoted titles in comments and tests refer to pages of the AWS documentation. The package reads neither clocks nor files, and only
+// [Cache] has a lock.
 package iam

@@ -7,32 +7,32 @@ import (
 	"sqsd/wire"
 )
 
-// Call is what policies are asked about.
-type Call struct {
-	Need
+// Request is the context in which policies are evaluated.
+type Request struct {
+	Permission
 	By   *wire.Access // who calls, and how the request came
 	Time time.Time
 }
 
-// Effect is what policies say to a call. The stronger one is the larger one.
+// Effect is the result of a policy for a request. A larger value takes precedence.
 type Effect int
 
 const (
-	// Silent is the implicit deny: nothing is said to the call.
-	Silent Effect = iota
+	// ImplicitDeny means that no statement applies.
+	ImplicitDeny Effect = iota
 	// Allow allows the call if nothing denies it.
 	Allow
 	// Deny is the explicit deny.
 	Deny
 )
 
-// Finding is what a policy says to a call, and the statement that decides it: its Sid, or else its number.
+// Finding is the result of one policy, and the deciding statement's Sid or number.
 type Finding struct {
 	Effect    Effect
 	Statement string
 }
 
-// Decision is what all policies together say to a call, and the kind of the policy that decides it.
+// Decision is the combined result of all policies, and the kind of the deciding policy.
 type Decision struct {
 	Finding
 	Kind string
@@ -44,7 +44,7 @@ const (
 	ResourceBased = "resource-based"
 )
 
-// Allowed says whether the call may be carried out.
+// Allowed reports whether the request may be executed.
 func (d Decision) Allowed() bool { return d.Effect == Allow }
 
 // Decide puts together what the policies of the caller and that of the queue say ("Policy evaluation for requests within a
@@ -56,20 +56,20 @@ func Decide(identity, resource Finding) Decision {
 	return Decision{identity, IdentityBased}
 }
 
-// Policy is one that was read and understood.
+// Policy is a parsed policy.
 type Policy struct {
 	statements []statement
-	// Fault says what in it cannot exist, so that a statement never applies; nil if all can. Only new policies are refused for that.
-	Fault error
+	// Warning reports an element that can never match, or is nil. Only new policies are rejected for it.
+	Warning error
 }
 
-// Concerns says whether a statement is about a queue.
-func (p *Policy) Concerns(queue string) bool {
+// Covers reports whether any statement covers the queue.
+func (p *Policy) Covers(queue string) bool {
 	return slices.ContainsFunc(p.statements, func(s statement) bool { return s.queues.cover(queue) })
 }
 
-// Find finds the statement with the strongest effect among those that apply to a call.
-func (p *Policy) Find(c *Call) (found Finding) {
+// Evaluate returns the strongest effect among the statements that apply to a request.
+func (p *Policy) Evaluate(c *Request) (found Finding) {
 	for i := range p.statements {
 		if s := &p.statements[i]; s.effect > found.Effect && s.appliesTo(c) {
 			found = Finding{s.effect, s.name}
@@ -88,7 +88,7 @@ type statement struct {
 	conditions []condition
 }
 
-func (s *statement) appliesTo(c *Call) bool {
+func (s *statement) appliesTo(c *Request) bool {
 	return slices.Contains(s.actions, c.Action) && s.queues.cover(c.Queue) &&
 		(s.principals == nil || s.principals.cover(c, s.effect)) &&
 		!slices.ContainsFunc(s.conditions, func(k condition) bool { return !k.holds(c) })
@@ -118,7 +118,7 @@ type principals struct {
 //
 // Those who have not signed belong to no account. Some actions, such as DeleteQueue, can be allowed only to users of the queue's
 // own account ("Amazon SQS API reference", AddPermission).
-func (p *principals) cover(c *Call, effect Effect) bool {
+func (p *principals) cover(c *Request, effect Effect) bool {
 	caller := c.By.Principal
 	if caller == "" && effect == Allow && !wire.IsGrantable(c.Action) {
 		return false

@@ -11,7 +11,7 @@ func TestThePageOnSecurityIsRight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, actions := range readyMade {
+	for name, actions := range builtInPolicies {
 		if row := "| `" + name + "` | " + strings.Join(actions, ", ") + " |"; name != "operator" && !strings.Contains(string(page), row) {
 			t.Errorf("it does not say %s", row)
 		}

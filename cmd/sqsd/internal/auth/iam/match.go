@@ -37,13 +37,13 @@ func likeARN(pattern, arn string) bool {
 		}
 		last += colon + 1
 	}
-	rest, ok := cutLike(pattern, arn[:last-1])
+	rest, ok := matchARNPrefix(pattern, arn[:last-1])
 	return ok && like(rest, arn[last:])
 }
 
-// cutLike compares the first parts of an ARN with a pattern, and returns what the pattern says of the next one. A * at the end of
+// matchARNPrefix compares the first parts of an ARN with a pattern, and returns what the pattern says of the next one. A * at the end of
 // the pattern stands for all parts that follow ("IAM JSON policy elements: Resource").
-func cutLike(pattern, parts string) (rest string, ok bool) {
+func matchARNPrefix(pattern, parts string) (rest string, ok bool) {
 	for more := true; more; {
 		var part, p string
 		var goesOn bool

@@ -32,12 +32,12 @@ var operators = map[string]operator{
 	"IpAddress":    {address, false, inRange},
 	"NotIpAddress": {address, true, inRange},
 
-	"DateEquals":            {moment, false, times(func(order int) bool { return order == 0 })},
-	"DateNotEquals":         {moment, true, times(func(order int) bool { return order == 0 })},
-	"DateLessThan":          {moment, false, times(func(order int) bool { return order < 0 })},
-	"DateLessThanEquals":    {moment, false, times(func(order int) bool { return order <= 0 })},
-	"DateGreaterThan":       {moment, false, times(func(order int) bool { return order > 0 })},
-	"DateGreaterThanEquals": {moment, false, times(func(order int) bool { return order >= 0 })},
+	"DateEquals":            {date, false, times(func(order int) bool { return order == 0 })},
+	"DateNotEquals":         {date, true, times(func(order int) bool { return order == 0 })},
+	"DateLessThan":          {date, false, times(func(order int) bool { return order < 0 })},
+	"DateLessThanEquals":    {date, false, times(func(order int) bool { return order <= 0 })},
+	"DateGreaterThan":       {date, false, times(func(order int) bool { return order > 0 })},
+	"DateGreaterThanEquals": {date, false, times(func(order int) bool { return order >= 0 })},
 }
 
 func equal(want, text string) bool { return want == text }
@@ -51,7 +51,7 @@ func texts(same func(want, text string) bool) func(string) (test, error) {
 // checkVariables refuses policy variables ("IAM policy elements: Variables"), which would otherwise be taken for text.
 func checkVariables(want string) error {
 	if strings.Contains(want, "${") {
-		return fmt.Errorf("%s: policy variables are not known here", want)
+		return fmt.Errorf("%s: policy variables are not supported", want)
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func inRange(want string) (test, error) {
 	if err != nil {
 		one, err := netip.ParseAddr(want)
 		if err != nil {
-			return nil, fmt.Errorf("%q must be an address, or a range like 203.0.113.0/24", want)
+			return nil, fmt.Errorf("%q must be an IP address or a CIDR range such as 203.0.113.0/24", want)
 		}
 		addresses = netip.PrefixFrom(one, one.BitLen())
 	}

@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// Account is the one that the queues and their users belong to.
+// Account is the AWS account that owns all queues and users.
 type Account struct{ ID, Region string }
 
 // userARN begins the ARN of every user. Its account follows.
@@ -30,15 +30,15 @@ func (a Account) UserPolicy(text string) (*Policy, error) { return a.parse(text,
 func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 	d, err := wire.ReadPolicy(text)
 	if err != nil {
-		return nil, fmt.Errorf("it is not a policy document: %w", err)
+		return nil, fmt.Errorf("invalid policy document: %w", err)
 	}
 	if !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, d.Version) {
-		return nil, fmt.Errorf("the version must be 2012-10-17, not %s", d.Version)
+		return nil, fmt.Errorf("Version must be 2012-10-17, not %s", d.Version)
 	}
 	if len(d.Statement) == 0 {
-		return nil, errors.New("it has no statement")
+		return nil, errors.New("the policy has no statement")
 	}
-	p := &Policy{Fault: d.Fault()}
+	p := &Policy{Warning: d.Lint()}
 	for i := range d.Statement {
 		c := &d.Statement[i]
 		name := cmp.Or(c.Sid, strconv.Itoa(i+1))
@@ -54,8 +54,8 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 
 func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, err error) {
 	s.effect = map[string]Effect{"Allow": Allow, "Deny": Deny}[c.Effect]
-	if s.effect == Silent {
-		return s, errors.New("its effect must be Allow or Deny")
+	if s.effect == ImplicitDeny {
+		return s, errors.New("Effect must be Allow or Deny")
 	}
 	if s.actions, err = actions(c); err != nil {
 		return s, err
@@ -65,9 +65,9 @@ func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, 
 	}
 	switch one := (c.Principal == nil) != (c.NotPrincipal == nil); {
 	case ofQueue && !one:
-		return s, errors.New("it must have either Principal or NotPrincipal")
+		return s, errors.New("exactly one of Principal and NotPrincipal is required")
 	case !ofQueue && (c.Principal != nil || c.NotPrincipal != nil):
-		return s, errors.New("the policy of a user is about that user: it names no principal")
+		return s, errors.New("an identity policy must not have a Principal or NotPrincipal")
 	case ofQueue:
 		if s.principals, err = a.principals(c); err != nil {
 			return s, err
@@ -96,7 +96,7 @@ func plain(words []wire.PolicyWord) (texts []string) {
 // either returns the one of two lists that is given, and whether that is the second one.
 func either(name string, listed, left []wire.PolicyWord) (words []string, not bool, err error) {
 	if (len(listed) == 0) == (len(left) == 0) {
-		return nil, false, fmt.Errorf("it must have either %s or Not%s", name, name)
+		return nil, false, fmt.Errorf("exactly one of %s and Not%s is required", name, name)
 	}
 	return plain(append(listed, left...)), len(left) > 0, nil
 }
@@ -115,7 +115,7 @@ func actions(c *wire.PolicyStatement) (all []string, err error) {
 		case p == "*":
 			action = "*"
 		case !found || strings.ContainsAny(service, "*?"):
-			return nil, fmt.Errorf("the action %s must be like sqs:SendMessage", p)
+			return nil, fmt.Errorf("the action %s must have the form sqs:SendMessage", p)
 		case service != "sqs":
 			continue
 		}
@@ -126,7 +126,7 @@ func actions(c *wire.PolicyStatement) (all []string, err error) {
 			}
 		}
 		if !found {
-			return nil, fmt.Errorf("the action %s is not one that can be permitted; a batch is covered by the single action", p)
+			return nil, fmt.Errorf("the action %s matches no SQS permission; a batch action is covered by its single action", p)
 		}
 	}
 	for _, name := range permissions {
@@ -157,7 +157,7 @@ func (a Account) queues(c *wire.PolicyStatement, ofQueue bool) (q queues, err er
 			}
 			p += strings.Repeat(":*", missing) // "IAM identifiers": in identity-based policies all that is missing is *
 		}
-		if name, here := cutLike(p, "arn:aws:sqs:"+a.Region+":"+a.ID); here {
+		if name, here := matchARNPrefix(p, "arn:aws:sqs:"+a.Region+":"+a.ID); here {
 			q.names = append(q.names, name)
 		}
 	}
@@ -171,14 +171,14 @@ func (a Account) principals(c *wire.PolicyStatement) (*principals, error) {
 		listed = c.NotPrincipal
 	}
 	if len(*listed) == 0 {
-		return nil, errors.New("it names no principal")
+		return nil, errors.New("the list of principals is empty")
 	}
 	for _, name := range (*listed)["AWS"] {
 		switch {
 		case name == "*":
 			p.everyone = true
 		case strings.ContainsAny(string(name), "*?"):
-			return nil, fmt.Errorf("the principal %s must be * or a whole name", name)
+			return nil, fmt.Errorf("the principal %s must be * or a complete name without wildcards", name)
 		case string(name) == a.ID || string(name) == userARN+a.ID+":root":
 			p.account = true
 		default:

@@ -14,40 +14,40 @@ import (
 func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
 	of := func(statement string) string { return `{"Statement":[` + statement + `]}` }
 	for _, c := range []struct{ text, says string }{
-		{"", "not a policy document"},
-		{"[]", "not a policy document"},
-		{"{}", "it has no statement"},
-		{`{"Version":"2025-01-01","Statement":{"Effect":"Allow","Principal":"*","Action":"*"}}`, "the version must be 2012-10-17"},
-		{`{"Statment":{}}`, "not a policy document"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Conditions":{}}`), "not a policy document"},
-		{of(`{"Effect":"allow","Principal":"*","Action":"*"}`), "statement 1: its effect must be Allow or Deny"},
+		{"", "invalid policy document"},
+		{"[]", "invalid policy document"},
+		{"{}", "the policy has no statement"},
+		{`{"Version":"2025-01-01","Statement":{"Effect":"Allow","Principal":"*","Action":"*"}}`, "Version must be 2012-10-17"},
+		{`{"Statment":{}}`, "invalid policy document"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Conditions":{}}`), "invalid policy document"},
+		{of(`{"Effect":"allow","Principal":"*","Action":"*"}`), "statement 1: Effect must be Allow or Deny"},
 		{of(`{"Sid":"x","Principal":"*","Action":"*"}`), "statement x: its effect"},
-		{of(`{"Effect":"Allow","Action":"*"}`), "either Principal or NotPrincipal"},
-		{of(`{"Effect":"Allow","Principal":"*","NotPrincipal":"*","Action":"*"}`), "either Principal or NotPrincipal"},
+		{of(`{"Effect":"Allow","Action":"*"}`), "exactly one of Principal and NotPrincipal"},
+		{of(`{"Effect":"Allow","Principal":"*","NotPrincipal":"*","Action":"*"}`), "exactly one of Principal and NotPrincipal"},
 		{of(`{"Effect":"Allow","Principal":"web","Action":"*"}`), "a principal must be * or an object"},
-		{of(`{"Effect":"Allow","Principal":{},"Action":"*"}`), "it names no principal"},
-		{of(`{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::111122223333:user/*"},"Action":"*"}`), "must be * or a whole name"},
-		{of(`{"Effect":"Allow","Principal":"*"}`), "either Action or NotAction"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":[]}`), "either Action or NotAction"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":"*","NotAction":"*"}`), "either Action or NotAction"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":"SendMessage"}`), "must be like sqs:SendMessage"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":"s*:SendMessage"}`), "must be like sqs:SendMessage"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":"sqs:SendMesage"}`), "the action sqs:SendMesage is not one"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":["*","sqs:SendMessageBatch"]}`), "a batch is covered by the single action"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*","NotResource":"*"}`), "either Resource or NotResource"},
+		{of(`{"Effect":"Allow","Principal":{},"Action":"*"}`), "the list of principals is empty"},
+		{of(`{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::111122223333:user/*"},"Action":"*"}`), "must be * or a complete name"},
+		{of(`{"Effect":"Allow","Principal":"*"}`), "exactly one of Action and NotAction"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":[]}`), "exactly one of Action and NotAction"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":"*","NotAction":"*"}`), "exactly one of Action and NotAction"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":"SendMessage"}`), "must have the form sqs:SendMessage"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":"s*:SendMessage"}`), "must have the form sqs:SendMessage"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":"sqs:SendMesage"}`), "the action sqs:SendMesage matches no SQS permission"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":["*","sqs:SendMessageBatch"]}`), "a batch action is covered by its single action"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*","NotResource":"*"}`), "exactly one of Resource and NotResource"},
 		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"jobs"}`), "the resource jobs must be * or an ARN"},
-		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"arn:aws:sqs:*:*:${aws:username}"}`), "policy variables are not known"},
+		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"arn:aws:sqs:*:*:${aws:username}"}`), "policy variables are not supported"},
 		{of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"arn:aws:sqs"}`), "must have all six parts of an ARN"},
-		{of(denyIf(`"StringEquals":{"aws:SourceVpce":"vpce-1"}`)), "the condition key aws:SourceVpce is not known"},
-		{of(denyIf(`"NumericEquals":{"aws:EpochTime":1}`)), "the condition operator NumericEquals is not known"},
-		{of(denyIf(`"ForAnyValue:StringEquals":{"aws:username":"a"}`)), "the condition operator ForAnyValue:StringEquals is not known"},
-		{of(denyIf(`"NullIfExists":{"aws:username":"true"}`)), "the condition operator NullIfExists is not known"},
+		{of(denyIf(`"StringEquals":{"aws:SourceVpce":"vpce-1"}`)), "the condition key aws:SourceVpce is not supported"},
+		{of(denyIf(`"NumericEquals":{"aws:EpochTime":1}`)), "the condition operator NumericEquals is not supported"},
+		{of(denyIf(`"ForAnyValue:StringEquals":{"aws:username":"a"}`)), "the condition operator ForAnyValue:StringEquals is not supported"},
+		{of(denyIf(`"NullIfExists":{"aws:username":"true"}`)), "the condition operator NullIfExists is not supported"},
 		{of(denyIf(`"Null":{"aws:username":"no"}`)), "the value of Null must be true or false"},
-		{of(denyIf(`"StringEquals":{"aws:SourceIp":"10.0.0.1"}`)), "StringEquals compares a text, and aws:SourceIp is an address"},
+		{of(denyIf(`"StringEquals":{"aws:SourceIp":"10.0.0.1"}`)), "StringEquals compares a string, but aws:SourceIp is an IP address"},
 		{of(denyIf(`"StringEquals":{"aws:username":[]}`)), "has no value for aws:username"},
-		{of(denyIf(`"StringEquals":{"aws:username":[null]}`)), "not a policy document"},
-		{of(denyIf(`"StringLike":{"aws:username":"${aws:username}"}`)), "policy variables are not known"},
-		{of(denyIf(`"IpAddress":{"aws:SourceIp":"10.0.0"}`)), `"10.0.0" must be an address, or a range`},
+		{of(denyIf(`"StringEquals":{"aws:username":[null]}`)), "invalid policy document"},
+		{of(denyIf(`"StringLike":{"aws:username":"${aws:username}"}`)), "policy variables are not supported"},
+		{of(denyIf(`"IpAddress":{"aws:SourceIp":"10.0.0"}`)), `"10.0.0" must be an IP address or a CIDR range`},
 		{of(denyIf(`"Bool":{"aws:SecureTransport":"yes"}`)), `"yes" must be true or false`},
 		{of(denyIf(`"DateLessThan":{"aws:CurrentTime":"tomorrow"}`)), "a time must be like 2030-12-31T23:59:59Z"},
 	} {
@@ -56,8 +56,8 @@ func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
 		}
 	}
 	for text, says := range map[string]string{
-		of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"}`): "it names no principal",
-		of(`{"Effect":"Allow","Action":"*"}`):                                "either Resource or NotResource",
+		of(`{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*"}`): "must not have a Principal",
+		of(`{"Effect":"Allow","Action":"*"}`):                                "exactly one of Resource and NotResource",
 	} {
 		if _, err := home.UserPolicy(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: got %v, want %s", text, err, says)
@@ -67,8 +67,8 @@ func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
 
 func TestAPolicyThatWasSetWithoutBeingUnderstoodDeniesEverything(t *testing.T) {
 	p := NewCache(home).Policy(`{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*","Condition":{"New":{"aws:new":"1"}}}}`)
-	got := p.Find(&Call{Need: Need{"SendMessage", "jobs"}, By: &wire.Access{}})
-	if got.Effect != Deny || !strings.Contains(got.Statement, "the condition key aws:new is not known") {
+	got := p.Evaluate(&Request{Permission: Permission{"SendMessage", "jobs"}, By: &wire.Access{}})
+	if got.Effect != Deny || !strings.Contains(got.Statement, "the condition key aws:new is not supported") {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -83,22 +83,22 @@ var drawn = rapid.Custom(func(t *rapid.T) string {
 		pick("when", ``, `,"Condition":{"Bool":{"aws:SecureTransport":"true"}}`, `,"Condition":{"StringNotEquals":{"aws:username":"ops"}}`) + `}`
 })
 
-var drawnCall = rapid.Custom(func(t *rapid.T) *Call {
+var drawnCall = rapid.Custom(func(t *rapid.T) *Request {
 	caller := rapid.SampledFrom([]string{"", home.UserARN("web"), home.UserARN("ops")}).Draw(t, "caller")
 	by := &wire.Access{Principal: caller, Secure: rapid.Bool().Draw(t, "secure")}
 	action := rapid.SampledFrom([]string{"SendMessage", "GetQueueUrl", "PurgeQueue"}).Draw(t, "action")
-	return &Call{Need{action, rapid.SampledFrom([]string{"jobs", "other"}).Draw(t, "queue")}, by, time.Unix(0, 0)}
+	return &Request{Permission{action, rapid.SampledFrom([]string{"jobs", "other"}).Draw(t, "queue")}, by, time.Unix(0, 0)}
 })
 
-func find(t *rapid.T, statements []string, c *Call) Effect {
+func find(t *rapid.T, statements []string, c *Request) Effect {
 	if len(statements) == 0 {
-		return Silent
+		return ImplicitDeny
 	}
 	p, err := home.QueuePolicy(`{"Statement":[` + strings.Join(statements, ",") + `]}`)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return p.Find(c).Effect
+	return p.Evaluate(c).Effect
 }
 
 func TestStatementsAddUp(t *testing.T) {
@@ -129,9 +129,9 @@ func FuzzQueuePolicy(f *testing.F) {
 			return
 		}
 		for _, principal := range []string{"", home.UserARN(queue)} {
-			c := &Call{Need{"SendMessage", queue}, &wire.Access{Principal: principal}, time.Unix(0, 0)}
-			found := p.Find(c)
-			if again := p.Find(c); again != found || (found.Effect == Silent) != (found.Statement == "") {
+			c := &Request{Permission{"SendMessage", queue}, &wire.Access{Principal: principal}, time.Unix(0, 0)}
+			found := p.Evaluate(c)
+			if again := p.Evaluate(c); again != found || (found.Effect == ImplicitDeny) != (found.Statement == "") {
 				t.Errorf("found %+v, then %+v", found, again)
 			}
 		}
@@ -141,10 +141,10 @@ func FuzzQueuePolicy(f *testing.F) {
 func TestAStoredPolicyThatNamesWhatCannotExistStaysInForceAndSaysSo(t *testing.T) {
 	const text = `{"Statement":[{"Effect":"Deny","Principal":{"AWS":["arn:aws:iam::111122223333:users/web","*"]},"Action":"*"}]}`
 	p := NewCache(home).Policy(text)
-	if p.Fault == nil || !strings.Contains(p.Fault.Error(), "users/web") {
-		t.Errorf("its fault is %v", p.Fault)
+	if p.Warning == nil || !strings.Contains(p.Warning.Error(), "users/web") {
+		t.Errorf("its fault is %v", p.Warning)
 	}
-	if got := p.Find(&Call{Need: Need{"SendMessage", "jobs"}, By: &wire.Access{}}); got.Effect != Deny {
+	if got := p.Evaluate(&Request{Permission: Permission{"SendMessage", "jobs"}, By: &wire.Access{}}); got.Effect != Deny {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -9,37 +9,37 @@ import (
 	"sqsd/wire"
 )
 
-// admin is the policy of those who own the account: no policy binds them.
+// admin is the built-in policy of administrators, to whom no other policy applies.
 const admin = "admin"
 
-// readyMade are the other policies that need not be written: permissions on all queues, by name.
-var readyMade = map[string][]string{
+// builtInPolicies maps the other built-in policies to the actions that they allow on all queues.
+var builtInPolicies = map[string][]string{
 	"readonly": {"GetQueueAttributes", "GetQueueUrl", "ListDeadLetterSourceQueues", "ListQueueTags", "ListQueues"},
 	"producer": {"GetQueueAttributes", "GetQueueUrl", "SendMessage"},
 	"consumer": {"ChangeMessageVisibility", "DeleteMessage", "GetQueueAttributes", "GetQueueUrl", "ReceiveMessage"},
 	"operator": permissions,
 }
 
-// User is somebody who calls. The zero User is one who has not signed.
+// User is a caller with its identity policies. The zero User is anonymous.
 type User struct {
 	ARN      string
-	Owner    bool
-	Fault    error // that of the first of its policies that has one
+	Admin    bool
+	Warning  error // that of the first of its policies that has one
 	policies []*Policy
 }
 
-// Name is what people call the user.
+// Name returns the user name.
 func (u User) Name() string {
 	_, name, _ := strings.Cut(u.ARN, ":user/")
 	return name
 }
 
-// ReadyMadeNames are the names of the policies that need not be written.
-func ReadyMadeNames() []string { return append(slices.Sorted(maps.Keys(readyMade)), admin) }
+// ReadyMadeNames returns the names of the built-in policies.
+func ReadyMadeNames() []string { return append(slices.Sorted(maps.Keys(builtInPolicies)), admin) }
 
-// ReadyMade says what a ready-made policy permits, and whether there is one of this name.
+// ReadyMade returns the actions that a built-in policy allows, and whether the policy exists.
 func ReadyMade(name string) (actions []string, known bool) {
-	actions, known = readyMade[name]
+	actions, known = builtInPolicies[name]
 	return actions, known || name == admin
 }
 
@@ -50,7 +50,7 @@ func (a Account) User(name string, policies []string, read func(file string) (st
 		text := ""
 		if _, builtIn := ReadyMade(policy); !builtIn {
 			if text, err = read(policy); err != nil {
-				return u, fmt.Errorf("policy %s: it is not ready-made, and cannot be read: %w", policy, err)
+				return u, fmt.Errorf("policy %s is not built in, and its file cannot be read: %w", policy, err)
 			}
 		}
 		if err := a.Attach(&u, policy, text); err != nil {
@@ -69,13 +69,13 @@ func (a Account) Attach(u *User, name, text string) (err error) {
 			return fmt.Errorf("policy %s: %w", name, err)
 		}
 	case name == admin:
-		u.Owner = true
+		u.Admin = true
 		return nil
 	default:
 		p = &Policy{statements: []statement{{name: "1", effect: Allow, actions: actions, queues: queues{not: true}}}}
 	}
-	if p.Fault != nil && u.Fault == nil {
-		u.Fault = fmt.Errorf("policy %s: %w", name, p.Fault)
+	if p.Warning != nil && u.Warning == nil {
+		u.Warning = fmt.Errorf("policy %s: %w", name, p.Warning)
 	}
 	for i := range p.statements {
 		p.statements[i].name += " of " + name
@@ -90,18 +90,18 @@ func (a Account) DeniedUser(name string, parseErr error) User {
 	return User{ARN: a.UserARN(name), policies: []*Policy{denyAll(parseErr)}}
 }
 
-// Find finds the strongest of what the user's policies say to a call.
-func (u *User) Find(c *Call) (found Finding) {
+// Evaluate returns the strongest effect of the user's policies on a request.
+func (u *User) Evaluate(c *Request) (found Finding) {
 	for _, p := range u.policies {
-		if f := p.Find(c); f.Effect > found.Effect {
+		if f := p.Evaluate(c); f.Effect > found.Effect {
 			found = f
 		}
 	}
 	return found
 }
 
-// Refusal is the error that a denied caller is answered with, in the words of AWS ("Troubleshooting access denied error messages").
-func (a Account) Refusal(caller string, n Need, d Decision) *wire.Error {
+// AccessDenied returns the AccessDenied error for a decision, in the wording of AWS ("Troubleshooting access denied error messages").
+func (a Account) AccessDenied(caller string, n Permission, d Decision) *wire.Error {
 	why := "because no identity-based policy allows the sqs:" + n.Action + " action"
 	switch {
 	case d.Effect == Deny && d.Kind == IdentityBased:

@@ -21,12 +21,12 @@ func TestReadyMadePoliciesPermitWhatTheirNamesSay(t *testing.T) {
 		"operator": strings.Join(every, " "),
 	} {
 		u, err := home.User("web", []string{name}, nil)
-		if err != nil || u.Owner {
+		if err != nil || u.Admin {
 			t.Fatalf("%s: %+v, %v", name, u, err)
 		}
 		var may []string
 		for _, action := range every {
-			if u.Find(&Call{Need: Need{action, "jobs"}, By: &wire.Access{}}).Effect == Allow {
+			if u.Evaluate(&Request{Permission: Permission{action, "jobs"}, By: &wire.Access{}}).Effect == Allow {
 				may = append(may, action)
 			}
 		}
@@ -38,7 +38,7 @@ func TestReadyMadePoliciesPermitWhatTheirNamesSay(t *testing.T) {
 
 func TestAdminsOwnTheAccount(t *testing.T) {
 	for policies, owner := range map[string]bool{"": false, "admin": true, "producer admin": true} {
-		if u, err := home.User("web", strings.Fields(policies), nil); err != nil || u.Owner != owner {
+		if u, err := home.User("web", strings.Fields(policies), nil); err != nil || u.Admin != owner {
 			t.Errorf("%q: %+v, %v", policies, u, err)
 		}
 	}
@@ -56,12 +56,12 @@ func TestSeveralPoliciesOfAUserCountTogether(t *testing.T) {
 		"SendMessage": {Allow, "1 of producer"}, "ReceiveMessage": {Allow, "1 of consumer"},
 		"DeleteMessage": {Deny, "no of file.json"}, "PurgeQueue": {},
 	} {
-		if got := u.Find(&Call{Need: Need{action, "jobs"}, By: &wire.Access{}}); got != want {
+		if got := u.Evaluate(&Request{Permission: Permission{action, "jobs"}, By: &wire.Access{}}); got != want {
 			t.Errorf("%s: %+v", action, got)
 		}
 	}
 	if _, err := home.User("web", []string{"none.json"}, func(string) (string, error) { return "", errors.New("gone") }); err == nil ||
-		err.Error() != "policy none.json: it is not ready-made, and cannot be read: gone" {
+		err.Error() != "policy none.json is not built in, and its file cannot be read: gone" {
 		t.Error(err)
 	}
 }
@@ -93,10 +93,10 @@ func TestMoveTasksAndBatchesNeedWhatAWSAsks(t *testing.T) {
 			task("StartMessageMoveTask", ", SendMessage jobs")},
 	} {
 		var others []string
-		for _, n := range Needs(c.req) {
+		for _, n := range PrecheckedPermissions(c.req) {
 			others = append(others, n.Action+" "+n.Queue)
 		}
-		one := NeedOf(c.req)
+		one := PermissionOf(c.req)
 		if got := strings.Join(others, ", "); one.Action+" "+one.Queue != c.one || got != c.others {
 			t.Errorf("%s needs %v, and %s", c.req.Action(), one, got)
 		}
@@ -121,7 +121,7 @@ func TestRefusalsSayWhyInTheWordsOfAWS(t *testing.T) {
 		"User: anonymous is not authorized to perform: " + queue +
 			"because no resource-based policy allows the sqs:SendMessage action": {"", Decision{}},
 	} {
-		if got := home.Refusal(c.caller, Need{"SendMessage", "jobs"}, c.Decision); got.Text != want || got.Code != wire.AccessDenied {
+		if got := home.AccessDenied(c.caller, Permission{"SendMessage", "jobs"}, c.Decision); got.Text != want || got.Code != wire.AccessDenied {
 			t.Errorf("got %s\nwant %s", got.Text, want)
 		}
 	}
@@ -141,8 +141,8 @@ func BenchmarkDecide(b *testing.B) {
 	req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "jobs"}}
 	b.ReportAllocs()
 	for b.Loop() {
-		c := Call{Need: NeedOf(req), By: by, Time: time.Now()}
-		if !Decide(u.Find(&c), policies.Policy(text).Find(&c)).Allowed() {
+		c := Request{Permission: PermissionOf(req), By: by, Time: time.Now()}
+		if !Decide(u.Evaluate(&c), policies.Policy(text).Evaluate(&c)).Allowed() {
 			b.Fatal("denied")
 		}
 	}

@@ -16,14 +16,14 @@ import (
 	"sqsd/node/queue"
 )
 
-// Change is what somebody wants to be different.
+// Change is an operation on the user database.
 type Change struct {
 	Do       string   `json:"do"` // one of changes
 	User     string   `json:"user,omitempty"`
 	Key      string   `json:"key,omitempty"` // its id, or the name of its user if that has no other one
 	Policies []Policy `json:"policies,omitempty"`
 	Users    []*User  `json:"users,omitempty"` // with their keys, from another cluster
-	// For is how long a new key is good, such as 1h; for ever if empty. One that is rotated stays good for so long.
+	// For is the lifetime of a new key, such as 1h; empty means no expiry. For a rotation it is how long the old key stays valid.
 	For string `json:"for,omitempty"`
 
 	made *Key // that the change adds
@@ -66,21 +66,21 @@ const forgotten = time.Hour
 func (c *Change) check(account iam.Account) error {
 	lacks := func(k *Key) bool { return k.Secret == "" && !k.Ended(time.Now()) }
 	for i, u := range c.Users {
-		if u == nil || !userPattern.MatchString(u.Name) || slices.ContainsFunc(u.Keys, func(k *Key) bool { return k == nil || !IsKey(k.ID) }) {
-			return errors.New("these are no users: each needs a name, and keys that sqsd has made")
+		if u == nil || !userPattern.MatchString(u.Name) || slices.ContainsFunc(u.Keys, func(k *Key) bool { return k == nil || !IsReplicatedKey(k.ID) }) {
+			return errors.New("invalid user list: each user needs a name, and only access keys that sqsd generated can be imported")
 		}
 		if slices.ContainsFunc(c.Users[:i], func(o *User) bool { return o.Name == u.Name }) {
-			return fmt.Errorf("user %s is there twice: take one of them away", u.Name)
+			return fmt.Errorf("user %s is listed twice: remove one entry", u.Name)
 		}
 		if slices.ContainsFunc(u.Keys, lacks) {
-			return fmt.Errorf("user %s has a key without its secret: sqsd user export saves both, sqsd user list does not", u.Name)
+			return fmt.Errorf("user %s has an access key without its secret: import the output of sqsd user export, not of sqsd user list", u.Name)
 		}
 		if _, err := rights(account, u.Name, u.Policies); err != nil {
 			return fmt.Errorf("user %s: %w", u.Name, err)
 		}
 	}
 	user, err := rights(account, "", c.Policies)
-	return cmp.Or(err, user.Fault)
+	return cmp.Or(err, user.Warning)
 }
 
 // next is the document that follows another one when the change is made.
@@ -91,7 +91,7 @@ func (c *Change) next(before queue.Users) (after queue.Users, err error) {
 	}
 	change := changes[c.Do]
 	if change == nil {
-		return after, fmt.Errorf("%q is no change of users", c.Do)
+		return after, fmt.Errorf("unknown user operation %q", c.Do)
 	}
 	if c.made == nil || !d.has(c.made.ID) { // else it is made, and the answer was lost
 		if err := change(&d, c); err != nil {
@@ -103,7 +103,7 @@ func (c *Change) next(before queue.Users) (after queue.Users, err error) {
 	}
 	text, err := json.Marshal(d.Document)
 	if err == nil && len(text) > maxDocument {
-		err = errors.New("all users with their keys and policies may have 1 MiB together: remove some")
+		err = errors.New("the user database would exceed 1 MiB: remove unused users, access keys or policies")
 	}
 	return queue.Users{Version: before.Version + 1, Document: string(text)}, err
 }
@@ -114,7 +114,7 @@ func (d *draft) user(name string) (*User, error) {
 			return u, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no user %q", name)
+	return nil, fmt.Errorf("user %q does not exist", name)
 }
 
 // key finds the key that a change is about, and has the change name it from then on.
@@ -131,10 +131,10 @@ func (d *draft) key(c *Change) (*User, *Key, error) {
 			c.User, c.Key = u.Name, found[0].ID
 			return u, found[0], nil
 		case u.Name == c.Key:
-			return nil, nil, fmt.Errorf("user %s has %d keys: say which one", u.Name, len(found))
+			return nil, nil, fmt.Errorf("user %s has %d access keys: specify one by its ID", u.Name, len(found))
 		}
 	}
-	return nil, nil, fmt.Errorf("nobody has the access key %q", c.Key)
+	return nil, nil, fmt.Errorf("access key %q does not exist", c.Key)
 }
 
 // userPattern is what AWS allows.
@@ -142,7 +142,7 @@ var userPattern = regexp.MustCompile(`^[A-Za-z0-9_+=,.@-]{1,64}$`)
 
 func (d *draft) addUser(c *Change) error {
 	if !userPattern.MatchString(c.User) {
-		return errors.New("the name of a user must be 1 to 64 letters, digits and _+=,.@-")
+		return errors.New("a user name must be 1 to 64 letters, digits and _+=,.@-")
 	}
 	d.insert(&User{Name: c.User})
 	return nil
@@ -203,7 +203,7 @@ func (d *draft) rotateKey(c *Change) error {
 	case err != nil:
 		return err
 	case !k.Ends.IsZero():
-		return errors.New("a key that ends is not rotated: create another one")
+		return errors.New("an access key with an expiry time cannot be rotated: create a new one")
 	}
 	keep, err := c.life()
 	if err != nil {
@@ -231,7 +231,7 @@ func (c *Change) life() (time.Duration, error) {
 	}
 	life, err := value.Duration(c.For)
 	if err != nil || life < time.Second {
-		return 0, fmt.Errorf("%q must be a time of a second or more, such as 1h", c.For)
+		return 0, fmt.Errorf("%q must be a duration of at least one second, such as 1h", c.For)
 	}
 	return life, nil
 }

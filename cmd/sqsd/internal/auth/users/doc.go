@@ -1,19 +1,19 @@
-// Package users knows who may call: users with their keys and policies.
+// Package users manages users, their access keys and their policies.
 //
-// Those whom all nodes of a cluster know are one small document ([Document]), which every shard has as bytes with a version (queue.Users). Each node takes the latest
-// that any of its replicas has, and reads it once ([Register.Take]). Calls need no more than that:
+// The user database is one small versioned document ([Document]) that every shard replicates as opaque bytes (queue.Users). Each node
+// parses the newest version that any of its replicas has ([Registry.Update]). A request needs nothing else:
 //
-//   - The node that takes a call finds the secret there, and checks the signature. It asks a leader first if it does not know the
-//     access key, which may be new ([Register.Lookup]).
-//   - The leader that carries the call out has at least the document of its shard. So it knows whether the key is still good, and
-//     what its user may do. That is for package gate.
+//   - The receiving node looks up the secret and verifies the signature. If it does not know the access key, which may be new, it first
+//     asks the leader of shard 0 ([Registry.Lookup]).
+//   - The leader that executes the request has at least its own shard's version, so it knows whether the key is still valid and what its
+//     user may do (package auth).
 //
-// A change is made in shard 0 first, which takes a document only if nobody else was faster, and then given to all others
-// ([Register.Change]). When they have it, no leader goes by an older one. A shard that cannot be reached gets it later.
+// A change is committed in shard 0 by compare-and-swap on the version and then replicated to all other shards ([Registry.Change]). An
+// unreachable shard receives it later.
 //
-// A credentials file, in the form of AWS's shared credentials, has more users, whom only the nodes that have the file know
-// ([Register.OpenFile]). Policies may stand in files beside it. What cannot be understood changes nothing, and no message says what is
-// in the file. The access keys that sqsd makes begin with letters of their own, so nobody mistakes them for those of a file.
+// A credentials file in the format of AWS's shared credentials adds users that are local to the nodes with that file
+// ([Registry.OpenFile]). Their policy files are in the same directory. An invalid file leaves the previous users in place, and errors
+// never quote its contents. Generated access keys have a reserved prefix, so the two kinds cannot collide.
 //
-// Whether a request is signed well is for package wire, and what policies mean for package access.
+// Package wire verifies signatures, and package iam evaluates policies.
 package users

@@ -12,12 +12,12 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/iam"
 )
 
-// Document is all users, in order of name.
+// Document is the user database, sorted by name.
 type Document struct {
 	Users []*User `json:"users"`
 }
 
-// User is somebody who may have keys, and may do what policies allow.
+// User is a replicated user.
 type User struct {
 	Name     string   `json:"name"`
 	Disabled bool     `json:"disabled,omitzero"`
@@ -25,13 +25,13 @@ type User struct {
 	Keys     []*Key   `json:"keys,omitempty"`
 }
 
-// Policy is a ready-made one, or has a text.
+// Policy is an identity policy. If Text is empty, Name selects a built-in policy.
 type Policy struct {
 	Name string `json:"name"`
 	Text string `json:"text,omitempty"`
 }
 
-// Key is a key pair of a user.
+// Key is an access key with its secret.
 type Key struct {
 	ID      string    `json:"id"`
 	Secret  string    `json:"secret,omitempty"` // empty once it is revoked
@@ -47,8 +47,8 @@ type Key struct {
 // prefix begins the access keys of these users.
 const prefix = "SQSD"
 
-// IsKey says whether an access key belongs to one of these users, if to anybody.
-func IsKey(accessKey string) bool { return strings.HasPrefix(accessKey, prefix) }
+// IsReplicatedKey reports whether an access key has the prefix of replicated users. It does not check that the key exists.
+func IsReplicatedKey(accessKey string) bool { return strings.HasPrefix(accessKey, prefix) }
 
 // newKey makes a key pair as long as those of AWS, since some programs check that. One that ends has a session token.
 func newKey(now time.Time, life time.Duration) *Key {
@@ -59,7 +59,7 @@ func newKey(now time.Time, life time.Duration) *Key {
 	return k
 }
 
-// Ended says whether the key can sign no more.
+// Ended reports whether the key has expired or was revoked.
 func (k *Key) Ended(now time.Time) bool { return !k.Ends.IsZero() && !now.Before(k.Ends) }
 
 // parse reads a document from its text, which is empty if there is none yet.

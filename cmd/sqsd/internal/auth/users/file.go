@@ -8,8 +8,8 @@ import (
 	"sqsd/cmd/sqsd/internal/config/reload"
 )
 
-// OpenFile reads a credentials file, and again whenever it or a policy beside it has changed, until ctx ends. Its profiles are users
-// whom this node alone knows.
+// OpenFile loads a credentials file, and reloads it until ctx ends whenever it or one of its policy files changes. Its profiles are users
+// local to this node.
 func (r *Register) OpenFile(ctx context.Context, name string) error {
 	return reload.Watch(ctx, r.logger, func(read reload.Read) error { return r.useFile(name, read) })
 }
@@ -37,6 +37,6 @@ func (r *Register) useFile(name string, read reload.Read) error {
 		names = append(names, p.name)
 	}
 	r.file.Store(&holders)
-	r.logger.Info("credentials read", "file", name, "profiles", names)
+	r.logger.Info("loaded credentials file", "file", name, "profiles", names)
 	return nil
 }

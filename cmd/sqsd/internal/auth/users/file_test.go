@@ -61,7 +61,7 @@ func TestPoliciesStandBesideTheKeys(t *testing.T) {
 	x := newFixture()
 	may := func(action string) bool {
 		u := x.User("A")
-		return u.Find(&iam.Call{Need: iam.Need{Action: action, Queue: "jobs"}, By: &wire.Access{}}).Effect == iam.Allow
+		return u.Evaluate(&iam.Request{Permission: iam.Permission{Action: action, Queue: "jobs"}, By: &wire.Access{}}).Effect == iam.Allow
 	}
 	allow := func(action string) string {
 		return `{"Statement":{"Effect":"Allow","Action":"sqs:` + action + `","Resource":"*"}}`
@@ -80,7 +80,7 @@ func TestPoliciesStandBesideTheKeys(t *testing.T) {
 		if err := x.save(step.name, step.text); (err == nil) != step.good {
 			t.Errorf("%s %s: %v", step.name, step.text, err)
 		}
-		if owner := x.User("A").Owner; !owner && !may(step.may) || step.not != "" && (owner || may(step.not)) {
+		if owner := x.User("A").Admin; !owner && !may(step.may) || step.not != "" && (owner || may(step.not)) {
 			t.Errorf("%s %s: want %s, and not %s", step.name, step.text, step.may, step.not)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// profile is a key pair in a credentials file, and who has it.
+// profile is one section of a credentials file.
 type profile struct {
 	name      string // for logs; it means nothing to clients
 	accessKey string
@@ -71,7 +71,7 @@ func parseProfiles(content string) ([]profile, error) {
 		return nil, err
 	}
 	if len(p.profiles) == 0 {
-		return nil, fmt.Errorf("the file has no key pair: write a line [name], then %s and %s", accessKeySetting, secretSetting)
+		return nil, fmt.Errorf("the file has no credentials: add a [name] line, followed by %s and %s", accessKeySetting, secretSetting)
 	}
 	return p.profiles, nil
 }
@@ -95,10 +95,10 @@ func (p *parser) read(text string) error {
 	}
 	name, given, found := strings.Cut(text, "=")
 	if !found {
-		return p.refuse("it is neither [name] nor a setting like %s = value", accessKeySetting)
+		return p.errorf("expected [name] or a setting such as %s = value", accessKeySetting)
 	}
 	if len(p.profiles) == 0 {
-		return p.refuse("a setting stands before the first [name]")
+		return p.errorf("a setting appears before the first [name]")
 	}
 	return p.set(strings.ToLower(strings.TrimSpace(name)), strings.TrimSpace(given))
 }
@@ -110,13 +110,13 @@ func (p *parser) startProfile(text string) error {
 	name := strings.TrimSpace(strings.TrimSuffix(text[1:], "]"))
 	name = value.Unquote(strings.TrimPrefix(name, "profile ")) // as ~/.aws/config has it
 	if !strings.HasSuffix(text, "]") || name == "" || strings.ContainsAny(name, "[]") {
-		return p.refuse("a profile must be like [name]")
+		return p.errorf("a profile header must have the form [name]")
 	}
 	if first, twice := p.names[name]; twice {
-		return p.refuse("the profile stands in line %d already", first)
+		return p.errorf("the profile is already defined on line %d", first)
 	}
 	if len(p.profiles) == maxProfiles {
-		return p.refuse("there are more than %d profiles", maxProfiles)
+		return p.errorf("there are more than %d profiles", maxProfiles)
 	}
 	p.names[name] = p.line
 	p.given = map[string]bool{}
@@ -127,22 +127,22 @@ func (p *parser) startProfile(text string) error {
 // set takes one setting of the profile that is being read.
 func (p *parser) set(name, given string) error {
 	if p.given[name] {
-		return p.refuse("the profile has this setting already")
+		return p.errorf("the profile already has this setting")
 	}
 	p.given[name] = true
 	if value.Unquote(given) != given {
-		return p.refuse("%s stands in quotes, which some of AWS's tools take for a part of it: write it without", name)
+		return p.errorf("%s is quoted, and some AWS tools treat quotes as part of the value: remove them", name)
 	}
 	if placeholder.MatchString(given) {
-		return p.refuse("%s is a placeholder: write what it stands for", name)
+		return p.errorf("%s is a placeholder: replace it with the real value", name)
 	}
 	pair := &p.profiles[len(p.profiles)-1]
 	var err error
 	switch name {
 	case accessKeySetting:
 		pair.accessKey, err = given, check(given, accessKeyPattern, maxKeyBytes, "letters, digits and _.-")
-		if err == nil && IsKey(given) {
-			err = errors.New("begins like those that sqsd key create makes, which no file can have")
+		if err == nil && IsReplicatedKey(given) {
+			err = errors.New("starts with " + prefix + ", which is reserved for keys from sqsd key create")
 		}
 	case secretSetting:
 		pair.Secret, err = given, check(given, visiblePattern, maxSecretBytes, "visible ASCII characters without spaces")
@@ -151,16 +151,16 @@ func (p *parser) set(name, given string) error {
 	case expirationSetting:
 		pair.Expires, err = time.Parse(time.RFC3339, given)
 		if err != nil {
-			err = errors.New("must be a time like 2030-12-31T23:59:59Z")
+			err = errors.New("must be a time such as 2030-12-31T23:59:59Z")
 		}
 	case policySetting:
 		pair.policy, err = given, check(given, policyPattern, maxPolicyBytes, "letters, digits and _.-, with commas between several names")
 	default:
-		return p.refuse("the setting is unknown: known are %s, %s, %s, %s and %s",
+		return p.errorf("unknown setting: the valid settings are %s, %s, %s, %s and %s",
 			accessKeySetting, secretSetting, tokenSetting, expirationSetting, policySetting)
 	}
 	if err != nil {
-		return p.refuse("%s %w", name, err)
+		return p.errorf("%s %w", name, err)
 	}
 	return nil
 }
@@ -184,12 +184,12 @@ func (p *parser) endProfile() error {
 		}
 	}
 	if first, twice := p.keys[pair.accessKey]; twice {
-		return fmt.Errorf("line %d: the profile has the same access key as the one in line %d", pair.line, first)
+		return fmt.Errorf("line %d: the profile has the same access key as the profile on line %d", pair.line, first)
 	}
 	p.keys[pair.accessKey] = pair.line
 	return nil
 }
 
-func (p *parser) refuse(format string, args ...any) error {
+func (p *parser) errorf(format string, args ...any) error {
 	return fmt.Errorf("line %d: %w", p.line, fmt.Errorf(format, args...))
 }

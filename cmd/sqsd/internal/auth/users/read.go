@@ -9,8 +9,8 @@ import (
 	"sqsd/wire"
 )
 
-// reads are those of the document at its leader. There is one at a time, and a hundred in a second at most, however many access keys
-// strangers make up. All who wait share the next one.
+// reads batches reads of the user database from its leader. One read runs at a time, at most 100 per second, however many unknown access
+// keys clients send. All waiting callers share the next read.
 type reads struct {
 	turn chan struct{} // holds something while a read is under way
 	mu   sync.Mutex
@@ -40,7 +40,7 @@ func (r *Register) refresh(ctx context.Context) *wire.Error {
 	case <-this.done:
 		return this.err
 	case <-ctx.Done():
-		return wire.Errorf(wire.ServiceUnavailable, "The service is not available: nobody has said in time who the users are.")
+		return wire.Errorf(wire.ServiceUnavailable, "The service is not available: timed out reading the user database.")
 	}
 }
 

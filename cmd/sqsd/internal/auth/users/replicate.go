@@ -10,14 +10,13 @@ import (
 	"sqsd/wire"
 )
 
-// patience is how long a change or a list waits for shards that have no leader.
-const patience = 10 * time.Second
+// shardTimeout limits how long a change or a listing waits for shards without a leader.
+const shardTimeout = 10 * time.Second
 
-// Change makes a change for the holder of an access key, or for an operator if that is empty. It returns the key that the change has
-// added, if it has, and the shards that could not be reached: there the users are still those of before. No other shard carries out
-// anything any more that the change forbids.
+// Change applies a change on behalf of an access key, or of an operator if accessKey is empty. It returns the key that it created, if any,
+// and the unreachable shards, which still have the previous version. All other shards enforce the change by the time it returns.
 func (r *Register) Change(ctx context.Context, accessKey string, c *Change) (made *Key, behind []node.ShardID, refused *wire.Error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
 	defer cancel()
 	if err := c.check(r.account); err != nil {
 		return nil, nil, wire.Errorf(wire.InvalidParameterValue, "%v", err)
@@ -27,8 +26,8 @@ func (r *Register) Change(ctx context.Context, accessKey string, c *Change) (mad
 	}
 	for {
 		before := r.latest.Load()
-		if IsKey(accessKey) && !before.holders[accessKey].Owner {
-			return nil, nil, wire.Errorf(wire.AccessDenied, "Only those whom no policy binds may change users.")
+		if IsReplicatedKey(accessKey) && !before.holders[accessKey].Admin {
+			return nil, nil, wire.Errorf(wire.AccessDenied, "Only admins can change users.")
 		}
 		next, err := c.next(before.Users)
 		if err != nil {
@@ -40,17 +39,17 @@ func (r *Register) Change(ctx context.Context, accessKey string, c *Change) (mad
 		}
 		r.Take(*has.(*queue.Users))
 		if *has.(*queue.Users) == next { // else somebody was faster
-			return c.made, r.spread(ctx), nil
+			return c.made, r.replicate(ctx), nil
 		}
 	}
 }
 
 // List lists the users, without what is secret, and the shards that could not be reached and may not know them yet.
 func (r *Register) List(ctx context.Context) (d *Document, behind []node.ShardID, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
 	defer cancel()
 	r.refresh(ctx) // if that fails, shard 0 is behind
-	behind = r.spread(ctx)
+	behind = r.replicate(ctx)
 	all, err := parse(r.latest.Load().Document)
 	d = all.public()
 	r.learnUses(ctx)
@@ -61,7 +60,7 @@ func (r *Register) List(ctx context.Context) (d *Document, behind []node.ShardID
 
 // Export is all users with what is secret. If shard 0 cannot be reached it is behind, and they are as this node knew them.
 func (r *Register) Export(ctx context.Context) (d Document, behind []node.ShardID, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
 	defer cancel()
 	if r.refresh(ctx) != nil {
 		behind = []node.ShardID{0}
@@ -70,12 +69,12 @@ func (r *Register) Export(ctx context.Context) (d Document, behind []node.ShardI
 	return d, behind, err
 }
 
-// spread gives the latest document to all shards that do not have it, and returns those that could not be reached when ctx ends. They get
-// it as soon as they can be, as long as this node runs.
-func (r *Register) spread(ctx context.Context) (behind []node.ShardID) {
-	var all []*handover
+// replicate replicates the latest version to all shards and returns those that it has not reached when ctx ends. Replication to them
+// continues while this node runs.
+func (r *Register) replicate(ctx context.Context) (behind []node.ShardID) {
+	var all []*replication
 	for shard := range node.ShardID(r.shards.Shards()) {
-		all = append(all, r.handOver(shard))
+		all = append(all, r.replicateTo(shard))
 	}
 	for shard, h := range all {
 		select {
@@ -89,27 +88,27 @@ func (r *Register) spread(ctx context.Context) (behind []node.ShardID) {
 	return behind
 }
 
-// handover brings the latest document to a shard. There is at most one for each, however many wait for it.
-type handover struct {
+// replication copies the latest version to one shard. All waiting callers share it.
+type replication struct {
 	done  chan struct{}
 	given atomic.Bool
 }
 
-// handOver begins a handover, or finds the one that is under way.
-func (r *Register) handOver(shard node.ShardID) *handover {
+// replicateTo starts a replication, or returns the one in progress.
+func (r *Register) replicateTo(shard node.ShardID) *replication {
 	r.taking.Lock()
 	defer r.taking.Unlock()
-	h := r.handovers[shard]
+	h := r.replications[shard]
 	if h == nil {
-		h = &handover{done: make(chan struct{})}
-		r.handovers[shard] = h
+		h = &replication{done: make(chan struct{})}
+		r.replications[shard] = h
 		go h.run(r, shard)
 	}
 	return h
 }
 
 // run gives the shard the latest document until there is no later one.
-func (h *handover) run(r *Register, shard node.ShardID) {
+func (h *replication) run(r *Register, shard node.ShardID) {
 	defer close(h.done)
 	for {
 		latest := r.latest.Load().Users
@@ -117,7 +116,7 @@ func (h *handover) run(r *Register, shard node.ShardID) {
 		r.taking.Lock()
 		if !given || r.latest.Load().Version == latest.Version {
 			h.given.Store(given)
-			delete(r.handovers, shard)
+			delete(r.replications, shard)
 			r.taking.Unlock()
 			return
 		}

@@ -33,9 +33,9 @@ func FuzzCutSealedHead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body string) {
 		switch head, rest, ok := CutSealedHead(body); {
 		case !ok && rest != body:
-			t.Errorf("%q is not sealed, and was cut", body)
+			t.Errorf("%q is not encrypted, but was parsed", body)
 		case ok && string(head.Append(nil))+rest != body:
-			t.Errorf("%q was cut into %+v and %q", body, head, rest)
+			t.Errorf("%q was split into %+v and %q", body, head, rest)
 		case ok && isText(body):
 			t.Errorf("a client may send %q", body)
 		}

@@ -13,7 +13,7 @@ func (h *Handler) submit(r *http.Request, req Request) (Response, *Error) {
 	submitted := *attempt
 	resp, err := h.backend.Do(r.Context(), req)
 	if err != nil && err.LeaderLost {
-		if next := again(r.Header, req); next != nil {
+		if next := retryAfterLeaderLoss(r.Header, req); next != nil {
 			resp, err = h.backend.Do(r.Context(), next)
 		}
 	}
@@ -25,10 +25,10 @@ func (h *Handler) submit(r *http.Request, req Request) (Response, *Error) {
 	return resp, err
 }
 
-// again returns the request to submit to the next leader, or nil if a retry is unsafe or the client would not retry. An SDK with attempts
+// retryAfterLeaderLoss returns the request to submit to the next leader, or nil if a retry is unsafe or the client would not retry. An SDK with attempts
 // left would, but it exhausts its retry quota when many requests fail together. Other clients must learn that the outcome is unknown.
 // A retried receive does not wait for messages, since its time may be nearly over. A retried send is a replay and is stored once.
-func again(header http.Header, lost Request) Request {
+func retryAfterLeaderLoss(header http.Header, lost Request) Request {
 	if number, limit := sdkAttempts(header); number >= limit {
 		return nil
 	}

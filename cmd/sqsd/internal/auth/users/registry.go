@@ -14,57 +14,57 @@ import (
 	"sqsd/wire"
 )
 
-// Register is who may call, as a node knows it. It may be used from many goroutines.
+// Register is a node's view of all users. It is safe for concurrent use.
 type Register struct {
 	account iam.Account
 	logger  *slog.Logger
 	shards  Shards
 	running context.Context    // until Close
-	Close   context.CancelFunc // ends what it does by itself
+	Close   context.CancelFunc // stops background work
 
-	file      atomic.Pointer[map[string]holder] // by access key: who is in the credentials file
-	latest    atomic.Pointer[edition]
-	taking    sync.Mutex                 // held to change latest and handovers
-	handovers map[node.ShardID]*handover // under way
-	reads     reads
-	uses      uses
+	file         atomic.Pointer[map[string]holder] // by access key: who is in the credentials file
+	latest       atomic.Pointer[edition]
+	taking       sync.Mutex                    // guards changes to latest and replications
+	replications map[node.ShardID]*replication // in progress
+	reads        reads
+	uses         uses
 }
 
-// Shards are those of the cluster, as the node's host reaches them.
+// Shards gives access to the cluster's shards.
 type Shards interface {
 	wire.Backend
-	// Shards is their number.
+	// Shards returns the number of shards.
 	Shards() int
 	// Insist has one of them carry out a command that may come twice. It tries again while the shard has no leader, until ctx ends.
 	Insist(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
 }
 
-// edition is a document, read.
+// edition is a parsed version of the user database.
 type edition struct {
 	queue.Users
 	holders map[string]holder // by access key: those who can sign
 }
 
-// holder is somebody who has a key pair.
+// holder is an access key with its user.
 type holder struct {
 	wire.Credential
 	iam.User
 }
 
-// New makes a register that knows nobody yet.
+// New returns an empty registry.
 func New(account iam.Account, logger *slog.Logger) *Register {
-	r := &Register{account: account, logger: logger, handovers: map[node.ShardID]*handover{}, reads: reads{turn: make(chan struct{}, 1)},
-		uses: uses{known: Uses{Days: map[string]string{}}, saved: true}}
+	r := &Register{account: account, logger: logger, replications: map[node.ShardID]*replication{}, reads: reads{turn: make(chan struct{}, 1)},
+		uses: uses{known: Usage{Days: map[string]string{}}, saved: true}}
 	r.running, r.Close = context.WithCancel(context.Background())
 	r.file.Store(&map[string]holder{})
 	r.latest.Store(&edition{})
 	return r
 }
 
-// Open tells the register where the shards are. Only [Register.Take] may come before.
+// Open connects the registry to the shards. Only [Registry.Update] may be called before it.
 func (r *Register) Open(shards Shards) { r.shards = shards }
 
-// Take takes a document if it is newer than the one that is known.
+// Take installs a version of the user database if it is newer than the current one.
 func (r *Register) Take(u queue.Users) {
 	r.taking.Lock()
 	defer r.taking.Unlock()
@@ -74,18 +74,18 @@ func (r *Register) Take(u queue.Users) {
 	}
 }
 
-// read finds out who can sign. Whoever has a policy that is not understood may do nothing.
+// read indexes the usable access keys. A user with a policy that cannot be parsed is denied everything.
 func (r *Register) read(u queue.Users, before *edition) *edition {
 	e := &edition{u, map[string]holder{}}
 	d, err := parse(u.Document)
 	if err != nil {
-		r.logger.Error("the users are not understood: nobody of them can call", "version", u.Version)
+		r.logger.Error("cannot parse the user database; all its users are denied", "version", u.Version)
 		return e
 	}
 	for _, u := range d.Users {
 		user, err := rights(r.account, u.Name, u.Policies)
 		if err != nil {
-			r.logger.Error("a user has a policy that is not understood, and may do nothing", "user", u.Name, "error", err)
+			r.logger.Error("cannot parse a user's policy; the user is denied", "user", u.Name, "error", err)
 			user = r.account.DeniedUser(u.Name, err)
 		}
 		for _, k := range u.Keys {
@@ -101,12 +101,12 @@ func (r *Register) read(u queue.Users, before *edition) *edition {
 	return e
 }
 
-// Faults are what cannot exist in the policies of those who can sign, by user and sorted.
+// Faults lists, sorted by user, the policy elements that can never match.
 func (r *Register) Faults() (all []string) {
 	for _, holders := range []map[string]holder{r.latest.Load().holders, *r.file.Load()} {
 		for _, h := range holders {
-			if h.Fault != nil {
-				all = append(all, h.Name()+": "+h.Fault.Error())
+			if h.Warning != nil {
+				all = append(all, h.Name()+": "+h.Warning.Error())
 			}
 		}
 	}
@@ -114,12 +114,12 @@ func (r *Register) Faults() (all []string) {
 	return slices.Compact(all)
 }
 
-// Nobody says that no user has a key that can sign, as far as this node knows.
+// Nobody reports whether this node knows no usable access key.
 func (r *Register) Nobody() bool { return len(r.latest.Load().holders)+len(*r.file.Load()) == 0 }
 
 // holder finds who has an access key, as far as this node knows.
 func (r *Register) holder(accessKey string) (h holder, known bool) {
-	if IsKey(accessKey) {
+	if IsReplicatedKey(accessKey) {
 		h, known = r.latest.Load().holders[accessKey]
 	} else {
 		h, known = (*r.file.Load())[accessKey]
@@ -127,14 +127,14 @@ func (r *Register) holder(accessKey string) (h holder, known bool) {
 	return h, known
 }
 
-// User is whoever has an access key that is good now, as far as this node knows; the zero User if nobody has it.
+// User returns the holder of a valid access key as known to this node, or the anonymous user.
 func (r *Register) User(accessKey string) iam.User {
-	user, _ := r.Judge(accessKey)
+	user, _ := r.Resolve(accessKey)
 	return user
 }
 
-// Judge is User, and says why there is none.
-func (r *Register) Judge(accessKey string) (iam.User, *wire.Error) {
+// Resolve returns the holder of an access key as known to this node, or an error if the key is unknown or expired.
+func (r *Register) Resolve(accessKey string) (iam.User, *wire.Error) {
 	switch h, known := r.holder(accessKey); {
 	case !known:
 		return iam.User{}, wire.InvalidToken()
@@ -145,11 +145,11 @@ func (r *Register) Judge(accessKey string) (iam.User, *wire.Error) {
 	}
 }
 
-// Lookup finds the key pair of an access key; the zero Credential if nobody has it. One that all nodes know may be new: then a
-// leader is asked.
+// Lookup returns the credential of an access key, or the zero Credential if there is none. An unknown replicated key may be new, so Lookup
+// then asks the leader.
 func (r *Register) Lookup(ctx context.Context, accessKey string) (wire.Credential, *wire.Error) {
 	h, known := r.holder(accessKey)
-	if !known && IsKey(accessKey) {
+	if !known && IsReplicatedKey(accessKey) {
 		if err := r.refresh(ctx); err != nil {
 			return wire.Credential{}, err
 		}
@@ -158,15 +158,15 @@ func (r *Register) Lookup(ctx context.Context, accessKey string) (wire.Credentia
 	return h.Credential, nil
 }
 
-// Confirm refuses an access key that all nodes know and that is not good any more, whatever this node knew. Whoever decides something by
-// [Register.User] that no leader judges must ask first.
+// Confirm checks a replicated access key against the latest user database. Call it before a decision based on [Registry.User] that no
+// leader will check again.
 func (r *Register) Confirm(ctx context.Context, accessKey string) *wire.Error {
-	if !IsKey(accessKey) {
+	if !IsReplicatedKey(accessKey) {
 		return nil
 	}
 	if err := r.refresh(ctx); err != nil {
 		return err
 	}
-	_, err := r.Judge(accessKey)
+	_, err := r.Resolve(accessKey)
 	return err
 }

@@ -10,26 +10,26 @@ import (
 	"sqsd/wire"
 )
 
-// lookPath is where tests look into queues of LocalStack without receiving anything. It answers as ReceiveMessage does, with the
-// messages that can be received, and with ShowInvisible=true and ShowDelayed=true also the others.
-const lookPath = "/_aws/sqs/messages"
+// peekPath is LocalStack's endpoint for reading messages without receiving them. It responds like ReceiveMessage with the visible
+// messages; ShowInvisible=true and ShowDelayed=true add the others.
+const peekPath = "/_aws/sqs/messages"
 
-// maxLook bounds the messages in an answer.
-const maxLook = 10_000
+// maxPeek limits the messages in a response.
+const maxPeek = 10_000
 
-// look answers at lookPath.
-func (e *Endpoint) look(backend wire.Backend) http.Handler {
+// peekHandler serves peekPath.
+func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if e.cfg.SQS.Verifier != nil || !e.cfg.Trusts(r) {
-			http.Error(w, "messages are shown here on the node's own machine only, and not if callers must sign", http.StatusForbidden)
+			http.Error(w, "this endpoint is available only from localhost and only while authentication is off", http.StatusForbidden)
 			return
 		}
 		if isFromPage(r) {
-			http.Error(w, "web pages may not look into queues", http.StatusForbidden)
+			http.Error(w, "web pages are not allowed to peek at messages", http.StatusForbidden)
 			return
 		}
 		query := r.URL.Query()
-		o := &onlooker{backend: backend, hidden: isSet(query.Get("ShowInvisible")), delayed: isSet(query.Get("ShowDelayed"))}
+		o := &peekBackend{backend: backend, hidden: isSet(query.Get("ShowInvisible")), delayed: isSet(query.Get("ShowDelayed"))}
 		sqs, err := wire.NewHandler(o, e.cfg.SQS)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -44,17 +44,17 @@ func (e *Endpoint) look(backend wire.Backend) http.Handler {
 
 func isSet(value string) bool { return value == "1" || strings.EqualFold(value, "true") }
 
-// onlooker is a backend whose receives change nothing.
-type onlooker struct {
+// peekBackend is a backend that turns a receive into a peek.
+type peekBackend struct {
 	backend         wire.Backend
 	hidden, delayed bool // messages in flight and delayed ones are wanted, too
 }
 
 // Do implements wire.Backend.
-func (o *onlooker) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	receive, ok := req.(*wire.ReceiveMessageRequest)
 	if !ok {
-		return nil, wire.Errorf(wire.UnknownOperation, "This address is for ReceiveMessage only.")
+		return nil, wire.Errorf(wire.UnknownOperation, "This endpoint supports only ReceiveMessage.")
 	}
 	receive.AttributeNames, receive.MessageAttributeNames = wire.Names{"All"}, wire.Names{"All"}
 	answer := &wire.ReceiveMessageResponse{}
@@ -69,14 +69,14 @@ func (o *onlooker) Do(ctx context.Context, req wire.Request) (wire.Response, *wi
 			o.show(answer, &page.Messages[i])
 			peek.After = page.Messages[i].Position
 		}
-		if !page.More || len(answer.Messages) >= maxLook {
+		if !page.More || len(answer.Messages) >= maxPeek {
 			return answer, nil
 		}
 	}
 }
 
 // show adds a message to an answer if it is wanted.
-func (o *onlooker) show(answer *wire.ReceiveMessageResponse, seen *wire.PeekedMessage) {
+func (o *peekBackend) show(answer *wire.ReceiveMessageResponse, seen *wire.PeekedMessage) {
 	if seen.State == wire.InFlight && !o.hidden || seen.State == wire.Delayed && !o.delayed {
 		return
 	}

@@ -12,8 +12,8 @@ import (
 // maxGather is how much of an answer is put together to be written at once.
 const maxGather = 64 << 10
 
-// answer implements http.ResponseWriter.
-type answer struct {
+// response implements http.ResponseWriter.
+type response struct {
 	conn   *conn
 	header http.Header
 	status int
@@ -22,7 +22,7 @@ type answer struct {
 	err    error
 }
 
-func (a *answer) reset() {
+func (a *response) reset() {
 	if a.header == nil || cap(a.text) > maxGather {
 		a.header, a.text = http.Header{}, nil
 	}
@@ -31,10 +31,10 @@ func (a *answer) reset() {
 }
 
 // Header implements http.ResponseWriter.
-func (a *answer) Header() http.Header { return a.header }
+func (a *response) Header() http.Header { return a.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (a *answer) WriteHeader(status int) {
+func (a *response) WriteHeader(status int) {
 	if a.status != 0 {
 		return
 	}
@@ -60,7 +60,7 @@ func (a *answer) WriteHeader(status int) {
 }
 
 // Write implements http.ResponseWriter.
-func (a *answer) Write(p []byte) (int, error) {
+func (a *response) Write(p []byte) (int, error) {
 	if a.status == 0 {
 		a.WriteHeader(http.StatusOK)
 	}
@@ -71,7 +71,7 @@ func (a *answer) Write(p []byte) (int, error) {
 	return len(p), a.err
 }
 
-func (a *answer) flush() {
+func (a *response) flush() {
 	if a.err == nil {
 		_, a.err = a.conn.Write(a.text)
 	}
@@ -79,7 +79,7 @@ func (a *answer) flush() {
 }
 
 // end writes the rest. It returns false if the connection is to end.
-func (a *answer) end() (more bool) {
+func (a *response) end() (more bool) {
 	if a.status == 0 {
 		a.header["Content-Length"] = []string{"0"}
 		a.WriteHeader(http.StatusOK)

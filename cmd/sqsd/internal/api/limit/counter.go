@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Notice counts something that may happen very often, and says it in the log once in a while.
+// Notice counts a frequent event and logs it at most once a minute.
 type Notice struct {
 	logger *slog.Logger
 	text   string
@@ -16,20 +16,20 @@ type Notice struct {
 	said  time.Time
 }
 
-// NewNotice makes a notice with the text for the log.
+// NewNotice returns a counter that logs the given message.
 func NewNotice(logger *slog.Logger, text string) *Notice { return &Notice{logger: logger, text: text} }
 
 // noticeEvery is the least time between two lines in the log.
 const noticeEvery = time.Minute
 
-// Add counts once more. The log has the latest case, with more about it.
+// Add counts one event. about holds its log attributes.
 func (n *Notice) Add(about ...any) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.count++
 	if now := time.Now(); n.said.IsZero() || now.Sub(n.said) >= noticeEvery {
 		n.said = now
-		n.logger.Warn(n.text, append(about, "times", n.count)...)
+		n.logger.Warn(n.text, append(about, "count", n.count)...)
 	}
 }
 

@@ -22,7 +22,7 @@ func TestACallThatLostItsLeaderIsMadeAgainForSDKsThatWouldRepeatIt(t *testing.T)
 		{"attempt=1; max=3", send, true},
 		{"attempt=1; max=3", &SendMessageRequest{}, false}, // nobody knows which call it is of
 	} {
-		next := again(http.Header{"Amz-Sdk-Request": {c.said}}, c.lost)
+		next := retryAfterLeaderLoss(http.Header{"Amz-Sdk-Request": {c.said}}, c.lost)
 		if (next != nil) != c.again {
 			t.Errorf("%q, %s: made again %t, want %t", c.said, c.lost.Action(), next != nil, c.again)
 		}

@@ -17,9 +17,9 @@ import (
 	"sqsd/cmd/sqsd/internal/server/ticker"
 )
 
-// Uses says on which days keys were last used, in UTC. Each node notes the calls that come to it in a file of its own, and takes over what
-// others have noted. So a use costs no entry in a log, and a node that leaves for ever takes little of it along.
-type Uses struct {
+// Usage records the UTC day on which each access key was last used. Each node tracks its own requests in a local file and merges the
+// records of its peers. Usage therefore costs no log entry, and little is lost when a node leaves permanently.
+type Usage struct {
 	// Since is the day from which on no use is missing. Versions that do not note them say nothing.
 	Since string            `json:"since"`
 	Days  map[string]string `json:"days"` // by access key
@@ -31,7 +31,7 @@ const usesFormat = 1
 // usesFile is what the file has.
 type usesFile struct {
 	Format int `json:"format"`
-	Uses
+	Usage
 }
 
 // read takes over what the file says.
@@ -45,13 +45,13 @@ func (u *uses) read() error {
 		return err
 	}
 	if f.Format > usesFormat {
-		return fmt.Errorf("%s has format %d, and this sqsd knows up to %d", u.cfg.File, f.Format, usesFormat)
+		return fmt.Errorf("%s has format %d, but this sqsd supports formats up to %d", u.cfg.File, f.Format, usesFormat)
 	}
-	u.known = f.Uses
+	u.known = f.Usage
 	return nil
 }
 
-// UsesQuestion is what nodes ask each other, to learn each other's Uses.
+// UsesQuestion is the peer query for another node's usage. Its text is part of the protocol between nodes.
 const UsesQuestion = "when were keys used?"
 
 const (
@@ -61,12 +61,12 @@ const (
 	noteEvery, learnEvery = 5 * time.Second, time.Minute
 )
 
-// UsesConfig says how a node learns of uses.
+// UsesConfig configures usage tracking.
 type UsesConfig struct {
-	File     string // that has them
-	New      bool   // the node was never called before
-	Unsigned bool   // nobody has to sign, so nobody knows who calls
-	// Others asks the nodes that can be reached the UsesQuestion.
+	File     string // path of the usage file
+	New      bool   // the node has never served a request
+	Unsigned bool   // authentication is off, so usage is unknown
+	// Others sends the usage query to all reachable nodes. It may be nil.
 	Others func(context.Context) (answers [][]byte)
 }
 
@@ -75,7 +75,7 @@ type uses struct {
 	cfg UsesConfig
 
 	mu    sync.Mutex
-	known Uses
+	known Usage
 	saved bool // the file has all of it
 }
 
@@ -84,7 +84,7 @@ func today() string { return time.Now().UTC().Format(time.DateOnly) }
 // tomorrow is the next whole day: if uses are missing now, it is the first one of which all may be known.
 func tomorrow() string { return time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly) }
 
-// OpenUses reads when keys were used.
+// OpenUses loads the usage file.
 func (r *Register) OpenUses(cfg UsesConfig) {
 	u := &r.uses
 	u.mu.Lock()
@@ -92,7 +92,7 @@ func (r *Register) OpenUses(cfg UsesConfig) {
 	u.cfg = cfg
 	err := u.read()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.logger.Warn("it is not known any more when keys were used", "error", err)
+		r.logger.Warn("cannot read the access key usage file; last-used dates are lost", "error", err)
 	}
 	u.saved = err == nil
 	switch {
@@ -107,7 +107,7 @@ func (r *Register) OpenUses(cfg UsesConfig) {
 	}
 }
 
-// WatchUses notes when keys are used until ctx ends.
+// WatchUses records key usage until ctx ends.
 func (r *Register) WatchUses(ctx context.Context) {
 	for round, goesOn := 1, true; goesOn; round++ {
 		if goesOn = ticker.Wait(ctx, noteEvery); goesOn && round%int(learnEvery/noteEvery) == 0 {
@@ -121,12 +121,12 @@ func (r *Register) WatchUses(ctx context.Context) {
 // noteUses takes over which keys have signed a request since it was called last.
 func (r *Register) noteUses(e *edition) {
 	if r.uses.cfg.Unsigned {
-		r.uses.merge(Uses{Since: tomorrow()})
+		r.uses.merge(Usage{Since: tomorrow()})
 	}
 	for key, h := range e.holders {
 		if h.Used.Load() {
 			h.Used.Store(false)
-			r.uses.merge(Uses{always, map[string]string{key: today()}})
+			r.uses.merge(Usage{always, map[string]string{key: today()}})
 		}
 	}
 }
@@ -137,16 +137,16 @@ func (r *Register) learnUses(ctx context.Context) {
 		return
 	}
 	for _, answer := range r.uses.cfg.Others(ctx) {
-		var u Uses
+		var u Usage
 		if json.Unmarshal(answer, &u) != nil || u.Since == "" {
-			u = Uses{Since: tomorrow()} // its calls are not noted yet
+			u = Usage{Since: tomorrow()} // its calls are not noted yet
 		}
 		r.uses.merge(u)
 	}
 }
 
 // merge keeps the later days.
-func (u *uses) merge(more Uses) {
+func (u *uses) merge(more Usage) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if more.Since > u.known.Since {
@@ -159,7 +159,7 @@ func (u *uses) merge(more Uses) {
 	}
 }
 
-// AnswerUses is the answer to the UsesQuestion.
+// AnswerUses returns this node's response to the usage query.
 func (r *Register) AnswerUses() []byte {
 	r.noteUses(r.latest.Load())
 	r.uses.mu.Lock()
@@ -186,7 +186,7 @@ func (r *Register) saveUses() {
 		err = datadir.WriteFile(u.cfg.File, 0o600, datadir.Bytes(text))
 	}
 	if err != nil {
-		r.logger.Warn("the file with the last uses of keys cannot be written", "error", err)
+		r.logger.Warn("cannot write the access key usage file", "error", err)
 	}
 }
 
@@ -210,7 +210,7 @@ func (u *uses) tell(all *Document) {
 	}
 }
 
-// Use is when the key was last used, for people.
+// Use describes when the key was last used, for display.
 func (k *Key) Use() string {
 	switch {
 	case k.LastUsed != "":

@@ -18,18 +18,18 @@ func TestAKeyIsNotCalledUnusedForDaysOfWhichNobodyKnows(t *testing.T) {
 	created, _ := time.Parse(time.DateOnly, "2026-12-05")
 	for _, c := range []struct {
 		name, says string
-		known      Uses
+		known      Usage
 	}{
-		{"all nodes have noted all of its time", "never", Uses{Since: first}},
-		{"one has begun later", "not since " + second, Uses{Since: second}},
-		{"it was used", first, Uses{Since: second, Days: map[string]string{"k": first}}},
-		{"uses are missing now", "-", Uses{Since: tomorrow()}},
-		{"the server says nothing", "-", Uses{}},
+		{"all nodes have noted all of its time", "never", Usage{Since: first}},
+		{"one has begun later", "not since " + second, Usage{Since: second}},
+		{"it was used", first, Usage{Since: second, Days: map[string]string{"k": first}}},
+		{"uses are missing now", "-", Usage{Since: tomorrow()}},
+		{"the server says nothing", "-", Usage{}},
 	} {
 		k := &Key{ID: "k", Created: created}
 		if c.known.Since != "" {
-			u := &uses{known: Uses{Days: map[string]string{}}}
-			u.merge(Uses{Since: always})
+			u := &uses{known: Usage{Days: map[string]string{}}}
+			u.merge(Usage{Since: always})
 			u.merge(c.known)
 			u.tell(&Document{Users: []*User{{Keys: []*Key{k}}}})
 		}
@@ -58,7 +58,7 @@ func TestTheFileOfUsesHasAVersion(t *testing.T) {
 func TestUsesAreKeptFromStartToStartAndLearntFromOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "uses")
-		start := func(isNew bool, answers ...string) (known Uses) {
+		start := func(isNew bool, answers ...string) (known Usage) {
 			r := New(iam.Account{}, slog.New(slog.DiscardHandler))
 			ctx, end := context.WithCancel(t.Context())
 			r.OpenUses(UsesConfig{File: file, New: isNew, Others: func(context.Context) (all [][]byte) {

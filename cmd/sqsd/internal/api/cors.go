@@ -6,32 +6,31 @@ import (
 	"strings"
 )
 
-// AnyOrigin stands for the pages of all sites.
+// AnyOrigin allows every CORS origin.
 const AnyOrigin = "*"
 
-// pages lets web pages call as far as they may: where callers have to sign, those of all sites, as at AWS; else those of the sites in
-// Config.WebOrigins. Any other could have the browser of somebody who can reach this node carry out what it likes.
-func (e *Endpoint) pages(next http.Handler) http.Handler {
+// cors applies the CORS policy. With authentication every origin is allowed, as on AWS. Without it only Config.WebOrigins are, because
+// any other site could send requests through the browser of a user who can reach this node.
+func (e *Endpoint) cors(next http.Handler) http.Handler {
 	isSigned := e.cfg.SQS.Verifier != nil
 	isOpen := isSigned || slices.Contains(e.cfg.WebOrigins, AnyOrigin)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		origin := r.Header.Get("Origin")
 		switch {
 		case origin != "" && (isOpen || slices.Contains(e.cfg.WebOrigins, origin)):
-			if letRead(w.Header(), r, origin); r.Method == http.MethodOptions {
+			if allowOrigin(w.Header(), r, origin); r.Method == http.MethodOptions {
 				return
 			}
 		case !isSigned && (isFromPage(r) || r.Method == http.MethodGet && !e.cfg.Trusts(r)):
-			http.Error(w, "web pages may not call, unless callers have to sign or --web-origins has their site", http.StatusForbidden)
+			http.Error(w, "requests from web pages are denied: enable authentication or add the origin to --web-origins", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// letRead has the browser show the answer to the page. Before a page sends what a form could not, the browser asks by OPTIONS whether
-// it may.
-func letRead(answer http.Header, r *http.Request, origin string) {
+// allowOrigin sets the CORS response headers, including those of a preflight request.
+func allowOrigin(answer http.Header, r *http.Request, origin string) {
 	answer.Set("Access-Control-Allow-Origin", origin)
 	answer.Set("Vary", "Origin")
 	answer.Set("Access-Control-Expose-Headers", "x-amzn-RequestId,x-amzn-ErrorType,x-amzn-query-error,Date")

@@ -1,0 +1,281 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/auth/audit"
+	"sqsd/cmd/sqsd/internal/auth/iam"
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/wire"
+)
+
+// Mode selects what happens to a request that a policy denies.
+type Mode string
+
+// The modes.
+const (
+	Off     Mode = "off"     // policies are ignored
+	Log     Mode = "log"     // denied requests are executed and written to the audit log
+	Enforce Mode = "enforce" // denied requests are rejected
+)
+
+// Config holds the dependencies of an Authorizer. Audit is used only in mode [Log]; all other fields are required.
+type Config struct {
+	Mode     Mode
+	Policies *iam.Cache
+	Users    *users.Register
+	Unsigned bool // authentication is off, so every caller is an administrator
+	Backend  wire.Backend
+	Audit    *audit.Log
+}
+
+// Gate is a wire.Backend that passes on the requests that policies allow.
+type Gate struct{ cfg Config }
+
+// New returns an Authorizer.
+func New(cfg Config) *Gate { return &Gate{cfg} }
+
+// Mode returns the configured mode.
+func (a *Gate) Mode() Mode { return a.cfg.Mode }
+
+// user returns the holder of an access key, or the anonymous user if the key is not valid.
+func (a *Gate) user(accessKey string) iam.User {
+	user, _ := a.lookup(accessKey)
+	return user
+}
+
+// lookup returns the user who holds an access key, or an error if the key is not valid. The empty key is the anonymous user.
+func (a *Gate) lookup(accessKey string) (iam.User, *wire.Error) {
+	switch {
+	case a.cfg.Unsigned:
+		return iam.User{Admin: true}, nil
+	case accessKey == "":
+		return iam.User{}, nil
+	}
+	return a.cfg.Users.Resolve(accessKey)
+}
+
+// Do implements wire.Backend.
+func (a *Gate) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	by := req.By()
+	if by.Access == nil || a.cfg.Mode == Off {
+		by.Access = nil
+		return a.cfg.Backend.Do(ctx, req)
+	}
+	if err := a.checkPolicy(ctx, req); err != nil {
+		return nil, err
+	}
+	switch user, invalid := a.lookup(by.Identity); {
+	case invalid != nil: // the key was removed or has expired since the signature check
+		return nil, invalid
+	case a.cfg.Mode == Enforce && (!user.Admin || users.IsReplicatedKey(by.Identity)):
+		if err := a.authorize(ctx, req, &user); err != nil {
+			return nil, err
+		}
+	case user.Admin:
+		by.Access = nil
+	case user.ARN == "": // only an enforced policy can allow an unsigned request
+		return nil, a.cfg.Policies.AccessDenied("", iam.PermissionOf(req), iam.Decision{})
+	default:
+		if err := a.checkPermissions(ctx, req, append(iam.PrecheckedPermissions(req), iam.PermissionOf(req))); err != nil && err.Code == wire.AccessDenied {
+			a.cfg.Audit.Unenforced(by.Access.Address, wire.ObserveRequest(req, err))
+		}
+		by.Access = nil
+	}
+	return a.cfg.Backend.Do(ctx, req)
+}
+
+// authorize evaluates the caller's identity policies and records the result for the shard's leader. For a replicated user the leader evaluates
+// them itself.
+func (a *Gate) authorize(ctx context.Context, req wire.Request, user *iam.User) *wire.Error {
+	by, need, needs := req.By(), iam.PermissionOf(req), iam.PrecheckedPermissions(req)
+	by.Access.Principal = user.ARN
+	if users.IsReplicatedKey(by.Identity) && need.Queue == "" {
+		needs = append(needs, need)
+	}
+	if err := a.checkPermissions(ctx, req, needs); err != nil || users.IsReplicatedKey(by.Identity) {
+		return err
+	}
+	d := a.decide(user, by, need, "")
+	if d.Effect == iam.Deny || d.Effect == iam.ImplicitDeny && need.Queue == "" {
+		return a.cfg.Policies.AccessDenied(by.Access.Principal, need, d)
+	}
+	by.Access.Allowed = d.Allowed()
+	return nil
+}
+
+// checkPermissions checks the permissions that the receiving node is responsible for, and denies the first one that the caller lacks.
+func (a *Gate) checkPermissions(ctx context.Context, req wire.Request, needs []iam.Permission) *wire.Error {
+	if len(needs) == 0 {
+		return nil
+	}
+	by := req.By()
+	if err := a.cfg.Users.Confirm(ctx, by.Identity); err != nil {
+		return err
+	}
+	permit := func(needs []iam.Permission) *wire.Error {
+		for _, need := range needs {
+			policy, err := a.PolicyOf(ctx, need.Queue)
+			if err != nil {
+				return err
+			}
+			if d := a.Decide(by, need, policy); !d.Allowed() {
+				return a.cfg.Policies.AccessDenied(a.user(by.Identity).ARN, need, d)
+			}
+		}
+		return nil
+	}
+	if err := permit(needs); err != nil {
+		return err
+	}
+	returns, err := a.redrivePermissions(ctx, req) // last, because this queries every shard
+	if err != nil {
+		return err
+	}
+	return permit(returns)
+}
+
+// redrivePermissions lists the permissions that a move task without a destination needs: SendMessage on every source queue of its dead-letter queue.
+func (a *Gate) redrivePermissions(ctx context.Context, req wire.Request) (needs []iam.Permission, err *wire.Error) {
+	start, ok := req.(*wire.StartMessageMoveTaskRequest)
+	if !ok || start.Destination != "" {
+		return nil, nil
+	}
+	for after := ""; ; {
+		resp, err := a.cfg.Backend.Do(ctx, &wire.ListDeadLetterSourceQueuesRequest{
+			QueueRef: wire.QueueRef{Name: start.Source}, MaxResults: wire.Int(wire.MaxListResults), After: after,
+		})
+		if err != nil {
+			return nil, wire.MissingARN(err, "SourceArn", start.SourceARN)
+		}
+		page := resp.(*wire.ListDeadLetterSourceQueuesResponse)
+		for _, name := range page.QueueURLs {
+			needs = append(needs, iam.Permission{Action: "SendMessage", Queue: name})
+		}
+		if after = page.NextToken; after == "" {
+			return needs, nil
+		}
+	}
+}
+
+// Binds reports whether a policy can deny the caller's requests.
+func (a *Gate) Binds(by *wire.Caller) bool {
+	return a.cfg.Mode == Enforce && by.Access != nil && !a.Owns(by)
+}
+
+// Owns reports whether the caller is an administrator, to whom no policy applies in any mode.
+func (a *Gate) Owns(by *wire.Caller) bool { return a.user(by.Identity).Admin }
+
+// PolicyOf reads a queue's policy. The policy is empty if the queue has none or does not exist.
+func (a *Gate) PolicyOf(ctx context.Context, queue string) (string, *wire.Error) {
+	if queue == "" {
+		return "", nil
+	}
+	resp, err := a.cfg.Backend.Do(ctx, &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: queue}})
+	switch {
+	case err != nil && err.Code == wire.QueueDoesNotExist:
+		return "", nil
+	case err != nil:
+		return "", err
+	}
+	text, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrPolicy)
+	return text, nil
+}
+
+// Decide evaluates one permission of a caller against the identity policies and the given queue policy.
+func (a *Gate) Decide(by *wire.Caller, need iam.Permission, policy string) iam.Decision {
+	user := a.user(by.Identity)
+	return a.decide(&user, by, need, policy)
+}
+
+func (a *Gate) decide(user *iam.User, by *wire.Caller, need iam.Permission, policy string) iam.Decision {
+	if by.Access == nil || user.Admin {
+		return iam.Decision{Finding: iam.Finding{Effect: iam.Allow}}
+	}
+	caller := *by.Access
+	caller.Principal = user.ARN
+	call := iam.Request{Permission: need, By: &caller, Time: time.Now()}
+	return iam.Decide(user.Evaluate(&call), a.cfg.Policies.Policy(policy).Evaluate(&call))
+}
+
+// Judge returns the authorization hook that a shard's leader runs (see node.Config). It evaluates the queue policy and the identity
+// policies of replicated users.
+func Judge(policies *iam.Cache, known *users.Register) func(req wire.Request, policy string) *wire.Error {
+	return func(req wire.Request, policy string) *wire.Error {
+		by, user := req.By(), iam.User{}
+		if users.IsReplicatedKey(by.Identity) {
+			var err *wire.Error
+			if user, err = known.Resolve(by.Identity); err != nil {
+				return err
+			}
+		}
+		if by.Access == nil || user.Admin {
+			return nil
+		}
+		caller := *by.Access
+		caller.Principal = cmp.Or(user.ARN, caller.Principal) // the identity policies and the principal must be the same user's
+		call := iam.Request{Permission: iam.PermissionOf(req), By: &caller, Time: time.Now()}
+		own := user.Evaluate(&call)
+		if by.Access.Allowed {
+			own.Effect = iam.Allow
+		}
+		if d := iam.Decide(own, policies.Policy(policy).Evaluate(&call)); !d.Allowed() {
+			return policies.AccessDenied(caller.Principal, call.Permission, d)
+		}
+		return nil
+	}
+}
+
+// PolicyFault explains why a queue policy does not have its apparent effect, or returns "". In mode [Off] a policy may contain elements
+// that only AWS supports.
+func (a *Gate) PolicyFault(queue, policy string) string {
+	p := a.cfg.Policies.Policy(policy)
+	fault := p.Warning
+	if written, err := wire.ReadPolicy(policy); err == nil && a.cfg.Mode == Off {
+		fault = written.Lint()
+	} else if fault == nil && policy != "" {
+		fault = a.checkResource(queue, p)
+	}
+	if fault == nil {
+		return ""
+	}
+	return fault.Error()
+}
+
+// checkResource rejects a policy in which no statement covers its own queue.
+func (a *Gate) checkResource(queue string, p *iam.Policy) error {
+	if p.Covers(queue) {
+		return nil
+	}
+	return fmt.Errorf("no statement has the Resource %s, so the policy would never apply", wire.QueueARN(a.cfg.Policies.Region, a.cfg.Policies.ID, queue))
+}
+
+// checkPolicy rejects a new queue policy that is unsupported or has no effect. Setting the queue's current policy again is allowed.
+func (a *Gate) checkPolicy(ctx context.Context, req wire.Request) *wire.Error {
+	var attributes wire.Pairs
+	switch req := req.(type) {
+	case *wire.CreateQueueRequest:
+		attributes = req.Attributes
+	case *wire.SetQueueAttributesRequest:
+		attributes = req.Attributes
+	}
+	text, _ := attributes.Get(wire.AttrPolicy)
+	if text == "" {
+		return nil
+	}
+	p, err := a.cfg.Policies.QueuePolicy(text)
+	if err == nil {
+		if err = a.checkResource(req.Queue(), p); err != nil {
+			if current, failed := a.PolicyOf(ctx, req.Queue()); failed != nil || current == text {
+				return failed
+			}
+		}
+	}
+	if err != nil {
+		return wire.Errorf(wire.InvalidAttributeValue, "Invalid value for the parameter Policy. %v.", err)
+	}
+	return nil
+}
