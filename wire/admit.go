@@ -58,7 +58,7 @@ func (h *Handler) admit(r *http.Request, req validator) *Error {
 
 // noQueueURL refuses a URL that no queue can have here.
 func (h *Handler) noQueueURL(r *http.Request, url string) *Error {
-	return Errorf(QueueDoesNotExist, absentQueue+": %q is not the URL of a queue here. "+
+	return Errorf(QueueDoesNotExist, absentQueue+": %q is not a queue URL of this server. "+
 		"Queue URLs have this form: %s", truncate(url, maxEcho/4), h.view(r).example(url))
 }
 

@@ -22,13 +22,13 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) (*bytes.Buffe
 		return nil, refused
 	}
 	if err != nil {
-		return nil, Errorf(Serialization, "The request body could not be read to its end.")
+		return nil, Errorf(Serialization, "The request body could not be read completely.")
 	}
 	return body, nil
 }
 
 func bodyTooLong(limit int64) *Error {
-	return Errorf(InvalidParameterValue, "The request body must have at most %d bytes.", limit)
+	return Errorf(InvalidParameterValue, "The request body must not exceed %d bytes.", limit)
 }
 
 // maxPooledBuffer is the size above which a buffer is not kept for reuse, in bytes.

@@ -31,7 +31,7 @@ func parseQuery(text string) ([]queryParameter, *Error) {
 		name, badName := url.QueryUnescape(name)
 		value, badValue := url.QueryUnescape(value)
 		if badName != nil || badValue != nil {
-			return nil, Errorf(Serialization, "The URL has a parameter that is not valid URL encoding.")
+			return nil, Errorf(Serialization, "The URL has a parameter with invalid URL encoding.")
 		}
 		query = append(query, queryParameter{name, value})
 	}

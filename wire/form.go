@@ -38,7 +38,7 @@ func parseForm(texts ...string) (*form, *Error) {
 				return nil, Errorf(InvalidParameterValue, "A request can have at most %d parameters.", MaxFormParameters)
 			}
 			if !f.add(parameter) {
-				return nil, Errorf(Serialization, "The parameter %s is not valid URL encoding of UTF-8 text.", clip(parameter))
+				return nil, Errorf(Serialization, "The parameter %s is not URL-encoded UTF-8.", clip(parameter))
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (f *form) bytes(name string) []byte {
 	}
 	value, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		f.refuse(Errorf(Serialization, "The parameter %s is not base64.", name))
+		f.refuse(Errorf(Serialization, "The parameter %s is not valid base64.", name))
 	}
 	return value
 }
@@ -169,7 +169,7 @@ func (f *form) pairs(list, name, value string) Pairs {
 	slices.SortFunc(pairs, comparePairs)
 	for i := 1; i < len(pairs); i++ {
 		if pairs[i].Name == pairs[i-1].Name {
-			f.refuse(BadValue(list, pairs[i].Name, "It is given twice."))
+			f.refuse(BadValue(list, pairs[i].Name, "It is specified twice."))
 		}
 	}
 	return pairs
@@ -189,7 +189,7 @@ func (f *form) attributes(list string) MessageAttributes {
 	slices.SortFunc(attributes, compareAttributes)
 	for i := 1; i < len(attributes); i++ {
 		if attributes[i].Name == attributes[i-1].Name {
-			f.refuse(badAttribute(attributes[i].Name, "It is given twice."))
+			f.refuse(badAttribute(attributes[i].Name, "It is specified twice."))
 		}
 	}
 	return attributes

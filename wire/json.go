@@ -32,7 +32,7 @@ func (jsonCodec) decode(r *http.Request, body []byte) (call, *Error) {
 	name, ok := strings.CutPrefix(target, jsonTargetPrefix)
 	row, known := actions[name]
 	if !ok || !known || r.Method != http.MethodPost {
-		return call{}, Errorf(UnknownOperation, "The method %s with the target %q is no known operation.",
+		return call{}, Errorf(UnknownOperation, "The method %s with the target %q is not a known operation.",
 			clip(r.Method), clip(target))
 	}
 	req := row.request()
@@ -67,12 +67,12 @@ func describeJSONError(err error) string {
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
 		where := clip(string(wrong.JSONPointer))
 		if errors.Is(wrong, errNotText) {
-			return fmt.Sprintf("the member %s must be text, in quotes.", where)
+			return fmt.Sprintf("the member %s must be a string.", where)
 		}
-		return fmt.Sprintf("the member %s has a value of a wrong type or form.", where)
+		return fmt.Sprintf("the member %s has the wrong type or format.", where)
 	}
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return fmt.Sprintf("it is not JSON that can be read, from byte %d on.", broken.ByteOffset)
+		return fmt.Sprintf("invalid JSON at byte %d.", broken.ByteOffset)
 	}
 	return err.Error() + "."
 }

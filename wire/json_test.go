@@ -261,7 +261,7 @@ func FuzzJSONRoundTrip(f *testing.F) {
 func TestANumberWhereAnAttributeMustBeTextIsNamed(t *testing.T) {
 	w := post(newTestHandler(t, new(fakeBackend), Config{}), "SetQueueAttributes", sendTo+`"Attributes":{"DelaySeconds":3}}`)
 	expectRefusal(t, w, Serialization)
-	if !strings.Contains(w.Body.String(), "/Attributes/DelaySeconds must be text") {
+	if !strings.Contains(w.Body.String(), "/Attributes/DelaySeconds must be a string") {
 		t.Errorf("got %s", w.Body)
 	}
 }

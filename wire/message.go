@@ -53,7 +53,7 @@ func (m *NewMessage) check(fifo bool) *Error {
 	}
 	if fifo && m.DelaySeconds.Or(0) > 0 {
 		return BadValue("DelaySeconds", strconv.Itoa(int(m.DelaySeconds.Value)),
-			"A FIFO queue delays all messages alike.")
+			"A FIFO queue supports only a queue-level delay.")
 	}
 	if err := checkAttributes(m.MessageAttributes); err != nil {
 		return err
@@ -190,17 +190,17 @@ func (a *MessageAttribute) check() *Error {
 	}
 	base, label, labelled := strings.Cut(a.DataType, ".")
 	if labelled && label == "" || utf8.RuneCountInString(a.DataType) > MaxAttributeNameLength || !isText(label) {
-		return badAttribute(a.Name, "The data type can have a label after a dot and 256 characters in all.")
+		return badAttribute(a.Name, "The data type can have a label after a dot and at most 256 characters in total.")
 	}
 	switch base {
 	case "Binary":
 		if len(a.BinaryValue) == 0 || a.StringValue != "" {
-			return badAttribute(a.Name, "A Binary attribute must have a BinaryValue, not empty, and no other.")
+			return badAttribute(a.Name, "A Binary attribute must have a non-empty BinaryValue and no other value.")
 		}
 		return nil
 	case "String", "Number":
 		if a.StringValue == "" || len(a.BinaryValue) > 0 {
-			return badAttribute(a.Name, "A String or Number must have a StringValue, not empty, and no other.")
+			return badAttribute(a.Name, "A String or Number attribute must have a non-empty StringValue and no other value.")
 		}
 	default:
 		return badAttribute(a.Name, "The data type must be String, Number or Binary.")

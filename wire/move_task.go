@@ -62,13 +62,13 @@ func (r *StartMessageMoveTaskRequest) content() *Error {
 		}
 		switch {
 		case r.DestinationARN == r.SourceARN:
-			return BadValue("DestinationArn", r.DestinationARN, "It is the source of the task.")
+			return BadValue("DestinationArn", r.DestinationARN, "The destination must differ from the source.")
 		case IsFIFO(r.Destination) != IsFIFO(r.Source):
 			return BadValue("DestinationArn", r.DestinationARN, "Source and destination must be queues of the same type.")
 		}
 	}
 	if len(r.Positions) > MaxMovePositions || !slices.IsSorted(r.Positions) {
-		return Errorf(InvalidParameterValue, "A task can be told to move at most %d messages, in send order.", MaxMovePositions)
+		return Errorf(InvalidParameterValue, "A move task can select at most %d messages, listed in send order.", MaxMovePositions)
 	}
 	return checkRange("MaxNumberOfMessagesPerSecond", r.MaxNumberOfMessagesPerSecond, 1, MaxMoveRate)
 }
@@ -99,7 +99,7 @@ func (r *ListMessageMoveTasksRequest) content() *Error {
 func readARN(parameter, arn string, name *string) *Error {
 	_, _, queue, ok := ParseARN(arn)
 	if !ok {
-		return BadValue(parameter, arn, "It is not the ARN of a queue.")
+		return BadValue(parameter, arn, "It is not a queue ARN.")
 	}
 	*name = queue
 	return nil

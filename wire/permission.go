@@ -35,22 +35,22 @@ func (r *AddPermissionRequest) content() *Error {
 		return err
 	}
 	if len(r.Actions) > MaxStatementActions {
-		return Errorf(OverLimit, "A permission can have at most %d actions, and this one has %d.", MaxStatementActions, len(r.Actions))
+		return Errorf(OverLimit, "A permission can have at most %d actions, but this one has %d.", MaxStatementActions, len(r.Actions))
 	}
 	for _, action := range r.Actions {
 		if !IsGrantable(action) {
-			return BadValue("ActionName", action, "It is not an action that others can be permitted.")
+			return BadValue("ActionName", action, "This action cannot be granted to other accounts.")
 		}
 	}
 	if len(r.AWSAccountIDs) == 0 {
 		return Errorf(InvalidParameterValue, "The request must contain at least one element of the parameter AWSAccountIds.")
 	}
 	if len(r.AWSAccountIDs) > MaxPolicyPrincipals {
-		return Errorf(OverLimit, "A permission can have at most %d accounts, and this one has %d.", MaxPolicyPrincipals, len(r.AWSAccountIDs))
+		return Errorf(OverLimit, "A permission can have at most %d accounts, but this one has %d.", MaxPolicyPrincipals, len(r.AWSAccountIDs))
 	}
 	for _, account := range r.AWSAccountIDs {
 		if !isAccount(account) {
-			return BadValue("AWSAccountIds", account, "It is not the id of an account.")
+			return BadValue("AWSAccountIds", account, "It is not an account ID.")
 		}
 	}
 	return nil

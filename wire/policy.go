@@ -46,7 +46,7 @@ type PolicyWord string
 // UnmarshalJSONFrom reads any single value.
 func (w *PolicyWord) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	if k := dec.PeekKind(); k == '{' || k == '[' || k == 'n' {
-		return errors.New("a text is missing")
+		return errors.New("expected a string")
 	}
 	token, err := dec.ReadToken()
 	*w = PolicyWord(token.String())
@@ -84,7 +84,7 @@ func jsonFault(text string, err error) error {
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		if first := strings.TrimSpace(text); first != "" && !strings.ContainsAny(first[:1], "{[/#") {
 			line, _, _ := strings.Cut(first, "\n")
-			return fmt.Errorf("it must begin with {, and begins with %q", clip(line))
+			return fmt.Errorf("it must begin with {, not with %q", clip(line))
 		}
 		before := text[:min(int(broken.ByteOffset), len(text))]
 		line := before[strings.LastIndexByte(before, '\n')+1:]
@@ -93,11 +93,11 @@ func jsonFault(text string, err error) error {
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
 		switch {
 		case errors.Is(err, json.ErrUnknownName):
-			return fmt.Errorf("%s: a policy has no such element; names are case sensitive", wrong.JSONPointer)
+			return fmt.Errorf("%s: unknown element; names are case sensitive", wrong.JSONPointer)
 		case wrong.Err != nil:
 			return fmt.Errorf("%s: %w", wrong.JSONPointer, wrong.Err)
 		}
-		return fmt.Errorf("%s has a value of a wrong type", cmp.Or(string(wrong.JSONPointer), "it"))
+		return fmt.Errorf("%s has the wrong type", cmp.Or(string(wrong.JSONPointer), "it"))
 	}
 	return err
 }
@@ -105,8 +105,8 @@ func jsonFault(text string, err error) error {
 // adviceOn says what is right in the place of what people write into JSON by mistake.
 func adviceOn(rest string) string {
 	for mistake, right := range map[string]string{
-		"'": `; texts are in double quotes`, "“": `; texts are in straight quotes`, "/": "; JSON has no comments", "#": "; JSON has no comments",
-		",": "; there is a comma too many",
+		"'": `; strings need double quotes`, "“": `; strings need straight quotes`, "/": "; JSON has no comments", "#": "; JSON has no comments",
+		",": "; remove the extra comma",
 	} {
 		if strings.HasPrefix(rest, mistake) {
 			return right
@@ -201,8 +201,8 @@ func (s *PolicyStatement) checkActions(where string) *Error {
 	for _, action := range all {
 		name, ok := strings.CutPrefix(strings.ToLower(string(action)), "sqs:")
 		if !ok || name != "*" && !slices.ContainsFunc(PermissionNames(), func(known string) bool { return strings.EqualFold(known, name) }) {
-			return BadValue("ActionName", string(action), "In the policy of a queue an action must be sqs:* or one of SQS, such as sqs:SendMessage. "+
-				"Batches are covered by the single action.")
+			return BadValue("ActionName", string(action), "An action in a queue policy must be sqs:* or an SQS action, such as sqs:SendMessage. "+
+				"A batch action is covered by its single action.")
 		}
 	}
 	return nil

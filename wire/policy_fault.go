@@ -38,12 +38,12 @@ func (s *PolicyStatement) Lint() error {
 	}
 	for _, resource := range slices.Concat(s.Resource, s.NotResource) {
 		if !isResource(string(resource)) {
-			return fmt.Errorf("there can be no resource %q: it must be * or like arn:aws:sqs:us-east-1:000000000000:jobs", clip(string(resource)))
+			return fmt.Errorf("invalid resource %q: it must be * or an ARN such as arn:aws:sqs:us-east-1:000000000000:jobs", clip(string(resource)))
 		}
 	}
 	for _, operator := range slices.Sorted(maps.Keys(s.Condition)) {
 		if !operatorPattern.MatchString(operator) {
-			return fmt.Errorf("there is no condition operator %q; names are case sensitive, as in StringEquals", clip(operator))
+			return fmt.Errorf("unknown condition operator %q; names are case sensitive, as in StringEquals", clip(operator))
 		}
 		for _, key := range slices.Sorted(maps.Keys(s.Condition[operator])) {
 			for _, value := range s.Condition[operator][key] {
@@ -61,9 +61,9 @@ var principalKinds = []string{"AWS", "CanonicalUser", "Federated", "Service"}
 func principalFault(kind, name string) error {
 	switch {
 	case !slices.Contains(principalKinds, kind):
-		return fmt.Errorf("there is no kind %q of principals: it must be one of %s", clip(kind), strings.Join(principalKinds, ", "))
+		return fmt.Errorf("unknown principal type %q: it must be one of %s", clip(kind), strings.Join(principalKinds, ", "))
 	case kind == "AWS" && !isPrincipalName(name), name == "" || hasSpaceAround(name):
-		return fmt.Errorf("there can be no principal %q: it must be *, the number of an account, or like arn:aws:iam::000000000000:user/shop",
+		return fmt.Errorf("invalid principal %q: it must be *, an account ID, or an ARN such as arn:aws:iam::000000000000:user/shop",
 			clip(name))
 	}
 	return nil
@@ -122,7 +122,7 @@ var accountKey = regexp.MustCompile(`(?i)^aws:(principal|source|resource)account
 func conditionFault(operator, key, value string) error {
 	switch {
 	case hasSpaceAround(key):
-		return errors.New("the key has a space too many")
+		return errors.New("the key has an extra space")
 	case strings.Contains(operator, "Date") && !strings.Contains(value, "${"):
 		at, err := PolicyTime(value)
 		if err == nil && (at.Year() < 2000 || at.Year() > 9999) {
@@ -130,16 +130,16 @@ func conditionFault(operator, key, value string) error {
 		}
 		return err
 	case (strings.Contains(operator, "Arn") || strings.EqualFold(key, "aws:username")) && hasSpaceAround(value):
-		return fmt.Errorf("%q has a space too many", clip(value))
+		return fmt.Errorf("%q has an extra space", clip(value))
 	case accountKey.MatchString(key) && operator != "Null" && !strings.ContainsAny(value, "*?$") && !isAccount(value):
-		return fmt.Errorf("%q is no account: that has twelve digits, also where it begins with 0", clip(value))
+		return fmt.Errorf("%q is not an account ID: it must have twelve digits, including leading zeros", clip(value))
 	case strings.EqualFold(key, "aws:PrincipalArn") && operator != "Null" && !strings.ContainsAny(value, "*?$") && !isPrincipalName(value):
-		return fmt.Errorf("%q can be nobody's ARN: it must be like arn:aws:iam::000000000000:user/shop", clip(value))
+		return fmt.Errorf("%q is not a principal ARN such as arn:aws:iam::000000000000:user/shop", clip(value))
 	}
 	return nil
 }
 
-var errNoTime = errors.New("a time must be like 2030-12-31T23:59:59Z")
+var errNoTime = errors.New("a time must have the form 2030-12-31T23:59:59Z")
 
 // PolicyTime reads a time as ISO 8601 has it, or in seconds since 1970.
 func PolicyTime(text string) (time.Time, error) {

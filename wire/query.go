@@ -34,7 +34,7 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *Error) {
 	name := f.read("Action")
 	if name == "" {
 		c.noAction = true
-		return call{}, Errorf(UnknownOperation, "The request has no parameter Action, such as Action=ReceiveMessage. "+
+		return call{}, Errorf(UnknownOperation, "The request has no Action parameter, such as Action=ReceiveMessage. "+
 			"Queue URLs have this form: %s", c.handler.view(r).example(r.URL.Path))
 	}
 	row, known := actions[name]

@@ -27,10 +27,10 @@ func ParseRedrivePolicy(text string) (RedrivePolicy, *Error) {
 		Count  OptInt `json:"maxReceiveCount"`
 	}
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
-		return refused("It is not a JSON object of deadLetterTargetArn and maxReceiveCount: " + jsonFault(text, err).Error() + ".")
+		return refused("It is not a JSON object with deadLetterTargetArn and maxReceiveCount: " + jsonFault(text, err).Error() + ".")
 	}
 	if !isQueueARN(document.Target) {
-		return refused("deadLetterTargetArn is not the ARN of a queue.")
+		return refused("deadLetterTargetArn is not a queue ARN.")
 	}
 	receives := document.Count.Value
 	if receives < 1 || receives > MaxReceiveCount {
@@ -92,23 +92,23 @@ func ParseRedriveAllowPolicy(text string) (RedriveAllowPolicy, *Error) {
 		Sources    []string `json:"sourceQueueArns"`
 	}
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
-		return refused("It is not a JSON object of redrivePermission and sourceQueueArns: " + jsonFault(text, err).Error() + ".")
+		return refused("It is not a JSON object with redrivePermission and sourceQueueArns: " + jsonFault(text, err).Error() + ".")
 	}
 	switch document.Permission {
 	case allowAll, denyAll:
 		if document.Sources != nil {
-			return refused("sourceQueueArns goes with byQueue only.")
+			return refused("sourceQueueArns is valid only with byQueue.")
 		}
 	case byQueue:
 		if n := len(document.Sources); n == 0 || n > MaxSourceQueueARNs {
-			return refused("byQueue needs 1 to " + strconv.Itoa(MaxSourceQueueARNs) + " sourceQueueArns.")
+			return refused("byQueue requires 1 to " + strconv.Itoa(MaxSourceQueueARNs) + " sourceQueueArns.")
 		}
 	default:
 		return RedriveAllowPolicy{}, Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. "+
 			"redrivePermission must be allowAll, denyAll or byQueue, not %q.", AttrRedriveAllowPolicy, clip(document.Permission))
 	}
 	if slices.ContainsFunc(document.Sources, func(arn string) bool { return !isQueueARN(arn) }) {
-		return refused("sourceQueueArns has an element that is not the ARN of a queue.")
+		return refused("sourceQueueArns has an element that is not a queue ARN.")
 	}
 	return RedriveAllowPolicy{document.Permission, document.Sources}, nil
 }

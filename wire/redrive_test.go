@@ -19,10 +19,10 @@ func TestRedrivePolicyIsReadAndWrittenInOneForm(t *testing.T) {
 
 func TestAMistakeInARedrivePolicyIsFound(t *testing.T) {
 	for text, says := range map[string]string{
-		`{'maxReceiveCount': 5}`:        "character 2: invalid character '\\'' at start of value; texts are in double quotes",
+		`{'maxReceiveCount': 5}`:        "character 2: invalid character '\\'' at start of value; strings need double quotes",
 		`{"maxReceiveCount": "five"}`:   "/maxReceiveCount: wrong type",
 		`denyAll`:                       "it must begin with {",
-		`{"sourceQueueArns": "jobs", }`: "/sourceQueueArns has a value of a wrong type",
+		`{"sourceQueueArns": "jobs", }`: "/sourceQueueArns has the wrong type",
 	} {
 		_, err := ParseRedrivePolicy(text)
 		_, errAllow := ParseRedriveAllowPolicy(text)

@@ -71,7 +71,7 @@ func readAuthorization(r *http.Request, authorization string) (*signature, *Erro
 		name, value, found := strings.Cut(strings.TrimSpace(part), "=")
 		i := slices.Index(names[:], name)
 		if !found || i >= 0 && values[i] != "" {
-			return nil, incomplete("The part %s of the Authorization header is not a key and a value, or comes twice.", clip(part))
+			return nil, incomplete("The part %s of the Authorization header is not a key=value pair, or is duplicated.", clip(part))
 		}
 		if i >= 0 {
 			values[i] = value
@@ -101,7 +101,7 @@ func readPresigned(query []queryParameter) (*signature, *Error) {
 	parts := map[string]string{}
 	for _, p := range query {
 		if _, twice := parts[p.name]; twice && strings.HasPrefix(p.name, "X-Amz-") {
-			return nil, incomplete("The parameter %s comes twice.", clip(p.name))
+			return nil, incomplete("The parameter %s is specified twice.", clip(p.name))
 		}
 		parts[p.name] = p.value
 	}

@@ -86,7 +86,7 @@ func checkTagKey(parameter, key string) *Error {
 		return BadValue(parameter, key, "A key can have 1 to "+strconv.Itoa(MaxTagKeyLength)+tagRule)
 	}
 	if hasPrefixFold(key, "aws:") {
-		return BadValue(parameter, key, "Keys that start with aws: are those of system tags, which callers cannot change.")
+		return BadValue(parameter, key, "Keys that start with aws: are reserved for system tags.")
 	}
 	return nil
 }

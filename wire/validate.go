@@ -60,7 +60,7 @@ func (r *CreateQueueRequest) content() *Error {
 	_, bad := onlyTrue(AttrFIFOQueue, flag)
 	switch fifo := bad == nil; {
 	case IsFIFO(r.QueueName) && !fifo:
-		return BadValue("QueueName", r.QueueName, "A name that ends in .fifo needs FifoQueue with the value true.")
+		return BadValue("QueueName", r.QueueName, "A name that ends in .fifo requires FifoQueue to be true.")
 	case !IsFIFO(r.QueueName) && fifo:
 		return BadValue("QueueName", r.QueueName, "The name of a FIFO queue must end in .fifo.")
 	}
@@ -115,7 +115,7 @@ func (r *ListQueuesRequest) required() *Error { return nil }
 
 func (r *ListQueuesRequest) content() *Error {
 	if len(r.QueueNamePrefix) > MaxQueueNameLength {
-		return BadValue("QueueNamePrefix", r.QueueNamePrefix, "It is longer than a queue name can be.")
+		return BadValue("QueueNamePrefix", r.QueueNamePrefix, "It exceeds the maximum length of a queue name.")
 	}
 	return readPage(r.MaxResults, r.NextToken, &r.After)
 }

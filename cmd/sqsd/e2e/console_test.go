@@ -240,7 +240,7 @@ func TestTheConsoleExplainsWhatItRefusesAndKeepsTheInput(t *testing.T) {
 		{"send?name=q", "body=kept&delay=901", "Must be between 0 and 900", `value="901"`},
 		{"send?name=q", "body=b&attribute=a&attribute-kind=Number&attribute-value=x", "not a number", "x</textarea>"},
 		{"settings?name=q", "Policy=%7B&was-Policy=", "Invalid value for the parameter Policy", "{</textarea>"},
-		{"settings?name=q", "form=tags&tag=aws:x&tag-value=", "Keys that start with aws: are those of system tags", `value="aws:x"`},
+		{"settings?name=q", "form=tags&tag=aws:x&tag-value=", "Keys that start with aws: are reserved for system tags", `value="aws:x"`},
 		{"redrive?name=q", "to=&rate=10", "not the dead-letter queue of any queue", `value="10"`},
 		{"remove?name=q", "typed=p&what=queue", "Nothing was deleted", `value="p"`},
 		{"moves", "task=x", "not a handle", ""},

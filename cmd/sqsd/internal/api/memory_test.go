@@ -81,7 +81,7 @@ func TestRefusedRequestsTakeNoMemoryAfterwards(t *testing.T) {
 					t.Fatalf("a wrong key is answered %s", answer)
 				}
 			}
-			if answer := post(""); !strings.Contains(answer, "no parameter Action") { // so it was read
+			if answer := post(""); !strings.Contains(answer, "no Action parameter") { // so it was read
 				t.Errorf("another request from there is answered %s", answer)
 			}
 		})

@@ -49,7 +49,7 @@ func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
 		{of(denyIf(`"StringLike":{"aws:username":"${aws:username}"}`)), "policy variables are not supported"},
 		{of(denyIf(`"IpAddress":{"aws:SourceIp":"10.0.0"}`)), `"10.0.0" must be an IP address or a CIDR range`},
 		{of(denyIf(`"Bool":{"aws:SecureTransport":"yes"}`)), `"yes" must be true or false`},
-		{of(denyIf(`"DateLessThan":{"aws:CurrentTime":"tomorrow"}`)), "a time must be like 2030-12-31T23:59:59Z"},
+		{of(denyIf(`"DateLessThan":{"aws:CurrentTime":"tomorrow"}`)), "a time must have the form 2030-12-31T23:59:59Z"},
 	} {
 		if _, err := home.QueuePolicy(c.text); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want %s", c.text, err, c.says)

@@ -88,7 +88,7 @@ func TestAChangeThatMakesNoSenseIsRefused(t *testing.T) {
 			{Change{Do: "SetPolicies", User: "shop", Policies: []Policy{{Name: "x", Text: `{"Statement":{}}`}}}, "policy x: "},
 			{Change{Do: "SetPolicies", User: "shop", Policies: []Policy{{Name: "x", Text: long}}}, "exceed 1 MiB"},
 			{Change{Do: "SetPolicies", User: "shop", Policies: []Policy{{Name: "x",
-				Text: `{"Statement":{"Effect":"Deny","Action":"*","Resource":"arn:aws:sqs:*:*:jobs "}}`}}}, `policy x: statement 1: there can be no resource`},
+				Text: `{"Statement":{"Effect":"Deny","Action":"*","Resource":"arn:aws:sqs:*:*:jobs "}}`}}}, `policy x: statement 1: invalid resource`},
 		} {
 			if _, _, err := r.Change(ctx, "", &step.Change); err == nil || !strings.Contains(err.Text, step.says) {
 				t.Errorf("%v: got %v, want %s", step.Change.Do, err, step.says)
