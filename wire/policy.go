@@ -105,8 +105,8 @@ func jsonFault(text string, err error) error {
 // adviceOn says what is right in the place of what people write into JSON by mistake.
 func adviceOn(rest string) string {
 	for mistake, right := range map[string]string{
-		"'": `; strings need double quotes`, "“": `; strings need straight quotes`, "/": "; JSON has no comments", "#": "; JSON has no comments",
-		",": "; remove the extra comma",
+		"'": `; strings need double quotes`, "“": `; strings need straight quotes`,
+		"/": "; JSON has no comments", "#": "; JSON has no comments", ",": "; remove the extra comma",
 	} {
 		if strings.HasPrefix(rest, mistake) {
 			return right

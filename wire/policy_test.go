@@ -29,7 +29,8 @@ func TestAWrongPolicyIsRefusedWithThePlaceAndWhatWouldBeRight(t *testing.T) {
 		code Code
 		says string
 	}{
-		{"{\n  'Version': '2012-10-17'}", InvalidAttributeValue, `line 2, character 3: invalid character '\'' at start of value; strings need double quotes`},
+		{"{\n  'Version': '2012-10-17'}", InvalidAttributeValue,
+			`line 2, character 3: invalid character '\'' at start of value; strings need double quotes`},
 		{"\ufeff{}", InvalidAttributeValue, `it must begin with {, not with "\ufeff{}"`},
 		{"file://policy.json", InvalidAttributeValue, "it must begin with {, not with "},
 		{"{\n// mine\n}", InvalidAttributeValue, "line 2, character 1: invalid character '/' at start of value; JSON has no comments"},

@@ -25,9 +25,9 @@ func (h *Handler) submit(r *http.Request, req Request) (Response, *Error) {
 	return resp, err
 }
 
-// retryAfterLeaderLoss returns the request to submit to the next leader, or nil if a retry is unsafe or the client would not retry. An SDK with attempts
-// left would, but it exhausts its retry quota when many requests fail together. Other clients must learn that the outcome is unknown.
-// A retried receive does not wait for messages, since its time may be nearly over. A retried send is a replay and is stored once.
+// retryAfterLeaderLoss returns the request to submit to the next leader, or nil if a retry is unsafe or the client would not retry. An SDK
+// with attempts left would, but it exhausts its retry quota when many requests fail together. Other clients must learn that the outcome is
+// unknown. A retried receive does not wait for messages, since its time may be nearly over. A retried send is a replay and is stored once.
 func retryAfterLeaderLoss(header http.Header, lost Request) Request {
 	if number, limit := sdkAttempts(header); number >= limit {
 		return nil

@@ -9,9 +9,9 @@ import (
 )
 
 // An SDK retries a send that got no response, although the first attempt may have stored its messages. Each replica therefore remembers
-// the recent sends to standard queues, and the leader acknowledges a retry without storing it. Distinct sends can share a wire.Attempt.Call,
-// and dropping one would lose an acknowledged message, so a request that is not certainly a retry is stored. This memory is not replicated
-// state: no command's result depends on it. FIFO queues use deduplication IDs instead.
+// the recent sends to standard queues, and the leader acknowledges a retry without storing it. Distinct sends can share a
+// wire.Attempt.Call, and dropping one would lose an acknowledged message, so a request that is not certainly a retry is stored. This
+// memory is not replicated state: no command's result depends on it. FIFO queues use deduplication IDs instead.
 
 // attemptCode begins a command that says which attempt of a call it is. What wire.Attempt has follows, and then the command itself.
 // Format 1 has no such commands.

@@ -68,7 +68,7 @@ func TestTheClientIsWhomTheLastProxyHasSeen(t *testing.T) {
 	}
 }
 
-// FuzzForwarded sends what a proxy may pass on from strangers: queue URLs are made of it.
+// FuzzForwarded sends what a proxy may forward from any client: queue URLs are made of it.
 func FuzzForwarded(f *testing.F) {
 	f.Add("https", "queues.example.org:8443", "2001:db8::1")
 	f.Add("javascript", "a/b?c#d", "10.0.0.1, 10.0.0.2")

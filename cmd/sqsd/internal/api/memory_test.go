@@ -40,7 +40,7 @@ func TestWhoFindsTheMemoryTakenHearsWhy(t *testing.T) {
 		t.Errorf("answered %s", answer)
 	}
 	e.http.Close()
-	if said := log.String(); !strings.Contains(said, "rejected a request: too many large requests") || !strings.Contains(said, "client=127.0.0.1") {
+	if said := log.String(); !strings.Contains(said, "too many large requests in progress") || !strings.Contains(said, "client=127.0.0.1") {
 		t.Errorf("the log says %s", said)
 	}
 }

@@ -41,7 +41,7 @@ func (e *Endpoint) observe(r *http.Request, c *wire.Observed) {
 		e.cfg.Audit(r, c)
 	}
 	if e.cfg.Logger.Enabled(r.Context(), slog.LevelDebug) {
-		e.cfg.Logger.Debug("request", "outcome", outcome, "caller", cmp.Or(c.Caller, "anonymous"), "remote", r.RemoteAddr,
+		e.cfg.Logger.Debug("call", "outcome", outcome, "caller", cmp.Or(c.Caller, "anonymous"), "remote", r.RemoteAddr,
 			"request", c.RequestID, "action", action, "queue", c.Queue, "took", c.Duration)
 	}
 }

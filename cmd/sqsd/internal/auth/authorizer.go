@@ -80,7 +80,8 @@ func (a *Gate) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 	case user.ARN == "": // only an enforced policy can allow an unsigned request
 		return nil, a.cfg.Policies.AccessDenied("", iam.PermissionOf(req), iam.Decision{})
 	default:
-		if err := a.checkPermissions(ctx, req, append(iam.PrecheckedPermissions(req), iam.PermissionOf(req))); err != nil && err.Code == wire.AccessDenied {
+		needs := append(iam.PrecheckedPermissions(req), iam.PermissionOf(req))
+		if err := a.checkPermissions(ctx, req, needs); err != nil && err.Code == wire.AccessDenied {
 			a.cfg.Audit.Unenforced(by.Access.Address, wire.ObserveRequest(req, err))
 		}
 		by.Access = nil
@@ -88,8 +89,8 @@ func (a *Gate) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 	return a.cfg.Backend.Do(ctx, req)
 }
 
-// authorize evaluates the caller's identity policies and records the result for the shard's leader. For a replicated user the leader evaluates
-// them itself.
+// authorize evaluates the caller's identity policies and records the result for the shard's leader. For a replicated user the leader
+// evaluates them itself.
 func (a *Gate) authorize(ctx context.Context, req wire.Request, user *iam.User) *wire.Error {
 	by, need, needs := req.By(), iam.PermissionOf(req), iam.PrecheckedPermissions(req)
 	by.Access.Principal = user.ARN
@@ -138,7 +139,8 @@ func (a *Gate) checkPermissions(ctx context.Context, req wire.Request, needs []i
 	return permit(returns)
 }
 
-// redrivePermissions lists the permissions that a move task without a destination needs: SendMessage on every source queue of its dead-letter queue.
+// redrivePermissions lists the permissions that a move task without a destination needs: SendMessage on every source queue of its
+// dead-letter queue.
 func (a *Gate) redrivePermissions(ctx context.Context, req wire.Request) (needs []iam.Permission, err *wire.Error) {
 	start, ok := req.(*wire.StartMessageMoveTaskRequest)
 	if !ok || start.Destination != "" {
@@ -250,7 +252,8 @@ func (a *Gate) checkResource(queue string, p *iam.Policy) error {
 	if p.Covers(queue) {
 		return nil
 	}
-	return fmt.Errorf("no statement has the Resource %s, so the policy would never apply", wire.QueueARN(a.cfg.Policies.Region, a.cfg.Policies.ID, queue))
+	return fmt.Errorf("no statement has the Resource %s, so the policy would never apply",
+		wire.QueueARN(a.cfg.Policies.Region, a.cfg.Policies.ID, queue))
 }
 
 // checkPolicy rejects a new queue policy that is unsupported or has no effect. Setting the queue's current policy again is allowed.

@@ -21,21 +21,21 @@ const patience = 20 * time.Second
 type server struct {
 	address string
 	http    http.Server
-	lean    *Listener // nil for net/http alone
+	fast    *Listener // nil for net/http alone
 }
 
-func serve(t testing.TB, lean bool, answer http.HandlerFunc) *server {
+func serve(t testing.TB, fast bool, answer http.HandlerFunc) *server {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &server{address: l.Addr().String(), http: http.Server{Handler: answer, ReadTimeout: time.Second, IdleTimeout: time.Minute}}
-	if lean {
-		s.lean = Listen(l, Config{
+	if fast {
+		s.fast = Listen(l, Config{
 			Handler: answer, Waits: func(r *http.Request) bool { return r.URL.Path == "/wait" }, Timeout: time.Minute, BodyTimeout: time.Second,
 			Context: func(ctx context.Context, _ net.Conn) context.Context { return ctx }, Idle: func(net.Conn) {},
 		})
-		l = s.lean
+		l = s.fast
 	}
 	go s.http.Serve(l)
 	t.Cleanup(func() { s.http.Close() })
@@ -206,9 +206,9 @@ func TestShutdownWaitsForAnswersAndNotForIdleConnections(t *testing.T) {
 	said := make(chan string)
 	go func() { said <- s.talk(t, []byte(post("/slow", "", "a"))) }()
 	<-began
-	s.lean.Close()
+	s.fast.Close()
 	over := make(chan error)
-	go func() { over <- s.lean.Shutdown(t.Context()) }()
+	go func() { over <- s.fast.Shutdown(t.Context()) }()
 	if _, err := io.Copy(io.Discard, idle); err != nil { // until it is closed
 		t.Error(err)
 	}
@@ -221,5 +221,5 @@ func TestShutdownWaitsForAnswersAndNotForIdleConnections(t *testing.T) {
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	s.lean.Shutdown(gone)
+	s.fast.Shutdown(gone)
 }

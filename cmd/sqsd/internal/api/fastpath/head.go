@@ -67,7 +67,8 @@ var newLine = []byte("\r\n")
 // readFirst reads the first line. Its path has nothing that would have to be cleaned or decoded.
 func (h *head) readFirst(line string) bool {
 	path, ok := strings.CutPrefix(line, "POST ")
-	if path, ok = trimSuffix(path, " HTTP/1.1", ok); !ok || path == "" || path[0] != '/' || strings.Contains(path, "//") || strings.Contains(path, "/.") {
+	path, isCurrent := strings.CutSuffix(path, " HTTP/1.1")
+	if !ok || !isCurrent || path == "" || path[0] != '/' || strings.Contains(path, "//") || strings.Contains(path, "/.") {
 		return false
 	}
 	for i := range len(path) {
@@ -77,11 +78,6 @@ func (h *head) readFirst(line string) bool {
 	}
 	h.first, h.path = line, path
 	return true
-}
-
-func trimSuffix(s, suffix string, ok bool) (string, bool) {
-	s, found := strings.CutSuffix(s, suffix)
-	return s, ok && found
 }
 
 // isPlain has the bytes that names of fields and, with a few more, paths consist of.

@@ -94,7 +94,7 @@ func (p *port) come(address string) net.Conn {
 func TestStrangersMakeRoomFirstAndThenThoseWhoWereIdleLongest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, 4, 0)
-		names := []string{"busy", "known", "known, and back late", "stranger"}
+		names := []string{"busy", "known", "known, and back late", "unauthenticated"}
 		clients := map[string]net.Conn{}
 		for _, name := range names {
 			clients[name] = p.come("192.0.2.1")
@@ -110,7 +110,7 @@ func TestStrangersMakeRoomFirstAndThenThoseWhoWereIdleLongest(t *testing.T) {
 				c.Hold()
 			}
 		}
-		for _, want := range []string{"stranger", "known", "known, and back late"} {
+		for _, want := range []string{"unauthenticated", "known", "known, and back late"} {
 			p.come("192.0.2.2")
 			(<-p.accepted).Hold()
 			time.Sleep(2 * grace)
@@ -269,7 +269,7 @@ func TestManyStrangersLeaveMemoryToWhoeverWasKnownBefore(t *testing.T) {
 			p.upload(p.come(fmt.Sprintf("198.51.100.%d", i)), 1<<20)
 		}
 		if _, refused := p.upload(p.come("192.0.2.2"), 100<<10); refused == nil {
-			t.Error("there is memory left for strangers")
+			t.Error("there is memory left for unauthenticated clients")
 		}
 		p.accepted <- c
 		if read, refused := p.upload(known, 400<<10); refused != nil {

@@ -12,7 +12,8 @@ var permissions = wire.PermissionNames()
 // Permission is the permission to perform an action on a queue. Queue is empty if the action concerns no single queue.
 type Permission struct{ Action, Queue string }
 
-// PermissionOf returns the main permission of a request. A batch needs the permission of the single action, and a peek needs ReceiveMessage.
+// PermissionOf returns the main permission of a request. A batch needs the permission of the single action, and a peek needs
+// ReceiveMessage.
 func PermissionOf(req wire.Request) Permission {
 	if _, ok := req.(*wire.PeekRequest); ok {
 		return Permission{"ReceiveMessage", req.Queue()}
@@ -30,8 +31,9 @@ func NeedsFor(action, queue string) []Permission {
 	return all
 }
 
-// PrecheckedPermissions returns the permissions that the receiving node must check, because the request needs several or reads other queues first. It is
-// nil for all other requests. A move task without a destination also needs SendMessage on its source queues, which the caller must list.
+// PrecheckedPermissions returns the permissions that the receiving node must check, because the request needs several or reads other
+// queues first. It is nil for all other requests. A move task without a destination also needs SendMessage on its source queues, which the
+// caller must list.
 func PrecheckedPermissions(req wire.Request) []Permission {
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:

@@ -66,7 +66,8 @@ const forgotten = time.Hour
 func (c *Change) check(account iam.Account) error {
 	lacks := func(k *Key) bool { return k.Secret == "" && !k.Ended(time.Now()) }
 	for i, u := range c.Users {
-		if u == nil || !userPattern.MatchString(u.Name) || slices.ContainsFunc(u.Keys, func(k *Key) bool { return k == nil || !IsReplicatedKey(k.ID) }) {
+		if u == nil || !userPattern.MatchString(u.Name) ||
+			slices.ContainsFunc(u.Keys, func(k *Key) bool { return k == nil || !IsReplicatedKey(k.ID) }) {
 			return errors.New("invalid user list: each user needs a name, and only access keys that sqsd generated can be imported")
 		}
 		if slices.ContainsFunc(c.Users[:i], func(o *User) bool { return o.Name == u.Name }) {

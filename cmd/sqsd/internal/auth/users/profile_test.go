@@ -68,7 +68,8 @@ func TestWhatIsNotUnderstoodIsRefusedWithItsLine(t *testing.T) {
 		{"an example", "[a]\naws_secret_access_key = <sesame>\n", "line 2: aws_secret_access_key is a placeholder"},
 		{"a secret with a comment", "[a]\naws_secret_access_key = sesame # old\n", "line 2: aws_secret_access_key must be 1 to 256"},
 		{"a token that is too long", "[a]\naws_session_token = " + strings.Repeat("t", 4097), "line 2: aws_session_token must be"},
-		{"an expiry without a zone", "[a]\naws_credential_expiration = 2030-01-02 03:04:05\n", "line 2: aws_credential_expiration must be a time such as"},
+		{"an expiry without a zone", "[a]\naws_credential_expiration = 2030-01-02 03:04:05\n",
+			"line 2: aws_credential_expiration must be a time such as"},
 		{"a policy elsewhere", "[a]\npolicy = ../x.json\n", "line 2: policy must be 1 to 1024 letters"},
 		{"too many profiles", manyProfiles(maxProfiles + 1), "line 3001: there are more than 1000 profiles"},
 	} {

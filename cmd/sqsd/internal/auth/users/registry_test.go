@@ -195,7 +195,7 @@ func TestStrangersCannotMakeTheLeaderBusy(t *testing.T) {
 			all.Go(func() {
 				time.Sleep(time.Duration(i) * time.Millisecond)
 				if found, err := r.Lookup(ctx, fmt.Sprint("SQSD", i)); err != nil || found.Secret != "" {
-					t.Errorf("a stranger is %v, %v", found, err)
+					t.Errorf("an unknown key is %v, %v", found, err)
 				}
 			})
 		}
