@@ -70,7 +70,7 @@ func TestStandardAndOlderNamesHaveTheSameEffect(t *testing.T) {
 	}
 	for _, name := range []string{"limit", "most"} {
 		p.wantSaid(t, []string{"more: --after 2\n"}, "peek", "q", "--"+name, "2")
-		if _, body := p.admin(t).get(t, "/queues/q/messages?"+name+"=2"); strings.Count(body, `"Position"`) != 2 {
+		if _, body := p.admin(t).get(t, "/queues/q/messages?"+name+"=2"); strings.Count(body, `"MessageId"`) != 2 {
 			t.Errorf("%s=2 returns %s", name, body)
 		}
 	}
