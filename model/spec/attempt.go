@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// AttemptWindow is how long a receive can be repeated, in ms, from the first one on.
+// AttemptWindow is how long a receive can be retried with its ReceiveRequestAttemptId, in ms from the first attempt.
 const AttemptWindow = 300_000
 
 // attempt is a receive from a FIFO queue that can be repeated with its ReceiveRequestAttemptId.
@@ -29,10 +29,10 @@ func (q *queueState) attempt(req *wire.ReceiveMessageRequest, taken []*message, 
 	q.fifo.attempts[req.ReceiveRequestAttemptID] = a
 }
 
-// attempted is the receive that a request repeats. It is nil if any of its messages became visible or was received again: then the request
-// is a new receive. If one is gone or had its visibility changed, the request is refused. In entries of the first format it was a new
-// receive then, too.
-func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *attempt, isRefused bool) {
+// attempted returns the receive that a request retries. It returns nil if one of its messages has become visible or was received again,
+// which makes the request a new receive. If one was removed or had its visibility changed, the request is rejected; in format 1 it is a
+// new receive.
+func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *attempt, isRejected bool) {
 	if q.fifo == nil || req.ReceiveRequestAttemptID == "" {
 		return nil, false
 	}
@@ -62,8 +62,8 @@ func (d *delivery) intact(now wire.Time) bool {
 	return m.fate == stored && m.current == d && d.changed == 0 && now < m.visibleAt
 }
 
-// receiveAgain checks a repeated receive: it has the same answer, and starts the timeouts again.
-func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a answer) *model.Violation {
+// receiveAgain checks a retried receive, which returns the same deliveries and restarts their visibility timeouts.
+func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a reply) *model.Violation {
 	q := before.deliveries[0].message.queue
 	for _, d := range before.deliveries {
 		d.message.visibleAt = s.now + timeout
@@ -74,14 +74,15 @@ func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a answer) *model
 	}
 	got := result.Messages
 	if len(got) != len(before.deliveries) {
-		return violated(model.Linearizable, q.name, "", "a receive that had taken %d messages at %d was repeated and took %d",
+		return violated(model.Linearizable, q.name, "", "a receive returned %d messages at %d, but its retry returned %d",
 			len(before.deliveries), before.at, len(got))
 	}
 	for i, d := range before.deliveries {
 		m, handle := d.message, got[i].ReceiptHandle
 		if got[i].MessageID != m.id || handle != d.handle {
-			return violated(model.Linearizable, q.name, m.id, "a repeated receive delivered %s by %s, not the message of the first one "+
-				"by the same handle", got[i].MessageID, describe.Handle(handle))
+			return violated(model.Linearizable, q.name, m.id,
+				"a retried receive delivered %s with receipt handle %s, want the message and handle of the first attempt", got[i].MessageID,
+				describe.Handle(handle))
 		}
 		if v := s.checkContent(m, &got[i]); v != nil {
 			return v

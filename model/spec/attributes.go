@@ -25,7 +25,7 @@ func (q *queueState) number(name string) int {
 }
 
 // setAttributes changes all the given attributes, or none. Package wire knows what they mean.
-func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest, a answer) *model.Violation {
+func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest, a reply) *model.Violation {
 	merged := wire.MergeAttributes(q.attributes, req.Attributes)
 	if err := wire.CheckAttributes(merged); err != nil {
 		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
@@ -46,7 +46,7 @@ func (s *Spec) applyAttributes(q *queueState) {
 }
 
 // getAttributes compares a queue's whole attribute set, exact counters included.
-func (s *Spec) getAttributes(q *queueState, a answer) *model.Violation {
+func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 	result, v := accepted[*wire.GetQueueAttributesResponse](a, model.Linearizable, q.name, "GetQueueAttributes")
 	if v != nil {
 		return v

@@ -16,7 +16,7 @@ type batch[R any] struct {
 }
 
 // openBatch takes the results out of a response of type T.
-func openBatch[T wire.Response, R any](a answer, queue, action string, results func(T) ([]R, []wire.BatchResultError)) *batch[R] {
+func openBatch[T wire.Response, R any](a reply, queue, action string, results func(T) ([]R, []wire.BatchResultError)) *batch[R] {
 	b := &batch[R]{queue: queue, action: action}
 	response, v := accepted[T](a, model.Live, queue, action)
 	if v != nil {
@@ -71,7 +71,7 @@ func (b *batch[R]) close() *model.Violation {
 }
 
 // plainBatch opens the results of a batch whose entries have no result but success.
-func plainBatch(a answer, queue, action string) *batch[wire.BatchResultEntry] {
+func plainBatch(a reply, queue, action string) *batch[wire.BatchResultEntry] {
 	return openBatch(a, queue, action, func(r *wire.BatchResponse) ([]wire.BatchResultEntry, []wire.BatchResultError) {
 		return r.Successful, r.Failed
 	})

@@ -11,7 +11,7 @@ import (
 // MaxListed is the maximum number of queues in a listing.
 const MaxListed = 1000
 
-func (s *Spec) createQueue(req *wire.CreateQueueRequest, a answer) *model.Violation {
+func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violation {
 	name := req.QueueName
 	if q := s.queue(name); q != nil {
 		if difference := req.Difference(q.attributes, q.tags, s.format < secondFormat); difference != "" {
@@ -33,7 +33,7 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a answer) *model.Violat
 	return s.created(q, a)
 }
 
-func (s *Spec) created(q *queueState, a answer) *model.Violation {
+func (s *Spec) created(q *queueState, a reply) *model.Violation {
 	result, v := accepted[*wire.CreateQueueResponse](a, model.Linearizable, q.name, "CreateQueue")
 	if v == nil && result.QueueURL != q.name {
 		v = violated(model.Linearizable, q.name, "", "CreateQueue returned queue %q", result.QueueURL)
@@ -41,7 +41,7 @@ func (s *Spec) created(q *queueState, a answer) *model.Violation {
 	return v
 }
 
-func (s *Spec) deleteQueue(q *queueState, a answer) *model.Violation {
+func (s *Spec) deleteQueue(q *queueState, a reply) *model.Violation {
 	for len(q.messages) > 0 {
 		s.remove(q.messages[0], goneQueue)
 	}
@@ -55,7 +55,7 @@ func (s *Spec) deleteQueue(q *queueState, a answer) *model.Violation {
 	return a.wantSuccess(model.Linearizable, q.name, "", "DeleteQueue")
 }
 
-func (s *Spec) getQueueURL(req *wire.GetQueueURLRequest, a answer) *model.Violation {
+func (s *Spec) getQueueURL(req *wire.GetQueueURLRequest, a reply) *model.Violation {
 	name := req.QueueName
 	if s.queue(name) == nil {
 		return s.noQueue(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: name}}, a)
@@ -67,7 +67,7 @@ func (s *Spec) getQueueURL(req *wire.GetQueueURLRequest, a answer) *model.Violat
 	return v
 }
 
-func (s *Spec) listQueues(req *wire.ListQueuesRequest, a answer) *model.Violation {
+func (s *Spec) listQueues(req *wire.ListQueuesRequest, a reply) *model.Violation {
 	var want []string
 	for _, q := range s.queues {
 		if strings.HasPrefix(q.name, req.QueueNamePrefix) && q.name > req.After {
@@ -119,7 +119,7 @@ func firstDifference(got, want []string) string {
 	return ""
 }
 
-func (s *Spec) purgeQueue(q *queueState, a answer) *model.Violation {
+func (s *Spec) purgeQueue(q *queueState, a reply) *model.Violation {
 	if q.purged && s.now < q.purgedAt+wire.Time(s.config.PurgeWindow) {
 		return a.wantError(wire.PurgeQueueInProgress, model.Linearizable, q.name, "PurgeQueue", "the queue was purged recently")
 	}

@@ -11,7 +11,7 @@ import (
 // MaxHeld is the longest total visibility timeout of one delivery, in ms.
 const MaxHeld = 43_200_000
 
-func (s *Spec) deleteMessage(q *queueState, req *wire.DeleteMessageRequest, a answer) *model.Violation {
+func (s *Spec) deleteMessage(q *queueState, req *wire.DeleteMessageRequest, a reply) *model.Violation {
 	d, code, p := s.delete(q, req.ReceiptHandle, wire.InvalidParameterValue)
 	if code != 0 {
 		return a.wantError(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
@@ -19,7 +19,7 @@ func (s *Spec) deleteMessage(q *queueState, req *wire.DeleteMessageRequest, a an
 	return a.wantSuccess(p, q.name, d.message.id, req.Action())
 }
 
-func (s *Spec) deleteBatch(q *queueState, req *wire.DeleteMessageBatchRequest, a answer) *model.Violation {
+func (s *Spec) deleteBatch(q *queueState, req *wire.DeleteMessageBatchRequest, a reply) *model.Violation {
 	b := plainBatch(a, q.name, req.Action())
 	for i := range req.Entries {
 		e := &req.Entries[i]
@@ -55,7 +55,7 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 	return d, 0, model.Linearizable
 }
 
-func (s *Spec) changeVisibility(q *queueState, req *wire.ChangeMessageVisibilityRequest, a answer) *model.Violation {
+func (s *Spec) changeVisibility(q *queueState, req *wire.ChangeMessageVisibilityRequest, a reply) *model.Violation {
 	d, code, p := s.change(q, req.ReceiptHandle, req.VisibilityTimeout, wire.InvalidParameterValue)
 	if code != 0 {
 		return a.wantError(code, p, q.name, req.Action(), "%v", s.describeHandle(q, req.ReceiptHandle))
@@ -63,7 +63,7 @@ func (s *Spec) changeVisibility(q *queueState, req *wire.ChangeMessageVisibility
 	return a.wantSuccess(p, q.name, d.message.id, req.Action())
 }
 
-func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatchRequest, a answer) *model.Violation {
+func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatchRequest, a reply) *model.Violation {
 	b := plainBatch(a, q.name, req.Action())
 	for i := range req.Entries {
 		e := &req.Entries[i]

@@ -10,7 +10,7 @@ import (
 
 // peek checks a list of stored messages, whatever their states. It has no gaps, and goes to the end of the queue unless it says
 // that there is more.
-func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a answer) *model.Violation {
+func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a reply) *model.Violation {
 	result, v := accepted[*wire.PeekResponse](a, model.Linearizable, q.name, req.Action())
 	if v != nil {
 		return v

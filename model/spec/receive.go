@@ -11,9 +11,9 @@ import (
 	"sqsd/wire"
 )
 
-func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a answer) *model.Violation {
+func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) *model.Violation {
 	timeout := wire.Time(req.VisibilityTimeout.Or(int32(q.number(wire.AttrVisibilityTimeout)))) * 1000
-	if before, isRefused := s.attempted(q, req); isRefused {
+	if before, isRejected := s.attempted(q, req); isRejected {
 		return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(),
 			"a message of the first attempt was deleted or had its visibility changed")
 	} else if before != nil {
@@ -97,7 +97,7 @@ func (m *message) hiddenUntil() wire.Time {
 
 // receiveNothing checks a receive at the limit of messages in flight: a short poll is rejected with OverLimit, a long one is
 // empty. If there is no message anyway, both are right for a short poll.
-func (s *Spec) receiveNothing(q *queueState, req *wire.ReceiveMessageRequest, a answer, visible int) *model.Violation {
+func (s *Spec) receiveNothing(q *queueState, req *wire.ReceiveMessageRequest, a reply, visible int) *model.Violation {
 	long := int(req.WaitTimeSeconds.Or(int32(q.number(wire.AttrReceiveMessageWaitTime)))) > 0
 	result, ok := a.response.(*wire.ReceiveMessageResponse)
 	if (long || visible == 0) && a.err == nil && ok && len(result.Messages) == 0 {
@@ -105,7 +105,7 @@ func (s *Spec) receiveNothing(q *queueState, req *wire.ReceiveMessageRequest, a 
 	}
 	if long {
 		return violated(model.Linearizable, q.name, "",
-			"ReceiveMessage returned %s at the in-flight limit, want an empty response", describeAnswer(a))
+			"ReceiveMessage returned %s at the in-flight limit, want an empty response", describeReply(a))
 	}
 	return a.wantError(wire.OverLimit, model.Linearizable, q.name, req.Action(), "too many messages are in flight")
 }

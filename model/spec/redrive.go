@@ -81,7 +81,7 @@ func (s *Spec) addMoved(q *queueState, from *message) {
 
 // listSources checks which queues have a queue as their dead-letter queue. That may live in another shard, so that it need not be
 // known here.
-func (s *Spec) listSources(req *wire.ListDeadLetterSourceQueuesRequest, a answer) *model.Violation {
+func (s *Spec) listSources(req *wire.ListDeadLetterSourceQueuesRequest, a reply) *model.Violation {
 	if s.queue(req.Name) == nil && a.err != nil && a.err.Code == wire.QueueDoesNotExist {
 		return nil
 	}

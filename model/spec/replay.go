@@ -210,9 +210,9 @@ func (r *shardReplay) unfinished() *model.Violation {
 func (s *Spec) commit(c *model.Commit) *model.Violation {
 	s.format = c.Format
 	if c.Err != nil && c.Err.Code == wire.ServiceUnavailable {
-		return s.step(c.At.Time, &model.Tick{}, answer{})
+		return s.step(c.At.Time, &model.Tick{}, reply{})
 	}
-	return s.step(c.At.Time, c.Request, answer{response: c.Response, err: c.Err})
+	return s.step(c.At.Time, c.Request, reply{response: c.Response, err: c.Err})
 }
 
 // read evaluates an operation that is not in the log. A listing is gathered from all shards, so it can only be checked if there
@@ -232,7 +232,7 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 		return violated(model.Durable, o.Request.Queue(), "", "%s succeeded without a command in the log", o.Request.Action()).At(o.At).By(o.ID)
 	}
 	moves := s.moves
-	v := s.step(o.At.Time, o.Request, answer{response: o.Response, err: o.Err})
+	v := s.step(o.At.Time, o.Request, reply{response: o.Response, err: o.Err})
 	if v == nil && s.moves > moves {
 		v = violated(model.Linearizable, o.Request.Queue(), "",
 			"a message had reached its maximum receive count, but was not moved to the dead-letter queue")

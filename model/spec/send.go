@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a answer) *model.Violation {
+func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a reply) *model.Violation {
 	if code := q.rejects(&req.NewMessage); code != 0 {
 		return a.wantError(code, model.Linearizable, q.name, req.Action(), "the queue cannot accept this message")
 	}
@@ -21,7 +21,7 @@ func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a answer
 
 // sendBatch sends the entries in order. Each may fail alone, but a FIFO queue takes all or none. In entries of the first format it
 // rejected a whole batch only if one had no deduplication id.
-func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a answer) *model.Violation {
+func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a reply) *model.Violation {
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		if e.Err == nil && q.lacksDedupID(&e.NewMessage) || s.format >= secondFormat && q.fifo != nil && q.rejectsEntry(e) != 0 {

@@ -29,7 +29,7 @@ func newServer(config model.Config) *server { return &server{spec: New(config)} 
 
 // do carries out a request at a time.
 func (s *server) do(at wire.Time, req wire.Request) (wire.Response, *wire.Error) {
-	if s.spec.step(at, &model.Tick{}, answer{}) != nil {
+	if s.spec.step(at, &model.Tick{}, reply{}) != nil {
 		panic("time went back")
 	}
 	s.number()
@@ -37,7 +37,7 @@ func (s *server) do(at wire.Time, req wire.Request) (wire.Response, *wire.Error)
 	if receive, ok := req.(*wire.ReceiveMessageRequest); ok && (s.first != nil || s.locked != "") {
 		s.deliver(receive, resp) // the specification would not
 	} else {
-		s.spec.step(at, req, answer{response: resp, err: err}) // a damaged server does not agree with itself
+		s.spec.step(at, req, reply{response: resp, err: err}) // a damaged server does not agree with itself
 	}
 	s.number()
 	return resp, err
@@ -203,7 +203,7 @@ func (s *server) sequence() string {
 
 func (s *server) receive(q *queueState, r *wire.ReceiveMessageRequest) (wire.Response, *wire.Error) {
 	resp := &wire.ReceiveMessageResponse{}
-	if again, isRefused := s.spec.attempted(q, r); isRefused {
+	if again, isRejected := s.spec.attempted(q, r); isRejected {
 		return nil, wire.Errorf(wire.InvalidParameterValue, "changed")
 	} else if again != nil {
 		for _, d := range again.deliveries {

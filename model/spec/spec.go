@@ -9,8 +9,8 @@ import (
 	"sqsd/wire"
 )
 
-// answer is what a server answered.
-type answer struct {
+// reply is the response or the error that the server returned.
+type reply struct {
 	response wire.Response
 	err      *wire.Error
 }
@@ -66,13 +66,13 @@ func (s *Spec) SetFormat(format byte) { s.format = format }
 // Step applies a client request or an internal command at a replicated time, and checks the server's response. A non-nil error is a
 // [*model.Violation], after which the specification no longer tracks the server.
 func (s *Spec) Step(at wire.Time, req wire.Request, resp wire.Response, err *wire.Error) error {
-	if v := s.step(at, req, answer{response: resp, err: err}); v != nil {
+	if v := s.step(at, req, reply{response: resp, err: err}); v != nil {
 		return v
 	}
 	return nil
 }
 
-func (s *Spec) step(at wire.Time, req wire.Request, a answer) *model.Violation {
+func (s *Spec) step(at wire.Time, req wire.Request, a reply) *model.Violation {
 	if at < s.now {
 		return violated(model.ReplicatedNow, req.Queue(), "", "time went backwards: %s was applied at %d, after the shard had reached %d",
 			req.Action(), at, s.now)
@@ -87,7 +87,7 @@ func (s *Spec) step(at wire.Time, req wire.Request, a answer) *model.Violation {
 	return v
 }
 
-func (s *Spec) do(req wire.Request, a answer) *model.Violation {
+func (s *Spec) do(req wire.Request, a reply) *model.Violation {
 	if is, v := s.doSplit(req, a); is {
 		return v
 	}
@@ -146,7 +146,7 @@ func (s *Spec) index(name string) (int, bool) {
 	})
 }
 
-func (s *Spec) doQueue(q *queueState, req wire.QueueRequest, a answer) *model.Violation {
+func (s *Spec) doQueue(q *queueState, req wire.QueueRequest, a reply) *model.Violation {
 	switch r := req.(type) {
 	case *wire.DeleteQueueRequest:
 		return s.deleteQueue(q, a)
@@ -223,7 +223,7 @@ func (s *Spec) append(m *message) {
 }
 
 // noQueue checks the response to a request for a queue that does not exist.
-func (s *Spec) noQueue(req wire.QueueRequest, a answer) *model.Violation {
+func (s *Spec) noQueue(req wire.QueueRequest, a reply) *model.Violation {
 	name := req.Ref().Name
 	if at, ok := s.deleted[name]; ok {
 		return a.wantError(wire.QueueDoesNotExist, model.Incarnations, name, req.Action(), "the queue was deleted at %d", at)
@@ -232,18 +232,18 @@ func (s *Spec) noQueue(req wire.QueueRequest, a answer) *model.Violation {
 }
 
 // wantError checks that a response is an error of a kind.
-func (a answer) wantError(code wire.Code, p model.Promise, queue, action, why string, values ...any) *model.Violation {
+func (a reply) wantError(code wire.Code, p model.Promise, queue, action, why string, values ...any) *model.Violation {
 	if a.err != nil && a.err.Code == code {
 		return nil
 	}
 	reason := model.NewPhrase(why, values...)
-	v := violated(p, queue, "", "%s returned %s, want %s: %s", action, describeAnswer(a), code.Query(), reason)
+	v := violated(p, queue, "", "%s returned %s, want %s: %s", action, describeReply(a), code.Query(), reason)
 	v.Want, v.Why = code.Query(), reason
 	return v
 }
 
 // accepted checks that a response is a success with a result of type T.
-func accepted[T any](a answer, p model.Promise, queue, action string) (T, *model.Violation) {
+func accepted[T any](a reply, p model.Promise, queue, action string) (T, *model.Violation) {
 	result, ok := a.response.(T)
 	if a.err != nil || !ok {
 		return result, a.unexpected(p, queue, "", action)
@@ -252,20 +252,20 @@ func accepted[T any](a answer, p model.Promise, queue, action string) (T, *model
 }
 
 // wantSuccess checks that a response is a success without a result.
-func (a answer) wantSuccess(p model.Promise, queue, message, action string) *model.Violation {
+func (a reply) wantSuccess(p model.Promise, queue, message, action string) *model.Violation {
 	if a.err == nil {
 		return nil
 	}
 	return a.unexpected(p, queue, message, action)
 }
 
-func (a answer) unexpected(p model.Promise, queue, message, action string) *model.Violation {
-	v := violated(p, queue, message, "%s returned %s, want success", action, describeAnswer(a))
+func (a reply) unexpected(p model.Promise, queue, message, action string) *model.Violation {
+	v := violated(p, queue, message, "%s returned %s, want success", action, describeReply(a))
 	v.Want = model.Success
 	return v
 }
 
-func describeAnswer(a answer) string { return describe.Result(a.response, a.err) }
+func describeReply(a reply) string { return describe.Result(a.response, a.err) }
 
 // violated returns a violation of the specification.
 func violated(p model.Promise, queue, message, words string, values ...any) *model.Violation {

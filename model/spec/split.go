@@ -24,8 +24,8 @@ func (s *Spec) isRedirected(name string) bool {
 		return true
 	}
 	at, ok := s.deleted[name]
-	isRefused := ok && s.now < at+wire.Time(s.config.DeletedQueueWindow)
-	return s.split.shards > 0 && s.queue(name) == nil && !isRefused && s.config.NextShard(name, s.shard) < s.split.shards
+	isRejected := ok && s.now < at+wire.Time(s.config.DeletedQueueWindow)
+	return s.split.shards > 0 && s.queue(name) == nil && !isRejected && s.config.NextShard(name, s.shard) < s.split.shards
 }
 
 // shardFor is the shard that a message is sent to for a queue: this one if the queue is here, or nowhere.
@@ -42,18 +42,18 @@ func (s *Spec) shardFor(name string) uint32 {
 func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard }
 
 // checkRedirect checks whether a request must be made in another shard, and says whether it is.
-func (s *Spec) checkRedirect(req wire.Request, a answer) (is bool, v *model.Violation) {
+func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Violation) {
 	_, is = a.response.(*model.Elsewhere)
 	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Queue() == "" || listing || is == s.isRedirected(req.Queue()) {
 		return is, nil
 	}
 	return is, violated(model.OnePlace, req.Queue(), "", "%s returned %s, want a redirect to another shard: %t", req.Action(),
-		describeAnswer(a),
+		describeReply(a),
 		!is)
 }
 
 // doSplit carries out a command about splits, and says whether it is one.
-func (s *Spec) doSplit(req wire.Request, a answer) (is bool, v *model.Violation) {
+func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) {
 	switch r := req.(type) {
 	case *model.Split:
 		s.split.told = true
@@ -79,7 +79,7 @@ func (s *Spec) doSplit(req wire.Request, a answer) (is bool, v *model.Violation)
 	return true, v
 }
 
-func (s *Spec) freeze(a answer) *model.Violation {
+func (s *Spec) freeze(a reply) *model.Violation {
 	if a.err != nil {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (s *Spec) hasTransfers(q *queueState) bool {
 // parent is the shard that queues come from.
 func (s *Spec) parent() *Spec { return s.shards.Spec(s.config.ParentOf(s.shard)) }
 
-func (s *Spec) ingest(r *model.Arrive, a answer) *model.Violation {
+func (s *Spec) ingest(r *model.Arrive, a reply) *model.Violation {
 	got, v := accepted[*model.Came](a, model.OnePlace, "", r.Action())
 	if v != nil || got.Number < r.Number || r.Number <= s.split.came {
 		return v

@@ -10,7 +10,7 @@ import (
 
 // Tags and permissions. Package wire knows what a change means.
 
-func (s *Spec) tagQueue(q *queueState, req *wire.TagQueueRequest, a answer) *model.Violation {
+func (s *Spec) tagQueue(q *queueState, req *wire.TagQueueRequest, a reply) *model.Violation {
 	tags, err := wire.MergeTags(q.tags, req.Tags)
 	if err != nil {
 		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
@@ -19,12 +19,12 @@ func (s *Spec) tagQueue(q *queueState, req *wire.TagQueueRequest, a answer) *mod
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
-func (s *Spec) untagQueue(q *queueState, req *wire.UntagQueueRequest, a answer) *model.Violation {
+func (s *Spec) untagQueue(q *queueState, req *wire.UntagQueueRequest, a reply) *model.Violation {
 	q.tags = wire.RemoveTags(q.tags, req.TagKeys)
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
 
-func (s *Spec) listTags(q *queueState, a answer) *model.Violation {
+func (s *Spec) listTags(q *queueState, a reply) *model.Violation {
 	result, v := accepted[*wire.ListQueueTagsResponse](a, model.Linearizable, q.name, "ListQueueTags")
 	if v != nil {
 		return v
@@ -35,17 +35,17 @@ func (s *Spec) listTags(q *queueState, a answer) *model.Violation {
 	return nil
 }
 
-func (s *Spec) addPermission(q *queueState, req *wire.AddPermissionRequest, a answer) *model.Violation {
+func (s *Spec) addPermission(q *queueState, req *wire.AddPermissionRequest, a reply) *model.Violation {
 	text, err := wire.AddStatement(q.attribute(wire.AttrPolicy), s.arn(q.name), req, s.format < secondFormat)
 	return s.setPolicy(q, text, err, req, a)
 }
 
-func (s *Spec) removePermission(q *queueState, req *wire.RemovePermissionRequest, a answer) *model.Violation {
+func (s *Spec) removePermission(q *queueState, req *wire.RemovePermissionRequest, a reply) *model.Violation {
 	text, err := wire.RemoveStatement(q.attribute(wire.AttrPolicy), req.Label)
 	return s.setPolicy(q, text, err, req, a)
 }
 
-func (s *Spec) setPolicy(q *queueState, text string, err *wire.Error, req wire.Request, a answer) *model.Violation {
+func (s *Spec) setPolicy(q *queueState, text string, err *wire.Error, req wire.Request, a reply) *model.Violation {
 	if err != nil {
 		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}

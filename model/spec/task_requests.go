@@ -8,13 +8,13 @@ import (
 )
 
 // noTaskSource is the response to a request about the tasks of a queue that does not exist.
-func noTaskSource(a answer, queue, action string) *model.Violation {
+func noTaskSource(a reply, queue, action string) *model.Violation {
 	return a.wantError(wire.ResourceNotFound, model.Linearizable, queue, action, "the source queue of the move task does not exist")
 }
 
 // startTask starts a task if none is running. The front has checked that the source is a dead-letter queue and that the
 // destination exists.
-func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a answer) *model.Violation {
+func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a reply) *model.Violation {
 	q := s.queue(req.Source)
 	if q == nil {
 		return noTaskSource(a, req.Source, req.Action())
@@ -46,7 +46,7 @@ func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a answer) *model
 }
 
 // cancelTask ends a running task as soon as none of its messages is on its way.
-func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a answer) *model.Violation {
+func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a reply) *model.Violation {
 	q := s.queue(req.Source)
 	if q == nil {
 		return noTaskSource(a, req.Source, req.Action())
@@ -75,7 +75,7 @@ func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a answer) *mod
 	return v
 }
 
-func (s *Spec) listTasks(req *wire.ListMessageMoveTasksRequest, a answer) *model.Violation {
+func (s *Spec) listTasks(req *wire.ListMessageMoveTasksRequest, a reply) *model.Violation {
 	q := s.queue(req.Source)
 	if q == nil {
 		return noTaskSource(a, req.Source, req.Action())

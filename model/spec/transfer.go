@@ -71,7 +71,7 @@ func (s *Spec) startTransfer(p *outboxEntry) {
 	}
 }
 
-func (s *Spec) accept(req *model.Accept, a answer) *model.Violation {
+func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 	h := s.shards.Spec(req.From).outbox(s.shard)
 	if req.First > uint64(len(h.accepted)) {
 		return violated(model.OnePlace, "", "", "gap in transfers: got number %d from %v, want at most %d", req.First, model.Shard(req.From),
@@ -148,7 +148,7 @@ func (h *outbox) rejectedBefore(p *outboxEntry) *message {
 	return nil
 }
 
-func (h *outbox) checkOutcomes(a answer) *model.Violation {
+func (h *outbox) checkOutcomes(a reply) *model.Violation {
 	got, v := accepted[*model.Outcomes](a, model.OnePlace, "", "Accept")
 	if v == nil && (got.First != h.first || !slices.Equal(got.Accepted, h.accepted[h.first:])) {
 		v = violated(model.OnePlace, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First,

@@ -24,14 +24,14 @@ func appendAttempt(dst []byte, a wire.Attempt) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(append(dst, attemptCode, a.Number), a.Call), a.Via)
 }
 
-// cutAttempt returns the command behind what appendAttempt wrote.
-func cutAttempt(data []byte) (a wire.Attempt, command []byte, err error) {
+// decodeAttempt reads what appendAttempt wrote, and returns the command that follows it.
+func decodeAttempt(data []byte) (a wire.Attempt, command []byte, err error) {
 	if len(data) <= attemptBytes {
 		return a, nil, codec.ErrShort
 	}
 	a = wire.Attempt{Number: data[1], Call: binary.BigEndian.Uint64(data[2:]), Via: binary.BigEndian.Uint32(data[10:])}
 	if a.Number == 0 {
-		return a, nil, errors.New("attempt without a number")
+		return a, nil, errors.New("send attempt has number 0")
 	}
 	return a, data[attemptBytes:], nil
 }

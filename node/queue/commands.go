@@ -187,7 +187,7 @@ func DecodeCommand(data []byte) (wire.Request, error) {
 	var attempt wire.Attempt
 	if data[0] == attemptCode {
 		var err error
-		if attempt, data, err = cutAttempt(data); err != nil {
+		if attempt, data, err = decodeAttempt(data); err != nil {
 			return nil, err
 		}
 	}
