@@ -49,26 +49,29 @@ const (
 type FaultEvent struct {
 	At       time.Duration
 	Kind     *faultKind
-	Node     node.NodeID   // the victim; 0 for a fault of all nodes
-	Duration time.Duration // until the fault ends
-	Peer     node.NodeID   // the other end of a clogged link; the sender of a strange frame; who takes the place of a lost node
-	// Side are the other nodes on the victim's side of a split or a bridge, those that a flapping node loses, or those that go
-	// back at an upgrade.
-	Side      []node.NodeID
-	Times     []time.Duration // of a power loss: until each node restarts; of a flicker or flap: down, up, down and so on
-	Delay     time.Duration   // what a slow node's rounds of work take longer
-	Skew      time.Duration   // of the wall clock from now on
-	SkewAfter time.Duration   // the same when the fault ends
-	Drift     int             // of the clock in parts per million
-	Age       time.Duration   // how much older the disk's copy is that comes back
-	State     bool            // the state store cannot be read, not the log
-	First     int             // of 1000 parts of its keys that cannot be read
-	Last      int             // the one behind them
-	// Persistent keeps the keys unreadable after a restart.
-	Persistent bool
-	Full       bool         // the device fails because it is full
-	Shard      node.ShardID // that a strange frame is for
-	Frame      []byte       // its content
+	Node     node.NodeID // the target; 0 if the fault hits all nodes
+	Duration time.Duration
+	// Peer is the other end of a link, the sender of a bad frame, or the replacement of a lost node.
+	Peer node.NodeID
+	// Side lists the other nodes on the target's side of a partition, those that a flapping node loses, or those that are downgraded
+	// during an upgrade.
+	Side []node.NodeID
+	// Times holds each node's restart delay after a power loss, or the alternating down and up times of a crash loop or flap.
+	Times []time.Duration
+
+	Delay     time.Duration // added to each round of work of a slow node
+	Skew      time.Duration // the wall clock's offset during the fault
+	SkewAfter time.Duration // the offset after the fault
+	Drift     int           // clock drift in parts per million
+
+	Age         time.Duration // how old the copy is that a disk is rolled back to
+	State       bool          // the corruption is in the state store instead of the log
+	First, Last int           // the unreadable range [First, Last), in thousandths of the keys
+	Persistent  bool          // the range stays unreadable after a restart
+	Full        bool          // the disk fails because it is full
+
+	Shard node.ShardID // the destination of a bad frame
+	Frame []byte       // its content
 }
 
 // Name returns the keyword of the fault's kind in a plan file.
