@@ -78,7 +78,7 @@ func (f *faultPlan) names() []string {
 	var names []string
 	for i, w := range f.weights {
 		if w > 0 {
-			names = append(names, faultKinds[i].name)
+			names = append(names, faultKinds[i].word())
 		}
 	}
 	return names

@@ -48,8 +48,8 @@ func replay(args []string) (bool, error) {
 		return same, err
 	}
 	fmt.Printf("FAIL %v\n", report.Violation)
-	for _, v := range report.Also {
-		fmt.Printf("also %v\n", v)
+	if n := len(report.Also); n > 0 {
+		fmt.Printf("further violations: %d, listed on the failure page\n", n)
 	}
 	return false, writeFailure(*out, from.replay(j), j, report)
 }

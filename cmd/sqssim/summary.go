@@ -135,7 +135,7 @@ func (s *summary) print(out io.Writer) {
 		fmt.Fprintf(out, "%d checks were inconclusive:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
 	}
 	for _, f := range s.Failures {
-		fmt.Fprintf(out, "%d seeds fail like seed %d: %s\n%s", f.Seeds, f.Seed, f.Text, indented(f.Commands))
+		fmt.Fprintf(out, "seed %d (failures of this kind: %d): %s\n%s", f.Seed, f.Seeds, f.Text, indented(f.Commands))
 	}
 	reached := 0
 	for _, p := range s.Probes {
