@@ -70,11 +70,14 @@ func withFreePorts(t *testing.T, page string) string {
 	return address.ReplaceAllStringFunc(page, func(a string) string { return free[slices.Index(used, a)] })
 }
 
-// wantLinesLike checks that the lines of sample occur in got, in order. It ignores spacing and words with digits, which vary between runs.
+// variable matches what differs between runs: a word with a digit, and the unit after it.
+var variable = regexp.MustCompile(`\S*\d\S*( (s|[KMGT]i?B)\b)?`)
+
+// wantLinesLike checks that the lines of sample occur in got, in order, apart from spacing and variable words.
 func wantLinesLike(t *testing.T, got, sample string) {
 	t.Helper()
 	words := func(line string) string {
-		return strings.Join(slices.DeleteFunc(strings.Fields(line), func(w string) bool { return strings.ContainsAny(w, "0123456789") }), " ")
+		return strings.Join(strings.Fields(variable.ReplaceAllString(line, "")), " ")
 	}
 	if sample == "" {
 		t.Fatal("the page shows no output")
