@@ -7,12 +7,12 @@ import (
 	"sqsd/wire"
 )
 
-// The document of users and the policies of queues decide who may do what. Both are part of the shard's state, and the leader asks them
-// by Config.Judge: about a read when it is confirmed, about a command when it is proposed, by which time the entry before it is applied.
-// So what was set or revoked counts for everything that is carried out after the answer, also for receives that have waited since before.
+// The user database and the queue policies are part of the shard's state. The leader authorizes a read when it is confirmed, and a command
+// when it is proposed, by which time the previous entry is applied. So a change of permissions affects everything that executes after it is
+// acknowledged, including long polls that started earlier.
 
-// refusal says why the caller of a request may not have it carried out, as of the applied state. It is nil if the caller may.
-func (s *service) refusal(q *request) *wire.Error {
+// authorize returns an error if the applied state denies the request to its caller.
+func (s *service) authorize(q *request) *wire.Error {
 	by := q.req.By()
 	switch {
 	case s.cfg.Judge == nil || by.Identity == "" && by.Access == nil:
@@ -23,7 +23,7 @@ func (s *service) refusal(q *request) *wire.Error {
 	return s.cfg.Judge(q.req, s.machine.Policy(q.req.Queue()))
 }
 
-// codeAccess codes who has made a forwarded call. It is not in the log, as the call has been judged before it comes there.
+// codeAccess codes the caller of a forwarded call. The log omits it, because a command is authorized before it is proposed.
 func codeAccess(c *codec.Coder, by **wire.Access) {
 	known := *by != nil
 	if c.Bool(&known); !known {

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// guest is somebody who is judged.
+// guest is a caller whose requests are authorized against queue policies.
 var guest = wire.Access{Principal: "arn:aws:iam::000000000000:user/guest", Address: netip.MustParseAddr("203.0.113.7"), Secure: true}
 
 // asGuest makes a request one of the guest.
@@ -19,8 +19,8 @@ func asGuest[R wire.Request](req R) R {
 	return req
 }
 
-// judge has all replicas ask a function.
-func (w *world) judge(by func(req wire.Request, policy string) *wire.Error) {
+// setAuthorizer sets the authorizer of all replicas.
+func (w *world) setAuthorizer(by func(req wire.Request, policy string) *wire.Error) {
 	for _, r := range w.replicas {
 		r.cfg.Judge = by
 	}
@@ -70,7 +70,7 @@ func TestPoliciesAreAskedAboutEveryCallOfAClient(t *testing.T) {
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "jobs", Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: redrive}}},
 		sendTo("dead", "a"), policyOf("dead", "no"))
 	var asked []wire.Request
-	w.judge(func(req wire.Request, policy string) *wire.Error {
+	w.setAuthorizer(func(req wire.Request, policy string) *wire.Error {
 		asked = append(asked, req)
 		return byPolicy(req, policy)
 	})
@@ -79,7 +79,7 @@ func TestPoliciesAreAskedAboutEveryCallOfAClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, action := range append(wire.Actions(), "Peek") {
-		if action == "ListQueues" || action == "ListDeadLetterSourceQueues" { // they ask all shards: whoever takes the call judges it
+		if action == "ListQueues" || action == "ListDeadLetterSourceQueues" { // these span all shards, so the receiving node authorizes them
 			continue
 		}
 		for _, r := range w.replicas[:2] { // the leader, and a node that forwards the call to it
@@ -101,7 +101,7 @@ func TestPoliciesAreAskedAboutEveryCallOfAClient(t *testing.T) {
 
 func TestAPolicyCountsForReceivesThatWaitSinceBefore(t *testing.T) {
 	w := newWorld(t, 3)
-	w.judge(byPolicy)
+	w.setAuthorizer(byPolicy)
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
 	poll := submit(w.replicas[1], asGuest(longPoll("q")))
 	w.run(time.Second)
@@ -119,7 +119,7 @@ func TestAPolicyCountsForReceivesThatWaitSinceBefore(t *testing.T) {
 
 func TestAPolicyCountsForCallsThatComeBeforeItIsAnswered(t *testing.T) {
 	w := newWorld(t, 3)
-	w.judge(byPolicy)
+	w.setAuthorizer(byPolicy)
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
 	policy := submit(w.replicas[0], policyOf("q", "no"))
 	w.replicas[0].Advance() // it is in the log, and not applied
@@ -132,7 +132,7 @@ func TestAPolicyCountsForCallsThatComeBeforeItIsAnswered(t *testing.T) {
 
 func TestADeposedLeaderDoesNotRefuseByItsOldPolicy(t *testing.T) {
 	w := newWorld(t, 3)
-	w.judge(byPolicy)
+	w.setAuthorizer(byPolicy)
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
 	w.do(w.replicas[0], policyOf("q", "no"))
 	w.lose = func(f onTheWay) bool { return f.from == 1 || f.to == 1 }

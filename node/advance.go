@@ -107,7 +107,7 @@ func (r *Replica) runAll(all []func()) {
 
 // handleReady does what raft's next Ready asks for, and says whether there was one.
 func (r *Replica) handleReady() bool {
-	if r.beginning || !r.raft.HasReady() {
+	if r.rejoining || !r.raft.HasReady() {
 		return false
 	}
 	rd := r.raft.Ready()
@@ -142,7 +142,7 @@ func (r *Replica) persist(m *raftpb.Message) {
 	}
 	entries, responses := m.Entries, m.Responses
 	if len(entries) == 0 && raft.IsEmptySnap(m.Snapshot) && !r.hasUnsavedVote() {
-		// A follower answers each new commit index. That promises only what was given to the disk before.
+		// A follower answers each new commit index. That acknowledges only what was given to the disk before.
 		r.afterWrites(func() { r.stepAll(responses) })
 		return
 	}

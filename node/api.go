@@ -19,118 +19,115 @@ type (
 	Claim    = topology.Claim
 )
 
-// Clock is a node's time. Both readings are taken by the host when asked.
+// Clock is a node's source of time.
 type Clock interface {
 	// Now is the wall clock. It may be wrong and may jump.
 	Now() wire.Time
-	// Elapsed is the time since some fixed instant. It never goes back and does not jump, but may drift.
+	// Elapsed is the monotonic time since an arbitrary instant. It never goes back or jumps, but may drift.
 	Elapsed() time.Duration
-	// WakeAt asks for an Advance once Elapsed has reached t, replacing any earlier request.
+	// WakeAt requests an Advance once Elapsed reaches t, replacing any earlier request. Waking early is harmless.
 	WakeAt(t time.Duration)
 }
 
 // Network carries frames between the replicas of a shard and between shards of one node. It is unreliable.
 type Network interface {
-	// Send sends a frame to a replica. The frame belongs to the network from then on.
+	// Send sends a frame to a replica, possibly on the same node. The network takes ownership of the frame.
 	Send(to NodeID, shard ShardID, frame []byte)
 }
 
-// Host receives what is neither a message nor a write.
+// Host receives a replica's failures, log lines and probes.
 type Host interface {
-	// Fail says that the replica has stopped for good, because of a disk error or a broken invariant.
+	// Fail reports that the replica has stopped permanently, because of a disk error or a broken invariant.
 	Fail(shard ShardID, err error)
 	// Logf records a rare event of interest to operators, such as a change of leader.
 	Logf(shard ShardID, format string, args ...any)
-	// Debugf records what only those want to know who look for the reason of something.
+	// Debugf records an event that is useful only for troubleshooting.
 	Debugf(shard ShardID, format string, args ...any)
-	// Mark counts a rare situation by name (coverage marks). It is called on rare paths only.
+	// Mark counts a coverage probe: a named rare path that simulations should reach. It is never called on a hot path.
 	Mark(name string)
 }
 
-// Observer sees what a replica applies; simulations check histories with it. It may be nil.
+// Observer sees what a replica applies. The simulator uses it to check histories.
 type Observer interface {
-	// Applied is called for every command, in order, on every replica. result is the command's answer, and format that of its entry.
-	// An entry without commands, or whose commands are passed over because too much was due, counts as a tick, of nobody, at the time that
-	// it reached.
+	// Applied is called for every command, in order, on every replica, with the format of its entry. An entry without commands, or whose
+	// commands were skipped because too much work was due, is reported as an anonymous tick at the time that it reached.
 	Applied(at Position, format Format, cmd wire.Request, result queue.Result)
-	// Wrote is called behind entries that were applied together, with the number of their writes to the state.
+	// Wrote is called after each batch of applied entries, with the number of state writes that they made.
 	Wrote(shard ShardID, writes int)
 	// Restored is called when the replica's state was replaced by a snapshot at an index.
 	Restored(shard ShardID, index uint64)
-	// Committed is called for every entry, of a term, before its commands are applied.
+	// Committed is called for every entry before its commands are applied.
 	Committed(shard ShardID, index, term uint64)
 }
 
-// Env is everything a replica touches.
+// Env holds a replica's dependencies. Clocks and Observer may be nil; the other fields are required.
 type Env struct {
 	Clock    Clock
 	Network  Network
 	Disk     disk.Disk
 	Random   io.Reader // source of seeds and nonces; crypto/rand.Reader in production
 	Host     Host
-	Clocks   Clocks // shared by the replicas of the node; nil if there is one
+	Clocks   Clocks // shared by the node's replicas; may be nil if there is only one
 	Observer Observer
 }
 
-// Config configures a replica.
+// Config configures a replica. Start from [DefaultConfig]: [Open] rejects zero timeouts and size limits.
 type Config struct {
 	Node  NodeID
 	Shard ShardID
-	// Incarnation is the number of the node's incarnation, which rises with every start: see Identity.
+	// Incarnation is the number of the node's current run, from package identity. It increases with every start and is never 0.
 	Incarnation uint64
-	// Shards is the number of shards that the cluster began with, the same on every node and for ever.
+	// Shards is the cluster's initial shard count. It is the same on every node and never changes, even after shard splits.
 	Shards int
-	// Peers are the voters of a shard when it is created, this node among them. They count only then. Where the node joins they are
-	// others that can tell it who leads.
+	// Peers are the initial voters, including this node; they matter only when the shard is created. With Join, they are instead the nodes
+	// to ask for the leader.
 	Peers []NodeID
-	// Join says that the node joins an existing shard. If its disk does not have the shard yet, it takes no part until the
-	// leader has sent it a snapshot, but for passing on calls.
+	// Join is set if the node joins an existing shard. Until the leader has sent it a snapshot, the replica only forwards calls.
 	Join bool
-	// Known are the nodes that this one knows of. One of them can tell who leads a shard that has moved away from all that this replica has
-	// met. It may be nil.
+	// Known lists the nodes of the cluster, to ask for the leader when the shard has left every node that this replica knows. It may be
+	// nil.
 	Known func() []NodeID
 	// Account and Region appear in queue ARNs.
 	Account, Region string
-	// Users is told the document of users of the shard, at the start and whenever it has another one. It may be nil.
+	// Users is called with the shard's user database when the replica opens and whenever the database changes. It may be nil.
 	Users func(queue.Users)
-	// Judge says why the caller of a client's request may not have it carried out, or nil. policy is that of the queue that the request
-	// is about; it is empty if the queue has none, and if the request has no wire.Access. If Judge is nil everybody may do everything.
+	// Judge returns an error if the caller is denied the request. policy is the queue's policy; it is empty if the queue has none or the
+	// request has no wire.Access. If the function is nil, every request is allowed.
 	Judge func(req wire.Request, policy string) *wire.Error
 	// Limits are stamped on the entries that this replica proposes.
 	Limits queue.Limits
-	// Format is the newest format that this node reads and writes. It refuses newer ones.
+	// Format is the newest format that this node reads and writes. Newer data is rejected.
 	Format Format
 
 	// Tick is raft's tick. A leader sends a heartbeat every tick.
 	Tick time.Duration
 	// ElectionTicks is how many ticks without a leader start an election; the actual wait is 1 to 2 times that.
 	ElectionTicks int
-	// CallTimeout bounds how long a call waits beyond its WaitTimeSeconds before it is answered ServiceUnavailable.
+	// CallTimeout is how long a call may wait beyond its WaitTimeSeconds before it fails with ServiceUnavailable.
 	CallTimeout time.Duration
 	// MaxSkew is how far a node's clock may be from its peers' for it to lead.
 	MaxSkew time.Duration
 	// MaxEntryBytes bounds the commands of one log entry together (a single larger command still goes alone).
 	MaxEntryBytes int
-	// MaxPendingBytes bounds the commands that wait to be proposed or applied. If there are more, calls are refused. A single
-	// larger command is still proposed alone, so that it does not wait for ever.
+	// MaxPendingBytes bounds the commands that wait to be proposed or applied; further calls are rejected. A single larger command is still
+	// accepted when nothing else is pending.
 	MaxPendingBytes int
 	// LogCacheBytes is how many bytes of the shard's newest log entries stay in memory, at least one entry. For followers
 	// that are further behind, entries are read from the disk.
 	LogCacheBytes int
-	// CheckpointBytes is how many bytes of log make the replica sync the state store and trim the log behind it.
+	// CheckpointBytes is the log volume after which the replica syncs the state store and truncates the log.
 	CheckpointBytes int
-	// KeepEntries is how many applied entries the log keeps for slow followers when it is trimmed, at most, and KeepBytes how
-	// many bytes of them. For a follower that was sent a snapshot, the entries after that are kept until it has caught up, up to 4
-	// GiB.
+	// KeepEntries and KeepBytes bound the applied entries that a truncation keeps for slow followers. Entries that follow a snapshot are
+	// kept until its receiver has caught up, up to 4 GiB.
 	KeepEntries uint64
 	KeepBytes   int
-	// StateBatchKeys is how many written keys stay in memory before the state store gets them, which is at the next tick at the
-	// latest. A single entry may write more.
+	// StateBatchKeys is how many written keys are buffered before they go to the state store, which happens at the next tick at the latest.
+	// A single entry may write more.
 	StateBatchKeys int
-	// SnapshotChunkBytes bounds the frames that snapshots are sent in, and the parts of a queue that changes its shard.
+	// SnapshotChunkBytes is the chunk size for snapshots and for queues that a shard split copies.
 	SnapshotChunkBytes int
-	// Pace is told how many bytes of a snapshot, or of a queue that changes its shard, were sent, and says how long to wait with the next ones.
-	// All replicas of a node have the same. It may be nil.
+	// Pace rate-limits snapshots and shard splits: given the bytes just sent, it returns the delay before the next chunk. All replicas of a
+	// node share it. It may be nil.
 	Pace func(bytes int) time.Duration
 	// PageKeys is how many elements of an ordered set of a queue are read at a time: see queue.Config.
 	PageKeys int
@@ -141,7 +138,7 @@ type Call struct {
 	Request wire.Request
 	// Done is called exactly once, on the replica's thread, unless the replica fails first.
 	Done func(Result)
-	// Trace gets the stages of the call's way until Done, unless it is nil.
+	// Trace, if not nil, records the call's stages until Done.
 	Trace *Trace
 
 	callState
@@ -166,7 +163,7 @@ type Position struct {
 	Read bool
 	// Time is the replicated time there.
 	Time wire.Time
-	// Proposer, Boot and Seq identify the proposed command: unique for ever. They are zero for reads.
+	// Proposer, Boot and Seq uniquely identify the proposed command. They are zero for reads.
 	Proposer NodeID
 	Boot     uint64
 	Seq      uint64

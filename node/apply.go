@@ -39,13 +39,13 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 	r.service.runConfirmed()
 	if r.lead.ready {
 		r.service.wakePolls()
-		r.service.startHandovers()
-		r.service.retryAway()
+		r.service.startTransfers()
+		r.service.retryDiverted()
 		r.service.continueSplit()
 	} else {
 		r.machine.Changed(func(queue.ID) {})
 	}
-	r.service.sendHeldAnswers()
+	r.service.sendHeldResponses()
 }
 
 // saveIfFull is saveState if there is enough to write.

@@ -16,7 +16,7 @@ type callState struct {
 	deadline   time.Duration // for the answer
 	holder     holder        // who has the call now; nil while it waits for a leader
 	emptyAt    Position      // where the latest leader found nothing to receive; zero if none has said so
-	cut        uint64        // the latest that the shards had passed that have sent the call on
+	barrier    uint64        // the highest barrier of the shards that have redirected the call
 	prev, next *Call         // in the list of open calls; nil once the call is answered
 }
 
@@ -28,9 +28,9 @@ type holder interface {
 
 // callTable holds the open calls in order of arrival. Deadlines are checked in this order.
 type callTable struct {
-	head   Call    // of a ring list
-	parked []*Call // that wait for a leader
-	cut    uint64  // the latest that the shard has passed for a call; a node outside does not see that
+	head    Call    // of a ring list
+	parked  []*Call // that wait for a leader
+	barrier uint64  // the highest barrier passed on behalf of a call; a non-member cannot read it from its state
 }
 
 func (t *callTable) init() { t.head.prev, t.head.next = &t.head, &t.head }
@@ -62,8 +62,8 @@ func (c *Call) isOpen() bool { return c.next != nil }
 func (s *service) start(c *Call) {
 	switch {
 	case !s.open(c):
-	case c.cut > max(s.calls.cut, s.machine.Cut()):
-		s.passCut(c)
+	case c.barrier > max(s.calls.barrier, s.machine.Cut()):
+		s.passBarrier(c)
 	default:
 		s.begin(c)
 	}
@@ -95,12 +95,12 @@ func (s *service) open(c *Call) bool {
 	s.encoding = queue.AppendCommand(s.encoding[:0], c.Request)
 	c.raw = bytes.Clone(s.encoding)
 	if !s.isOutside() && !s.knows(c.Request) {
-		c.answer(s, unavailable(tooNew))
+		c.respond(s, unavailable(tooNew))
 	}
 	return c.isOpen()
 }
 
-// knows says whether all replicas of the shard know a request. A node outside of the shard cannot tell, so the leader judges, too.
+// knows reports whether the shard's format supports a request. A node outside the shard cannot tell, so the leader checks again.
 func (s *service) knows(req wire.Request) bool { return Format(queue.Since(req)) <= s.applied.Format }
 
 const tooNew = "this action works when all nodes have the new version"
@@ -114,11 +114,11 @@ func longestWait(req wire.Request) time.Duration {
 	return 0
 }
 
-// route brings a call to the leader: this replica, or another one. While there is none the call is parked.
+// route sends a call to the leader, local or remote, or parks it while there is none.
 func (s *service) route(c *Call) {
 	switch {
 	case s.hasLeft(c.Request):
-		c.answer(s, Result{Response: s.machine.Elsewhere(), At: s.position()})
+		c.respond(s, Result{Response: s.machine.Elsewhere(), At: s.position()})
 	case s.lead.leading:
 		q := newOperation(request{req: c.Request, raw: c.raw, from: c, arrived: c.arrived})
 		c.holder = q
@@ -147,12 +147,12 @@ func (s *service) retryParked() {
 	}
 }
 
-// answer implements requester.
-func (c *Call) answer(s *service, res Result) {
+// respond implements requester.
+func (c *Call) respond(s *service, res Result) {
 	c.reached(s, "is answered")
 	s.calls.remove(c)
 	if sentOn, is := res.Response.(*queue.Elsewhere); is {
-		c.cut = max(c.cut, sentOn.Cut)
+		c.barrier = max(c.barrier, sentOn.Cut)
 	}
 	c.Done(res)
 }

@@ -48,7 +48,7 @@ func (r *Replica) startClock() {
 // right: the clock may have been set since, even during the election.
 func (c *replicaClock) startLeadership(r *Replica) {
 	c.base, c.at = c.lastRight, c.lastRightAt
-	if c.isMajoritys(r) {
+	if c.agreesWithQuorum(r) {
 		c.base, c.at = r.env.Clock.Now(), r.elapsed()
 	}
 }
@@ -83,7 +83,7 @@ func (r *Replica) follows(ahead time.Duration) bool {
 	if ahead.Abs() <= r.cfg.MaxSkew {
 		return !r.clock.wrong
 	}
-	return ahead > 0 && (ahead <= longSleep || r.elapsed()-r.clock.opened <= justStarted) && r.clock.isMajoritys(r)
+	return ahead > 0 && (ahead <= longSleep || r.elapsed()-r.clock.opened <= justStarted) && r.clock.agreesWithQuorum(r)
 }
 
 // checkWallClock notices that this node's wall clock has been set. The measurements of the peers' clocks stay valid.
@@ -132,8 +132,8 @@ func (c *replicaClock) skew(r *Replica) (ahead time.Duration, majority bool) {
 	return ahead, n > len(r.members.Voters)/2
 }
 
-// isMajoritys says whether a majority of the wall clocks says the same as this node's.
-func (c *replicaClock) isMajoritys(r *Replica) bool {
+// agreesWithQuorum says whether a majority of the wall clocks says the same as this node's.
+func (c *replicaClock) agreesWithQuorum(r *Replica) bool {
 	near := 0
 	for _, offset := range c.offsets(r) {
 		if offset.Abs() <= r.cfg.MaxSkew {

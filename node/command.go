@@ -11,13 +11,13 @@ type command struct{ request }
 
 func (q *command) serve(s *service) {
 	if queue.Grows(q.req) {
-		if id := s.withoutRoom(); id != 0 {
+		if id := s.nodeWithoutSpace(); id != 0 {
 			s.env.Host.Mark("message refused, a disk is nearly full")
-			s.finish(&q.request, unavailable(fmt.Sprintf(noRoomText, id)))
+			s.finish(&q.request, unavailable(fmt.Sprintf(noSpaceText, id)))
 			return
 		}
 	}
-	s.cut = max(s.cut, queue.CutOf(q.req))
+	s.barrier = max(s.barrier, queue.CutOf(q.req))
 	if s.mayEnqueue(&q.request, q.raw) {
 		s.proposer.add(pending{q: q, raw: q.raw})
 	}
@@ -27,7 +27,7 @@ func (q *command) serve(s *service) {
 func (q *command) confirmed(s *service) { q.serve(s) }
 
 func (q *command) applied(s *service, res queue.Result, at Position) {
-	if !s.isAway(q, res) {
+	if !s.divertApplied(q, res) {
 		s.finish(&q.request, Result{Response: res.Response, Err: res.Err, At: at})
 	}
 }
@@ -41,6 +41,6 @@ var tickCommand = queue.AppendCommand(nil, &queue.TickCommand{})
 func (s *service) enqueueTick() {
 	if !s.proposer.ticking {
 		s.proposer.ticking = true
-		s.proposer.add(pending{q: &tick{command{request{req: &queue.TickCommand{}, raw: tickCommand, from: nobody{}}}}, raw: tickCommand})
+		s.proposer.add(pending{q: &tick{command{request{req: &queue.TickCommand{}, raw: tickCommand, from: internal{}}}}, raw: tickCommand})
 	}
 }

@@ -72,7 +72,7 @@ func (s *service) runConfirmed() {
 	t.confirming, t.context = nil, nil
 	for _, q := range confirmed {
 		b := q.base()
-		refused := s.refusal(b)
+		refused := s.authorize(b)
 		switch {
 		case b.canceled:
 			s.giveBack(q)

@@ -1,98 +1,122 @@
-// Package node has the replicas of a node: members of shards whose state machines are queues. They are passive and
-// deterministic, so that they run in production and in a simulator.
+// Package node implements a replica: one node's member of one shard. A shard is a raft group (etcd's RawNode) whose state machine is a set
+// of SQS queues (package queue).
 //
-// # The replica
+// A replica is a passive, deterministic object. It has no goroutines, timers, sockets or files: its clock, network, disk and randomness are
+// injected through [Env]. The server runs it on an event loop, and the simulator runs the same code from a seed.
 //
-// A [Replica] is one member of one shard. It is a single-threaded object that does nothing by itself:
+// # The event loop
 //
-//	events in    Submit and Cancel (a client's call), ChangeMembers, Drain and Leave (an operator's),
-//	             Deliver (a peer's frame), Gone (a peer's process has ended), Wake (the clock), disk completions
-//	effects out  Network.Send, Clock.WakeAt, writes to the Disk, Call.Done
+// The host records events, then calls [Replica.Advance], which does all the work and produces the effects:
 //
-// An event is only recorded. [Replica.Advance] then does the work of all recorded events: it proposes the waiting commands as
-// one log entry, writes what raft appends to the disk, sends messages, applies committed entries and answers calls. The host
-// delivers many events and calls Advance once, so that many commands share one sync: this is the group commit.
+//	events                                               effects
+//	Submit, Cancel           client requests             Call.Done
+//	Deliver                  frames from peers    ──►    Network.Send
+//	ChangeMembers, Drain     operator actions   Advance  writes to the Disk
+//	timer, disk completions                              Clock.WakeAt
 //
-// # The host's duties
+// One Advance proposes all waiting commands as a single log entry, persists what raft appends, sends messages, applies committed entries
+// and responds to requests. Delivering many events before each Advance makes their commands share one fsync (group commit).
 //
-//   - All calls into one replica come from one thread at a time. Replicas share nothing but [Clocks];
-//     different replicas may run on different threads.
-//   - After any event, Advance is called before the thread goes idle. [Replica.Save] is called before the disk is closed.
-//   - The node has one [identity.Identity]. Config.Incarnation comes from it. No frame passes between two nodes before they have greeted each
-//     other and each has been admitted.
-//   - Network may lose, repeat, delay and reorder frames. Frames from a node to itself are delivered like others.
-//   - Clock.WakeAt asks for one future call of Wake; a later call of WakeAt replaces it. Waking early is harmless.
-//   - Disk keeps the contract of package disk. After a replica has called Host.Fail it does nothing more and answers no
-//     calls. The host should end the process.
+// The host must guarantee that:
+//   - Only one goroutine at a time calls into a replica. Replicas share nothing but [Clocks], so they may run in parallel.
+//   - Advance follows every event before the loop goes idle, and [Replica.Save] precedes closing the disk.
+//   - No frame passes between two nodes until both have completed the handshake of package identity and are admitted. Config.Incarnation
+//     comes from that package.
+//   - The disk keeps the contract of package disk. The network needs no guarantees: it may drop, duplicate, delay and reorder frames.
+//   - The process exits after Host.Fail. A failed replica does nothing more and responds to no request.
 //
-// # The way of a call
+// # The life of a request
 //
-// A call goes to the replica of its queue's shard ([Route]). If another replica leads, the call is forwarded to that as a
-// frame, and the answer comes back the same way. At the leader a read waits for a ReadIndex confirmation, and a command is
-// proposed. A receive that finds nothing is a read at first, and then may wait for messages.
+//  1. [Route] picks the shard from the queue name, and the host submits a [Call] to the local replica (call.go).
+//  2. A follower forwards the call to the leader and relays the response (forward.go, forwarded.go).
+//  3. The leader turns it into an operation (operation.go). A read waits for a ReadIndex confirmation (read.go, confirm.go). A write is
+//     authorized and joins the next log entry (command.go, propose.go). A receive is a write if messages are visible; otherwise it is a
+//     read, and then a long poll (receive.go, polls.go).
+//  4. Raft replicates the entry, and each replica syncs it to its log (advance.go).
+//  5. Once a quorum has the entry, every replica applies it, and the leader responds (apply.go).
 //
-// A command is proposed at most once. A call whose command may have been proposed is never tried again. It ends with its
-// result, or with ServiceUnavailable if the result cannot be known in time. A call that certainly was not proposed goes to
-// the next leader.
+// A command is proposed at most once. If it may have been proposed, the replica never retries it: the call ends with its result, or with
+// ServiceUnavailable if the outcome is not known in time. Only a call that was certainly not proposed moves on to the next leader.
 //
-// # Words
+// # Terms
 //
-//   - incarnation: the time from one start of a node to the next, see [identity.Incarnation]. boot: a random number that each replica and each
-//     node's process draws when it starts.
-//   - replicated time: the state machine's clock. Only log entries advance it. A tick is a command that does nothing else.
-//   - generation: one version of a shard's state on disk. Each received snapshot is written into a new one.
-//   - cross-shard call: a call from one shard to another one, see shardCalls.
-//   - handover: messages that move to a queue of another shard, see handoverTable. Leadership is not handed over but
-//     transferred.
-//   - reservation: visible messages that a proposed receive may take, see waitList.
+//   - Replicated time is the state machine's clock. Only log entries advance it; a tick command does nothing else. Raft's ticks
+//     (Config.Tick) are unrelated.
+//   - An incarnation is one run of a node, numbered durably. A boot is a random nonce that a replica draws when it opens.
+//   - A generation is one version of a shard's state on disk. Each incoming snapshot is written into a new one.
+//   - A barrier is a numbered position in every shard's log. The states at one barrier form a consistent backup.
+//   - A transfer moves messages to a queue in another shard. A leadership transfer is always called that in full.
+//   - A reservation is a claim on visible messages by a receive that is proposed but not yet applied.
+//   - A probe is a named rare path. The simulator counts probes to show that its seeds reach them.
 //
-// # The files
+// # Related packages
 //
-// In reading order:
+//	node/queue       the state machine
+//	node/store       the raft log, the state, and their records on disk
+//	node/disk        the key-value store interface, with Pebble and in-memory implementations
+//	node/identity    detection of lost and rolled-back disks
+//	node/salvage     check, export and repair of a stopped node
+//	node/controller  the node registry, replica placement and rebalancing
+//	node/topology    node, shard and member ids; shard membership
+//	node/codec       binary encoding and format versions
 //
-//	api.go            what a replica gets and gives: Config, Env, Call, Result
-//	replica.go        Replica, and how it is opened
-//	advance.go        events, Advance, and raft's Ready
-//	tick.go           what is due by time
-//	status.go         what operators see of it
+// # Files
 //
-//	service.go        what carries out calls, on top of the replica
-//	call.go           a client's call, from arrival to answer
-//	forward.go        calls that go to the leader
-//	queries.go        the shard of a request; requests that need queues of several shards
+// The raft loop:
+//
+//	api.go            Config, Env, Call, Result
+//	replica.go        Replica and Open
+//	advance.go        events, Advance, raft's Ready, log writes
+//	apply.go          applying committed entries
+//	tick.go           periodic work and timers
+//	checkpoint.go     syncing the state and truncating the log
+//	status.go         status for health checks and metrics
+//
+// Requests, on any replica:
+//
+//	service.go        the request layer on top of the raft loop
+//	call.go           a call from arrival to response
+//	forward.go        forwarding to the leader
+//	multi_shard.go    routing; requests that involve several shards
 //	shard_calls.go    calls to other shards
+//	trace.go          per-request traces
 //
-//	forwarded.go      at the leader: calls that come from other nodes
-//	operation.go      what the leader does for a request
-//	access.go         whether the caller may do it
-//	read.go           reads
-//	confirm.go        the confirmation that this node still leads, by ReadIndex
-//	command.go        changes of the state
-//	propose.go        commands become log entries
-//	repeated.go       sends that an SDK repeats
+// Requests, on the leader:
+//
+//	forwarded.go      forwarded calls and their deduplication
+//	operation.go      the stages that all requests share
+//	access.go         authorization
+//	read.go           linearizable reads
+//	confirm.go        ReadIndex confirmations
+//	command.go        writes
+//	propose.go        batching commands into log entries
+//	retry.go          deduplication of sends that an SDK retries
 //	receive.go        ReceiveMessage
-//	polls.go          receives that wait for messages
-//	handover.go       messages that move to other shards
-//	home.go           the shards that a queue can live in
-//	split.go          queues that go to a later shard
-//	trace.go          how far a call has got
+//	polls.go          long polls
 //
-//	apply.go          committed entries are applied
-//	checkpoint.go     the state is made durable, and the log trimmed
+// Work across shards:
 //
-//	leader.go         who leads, and transfers of leadership
-//	sleep.go          a shard in which nothing happens
-//	succession.go     a new leader when the process of the old one has ended
-//	clock.go          the leader's time
-//	ping.go           measurements of the peers' clocks, once for all replicas of a node
-//	space.go          a disk that is nearly full
-//	member_change.go  changes of the members
-//	comeback.go       a node that comes back to a shard
-//	view.go           what a shard held at a cut, for backups
-//	format.go         the format of a shard, and how it is raised
+//	sharding.go       which shard holds a queue (linear hashing)
+//	split.go          moving queues to a new shard
+//	transfer.go       moving messages to another shard
+//	view.go           the state at a backup barrier
 //
-//	frames.go         frames between replicas
-//	peers.go          raft messages; peers whose disk is an older copy
-//	snapshot.go       snapshots that are received
-//	snapshot_send.go  snapshots that are sent
+// Leadership and time:
+//
+//	leader.go         leader changes and leadership transfer
+//	failover.go       fast election after the leader's process exits
+//	sleep.go          quiescing idle shards
+//	clock.go          the leader's time, and clock skew
+//	ping.go           peer liveness and clock offsets
+//	space.go          behavior when disk space is low
+//
+// Replication and membership:
+//
+//	frames.go         the wire format between replicas
+//	peers.go          raft messages; detection of rolled-back peers
+//	snapshot_send.go  sending snapshots
+//	snapshot.go       receiving snapshots
+//	member_change.go  adding, promoting and removing members
+//	rejoin.go         rejoining a shard after removal
+//	format.go         format upgrades
 package node

@@ -118,10 +118,9 @@ func (r *Replica) commonFormat() Format {
 	return known
 }
 
-// raiseFormat proposes an entry that raises the shard to a newer format, once all members know that. It waits while a change
-// of the members is under way.
-func (r *Replica) raiseFormat() {
-	if !r.lead.ready || r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeUnderWay() || !r.service.mayPropose() {
+// upgradeFormat proposes a format upgrade once all members have announced the newer format. It waits for a membership change in progress.
+func (r *Replica) upgradeFormat() {
+	if !r.lead.ready || r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeInProgress() || !r.service.mayPropose() {
 		return
 	}
 	to := r.commonFormat()
@@ -140,7 +139,7 @@ func (r *Replica) raiseFormat() {
 // shardFormat is the format that the shard writes, as far as this node knows.
 func (r *Replica) shardFormat() Format { return max(r.applied.Format, r.shown) }
 
-// applyFormat raises the shard to the format of an entry that is being applied, if that format is newer.
+// applyFormat upgrades the shard if the entry being applied has a newer format.
 func (r *Replica) applyFormat(h *store.EntryHeader) error {
 	if h.Format <= r.applied.Format {
 		return nil

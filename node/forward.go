@@ -67,9 +67,9 @@ func (s *service) forward(c *Call) {
 	}, c.raw))
 }
 
-// seekLeader is called at every tick. A node outside of the shard hears from nobody who leads. While it has calls, or still has what it had as
-// a member, it asks the nodes that it knows, by pings. Now and then a member without a leader does so, too: while it was away, all others that
-// it knows as members may have left the shard, and forgotten it.
+// seekLeader is called at every tick. A node outside the shard gets no heartbeats, so it pings the nodes that it knows while it has open
+// calls or still holds a former member's data. A member without a leader occasionally does the same: while it was down, all members that it
+// knows may have left the shard.
 func (s *service) seekLeader() {
 	seeks := s.lead.leader == 0 && s.clock.ticks%ownPingTicks == 1
 	if s.isOutside() {
@@ -90,12 +90,11 @@ func (s *service) seekLeader() {
 	}
 }
 
-// showLeader is called for every ping. The leader shows itself to a node outside of the shard by a heartbeat, as members get it. When a
-// majority knows that the node was removed, it speaks to the next member that the node would be: then the node begins anew, and its disk has
-// room for other shards.
+// showLeader is called for every ping. The leader identifies itself to a node outside the shard with a heartbeat. Once a quorum knows that
+// the node was removed, the heartbeat addresses the node's next member id, which makes it delete its replica and free the disk space.
 func (s *service) showLeader(to MemberID) {
 	if s.lead.leading && !s.members.Has(to) {
-		if next := s.members.ID(to.Node()); to < next && s.applied.Format > codec.Format2 && !s.changeUnderWay() {
+		if next := s.members.ID(to.Node()); to < next && s.applied.Format > codec.Format2 && !s.changeInProgress() {
 			to = next
 		}
 		s.env.Host.Mark("leader shows itself to a node outside")
@@ -147,7 +146,7 @@ func (s *service) receiveReply(a replyFrame) {
 	switch {
 	case f == nil:
 	case f.call.isOpen():
-		f.call.answer(s, a.result)
+		f.call.respond(s, a.result)
 	default:
 		s.release(f.call.Request, a.result)
 	}

@@ -113,8 +113,8 @@ func (s *service) receiveCancel(from NodeID, f cancelFrame) {
 	}
 }
 
-// answer implements requester.
-func (f *forwardedCall) answer(s *service, res Result) {
+// respond implements requester.
+func (f *forwardedCall) respond(s *service, res Result) {
 	s.send(f.node, newFrame(frameReply, &replyFrame{boot: f.boot, id: f.id, result: res}))
 	f.seen.end(f.id)
 }

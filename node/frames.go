@@ -200,7 +200,7 @@ func (r *Replica) dispatch(from NodeID, b []byte) error {
 	if err != nil {
 		return err
 	}
-	self := cmp.Or(head.member, MemberID(r.cfg.Node)) == r.member && !r.beginning // in frames about the receiver
+	self := cmp.Or(head.member, MemberID(r.cfg.Node)) == r.member && !r.rejoining // in frames about the receiver
 	switch head.kind {
 	case frameRaft:
 		err = r.receiveRaft(from, body)

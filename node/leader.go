@@ -94,19 +94,19 @@ func (r *Replica) becomeReady() {
 	r.service.becomeReady()
 }
 
-func (r *Replica) preferred() NodeID { return Preferred(r.cfg.Shard, r.members.Voters) }
+func (r *Replica) preferred() NodeID { return PreferredLeader(r.cfg.Shard, r.members.Voters) }
 
-// Preferred is the node that should lead a shard, of its voters in rising order. Each shard prefers another one, so that leaders spread
-// over the nodes.
-func Preferred(shard ShardID, voters []NodeID) NodeID { return voters[int(shard)%len(voters)] }
+// PreferredLeader returns the voter that should lead a shard; voters must be sorted. Consecutive shards prefer different voters, which
+// spreads leaders across the nodes.
+func PreferredLeader(shard ShardID, voters []NodeID) NodeID { return voters[int(shard)%len(voters)] }
 
 // maxTransferDoublings bounds how often a leader doubles the pause between its transfers to the preferred node.
 const maxTransferDoublings = 3
 
-// transferToPreferred transfers leadership to the preferred node once that has nearly the whole log, unless it is drained. If this
-// node wants others to lead any other will do, at once. The other node may decline, for example because of its clock. The leader can propose
-// nothing during a transfer, so it tries less and less often once it has asked all. It looks at every tick: once in an election timeout raft
-// forgets who was heard, and a leader that looked in step with that would find nobody active.
+// transferToPreferred transfers leadership to the preferred node once that node has nearly the whole log, unless it is drained. If this
+// node is avoiding leadership, it transfers immediately to any voter. The target may decline, for example because of its clock. A leader
+// cannot propose during a transfer, so it backs off once it has tried every voter. The check runs at every tick, because raft resets its
+// record of active peers once per election timeout, and a check in step with that reset would find none.
 func (r *Replica) transferToPreferred() {
 	rounds := r.lead.transfers
 	if r.wantsOthersToLead() {
@@ -127,17 +127,16 @@ func (r *Replica) transferToPreferred() {
 		r.env.Host.Mark("leadership handed to the preferred node")
 		r.lead.transfers++
 		r.lead.since = r.elapsed()
-		r.transferTo(to)
+		r.transferLeadershipTo(to)
 	}
 }
 
-func (r *Replica) transferTo(to NodeID) {
+func (r *Replica) transferLeadershipTo(to NodeID) {
 	r.lead.asked = append(slices.DeleteFunc(r.lead.asked, func(p NodeID) bool { return p == to }), to)
 	r.raft.TransferLeader(uint64(r.members.ID(to)))
 }
 
-// Drain says whether others are to lead the shard in the place of this node. It leads only while none of them can, unlike one that is
-// about to stop. It may be called between Advances.
+// Drain sets whether this node avoids leadership. A drained node still leads if no other voter can. Drain may be called between Advances.
 func (r *Replica) Drain(drained bool) { r.drained = drained }
 
 // transferLeadership transfers leadership to a voter that can lead.
@@ -146,7 +145,7 @@ func (r *Replica) transferLeadership() {
 		return
 	}
 	if to := r.successor(); to != 0 {
-		r.transferTo(to)
+		r.transferLeadershipTo(to)
 	}
 }
 
@@ -198,9 +197,9 @@ type leaving struct {
 	done      []func() // called when this replica does not lead any more
 }
 
-// Leave says that the node is about to stop. From then on the replica does not become leader. If it leads, it transfers
-// leadership as soon as another voter can lead. done is called by a later Advance: by the next one if this replica does not
-// lead, else when another replica leads, or when this one has stepped down because it hears no majority.
+// Leave starts a graceful shutdown. From then on the replica does not campaign, and if it leads, it transfers leadership as soon as another
+// voter can take it. A later Advance calls done: the next one if this replica is not the leader, otherwise once another replica leads or
+// this one has stepped down for lack of a quorum.
 func (r *Replica) Leave(done func()) {
 	r.leaving.requested = true
 	r.wake()

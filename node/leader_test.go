@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// Node 3 cannot judge its clock, as nobody answers its pings. The leader goes, and node 2 needs its vote.
+// Node 3 cannot check its clock, because no peer responds to its pings. The leader goes, and node 2 needs its vote.
 func TestAFollowerThatMayNotStandForElectionForgetsASilentLeader(t *testing.T) {
 	w := newWorld(t, 3)
 	w.lose = func(f onTheWay) bool { return f.to == 3 && frameKind(f.frame[1]) == framePong }
@@ -41,8 +41,10 @@ func TestTheOneWithTheLongestLogIsElectedThoughItMissedARemoval(t *testing.T) {
 	leader.ChangeMembers(MemberChange{Kind: RemoveMember, Member: 4}, func(error) {})
 	submit(leader, &wire.CreateQueueRequest{QueueName: "q"})
 	w.run(2 * leader.cfg.Tick)
-	if second, third := w.replicas[1], w.replicas[2]; !second.members.WasRemoved(4) || third.members.WasRemoved(4) || third.log.Last() <= second.log.Last() {
-		t.Fatalf("node 2 has entries up to %d and members %v, node 3 up to %d and %v", second.log.Last(), second.members, third.log.Last(), third.members)
+	if second, third := w.replicas[1], w.replicas[2]; !second.members.WasRemoved(4) || third.members.WasRemoved(4) ||
+		third.log.Last() <= second.log.Last() {
+		t.Fatalf("node 2 has entries up to %d and members %v, node 3 up to %d and %v",
+			second.log.Last(), second.members, third.log.Last(), third.members)
 	}
 	w.lose = func(f onTheWay) bool { return f.from == 1 || f.to == 1 || f.from == 4 || f.to == 4 }
 	w.run(10 * time.Second)

@@ -13,14 +13,14 @@ import (
 	"sqsd/node/disk"
 )
 
-// MemberChange is a change of a shard's members. As it names a member and not a node, nothing happens if it comes late: not to the next
-// member that the node is.
+// MemberChange is a change to a shard's membership. It names a member rather than a node, so a delayed change cannot affect a node that has
+// since rejoined.
 type MemberChange struct {
 	Kind   MemberChangeKind
 	Member MemberID // see [Members.ID]
 	By     string   // of AddMember, see Claim; may be empty
-	// Keep is how many voters have to stay at least when one is removed. Whoever decides that a shard has one too many says so: another one
-	// may have gone since.
+	// Keep is the minimum number of voters after a removal. It guards against a decision that is stale because another voter has left
+	// since.
 	Keep int
 }
 
@@ -28,16 +28,16 @@ type MemberChange struct {
 type MemberChangeKind uint8
 
 const (
-	// AddMember makes a node a learner, which gets the log and has no vote. So no shard depends on a node for which this comes late.
+	// AddMember adds a node as a learner, which receives the log but does not vote. A delayed request therefore cannot affect the quorum.
 	AddMember MemberChangeKind = iota + 1
-	// RemoveMember removes a member for ever: its id is never used again.
+	// RemoveMember removes a member permanently: its id is never reused.
 	RemoveMember
-	// PromoteMember lets a learner vote as soon as it has nearly the whole log. It is answered at once. The next leader may have to be asked
-	// again.
+	// PromoteMember makes a learner a voter once it has nearly caught up. The request is acknowledged immediately and is not replicated, so
+	// it may have to be sent to the next leader again.
 	PromoteMember
 )
 
-// Errors of a change of members. Nothing has changed then, except perhaps with ErrOutcomeUnknown.
+// Errors of [Replica.ChangeMembers]. Except for ErrOutcomeUnknown, they mean that nothing has changed.
 var (
 	ErrChangeUnderWay = errors.New("another change of the shard's members is under way")
 	ErrBusy           = errors.New("the shard takes no change of its members just now")
@@ -48,13 +48,13 @@ var (
 	ErrLastVoter      = errors.New("the shard's last voter cannot be removed")
 	ErrTooFewAlive    = errors.New("too few of the voters that would stay are alive")
 	ErrTooFewStay     = errors.New("the shard has lost another voter since this one was to go")
-	// ErrLeads says that the node to be removed leads the shard. It transfers leadership now, if another voter can lead.
+	// ErrLeads means that the node to be removed is the leader. It has started a leadership transfer, if another voter can lead.
 	ErrLeads = errors.New("the node leads the shard; ask the next leader")
-	// ErrOutcomeUnknown says that the leadership has ended before enough members knew of the change.
+	// ErrOutcomeUnknown means that the leader stepped down before a quorum knew of the change.
 	ErrOutcomeUnknown = errors.New("the leadership has ended; the change may have been made or may yet be made")
 )
 
-// NotLeaderError refuses a change because another node leads.
+// NotLeaderError rejects a membership change on a replica that is not the leader.
 type NotLeaderError struct{ Leader NodeID } // 0 if unknown
 
 func (e NotLeaderError) Error() string {
@@ -87,9 +87,9 @@ type pendingChange struct {
 	applied bool
 }
 
-// ChangeMembers requests a change of the shard's members. Only the leader makes changes, one at a time. done is called
-// exactly once, by a later Advance: with nil when a majority of the members knows that the change is made, or when the leader has
-// noted a [PromoteMember]; else with one of the errors above.
+// ChangeMembers requests a membership change. Only the leader makes changes, one at a time. A later Advance calls done exactly once: with
+// nil when a quorum knows that the change is committed, or when the leader has recorded a [PromoteMember]; otherwise with one of the errors
+// above.
 func (r *Replica) ChangeMembers(change MemberChange, done func(error)) {
 	r.changes.requested = append(r.changes.requested, requestedChange{change, done})
 }
@@ -112,7 +112,7 @@ func (r *Replica) startChange(a requestedChange) error {
 		return NotLeaderError{r.lead.leader}
 	case a.Kind == PromoteMember:
 		return r.promote(a)
-	case r.changeUnderWay():
+	case r.changeInProgress():
 		return ErrChangeUnderWay
 	case a.Member < m.ID(id):
 		return ErrWasRemoved
@@ -142,8 +142,8 @@ func (r *Replica) startChange(a requestedChange) error {
 	return r.proposeChange(raftpb.ConfChangeRemoveNode, id, "", a.done)
 }
 
-// changeUnderWay says whether there may be a change that too few members know.
-func (r *Replica) changeUnderWay() bool {
+// changeInProgress reports whether there may be a membership change that a quorum does not yet know to be committed.
+func (r *Replica) changeInProgress() bool {
 	return r.changes.pending != nil || r.applied.Index < r.changes.spread
 }
 
@@ -152,7 +152,7 @@ func (r *Replica) quorumWithout(id NodeID) bool {
 	left := slices.DeleteFunc(slices.Clone(r.members.Voters), func(v NodeID) bool { return v == id })
 	alive := 0
 	for _, v := range left {
-		if v == r.cfg.Node || r.answersPings(v) {
+		if v == r.cfg.Node || r.respondsToPings(v) {
 			alive++
 		}
 	}
@@ -172,7 +172,7 @@ func (r *Replica) promote(a requestedChange) error {
 
 // promoteLearners proposes to make a learner a voter, if one is to vote and has nearly the whole log.
 func (r *Replica) promoteLearners() {
-	if !r.lead.ready || r.changeUnderWay() {
+	if !r.lead.ready || r.changeInProgress() {
 		return
 	}
 	for _, id := range r.members.Learners {
@@ -215,14 +215,14 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 	}
 	r.changes.spread = r.log.Written() + 1
 	r.service.confirmations.restart()
-	r.markChange(e.GetIndex(), change.GetChanges()[0])
+	r.logChange(e.GetIndex(), change.GetChanges()[0])
 	if p := r.changes.pending; p != nil { // there is one at a time
 		p.applied = true
 	}
 	return nil
 }
 
-func (r *Replica) markChange(index uint64, change *raftpb.ConfChangeSingle) {
+func (r *Replica) logChange(index uint64, change *raftpb.ConfChangeSingle) {
 	r.env.Host.Logf(r.cfg.Shard, "members: %v of node %d at entry %d", change.GetType(), MemberID(change.GetNodeId()).Node(), index)
 	if change.GetType() == raftpb.ConfChangeAddNode {
 		r.env.Host.Mark("learner promoted")
@@ -235,7 +235,7 @@ func (r *Replica) markChange(index uint64, change *raftpb.ConfChangeSingle) {
 // spreadChange answers the change under way when a majority of the members knows it, and makes sure that they get to know it.
 // The caller must not stop a removed node before: if this leader is lost, the others may need that node's vote.
 func (r *Replica) spreadChange() {
-	if !r.lead.ready || !r.changeUnderWay() {
+	if !r.lead.ready || !r.changeInProgress() {
 		return
 	}
 	if r.applied.Index < r.changes.spread {

@@ -128,11 +128,13 @@ func TestARemovedNodeSaysSoWhenTheOthersCanDoWithoutIt(t *testing.T) {
 	}
 	w.run(3 * leader.cfg.Tick)
 	if !removed.members.WasRemoved(4) || removed.Status().Removed || answered {
-		t.Errorf("node 4 knows it: %v, says it: %v; the change is answered: %v", removed.members.WasRemoved(4), removed.Status().Removed, answered)
+		t.Errorf("node 4 knows it: %v, says it: %v; the change is answered: %v",
+			removed.members.WasRemoved(4), removed.Status().Removed, answered)
 	}
 	w.lose = func(onTheWay) bool { return false }
 	w.run(3 * leader.cfg.Tick)
 	if !removed.Status().Removed || !answered {
-		t.Errorf("afterwards node 4 says it: %v; the change is answered: %v", removed.Status().Removed, answered)
+		t.Errorf("afterwards node 4 says it: %v; the change is answered: %v",
+			removed.Status().Removed, answered)
 	}
 }

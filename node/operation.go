@@ -31,21 +31,21 @@ type request struct {
 	emptyAt  Position      // where there was nothing to receive; zero if that is not known
 }
 
-// requester is who waits for the answer to a request: a [Call] of a client, a [forwardedCall] of another replica, or [nobody].
+// requester waits for the response to a request: a client's [Call], another replica's [forwardedCall], or [internal].
 type requester interface {
-	answer(*service, Result)
+	respond(*service, Result)
 	// takeBack says that the request has had no effect here and will have none. emptyAt is that of the request.
 	takeBack(s *service, emptyAt Position)
 	// reached says what the request does now, for traces.
 	reached(s *service, stage string)
 }
 
-// nobody requests what the leader wants for itself.
-type nobody struct{}
+// internal is the requester of the leader's own commands. It discards the response.
+type internal struct{}
 
-func (nobody) answer(*service, Result)     {}
-func (nobody) takeBack(*service, Position) {}
-func (nobody) reached(*service, string)    {}
+func (internal) respond(*service, Result)    {}
+func (internal) takeBack(*service, Position) {}
+func (internal) reached(*service, string)    {}
 
 func newOperation(q request) operation {
 	if queue.Reads(q.req) {
@@ -67,7 +67,7 @@ func (s *service) accept(q operation) {
 		s.giveBack(q)
 	case !s.knows(q.base().req):
 		s.finish(q.base(), unavailable(tooNew))
-	case s.findsAway(q):
+	case s.divert(q):
 	default:
 		q.serve(s)
 	}
@@ -89,7 +89,7 @@ func (s *service) finish(q *request, res Result) {
 		q.from.takeBack(s, q.emptyAt)
 		return
 	}
-	q.from.answer(s, res)
+	q.from.respond(s, res)
 }
 
 func (q *request) base() *request { return q }

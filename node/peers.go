@@ -20,7 +20,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		r.sendSnapshot(m)
 		return
 	}
-	if r.isRepeated(m) {
+	if r.isDuplicateAppend(m) {
 		r.env.Host.Mark("entries not sent twice in a tick")
 		return
 	}
@@ -42,10 +42,10 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 	r.send(to, r.appendFields(b, m))
 }
 
-// isRepeated says whether the entries that a peer was sent last, in this tick, began at the same place. Raft sends all that a peer lacks
-// after a rejection, and while it does not know how much that is, after every heartbeat response. A peer that was suspended, or has missed a
-// frame, sends many of these at once. The copies would clog a slow link for seconds.
-func (r *Replica) isRepeated(m *raftpb.Message) bool {
+// isDuplicateAppend reports whether a peer was already sent entries from the same index in this tick. Raft resends everything that a peer
+// lacks after a rejection and, while probing, after every heartbeat response. A peer that was suspended or missed a frame sends many of
+// those at once, and the duplicates would saturate a slow link for seconds.
+func (r *Replica) isDuplicateAppend(m *raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgApp || len(m.GetEntries()) == 0 {
 		return false
 	}
@@ -64,7 +64,7 @@ type incarnations struct{ from, to uint64 }
 // Code implements codec.Record.
 func (l *incarnations) Code(c *codec.Coder) { c.Uints(&l.from, &l.to) }
 
-// RaftMessage returns the raft message in a frame, or nil if there is none. It is for observers of a network.
+// RaftMessage returns the raft message in a frame, or nil if there is none. The simulator's network checks use it.
 func RaftMessage(frame []byte) *raftpb.Message {
 	head, body, err := openFrame(frame, NextFormat)
 	if err != nil || head.kind != frameRaft {
@@ -101,10 +101,10 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.env.Host.Mark("raft message of a removed member dropped")
 		r.tellRemoved(sender)
 		return nil
-	case r.beginning:
+	case r.rejoining:
 		return nil
 	case to > r.member && r.cfg.Format >= codec.Format2 && (m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat):
-		r.comeBack(to, m)
+		r.rejoin(to, m)
 		return nil
 	case to != r.member, sender < r.peer(from).member:
 		r.env.Host.Mark("raft message of or for an earlier member dropped")
@@ -130,7 +130,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.env.Host.Mark("entries not taken, the disk is full")
 		return nil
 	}
-	r.notePromise(sender, m)
+	r.noteAck(sender, m)
 	r.noteFormat(from, m)
 	r.shareCommitted(m)
 	r.step(m)
@@ -140,7 +140,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 
 // tellRemoved tells a member that it was removed. While only the leader knows it, the others may need that member's vote.
 func (r *Replica) tellRemoved(id MemberID) {
-	if !r.lead.leading || !r.changeUnderWay() {
+	if !r.lead.leading || !r.changeInProgress() {
 		r.send(id.Node(), startFrameOf(id, frameRemoved, 0))
 	}
 }
@@ -149,19 +149,18 @@ func appendProto(dst []byte, m *raftpb.Message) ([]byte, error) {
 	return proto.MarshalOptions{}.MarshalAppend(dst, m)
 }
 
-// Detection of rollbacks. If a replica's disk is replaced by an older copy, it has lost votes and entries that it has acknowledged. The
-// node's [identity.Identity] detects a copy from an earlier incarnation. The peers' replicas detect a copy from the latest one: each remembers, in
-// memory, the most that each peer has acknowledged to it. This is the peer's promise. After a start, a replica sends with its pings what
-// its disk had when it was opened: its startState. The peer compares this with the promise. Before that it ignores the replica's raft
-// messages.
+// Rollback detection. A replica whose disk is replaced by an older copy has lost votes and entries that it acknowledged. Package identity
+// detects a copy from an earlier incarnation; the peers' replicas detect a copy from the latest one. Each replica remembers, in memory, the
+// most that each peer has acknowledged to it. After a start, a replica's pings carry its startState: what its disk held when it was opened.
+// A peer compares the two, and ignores the replica's raft messages until it has.
 //
-// Some rollbacks stay undetected:
-//   - if all replicas that knew the promise have been restarted since;
-//   - if the rolled back replica was the leader and has lost entries that only it had counted for itself;
-//   - if the replicas that know are slow to tell, and the others elect a leader meanwhile. Waiting for all would stop a shard
-//     whenever one of its nodes is down;
-//   - if only entries of earlier terms are lost, and the log has as many others instead. Terms are compared only once the
-//     replica has acknowledged an entry of the leader's own term.
+// A rollback stays undetected if:
+//   - all replicas that knew of the acknowledgement have restarted since;
+//   - the rolled-back replica was the leader, and lost entries that only it had counted toward a quorum;
+//   - the replicas that know are slow to respond, and the others elect a leader meanwhile (waiting for all would stop a shard whenever one
+//     node is down);
+//   - only entries of earlier terms are lost, and the log has as many others instead. Terms are compared only once the replica has
+//     acknowledged an entry of the leader's own term.
 
 // peerState is what a replica knows of a peer's replica of the same shard.
 type peerState struct {
@@ -169,7 +168,7 @@ type peerState struct {
 	answered    bool          // a ping, since this replica was opened: so each knows the startState of the other
 	incarnation uint64        // the latest accepted one; 0 if there was none since this replica was opened
 	member      MemberID      // the latest that it was seen to be
-	promised    promise       // by that member
+	acked       peerAck       // by that member
 	pinged      uint64        // tick at which it was last asked for its startState
 	lastAppend  sentAppend
 }
@@ -180,9 +179,8 @@ type sentAppend struct {
 	prev uint64 // index of the entry before them
 }
 
-// promise is the most that a peer has acknowledged to this replica. A peer sends such answers only when its disk has what
-// they say.
-type promise struct {
+// peerAck is the most that a peer has acknowledged to this replica. A peer acknowledges only what is durable on its disk.
+type peerAck struct {
 	term  uint64
 	voted bool   // for this replica in that term
 	last  uint64 // last entry that it has acknowledged to this replica as leader of that term; 0 if there is none
@@ -203,11 +201,10 @@ func startStateOf(l *store.Log) (startState, error) {
 	return startState{term: l.HardState().GetTerm(), vote: l.HardState().GetVote(), lastTerm: term, last: l.Last()}, err
 }
 
-// keeps says whether a peer's disk still had what the peer had promised to a replica. If the disk was in a later term than
-// the promise, its log may be shorter, because a new leader may have replaced entries. In the same term it may not be
-// shorter. If the peer has acknowledged an entry of that term, its log must also end with an entry of that term. Before, it
-// may end with old entries that the leader has not replaced yet.
-func (s startState) keeps(made promise, to MemberID) bool {
+// keeps reports whether a peer's disk still held what the peer had acknowledged to a replica. In a later term its log may be shorter,
+// because a new leader may have replaced entries; in the same term it may not. If the peer acknowledged an entry of that term, its log must
+// also end in that term. Until then it may end with old entries that the leader has yet to replace.
+func (s startState) keeps(made peerAck, to MemberID) bool {
 	switch {
 	case s.term != made.term:
 		return s.term > made.term
@@ -228,15 +225,15 @@ func (r *Replica) peer(id NodeID) *peerState {
 	return p
 }
 
-// become notes which member a peer is. What it has promised as an earlier one binds it no more.
+// become records a peer's member id. Acknowledgements made under an earlier id no longer bind it.
 func (p *peerState) become(id MemberID) {
 	if id > p.member {
-		p.member, p.promised = id, promise{}
+		p.member, p.acked = id, peerAck{}
 	}
 }
 
-// checkStartState compares the startState of a peer's new incarnation with its promise. It accepts the incarnation, or tells
-// the peer that it was rolled back.
+// checkStartState compares the startState of a peer's new incarnation with what the peer has acknowledged. It accepts the incarnation, or
+// tells the peer that it was rolled back.
 func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened startState) {
 	from := sender.Node()
 	p := r.peer(from)
@@ -244,10 +241,10 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 		return
 	}
 	p.become(sender)
-	if sender < p.member || !opened.keeps(p.promised, r.member) {
+	if sender < p.member || !opened.keeps(p.acked, r.member) {
 		r.env.Host.Mark("peer rolled back")
-		r.env.Host.Logf(r.cfg.Shard, "node %d is refused: it had promised %v, its disk had %v", from, p.promised, opened)
-		r.send(from, newFrame(frameRolledBack, &rolledBackFrame{incarnation, p.promised.term, p.promised.last}))
+		r.env.Host.Logf(r.cfg.Shard, "node %d is refused: it had promised %v, its disk had %v", from, p.acked, opened)
+		r.send(from, newFrame(frameRolledBack, &rolledBackFrame{incarnation, p.acked.term, p.acked.last}))
 		return
 	}
 	p.incarnation = incarnation
@@ -267,23 +264,23 @@ func (r *Replica) incarnationsMatch(from NodeID, incarnation, own uint64) bool {
 	return incarnation == p.incarnation && own == r.cfg.Incarnation
 }
 
-// notePromise remembers what a peer promises by a response.
-func (r *Replica) notePromise(sender MemberID, m *raftpb.Message) {
+// noteAck records the vote or entries that a response acknowledges.
+func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
 	vote, entries := m.GetType() == raftpb.MsgVoteResp, m.GetType() == raftpb.MsgAppResp
 	p := r.peer(sender.Node())
 	p.become(sender)
-	if !vote && !entries || m.GetTerm() < p.promised.term {
+	if !vote && !entries || m.GetTerm() < p.acked.term {
 		return
 	}
-	if m.GetTerm() > p.promised.term {
-		p.promised = promise{term: m.GetTerm()}
+	if m.GetTerm() > p.acked.term {
+		p.acked = peerAck{term: m.GetTerm()}
 	}
 	switch {
 	case m.GetReject():
 	case vote:
-		p.promised.voted = true
-	case r.lead.leading && r.lead.term == m.GetTerm() && m.GetIndex() > p.promised.last:
-		p.promised.last, p.promised.own = m.GetIndex(), m.GetIndex() >= r.lead.first
+		p.acked.voted = true
+	case r.lead.leading && r.lead.term == m.GetTerm() && m.GetIndex() > p.acked.last:
+		p.acked.last, p.acked.own = m.GetIndex(), m.GetIndex() >= r.lead.first
 	}
 }
 
@@ -297,8 +294,7 @@ func (r *Replica) firstOfTerm() (first uint64) {
 	return first
 }
 
-// rolledBackFrame is the body of frameRolledBack: the incarnation that was refused, and the term and last entry of the
-// promise.
+// rolledBackFrame is the body of frameRolledBack: the rejected incarnation, and the term and last entry that it had acknowledged.
 type rolledBackFrame struct{ incarnation, term, last uint64 }
 
 // Code implements codec.Record.

@@ -14,20 +14,20 @@ func TestAPromiseIsKeptByWhatTheDiskHas(t *testing.T) {
 	const self = 2 // who the promises were made to
 	for _, c := range []struct {
 		name  string
-		made  promise
+		made  peerAck
 		disk  startState
 		keeps bool
 	}{
-		{"nothing was promised", promise{}, startState{}, true},
-		{"a later term, a shorter log", promise{term: 3, last: 9, own: true}, startState{term: 4, last: 5}, true},
-		{"an earlier term", promise{term: 3}, startState{term: 2, last: 9}, false},
-		{"the vote", promise{term: 3, voted: true}, startState{term: 3, vote: self}, true},
-		{"a vote for nobody", promise{term: 3, voted: true}, startState{term: 3}, false},
-		{"a vote for another", promise{term: 3, voted: true}, startState{term: 3, vote: 1}, false},
-		{"the entries", promise{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 3, last: 9}, true},
-		{"one entry less", promise{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 3, last: 8}, false},
-		{"as many entries, of an earlier term", promise{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 2, last: 9}, false},
-		{"as many, promised before the first of the term", promise{term: 3, last: 9}, startState{term: 3, lastTerm: 2, last: 9}, true},
+		{"nothing was promised", peerAck{}, startState{}, true},
+		{"a later term, a shorter log", peerAck{term: 3, last: 9, own: true}, startState{term: 4, last: 5}, true},
+		{"an earlier term", peerAck{term: 3}, startState{term: 2, last: 9}, false},
+		{"the vote", peerAck{term: 3, voted: true}, startState{term: 3, vote: self}, true},
+		{"a vote for nobody", peerAck{term: 3, voted: true}, startState{term: 3}, false},
+		{"a vote for another", peerAck{term: 3, voted: true}, startState{term: 3, vote: 1}, false},
+		{"the entries", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 3, last: 9}, true},
+		{"one entry less", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 3, last: 8}, false},
+		{"as many entries, of an earlier term", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 2, last: 9}, false},
+		{"as many, promised before the first of the term", peerAck{term: 3, last: 9}, startState{term: 3, lastTerm: 2, last: 9}, true},
 	} {
 		if got := c.disk.keeps(c.made, self); got != c.keeps {
 			t.Errorf("%s: %+v keeps %+v: %t", c.name, c.disk, c.made, got)
@@ -48,7 +48,7 @@ func TestWhatANodeHasPromisedBindsTheSameMember(t *testing.T) {
 		{"a copy of the first one is older", again, first, false},
 	} {
 		r := openLone(t, openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State))
-		r.notePromise(c.before, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), Term: new(uint64(5))})
+		r.noteAck(c.before, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), Term: new(uint64(5))})
 		r.checkStartState(c.after, 1, startState{})
 		if accepted := r.peer(2).incarnation == 1; accepted != c.accepted {
 			t.Errorf("%s: accepted %t", c.name, accepted)

@@ -117,10 +117,10 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	})
 }
 
-// answersPings says whether a node has answered a ping within two election timeouts. So frames get through in both
+// respondsToPings says whether a node has answered a ping within two election timeouts. So frames get through in both
 // directions. Any other frame from it would prove less: it may receive nothing itself, and the frame may have been on its way
 // for long.
-func (r *Replica) answersPings(p NodeID) bool {
+func (r *Replica) respondsToPings(p NodeID) bool {
 	c := r.env.Clocks.Clock(p)
 	return c.at != 0 && !c.gone && r.elapsed()-c.at < 2*r.electionTimeout()
 }

@@ -143,7 +143,7 @@ func (s *service) serveWaiting(id queue.ID) {
 			s.giveBack(q)
 			continue
 		}
-		if s.refusal(&q.request) != nil { // by a policy that was set since it waits
+		if s.authorize(&q.request) != nil { // by a policy that was set since it waits
 			s.confirm(q)
 			continue
 		}
@@ -161,7 +161,7 @@ func (s *service) expirePolls() {
 		q := s.polls.ends[0]
 		s.stopWaiting(q)
 		if q.emptyAt != (Position{}) {
-			s.answerReceive(q, Result{Response: &wire.ReceiveMessageResponse{}, At: q.emptyAt})
+			s.respondToReceive(q, Result{Response: &wire.ReceiveMessageResponse{}, At: q.emptyAt})
 		} else {
 			s.confirm(q) // nobody has confirmed to it yet that its queue is empty
 		}

@@ -83,11 +83,11 @@ func (s *service) propose() bool {
 	if len(p.waiting) == 0 || !s.mayPropose() {
 		return false
 	}
-	// The refusal of a command is confirmed like a read, because what a deposed leader judges by may be old.
-	if s.dropWaiting(func(q operation) bool { return s.refusal(q.base()) != nil }, s.confirm) {
+	// A denial is confirmed like a read, because a deposed leader may have authorized against stale state.
+	if s.dropWaiting(func(q operation) bool { return s.authorize(q.base()) != nil }, s.confirm) {
 		return true // what they had reserved may be for others
 	}
-	if s.dropWaiting(func(q operation) bool { return s.answerRepeated(q.base()) != nil }, s.finishRepeated) {
+	if s.dropWaiting(func(q operation) bool { return s.retryResponse(q.base()) != nil }, s.finishRetry) {
 		return true
 	}
 	n, size := 0, 0
@@ -136,7 +136,7 @@ func (s *service) mayPropose() bool {
 func (s *service) proposeEntry(format Format, commands []pending) bool {
 	p := &s.proposer
 	header := store.EntryHeader{Format: format, Proposer: s.cfg.Node, Boot: s.boot, Seq: p.seq + 1, Count: len(commands)}
-	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Cut: max(s.cut, s.machine.Cut())}
+	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Cut: max(s.barrier, s.machine.Cut())}
 	if _, err := io.ReadFull(s.env.Random, header.Stamp.Seed[:]); err != nil {
 		s.fail(fmt.Errorf("read random bytes: %w", err))
 		return false

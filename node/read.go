@@ -16,7 +16,7 @@ func (q *read) serve(s *service) { s.confirm(q) }
 
 // confirmed answers from the current state. If the answer depends on time and something is due, a tick makes that happen first.
 func (q *read) confirmed(s *service) {
-	if s.findsAway(q) {
+	if s.divert(q) {
 		return
 	}
 	if due, any := s.machine.NextDue(); readsTime(q.req) && any && due <= s.now() {
@@ -25,7 +25,7 @@ func (q *read) confirmed(s *service) {
 		s.enqueueTick()
 		return
 	}
-	s.answerFromState(&q.request)
+	s.respondFromState(&q.request)
 }
 
 // readsTime says whether the answer to a read depends on time.
@@ -37,7 +37,7 @@ func readsTime(req wire.Request) bool {
 	return false
 }
 
-func (s *service) answerFromState(q *request) {
+func (s *service) respondFromState(q *request) {
 	res := s.machine.Read(q.req)
 	if s.machineOK() {
 		s.finish(q, Result{Response: res.Response, Err: res.Err, At: s.position()})
@@ -56,8 +56,8 @@ func (s *service) runTimed() {
 		case s.machine.Now() < q.asOf:
 			s.confirmations.timed = append(s.confirmations.timed, q)
 			s.enqueueTick()
-		case !s.findsAway(q):
-			s.answerFromState(&q.request)
+		case !s.divert(q):
+			s.respondFromState(&q.request)
 		}
 	}
 }

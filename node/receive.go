@@ -25,7 +25,7 @@ func (q *receive) serve(s *service) {
 		s.polls.order++
 		q.order = s.polls.order
 	}
-	if s.refusal(&q.request) != nil || !s.tryReceive(q) {
+	if s.authorize(&q.request) != nil || !s.tryReceive(q) {
 		s.confirm(q)
 	}
 }
@@ -78,11 +78,11 @@ func (s *service) take(q *receive, n int) bool {
 
 // confirmed goes on with a receive that found nothing. It waits if its client wants a long poll.
 func (q *receive) confirmed(s *service) {
-	if s.findsAway(q) || s.tryReceive(q) {
+	if s.divert(q) || s.tryReceive(q) {
 		return
 	}
 	if !s.mayWait(q) {
-		s.answerFromState(&q.request)
+		s.respondFromState(&q.request)
 		return
 	}
 	q.emptyAt = s.position()
@@ -98,7 +98,7 @@ func (s *service) mayWait(q *receive) bool {
 // applied answers a receive that has found messages. Another one waits on, for the queue that has the name now: the queue that it was
 // proposed for may have been deleted.
 func (q *receive) applied(s *service, got queue.Result, at Position) {
-	if s.isAway(q, got) {
+	if s.divertApplied(q, got) {
 		return
 	}
 	if got.Departed != (queue.Departure{}) {
@@ -106,7 +106,7 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 	}
 	messages, ok := got.Response.(*wire.ReceiveMessageResponse)
 	if !ok || len(messages.Messages) > 0 || q.canceled || !s.lead.ready || !s.mayWait(q) {
-		s.answerReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
+		s.respondToReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
 		return
 	}
 	s.env.Host.Mark("receive overtaken, waits on")
@@ -125,25 +125,24 @@ func (q *receive) drop(s *service) {
 	}
 }
 
-// heldAnswer is the answer to a receive that has moved messages to a dead-letter queue of another shard. A client that looks
-// into that queue after the answer must find them, as if both queues lived in one shard. So the answer is held back until the
-// messages have been handed over, but not for long: the other shard may have no leader. The answer was made when the receive
-// was applied.
-type heldAnswer struct {
+// heldResponse is the delayed response to a receive that moved messages to a dead-letter queue in another shard. A client that reads that
+// queue after the response should find them, as if both queues shared a shard. So the response, which is built when the receive is applied,
+// waits for the transfer. The wait is bounded, because the other shard may have no leader.
+type heldResponse struct {
 	q      *receive
 	result Result
 	until  time.Duration
 }
 
-// answerReceive answers a receive, now or when its dead letters have arrived.
-func (s *service) answerReceive(q *receive, res Result) {
+// respondToReceive responds to a receive, immediately or once its dead letters have arrived.
+func (s *service) respondToReceive(q *receive, res Result) {
 	if s.machine.Settled(q.departed) {
 		s.finish(&q.request, res)
 		return
 	}
 	s.env.Host.Mark("answer held back until dead letters have arrived")
 	q.from.reached(s, "waits for dead letters to arrive")
-	s.held = append(s.held, heldAnswer{q, res, s.holdUntil(q, res)})
+	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
 }
 
 // holdUntil is how long an answer may be held back: a fifth of Config.CallTimeout after the receive's wait time. The
@@ -158,10 +157,9 @@ func (s *service) holdUntil(q *receive, res Result) time.Duration {
 	return until
 }
 
-// sendHeldAnswers sends the held answers that have nothing to wait for any more. That is all of them if this replica does not
-// lead, since only a leader hands messages over. An empty one is made anew if there are messages now: the other shard may have
-// refused those that the receive has moved.
-func (s *service) sendHeldAnswers() {
+// sendHeldResponses sends the held responses that need not wait any longer: all of them on a non-leader, since only a leader transfers
+// messages. An empty receive is retried if messages are visible now, because the other shard may have rejected its dead letters.
+func (s *service) sendHeldResponses() {
 	held := s.held
 	s.held = nil
 	for _, h := range held {
@@ -175,7 +173,7 @@ func (s *service) sendHeldAnswers() {
 	}
 }
 
-func (h *heldAnswer) isEmpty() bool {
+func (h *heldResponse) isEmpty() bool {
 	got, ok := h.result.Response.(*wire.ReceiveMessageResponse)
 	return ok && len(got.Messages) == 0
 }

@@ -28,7 +28,7 @@ type Replica struct {
 	peers      map[NodeID]*peerState // never ranged over
 
 	member    MemberID // that this replica is
-	beginning bool     // another member is about to begin here, and raft does nothing
+	rejoining bool     // the log is being reset for a new member id; raft is paused
 	raft      *raft.RawNode
 	log       *store.Log
 	state     *store.State
@@ -57,7 +57,7 @@ type Replica struct {
 	changes     changeTable
 	writing     writing
 	views       []awaitedView
-	cut         uint64 // the latest that this replica has heard of
+	barrier     uint64 // the highest backup barrier that this replica has seen
 
 	leaving leaving
 	space   Space
@@ -71,10 +71,9 @@ type inFrame struct {
 	bytes []byte
 }
 
-// Open opens a replica on its disk. If the disk does not have the shard yet, Open creates a new replica: so begin all members
-// in Config.Peers when a shard is created, and with Config.Join a node that is added later. Open returns disk.ErrCorrupt,
-// wrapped, if the disk contradicts itself, and ErrNewerFormat if it has data of a newer format than Config.Format. Then it
-// has changed nothing.
+// Open opens a replica on its disk, and creates it if the disk does not have the shard: as an initial voter, or with Config.Join as a node
+// that waits to be added. The error wraps disk.ErrCorrupt if the stored data is inconsistent, and [ErrNewerFormat] if it is newer than
+// Config.Format. In both cases the disk is unchanged.
 func Open(cfg Config, env Env) (*Replica, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err

@@ -25,8 +25,8 @@ type service struct {
 	proposer      proposer
 	confirmations confirmationTable
 	polls         pollTable
-	held          []heldAnswer
-	handovers     handoverTable
+	held          []heldResponse
+	transfers     transferTable
 	splits        splitTable
 	sessions      sessionTable
 }
@@ -37,7 +37,7 @@ func (s *service) init(r *Replica) {
 	s.forwards.sent = map[uint64]*sentCall{}
 	s.shardCalls.open = map[uint64]func(Result){}
 	s.polls.lists = map[queue.ID]*waitList{}
-	s.handovers = handoverTable{}
+	s.transfers = transferTable{}
 	s.splits = splitTable{}
 	s.sessions.start(0)
 }
@@ -59,8 +59,8 @@ func (s *service) becomeReady() {
 // endLeadership gives back everything that was not proposed: it can go to the next leader. For what was proposed the log will show
 // whether it is applied or lost.
 func (s *service) endLeadership() {
-	s.dropHandovers()
-	s.sendHeldAnswers()
+	s.dropTransfers()
+	s.sendHeldResponses()
 	all := append(s.takeWaiting(), s.dropSplit()...)
 	all = append(all, s.confirmations.takeAll()...)
 	all = append(all, s.polls.takeAll()...)

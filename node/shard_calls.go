@@ -79,7 +79,7 @@ func (s *service) askMore(c *Call, req wire.Request, answers []wire.Response, sh
 		s.ask(c, shard, req, func(res Result) {
 			if res.Err != nil {
 				c.holder.drop(s)
-				c.answer(s, Result{Err: res.Err})
+				c.respond(s, Result{Err: res.Err})
 				return
 			}
 			answers[shard] = res.Response

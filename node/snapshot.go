@@ -17,24 +17,24 @@ import (
 
 // snapshotTable holds the snapshots that are being sent and received.
 //
-// A snapshot is all keys of a shard's state at an applied index. The leader reads them from a snapshot of its state store,
-// while the shard goes on. It sends them in chunks, each when the one before is acknowledged and Config.Pace allows it. The receiver writes them into
-// the next generation of its own state. When all are durable, it gives raft the leader's MsgSnap, which came with the last
-// chunk. Then raft wants the log restarted behind the snapshot, and the same write makes the new generation the state.
+// A snapshot is all keys of a shard's state at an applied index. The leader reads them from a snapshot of its state store while the shard
+// keeps serving. It sends one chunk at a time, once the previous one is acknowledged and the rate limit allows. The receiver writes the
+// keys into a new generation of its state. When all are durable, it gives raft the leader's MsgSnap, which came with the last chunk. Raft
+// then restarts the log after the snapshot, and the same write makes the new generation current.
 type snapshotTable struct {
 	prepared       *outgoingSnapshot // made for raft, which has not said yet who gets it
 	outgoing       *outgoingSnapshot // being sent
 	incoming       *incomingSnapshot
 	lastGeneration uint64 // the latest generation that a snapshot was written into
-	// refusedUntil is when snapshots are taken again after one for which the disk had no room.
-	refusedUntil time.Duration
+	// rejectUntil is when snapshots are accepted again after one did not fit on the disk.
+	rejectUntil time.Duration
 	// catchingUp are the nodes that were sent a snapshot in this leadership and may not have caught up since. The log keeps
 	// what they need, see trimLimit. Never ranged over.
 	catchingUp map[NodeID]bool
 }
 
-// crowdedTime is how long a node takes no snapshot after one for which its disk had no room beside the present state.
-const crowdedTime = 10 * time.Minute
+// snapshotBackoff is how long a node rejects snapshots after one did not fit on the disk beside its current state.
+const snapshotBackoff = 10 * time.Minute
 
 func (s *snapshotTable) init() { s.catchingUp = map[NodeID]bool{} }
 
@@ -88,7 +88,7 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 	in, head := r.snapshots.incoming, f.chunkHead
 	ack := newFrame(frameChunkAck, &head)
 	switch {
-	case r.space == Full, r.elapsed() < r.snapshots.refusedUntil:
+	case r.space == Full, r.elapsed() < r.snapshots.rejectUntil:
 		r.env.Host.Mark("snapshot not taken, the disk is full")
 		return nil
 	case r.log.Restarting(), in != nil && in.syncing && in.index > r.applied.Index:
@@ -163,7 +163,7 @@ func (r *Replica) dropUseless() {
 		r.env.Host.Mark("snapshot of an earlier leader refused")
 	case in.index <= r.applied.Index:
 	case r.space == Full && !in.syncing:
-		r.snapshots.refusedUntil = r.elapsed() + crowdedTime
+		r.snapshots.rejectUntil = r.elapsed() + snapshotBackoff
 	default:
 		return
 	}

@@ -198,7 +198,9 @@ func sender(t *testing.T, now *time.Duration, sent *[][]byte) *Replica {
 		env:  Env{Clock: handClock{still{t}, now}, Network: outbox{still{t}, sent}, Host: still{t}},
 		lead: leadership{leading: true}, members: Members{Voters: []NodeID{1, 4}},
 	}
-	r.snapshots.outgoing = &outgoingSnapshot{to: 4, meta: meta, view: view, end: []byte("l"), next: []byte("k"), ackTimeout: chunkTicks * time.Second}
+	r.snapshots.outgoing = &outgoingSnapshot{
+		to: 4, meta: meta, view: view, end: []byte("l"), next: []byte("k"), ackTimeout: chunkTicks * time.Second,
+	}
 	return r
 }
 

@@ -2,24 +2,25 @@ package node
 
 import "slices"
 
-// Space says how much room the disk of a node has.
+// Space classifies a node's free disk space.
 type Space uint8
 
 // The kinds of Space.
 const (
-	// Ample says that there is room for messages.
+	// Ample means that there is space for new messages.
 	Ample Space = iota
-	// Low says that messages should go elsewhere. Nodes tell each other with their clocks.
+	// Low means that the node should not lead, and does not count toward the quorum that accepts new messages. Peers learn of it from
+	// pings.
 	Low
-	// Full says that there is only room for what little each receive and delete takes.
+	// Full means that only the small writes of receives and deletes still fit.
 	Full
 )
 
-// A full disk stops a node: it cannot promise anything any more. Before it comes to that, a node whose disk is low hands over what it
-// leads, and stores what the others take. When it is full it steps aside: it stores nothing more, as if it were away. Without room on a
-// majority of the disks no messages are taken. Then all nodes take part, as receiving and deleting make room.
+// A node that runs out of disk space cannot persist votes or entries, so it degrades before that point. When its space is low, it transfers
+// leadership away but keeps replicating. When its disk is full, it stops storing entries and appears to be down. If no quorum has space,
+// new messages are rejected and all nodes take part again, because receives and deletes free space.
 
-// SetSpace says how much room this node's disk has. It may be called between Advances.
+// SetSpace updates this node's free disk space. It may be called between Advances.
 func (r *Replica) SetSpace(s Space) { r.space = s }
 
 // isLow says whether a voter is known to be low on space.
@@ -27,37 +28,37 @@ func (r *Replica) isLow(p NodeID) bool {
 	if p == r.cfg.Node {
 		return r.space != Ample
 	}
-	return r.env.Clocks.Clock(p).lowOnDisk && r.answersPings(p)
+	return r.env.Clocks.Clock(p).lowOnDisk && r.respondsToPings(p)
 }
 
-// majorityHasRoom says whether a majority of the voters is there and not low on space.
-func (r *Replica) majorityHasRoom() bool {
+// quorumHasSpace reports whether a quorum of voters is reachable and not low on disk space.
+func (r *Replica) quorumHasSpace() bool {
 	n := 0
 	for _, p := range r.members.Voters {
-		if !r.isLow(p) && (p == r.cfg.Node || r.answersPings(p)) {
+		if !r.isLow(p) && (p == r.cfg.Node || r.respondsToPings(p)) {
 			n++
 		}
 	}
 	return n > len(r.members.Voters)/2
 }
 
-// withoutRoom is a node for whose disk messages must be refused, 0 if there is none. A full leader would have to store them itself.
-func (r *Replica) withoutRoom() NodeID {
+// nodeWithoutSpace returns a node whose lack of disk space forces new messages to be rejected, or 0. A leader always needs space itself.
+func (r *Replica) nodeWithoutSpace() NodeID {
 	if r.space == Full {
 		return r.cfg.Node
 	}
-	if i := slices.IndexFunc(r.members.Voters, r.isLow); i >= 0 && !r.majorityHasRoom() {
+	if i := slices.IndexFunc(r.members.Voters, r.isLow); i >= 0 && !r.quorumHasSpace() {
 		return r.members.Voters[i]
 	}
 	return 0
 }
 
 // stepsAside says that this node takes nothing from its leader, because its disk is full and the others can do without it.
-func (r *Replica) stepsAside() bool { return r.space == Full && !r.lead.leading && r.majorityHasRoom() }
+func (r *Replica) stepsAside() bool { return r.space == Full && !r.lead.leading && r.quorumHasSpace() }
 
 // wantsOthersToLead says that this node leads only if no other can.
 func (r *Replica) wantsOthersToLead() bool { return r.drained || r.space != Ample }
 
-// noRoomText says to a client why its message was refused.
-const noRoomText = "the disk of node %d is nearly full, so no messages are taken until some are deleted; receiving and " +
+// noSpaceText tells a client why its message was rejected.
+const noSpaceText = "the disk of node %d is nearly full, so no messages are taken until some are deleted; receiving and " +
 	"deleting work"

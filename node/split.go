@@ -8,9 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// A shard lets its queues go to a later one when it is told that there is one, see queue/split.go. Its leader does the work, one queue after
-// another. Every step may be repeated, so the next leader simply goes on. Requests for the queue that is leaving wait at the leader. When the
-// new shard has the queue they are answered [queue.Elsewhere], and the caller asks there.
+// In a shard split, the parent's leader moves queues to the new shard one at a time (see package queue). Every step is idempotent, so the
+// next leader resumes the work. During a queue's cutover its requests wait at the leader; afterwards they are redirected to the new shard.
 
 // splitTable is what a leader does for the queues that leave.
 type splitTable struct {
@@ -22,8 +21,8 @@ type splitTable struct {
 	waiting []operation   // for the queue that is leaving
 }
 
-// IsElsewhere says that a request has had no effect because its queue went to a later shard: [NextShard] says to which. A client's call
-// can be submitted there as it is.
+// IsElsewhere reports that a request had no effect because a shard split has moved its queue. The call can be submitted unchanged to the
+// shard that [NextShard] returns.
 func IsElsewhere(res Result) bool {
 	_, is := res.Response.(*queue.Elsewhere)
 	return is
@@ -34,25 +33,25 @@ func (c *Config) next(req wire.Request, shard ShardID) ShardID {
 	return NextShard(req.Queue(), c.Shards, shard)
 }
 
-// passCut lets the shard pass a cut that the shard before had passed when it sent a call on. Only then the call begins here: what it does may
-// follow from what happened there behind the cut.
-func (s *service) passCut(c *Call) {
-	cut := c.cut
-	s.start(&Call{Request: &queue.CutCommand{Number: cut}, Done: func(res Result) {
+// passBarrier holds a redirected call until this shard has passed the barrier that the previous shard had passed. The call's effect may
+// depend on events after that barrier, so it must not become part of the backup.
+func (s *service) passBarrier(c *Call) {
+	barrier := c.barrier
+	s.start(&Call{Request: &queue.CutCommand{Number: barrier}, Done: func(res Result) {
 		if res.Err == nil {
-			s.calls.cut = max(s.calls.cut, cut)
+			s.calls.barrier = max(s.calls.barrier, barrier)
 		}
 		switch {
 		case !c.isOpen():
 		case res.Err != nil:
-			c.answer(s, res)
+			c.respond(s, res)
 		default:
 			s.begin(c)
 		}
 	}})
 }
 
-// ToLeave is how many queues of the shard belong to later ones, and are still here.
+// ToLeave returns how many queues a shard split has yet to move out of this shard.
 func (r *Replica) ToLeave() int {
 	n, _ := r.machine.ToLeave()
 	return n
@@ -68,8 +67,8 @@ func (s *service) hasLeft(req wire.Request) bool {
 	return answer == nil
 }
 
-// findsAway takes an operation whose queue is leaving or has left, and says whether that is so. It has had no effect.
-func (s *service) findsAway(q operation) bool {
+// divert parks or redirects an operation whose queue is in its cutover or has moved, and reports whether it did.
+func (s *service) divert(q operation) bool {
 	b := q.base()
 	switch {
 	case s.machine.Place(b.req) == queue.OnLeave:
@@ -84,8 +83,8 @@ func (s *service) findsAway(q operation) bool {
 	return true
 }
 
-// isAway is findsAway for an operation whose command was in the log.
-func (s *service) isAway(q operation, res queue.Result) bool {
+// divertApplied is divert for an operation whose command was in the log.
+func (s *service) divertApplied(q operation, res queue.Result) bool {
 	switch _, is := res.Response.(*queue.Elsewhere); {
 	case !is:
 		return false
@@ -97,8 +96,8 @@ func (s *service) isAway(q operation, res queue.Result) bool {
 	return true
 }
 
-// retryAway has the operations tried again that wait for the queue that is leaving.
-func (s *service) retryAway() {
+// retryDiverted retries the operations that wait for a cutover.
+func (s *service) retryDiverted() {
 	waiting := s.splits.waiting
 	s.splits.waiting = nil
 	for _, q := range waiting {
@@ -106,8 +105,7 @@ func (s *service) retryAway() {
 	}
 }
 
-// continueSplit takes the next step if it is time for it. A queue goes on while the new shard gets most of it, and stands still for the last
-// part.
+// continueSplit takes the next step if it is due. A queue stays available while most of it is copied, and is frozen for the cutover.
 func (s *service) continueSplit() {
 	t := &s.splits
 	if !s.lead.ready || s.elapsed() < t.next {
@@ -120,21 +118,21 @@ func (s *service) continueSplit() {
 		n, name := s.machine.ToLeave()
 		if name != "" {
 			t.after = ""
-			s.stepOn(&queue.CopyCommand{QueueName: name})
+			s.submitSplitStep(&queue.CopyCommand{QueueName: name})
 		} else if n == 0 {
 			t.next = 0
 		}
-	case part.IsAhead() && s.withoutRoom() != 0: // the disks would have to hold both copies
-	case part.IsAhead() && (part.Last || s.comesNoNearer()) && s.machine.MayLeave():
-		s.stepOn(&queue.LeaveCommand{})
+	case part.IsAhead() && s.nodeWithoutSpace() != 0: // the disks would have to hold both copies
+	case part.IsAhead() && (part.Last || s.copyStalled()) && s.machine.MayLeave():
+		s.submitSplitStep(&queue.LeaveCommand{})
 	case !part.IsAhead() || !part.Last: // else it waits for messages that may come back
 		s.sendPart(part, ShardID(to))
 	}
 	s.machineOK()
 }
 
-// comesNoNearer says whether the leaving queue changes as fast as it is copied. Then waiting for a shorter rest is no use.
-func (s *service) comesNoNearer() bool {
+// copyStalled reports whether writes outpace the copy, so that delaying the cutover would not shorten it.
+func (s *service) copyStalled() bool {
 	t, behind := &s.splits, s.machine.Behind(s.splits.after)
 	if behind < t.behind || behind == math.MaxUint64 {
 		t.behind, t.nearer = behind, s.elapsed()
@@ -142,8 +140,8 @@ func (s *service) comesNoNearer() bool {
 	return s.elapsed()-t.nearer > s.cfg.CallTimeout
 }
 
-// stepOn has a command carried out here. The next step begins when the entry is applied as a whole.
-func (s *service) stepOn(cmd wire.Request) {
+// submitSplitStep submits a command of the split to this shard. The next step starts once its entry is applied.
+func (s *service) submitSplitStep(cmd wire.Request) {
 	s.splits.next = s.elapsed() + s.cfg.CallTimeout
 	s.start(&Call{Request: cmd, Done: func(res Result) {
 		if s.splits.next = 0; res.Err != nil {
@@ -152,8 +150,8 @@ func (s *service) stepOn(cmd wire.Request) {
 	}})
 }
 
-// sendPart sends a part of the leaving queue to the new shard. What goes ahead has the pace of replicas that move, so that clients of both
-// shards notice little.
+// sendPart sends a chunk of the moving queue to the new shard. Chunks before the cutover share the rate limit of snapshots, to protect the
+// clients of both shards.
 func (s *service) sendPart(part *queue.ArriveCommand, to ShardID) {
 	t, due := &s.splits, s.elapsed()
 	if part.IsAhead() && s.cfg.Pace != nil {
@@ -163,7 +161,7 @@ func (s *service) sendPart(part *queue.ArriveCommand, to ShardID) {
 	s.callShard(&t.calls, to, part, func(res Result) {
 		switch has, ok := res.Response.(*queue.ArriveResponse); {
 		case ok && has.Came >= part.Number:
-			s.stepOn(&queue.LeftCommand{Cut: has.Cut, Number: part.Number})
+			s.submitSplitStep(&queue.LeftCommand{Cut: has.Cut, Number: part.Number})
 		case ok && has.After != t.after:
 			t.after, t.next = has.After, due
 		default:

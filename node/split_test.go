@@ -7,9 +7,9 @@ import (
 	"sqsd/wire"
 )
 
-// What a call does in a later shard may follow from what happened in the one before. So it must not be before a cut there that the other one
-// has passed.
-func TestACallFollowsItsQueueBehindTheCut(t *testing.T) {
+// What a call does in a later shard may follow from what happened in the one before. So it must not be before a barrier there that the
+// other one has passed.
+func TestACallFollowsItsQueueBehindTheBarrier(t *testing.T) {
 	name := "q"
 	for NextShard(name, 1, 0) != 1 {
 		name += "-"
@@ -27,7 +27,7 @@ func TestACallFollowsItsQueueBehindTheCut(t *testing.T) {
 	}
 	later.leader().Submit(&call.Call)
 	later.settle()
-	if cut := later.leader().Cut(); cut != 5 || call.res.Err != nil || IsElsewhere(call.res) {
-		t.Errorf("the later shard has passed cut %d and answers %+v, want cut 5 and success", cut, call.res)
+	if barrier := later.leader().Cut(); barrier != 5 || call.res.Err != nil || IsElsewhere(call.res) {
+		t.Errorf("the later shard has passed barrier %d and answers %+v, want barrier 5 and success", barrier, call.res)
 	}
 }

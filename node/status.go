@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-// Status describes a replica for health checks and metrics.
+// Status describes a replica for health checks and metrics. Nodes exchange it with encoding/gob, so field names must not change.
 type Status struct {
 	Shard   ShardID
 	Member  MemberID // that this replica is
@@ -21,7 +21,7 @@ type Status struct {
 	Last    uint64 // entry in its log
 	Applied uint64
 	Time    wire.Time // the replicated time there
-	Format  Format    // that the shard has been raised to
+	Format  Format    // that the shard has been upgraded to
 	Polls   int       // receives that wait for messages
 	// Forwarded counts the calls that were forwarded and may still be answered.
 	Forwarded int
@@ -29,7 +29,7 @@ type Status struct {
 	Skew    time.Duration
 	Drained bool // see Replica.Drain
 	Asleep  bool // nothing happens in the shard, and its leader sends no heartbeats
-	// Crowded says that the disk had no room for a snapshot beside the present state.
+	// Crowded is set while the replica rejects snapshots, because one did not fit on the disk beside the current state.
 	Crowded bool
 	Failed  error
 	// Members are the members as of Applied; there are none while the node waits to join.
@@ -53,25 +53,27 @@ type Lag struct {
 func (r *Replica) Status() Status {
 	ahead, _ := r.clock.skew(r)
 	return Status{
-		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(), Applied: r.applied.Index,
-		Time: r.machine.Now(), Format: r.applied.Format,
-		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Skew: ahead, Drained: r.drained, Asleep: r.lead.asleep, Failed: r.failed,
-		Crowded: r.elapsed() < r.snapshots.refusedUntil,
+		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
+		Applied: r.applied.Index,
+		Time:    r.machine.Now(), Format: r.applied.Format,
+		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Skew: ahead, Drained: r.drained,
+		Asleep: r.lead.asleep, Failed: r.failed,
+		Crowded: r.elapsed() < r.snapshots.rejectUntil,
 		Members: r.members, Removed: r.changes.toldRemoved,
 		Lags: r.lags(),
 	}
 }
 
-// Move is a replica of a shard that a node is getting.
+// Move is a replica that is being copied to a node.
 type Move struct {
 	Shard ShardID `json:"shard"`
 	From  NodeID  `json:"from"` // the leader, which sends it
 	To    NodeID  `json:"to"`
-	// Copied is which part of the messages is there, from 0 to 1. Then the node learns what has happened since.
+	// Copied is the fraction of the messages that have been sent, from 0 to 1. At 1 the new replica is catching up on the log.
 	Copied float64 `json:"copied"`
 }
 
-// Moves are those of the shard. Only its leader knows them.
+// Moves returns the shard's replica moves in progress. Only the leader knows them.
 func (s *Status) Moves() (all []Move) {
 	for _, lag := range s.Lags {
 		if lag.Copied < 1 || slices.Contains(s.Members.Learners, lag.Node) {
@@ -113,8 +115,7 @@ type QueueStatus struct {
 // Oldest is when the oldest message of a queue was sent; 0 if there is none.
 func (r *Replica) Oldest(queueName string) wire.Time { return r.machine.Oldest(queueName) }
 
-// Queues reports on the queues of the shard behind a name, in order of name, and on at most so many. Like all that follows
-// it may be called between Advances.
+// Queues returns the status of at most most queues whose names sort after after. Like the methods below, it may be called between Advances.
 func (r *Replica) Queues(after string, most int) (all []QueueStatus) {
 	r.machine.Statuses(after, func(s queue.Status) bool {
 		if len(all) == most {
@@ -133,7 +134,7 @@ func (r *Replica) Queues(after string, most int) (all []QueueStatus) {
 // MoveTasks are the latest move tasks from queues of the shard.
 func (r *Replica) MoveTasks() []wire.MoveTaskResult { return r.machine.MoveTasks() }
 
-// Nodes is the record of the cluster's nodes, as far as the replica has applied its log. Only shard 0 has one.
+// Nodes returns the node registry as of the applied index. Only shard 0 has one.
 func (r *Replica) Nodes() *queue.Nodes {
 	return r.machine.Read(&queue.GetNodesCommand{}).Response.(*queue.Nodes)
 }

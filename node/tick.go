@@ -61,21 +61,21 @@ func (r *Replica) onTick() {
 	case r.lead.leading && r.leaderSleeps():
 	case r.lead.leading || r.clock.mayCampaign(r) && !r.leaving.requested && !r.stepsAside() && !r.isOutside():
 		r.raft.Tick()
-		r.succeed()
+		r.campaignInTurn()
 	default:
 		r.forgetSilentLeader()
 	}
 	r.continueLeaving()
-	r.raiseFormat()
+	r.upgradeFormat()
 	r.service.expireCalls()
 	r.service.seekLeader()
 	r.service.retryParked()
 	r.resendChunk()
 	r.dropUseless()
 	r.promoteLearners()
-	r.service.startHandovers()
-	r.service.retryAway()
-	r.service.sendHeldAnswers()
+	r.service.startTransfers()
+	r.service.retryDiverted()
+	r.service.sendHeldResponses()
 	r.transferToPreferred()
 }
 

@@ -2,10 +2,10 @@ package node
 
 import "time"
 
-// Trace is the way of a call through the replica that it was submitted to.
+// Trace lists the stages that a call went through on the replica that it was submitted to.
 type Trace []Step
 
-// Step is where a call got to, and when on the node's monotonic clock.
+// Step is a stage of a call and the monotonic time at which it began. Stage names appear in the JSON of /trace and must not change.
 type Step struct {
 	Stage string
 	At    time.Duration

@@ -10,8 +10,7 @@ import (
 	"sqsd/node/store"
 )
 
-// View is the state of a shard at one position of its log, while the shard goes on. It may be used on any thread, and must be
-// closed.
+// View is a shard's state at one log position, unaffected by later writes. It may be used from any goroutine and must be closed.
 type View struct {
 	snapshot   disk.Snapshot
 	shard      ShardID
@@ -19,7 +18,7 @@ type View struct {
 	config     queue.Config
 }
 
-// Machine opens the state for reading. It takes the longer, the more queues there are.
+// Machine opens the state for reading, in time proportional to the number of queues.
 func (v *View) Machine() (*queue.Machine, error) {
 	return queue.Open(store.NewReadOnlyState(v.snapshot, v.shard, v.generation), v.config)
 }
@@ -27,29 +26,28 @@ func (v *View) Machine() (*queue.Machine, error) {
 // Close lets the disk delete what only the view needs.
 func (v *View) Close() error { return v.snapshot.Close() }
 
-// ErrCutPassed says that the replica has passed the cut already, or has skipped it by a snapshot.
-var ErrCutPassed = errors.New("the shard has passed this cut already")
+// ErrBarrierPassed reports that the replica is already past the barrier, or has skipped it by installing a snapshot.
+var ErrBarrierPassed = errors.New("the shard has passed this cut already")
 
 type awaitedView struct {
-	cut  uint64
-	done func(*View, error)
+	barrier uint64
+	done    func(*View, error)
 }
 
-// ViewAt asks for the state at a cut, see queue/cut.go. done is called when the replica passes the cut. The caller must
-// propose a [queue.CutCommand] for that. ViewAt may be called between Advances.
-func (r *Replica) ViewAt(cut uint64, done func(*View, error)) {
-	if r.machine.Cut() >= cut {
-		done(nil, ErrCutPassed)
+// ViewAt requests the state at a backup barrier. done is called when the replica reaches the barrier, which the caller must propose. ViewAt
+// may be called between Advances.
+func (r *Replica) ViewAt(barrier uint64, done func(*View, error)) {
+	if r.machine.Cut() >= barrier {
+		done(nil, ErrBarrierPassed)
 		return
 	}
-	r.views = append(r.views, awaitedView{cut, done})
+	r.views = append(r.views, awaitedView{barrier, done})
 }
 
-// Cut is the number of the latest cut that the replica has passed.
+// Cut returns the number of the latest backup barrier that the replica has passed.
 func (r *Replica) Cut() uint64 { return r.machine.Cut() }
 
-// takeViews opens the views at a cut, if the next entry is the first one behind it. It returns false if the state could not be
-// written.
+// takeViews opens the awaited views if e is the first entry after their barrier. It returns false if the state could not be written.
 func (r *Replica) takeViews(e *raftpb.Entry) bool {
 	if len(r.views) == 0 || store.EntryFormat(e) == 0 {
 		return true
@@ -67,17 +65,17 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 	return true
 }
 
-// dropViews ends the wait for cuts that the replica has skipped by a snapshot.
+// dropViews fails the awaited views whose barrier a snapshot has skipped.
 func (r *Replica) dropViews() {
-	r.eachView(r.machine.Cut(), func(v awaitedView) { v.done(nil, ErrCutPassed) })
+	r.eachView(r.machine.Cut(), func(v awaitedView) { v.done(nil, ErrBarrierPassed) })
 }
 
-// eachView calls f with the views at cuts up to one, and removes them.
-func (r *Replica) eachView(cut uint64, f func(awaitedView)) {
+// eachView removes the awaited views up to a barrier and calls f with each.
+func (r *Replica) eachView(barrier uint64, f func(awaitedView)) {
 	waiting := r.views
 	r.views = nil
 	for _, v := range waiting {
-		if v.cut <= cut {
+		if v.barrier <= barrier {
 			f(v)
 		} else {
 			r.views = append(r.views, v)

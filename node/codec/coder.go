@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// What can be wrong with data.
+// Decoding errors.
 var (
 	ErrShort   = errors.New("data ends too early")
 	ErrTrailer = errors.New("data goes on behind its end")
@@ -18,7 +18,7 @@ var (
 	ErrOrder   = errors.New("names are not in order")
 )
 
-// Record is something with a layout.
+// Record is a value with a binary layout.
 type Record interface {
 	// Code hands the fields to c in order.
 	Code(c *Coder)
@@ -57,8 +57,7 @@ func Append(dst []byte, r Record) []byte { return new(Coder).Append(dst, r) }
 // Read reads a record that data holds and nothing else.
 func Read(data []byte, r Record) error { return new(Coder).Read(string(data), r) }
 
-// Borrow is Read without a copy: the strings of the record share the memory of data, which must never change again. Whoever keeps one of
-// them keeps all of data.
+// Borrow is like [Read] without the copy. The record's strings alias data, which must never change again, and each keeps all of it alive.
 func Borrow(data []byte, r Record) error {
 	return new(Coder).Read(unsafe.String(unsafe.SliceData(data), len(data)), r)
 }

@@ -1,7 +1,7 @@
-// Package codec turns records into bytes and back: what the node writes to its log, to its store and to other nodes.
+// Package codec is the binary encoding of everything that a node stores or sends to a peer, and defines the [Format] versions.
 //
-// A record describes its layout once, in a method that hands each of its fields to a [Coder] in order. The Coder writes
-// the fields or reads them, so the two directions cannot differ:
+// A record describes its layout once, in a method that passes each field to a [Coder] in order. The Coder either writes or reads the
+// fields, so the two directions cannot diverge:
 //
 //	func (p *point) Code(c *codec.Coder) {
 //		c.Format(1)
@@ -9,6 +9,6 @@
 //		c.String(&p.name)
 //	}
 //
-// Encodings are canonical: what is read without an error is written as the same bytes again. Whatever is read from
-// outside is bounded: no number makes a reader allocate more than its input could fill.
+// Encodings are canonical: input that decodes without an error encodes to the same bytes. Decoding is safe for untrusted input: no length
+// makes it allocate more than the input could fill.
 package codec

@@ -14,7 +14,7 @@ var third = &Record{
 	Version: 7, Shards: 10, Later: [][]node.NodeID{{1, 2, 4}},
 	Nodes: []Node{
 		{ID: 1, State: Stays, Met: true, Settled: true, Self: Self{Address: "a:1", Zone: "rack", Replicas: 3}},
-		{ID: 2, State: Leaves, Met: true, Wanted: 6},
+		{ID: 2, State: Leaves, Met: true, StateVersion: 6},
 		{ID: 3, State: Gone},
 	},
 }
@@ -25,7 +25,7 @@ const thirdText = `{"version":7,"nodes":[{"id":1,"state":"stays","met":true,"set
 // written is the text that a change to a record stores.
 func written(t *testing.T, r Record) (text string) {
 	t.Helper()
-	ask := func(req wire.Request, then func(wire.Response, error)) {
+	submit := func(req wire.Request, then func(wire.Response, error)) {
 		has := &queue.Nodes{}
 		if put, is := req.(*queue.PutNodesCommand); is {
 			has, text = &put.Nodes, put.Document
@@ -33,7 +33,7 @@ func written(t *testing.T, r Record) (text string) {
 		then(has, nil)
 	}
 	r.Version-- // the change counts
-	Update(ask, func(now *Record) bool { *now = r; return true }, func(_ *Record, err error) {
+	Update(submit, func(now *Record) bool { *now = r; return true }, func(_ *Record, err error) {
 		if err != nil {
 			t.Fatal(err)
 		}

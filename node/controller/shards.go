@@ -6,13 +6,13 @@ import (
 	"sqsd/node"
 )
 
-// A cluster may get more shards than it began with. The record says how many are wanted, and who were the first members of each that has
-// come. Whoever of them hears of it begins its replica, so they are written down once and never change.
+// A cluster may add shards after its bootstrap. The registry holds the target count and the initial voters of each added shard. Each of
+// those voters creates its replica when it sees the entry, so the entry never changes.
 
-// MayAddShard says whether another shard is wanted. first is how many the cluster began with.
+// MayAddShard reports whether the cluster is below its target shard count. first is the initial count.
 func (r *Record) MayAddShard(first int) bool { return r.Shards > first+len(r.Later) }
 
-// AddShard begins another shard where its parent lives, if all nodes there have answered and stay. It says whether it has.
+// AddShard registers the next shard on its parent's voters, if all of them are reachable and active. It reports whether it did.
 func (r *Record) AddShard(now *Survey, first int) bool {
 	next := node.ShardID(first + len(r.Later))
 	parent := now.Shards[node.ParentOf(next, first)]
@@ -24,5 +24,5 @@ func (r *Record) AddShard(now *Survey, first int) bool {
 	return true
 }
 
-// Leads says whether a shard has a leader that has told of it.
+// Leads reports whether a shard's leader has responded.
 func (s *Survey) Leads(shard node.ShardID) bool { return s.Shards[shard].byLeader() }

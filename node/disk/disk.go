@@ -1,14 +1,16 @@
-// Package disk is the storage that a node is given: two ordered key-value stores with atomic batches.
+// Package disk is a node's storage interface: two ordered key-value stores with atomic batches.
 //
-// A [Disk] has two stores. The log store holds what raft must not lose (entries, term, vote): every write is synced
-// before it is acknowledged. The state store holds the queues: writes are visible at once and become durable later,
-// because after a crash the log replays what the state store lost.
+// The log store holds what raft must not lose (entries, term and vote), and every write is synced before it is acknowledged. The state
+// store holds the queues. Its writes are visible immediately and become durable later, because the log replays what a crash loses.
 //
-// Host's duties: after a crash a store holds the effect of a prefix of its batches, in the order in which they were
-// given to Apply and Sync, that is no shorter than the last batch whose Sync completed. A batch is there whole or not
-// at all. A read never returns bytes other than those written: damage that a checksum shows is [ErrCorrupt].
+// An implementation must guarantee that:
+//   - A batch is atomic.
+//   - After a crash, a store holds a prefix of its batches, in the order of the calls to Apply and Sync. The prefix includes the last batch
+//     whose Sync completed.
+//   - A read returns only bytes that were written. A checksum mismatch is reported as [ErrCorrupt].
 //
-// Implementations: node/disk/pebbledisk in production, node/disk/memdisk in servers for tests; sim has one with faults.
+// Package pebbledisk is the production implementation and memdisk backs test mode. The simulator has its own, with fault injection. Package
+// disktest checks all three.
 package disk
 
 import "errors"

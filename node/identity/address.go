@@ -8,21 +8,20 @@ import (
 	"sqsd/node/topology"
 )
 
-// NodeAddress is where a node was in one of its incarnations.
+// NodeAddress is a node's address as of one incarnation.
 type NodeAddress struct {
 	Node        topology.NodeID
 	Address     string // host:port
 	Incarnation uint64 // its number
 }
 
-// AddressBook has the latest known address of each node, in order of their numbers. It is never modified.
+// AddressBook holds the latest known address of each node, sorted by node id. It is immutable.
 //
-// Nodes exchange their address books when they greet each other. So a node that is new or has moved needs to reach only one
-// node that the others know.
+// Nodes exchange address books in every handshake, so a node that is new or has moved needs to reach only one peer that the others know.
 type AddressBook []NodeAddress
 
 const (
-	// maxPlaces bounds a book. It is much more than a cluster has nodes.
+	// maxAddresses bounds an address book, far above the size of any cluster.
 	maxAddresses = 100
 	// MaxAddress is how many bytes an address may have: a host name, a colon and a port.
 	MaxAddress = 253 + 1 + 5

@@ -14,71 +14,67 @@ import (
 	"sqsd/node/topology"
 )
 
-// DataID identifies a node's data. It is random, so that a node which starts again with an empty disk gets another one.
+// DataID identifies a node's data directory. It is random, so a node that restarts on an empty disk gets a different one.
 type DataID [16]byte
 
 func (d DataID) String() string { return hex.EncodeToString(d[:]) }
 
-// Incarnation is the time from one start of a node to its end.
+// Incarnation identifies one run of a node.
 type Incarnation struct {
 	Data   DataID
 	Number uint64 // counts the starts on this data
 	Boot   uint64 // random: two processes that were started on copies of one disk have the same Number, but not the same Boot
 }
 
-// Greeting is what each side of a connection sends first.
+// Greeting is the handshake message that each side of a connection sends first.
 type Greeting struct {
 	Self Incarnation
-	// New says that the sender has never been admitted to the cluster, see [Identity.Admitted]. So it has never voted or
-	// stored anything.
+	// New is set if the sender has never been admitted (see [Identity.Admitted]), and so has never voted or stored an entry.
 	New bool
-	// Peer is the latest incarnation of the receiver that the sender has met; zero if there is none.
+	// Peer is the receiver's latest incarnation known to the sender, or zero.
 	Peer Incarnation
-	// Addresses are all that the sender knows, with its own.
+	// Addresses are all addresses that the sender knows, including its own.
 	Addresses AddressBook
 }
 
-// Config configures an [Identity].
+// Config configures an [Identity]. Node, Store, Random and Fail are required.
 type Config struct {
 	Node topology.NodeID
-	// Peers are the nodes that the cluster starts with, including this one unless it joins later.
+	// Peers are the bootstrap members, including this node unless it joins later.
 	Peers []topology.NodeID
-	// Join says that the node is to be added to a cluster that exists.
+	// Join is set if the node joins an existing cluster.
 	Join bool
-	// Address is where the other nodes reach this one. It is empty if there are none.
+	// Address is where peers reach this node. It is empty on a single-node server.
 	Address string
 	// Store is the node's log store.
 	Store  disk.Store
 	Random io.Reader
-	// Fail is called when the node must stop: with [ErrForgotten], [ErrRolledBack] or an error of the store.
+	// Fail is called when the node must stop, with [ErrDataLost], [ErrRolledBack] or a store error.
 	Fail func(error)
 }
 
-// Errors that stop a node because its disk is not what it was.
+// Errors that fence a node: it must never run on its current data again.
 var (
-	// ErrForgotten means that a peer has met this node with other data.
+	// ErrForgotten means that a peer knows this node with a different data id.
 	ErrForgotten = errors.New("this node has lost its data, or was started with other data")
 	// ErrRolledBack means that this node's disk is an older copy, and lacks votes or entries that the node has acknowledged.
 	ErrRolledBack = errors.New("this node's data is an older copy of what it had")
 )
 
-// IsRefusal says whether an error is one of these two. Then the node must not run on its data.
+// IsRefusal reports whether err wraps one of the errors that fence a node.
 func IsRefusal(err error) bool { return errors.Is(err, ErrForgotten) || errors.Is(err, ErrRolledBack) }
 
-// Identity is who a node is: its data id and its incarnation. It also knows those of its peers, and the addresses of all
-// nodes. A node that comes back with other data, or with an older copy of its data, has lost votes and entries that it has
-// acknowledged. So its peers refuse it. When they tell it so, it stops for good.
+// Identity holds a node's data id and incarnation, those of its peers, and the addresses of all nodes. Peers reject a node that returns
+// with different data or an older copy of its data, and the node fences itself when it learns of this. Everything that an Identity
+// announces or accepts is durable first. It must be used from one goroutine at a time.
 //
-// Like a replica it is a passive object, used from one thread at a time. What it says of itself and what it notes of a peer is
-// durable before it counts.
-//
-// An older copy may have been started more often than the original. Then a peer sees only a higher number and notices nothing.
-// But the node itself remembers its incarnations, and the one that the peer knows is not among them. So a node judges what its
-// peer knows of it, before the peer notes its new incarnation. Two nodes, A and B, greet each other like this:
-//  1. A sends its greeting.
-//  2. B judges it. If B must stop itself, it does not answer. Else it answers with its own greeting.
-//  3. A judges the answer, notes B's incarnation and confirms.
-//  4. B notes A's incarnation and takes frames from A.
+// An older copy may have been started more often than the original, so that a peer sees only a higher number. But the node remembers its
+// own incarnations, and the one that the peer knows is not among them. A node therefore verifies what its peer knows about it before the
+// peer records its new incarnation. The handshake between A and B is:
+//  1. A sends its hello.
+//  2. B verifies it. If B must fence itself, it does not respond. Otherwise it responds with its own hello.
+//  3. A verifies the response, records B's incarnation and confirms.
+//  4. B records A's incarnation and accepts frames from A.
 type Identity struct {
 	cfg             Config
 	self            Incarnation
@@ -86,7 +82,7 @@ type Identity struct {
 	incarnations    []Incarnation                  // of this node on this data; the present one is the last
 	peers           map[topology.NodeID]*knownPeer // the peers that it has met
 	addresses       AddressBook                    // of other nodes
-	refused         error                          // why this node must never run on this data again
+	fenced          error                          // why this node must never run on this data again
 	saving          int                            // writes under way
 	durable         bool                           // the present incarnation is durable
 	durablyAdmitted bool                           // admitted is durable
@@ -99,11 +95,10 @@ type knownPeer struct {
 	admits      bool        // the peer was new as well, or knew this node: see Missing
 }
 
-// Open begins the next incarnation of a node. If the store is empty, the node gets a new data id. ready is called when
-// the incarnation is durable; before that, the node must not greet a peer.
+// Open starts a node's next incarnation, with a new data id if the store is empty. ready is called once the incarnation is durable; the
+// node must not start a handshake before that.
 //
-// The error wraps disk.ErrCorrupt if the store has data but no identity. It is [ErrForgotten] or [ErrRolledBack] if the node
-// has stopped with this error before.
+// The error wraps disk.ErrCorrupt if the store has data but no identity, and [ErrDataLost] or [ErrRolledBack] if the node was fenced.
 func Open(cfg Config, ready func()) (*Identity, error) {
 	i := &Identity{cfg: cfg, peers: map[topology.NodeID]*knownPeer{}}
 	b, err := cfg.Store.Get([]byte(store.IdentityKey))
@@ -112,7 +107,7 @@ func Open(cfg Config, ready func()) (*Identity, error) {
 		if err = codec.ReadVersioned("record", b, record{i}, codec.NextFormat); err != nil {
 			err = store.Corrupt(err)
 		} else {
-			err = i.refused
+			err = i.fenced
 		}
 	case errors.Is(err, disk.ErrNotFound):
 		err = i.create()
@@ -175,13 +170,13 @@ func (i *Identity) remember() {
 	})
 }
 
-// Incarnation is the present one.
+// Incarnation returns the current incarnation.
 func (i *Identity) Incarnation() Incarnation { return i.self }
 
-// Ready says whether the node may greet its peers.
-func (i *Identity) Ready() bool { return i.durable && i.refused == nil }
+// Ready reports whether the node may take part in handshakes.
+func (i *Identity) Ready() bool { return i.durable && i.fenced == nil }
 
-// Greet is the greeting for a peer.
+// Greet returns the handshake message for a peer.
 func (i *Identity) Greet(peer topology.NodeID) Greeting {
 	g := Greeting{Self: i.self, New: !i.admitted, Addresses: i.Addresses()}
 	if p := i.peers[peer]; p != nil {
@@ -190,7 +185,7 @@ func (i *Identity) Greet(peer topology.NodeID) Greeting {
 	return g
 }
 
-// Addresses are the latest that this node knows, with its own.
+// Addresses returns the latest known addresses, including this node's.
 func (i *Identity) Addresses() AddressBook {
 	if i.cfg.Address == "" {
 		return i.addresses
@@ -198,21 +193,20 @@ func (i *Identity) Addresses() AddressBook {
 	return i.addresses.with(AddressBook{{i.cfg.Node, i.cfg.Address, i.self.Number}})
 }
 
-// Forget drops the address of a node that has left the cluster. It comes back if another node still tells it.
+// Forget drops the address of a node that has left the cluster. The address returns if a peer still announces it.
 func (i *Identity) Forget(id topology.NodeID) { i.addresses = i.addresses.without(id) }
 
-// Admitted says whether this node takes part in the cluster. Only then may frames pass between it and its peers. A node that
-// joins takes part at once. Another one must have met all nodes that the cluster starts with, in any incarnation.
+// Admitted reports whether this node may exchange frames with its peers. A joining node is admitted immediately. A bootstrap member must
+// first complete a handshake with every other bootstrap member, in any of its incarnations.
 func (i *Identity) Admitted() bool { return i.durablyAdmitted }
 
-// Missing are the peers that this node must still meet to be admitted.
+// Missing returns the peers whose handshake this node still needs before it is admitted.
 //
-// A new node does not vote, campaign or store anything before it has met every other node that the cluster starts with, and
-// each of them was new as well or knew this node. Otherwise nodes that have lost their disks could start a new cluster, while
-// another node still has all the data.
+// A new node does not vote, campaign or store anything until every other bootstrap member has proved to be new as well, or to know this
+// node. Otherwise nodes that lost their disks could bootstrap a new cluster while another node still has all the data.
 //
-// A node that joins an existing cluster cannot do that harm: its replicas do nothing before a leader has added them and sent a
-// snapshot. So it need not meet anybody. The nodes that the cluster started with may not exist any more.
+// A joining node cannot do that harm, because its replicas do nothing until a leader has added them and sent a snapshot. It waits for no
+// peer; the bootstrap members may no longer exist.
 func (i *Identity) Missing() (peers []topology.NodeID) {
 	for _, p := range i.cfg.Peers {
 		if met := i.peers[p]; !i.admitted && !i.cfg.Join && p != i.cfg.Node && (met == nil || !met.admits) {
@@ -222,9 +216,9 @@ func (i *Identity) Missing() (peers []topology.NodeID) {
 	return peers
 }
 
-// Meet judges a greeting and notes the peer's incarnation and the addresses that it knows. It calls done, possibly at once:
-// with nil when all that is durable, else with the reason to refuse the peer. The peer must have judged this node's greeting
-// before, see [Identity].
+// Meet verifies a peer's hello and records its incarnation and addresses. It calls done, possibly before it returns: with nil once the
+// record is durable, otherwise with the reason for rejecting the peer. The peer must already have verified this node's hello; see
+// [Identity].
 func (i *Identity) Meet(peer topology.NodeID, g Greeting, done func(error)) {
 	if _, err := i.Judge(peer, g); err != nil {
 		done(err)
@@ -248,12 +242,12 @@ func (i *Identity) Meet(peer topology.NodeID, g Greeting, done func(error)) {
 	i.save(done)
 }
 
-// Refuse stops the node for good with [ErrForgotten] or [ErrRolledBack]. It does not start again on this data.
+// Refuse stops the node with [ErrDataLost] or [ErrRolledBack], and records the error so that the node never starts on this data again.
 func (i *Identity) Refuse(err error) {
-	if i.refused != nil {
+	if i.fenced != nil {
 		return
 	}
-	i.refused = err
+	i.fenced = err
 	i.save(func(failed error) {
 		if failed == nil {
 			i.cfg.Fail(err)

@@ -28,7 +28,10 @@ type meeting struct {
 }
 
 func newMeeting(t *testing.T, ids ...topology.NodeID) *meeting {
-	m := &meeting{t: t, nodes: map[topology.NodeID]*Identity{}, stores: map[topology.NodeID]disk.Store{}, failed: map[topology.NodeID]error{}, addresses: map[topology.NodeID]string{}}
+	m := &meeting{
+		t: t, nodes: map[topology.NodeID]*Identity{}, stores: map[topology.NodeID]disk.Store{},
+		failed: map[topology.NodeID]error{}, addresses: map[topology.NodeID]string{},
+	}
 	for _, id := range ids {
 		m.stores[id] = newStore()
 	}
@@ -79,7 +82,7 @@ func (m *meeting) copyOf(id topology.NodeID) disk.Store {
 	return store
 }
 
-// greet lets one node judge the greeting of another.
+// greet lets one node verify the hello of another.
 func (m *meeting) greet(from, to topology.NodeID) (err error) {
 	m.nodes[to].Meet(from, m.nodes[from].Greet(to), func(e error) { err = e })
 	return err

@@ -8,9 +8,9 @@ import (
 	"sqsd/node/topology"
 )
 
-// The record of an identity. All its incarnations have the same data id, so it is written once.
+// The stored form of an identity. All its incarnations share one data id, which is written once.
 
-const maxReason = 1000 // bytes kept of the reason why a node was refused
+const maxReason = 1000 // bytes kept of the reason why a node was fenced
 
 // record is the record of an Identity.
 type record struct{ *Identity }
@@ -30,7 +30,7 @@ func (r record) Code(c *codec.Coder) {
 	})
 	r.codePeers(c)
 	i.addresses.Code(c)
-	r.codeRefusal(c)
+	r.codeFence(c)
 }
 
 func (l *Incarnation) codeWithoutData(c *codec.Coder) {
@@ -58,13 +58,13 @@ func (r record) codePeers(c *codec.Coder) {
 	})
 }
 
-// codeRefusal is the reason why the node must not run: its kind, 0 if there is none, and its text.
-func (r record) codeRefusal(c *codec.Coder) {
+// codeFence codes why the node is fenced: the kind of error, 0 for none, and its text.
+func (r record) codeFence(c *codec.Coder) {
 	kinds := [...]error{nil, ErrRolledBack, ErrForgotten}
 	kind, text := byte(0), ""
-	if r.refused != nil {
-		kind, text = 1, r.refused.Error()
-		if errors.Is(r.refused, ErrForgotten) {
+	if r.fenced != nil {
+		kind, text = 1, r.fenced.Error()
+		if errors.Is(r.fenced, ErrForgotten) {
 			kind = 2
 		}
 		text = text[:min(len(text), maxReason)]
@@ -75,16 +75,16 @@ func (r record) codeRefusal(c *codec.Coder) {
 		c.Fail(codec.ErrNumber)
 	case kind > 0:
 		if c.String(&text); c.Reading() {
-			r.refused = refusal{kinds[kind], text}
+			r.fenced = fenceError{kinds[kind], text}
 		}
 	}
 }
 
-// refusal is the reason why a node must not run, as it was stored.
-type refusal struct {
+// fenceError is a stored error that fences the node.
+type fenceError struct {
 	error
 	text string
 }
 
-func (r refusal) Error() string { return r.text }
-func (r refusal) Unwrap() error { return r.error }
+func (r fenceError) Error() string { return r.text }
+func (r fenceError) Unwrap() error { return r.error }

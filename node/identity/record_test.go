@@ -16,7 +16,7 @@ func sample() *Identity {
 			3: {incarnation: Incarnation{DataID{3}, 7, 99}, knows: 7, admits: true}, 2: {incarnation: Incarnation{DataID{2}, 300, 1 << 63}},
 		},
 		addresses: AddressBook{{2, "b:1", 300}, {5, "c.example.org:9325", 7}},
-		refused:   refusal{ErrRolledBack, "old"},
+		fenced:    fenceError{ErrRolledBack, "old"},
 	}
 }
 

@@ -8,49 +8,48 @@ import (
 	"sqsd/node/topology"
 )
 
-// Judge says why a peer's greeting must be refused. It notes nothing of the peer. If self is true, the fault is this node's:
-// it has lost data, must stop, and must not answer. A peer that is refused itself cannot stop this node.
+// Judge returns an error if a peer's hello must be rejected. It records nothing about the peer. If self is true, this node is at fault: it
+// has lost data, is now fenced, and must not respond. A peer that is itself rejected cannot fence this node.
 func (i *Identity) Judge(peer topology.NodeID, g Greeting) (self bool, err error) {
-	if i.refused != nil {
-		return true, i.refused
+	if i.fenced != nil {
+		return true, i.fenced
 	}
-	if err := i.judgePeer(peer, g.Self); err != nil {
+	if err := i.verifyPeer(peer, g.Self); err != nil {
 		return false, err
 	}
-	return i.judgeSelf(peer, g)
+	return i.verifySelf(peer, g)
 }
 
-// JudgeStranger judges a greeting that names another cluster id. The error says that one of the two nodes has lost its data;
-// it is nil if the greeting does not show that. self is as for [Identity.Judge].
+// JudgeStranger checks a hello that names a different cluster id. It returns an error only if the hello shows that one of the two nodes has
+// lost its data. If self is true, that node is this one.
 //
-// A new node makes its cluster id from the list of nodes that it was started with. That list may have changed since the
-// cluster began. Then a node that has lost its data comes with another cluster id than its own cluster has. So a new node
-// believes a peer that knows it with other data. A node that was admitted to a cluster does not: in another cluster its
-// number may belong to another node.
+// A new node derives its cluster id from its list of peers, which may have changed since the bootstrap. A node that lost its data can
+// therefore return with a different id than its own cluster has. So a new node believes a peer that knows it with different data. An
+// admitted node does not: in another cluster, its node id may belong to a different node.
 func (i *Identity) JudgeStranger(peer topology.NodeID, g Greeting) (self bool, err error) {
 	switch {
-	case i.refused != nil:
-		return true, i.refused
+	case i.fenced != nil:
+		return true, i.fenced
 	case i.admitted == !g.New: // both are new, or neither
 		return false, nil
 	case i.admitted:
-		return false, i.judgePeer(peer, g.Self)
+		return false, i.verifyPeer(peer, g.Self)
 	}
-	return i.judgeSelf(peer, g)
+	return i.verifySelf(peer, g)
 }
 
-// JudgeSuccessor judges a node of this cluster that is found at the address of another one. The error says that this node must stop.
+// JudgeSuccessor checks a node of this cluster that responds at another node's address. An error means that this node is now fenced.
 //
-// A node that has lost its data twice comes with the number that it had at the beginning, which nobody may know any more. If it finds a
-// node that has joined since, the cluster does not wait for it to begin: it has run, and this node with other data. To stop does no harm
-// in any case, as a node that still waits for others has promised nothing.
+// A node that loses its data twice returns with its original id, which no peer may remember. If it finds a node that joined later, the
+// cluster is not waiting to bootstrap: it has already run, with this node on different data. Fencing is safe in any case, because a node
+// that is not admitted has neither voted nor stored entries.
 func (i *Identity) JudgeSuccessor(peer topology.NodeID, g Greeting) error {
 	if len(i.Missing()) == 0 || g.New || slices.Contains(i.cfg.Peers, peer) {
 		return nil
 	}
 	i.addresses = i.addresses.with(g.Addresses)
 	i.Refuse(fmt.Errorf("%w: the cluster that it is to start has run before, and node %d has joined it", ErrForgotten, peer))
-	return i.refused
+	return i.fenced
 }
 
 // Why an incarnation cannot follow the latest known one.
@@ -70,9 +69,9 @@ func (l Incarnation) follows(known Incarnation) error {
 	return nil
 }
 
-// judgeSelf stops this node if the peer knows an incarnation that this node does not. It keeps the addresses that the peer
-// knows, because there the node can ask for another number.
-func (i *Identity) judgeSelf(peer topology.NodeID, g Greeting) (self bool, err error) {
+// verifySelf fences this node if the peer knows an incarnation that this node does not. It keeps the peer's addresses, where the node can
+// ask for a new id.
+func (i *Identity) verifySelf(peer topology.NodeID, g Greeting) (self bool, err error) {
 	if err = i.recall(peer, g.Peer); err != nil {
 		i.addresses = i.addresses.with(g.Addresses)
 		i.Refuse(err)
@@ -90,13 +89,13 @@ func (i *Identity) recall(peer topology.NodeID, known Incarnation) error {
 	case known.Data != i.self.Data:
 		return fmt.Errorf("%w: node %d knows it with %w (%s, now %s)", ErrForgotten, peer, errOtherData, known.Data, i.self.Data)
 	case p != nil && known.Number < p.knows, slices.Contains(i.incarnations, known):
-		return nil // an old greeting, or an incarnation of this node
+		return nil // a delayed hello, or an incarnation of this node
 	}
 	return fmt.Errorf("%w: node %d has met it in %s", ErrRolledBack, peer, known.describe(i.self))
 }
 
-// judgePeer returns an error if a peer must be refused, because its incarnation does not follow the latest known one.
-func (i *Identity) judgePeer(peer topology.NodeID, now Incarnation) error {
+// verifyPeer returns an error if a peer's incarnation cannot follow its latest known one.
+func (i *Identity) verifyPeer(peer topology.NodeID, now Incarnation) error {
 	p := i.peers[peer]
 	if p == nil {
 		return nil

@@ -10,13 +10,13 @@ import (
 	"sqsd/node/store"
 )
 
-// CheckLog returns what is wrong with the log of a shard. The node must not run.
+// CheckLog returns an error if the log of shard cfg.Shard is corrupt or newer than cfg.Format.
 func CheckLog(cfg node.Config, log disk.Reader) error {
 	_, _, err := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	return err
 }
 
-// CheckState returns the damaged queues of a shard. The node must not run, and the log must be whole.
+// CheckState returns the corrupt queues of shard cfg.Shard. The shard's log must be intact.
 func CheckState(cfg node.Config, log, state disk.Reader) ([]queue.Damage, error) {
 	l, found, err := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	if err != nil || !found {

@@ -14,19 +14,18 @@ import (
 	"sqsd/wire"
 )
 
-// Read reads what a node that does not run holds of a shard, and changes nothing on its disk. The whole log is applied to the
-// state, also entries that the node does not know to be committed: clients may have been told so by others. Of cfg it needs Shard,
-// Shards, Account, Region and Format.
+// Read recovers a shard's queues in memory, without writing to the disk. It applies the whole log, including entries that this node does
+// not know to be committed, because another node may have acknowledged them. It uses cfg's Shard, Shards, Account, Region and Format.
 //
-// What cannot be read is left out: hit are the queues that this has hit. If the log is damaged, the machine has what comes before
-// that, and the error is the damage. Without a log it has what the state has.
+// Unreadable state is left out, and hit lists the affected queues. If the log is corrupt or missing, Read returns that error together with
+// a machine that holds everything before the corruption.
 func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queue.Damage, err error) {
-	l, found, damage := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
+	l, found, logErr := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	meta := store.LogMeta{}
 	if found {
 		meta = l.Meta()
 	} else {
-		damage = errors.Join(damage, fmt.Errorf("%w: the log does not say where the shard begins", disk.ErrCorrupt))
+		logErr = errors.Join(logErr, fmt.Errorf("%w: the log does not say where the shard begins", disk.ErrCorrupt))
 		l = &store.Log{}
 		meta.Generation, err = store.OldestGeneration(cfg.Shard, state)
 	}
@@ -47,19 +46,19 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queu
 	if err == nil {
 		hit, err = repair()
 	}
-	isDamaged, again := len(hit) > 0, redo{queue.Replay{Hit: hit}}
+	isCorrupt, again := len(hit) > 0, redo{queue.Replay{Hit: hit}}
 	apply := func(_ queue.Stamp, cmd wire.Request) { m.Apply(cmd, false) }
-	var passed map[uint64]bool
-	if err == nil && isDamaged {
+	var skipped map[uint64]bool
+	if err == nil && isCorrupt {
 		apply = func(at queue.Stamp, cmd wire.Request) { again.apply(m, at, cmd) }
-		passed, err = passedOver(l, applied.Index, cfg.Format)
+		skipped, err = skippedEntries(l, applied.Index, cfg.Format)
 	}
 	for next := applied.Index + 1; err == nil && next <= l.Last(); {
 		var entries []*raftpb.Entry
 		entries, err = l.Read(next, l.Last()+1, copyBytes)
 		for _, e := range entries {
 			if err == nil {
-				err = replay(m, e, cfg.Format, passed, apply)
+				err = replay(m, e, cfg.Format, skipped, apply)
 			}
 		}
 		if m.Flush(); err == nil {
@@ -67,18 +66,18 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queu
 		}
 		next += uint64(len(entries))
 	}
-	if err == nil && isDamaged {
+	if err == nil && isCorrupt {
 		if found, failed := again.Remove(s); found && failed == nil {
 			_, err = repair()
 		} else {
 			err = failed
 		}
 	}
-	return m, again.Hit, errors.Join(damage, err)
+	return m, again.Hit, errors.Join(logErr, err)
 }
 
-// HasLeft says that a node that does not run had nothing of a shard, or had been removed from it, as far as it knew. What it has is old
-// then. Of cfg it needs Node, Shard and Format.
+// HasLeft reports whether the node never received a shard, or knew that it had been removed from it. Its copy is then stale. It uses cfg's
+// Node, Shard and Format.
 func HasLeft(cfg node.Config, log, state disk.Reader) bool {
 	meta, err := store.ReadLogMeta(log, cfg.Shard, cfg.Format)
 	if err != nil {
@@ -91,11 +90,11 @@ func HasLeft(cfg node.Config, log, state disk.Reader) bool {
 	return err == nil && !members.IsEmpty() && !members.Has(max(meta.Member, node.MemberID(cfg.Node)))
 }
 
-// passedOver finds the entries behind one that had no effect, because too much was due. The process that had proposed them used their numbers
-// again.
-func passedOver(l *store.Log, after uint64, newest codec.Format) (map[uint64]bool, error) {
+// skippedEntries finds the entries after an index that were skipped because too much work was due. Their proposer reused their sequence
+// numbers.
+func skippedEntries(l *store.Log, after uint64, newest codec.Format) (map[uint64]bool, error) {
 	type proposal struct{ index, seq uint64 }
-	passed, latest := map[uint64]bool{}, map[uint64]proposal{} // by process
+	skipped, latest := map[uint64]bool{}, map[uint64]proposal{} // by process
 	for next := after + 1; next <= l.Last(); {
 		entries, err := l.Read(next, l.Last()+1, copyBytes)
 		if err != nil {
@@ -111,19 +110,19 @@ func passedOver(l *store.Log, after uint64, newest codec.Format) (map[uint64]boo
 				return nil, store.Corrupt(err)
 			}
 			if before := latest[h.Boot]; before.seq == h.Seq {
-				passed[before.index] = true
+				skipped[before.index] = true
 			}
 			latest[h.Boot] = proposal{e.GetIndex(), h.Seq}
 		}
 	}
-	return passed, nil
+	return skipped, nil
 }
 
-// replay applies an entry of the log as applyEntry does. apply applies a command.
+// replay applies a log entry as a replica does, and passes each command to apply.
 //
-// More or less may be due in a repaired machine than there was. So it gets the entries that were passed over at first, and passes over no
-// others. For a machine that was not repaired, passed is nil.
-func replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format, passed map[uint64]bool, apply func(queue.Stamp, wire.Request)) error {
+// A repaired machine may have more or less work due than the original had. So it skips exactly the entries in skipped, and no others. For
+// an intact machine, skipped is nil.
+func replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format, skipped map[uint64]bool, apply func(queue.Stamp, wire.Request)) error {
 	if store.EntryFormat(e) == 0 {
 		return nil
 	}
@@ -131,10 +130,10 @@ func replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format, passed map[u
 	if err != nil {
 		return store.Corrupt(err)
 	}
-	if passed[e.GetIndex()] {
+	if skipped[e.GetIndex()] {
 		commands = nil
 	}
-	for ran := false; !ran && err == nil; ran = ran || passed == nil {
+	for ran := false; !ran && err == nil; ran = ran || skipped == nil {
 		ran, err = h.Run(m, commands, func(_ int, cmd wire.Request) { apply(h.Stamp, cmd) })
 	}
 	return err

@@ -13,7 +13,7 @@ type redo struct{ queue.Replay }
 func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	r.Note(machine, at, cmd)
 	machine.RejoinMoves(cmd)
-	r.remake(machine, cmd)
+	r.recreate(machine, cmd)
 	isRemade := slices.Contains(r.Remade, cmd.Queue())
 	switch c := cmd.(type) {
 	case *wire.DeleteMessageRequest:
@@ -33,16 +33,17 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	case *wire.SetQueueAttributesRequest:
 		if isRemade { // the same is so of limits that cost messages
 			set := *c
-			set.Attributes = generous(c.Queue(), c.Attributes).Without(wire.AttrMessageRetentionPeriod)
+			set.Attributes = permissive(c.Queue(), c.Attributes).Without(wire.AttrMessageRetentionPeriod)
 			cmd = &set
 		}
 	}
 	machine.Apply(cmd, false)
 }
 
-// remake creates a queue whose record may be lost, when the log creates it or sends a message to it. Nobody knows which attributes it had,
-// or what was refused at first. So it takes whatever one with other attributes would have taken, and its name is never refused.
-func (r *redo) remake(machine *queue.Machine, cmd wire.Request) {
+// recreate creates a queue whose record may be lost, when the log creates it or sends to it. Its attributes are unknown, and so is which
+// commands it originally rejected. So it accepts anything that a queue with any attributes would have accepted, and its name is always
+// available.
+func (r *redo) recreate(machine *queue.Machine, cmd wire.Request) {
 	name := cmd.Queue()
 	create, isCreate := cmd.(*wire.CreateQueueRequest)
 	_, exists := machine.Lookup(name)
@@ -53,7 +54,7 @@ func (r *redo) remake(machine *queue.Machine, cmd wire.Request) {
 	if isCreate {
 		req.Attributes, req.Tags = create.Attributes, create.Tags
 	}
-	req.Attributes = generous(name, req.Attributes)
+	req.Attributes = permissive(name, req.Attributes)
 	if wire.IsFIFO(name) {
 		req.Attributes = req.Attributes.With(wire.AttrFIFOQueue, "true")
 	}
@@ -65,8 +66,8 @@ func (r *redo) remake(machine *queue.Machine, cmd wire.Request) {
 	}
 }
 
-// generous are the attributes with which a queue takes every message, instead of those that are given.
-func generous(queue string, given wire.Pairs) wire.Pairs {
+// permissive replaces the given attributes with ones under which a queue accepts every message.
+func permissive(queue string, given wire.Pairs) wire.Pairs {
 	given = given.Without(wire.AttrMaximumMessageSize)
 	if wire.IsFIFO(queue) {
 		given = given.With(wire.AttrContentBasedDedup, "true").With(wire.AttrDedupScope, "messageGroup")

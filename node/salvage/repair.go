@@ -13,17 +13,17 @@ import (
 	"sqsd/wire"
 )
 
-// CorruptStore reads what is left of a damaged store. Gaps is how many ranges of keys it has skipped so far.
+// CorruptStore reads the intact part of a corrupt store. Gaps returns how many key ranges it has skipped so far.
 type CorruptStore interface {
 	disk.Reader
 	Gaps() int
 }
 
-// Repair makes a new state for a node from what is left of its damaged one, and applies the rest of the log to it. It returns
-// the damaged queues. The node must be the only one of its cluster, and its log must be whole. Nothing writes to the log.
+// Repair builds a new state for all shards in to, from the readable part of the old state and the rest of the log. It returns the affected
+// queues. The node must be a single-node server with an intact log, which Repair does not modify.
 //
-// The old state is that of a checkpoint. If the log of a shard still has its first entry, nothing is lost, because the whole
-// log is applied again. In the other shards, only damaged queues change.
+// The old state is a checkpoint. A shard whose log was never truncated loses nothing, because the whole log is replayed. In other shards
+// only the corrupt queues change.
 func Repair(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backend) ([]queue.Damage, error) {
 	var all []*repairer
 	var stores []queue.Store
@@ -140,10 +140,10 @@ func (m *repairer) commit() { m.failed = errors.Join(m.failed, m.state.Commit(m.
 func (m *repairer) catchUp(isRepaired bool) error {
 	machine, err := queue.Open(m.state, m.cfg.Machine(nil))
 	apply := func(_ queue.Stamp, cmd wire.Request) { machine.Apply(cmd, false) }
-	var passed map[uint64]bool
+	var skipped map[uint64]bool
 	if err == nil && isRepaired {
 		apply = func(at queue.Stamp, cmd wire.Request) { m.redo.apply(machine, at, cmd) }
-		passed, err = passedOver(m.log, m.applied.Index, m.cfg.Format)
+		skipped, err = skippedEntries(m.log, m.applied.Index, m.cfg.Format)
 	}
 	for err == nil && m.failed == nil && m.applied.Index < m.log.Last() {
 		var entries []*raftpb.Entry
@@ -154,7 +154,7 @@ func (m *repairer) catchUp(isRepaired bool) error {
 			}
 			if err == nil {
 				m.applied = store.Applied{Index: e.GetIndex(), Term: e.GetTerm(), Format: max(m.applied.Format, store.EntryFormat(e))}
-				err = replay(machine, e, m.cfg.Format, passed, apply)
+				err = replay(machine, e, m.cfg.Format, skipped, apply)
 			}
 		}
 		if machine.Flush(); err == nil {

@@ -147,7 +147,10 @@ func TestRepairLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
 			if seed%5 > 0 {
 				c.CheckpointBytes = 1000 // else the log goes back to the beginning
 			}
-			w := &workers{server: &server{t: t}, rng: rand.New(rand.NewPCG(seed, 0)), manages: seed%2 == 1, left: map[string]string{}, ids: map[string]bool{}}
+			w := &workers{
+				server: &server{t: t}, rng: rand.New(rand.NewPCG(seed, 0)), manages: seed%2 == 1,
+				left: map[string]string{}, ids: map[string]bool{},
+			}
 			w.open(c, disk.Disk{Log: log, State: state}, 1_000_000)
 			for _, name := range workQueues {
 				w.create(name)
@@ -157,7 +160,7 @@ func TestRepairLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
 			w.stopCheckpoints()
 			damaged := &holed{Reader: state.Snapshot(), lost: map[string]bool{}}
 			w.work(80)
-			lost := damaged.damage(t, w.rng)
+			lost := damaged.logErr(t, w.rng)
 			repaired := newStore()
 			hit, err := Repair(c, log, damaged, repaired)
 			if err != nil {
@@ -173,9 +176,9 @@ func TestRepairLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
 	}
 }
 
-// damage takes away keys that stand together, and returns the bodies of the messages whose records are among them. What says how far
+// logErr takes away keys that stand together, and returns the bodies of the messages whose records are among them. What says how far
 // the state has come stays.
-func (h *holed) damage(t *testing.T, rng *rand.Rand) (bodies map[string]bool) {
+func (h *holed) logErr(t *testing.T, rng *rand.Rand) (bodies map[string]bool) {
 	var keys, values []string
 	if err := h.Reader.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
 		keys, values = append(keys, string(key)), append(values, string(value))
@@ -339,7 +342,8 @@ func TestRepairDeletesNothingElseInAQueueThatHasForgottenDeduplicationIDs(t *tes
 		call := submit(w.r, &wire.ReceiveMessageRequest{QueueRef: refTo(name), MaxNumberOfMessages: wire.Int(2), VisibilityTimeout: wire.Int(1),
 			WaitTimeSeconds: wire.Int(0)})
 		w.r.Advance()
-		do(t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo(name), ReceiptHandle: call.res.Response.(*wire.ReceiveMessageResponse).Messages[1].ReceiptHandle})
+		second := call.res.Response.(*wire.ReceiveMessageResponse).Messages[1]
+		do(t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo(name), ReceiptHandle: second.ReceiptHandle})
 	})
 	if got := w.receive(name, true); !slices.Contains(got, "a") {
 		t.Errorf("received %q", got)

@@ -12,13 +12,13 @@ import (
 	"sqsd/wire"
 )
 
-// EntryHeader is the beginning of a log entry's data. The commands follow, each with its length. An entry of a newer format
-// than its shard's has no commands: it raises the shard to its format.
+// EntryHeader is the start of a log entry's data. Count commands follow, each prefixed with its length. An entry in a newer format than its
+// shard's has no commands: it upgrades the shard.
 type EntryHeader struct {
 	Format   codec.Format // that the entry is written in
 	Proposer topology.NodeID
 	Boot     uint64 // nonce of the proposer's process
-	Seq      uint64 // number of the first command; the others follow it. A process uses the numbers again that had no effect
+	Seq      uint64 // of the first command; the others are consecutive. The numbers of a skipped entry are reused
 	Stamp    queue.Stamp
 	Count    int
 }
@@ -64,7 +64,7 @@ func ReadEntry(data []byte, newest codec.Format) (h EntryHeader, commands [][]by
 	return h, commands, nil
 }
 
-// EntryFormat is the format that an entry is written in; 0 for one of raft's own, which has none.
+// EntryFormat returns an entry's format, or 0 for raft's own entries.
 func EntryFormat(e *raftpb.Entry) codec.Format {
 	if e.GetType() != raftpb.EntryNormal || len(e.GetData()) == 0 {
 		return 0
@@ -72,10 +72,10 @@ func EntryFormat(e *raftpb.Entry) codec.Format {
 	return codec.Format(e.GetData()[0])
 }
 
-// Run advances a machine to the time of an entry and gives it the entry's commands: each is decoded and passed to apply.
+// Run advances a machine to the entry's time, then decodes each command and passes it to apply.
 //
-// If more was due than one entry may do, the machine's clock does not reach the entry's time. Commands must not run at an earlier time
-// than their stamp, or a timeout that begins now would end too early. So all of them are skipped, and ran is false.
+// If more work was due than one entry may do, the machine's clock stops short of the entry's time. Commands must not run earlier than their
+// stamp, or a timeout that starts now would end too soon. In that case all commands are skipped and ran is false.
 func (h *EntryHeader) Run(m *queue.Machine, commands [][]byte, apply func(i int, cmd wire.Request)) (ran bool, err error) {
 	stamp := h.Stamp
 	stamp.Format = byte(h.Format)

@@ -12,10 +12,10 @@ import (
 	"sqsd/node/topology"
 )
 
-// Log is a shard's raft log. Raft reads it through [raft.Storage]; the replica writes it.
+// Log is a shard's raft log. It implements [raft.Storage] once Attach has been called.
 //
-// Raft reads only durable entries from it: appended entries become readable when the disk has synced them. Until then raft
-// reads its own unstable copy.
+// Writes take two steps: Append or Restart adds to a batch, which the caller syncs, and Appended or Restarted then makes the change
+// readable. So raft reads only durable entries from a Log; until then it uses its own unstable copy.
 type Log struct {
 	shard       topology.ShardID
 	disk        disk.Reader
@@ -45,8 +45,10 @@ var (
 	errTerm   = errors.New("the term goes down")
 )
 
-// OpenLog reads a shard's log. found is false if the shard was never created on this disk. Up to cacheBytes of the newest
-// entries stay in memory; older ones are read from the disk. Records of a newer format than newest are an error.
+// OpenLog reads and validates a shard's log. found is false if the shard was never created on this disk. Up to cacheBytes of the newest
+// entries stay in memory. A record in a newer format than newest is an error.
+//
+// If an entry is corrupt, OpenLog returns the error together with the log up to that entry.
 func OpenLog(shard topology.ShardID, r disk.Reader, cacheBytes int, newest codec.Format) (l *Log, found bool, err error) {
 	l = &Log{shard: shard, disk: r, newest: newest, cacheBytes: cacheBytes, hard: &raftpb.HardState{}}
 	l.meta, err = ReadLogMeta(r, shard, newest)
@@ -143,8 +145,8 @@ func (l *Log) load() error {
 	return errors.Join(err, bad)
 }
 
-// Create fills b with the first records of a shard. All voters begin with the same: entry 1 counts as committed, and the log
-// starts behind it. A node that waits to join has an empty log and no voters.
+// Create adds a new shard's first records to b. All initial voters start alike: entry 1 counts as committed, and the log begins after it. A
+// joining node has an empty log and no voters.
 func (l *Log) Create(b *disk.Batch, voters []uint64) {
 	l.meta = LogMeta{Generation: 1, Voters: voters}
 	if len(voters) > 0 {
@@ -155,7 +157,7 @@ func (l *Log) Create(b *disk.Batch, voters []uint64) {
 	b.Set(metaKey(l.shard), codec.Append(nil, &l.meta))
 }
 
-// Append fills b with entries, and with the deletion of the old entries that they replace.
+// Append adds entries to b, and deletes the conflicting entries that they replace.
 func (l *Log) Append(b *disk.Batch, entries []*raftpb.Entry) {
 	first, end := entries[0].GetIndex(), entries[len(entries)-1].GetIndex()+1
 	if end <= l.written {
@@ -170,7 +172,7 @@ func (l *Log) Append(b *disk.Batch, entries []*raftpb.Entry) {
 	l.written = end - 1
 }
 
-// Appended makes entries readable that are durable now.
+// Appended makes entries readable once the batch of their Append is durable.
 func (l *Log) Appended(entries []*raftpb.Entry) {
 	first := entries[0].GetIndex()
 	if first <= l.meta.Index {
@@ -205,7 +207,7 @@ func (l *Log) push(e *raftpb.Entry) {
 // cacheStart is the index of the oldest cached entry.
 func (l *Log) cacheStart() uint64 { return l.last + 1 - uint64(len(l.cache)) }
 
-// TrimTo removes the entries up to index. The next write deletes them from the disk.
+// TrimTo truncates the log up to and including index. The entries stay on the disk until the next AddTrim.
 func (l *Log) TrimTo(index uint64) error {
 	if index <= l.meta.Index || l.restarting {
 		return nil
@@ -224,7 +226,7 @@ func (l *Log) TrimTo(index uint64) error {
 	return nil
 }
 
-// AddTrim fills b with the deletion of trimmed entries, if there are any.
+// AddTrim adds a pending truncation, if any, to b.
 func (l *Log) AddTrim(b *disk.Batch) {
 	if l.trim == 0 {
 		return
@@ -234,7 +236,7 @@ func (l *Log) AddTrim(b *disk.Batch) {
 	l.trim = 0
 }
 
-// Restart fills b with an empty log that begins behind a snapshot, and makes the snapshot's generation the state.
+// Restart adds to b an empty log that begins after a snapshot, and makes the snapshot's generation current.
 func (l *Log) Restart(b *disk.Batch, generation uint64, snap *raftpb.SnapshotMetadata) {
 	l.trim, l.restarting = 0, true
 	b.DeleteRange(entryKey(l.shard, 0), entryKey(l.shard, ^uint64(0)))
@@ -249,7 +251,7 @@ func (l *Log) metaAfter(generation uint64, snap *raftpb.SnapshotMetadata) LogMet
 	}
 }
 
-// Restarted is called when the writes of restart are durable.
+// Restarted completes a Restart once its batch is durable.
 func (l *Log) Restarted(generation uint64, snap *raftpb.SnapshotMetadata) {
 	l.meta = l.metaAfter(generation, snap)
 	l.last = l.meta.Index
@@ -289,7 +291,7 @@ func (l *Log) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	return entries, nil
 }
 
-// Read reads entries from the disk until they pass maxSize.
+// Read reads the entries in [lo, hi) from the disk, bypassing the cache. It stops once their data reaches maxSize.
 func (l *Log) Read(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	var entries []*raftpb.Entry
 	var size uint64
@@ -315,7 +317,7 @@ func (l *Log) Read(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	return entries, errors.Join(err, bad)
 }
 
-// limitSize cuts entries so that their data stays within size, but leaves at least one.
+// limitSize returns the longest prefix of entries whose data fits in size, but at least one entry.
 func limitSize(entries []*raftpb.Entry, size uint64) []*raftpb.Entry {
 	var sum uint64
 	for i, e := range entries {
@@ -356,7 +358,7 @@ func (l *Log) FirstIndex() (uint64, error) { return l.meta.Index + 1, nil }
 // Snapshot implements raft.Storage.
 func (l *Log) Snapshot() (*raftpb.Snapshot, error) { return l.snapshot() }
 
-// HasShard says whether a log has a shard, which the cluster may have got later.
+// HasShard reports whether a shard was ever created in a log store.
 func HasShard(log disk.Reader, shard topology.ShardID) bool {
 	_, err := log.Get(metaKey(shard))
 	return err == nil

@@ -46,7 +46,7 @@ func GenerationPrefix(g topology.ShardID, generation uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32([]byte{stateSpace}, uint32(g)), generation)
 }
 
-// StateRange is where a state store has a shard: what its replica has there, and what it is getting.
+// StateRange returns the key range of all generations of a shard in the state store.
 func StateRange(g topology.ShardID) (lo, hi []byte) {
 	return GenerationPrefix(g, 0), GenerationPrefix(g+1, 0)
 }
@@ -62,14 +62,14 @@ func membersKey(g topology.ShardID, generation uint64) []byte {
 	return append(GenerationPrefix(g, generation), membersKind)
 }
 
-// LogMeta says where a shard's log begins, and to which generation of the state its entries are applied.
+// LogMeta records where a shard's log begins and which generation of the state its entries apply to.
 type LogMeta struct {
 	Generation uint64
 	Index      uint64 // of the last entry before the log's first
 	Term       uint64 // of that entry
-	// Voters are the shard's voters as long as its membership has never changed. There are none while the node waits to join.
+	// Voters are the shard's voters if its membership has never changed. A joining node has none.
 	Voters []uint64
-	// Member is this replica's own id, if that is not the first of its node.
+	// Member is this replica's id, or 0 if it is the node's first member.
 	Member topology.MemberID
 }
 

@@ -14,9 +14,9 @@ import (
 	"sqsd/node/topology"
 )
 
-// State is the queue machine's store: the keys with a prefix in the node's state store. It collects the writes of the
-// latest entries in one batch, and reads see these writes. The batch reaches the disk together with the applied index, so the disk
-// always has the state after some entry. What is set and deleted meanwhile never reaches it.
+// State is one generation of a shard's state, and the queue machine's store. It buffers the writes of recent entries in one batch, which
+// reads see. Commit writes the batch together with the applied index, so the disk always holds the state as of some entry. A key that is
+// set and deleted between two commits never reaches the disk.
 type State struct {
 	disk       Backend
 	shard      topology.ShardID
@@ -30,7 +30,7 @@ type State struct {
 	writes  int                    // so far, for observers
 }
 
-// Backend is what a State needs of the node's.
+// Backend is the part of disk.Store that a [State] needs.
 type Backend interface {
 	disk.Reader
 	Apply(*disk.Batch) error
@@ -183,12 +183,12 @@ func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 // batchBytes is how large the batch may get before it is written. Each busy replica has a buffer of about that size.
 const batchBytes = 512 << 10
 
-// IsFull says that the batch should be written. Reads cost more with each key, and with each range that it removes.
+// IsFull reports whether the batch should be committed: it has at least keys keys, is large, or deletes a range, which slows down reads.
 func (s *State) IsFull(keys int) bool {
 	return s.written.Len() >= keys || s.batch.Size() >= batchBytes || len(s.ranges) > 0
 }
 
-// Commit writes the batch together with the applied record.
+// Commit atomically writes the batch and the applied record. It does not sync.
 func (s *State) Commit(a Applied) error {
 	s.batch.Set(append(GenerationPrefix(s.shard, s.generation), appliedKind), codec.Append(nil, &a))
 	err := s.disk.Apply(&s.batch)
@@ -198,7 +198,7 @@ func (s *State) Commit(a Applied) error {
 	return err
 }
 
-// LoadApplied reads the applied record. A newer format than newest is an error.
+// LoadApplied reads the applied record. It returns disk.ErrNotFound before the first Commit, and an error for a format newer than newest.
 func (s *State) LoadApplied(newest codec.Format) (Applied, error) {
 	b, err := s.disk.Get(appliedKey(s.shard, s.generation))
 	if err != nil {
@@ -214,8 +214,7 @@ func (s *State) SetMembers(m topology.Members) {
 	s.batch.Set(membersKey(s.shard, s.generation), codec.Append(nil, &m))
 }
 
-// LoadMembers reads the membership. If it has never changed there is no record of it, and the first voters are the members. A
-// newer format than newest is an error.
+// LoadMembers reads the membership. A membership that has never changed is not stored, and consists of the initial voters in first.
 func (s *State) LoadMembers(first []uint64, newest codec.Format) (topology.Members, error) {
 	b, err := s.disk.Get(membersKey(s.shard, s.generation))
 	if errors.Is(err, disk.ErrNotFound) {
@@ -229,12 +228,12 @@ func (s *State) LoadMembers(first []uint64, newest codec.Format) (topology.Membe
 	return m, err
 }
 
-// Bounds is the range of all keys of this generation.
+// Bounds returns the key range of this generation in the state store.
 func (s *State) Bounds() (lo, hi []byte) {
 	return GenerationPrefix(s.shard, s.generation), GenerationPrefix(s.shard, s.generation+1)
 }
 
-// DropOthers removes all generations but this one.
+// DropOthers deletes all other generations of the shard.
 func (s *State) DropOthers() error {
 	var b disk.Batch
 	lo, hi := s.Bounds()
@@ -243,7 +242,7 @@ func (s *State) DropOthers() error {
 	return s.disk.Apply(&b)
 }
 
-// Hash is a hash of the queue machine's keys and values.
+// Hash returns a hash of the queue machine's keys and values.
 func (s *State) Hash() (uint64, error) {
 	h := fnv.New64a()
 	var length [8]byte
@@ -260,7 +259,8 @@ func (s *State) Hash() (uint64, error) {
 	return h.Sum64(), err
 }
 
-// OldestGeneration finds a generation of a shard's state that is whole: while there are two, the later one may be in the making.
+// OldestGeneration returns the oldest generation of a shard's state, for when the log cannot name the current one. A newer generation may
+// be an incomplete snapshot.
 func OldestGeneration(shard topology.ShardID, state disk.Reader) (generation uint64, err error) {
 	lo := GenerationPrefix(shard, 0)
 	err = state.Scan(lo, GenerationPrefix(shard, ^uint64(0)), func(key, _ []byte) bool {

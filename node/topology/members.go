@@ -19,25 +19,25 @@ type NodeID uint64
 // ShardID identifies a shard. Shards are numbered consecutively from 0.
 type ShardID uint32
 
-// MemberID is raft's id of a member of a shard: its node, and how often that was removed from the shard before. A node that comes back is
-// another member, so nothing binds it that it had promised as the one before. The id of a member that is the first of its node is the
-// number of the node; format 1 knows no others.
+// MemberID is raft's id for a member of a shard: the node id, plus the number of times that the node was removed from the shard in the
+// upper 32 bits. A node that rejoins is a new member, so its earlier votes and acknowledgements do not bind it. A node's first member id
+// equals its node id; format 1 has no others.
 type MemberID uint64
 
 // removal is what each removal adds to the id of a node's next member.
 const removal MemberID = 1 << 32
 
-// Next is the member that the node is when it comes back.
+// Next returns the id that the node gets when it rejoins.
 func (id MemberID) Next() MemberID { return id + removal }
 
-// Node is the node whose member it is.
+// Node returns the member's node.
 func (id MemberID) Node() NodeID { return NodeID(id % removal) }
 
-// IsFirst says that the node was never removed before.
+// IsFirst reports whether this is the node's first member id.
 func (id MemberID) IsFirst() bool { return id < removal }
 
-// Members are the nodes that take part in a shard or did. They are part of the replicated state: entries of the log change them, one node
-// at a time, and snapshots contain them. A value is never modified. Its lists are in rising order.
+// Members is a shard's current and former membership. It is part of the replicated state: log entries change it one node at a time, and
+// snapshots include it. Values are immutable, and the id lists are sorted.
 type Members struct {
 	Voters   []NodeID
 	Learners []NodeID // get the log and become voters when they have it
@@ -46,14 +46,14 @@ type Members struct {
 	Claims  []Claim // of learners
 }
 
-// Claim says for whom a learner was added. If a new node has had no answer and asks for an id again, it gets the same one. The
-// claim ends when the learner becomes a voter or is removed.
+// Claim records which joining node a learner was added for, so that a retried join gets the same id. It ends when the learner is promoted
+// or removed.
 type Claim struct {
 	Node NodeID
 	By   string
 }
 
-// FirstMembers are those of a shard that has never changed them.
+// FirstMembers returns the membership of a shard that still has its initial voters.
 func FirstMembers(voters []uint64) (m Members) {
 	for _, id := range voters {
 		m.Voters = append(m.Voters, MemberID(id).Node())
@@ -61,7 +61,7 @@ func FirstMembers(voters []uint64) (m Members) {
 	return m
 }
 
-// ID is raft's id of a node: of the member that it is, or of the one that it would be if it was added.
+// ID returns a node's current member id, or the one that it would get if it were added.
 func (m Members) ID(node NodeID) MemberID {
 	if i := slices.IndexFunc(m.Removed, isOf(node)); i >= 0 {
 		return m.Removed[i].Next()
@@ -69,10 +69,10 @@ func (m Members) ID(node NodeID) MemberID {
 	return MemberID(node)
 }
 
-// Has says that a member takes part, as a voter or learner.
+// Has reports whether a member is a voter or a learner.
 func (m Members) Has(id MemberID) bool { return m.IsMember(id.Node()) && m.ID(id.Node()) == id }
 
-// Known are all nodes that are or were members, in rising order.
+// Known returns all current and former members' nodes, sorted.
 func (m Members) Known() []NodeID {
 	all := slices.Concat(m.Voters, m.Learners)
 	for _, id := range m.Removed {
@@ -94,24 +94,29 @@ func (m Members) rawIDs(nodes []NodeID) (raw []uint64) {
 	return raw
 }
 
-func (m Members) IsVoter(node NodeID) bool   { return slices.Contains(m.Voters, node) }
-func (m Members) IsLearner(node NodeID) bool { return slices.Contains(m.Learners, node) }
-func (m Members) IsMember(node NodeID) bool  { return m.IsVoter(node) || m.IsLearner(node) }
+// IsVoter reports whether a node is a voter.
+func (m Members) IsVoter(node NodeID) bool { return slices.Contains(m.Voters, node) }
 
-// WasRemoved says that a node was a member and is none now.
+// IsLearner reports whether a node is a learner.
+func (m Members) IsLearner(node NodeID) bool { return slices.Contains(m.Learners, node) }
+
+// IsMember reports whether a node is a voter or a learner.
+func (m Members) IsMember(node NodeID) bool { return m.IsVoter(node) || m.IsLearner(node) }
+
+// WasRemoved reports whether a node was a member and no longer is.
 func (m Members) WasRemoved(node NodeID) bool {
 	return !m.IsMember(node) && slices.ContainsFunc(m.Removed, isOf(node))
 }
 
-// IsEmpty says that no member is known. That is so on a node that joins the shard, until it has its first snapshot.
+// IsEmpty reports whether no voter is known, as on a joining node before its first snapshot.
 func (m Members) IsEmpty() bool { return len(m.Voters) == 0 }
 
-// ConfState is the membership as raft knows it.
+// ConfState returns the membership in raft's form.
 func (m Members) ConfState() *raftpb.ConfState {
 	return &raftpb.ConfState{Voters: m.rawIDs(m.Voters), Learners: m.rawIDs(m.Learners)}
 }
 
-// Matches says whether raft has the same voters and learners.
+// Matches reports whether conf has the same voters and learners.
 func (m Members) Matches(conf *raftpb.ConfState) bool {
 	same := func(nodes []NodeID, raw []uint64) bool {
 		return slices.Equal(slices.Sorted(slices.Values(m.rawIDs(nodes))), slices.Sorted(slices.Values(raw)))
@@ -121,7 +126,7 @@ func (m Members) Matches(conf *raftpb.ConfState) bool {
 
 var errChange = errors.New("not a change of the shard's membership")
 
-// After are the members after a change.
+// After returns the membership that results from a change, or an error if the change does not apply to m.
 func (m Members) After(change *raftpb.ConfChangeV2) (Members, error) {
 	if len(change.GetChanges()) != 1 || change.GetTransition() != raftpb.ConfChangeTransitionAuto {
 		return m, fmt.Errorf("%w: %v", errChange, change)
@@ -148,7 +153,7 @@ func (m Members) After(change *raftpb.ConfChangeV2) (Members, error) {
 	return m, nil
 }
 
-// IsOnly says whether a node is the only voter.
+// IsOnly reports whether a node is the only voter.
 func (m Members) IsOnly(id NodeID) bool { return len(m.Voters) == 1 && m.Voters[0] == id }
 
 func with[T NodeID | MemberID](ids []T, id T) []T {

@@ -1,7 +1,8 @@
-// Package placement says on which nodes the shards of a cluster should live: one change at a time, from what is there. Whoever asks carries
-// the change out, looks again and asks again. No plan is stored, so nothing is lost if that ends halfway or is done by two at once.
+// Package placement decides which nodes hold each shard's replicas. It is a pure function from the cluster's current state to the next
+// single change; the caller makes that change, observes the cluster and asks again. No plan is stored, so an interrupted or concurrent
+// rebalance does no harm.
 //
-// A replica is always added, and votes, before another one is taken away.
+// A new replica is always added and promoted before the one that it replaces is removed.
 package placement
 
 import (
@@ -13,29 +14,29 @@ import (
 	"sqsd/node"
 )
 
-// Cluster is what is there, and what is wanted.
+// Cluster is the observed state and the placement policy.
 type Cluster struct {
 	Nodes    []Node
 	Shards   []Shard // by number
-	Replicas int     // wanted of each shard; if there are fewer nodes, each has one
-	// ReplaceAfter is how long a node may be away before others get its replicas.
+	Replicas int     // the replication factor; with fewer nodes, every node holds every shard
+	// ReplaceAfter is how long a node may be unreachable before its replicas are replaced.
 	ReplaceAfter time.Duration
 }
 
 // Node is a node of the cluster.
 type Node struct {
-	ID     node.NodeID
-	Zone   string        // nodes of one zone may fail together; empty if nothing is known
-	Leaves bool          // it is to be emptied
-	Gone   bool          // it never comes back
-	Away   time.Duration // for how long it has not been reached; 0 if it is there
+	ID          node.NodeID
+	Zone        string        // the failure domain; empty if unknown
+	Leaving     bool          // its replicas must move to other nodes
+	Removed     bool          // it was removed permanently
+	Unreachable time.Duration // how long it has been unreachable; 0 if it is reachable
 }
 
 // Shard is where a shard lives.
 type Shard struct {
 	Voters, Learners []node.NodeID
 	Size             uint64 // about, in bytes
-	Busy             bool   // a change of it is under way, or its members are not known for certain
+	Busy             bool   // a membership change is in progress, or the membership is uncertain
 }
 
 // Change adds a node to a shard or removes it.
@@ -46,10 +47,13 @@ type Change struct {
 	Keep  int // see node.MemberChange
 }
 
-// Next is the next change, if there is one. Shards that have too many replicas come first, as that takes but a moment, and then those that
-// lack some, with the fewest live ones before others. When all are in order, replicas move: into more zones, and then from a node to one with
-// at least two shards less, or a much emptier disk. Moves go on side by side, but a node takes part in one at a time. Nothing changes while
-// less than a majority of the nodes is there, or in a shard while less than a majority of its voters is.
+// Next returns the next change, if there is one. In order of priority it:
+//  1. removes surplus replicas, which is quick;
+//  2. adds missing replicas, starting with the shard that has the fewest live ones;
+//  3. moves replicas to cover more zones, and then to a node with at least two fewer shards or a much emptier disk.
+//
+// Moves run concurrently, but each node takes part in one at a time. Nothing changes unless a majority of the nodes is reachable, and a
+// shard does not change without a quorum of its voters.
 func (c Cluster) Next() (Change, bool) {
 	v := newView(c)
 	if !v.majority(v.nodes) {
@@ -101,7 +105,7 @@ func newView(c Cluster) *view {
 	for _, n := range c.Nodes {
 		m := &member{Node: n}
 		v.byID[n.ID] = m
-		if !n.Gone {
+		if !n.Removed {
 			v.nodes = append(v.nodes, m)
 		}
 		if m.stays() {
@@ -141,7 +145,7 @@ func (v *view) moves(s Shard) bool {
 func (v *view) all(ids []node.NodeID) (all []*member) {
 	for _, id := range ids {
 		if v.byID[id] == nil {
-			v.byID[id] = &member{Node: Node{ID: id, Away: 1}}
+			v.byID[id] = &member{Node: Node{ID: id, Unreachable: 1}}
 		}
 		all = append(all, v.byID[id])
 	}
@@ -155,14 +159,16 @@ func (v *view) leader(shard int, voters []*member) *member {
 		ids = append(ids, m.ID)
 	}
 	slices.Sort(ids)
-	return v.byID[node.Preferred(node.ShardID(shard), ids)]
+	return v.byID[node.PreferredLeader(node.ShardID(shard), ids)]
 }
 
-func (m *member) stays() bool { return !m.Leaves && !m.Gone }
-func (m *member) live() bool  { return m.Away == 0 && !m.Gone }
+func (m *member) stays() bool { return !m.Leaving && !m.Removed }
+func (m *member) live() bool  { return m.Unreachable == 0 && !m.Removed }
 
 // holds says that the replica of a node needs no other one in its place.
-func (v *view) holds(m *member) bool { return m.stays() && (m.live() || m.Away < v.ReplaceAfter) }
+func (v *view) holds(m *member) bool {
+	return m.stays() && (m.live() || m.Unreachable < v.ReplaceAfter)
+}
 
 func count(nodes []*member, is func(*member) bool) (n int) {
 	for _, m := range nodes {
@@ -206,10 +212,10 @@ func (v *view) canSpare(voters []*member, m *member) bool {
 		return false
 	}
 	least := v.Replicas
-	if m.Leaves {
+	if m.Leaving {
 		least = min(least, v.stay)
 	}
-	return m.Gone || len(left) >= least && (!m.live() || count(left, (*member).live) >= least)
+	return m.Removed || len(left) >= least && (!m.live() || count(left, (*member).live) >= least)
 }
 
 // worse orders the nodes of a shard by what it would rather do without: those that are gone, away for longest, or leave; then those with
@@ -217,15 +223,14 @@ func (v *view) canSpare(voters []*member, m *member) bool {
 func (v *view) worse(nodes []*member, s Shard) func(a, b *member) int {
 	return func(a, b *member) int {
 		return cmp.Or(
-			before(a.Gone, b.Gone), cmp.Compare(b.Away, a.Away), before(a.Leaves, b.Leaves),
+			before(a.Removed, b.Removed), cmp.Compare(b.Unreachable, a.Unreachable), before(a.Leaving, b.Leaving),
 			neighbours(nodes, b)-neighbours(nodes, a), v.load(b, s)-v.load(a, s), cmp.Compare(b.ID, a.ID),
 		)
 	}
 }
 
-// load says how much it would help a node to be without one of its shards. It has one less then, and if both have many bytes, that helps its
-// disk as much as several shards. So each move makes the sum of the squares smaller, of the shards and the units that nodes have, and moves
-// come to an end.
+// load scores how much giving up a shard would relieve a node: one shard, plus more if both the shard and the node's disk usage are large.
+// Each move therefore lowers the sum of the squares of the nodes' shard counts and disk units, so rebalancing terminates.
 func (v *view) load(m *member, s Shard) int {
 	units := func(bytes uint64) float64 { return float64(bytes) / float64(v.unit) }
 	return m.shards + int(math.Round(units(m.bytes)*units(s.Size)))
@@ -263,9 +268,9 @@ func (v *view) newcomer(members []*member, s Shard) *member {
 	})
 }
 
-// move begins the move of a replica that helps most: first to zones, then to balance, then to preferred leaders that are spread as well. Of
-// several that help alike it is the one after which the fuller disk of both nodes has least. The new node counts as if it had a unit more: what
-// queues hold changes all the time, and less than that is not worth a copy.
+// move starts the most useful replica move: first for zone coverage, then for balance, then for the spread of preferred leaders. Ties go to
+// the move that leaves the fuller of the two disks emptiest. The target counts as one unit fuller than it is, because queue sizes fluctuate
+// and a smaller gain is not worth a copy.
 func (v *view) move() (best Change, found bool) {
 	var most []int
 	for i, s := range v.Shards {

@@ -47,7 +47,7 @@ func (w *world) node(id node.NodeID) Node {
 
 func (w *world) live(ids []node.NodeID) (n int) {
 	for _, id := range ids {
-		if m := w.node(id); m.Away == 0 && !m.Gone {
+		if m := w.node(id); m.Unreachable == 0 && !m.Removed {
 			n++
 		}
 	}
@@ -101,7 +101,7 @@ func (w *world) change(t rapid.TB, c Change) {
 	switch {
 	case !w.majority(*s):
 		t.Fatalf("%+v without a majority of %+v", c, *s)
-	case c.Kind == node.AddMember && !had && !n.Leaves && !n.Gone && n.Away == 0:
+	case c.Kind == node.AddMember && !had && !n.Leaving && !n.Removed && n.Unreachable == 0:
 		s.Learners = append(s.Learners, c.Node)
 		w.added++
 	case c.Kind == node.RemoveMember && had:
@@ -111,7 +111,7 @@ func (w *world) change(t rapid.TB, c Change) {
 		t.Fatalf("%+v in %+v, node %+v", c, *s, n)
 	}
 	enough := w.Replicas
-	if n.Leaves {
+	if n.Leaving {
 		enough = min(enough, w.staying())
 	}
 	if had, has := w.live(before.Voters), w.live(s.Voters); has < min(had, enough) {
@@ -127,7 +127,7 @@ func (w *world) change(t rapid.TB, c Change) {
 
 func (w *world) staying() (n int) {
 	for _, n2 := range w.Nodes {
-		if !n2.Leaves && !n2.Gone {
+		if !n2.Leaving && !n2.Removed {
 			n++
 		}
 	}
@@ -138,7 +138,7 @@ func (w *world) staying() (n int) {
 func (w *world) loads() map[node.NodeID]int {
 	load := map[node.NodeID]int{}
 	for _, n := range w.Nodes {
-		if !n.Leaves && !n.Gone && n.Away == 0 {
+		if !n.Leaving && !n.Removed && n.Unreachable == 0 {
 			load[n.ID] = 0
 		}
 	}
@@ -221,17 +221,17 @@ func TestShardsFindTheirPlacesFromAnywhere(t *testing.T) {
 			n := &w.Nodes[rapid.IntRange(0, len(w.Nodes)-1).Draw(t, "node")]
 			switch rapid.SampledFrom([]string{"away", "back", "leaves", "joins"}).Draw(t, "event") {
 			case "away":
-				n.Away = rapid.SampledFrom([]time.Duration{time.Second, replaceAfter}).Draw(t, "for")
+				n.Unreachable = rapid.SampledFrom([]time.Duration{time.Second, replaceAfter}).Draw(t, "for")
 			case "back":
-				n.Away = 0
+				n.Unreachable = 0
 			case "leaves":
-				n.Leaves = true
+				n.Leaving = true
 			case "joins":
 				w.add(n.Zone)
 			}
 		}
 		for i := range w.Nodes {
-			w.Nodes[i].Away = 0
+			w.Nodes[i].Unreachable = 0
 		}
 		if w.staying() == 0 {
 			w.add("")
@@ -253,7 +253,7 @@ func TestSharesAreEven(t *testing.T) {
 		}
 		leads := map[node.NodeID]int{}
 		for i, s := range w.Shards {
-			leads[node.Preferred(node.ShardID(i), slices.Sorted(slices.Values(s.Voters)))]++
+			leads[node.PreferredLeader(node.ShardID(i), slices.Sorted(slices.Values(s.Voters)))]++
 		}
 		for id, n := range leads {
 			if n > 2+64/c.nodes*5/4 {
@@ -374,11 +374,11 @@ func TestALostNodeIsReplacedAfterAWhileAndLittleElseMoves(t *testing.T) {
 		w.added = 0
 		lost := &w.Nodes[rapid.IntRange(0, len(w.Nodes)-1).Draw(t, "lost")]
 		had := w.loads()[lost.ID]
-		lost.Away = replaceAfter - 1
+		lost.Unreachable = replaceAfter - 1
 		if c, ok := w.Next(); ok {
 			t.Fatalf("%+v although a node is away for a moment", c)
 		}
-		lost.Away = replaceAfter
+		lost.Unreachable = replaceAfter
 		w.settle(t, 1<<30)
 		if w.added < had || w.added > had+had/4+len(w.Nodes) {
 			t.Fatalf("%d replicas were made when a node with %d was lost", w.added, had)
@@ -398,7 +398,7 @@ func TestNothingChangesWhileLessThanAMajorityIsThere(t *testing.T) {
 		t.Error("nothing changes although all are there")
 	}
 	for i := range 3 {
-		w.Nodes[3+i].Away = time.Hour
+		w.Nodes[3+i].Unreachable = time.Hour
 	}
 	if c, ok := w.Next(); ok {
 		t.Errorf("%+v although half of the nodes are away", c)
@@ -412,16 +412,17 @@ func TestWhatComesFirst(t *testing.T) {
 		nodes  []Node
 		want   string
 	}{
-		{"too few live ones", []Shard{{Voters: ids(1, 2, 4)}, {Voters: ids(1, 2, 3)}}, []Node{{ID: 3, Away: time.Hour}}, "1 shard 1 node 4"},
+		{"too few live ones", []Shard{{Voters: ids(1, 2, 4)}, {Voters: ids(1, 2, 3)}}, []Node{{ID: 3, Unreachable: time.Hour}},
+			"1 shard 1 node 4"},
 		{"a learner has to vote first", []Shard{{Voters: ids(1, 2, 3), Learners: ids(4)}}, nil, "none"},
 		{"a busy shard has to wait", []Shard{{Voters: ids(1, 2, 3, 4), Busy: true}}, nil, "none"},
 		{"one too many", []Shard{{Voters: ids(1, 2, 3, 4)}}, nil, "2 shard 0 node 4"},
 		{"one too many, and another shard has too few", []Shard{{Voters: ids(1, 2)}, {Voters: ids(1, 2, 3, 4)}}, nil, "2 shard 1 node 2"},
-		{"one too many, another is away", []Shard{{Voters: ids(1, 2, 3, 4)}}, []Node{{ID: 2, Away: 1}}, "2 shard 0 node 2"},
-		{"gone with all it had", []Shard{{Voters: ids(1, 2, 3)}}, []Node{{ID: 2, Gone: true}}, "2 shard 0 node 2"},
-		{"one that leaves is replaced first", []Shard{{Voters: ids(1, 2, 3)}}, []Node{{ID: 2, Leaves: true}}, "1 shard 0 node 4"},
-		{"nobody can replace it yet", []Shard{{Voters: ids(1, 2, 3)}}, []Node{{ID: 2, Leaves: true}, {ID: 4, Away: time.Hour}}, "none"},
-		{"nobody ever can", []Shard{{Voters: ids(1, 2, 3)}}, []Node{{ID: 2, Leaves: true}, {ID: 4, Gone: true}}, "2 shard 0 node 2"},
+		{"one too many, another is away", []Shard{{Voters: ids(1, 2, 3, 4)}}, []Node{{ID: 2, Unreachable: 1}}, "2 shard 0 node 2"},
+		{"gone with all it had", []Shard{{Voters: ids(1, 2, 3)}}, []Node{{ID: 2, Removed: true}}, "2 shard 0 node 2"},
+		{"one that leaves is replaced first", []Shard{{Voters: ids(1, 2, 3)}}, []Node{{ID: 2, Leaving: true}}, "1 shard 0 node 4"},
+		{"nobody can replace it yet", []Shard{{Voters: ids(1, 2, 3)}}, []Node{{ID: 2, Leaving: true}, {ID: 4, Unreachable: time.Hour}}, "none"},
+		{"nobody ever can", []Shard{{Voters: ids(1, 2, 3)}}, []Node{{ID: 2, Leaving: true}, {ID: 4, Removed: true}}, "2 shard 0 node 2"},
 		{"a node that is not known", []Shard{{Voters: ids(1, 2, 9)}}, nil, "none"},
 	} {
 		w := newWorld(3, 0, make([]string, 4)...)

@@ -1,4 +1,4 @@
-// Package disktest says in tests what package disk asks of a store, crashes aside. Every implementation runs it.
+// Package disktest is the conformance suite for implementations of package disk. It covers everything except crashes.
 package disktest
 
 import (

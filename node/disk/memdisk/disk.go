@@ -1,5 +1,5 @@
-// Package memdisk is a disk in memory, which is gone with the process. Servers for tests run on it, and the simulator
-// makes disks with faults of its [Content].
+// Package memdisk implements package disk in memory. The server's test mode runs on it, and the simulator builds its fault-injecting disks
+// on [Content].
 package memdisk
 
 import "sqsd/node/disk"

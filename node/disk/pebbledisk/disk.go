@@ -12,7 +12,7 @@ import (
 	"sqsd/node/disk"
 )
 
-// Settings are the settings of a node's disk.
+// Settings configures a [Disk]. Only Dir is required.
 type Settings struct {
 	// Dir holds the directories "log" and "state"; it is created if absent.
 	Dir string

@@ -1,34 +1,32 @@
-// Package pebbledisk is the production disk: the two stores of package disk on Pebble.
+// Package pebbledisk is the production implementation of package disk, on Pebble.
 //
-// [DB] is one store with plain synchronous calls and no goroutine of ours; simulations run it on a memory file system.
-// [Disk] puts both stores of a node behind disk.Store, with completions that arrive as events:
+// [DB] is a single store with synchronous methods and no goroutines of its own; the crash tests run it on an in-memory file system. [Disk]
+// combines a node's two stores behind disk.Store, and delivers completions as events:
 //
-//	log     Pebble with its write-ahead log. Sync commits on the calling thread and does not wait; Pebble's log writer
-//	        syncs everything committed meanwhile with one fdatasync, and one goroutine (see committer) hands out the
-//	        completions. So all shards share each sync, and further batches are written while one sync runs.
-//	state   Pebble without a write-ahead log. Apply inserts into the memtable. Sync flushes the memtable to a table
-//	        file; one goroutine (see checkpointer) serves all requests that wait when a flush starts with that flush.
+//	log     Pebble with a write-ahead log (WAL). Sync commits on the calling goroutine without waiting. Pebble's log
+//	        writer covers all pending commits with one fdatasync, and one goroutine (committer) delivers the completions.
+//	        So all shards share each sync, and new batches are written while a sync runs.
+//	state   Pebble without a WAL. Apply inserts into the memtable. Sync flushes the memtable to an sstable; one goroutine
+//	        (checkpointer) serves all waiting requests with a single flush.
 //
-// # What survives a crash
+// # Crash recovery
 //
-// The log store: Pebble replays its write-ahead log up to the last whole record. Batches are appended in commit order,
-// each as one record, so what survives is a prefix of the batches that holds at least all synced ones. A broken record
-// that was whole once, as later ones show, is reported as corruption and not taken for the end (journal.go).
+// In the log store, Pebble replays the WAL up to the last complete record. Each batch is one record, in commit order, so a prefix of the
+// batches survives, including all synced ones. If later records show that a broken record was once synced, it is reported as corruption
+// rather than treated as a torn tail (journal.go).
 //
-// The state store: a batch goes whole into one memtable, memtables fill in commit order and are flushed oldest first,
-// and one manifest record makes a flush count. So what survives is the content of the memtables flushed so far: a
-// prefix of the batches. A completed Sync flushed every memtable that was filled before it.
+// In the state store, each batch goes into one memtable. Memtables fill in commit order and are flushed oldest first, and one manifest
+// record commits a flush. So a prefix of the batches survives here too. A completed Sync has flushed every earlier memtable.
 //
-// Both rely on what a completed sync of a file or directory promises, and not on the order in which a file system keeps
-// what was not synced. Pebble 2.1.7 does rely on an order where it moves a marker; stopfs.go syncs in between.
+// Both rely only on the guarantees of a completed file or directory sync, not on the order in which a file system persists unsynced
+// changes. Pebble 2.1.7 does depend on that order when it moves a marker file; stopfs.go adds the missing sync.
 //
 // # Failures
 //
-// The first error of a write, a sync, a flush or a compaction, and damage that these find, stops the store for good: every
-// later call and every waiting Sync ends with that error, and nothing more is acknowledged. A failed fdatasync is never
-// repeated. Pebble does not see changes of the file system fail (stopfs.go); other failures, which it reports by ending
-// the process, become such an error too (failure.go).
+// The first error in a write, sync, flush or compaction, including corruption that one of them finds, stops the store permanently. Every
+// later call and every waiting Sync fails with that error. A failed fdatasync is never retried. File system write errors are hidden from
+// Pebble (stopfs.go), and failures that Pebble would report by exiting the process become store errors too (failure.go).
 //
-// A read that finds damage ends with an error, and the store goes on. [Readable] reads around it. The manifest, without which nothing
-// can be read, exists twice (manifest.go).
+// A read that finds corruption fails, but the store stays available, and [Readable] reads around the corrupt range. The manifest, without
+// which nothing can be read, is stored twice (manifest.go).
 package pebbledisk

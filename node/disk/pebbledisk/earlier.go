@@ -16,14 +16,14 @@ import (
 // maxEarlier bounds how far Earlier goes back.
 const maxEarlier = 20
 
-// Earlier returns file systems in which the store in dir has its latest content, and then earlier ones. They are for reading. If its
-// log is damaged, it ends there.
+// Earlier returns read-only file systems that show the store in dir at its latest version and then at successively earlier ones. A corrupt
+// WAL is truncated at the corruption.
 func Earlier(fs vfs.FS, dir string) (all []vfs.FS, err error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, mapError(err)
 	}
-	log := &damagedLog{number: math.MaxUint64}
+	log := &corruptLog{number: math.MaxUint64}
 	for _, name := range names {
 		damaged := log
 		if err := checkLog(fs, fs.PathJoin(dir, name)); err != nil && !errors.As(err, &damaged) {
@@ -54,7 +54,7 @@ type earlierFS struct {
 	vfs.FS
 	manifest string // its name
 	content  []byte
-	log      *damagedLog
+	log      *corruptLog
 }
 
 // List lists a directory as if there were only this manifest, no marker that names another one, and no log after the damaged one.

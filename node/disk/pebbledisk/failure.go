@@ -146,8 +146,8 @@ func (f *failure) found(err error) {
 	}
 }
 
-// damage says in one line what Pebble says with a stack.
-func damage(info pebble.DataCorruptionInfo) error {
+// corruptionError says in one line what Pebble says with a stack.
+func corruptionError(info pebble.DataCorruptionInfo) error {
 	return fmt.Errorf("%w: %s: %v", disk.ErrCorrupt, info.Path, info.Details)
 }
 
@@ -174,7 +174,7 @@ func (f *failure) Errorf(format string, args ...any) { f.logf(format, args...) }
 func (f *failure) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: f.end,
-		DataCorruption:  func(info pebble.DataCorruptionInfo) { f.found(damage(info)) },
+		DataCorruption:  func(info pebble.DataCorruptionInfo) { f.found(corruptionError(info)) },
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { f.logf("writes wait: %s", info.Reason) },
 		LowDiskSpace:    func(info pebble.LowDiskSpaceInfo) { f.logf("low disk space: %s", info) },
 		DiskSlow:        func(info pebble.DiskSlowInfo) { f.logf("slow disk: %s", info) },
@@ -190,7 +190,7 @@ func mapError(err error) error {
 		return err
 	}
 	if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
-		return damage(*info)
+		return corruptionError(*info)
 	}
 	kind := disk.ErrIO
 	switch {

@@ -63,14 +63,14 @@ func syncMarker(next uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{markerVersion}, next)
 }
 
-// damagedLog is a log in which something was damaged that had been synced.
-type damagedLog struct {
+// corruptLog is a log in which something was damaged that had been synced.
+type corruptLog struct {
 	error
 	number uint64
 	whole  int // bytes before the damage
 }
 
-func (d *damagedLog) Unwrap() error { return d.error }
+func (d *corruptLog) Unwrap() error { return d.error }
 
 // checkLog looks for damage in a log.
 func checkLog(fs vfs.FS, path string) error {
@@ -83,7 +83,7 @@ func checkLog(fs vfs.FS, path string) error {
 	c := logCheck{number: number, closed: slices.ContainsFunc(names, isLogAfter(number))}
 	err = c.read(fs, path)
 	if errors.Is(err, errHole) {
-		return &damagedLog{fmt.Errorf("%w: %s: %w", disk.ErrCorrupt, name, err), number, c.whole}
+		return &corruptLog{fmt.Errorf("%w: %s: %w", disk.ErrCorrupt, name, err), number, c.whole}
 	}
 	return mapError(err)
 }

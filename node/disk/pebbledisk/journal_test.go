@@ -151,7 +151,7 @@ func TestATornEndOfTheLogIsAccepted(t *testing.T) {
 		cutIn(t, fs, "db", ".log", keep)
 		n, err := countKeys(t, fs, Log)
 		if err != nil || int64(n) > keep/3000 {
-			t.Errorf("a log cut at %d opens with %d batches, %v", keep, n, err)
+			t.Errorf("a log truncated at %d opens with %d batches, %v", keep, n, err)
 		}
 	}
 }

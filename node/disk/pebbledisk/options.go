@@ -17,7 +17,7 @@ const (
 	State
 )
 
-// Options are the settings of one store.
+// Options configures a [DB]. Only Dir is required.
 type Options struct {
 	// Dir is the store's directory; it is created if absent.
 	Dir string
@@ -25,7 +25,7 @@ type Options struct {
 	FS vfs.FS
 	// Cache is the block cache; Pebble makes a small one of its own if nil.
 	Cache *pebble.Cache
-	// ReadOnly opens a store to look at it, however damaged it is: nothing is changed.
+	// ReadOnly opens the store without modifying it, even if it is corrupt.
 	ReadOnly bool
 	// MemTableBytes is the size of a memtable, defaultMemTableBytes if 0. Up to four exist at a time, then writes wait
 	// for a flush.

@@ -19,10 +19,10 @@ type Readable struct {
 	gaps int
 }
 
-// Readable returns a reader of what can be read.
+// Readable returns a reader that skips corrupt key ranges.
 func (db *DB) Readable() *Readable { return &Readable{db: db} }
 
-// Gaps is how often something was left out so far.
+// Gaps returns how many key ranges have been skipped so far.
 func (r *Readable) Gaps() int { return r.gaps }
 
 // Get implements disk.Reader.

@@ -6,8 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// tableFile is a table or a value file that is being written. Pebble writes each block of 4 KiB by itself, and a call of the system costs more
-// than its bytes do. What is not synced is dropped at Close: Pebble syncs every file that it keeps.
+// tableFile is a table or a value file that is being written. Pebble writes each block of 4 KiB by itself, and a call of the system costs
+// more than its bytes do. What is not synced is dropped at Close: Pebble syncs every file that it keeps.
 type tableFile struct {
 	vfs.File
 	buffer *bufio.Writer

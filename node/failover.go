@@ -2,12 +2,12 @@ package node
 
 import "go.etcd.io/raft/v3"
 
-// When the process of a leader ends, its followers miss its heartbeats only after an election timeout. But its connections break at once,
-// and new ones are refused. A follower that notices this forgets the leader and stands for election. This is only a hint, and nothing
-// depends on it: other followers still refuse their votes while they hear the leader.
+// Followers miss a dead leader's heartbeats only after an election timeout, but its connections break at once and new ones are refused. A
+// follower that sees this forgets the leader and campaigns. This is only a hint, and safety does not depend on it: followers that still
+// hear the leader reject the pre-vote.
 
-// Gone says that the process of a node seems to have ended, because it refuses connections. If that is wrong or late, some
-// calls that were forwarded to the node end with ServiceUnavailable. Nothing worse can happen.
+// Gone reports that a peer's process seems to have exited, because it refuses connections. At worst, a wrong or late report makes calls
+// that were forwarded to that peer fail with ServiceUnavailable.
 func (r *Replica) Gone(id NodeID) { r.gone = append(r.gone, id) }
 
 // noteGone gives up waiting for the answers of a node whose process has ended, and forgets it if it led.
@@ -33,9 +33,9 @@ const (
 	nextStands = 4
 )
 
-// succeed stands for election after the leader has gone, when it is the turn of this replica. The voters take turns, so that
-// they do not split the votes. If none of them is elected, raft's election timeout follows as usual.
-func (r *Replica) succeed() {
+// campaignInTurn campaigns after the leader's process has exited, once it is this replica's turn. Voters take turns to avoid split votes.
+// If none wins, raft's election timeout applies as usual.
+func (r *Replica) campaignInTurn() {
 	if r.lead.gone != 0 && r.clock.ticks == r.lead.goneAt+firstStands+nextStands*r.electionTurn(r.lead.gone) {
 		r.env.Host.Mark("election called because the leader has gone")
 		_ = r.raft.Campaign()

@@ -73,7 +73,7 @@ func TestACheckpointMayEndWhileANodeBeginsAnew(t *testing.T) {
 	if err := back.openMember(); err != nil {
 		t.Fatal(err)
 	}
-	back.comeBack(MemberID(3).Next(), &raftpb.Message{})
+	back.rejoin(MemberID(3).Next(), &raftpb.Message{})
 	back.trim(back.applied.Index-1, 0, 1<<60)
 	if back.failed != nil {
 		t.Error(back.failed)

@@ -6,11 +6,11 @@ import (
 	"sqsd/wire"
 )
 
-// An SDK repeats a send that has no answer. If the leader has applied another attempt of the call, it answers this one alike and stores
-// nothing. What is applied is committed for good, so that needs no entry and no confirmation.
+// An SDK retries a send that got no response. If the leader has already applied another attempt of the same call, it returns the same
+// response and stores nothing. Applied entries are committed, so this needs neither a log entry nor a confirmation.
 
-// answerRepeated is the answer to a request if another attempt of its call was applied lately; else it is nil.
-func (s *service) answerRepeated(q *request) wire.Response {
+// retryResponse returns the response to a recently applied attempt of the same call, or nil.
+func (s *service) retryResponse(q *request) wire.Response {
 	answer, until := s.machine.Repeated(q.req)
 	if answer == nil || until < s.now() {
 		return nil
@@ -18,9 +18,9 @@ func (s *service) answerRepeated(q *request) wire.Response {
 	return answer
 }
 
-func (s *service) finishRepeated(q operation) {
+func (s *service) finishRetry(q operation) {
 	s.env.Host.Mark("repeated send recognised")
-	answer := s.answerRepeated(q.base())
+	answer := s.retryResponse(q.base())
 	s.machine.AcknowledgeRetry(q.base().req.By().Attempt)
 	s.finish(q.base(), Result{Response: answer, At: s.position()})
 }

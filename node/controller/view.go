@@ -6,7 +6,7 @@ import (
 	"sqsd/node"
 )
 
-// View is what a node knows of a shard that it has.
+// View is one node's knowledge of a shard that it holds.
 type View struct {
 	Shard    node.ShardID    `json:"shard"`
 	Leader   node.NodeID     `json:"leader,omitzero"`
@@ -17,15 +17,15 @@ type View struct {
 	Moves    []node.Move     `json:"moves,omitempty"`
 	Size     uint64          `json:"size,omitzero"` // about, in bytes
 
-	By node.NodeID `json:"-"` // who says so; 0 for nobody
+	By node.NodeID `json:"-"` // the node that reported it; 0 if none did
 }
 
-// ViewOf is that of one of a node's replicas, which has so many bytes there.
+// ViewOf builds a node's view from its replica's status and size in bytes.
 func ViewOf(s node.Status, size uint64, by node.NodeID) View {
 	return View{s.Shard, s.Leader, s.Applied, s.Members.Voters, s.Members.Learners, s.Members.Removed, s.Moves(), size, by}
 }
 
-// Members are those that the view has.
+// Members returns the shard's membership.
 func (v View) Members() node.Members {
 	return node.Members{Voters: v.Voters, Learners: v.Learners, Removed: v.Removed}
 }
@@ -38,25 +38,25 @@ func (v View) isBetter(o View) bool {
 	return v.byLeader() && !o.byLeader() || v.byLeader() == o.byLeader() && v.Applied > o.Applied
 }
 
-// Survey is what the nodes that can be reached know together.
+// Survey combines the knowledge of all reachable nodes.
 type Survey struct {
-	Shards []View                // the best view of each; one that no node has told of has no voters there
-	Nodes  map[node.NodeID]*Self // what they say of themselves
+	Shards []View                // the most reliable view of each shard; zero if no node reported it
+	Nodes  map[node.NodeID]*Self // the nodes that responded
 }
 
-// NewSurvey is one in which nobody has said anything yet.
+// NewSurvey returns an empty view of a cluster with the given number of shards.
 func NewSurvey(shards int) *Survey {
 	return &Survey{make([]View, shards), map[node.NodeID]*Self{}}
 }
 
-// Hear takes a view if there is no better one.
+// Hear adds a shard view, unless a more reliable one is already known: the leader's, or else the one with the highest applied index.
 func (s *Survey) Hear(v View) {
 	if int(v.Shard) < len(s.Shards) && v.isBetter(s.Shards[v.Shard]) {
 		s.Shards[v.Shard] = v
 	}
 }
 
-// Begin notes that a change is being made, so that the next one can be found beside it.
+// Begin records that a change is in progress, so that the next one can be planned concurrently.
 func (s *Survey) Begin(c Change) {
 	v, id := &s.Shards[c.Shard], c.Member.Node()
 	v.By = 0 // nothing else changes there
@@ -67,19 +67,19 @@ func (s *Survey) Begin(c Change) {
 	v.Voters = slices.DeleteFunc(slices.Clone(v.Voters), func(voter node.NodeID) bool { return voter == id })
 }
 
-// Whole says that the leaders of all shards have answered.
+// Whole reports whether the leaders of all shards have responded.
 func (s *Survey) Whole() bool {
 	return !slices.ContainsFunc(s.Shards, func(v View) bool { return !v.byLeader() })
 }
 
-// Learns says that a node which has answered is a learner somewhere.
+// Learns reports whether a reachable node is a learner of any shard.
 func (s *Survey) Learns() bool {
 	return slices.ContainsFunc(s.Shards, func(v View) bool {
 		return slices.ContainsFunc(v.Learners, func(id node.NodeID) bool { return s.Nodes[id] != nil })
 	})
 }
 
-// Has counts the shards that a node has.
+// Has counts the replicas that a node holds.
 func (s *Survey) Has(id node.NodeID) (n int) {
 	for _, v := range s.Shards {
 		if slices.Contains(v.Voters, id) || slices.Contains(v.Learners, id) {

@@ -9,18 +9,19 @@ import (
 	"sqsd/node/disk"
 )
 
-// A node that was removed from a shard may come back to it, as another member. Then its replica begins anew, like that of a new node: it
-// forgets its log, its state and what it has promised, and gets a snapshot.
+// A node that was removed from a shard may rejoin it under a new member id. Its replica then discards its log, state and vote, and receives
+// a snapshot like a new node.
 //
-// It does so when a leader speaks to the next member, and not before. A leader does that only when a majority knows that the one before is
-// removed. Until then others may need its vote, or what it knows to be committed.
+// The reset happens only when a leader addresses the new member id, which a leader does only after a quorum has learned of the removal.
+// Until then the remaining members may need the old member's vote or commit index.
 
-// mayForget says that this replica was removed, and waits for a leader to say that nobody needs it. Leaders do when their shard has format 3,
-// which it may have got since.
+// mayForget reports whether this replica was removed and is waiting for a leader to confirm that its data is no longer needed. Leaders
+// confirm that from format 3 on, which the shard may have reached since the removal.
 func (r *Replica) mayForget() bool { return r.isRemoved() && r.cfg.Format > codec.Format2 }
 
-// comeBack makes this replica the member that a leader takes it for. It does nothing while the disk is at work, as the leader speaks again.
-func (r *Replica) comeBack(id MemberID, said *raftpb.Message) {
+// rejoin resets this replica to the member id that a leader has addressed. It does nothing while disk writes are in flight; the leader
+// will send again.
+func (r *Replica) rejoin(id MemberID, said *raftpb.Message) {
 	s := &r.snapshots
 	switch {
 	case r.lead.leading: // of an earlier term, and nobody has told it
@@ -37,20 +38,20 @@ func (r *Replica) comeBack(id MemberID, said *raftpb.Message) {
 	// the node has used its number: a crash may bring back what was deleted.
 	var b disk.Batch
 	r.log.Reset(&b, max(s.lastGeneration, r.state.Generation(), r.cfg.Incarnation<<16)+1, id)
-	r.beginning = true
-	r.writeLog(&b, r.beginAnew)
+	r.rejoining = true
+	r.writeLog(&b, r.reopen)
 }
 
-// beginAnew opens the replica on its new log. Clients' calls go on.
-func (r *Replica) beginAnew() {
-	r.beginning = false
+// reopen opens the replica on its reset log. Open calls are kept.
+func (r *Replica) reopen() {
+	r.rejoining = false
 	r.unsaved, r.checkpoints, r.snapshots = nil, checkpointer{}, snapshotTable{}
 	r.snapshots.init()
 	r.changes.toldRemoved = false
 	r.lead.leader = 0 // raft does not say so, as it begins without one
 
 	for _, p := range r.peers { // order: each by itself
-		p.promised = promise{} // to the member before
+		p.acked = peerAck{} // to the member before
 	}
 	if err := r.openMember(); err != nil {
 		r.fail(fmt.Errorf("begin anew: %w", err))

@@ -14,60 +14,61 @@ import (
 	"sqsd/wire"
 )
 
-// Record says which nodes the cluster has. It is part of the replicated state of shard 0, since format 3. Who leads that shard tells it to
-// all others.
+// Record lists the cluster's nodes. From format 3 on it is part of shard 0's replicated state, and that shard's leader distributes it to
+// all nodes.
 type Record struct {
 	Version uint64 `json:"version"` // 0 if there is none yet
-	Nodes   []Node `json:"nodes"`   // in rising order
-	// Shards is how many the cluster is to have; 0 if nobody wants more than it began with. Later are the first members of those that have
-	// come since.
+	Nodes   []Node `json:"nodes"`   // sorted by id
+	// Shards is the target shard count, or 0 if none was set. The next field lists the initial voters of each shard added since the
+	// bootstrap.
 	Shards int             `json:"shards,omitzero"`
 	Later  [][]node.NodeID `json:"laterShards,omitempty"`
 }
 
-// Node is a node in the record.
+// Node is an entry of the registry.
 type Node struct {
 	ID    node.NodeID `json:"id"`
 	State State       `json:"state"`
-	// Met says that the node has begun. Until then whoever asks for a number for its address gets the same again.
+	// Met is set once the node has started. Until then, a retried join from its address gets the same id.
 	Met bool `json:"met,omitzero"`
-	// Wanted is the version of the record in which somebody has given the node its state; 0 if nobody has.
-	Wanted uint64 `json:"wanted,omitzero"`
-	// Settled says that all shards have had their replicas since the node began. Until then the loss of another node may stop some.
+	// StateVersion is the registry version that last set State explicitly, or 0.
+	StateVersion uint64 `json:"wanted,omitzero"`
+	// Settled is set once all shards have been fully replicated since the node started. Until then, losing another node may stop a shard.
 	Settled bool `json:"settled,omitzero"`
 	Self
 }
 
-// Self is what a node says of itself.
+// Self is what a node reports about itself.
 type Self struct {
 	Address string `json:"address,omitempty"`
 	Zone    string `json:"zone,omitempty"`
-	// Replicas is on how many nodes it was told that each shard is to live; 0 if nobody has told it.
+	// Replicas is the replication factor that the node is configured with, or 0.
 	Replicas int `json:"replicas,omitzero"`
 }
 
-// State is what is to become of a node.
+// State is a node's lifecycle state.
 type State string
 
-// The states.
+// The values are stored and appear in the admin API.
 const (
 	Stays  State = "stays"
-	Leaves State = "leaves" // its shards are to live elsewhere
-	Gone   State = "gone"   // it was removed, or has lost its data, and never comes back under its number
+	Leaves State = "leaves" // its replicas are moving to other nodes
+	Gone   State = "gone"   // it was removed or has lost its data; its id is never reused
 )
 
-// HasRecord says that a shard may have the record, as it has the format for it.
+// HasRecord reports whether a shard's format supports the registry.
 func HasRecord(s node.Status) bool { return byte(s.Format) >= queue.Since(&queue.GetNodesCommand{}) }
 
-// Ask has shard 0 carry out a request, and hands over the answer.
+// Ask submits a request to shard 0 and passes the outcome to then.
 type Ask func(req wire.Request, then func(wire.Response, error))
 
-// ErrOvertaken is what happens to a change of the record if another one was faster.
+// ErrOvertaken reports that a concurrent update of the registry won.
 var ErrOvertaken = errors.New("another node has changed the record of nodes")
 
-// Update makes a change of the record, unless change finds that there is nothing to do. done gets the record as it is then.
-func Update(ask Ask, change func(*Record) bool, done func(*Record, error)) {
-	ask(&queue.GetNodesCommand{}, func(got wire.Response, err error) {
+// Update reads the registry, calls change, and writes the result with a compare-and-swap if change returns true. done receives the
+// resulting registry.
+func Update(submit Ask, change func(*Record) bool, done func(*Record, error)) {
+	submit(&queue.GetNodesCommand{}, func(got wire.Response, err error) {
 		if err != nil {
 			done(nil, err)
 			return
@@ -84,7 +85,7 @@ func Update(ask Ask, change func(*Record) bool, done func(*Record, error)) {
 			return
 		}
 		next := queue.Nodes{Version: rec.Version, Document: string(text)}
-		ask(&queue.PutNodesCommand{Nodes: next}, func(has wire.Response, err error) {
+		submit(&queue.PutNodesCommand{Nodes: next}, func(has wire.Response, err error) {
 			if err == nil && *has.(*queue.Nodes) != next {
 				err = ErrOvertaken
 			}
@@ -93,7 +94,7 @@ func Update(ask Ask, change func(*Record) bool, done func(*Record, error)) {
 	})
 }
 
-// Read reads what shard 0 has.
+// Read decodes the registry that shard 0 stores.
 func Read(has *queue.Nodes) (*Record, error) {
 	r := &Record{}
 	if has.Version == 0 {
@@ -102,7 +103,7 @@ func Read(has *queue.Nodes) (*Record, error) {
 	return r, json.Unmarshal([]byte(has.Document), r)
 }
 
-// Node is an entry, nil if there is none.
+// Node returns a node's entry, or nil.
 func (r *Record) Node(id node.NodeID) *Node {
 	if i := slices.IndexFunc(r.Nodes, func(n Node) bool { return n.ID == id }); i >= 0 {
 		return &r.Nodes[i]
@@ -110,7 +111,7 @@ func (r *Record) Node(id node.NodeID) *Node {
 	return nil
 }
 
-// Is says that a node is there and has a state.
+// Is reports whether a node is registered in the given state.
 func (r *Record) Is(id node.NodeID, s State) bool {
 	n := r.Node(id)
 	return n != nil && n.State == s
@@ -123,9 +124,9 @@ func (r *Record) hasSuccessor(n Node) bool {
 	})
 }
 
-// Replicas is on how many nodes each shard is to live: on all, unless some were told a number. If they were told different ones it is the
-// largest, so that nothing moves to and fro while they are restarted with another one.
-func (r *Record) Replicas() (wanted int) {
+// ReplicationFactor returns the cluster's replication factor: the largest that an active node is configured with, so that replicas do not
+// move back and forth during a rolling restart with a new value. If no node sets one, every node holds every shard.
+func (r *Record) ReplicationFactor() (wanted int) {
 	for _, n := range r.Nodes {
 		if n.State == Stays {
 			wanted = max(wanted, n.Replicas)
@@ -134,7 +135,7 @@ func (r *Record) Replicas() (wanted int) {
 	return cmp.Or(wanted, math.MaxInt)
 }
 
-// Staying counts the nodes that are to stay.
+// Staying counts the active nodes that have started.
 func (r *Record) Staying() (n int) {
 	for _, other := range r.Nodes {
 		if other.State == Stays && other.Met {
@@ -144,11 +145,11 @@ func (r *Record) Staying() (n int) {
 	return n
 }
 
-// Want gives a node a state, and says whether the record is to be written. One that is gone stays so. since is the version that the record had
-// when somebody began to want it.
+// Want sets a node's state and reports whether the registry must be written. A removed node stays removed. since is the registry version at
+// which the caller's operation began.
 //
-// Whoever gives up may not know what becomes of it: a request or a change of the record may come late. So what was wanted since counts more.
-// And who wants a node to stay has the record written even if it says so: a change that was made of the one before comes too late then.
+// A request or registry write may arrive after its caller has given up, so a state set after since takes precedence. Keeping a node active
+// always writes the registry, even if nothing changes: the new version makes delayed writes fail.
 func (r *Record) Want(id node.NodeID, s State, since uint64) (changed bool, err error) {
 	n := r.Node(id)
 	switch {
@@ -158,17 +159,17 @@ func (r *Record) Want(id node.NodeID, s State, since uint64) (changed bool, err 
 		return false, fmt.Errorf("node %d was removed", id)
 	case n.State == Gone, n.State == s && s != Stays:
 		return false, nil
-	case n.State != s && n.Wanted > since:
+	case n.State != s && n.StateVersion > since:
 		return false, fmt.Errorf("somebody else has wanted something of node %d since", id)
 	case s == Leaves && r.Staying() == 1:
 		return false, node.ErrLastVoter
 	}
-	n.State, n.Wanted = s, r.Version+1
+	n.State, n.StateVersion = s, r.Version+1
 	return true, nil
 }
 
-// Dismiss makes a node gone that has no shard any more, and says whether it does. before is the record from before the survey: if it has
-// changed since, the node may have got a shard again.
+// Dismiss sets a node that holds no replicas to removed, and reports whether it did. before is the registry as it was before the view was
+// gathered. If it has changed since, the node may have received a replica again.
 func (r *Record) Dismiss(id node.NodeID, before *Record, now *Survey) bool {
 	if r.Version != before.Version || !now.Whole() || now.Has(id) > 0 {
 		return false
@@ -177,14 +178,14 @@ func (r *Record) Dismiss(id node.NodeID, before *Record, now *Survey) bool {
 	return changed
 }
 
-// Application is what a new node asks for a number with.
+// Application is a new node's request for an id.
 type Application struct {
 	Address string
-	Was     []node.NodeID // numbers that it had, with data that it has no more
+	Was     []node.NodeID // ids that the node had with data that it has since lost
 }
 
-// Enter gives a new node its number: the next one that nobody ever had, or the same again if the answer was lost. known are members of
-// shard 0 from before there was a record. If the cluster has its most nodes already, the number is 0.
+// Enter assigns a new node an id that was never used, or the same id again if the request is a retry. known are the members of shard 0,
+// which may predate the registry. The id is 0 if the cluster already has most nodes.
 func (r *Record) Enter(a Application, known []node.NodeID, most int) (number node.NodeID, changed bool) {
 	highest, others := slices.Max(known), 0
 	for _, n := range r.Nodes {
@@ -209,7 +210,8 @@ func (r *Record) add(n Node) {
 	slices.SortFunc(r.Nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// Note enters what is new, and says whether anything is. claims are those of new nodes that got their number before there was a record.
+// Note updates the registry from a cluster view and reports whether anything changed. claims belong to nodes that were assigned an id
+// before the registry existed.
 func (r *Record) Note(now *Survey, claims []node.Claim) (changed bool) {
 	enter := func(id node.NodeID, s State) {
 		if r.Node(id) != nil {
@@ -222,7 +224,7 @@ func (r *Record) Note(now *Survey, claims []node.Claim) (changed bool) {
 		r.add(n)
 		changed = true
 	}
-	for _, v := range now.Shards { // members from before there was a record
+	for _, v := range now.Shards { // members that predate the registry
 		for _, id := range slices.Concat(v.Voters, v.Learners) {
 			enter(id, Stays)
 		}
@@ -249,7 +251,7 @@ func (r *Record) Note(now *Survey, claims []node.Claim) (changed bool) {
 	return changed
 }
 
-// isComplete says that as many of the nodes that are there vote in each shard as can be.
+// isComplete reports whether every shard has as many reachable, active voters as it can have.
 func (r *Record) isComplete(now *Survey) bool {
 	there := func(id node.NodeID) bool { return now.Nodes[id] != nil && r.Is(id, Stays) }
 	most := 0
@@ -265,6 +267,6 @@ func (r *Record) isComplete(now *Survey) bool {
 				votes++
 			}
 		}
-		return votes < min(most, r.Replicas())
+		return votes < min(most, r.ReplicationFactor())
 	})
 }

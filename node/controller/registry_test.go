@@ -14,7 +14,7 @@ func TestTheLargestNumberOfReplicasCounts(t *testing.T) {
 		{ID: 1, State: Stays}, {ID: 2, State: Stays, Self: Self{Replicas: 3}}, {ID: 3, State: Stays, Self: Self{Replicas: 5}},
 		{ID: 4, State: Gone, Self: Self{Replicas: 7}},
 	}}
-	if got := r.Replicas(); got != 5 {
+	if got := r.ReplicationFactor(); got != 5 {
 		t.Errorf("%d replicas are wanted, want 5", got)
 	}
 }
@@ -56,7 +56,7 @@ func TestWhatWasWantedOfANodeLastCounts(t *testing.T) {
 		{Gone, 5, Leaves, false, false},
 		{Gone, 5, Stays, false, true},
 	} {
-		r := Record{Version: 6, Nodes: []Node{{ID: 1, State: Stays, Met: true}, {ID: 2, State: c.is, Met: true, Wanted: 5}}}
+		r := Record{Version: 6, Nodes: []Node{{ID: 1, State: Stays, Met: true}, {ID: 2, State: c.is, Met: true, StateVersion: 5}}}
 		if changed, err := r.Want(2, c.want, c.since); changed != c.changed || (err != nil) != c.fails {
 			t.Errorf("%+v: changed %t, %v", c, changed, err)
 		}
@@ -70,7 +70,7 @@ func TestANodeIsGoneOnlyIfItCannotHaveGotAShardAgain(t *testing.T) {
 		name string
 		now  *Survey
 		node node.NodeID
-		next uint64 // version of the record after the survey
+		next uint64 // version of the registry after the view was gathered
 		gone bool
 	}{
 		{"a node without a shard", now, 2, 7, true},
@@ -96,7 +96,7 @@ func TestOnlyLearnersThatStayArePromoted(t *testing.T) {
 	}
 }
 
-// It may have given up the parent since the survey, and be stopped.
+// It may have given up the parent since the view was gathered, and be stopped.
 func TestNoShardBeginsOnANodeThatLeaves(t *testing.T) {
 	now := NewSurvey(1)
 	now.Hear(View{Leader: 1, Voters: []node.NodeID{1, 2}, By: 1})
@@ -111,14 +111,14 @@ func TestNoShardBeginsOnANodeThatLeaves(t *testing.T) {
 
 // A node that had come by --join cannot say who it was when its disk is empty.
 func TestANodeIsReplacedAtOnceIfANewOneHasItsAddress(t *testing.T) {
-	away := func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{3: time.Second}[id] }
+	unreachable := func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{3: time.Second}[id] }
 	for fourth, replaced := range map[string]bool{"c:1": true, "d:1": false} {
 		r, now := &Record{}, NewSurvey(1)
 		for i, address := range []string{"a:1", "b:1", "c:1", fourth} {
 			r.Nodes = append(r.Nodes, Node{ID: node.NodeID(i + 1), State: Stays, Met: true, Self: Self{Address: address, Replicas: 3}})
 		}
 		now.Hear(View{Leader: 1, Voters: []node.NodeID{1, 2, 3}, By: 1})
-		if next, found := Next(r, now, away, time.Minute); found != replaced || found && next.Member.Node() != 4 {
+		if next, found := Next(r, now, unreachable, time.Minute); found != replaced || found && next.Member.Node() != 4 {
 			t.Errorf("with a new node at %s the next change is %+v, %t", fourth, next, found)
 		}
 	}

@@ -27,7 +27,7 @@ func (s *service) listAllShards(c *Call) {
 		part.MaxResults = wire.Int(pageLimit(req.MaxResults))
 		s.askAll(c, &part, func(answers []wire.Response) {
 			names, next := mergePages(answers, req.MaxResults)
-			c.answer(s, Result{Response: &wire.ListQueuesResponse{QueueURLs: names, NextToken: next}})
+			c.respond(s, Result{Response: &wire.ListQueuesResponse{QueueURLs: names, NextToken: next}})
 		})
 	case *wire.ListDeadLetterSourceQueuesRequest:
 		part := *req
@@ -35,12 +35,12 @@ func (s *service) listAllShards(c *Call) {
 		exists := &wire.GetQueueURLRequest{QueueName: req.Name}
 		s.ask(c, ShardOf(req.Name, s.cfg.Shards), exists, func(res Result) {
 			if res.Err != nil {
-				c.answer(s, res)
+				c.respond(s, res)
 				return
 			}
 			s.askAll(c, &part, func(answers []wire.Response) {
 				names, next := mergePages(answers, req.MaxResults)
-				c.answer(s, Result{Response: &wire.ListDeadLetterSourceQueuesResponse{QueueURLs: names, NextToken: next}})
+				c.respond(s, Result{Response: &wire.ListDeadLetterSourceQueuesResponse{QueueURLs: names, NextToken: next}})
 			})
 		})
 	}
@@ -113,7 +113,7 @@ func (s *service) checkOtherQueues(c *Call) {
 		// That the queue exists counts before what its attributes are to be.
 		s.readAttributes(c, req.Name, func(_ wire.Pairs, err *wire.Error) {
 			if err != nil {
-				c.answer(s, Result{Err: err})
+				c.respond(s, Result{Err: err})
 				return
 			}
 			s.checkRedrive(c, req.Name, redrivePolicy(req.Attributes))
@@ -139,18 +139,18 @@ func (s *service) readAttributes(c *Call, name string, then func(wire.Pairs, *wi
 func (s *service) checkRedrive(c *Call, source, text string) {
 	policy, err := wire.ParseRedrivePolicy(text)
 	if err != nil {
-		c.answer(s, Result{Err: err})
+		c.respond(s, Result{Err: err})
 		return
 	}
 	_, _, target, _ := wire.ParseARN(policy.TargetARN)
 	s.readAttributes(c, target, func(attributes wire.Pairs, err *wire.Error) {
 		if err != nil && err.Code != wire.QueueDoesNotExist {
-			c.answer(s, Result{Err: err})
+			c.respond(s, Result{Err: err})
 			return
 		}
 		sourceARN := wire.QueueARN(s.cfg.Region, s.cfg.Account, source)
 		if err := queue.CheckRedriveTarget(policy, sourceARN, attributes); err != nil {
-			c.answer(s, Result{Err: err})
+			c.respond(s, Result{Err: err})
 			return
 		}
 		s.route(c)
@@ -162,7 +162,7 @@ func (s *service) checkRedrive(c *Call, source, text string) {
 func (s *service) checkMoveTask(c *Call, req *wire.StartMessageMoveTaskRequest) {
 	s.readAttributes(c, req.Source, func(_ wire.Pairs, err *wire.Error) {
 		if err != nil {
-			c.answer(s, Result{Err: wire.MissingARN(err, "SourceArn", req.SourceARN)})
+			c.respond(s, Result{Err: wire.MissingARN(err, "SourceArn", req.SourceARN)})
 			return
 		}
 		sources := &wire.ListDeadLetterSourceQueuesRequest{
@@ -170,7 +170,7 @@ func (s *service) checkMoveTask(c *Call, req *wire.StartMessageMoveTaskRequest) 
 		}
 		s.askAll(c, sources, func(answers []wire.Response) {
 			if names, _ := mergePages(answers, sources.MaxResults); len(names) == 0 {
-				c.answer(s, Result{Err: wire.BadValue("SourceArn", req.SourceARN,
+				c.respond(s, Result{Err: wire.BadValue("SourceArn", req.SourceARN,
 					"It is not the dead-letter queue of any queue.")})
 				return
 			}
@@ -192,7 +192,7 @@ func (s *service) checkDestination(c *Call, req *wire.StartMessageMoveTaskReques
 			err = wire.BadValue("DestinationArn", req.DestinationARN, "It must be of the same type as the source queue.")
 		}
 		if err != nil {
-			c.answer(s, Result{Err: err})
+			c.respond(s, Result{Err: err})
 			return
 		}
 		s.route(c)

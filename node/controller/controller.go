@@ -1,0 +1,68 @@
+// Package controller is the control plane's decision logic. It runs on the leader of shard 0, maintains the node registry and rebalances
+// replicas.
+//
+// The caller runs a reconciliation loop: it gathers a [ClusterView] from the reachable nodes, updates the [Registry], and asks a shard's
+// leader for the next membership [Change]. No plan is stored, so a new leader of shard 0 simply continues. The package does no I/O; the
+// server and the simulator each supply the loop and the network.
+package controller
+
+import (
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/controller/placement"
+)
+
+// learnersAtOnce limits concurrent replica copies. Each costs the shard's leader and the new node a snapshot.
+const learnersAtOnce = 4
+
+// Change is a membership change for one shard.
+type Change struct {
+	Shard node.ShardID
+	At    node.NodeID // the shard's leader, which must make the change
+	node.MemberChange
+}
+
+// Promotions returns the learners that should become voters. The registry must have been read after the view was gathered. Then a node that
+// starts to leave is either not promoted, or is seen in its shard by the controller that would retire it.
+func Promotions(r *Record, now *Survey) (all []Change) {
+	for _, v := range now.Shards {
+		for _, id := range v.Learners {
+			if v.byLeader() && r.Is(id, Stays) {
+				all = append(all, Change{v.Shard, v.By, node.MemberChange{Kind: node.PromoteMember, Member: v.Members().ID(id)}})
+			}
+		}
+	}
+	return all
+}
+
+// Next returns the next membership change, if there is one. unreachable returns how long a node has been unreachable, or 0. A node's
+// replicas are replaced after replaceAfter, or immediately if a newer node runs at its address.
+func Next(r *Record, now *Survey, unreachable func(node.NodeID) time.Duration, replaceAfter time.Duration) (Change, bool) {
+	c := placement.Cluster{Replicas: r.ReplicationFactor(), ReplaceAfter: replaceAfter}
+	for _, n := range r.Nodes {
+		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaving: n.State == Leaves, Removed: n.State == Gone, Unreachable: unreachable(n.ID)}
+		succeeded := is.Unreachable > 0 && r.hasSuccessor(n)
+		if succeeded {
+			is.Unreachable = max(is.Unreachable, replaceAfter)
+		}
+		if n.Met && !succeeded || now.Has(n.ID) > 0 {
+			c.Nodes = append(c.Nodes, is)
+		}
+	}
+	learning := 0
+	for _, v := range now.Shards {
+		c.Shards = append(c.Shards, placement.Shard{Voters: v.Voters, Learners: v.Learners, Size: v.Size, Busy: !v.byLeader()})
+		for _, id := range v.Learners {
+			if unreachable(id) == 0 {
+				learning++
+			}
+		}
+	}
+	next, found := c.Next()
+	if !found || next.Kind == node.AddMember && learning >= learnersAtOnce {
+		return Change{}, false
+	}
+	at := now.Shards[next.Shard]
+	return Change{next.Shard, at.By, node.MemberChange{Kind: next.Kind, Member: at.Members().ID(next.Node), Keep: next.Keep}}, true
+}

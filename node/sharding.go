@@ -1,0 +1,50 @@
+package node
+
+import (
+	"hash/fnv"
+	"math"
+)
+
+// A cluster starts with a fixed number of shards and may add more, one at a time. Each new shard takes over part of one parent's queues,
+// chosen by the hash of their names (linear hashing). So the shards that a name can ever live in form a chain that depends only on the name
+// and the initial shard count. A lookup starts at [ShardOf] and follows [NextShard] whenever a shard reports that the name has moved.
+
+// noShard is behind all shards.
+const noShard = ShardID(math.MaxUint32)
+
+// ShardOf returns the first shard in a name's chain, given the initial shard count. The hash is part of the data format and must never
+// change.
+func ShardOf(name string, first int) ShardID { return ShardID(hashOf(name) % uint64(first)) }
+
+// NextShard returns the shard after shard in a name's chain. If there is none, or shard is not in the chain, the result is greater than any
+// real shard.
+func NextShard(name string, first int, shard ShardID) ShardID {
+	h, base := hashOf(name), uint64(first)
+	for base <= uint64(shard) {
+		base *= 2
+	}
+	if h%base != uint64(shard) {
+		return noShard
+	}
+	for ; base < uint64(noShard); base *= 2 {
+		if next := h % (2 * base); next != uint64(shard) {
+			return ShardID(min(next, uint64(noShard)))
+		}
+	}
+	return noShard
+}
+
+// ParentOf returns the shard from which a new shard takes its queues.
+func ParentOf(shard ShardID, first int) ShardID {
+	base := ShardID(first)
+	for 2*base <= shard {
+		base *= 2
+	}
+	return shard - base
+}
+
+func hashOf(name string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(name))
+	return h.Sum64()
+}

@@ -1,0 +1,72 @@
+package node
+
+import (
+	"time"
+
+	"sqsd/node/queue"
+)
+
+// transferTable holds the transfers in flight, at most one per target shard.
+//
+// A message that moves to a queue in another shard waits in this shard's outbox. The leader sends the oldest messages to the target shard,
+// which accepts them, and then proposes a command that settles them here and removes them from the outbox. Every step is idempotent, so a
+// new leader starts again with whatever is not settled.
+type transferTable map[uint32]*transfer
+
+// transfer is one batch of messages in flight to another shard.
+type transfer struct {
+	calls    shardCalls
+	deadline time.Duration // after it the batch is sent again
+}
+
+// dropTransfers forgets the transfers in flight. The next leader restarts them.
+func (s *service) dropTransfers() {
+	for _, h := range s.transfers { // order: all are forgotten
+		h.calls.drop(s)
+	}
+	clear(s.transfers)
+}
+
+// startTransfers starts a transfer to every shard that has messages in the outbox and no transfer in flight.
+func (s *service) startTransfers() {
+	if !s.lead.ready {
+		return
+	}
+	for _, to := range s.machine.Handovers() {
+		h := s.transfers[to]
+		if h != nil && s.elapsed() < h.deadline {
+			continue
+		}
+		s.endTransfer(to, h)
+		if cmd := s.machine.Handover(to, s.cfg.MaxEntryBytes); cmd != nil && s.machineOK() {
+			s.startTransfer(to, cmd)
+		}
+	}
+}
+
+func (s *service) startTransfer(to uint32, cmd *queue.AcceptCommand) {
+	s.env.Host.Mark("moves handed over to another shard")
+	h := &transfer{deadline: s.elapsed() + 2*s.cfg.CallTimeout}
+	s.transfers[to] = h
+	s.callShard(&h.calls, ShardID(to), cmd, func(res Result) {
+		accepted, ok := res.Response.(*queue.AcceptResponse)
+		if !ok {
+			s.env.Host.Mark("moves not handed over, tried again")
+			s.endTransfer(to, h)
+			return
+		}
+		settle := &queue.SettleCommand{To: to, Cut: accepted.Cut, First: accepted.First, Outcomes: accepted.Outcomes}
+		s.start(&Call{Request: settle, Done: func(Result) {
+			s.endTransfer(to, h)
+			s.startTransfers()
+		}})
+	})
+}
+
+// endTransfer forgets a transfer, unless a later one to the same shard has replaced it.
+func (s *service) endTransfer(to uint32, h *transfer) {
+	if h != nil && s.transfers[to] == h {
+		h.calls.drop(s)
+		delete(s.transfers, to)
+	}
+}
