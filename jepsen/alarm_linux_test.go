@@ -9,7 +9,7 @@ import (
 func TestASafetyAlarmIsReportedOnce(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	h := &Host{Node: &Node{ID: 1, Process: NewProcess("", nil, log)}}
-	text := "level=INFO msg=\"node 2 is refused: it had promised {1}, its disk had {}\" shard=1\n"
+	text := "level=INFO msg=\"rejecting node 2, whose disk was rolled back: it had acknowledged {1}, but restarted with {}\" shard=1\n"
 	for _, c := range []struct {
 		log  string
 		want int

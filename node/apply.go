@@ -85,7 +85,7 @@ func (r *Replica) machineOK() bool {
 // applyEntry applies one entry's commands in order.
 func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	if e.GetIndex() != r.applied.Index+1 {
-		panic(fmt.Sprintf("entry %d to be applied behind entry %d", e.GetIndex(), r.applied.Index))
+		panic(fmt.Sprintf("cannot apply entry %d after entry %d", e.GetIndex(), r.applied.Index))
 	}
 	r.applied.Index, r.applied.Term = e.GetIndex(), e.GetTerm()
 	r.applying.entry = e.GetIndex()

@@ -103,7 +103,7 @@ func (s *service) open(c *Call) bool {
 // knows reports whether the shard's format supports a request. A node outside the shard cannot tell, so the leader checks again.
 func (s *service) knows(req wire.Request) bool { return Format(queue.Since(req)) <= s.applied.Format }
 
-const tooNew = "this action works when all nodes have the new version"
+const tooNew = "this action is available once all nodes are upgraded"
 
 // longestWait is how long a receive may wait at most. The queue's own wait time is not known here, so the maximum stands for
 // it.
@@ -182,7 +182,7 @@ func (c *Call) reached(s *service, stage string) {
 // cancel ends a call whose client has disconnected.
 func (s *service) cancel(c *Call) {
 	if c.isOpen() {
-		s.abandon(c, unavailable("the client has gone"))
+		s.abandon(c, unavailable("the client disconnected"))
 	}
 }
 
@@ -207,7 +207,7 @@ func (s *service) expireCalls() {
 			// The last leader found nothing to receive, and there is no new leader yet. So the receive ends empty.
 			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})
 		default:
-			res := unavailable("no answer from the shard's leader in time; the request may have been executed")
+			res := unavailable("timed out waiting for the shard's leader; the request may have been executed")
 			res.Err.LeaderLost = now < c.deadline
 			s.abandon(c, res)
 		}

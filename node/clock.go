@@ -94,7 +94,7 @@ func (r *Replica) checkWallClock() {
 	c.wall, c.wallAt = wall, at
 	if moved.Abs() > r.cfg.MaxSkew/2 {
 		r.env.Host.Mark("wall clock set")
-		r.env.Host.Logf(r.cfg.Shard, "the wall clock was set by %v", moved)
+		r.env.Host.Logf(r.cfg.Shard, "the wall clock jumped by %v", moved)
 		c.unverified = c.unverified || !r.lead.leading
 		r.pingPeers()
 	}

@@ -145,7 +145,7 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 		return nil
 	}
 	if h.Count > 0 {
-		return fmt.Errorf("commands in format %d come before the shard is raised from format %d",
+		return fmt.Errorf("an entry has commands in format %d, but the shard is still in format %d",
 			h.Format, r.applied.Format)
 	}
 	if r.foundLast > 1 { // else the shard is new on this node, and no older binary has had its data
@@ -153,7 +153,7 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 		if r.cfg.Shard == 0 { // there is no way back for any, and the others follow
 			logf = r.env.Host.Logf
 		}
-		logf(r.cfg.Shard, "the format is raised from %d to %d; older binaries cannot be started any more",
+		logf(r.cfg.Shard, "upgraded the data format from %d to %d; older binaries can no longer open this data",
 			r.applied.Format, h.Format)
 	}
 	r.env.Host.Mark("format raised")

@@ -79,7 +79,7 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 		return h, nil, fmt.Errorf("frame: %w", err)
 	}
 	if len(b) < 2 || Format(b[0]) != codec.Format1 && Format(b[0]) != codec.Format2 {
-		return h, nil, errors.New("frame without a known format and a kind")
+		return h, nil, errors.New("frame is too short or has an unknown format")
 	}
 	h.kind, body = frameKind(b[1]), b[2:]
 	if h.kind < frameRaft || h.kind > frameRolledBack {

@@ -45,7 +45,7 @@ func (r *Replica) observeLeader() {
 		if l.leading && len(r.members.Voters) == 1 { // nobody else could
 			logf = r.env.Host.Debugf
 		}
-		logf(r.cfg.Shard, "node %d leads term %d", l.leader, l.term)
+		logf(r.cfg.Shard, "node %d is the leader for term %d", l.leader, l.term)
 	}
 	if old.asleep && !old.leading {
 		r.env.Host.Mark("sleeping shard has lost its leader")

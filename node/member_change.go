@@ -39,19 +39,19 @@ const (
 
 // Errors of [Replica.ChangeMembers]. Except for ErrOutcomeUnknown, they mean that nothing has changed.
 var (
-	ErrChangeUnderWay = errors.New("another change of the shard's members is under way")
-	ErrBusy           = errors.New("the shard takes no change of its members just now")
-	ErrIsMember       = errors.New("the node is a member of the shard already")
+	ErrChangeUnderWay = errors.New("another membership change is in progress in the shard")
+	ErrBusy           = errors.New("the shard cannot accept a membership change right now; retry later")
+	ErrIsMember       = errors.New("the node is already a member of the shard")
 	ErrNotMember      = errors.New("the node is not a member of the shard")
-	ErrWasRemoved     = errors.New("the node was removed from the shard and cannot come back under its id")
-	ErrOldFormat      = errors.New("a removed node can come back when all nodes have the new version")
+	ErrWasRemoved     = errors.New("the node was removed from the shard and cannot rejoin with the same id")
+	ErrOldFormat      = errors.New("a removed node can rejoin only after all nodes are upgraded")
 	ErrLastVoter      = errors.New("the shard's last voter cannot be removed")
-	ErrTooFewAlive    = errors.New("too few of the voters that would stay are alive")
-	ErrTooFewStay     = errors.New("the shard has lost another voter since this one was to go")
+	ErrTooFewAlive    = errors.New("the remaining voters would not have a reachable quorum")
+	ErrTooFewStay     = errors.New("the shard has lost another voter since this removal was planned")
 	// ErrLeads means that the node to be removed is the leader. It has started a leadership transfer, if another voter can lead.
-	ErrLeads = errors.New("the node leads the shard; ask the next leader")
+	ErrLeads = errors.New("the node is the shard's leader; retry after the leadership transfer")
 	// ErrOutcomeUnknown means that the leader stepped down before a quorum knew of the change.
-	ErrOutcomeUnknown = errors.New("the leadership has ended; the change may have been made or may yet be made")
+	ErrOutcomeUnknown = errors.New("the leader stepped down; the membership change may or may not take effect")
 )
 
 // NotLeaderError rejects a membership change on a replica that is not the leader.
@@ -59,9 +59,9 @@ type NotLeaderError struct{ Leader NodeID } // 0 if unknown
 
 func (e NotLeaderError) Error() string {
 	if e.Leader == 0 {
-		return "this node does not lead the shard, and no leader is known"
+		return "this node is not the shard's leader, and the leader is unknown"
 	}
-	return fmt.Sprintf("this node does not lead the shard, node %d does", e.Leader)
+	return fmt.Sprintf("this node is not the shard's leader; node %d is", e.Leader)
 }
 
 // changeTable holds the changes of members that were requested at this replica.
@@ -211,7 +211,7 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 		return r.failed
 	}
 	if conf := r.raft.ApplyConfChange(change); !members.Matches(conf) {
-		return fmt.Errorf("broken invariant: raft has the members %v, the state %v", conf, members)
+		return fmt.Errorf("broken invariant: raft's membership is %v, but the state's is %v", conf, members)
 	}
 	r.changes.spread = r.log.Written() + 1
 	r.service.confirmations.restart()
@@ -223,7 +223,7 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 }
 
 func (r *Replica) logChange(index uint64, change *raftpb.ConfChangeSingle) {
-	r.env.Host.Logf(r.cfg.Shard, "members: %v of node %d at entry %d", change.GetType(), MemberID(change.GetNodeId()).Node(), index)
+	r.env.Host.Logf(r.cfg.Shard, "membership change: %v for node %d at entry %d", change.GetType(), MemberID(change.GetNodeId()).Node(), index)
 	if change.GetType() == raftpb.ConfChangeAddNode {
 		r.env.Host.Mark("learner promoted")
 	}

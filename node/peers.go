@@ -112,7 +112,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	case m.GetType() == raftpb.MsgSnap || m.GetType() == raftpb.MsgProp:
 		return fmt.Errorf("raft message of type %v", m.GetType())
 	case r.members.IsEmpty() && (m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote):
-		return fmt.Errorf("asked for a vote before it has joined the shard")
+		return fmt.Errorf("vote requested before this node has joined the shard")
 	case m.GetType() == raftpb.MsgTimeoutNow && !r.clock.mayCampaign(r):
 		r.env.Host.Mark("leadership declined because of the clock")
 		return nil
@@ -243,7 +243,8 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 	p.become(sender)
 	if sender < p.member || !opened.keeps(p.acked, r.member) {
 		r.env.Host.Mark("peer rolled back")
-		r.env.Host.Logf(r.cfg.Shard, "node %d is refused: it had promised %v, its disk had %v", from, p.acked, opened)
+		r.env.Host.Logf(r.cfg.Shard, "rejecting node %d, whose disk was rolled back: it had acknowledged %+v, but restarted with %+v",
+			from, p.acked, opened)
 		r.send(from, newFrame(frameRolledBack, &rolledBackFrame{incarnation, p.acked.term, p.acked.last}))
 		return
 	}
@@ -303,7 +304,7 @@ func (f *rolledBackFrame) Code(c *codec.Coder) { c.Uints(&f.incarnation, &f.term
 // receiveRolledBack stops this replica, because its disk lacks what a peer relies on.
 func (r *Replica) receiveRolledBack(from NodeID, f rolledBackFrame) {
 	if f.incarnation == r.cfg.Incarnation {
-		r.fail(fmt.Errorf("%w: it had promised node %d to keep term %d and entry %d, its disk had term %d and entry %d of term %d",
-			identity.ErrRolledBack, from, f.term, f.last, r.startState.term, r.startState.last, r.startState.lastTerm))
+		r.fail(fmt.Errorf("%w: it had acknowledged term %d and entry %d to node %d, but has term %d and ends at entry %d of term %d",
+			identity.ErrRolledBack, f.term, f.last, from, r.startState.term, r.startState.last, r.startState.lastTerm))
 	}
 }

@@ -226,9 +226,9 @@ func (r *Replica) CheckPolls() (queue, why string) {
 				continue
 			}
 			if !r.service.isQueue(name, id) {
-				queue, why = name, "its queue is gone"
+				queue, why = name, "its queue no longer exists"
 			} else if n := r.machine.Visible(id) - l.reserved; n > 0 && !slices.Contains(t.recheck, id) { // else it is next
-				queue, why = name, fmt.Sprintf("it could have %d messages", n)
+				queue, why = name, fmt.Sprintf("%d messages are available to it", n)
 			}
 		}
 	}

@@ -46,7 +46,7 @@ func (p *proposer) add(c pending) {
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
 	if s.proposer.bytes > 0 && s.proposer.bytes+len(raw) > s.cfg.MaxPendingBytes {
 		s.env.Host.Mark("too many pending bytes")
-		s.finish(q, unavailable("too many requests wait for the log"))
+		s.finish(q, unavailable("too many requests are waiting to be written to the log"))
 		return false
 	}
 	q.from.reached(s, "waits for its log entry")
@@ -211,6 +211,6 @@ func (s *service) hideEntry() {
 	s.env.Host.Mark("outcome of commands hidden in a snapshot")
 	for _, c := range own.commands {
 		s.leave(c)
-		s.finish(c.q.base(), unavailable("the outcome is hidden in a snapshot"))
+		s.finish(c.q.base(), unavailable("the outcome is unknown because the replica was restored from a snapshot"))
 	}
 }

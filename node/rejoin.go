@@ -33,7 +33,7 @@ func (r *Replica) rejoin(id MemberID, said *raftpb.Message) {
 		return
 	}
 	r.env.Host.Mark("removed node comes back as another member")
-	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard, and forgets what it had of it")
+	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard; deleting its replica")
 	// The new beginning of the log says which generation is the state. The old one is dropped when that is durable. No earlier incarnation of
 	// the node has used its number: a crash may bring back what was deleted.
 	var b disk.Batch
@@ -54,6 +54,6 @@ func (r *Replica) reopen() {
 		p.acked = peerAck{} // to the member before
 	}
 	if err := r.openMember(); err != nil {
-		r.fail(fmt.Errorf("begin anew: %w", err))
+		r.fail(fmt.Errorf("reopen the replica: %w", err))
 	}
 }

@@ -147,7 +147,7 @@ func TestAStoreIsNotOpenedWithoutTheOther(t *testing.T) {
 		words string
 	}{
 		{"state", disk.Disk{Log: openTestStore(t, pebbledisk.Log), State: state}, "the log ends at entry 1"},
-		{"log", disk.Disk{Log: log, State: openTestStore(t, pebbledisk.State)}, "the log begins behind entry"},
+		{"log", disk.Disk{Log: log, State: openTestStore(t, pebbledisk.State)}, "the log begins after entry"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			world := still{t}

@@ -126,20 +126,20 @@ func (r *Replica) openMember() error {
 func (c Config) validate() error {
 	switch {
 	case c.Node == 0 || !c.Join && !slices.Contains(c.Peers, c.Node):
-		return fmt.Errorf("node %d is not among the peers %v", c.Node, c.Peers)
+		return fmt.Errorf("node %d is not in the peer list %v", c.Node, c.Peers)
 	case c.Incarnation == 0:
-		return errors.New("the node's life is not numbered")
+		return errors.New("Config.Incarnation must not be 0")
 	case c.Format < codec.Format1 || c.Format > NextFormat:
-		return fmt.Errorf("format %d is not among those known, %d to %d", c.Format, codec.Format1, NextFormat)
+		return fmt.Errorf("Config.Format is %d; it must be between %d and %d", c.Format, codec.Format1, NextFormat)
 	case c.Shards < 1:
-		return errors.New("a cluster begins with one shard at least")
+		return fmt.Errorf("Config.Shards is %d; it must be at least 1", c.Shards)
 	case c.Tick <= 0 || c.ElectionTicks < 2 || c.CallTimeout <= 0 || c.MaxSkew <= 0:
-		return errors.New("tick, election ticks, call timeout and clock skew must be positive")
+		return errors.New("Config.Tick, CallTimeout and MaxSkew must be positive, and ElectionTicks at least 2")
 	case c.LogCacheBytes < 0 || c.MaxEntryBytes <= 0 || c.MaxPendingBytes <= 0 || c.CheckpointBytes <= 0 || c.SnapshotChunkBytes <= 0 ||
 		c.StateBatchKeys <= 0:
-		return errors.New("limits of bytes and keys must be positive")
+		return errors.New("the byte and key limits in Config must be positive")
 	case c.PageKeys < 0 || c.PageKeys == 1:
-		return fmt.Errorf("pages of %d keys, want 2 at least", c.PageKeys)
+		return fmt.Errorf("Config.PageKeys is %d; it must be 0 or at least 2", c.PageKeys)
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func (r *Replica) openStores() error {
 	log.Attach(r.members.ConfState(), r.applied.Index, r.makeSnapshot, r.fail)
 	switch {
 	case r.applied.Index < log.Meta().Index:
-		return fmt.Errorf("%w: the state is at entry %d, and the log begins behind entry %d", disk.ErrCorrupt, r.applied.Index, log.Meta().Index)
+		return fmt.Errorf("%w: the state is at entry %d, and the log begins after entry %d", disk.ErrCorrupt, r.applied.Index, log.Meta().Index)
 	case r.applied.Index > log.Last():
 		return fmt.Errorf("%w: the state is at entry %d, and the log ends at entry %d", disk.ErrCorrupt, r.applied.Index, log.Last())
 	}

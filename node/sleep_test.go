@@ -63,7 +63,7 @@ func TestTheLeaderOfASleepingShardFallsSilent(t *testing.T) {
 	w.lose = func(f onTheWay) bool { return f.from == 1 || f.to == 1 }
 	w.run(10 * time.Second) // elections may be drawn several times
 	if s := w.replicas[1].Status(); s.Leader <= 1 || s.Term == term {
-		t.Errorf("node %d leads term %d", s.Leader, s.Term)
+		t.Errorf("node %d is the leader for term %d", s.Leader, s.Term)
 	}
 	if w.replicas[0].Status().Leading {
 		t.Error("node 1 still leads")

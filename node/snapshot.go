@@ -246,14 +246,14 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, generation)
 	got, err := r.state.LoadApplied(r.cfg.Format)
 	if err == nil && (got.Index != meta.GetIndex() || got.Term != meta.GetTerm()) {
-		err = fmt.Errorf("%w: snapshot of entry %d holds the state at %d", disk.ErrCorrupt, meta.GetIndex(), got.Index)
+		err = fmt.Errorf("%w: the snapshot at entry %d holds the state of entry %d", disk.ErrCorrupt, meta.GetIndex(), got.Index)
 	}
 	if err == nil {
 		r.applied = got
 		r.members, err = r.state.LoadMembers(meta.GetConfState().GetVoters(), r.cfg.Format)
 	}
 	if err == nil && !r.members.Matches(meta.GetConfState()) {
-		err = fmt.Errorf("%w: snapshot of entry %d has the members %v, raft %v", disk.ErrCorrupt, got.Index, r.members,
+		err = fmt.Errorf("%w: the snapshot at entry %d has membership %v, but raft expects %v", disk.ErrCorrupt, got.Index, r.members,
 			meta.GetConfState())
 	}
 	if err == nil {

@@ -60,5 +60,4 @@ func (r *Replica) stepsAside() bool { return r.space == Full && !r.lead.leading 
 func (r *Replica) wantsOthersToLead() bool { return r.drained || r.space != Ample }
 
 // noSpaceText tells a client why its message was rejected.
-const noSpaceText = "the disk of node %d is nearly full, so no messages are taken until some are deleted; receiving and " +
-	"deleting work"
+const noSpaceText = "node %d is low on disk space, so sends are rejected until messages are deleted; receives and deletes still work"

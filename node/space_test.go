@@ -9,7 +9,7 @@ import (
 )
 
 func refusedForSpace(res Result) bool {
-	return res.Err != nil && strings.Contains(res.Err.Text, "nearly full")
+	return res.Err != nil && strings.Contains(res.Err.Text, "low on disk space")
 }
 
 func TestWithoutRoomOnAMajorityOfDisksSendsAreRefusedAndConsumersGoOn(t *testing.T) {

@@ -174,7 +174,7 @@ func TestANewActionWaitsForTheShardsFormat(t *testing.T) {
 	var got Result
 	u.replica.Submit(&Call{Request: &wire.CreateQueueRequest{QueueName: "q"}, Done: func(res Result) { got = res }})
 	u.replica.Advance()
-	if got.Err == nil || got.Err.Code != wire.ServiceUnavailable || !strings.Contains(got.Err.Text, "all nodes have the new version") {
+	if got.Err == nil || got.Err.Code != wire.ServiceUnavailable || !strings.Contains(got.Err.Text, "all nodes are upgraded") {
 		t.Errorf("answered with %v, want that the action is not available yet", got)
 	}
 	u.tick() // raises the format

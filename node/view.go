@@ -27,7 +27,7 @@ func (v *View) Machine() (*queue.Machine, error) {
 func (v *View) Close() error { return v.snapshot.Close() }
 
 // ErrBarrierPassed reports that the replica is already past the barrier, or has skipped it by installing a snapshot.
-var ErrBarrierPassed = errors.New("the shard has passed this cut already")
+var ErrBarrierPassed = errors.New("the shard is already past this backup barrier")
 
 type awaitedView struct {
 	barrier uint64

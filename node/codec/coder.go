@@ -12,10 +12,10 @@ import (
 
 // Decoding errors.
 var (
-	ErrShort   = errors.New("data ends too early")
-	ErrTrailer = errors.New("data goes on behind its end")
-	ErrNumber  = errors.New("bad number")
-	ErrOrder   = errors.New("names are not in order")
+	ErrShort   = errors.New("unexpected end of data")
+	ErrTrailer = errors.New("unexpected trailing data")
+	ErrNumber  = errors.New("invalid number")
+	ErrOrder   = errors.New("keys are not sorted")
 )
 
 // Record is a value with a binary layout.
@@ -78,14 +78,14 @@ func (c *Coder) Format(f byte) {
 	got := f
 	c.Byte(&got)
 	if got != f && c.err == nil {
-		c.Fail(fmt.Errorf("format version %d is not known", got))
+		c.Fail(fmt.Errorf("unknown format version %d", got))
 	}
 }
 
 // FormatUpTo is Format for a record that has got another layout since: f is the format of the one that it has, at most newest.
 func (c *Coder) FormatUpTo(f *byte, newest byte) {
 	if c.Byte(f); (*f == 0 || *f > newest) && c.err == nil {
-		c.Fail(fmt.Errorf("format version %d is not known", *f))
+		c.Fail(fmt.Errorf("unknown format version %d", *f))
 	}
 }
 

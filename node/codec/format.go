@@ -32,7 +32,7 @@ func (f Format) Check(newest Format) error {
 // Code implements [Record], for records whose layout is the same in every known format.
 func (f *Format) Code(c *Coder) {
 	if c.Byte((*byte)(f)); *f < Format1 || *f > NextFormat {
-		c.Fail(fmt.Errorf("format version %d is not known", *f))
+		c.Fail(fmt.Errorf("unknown format version %d", *f))
 	}
 }
 

@@ -74,7 +74,7 @@ func (c *Coder) Error(e **wire.Error) {
 	c.String(&text)
 	code, ok := codesByQuery[name]
 	if !ok {
-		c.Fail(fmt.Errorf("error code %q is not known", name))
+		c.Fail(fmt.Errorf("unknown error code %q", name))
 	}
 	*e = &wire.Error{Code: code, Text: text}
 }

@@ -63,7 +63,7 @@ func HasRecord(s node.Status) bool { return byte(s.Format) >= queue.Since(&queue
 type Ask func(req wire.Request, then func(wire.Response, error))
 
 // ErrOvertaken reports that a concurrent update of the registry won.
-var ErrOvertaken = errors.New("another node has changed the record of nodes")
+var ErrOvertaken = errors.New("another node updated the node registry concurrently")
 
 // Update reads the registry, calls change, and writes the result with a compare-and-swap if change returns true. done receives the
 // resulting registry.
@@ -160,7 +160,7 @@ func (r *Record) Want(id node.NodeID, s State, since uint64) (changed bool, err 
 	case n.State == Gone, n.State == s && s != Stays:
 		return false, nil
 	case n.State != s && n.StateVersion > since:
-		return false, fmt.Errorf("somebody else has wanted something of node %d since", id)
+		return false, fmt.Errorf("a later request has changed the state of node %d", id)
 	case s == Leaves && r.Staying() == 1:
 		return false, node.ErrLastVoter
 	}

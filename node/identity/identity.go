@@ -139,7 +139,7 @@ func (i *Identity) create() error {
 		return err
 	}
 	if !empty {
-		return fmt.Errorf("%w: the store has data, but does not say whose", disk.ErrCorrupt)
+		return fmt.Errorf("%w: the log store has data but no identity record", disk.ErrCorrupt)
 	}
 	_, err := io.ReadFull(i.cfg.Random, i.self.Data[:])
 	return err

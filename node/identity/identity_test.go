@@ -138,7 +138,7 @@ func TestANodeThatJoinsIsKnownLikeTheOthers(t *testing.T) {
 	}
 	m.stores[3] = newStore()
 	m.open(3, 2, true)
-	m.wantRefused(m.meet(3, 1), "other data")
+	m.wantRefused(m.meet(3, 1), "a different data id")
 	m.wantStopped(3, ErrForgotten)
 }
 
@@ -179,8 +179,8 @@ func TestNodesWithLostDisksDoNotStartANewCluster(t *testing.T) {
 	if err := m.meet(1, 2); err != nil || m.nodes[1].Admitted() || m.nodes[2].Admitted() {
 		t.Errorf("two empty nodes take part: %v", err)
 	}
-	m.wantRefused(m.greet(1, 3), "node 1 is known with other data")
-	m.wantRefused(m.greet(3, 1), "node 3 knows it with other data")
+	m.wantRefused(m.greet(1, 3), "node 1 is known with a different data id")
+	m.wantRefused(m.greet(3, 1), "node 3 knows it with a different data id")
 	m.wantStopped(1, ErrForgotten)
 	if m.nodes[1].Admitted() || m.failed[3] != nil {
 		t.Errorf("admitted %t; node 3 stops with %v", m.nodes[1].Admitted(), m.failed[3])

@@ -48,13 +48,13 @@ func (i *Identity) JudgeSuccessor(peer topology.NodeID, g Greeting) error {
 		return nil
 	}
 	i.addresses = i.addresses.with(g.Addresses)
-	i.Refuse(fmt.Errorf("%w: the cluster that it is to start has run before, and node %d has joined it", ErrForgotten, peer))
+	i.Refuse(fmt.Errorf("%w: it is configured to bootstrap a cluster that already exists, which node %d has joined", ErrForgotten, peer))
 	return i.fenced
 }
 
 // Why an incarnation cannot follow the latest known one.
 var (
-	errOtherData = errors.New("other data")
+	errOtherData = errors.New("a different data id")
 	errOlderCopy = errors.New("an older copy of the data")
 )
 
@@ -91,7 +91,7 @@ func (i *Identity) recall(peer topology.NodeID, known Incarnation) error {
 	case p != nil && known.Number < p.knows, slices.Contains(i.incarnations, known):
 		return nil // a delayed hello, or an incarnation of this node
 	}
-	return fmt.Errorf("%w: node %d has met it in %s", ErrRolledBack, peer, known.describe(i.self))
+	return fmt.Errorf("%w: node %d last saw it in %s", ErrRolledBack, peer, known.describe(i.self))
 }
 
 // verifyPeer returns an error if a peer's incarnation cannot follow its latest known one.
@@ -102,10 +102,10 @@ func (i *Identity) verifyPeer(peer topology.NodeID, now Incarnation) error {
 	}
 	switch err := now.follows(p.incarnation); err {
 	case errOtherData:
-		return fmt.Errorf("node %d is known with %w (%s, now %s): it has lost what it promised to keep and must not take part",
+		return fmt.Errorf("node %d is known with %w (%s, now %s): it has lost acknowledged writes and cannot take part in the cluster",
 			peer, err, p.incarnation.Data, now.Data)
 	case errOlderCopy:
-		return fmt.Errorf("node %d has %w: it was met in %s, and must not take part", peer, err, p.incarnation.describe(now))
+		return fmt.Errorf("node %d has %w and cannot take part in the cluster: it was last seen in %s", peer, err, p.incarnation.describe(now))
 	}
 	return nil
 }
@@ -116,5 +116,5 @@ func (l Incarnation) describe(now Incarnation) string {
 	if l.Number == now.Number {
 		another = "another "
 	}
-	return fmt.Sprintf("life %d, now it is in %slife %d", l.Number, another, now.Number)
+	return fmt.Sprintf("incarnation %d, and it is now in %sincarnation %d", l.Number, another, now.Number)
 }

@@ -19,8 +19,9 @@ func TestAnOlderCopyIsRefused(t *testing.T) {
 	m.start(1) // what it knows is durable
 	m.stores[2] = before
 	m.start(2) // in a second incarnation again
-	m.wantRefused(m.greet(2, 1), "node 2 has an older copy of the data: it was met in life 2, now it is in another life 2")
-	m.wantRefused(m.greet(1, 2), "node 1 has met it in life 2")
+	m.wantRefused(m.greet(2, 1), "node 2 has an older copy of the data and cannot take part in the cluster: "+
+		"it was last seen in incarnation 2, and it is now in another incarnation 2")
+	m.wantRefused(m.greet(1, 2), "node 1 last saw it in incarnation 2")
 	m.wantStopped(2, ErrRolledBack)
 }
 
@@ -33,7 +34,7 @@ func TestANodeThatLostItsDataIsToldByStrangers(t *testing.T) {
 	m.stores[2] = newStore()
 	m.start(2)
 	self, err := m.nodes[1].JudgeStranger(2, m.nodes[2].Greet(1))
-	m.wantRefused(err, "node 2 is known with other data")
+	m.wantRefused(err, "node 2 is known with a different data id")
 	if self {
 		t.Error("the node that has its data is to stop")
 	}
@@ -98,7 +99,7 @@ func TestAnOlderCopyIsRefusedHoweverOftenItIsStarted(t *testing.T) {
 			if got := m.nodes[1].Greet(2).Peer; got != known {
 				t.Errorf("node 1 has noted %v of the copy, and forgotten %v", got, known)
 			}
-			m.wantRefused(m.try(2, 2, false), "node 1 has met it in life 2")
+			m.wantRefused(m.try(2, 2, false), "node 1 last saw it in incarnation 2")
 		}
 	}
 }
@@ -164,8 +165,8 @@ func TestAPeerThatIsRefusedDoesNotStopAHealthyNode(t *testing.T) {
 	m.meetAll()
 	m.stores[3] = stale
 	m.start(3)
-	m.wantRefused(m.meet(3, 1), "node 3 is known with other data")
-	m.wantRefused(m.meet(2, 3), "node 3 is known with other data")
+	m.wantRefused(m.meet(3, 1), "node 3 is known with a different data id")
+	m.wantRefused(m.meet(2, 3), "node 3 is known with a different data id")
 	for _, id := range []topology.NodeID{1, 2} {
 		if m.failed[id] != nil {
 			t.Errorf("node %d stops: %v", id, m.failed[id])

@@ -25,7 +25,7 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queu
 	if found {
 		meta = l.Meta()
 	} else {
-		logErr = errors.Join(logErr, fmt.Errorf("%w: the log does not say where the shard begins", disk.ErrCorrupt))
+		logErr = errors.Join(logErr, fmt.Errorf("%w: the log store has no meta record for the shard", disk.ErrCorrupt))
 		l = &store.Log{}
 		meta.Generation, err = store.OldestGeneration(cfg.Shard, state)
 	}

@@ -106,10 +106,10 @@ func (m *repairer) copy(to store.Backend) error {
 	var err error
 	m.applied, err = m.old().LoadApplied(m.cfg.Format)
 	if errors.Is(err, disk.ErrNotFound) {
-		return fmt.Errorf("%w: what can be read of the state does not say which entry of the log it has come to", disk.ErrCorrupt)
+		return fmt.Errorf("%w: the state's applied index is unreadable", disk.ErrCorrupt)
 	}
 	if err == nil && (m.applied.Index < m.log.Meta().Index || m.applied.Index > m.log.Last()) {
-		err = fmt.Errorf("%w: the state has come to entry %d, and the log has entries %d to %d", disk.ErrCorrupt, m.applied.Index,
+		err = fmt.Errorf("%w: the state is at entry %d, and the log has entries %d to %d", disk.ErrCorrupt, m.applied.Index,
 			m.log.Meta().Index+1, m.log.Last())
 	}
 	if err != nil {
@@ -150,7 +150,7 @@ func (m *repairer) catchUp(isRepaired bool) error {
 		entries, err = m.log.Read(m.applied.Index+1, m.log.Last()+1, copyBytes)
 		for _, e := range entries {
 			if err == nil && e.GetType() != raftpb.EntryNormal {
-				err = errors.New("other nodes have taken part in the shard")
+				err = errors.New("the log has membership changes; only a single-node server can be repaired")
 			}
 			if err == nil {
 				m.applied = store.Applied{Index: e.GetIndex(), Term: e.GetTerm(), Format: max(m.applied.Format, store.EntryFormat(e))}

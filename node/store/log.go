@@ -42,7 +42,7 @@ type Log struct {
 
 var (
 	errLogGap = errors.New("the log has a gap")
-	errTerm   = errors.New("the term goes down")
+	errTerm   = errors.New("the term decreases")
 )
 
 // OpenLog reads and validates a shard's log. found is false if the shard was never created on this disk. Up to cacheBytes of the newest
@@ -164,7 +164,7 @@ func (l *Log) Append(b *disk.Batch, entries []*raftpb.Entry) {
 		b.DeleteRange(entryKey(l.shard, end), entryKey(l.shard, l.written+1))
 	}
 	if first > l.written+1 {
-		panic(fmt.Sprintf("append at %d behind a log that ends at %d", first, l.written))
+		panic(fmt.Sprintf("append at index %d would leave a gap after index %d", first, l.written))
 	}
 	for _, e := range entries {
 		b.Set(entryKey(l.shard, e.GetIndex()), logEntryHead(e), e.GetData())

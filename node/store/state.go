@@ -59,7 +59,7 @@ func NewReadOnlyState(r disk.Reader, shard topology.ShardID, generation uint64) 
 // readOnly is a Backend that rejects writes.
 type readOnly struct{ disk.Reader }
 
-var errReadOnly = errors.New("the store is for reading only")
+var errReadOnly = errors.New("the store is read-only")
 
 // Apply implements Backend.
 func (readOnly) Apply(*disk.Batch) error { return errReadOnly }

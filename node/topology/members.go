@@ -124,7 +124,7 @@ func (m Members) Matches(conf *raftpb.ConfState) bool {
 	return same(m.Voters, conf.GetVoters()) && same(m.Learners, conf.GetLearners()) && len(conf.GetVotersOutgoing()) == 0
 }
 
-var errChange = errors.New("not a change of the shard's membership")
+var errChange = errors.New("invalid membership change")
 
 // After returns the membership that results from a change, or an error if the change does not apply to m.
 func (m Members) After(change *raftpb.ConfChangeV2) (Members, error) {

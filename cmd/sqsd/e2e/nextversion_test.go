@@ -54,7 +54,7 @@ func (p *process) waitTouch(t *testing.T, queue string) {
 }
 
 // raised is what a node logs when a shard goes over to a newer format.
-var raised = fmt.Sprintf("to %d; older binaries cannot be started any more", node.NextFormat)
+var raised = fmt.Sprintf("to %d; older binaries can no longer open this data", node.NextFormat)
 
 // says tells whether the process has logged a text so far.
 func (p *process) says(text string) bool { return strings.Contains(p.stderr.String(), text) }
@@ -83,7 +83,7 @@ func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T
 			t.Errorf("node %d stopped without handing over what it led", i+1)
 		}
 		for _, c := range nodes[:i] {
-			if status, answer := c.touch(t, "load"); status != http.StatusServiceUnavailable || !strings.Contains(answer, "all nodes have the new version") {
+			if status, answer := c.touch(t, "load"); status != http.StatusServiceUnavailable || !strings.Contains(answer, "all nodes are upgraded") {
 				t.Errorf("while node %d has the old version, the new operation is answered with %d %s", i+1, status, answer)
 			}
 			if c.says(raised) {

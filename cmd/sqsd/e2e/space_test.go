@@ -75,7 +75,7 @@ func TestANearlyFullDiskRefusesMessagesAndNothingElse(t *testing.T) {
 		for {
 			_, err := producer.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: body})
 			var refused smithy.APIError
-			if errors.As(err, &refused) && strings.Contains(refused.ErrorMessage(), "nearly full") {
+			if errors.As(err, &refused) && strings.Contains(refused.ErrorMessage(), "low on disk space") {
 				return sent
 			}
 			must(t, err)

@@ -206,7 +206,7 @@ func fill(p *pebble.Batch, b *disk.Batch) {
 			panic(fmt.Sprintf("unknown write %d in a batch", kind))
 		}
 		if err != nil {
-			panic(fmt.Sprintf("batch refuses a write: %v", err)) // it has no way to fail
+			panic(fmt.Sprintf("batch rejected a write: %v", err)) // it has no way to fail
 		}
 	})
 }

@@ -175,7 +175,7 @@ func (f *failure) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: f.end,
 		DataCorruption:  func(info pebble.DataCorruptionInfo) { f.found(corruptionError(info)) },
-		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { f.logf("writes wait: %s", info.Reason) },
+		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { f.logf("write stall: %s", info.Reason) },
 		LowDiskSpace:    func(info pebble.LowDiskSpaceInfo) { f.logf("low disk space: %s", info) },
 		DiskSlow:        func(info pebble.DiskSlowInfo) { f.logf("slow disk: %s", info) },
 	}

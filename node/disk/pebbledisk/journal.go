@@ -203,7 +203,7 @@ func (f chunkFormat) parse(b []byte) (place chunkPlace, payload []byte, size int
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-var errHole = errors.New("a record is damaged, and later ones show that it was synced")
+var errHole = errors.New("a write-ahead log record is corrupt, and later records show that it was synced")
 
 func (c *logCheck) visit(place chunkPlace, payload []byte) error {
 	starts := (place == fullChunk || place == firstChunk) && len(payload) >= batchHeader

@@ -81,7 +81,7 @@ func readManifest(fs vfs.FS, name string) (records []byte, err error) {
 		}
 	}
 	if len(records) < min(length[0], length[1]) {
-		err = fmt.Errorf("%w: %s and its copy", disk.ErrCorrupt, name)
+		err = fmt.Errorf("%w: both copies of %s", disk.ErrCorrupt, name)
 	}
 	return records, err
 }
@@ -139,7 +139,7 @@ func lostMarkers(fs vfs.FS, dir string) (lost []string, err error) {
 			}
 		}
 		if latest == "" {
-			return nil, fmt.Errorf("%w: %s has tables and no list of them", disk.ErrCorrupt, dir)
+			return nil, fmt.Errorf("%w: %s has sstables but no manifest", disk.ErrCorrupt, dir)
 		}
 		lost = append(lost, manifestMarker+"000000."+latest)
 	}
