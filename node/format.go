@@ -22,8 +22,8 @@ type Format = codec.Format
 // NextFormat is the format that no release writes yet.
 const NextFormat = codec.NextFormat
 
-// NewestFormat is the newest format that this program writes. Only tests change it: the next version knows NextFormat.
-var NewestFormat = NextFormat - 1
+// NewestFormat is the newest format that this binary reads and writes.
+const NewestFormat = NextFormat - 1
 
 // ErrNewerFormat reports intact data that needs a newer binary.
 var ErrNewerFormat = codec.ErrNewerFormat

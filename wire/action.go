@@ -79,11 +79,6 @@ type validatorOf[R any] interface {
 	validator
 }
 
-// AddActionForTest adds an operation. Only tests call it: the next version has one more operation.
-func AddActionForTest[R any, P validatorOf[R]](name string) {
-	actions[name] = action{request: request[R, P]}
-}
-
 func (v *view) url(queueName string) string { return QueueURL(v.base, v.account, queueName) }
 
 // example is what a wrong address of a queue should be: the URL of the name at its end, if it has one.

@@ -92,11 +92,6 @@ func addCommand(c *command) {
 	commandsByType[reflect.TypeOf(c.make())] = c
 }
 
-// AddCommandForTest adds a command that is about no queue. Only tests call it: the next version has one more command.
-func AddCommandForTest[R any, P request[R]](code, since byte, layout func(*codec.Coder, P), run func(*Machine, P) Result) {
-	addCommand(new(onShard(code, since, layout, run)))
-}
-
 // commandOf is the row of a request; nil if there is none.
 func commandOf(req wire.Request) *command { return commandsByType[reflect.TypeOf(req)] }
 

@@ -3,34 +3,48 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsd/node"
-	"sqsd/node/codec"
-	"sqsd/node/queue"
-	"sqsd/wire"
+	"sqsd/sim/mutants"
 )
 
-// becomeNext makes this program the next version of sqsd. It has one more format of data, and one more operation, which came with it.
-func becomeNext() {
-	node.NewestFormat = node.NextFormat
-	wire.AddActionForTest[touchQueueRequest]("TouchQueue")
-	queue.AddCommandForTest(100, byte(node.NextFormat), layoutTouch, touch)
+// nextVersion returns the path of a future release of sqsd: this tree with one more data format, and one more action that needs it. A build
+// overlay makes these changes, so that the product needs no hooks for them.
+func nextVersion(t *testing.T) string {
+	t.Helper()
+	skipIfShort(t, "builds another version")
+	program, err := buildNextVersion()
+	must(t, err)
+	return program
 }
 
-// touchQueueRequest does nothing to a queue, but it is in the log.
-type touchQueueRequest struct{ wire.PurgeQueueRequest }
-
-func (*touchQueueRequest) Action() string { return "TouchQueue" }
-
-func layoutTouch(c *codec.Coder, r *touchQueueRequest) { c.String(&r.Name) }
-
-func touch(*queue.Machine, *touchQueueRequest) queue.Result {
-	return queue.Result{Response: wire.Empty{}}
-}
+var buildNextVersion = sync.OnceValues(func() (string, error) {
+	root, err := mutants.SourceRoot()
+	if err != nil {
+		return "", err
+	}
+	overlay := map[string]string{}
+	for target, source := range map[string]string{
+		"node/format.go":        "../../../node/format.go",
+		"wire/zz_next.go":       "testdata/next/wire.go", // the name makes its init run last
+		"node/queue/zz_next.go": "testdata/next/queue.go",
+	} {
+		text, err := os.ReadFile(source)
+		if err != nil {
+			return "", err
+		}
+		overlay[filepath.Join(root, target)] = strings.Replace(string(text), "NewestFormat = NextFormat - 1", "NewestFormat = NextFormat", 1)
+	}
+	program := filepath.Join(buildDir, "sqsd-next")
+	return program, mutants.Build(root, "./cmd/sqsd", program, overlay)
+})
 
 // touch calls the operation that the next version has.
 func (p *process) touch(t *testing.T, queue string) (status int, answer string) {
@@ -73,6 +87,7 @@ func waitRaised(t *testing.T, p *process, shards int) (told int) {
 }
 
 func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T) {
+	next := nextVersion(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1) // the first node is to lead
 	l := startLoad(t, nodes)
@@ -90,7 +105,7 @@ func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T
 				t.Errorf("a node went over to the new format while node %d had the old version: %s", i+1, c.stderr)
 			}
 		}
-		nodes[i] = startProgram(t, nextVersion, m.founder(i+1, 3)...)
+		nodes[i] = startProgram(t, next, m.founder(i+1, 3)...)
 		nodes[i].waitReady(t)
 		if i == 0 { // the next version leads two nodes of this one
 			nodes[0].waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
@@ -116,13 +131,14 @@ func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T
 }
 
 func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
+	next := nextVersion(t)
 	dir := t.TempDir()
 	p := start(t, "--data-dir", dir, "--shards", "3")
 	url := createQueue(t, p.client(), "q")
 	send(t, p.client(), url, "a")
 	p.stop(t)
 
-	held := startProgram(t, nextVersion, "--data-dir", dir, "--max-format", fmt.Sprint(node.NextFormat-1))
+	held := startProgram(t, next, "--data-dir", dir, "--max-format", fmt.Sprint(node.NextFormat-1))
 	send(t, held.client(), url, "b")
 	held.wantStop(t)
 	if held.says(raised) {
@@ -132,7 +148,7 @@ func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
 	send(t, p.client(), url, "c")
 	p.stop(t)
 
-	newer := startProgram(t, nextVersion, "--data-dir", dir, "--log-level", "debug")
+	newer := startProgram(t, next, "--data-dir", dir, "--log-level", "debug")
 	if told := waitRaised(t, &newer.process, 3); told != 1 {
 		t.Errorf("that there is no way back is told %d times: %s", told, newer.stderr)
 	}
@@ -147,7 +163,7 @@ func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
 			}
 		}
 	}
-	newer = startProgram(t, nextVersion, "--data-dir", dir)
+	newer = startProgram(t, next, "--data-dir", dir)
 	if got := bodies(receive(t, newer.client(), url, 10)); got != "a b c d" {
 		t.Errorf("received %q, want %q", got, "a b c d")
 	}
@@ -155,9 +171,10 @@ func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
 
 // At a first start there is no older program that one could go back to.
 func TestAFirstStartSaysNothingOfOlderBinaries(t *testing.T) {
+	next := nextVersion(t)
 	m := newMembership(t, 3)
 	start := func(id int) *child {
-		return startProgram(t, nextVersion, m.founder(id, 3, "--shards", "2", "--log-level", "debug")...)
+		return startProgram(t, next, m.founder(id, 3, "--shards", "2", "--log-level", "debug")...)
 	}
 	start(1).wantStop(t) // and is started again when the others come
 	for i, c := range []*child{start(1), start(2), start(3)} {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"io"
+	"log"
 	"net"
 	"os"
 	"os/exec"
@@ -15,29 +16,28 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// asServer in the environment makes the test binary the server itself, so that tests can send it signals. Its value is the version.
-const asServer = "TEST_AS_SQSD"
-
-// The versions that the test binary can be.
+// asServer is an environment variable. If its value is thisVersion, the test binary runs as sqsd, so that tests can send it signals.
 const (
+	asServer    = "TEST_AS_SQSD"
 	thisVersion = "this"
-	nextVersion = "next"
 )
 
+// buildDir holds the binaries that tests build.
+var buildDir string
+
 func TestMain(m *testing.M) {
-	switch os.Getenv(asServer) {
-	case thisVersion:
-		cli.Main()
-	case nextVersion:
-		becomeNext()
+	if os.Getenv(asServer) == thisVersion {
 		cli.Main()
 	}
 	if address := os.Getenv(asAttacker); address != "" {
 		attackForever(address, os.Args[1])
 	}
-	code := m.Run()
-	removeReleases()
-	os.Exit(code)
+	var err error
+	if buildDir, err = os.MkdirTemp("", "sqsd-e2e-"); err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(buildDir)
+	m.Run()
 }
 
 // markerName is a file of a data directory.
@@ -54,7 +54,7 @@ func startChild(t *testing.T, args ...string) *child {
 	return startProgram(t, thisVersion, args...)
 }
 
-// startProgram starts thisVersion, nextVersion or the program at a path.
+// startProgram starts thisVersion or the program at a path.
 func startProgram(t *testing.T, program string, args ...string) *child {
 	t.Helper()
 	c := launchProgram(t, program, args...)
@@ -82,7 +82,7 @@ func launchProgram(t *testing.T, program string, args ...string) *child {
 	t.Helper()
 	c := &child{process: process{dir: dataDir(args), stdout: newOutput(), stderr: newOutput()}}
 	path := program
-	if program == thisVersion || program == nextVersion {
+	if program == thisVersion {
 		path = os.Args[0]
 	}
 	c.cmd = exec.Command(path, append([]string{"--listen", "127.0.0.1:0"}, args...)...)

@@ -26,7 +26,7 @@ type release struct {
 	once   sync.Once
 	err    error
 	source string // a directory with the release's source tree
-	dir    string // a directory with its binaries, until removeReleases
+	dir    string // a directory with its binaries
 }
 
 // releases lists every release. A new one needs nothing but an entry here.
@@ -66,19 +66,17 @@ func historyMissing() error {
 	return nil
 }
 
-func (r *release) build() (err error) {
+func (r *release) build() error {
 	if err := r.fetch(); err != nil {
 		return err
 	}
-	if r.dir, err = os.MkdirTemp("", "sqsd-"+r.version+"-"); err != nil {
-		return err
-	}
+	r.dir = filepath.Join(buildDir, r.version)
 	return buildCommands(r.source, r.dir, "sqsd", "sqssim", "sqsbench")
 }
 
 // buildCommands builds commands of a source tree into a directory.
 func buildCommands(source, dir string, names ...string) error {
-	args := []string{"build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", dir}
+	args := []string{"build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", dir + string(filepath.Separator)}
 	for _, name := range names {
 		args = append(args, "./cmd/"+name)
 	}
@@ -136,12 +134,6 @@ func execute(program string, words ...string) ([]byte, error) {
 		err = fmt.Errorf("%s %s: %w\n%s", program, strings.Join(words, " "), err, failed.Stderr)
 	}
 	return out, err
-}
-
-func removeReleases() {
-	for _, r := range releases {
-		_ = os.RemoveAll(r.dir)
-	}
 }
 
 func (r *release) program() string { return filepath.Join(r.dir, "sqsd") }
