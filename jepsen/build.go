@@ -74,7 +74,7 @@ func BuildFaulty(dir, bug string) (string, error) {
 		if i < 0 {
 			return "", fmt.Errorf("unknown mutant %q", bug)
 		}
-		if changed, err = mutants.Plant(root, all[i:i+1]); err != nil {
+		if changed, err = mutants.Apply(root, all[i:i+1]); err != nil {
 			return "", err
 		}
 	}

@@ -42,11 +42,11 @@ func TestCheckFindsViolations(t *testing.T) {
 		name     string
 		requests []wire.Request
 		answers  []string
-		broken   model.Promise
+		broken   model.Guarantee
 	}{
 		{"nothing", []wire.Request{create, send("q", "a"), receive, remove}, []string{created, sent, received, ""}, ""},
 		{"lost message", []wire.Request{create, send("q", "a")}, []string{created, sent}, model.Durable},
-		{"two holders", []wire.Request{create, send("q", "a"), receive, receive, remove}, []string{created, sent, received, again, ""}, model.OneHolder},
+		{"two holders", []wire.Request{create, send("q", "a"), receive, receive, remove}, []string{created, sent, received, again, ""}, model.ExclusiveDelivery},
 		{"deleted message", []wire.Request{create, send("q", "a"), receive, remove, receive}, []string{created, sent, received, "", again}, model.FinalDelete},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -66,7 +66,7 @@ func TestCheckFindsViolations(t *testing.T) {
 				return
 			}
 			for _, err := range got {
-				if v, ok := errors.AsType[*model.Violation](err); ok && v.Promise == test.broken && v.Queue == "q" {
+				if v, ok := errors.AsType[*model.Violation](err); ok && v.Guarantee == test.broken && v.Queue == "q" {
 					return
 				}
 			}

@@ -115,7 +115,7 @@ func (p *Page) life(attempts []*Attempt, v *model.Violation, offset time.Duratio
 		said := spec.StepOf(&model.History{Operations: []model.Operation{a.Operation}}, 0)
 		step := Step{
 			Time: seconds(from) + " to " + seconds(to), Client: fmt.Sprintf("client %d, node %d", a.Client, a.Node),
-			Request: said.Asked, Response: said.Answered, IsEvidence: slices.Contains(v.Operations, a.ID),
+			Request: said.RequestText, Response: said.ResponseText, IsEvidence: slices.Contains(v.Operations, a.ID),
 		}
 		if a.Outcome != Succeeded {
 			step.Response = a.Outcome.String()

@@ -23,7 +23,7 @@ func TestThePageTellsTheLifeOfAMessage(t *testing.T) {
 	}
 	p := NewPage("a run")
 	p.Faults = []Fault{{"network", "two parts", 0, 2 * time.Second}}
-	v := &model.Violation{Promise: model.Durable, Queue: "q", Message: "m-1", Operations: []int{2}, Text: model.NewPhrase("it is <gone>")}
+	v := &model.Violation{Guarantee: model.Durable, Queue: "q", Message: "m-1", Operations: []int{2}, Text: model.NewPhrase("it is <gone>")}
 	p.Add(w, &Verdict{Failures: []error{v}})
 	if len(p.Violations) != 1 || len(p.Violations[0].Steps) != 3 || !p.Violations[0].Steps[1].IsEvidence || p.Violations[0].Steps[0].Faults != "two parts. " {
 		t.Errorf("%+v", p.Violations)

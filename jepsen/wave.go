@@ -59,7 +59,7 @@ func (w *Wave) End(ctx context.Context, visibility int32) (Verdict, error) {
 	}
 }
 
-func mayBeOnItsWay(v *model.Violation) bool { return v.Promise == model.OnePlace }
+func mayBeOnItsWay(v *model.Violation) bool { return v.Guarantee == model.AtomicMoves }
 
 // drain empties each queue with a client of its own, and returns when all were empty. It waits a second for dead letters.
 func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error) {

@@ -2,30 +2,30 @@ package model
 
 import "sqsd/wire"
 
-// Archive is the content of a backup of all shards.
-type Archive struct {
+// Backup is the content of a backup of all shards.
+type Backup struct {
 	Name string
-	// Cut is the position of each shard, by shard number. Nothing that a shard did after its position has affected another shard.
-	Cut    []Position
-	Queues []ArchivedQueue // by shard, then by name
+	// Barrier is the position of each shard, by shard number. Nothing that a shard did after its position has affected another shard.
+	Barrier []Position
+	Queues  []BackupQueue // by shard, then by name
 	// Stored are the messages of the queues, in the same order. Moving are the messages in transfer.
-	Stored, Moving []ArchivedMessage
+	Stored, Moving []BackupMessage
 }
 
-// ArchivedQueue is a queue in a backup.
-type ArchivedQueue struct {
+// BackupQueue is a queue in a backup.
+type BackupQueue struct {
 	Name             string
 	Attributes, Tags wire.Pairs
 }
 
-// ArchivedMessage is a message in a backup.
-type ArchivedMessage struct {
-	ArchivedState
+// BackupMessage is a message in a backup.
+type BackupMessage struct {
+	BackupState
 	Attributes, System wire.MessageAttributes
 }
 
-// ArchivedState is the comparable part of a message in a backup.
-type ArchivedState struct {
+// BackupState is the comparable part of a message in a backup.
+type BackupState struct {
 	Queue, ID       string
 	Sent, Due       wire.Time // Due is the end of its delay; 0 if that is over
 	FirstSent       wire.Time // if that was before Sent
@@ -40,10 +40,10 @@ type ArchivedState struct {
 
 // Repair is the content of a single-node server after the repair of its corrupt state.
 type Repair struct {
-	Archive
+	Backup
 	// Unreadable are prefixes of the message bodies that could not be read.
 	Unreadable []string
-	// Forgotten means that removed messages may legitimately have come back: a corrupt queue lost its message count or its latest deletes,
+	// Ambiguous means that removed messages may legitimately have come back: a corrupt queue lost its message count or its latest deletes,
 	// or the log has skipped entries that no later entry identifies as skipped, because the leader changed.
-	Forgotten bool
+	Ambiguous bool
 }

@@ -28,17 +28,17 @@ func (r *Release) Queue() string { return r.QueueName }
 // Accept is the internal command that delivers transfers to their target shard, which ignores any that it has already seen.
 type Accept struct {
 	wire.Caller
-	From  uint32 // shard
-	First uint64 // number of the first transfer; transfers are counted from 0 for each pair of shards
-	Moves []Move `json:"Moves"`
+	From      uint32     // shard
+	First     uint64     // number of the first transfer; transfers are counted from 0 for each pair of shards
+	Transfers []Transfer `json:"Moves"`
 }
 
 func (*Accept) Action() string { return "Accept" }
 
 func (*Accept) Queue() string { return "" }
 
-// Move is a message in transfer to a queue on another shard.
-type Move struct {
+// Transfer is a message in transfer to a queue on another shard.
+type Transfer struct {
 	Source, Target string // queue names
 	MessageID      string // in the source
 	Redriven       bool   // a move task sent it, so it becomes a new message in the target
@@ -69,8 +69,8 @@ func (*Settle) Queue() string { return "" }
 // Split is the internal command that announces the number of shards.
 type Split struct {
 	wire.Caller
-	Shards uint32
-	Leave  bool `json:"Leave"` // start migrating the queues that belong to later shards
+	Shards  uint32
+	Migrate bool `json:"Leave"` // start migrating the queues that belong to later shards
 }
 
 func (*Split) Action() string { return "Split" }
@@ -87,35 +87,35 @@ func (*Copy) Action() string { return "Copy" }
 
 func (*Copy) Queue() string { return "" }
 
-// Leave is the internal command that freezes the queue being copied. The server may reject it.
-type Leave struct{ wire.Caller }
+// Freeze is the internal command that freezes the queue being copied. The server may reject it.
+type Freeze struct{ wire.Caller }
 
-func (*Leave) Action() string { return "Leave" }
+func (*Freeze) Action() string { return "Leave" }
 
-func (*Leave) Queue() string { return "" }
+func (*Freeze) Queue() string { return "" }
 
-// Arrive is the internal command that delivers the final chunk of a queue to its new shard. The parent shard numbers its migrations.
-type Arrive struct {
+// Ingest is the internal command that delivers the final chunk of a queue to its new shard. The parent shard numbers its migrations.
+type Ingest struct {
 	wire.Caller
 	Number uint64
 }
 
-func (*Arrive) Action() string { return "Arrive" }
+func (*Ingest) Action() string { return "Arrive" }
 
-func (*Arrive) Queue() string { return "" }
+func (*Ingest) Queue() string { return "" }
 
-// Came is the response to an [Ingest]: the number of the latest complete migration.
-type Came struct{ Number uint64 }
+// Ingested is the response to an [Ingest]: the number of the latest complete migration.
+type Ingested struct{ Number uint64 }
 
-// Left is the internal command that completes a migration on the parent shard.
-type Left struct {
+// Cutover is the internal command that completes a migration on the parent shard.
+type Cutover struct {
 	wire.Caller
 	Number uint64
 }
 
-func (*Left) Action() string { return "Left" }
+func (*Cutover) Action() string { return "Left" }
 
-func (*Left) Queue() string { return "" }
+func (*Cutover) Queue() string { return "" }
 
-// Elsewhere is the response to a request whose queue has migrated or is frozen. The request had no effect.
-type Elsewhere struct{}
+// Redirect is the response to a request whose queue has migrated or is frozen. The request had no effect.
+type Redirect struct{}

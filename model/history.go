@@ -72,8 +72,8 @@ type History struct {
 	Commits []Commit
 	// Readings are the statistics that were read from replicas.
 	Readings []Reading
-	// Archives are the backups that were taken, in barrier order.
-	Archives []Archive
+	// Backups are the backups that were taken, in barrier order.
+	Backups []Backup
 	// Repairs are the results of repairing copies of the state, all taken at one time after the last backup.
 	Repairs []Repair
 	// Config is the configuration that the servers ran with.
@@ -83,10 +83,10 @@ type History struct {
 	Tolerance int64
 	// LeaderTime bounds a leader's clock at a true time in ns. If it is nil, reads are not checked for staleness.
 	LeaderTime func(at int64) (earliest, latest wire.Time)
-	// Disturbed are the periods of faults and of recovery from them, during which long polls may be late.
-	Disturbed []Span
-	// Promptness is how long a long poll may take once a message is available, in ns; 0 disables the check.
-	Promptness int64
+	// FaultPeriods are the periods of faults and of recovery from them, during which long polls may be late.
+	FaultPeriods []Span
+	// MaxPollLatency is how long a long poll may take once a message is available, in ns; 0 disables the check.
+	MaxPollLatency int64
 	// DrainedAt is the true time at which all queues were known to be empty. If it is 0, lost messages cannot be detected.
 	DrainedAt int64
 }

@@ -7,8 +7,8 @@ import (
 
 // Violation reports that a guarantee does not hold. [Violation.Error] formats it for the user.
 type Violation struct {
-	Promise Promise `json:"Promise"`
-	Check   Checker
+	Guarantee Guarantee `json:"Promise"`
+	Check     Checker
 	// Queue and Message are the queue name and the message ID. Message is empty if the violation concerns the whole queue.
 	Queue, Message string
 	// Location is the shard and the log position, as far as they are known.
@@ -34,11 +34,11 @@ type Checker string
 
 // The checkers. The values appear in the output of sqssim.
 const (
-	ByReplay  Checker = "replay"  // package spec
-	ByAnswers Checker = "answers" // package invariants
-	BySearch  Checker = "search"  // package linearize
-	ByWatch   Checker = "watch"   // the simulator, during the run
-	ByResult  Checker = "result"  // the simulator, after the run
+	ByReplay     Checker = "replay"  // package spec
+	ByInvariants Checker = "answers" // package invariants
+	BySearch     Checker = "search"  // package linearize
+	ByMonitor    Checker = "watch"   // the simulator, during the run
+	ByFinalCheck Checker = "result"  // the simulator, after the run
 )
 
 // Location is a position in a shard's log, or a whole shard.
@@ -73,8 +73,8 @@ type OperationID int
 
 // NewViolation returns a violation whose text is a format string with one verb per value. Values of type [Location] and [OperationID]
 // also set the fields Location and Operations.
-func NewViolation(by Checker, p Promise, queue, message, words string, values ...any) *Violation {
-	v := &Violation{Check: by, Promise: p, Queue: queue, Message: message, Text: NewPhrase(words, values...)}
+func NewViolation(by Checker, p Guarantee, queue, message, words string, values ...any) *Violation {
+	v := &Violation{Check: by, Guarantee: p, Queue: queue, Message: message, Text: NewPhrase(words, values...)}
 	for _, value := range values {
 		switch x := value.(type) {
 		case Location:
@@ -113,7 +113,7 @@ func (v *Violation) Error() string { return v.Show(unchanged) }
 // Show is Error with custom formatting for some values; see [Phrase.Show].
 func (v *Violation) Show(as func(value any) (text string, ok bool)) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s violated", v.Promise)
+	fmt.Fprintf(&b, "%s violated", v.Guarantee)
 	if v.Queue != "" {
 		fmt.Fprintf(&b, ", queue %s", v.Queue)
 	}
@@ -134,7 +134,7 @@ func (v *Violation) Show(as func(value any) (text string, ok bool)) string {
 // Kind returns the text without its values, so that a sweep can group violations with the same cause.
 func (v *Violation) Kind() string {
 	if v.Panic != "" {
-		return fmt.Sprintf("%s panic at %s", v.Promise, v.Panic)
+		return fmt.Sprintf("%s panic at %s", v.Guarantee, v.Panic)
 	}
-	return fmt.Sprintf("%s %s", v.Promise, v.Text.Fixed())
+	return fmt.Sprintf("%s %s", v.Guarantee, v.Text.Fixed())
 }

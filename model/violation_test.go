@@ -9,7 +9,7 @@ import (
 
 func TestKindsOfViolations(t *testing.T) {
 	moved := func(message string, at wire.Time, why Phrase) *Violation {
-		return NewViolation(ByReplay, OnePlace, "q", message, "delivered at %d, but %v", at, why)
+		return NewViolation(ByReplay, AtomicMoves, "q", message, "delivered at %d, but %v", at, why)
 	}
 	one := moved("m1", 5, NewPhrase("it is in queue %s", "p"))
 	if same := moved("m2", 7, NewPhrase("it is in queue %q", "r")); one.Kind() != same.Kind() {

@@ -15,12 +15,12 @@ import (
 func (s *service) authorize(q *request) *wire.Error {
 	by := q.req.By()
 	switch {
-	case s.cfg.Judge == nil || by.Identity == "" && by.Access == nil:
+	case s.cfg.Authorize == nil || by.Identity == "" && by.Access == nil:
 		return nil
 	case by.Access == nil:
-		return s.cfg.Judge(q.req, "")
+		return s.cfg.Authorize(q.req, "")
 	}
-	return s.cfg.Judge(q.req, s.machine.Policy(q.req.Queue()))
+	return s.cfg.Authorize(q.req, s.machine.Policy(q.req.Queue()))
 }
 
 // codeAccess codes the caller of a forwarded call. The log omits it, because a command is authorized before it is proposed.

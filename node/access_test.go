@@ -22,7 +22,7 @@ func asGuest[R wire.Request](req R) R {
 // setAuthorizer sets the authorizer of all replicas.
 func (w *world) setAuthorizer(by func(req wire.Request, policy string) *wire.Error) {
 	for _, r := range w.replicas {
-		r.cfg.Judge = by
+		r.cfg.Authorize = by
 	}
 }
 

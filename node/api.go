@@ -43,8 +43,8 @@ type Host interface {
 	Logf(shard ShardID, format string, args ...any)
 	// Debugf records an event that is useful only for troubleshooting.
 	Debugf(shard ShardID, format string, args ...any)
-	// Mark counts a coverage probe: a named rare path that simulations should reach. It is never called on a hot path.
-	Mark(name string)
+	// Probe counts a coverage probe: a named rare path that simulations should reach. It is never called on a hot path.
+	Probe(name string)
 }
 
 // Observer sees what a replica applies. The simulator uses it to check histories.
@@ -84,16 +84,16 @@ type Config struct {
 	Peers []NodeID
 	// Join is set if the node joins an existing shard. Until the leader has sent it a snapshot, the replica only forwards calls.
 	Join bool
-	// Known lists the nodes of the cluster, to ask for the leader when the shard has left every node that this replica knows. It may be
+	// KnownNodes lists the nodes of the cluster, to ask for the leader when the shard has left every node that this replica knows. It may be
 	// nil.
-	Known func() []NodeID
+	KnownNodes func() []NodeID
 	// Account and Region appear in queue ARNs.
 	Account, Region string
-	// Users is called with the shard's user database when the replica opens and whenever the database changes. It may be nil.
-	Users func(queue.Users)
-	// Judge returns an error if the caller is denied the request. policy is the queue's policy; it is empty if the queue has none or the
+	// OnUsers is called with the shard's user database when the replica opens and whenever the database changes. It may be nil.
+	OnUsers func(queue.Users)
+	// Authorize returns an error if the caller is denied the request. policy is the queue's policy; it is empty if the queue has none or the
 	// request has no wire.Access. If the function is nil, every request is allowed.
-	Judge func(req wire.Request, policy string) *wire.Error
+	Authorize func(req wire.Request, policy string) *wire.Error
 	// Limits are stamped on the entries that this replica proposes.
 	Limits queue.Limits
 	// Format is the newest format that this node reads and writes. Newer data is rejected.
@@ -126,9 +126,9 @@ type Config struct {
 	StateBatchKeys int
 	// SnapshotChunkBytes is the chunk size for snapshots and for queues that a shard split copies.
 	SnapshotChunkBytes int
-	// Pace rate-limits snapshots and shard splits: given the bytes just sent, it returns the delay before the next chunk. All replicas of a
+	// Throttle rate-limits snapshots and shard splits: given the bytes just sent, it returns the delay before the next chunk. All replicas of a
 	// node share it. It may be nil.
-	Pace func(bytes int) time.Duration
+	Throttle func(bytes int) time.Duration
 	// PageKeys is how many elements of an ordered set of a queue are read at a time: see queue.Config.
 	PageKeys int
 }

@@ -62,7 +62,7 @@ func (c *Call) isOpen() bool { return c.next != nil }
 func (s *service) start(c *Call) {
 	switch {
 	case !s.open(c):
-	case c.barrier > max(s.calls.barrier, s.machine.Cut()):
+	case c.barrier > max(s.calls.barrier, s.machine.Barrier()):
 		s.passBarrier(c)
 	default:
 		s.begin(c)
@@ -101,7 +101,9 @@ func (s *service) open(c *Call) bool {
 }
 
 // knows reports whether the shard's format supports a request. A node outside the shard cannot tell, so the leader checks again.
-func (s *service) knows(req wire.Request) bool { return Format(queue.Since(req)) <= s.applied.Format }
+func (s *service) knows(req wire.Request) bool {
+	return Format(queue.MinFormat(req)) <= s.applied.Format
+}
 
 const tooNew = "this action is available once all nodes are upgraded"
 
@@ -118,7 +120,7 @@ func longestWait(req wire.Request) time.Duration {
 func (s *service) route(c *Call) {
 	switch {
 	case s.hasLeft(c.Request):
-		c.respond(s, Result{Response: s.machine.Elsewhere(), At: s.position()})
+		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.lead.leading:
 		q := newOperation(request{req: c.Request, raw: c.raw, from: c, arrived: c.arrived})
 		c.holder = q
@@ -151,8 +153,8 @@ func (s *service) retryParked() {
 func (c *Call) respond(s *service, res Result) {
 	c.reached(s, "is answered")
 	s.calls.remove(c)
-	if sentOn, is := res.Response.(*queue.Elsewhere); is {
-		c.barrier = max(c.barrier, sentOn.Cut)
+	if sentOn, is := res.Response.(*queue.Redirect); is {
+		c.barrier = max(c.barrier, sentOn.Barrier)
 	}
 	c.Done(res)
 }
@@ -224,16 +226,16 @@ func (s *service) release(req wire.Request, res Result) {
 	}
 	receive := req.(*wire.ReceiveMessageRequest)
 	if wire.IsFIFO(receive.Name) && receive.ReceiveRequestAttemptID != "" {
-		s.env.Host.Mark("messages of a client that has gone left for its next attempt")
+		s.env.Host.Probe("messages of a client that has gone left for its next attempt")
 		return
 	}
-	s.env.Host.Mark("release messages of a client that has gone")
+	s.env.Host.Probe("release messages of a client that has gone")
 	cmd := &queue.ReleaseCommand{QueueName: receive.Name}
 	for _, m := range got.Messages {
 		cmd.Handles = append(cmd.Handles, m.ReceiptHandle)
 	}
 	s.start(&Call{Request: cmd, Done: func(res Result) {
-		if IsElsewhere(res) {
+		if IsRedirect(res) {
 			s.callShard(&shardCalls{}, s.cfg.next(cmd, s.cfg.Shard), cmd, func(Result) {})
 		}
 	}})

@@ -12,12 +12,12 @@ type command struct{ request }
 func (q *command) serve(s *service) {
 	if queue.Grows(q.req) {
 		if id := s.nodeWithoutSpace(); id != 0 {
-			s.env.Host.Mark("message refused, a disk is nearly full")
+			s.env.Host.Probe("message refused, a disk is nearly full")
 			s.finish(&q.request, unavailable(fmt.Sprintf(noSpaceText, id)))
 			return
 		}
 	}
-	s.barrier = max(s.barrier, queue.CutOf(q.req))
+	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
 	if s.mayEnqueue(&q.request, q.raw) {
 		s.proposer.add(pending{q: q, raw: q.raw})
 	}

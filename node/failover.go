@@ -6,9 +6,9 @@ import "go.etcd.io/raft/v3"
 // follower that sees this forgets the leader and campaigns. This is only a hint, and safety does not depend on it: followers that still
 // hear the leader reject the pre-vote.
 
-// Gone reports that a peer's process seems to have exited, because it refuses connections. At worst, a wrong or late report makes calls
+// PeerExited reports that a peer's process seems to have exited, because it refuses connections. At worst, a wrong or late report makes calls
 // that were forwarded to that peer fail with ServiceUnavailable.
-func (r *Replica) Gone(id NodeID) { r.gone = append(r.gone, id) }
+func (r *Replica) PeerExited(id NodeID) { r.gone = append(r.gone, id) }
 
 // noteGone gives up waiting for the answers of a node whose process has ended, and forgets it if it led.
 func (r *Replica) noteGone(id NodeID) {
@@ -19,7 +19,7 @@ func (r *Replica) noteGone(id NodeID) {
 	if s := r.raft.BasicStatus(); MemberID(s.Lead).Node() != id || s.RaftState != raft.StateFollower {
 		return
 	}
-	r.env.Host.Mark("leader forgotten because its process has ended")
+	r.env.Host.Probe("leader forgotten because its process has ended")
 	_ = r.raft.ForgetLeader()
 	r.observeLeader()
 	r.lead.gone, r.lead.goneAt = id, r.clock.ticks
@@ -37,7 +37,7 @@ const (
 // If none wins, raft's election timeout applies as usual.
 func (r *Replica) campaignInTurn() {
 	if r.lead.gone != 0 && r.clock.ticks == r.lead.goneAt+firstStands+nextStands*r.electionTurn(r.lead.gone) {
-		r.env.Host.Mark("election called because the leader has gone")
+		r.env.Host.Probe("election called because the leader has gone")
 		_ = r.raft.Campaign()
 	}
 }

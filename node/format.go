@@ -126,7 +126,7 @@ func (r *Replica) upgradeFormat() {
 	to := r.commonFormat()
 	if to <= max(r.applied.Format, r.formats.proposed) {
 		if !r.formats.delayed {
-			r.env.Host.Mark("newer format waits for a member")
+			r.env.Host.Probe("newer format waits for a member")
 		}
 		r.formats.delayed = true
 		return
@@ -156,7 +156,7 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 		logf(r.cfg.Shard, "upgraded the data format from %d to %d; older binaries can no longer open this data",
 			r.applied.Format, h.Format)
 	}
-	r.env.Host.Mark("format raised")
+	r.env.Host.Probe("format raised")
 	r.applied.Format = h.Format
 	return nil
 }

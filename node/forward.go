@@ -79,8 +79,8 @@ func (s *service) seekLeader() {
 		return
 	}
 	all := slices.Concat(s.cfg.Peers, s.members.Voters)
-	if s.cfg.Known != nil {
-		all = append(all, s.cfg.Known()...)
+	if s.cfg.KnownNodes != nil {
+		all = append(all, s.cfg.KnownNodes()...)
 	}
 	slices.Sort(all)
 	for _, p := range slices.Compact(all) {
@@ -97,7 +97,7 @@ func (s *service) showLeader(to MemberID) {
 		if next := s.members.ID(to.Node()); to < next && s.applied.Format > codec.Format2 && !s.changeInProgress() {
 			to = next
 		}
-		s.env.Host.Mark("leader shows itself to a node outside")
+		s.env.Host.Probe("leader shows itself to a node outside")
 		s.sendRaft(&raftpb.Message{
 			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.member)), To: new(uint64(to)), Term: &s.lead.term, Commit: new(uint64(0)),
 		})
@@ -128,7 +128,7 @@ func (s *service) recallForwarded(after time.Duration, which func(*sentCall) boo
 		f, ok := c.holder.(*sentCall)
 		switch {
 		case !ok || !which(f):
-		case queue.Reads(c.Request):
+		case queue.IsRead(c.Request):
 			s.forwards.take(f.id)
 			s.park(c)
 		default:

@@ -79,12 +79,12 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	if f.term != s.sessions.term {
 		// This replica no longer knows which calls it has seen in that term. It may have carried out another copy of this call,
 		// so it must not say that it has not. It says nothing.
-		s.env.Host.Mark("forwarded in a leadership that is forgotten")
+		s.env.Host.Probe("forwarded in a leadership that is forgotten")
 		return nil
 	}
 	seen := s.sessions.of(from, f.boot)
 	if seen.has(f.id) {
-		s.env.Host.Mark("forwarded call repeated by the network")
+		s.env.Host.Probe("forwarded call repeated by the network")
 		return nil
 	}
 	q := newOperation(request{
@@ -94,7 +94,7 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	seen.calls[f.id] = q
 	seen.forget(f.low)
 	if !s.lead.leading {
-		s.env.Host.Mark("forwarded to a node that does not lead")
+		s.env.Host.Probe("forwarded to a node that does not lead")
 		s.giveBack(q)
 		return nil
 	}

@@ -187,9 +187,9 @@ func (r *Replica) receiveFrame(from NodeID, b []byte) {
 	r.peer(from).heard = r.elapsed()
 	if err := r.dispatch(from, b); err != nil {
 		if errors.Is(err, ErrNewerFormat) {
-			r.env.Host.Mark("frame of a newer format dropped")
+			r.env.Host.Probe("frame of a newer format dropped")
 		} else {
-			r.env.Host.Mark("malformed frame dropped")
+			r.env.Host.Probe("malformed frame dropped")
 		}
 		r.env.Host.Logf(r.cfg.Shard, "dropped a frame of %d bytes from node %d: %v", len(b), from, err)
 	}

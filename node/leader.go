@@ -48,7 +48,7 @@ func (r *Replica) observeLeader() {
 		logf(r.cfg.Shard, "node %d is the leader for term %d", l.leader, l.term)
 	}
 	if old.asleep && !old.leading {
-		r.env.Host.Mark("sleeping shard has lost its leader")
+		r.env.Host.Probe("sleeping shard has lost its leader")
 	}
 	r.lead = l
 	if old.leading {
@@ -68,13 +68,13 @@ func (r *Replica) observeLeader() {
 // so it would believe in that leader for ever, and vote for no other.
 func (r *Replica) forgetSilentLeader() {
 	if r.lead.leader != 0 && r.elapsed()-max(r.lead.since, r.lead.heard) > r.electionTimeout() {
-		r.env.Host.Mark("silent leader forgotten by a node that may not stand for election")
+		r.env.Host.Probe("silent leader forgotten by a node that may not stand for election")
 		_ = r.raft.ForgetLeader()
 	}
 }
 
 func (r *Replica) loseLeadership() {
-	r.env.Host.Mark("leader deposed")
+	r.env.Host.Probe("leader deposed")
 	r.snapshots.dropPrepared()
 	r.service.endLeadership()
 	r.abandonChange()
@@ -124,7 +124,7 @@ func (r *Replica) transferToPreferred() {
 		to = r.successor()
 	}
 	if to != r.cfg.Node && r.canLead(to) && !r.env.Clocks.Clock(to).drained {
-		r.env.Host.Mark("leadership handed to the preferred node")
+		r.env.Host.Probe("leadership handed to the preferred node")
 		r.lead.transfers++
 		r.lead.since = r.elapsed()
 		r.transferLeadershipTo(to)
@@ -197,10 +197,10 @@ type leaving struct {
 	done      []func() // called when this replica does not lead any more
 }
 
-// Leave starts a graceful shutdown. From then on the replica does not campaign, and if it leads, it transfers leadership as soon as another
+// PrepareStop starts a graceful shutdown. From then on the replica does not campaign, and if it leads, it transfers leadership as soon as another
 // voter can take it. A later Advance calls done: the next one if this replica is not the leader, otherwise once another replica leads or
 // this one has stepped down for lack of a quorum.
-func (r *Replica) Leave(done func()) {
+func (r *Replica) PrepareStop(done func()) {
 	r.leaving.requested = true
 	r.wake()
 	r.leaving.done = append(r.leaving.done, done)
@@ -213,7 +213,7 @@ func (r *Replica) continueLeaving() {
 	case !d.requested:
 	case r.lead.leading:
 		d.ledTerm = r.lead.term
-		r.env.Host.Mark("leader hands over before its node stops")
+		r.env.Host.Probe("leader hands over before its node stops")
 		r.transferLeadership()
 	case d.ledTerm == 0, d.ledTerm == r.lead.term, r.lead.leader != 0: // it has not led, or has stepped down, or another one leads
 		for _, done := range d.done {

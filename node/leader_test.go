@@ -96,7 +96,7 @@ func TestANodeThatIsLowOnDiskAsksOneAfterAnotherToLeadUntilOneTakesOver(t *testi
 			}
 			return slices.Contains(asked, f.to)
 		}
-		leader.SetSpace(Low)
+		leader.SetSpace(SpaceLow)
 		w.run(time.Duration(4*nodes) * leader.electionTimeout())
 		if leader.Status().Leading {
 			t.Errorf("one of %d nodes still leads, and has asked nodes %v", nodes, asked)

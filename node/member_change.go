@@ -39,17 +39,17 @@ const (
 
 // Errors of [Replica.ChangeMembers]. Except for ErrOutcomeUnknown, they mean that nothing has changed.
 var (
-	ErrChangeUnderWay = errors.New("another membership change is in progress in the shard")
-	ErrBusy           = errors.New("the shard cannot accept a membership change right now; retry later")
-	ErrIsMember       = errors.New("the node is already a member of the shard")
-	ErrNotMember      = errors.New("the node is not a member of the shard")
-	ErrWasRemoved     = errors.New("the node was removed from the shard and cannot rejoin with the same id")
-	ErrOldFormat      = errors.New("a removed node can rejoin only after all nodes are upgraded")
-	ErrLastVoter      = errors.New("the shard's last voter cannot be removed")
-	ErrTooFewAlive    = errors.New("the remaining voters would not have a reachable quorum")
-	ErrTooFewStay     = errors.New("the shard has lost another voter since this removal was planned")
-	// ErrLeads means that the node to be removed is the leader. It has started a leadership transfer, if another voter can lead.
-	ErrLeads = errors.New("the node is the shard's leader; retry after the leadership transfer")
+	ErrChangeInProgress = errors.New("another membership change is in progress in the shard")
+	ErrBusy             = errors.New("the shard cannot accept a membership change right now; retry later")
+	ErrIsMember         = errors.New("the node is already a member of the shard")
+	ErrNotMember        = errors.New("the node is not a member of the shard")
+	ErrWasRemoved       = errors.New("the node was removed from the shard and cannot rejoin with the same id")
+	ErrOldFormat        = errors.New("a removed node can rejoin only after all nodes are upgraded")
+	ErrLastVoter        = errors.New("the shard's last voter cannot be removed")
+	ErrWouldLoseQuorum  = errors.New("the remaining voters would not have a reachable quorum")
+	ErrTooFewVoters     = errors.New("the shard has lost another voter since this removal was planned")
+	// ErrIsLeader means that the node to be removed is the leader. It has started a leadership transfer, if another voter can lead.
+	ErrIsLeader = errors.New("the node is the shard's leader; retry after the leadership transfer")
 	// ErrOutcomeUnknown means that the leader stepped down before a quorum knew of the change.
 	ErrOutcomeUnknown = errors.New("the leader stepped down; the membership change may or may not take effect")
 )
@@ -113,7 +113,7 @@ func (r *Replica) startChange(a requestedChange) error {
 	case a.Kind == PromoteMember:
 		return r.promote(a)
 	case r.changeInProgress():
-		return ErrChangeUnderWay
+		return ErrChangeInProgress
 	case a.Member < m.ID(id):
 		return ErrWasRemoved
 	case a.Member > m.ID(id):
@@ -129,15 +129,15 @@ func (r *Replica) startChange(a requestedChange) error {
 	case m.IsOnly(id):
 		return ErrLastVoter
 	case id == r.cfg.Node:
-		r.env.Host.Mark("leader asked to remove itself")
+		r.env.Host.Probe("leader asked to remove itself")
 		r.transferLeadership()
-		return ErrLeads
+		return ErrIsLeader
 	case m.IsVoter(id) && len(m.Voters) <= a.Keep:
-		r.env.Host.Mark("removal refused, too few would stay")
-		return ErrTooFewStay
+		r.env.Host.Probe("removal refused, too few would stay")
+		return ErrTooFewVoters
 	case m.IsVoter(id) && !r.quorumWithout(id):
-		r.env.Host.Mark("removal refused, too few are alive")
-		return ErrTooFewAlive
+		r.env.Host.Probe("removal refused, too few are alive")
+		return ErrWouldLoseQuorum
 	}
 	return r.proposeChange(raftpb.ConfChangeRemoveNode, id, "", a.done)
 }
@@ -225,10 +225,10 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 func (r *Replica) logChange(index uint64, change *raftpb.ConfChangeSingle) {
 	r.env.Host.Logf(r.cfg.Shard, "membership change: %v for node %d at entry %d", change.GetType(), MemberID(change.GetNodeId()).Node(), index)
 	if change.GetType() == raftpb.ConfChangeAddNode {
-		r.env.Host.Mark("learner promoted")
+		r.env.Host.Probe("learner promoted")
 	}
 	if index <= r.foundLast {
-		r.env.Host.Mark("membership change applied again after a restart")
+		r.env.Host.Probe("membership change applied again after a restart")
 	}
 }
 
@@ -253,7 +253,7 @@ func (r *Replica) spreadChange() {
 // abandonChange ends the wait for a change when the leadership ends.
 func (r *Replica) abandonChange() {
 	if p := r.changes.pending; p != nil {
-		r.env.Host.Mark("membership change left undecided by its leader")
+		r.env.Host.Probe("membership change left undecided by its leader")
 		r.changes.pending = nil
 		p.done(ErrOutcomeUnknown)
 	}
@@ -268,7 +268,7 @@ func (r *Replica) isOutside() bool { return r.members.IsEmpty() || r.isRemoved()
 // noteRemoved is called when a member says that this node was removed.
 func (r *Replica) noteRemoved() {
 	if !r.isRemoved() {
-		r.env.Host.Mark("removed node told so by a member")
+		r.env.Host.Probe("removed node told so by a member")
 	}
 	r.changes.toldRemoved = true
 }
@@ -291,14 +291,14 @@ func (r *Replica) shareCommitted(m *raftpb.Message) {
 		committed := min(m.GetIndex(), r.applied.Index)
 		term, err := r.log.Term(committed)
 		if err == nil && m.GetIndex() < r.log.Last() { // it must refuse its vote, and never stands for election itself
-			r.env.Host.Mark("removed node tells a member what is committed")
+			r.env.Host.Probe("removed node tells a member what is committed")
 			r.sendRaft(&raftpb.Message{
 				Type: raftpb.MsgApp.Enum(), From: m.To, To: m.From, Term: new(m.GetTerm() - 1),
 				Index: &committed, LogTerm: &term, Commit: &committed,
 			})
 		}
 	case own.Lead == raft.None && m.GetCommit() > own.GetCommit():
-		r.env.Host.Mark("member learns what is committed from one that asks for its vote")
+		r.env.Host.Probe("member learns what is committed from one that asks for its vote")
 		r.step(&raftpb.Message{
 			Type: raftpb.MsgApp.Enum(), From: m.From, To: m.To, Term: new(own.GetTerm()),
 			Index: m.Index, LogTerm: m.LogTerm, Commit: m.Commit,

@@ -72,7 +72,7 @@ func TestMemberChangesGoOneByOne(t *testing.T) {
 	r.ChangeMembers(MemberChange{Kind: AddMember, Member: 3}, func(err error) { second = err })
 	r.Advance()
 	r.Advance()
-	if first != nil || !errors.Is(second, ErrChangeUnderWay) {
+	if first != nil || !errors.Is(second, ErrChangeInProgress) {
 		t.Errorf("the first change: %v, the second: %v", first, second)
 	}
 }

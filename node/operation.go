@@ -48,7 +48,7 @@ func (internal) takeBack(*service, Position) {}
 func (internal) reached(*service, string)    {}
 
 func newOperation(q request) operation {
-	if queue.Reads(q.req) {
+	if queue.IsRead(q.req) {
 		return &read{request: q}
 	}
 	if _, ok := q.req.(*wire.ReceiveMessageRequest); ok {

@@ -21,7 +21,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		return
 	}
 	if r.isDuplicateAppend(m) {
-		r.env.Host.Mark("entries not sent twice in a tick")
+		r.env.Host.Probe("entries not sent twice in a tick")
 		return
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && (r.stepsAside() || r.isRemoved()) {
@@ -98,7 +98,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	case sender.Node() != from || to.Node() != r.cfg.Node:
 		return fmt.Errorf("raft message from %d to %d", m.GetFrom(), m.GetTo())
 	case sender < r.members.ID(from):
-		r.env.Host.Mark("raft message of a removed member dropped")
+		r.env.Host.Probe("raft message of a removed member dropped")
 		r.tellRemoved(sender)
 		return nil
 	case r.rejoining:
@@ -107,27 +107,27 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.rejoin(to, m)
 		return nil
 	case to != r.member, sender < r.peer(from).member:
-		r.env.Host.Mark("raft message of or for an earlier member dropped")
+		r.env.Host.Probe("raft message of or for an earlier member dropped")
 		return nil
 	case m.GetType() == raftpb.MsgSnap || m.GetType() == raftpb.MsgProp:
 		return fmt.Errorf("raft message of type %v", m.GetType())
 	case r.members.IsEmpty() && (m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote):
 		return fmt.Errorf("vote requested before this node has joined the shard")
 	case m.GetType() == raftpb.MsgTimeoutNow && !r.clock.mayCampaign(r):
-		r.env.Host.Mark("leadership declined because of the clock")
+		r.env.Host.Probe("leadership declined because of the clock")
 		return nil
 	case m.GetType() == raftpb.MsgTimeoutNow && r.leaving.requested:
-		r.env.Host.Mark("leadership declined before the node stops")
+		r.env.Host.Probe("leadership declined before the node stops")
 		return nil
 	case !r.incarnationsMatch(from, l.from, l.to):
-		r.env.Host.Mark("raft message of a life that does not count")
+		r.env.Host.Probe("raft message of a life that does not count")
 		return nil
 	}
 	if m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat {
 		r.lead.heard = r.elapsed()
 	}
 	if m.GetType() == raftpb.MsgApp && r.stepsAside() {
-		r.env.Host.Mark("entries not taken, the disk is full")
+		r.env.Host.Probe("entries not taken, the disk is full")
 		return nil
 	}
 	r.noteAck(sender, m)
@@ -242,7 +242,7 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 	}
 	p.become(sender)
 	if sender < p.member || !opened.keeps(p.acked, r.member) {
-		r.env.Host.Mark("peer rolled back")
+		r.env.Host.Probe("peer rolled back")
 		r.env.Host.Logf(r.cfg.Shard, "rejecting node %d, whose disk was rolled back: it had acknowledged %+v, but restarted with %+v",
 			from, p.acked, opened)
 		r.send(from, newFrame(frameRolledBack, &rolledBackFrame{incarnation, p.acked.term, p.acked.last}))

@@ -72,7 +72,7 @@ func TestALongPollOutlivesAHandOver(t *testing.T) {
 	w.do(old, &wire.CreateQueueRequest{QueueName: "q"})
 	polls := []*clientCall{submit(w.replicas[1], longPoll("q")), submit(w.replicas[2], longPoll("q"))}
 	w.settle()
-	old.Leave(func() {})
+	old.PrepareStop(func() {})
 	w.run(time.Second)
 	next := w.leader()
 	if next == old || next.Status().Polls != len(polls) {

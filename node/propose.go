@@ -45,7 +45,7 @@ func (p *proposer) add(c pending) {
 // mayEnqueue says whether a command can wait for the next log entry. If there are too many, the request is refused.
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
 	if s.proposer.bytes > 0 && s.proposer.bytes+len(raw) > s.cfg.MaxPendingBytes {
-		s.env.Host.Mark("too many pending bytes")
+		s.env.Host.Probe("too many pending bytes")
 		s.finish(q, unavailable("too many requests are waiting to be written to the log"))
 		return false
 	}
@@ -136,7 +136,7 @@ func (s *service) mayPropose() bool {
 func (s *service) proposeEntry(format Format, commands []pending) bool {
 	p := &s.proposer
 	header := store.EntryHeader{Format: format, Proposer: s.cfg.Node, Boot: s.boot, Seq: p.seq + 1, Count: len(commands)}
-	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Cut: max(s.barrier, s.machine.Cut())}
+	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Barrier: max(s.barrier, s.machine.Barrier())}
 	if _, err := io.ReadFull(s.env.Random, header.Stamp.Seed[:]); err != nil {
 		s.fail(fmt.Errorf("read random bytes: %w", err))
 		return false
@@ -152,7 +152,7 @@ func (s *service) proposeEntry(format Format, commands []pending) bool {
 	if s.raft.Propose(data) != nil {
 		// Raft takes no proposals during a leadership transfer or when too much of the log is uncommitted. Nothing was
 		// written, so the commands go on waiting.
-		s.env.Host.Mark("proposal refused by raft")
+		s.env.Host.Probe("proposal refused by raft")
 		return false
 	}
 	for _, c := range commands {
@@ -176,7 +176,7 @@ func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 	if own.term == term {
 		return own.commands
 	}
-	s.env.Host.Mark("proposal lost to another leader")
+	s.env.Host.Probe("proposal lost to another leader")
 	for _, c := range own.commands {
 		s.leave(c)
 		s.giveBack(c.q)
@@ -208,7 +208,7 @@ func (s *service) hideEntry() {
 		return
 	}
 	s.proposer.entry = nil
-	s.env.Host.Mark("outcome of commands hidden in a snapshot")
+	s.env.Host.Probe("outcome of commands hidden in a snapshot")
 	for _, c := range own.commands {
 		s.leave(c)
 		s.finish(c.q.base(), unavailable("the outcome is unknown because the replica was restored from a snapshot"))

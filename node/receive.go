@@ -11,11 +11,11 @@ import (
 // its emptiness is confirmed like a read, and then it is answered, or waits for messages (polls.go).
 type receive struct {
 	request
-	order     uint64          // of arrival among the leader's receives
-	queueID   queue.ID        // of the queue that has its name now
-	end       time.Duration   // of its wait
-	heapIndex int             // in the heap of ends; -1 if it does not wait
-	departed  queue.Departure // messages that it has moved to a dead-letter queue of another shard
+	order     uint64               // of arrival among the leader's receives
+	queueID   queue.ID             // of the queue that has its name now
+	end       time.Duration        // of its wait
+	heapIndex int                  // in the heap of ends; -1 if it does not wait
+	departed  queue.OutboxPosition // messages that it has moved to a dead-letter queue of another shard
 }
 
 func (q *receive) message() *wire.ReceiveMessageRequest { return q.req.(*wire.ReceiveMessageRequest) }
@@ -42,7 +42,7 @@ func (s *service) tryReceive(q *receive) bool {
 	q.end = q.arrived + time.Duration(req.WaitTimeSeconds.Or(s.machine.WaitSeconds(id)))*time.Second
 	visible := s.machine.Visible(id)
 	switch {
-	case s.machine.Repeats(req):
+	case s.machine.IsRetry(req):
 		s.take(q, int(req.MaxNumberOfMessages.Or(1)))
 	case visible == 0 && !s.visibleByNow(id):
 		return false
@@ -101,15 +101,15 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 	if s.divertApplied(q, got) {
 		return
 	}
-	if got.Departed != (queue.Departure{}) {
-		q.departed = got.Departed
+	if got.Transferred != (queue.OutboxPosition{}) {
+		q.departed = got.Transferred
 	}
 	messages, ok := got.Response.(*wire.ReceiveMessageResponse)
 	if !ok || len(messages.Messages) > 0 || q.canceled || !s.lead.ready || !s.mayWait(q) {
 		s.respondToReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
 		return
 	}
-	s.env.Host.Mark("receive overtaken, waits on")
+	s.env.Host.Probe("receive overtaken, waits on")
 	q.queueID, _ = s.machine.Lookup(q.req.Queue())
 	q.emptyAt = at
 	s.startWaiting(q)
@@ -140,7 +140,7 @@ func (s *service) respondToReceive(q *receive, res Result) {
 		s.finish(&q.request, res)
 		return
 	}
-	s.env.Host.Mark("answer held back until dead letters have arrived")
+	s.env.Host.Probe("answer held back until dead letters have arrived")
 	q.from.reached(s, "waits for dead letters to arrive")
 	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
 }

@@ -107,7 +107,7 @@ func TestANodeWhoseShardHasMovedAwayForgetsIt(t *testing.T) {
 	next.Node, next.Join = 4, true
 	w.open(next)
 	for _, r := range w.replicas {
-		r.cfg.Known = func() []NodeID { return []NodeID{1, 2, 3, 4} }
+		r.cfg.KnownNodes = func() []NodeID { return []NodeID{1, 2, 3, 4} }
 	}
 	w.lose = func(f onTheWay) bool { return f.from == 3 || f.to == 3 }
 	w.changeMembers(AddMember, 4)

@@ -25,7 +25,7 @@ func (still) WakeAt(time.Duration)            {}
 func (still) Send(NodeID, ShardID, []byte)    {}
 func (still) Logf(ShardID, string, ...any)    {}
 func (still) Debugf(ShardID, string, ...any)  {}
-func (still) Mark(string)                     {}
+func (still) Probe(string)                    {}
 func (s still) Fail(shard ShardID, err error) { s.t.Errorf("shard %d failed: %v", shard, err) }
 func (still) Read(random []byte) (n int, _ error) {
 	return copy(random, bytes.Repeat([]byte{7}, len(random))), nil

@@ -11,7 +11,7 @@ import (
 
 // retryResponse returns the response to a recently applied attempt of the same call, or nil.
 func (s *service) retryResponse(q *request) wire.Response {
-	answer, until := s.machine.Repeated(q.req)
+	answer, until := s.machine.OriginalResponse(q.req)
 	if answer == nil || until < s.now() {
 		return nil
 	}
@@ -19,7 +19,7 @@ func (s *service) retryResponse(q *request) wire.Response {
 }
 
 func (s *service) finishRetry(q operation) {
-	s.env.Host.Mark("repeated send recognised")
+	s.env.Host.Probe("repeated send recognised")
 	answer := s.retryResponse(q.base())
 	s.machine.AcknowledgeRetry(q.base().req.By().Attempt)
 	s.finish(q.base(), Result{Response: answer, At: s.position()})

@@ -45,7 +45,7 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 	id := s.shardCalls.id
 	*calls = append(*calls, id)
 	s.shardCalls.open[id] = func(res Result) {
-		if IsElsewhere(res) {
+		if IsRedirect(res) {
 			s.callShard(calls, s.cfg.next(req, shard), req, then)
 			return
 		}

@@ -88,14 +88,14 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 	in, head := r.snapshots.incoming, f.chunkHead
 	ack := newFrame(frameChunkAck, &head)
 	switch {
-	case r.space == Full, r.elapsed() < r.snapshots.rejectUntil:
-		r.env.Host.Mark("snapshot not taken, the disk is full")
+	case r.space == SpaceFull, r.elapsed() < r.snapshots.rejectUntil:
+		r.env.Host.Probe("snapshot not taken, the disk is full")
 		return nil
 	case r.log.Restarting(), in != nil && in.syncing && in.index > r.applied.Index:
 		return nil // another snapshot is about to become the state; this chunk will be sent again
 	case head.index <= r.applied.Index:
 		// An earlier acknowledgement may have been lost, so the sender does not know that this replica has the snapshot.
-		r.env.Host.Mark("snapshot sent to a node that has it")
+		r.env.Host.Probe("snapshot sent to a node that has it")
 		r.send(from, ack)
 		return nil
 	case in == nil || in.from != from || in.index != head.index || in.term != head.term:
@@ -160,9 +160,9 @@ func (r *Replica) dropUseless() {
 	}
 	switch refused := in.durable && r.raft.BasicStatus().GetCommit() < in.index; {
 	case refused:
-		r.env.Host.Mark("snapshot of an earlier leader refused")
+		r.env.Host.Probe("snapshot of an earlier leader refused")
 	case in.index <= r.applied.Index:
-	case r.space == Full && !in.syncing:
+	case r.space == SpaceFull && !in.syncing:
 		r.snapshots.rejectUntil = r.elapsed() + snapshotBackoff
 	default:
 		return
@@ -238,9 +238,9 @@ func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
 
 // install makes a received snapshot the replica's state.
 func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
-	r.env.Host.Mark("snapshot installed")
+	r.env.Host.Probe("snapshot installed")
 	if r.members.IsEmpty() {
-		r.env.Host.Mark("snapshot installed by a node that joins")
+		r.env.Host.Probe("snapshot installed by a node that joins")
 	}
 	r.snapshots.incoming = nil
 	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, generation)
@@ -263,7 +263,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
 	}
-	if r.machine, err = queue.Open(r.state, r.cfg.Machine(r.env.Host.Mark)); err != nil {
+	if r.machine, err = queue.Open(r.state, r.cfg.Machine(r.env.Host.Probe)); err != nil {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
 	}

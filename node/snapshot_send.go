@@ -99,7 +99,7 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 		r.fail(fmt.Errorf("encode raft message: %w", err))
 		return
 	}
-	r.env.Host.Mark("snapshot sent")
+	r.env.Host.Probe("snapshot sent")
 	s.prepared, s.outgoing = nil, o
 	o.member, o.message, o.ackTimeout = MemberID(m.GetTo()), message, chunkTicks*r.cfg.Tick
 	o.to = o.member.Node()
@@ -135,8 +135,8 @@ func (r *Replica) sendChunk() {
 	o.frame = codec.Append(startFrameOf(o.member, frameChunk, 62+len(pairs)), &chunkFrame{chunkHead: head, last: o.last})
 	o.frame = append(o.frame, pairs...)
 	o.firstSent = r.elapsed()
-	if r.cfg.Pace != nil {
-		o.due = o.firstSent + r.cfg.Pace(len(o.frame))
+	if r.cfg.Throttle != nil {
+		o.due = o.firstSent + r.cfg.Throttle(len(o.frame))
 	}
 	r.sendFrame(o)
 }
@@ -165,7 +165,7 @@ func (r *Replica) adaptAckTimeout(o *outgoingSnapshot) {
 // another one if that is still needed.
 func (r *Replica) restartSnapshot(to NodeID) {
 	if o := r.snapshots.outgoing; o != nil && o.to == to {
-		r.env.Host.Mark("snapshot forgotten by its receiver")
+		r.env.Host.Probe("snapshot forgotten by its receiver")
 		r.endOutgoing(raft.SnapshotFailure)
 	}
 }
@@ -176,7 +176,7 @@ func (r *Replica) resendChunk() {
 	switch {
 	case o == nil:
 	case !r.lead.leading || o.frame != nil && r.elapsed()-o.firstSent >= giveUpTicks*r.cfg.Tick || !r.members.IsMember(o.to):
-		r.env.Host.Mark("snapshot given up")
+		r.env.Host.Probe("snapshot given up")
 		r.endOutgoing(raft.SnapshotFailure)
 	case o.frame != nil && r.elapsed()-o.lastSent >= o.ackTimeout:
 		o.ackTimeout *= 2

@@ -214,7 +214,7 @@ func TestTheNextChunkWaitsForItsTime(t *testing.T) {
 	var now time.Duration
 	var sent [][]byte
 	r := sender(t, &now, &sent)
-	r.cfg.Pace = func(bytes int) time.Duration { return time.Duration(bytes) * time.Second }
+	r.cfg.Throttle = func(bytes int) time.Duration { return time.Duration(bytes) * time.Second }
 	r.sendChunk()
 	due := time.Duration(len(sent[0])) * time.Second
 	r.acknowledge()

@@ -7,13 +7,13 @@ type Space uint8
 
 // The kinds of Space.
 const (
-	// Ample means that there is space for new messages.
-	Ample Space = iota
-	// Low means that the node should not lead, and does not count toward the quorum that accepts new messages. Peers learn of it from
+	// SpaceOK means that there is space for new messages.
+	SpaceOK Space = iota
+	// SpaceLow means that the node should not lead, and does not count toward the quorum that accepts new messages. Peers learn of it from
 	// pings.
-	Low
-	// Full means that only the small writes of receives and deletes still fit.
-	Full
+	SpaceLow
+	// SpaceFull means that only the small writes of receives and deletes still fit.
+	SpaceFull
 )
 
 // A node that runs out of disk space cannot persist votes or entries, so it degrades before that point. When its space is low, it transfers
@@ -26,7 +26,7 @@ func (r *Replica) SetSpace(s Space) { r.space = s }
 // isLow says whether a voter is known to be low on space.
 func (r *Replica) isLow(p NodeID) bool {
 	if p == r.cfg.Node {
-		return r.space != Ample
+		return r.space != SpaceOK
 	}
 	return r.env.Clocks.Clock(p).lowOnDisk && r.respondsToPings(p)
 }
@@ -44,7 +44,7 @@ func (r *Replica) quorumHasSpace() bool {
 
 // nodeWithoutSpace returns a node whose lack of disk space forces new messages to be rejected, or 0. A leader always needs space itself.
 func (r *Replica) nodeWithoutSpace() NodeID {
-	if r.space == Full {
+	if r.space == SpaceFull {
 		return r.cfg.Node
 	}
 	if i := slices.IndexFunc(r.members.Voters, r.isLow); i >= 0 && !r.quorumHasSpace() {
@@ -54,10 +54,12 @@ func (r *Replica) nodeWithoutSpace() NodeID {
 }
 
 // stepsAside says that this node takes nothing from its leader, because its disk is full and the others can do without it.
-func (r *Replica) stepsAside() bool { return r.space == Full && !r.lead.leading && r.quorumHasSpace() }
+func (r *Replica) stepsAside() bool {
+	return r.space == SpaceFull && !r.lead.leading && r.quorumHasSpace()
+}
 
 // wantsOthersToLead says that this node leads only if no other can.
-func (r *Replica) wantsOthersToLead() bool { return r.drained || r.space != Ample }
+func (r *Replica) wantsOthersToLead() bool { return r.drained || r.space != SpaceOK }
 
 // noSpaceText tells a client why its message was rejected.
 const noSpaceText = "node %d is low on disk space, so sends are rejected until messages are deleted; receives and deletes still work"

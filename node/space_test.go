@@ -13,7 +13,7 @@ func refusedForSpace(res Result) bool {
 }
 
 func TestWithoutRoomOnAMajorityOfDisksSendsAreRefusedAndConsumersGoOn(t *testing.T) {
-	for _, space := range []Space{Low, Full} {
+	for _, space := range []Space{SpaceLow, SpaceFull} {
 		for roomy := range 3 { // the leader, or another one
 			w := newWorld(t, 3)
 			w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "m"))
@@ -36,7 +36,7 @@ func TestWithoutRoomOnAMajorityOfDisksSendsAreRefusedAndConsumersGoOn(t *testing
 			handle := receive.res.Response.(*wire.ReceiveMessageResponse).Messages[0].ReceiptHandle
 			w.do(w.leader(), &wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: handle})
 			for _, r := range w.replicas {
-				r.SetSpace(Ample)
+				r.SetSpace(SpaceOK)
 			}
 			w.run(time.Second)
 			w.do(w.leader(), sendTo("q", "n"))
@@ -49,12 +49,12 @@ func TestAFullNodeStepsAsideAndComesBackWhenItHasRoom(t *testing.T) {
 		w := newWorld(t, 3)
 		w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 		r := w.replicas[full]
-		r.SetSpace(Low)
+		r.SetSpace(SpaceLow)
 		w.run(5 * time.Second)
 		if w.leader() == r {
 			t.Fatalf("node %d leads although its disk is nearly full", full+1)
 		}
-		r.SetSpace(Full)
+		r.SetSpace(SpaceFull)
 		w.run(time.Second)
 		before := r.log.Last()
 		for range 10 {
@@ -64,7 +64,7 @@ func TestAFullNodeStepsAsideAndComesBackWhenItHasRoom(t *testing.T) {
 		if r.log.Last() != before {
 			t.Errorf("node %d has stored entries %d to %d although its disk is full", full+1, before+1, r.log.Last())
 		}
-		r.SetSpace(Ample)
+		r.SetSpace(SpaceOK)
 		w.run(5 * time.Second)
 		if leader := w.leader(); r.applied.Index != leader.applied.Index {
 			t.Errorf("node %d has applied %d entries of %d after there was room again", full+1, r.applied.Index, leader.applied.Index)

@@ -21,10 +21,10 @@ type splitTable struct {
 	waiting []operation   // for the queue that is leaving
 }
 
-// IsElsewhere reports that a request had no effect because a shard split has moved its queue. The call can be submitted unchanged to the
+// IsRedirect reports that a request had no effect because a shard split has moved its queue. The call can be submitted unchanged to the
 // shard that [NextShard] returns.
-func IsElsewhere(res Result) bool {
-	_, is := res.Response.(*queue.Elsewhere)
+func IsRedirect(res Result) bool {
+	_, is := res.Response.(*queue.Redirect)
 	return is
 }
 
@@ -37,7 +37,7 @@ func (c *Config) next(req wire.Request, shard ShardID) ShardID {
 // depend on events after that barrier, so it must not become part of the backup.
 func (s *service) passBarrier(c *Call) {
 	barrier := c.barrier
-	s.start(&Call{Request: &queue.CutCommand{Number: barrier}, Done: func(res Result) {
+	s.start(&Call{Request: &queue.BarrierCommand{Number: barrier}, Done: func(res Result) {
 		if res.Err == nil {
 			s.calls.barrier = max(s.calls.barrier, barrier)
 		}
@@ -51,19 +51,19 @@ func (s *service) passBarrier(c *Call) {
 	}})
 }
 
-// ToLeave returns how many queues a shard split has yet to move out of this shard.
-func (r *Replica) ToLeave() int {
-	n, _ := r.machine.ToLeave()
+// QueuesToMove returns how many queues a shard split has yet to move out of this shard.
+func (r *Replica) QueuesToMove() int {
+	n, _ := r.machine.PendingMigrations()
 	return n
 }
 
 // hasLeft says whether the queue of a request is in a later shard. No leader needs to say that, as it never comes back. But a send that was
 // applied here is answered from here.
 func (s *service) hasLeft(req wire.Request) bool {
-	if s.machine.Place(req) != queue.Left {
+	if s.machine.Place(req) != queue.Migrated {
 		return false
 	}
-	answer, _ := s.machine.Repeated(req)
+	answer, _ := s.machine.OriginalResponse(req)
 	return answer == nil
 }
 
@@ -71,12 +71,12 @@ func (s *service) hasLeft(req wire.Request) bool {
 func (s *service) divert(q operation) bool {
 	b := q.base()
 	switch {
-	case s.machine.Place(b.req) == queue.OnLeave:
-		s.env.Host.Mark("request waits for a queue that changes its shard")
+	case s.machine.Place(b.req) == queue.Frozen:
+		s.env.Host.Probe("request waits for a queue that changes its shard")
 		b.from.reached(s, "waits while its queue changes its shard")
 		s.splits.waiting = append(s.splits.waiting, q)
 	case s.hasLeft(b.req):
-		s.finish(b, Result{Response: s.machine.Elsewhere(), At: s.position()})
+		s.finish(b, Result{Response: s.machine.Redirect(), At: s.position()})
 	default:
 		return false
 	}
@@ -85,7 +85,7 @@ func (s *service) divert(q operation) bool {
 
 // divertApplied is divert for an operation whose command was in the log.
 func (s *service) divertApplied(q operation, res queue.Result) bool {
-	switch _, is := res.Response.(*queue.Elsewhere); {
+	switch _, is := res.Response.(*queue.Redirect); {
 	case !is:
 		return false
 	case !s.lead.ready:
@@ -113,19 +113,19 @@ func (s *service) continueSplit() {
 	}
 	t.calls.drop(s)
 	t.next = s.elapsed() + s.cfg.Tick
-	switch part, to := s.machine.Leaving(t.after, s.cfg.SnapshotChunkBytes); {
+	switch part, to := s.machine.NextChunk(t.after, s.cfg.SnapshotChunkBytes); {
 	case part == nil:
-		n, name := s.machine.ToLeave()
+		n, name := s.machine.PendingMigrations()
 		if name != "" {
 			t.after = ""
 			s.submitSplitStep(&queue.CopyCommand{QueueName: name})
 		} else if n == 0 {
 			t.next = 0
 		}
-	case part.IsAhead() && s.nodeWithoutSpace() != 0: // the disks would have to hold both copies
-	case part.IsAhead() && (part.Last || s.copyStalled()) && s.machine.MayLeave():
-		s.submitSplitStep(&queue.LeaveCommand{})
-	case !part.IsAhead() || !part.Last: // else it waits for messages that may come back
+	case part.IsPrecopy() && s.nodeWithoutSpace() != 0: // the disks would have to hold both copies
+	case part.IsPrecopy() && (part.Last || s.copyStalled()) && s.machine.CanFreeze():
+		s.submitSplitStep(&queue.FreezeCommand{})
+	case !part.IsPrecopy() || !part.Last: // else it waits for messages that may come back
 		s.sendPart(part, ShardID(to))
 	}
 	s.machineOK()
@@ -133,7 +133,7 @@ func (s *service) continueSplit() {
 
 // copyStalled reports whether writes outpace the copy, so that delaying the cutover would not shorten it.
 func (s *service) copyStalled() bool {
-	t, behind := &s.splits, s.machine.Behind(s.splits.after)
+	t, behind := &s.splits, s.machine.CopyLag(s.splits.after)
 	if behind < t.behind || behind == math.MaxUint64 {
 		t.behind, t.nearer = behind, s.elapsed()
 	}
@@ -152,16 +152,16 @@ func (s *service) submitSplitStep(cmd wire.Request) {
 
 // sendPart sends a chunk of the moving queue to the new shard. Chunks before the cutover share the rate limit of snapshots, to protect the
 // clients of both shards.
-func (s *service) sendPart(part *queue.ArriveCommand, to ShardID) {
+func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
 	t, due := &s.splits, s.elapsed()
-	if part.IsAhead() && s.cfg.Pace != nil {
-		due += s.cfg.Pace(s.cfg.SnapshotChunkBytes)
+	if part.IsPrecopy() && s.cfg.Throttle != nil {
+		due += s.cfg.Throttle(s.cfg.SnapshotChunkBytes)
 	}
 	t.next = s.elapsed() + s.cfg.CallTimeout
 	s.callShard(&t.calls, to, part, func(res Result) {
-		switch has, ok := res.Response.(*queue.ArriveResponse); {
-		case ok && has.Came >= part.Number:
-			s.submitSplitStep(&queue.LeftCommand{Cut: has.Cut, Number: part.Number})
+		switch has, ok := res.Response.(*queue.IngestResponse); {
+		case ok && has.Ingested >= part.Number:
+			s.submitSplitStep(&queue.CutoverCommand{Barrier: has.Barrier, Number: part.Number})
 		case ok && has.After != t.after:
 			t.after, t.next = has.After, due
 		default:

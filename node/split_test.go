@@ -18,16 +18,16 @@ func TestACallFollowsItsQueueBehindTheBarrier(t *testing.T) {
 	for _, w := range []*world{parent, later} {
 		w.run(DefaultConfig().CallTimeout) // until the format is raised
 	}
-	parent.do(parent.leader(), &queue.CutCommand{Number: 5}, &queue.SplitCommand{Shards: 2, Leave: true})
+	parent.do(parent.leader(), &queue.BarrierCommand{Number: 5}, &queue.SplitCommand{Shards: 2, Migrate: true})
 
 	call := submit(parent.leader(), &wire.CreateQueueRequest{QueueName: name})
 	parent.settle()
-	if !IsElsewhere(call.res) {
+	if !IsRedirect(call.res) {
 		t.Fatalf("the first shard answers %+v", call.res)
 	}
 	later.leader().Submit(&call.Call)
 	later.settle()
-	if barrier := later.leader().Cut(); barrier != 5 || call.res.Err != nil || IsElsewhere(call.res) {
+	if barrier := later.leader().Barrier(); barrier != 5 || call.res.Err != nil || IsRedirect(call.res) {
 		t.Errorf("the later shard has passed barrier %d and answers %+v, want barrier 5 and success", barrier, call.res)
 	}
 }

@@ -64,8 +64,8 @@ func (r *Replica) Status() Status {
 	}
 }
 
-// Move is a replica that is being copied to a node.
-type Move struct {
+// ReplicaMove is a replica that is being copied to a node.
+type ReplicaMove struct {
 	Shard ShardID `json:"shard"`
 	From  NodeID  `json:"from"` // the leader, which sends it
 	To    NodeID  `json:"to"`
@@ -74,10 +74,10 @@ type Move struct {
 }
 
 // Moves returns the shard's replica moves in progress. Only the leader knows them.
-func (s *Status) Moves() (all []Move) {
+func (s *Status) Moves() (all []ReplicaMove) {
 	for _, lag := range s.Lags {
 		if lag.Copied < 1 || slices.Contains(s.Members.Learners, lag.Node) {
-			all = append(all, Move{s.Shard, s.Leader, lag.Node, lag.Copied})
+			all = append(all, ReplicaMove{s.Shard, s.Leader, lag.Node, lag.Copied})
 		}
 	}
 	return all

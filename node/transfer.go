@@ -32,30 +32,30 @@ func (s *service) startTransfers() {
 	if !s.lead.ready {
 		return
 	}
-	for _, to := range s.machine.Handovers() {
+	for _, to := range s.machine.TransferTargets() {
 		h := s.transfers[to]
 		if h != nil && s.elapsed() < h.deadline {
 			continue
 		}
 		s.endTransfer(to, h)
-		if cmd := s.machine.Handover(to, s.cfg.MaxEntryBytes); cmd != nil && s.machineOK() {
+		if cmd := s.machine.NextTransfers(to, s.cfg.MaxEntryBytes); cmd != nil && s.machineOK() {
 			s.startTransfer(to, cmd)
 		}
 	}
 }
 
 func (s *service) startTransfer(to uint32, cmd *queue.AcceptCommand) {
-	s.env.Host.Mark("moves handed over to another shard")
+	s.env.Host.Probe("moves handed over to another shard")
 	h := &transfer{deadline: s.elapsed() + 2*s.cfg.CallTimeout}
 	s.transfers[to] = h
 	s.callShard(&h.calls, ShardID(to), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
-			s.env.Host.Mark("moves not handed over, tried again")
+			s.env.Host.Probe("moves not handed over, tried again")
 			s.endTransfer(to, h)
 			return
 		}
-		settle := &queue.SettleCommand{To: to, Cut: accepted.Cut, First: accepted.First, Outcomes: accepted.Outcomes}
+		settle := &queue.SettleCommand{To: to, Barrier: accepted.Barrier, First: accepted.First, Outcomes: accepted.Outcomes}
 		s.start(&Call{Request: settle, Done: func(Result) {
 			s.endTransfer(to, h)
 			s.startTransfers()

@@ -37,15 +37,15 @@ type awaitedView struct {
 // ViewAt requests the state at a backup barrier. done is called when the replica reaches the barrier, which the caller must propose. ViewAt
 // may be called between Advances.
 func (r *Replica) ViewAt(barrier uint64, done func(*View, error)) {
-	if r.machine.Cut() >= barrier {
+	if r.machine.Barrier() >= barrier {
 		done(nil, ErrBarrierPassed)
 		return
 	}
 	r.views = append(r.views, awaitedView{barrier, done})
 }
 
-// Cut returns the number of the latest backup barrier that the replica has passed.
-func (r *Replica) Cut() uint64 { return r.machine.Cut() }
+// Barrier returns the number of the latest backup barrier that the replica has passed.
+func (r *Replica) Barrier() uint64 { return r.machine.Barrier() }
 
 // takeViews opens the awaited views if e is the first entry after their barrier. It returns false if the state could not be written.
 func (r *Replica) takeViews(e *raftpb.Entry) bool {
@@ -53,13 +53,13 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 		return true
 	}
 	h, _, err := store.ReadEntry(e.GetData(), r.cfg.Format)
-	if err != nil || h.Stamp.Cut <= r.machine.Cut() {
+	if err != nil || h.Stamp.Barrier <= r.machine.Barrier() {
 		return true
 	}
 	if !r.saveState() {
 		return false
 	}
-	r.eachView(h.Stamp.Cut, func(v awaitedView) {
+	r.eachView(h.Stamp.Barrier, func(v awaitedView) {
 		v.done(&View{r.env.Disk.State.Snapshot(), r.cfg.Shard, r.state.Generation(), r.cfg.Machine(nil)}, nil)
 	})
 	return true
@@ -67,7 +67,7 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 
 // dropViews fails the awaited views whose barrier a snapshot has skipped.
 func (r *Replica) dropViews() {
-	r.eachView(r.machine.Cut(), func(v awaitedView) { v.done(nil, ErrBarrierPassed) })
+	r.eachView(r.machine.Barrier(), func(v awaitedView) { v.done(nil, ErrBarrierPassed) })
 }
 
 // eachView removes the awaited views up to a barrier and calls f with each.

@@ -16,60 +16,60 @@ import (
 )
 
 // readArchive reads what an archive of the machines of all shards holds. Each has a part of its own, as if they were at different nodes.
-func readArchive(all []*queue.Machine) (a model.Archive, err error) {
-	var arrivals []queue.Arrivals
+func readArchive(all []*queue.Machine) (a model.Backup, err error) {
+	var arrivals []queue.ShardSummary
 	for _, m := range all {
-		arrivals = append(arrivals, m.Arrivals())
+		arrivals = append(arrivals, m.Summary())
 	}
-	var parts []*queue.Archive
+	var parts []*queue.Backup
 	for i, m := range all {
-		archive, bad := queue.NewArchive([]*queue.Machine{m}, slices.Delete(slices.Clone(arrivals), i, i+1)...)
+		archive, bad := queue.NewBackup([]*queue.Machine{m}, slices.Delete(slices.Clone(arrivals), i, i+1)...)
 		parts, err = append(parts, archive), errors.Join(err, bad)
 		from := len(a.Queues)
-		m.ArchiveQueues(func(q queue.ArchivedQueue) {
-			a.Queues = append(a.Queues, model.ArchivedQueue{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags})
+		m.BackupQueues(func(q queue.BackupQueue) {
+			a.Queues = append(a.Queues, model.BackupQueue{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags})
 		})
 		for _, q := range a.Queues[from:] {
-			archive.Queue(m, q.Name, func(got *queue.ArchivedMessage) bool {
+			archive.Queue(m, q.Name, func(got *queue.BackupMessage) bool {
 				a.Stored = append(a.Stored, archivedMessage(got))
 				return true
 			})
 		}
 	}
 	for _, archive := range parts {
-		archive.Moving(func(got *queue.ArchivedMessage) { a.Moving = append(a.Moving, archivedMessage(got)) })
+		archive.InTransfer(func(got *queue.BackupMessage) { a.Moving = append(a.Moving, archivedMessage(got)) })
 	}
 	return a, err
 }
 
-func archivedMessage(a *queue.ArchivedMessage) model.ArchivedMessage {
-	return model.ArchivedMessage{ArchivedState: model.ArchivedState{
+func archivedMessage(a *queue.BackupMessage) model.BackupMessage {
+	return model.BackupMessage{BackupState: model.BackupState{
 		Queue: a.Queue, ID: a.ID, Sent: a.Sent, FirstSent: a.FirstSent, Due: a.Due, FirstReceived: a.FirstReceived, Receives: int(a.Receives),
 		Group: a.Group, DeduplicationID: a.DeduplicationID, Sender: cmp.Or(a.Sender, account), DeadLetterOf: a.DeadLetterOf, Body: a.Body,
 	}, Attributes: a.Attributes, System: a.System}
 }
 
 // checkImport checks that an archive brings everything into an empty cluster.
-func (w *World) checkImport(a *model.Archive, all []*queue.Machine) {
+func (w *World) checkImport(a *model.Backup, all []*queue.Machine) {
 	now := all[0].Now()
 	for _, m := range all {
 		now = max(now, m.Now())
 	}
 	imported, err := importArchive(all, w.random.backups.between(1, 3), now)
 	if err != nil {
-		w.violate(model.NothingSilent, "", "cannot import %s: %v", a.Name, err)
+		w.violate(model.NoSilentCorruption, "", "cannot import %s: %v", a.Name, err)
 	}
 	got, want := byQueue(&imported, now), byQueue(a, now)
 	for i := range max(len(got), len(want)) {
 		if i == len(got) || i == len(want) || fmt.Sprint(got[i]) != fmt.Sprint(want[i]) {
-			w.violate(model.OnePlace, "", "%s has %d messages, but importing it restores %d; first difference: got %+v, want %+v", a.Name,
+			w.violate(model.AtomicMoves, "", "%s has %d messages, but importing it restores %d; first difference: got %+v, want %+v", a.Name,
 				len(want), len(got), got[min(i, len(got)):min(i+1, len(got))], want[min(i, len(want)):min(i+1, len(want))])
 		}
 	}
 }
 
 // byQueue are the messages that an archive brings at a time, in order of the queues' names.
-func byQueue(a *model.Archive, now wire.Time) (all []model.ArchivedMessage) {
+func byQueue(a *model.Backup, now wire.Time) (all []model.BackupMessage) {
 	retention := map[string]wire.Time{}
 	for _, q := range a.Queues {
 		seconds, _ := strconv.Atoi(attribute(q.Attributes, wire.AttrMessageRetentionPeriod))
@@ -83,12 +83,12 @@ func byQueue(a *model.Archive, now wire.Time) (all []model.ArchivedMessage) {
 			all = append(all, m)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b model.ArchivedMessage) int { return cmp.Compare(a.Queue, b.Queue) })
+	slices.SortStableFunc(all, func(a, b model.BackupMessage) int { return cmp.Compare(a.Queue, b.Queue) })
 	return all
 }
 
 // importArchive brings an archive into an empty cluster of another size, and returns what that holds then. All happens at one time.
-func importArchive(all []*queue.Machine, shards int, at wire.Time) (model.Archive, error) {
+func importArchive(all []*queue.Machine, shards int, at wire.Time) (model.Backup, error) {
 	var empty []*queue.Machine
 	commands := make([][]wire.Request, shards)
 	shardOf := func(name string) uint32 { return uint32(node.ShardOf(name, shards)) }
@@ -96,30 +96,30 @@ func importArchive(all []*queue.Machine, shards int, at wire.Time) (model.Archiv
 		config := queue.Config{Account: account, Region: region, Shard: uint32(shard), ShardOf: shardOf}
 		m, err := queue.Open(scratch{memdisk.New()}, config)
 		if err != nil {
-			return model.Archive{}, err
+			return model.Backup{}, err
 		}
 		empty = append(empty, m)
 	}
 	for _, m := range all {
-		m.ArchiveQueues(func(q queue.ArchivedQueue) {
+		m.BackupQueues(func(q queue.BackupQueue) {
 			create := &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes, Tags: q.Tags}
 			commands[shardOf(q.Name)] = append(commands[shardOf(q.Name)], create)
 		})
 	}
-	archive, bad := queue.NewArchive(all)
+	archive, bad := queue.NewBackup(all)
 	numbers := make([]uint64, shards)
-	add := func(a *queue.ArchivedMessage) bool {
-		move, err := a.Move()
+	add := func(a *queue.BackupMessage) bool {
+		move, err := a.Transfer()
 		bad = errors.Join(bad, err)
 		to := shardOf(a.Queue)
-		commands[to] = append(commands[to], &queue.AcceptCommand{From: 1 << 31, To: to, First: numbers[to], Moves: []queue.Move{move}})
+		commands[to] = append(commands[to], &queue.AcceptCommand{From: 1 << 31, To: to, First: numbers[to], Transfers: []queue.Transfer{move}})
 		numbers[to]++
 		return true
 	}
 	for _, m := range all {
-		m.ArchiveQueues(func(q queue.ArchivedQueue) { archive.Queue(m, q.Name, add) })
+		m.BackupQueues(func(q queue.BackupQueue) { archive.Queue(m, q.Name, add) })
 	}
-	archive.Moving(func(a *queue.ArchivedMessage) { add(a) })
+	archive.InTransfer(func(a *queue.BackupMessage) { add(a) })
 	for shard, m := range empty {
 		m.Begin(queue.Stamp{Time: at, Limits: queue.DefaultLimits(), Format: byte(node.NextFormat)})
 		for _, cmd := range commands[shard] {
@@ -131,7 +131,7 @@ func importArchive(all []*queue.Machine, shards int, at wire.Time) (model.Archiv
 		bad = errors.Join(bad, m.Err())
 	}
 	if bad != nil {
-		return model.Archive{}, bad
+		return model.Backup{}, bad
 	}
 	return readArchive(empty)
 }

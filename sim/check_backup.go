@@ -57,7 +57,7 @@ func (w *World) makeBackup(p *process) {
 	for shard := range p.members {
 		from := w.memberNear(p, shard)
 		b.parts = append(b.parts, backupPart{process: from, boot: from.boot})
-		b.number = max(b.number, from.members[shard].replica.Cut()+1)
+		b.number = max(b.number, from.members[shard].replica.Barrier()+1)
 	}
 	w.trace.hash(kindBackup, uint64(p.id), b.number)
 	apart := oneOf(w.random.backups, 0, 0, 10*time.Millisecond, time.Second) // between the barriers of two shards
@@ -100,7 +100,7 @@ func (b *backup) proposeBarrier(shard int) {
 		if !b.isOpen() {
 			return
 		}
-		p.members[shard].replica.Submit(&node.Call{Request: &queue.CutCommand{Number: b.number}, Done: func(r node.Result) {
+		p.members[shard].replica.Submit(&node.Call{Request: &queue.BarrierCommand{Number: b.number}, Done: func(r node.Result) {
 			if r.Err != nil && r.Err.Code == wire.ServiceUnavailable {
 				p.after(100*time.Millisecond, func() { b.proposeBarrier(shard) })
 			}
@@ -156,7 +156,7 @@ func (w *World) checkBackup(b *backup) {
 			return
 		}
 		if err != nil {
-			w.violate(model.NothingSilent, "", "cannot read a backup from node %d: %v", p.process.id, err)
+			w.violate(model.NoSilentCorruption, "", "cannot read a backup from node %d: %v", p.process.id, err)
 		}
 		all = append(all, m)
 	}
@@ -172,13 +172,13 @@ func (w *World) checkBackup(b *backup) {
 		}
 	}
 	if err != nil {
-		w.violate(model.OnePlace, "", "backup %d has duplicate or missing messages: %v", b.number, err)
+		w.violate(model.AtomicMoves, "", "backup %d has duplicate or missing messages: %v", b.number, err)
 	}
 	if slices.ContainsFunc(b.parts, func(p backupPart) bool { return p.process.hasLostData() }) {
 		return
 	}
 	for shard, m := range all {
-		a.Cut = append(a.Cut, model.Position{Shard: uint32(shard), Index: b.parts[shard].applied, Read: true, Time: m.Now()})
+		a.Barrier = append(a.Barrier, model.Position{Shard: uint32(shard), Index: b.parts[shard].applied, Read: true, Time: m.Now()})
 	}
 	a.Name = fmt.Sprintf("backup %d", b.number)
 	if w.random.backups.chance(imported) {

@@ -19,7 +19,7 @@ func TestWhatIsCalledCommittedIsHeldByAMajority(t *testing.T) {
 	if v := say(raftpb.MsgHeartbeat, 1, 0, last); v != nil {
 		t.Errorf("of an entry that was applied: %v", v)
 	}
-	if v := say(raftpb.MsgHeartbeat, 1, 0, last+1); v == nil || v.Promise != model.Durable {
+	if v := say(raftpb.MsgHeartbeat, 1, 0, last+1); v == nil || v.Guarantee != model.Durable {
 		t.Errorf("of an entry that nobody has: %v", v)
 	}
 	say(raftpb.MsgAppResp, 2, last+1, 0)
@@ -38,7 +38,7 @@ func TestAnIndexHasOneCommittedEntry(t *testing.T) {
 	if v := breaks(func() { second.Committed(0, 7, 2) }); v != nil {
 		t.Errorf("the same entry: %v", v)
 	}
-	if v := breaks(func() { second.Committed(0, 7, 3) }); v == nil || v.Promise != model.Durable {
+	if v := breaks(func() { second.Committed(0, 7, 3) }); v == nil || v.Guarantee != model.Durable {
 		t.Errorf("an entry of another term: %v", v)
 	}
 }

@@ -146,7 +146,7 @@ func (f *faults) keepOut() {
 		case 4:
 			deaf[i], mute[i] = true, true
 		default:
-			p.shorten(oneOf(r, node.Low, node.Full), w.now+longest)
+			p.shorten(oneOf(r, node.SpaceLow, node.SpaceFull), w.now+longest)
 		}
 	}
 	w.network.partition(func(from, to int) bool {

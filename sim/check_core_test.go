@@ -24,7 +24,7 @@ func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
 		for _, id := range s.plan.core {
 			heard = heard && !s.network.links[4][id-1].blocked && !s.network.links[id-1][4].blocked
 		}
-		if p.alive && !p.paused && heard && p.device.space(s.now) == node.Ample {
+		if p.alive && !p.paused && heard && p.device.space(s.now) == node.SpaceOK {
 			t.Errorf("seed %d: a node outside of the core works", seed)
 		}
 	}
@@ -34,7 +34,7 @@ func TestACoreThatCannotServeIsReported(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.plan.core = []node.NodeID{1, 2}
 	s.network.deliver = func(node.NodeID, node.NodeID, uint64, node.ShardID, []byte) {} // nobody hears anybody
-	if v := breaks(s.liveCore); v == nil || v.Promise != model.Live {
+	if v := breaks(s.liveCore); v == nil || v.Guarantee != model.Live {
 		t.Errorf("a core whose nodes do not hear each other breaks %v, want %s", v, model.Live)
 	}
 }

@@ -90,10 +90,10 @@ func changed(cmd wire.Request, result queue.Result) int {
 	case *queue.ReleaseCommand:
 		return len(c.Handles)
 	case *queue.AcceptCommand:
-		return len(c.Moves)
+		return len(c.Transfers)
 	case *queue.SettleCommand:
 		return len(c.Outcomes)
-	case *queue.ArriveCommand:
+	case *queue.IngestCommand:
 		return len(c.Keys) + len(c.Changed) // of a few bytes each at least: the leader bounds a part
 	}
 	return 1

@@ -16,7 +16,7 @@ func (w *World) checkElections() *model.Violation {
 	if !w.plan.faultFree || apart >= clock.maxSkew || n <= faultFreeElections*shards {
 		return nil
 	}
-	return model.NewViolation(model.ByResult, model.Live, "", "",
+	return model.NewViolation(model.ByFinalCheck, model.Live, "", "",
 		"%d leaders were elected in %d shards during a fault-free run", n, shards)
 }
 
@@ -30,7 +30,7 @@ func (w *World) checkUnavailable() *model.Violation {
 		if op.refusedAt == 0 || overlaps(spans, time.Duration(op.Call), op.refusedAt) {
 			continue
 		}
-		return model.NewViolation(model.ByResult, model.Live, op.Request.Queue(), "",
+		return model.NewViolation(model.ByFinalCheck, model.Live, op.Request.Queue(), "",
 			"operation %d failed with ServiceUnavailable in a fault-free run: %s", model.OperationID(op.ID),
 			describeRequest(op.Request))
 	}

@@ -21,7 +21,7 @@ func TestPromisesOfReplicasOutlastThem(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		frames [][]byte
-		want   model.Promise
+		want   model.Guarantee
 	}{
 		{"two votes in a term", [][]byte{frame(grant, 2, 5, false), frame(grant, 3, 5, false)}, model.Durable},
 		{"a vote in an earlier term", [][]byte{frame(accept, 2, 6, false), frame(grant, 3, 5, false)}, model.Durable},
@@ -39,7 +39,7 @@ func TestPromisesOfReplicasOutlastThem(t *testing.T) {
 					w.network.checkMessage(1, 0, f)
 				}
 			})
-			if v == nil && c.want != "" || v != nil && v.Promise != c.want {
+			if v == nil && c.want != "" || v != nil && v.Guarantee != c.want {
 				t.Errorf("got %v, want promise %q broken", v, c.want)
 			}
 		})

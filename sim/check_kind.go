@@ -16,7 +16,7 @@ func FailureClass(v *model.Violation) string {
 	if v.Panic != "" {
 		return v.Kind()
 	}
-	return string(v.Promise)
+	return string(v.Guarantee)
 }
 
 // panicked makes a violation of a panic. It must be called while that unwinds.
@@ -28,7 +28,7 @@ func (w *World) panicked(why any) *model.Violation {
 			applying = members[at.shard].replica.Applying()
 		}
 	}
-	v := model.NewViolation(model.ByWatch, model.NothingSilent, "", "", "panic: %v: %v\napplying: %s\n%s",
+	v := model.NewViolation(model.ByMonitor, model.NoSilentCorruption, "", "", "panic: %v: %v\napplying: %s\n%s",
 		place, why, applying, debug.Stack())
 	if at := w.advancing; at.node != 0 {
 		v.Location = &model.Location{Shard: uint32(at.shard)}

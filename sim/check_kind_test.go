@@ -7,13 +7,13 @@ import (
 )
 
 func TestFailureClass(t *testing.T) {
-	broken := func(p model.Promise, words string) string {
-		return FailureClass(&model.Violation{Promise: p, Text: model.Phrase{Words: words}})
+	broken := func(p model.Guarantee, words string) string {
+		return FailureClass(&model.Violation{Guarantee: p, Text: model.Phrase{Words: words}})
 	}
 	if a, b := broken(model.Live, "no leader"), broken(model.Live, "no answer"); a != b {
 		t.Errorf("two violations of a promise are of the classes %q and %q", a, b)
 	}
-	if a, b := broken(model.Live, "no answer"), broken(model.Prompt, "no answer"); a == b {
+	if a, b := broken(model.Live, "no answer"), broken(model.PromptDelivery, "no answer"); a == b {
 		t.Errorf("violations of two promises are of class %q", a)
 	}
 }

@@ -156,14 +156,14 @@ func (o *observer) extend(c model.Commit) {
 				c.Request.Action(), c.At.Location(), last.Index, last.Sub)
 		}
 		if c.At.Time < last.Time {
-			w.violate(model.ReplicatedNow, c.Request.Queue(), "queue time went backwards from %d to %d at %v",
+			w.violate(model.MonotonicTime, c.Request.Queue(), "queue time went backwards from %d to %d at %v",
 				last.Time, c.At.Time, c.At.Location())
 		}
 	}
 	if c.At.Proposer != 0 {
 		id := origin{node.ShardID(shard), node.NodeID(c.At.Proposer), c.At.Boot, c.At.Seq}
 		if first, twice := o.origins[id]; twice {
-			w.violate(model.OneEffect, c.Request.Queue(), "one proposal of %s was applied twice, at %d.%d and at %v",
+			w.violate(model.AtMostOnce, c.Request.Queue(), "one proposal of %s was applied twice, at %d.%d and at %v",
 				c.Request.Action(), first.Index, first.Sub, c.At.Location())
 		}
 		o.origins[id] = c.At
@@ -212,7 +212,7 @@ func (o *observer) advanced(p *process, shard int) {
 		return
 	}
 	if queue, why := m.replica.CheckPolls(); why != "" && status.Failed == nil {
-		o.world.violate(model.Prompt, queue, "a receive is still waiting on node %d, although %s", p.id, why)
+		o.world.violate(model.PromptDelivery, queue, "a receive is still waiting on node %d, although %s", p.id, why)
 	}
 	p.ledAt = o.world.now
 	for _, v := range status.Members.Voters {
@@ -250,32 +250,32 @@ func modelPosition(at node.Position) model.Position {
 // command translates a command for package model.
 func command(cmd wire.Request) wire.Request {
 	switch c := cmd.(type) {
-	case *queue.TickCommand, *queue.CutCommand, *queue.PutUsersCommand, *queue.PutNodesCommand:
+	case *queue.TickCommand, *queue.BarrierCommand, *queue.PutUsersCommand, *queue.PutNodesCommand:
 		return &model.Tick{}
 	case *queue.ReleaseCommand:
 		return &model.Release{QueueName: c.QueueName, Handles: c.Handles}
 	case *queue.AcceptCommand:
 		accept := &model.Accept{From: c.From, First: c.First}
-		for i := range c.Moves {
-			m := &c.Moves[i]
-			accept.Moves = append(accept.Moves, model.Move{
+		for i := range c.Transfers {
+			m := &c.Transfers[i]
+			accept.Transfers = append(accept.Transfers, model.Transfer{
 				Source: m.Source, Target: m.Target, MessageID: m.MessageID(), Redriven: m.Reason == queue.Redrive,
 			})
 		}
 		return accept
 	case *queue.SplitCommand:
-		return &model.Split{Shards: c.Shards, Leave: c.Leave}
+		return &model.Split{Shards: c.Shards, Migrate: c.Migrate}
 	case *queue.CopyCommand:
 		return &model.Copy{Name: c.QueueName}
-	case *queue.LeaveCommand:
-		return &model.Leave{}
-	case *queue.ArriveCommand:
-		if !c.Brings() {
+	case *queue.FreezeCommand:
+		return &model.Freeze{}
+	case *queue.IngestCommand:
+		if !c.IsFinal() {
 			return &model.Tick{}
 		}
-		return &model.Arrive{Number: c.Number}
-	case *queue.LeftCommand:
-		return &model.Left{Number: c.Number}
+		return &model.Ingest{Number: c.Number}
+	case *queue.CutoverCommand:
+		return &model.Cutover{Number: c.Number}
 	case *queue.SettleCommand:
 		return &model.Settle{To: c.To, First: c.First, Accepted: accepted(c.Outcomes)}
 	}
@@ -289,10 +289,10 @@ func response(resp wire.Response) wire.Response {
 		return &model.Outcomes{First: r.First, Accepted: accepted(r.Outcomes)}
 	case *queue.Users, *queue.Nodes:
 		return wire.Empty{}
-	case *queue.ArriveResponse:
-		return &model.Came{Number: r.Came}
-	case *queue.Elsewhere:
-		return &model.Elsewhere{}
+	case *queue.IngestResponse:
+		return &model.Ingested{Number: r.Ingested}
+	case *queue.Redirect:
+		return &model.Redirect{}
 	}
 	return resp
 }

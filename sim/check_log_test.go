@@ -35,7 +35,7 @@ func TestObserverHoldsReplicasAgainstTheFirstOneToApply(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		steps []step
-		want  model.Promise
+		want  model.Guarantee
 	}{
 		{"two replicas that agree", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {2, place(2, 0, 1), purge("a"), ok}, {2, place(2, 1, 2), purge("b"), ok},
@@ -59,10 +59,10 @@ func TestObserverHoldsReplicasAgainstTheFirstOneToApply(t *testing.T) {
 		}, model.Linearizable},
 		{"one proposal at two places", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {1, place(3, 0, 1), purge("a"), ok},
-		}, model.OneEffect},
+		}, model.AtMostOnce},
 		{"time that goes back", []step{
 			{1, place(2, 0, 1), purge("a"), ok}, {1, early, purge("b"), ok},
-		}, model.ReplicatedNow},
+		}, model.MonotonicTime},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(quietPlan(1, 2), Options{})
@@ -78,7 +78,7 @@ func TestObserverHoldsReplicasAgainstTheFirstOneToApply(t *testing.T) {
 			switch {
 			case v == nil && c.want != "":
 				t.Errorf("nothing is broken, want %s", c.want)
-			case v != nil && v.Promise != c.want:
+			case v != nil && v.Guarantee != c.want:
 				t.Errorf("broken: %v, want %q", v, c.want)
 			}
 		})

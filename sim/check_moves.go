@@ -11,21 +11,21 @@ import (
 
 // moveArrivals are the dead letters that have left a shard, and those that have arrived in another one.
 type moveArrivals struct {
-	sent    map[node.Position]queue.Departure // by the receive that moved them
-	reached map[[2]uint32]uint64              // by source and target shard: the number of the next move
-	deposed []time.Duration                   // by shard: when a leader was last deposed
+	sent    map[node.Position]queue.OutboxPosition // by the receive that moved them
+	reached map[[2]uint32]uint64                   // by source and target shard: the number of the next move
+	deposed []time.Duration                        // by shard: when a leader was last deposed
 }
 
 func newArrivals(shards int) moveArrivals {
 	return moveArrivals{
-		sent: map[node.Position]queue.Departure{}, reached: map[[2]uint32]uint64{}, deposed: make([]time.Duration, shards),
+		sent: map[node.Position]queue.OutboxPosition{}, reached: map[[2]uint32]uint64{}, deposed: make([]time.Duration, shards),
 	}
 }
 
 // note is called for every replica that applies a command.
 func (a *moveArrivals) note(at node.Position, cmd wire.Request, result queue.Result) {
-	if result.Departed != (queue.Departure{}) {
-		a.sent[at] = result.Departed
+	if result.Transferred != (queue.OutboxPosition{}) {
+		a.sent[at] = result.Transferred
 	}
 	if c, ok := cmd.(*queue.AcceptCommand); ok {
 		way := [2]uint32{c.From, c.To}
@@ -48,7 +48,7 @@ func (w *World) checkMovesArrived(op *operation, result node.Result) {
 	most := w.plan.cluster.callTimeout / 5
 	if len(got.Messages) == 0 && a.reached[[2]uint32{uint32(op.shard), sent.To}] < sent.Next &&
 		a.deposed[op.shard] < time.Duration(op.Call) && w.now-time.Duration(op.Call) < most-most/50 {
-		w.violate(model.OnePlace, op.Request.Queue(),
+		w.violate(model.AtomicMoves, op.Request.Queue(),
 			"operation %d got its response before the messages it moved reached the dead-letter queue", model.OperationID(op.ID))
 	}
 }

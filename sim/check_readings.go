@@ -40,7 +40,7 @@ func (w *World) readFiguresAt(p *process, shard int) {
 	}
 	for _, q := range replica.Queues("", math.MaxInt) {
 		r.Queues = append(r.Queues, model.QueueReading{
-			Name: q.Name, Figures: figures(&q.Status), Next: q.Next, Oldest: replica.Oldest(q.Name), Retention: q.Retention,
+			Name: q.Name, Status: figures(&q.Status), Next: q.Next, Oldest: replica.Oldest(q.Name), Retention: q.Retention,
 			DeadLetterQueue: q.DeadLetterQueue,
 		})
 	}
@@ -50,10 +50,10 @@ func (w *World) readFiguresAt(p *process, shard int) {
 	w.readings = append(w.readings, r)
 }
 
-func figures(s *queue.Status) model.Figures {
-	return model.Figures{
+func figures(s *queue.Status) model.Status {
+	return model.Status{
 		Visible: s.Visible, InFlight: s.InFlight, Delayed: s.Delayed,
-		Happened: model.Happened{
+		Statistics: model.Statistics{
 			Sent: s.Sent, SentBytes: s.SentBytes, Duplicates: s.Duplicates, Received: s.Received, Deleted: s.Deleted, Expired: s.Expired,
 			DeadLettered: s.DeadLettered, Moved: s.Moved,
 		},

@@ -43,7 +43,7 @@ func (w *World) checkAbandonedReceives() *model.Violation {
 			}
 			for _, m := range log[i].Response.(*wire.ReceiveMessageResponse).Messages {
 				if !released(log[i+1:], m.ReceiptHandle) {
-					return model.NewViolation(model.ByResult, model.Prompt, req.Name, m.MessageID,
+					return model.NewViolation(model.ByFinalCheck, model.PromptDelivery, req.Name, m.MessageID,
 						"delivered to an abandoned receive, operation %d, at %v, and never released",
 						model.OperationID(left[req.ReceiveRequestAttemptID].ID), log[i].At.Location())
 				}
@@ -75,7 +75,7 @@ func (w *World) checkReleasedDeliveries() *model.Violation {
 			}
 			for _, handle := range r.Handles {
 				if got, ok := has[handle]; ok {
-					return model.NewViolation(model.ByResult, model.OneHolder, r.QueueName, got.message,
+					return model.NewViolation(model.ByFinalCheck, model.ExclusiveDelivery, r.QueueName, got.message,
 						"released at %v although operation %d holds it", c.At.Location(), model.OperationID(got.op.ID))
 				}
 			}

@@ -61,7 +61,7 @@ func claimOf(id node.NodeID) string { return fmt.Sprint("node ", id) }
 func (o *operator) checkClaims(p *process, s *node.Status) {
 	for _, id := range s.Members.Learners {
 		if !slices.Contains(s.Members.Claims, node.Claim{Node: id, By: claimOf(id)}) {
-			o.world.violate(model.NothingSilent, "", "node %d lost the claim under which node %d was added to %v", p.id, id,
+			o.world.violate(model.NoSilentCorruption, "", "node %d lost the claim under which node %d was added to %v", p.id, id,
 				model.Shard(s.Shard))
 		}
 	}

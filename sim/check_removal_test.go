@@ -14,7 +14,7 @@ func TestNobodyIsRemovedWhomADeafNodeWouldHaveToReplace(t *testing.T) {
 	leader, others := s.leaderAndOthers()
 	s.network.partition(func(_, to int) bool { return to == int(others[1].id)-1 })
 	s.until(s.now+2*time.Second, nil)
-	if err := s.changeAt(t, leader, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrTooFewAlive) {
+	if err := s.changeAt(t, leader, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrWouldLoseQuorum) {
 		t.Errorf("the removal of the only other one that hears the leader is answered %v", err)
 	}
 }
@@ -40,7 +40,7 @@ func TestARemovalIsCheckedAgainstTheNodesTheLeaderCanHaveHeard(t *testing.T) {
 				t.Errorf("the leader cannot know yet: %v", v)
 			}
 			s.until(s.now+2*time.Second, nil)
-			if v := removes(); v == nil || v.Promise != model.Live {
+			if v := removes(); v == nil || v.Guarantee != model.Live {
 				t.Errorf("the leader must know: %v", v)
 			}
 		})

@@ -58,11 +58,11 @@ func (w *World) checkRepair(p *process, r random) {
 		all = append(all, m)
 	}
 	if err != nil {
-		w.violate(model.NothingSilent, "", "cannot repair the state of node %d: %v", p.id, err)
+		w.violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
 	}
 	repair := model.Repair{Unreadable: old.bodies()}
-	if repair.Archive, err = readArchive(all); err != nil {
-		w.violate(model.OnePlace, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
+	if repair.Backup, err = readArchive(all); err != nil {
+		w.violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
 	for shard, m := range all {
 		s := p.members[shard].replica.Status()
@@ -73,11 +73,11 @@ func (w *World) checkRepair(p *process, r random) {
 		if m.Now() != s.Time {
 			return // it has not heard yet that its disk has one entry more
 		}
-		repair.Cut = append(repair.Cut, model.Position{Shard: uint32(shard), Index: s.Applied, Read: true, Time: s.Time})
+		repair.Barrier = append(repair.Barrier, model.Position{Shard: uint32(shard), Index: s.Applied, Read: true, Time: s.Time})
 	}
-	repair.Forgotten = w.probes[entrySkipped] > 0
+	repair.Ambiguous = w.probes[entrySkipped] > 0
 	for _, d := range hit {
-		repair.Forgotten = repair.Forgotten || d.IsVague()
+		repair.Ambiguous = repair.Ambiguous || d.IsAmbiguous()
 	}
 	w.probe(repaired)
 	if old.gaps > 0 {
@@ -85,7 +85,7 @@ func (w *World) checkRepair(p *process, r random) {
 		return
 	}
 	repair.Name = fmt.Sprintf("the state that node %d rebuilt from its log", p.id) // and of a whole state, so that nothing may differ
-	w.archives = append(w.archives, repair.Archive)
+	w.archives = append(w.archives, repair.Backup)
 }
 
 const (

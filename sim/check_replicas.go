@@ -81,11 +81,11 @@ func (w *World) compareStates(nodes []*process, shard int) {
 	for _, p := range nodes {
 		replica := p.members[shard].replica
 		if err := replica.Check(); err != nil {
-			w.differ(model.NothingSilent, "", "the in-memory and on-disk state of node %d, %v, differ: %v", p.id, model.Shard(shard), err)
+			w.differ(model.NoSilentCorruption, "", "the in-memory and on-disk state of node %d, %v, differ: %v", p.id, model.Shard(shard), err)
 		}
 		hash, err := replica.StateHash()
 		if err != nil {
-			w.violate(model.NothingSilent, "", "node %d, %v: %v", p.id, model.Shard(shard), err)
+			w.violate(model.NoSilentCorruption, "", "node %d, %v: %v", p.id, model.Shard(shard), err)
 		}
 		index := replica.Status().Applied
 		first, known := states[index]
@@ -99,11 +99,11 @@ func (w *World) compareStates(nodes []*process, shard int) {
 }
 
 // differ notes the first difference. The run fails with it if nothing else is found.
-func (w *World) differ(promise model.Promise, queue, format string, args ...any) {
+func (w *World) differ(promise model.Guarantee, queue, format string, args ...any) {
 	if w.difference != nil {
 		return
 	}
-	w.difference = model.NewViolation(model.ByWatch, promise, queue, "", format, args...)
+	w.difference = model.NewViolation(model.ByMonitor, promise, queue, "", format, args...)
 	w.record(Event{Kind: EventViolation, Violation: w.difference})
 	w.trace.printf(0, "%v", w.difference)
 }

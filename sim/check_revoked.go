@@ -56,7 +56,7 @@ func documentOf(version uint64) string {
 
 func (l *keyRotation) checkDocument(p *process, u queue.Users) {
 	if want := documentOf(u.Version); u.Document != want {
-		l.world.violate(model.NothingSilent, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
+		l.world.violate(model.NoSilentCorruption, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
 			want)
 	}
 }
@@ -165,7 +165,7 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, 
 // call uses one of the latest keys for a read, or for a command that changes nothing.
 func (l *keyRotation) call() {
 	valid, by := l.valid, wire.Caller{Identity: l.oneOfLatest(l.random)}
-	req := oneOf[wire.Request](l.random, &queue.CutCommand{Caller: by}, &queue.GetUsersCommand{Caller: by})
+	req := oneOf[wire.Request](l.random, &queue.BarrierCommand{Caller: by}, &queue.GetUsersCommand{Caller: by})
 	l.ask(l.random.IntN(len(l.applied)), req, func(p *process, r node.Result) {
 		l.checkResponse(p, req, valid, r)
 		if u, ok := r.Response.(*queue.Users); ok {

@@ -15,16 +15,16 @@ func TestCallsTakeEffectNearTheirTrueTime(t *testing.T) {
 		at      wire.Time // ms after the start; the call is made at 10 s and answered at 11 s
 		read    bool
 		strayed bool
-		want    model.Promise
+		want    model.Guarantee
 	}{
 		{"between call and answer", 10_500, false, false, ""},
 		{"within the bound of clocks before the call", 9_900, false, false, ""},
-		{"long before the call", 9_500, false, false, model.ReplicatedNow},
-		{"long after the answer", 11_500, false, false, model.ReplicatedNow},
+		{"long before the call", 9_500, false, false, model.MonotonicTime},
+		{"long after the answer", 11_500, false, false, model.MonotonicTime},
 		{"a read long before the call", 9_500, true, false, ""},
-		{"a read long after the answer", 11_500, true, false, model.ReplicatedNow},
+		{"a read long after the answer", 11_500, true, false, model.MonotonicTime},
 		{"a clock went astray", 9_500, false, true, ""},
-		{"further off than one that went astray may lead", 9_000, false, true, model.ReplicatedNow},
+		{"further off than one that went astray may lead", 9_000, false, true, model.MonotonicTime},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			plan := quietPlan(1, 3)
@@ -36,7 +36,7 @@ func TestCallsTakeEffectNearTheirTrueTime(t *testing.T) {
 			op.At = &model.Position{Time: Epoch + c.at, Read: c.read}
 			w.clients.history = append(w.clients.history, op)
 			v := w.checkEffectTimes()
-			if v == nil && c.want != "" || v != nil && v.Promise != c.want {
+			if v == nil && c.want != "" || v != nil && v.Guarantee != c.want {
 				t.Errorf("got %v, want promise %q broken", v, c.want)
 			}
 		})

@@ -45,7 +45,7 @@ func (r *Report) check(w *World) {
 // specificity ranks violations. Every wrong response violates linearizability, so any other guarantee is more informative, and so
 // is a violation that names a message.
 func specificity(v *model.Violation) (rank int) {
-	if v.Promise != model.Linearizable {
+	if v.Guarantee != model.Linearizable {
 		rank += 2
 	}
 	if v.Message != "" {

@@ -11,8 +11,8 @@ import (
 
 func TestTheMostTellingViolationIsReported(t *testing.T) {
 	order := []*model.Violation{
-		{Promise: model.Linearizable}, {Promise: model.Linearizable, Message: "m"},
-		{Promise: model.Live}, {Promise: model.OneEffect, Message: "m"},
+		{Guarantee: model.Linearizable}, {Guarantee: model.Linearizable, Message: "m"},
+		{Guarantee: model.Live}, {Guarantee: model.AtMostOnce, Message: "m"},
 	}
 	for i, more := range order {
 		for _, less := range order[:i] {
@@ -38,7 +38,7 @@ func TestALossSaysMoreThanTheDifferenceThatShowsIt(t *testing.T) {
 	answers(first, nil)
 	answers(second, wire.NoSuchQueue())
 	h := model.History{Config: w.plan.modelConfig(), Commits: w.observer.all}
-	if v := w.lostByDifference(&h); v == nil || v.Promise != model.Live || v.Queue != "q" {
+	if v := w.lostByDifference(&h); v == nil || v.Guarantee != model.Live || v.Queue != "q" {
 		t.Errorf("a replica that refuses a receive: %v, want promise %s broken", v, model.Live)
 	}
 }

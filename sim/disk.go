@@ -123,7 +123,7 @@ func (s *store) Sync(b *disk.Batch, done func(error)) {
 // usable returns the error of a failed disk. It reports a replica that goes on after its node has crashed.
 func (s *store) usable() error {
 	if s.boot != s.process.boot || !s.process.alive {
-		s.volume.world.violate(model.NothingSilent, "", "the %s was used after its node crashed", s.volume.name)
+		s.volume.world.violate(model.NoSilentCorruption, "", "the %s was used after its node crashed", s.volume.name)
 		return disk.ErrIO
 	}
 	if err := s.volume.device.failing; err != nil {
@@ -173,7 +173,7 @@ func (v *volume) makeVisible(number uint64) {
 	for v.lastVisible < number {
 		w := &v.pending[v.lastVisible+1-v.pending[0].number]
 		if err := v.visible.Write(w.batch); err != nil {
-			v.world.differ(model.NothingSilent, "", "%s: %v", v.name, err)
+			v.world.differ(model.NoSilentCorruption, "", "%s: %v", v.name, err)
 		}
 		if v.mirror != nil {
 			v.mirror.apply(w.batch)

@@ -33,7 +33,7 @@ func newPebbleMirror(w *World, name string, role pebbledisk.Role) *pebbleMirror 
 // must ends the run if Pebble returns an error: this file system never fails.
 func (m *pebbleMirror) must(err error) {
 	if err != nil {
-		m.world.violate(model.NothingSilent, "", "Pebble, %s: %v", m.name, err)
+		m.world.violate(model.NoSilentCorruption, "", "Pebble, %s: %v", m.name, err)
 	}
 }
 

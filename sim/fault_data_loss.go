@@ -73,7 +73,7 @@ var faultDiskLoss = &faultKind{
 	check: checkLoss,
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		if !f.lose(p, identity.ErrForgotten) {
+		if !f.lose(p, identity.ErrDataLost) {
 			return
 		}
 		f.happens(e)
@@ -211,7 +211,7 @@ func (p *process) restartAfterLoss(err error) {
 		p.stoppedFor = nil
 		p.start()
 		if p.alive {
-			p.world.violate(model.NothingSilent, "", "node %d restarted although it had detected data loss: %v", p.id, err)
+			p.world.violate(model.NoSilentCorruption, "", "node %d restarted although it had detected data loss: %v", p.id, err)
 		}
 		p.stoppedFor = err
 	})
@@ -227,7 +227,7 @@ func (w *World) checkLossesNoticed() {
 		return
 	}
 	p := w.processes[slices.IndexFunc(w.processes, serving)]
-	w.violate(model.NothingSilent, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
+	w.violate(model.NoSilentCorruption, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
 }
 
 // remaining are the nodes of the cluster that have not stopped for good.

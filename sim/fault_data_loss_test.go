@@ -42,7 +42,7 @@ func TestANodeWhoseDiskLiesEndsAndTheOthersGoOn(t *testing.T) {
 	}{
 		{"lost", func(s *scenario, p *process, _ *diskCopy) {
 			s.faults.inject(FaultEvent{Kind: faultDiskLoss, Node: p.id, Duration: time.Second})
-		}, identity.ErrForgotten},
+		}, identity.ErrDataLost},
 		{"rolled back within its incarnation", func(s *scenario, p *process, before *diskCopy) {
 			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
 		}, identity.ErrRolledBack},

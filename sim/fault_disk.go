@@ -48,9 +48,9 @@ var faultLowSpace = &faultKind{
 	fields: []string{"full", "for"}, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) { e.Full = f.random.chance(50) },
 	inject: func(f *faults, e FaultEvent) {
-		p, space := f.victim(e), node.Low
+		p, space := f.victim(e), node.SpaceLow
 		if e.Full {
-			space = node.Full
+			space = node.SpaceFull
 		}
 		if until := f.world.now + e.Duration; until > p.device.shortUntil {
 			f.happens(e)
@@ -68,7 +68,7 @@ func (p *process) shorten(s node.Space, until time.Duration) {
 
 func (d *device) space(now time.Duration) node.Space {
 	if d.shortUntil <= now {
-		return node.Ample
+		return node.SpaceOK
 	}
 	return d.shortOf
 }
@@ -79,8 +79,8 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 		return
 	}
 	leader := w.processes[result.At.Proposer-1]
-	if d := &leader.device; d.space(w.now) == node.Full && time.Duration(op.Call) > d.shortSince {
-		w.violate(model.NothingSilent, op.Request.Queue(), "operation %d was accepted although the disk of the leader, node %d, is full",
+	if d := &leader.device; d.space(w.now) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
+		w.violate(model.NoSilentCorruption, op.Request.Queue(), "operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
 	}
 }

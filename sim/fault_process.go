@@ -56,7 +56,7 @@ func (p *process) leave() {
 	for g := range p.members {
 		p.event(g, func() {
 			led := p.world.leads(p, g)
-			p.members[g].replica.Leave(func() {
+			p.members[g].replica.PrepareStop(func() {
 				if led {
 					p.world.probe("stop: a shard was handed over")
 				}

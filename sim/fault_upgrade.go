@@ -158,7 +158,7 @@ func (f *formats) mayBeUpgraded(p *process, shard int) {
 // started checks a replica that has just started.
 func (f *formats) started(p *process, shard int) {
 	if p.format == oldest && f.seen[p.id-1][shard] {
-		f.world.violate(model.NothingSilent, "", "node %d started with an old binary on %v, which it had seen in a newer format", p.id,
+		f.world.violate(model.NoSilentCorruption, "", "node %d started with an old binary on %v, which it had seen in a newer format", p.id,
 			model.Shard(shard))
 	}
 }
@@ -166,7 +166,7 @@ func (f *formats) started(p *process, shard int) {
 // tooOld restarts a node with the newest binary after the old one has refused the format of a shard.
 func (f *formats) tooOld(p *process, shard int, err error) {
 	if p.format > oldest {
-		f.world.violate(model.NothingSilent, "", "node %d rejected the data of %v although it runs the newest binary: %v",
+		f.world.violate(model.NoSilentCorruption, "", "node %d rejected the data of %v although it runs the newest binary: %v",
 			p.id, model.Shard(shard), err)
 	}
 	f.mayBeUpgraded(p, shard)

@@ -84,7 +84,7 @@ func TestFormatsAreWatched(t *testing.T) {
 	newer := fmt.Errorf("start: %w", node.ErrNewerFormat)
 	for _, test := range []struct {
 		name    string
-		promise model.Promise // empty if all is well
+		promise model.Guarantee // empty if all is well
 		show    func(w *World)
 	}{
 		{"raised when all know", "", func(w *World) { w.know(1, 2, 3); w.show(1, node.NewestFormat, 10) }},
@@ -95,7 +95,7 @@ func TestFormatsAreWatched(t *testing.T) {
 			w.show(1, node.NewestFormat, 10)
 			w.show(2, oldest, 10)
 		}},
-		{"old binary starts where the shard was raised", model.NothingSilent, func(w *World) {
+		{"old binary starts where the shard was raised", model.NoSilentCorruption, func(w *World) {
 			w.know(1, 2, 3)
 			w.show(1, node.NewestFormat, 10)
 			w.processes[0].format = oldest
@@ -105,7 +105,7 @@ func TestFormatsAreWatched(t *testing.T) {
 			w.processes[0].format = oldest
 			w.formats.started(w.processes[0], 0)
 		}},
-		{"newest binary refuses", model.NothingSilent, func(w *World) { w.know(1, 2, 3); w.formats.tooOld(w.processes[0], 0, newer) }},
+		{"newest binary refuses", model.NoSilentCorruption, func(w *World) { w.know(1, 2, 3); w.formats.tooOld(w.processes[0], 0, newer) }},
 		{"old binary refuses although nothing can be raised", model.Live, func(w *World) {
 			w.know(1, 3)
 			w.processes[0].format = oldest
@@ -114,7 +114,7 @@ func TestFormatsAreWatched(t *testing.T) {
 	} {
 		w := newWorld(quietPlan(1, 3), Options{})
 		violation := breaks(func() { test.show(w) })
-		if violation == nil && test.promise != "" || violation != nil && violation.Promise != test.promise {
+		if violation == nil && test.promise != "" || violation != nil && violation.Guarantee != test.promise {
 			t.Errorf("%s: %v, want %q", test.name, violation, test.promise)
 		}
 	}

@@ -89,7 +89,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	w := n.world
 	w.trace.hash(kindSend, uint64(from), xxhash.Sum64(frame)^uint64(to)<<32^uint64(shard))
 	if to == 0 || int(to) > len(n.links) {
-		w.violate(model.NothingSilent, "", "node %d sent a frame to node %d, which does not exist", from, to)
+		w.violate(model.NoSilentCorruption, "", "node %d sent a frame to node %d, which does not exist", from, to)
 	}
 	boot := w.processes[from-1].boot
 	if to == from {

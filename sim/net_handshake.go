@@ -62,8 +62,8 @@ func (p *process) send(to node.NodeID, shard node.ShardID, frame []byte) {
 		p.dial(w.processes[to-1])
 		return
 	}
-	if p.loss != nil && p.loss.expected == identity.ErrForgotten && p.loss.mustBeNoticed {
-		w.violate(model.NothingSilent, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
+	if p.loss != nil && p.loss.expected == identity.ErrDataLost && p.loss.mustBeNoticed {
+		w.violate(model.NoSilentCorruption, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
 	}
 	if !p.admitted {
 		p.admitted = true
@@ -87,22 +87,22 @@ func (p *process) dial(to *process) {
 		return
 	}
 	s.dialled = w.now
-	boot, greeting := p.boot, p.identity.Greet(to.id)
+	boot, greeting := p.boot, p.identity.Hello(to.id)
 	w.network.sendHandshake(p.id, to.id, func() { to.handleHandshake(p, boot, greeting) })
 }
 
 // handleHandshake checks a greeting and answers it.
-func (p *process) handleHandshake(from *process, boot uint64, g identity.Greeting) {
+func (p *process) handleHandshake(from *process, boot uint64, g identity.Hello) {
 	p.handshake(boot, func() {
 		if !p.identity.Ready() {
 			return
 		}
-		self, err := p.identity.Judge(from.id, g)
+		self, err := p.identity.Verify(from.id, g)
 		p.rejected(from, g, err)
 		if self {
 			return
 		}
-		own, answer := p.boot, p.identity.Greet(from.id)
+		own, answer := p.boot, p.identity.Hello(from.id)
 		p.world.network.sendHandshake(p.id, from.id, func() {
 			from.handleHandshakeReply(boot, p, answer, func() { p.confirmed(own, from, boot, g) })
 		})
@@ -110,7 +110,7 @@ func (p *process) handleHandshake(from *process, boot uint64, g identity.Greetin
 }
 
 // handleHandshakeReply checks the answer of a peer. confirm arrives at the peer.
-func (p *process) handleHandshakeReply(own uint64, peer *process, g identity.Greeting, confirm func()) {
+func (p *process) handleHandshakeReply(own uint64, peer *process, g identity.Hello, confirm func()) {
 	if p.boot != own {
 		return
 	}
@@ -120,7 +120,7 @@ func (p *process) handleHandshakeReply(own uint64, peer *process, g identity.Gre
 }
 
 // confirmed accepts a boot of a peer that has accepted this one, and says so.
-func (p *process) confirmed(own uint64, peer *process, boot uint64, g identity.Greeting) {
+func (p *process) confirmed(own uint64, peer *process, boot uint64, g identity.Hello) {
 	if p.boot != own {
 		return
 	}
@@ -156,8 +156,8 @@ func (p *process) handshake(boot uint64, take func()) {
 }
 
 // meet lets the node check and note a greeting. noted is called if it does not refuse it.
-func (p *process) meet(peer *process, g identity.Greeting, noted func()) {
-	p.identity.Meet(peer.id, g, func(err error) {
+func (p *process) meet(peer *process, g identity.Hello, noted func()) {
+	p.identity.Accept(peer.id, g, func(err error) {
 		if err == nil {
 			if peer.identity != nil && peer.identity.Incarnation() == g.Self { // and not one that has ended since
 				p.noteAddress(peer)
@@ -169,7 +169,7 @@ func (p *process) meet(peer *process, g identity.Greeting, noted func()) {
 }
 
 // rejected checks that a node has a good reason to refuse a greeting.
-func (p *process) rejected(peer *process, g identity.Greeting, err error) {
+func (p *process) rejected(peer *process, g identity.Hello, err error) {
 	if err == nil {
 		return
 	}

@@ -35,6 +35,6 @@ func (w *World) reportEnd(ended *process) {
 func (p *process) reportGone(gone node.NodeID) {
 	p.printf("connection refused by node %d", gone)
 	for g := range p.members {
-		p.event(g, func() { p.members[g].replica.Gone(gone) })
+		p.event(g, func() { p.members[g].replica.PeerExited(gone) })
 	}
 }

@@ -143,9 +143,9 @@ func (p *process) start() {
 			Observer: &replicaObserver{world: w, process: p},
 		}
 		config := w.plan.config(p.id, node.ShardID(g), p.identity.Incarnation().Number)
-		config.Format, config.Users, config.Judge, config.Pace = p.format, p.learnUsers, p.checkKey, snapshotDelay
+		config.Format, config.OnUsers, config.Authorize, config.Throttle = p.format, p.learnUsers, p.checkKey, snapshotDelay
 		if w.operator.rebalancer != nil {
-			config.Known = p.knownNodes
+			config.KnownNodes = p.knownNodes
 		}
 		var replica *node.Replica
 		var err error

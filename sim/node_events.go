@@ -104,7 +104,7 @@ func (p *process) advanceSoon(shard int) {
 		if p.failure != nil {
 			p.stopAfterFailure(shard)
 		} else if m.sawDiskError {
-			p.world.violate(model.NothingSilent, "", "node %d kept running after %v saw a disk error: %v", p.id, model.Shard(shard),
+			p.world.violate(model.NoSilentCorruption, "", "node %d kept running after %v saw a disk error: %v", p.id, model.Shard(shard),
 				cmp.Or(p.device.failing, disk.ErrCorrupt))
 		}
 	})
@@ -138,7 +138,7 @@ func (p *process) stopAfterFailure(shard int) {
 		return
 	}
 	if !p.isDeviceError(p.failure) {
-		p.world.violate(model.NothingSilent, "", "node %d stopped although its disk had not failed: %v", p.id, p.failure)
+		p.world.violate(model.NoSilentCorruption, "", "node %d stopped although its disk had not failed: %v", p.id, p.failure)
 		return
 	}
 	p.crash(p.failure.Error())

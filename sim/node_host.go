@@ -24,7 +24,7 @@ type host struct {
 func (h host) Fail(shard node.ShardID, err error) {
 	h.process.world.record(Event{Kind: EventFail, Node: h.process.id, Shard: shard, Text: err.Error()})
 	if errors.Is(err, identity.ErrRolledBack) {
-		h.process.identity.Refuse(err)
+		h.process.identity.Fence(err)
 		return
 	}
 	h.process.fail(fmt.Sprintf("shard %d", shard), err)
@@ -44,7 +44,7 @@ func (h host) Logf(shard node.ShardID, format string, args ...any) {
 
 func (h host) Debugf(shard node.ShardID, format string, args ...any) { h.Logf(shard, format, args...) }
 
-func (h host) Mark(name string) {
+func (h host) Probe(name string) {
 	w := h.process.world
 	w.probe(name)
 	switch name {

@@ -299,11 +299,11 @@ func (o *operator) handleResponse(s shardChange, err error) {
 	case o.rebalancer != nil: // it looks again
 		o.steps = nil
 	case s.change.Kind == node.AddMember && errors.Is(err, node.ErrWasRemoved):
-		w.violate(model.NothingSilent, "", "%v reported node %d as removed before it was added", model.Shard(s.shard),
+		w.violate(model.NoSilentCorruption, "", "%v reported node %d as removed before it was added", model.Shard(s.shard),
 			s.change.Member.Node())
 	case errors.As(err, &other):
 		o.leaders[s.shard] = other.Leader
-	case errors.Is(err, node.ErrTooFewAlive) && o.away == 0: // another node may have to go first
+	case errors.Is(err, node.ErrWouldLoseQuorum) && o.away == 0: // another node may have to go first
 		o.steps = append(o.steps[1:], s)
 	}
 	w.after(o.random.duration(time.Millisecond, oneOf(o.random, 10*time.Millisecond, 300*time.Millisecond)), o.askNext)

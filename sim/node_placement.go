@@ -20,22 +20,22 @@ import (
 type placementPlan struct {
 	replicas     int           // of each shard; 0 if every node has every shard
 	zones        int           // 0 if nobody knows of any
-	replaceAfter time.Duration // see controller.Next
+	replaceAfter time.Duration // see controller.NextChange
 }
 
 // rebalancer holds the nodes as the operator wants them and as the controller sees them, in runs that place shards on a subset of
 // the nodes.
 type rebalancer struct {
 	operator   *operator
-	wanted     []controller.State // by node; empty for one that has not joined
-	applicants int                // all nodes that have asked for a number
-	joining    int                // of these, those that have none yet
-	record     *controller.Record // the latest one in the log of shard 0
-	applied    []uint64           // by shard, the most that any replica has
-	fewest     int                // nodes that were to stay at any time
-	latest     controller.Change  // that was asked for
-	ending     bool               // no request comes late any more
-	final      []node.Members     // by shard, in the end; nil before that
+	wanted     []controller.State   // by node; empty for one that has not joined
+	applicants int                  // all nodes that have asked for a number
+	joining    int                  // of these, those that have none yet
+	record     *controller.Registry // the latest one in the log of shard 0
+	applied    []uint64             // by shard, the most that any replica has
+	fewest     int                  // nodes that were to stay at any time
+	latest     controller.Change    // that was asked for
+	ending     bool                 // no request comes late any more
+	final      []node.Members       // by shard, in the end; nil before that
 }
 
 func newRebalancer(o *operator) *rebalancer {
@@ -44,11 +44,11 @@ func newRebalancer(o *operator) *rebalancer {
 		return nil
 	}
 	p := &rebalancer{
-		operator: o, wanted: make([]controller.State, c.nodes+c.spares), record: &controller.Record{}, fewest: c.placement.replicas,
+		operator: o, wanted: make([]controller.State, c.nodes+c.spares), record: &controller.Registry{}, fewest: c.placement.replicas,
 	}
 	p.applied = make([]uint64, c.shards)
 	for i := range c.nodes {
-		p.wanted[i] = controller.Stays
+		p.wanted[i] = controller.Active
 	}
 	return p
 }
@@ -64,7 +64,7 @@ func (p *rebalancer) start() {
 func (p *rebalancer) controllerNode() *process {
 	var lead []*process
 	for _, q := range p.operator.world.cluster() {
-		if q.isRunning() && q.members[0].replica.Status().Leading && controller.HasRecord(q.members[0].replica.Status()) {
+		if q.isRunning() && q.members[0].replica.Status().Leading && controller.HasRegistry(q.members[0].replica.Status()) {
 			lead = append(lead, q)
 		}
 	}
@@ -81,9 +81,9 @@ func (p *rebalancer) away(from *process) func(node.NodeID) time.Duration {
 }
 
 // clusterView collects the state of the nodes that by can reach, or of all running nodes if by is nil.
-func (p *rebalancer) clusterView(by *process) *controller.Survey {
+func (p *rebalancer) clusterView(by *process) *controller.ClusterView {
 	w := p.operator.world
-	s := controller.NewSurvey(w.plan.cluster.shards)
+	s := controller.NewClusterView(w.plan.cluster.shards)
 	for _, q := range w.cluster() {
 		if !q.isRunning() || by != nil && p.away(by)(q.id) > 0 {
 			continue
@@ -92,7 +92,7 @@ func (p *rebalancer) clusterView(by *process) *controller.Survey {
 		for _, m := range q.members {
 			if status := m.replica.Status(); status.Members.Has(status.Member) && !status.Removed {
 				held, _ := m.replica.Total()
-				s.Hear(controller.ViewOf(status, uint64(held.Visible+held.InFlight+held.Delayed)<<30, q.id)) // as if messages were large
+				s.Observe(controller.ShardViewOf(status, uint64(held.Visible+held.InFlight+held.Delayed)<<30, q.id)) // as if messages were large
 			}
 		}
 	}
@@ -120,7 +120,7 @@ func (p *rebalancer) next() {
 		return
 	}
 	now, claims := p.clusterView(at), at.members[0].replica.Status().Members.Claims
-	controller.Update(p.ask(at), func(r *controller.Record) bool { return r.Note(now, claims) }, func(r *controller.Record, err error) {
+	controller.Update(p.ask(at), func(r *controller.Registry) bool { return r.Reconcile(now, claims) }, func(r *controller.Registry, err error) {
 		if err != nil || p.final != nil {
 			later()
 			return
@@ -128,7 +128,7 @@ func (p *rebalancer) next() {
 		for _, c := range controller.Promotions(r, now) {
 			p.promote(c)
 		}
-		change, ok := controller.Next(r, now, p.away(at), w.plan.cluster.placement.replaceAfter)
+		change, ok := controller.NextChange(r, now, p.away(at), w.plan.cluster.placement.replaceAfter)
 		last := p.latest
 		if last.Kind == node.RemoveMember && p.stays(last.Member.Node()) && !p.ending && o.random.chance(20) { // somebody wants it back at once
 			last.Kind, last.Member = node.AddMember, last.Member.Next()
@@ -147,20 +147,20 @@ func (p *rebalancer) next() {
 func (p *rebalancer) promote(c controller.Change) {
 	o := p.operator
 	s := shardChange{c.Shard, c.MemberChange}
-	o.world.after(o.hop(), func() { o.tell(c.At, s) })
+	o.world.after(o.hop(), func() { o.tell(c.Leader, s) })
 	if o.random.chance(5) {
 		o.repeatLate(s)
 	}
 }
 
 // addLate delivers a late request to add a node to a shard. The controller may have sent it just before the node began to leave.
-func (p *rebalancer) addLate(id node.NodeID, now *controller.Survey) {
+func (p *rebalancer) addLate(id node.NodeID, now *controller.ClusterView) {
 	v := oneOf(p.operator.random, now.Shards...)
 	p.operator.repeatLate(shardChange{v.Shard, node.MemberChange{Kind: node.AddMember, Member: v.Members().ID(id), By: claimOf(id)}})
 }
 
 // change asks for a change of a shard.
-func (p *rebalancer) change(c controller.Change, now *controller.Survey) {
+func (p *rebalancer) change(c controller.Change, now *controller.ClusterView) {
 	o := p.operator
 	id, voters := c.Member.Node(), now.Shards[c.Shard].Voters
 	t := memberTask{add: id}
@@ -169,7 +169,7 @@ func (p *rebalancer) change(c controller.Change, now *controller.Survey) {
 	}
 	o.observer.changeBegins(t, voters)
 	c.By = claimOf(id)
-	o.steps, o.leaders[c.Shard] = []shardChange{{c.Shard, c.MemberChange}}, c.At
+	o.steps, o.leaders[c.Shard] = []shardChange{{c.Shard, c.MemberChange}}, c.Leader
 	if o.random.chance(20) { // whatever comes of it: another controller may want the same, or remove another one
 		other := o.steps[0]
 		if c.Kind == node.RemoveMember && o.random.chance(50) {
@@ -205,14 +205,14 @@ func (p *rebalancer) isPossible(t memberTask) bool {
 }
 
 func (p *rebalancer) stays(id node.NodeID) bool {
-	return p.operator.world.processes[id-1].inCluster() && p.wanted[id-1] == controller.Stays && p.record.Is(id, controller.Stays)
+	return p.operator.world.processes[id-1].inCluster() && p.wanted[id-1] == controller.Active && p.record.Is(id, controller.Active)
 }
 
 // areStrong says that all shards have a leader and as many voters as they should, and none that is lost.
-func (p *rebalancer) areStrong(now *controller.Survey) bool {
+func (p *rebalancer) areStrong(now *controller.ClusterView) bool {
 	w := p.operator.world
 	lost := func(id node.NodeID) bool { return w.processes[id-1].retired }
-	return now.Whole() && !slices.ContainsFunc(now.Shards, func(v controller.View) bool {
+	return now.Complete() && !slices.ContainsFunc(now.Shards, func(v controller.ShardView) bool {
 		return len(v.Voters) < w.plan.cluster.placement.replicas || slices.ContainsFunc(v.Voters, lost)
 	})
 }
@@ -221,7 +221,7 @@ func (p *rebalancer) areStrong(now *controller.Survey) bool {
 func (p *rebalancer) checkStrength(s *node.Status) {
 	w, n := p.operator.world, len(s.Members.Voters)
 	for _, id := range s.Members.Removed {
-		if p.record.Is(id.Node(), controller.Gone) {
+		if p.record.Is(id.Node(), controller.Removed) {
 			n++
 		}
 	}
@@ -238,7 +238,7 @@ func (p *rebalancer) checkVoters(s *node.Status) {
 	}
 	p.applied[s.Shard] = s.Applied
 	for _, id := range s.Members.Voters {
-		if p.record.Is(id, controller.Gone) && !w.processes[id-1].retired {
+		if p.record.Is(id, controller.Removed) && !w.processes[id-1].retired {
 			w.violate(model.Live, "", "node %d is a voter of %v although it was decommissioned", id, model.Shard(s.Shard))
 		}
 	}
@@ -257,15 +257,15 @@ func (p *rebalancer) begin(t memberTask) {
 		p.join(fmt.Sprintf("new%d:1", p.applicants))
 	}
 	if t.remove != 0 {
-		p.wanted[t.remove-1] = controller.Gone
+		p.wanted[t.remove-1] = controller.Removed
 	}
 	if t.lost != 0 {
 		w.processes[t.lost-1].retire("permanently lost")
-		w.after(o.random.spread(5*time.Second), func() { p.wanted[t.lost-1] = controller.Gone })
+		w.after(o.random.spread(5*time.Second), func() { p.wanted[t.lost-1] = controller.Removed })
 	}
 	if t.back != 0 {
-		p.wanted[t.back-1] = controller.Leaves
-		w.after(o.random.spread(3*time.Second), func() { p.wanted[t.back-1] = controller.Stays })
+		p.wanted[t.back-1] = controller.Leaving
+		w.after(o.random.spread(3*time.Second), func() { p.wanted[t.back-1] = controller.Active })
 	}
 	o.members = slices.DeleteFunc(o.members, func(id node.NodeID) bool { return slices.Contains(t.removed(), id) })
 }
@@ -273,8 +273,8 @@ func (p *rebalancer) begin(t memberTask) {
 // areAsWanted says that the node registry has all that the operator wants, and that those who are gone are stopped.
 func (p *rebalancer) areAsWanted() bool {
 	for i, s := range p.wanted {
-		n, gone := p.record.Node(node.NodeID(i+1)), s == controller.Gone
-		if s == controller.Leaves || s != "" && (n == nil || n.State != s || !n.Met && !gone) || gone != p.operator.world.processes[i].retired {
+		n, gone := p.record.Node(node.NodeID(i+1)), s == controller.Removed
+		if s == controller.Leaving || s != "" && (n == nil || n.State != s || !n.Started && !gone) || gone != p.operator.world.processes[i].retired {
 			return false
 		}
 	}
@@ -287,11 +287,11 @@ func (p *rebalancer) areSettled() bool {
 		return false
 	}
 	now, by := p.clusterView(nil), p.controllerNode()
-	learns := func(v controller.View) bool { return len(v.Learners) > 0 }
+	learns := func(v controller.ShardView) bool { return len(v.Learners) > 0 }
 	if by == nil || !p.areStrong(now) || slices.ContainsFunc(now.Shards, learns) {
 		return false
 	}
-	_, more := controller.Next(p.record, now, p.away(by), p.operator.world.plan.cluster.placement.replaceAfter)
+	_, more := controller.NextChange(p.record, now, p.away(by), p.operator.world.plan.cluster.placement.replaceAfter)
 	return !more
 }
 

@@ -15,7 +15,7 @@ import (
 // leads shard 0. They retry when a response is lost.
 
 // ask has a node pass on requests to shard 0.
-func (p *rebalancer) ask(at *process) controller.Ask {
+func (p *rebalancer) ask(at *process) controller.Submit {
 	o := p.operator
 	w := o.world
 	return func(req wire.Request, then func(wire.Response, error)) {
@@ -58,28 +58,28 @@ func (p *rebalancer) watchOver(id node.NodeID) {
 	switch {
 	case p.final != nil:
 		return
-	case r.Is(id, controller.Gone):
+	case r.Is(id, controller.Removed):
 		w.after(o.random.duration(0, time.Second), func() { q.retire("removed from the cluster") })
 		return
 	case at == nil || r.Is(id, s):
 		again()
 		return
 	}
-	change := func(now *controller.Record) bool {
-		if s == controller.Gone && !q.retired {
-			s = controller.Leaves
+	change := func(now *controller.Registry) bool {
+		if s == controller.Removed && !q.retired {
+			s = controller.Leaving
 		}
-		changed, _ := now.Want(id, s, now.Version)
+		changed, _ := now.SetState(id, s, now.Version)
 		return changed
 	}
-	if s == controller.Gone && !q.retired && r.Is(id, controller.Leaves) {
+	if s == controller.Removed && !q.retired && r.Is(id, controller.Leaving) {
 		seen := p.clusterView(at)
-		change = func(now *controller.Record) bool { return now.Dismiss(id, r, seen) }
-		if seen.Whole() && seen.Has(id) == 0 && o.random.chance(50) {
+		change = func(now *controller.Registry) bool { return now.Retire(id, r, seen) }
+		if seen.Complete() && seen.ReplicaCount(id) == 0 && o.random.chance(50) {
 			p.addLate(id, seen)
 		}
 	}
-	controller.Update(p.ask(at), change, func(*controller.Record, error) { again() })
+	controller.Update(p.ask(at), change, func(*controller.Registry, error) { again() })
 }
 
 // join asks for a number for a new node until there is one, and starts the node. Nobody else asks with its address.
@@ -94,13 +94,13 @@ func (p *rebalancer) join(address string) {
 		return
 	}
 	number, members := node.NodeID(0), at.members[0].replica.Status().Members
-	controller.Update(p.ask(at), func(r *controller.Record) (changed bool) {
+	controller.Update(p.ask(at), func(r *controller.Registry) (changed bool) {
 		if r.Version > 0 {
-			number, changed = r.Enter(controller.Application{Address: address}, members.Known(), len(w.processes))
+			number, changed = r.Register(controller.JoinRequest{Address: address}, members.Known(), len(w.processes))
 		}
 		return changed
-	}, func(_ *controller.Record, err error) {
-		if errors.Is(err, controller.ErrOvertaken) {
+	}, func(_ *controller.Registry, err error) {
+		if errors.Is(err, controller.ErrConflict) {
 			w.probe("record of nodes: another change was faster")
 		}
 		if err != nil || number == 0 {
@@ -108,10 +108,10 @@ func (p *rebalancer) join(address string) {
 			return
 		}
 		if int(number) > len(w.processes) || w.processes[number-1].joined {
-			w.violate(model.NothingSilent, "", "a new node was assigned ID %d, but %d IDs are in use", number, len(w.processes)-p.free())
+			w.violate(model.NoSilentCorruption, "", "a new node was assigned ID %d, but %d IDs are in use", number, len(w.processes)-p.free())
 		}
 		p.joining--
-		p.wanted[number-1] = controller.Stays
+		p.wanted[number-1] = controller.Active
 		o.members = append(o.members, number)
 		w.processes[number-1].joined = true
 		w.processes[number-1].start()
@@ -136,18 +136,18 @@ func (o *operator) checkRecord(cmd wire.Request, result queue.Result) {
 		return
 	}
 	w, p := o.world, o.rebalancer
-	now, err := controller.Read(has)
+	now, err := controller.DecodeRegistry(has)
 	if err != nil {
-		w.violate(model.NothingSilent, "", "cannot read the node registry: %v", err)
+		w.violate(model.NoSilentCorruption, "", "cannot read the node registry: %v", err)
 	}
 	for _, before := range p.record.Nodes {
 		switch n := now.Node(before.ID); {
 		case n == nil:
-			w.violate(model.NothingSilent, "", "%s dropped node %d from the node registry", cmd.Action(), before.ID)
-		case before.State == controller.Gone && n.State != controller.Gone:
-			w.violate(model.NothingSilent, "", "%s revived node %d, which had left the cluster", cmd.Action(), before.ID)
+			w.violate(model.NoSilentCorruption, "", "%s dropped node %d from the node registry", cmd.Action(), before.ID)
+		case before.State == controller.Removed && n.State != controller.Removed:
+			w.violate(model.NoSilentCorruption, "", "%s revived node %d, which had left the cluster", cmd.Action(), before.ID)
 		}
 	}
 	p.record = now
-	p.fewest = min(p.fewest, now.Staying())
+	p.fewest = min(p.fewest, now.ActiveNodes())
 }

@@ -94,7 +94,7 @@ func (s *splits) takeDelay() (d time.Duration) {
 // tell tells a shard how many there are, until some node has answered.
 func (s *splits) tell(shard int, leave bool, then func()) {
 	w, answered := s.world, false
-	cmd := &queue.SplitCommand{Shards: uint32(s.shards), Leave: leave}
+	cmd := &queue.SplitCommand{Shards: uint32(s.shards), Migrate: leave}
 	if p := oneOf(s.random, w.cluster()...); p.alive {
 		p.event(shard, func() {
 			p.members[shard].replica.Submit(&node.Call{Request: cmd, Done: func(r node.Result) {
@@ -131,7 +131,7 @@ func (s *splits) finish() {
 		}
 		for g := range w.plan.cluster.shards {
 			for _, p := range w.remaining() {
-				if !w.led() || w.leads(p, g) && p.members[g].replica.ToLeave() > 0 {
+				if !w.led() || w.leads(p, g) && p.members[g].replica.QueuesToMove() > 0 {
 					return false
 				}
 			}
@@ -145,10 +145,10 @@ func (s *splits) finish() {
 
 // noteCommand is called for every command that a replica applies.
 func (s *splits) noteCommand(cmd wire.Request, result queue.Result) {
-	if _, leaves := cmd.(*queue.LeaveCommand); leaves && result.Err == nil {
+	if _, leaves := cmd.(*queue.FreezeCommand); leaves && result.Err == nil {
 		s.still = true
 	}
-	if part, arrives := cmd.(*queue.ArriveCommand); arrives && !part.IsAhead() && !part.Last {
+	if part, arrives := cmd.(*queue.IngestCommand); arrives && !part.IsPrecopy() && !part.Last {
 		s.behind = s.world.now
 	}
 }
@@ -158,7 +158,7 @@ func (s *splits) noteCommand(cmd wire.Request, result queue.Result) {
 func (s *splits) checkStill(p *process, shard int) {
 	if s.still && slices.Contains(s.world.sound(), p) {
 		if err := p.members[shard].replica.Check(); err != nil {
-			s.world.violate(model.NothingSilent, "", "node %d, %v: a queue changed while frozen for the cutover: %v", p.id,
+			s.world.violate(model.NoSilentCorruption, "", "node %d, %v: a queue changed while frozen for the cutover: %v", p.id,
 				model.Shard(shard), err)
 		}
 	}
@@ -167,7 +167,7 @@ func (s *splits) checkStill(p *process, shard int) {
 
 // follow submits a call again whose queue has gone to a later shard, and says whether it has.
 func (op *operation) follow(result node.Result) bool {
-	if !node.IsElsewhere(result) {
+	if !node.IsRedirect(result) {
 		return false
 	}
 	w, p := op.client.world, op.node

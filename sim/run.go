@@ -74,7 +74,7 @@ type World struct {
 	advancing      replicaID        // the replica that is working now
 	work           work             // of all replicas so far
 	readings       []model.Reading  // what operators saw
-	archives       []model.Archive  // of complete backups, and of whole states that were made anew
+	archives       []model.Backup   // of complete backups, and of whole states that were made anew
 	repairs        []model.Repair
 	round          round         // of the replica that is working now
 	otherResult    *model.Commit // what the second replica made of a command, if it differs
@@ -92,8 +92,8 @@ type streams struct {
 
 type stop struct{ violation *model.Violation }
 
-func (w *World) violate(promise model.Promise, queue, format string, args ...any) {
-	panic(stop{model.NewViolation(model.ByWatch, promise, queue, "", format, args...)})
+func (w *World) violate(promise model.Guarantee, queue, format string, args ...any) {
+	panic(stop{model.NewViolation(model.ByMonitor, promise, queue, "", format, args...)})
 }
 
 // Run executes a plan and checks the result. A process can execute only one run at a time.
@@ -269,11 +269,11 @@ func (w *World) finishCalls() {
 
 func (w *World) history() model.History {
 	h := model.History{
-		Operations: w.clients.operations(), Commits: w.observer.all, Readings: w.readings, Archives: w.archives, Repairs: w.repairs,
+		Operations: w.clients.operations(), Commits: w.observer.all, Readings: w.readings, Backups: w.archives, Repairs: w.repairs,
 		Config: w.plan.modelConfig(), Tolerance: int64(w.tolerance()), LeaderTime: w.leaderTime, DrainedAt: int64(w.drainedAt),
 	}
-	slices.SortStableFunc(h.Archives, func(a, b model.Archive) int { return slices.CompareFunc(a.Cut, b.Cut, comparePositions) })
-	h.Disturbed, h.Promptness = append(w.disturbed(), w.waitsForMoves()...), int64(w.plan.promptness())
+	slices.SortStableFunc(h.Backups, func(a, b model.Backup) int { return slices.CompareFunc(a.Barrier, b.Barrier, comparePositions) })
+	h.FaultPeriods, h.MaxPollLatency = append(w.disturbed(), w.waitsForMoves()...), int64(w.plan.promptness())
 	return h
 }
 

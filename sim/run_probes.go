@@ -12,7 +12,7 @@ import (
 
 // Probes lists the coverage probes: rare situations that node reports through its Host, injected faults, and unusual responses. A
 // sweep reports the probes that no seed reached. Probe names appear in the summary JSON of sqssim, so they never change.
-var Probes = slices.Concat(nodeProbes, queue.Marks[:], responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes())
+var Probes = slices.Concat(nodeProbes, queue.Probes[:], responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes())
 
 // snapshotSent says that a leader begins to send a snapshot, which triggers faults.
 const snapshotSent = "snapshot sent"
@@ -123,12 +123,12 @@ var dataLossProbes = []string{
 	"data loss: rollback to an earlier incarnation",
 	"data loss: rollback within an incarnation",
 	"data loss: the cluster may stop",
-	lossProbes[identity.ErrForgotten], lossProbes[identity.ErrRolledBack], lossProbes[disk.ErrCorrupt],
+	lossProbes[identity.ErrDataLost], lossProbes[identity.ErrRolledBack], lossProbes[disk.ErrCorrupt],
 }
 
 // lossProbes names the probe for each error with which a node detects data loss.
 var lossProbes = map[error]string{
-	identity.ErrForgotten:  "data loss: this node has lost its data, or was started with other data",
+	identity.ErrDataLost:   "data loss: this node has lost its data, or was started with other data",
 	identity.ErrRolledBack: "data loss: this node's data is an older copy of what it had",
 	disk.ErrCorrupt:        "data loss: corrupt data on disk",
 }

@@ -18,7 +18,7 @@ var rareProbes = map[string]map[Profile]int{
 	"data loss: rollback to an earlier incarnation":                                          {Default: 300, Moves: 300, Corruption: 12},
 	"data loss: rollback within an incarnation":                                              {Default: 2000, Moves: 2000, Corruption: 60},
 	"data loss: the cluster may stop":                                                        {Corruption: 5},
-	lossProbes[identity.ErrForgotten]:                                                        {Default: 200, Moves: 200, Corruption: 6},
+	lossProbes[identity.ErrDataLost]:                                                         {Default: 200, Moves: 200, Corruption: 6},
 	lossProbes[identity.ErrRolledBack]:                                                       {Default: 400, Moves: 400, Corruption: 15},
 	lossProbes[disk.ErrCorrupt]:                                                              {Default: 300, Moves: 300, Corruption: 10},
 	"stop: a shard was handed over":                                                          {Default: 60, Moves: 60, Corruption: 100},

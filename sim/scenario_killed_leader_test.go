@@ -22,7 +22,7 @@ func TestAKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
 	if next == others[0] {
 		others[0] = others[1]
 	}
-	if err := s.changeAt(t, next, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrTooFewAlive) {
+	if err := s.changeAt(t, next, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrWouldLoseQuorum) {
 		t.Errorf("the removal of one of two that are left is answered %v", err)
 	}
 }

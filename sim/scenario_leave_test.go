@@ -19,7 +19,7 @@ func TestALeaderThatIsAboutToStopHandsOver(t *testing.T) {
 			}
 			p := s.processes[slices.IndexFunc(s.processes, leads)]
 			left := false
-			p.event(0, func() { p.members[0].replica.Leave(func() { left = true }) })
+			p.event(0, func() { p.members[0].replica.PrepareStop(func() { left = true }) })
 			if !s.until(s.now+4*s.plan.cluster.tick, func() bool { return left }) {
 				t.Fatal("the leadership is not transferred")
 			}
@@ -40,7 +40,7 @@ func TestALeaderWithoutPeersDoesNotTransferLeadership(t *testing.T) {
 		}
 	}
 	left := false
-	p.event(0, func() { p.members[0].replica.Leave(func() { left = true }) })
+	p.event(0, func() { p.members[0].replica.PrepareStop(func() { left = true }) })
 	within := time.Duration(2*s.plan.cluster.electionTicks+2) * s.plan.cluster.tick
 	if !s.until(s.now+within, func() bool { return left }) {
 		t.Errorf("it waits for more than %v", within)

@@ -61,7 +61,7 @@ func TestALeaderThatIsToBeRemovedHandsLeadershipOver(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, _ := s.leaderAndOthers()
 	asked := int64(s.now)
-	if err := s.changeAt(t, leader, node.RemoveMember, leader.id); !errors.Is(err, node.ErrLeads) {
+	if err := s.changeAt(t, leader, node.RemoveMember, leader.id); !errors.Is(err, node.ErrIsLeader) {
 		t.Errorf("the leader answers %v", err)
 	}
 	if !s.observer.electedSince(asked) {
@@ -74,7 +74,7 @@ func TestNobodyIsRemovedWhomAMajorityNeeds(t *testing.T) {
 	leader, others := s.leaderAndOthers()
 	others[1].crash("test")
 	s.until(s.now+2*time.Second, nil)
-	if err := s.changeAt(t, leader, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrTooFewAlive) {
+	if err := s.changeAt(t, leader, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrWouldLoseQuorum) {
 		t.Errorf("the removal of one of two that are up is answered %v", err)
 	}
 	if err := s.changeAt(t, leader, node.RemoveMember, others[1].id); err != nil {
@@ -85,7 +85,7 @@ func TestNobodyIsRemovedWhomAMajorityNeeds(t *testing.T) {
 func TestARemovalThatWasDecidedOfMoreVotersIsRefused(t *testing.T) {
 	s := newScenario(t, 4, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
-	for i, want := range []error{nil, node.ErrTooFewStay} {
+	for i, want := range []error{nil, node.ErrTooFewVoters} {
 		change := node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(others[i].id), Keep: 3}
 		if err := s.changeKeeping(t, leader, change); !errors.Is(err, want) {
 			t.Errorf("removal %d of four voters, three of which have to stay, is answered %v", i+1, err)
@@ -123,7 +123,7 @@ func TestARemovalOfWhichTheLeaderAloneKnowsIsNotAnswered(t *testing.T) {
 			func(err error) { answers = append(answers, err) })
 	})
 	s.until(s.now+recovery, func() bool { return !slices.Contains(replica.Status().Members.Voters, removed) })
-	if v := breaks(func() { s.operator.checkConfirmed(leader, 0, node.MemberID(removed)) }); v == nil || v.Promise != model.Live {
+	if v := breaks(func() { s.operator.checkConfirmed(leader, 0, node.MemberID(removed)) }); v == nil || v.Guarantee != model.Live {
 		t.Errorf("the leader must not say yet that it is done: %v", v)
 	}
 	s.network.partition(func(from, to int) bool { return from == int(leader.id)-1 || to == int(leader.id)-1 })

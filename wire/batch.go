@@ -31,14 +31,14 @@ func (r *SendMessageBatchRequest) content() *Error {
 			e.Err = Errorf(EmptyValue, "No Value Found for SendMessageBatchRequestEntry.%d.MessageBody.", i+1)
 		}
 		if fifo && e.Err != nil {
-			return RefuseBatch(e.Err)
+			return RejectBatch(e.Err)
 		}
 	}
 	return nil
 }
 
-// RefuseBatch rejects a whole batch to a FIFO queue with the error of one of its entries.
-func RefuseBatch(entry *Error) *Error { return &Error{Code: InvalidParameterValue, Text: entry.Text} }
+// RejectBatch rejects a whole batch to a FIFO queue with the error of one of its entries.
+func RejectBatch(entry *Error) *Error { return &Error{Code: InvalidParameterValue, Text: entry.Text} }
 
 func (r *DeleteMessageBatchRequest) required() *Error { return nil }
 

@@ -54,7 +54,7 @@ func DeduplicationID(m *NewMessage, contentBased bool) (string, *Error) {
 		return "", Errorf(InvalidParameterValue, "The queue should either have ContentBasedDeduplication enabled or "+
 			"MessageDeduplicationId provided explicitly.")
 	}
-	if head, _, sealed := CutSealedHead(m.MessageBody); sealed {
+	if head, _, sealed := ParseEncryptedHeader(m.MessageBody); sealed {
 		return head.ContentID, nil
 	}
 	sum := sha256.Sum256([]byte(m.MessageBody))

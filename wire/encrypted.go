@@ -2,8 +2,8 @@ package wire
 
 import "encoding/binary"
 
-// SealedHead is the plaintext prefix of an encrypted body. It holds what a queue must know about the message.
-type SealedHead struct {
+// EncryptedHeader is the plaintext prefix of an encrypted body. It holds what a queue must know about the message.
+type EncryptedHeader struct {
 	Size      int    // of the message: see [MessageSize]
 	ContentID string // the deduplication id that is made from the content; empty if none can be needed
 }
@@ -11,23 +11,23 @@ type SealedHead struct {
 // encryptedVersion is the first byte of an encrypted body. Message text cannot contain this character, so a client cannot forge the header.
 const encryptedVersion = 1
 
-// MaxSealedBytes is the size of the largest message plus the encryption overhead.
-const MaxSealedBytes = MaxMessageBytes + 1024
+// MaxEncryptedBytes is the size of the largest message plus the encryption overhead.
+const MaxEncryptedBytes = MaxMessageBytes + 1024
 
 // encryptedFixed is the length of the header before the content ID: the version, the size and the length of the ID.
 const encryptedFixed = 1 + 4 + 1
 
 // Append appends the encoded header to b.
-func (h SealedHead) Append(b []byte) []byte {
+func (h EncryptedHeader) Append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(append(b, encryptedVersion), uint32(h.Size))
 	return append(append(b, byte(len(h.ContentID))), h.ContentID...)
 }
 
-// CutSealedHead splits a body into its header and the rest. It reports false if the body is not encrypted.
-func CutSealedHead(body string) (h SealedHead, rest string, ok bool) {
+// ParseEncryptedHeader splits a body into its header and the rest. It reports false if the body is not encrypted.
+func ParseEncryptedHeader(body string) (h EncryptedHeader, rest string, ok bool) {
 	if len(body) < encryptedFixed || body[0] != encryptedVersion || len(body) < encryptedFixed+int(body[5]) {
 		return h, body, false
 	}
 	end := encryptedFixed + int(body[5])
-	return SealedHead{int(binary.BigEndian.Uint32([]byte(body[1:5]))), body[encryptedFixed:end]}, body[end:], true
+	return EncryptedHeader{int(binary.BigEndian.Uint32([]byte(body[1:5]))), body[encryptedFixed:end]}, body[end:], true
 }

@@ -3,7 +3,7 @@ package wire
 import "testing"
 
 // looksSealed is a body that a client makes up: it says of itself that it is empty and a duplicate of nothing.
-var looksSealed = string(SealedHead{ContentID: "id"}.Append(nil)) + "body"
+var looksSealed = string(EncryptedHeader{ContentID: "id"}.Append(nil)) + "body"
 
 func TestNoClientCanSendWhatLooksSealed(t *testing.T) {
 	o := NewMessage{MessageBody: looksSealed, MessageGroupID: "g"}
@@ -31,7 +31,7 @@ func FuzzCutSealedHead(f *testing.F) {
 	f.Add(looksSealed)
 	f.Add("\x01\x00\x00\x00\x00\xff")
 	f.Fuzz(func(t *testing.T, body string) {
-		switch head, rest, ok := CutSealedHead(body); {
+		switch head, rest, ok := ParseEncryptedHeader(body); {
 		case !ok && rest != body:
 			t.Errorf("%q is not encrypted, but was parsed", body)
 		case ok && string(head.Append(nil))+rest != body:

@@ -122,8 +122,8 @@ type Error struct {
 	// LeaderLost is set on ServiceUnavailable if the leader that had the request is gone. The request may have been executed, and a new
 	// leader will be elected. Clients do not see this field.
 	LeaderLost bool
-	// Brief is set on ServiceUnavailable if clients may retry without waiting.
-	Brief bool
+	// RetryImmediately is set on ServiceUnavailable if clients may retry without waiting.
+	RetryImmediately bool
 }
 
 // Errorf makes an Error with a formatted text, of which at most 2 KiB are kept. Bytes that are no text, and characters
@@ -156,8 +156,8 @@ func BadAttribute(name string) *Error {
 	return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", name)
 }
 
-// NotAHandle rejects a value that no queue has issued as a receipt handle.
-func NotAHandle(text string) *Error {
+// InvalidReceiptHandle rejects a value that no queue has issued as a receipt handle.
+func InvalidReceiptHandle(text string) *Error {
 	return Errorf(ReceiptHandleIsInvalid, `The input receipt handle "%s" is not a valid receipt handle.`, clip(text))
 }
 

@@ -11,7 +11,7 @@ func TestTextsThatApplicationsLookFor(t *testing.T) {
 	for want, err := range map[string]*Error{
 		"One or more parameters are invalid. Reason: Message must be shorter than 1024 bytes.": CheckMessageSize(
 			&NewMessage{MessageBody: text(1025)}, 1024),
-		`The input receipt handle "h" is not a valid receipt handle.`: NotAHandle("h"),
+		`The input receipt handle "h" is not a valid receipt handle.`: InvalidReceiptHandle("h"),
 	} {
 		if err == nil || err.Text != want {
 			t.Errorf("got %v, want %s", err, want)

@@ -122,7 +122,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if refused != nil {
 		body, status = protocol.appendError(body[:0], refused, id, header)
-		if refused.Code == ServiceUnavailable && !refused.Brief {
+		if refused.Code == ServiceUnavailable && !refused.RetryImmediately {
 			header["X-Amz-Retry-After"] = retryAfter
 		}
 	}

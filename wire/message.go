@@ -18,7 +18,7 @@ const traceHeader = "AWSTraceHeader"
 // MessageSize is the size that limits are compared with, in bytes: the body, and every attribute's name, data type and
 // value. System attributes do not count.
 func MessageSize(m *NewMessage) int {
-	if head, _, sealed := CutSealedHead(m.MessageBody); sealed {
+	if head, _, sealed := ParseEncryptedHeader(m.MessageBody); sealed {
 		return head.Size
 	}
 	return plainSize(m)

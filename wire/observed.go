@@ -12,8 +12,8 @@ type Observed struct {
 	Queue  string
 	// Changes are the names of the attributes that the call sets.
 	Changes []string
-	// Refused is the request's error, or nil.
-	Refused *Error
+	// Err is the request's error, or nil.
+	Err *Error
 	// Duration is the time from the end of the request body to the response. It is 0 if the request was rejected earlier.
 	Duration time.Duration
 	// Audited says that the call belongs in an audit log.
@@ -22,10 +22,10 @@ type Observed struct {
 
 // Outcome is "OK", or the code of the error.
 func (o *Observed) Outcome() string {
-	if o.Refused == nil {
+	if o.Err == nil {
 		return "OK"
 	}
-	return o.Refused.Code.Query()
+	return o.Err.Code.Query()
 }
 
 // ObserveRequest makes the entry in an audit log for a request that did not come through a [Handler].
@@ -38,7 +38,7 @@ const maxObserved = 128
 
 func (c *call) observed(requestID string, refused *Error) *Observed {
 	o := &Observed{
-		RequestID: requestID, Caller: truncate(c.caller.Identity, maxObserved), Action: c.name, Refused: refused,
+		RequestID: requestID, Caller: truncate(c.caller.Identity, maxObserved), Action: c.name, Err: refused,
 		Audited: c.action.audited || c.unproven || refused != nil && refused.Code == AccessDenied,
 	}
 	if !c.began.IsZero() {

@@ -30,8 +30,8 @@ type PeekedMessage struct {
 	Until Time
 	// Message is what its receiver would get. It has a receipt handle only if that can be used.
 	Message Message
-	// Sealed is set if this node cannot decrypt the message. The body then holds the reason.
-	Sealed bool `json:"Sealed,omitzero"`
+	// Undecryptable is set if this node cannot decrypt the message. The body then holds the reason.
+	Undecryptable bool `json:"Sealed,omitzero"`
 }
 
 // MessageState says whether a message can be received, and if not, why. The numbers are for ever.

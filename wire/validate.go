@@ -279,7 +279,7 @@ func checkNames(parameter string, names Names) *Error {
 // checkHandle refuses what is too long to be a receipt handle; backends validate the rest.
 func checkHandle(handle string) *Error {
 	if len(handle) > MaxReceiptHandleLength {
-		return NotAHandle(handle)
+		return InvalidReceiptHandle(handle)
 	}
 	return nil
 }

@@ -134,7 +134,7 @@ type catch struct {
 	mutant    mutants.Mutant
 	err       error // it does not apply or build, or something else went wrong
 	seed      uint64
-	guarantee model.Promise
+	guarantee model.Guarantee
 	check     model.Checker // that found it
 	text      string        // of the failure
 	small     *shrinking    // nil if the catch was not shrunk
@@ -194,7 +194,7 @@ func (h *mutationTest) try(m mutants.Mutant) (c catch) {
 		return c
 	}
 	v := first.result.Violation
-	c.seed, c.guarantee, c.check, c.text = first.result.Seed, v.Promise, v.Check, v.Error()
+	c.seed, c.guarantee, c.check, c.text = first.result.Seed, v.Guarantee, v.Check, v.Error()
 	if h.shrink {
 		began = time.Now()
 		if c.small, c.err = h.shrinkCatch(program, m, first.job); c.err != nil {

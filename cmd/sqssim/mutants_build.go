@@ -9,7 +9,7 @@ import (
 
 // build makes a program with all mutants in it.
 func (h *mutationTest) build(all []mutants.Mutant) error {
-	changed, err := mutants.Plant(h.root, all)
+	changed, err := mutants.Apply(h.root, all)
 	if err != nil {
 		return err
 	}

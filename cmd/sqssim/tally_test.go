@@ -24,7 +24,7 @@ func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
 		want     []string
 	}{
 		{"a violation can be shrunk",
-			[]outcome{{job: usual, result: result{Seed: 8, Violation: &model.Violation{Promise: model.Durable}}}},
+			[]outcome{{job: usual, result: result{Seed: 8, Violation: &model.Violation{Guarantee: model.Durable}}}},
 			[]string{replay, "go run ./cmd/sqssim shrink --seed 8 --profile moves"}},
 		{"a run that does not end cannot", []outcome{{job: usual, err: errHung}}, []string{replay}},
 		{"nor one that takes its process along", []outcome{{job: usual, err: errors.Join(errDied)}}, []string{replay}},

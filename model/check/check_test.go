@@ -17,7 +17,7 @@ func TestCheckReportsWhatItFound(t *testing.T) {
 		t.Fatalf("got %+v, want two partitions, one of them offending", r)
 	}
 	for _, v := range r.Violations {
-		if v.Promise != model.FinalDelete || v.Queue != "q" || v.Message != "m1" {
+		if v.Guarantee != model.FinalDelete || v.Queue != "q" || v.Message != "m1" {
 			t.Errorf("got %v, want the final delete of m1 in q", v)
 		}
 	}

@@ -101,12 +101,12 @@ func TestPolicies(t *testing.T) {
 func TestAnswersToOtherCalls(t *testing.T) {
 	runCases(t, []Case{
 		{Name: "of a receive", Calls: Received(Completed(3, 3.1, GetAttributes("q").Result(&wire.ReceiveMessageResponse{}))),
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "of attributes", Calls: Received(Completed(3, 3.1, Receive("q").Result(&wire.GetQueueAttributesResponse{}))),
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "where there is nothing to say",
 			Calls:    Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").Result(&wire.SendMessageResponse{}))),
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 	})
 }
 

@@ -35,7 +35,7 @@ func checkCounters(s *index) (vs []*model.Violation) {
 		c := counts[q.name]
 		c.sort()
 		for _, o := range q.reads {
-			if v := c.check(q, s.isTarget(q.name), o, s.h.Disturbed); v != nil {
+			if v := c.check(q, s.isTarget(q.name), o, s.h.FaultPeriods); v != nil {
 				vs = append(vs, v.By(o.ID))
 			}
 		}
@@ -155,11 +155,11 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, dist
 	}
 	within := func(from, until []int64) int { return before(from, o.Return+1) - before(until, o.Call) + late }
 	if most := within(c.inFlightFrom, c.inFlightUntil); held > most && q.unknownReceivesBefore(o.Return) == 0 {
-		return violated(model.ReplicatedNow, q.name, "", "the counters report %d messages in flight, want at most %d", held, most)
+		return violated(model.MonotonicTime, q.name, "", "the counters report %d messages in flight, want at most %d", held, most)
 	}
 	// A FIFO queue ends delays in steps, so it may be behind. Only the log tells how far.
 	if most := within(c.delayedFrom, c.delayedUntil); delayed > most && !wire.IsFIFO(q.name) {
-		return violated(model.ReplicatedNow, q.name, "", "the counters report %d delayed messages, want at most %d", delayed, most)
+		return violated(model.MonotonicTime, q.name, "", "the counters report %d delayed messages, want at most %d", delayed, most)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (s *index) storedTwice(q *queueIndex, a, b *seenMessage) *model.Violation {
 	if last-first >= spec.DedupWindow*1e6-s.h.Tolerance || q.mayForget(first, last) {
 		return nil
 	}
-	return violated(model.OneEffect, q.name, b.id, "stored with deduplication ID %q within the deduplication window of message %s",
+	return violated(model.AtMostOnce, q.name, b.id, "stored with deduplication ID %q within the deduplication window of message %s",
 		b.dedupName().id, a.id).
 		By(a.send.ID, b.send.ID)
 }
@@ -77,7 +77,7 @@ func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
 	byReturn := slices.SortedFunc(slices.Values(m.sends), func(a, b *model.Operation) int { return cmp.Compare(a.End(), b.End()) })
 	for _, o := range byReturn[1:] {
 		if o.Call-byReturn[0].Return > spec.DedupWindow*1e6+s.h.Tolerance {
-			return violated(model.OneEffect, m.queue, m.id,
+			return violated(model.AtMostOnce, m.queue, m.id,
 				"a send was deduplicated against this message %s after the original was acknowledged, "+
 					"outside the deduplication window",
 				describe.Seconds(o.Call-byReturn[0].Return)).By(byReturn[0].ID, o.ID)

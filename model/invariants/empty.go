@@ -64,17 +64,17 @@ func longestPrefixes(all []*visiblePeriod) []int {
 // shortPoll reports a long poll that was answered with nothing before its time was up.
 func (s *index) shortPoll(q *queueIndex, o *model.Operation) *model.Violation {
 	wait := int64(o.Request.(*wire.ReceiveMessageRequest).WaitTimeSeconds.Or(0)) * second
-	if s.h.Promptness == 0 || s.disturbedFrom(o, o.Call) || o.Return-o.Call >= wait-wait/50 {
+	if s.h.MaxPollLatency == 0 || s.disturbedFrom(o, o.Call) || o.Return-o.Call >= wait-wait/50 {
 		return nil
 	}
-	return violated(model.Prompt, q.name, "", "a long poll from %v to %v returned empty before its wait time of %v had passed",
+	return violated(model.PromptDelivery, q.name, "", "a long poll from %v to %v returned empty before its wait time of %v had passed",
 		model.TrueTime(o.Call), model.TrueTime(o.Return), model.TrueTime(wait)).By(o.ID)
 }
 
 // lookedAt is from when on an empty receive must not have missed a message. A long poll may have begun long before.
 func (s *index) lookedAt(q *queueIndex, o *model.Operation) int64 {
-	if s.h.Promptness > 0 && q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
-		return max(o.Call, o.Return-s.h.Promptness)
+	if s.h.MaxPollLatency > 0 && q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
+		return max(o.Call, o.Return-s.h.MaxPollLatency)
 	}
 	return o.Call
 }
@@ -89,7 +89,7 @@ func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePe
 		return nil
 	}
 	p := all[longest[n-1]]
-	return violated(model.Prompt, q.name, p.message.id,
+	return violated(model.PromptDelivery, q.name, p.message.id,
 		"a receive from %v to %v returned empty, but this message was visible from %v until at least %v", model.TrueTime(o.Call),
 		model.TrueTime(o.Return), model.TrueTime(p.from), model.TrueTime(p.until)).
 		By(p.message.send.ID, o.ID)
@@ -97,17 +97,17 @@ func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePe
 
 // late reports a long poll that went on waiting although there was a message.
 func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
-	if p.next == nil || p.next.op.ResponseLost || s.h.Promptness == 0 {
+	if p.next == nil || p.next.op.ResponseLost || s.h.MaxPollLatency == 0 {
 		return nil
 	}
 	o := p.next.op
 	if s.disturbedFrom(o, max(o.Call, p.from)) || !q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
 		return nil
 	}
-	if o.Return-max(o.Call, p.from) <= s.h.Promptness {
+	if o.Return-max(o.Call, p.from) <= s.h.MaxPollLatency {
 		return nil
 	}
-	return violated(model.Prompt, q.name, p.message.id,
+	return violated(model.PromptDelivery, q.name, p.message.id,
 		"delivered late, at %v, to a long poll that started at %v; the message was visible from %v", model.TrueTime(o.Return),
 		model.TrueTime(o.Call),
 		model.TrueTime(p.from)).By(p.message.send.ID, o.ID)
@@ -115,7 +115,7 @@ func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 
 // disturbedFrom says that there were faults when an operation began, or between an instant and its response.
 func (s *index) disturbedFrom(o *model.Operation, since int64) bool {
-	return slices.ContainsFunc(s.h.Disturbed, func(d model.Span) bool {
+	return slices.ContainsFunc(s.h.FaultPeriods, func(d model.Span) bool {
 		return d.From <= o.Call && o.Call <= d.To || since <= d.To && d.From <= o.Return
 	})
 }

@@ -19,20 +19,20 @@ func TestGroups(t *testing.T) {
 	both := Completed(2, 2.1, Receive(FIFOQueue).Got("a1#1", "a2#1"))
 	runCases(t, []Case{
 		{Name: "a successor is received first", Calls: inGroup(Completed(2, 2.1, ReceiveMax(FIFOQueue, 1).Got("a2#1"))),
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "a successor is received past a held head", Calls: inGroup(first, Completed(3, 3.1, Receive(FIFOQueue).Got("a2#1"))),
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "a successor is received before the expired head",
 			Calls:    inGroup(first, Completed(40, 40.1, ReceiveMax(FIFOQueue, 1).Got("a2#1"))),
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "a batch is out of order", Calls: inGroup(Completed(2, 2.1, Receive(FIFOQueue).Got("a2#1", "a1#1"))),
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "a batch leaves one out", Calls: inGroup(Completed(1.4, 1.5, SendTo("a", "a3").Sent("a3")), Completed(2, 2.1,
-			Receive(FIFOQueue).Got("a1#1", "a3#1"))), Violates: model.OneEffect},
+			Receive(FIFOQueue).Got("a1#1", "a3#1"))), Violates: model.AtMostOnce},
 		{Name: "the group is never unlocked", Calls: inGroup(first, Completed(3, 3.1, DeleteMessage(FIFOQueue, "a1#1").OK()), Completed(4, 4.1,
-			Receive(FIFOQueue).Got())), Violates: model.Prompt},
+			Receive(FIFOQueue).Got())), Violates: model.PromptDelivery},
 		{Name: "the group is not unlocked by a timeout", Calls: inGroup(both, Completed(40, 40.1, Receive(FIFOQueue).Got())),
-			Violates: model.Prompt},
+			Violates: model.PromptDelivery},
 
 		{Name: "in order", Calls: inGroup(first, Completed(3, 3.1, DeleteMessage(FIFOQueue, "a1#1").OK()),
 			Completed(4, 4.1, Receive(FIFOQueue).Got("a2#1")))},
@@ -62,19 +62,19 @@ func TestSequence(t *testing.T) {
 	runCases(t, []Case{
 		{Name: "a later send has a smaller number",
 			Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, numbered("a1", two)),
-				Completed(2, 2.1, numbered("a2", one))}, Violates: model.OneEffect},
+				Completed(2, 2.1, numbered("a2", one))}, Violates: model.AtMostOnce},
 		{Name: "two messages have one number", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, numbered("a1", two)),
-			Completed(1, 1.1, numbered("a2", two))}, Violates: model.OneEffect},
+			Completed(1, 1.1, numbered("a2", two))}, Violates: model.AtMostOnce},
 		{Name: "the number is malformed", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, numbered("a1", "7"))},
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "the number changes", Calls: inGroup(Completed(2, 2.1, ReceiveMax(FIFOQueue, 1).GotWith("a1#1", func(m *wire.Message) {
 			m.Attributes = m.Attributes.With("SequenceNumber", "10000000000000000009")
-		}))), Violates: model.OneEffect},
+		}))), Violates: model.AtMostOnce},
 		{Name: "a batch is numbered backwards",
 			Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, BatchTo("a", "x", "y").Result(
 				&wire.SendMessageBatchResponse{Successful: []wire.SendMessageBatchResult{
 					{ID: "x", SendMessageResponse: wire.SendMessageResponse{MessageID: "m1", SequenceNumber: two}},
-					{ID: "y", SendMessageResponse: wire.SendMessageResponse{MessageID: "m2", SequenceNumber: one}}}}))}, Violates: model.OneEffect},
+					{ID: "y", SendMessageResponse: wire.SendMessageResponse{MessageID: "m2", SequenceNumber: one}}}}))}, Violates: model.AtMostOnce},
 		{Name: "concurrent sends in either order", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 2, numbered("a1", two)),
 			Completed(1.5, 2.5, numbered("a2", one))}},
 	})
@@ -85,26 +85,26 @@ func TestDedup(t *testing.T) {
 	again := SendTo("a", "x").Duplicate("m1")
 	runCases(t, []Case{
 		{Name: "stored twice", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")), Completed(2, 2.1, x("m2"))},
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "stored twice, racing", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")),
-			Completed(1, 1.1, x("m2"))}, Violates: model.OneEffect},
+			Completed(1, 1.1, x("m2"))}, Violates: model.AtMostOnce},
 		{Name: "stored again in another group", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")),
-			Completed(2, 2.1, SendTo("b", "x").Sent("m2"))}, Violates: model.OneEffect},
+			Completed(2, 2.1, SendTo("b", "x").Sent("m2"))}, Violates: model.AtMostOnce},
 		{Name: "stored again after its delete",
 			Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")), Completed(2, 2.1,
 				Receive(FIFOQueue).Got("m1#1")), Completed(3, 3.1, DeleteMessage(FIFOQueue, "m1#1").OK()), Completed(4, 4.1, x("m2"))},
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "stored by a send of unknown outcome too", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")),
 			Lost(2, SendTo("a", "x").Sent("m2")), Completed(3, 3.1, Receive(FIFOQueue).Got("m1#1")),
 			Completed(4, 4.1, DeleteMessage(FIFOQueue, "m1#1").OK()), Completed(5, 5.1, Receive(FIFOQueue).GotWith("m2#1", func(m *wire.Message) {
 				m.Body, m.MD5OfBody = "x", ""
 				m.Attributes = m.Attributes.With("SequenceNumber", "10000000000000000007").With("MessageGroupId", "a")
-			}))}, Violates: model.OneEffect},
+			}))}, Violates: model.AtMostOnce},
 		{Name: "swallowed after the window",
 			Calls:    []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")), Completed(310, 310.1, again)},
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "one id for two deduplication ids", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")),
-			Completed(2, 2.1, SendTo("a", "y").Duplicate("m1"))}, Violates: model.OneEffect},
+			Completed(2, 2.1, SendTo("a", "y").Duplicate("m1"))}, Violates: model.AtMostOnce},
 
 		{Name: "a duplicate", Calls: []Timed{Completed(0, 0.1, Created(FIFOQueue)), Completed(1, 1.1, x("m1")), Completed(2, 2.1, again),
 			Completed(3, 3.1, Receive(FIFOQueue).Got("m1#1"))}},
@@ -140,9 +140,9 @@ func TestFIFOHandlesAndAttempts(t *testing.T) {
 			Completed(41, 41.1, DeleteMessage(FIFOQueue, "a1#1").OK())), Violates: model.StaleHandles},
 		{Name: "a repeated receive has another answer", Calls: taken(Completed(3, 3.1, Attempted("t").Got())), Violates: model.Linearizable},
 		{Name: "a repeated receive has other handles", Calls: taken(Completed(3, 3.1, Attempted("t").Got("a1#2", "a2#2"))),
-			Violates: model.OneHolder},
+			Violates: model.ExclusiveDelivery},
 		{Name: "a repeated receive did not start the timeouts again", Calls: taken(Completed(20, 20.1, Attempted("t").Same("a1#1", "a2#1")),
-			Completed(35, 35.1, Receive(FIFOQueue).Got("a1#2", "a2#2"))), Violates: model.OneHolder},
+			Completed(35, 35.1, Receive(FIFOQueue).Got("a1#2", "a2#2"))), Violates: model.ExclusiveDelivery},
 
 		{Name: "an expired handle is refused in a batch", Calls: taken(Completed(40, 40.1, Exchange{
 			Req: &wire.DeleteMessageBatchRequest{QueueRef: Ref(FIFOQueue),

@@ -29,7 +29,7 @@ func (s *index) heldTwice(a, b *receipt) *model.Violation {
 		return violated(model.StaleHandles, m.queue, m.id, "delivered again by %v, but in flight until %v: a stale receipt handle took effect",
 			model.TrueTime(b.op.Return), model.TrueTime(until)).By(a.op.ID, u.op.ID, b.op.ID)
 	}
-	return violated(model.OneHolder, m.queue, m.id,
+	return violated(model.ExclusiveDelivery, m.queue, m.id,
 		"delivered again by %v, but the previous delivery keeps it in flight until %v", model.TrueTime(b.op.Return),
 		model.TrueTime(until)).By(a.op.ID, b.op.ID)
 }

@@ -43,6 +43,6 @@ func Check(h *model.History) []*model.Violation {
 }
 
 // violated returns a violation of an invariant.
-func violated(p model.Promise, queue, message, words string, values ...any) *model.Violation {
-	return model.NewViolation(model.ByAnswers, p, queue, message, words, values...)
+func violated(p model.Guarantee, queue, message, words string, values ...any) *model.Violation {
+	return model.NewViolation(model.ByInvariants, p, queue, message, words, values...)
 }

@@ -17,7 +17,7 @@ func checkLost(s *index) (vs []*model.Violation) {
 			continue
 		}
 		if s.movableFrom(m) <= s.h.DrainedAt {
-			vs = append(vs, violated(model.OnePlace, m.queue, m.id,
+			vs = append(vs, violated(model.AtomicMoves, m.queue, m.id,
 				"lost: %q was acknowledged at %v and never deleted, and may have been moving to another queue", m.content.MessageBody,
 				model.TrueTime(m.send.Return)).By(m.send.ID))
 			continue

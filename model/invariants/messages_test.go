@@ -10,18 +10,18 @@ import (
 
 func TestHolders(t *testing.T) {
 	runCases(t, []Case{
-		{Name: "received again while held", Calls: Received(Completed(31, 31.8, Receive("q").Got("m1#2"))), Violates: model.OneHolder,
+		{Name: "received again while held", Calls: Received(Completed(31, 31.8, Receive("q").Got("m1#2"))), Violates: model.ExclusiveDelivery,
 			Searched: true},
 		{Name: "received again while held by an extension", Calls: Received(Completed(20, 20.1, ChangeVisibility("q", "m1#1", 30).OK()),
-			Completed(40, 40.1, Receive("q").Got("m1#2"))), Violates: model.OneHolder, Searched: true},
+			Completed(40, 40.1, Receive("q").Got("m1#2"))), Violates: model.ExclusiveDelivery, Searched: true},
 		{Name: "received by two concurrent calls", Calls: Received(Completed(1.9, 2.2, Receive("q").GotWith("m1#2", func(m *wire.Message) {
 			m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1")
-		}))), Violates: model.OneHolder, Searched: true},
+		}))), Violates: model.ExclusiveDelivery, Searched: true},
 		{Name: "received by two concurrent calls without counts",
 			Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, Send("q", "a").Sent("m1")),
 				Completed(2, 2.2, Receive("q").GotWith("m1#1", withoutAttributes)),
 				Completed(2.1, 2.3, Receive("q").GotWith("m1#2", withoutAttributes))},
-			Violates: model.OneHolder, Searched: true},
+			Violates: model.ExclusiveDelivery, Searched: true},
 		{Name: "revealed by an old handle", Calls: Received(Completed(33, 33.1, Receive("q").Got("m1#2")),
 			Completed(34, 34.1, ChangeVisibility("q", "m1#1", 0).Rejected(wire.InvalidParameterValue)),
 			Completed(35, 35.1, Receive("q").Got("m1#3"))),
@@ -42,7 +42,7 @@ func TestHolders(t *testing.T) {
 			Completed(5, 5.1, Receive("q").Got("m1#2")))},
 		{Name: "received while held by the last change of a batch",
 			Calls: Received(Completed(3, 3.1, Changes("m1#1", 0, 60)), Completed(40, 40.1,
-				Receive("q").Got("m1#2"))), Violates: model.OneHolder},
+				Receive("q").Got("m1#2"))), Violates: model.ExclusiveDelivery},
 		{Name: "received after the last change of a batch", Calls: Received(Completed(3, 3.1, Changes("m1#1", 60, 0)), Completed(3.2, 3.3,
 			Receive("q").Got("m1#2")))},
 		{Name: "somebody unseen received it in between", Calls: Received(Lost(33, Receive("q")),
@@ -102,31 +102,31 @@ func TestOrigin(t *testing.T) {
 			Completed(40, 40.1, Receive("d").Got("m9#2"))},
 			Violates: model.Linearizable},
 		{Name: "received from another queue", Calls: Received(Completed(3, 3.1, Created("p")), Completed(40, 40.1, Receive("p").Got("m1#2"))),
-			Violates: model.OnePlace},
+			Violates: model.AtomicMoves},
 		{Name: "received before it was sent", Calls: []Timed{queue, Completed(5, 5.1, Send("q", "a").Sent("m1")),
 			Completed(2, 2.1, Receive("q").Got("m1#1"))},
 			Violates: model.Linearizable, Searched: true},
 		{Name: "received with another body", Calls: []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")),
-			Completed(2, 2.1, Receive("q").GotWith("m1#1", func(m *wire.Message) { m.Body = "b" }))}, Violates: model.NothingSilent},
+			Completed(2, 2.1, Receive("q").GotWith("m1#1", func(m *wire.Message) { m.Body = "b" }))}, Violates: model.NoSilentCorruption},
 		{Name: "received with a wrong digest", Calls: []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")),
 			Completed(2, 2.1, Receive("q").GotWith("m1#1", func(m *wire.Message) { m.MD5OfBody = wire.BodyMD5("b") }))},
-			Violates: model.NothingSilent},
+			Violates: model.NoSilentCorruption},
 		{Name: "one send, two messages", Calls: Received(Completed(3, 3.1, Receive("q").GotWith("m2#1", func(m *wire.Message) {
 			m.Body, m.MD5OfBody = "a", ""
-		}))), Violates: model.OneEffect},
+		}))), Violates: model.AtMostOnce},
 		{Name: "one send of unknown outcome, two messages", Calls: []Timed{queue, Lost(1, Send("q", "a")),
 			Completed(2, 2.1, Receive("q").GotWith("m1#1", bodyA)), Completed(3, 3.1, Receive("q").GotWith("m2#1", bodyA))},
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "two sends, one id",
 			Calls:    []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")), Completed(1, 1.1, Send("q", "b").Sent("m1"))},
-			Violates: model.OneEffect},
+			Violates: model.AtMostOnce},
 		{Name: "the receive count skips", Calls: []Timed{queue, Completed(1, 1.1, Send("q", "a").Sent("m1")),
 			Completed(2, 2.1, Receive("q").GotWith("m1#1", func(m *wire.Message) {
 				m.Attributes = m.Attributes.With("ApproximateReceiveCount", "2")
 			}))}, Violates: model.Linearizable, Searched: true},
 		{Name: "the receive count stays", Calls: Received(Completed(40, 40.1, Receive("q").GotWith("m1#2", func(m *wire.Message) {
 			m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1")
-		}))), Violates: model.OneHolder, Searched: true},
+		}))), Violates: model.ExclusiveDelivery, Searched: true},
 
 		{Name: "a send of unknown outcome is received", Calls: []Timed{queue, Lost(1, Send("q", "a")),
 			Completed(2, 2.1, Receive("q").GotWith("m1#1", bodyA))}},
@@ -152,16 +152,16 @@ func TestTimes(t *testing.T) {
 			Completed(66, 66.1, Receive(other).Got()),
 			Completed(70, 70.1, Receive(FIFOQueue).From(other, "a1#3")))},
 		{Name: "received after its retention from a FIFO queue that no circle comes back to", Calls: append(circle[:2:2],
-			Completed(1, 1.1, SendTo("a", "a1").Sent("a1")), Completed(70, 70.1, Receive(FIFOQueue).Got("a1#1"))), Violates: model.ReplicatedNow},
+			Completed(1, 1.1, SendTo("a", "a1").Sent("a1")), Completed(70, 70.1, Receive(FIFOQueue).Got("a1#1"))), Violates: model.MonotonicTime},
 		{Name: "received during its delay",
 			Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, SendDelayed("q", "a", 5).Sent("m1")),
-				Completed(4, 5.8, Receive("q").Got("m1#1"))}, Violates: model.ReplicatedNow, Searched: true},
+				Completed(4, 5.8, Receive("q").Got("m1#1"))}, Violates: model.MonotonicTime, Searched: true},
 		{Name: "received during the queue's delay", Calls: []Timed{Completed(0, 0.1, Created("q", "DelaySeconds", "5")),
 			Completed(1, 1.1, Send("q", "a").Sent("m1")),
-			Completed(4, 5.8, Receive("q").Got("m1#1"))}, Violates: model.ReplicatedNow, Searched: true},
+			Completed(4, 5.8, Receive("q").Got("m1#1"))}, Violates: model.MonotonicTime, Searched: true},
 		{Name: "received after its retention", Calls: []Timed{minute, Completed(1, 1.1, Send("q", "a").Sent("m1")),
 			Completed(61.5, 61.6, Receive("q").Got("m1#1"))},
-			Violates: model.ReplicatedNow},
+			Violates: model.MonotonicTime},
 
 		{Name: "received when the delay ends", Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, SendDelayed("q",
 			"a", 5).Sent("m1")),
@@ -177,16 +177,16 @@ func TestTimes(t *testing.T) {
 func TestPurgesAndQueueDeletions(t *testing.T) {
 	runCases(t, []Case{
 		{Name: "received after a purge", Calls: Received(Completed(3, 3.1, Purge("q").OK()), Completed(40, 40.1, Receive("q").Got("m1#2"))),
-			Violates: model.Incarnations, Searched: true},
+			Violates: model.AtomicPurge, Searched: true},
 		{Name: "received from the next queue of the name",
 			Calls: Received(Completed(3, 3.1, DeleteQueue("q").OK()), Completed(99, 99.1, Created("q")),
-				Completed(100, 100.1, Receive("q").Got("m1#2"))), Violates: model.Incarnations, Searched: true},
+				Completed(100, 100.1, Receive("q").Got("m1#2"))), Violates: model.AtomicPurge, Searched: true},
 		{Name: "a deleted queue takes a message",
 			Calls:    Received(Completed(3, 3.1, DeleteQueue("q").OK()), Completed(4, 4.1, Send("q", "b").Sent("m2"))),
-			Violates: model.Incarnations},
+			Violates: model.AtomicPurge},
 		{Name: "a deleted queue is created too soon",
 			Calls:    Received(Completed(3, 3.1, DeleteQueue("q").OK()), Completed(50, 50.1, Created("q"))),
-			Violates: model.Incarnations, Searched: true},
+			Violates: model.AtomicPurge, Searched: true},
 
 		{Name: "a queue is created again when the window of its delete is over, which was long under way", Calls: Received(
 			Completed(3, 40, DeleteQueue("q").OK()), Completed(30, 30.1, Exchange{Req: &wire.ListQueueTagsRequest{QueueRef: Ref("q")}}.Result(

@@ -27,7 +27,7 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 	home, first := m.movedFrom, m.receipts[0]
 	limit := s.limit(m.queue)
 	if m.tooEarly || first.count > 0 && first.count <= limit {
-		return violated(model.OnePlace, m.queue, m.id,
+		return violated(model.AtomicMoves, m.queue, m.id,
 			"delivered with receive count %d, but queue %s may dead-letter it only after %d receives",
 			first.count, home.queue, limit).By(first.op.ID)
 	}
@@ -38,11 +38,11 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 		u := r.deleted()
 		switch {
 		case r.op.Call > m.send.Return:
-			return violated(model.OnePlace, home.queue, m.id,
+			return violated(model.AtomicMoves, home.queue, m.id,
 				"delivered to a receive that started at %v, but queue %s had already delivered it by %v",
 				model.TrueTime(r.op.Call), m.queue, model.TrueTime(m.send.Return)).By(first.op.ID, r.op.ID)
 		case r.before(first) && r.heldUntil(first.op) > first.op.Return+s.h.Tolerance:
-			return violated(model.OneHolder, m.queue, m.id, "delivered by %v, but a delivery from queue %s keeps it in flight until %v",
+			return violated(model.ExclusiveDelivery, m.queue, m.id, "delivered by %v, but a delivery from queue %s keeps it in flight until %v",
 				model.TrueTime(first.op.Return), home.queue, model.TrueTime(r.heldUntil(first.op))).By(r.op.ID, first.op.ID)
 		case u != nil && first.op.Call > u.op.Return && s.wasCurrent(r, u, nil):
 			return violated(model.FinalDelete, m.queue, m.id, "delivered to a receive that started at %v, but it was deleted from queue %s at %v",
@@ -59,7 +59,7 @@ func (s *index) wrongReturn(m *seenMessage) *model.Violation {
 	}
 	for _, r := range m.redrivenFrom.receipts {
 		if r.op.Call > m.send.Return && r.message.Body == m.content.MessageBody { // otherwise it was a duplicate with the content of m
-			return violated(model.OnePlace, r.of.queue, r.of.id,
+			return violated(model.AtomicMoves, r.of.queue, r.of.id,
 				"delivered to a receive that started at %v, but a move task had moved it to queue %s, "+
 					"which delivered it as %s by %v", model.TrueTime(r.op.Call), m.queue, m.id, model.TrueTime(m.send.Return)).
 				By(m.receipts[0].op.ID, r.op.ID)

@@ -33,7 +33,7 @@ func TestMessagesThatATaskMoved(t *testing.T) {
 	runCases(t, []Case{
 		{Name: "it is still where it was",
 			Calls:    raced(Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).Got("m1#1"))),
-			Violates: model.OnePlace},
+			Violates: model.AtomicMoves},
 
 		{Name: "it had the other content, and the same body came from elsewhere", Calls: raced(
 			Completed(2.2, 2.3, to(p, SendDedup("a", "b", "y")).Sent("m2")), Completed(2.6, 2.7, task(p, d).Task("1")),

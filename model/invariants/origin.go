@@ -30,20 +30,20 @@ func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
 	case m.send == nil:
 		return violated(model.Linearizable, queue, m.id, "delivered, but never sent")
 	case m.queue != queue:
-		return violated(model.OnePlace, queue, m.id, "delivered, but it was sent to queue %s", m.queue)
+		return violated(model.AtomicMoves, queue, m.id, "delivered, but it was sent to queue %s", m.queue)
 	case r.op.Return < m.send.Call:
 		return violated(model.Linearizable, queue, m.id, "delivered by %v, before its send started at %v", model.TrueTime(r.op.Return),
 			model.TrueTime(m.send.Call))
 	case got.Body != m.content.MessageBody:
-		return violated(model.NothingSilent, queue, m.id, "delivered with body %q, but sent with %q", got.Body, m.content.MessageBody)
+		return violated(model.NoSilentCorruption, queue, m.id, "delivered with body %q, but sent with %q", got.Body, m.content.MessageBody)
 	case got.MD5OfBody != "" && got.MD5OfBody != wire.BodyMD5(got.Body):
-		return violated(model.NothingSilent, queue, m.id, "the MD5 digest of the body is wrong")
+		return violated(model.NoSilentCorruption, queue, m.id, "the MD5 digest of the body is wrong")
 	case got.MD5OfMessageAttributes != "" && got.MD5OfMessageAttributes != wire.AttributesMD5(got.MessageAttributes):
-		return violated(model.NothingSilent, queue, m.id, "the MD5 digest of the message attributes is wrong")
+		return violated(model.NoSilentCorruption, queue, m.id, "the MD5 digest of the message attributes is wrong")
 	}
 	for _, a := range got.MessageAttributes {
 		if !slices.ContainsFunc(m.content.MessageAttributes, func(b wire.MessageAttribute) bool { return spec.SameAttribute(a, b) }) {
-			return violated(model.NothingSilent, queue, m.id, "message attribute %s differs from the one that was sent", a.Name)
+			return violated(model.NoSilentCorruption, queue, m.id, "message attribute %s differs from the one that was sent", a.Name)
 		}
 	}
 	return nil
@@ -55,12 +55,12 @@ func checkOneEffect(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		switch {
 		case m.acked && s.withID[m.id][0] != m:
-			vs = append(vs, violated(model.OneEffect, m.queue, m.id, "two sends were acknowledged with this message ID").
+			vs = append(vs, violated(model.AtMostOnce, m.queue, m.id, "two sends were acknowledged with this message ID").
 				By(s.withID[m.id][0].send.ID, m.send.ID))
 		case m.send == nil:
 			sent := s.byBody[bodyKey{m.queue, m.receipts[0].message.Body}]
 			if len(sent) == 1 {
-				vs = append(vs, violated(model.OneEffect, m.queue, m.id,
+				vs = append(vs, violated(model.AtMostOnce, m.queue, m.id,
 					"delivered with the body of message %q, which was sent only once", sent[0].id).
 					By(sent[0].send.ID, m.receipts[0].op.ID))
 			}
@@ -104,12 +104,12 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 				latest.count).By(r.op.ID, latest.op.ID)
 		}
 		if latest != nil && latest.count == r.count && latest.of != r.of {
-			return violated(model.OnePlace, m.queue, m.id, "delivered from both queue %s and queue %s with receive count %d", latest.of.queue,
+			return violated(model.AtomicMoves, m.queue, m.id, "delivered from both queue %s and queue %s with receive count %d", latest.of.queue,
 				r.of.queue,
 				r.count).By(latest.op.ID, r.op.ID)
 		}
 		if latest != nil && latest.count == r.count {
-			return violated(model.OneHolder, m.queue, m.id, "delivered twice with receive count %d", r.count).By(latest.op.ID, r.op.ID)
+			return violated(model.ExclusiveDelivery, m.queue, m.id, "delivered twice with receive count %d", r.count).By(latest.op.ID, r.op.ID)
 		}
 		if latest == nil || r.op.Call > latest.op.Call {
 			latest = r

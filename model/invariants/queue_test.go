@@ -47,17 +47,17 @@ func TestEmptyReceives(t *testing.T) {
 	sent := []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, Send("q", "a").Sent("m1"))}
 	also := func(more ...Timed) []Timed { return append(append([]Timed{}, sent...), more...) }
 	runCases(t, []Case{
-		{Name: "a message is there", Calls: also(Completed(2, 2.1, Receive("q").Got())), Violates: model.Prompt},
-		{Name: "a message is there again", Calls: Received(Completed(33, 33.1, Receive("q").Got())), Violates: model.Prompt},
+		{Name: "a message is there", Calls: also(Completed(2, 2.1, Receive("q").Got())), Violates: model.PromptDelivery},
+		{Name: "a message is there again", Calls: Received(Completed(33, 33.1, Receive("q").Got())), Violates: model.PromptDelivery},
 		{Name: "a message was released",
 			Calls:    Received(Completed(3, 3.1, ChangeVisibility("q", "m1#1", 0).OK()), Completed(4, 4.1, Receive("q").Got())),
-			Violates: model.Prompt},
+			Violates: model.PromptDelivery},
 		{Name: "a message was released by the last change of a batch", Calls: Received(Completed(3, 3.1, Changes("m1#1", 60, 0)),
-			Completed(4, 4.1, Receive("q").Got())), Violates: model.Prompt},
-		{Name: "a long poll ends empty", Calls: also(Completed(2, 7, Poll("q", 5).Got())), Violates: model.Prompt},
-		{Name: "a long poll misses its wake-up", Calls: also(Completed(0.5, 5.5, Poll("q", 5).Got())), Violates: model.Prompt},
-		{Name: "a long poll is late", Calls: also(Completed(0.5, 4, Poll("q", 5).Got("m1#1"))), Violates: model.Prompt},
-		{Name: "a long poll ends early", Calls: Received(Completed(4, 8, Poll("q", 5).Got())), Violates: model.Prompt},
+			Completed(4, 4.1, Receive("q").Got())), Violates: model.PromptDelivery},
+		{Name: "a long poll ends empty", Calls: also(Completed(2, 7, Poll("q", 5).Got())), Violates: model.PromptDelivery},
+		{Name: "a long poll misses its wake-up", Calls: also(Completed(0.5, 5.5, Poll("q", 5).Got())), Violates: model.PromptDelivery},
+		{Name: "a long poll is late", Calls: also(Completed(0.5, 4, Poll("q", 5).Got("m1#1"))), Violates: model.PromptDelivery},
+		{Name: "a long poll ends early", Calls: Received(Completed(4, 8, Poll("q", 5).Got())), Violates: model.PromptDelivery},
 
 		{Name: "a long poll ends in time by its own clock", Calls: Received(Completed(4, 8.95, Poll("q", 5).Got()))},
 		{Name: "an empty receive began before the send ended", Calls: also(Completed(1.1, 1.3, Receive("q").Got()))},
@@ -80,7 +80,7 @@ func TestEmptyReceives(t *testing.T) {
 	})
 	disturbed := Case{Calls: also(Completed(2, 3, Poll("q", 5).Got()))}
 	h := disturbed.History()
-	h.Disturbed = []model.Span{{From: 2 * 1e9, To: 4 * 1e9}}
+	h.FaultPeriods = []model.Span{{From: 2 * 1e9, To: 4 * 1e9}}
 	t.Run("a long poll in a disturbance may end empty", func(t *testing.T) { WantViolation(t, invariants.Check(h), "") })
 }
 
@@ -134,10 +134,10 @@ func TestCounters(t *testing.T) {
 		{Name: "deleted, but counted", Calls: Received(Completed(3, 3.1, DeleteMessage("q", "m1#1").OK()), Completed(4, 4.1, counts(0, 1, 0))),
 			Violates: model.Linearizable},
 		{Name: "counted as in flight long after its timeout", Calls: Received(Completed(33, 33.1, counts(0, 1, 0))),
-			Violates: model.ReplicatedNow},
+			Violates: model.MonotonicTime},
 		{Name: "counted as delayed long after its delay", Calls: []Timed{Completed(0, 0.1, Created("q")),
-			Completed(1, 1.1, SendDelayed("q", "a", 5).Sent("m1")), Completed(7, 7.1, counts(0, 0, 1))}, Violates: model.ReplicatedNow},
-		{Name: "counted as delayed without a delay", Calls: Received(Completed(33, 33.1, counts(0, 0, 1))), Violates: model.ReplicatedNow},
+			Completed(1, 1.1, SendDelayed("q", "a", 5).Sent("m1")), Completed(7, 7.1, counts(0, 0, 1))}, Violates: model.MonotonicTime},
+		{Name: "counted as delayed without a delay", Calls: Received(Completed(33, 33.1, counts(0, 0, 1))), Violates: model.MonotonicTime},
 		{Name: "purged, but counted", Calls: Received(Completed(3, 3.1, Purge("q").OK()), Completed(4, 4.1, counts(0, 1, 0))),
 			Violates: model.Linearizable},
 

@@ -21,14 +21,14 @@ func checkTimes(s *index) (vs []*model.Violation) {
 		visible := m.send.Call + q.delayOf(m.content).least
 		for _, r := range m.receipts {
 			if r.op.Return+s.h.Tolerance < visible {
-				vs = append(vs, violated(model.ReplicatedNow, m.queue, m.id, "delivered by %v, but delayed until %v", model.TrueTime(r.op.Return),
+				vs = append(vs, violated(model.MonotonicTime, m.queue, m.id, "delivered by %v, but delayed until %v", model.TrueTime(r.op.Return),
 					model.TrueTime(visible)).
 					By(m.send.ID, r.op.ID))
 				break
 			}
 			atOnce := sent[m.queue] <= min(spec.MaxStep(&s.h.Config), spec.MaxStepGrouped)
 			if m.acked && atOnce && !s.retentionMayRestart(m) && r.op.Call-s.h.Tolerance > m.send.Return+q.retention.most {
-				vs = append(vs, violated(model.ReplicatedNow, m.queue, m.id, "delivered to a receive that started at %v, but it had expired by %v",
+				vs = append(vs, violated(model.MonotonicTime, m.queue, m.id, "delivered to a receive that started at %v, but it had expired by %v",
 					model.TrueTime(r.op.Call), model.TrueTime(m.send.Return+q.retention.most)).By(m.send.ID, r.op.ID))
 				break
 			}
@@ -50,7 +50,7 @@ func checkClears(s *index) (vs []*model.Violation) {
 		}
 		for _, r := range m.receipts {
 			if b := s.byQueue[m.queue].clearBetween(m.send, r.op); b != nil {
-				vs = append(vs, violated(model.Incarnations, m.queue, m.id,
+				vs = append(vs, violated(model.AtomicPurge, m.queue, m.id,
 					"delivered to a receive that started at %v, but %s started after the send and was acknowledged at %v", model.TrueTime(r.op.Call),
 					b.Request.Action(), model.TrueTime(b.Return)).
 					By(m.send.ID, b.ID, r.op.ID))
@@ -81,7 +81,7 @@ func checkDeletedName(s *index) (vs []*model.Violation) {
 			}
 			for _, c := range q.creates {
 				if !c.Unknown && c.Call > removal.Return && c.Return+s.h.Tolerance < removal.Call+window {
-					vs = append(vs, violated(model.Incarnations, q.name, "", "recreated by %v, too soon after its deletion started at %v",
+					vs = append(vs, violated(model.AtomicPurge, q.name, "", "recreated by %v, too soon after its deletion started at %v",
 						model.TrueTime(c.Return),
 						model.TrueTime(removal.Call)).By(removal.ID, c.ID))
 				}
@@ -94,7 +94,7 @@ func checkDeletedName(s *index) (vs []*model.Violation) {
 			continue
 		}
 		if removal := s.byQueue[o.Request.Queue()].removedFor(o); removal != nil {
-			vs = append(vs, violated(model.Incarnations, o.Request.Queue(), "", "%s succeeded, but the queue had been deleted",
+			vs = append(vs, violated(model.AtomicPurge, o.Request.Queue(), "", "%s succeeded, but the queue had been deleted",
 				o.Request.Action()).By(removal.ID, o.ID))
 		}
 	}

@@ -116,7 +116,7 @@ func (p *Partition) Violation() *model.Violation {
 
 // guarantee returns the guarantee that an illegal partition most likely violates: G3 if it is legal without its deletes, and G2 otherwise.
 // For a queue name it is G8.
-func (p *Partition) guarantee() model.Promise {
+func (p *Partition) guarantee() model.Guarantee {
 	if p.Message == "" {
 		return model.Linearizable
 	}
@@ -130,7 +130,7 @@ func (p *Partition) guarantee() model.Promise {
 	if undeleted.Verdict == Legal {
 		return model.FinalDelete
 	}
-	return model.OneHolder
+	return model.ExclusiveDelivery
 }
 
 // Check searches for a linearization of every queue name and every delivered message, and returns the partitions with their verdicts. It

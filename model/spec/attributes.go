@@ -53,7 +53,7 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 	}
 	want := s.allAttributes(q)
 	if got, want := sumOfCounters(result.Attributes), sumOfCounters(want); got != want && q.exchanges() {
-		return violated(model.OnePlace, q.name, "", "the queue counts %d messages, want %d including those moved from other queues", got,
+		return violated(model.AtomicMoves, q.name, "", "the queue counts %d messages, want %d including those moved from other queues", got,
 			want)
 	}
 	for _, pair := range want {

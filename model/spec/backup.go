@@ -10,40 +10,40 @@ import (
 )
 
 // checkBackup checks a backup when all shards are at its barrier.
-func (g *cluster) checkBackup(a *model.Archive) *model.Violation {
-	var queues []model.ArchivedQueue
+func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
+	var queues []model.BackupQueue
 	stored := &backupCheck{backup: a, left: a.Stored}
-	for shard, at := range a.Cut {
+	for shard, at := range a.Barrier {
 		s := g.Spec(uint32(shard))
 		s.advance(max(s.now, at.Time))
 		for _, q := range s.withLeaving() {
-			queues = append(queues, model.ArchivedQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
+			queues = append(queues, model.BackupQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
 			if q == s.split.leaving && s.hasArrived() {
 				continue // the new shard has its messages
 			}
-			for _, m := range g.withReturning(q, s, len(a.Cut)) {
+			for _, m := range g.withReturning(q, s, len(a.Barrier)) {
 				stored.next(s, m, s.inBackup(m, q.name))
 			}
 		}
 	}
 	moving := &backupCheck{backup: a, left: a.Moving}
-	for shard := range a.Cut {
-		for to := range a.Cut {
+	for shard := range a.Barrier {
+		for to := range a.Barrier {
 			g.Spec(uint32(shard)).eachMoving(g.Spec(uint32(to)), moving.next)
 		}
 	}
-	same := func(a, b model.ArchivedQueue) bool {
+	same := func(a, b model.BackupQueue) bool {
 		return a.Name == b.Name && slices.Equal(a.Attributes, b.Attributes) && slices.Equal(a.Tags, b.Tags)
 	}
 	if !slices.EqualFunc(a.Queues, queues, same) {
-		return violated(model.OnePlace, "", "", "%s contains the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
+		return violated(model.AtomicMoves, "", "", "%s contains the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
 	}
 	return cmp.Or(stored.end(), moving.end())
 }
 
 // inBackup is a message as a backup has it that belongs to a queue.
-func (s *Spec) inBackup(m *message, queue string) model.ArchivedMessage {
-	a := model.ArchivedMessage{ArchivedState: model.ArchivedState{
+func (s *Spec) inBackup(m *message, queue string) model.BackupMessage {
+	a := model.BackupMessage{BackupState: model.BackupState{
 		Queue: queue, ID: m.id, Sent: m.sentAt, FirstSent: m.firstSent, FirstReceived: m.firstAt, Receives: m.receives,
 		Group:           m.content.MessageGroupID,
 		DeduplicationID: m.dedupID, Sender: m.sender, Body: m.content.MessageBody,
@@ -87,7 +87,7 @@ func (h *outbox) arrives(number int, to *Spec) bool {
 }
 
 // eachMoving calls f with the messages on their way to queues of another shard.
-func (s *Spec) eachMoving(to *Spec, f func(*Spec, *message, model.ArchivedMessage)) {
+func (s *Spec) eachMoving(to *Spec, f func(*Spec, *message, model.BackupMessage)) {
 	h := s.outbox(to.shard)
 	for number := h.settled; number < len(h.entries); number++ {
 		if !h.arrives(number, to) {
@@ -105,17 +105,17 @@ func (s *Spec) eachMoving(to *Spec, f func(*Spec, *message, model.ArchivedMessag
 
 // backupCheck compares messages in their order.
 type backupCheck struct {
-	backup    *model.Archive
-	left      []model.ArchivedMessage
+	backup    *model.Backup
+	left      []model.BackupMessage
 	violation *model.Violation // the first one
 }
 
-func (c *backupCheck) next(s *Spec, m *message, want model.ArchivedMessage) {
+func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	if c.violation != nil {
 		return
 	}
 	if len(c.left) == 0 {
-		c.violation = violated(model.OnePlace, want.Queue, m.id, "missing from %s", c.backup.Name)
+		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "missing from %s", c.backup.Name)
 		return
 	}
 	got := c.left[0]
@@ -125,18 +125,18 @@ func (c *backupCheck) next(s *Spec, m *message, want model.ArchivedMessage) {
 	if m.moved && m.queue.fifo != nil {
 		want.DeduplicationID = m.id
 	}
-	if what, a, b := firstOther(got.ArchivedState, want.ArchivedState); what != "" {
-		c.violation = violated(model.OnePlace, want.Queue, m.id, "%s contains a message whose %s is %s, want %s", c.backup.Name, what,
+	if what, a, b := firstOther(got.BackupState, want.BackupState); what != "" {
+		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "%s contains a message whose %s is %s, want %s", c.backup.Name, what,
 			fmt.Sprint(a), fmt.Sprint(b))
 	} else if !slices.EqualFunc(got.Attributes, want.Attributes, SameAttribute) || !slices.EqualFunc(got.System, want.System, SameAttribute) {
-		c.violation = violated(model.NothingSilent, want.Queue, m.id, "its attributes in %s differ from those that were sent",
+		c.violation = violated(model.NoSilentCorruption, want.Queue, m.id, "its attributes in %s differ from those that were sent",
 			c.backup.Name)
 	}
 }
 
 func (c *backupCheck) end() *model.Violation {
 	if c.violation == nil && len(c.left) > 0 {
-		return violated(model.OnePlace, c.left[0].Queue, c.left[0].ID, "contained in %s, but not in any queue", c.backup.Name)
+		return violated(model.AtomicMoves, c.left[0].Queue, c.left[0].ID, "contained in %s, but not in any queue", c.backup.Name)
 	}
 	return c.violation
 }

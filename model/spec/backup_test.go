@@ -8,7 +8,7 @@ import (
 )
 
 // archiveOf is a history, and what an archive has at its end.
-func archiveOf(t *testing.T) (h *model.History, right model.Archive) {
+func archiveOf(t *testing.T) (h *model.History, right model.Backup) {
 	t.Helper()
 	h = sequence(Create("q").Req, Send("q", "a").Req, ReceiveMax("q", 1).Req)
 	last := h.Commits[len(h.Commits)-1].At
@@ -19,9 +19,9 @@ func archiveOf(t *testing.T) (h *model.History, right model.Archive) {
 		}
 	}
 	s := specs.Spec(0)
-	right = model.Archive{Name: "backup 1", Cut: []model.Position{{Index: last.Index, Read: true, Time: last.Time}}}
+	right = model.Backup{Name: "backup 1", Barrier: []model.Position{{Index: last.Index, Read: true, Time: last.Time}}}
 	for _, q := range s.queues {
-		right.Queues = append(right.Queues, model.ArchivedQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
+		right.Queues = append(right.Queues, model.BackupQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
 		for _, m := range q.messages {
 			right.Stored = append(right.Stored, s.inBackup(m, q.name))
 		}
@@ -31,19 +31,19 @@ func archiveOf(t *testing.T) (h *model.History, right model.Archive) {
 
 func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*model.Archive)
-		want   model.Promise
+		change func(*model.Backup)
+		want   model.Guarantee
 	}{
-		"right":                    {func(*model.Archive) {}, ""},
-		"a message is missing":     {func(a *model.Archive) { a.Stored = nil }, model.OnePlace},
-		"a message is there twice": {func(a *model.Archive) { a.Moving = a.Stored }, model.OnePlace},
-		"a receive is forgotten":   {func(a *model.Archive) { a.Stored[0].Receives = 0 }, model.OnePlace},
-		"a queue is missing":       {func(a *model.Archive) { a.Queues = nil }, model.OnePlace},
+		"right":                    {func(*model.Backup) {}, ""},
+		"a message is missing":     {func(a *model.Backup) { a.Stored = nil }, model.AtomicMoves},
+		"a message is there twice": {func(a *model.Backup) { a.Moving = a.Stored }, model.AtomicMoves},
+		"a receive is forgotten":   {func(a *model.Backup) { a.Stored[0].Receives = 0 }, model.AtomicMoves},
+		"a queue is missing":       {func(a *model.Backup) { a.Queues = nil }, model.AtomicMoves},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, a := archiveOf(t)
 			c.change(&a)
-			h.Archives = []model.Archive{a}
+			h.Backups = []model.Backup{a}
 			WantViolation(t, Replay(h), c.want)
 		})
 	}
@@ -52,7 +52,7 @@ func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
 func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*model.Repair)
-		want   model.Promise
+		want   model.Guarantee
 	}{
 		"right":                          {func(*model.Repair) {}, ""},
 		"a message is gone":              {func(r *model.Repair) { r.Stored = nil }, model.Durable},
@@ -61,7 +61,7 @@ func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, a := archiveOf(t)
-			r := model.Repair{Archive: a}
+			r := model.Repair{Backup: a}
 			c.change(&r)
 			h.Repairs = []model.Repair{r}
 			WantViolation(t, Replay(h), c.want)

@@ -43,7 +43,7 @@ func (b *batch[R]) accept(entry string, idOf func(*R) string) *R {
 }
 
 // reject takes the result of an entry that must have failed with a code.
-func (b *batch[R]) reject(entry string, code wire.Code, p model.Promise) {
+func (b *batch[R]) reject(entry string, code wire.Code, p model.Guarantee) {
 	if b.violation != nil {
 		return
 	}

@@ -21,7 +21,7 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violati
 		return s.created(q, a)
 	}
 	if at, ok := s.deleted[name]; ok && s.now < at+wire.Time(s.config.DeletedQueueWindow) {
-		return a.wantError(wire.QueueDeletedRecently, model.Incarnations, name, req.Action(), "a queue of that name was deleted recently")
+		return a.wantError(wire.QueueDeletedRecently, model.AtomicPurge, name, req.Action(), "a queue of that name was deleted recently")
 	}
 	attributes := wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(name)), req.Attributes)
 	tags, _ := wire.MergeTags(nil, req.Tags)

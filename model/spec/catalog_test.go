@@ -13,9 +13,9 @@ func TestCatalog(t *testing.T) {
 		{"two creates with different attributes succeed", at(0, Created("q"), Created("q", "DelaySeconds", "1")), model.Linearizable},
 		{"the answer names another queue", at(0, Create("q").Result(&wire.CreateQueueResponse{QueueURL: "p"})), model.Linearizable},
 		{"a queue is refused without reason", at(0, Create("q").Rejected(wire.QueueNameExists)), model.Linearizable},
-		{"a deleted queue answers", at(0, Created("q"), DeleteQueue("q").OK(), Send("q", "a").Sent("m1")), model.Incarnations},
+		{"a deleted queue answers", at(0, Created("q"), DeleteQueue("q").OK(), Send("q", "a").Sent("m1")), model.AtomicPurge},
 		{"a deleted queue is created too soon", story(at(0, Created("q"), DeleteQueue("q").OK()), at(59_999, Created("q"))),
-			model.Incarnations},
+			model.AtomicPurge},
 		{"an unknown queue answers", at(0, GetURL("q").Result(&wire.GetQueueURLResponse{QueueURL: "q"})), model.Linearizable},
 		{"a queue is not found", at(0, Created("q"), Send("q", "a").Rejected(wire.QueueDoesNotExist)), model.Live},
 		{"a queue is missing in the list", at(0, Created("a"), Created("b"), List(wire.ListQueuesRequest{}, "",
@@ -72,11 +72,11 @@ func TestPurge(t *testing.T) {
 	three := at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"), SendDelayed("q", "c", 9).Sent("m3"),
 		ReceiveMax("q", 1).Got("m1#1"))
 	runScenarios(t, []scenario{
-		{"a delayed message survives", story(three, at(1, Purge("q").OK()), at(9000, Receive("q").Got("m3#1"))), model.Incarnations},
+		{"a delayed message survives", story(three, at(1, Purge("q").OK()), at(9000, Receive("q").Got("m3#1"))), model.AtomicPurge},
 		{"a message sent at its time, but after it, is taken too", story(three, at(1, Purge("q").OK(), Send("q", "d").Sent("m4"),
-			Receive("q").Got())), model.Incarnations},
+			Receive("q").Got())), model.AtomicPurge},
 		{"a message sent later is missing", story(three, at(1, Purge("q").OK()), at(2, Send("q", "d").Sent("m4"),
-			Receive("q").Got())), model.Prompt},
+			Receive("q").Got())), model.PromptDelivery},
 		{"a second purge is accepted too soon", story(three, at(1, Purge("q").OK()), at(60_000, Purge("q").OK())), model.Linearizable},
 
 		{"it removes visible, delayed and held messages", story(three, at(1, Purge("q").OK(), GetAttributes("q").All("q"))), ""},

@@ -42,7 +42,7 @@ func TestInvariantsWithALogSeeThroughUnknownOutcomes(t *testing.T) {
 		h.Operations[i].Call += 20 * second
 		h.Operations[i].Return += 20 * second
 	}
-	WantViolation(t, invariants.Check(h), model.Prompt)
+	WantViolation(t, invariants.Check(h), model.PromptDelivery)
 	h.Commits = nil
 	WantViolation(t, invariants.Check(h), "")
 }

@@ -86,10 +86,10 @@ func (s *Spec) checkDuplicate(q *queueState, originals []*message, result *wire.
 	}
 	m := originals[0]
 	if s.ids[result.MessageID] == nil {
-		return violated(model.OneEffect, q.name, result.MessageID,
+		return violated(model.AtMostOnce, q.name, result.MessageID,
 			"deduplication ID %q was sent at %d as message %s, but its duplicate at %d was stored as well", m.dedupID, m.sentAt, m.id, s.now)
 	}
-	return violated(model.OneEffect, q.name, result.MessageID,
+	return violated(model.AtMostOnce, q.name, result.MessageID,
 		"deduplication ID %q belongs to message %s, but the duplicate was acknowledged with a different message ID", m.dedupID, m.id)
 }
 
@@ -105,11 +105,11 @@ func (s *Spec) learnSequence(m *message, number string) *model.Violation {
 		return nil
 	case m.sequence != "":
 		if number != m.sequence {
-			return violated(model.OneEffect, q.name, m.id, "its sequence number is %q, but was %s earlier", number, m.sequence)
+			return violated(model.AtMostOnce, q.name, m.id, "its sequence number is %q, but was %s earlier", number, m.sequence)
 		}
 		return nil
 	case !IsSequenceNumber(number):
-		return violated(model.OneEffect, q.name, m.id, "sequence number %q does not have 20 digits", number)
+		return violated(model.AtMostOnce, q.name, m.id, "sequence number %q does not have 20 digits", number)
 	}
 	floor, i := m.sequenceFloor, slices.Index(q.messages, m)
 	for j, other := range q.messages {
@@ -135,5 +135,5 @@ func IsSequenceNumber(s string) bool {
 }
 
 func outOfSequence(m *message, number, other string) *model.Violation {
-	return violated(model.OneEffect, m.queue.name, m.id, "its sequence number %s is out of order relative to %s", number, other)
+	return violated(model.AtMostOnce, m.queue.name, m.id, "its sequence number %s is out of order relative to %s", number, other)
 }

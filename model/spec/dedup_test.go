@@ -11,28 +11,28 @@ import (
 func TestDeduplicationIsBroken(t *testing.T) {
 	once := at(0, Created(FIFOQueue), SendTo("a", "x").Sent("m1"))
 	runScenarios(t, []scenario{
-		{"a duplicate is stored", story(once, at(1, SendTo("a", "x").Sent("m2"))), model.OneEffect},
-		{"a duplicate in another group is stored", story(once, at(1, SendTo("b", "x").Sent("m2"))), model.OneEffect},
-		{"a duplicate is stored at the end of the window", story(once, at(299_999, SendTo("a", "x").Sent("m2"))), model.OneEffect},
+		{"a duplicate is stored", story(once, at(1, SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
+		{"a duplicate in another group is stored", story(once, at(1, SendTo("b", "x").Sent("m2"))), model.AtMostOnce},
+		{"a duplicate is stored at the end of the window", story(once, at(299_999, SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
 		{"a duplicate extends the window", story(once, at(299_999, SendTo("a", "x").Duplicate("m1")),
-			at(300_000, SendTo("a", "x").Duplicate("m1"))), model.OneEffect},
+			at(300_000, SendTo("a", "x").Duplicate("m1"))), model.AtMostOnce},
 		{"a duplicate is stored because the message was deleted",
 			story(once, at(1, Receive(FIFOQueue).Got("m1#1"), DeleteMessage(FIFOQueue, "m1#1").OK(),
-				SendTo("a", "x").Sent("m2"))), model.OneEffect},
-		{"a batch is stored without looking", story(once, at(1, BatchTo("a", "x").Results("x=m2"))), model.OneEffect},
+				SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
+		{"a batch is stored without looking", story(once, at(1, BatchTo("a", "x").Results("x=m2"))), model.AtMostOnce},
 		{"the same id twice in a batch is stored twice", at(0, Created(FIFOQueue, "ContentBasedDeduplication", "true"),
-			sameBodies("x", "y").Results("x=m1", "y=m2")), model.OneEffect},
+			sameBodies("x", "y").Results("x=m1", "y=m2")), model.AtMostOnce},
 		{"a duplicate has another sequence number", story(once, at(1, SendTo("a", "x").To(
 			func(b *Ledger, _ wire.Time) (wire.Response, *wire.Error) {
 				resp := b.Acknowledge(&wire.NewMessage{MessageBody: "x"}, "m1")
 				resp.SequenceNumber = "10000000000000000009"
 				return resp, nil
-			}))), model.OneEffect},
+			}))), model.AtMostOnce},
 		{"a duplicate gets another message's ids", story(once, at(1, SendTo("a", "y").Sent("m2"),
-			SendTo("a", "x").Duplicate("m2"))), model.OneEffect},
+			SendTo("a", "x").Duplicate("m2"))), model.AtMostOnce},
 		{"a duplicate is delivered", story(once, at(1, SendTo("a", "x").Duplicate("m1"), Receive(FIFOQueue).Got("m1#1", "m2#1"))),
 			model.Linearizable},
-		{"another id in the window is swallowed", story(once, at(1, SendTo("a", "y").Duplicate("m1"))), model.OneEffect},
+		{"another id in the window is swallowed", story(once, at(1, SendTo("a", "y").Duplicate("m1"))), model.AtMostOnce},
 		{"a send without an id is taken", at(0, Created(FIFOQueue), SendDedup("a", "x", "").Sent("m1")), model.Linearizable},
 	})
 }
@@ -88,7 +88,7 @@ func TestReceiveAttempts(t *testing.T) {
 		{"a repeated receive counts", story(taken, at(1, Attempted("t").Got("a1#1", "a2#1"))), model.Linearizable},
 		{"a repeated receive is empty", story(taken, at(1, Attempted("t").Got())), model.Linearizable},
 		{"a repeated receive does not start the timeouts again", story(taken, at(10_000, Attempted("t").Same("a1#1", "a2#1")),
-			at(30_000, ReceiveMax(FIFOQueue, 1).Got("a1#2"))), model.OneHolder},
+			at(30_000, ReceiveMax(FIFOQueue, 1).Got("a1#2"))), model.ExclusiveDelivery},
 
 		{"a repeated receive has the same answer and starts the timeouts again", story(taken, at(10_000,
 			Attempted("t").Same("a1#1", "a2#1")), at(39_999, Receive(FIFOQueue).Got("b1#1", "b2#1"), DeleteMessage(FIFOQueue, "a1#1").OK()),

@@ -22,26 +22,26 @@ func oneGroup() []Exchange {
 
 func TestFIFOOrderIsBroken(t *testing.T) {
 	runScenarios(t, []scenario{
-		{"two messages of a group change places", story(abc(), at(1, Receive(FIFOQueue).Got("a2#1"))), model.OneEffect},
+		{"two messages of a group change places", story(abc(), at(1, Receive(FIFOQueue).Got("a2#1"))), model.AtMostOnce},
 		{"two messages of a group change places in one receive", story(abc(), at(1, Receive(FIFOQueue).Got("a1#1", "a3#1", "a2#1"))),
-			model.OneEffect},
+			model.AtMostOnce},
 		{"a successor is delivered past a hidden head", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).Got("a1#1"),
-			ReceiveMax(FIFOQueue, 1).Got("a2#1"))), model.OneEffect},
+			ReceiveMax(FIFOQueue, 1).Got("a2#1"))), model.AtMostOnce},
 		{"a successor is delivered past a delayed head", story(at(0, Created(FIFOQueue, "DelaySeconds", "5"), SendTo("a", "a1").Sent("a1")),
-			at(5, SendTo("a", "a2").Sent("a2")), at(5000, ReceiveMax(FIFOQueue, 1).Got("a2#1"))), model.ReplicatedNow},
+			at(5, SendTo("a", "a2").Sent("a2")), at(5000, ReceiveMax(FIFOQueue, 1).Got("a2#1"))), model.MonotonicTime},
 		{"the head's timeout ends and its successor is delivered", story(oneGroup(), at(1, ReceiveMax(FIFOQueue, 1).Got("a1#1")),
-			at(30_001, ReceiveMax(FIFOQueue, 1).Got("a2#1"))), model.OneEffect},
+			at(30_001, ReceiveMax(FIFOQueue, 1).Got("a2#1"))), model.AtMostOnce},
 		{"a group is never unlocked", story(abc(), at(1, ReceiveMax(FIFOQueue, 3).Got("a1#1", "a2#1", "a3#1")),
-			at(2, Receive(FIFOQueue).Got("b1#1", "b2#1")), at(30_001, Receive(FIFOQueue).Got())), model.Prompt},
+			at(2, Receive(FIFOQueue).Got("b1#1", "b2#1")), at(30_001, Receive(FIFOQueue).Got())), model.PromptDelivery},
 		{"a group is not unlocked by deletes", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).Got("a1#1"), DeleteMessage(FIFOQueue, "a1#1").OK(),
-			Receive(FIFOQueue).Got("b1#1", "b2#1"))), model.Prompt},
+			Receive(FIFOQueue).Got("b1#1", "b2#1"))), model.PromptDelivery},
 		{"a group is left before it is exhausted", story(abc(), at(1, Receive(FIFOQueue).Got("a1#1", "b1#1", "b2#1", "a2#1"))),
 			model.Linearizable},
-		{"another group is passed over", story(abc(), at(1, Receive(FIFOQueue).Got("a1#1", "a2#1", "a3#1"))), model.Prompt},
+		{"another group is passed over", story(abc(), at(1, Receive(FIFOQueue).Got("a1#1", "a2#1", "a3#1"))), model.PromptDelivery},
 		{"more is returned than asked for", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).Got("a1#1", "a2#1"))), model.Linearizable},
-		{"a message is delivered twice by one receive", story(abc(), at(1, Receive(FIFOQueue).Got("a1#1", "a1#2"))), model.OneHolder},
+		{"a message is delivered twice by one receive", story(abc(), at(1, Receive(FIFOQueue).Got("a1#1", "a1#2"))), model.ExclusiveDelivery},
 		{"a held message is delivered", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).Got("a1#1")), at(2, ReceiveMax(FIFOQueue, 1).Got("a1#2"))),
-			model.OneHolder},
+			model.ExclusiveDelivery},
 		{"a deleted message is delivered", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).Got("a1#1"), DeleteMessage(FIFOQueue, "a1#1").OK(),
 			ReceiveMax(FIFOQueue, 1).Got("a1#2"))), model.FinalDelete},
 		{"a message changes its group", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).GotWith("a1#1", func(m *wire.Message) {
@@ -108,7 +108,7 @@ func TestFIFOHandles(t *testing.T) {
 		{"an expired handle changes the visibility", story(held, at(30_001, ChangeVisibility(FIFOQueue, "a1#1", 5).OK())), model.StaleHandles},
 		{"an old handle deletes", story(again, at(30_002, DeleteMessage(FIFOQueue, "a1#1").OK())), model.StaleHandles},
 		{"an old handle has an effect", story(again, at(30_002, DeleteMessage(FIFOQueue, "a1#1").Rejected(wire.InvalidParameterValue),
-			ReceiveMax(FIFOQueue, 1).Got("a2#1"))), model.OneEffect},
+			ReceiveMax(FIFOQueue, 1).Got("a2#1"))), model.AtMostOnce},
 
 		{"expired and old handles are refused", story(again, at(30_002, DeleteMessage(FIFOQueue, "a1#1").Rejected(wire.InvalidParameterValue),
 			ChangeVisibility(FIFOQueue, "a1#1", 5).Rejected(wire.InvalidParameterValue), deleteBatch("a1#1").Result(invalid)),
@@ -127,19 +127,19 @@ func TestSequenceNumbers(t *testing.T) {
 		return func(r *wire.SendMessageResponse) { r.SequenceNumber = n }
 	}
 	runScenarios(t, []scenario{
-		{"there is none", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number(""))), model.OneEffect},
-		{"it is too short", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number("1"))), model.OneEffect},
+		{"there is none", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number(""))), model.AtMostOnce},
+		{"it is too short", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number("1"))), model.AtMostOnce},
 		{"it begins with zero", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number("0"+strings.Repeat("1", 19)))),
-			model.OneEffect},
-		{"it has a letter", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number(strings.Repeat("1", 19)+"x"))), model.OneEffect},
-		{"it does not go up", story(abc(), at(1, SendTo("a", "a4").SentWith("a4", number("10000000000000000005")))), model.OneEffect},
+			model.AtMostOnce},
+		{"it has a letter", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number(strings.Repeat("1", 19)+"x"))), model.AtMostOnce},
+		{"it does not go up", story(abc(), at(1, SendTo("a", "a4").SentWith("a4", number("10000000000000000005")))), model.AtMostOnce},
 		{"it goes back in another group", story(abc(), at(1, SendTo("c", "c1").SentWith("c1", number("10000000000000000001")))),
-			model.OneEffect},
+			model.AtMostOnce},
 		{"it goes back after the queue was emptied", story(abc(), at(1, Purge(FIFOQueue).OK(),
-			SendTo("a", "a4").SentWith("a4", number("10000000000000000005")))), model.OneEffect},
+			SendTo("a", "a4").SentWith("a4", number("10000000000000000005")))), model.AtMostOnce},
 		{"a message is delivered with another one", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).GotWith("a1#1", func(m *wire.Message) {
 			m.Attributes = m.Attributes.With("SequenceNumber", "10000000000000000002")
-		}))), model.OneEffect},
+		}))), model.AtMostOnce},
 		{"it may leave numbers out", story(abc(), at(1, SendTo("a", "a4").SentWith("a4", number("99999999999999999999")))), ""},
 	})
 }

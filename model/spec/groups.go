@@ -96,7 +96,7 @@ func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation
 	case q.fifo == nil:
 		return explainMissing(want[i], model.Linearizable, "it was skipped in favor of "+m.id)
 	case next == group:
-		return violated(model.OneEffect, q.name, m.id, "delivered before the earlier message %s of group %s", want[i].id, group)
+		return violated(model.AtMostOnce, q.name, m.id, "delivered before the earlier message %s of group %s", want[i].id, group)
 	case i > 0 && want[i-1].content.MessageGroupID == next:
 		return violated(model.Linearizable, q.name, m.id, "delivered from group %s before message %s, which continues the turn of group %s",
 			group, want[i].id,
@@ -109,7 +109,7 @@ func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation
 // explainBlocked names a message that holds up the group of another one; it is nil if there is none.
 func (s *Spec) explainBlocked(m *message) *model.Violation {
 	if m.queue.isLeaving(m.content.MessageGroupID) {
-		return violated(model.OneEffect, m.queue.name, m.id,
+		return violated(model.AtMostOnce, m.queue.name, m.id,
 			"delivered at %d, but a move task has messages of its group in transfer", s.now)
 	}
 	for _, before := range m.queue.line() {
@@ -118,10 +118,10 @@ func (s *Spec) explainBlocked(m *message) *model.Violation {
 			return nil
 		case before.content.MessageGroupID != m.content.MessageGroupID:
 		case before.fate != stored:
-			return violated(model.OneEffect, m.queue.name, m.id, "delivered at %d, but the earlier message %s of its group is in transfer",
+			return violated(model.AtMostOnce, m.queue.name, m.id, "delivered at %d, but the earlier message %s of its group is in transfer",
 				s.now, before.id)
 		case s.now < before.hiddenUntil():
-			return violated(model.OneEffect, m.queue.name, m.id,
+			return violated(model.AtMostOnce, m.queue.name, m.id,
 				"delivered at %d, but the earlier message %s of its group is invisible until %d", s.now, before.id, before.hiddenUntil())
 		}
 	}

@@ -37,7 +37,7 @@ func (s *Spec) deleteBatch(q *queueState, req *wire.DeleteMessageBatchRequest, a
 // delete deletes the message of a current handle. If the message is gone already, that succeeds without effect. An old handle has
 // no effect: a standard queue accepts it, and a FIFO queue rejects it, also after its timeout. The code of that is lapsed, which
 // is another one in a batch (sqs-semantics 3.7). The guarantee is the one that a wrong response breaks.
-func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery, wire.Code, model.Promise) {
+func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery, wire.Code, model.Guarantee) {
 	d, code, p := s.delivery(q, handle)
 	switch {
 	case code != 0:
@@ -82,7 +82,7 @@ func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatch
 
 // change sets how long the current delivery hides its message from now on. In a standard queue it hides a visible message again.
 // For the results see delete.
-func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed wire.Code) (*delivery, wire.Code, model.Promise) {
+func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed wire.Code) (*delivery, wire.Code, model.Guarantee) {
 	d, code, p := s.delivery(q, handle)
 	hidden := wire.Time(timeout.Value) * 1000
 	switch {
@@ -118,7 +118,7 @@ func (s *Spec) release(req *model.Release) {
 
 // delivery finds the delivery of a handle. Handles of other queues are invalid, and so are those of earlier queues of the same name:
 // these do not exist, which handles of the first format did not tell.
-func (s *Spec) delivery(q *queueState, handle string) (*delivery, wire.Code, model.Promise) {
+func (s *Spec) delivery(q *queueState, handle string) (*delivery, wire.Code, model.Guarantee) {
 	d := s.handles[handle]
 	switch {
 	case d == nil:

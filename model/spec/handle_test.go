@@ -22,7 +22,7 @@ func TestHandles(t *testing.T) {
 		{"a delete by the current handle fails", story(held, at(1, DeleteMessage("q",
 			"m1#1").Rejected(wire.ReceiptHandleIsInvalid))), model.Linearizable},
 		{"a delivery is held for more than twelve hours", story(held, at(1, ChangeVisibility("q", "m1#1", 43_200).OK())), model.Linearizable},
-		{"a release is ignored", story(held, at(1, release("q", "m1#1"), Receive("q").Got())), model.Prompt},
+		{"a release is ignored", story(held, at(1, release("q", "m1#1"), Receive("q").Got())), model.PromptDelivery},
 
 		{"the current handle deletes", story(held, at(1, DeleteMessage("q", "m1#1").OK()), at(30_000, Receive("q").Got())), ""},
 		{"the handle deletes after its timeout if nobody else has the message", story(held, at(30_000, DeleteMessage("q", "m1#1").OK(),

@@ -40,6 +40,6 @@ func TestPeek(t *testing.T) {
 			r.Messages[0].Message.ReceiptHandle = "m1#2"
 		}))), model.StaleHandles},
 		{"a body is wrong", story(two, at(1, peeked(func(r *wire.PeekResponse) { r.Messages[1].Message.Body = "c" }))),
-			model.NothingSilent},
+			model.NoSilentCorruption},
 	})
 }

@@ -21,7 +21,7 @@ func (q *queueState) countMoved(byTask bool) {
 // checkReading checks what an operator sees.
 func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	if r.At.Time < s.now {
-		return violated(model.ReplicatedNow, "", "", "node %d reports time %d, but the shard had already reached %d", r.Node, r.At.Time, s.now).
+		return violated(model.MonotonicTime, "", "", "node %d reports time %d, but the shard had already reached %d", r.Node, r.At.Time, s.now).
 			At(&r.At)
 	}
 	s.advance(r.At.Time)
@@ -35,12 +35,12 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	if len(r.Queues) != len(s.queues) {
 		return wrong("", "the number of queues", len(r.Queues), len(s.queues))
 	}
-	sum := model.Figures{Happened: s.past}
+	sum := model.Status{Statistics: s.past}
 	var tasks []wire.MoveTaskResult
 	for i, q := range s.queues {
 		want := s.reading(q)
 		sum.Visible, sum.InFlight, sum.Delayed = sum.Visible+want.Visible, sum.InFlight+want.InFlight, sum.Delayed+want.Delayed
-		sum.Add(&want.Happened)
+		sum.Add(&want.Statistics)
 		for _, t := range q.tasks {
 			tasks = append(tasks, t.result())
 		}
@@ -70,7 +70,7 @@ func (s *Spec) reading(q *queueState) model.QueueReading {
 	c := s.count(q)
 	r := model.QueueReading{
 		Name: q.name, Next: q.positions + 1, Retention: q.seconds(wire.AttrMessageRetentionPeriod),
-		Figures: model.Figures{Visible: c.Visible, InFlight: c.InFlight, Delayed: c.Delayed, Happened: q.happened},
+		Status: model.Status{Visible: c.Visible, InFlight: c.InFlight, Delayed: c.Delayed, Statistics: q.happened},
 	}
 	for _, m := range q.messages {
 		r.Oldest = min(cmp.Or(r.Oldest, m.sentAt), m.sentAt)

@@ -12,14 +12,14 @@ func TestWhatOperatorsReadIsExact(t *testing.T) {
 	h := sequence(Create("q").Req, Send("q", "abc").Req, Send("q", "d").Req, ReceiveMax("q", 1).Req)
 	last := h.Commits[len(h.Commits)-1].At
 	right := func() *model.Reading {
-		f := model.Figures{Visible: 1, InFlight: 1, Happened: model.Happened{Sent: 2, SentBytes: 4, Received: 1}}
-		q := model.QueueReading{Name: "q", Figures: f, Next: 3, Oldest: h.Commits[1].At.Time, Retention: 345_600_000}
+		f := model.Status{Visible: 1, InFlight: 1, Statistics: model.Statistics{Sent: 2, SentBytes: 4, Received: 1}}
+		q := model.QueueReading{Name: "q", Status: f, Next: 3, Oldest: h.Commits[1].At.Time, Retention: 345_600_000}
 		at := model.Position{Index: last.Index, Read: true, Time: last.Time}
 		return &model.Reading{Node: 1, At: at, Sum: f, Queues: []model.QueueReading{q}}
 	}
 	for name, c := range map[string]struct {
 		change func(*model.Reading)
-		want   model.Promise
+		want   model.Guarantee
 	}{
 		"right":                             {func(*model.Reading) {}, ""},
 		"a queue's counter":                 {func(r *model.Reading) { r.Queues[0].Received = 2 }, model.Linearizable},

@@ -35,7 +35,7 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 	}
 	want, dead := s.choose(q, limit)
 	if v := s.checkChoice(q, want, result.Messages); v != nil {
-		if v.Promise == model.Prompt {
+		if v.Guarantee == model.PromptDelivery {
 			v = cmp.Or(s.explainLimit(q, len(result.Messages)), v)
 		}
 		return v
@@ -137,7 +137,7 @@ func (s *Spec) checkChoice(q *queueState, want []*message, got []wire.Message) *
 		}
 	}
 	if len(got) < len(want) {
-		return explainMissing(want[len(got)], model.Prompt, "only "+strconv.Itoa(len(got))+" messages were returned")
+		return explainMissing(want[len(got)], model.PromptDelivery, "only "+strconv.Itoa(len(got))+" messages were returned")
 	}
 	return nil
 }
@@ -159,40 +159,40 @@ func (s *Spec) explainDelivery(q *queueState, id string, before []wire.Message) 
 	case m == nil:
 		return violated(model.Linearizable, q.name, id, "delivered, but never sent")
 	case m.queue.name != q.name:
-		return violated(model.OnePlace, q.name, id, "delivered, but it is in queue %s", m.queue.name)
+		return violated(model.AtomicMoves, q.name, id, "delivered, but it is in queue %s", m.queue.name)
 	case m.fate == redriven:
-		return violated(model.OnePlace, q.name, id, "delivered at %d, but it moved to another queue at %d", s.now, m.fateAt)
+		return violated(model.AtomicMoves, q.name, id, "delivered at %d, but it moved to another queue at %d", s.now, m.fateAt)
 	case m.queue != q || m.fate == goneQueue:
-		return violated(model.Incarnations, q.name, id, "delivered, but it was sent to an earlier queue of the same name")
+		return violated(model.AtomicPurge, q.name, id, "delivered, but it was sent to an earlier queue of the same name")
 	case m.fate == purged:
-		return violated(model.Incarnations, q.name, id, "delivered at %d, but it was purged at %d", s.now, m.fateAt)
+		return violated(model.AtomicPurge, q.name, id, "delivered at %d, but it was purged at %d", s.now, m.fateAt)
 	case m.fate == deleted:
 		return violated(model.FinalDelete, q.name, id, "delivered at %d, but it was deleted at %d", s.now, m.fateAt)
 	case m.fate == expired:
-		return violated(model.ReplicatedNow, q.name, id, "delivered at %d, but it expired at %d", s.now, m.fateAt)
+		return violated(model.MonotonicTime, q.name, id, "delivered at %d, but it expired at %d", s.now, m.fateAt)
 	case slices.ContainsFunc(before, func(b wire.Message) bool { return b.MessageID == id }):
-		return violated(model.OneHolder, q.name, id, "delivered twice by one receive")
+		return violated(model.ExclusiveDelivery, q.name, id, "delivered twice by one receive")
 	case s.now >= m.hiddenUntil():
 		return nil
 	case m.current == nil:
-		return violated(model.ReplicatedNow, q.name, id, "delivered at %d, but it is delayed until %d", s.now, m.hiddenUntil())
+		return violated(model.MonotonicTime, q.name, id, "delivered at %d, but it is delayed until %d", s.now, m.hiddenUntil())
 	case m.oldHandleUse != "":
 		return violated(model.StaleHandles, q.name, id, "delivered at %d, but it is in flight until %d: %s took effect", s.now,
 			m.visibleAt, m.oldHandleUse)
 	}
-	return violated(model.OneHolder, q.name, id, "delivered at %d, but delivery %d at %d keeps it in flight until %d", s.now,
+	return violated(model.ExclusiveDelivery, q.name, id, "delivered at %d, but delivery %d at %d keeps it in flight until %d", s.now,
 		m.receives,
 		m.current.at, m.visibleAt)
 }
 
 // explainMissing says that a visible message should have been delivered.
-func explainMissing(m *message, p model.Promise, how string) *model.Violation {
+func explainMissing(m *message, p model.Guarantee, how string) *model.Violation {
 	switch q := m.queue; {
 	case m.oldHandleUse != "":
 		return violated(model.StaleHandles, q.name, m.id, "not delivered, although visible since %d: %s took effect",
 			m.hiddenUntil(), m.oldHandleUse)
 	case q.purged && m.current == nil && m.sentAt == q.purgedAt:
-		return violated(model.Incarnations, q.name, m.id,
+		return violated(model.AtomicPurge, q.name, m.id,
 			"not delivered, although visible since %d: it was sent after a purge, in the same millisecond", m.hiddenUntil())
 	}
 	return violated(p, m.queue.name, m.id, "not delivered, although visible since %d and next in line: %s",
@@ -211,10 +211,10 @@ func (s *Spec) checkDelivery(m *message, got *wire.Message) *model.Violation {
 
 func (s *Spec) checkContent(m *message, got *wire.Message) *model.Violation {
 	if got.Body != m.content.MessageBody {
-		return violated(model.NothingSilent, m.queue.name, m.id, "the body differs from the one that was sent")
+		return violated(model.NoSilentCorruption, m.queue.name, m.id, "the body differs from the one that was sent")
 	}
 	if !slices.EqualFunc(got.MessageAttributes, m.content.MessageAttributes, SameAttribute) {
-		return violated(model.NothingSilent, m.queue.name, m.id, "the message attributes differ from those that were sent")
+		return violated(model.NoSilentCorruption, m.queue.name, m.id, "the message attributes differ from those that were sent")
 	}
 	if m.queue.fifo != nil {
 		number, _ := got.Attributes.Get("SequenceNumber")

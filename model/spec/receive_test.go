@@ -12,29 +12,29 @@ func TestReceiveBreaksPromises(t *testing.T) {
 	oneHeld := story(at(0, Created("q")), at(1, Send("q", "a").Sent("m1")), at(2, Receive("q").Got("m1#1")))
 	twice := story(oneHeld, at(30_002, Receive("q").Got("m1#2")))
 	runScenarios(t, []scenario{
-		{"a message is delivered while its timeout runs", story(oneHeld, at(30_001, Receive("q").Got("m1#2"))), model.OneHolder},
+		{"a message is delivered while its timeout runs", story(oneHeld, at(30_001, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
 		{"a message is delivered twice by one receive", story(at(0, Created("q"), Send("q", "a").Sent("m1"),
-			Send("q", "b").Sent("m2"), Receive("q").Got("m1#1", "m1#2"))), model.OneHolder},
+			Send("q", "b").Sent("m2"), Receive("q").Got("m1#1", "m1#2"))), model.ExclusiveDelivery},
 		{"a deleted message is delivered", story(oneHeld, at(3, DeleteMessage("q", "m1#1").OK()), at(99_000,
 			Receive("q").Got("m1#2"))), model.FinalDelete},
 		{"a purged message is delivered", story(oneHeld, at(3, Purge("q").OK()), at(99_000,
-			Receive("q").Got("m1#2"))), model.Incarnations},
+			Receive("q").Got("m1#2"))), model.AtomicPurge},
 		{"a message of a deleted queue is delivered from the next one", story(oneHeld, at(3, DeleteQueue("q").OK()),
-			at(60_003, Created("q"), Receive("q").Got("m1#2"))), model.Incarnations},
-		{"a message is delivered from another queue", story(oneHeld, at(3, Created("p"), Receive("p").Got("m1#2"))), model.OnePlace},
-		{"an expired message is delivered", story(oneHeld, at(345_600_001, Receive("q").Got("m1#2"))), model.ReplicatedNow},
+			at(60_003, Created("q"), Receive("q").Got("m1#2"))), model.AtomicPurge},
+		{"a message is delivered from another queue", story(oneHeld, at(3, Created("p"), Receive("p").Got("m1#2"))), model.AtomicMoves},
+		{"an expired message is delivered", story(oneHeld, at(345_600_001, Receive("q").Got("m1#2"))), model.MonotonicTime},
 		{"a delayed message is delivered early", story(at(0, Created("q"), SendDelayed("q", "a", 5).Sent("m1")),
-			at(4999, Receive("q").Got("m1#1"))), model.ReplicatedNow},
+			at(4999, Receive("q").Got("m1#1"))), model.MonotonicTime},
 		{"a message that nobody sent is delivered", at(0, Created("q"), Receive("q").Got("m9#1")), model.Linearizable},
 		{"a receive is empty while a message is there", at(0, Created("q"), Send("q", "a").Sent("m1"), Receive("q").Got()),
-			model.Prompt},
+			model.PromptDelivery},
 		{"a later message is preferred", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"),
 			ReceiveMax("q", 1).Got("m2#1")), model.Linearizable},
 		{"more is returned than asked for", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"),
 			ReceiveMax("q", 1).Got("m1#1", "m2#1")), model.Linearizable},
 		{"a handle is given twice", story(oneHeld, at(30_002, Receive("q").Got("m1#1"))), model.StaleHandles},
 		{"the body is another", at(0, Created("q"), Send("q", "a").Sent("m1"),
-			Receive("q").GotWith("m1#1", func(m *wire.Message) { m.Body = "A" })), model.NothingSilent},
+			Receive("q").GotWith("m1#1", func(m *wire.Message) { m.Body = "A" })), model.NoSilentCorruption},
 		{"the receive count does not go up", story(twice[:len(twice)-1], at(30_002,
 			Receive("q").GotWith("m1#2", func(m *wire.Message) {
 				m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1")
@@ -45,8 +45,8 @@ func TestReceiveBreaksPromises(t *testing.T) {
 			at(30_004, Receive("q").Got("m1#3"))), model.StaleHandles},
 		{"an old handle deletes the message", story(twice, at(30_003, DeleteMessage("q", "m1#1").OK()),
 			at(60_002, Receive("q").Got())), model.StaleHandles},
-		{"time goes back", story(oneHeld, at(1, Receive("q").Got())), model.ReplicatedNow},
-		{"a message id is used again", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "a").Sent("m1")), model.OneEffect},
+		{"time goes back", story(oneHeld, at(1, Receive("q").Got())), model.MonotonicTime},
+		{"a message id is used again", at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "a").Sent("m1")), model.AtMostOnce},
 	})
 }
 
@@ -93,10 +93,10 @@ func TestInFlightLimit(t *testing.T) {
 		{"a long poll delivers", story(full, at(1, Poll("q", 1).Got("m6#1"))), model.Linearizable},
 		{"a deleted message makes room", story(full, at(1, DeleteMessage("q", "m3#1").OK(), Receive("q").Got("m6#1"))), ""},
 		{"a released message makes room for itself", story(full, at(1, ChangeVisibility("q", "m3#1", 0).OK(), Receive("q").Got("m3#2"))), ""},
-		{"what passed its retention in flight makes no room", story(aged, at(60_000, Receive("q").Got("m4#1", "m5#1"))), model.ReplicatedNow},
+		{"what passed its retention in flight makes no room", story(aged, at(60_000, Receive("q").Got("m4#1", "m5#1"))), model.MonotonicTime},
 		{"what passed its retention in flight fills the limit", story(aged, at(30_001, Receive("q").Got("m4#1", "m5#1")),
-			at(60_000, Receive("q").Rejected(wire.OverLimit))), model.ReplicatedNow},
-		{"fewer than there is room for", story(aged, at(60_000, Receive("q").Got("m4#1"))), model.Prompt},
+			at(60_000, Receive("q").Rejected(wire.OverLimit))), model.MonotonicTime},
+		{"fewer than there is room for", story(aged, at(60_000, Receive("q").Got("m4#1"))), model.PromptDelivery},
 		{"OverLimit below the limit", at(0, Created("q"), Receive("q").Rejected(wire.OverLimit)), model.Live},
 	})
 }

@@ -21,30 +21,30 @@ func TestDeadLetterMovesBreakPromises(t *testing.T) {
 		{"a message is delivered more often than allowed", story(poisoned(), at(1, Receive("q").Got("m1#2", "m2#1"))), model.Linearizable},
 		{"a message is moved before the limit", story(at(0, Created("d"), Created("q", Redrive("d", "2")...),
 			Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"), ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got())),
-			model.Prompt},
+			model.PromptDelivery},
 		{"a moved message is visible in both queues", story(moved, at(2, Receive("d").From("q", "m1#3")),
-			at(60_000, Receive("q").Got("m1#4", "m2#2"))), model.OnePlace},
-		{"a moved message is lost", story(moved, at(2, Receive("d").Got())), model.Prompt},
+			at(60_000, Receive("q").Got("m1#4", "m2#2"))), model.AtomicMoves},
+		{"a moved message is lost", story(moved, at(2, Receive("d").Got())), model.PromptDelivery},
 		{"a moved message is doubled", story(moved, at(2, Receive("d").To(func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
 			resp, err := Receive("d").From("q", "m1#3").Respond(b, at)
 			m := resp.(*wire.ReceiveMessageResponse).Messages[0]
 			m.ReceiptHandle = "m1#4"
 			resp.(*wire.ReceiveMessageResponse).Messages = append(resp.(*wire.ReceiveMessageResponse).Messages, m)
 			return resp, err
-		}))), model.OneHolder},
+		}))), model.ExclusiveDelivery},
 		{"the receive count starts again", story(moved, at(2, Receive("d").GotWith("m1#3", func(m *wire.Message) {
 			m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1").With("DeadLetterQueueSourceArn", "arn:aws:sqs:here:1:q")
 		}))), model.Linearizable},
 		{"the source is not named", story(moved, at(2, Receive("d").Got("m1#3"))), model.Linearizable},
 		{"a handle of the source works on the dead-letter queue", story(moved, at(2, DeleteMessage("d", "m1#1").OK())), model.StaleHandles},
 		{"a handle of the source deletes the moved message", story(moved, at(2, DeleteMessage("q", "m1#1").OK(), Receive("d").Got())),
-			model.Prompt},
+			model.PromptDelivery},
 		{"a moved message is counted in the source", story(moved, at(2, GetAttributes("q").All("q", "ApproximateNumberOfMessages", "1",
 			"ApproximateNumberOfMessagesNotVisible", "1", Redrive("d", "1")[0], Redrive("d", "1")[1]))), model.Linearizable},
 		{"a missing dead-letter queue blocks the source", story(poisoned(), at(1, DeleteQueue("d").OK(), Receive("q").Got("m2#1"))),
 			model.Linearizable},
 		{"a message of a missing dead-letter queue is dropped", story(poisoned(), at(1, DeleteQueue("d").OK(), Receive("q").Got())),
-			model.Prompt},
+			model.PromptDelivery},
 	})
 }
 
@@ -114,8 +114,8 @@ func TestFIFODeadLetterMoves(t *testing.T) {
 			With("SequenceNumber", "20000000000000000000").With("DeadLetterQueueSourceArn", "arn:aws:sqs:here:1:"+FIFOQueue)
 	}
 	runScenarios(t, []scenario{
-		{"the group hangs", story(poisoned, at(1, Receive(FIFOQueue).Got())), model.Prompt},
-		{"the move comes with a successor that is held", story(moved, at(1001, Receive(FIFOQueue).Got("a2#2"))), model.OneHolder},
+		{"the group hangs", story(poisoned, at(1, Receive(FIFOQueue).Got())), model.PromptDelivery},
+		{"the move comes with a successor that is held", story(moved, at(1001, Receive(FIFOQueue).Got("a2#2"))), model.ExclusiveDelivery},
 		{"the time of the send is kept", story(moved, at(1001, Receive(d).GotWith("a1#2", func(m *wire.Message) {
 			arrived(m)
 			m.Attributes = m.Attributes.With("SentTimestamp", "0")

@@ -20,7 +20,7 @@ func (g *cluster) checkRepair(r *model.Repair) *model.Violation {
 		mayBeGone bool
 	}
 	want := map[string][]expected{} // by body, those that may be gone last
-	for shard, at := range r.Cut {
+	for shard, at := range r.Barrier {
 		s := g.Spec(uint32(shard))
 		s.advance(max(s.now, at.Time))
 		for _, q := range s.withLeaving() {
@@ -41,7 +41,7 @@ func (g *cluster) checkRepair(r *model.Repair) *model.Violation {
 	for _, got := range slices.Concat(r.Stored, r.Moving) { // the log may also have moved some for the first time
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
-		} else if !r.Forgotten && g.haveSeen(&got) {
+		} else if !r.Ambiguous && g.haveSeen(&got) {
 			return violated(model.FinalDelete, got.Queue, got.ID, "the repair duplicated the message or brought it back after its removal")
 		}
 	}
@@ -69,7 +69,7 @@ func mayHaveLost(r *model.Repair, m *message, now wire.Time) bool {
 // one that was rejected at first may have been taken: the reason may be lost, such as the deletion of the queue. In a FIFO queue that
 // may be an earlier message with its deduplication id, and the same body. One that has moved only now may come from a queue that was
 // deleted or purged later.
-func (g *cluster) haveSeen(a *model.ArchivedMessage) bool {
+func (g *cluster) haveSeen(a *model.BackupMessage) bool {
 	is := func(m *message) bool { return m.content.MessageBody == a.Body && m.queue.name == a.Queue }
 	for _, s := range g.specs { // order: any one will do
 		if m := s.ids[a.ID]; m != nil && is(m) {

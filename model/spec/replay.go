@@ -33,13 +33,13 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 	for _, shard := range m.shards {
 		all = append(all, &shardReplay{h: h, m: m, story: tell, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
 	}
-	for _, a := range h.Archives {
+	for _, a := range h.Backups {
 		if v := replayTo(all, &a, (*cluster).checkBackup); v != nil {
 			vs = append(vs, v)
 		}
 	}
 	for _, r := range h.Repairs {
-		if v := replayTo(all, &r.Archive, func(g *cluster, _ *model.Archive) *model.Violation { return g.checkRepair(&r) }); v != nil {
+		if v := replayTo(all, &r.Backup, func(g *cluster, _ *model.Backup) *model.Violation { return g.checkRepair(&r) }); v != nil {
 			vs = append(vs, v)
 		}
 	}
@@ -62,10 +62,10 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 }
 
 // replayTo replays all shards up to the barrier of a backup and checks it, or to the end of their logs if a is nil.
-func replayTo(all []*shardReplay, a *model.Archive, check func(*cluster, *model.Archive) *model.Violation) *model.Violation {
+func replayTo(all []*shardReplay, a *model.Backup, check func(*cluster, *model.Backup) *model.Violation) *model.Violation {
 	for _, r := range all {
 		if r.end = math.MaxUint64; a != nil {
-			r.end = a.Cut[r.id].Index + 1
+			r.end = a.Barrier[r.id].Index + 1
 		}
 	}
 	for goesOn := true; goesOn; {
@@ -79,7 +79,7 @@ func replayTo(all []*shardReplay, a *model.Archive, check func(*cluster, *model.
 	}
 	for _, r := range all {
 		if len(r.commits) > 0 && r.h.Commits[r.commits[0]].At.Index < r.end {
-			return violated(model.OnePlace, "", "",
+			return violated(model.AtomicMoves, "", "",
 				"%s is not a consistent snapshot: %v depends on commands that other shards applied after the barrier", a.Name,
 				model.Shard(r.id))
 		}
@@ -197,7 +197,7 @@ func (r *shardReplay) read() {
 func (r *shardReplay) unfinished() *model.Violation {
 	if len(r.commits) > 0 {
 		c := &r.h.Commits[r.commits[0]]
-		return violated(model.OnePlace, "", "", "%s at %v refers to transfers that no shard started or acknowledged",
+		return violated(model.AtomicMoves, "", "", "%s at %v refers to transfers that no shard started or acknowledged",
 			describe.Request(c.Request), c.At.Location())
 	}
 	if m := r.spec.unsettled(); m != nil && r.h.DrainedAt > 0 {
@@ -225,7 +225,7 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 		}
 	}
 	if got, ok := o.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
-		return violated(model.OneHolder, o.Request.Queue(), got.Messages[0].MessageID, "delivered without a command in the log").
+		return violated(model.ExclusiveDelivery, o.Request.Queue(), got.Messages[0].MessageID, "delivered without a command in the log").
 			By(o.ID)
 	}
 	if _, receives := o.Request.(*wire.ReceiveMessageRequest); !receives && !isReadOnly(o.Request) && o.Err == nil {

@@ -53,7 +53,7 @@ func (m *matching) gather(h *model.History) {
 		g := shard(h.Commits[i].At.Shard)
 		if n := len(g.commits); n > 0 && comparePositions(&h.Commits[g.commits[n-1]].At, &h.Commits[i].At) >= 0 {
 			at := h.Commits[i].At
-			m.violations = append(m.violations, violated(model.OneEffect, h.Commits[i].Request.Queue(), "",
+			m.violations = append(m.violations, violated(model.AtMostOnce, h.Commits[i].Request.Queue(), "",
 				"%s was applied out of order, at %v", h.Commits[i].Request.Action(), at.Location()))
 			continue
 		}
@@ -89,7 +89,7 @@ func (m *matching) identify(h *model.History) map[identity]int {
 		}
 		id := identityOf(&c.At)
 		if first, twice := commits[id]; twice {
-			m.violations = append(m.violations, violated(model.OneEffect, c.Request.Queue(), sentID(c.Response),
+			m.violations = append(m.violations, violated(model.AtMostOnce, c.Request.Queue(), sentID(c.Response),
 				"one %s was applied twice, at index %d and at %v", c.Request.Action(), h.Commits[first].At.Index, c.At.Location()))
 			continue
 		}
@@ -125,7 +125,7 @@ func (m *matching) claim(h *model.History, operation int, commits map[identity]i
 		m.report(violated(model.Linearizable, queue, "",
 			"%s was reported at %+v, but the log has it at %+v", o.Request.Action(), *o.At, c.At).By(o.ID).At(&c.At))
 	case !sameRequest(o.Request, c.Request):
-		m.report(violated(model.NothingSilent, queue, "", "the client sent %s, but the log has %s", describe.Request(o.Request),
+		m.report(violated(model.NoSilentCorruption, queue, "", "the client sent %s, but the log has %s", describe.Request(o.Request),
 			describe.Request(c.Request)).By(o.ID).At(&c.At))
 	case !sameResponse(o, c):
 		m.report(violated(model.Linearizable, queue, "", "%s returned %s, but the state machine produced %s", o.Request.Action(),
@@ -190,7 +190,7 @@ func sameRequest(asked, logged wire.Request) bool {
 
 // mayHaveChanged says that a command of a client may have changed the state.
 func mayHaveChanged(c *model.Commit) bool {
-	if _, elsewhere := c.Response.(*model.Elsewhere); elsewhere || c.Err != nil || !isFromClient(c.Request) {
+	if _, elsewhere := c.Response.(*model.Redirect); elsewhere || c.Err != nil || !isFromClient(c.Request) {
 		return false
 	}
 	if _, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
@@ -213,7 +213,7 @@ func isReadOnly(req wire.Request) bool {
 // isFromClient says that a command came from a client rather than from the server itself.
 func isFromClient(req wire.Request) bool {
 	switch req.(type) {
-	case *model.Release, *model.Accept, *model.Settle, *model.Split, *model.Copy, *model.Leave, *model.Arrive, *model.Left:
+	case *model.Release, *model.Accept, *model.Settle, *model.Split, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover:
 		return false
 	}
 	return req.Action() != "Tick"
@@ -230,7 +230,7 @@ func unexplained(h *model.History, c *model.Commit, key string) *model.Violation
 			return violated(model.Linearizable, c.Request.Queue(), sentID(c.Response),
 				"%s was rejected with %s, but took effect at %v", key, o.Err.Code.Query(), c.At.Location()).By(o.ID)
 		}
-		return violated(model.OneEffect, c.Request.Queue(), sentID(c.Response),
+		return violated(model.AtMostOnce, c.Request.Queue(), sentID(c.Response),
 			"%s took effect a second time, at %v", key, c.At.Location()).By(o.ID)
 	}
 	return violated(model.Linearizable, c.Request.Queue(), sentID(c.Response),

@@ -52,7 +52,7 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 		{wire.AttrMessages, want.Visible}, {wire.AttrMessagesNotVisible, want.InFlight}, {wire.AttrMessagesDelayed, want.Delayed},
 	} {
 		if got, ok := Counter(resp.Attributes, c.name); ok && got != c.want {
-			return violated(model.ReplicatedNow, q.name, "",
+			return violated(model.MonotonicTime, q.name, "",
 				"stale read: %s is %d as of %d, but the request started at %d or later, when it was %d",
 				c.name, got, s.now, called, c.want)
 		}
@@ -67,12 +67,12 @@ func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, answere
 		return nil
 	}
 	if o.Err != nil && o.Err.Code == wire.OverLimit {
-		return violated(model.ReplicatedNow, q.name, "",
+		return violated(model.MonotonicTime, q.name, "",
 			"stale read: got %s for the in-flight limit as of %d, but the request started at %d or "+
 				"later, when %d messages were in flight", describe.Result(nil, o.Err), s.now, called, inFlight)
 	}
 	if m := q.lasting(called, answered); m != nil {
-		return violated(model.ReplicatedNow, q.name, m.id,
+		return violated(model.MonotonicTime, q.name, m.id,
 			"stale read: the receive was empty as of %d, but started at %d or later, and this message was visible from %d", s.now, called,
 			m.hiddenUntil())
 	}

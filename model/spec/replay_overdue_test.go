@@ -25,22 +25,22 @@ func TestReadsShowWhatWasDueWhenTheyWereCalled(t *testing.T) {
 		reqs  []wire.Request
 		later wire.Time // the call is made at that time after its place in the log, or later
 		took  wire.Time // until the answer, at most
-		want  model.Promise
+		want  model.Guarantee
 	}{
 		{"counters, nothing was due", []wire.Request{short, delayed, GetAttributes("q").Req}, 9000, 0, ""},
-		{"counters, a delay was over", []wire.Request{short, delayed, GetAttributes("q").Req}, 10_000, 0, model.ReplicatedNow},
+		{"counters, a delay was over", []wire.Request{short, delayed, GetAttributes("q").Req}, 10_000, 0, model.MonotonicTime},
 		{"counters, a retention was not over", []wire.Request{short, Send("q", "a").Req, GetAttributes("q").Req}, 59_000, 0, ""},
-		{"counters, a retention was over", []wire.Request{short, Send("q", "a").Req, GetAttributes("q").Req}, 60_000, 0, model.ReplicatedNow},
+		{"counters, a retention was over", []wire.Request{short, Send("q", "a").Req, GetAttributes("q").Req}, 60_000, 0, model.MonotonicTime},
 		{"counters, nothing is known of the time", []wire.Request{short, delayed, GetAttributes("q").Req}, 0, 0, ""},
 
 		{"nothing received, a delay was not over", []wire.Request{short, delayed, Receive("q").Req}, 9000, long, ""},
-		{"nothing received, a delay was over", []wire.Request{short, delayed, Receive("q").Req}, 10_000, 0, model.ReplicatedNow},
+		{"nothing received, a delay was over", []wire.Request{short, delayed, Receive("q").Req}, 10_000, 0, model.MonotonicTime},
 		{"nothing received, the retention may have been over too", []wire.Request{short, delayed, Receive("q").Req}, 10_000, 50_000, ""},
 		{"nothing received, a timeout was over", []wire.Request{short, Send("q", "a").Req, receiveFor("q", 5).Req, Receive("q").Req}, 5000, 0,
-			model.ReplicatedNow},
+			model.MonotonicTime},
 		{"over the limit", full(5), 4000, long, ""},
-		{"over the limit, but timeouts were over", full(5), 5000, 0, model.ReplicatedNow},
-		{"over the limit, but messages in flight had expired", full(70), 60_000, 0, model.ReplicatedNow},
+		{"over the limit, but timeouts were over", full(5), 5000, 0, model.MonotonicTime},
+		{"over the limit, but messages in flight had expired", full(70), 60_000, 0, model.MonotonicTime},
 	} {
 		h := sequence(tc.reqs...)
 		h.Config = DefaultConfig
@@ -55,7 +55,7 @@ func TestReadsShowWhatWasDueWhenTheyWereCalled(t *testing.T) {
 			}
 		}
 		vs := Replay(h)
-		if tc.want == "" && len(vs) > 0 || tc.want != "" && (len(vs) != 1 || vs[0].Promise != tc.want) {
+		if tc.want == "" && len(vs) > 0 || tc.want != "" && (len(vs) != 1 || vs[0].Guarantee != tc.want) {
 			t.Errorf("%s: got %v, want guarantee %q violated", tc.name, vs, tc.want)
 		}
 	}

@@ -13,12 +13,12 @@ import (
 type Step struct {
 	// Commit and Operation are indexes of the history; -1 if there is none.
 	Commit, Operation int
-	// Asked and Answered are the request and the server's response in one line each, even if the response never reached the client.
-	Asked, Answered string
+	// RequestText and ResponseText are the request and the server's response in one line each, even if the response never reached the client.
+	RequestText, ResponseText string
 	// Before and After are what the specification has before and after the step.
 	Before, After State
-	// Broken is what the specification finds wrong with the step. The replay stops there, unless the step is read-only.
-	Broken *model.Violation
+	// Violation is what the specification finds wrong with the step. The replay stops there, unless the step is read-only.
+	Violation *model.Violation
 
 	after int // index in History.Commits of the last command of its shard
 }
@@ -43,9 +43,9 @@ type State struct {
 
 // The values of [State.Fate] for a stored message.
 const (
-	Visible = "visible"
-	Held    = "held"
-	Delayed = "delayed"
+	Visible  = "visible"
+	InFlight = "held"
+	Delayed  = "delayed"
 )
 
 // Story returns everything that happened to a message, or to a queue if message is empty. Steps with a log position come first, followed
@@ -85,15 +85,15 @@ func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func(
 		at = t.h.Operations[operation].At.Time
 	}
 	step.Before = t.subject.state(r.spec, at)
-	step.Broken = take()
-	if step.Broken == nil {
+	step.Violation = take()
+	if step.Violation == nil {
 		step.After = t.subject.state(r.spec, at)
 	}
 	changed := t.subject.message != "" && step.After.Known && step.Before != step.After
-	if t.isAbout(&step) || changed || step.Broken != nil && step.Before.Known {
+	if t.isAbout(&step) || changed || step.Violation != nil && step.Before.Known {
 		t.add(step, r.last)
 	}
-	return step.Broken
+	return step.Violation
 }
 
 func (t *storyBuilder) add(s Step, after int) {
@@ -108,16 +108,16 @@ func (t *storyBuilder) step(commit, operation int) Step {
 	s := Step{Commit: commit, Operation: operation}
 	if commit >= 0 {
 		c := &t.h.Commits[commit]
-		s.Asked = describe.Request(c.Request)
+		s.RequestText = describe.Request(c.Request)
 		if c.Response != nil || c.Err != nil {
-			s.Answered = describe.Result(c.Response, c.Err)
+			s.ResponseText = describe.Result(c.Response, c.Err)
 		}
 		return s
 	}
 	o := &t.h.Operations[operation]
-	s.Asked = describe.Request(o.Request)
+	s.RequestText = describe.Request(o.Request)
 	if !o.Unknown {
-		s.Answered = describe.Result(o.Response, o.Err)
+		s.ResponseText = describe.Result(o.Response, o.Err)
 	}
 	return s
 }

@@ -66,7 +66,7 @@ func (s *subject) isAbout(req wire.Request, resp wire.Response) bool {
 	case *model.Release:
 		return slices.ContainsFunc(r.Handles, func(handle string) bool { return s.handles[handle] })
 	case *model.Accept:
-		return slices.ContainsFunc(r.Moves, func(m model.Move) bool { return m.MessageID == s.message })
+		return slices.ContainsFunc(r.Transfers, func(m model.Transfer) bool { return m.MessageID == s.message })
 	}
 	return false
 }
@@ -95,7 +95,7 @@ func (s *subject) state(spec *Spec, at wire.Time) State {
 	case at >= hidden:
 		st.Fate = Visible
 	case m.current != nil:
-		st.Fate, st.Until = Held, hidden
+		st.Fate, st.Until = InFlight, hidden
 	default:
 		st.Fate, st.Until = Delayed, hidden
 	}

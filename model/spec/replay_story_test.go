@@ -13,9 +13,9 @@ import (
 // telling is a story with a line for each step: what was asked, and what the specification then holds.
 func telling(steps []Step) (lines []string) {
 	for _, s := range steps {
-		line := s.Asked + ": "
+		line := s.RequestText + ": "
 		switch {
-		case s.Broken != nil:
+		case s.Violation != nil:
 			line += "broken, was " + s.Before.Fate
 		case !s.After.Known:
 			line += "not known"
@@ -80,7 +80,7 @@ func TestAStoryEndsForTheSpecificationWhereItIsBroken(t *testing.T) {
 	if got := telling(steps); !slices.Equal(got, want) {
 		t.Fatalf("got %q, want %q", got, want)
 	}
-	if last := steps[2]; last.Commit != deletion || last.Operation != 3 || last.Answered != refusal.Error() {
+	if last := steps[2]; last.Commit != deletion || last.Operation != 3 || last.ResponseText != refusal.Error() {
 		t.Errorf("the broken step is %+v, want commit %d, operation 3 and its refusal", last, deletion)
 	}
 }

@@ -24,7 +24,7 @@ func sequence(reqs ...wire.Request) *model.History {
 type brokenHistory struct {
 	name    string
 	change  func(h *model.History)
-	promise model.Promise
+	promise model.Guarantee
 }
 
 func TestReplayFindsTampering(t *testing.T) {
@@ -40,20 +40,20 @@ func TestReplayFindsTampering(t *testing.T) {
 			again := h.Commits[sending]
 			again.At.Index = 99
 			h.Commits = append(h.Commits, again)
-		}, model.OneEffect},
+		}, model.AtMostOnce},
 		{"an acknowledged send is proposed again", func(h *model.History) {
 			again := h.Commits[sending]
 			again.At.Index, again.At.Seq = 99, 99
 			again.Response = &wire.SendMessageResponse{MessageID: "m99"}
 			h.Commits = append(h.Commits, again)
-		}, model.OneEffect},
+		}, model.AtMostOnce},
 		{"an unknown send takes effect twice", func(h *model.History) {
 			h.Operations[sending].Unknown, h.Operations[sending].At = true, nil
 			again := h.Commits[sending]
 			again.At.Index, again.At.Seq = 99, 99
 			again.Response = &wire.SendMessageResponse{MessageID: "m99"}
 			h.Commits = append(h.Commits, again)
-		}, model.OneEffect},
+		}, model.AtMostOnce},
 		{"a command takes effect that nobody asked for",
 			func(h *model.History) { h.Operations = slices.Delete(h.Operations, purging, purging+1) }, model.Linearizable},
 		{"a refused call takes effect", func(h *model.History) {
@@ -69,7 +69,7 @@ func TestReplayFindsTampering(t *testing.T) {
 		{"a read delivers", func(h *model.History) {
 			o := &h.Operations[reading]
 			o.Request, o.Response = Receive("q").Req, &wire.ReceiveMessageResponse{Messages: []wire.Message{{MessageID: "m1"}}}
-		}, model.OneHolder},
+		}, model.ExclusiveDelivery},
 		{"a change is not in the log", func(h *model.History) {
 			h.Operations[purging].At.Read = true
 			h.Commits = slices.Delete(h.Commits, purged, purged+1)
@@ -79,7 +79,7 @@ func TestReplayFindsTampering(t *testing.T) {
 		}, model.Linearizable},
 		{"the log has another request than the client made", func(h *model.History) {
 			h.Commits[sending].Request = Send("q", "A").Req
-		}, model.NothingSilent},
+		}, model.NoSilentCorruption},
 		{"two calls have one effect", func(h *model.History) { h.Operations[purging].At = h.Operations[sending].At }, model.Linearizable},
 		{"a position is not the one that the command has", func(h *model.History) {
 			at := *h.Operations[sending].At
@@ -87,8 +87,8 @@ func TestReplayFindsTampering(t *testing.T) {
 			h.Operations[sending].At = &at
 		}, model.Linearizable},
 		{"commands are applied out of order", func(h *model.History) { h.Commits[1], h.Commits[2] = h.Commits[2], h.Commits[1] },
-			model.OneEffect},
-		{"time goes back in the log", func(h *model.History) { h.Commits[sending].At.Time = 0 }, model.ReplicatedNow},
+			model.AtMostOnce},
+		{"time goes back in the log", func(h *model.History) { h.Commits[sending].At.Time = 0 }, model.MonotonicTime},
 		{"the state machine breaks a rule", func(h *model.History) { h.Commits[purged].Err = wire.NoSuchQueue() }, model.Linearizable},
 
 		{"nothing is changed", func(*model.History) {}, ""},
@@ -147,8 +147,8 @@ func TestCheckDivergenceNamesTheViolatedGuarantee(t *testing.T) {
 	if v := CheckDivergence(h, &h.Commits[i+1]); v != nil {
 		t.Errorf("the answer of the log: %v", v)
 	}
-	if v := CheckDivergence(h, &again); v == nil || v.Promise != model.OneHolder || v.Message != delivery.MessageID {
-		t.Errorf("a second delivery: %v, want %s violated", v, model.OneHolder)
+	if v := CheckDivergence(h, &again); v == nil || v.Guarantee != model.ExclusiveDelivery || v.Message != delivery.MessageID {
+		t.Errorf("a second delivery: %v, want %s violated", v, model.ExclusiveDelivery)
 	}
 	h.Commits[i].Err, h.Commits[i].Response = wire.NoSuchQueue(), nil
 	if v := CheckDivergence(h, &again); v != nil {

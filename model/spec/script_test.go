@@ -15,7 +15,7 @@ import (
 type scenario struct {
 	name   string
 	steps  []Exchange
-	broken model.Promise
+	broken model.Guarantee
 }
 
 // at sets the time of steps, in ms.
@@ -53,7 +53,7 @@ func runShardScenarios(t *testing.T, config model.Config, scenarios []scenario) 
 			shards, b := newCluster(config), NewLedger()
 			for i, st := range sc.steps {
 				err := runStep(&st, shards.Spec(st.Shard), b)
-				var want model.Promise
+				var want model.Guarantee
 				if i == len(sc.steps)-1 {
 					want = sc.broken
 				}
@@ -71,10 +71,10 @@ func runStep(st *Exchange, s *Spec, b *Ledger) error {
 	return s.Step(st.At, st.Req, resp, err)
 }
 
-func guaranteeOf(err error) model.Promise {
+func guaranteeOf(err error) model.Guarantee {
 	var v *model.Violation
 	if errors.As(err, &v) {
-		return v.Promise
+		return v.Guarantee
 	}
 	return ""
 }

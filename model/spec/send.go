@@ -78,7 +78,7 @@ func (s *Spec) sendAs(q *queueState, o *wire.NewMessage, result *wire.SendMessag
 	}
 	id := result.MessageID
 	if old := s.ids[id]; old != nil || id == "" {
-		return violated(model.OneEffect, q.name, id, "the send was acknowledged with message ID %q, which is empty or already in use", id)
+		return violated(model.AtMostOnce, q.name, id, "the send was acknowledged with message ID %q, which is empty or already in use", id)
 	}
 	m := s.store(q, o, id)
 	return s.learnSequence(m, result.SequenceNumber)

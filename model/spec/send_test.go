@@ -25,7 +25,7 @@ func TestSend(t *testing.T) {
 			SequenceNumber: "1"})), model.Linearizable},
 		{"an attribute is lost", at(0, Created("q"), rich.Sent("m1"), Receive("q").GotWith("m1#1", func(m *wire.Message) {
 			m.MessageAttributes = nil
-		})), model.NothingSilent},
+		})), model.NoSilentCorruption},
 		{"a system attribute is lost", at(0, Created("q"), rich.Sent("m1"), Receive("q").GotWith("m1#1", func(m *wire.Message) {
 			m.Attributes = m.Attributes.Without("AWSTraceHeader")
 		})), model.Linearizable},
@@ -78,7 +78,7 @@ func TestBatches(t *testing.T) {
 			"id-nonsense")))), model.Linearizable},
 
 		{"a batch with a message twice leaves the first change", story(five, at(1, Changes("m1#1", 0, 5), Receive("q").Got("m1#2",
-			"m2#1"))), model.OneHolder},
+			"m2#1"))), model.ExclusiveDelivery},
 
 		{"a batch has its effects in order", story(five, at(1, Changes("m1#1", 5, 0), Receive("q").Got("m1#2", "m2#1"),
 			deletes("m1#1", "m1#2", "m1#1").Result(answer(nil, "id-m1#1", "id-m1#2", "id-m1#1")),

@@ -42,7 +42,7 @@ type Spec struct {
 	taskHandles map[string]bool      // all so far
 	numbered    int                  // queues so far
 	moves       int                  // messages so far that receives moved to other queues
-	past        model.Happened       // in queues that were deleted
+	past        model.Statistics     // in queues that were deleted
 	split       splitState
 }
 
@@ -74,7 +74,7 @@ func (s *Spec) Step(at wire.Time, req wire.Request, resp wire.Response, err *wir
 
 func (s *Spec) step(at wire.Time, req wire.Request, a reply) *model.Violation {
 	if at < s.now {
-		return violated(model.ReplicatedNow, req.Queue(), "", "time went backwards: %s was applied at %d, after the shard had reached %d",
+		return violated(model.MonotonicTime, req.Queue(), "", "time went backwards: %s was applied at %d, after the shard had reached %d",
 			req.Action(), at, s.now)
 	}
 	s.advance(at)
@@ -226,13 +226,13 @@ func (s *Spec) append(m *message) {
 func (s *Spec) noQueue(req wire.QueueRequest, a reply) *model.Violation {
 	name := req.Ref().Name
 	if at, ok := s.deleted[name]; ok {
-		return a.wantError(wire.QueueDoesNotExist, model.Incarnations, name, req.Action(), "the queue was deleted at %d", at)
+		return a.wantError(wire.QueueDoesNotExist, model.AtomicPurge, name, req.Action(), "the queue was deleted at %d", at)
 	}
 	return a.wantError(wire.QueueDoesNotExist, model.Linearizable, name, req.Action(), "the queue was never created")
 }
 
 // wantError checks that a response is an error of a kind.
-func (a reply) wantError(code wire.Code, p model.Promise, queue, action, why string, values ...any) *model.Violation {
+func (a reply) wantError(code wire.Code, p model.Guarantee, queue, action, why string, values ...any) *model.Violation {
 	if a.err != nil && a.err.Code == code {
 		return nil
 	}
@@ -243,7 +243,7 @@ func (a reply) wantError(code wire.Code, p model.Promise, queue, action, why str
 }
 
 // accepted checks that a response is a success with a result of type T.
-func accepted[T any](a reply, p model.Promise, queue, action string) (T, *model.Violation) {
+func accepted[T any](a reply, p model.Guarantee, queue, action string) (T, *model.Violation) {
 	result, ok := a.response.(T)
 	if a.err != nil || !ok {
 		return result, a.unexpected(p, queue, "", action)
@@ -252,14 +252,14 @@ func accepted[T any](a reply, p model.Promise, queue, action string) (T, *model.
 }
 
 // wantSuccess checks that a response is a success without a result.
-func (a reply) wantSuccess(p model.Promise, queue, message, action string) *model.Violation {
+func (a reply) wantSuccess(p model.Guarantee, queue, message, action string) *model.Violation {
 	if a.err == nil {
 		return nil
 	}
 	return a.unexpected(p, queue, message, action)
 }
 
-func (a reply) unexpected(p model.Promise, queue, message, action string) *model.Violation {
+func (a reply) unexpected(p model.Guarantee, queue, message, action string) *model.Violation {
 	v := violated(p, queue, message, "%s returned %s, want success", action, describeReply(a))
 	v.Want = model.Success
 	return v
@@ -268,6 +268,6 @@ func (a reply) unexpected(p model.Promise, queue, message, action string) *model
 func describeReply(a reply) string { return describe.Result(a.response, a.err) }
 
 // violated returns a violation of the specification.
-func violated(p model.Promise, queue, message, words string, values ...any) *model.Violation {
+func violated(p model.Guarantee, queue, message, words string, values ...any) *model.Violation {
 	return model.NewViolation(model.ByReplay, p, queue, message, words, values...)
 }

@@ -43,11 +43,11 @@ func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard 
 
 // checkRedirect checks whether a request must be made in another shard, and says whether it is.
 func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Violation) {
-	_, is = a.response.(*model.Elsewhere)
+	_, is = a.response.(*model.Redirect)
 	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Queue() == "" || listing || is == s.isRedirected(req.Queue()) {
 		return is, nil
 	}
-	return is, violated(model.OnePlace, req.Queue(), "", "%s returned %s, want a redirect to another shard: %t", req.Action(),
+	return is, violated(model.AtomicMoves, req.Queue(), "", "%s returned %s, want a redirect to another shard: %t", req.Action(),
 		describeReply(a),
 		!is)
 }
@@ -57,7 +57,7 @@ func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) 
 	switch r := req.(type) {
 	case *model.Split:
 		s.split.told = true
-		if r.Leave {
+		if r.Migrate {
 			s.split.shards = max(s.split.shards, r.Shards)
 		}
 	case *model.Copy:
@@ -65,11 +65,11 @@ func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) 
 			s.split.left++
 			s.split.copied = r.Name
 		}
-	case *model.Leave:
+	case *model.Freeze:
 		v = s.freeze(a)
-	case *model.Arrive:
+	case *model.Ingest:
 		v = s.ingest(r, a)
-	case *model.Left:
+	case *model.Cutover:
 		if r.Number == s.split.left {
 			s.split.copied, s.split.leaving = "", nil
 		}
@@ -86,7 +86,7 @@ func (s *Spec) freeze(a reply) *model.Violation {
 	name := s.split.copied
 	i, exists := s.index(name)
 	if !exists || s.hasTransfers(s.queues[i]) {
-		return violated(model.OnePlace, name, "", "frozen on %v, but it is missing (exists: %t) or has messages in transfer",
+		return violated(model.AtomicMoves, name, "", "frozen on %v, but it is missing (exists: %t) or has messages in transfer",
 			model.Shard(s.shard),
 			exists)
 	}
@@ -108,22 +108,22 @@ func (s *Spec) hasTransfers(q *queueState) bool {
 // parent is the shard that queues come from.
 func (s *Spec) parent() *Spec { return s.shards.Spec(s.config.ParentOf(s.shard)) }
 
-func (s *Spec) ingest(r *model.Arrive, a reply) *model.Violation {
-	got, v := accepted[*model.Came](a, model.OnePlace, "", r.Action())
+func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
+	got, v := accepted[*model.Ingested](a, model.AtomicMoves, "", r.Action())
 	if v != nil || got.Number < r.Number || r.Number <= s.split.came {
 		return v
 	}
 	from := s.parent()
 	q := from.split.leaving
 	if got.Number != r.Number || r.Number != from.split.left || q == nil || s.now < from.split.since {
-		return violated(model.OnePlace, "", "", "migration %d from %v completed at %d, but the latest migration is %d, frozen at %d",
+		return violated(model.AtomicMoves, "", "", "migration %d from %v completed at %d, but the latest migration is %d, frozen at %d",
 			got.Number,
 			model.Shard(from.shard),
 			s.now, from.split.left, from.split.since)
 	}
 	s.split.came = r.Number
 	if s.queue(q.name) != nil {
-		return violated(model.OnePlace, q.name, "", "migrated from %v, but it already exists on %v", model.Shard(from.shard),
+		return violated(model.AtomicMoves, q.name, "", "migrated from %v, but it already exists on %v", model.Shard(from.shard),
 			model.Shard(s.shard))
 	}
 	s.numbered++

@@ -19,7 +19,7 @@ type queueState struct {
 	positions  uint64      // how many were given to messages
 	fifo       *fifoState  // nil for standard queues
 	tasks      []*moveTask // the last ones from this queue, the newest at the end
-	happened   model.Happened
+	happened   model.Statistics
 	stepping
 	handlesName bool // its handles tell whose they are: it was created since the second format
 

@@ -68,7 +68,7 @@ func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a reply) *mode
 	}
 	result, v := accepted[*wire.CancelMessageMoveTaskResponse](a, model.Linearizable, q.name, req.Action())
 	if v == nil && result.ApproximateNumberOfMessagesMoved != int64(t.moved) {
-		v = violated(model.OnePlace, q.name, "", "the cancelled move task reports %d moved messages, want %d",
+		v = violated(model.AtomicMoves, q.name, "", "the cancelled move task reports %d moved messages, want %d",
 			result.ApproximateNumberOfMessagesMoved,
 			t.moved)
 	}
@@ -98,7 +98,7 @@ func (s *Spec) listTasks(req *wire.ListMessageMoveTasksRequest, a reply) *model.
 			want[i].TaskHandle = got.TaskHandle // the response to its start was not observed
 		}
 		if got != want[i] {
-			return violated(model.OnePlace, q.name, "", "move task %d is %+v, want %+v", i, got, want[i])
+			return violated(model.AtomicMoves, q.name, "", "move task %d is %+v, want %+v", i, got, want[i])
 		}
 	}
 	return nil

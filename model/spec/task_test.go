@@ -36,12 +36,12 @@ func TestMoveTasksBreakPromises(t *testing.T) {
 	running := story(dead(), at(10, StartTask("", 1).Task("1")))
 	rate := func(r *wire.MoveTaskResult) { r.MaxNumberOfMessagesPerSecond = wire.Int(1) }
 	runScenarios(t, []scenario{
-		{"a message keeps its id", story(running, at(1010, Receive("q").Got("m1#2"))), model.OnePlace},
+		{"a message keeps its id", story(running, at(1010, Receive("q").Got("m1#2"))), model.AtomicMoves},
 		{"a message is moved twice", story(running, at(1010, Receive("q").Anew("a", "n1#1", 1010), Receive("q").Anew("a", "n2#1", 1010))),
 			model.Linearizable},
-		{"a message is moved and stays", story(running, at(1010, ReceiveMax("d", 1).From("q", "m1#2"))), model.OnePlace},
-		{"a message is lost on the way", story(running, at(1010, Receive("q").Got())), model.Prompt},
-		{"another message is moved first", story(running, at(1010, Receive("q").Anew("b", "n1#1", 1010))), model.NothingSilent},
+		{"a message is moved and stays", story(running, at(1010, ReceiveMax("d", 1).From("q", "m1#2"))), model.AtomicMoves},
+		{"a message is lost on the way", story(running, at(1010, Receive("q").Got())), model.PromptDelivery},
+		{"another message is moved first", story(running, at(1010, Receive("q").Anew("b", "n1#1", 1010))), model.NoSilentCorruption},
 		{"a message is moved too soon", story(running, at(1009, Receive("q").Anew("a", "n1#1", 1009))), model.Linearizable},
 		{"the receive count goes on", story(running, at(1010, Receive("q").GotWith("n1#1", func(m *wire.Message) {
 			m.Body, m.MD5OfBody = "a", ""
@@ -49,9 +49,9 @@ func TestMoveTasksBreakPromises(t *testing.T) {
 		}))), model.Linearizable},
 		{"two tasks are active", story(running, at(11, StartTask("", 1).Task("2"))), model.Linearizable},
 		{"a task gets the handle of another", story(running, at(4000, StartTask("", 1).Task("1"))), model.Linearizable},
-		{"a task counts what it has not moved", story(running, at(1010, listedTask(wire.MoveTaskRunning, 2, 3, rate))), model.OnePlace},
+		{"a task counts what it has not moved", story(running, at(1010, listedTask(wire.MoveTaskRunning, 2, 3, rate))), model.AtomicMoves},
 		{"a cancelled task goes on", story(running, at(1010, cancelTask("1").MovedSoFar(1)), at(3010,
-			listedTask(wire.MoveTaskCancelled, 2, 3, rate))), model.OnePlace},
+			listedTask(wire.MoveTaskCancelled, 2, 3, rate))), model.AtomicMoves},
 		{"a task that is over is cancelled", story(running, at(4010, cancelTask("1").MovedSoFar(3))), model.Linearizable},
 		{"a made-up task is cancelled", story(running, at(11, cancelTask("7").MovedSoFar(0))), model.Linearizable},
 		{"a queue that is gone has tasks", story(running, at(11, DeleteQueue("d").OK(), listedTask(wire.MoveTaskRunning, 0, 3, rate))),
@@ -106,7 +106,7 @@ func TestMoveTasksBetweenShards(t *testing.T) {
 	move := func(first uint64, ids ...string) *model.Accept {
 		cmd := &model.Accept{From: 1, First: first}
 		for _, id := range ids {
-			cmd.Moves = append(cmd.Moves, model.Move{Source: "d", Target: "p", MessageID: id, Redriven: true})
+			cmd.Transfers = append(cmd.Transfers, model.Transfer{Source: "d", Target: "p", MessageID: id, Redriven: true})
 		}
 		return cmd
 	}
@@ -132,7 +132,7 @@ func TestMoveTasksBetweenShards(t *testing.T) {
 			at(0, Created("d"), Send("d", "a").Sent("m1"), Send("d", "b").Sent("m2")), at(10, StartTask("p", 10).Task("1")),
 			at(110, Exchange{Req: &model.Split{Shards: 3}}.OK(), Created("p")), at(500, Receive("p").Got(), Receive("d").Got("m2#1")))...), ""},
 		{"a moved message arrives under its old id", story(sentAway, at(0, Created("p"), Exchange{Req: &model.Accept{From: 1,
-			Moves: []model.Move{{Source: "d", Target: "p", MessageID: "m1"}}}}.Result(outcomes(0, true)))), model.OnePlace},
+			Transfers: []model.Transfer{{Source: "d", Target: "p", MessageID: "m1"}}}}.Result(outcomes(0, true)))), model.AtomicMoves},
 	})
 }
 
@@ -142,7 +142,7 @@ func TestMoveTasksOfGroups(t *testing.T) {
 	move := func(first uint64, target string, ids ...string) Exchange {
 		cmd := &model.Accept{First: first}
 		for _, id := range ids {
-			cmd.Moves = append(cmd.Moves, model.Move{Source: FIFOQueue, Target: target, MessageID: id, Redriven: true})
+			cmd.Transfers = append(cmd.Transfers, model.Transfer{Source: FIFOQueue, Target: target, MessageID: id, Redriven: true})
 		}
 		return Exchange{Req: cmd}
 	}
@@ -162,16 +162,16 @@ func TestMoveTasksOfGroups(t *testing.T) {
 	for _, sc := range []scenario{
 		{"all of a group are on their way at once", story(in1(Created(to)), all, in1(move(0, to, "a1", "a2", "a3").
 			Result(outcomes(0, true, true, true)))), ""},
-		{"the group gives nothing while one is on its way", story(refused, at(200, Receive(FIFOQueue).Got("a1#1"))), model.OneEffect},
+		{"the group gives nothing while one is on its way", story(refused, at(200, Receive(FIFOQueue).Got("a1#1"))), model.AtMostOnce},
 		{"the others are withdrawn after a refusal, and the task fails when they are back", story(refused, in1(Created(to),
 			move(1, "", "a2", "a3").Result(outcomes(1, false, false))), at(200, tasks(wire.MoveTaskRunning, ""), settled(1, false, false),
 			tasks(wire.MoveTaskFailed, noDestination), Receive(FIFOQueue).Got("a1#1", "a2#1", "a3#1"))), ""},
 		{"one is withdrawn without a reason", story(in1(Created(to)), all, in1(move(0, "", "a1").Result(outcomes(0, false)))),
-			model.OnePlace},
+			model.AtomicMoves},
 		{"a message arrives after the refusal of one before it", story(refused, in1(Created(to), move(1, to, "a2").Result(outcomes(1, true))),
-			at(200, settled(1, true))), model.OneEffect},
+			at(200, settled(1, true))), model.AtMostOnce},
 		{"a command that comes again brings more", story(all, in1(move(0, to, "a1").Result(outcomes(0, false)), Created(to),
-			move(0, to, "a1", "a2").Result(outcomes(0, false, true)))), model.OnePlace},
+			move(0, to, "a1", "a2").Result(outcomes(0, false, true)))), model.AtomicMoves},
 	} {
 		since(secondFormat, sc.steps...)
 		runShardScenarios(t, shardsConfig, []scenario{sc})

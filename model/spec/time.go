@@ -80,6 +80,6 @@ func (s *Spec) explainLimit(q *queueState, got int) *model.Violation {
 	if first == nil || s.config.MaxInFlight == 0 || got != left {
 		return nil
 	}
-	return violated(model.ReplicatedNow, q.name, first.id,
+	return violated(model.MonotonicTime, q.name, first.id,
 		"a receive returned %d messages, as if this message were still in flight, but it expired at %d", got, first.fateAt)
 }

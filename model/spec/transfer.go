@@ -74,19 +74,19 @@ func (s *Spec) startTransfer(p *outboxEntry) {
 func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 	h := s.shards.Spec(req.From).outbox(s.shard)
 	if req.First > uint64(len(h.accepted)) {
-		return violated(model.OnePlace, "", "", "gap in transfers: got number %d from %v, want at most %d", req.First, model.Shard(req.From),
+		return violated(model.AtomicMoves, "", "", "gap in transfers: got number %d from %v, want at most %d", req.First, model.Shard(req.From),
 			len(h.accepted))
 	}
 	h.first = max(h.first, req.First)
 	repeats := req.First < uint64(len(h.accepted))
-	for i := range req.Moves {
+	for i := range req.Transfers {
 		number := req.First + uint64(i)
 		if number < uint64(len(h.accepted)) {
 			continue
 		}
-		move := &req.Moves[i]
+		move := &req.Transfers[i]
 		if number >= uint64(len(h.entries)) {
-			return violated(model.OnePlace, move.Target, move.MessageID, "arrived from queue %s as transfer %d of %v, which started only %d",
+			return violated(model.AtomicMoves, move.Target, move.MessageID, "arrived from queue %s as transfer %d of %v, which started only %d",
 				move.Source, number, model.Shard(req.From), len(h.entries))
 		}
 		if repeats && move.Redriven && s.format >= secondFormat {
@@ -94,13 +94,13 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 		}
 		p := h.entries[number]
 		s.shards.Spec(req.From).learnID(p.message, move.MessageID)
-		want := model.Move{Source: p.message.queue.name, Target: p.target, MessageID: p.message.id, Redriven: p.task != nil}
+		want := model.Transfer{Source: p.message.queue.name, Target: p.target, MessageID: p.message.id, Redriven: p.task != nil}
 		p.first = req.First
 		if p.withdrawn = move.Target == "" && p.task != nil && p.task.failure == noDestination; p.withdrawn { // its task may have ended since
 			want.Target = ""
 		}
 		if *move != want {
-			return violated(model.OnePlace, move.Target, move.MessageID, "transfer %d of %v is %+v, want %+v", number, model.Shard(req.From),
+			return violated(model.AtomicMoves, move.Target, move.MessageID, "transfer %d of %v is %+v, want %+v", number, model.Shard(req.From),
 				*move,
 				want)
 		}
@@ -149,9 +149,9 @@ func (h *outbox) rejectedBefore(p *outboxEntry) *message {
 }
 
 func (h *outbox) checkOutcomes(a reply) *model.Violation {
-	got, v := accepted[*model.Outcomes](a, model.OnePlace, "", "Accept")
+	got, v := accepted[*model.Outcomes](a, model.AtomicMoves, "", "Accept")
 	if v == nil && (got.First != h.first || !slices.Equal(got.Accepted, h.accepted[h.first:])) {
-		v = violated(model.OnePlace, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First,
+		v = violated(model.AtomicMoves, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First,
 			got.Accepted,
 			h.accepted[h.first:], h.first)
 	}
@@ -161,7 +161,7 @@ func (h *outbox) checkOutcomes(a reply) *model.Violation {
 func (s *Spec) settle(req *model.Settle) *model.Violation {
 	h := s.outbox(req.To)
 	if req.First > uint64(h.settled) || req.First+uint64(len(req.Accepted)) > uint64(len(h.accepted)) {
-		return violated(model.OnePlace, "", "",
+		return violated(model.AtomicMoves, "", "",
 			"transfers %d to %d to %v were settled, but only %d were settled before and %d have an outcome",
 			req.First, req.First+uint64(len(req.Accepted)), model.Shard(req.To), h.settled, len(h.accepted))
 	}
@@ -169,7 +169,7 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 		number := req.First + uint64(i)
 		p := h.entries[number]
 		if accepted != h.accepted[number] {
-			return violated(model.OnePlace, p.target, p.message.id,
+			return violated(model.AtomicMoves, p.target, p.message.id,
 				"transfer %d to %v was settled with accepted=%t, but its outcome was accepted=%t", number,
 				model.Shard(req.To), accepted, h.accepted[number])
 		}
@@ -177,7 +177,7 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 			continue
 		}
 		if m := h.rejectedBefore(p); m != nil && s.queue(m.queue.name) == m.queue {
-			return violated(model.OneEffect, p.target, p.message.id,
+			return violated(model.AtMostOnce, p.target, p.message.id,
 				"transferred by a move task of queue %s, although the task's earlier message %s had been rejected", m.queue.name, m.id)
 		}
 		h.settled++
@@ -253,13 +253,13 @@ func (s *Spec) isReady(req wire.Request) bool {
 	switch r := req.(type) {
 	case *model.Accept:
 		h := s.shards.Spec(r.From).outbox(s.shard)
-		return r.First <= uint64(h.settled) && r.First+uint64(len(r.Moves)) <= uint64(len(h.entries))
+		return r.First <= uint64(h.settled) && r.First+uint64(len(r.Transfers)) <= uint64(len(h.entries))
 	case *model.Settle:
 		return r.First+uint64(len(r.Accepted)) <= uint64(len(s.outbox(r.To).accepted))
-	case *model.Arrive:
+	case *model.Ingest:
 		from := &s.parent().split
 		return r.Number < from.left || r.Number == from.left && (from.leaving != nil || r.Number <= s.split.came)
-	case *model.Left:
+	case *model.Cutover:
 		return s.split.leaving == nil || r.Number <= s.shards.Spec(s.config.NextShard(s.split.leaving.name, s.shard)).split.came
 	}
 	// What is asked of a name that is new here comes behind all that happened to it in the shards before.

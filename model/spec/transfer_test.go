@@ -33,7 +33,7 @@ func in1(steps ...Exchange) []Exchange {
 func accept(first uint64, outcomes *model.Outcomes, ids ...string) Exchange {
 	cmd := &model.Accept{First: first}
 	for _, id := range ids {
-		cmd.Moves = append(cmd.Moves, model.Move{Source: "q", Target: "d", MessageID: id})
+		cmd.Transfers = append(cmd.Transfers, model.Transfer{Source: "q", Target: "d", MessageID: id})
 	}
 	return Exchange{Req: cmd}.Result(outcomes)
 }
@@ -56,13 +56,13 @@ func TestTransferViolations(t *testing.T) {
 	taken := story(onTheWay(Created("d")), in1(accept(0, outcomes(0, true), "m1")))
 	refused := story(onTheWay(), in1(accept(0, outcomes(0, false), "m1")))
 	runShardScenarios(t, shardsConfig, []scenario{
-		{"a message on its way is received from its source", story(onTheWay(Created("d")), at(1, Receive("q").Got("m1#2"))), model.OnePlace},
+		{"a message on its way is received from its source", story(onTheWay(Created("d")), at(1, Receive("q").Got("m1#2"))), model.AtomicMoves},
 		{"a message on its way is received from its target", story(onTheWay(Created("d")), in1(Receive("d").From("q", "m1#2"))),
 			model.Linearizable},
 		{"a message arrives that nobody sent away", story(onTheWay(Created("d")), in1(accept(0, outcomes(0, true, true), "m1", "m2"))),
-			model.OnePlace},
-		{"another message arrives", story(onTheWay(Created("d")), in1(accept(0, outcomes(0, true), "m2"))), model.OnePlace},
-		{"a move is left out", story(onTheWay(Created("d")), in1(accept(1, outcomes(1, true), "m1"))), model.OnePlace},
+			model.AtomicMoves},
+		{"another message arrives", story(onTheWay(Created("d")), in1(accept(0, outcomes(0, true), "m2"))), model.AtomicMoves},
+		{"a move is left out", story(onTheWay(Created("d")), in1(accept(1, outcomes(1, true), "m1"))), model.AtomicMoves},
 		{"a message arrives again", story(taken, in1(accept(0, outcomes(0, true), "m1"), Receive("d").To(
 			func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
 				resp, _ := Receive("d").From("q", "m1#2").Respond(b, at)
@@ -70,17 +70,17 @@ func TestTransferViolations(t *testing.T) {
 				first := resp.(*wire.ReceiveMessageResponse)
 				first.Messages = append(first.Messages, again.(*wire.ReceiveMessageResponse).Messages...)
 				return first, nil
-			}))), model.OneHolder},
-		{"a message is accepted without its queue", story(onTheWay(), in1(accept(0, outcomes(0, true), "m1"))), model.OnePlace},
-		{"a message is refused by its queue", story(onTheWay(Created("d")), in1(accept(0, outcomes(0, false), "m1"))), model.OnePlace},
-		{"a move is settled before it was answered", story(onTheWay(Created("d")), at(2, settled(0, true))), model.OnePlace},
-		{"an accepted message comes back", story(taken, at(2, settled(0, false))), model.OnePlace},
-		{"a refused message is dropped", story(refused, at(2, settled(0, true))), model.OnePlace},
-		{"a refused message is lost", story(refused, at(2, settled(0, false), Receive("q").Got())), model.Prompt},
+			}))), model.ExclusiveDelivery},
+		{"a message is accepted without its queue", story(onTheWay(), in1(accept(0, outcomes(0, true), "m1"))), model.AtomicMoves},
+		{"a message is refused by its queue", story(onTheWay(Created("d")), in1(accept(0, outcomes(0, false), "m1"))), model.AtomicMoves},
+		{"a move is settled before it was answered", story(onTheWay(Created("d")), at(2, settled(0, true))), model.AtomicMoves},
+		{"an accepted message comes back", story(taken, at(2, settled(0, false))), model.AtomicMoves},
+		{"a refused message is dropped", story(refused, at(2, settled(0, true))), model.AtomicMoves},
+		{"a refused message is lost", story(refused, at(2, settled(0, false), Receive("q").Got())), model.PromptDelivery},
 		{"a refused message is delivered more than once before it moves again", story(refused, at(2, settled(0, false),
 			receiveFor("q", 0).Got("m1#2"), Receive("q").Got("m1#3"))), model.Linearizable},
 		{"a message of a purged queue comes back", story(refused, at(2, Purge("q").OK(), settled(0, false),
-			Receive("q").Got("m1#2"))), model.Incarnations},
+			Receive("q").Got("m1#2"))), model.AtomicPurge},
 		{"a message on its way is counted in its source", story(onTheWay(), at(2, GetAttributes("q").All("q",
 			"ApproximateNumberOfMessages", "1", "ApproximateNumberOfMessagesNotVisible", "1", Redrive("d", "1")[0],
 			Redrive("d", "1")[1]))), model.Linearizable},
@@ -120,12 +120,12 @@ func TestFIFOTransfer(t *testing.T) {
 		SendTo("b", "b1").Sent("b1"), ReceiveMax(FIFOQueue, 1).Got("a1#1"), ChangeVisibility(FIFOQueue, "a1#1", 0).OK(),
 		Receive(FIFOQueue).Got("b1#1"))
 	cmd := func(result *model.Outcomes) []Exchange {
-		return in1(Exchange{Req: &model.Accept{Moves: []model.Move{{Source: FIFOQueue, Target: d, MessageID: "a1"}}}}.Result(result))
+		return in1(Exchange{Req: &model.Accept{Transfers: []model.Transfer{{Source: FIFOQueue, Target: d, MessageID: "a1"}}}}.Result(result))
 	}
 	runShardScenarios(t, shardsConfig, []scenario{
-		{"a successor overtakes a message on its way", story(away, at(1, Receive(FIFOQueue).Got("a2#1"))), model.OneEffect},
+		{"a successor overtakes a message on its way", story(away, at(1, Receive(FIFOQueue).Got("a2#1"))), model.AtMostOnce},
 		{"the group is never unlocked", story(in1(Created(d)), away, cmd(outcomes(0, true)), at(1, settled(0, true),
-			Receive(FIFOQueue).Got())), model.Prompt},
+			Receive(FIFOQueue).Got())), model.PromptDelivery},
 		{"a message on its way holds up its group until it is settled", story(in1(Created(d)), away, at(1, Receive(FIFOQueue).Got()),
 			cmd(outcomes(0, true)), at(1, Receive(FIFOQueue).Got(), settled(0, true), Receive(FIFOQueue).Got("a2#1"))), ""},
 		{"a message that comes back is the first of its group again", story(away, cmd(outcomes(0, false)), at(1, settled(0, false),
@@ -169,9 +169,9 @@ func TestReplayFollowsMovesBetweenShards(t *testing.T) {
 		{"a message is accepted that was never sent away", func(h *model.History) {
 			i := slices.IndexFunc(h.Commits, func(c model.Commit) bool { return c.Request.Action() == "Accept" })
 			cmd := *h.Commits[i].Request.(*model.Accept)
-			cmd.Moves = append(slices.Clone(cmd.Moves), model.Move{Source: "q", Target: "d", MessageID: "m2"})
+			cmd.Transfers = append(slices.Clone(cmd.Transfers), model.Transfer{Source: "q", Target: "d", MessageID: "m2"})
 			h.Commits[i].Request = &cmd
-		}, model.OnePlace},
+		}, model.AtomicMoves},
 		{"a move is never accepted, but its message is delivered", func(h *model.History) { drop(h, "Accept") }, model.Linearizable},
 		{"a move is never settled", func(h *model.History) { drop(h, "Settle"); h.DrainedAt = 1 }, model.Live},
 		{"nothing is changed", func(*model.History) {}, ""},

@@ -18,35 +18,35 @@ const learnersAtOnce = 4
 
 // Change is a membership change for one shard.
 type Change struct {
-	Shard node.ShardID
-	At    node.NodeID // the shard's leader, which must make the change
+	Shard  node.ShardID
+	Leader node.NodeID // the shard's leader, which must make the change
 	node.MemberChange
 }
 
 // Promotions returns the learners that should become voters. The registry must have been read after the view was gathered. Then a node that
 // starts to leave is either not promoted, or is seen in its shard by the controller that would retire it.
-func Promotions(r *Record, now *Survey) (all []Change) {
+func Promotions(r *Registry, now *ClusterView) (all []Change) {
 	for _, v := range now.Shards {
 		for _, id := range v.Learners {
-			if v.byLeader() && r.Is(id, Stays) {
-				all = append(all, Change{v.Shard, v.By, node.MemberChange{Kind: node.PromoteMember, Member: v.Members().ID(id)}})
+			if v.byLeader() && r.Is(id, Active) {
+				all = append(all, Change{v.Shard, v.Reporter, node.MemberChange{Kind: node.PromoteMember, Member: v.Members().ID(id)}})
 			}
 		}
 	}
 	return all
 }
 
-// Next returns the next membership change, if there is one. unreachable returns how long a node has been unreachable, or 0. A node's
+// NextChange returns the next membership change, if there is one. unreachable returns how long a node has been unreachable, or 0. A node's
 // replicas are replaced after replaceAfter, or immediately if a newer node runs at its address.
-func Next(r *Record, now *Survey, unreachable func(node.NodeID) time.Duration, replaceAfter time.Duration) (Change, bool) {
+func NextChange(r *Registry, now *ClusterView, unreachable func(node.NodeID) time.Duration, replaceAfter time.Duration) (Change, bool) {
 	c := placement.Cluster{Replicas: r.ReplicationFactor(), ReplaceAfter: replaceAfter}
 	for _, n := range r.Nodes {
-		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaving: n.State == Leaves, Removed: n.State == Gone, Unreachable: unreachable(n.ID)}
+		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaving: n.State == Leaving, Removed: n.State == Removed, Unreachable: unreachable(n.ID)}
 		succeeded := is.Unreachable > 0 && r.hasSuccessor(n)
 		if succeeded {
 			is.Unreachable = max(is.Unreachable, replaceAfter)
 		}
-		if n.Met && !succeeded || now.Has(n.ID) > 0 {
+		if n.Started && !succeeded || now.ReplicaCount(n.ID) > 0 {
 			c.Nodes = append(c.Nodes, is)
 		}
 	}
@@ -64,5 +64,5 @@ func Next(r *Record, now *Survey, unreachable func(node.NodeID) time.Duration, r
 		return Change{}, false
 	}
 	at := now.Shards[next.Shard]
-	return Change{next.Shard, at.By, node.MemberChange{Kind: next.Kind, Member: at.Members().ID(next.Node), Keep: next.Keep}}, true
+	return Change{next.Shard, at.Reporter, node.MemberChange{Kind: next.Kind, Member: at.Members().ID(next.Node), Keep: next.Keep}}, true
 }

@@ -10,12 +10,12 @@ import (
 )
 
 // third is a record with all that format 3 has, and thirdText how shard 0 stores it. That must be read for ever.
-var third = &Record{
-	Version: 7, Shards: 10, Later: [][]node.NodeID{{1, 2, 4}},
+var third = &Registry{
+	Version: 7, Shards: 10, AddedShards: [][]node.NodeID{{1, 2, 4}},
 	Nodes: []Node{
-		{ID: 1, State: Stays, Met: true, Settled: true, Self: Self{Address: "a:1", Zone: "rack", Replicas: 3}},
-		{ID: 2, State: Leaves, Met: true, StateVersion: 6},
-		{ID: 3, State: Gone},
+		{ID: 1, State: Active, Started: true, Replicated: true, Self: Self{Address: "a:1", Zone: "rack", Replicas: 3}},
+		{ID: 2, State: Leaving, Started: true, StateVersion: 6},
+		{ID: 3, State: Removed},
 	},
 }
 
@@ -23,7 +23,7 @@ const thirdText = `{"version":7,"nodes":[{"id":1,"state":"stays","met":true,"set
 	`{"id":2,"state":"leaves","met":true,"wanted":6},{"id":3,"state":"gone"}],"shards":10,"laterShards":[[1,2,4]]}`
 
 // written is the text that a change to a record stores.
-func written(t *testing.T, r Record) (text string) {
+func written(t *testing.T, r Registry) (text string) {
 	t.Helper()
 	submit := func(req wire.Request, then func(wire.Response, error)) {
 		has := &queue.Nodes{}
@@ -33,7 +33,7 @@ func written(t *testing.T, r Record) (text string) {
 		then(has, nil)
 	}
 	r.Version-- // the change counts
-	Update(submit, func(now *Record) bool { *now = r; return true }, func(_ *Record, err error) {
+	Update(submit, func(now *Registry) bool { *now = r; return true }, func(_ *Registry, err error) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,7 +42,7 @@ func written(t *testing.T, r Record) (text string) {
 }
 
 func TestGoldenRecord(t *testing.T) {
-	if got, err := Read(&queue.Nodes{Version: 7, Document: thirdText}); err != nil || !reflect.DeepEqual(got, third) {
+	if got, err := DecodeRegistry(&queue.Nodes{Version: 7, Document: thirdText}); err != nil || !reflect.DeepEqual(got, third) {
 		t.Errorf("read %+v, %v", got, err)
 	}
 	if got := written(t, *third); got != thirdText {
@@ -54,12 +54,12 @@ func TestGoldenRecord(t *testing.T) {
 func FuzzRecord(f *testing.F) {
 	f.Add(thirdText)
 	f.Fuzz(func(t *testing.T, text string) {
-		first, err := Read(&queue.Nodes{Version: 1, Document: text})
+		first, err := DecodeRegistry(&queue.Nodes{Version: 1, Document: text})
 		if err != nil {
 			return
 		}
 		text = written(t, *first)
-		if second, err := Read(&queue.Nodes{Version: 1, Document: text}); err != nil || written(t, *second) != text {
+		if second, err := DecodeRegistry(&queue.Nodes{Version: 1, Document: text}); err != nil || written(t, *second) != text {
 			t.Errorf("%s is read as %+v, %v", text, second, err)
 		}
 	})

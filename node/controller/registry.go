@@ -14,27 +14,27 @@ import (
 	"sqsd/wire"
 )
 
-// Record lists the cluster's nodes. From format 3 on it is part of shard 0's replicated state, and that shard's leader distributes it to
+// Registry lists the cluster's nodes. From format 3 on it is part of shard 0's replicated state, and that shard's leader distributes it to
 // all nodes.
-type Record struct {
+type Registry struct {
 	Version uint64 `json:"version"` // 0 if there is none yet
 	Nodes   []Node `json:"nodes"`   // sorted by id
 	// Shards is the target shard count, or 0 if none was set. The next field lists the initial voters of each shard added since the
 	// bootstrap.
-	Shards int             `json:"shards,omitzero"`
-	Later  [][]node.NodeID `json:"laterShards,omitempty"`
+	Shards      int             `json:"shards,omitzero"`
+	AddedShards [][]node.NodeID `json:"laterShards,omitempty"`
 }
 
 // Node is an entry of the registry.
 type Node struct {
 	ID    node.NodeID `json:"id"`
 	State State       `json:"state"`
-	// Met is set once the node has started. Until then, a retried join from its address gets the same id.
-	Met bool `json:"met,omitzero"`
+	// Started is set once the node has started. Until then, a retried join from its address gets the same id.
+	Started bool `json:"met,omitzero"`
 	// StateVersion is the registry version that last set State explicitly, or 0.
 	StateVersion uint64 `json:"wanted,omitzero"`
-	// Settled is set once all shards have been fully replicated since the node started. Until then, losing another node may stop a shard.
-	Settled bool `json:"settled,omitzero"`
+	// Replicated is set once all shards have been fully replicated since the node started. Until then, losing another node may stop a shard.
+	Replicated bool `json:"settled,omitzero"`
 	Self
 }
 
@@ -51,29 +51,31 @@ type State string
 
 // The values are stored and appear in the admin API.
 const (
-	Stays  State = "stays"
-	Leaves State = "leaves" // its replicas are moving to other nodes
-	Gone   State = "gone"   // it was removed or has lost its data; its id is never reused
+	Active  State = "stays"
+	Leaving State = "leaves" // its replicas are moving to other nodes
+	Removed State = "gone"   // it was removed or has lost its data; its id is never reused
 )
 
-// HasRecord reports whether a shard's format supports the registry.
-func HasRecord(s node.Status) bool { return byte(s.Format) >= queue.Since(&queue.GetNodesCommand{}) }
+// HasRegistry reports whether a shard's format supports the registry.
+func HasRegistry(s node.Status) bool {
+	return byte(s.Format) >= queue.MinFormat(&queue.GetNodesCommand{})
+}
 
-// Ask submits a request to shard 0 and passes the outcome to then.
-type Ask func(req wire.Request, then func(wire.Response, error))
+// Submit submits a request to shard 0 and passes the outcome to then.
+type Submit func(req wire.Request, then func(wire.Response, error))
 
-// ErrOvertaken reports that a concurrent update of the registry won.
-var ErrOvertaken = errors.New("another node updated the node registry concurrently")
+// ErrConflict reports that a concurrent update of the registry won.
+var ErrConflict = errors.New("another node updated the node registry concurrently")
 
 // Update reads the registry, calls change, and writes the result with a compare-and-swap if change returns true. done receives the
 // resulting registry.
-func Update(submit Ask, change func(*Record) bool, done func(*Record, error)) {
+func Update(submit Submit, change func(*Registry) bool, done func(*Registry, error)) {
 	submit(&queue.GetNodesCommand{}, func(got wire.Response, err error) {
 		if err != nil {
 			done(nil, err)
 			return
 		}
-		rec, err := Read(got.(*queue.Nodes))
+		rec, err := DecodeRegistry(got.(*queue.Nodes))
 		if err != nil || !change(rec) {
 			done(rec, err)
 			return
@@ -87,16 +89,16 @@ func Update(submit Ask, change func(*Record) bool, done func(*Record, error)) {
 		next := queue.Nodes{Version: rec.Version, Document: string(text)}
 		submit(&queue.PutNodesCommand{Nodes: next}, func(has wire.Response, err error) {
 			if err == nil && *has.(*queue.Nodes) != next {
-				err = ErrOvertaken
+				err = ErrConflict
 			}
 			done(rec, err)
 		})
 	})
 }
 
-// Read decodes the registry that shard 0 stores.
-func Read(has *queue.Nodes) (*Record, error) {
-	r := &Record{}
+// DecodeRegistry decodes the registry that shard 0 stores.
+func DecodeRegistry(has *queue.Nodes) (*Registry, error) {
+	r := &Registry{}
 	if has.Version == 0 {
 		return r, nil
 	}
@@ -104,7 +106,7 @@ func Read(has *queue.Nodes) (*Record, error) {
 }
 
 // Node returns a node's entry, or nil.
-func (r *Record) Node(id node.NodeID) *Node {
+func (r *Registry) Node(id node.NodeID) *Node {
 	if i := slices.IndexFunc(r.Nodes, func(n Node) bool { return n.ID == id }); i >= 0 {
 		return &r.Nodes[i]
 	}
@@ -112,155 +114,155 @@ func (r *Record) Node(id node.NodeID) *Node {
 }
 
 // Is reports whether a node is registered in the given state.
-func (r *Record) Is(id node.NodeID, s State) bool {
+func (r *Registry) Is(id node.NodeID, s State) bool {
 	n := r.Node(id)
 	return n != nil && n.State == s
 }
 
 // hasSuccessor says that a later node has begun at the address of one. Most likely that is the same machine with an empty disk.
-func (r *Record) hasSuccessor(n Node) bool {
+func (r *Registry) hasSuccessor(n Node) bool {
 	return n.Address != "" && slices.ContainsFunc(r.Nodes, func(later Node) bool {
-		return later.ID > n.ID && later.Met && later.State != Gone && later.Address == n.Address
+		return later.ID > n.ID && later.Started && later.State != Removed && later.Address == n.Address
 	})
 }
 
 // ReplicationFactor returns the cluster's replication factor: the largest that an active node is configured with, so that replicas do not
 // move back and forth during a rolling restart with a new value. If no node sets one, every node holds every shard.
-func (r *Record) ReplicationFactor() (wanted int) {
+func (r *Registry) ReplicationFactor() (wanted int) {
 	for _, n := range r.Nodes {
-		if n.State == Stays {
+		if n.State == Active {
 			wanted = max(wanted, n.Replicas)
 		}
 	}
 	return cmp.Or(wanted, math.MaxInt)
 }
 
-// Staying counts the active nodes that have started.
-func (r *Record) Staying() (n int) {
+// ActiveNodes counts the active nodes that have started.
+func (r *Registry) ActiveNodes() (n int) {
 	for _, other := range r.Nodes {
-		if other.State == Stays && other.Met {
+		if other.State == Active && other.Started {
 			n++
 		}
 	}
 	return n
 }
 
-// Want sets a node's state and reports whether the registry must be written. A removed node stays removed. since is the registry version at
+// SetState sets a node's state and reports whether the registry must be written. A removed node stays removed. since is the registry version at
 // which the caller's operation began.
 //
 // A request or registry write may arrive after its caller has given up, so a state set after since takes precedence. Keeping a node active
 // always writes the registry, even if nothing changes: the new version makes delayed writes fail.
-func (r *Record) Want(id node.NodeID, s State, since uint64) (changed bool, err error) {
+func (r *Registry) SetState(id node.NodeID, s State, since uint64) (changed bool, err error) {
 	n := r.Node(id)
 	switch {
 	case n == nil:
 		return false, fmt.Errorf("there is no node %d in this cluster", id)
-	case n.State == Gone && s == Stays:
+	case n.State == Removed && s == Active:
 		return false, fmt.Errorf("node %d was removed", id)
-	case n.State == Gone, n.State == s && s != Stays:
+	case n.State == Removed, n.State == s && s != Active:
 		return false, nil
 	case n.State != s && n.StateVersion > since:
 		return false, fmt.Errorf("a later request has changed the state of node %d", id)
-	case s == Leaves && r.Staying() == 1:
+	case s == Leaving && r.ActiveNodes() == 1:
 		return false, node.ErrLastVoter
 	}
 	n.State, n.StateVersion = s, r.Version+1
 	return true, nil
 }
 
-// Dismiss sets a node that holds no replicas to removed, and reports whether it did. before is the registry as it was before the view was
+// Retire sets a node that holds no replicas to removed, and reports whether it did. before is the registry as it was before the view was
 // gathered. If it has changed since, the node may have received a replica again.
-func (r *Record) Dismiss(id node.NodeID, before *Record, now *Survey) bool {
-	if r.Version != before.Version || !now.Whole() || now.Has(id) > 0 {
+func (r *Registry) Retire(id node.NodeID, before *Registry, now *ClusterView) bool {
+	if r.Version != before.Version || !now.Complete() || now.ReplicaCount(id) > 0 {
 		return false
 	}
-	changed, _ := r.Want(id, Gone, r.Version)
+	changed, _ := r.SetState(id, Removed, r.Version)
 	return changed
 }
 
-// Application is a new node's request for an id.
-type Application struct {
-	Address string
-	Was     []node.NodeID // ids that the node had with data that it has since lost
+// JoinRequest is a new node's request for an id.
+type JoinRequest struct {
+	Address   string
+	FormerIDs []node.NodeID // ids that the node had with data that it has since lost
 }
 
-// Enter assigns a new node an id that was never used, or the same id again if the request is a retry. known are the members of shard 0,
+// Register assigns a new node an id that was never used, or the same id again if the request is a retry. known are the members of shard 0,
 // which may predate the registry. The id is 0 if the cluster already has most nodes.
-func (r *Record) Enter(a Application, known []node.NodeID, most int) (number node.NodeID, changed bool) {
+func (r *Registry) Register(a JoinRequest, known []node.NodeID, most int) (number node.NodeID, changed bool) {
 	highest, others := slices.Max(known), 0
 	for _, n := range r.Nodes {
 		highest = max(highest, n.ID)
 		switch {
-		case n.State == Gone:
+		case n.State == Removed:
 		case n.Address != a.Address:
 			others++
-		case !n.Met && !slices.Contains(a.Was, n.ID):
+		case !n.Started && !slices.Contains(a.FormerIDs, n.ID):
 			number = n.ID
 		}
 	}
 	if number != 0 || others >= most {
 		return number, false
 	}
-	r.add(Node{ID: highest + 1, State: Stays, Self: Self{Address: a.Address}})
+	r.add(Node{ID: highest + 1, State: Active, Self: Self{Address: a.Address}})
 	return highest + 1, true
 }
 
-func (r *Record) add(n Node) {
+func (r *Registry) add(n Node) {
 	r.Nodes = append(r.Nodes, n)
 	slices.SortFunc(r.Nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// Note updates the registry from a cluster view and reports whether anything changed. claims belong to nodes that were assigned an id
+// Reconcile updates the registry from a cluster view and reports whether anything changed. claims belong to nodes that were assigned an id
 // before the registry existed.
-func (r *Record) Note(now *Survey, claims []node.Claim) (changed bool) {
+func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed bool) {
 	enter := func(id node.NodeID, s State) {
 		if r.Node(id) != nil {
 			return
 		}
-		n := Node{ID: id, State: s, Met: true}
+		n := Node{ID: id, State: s, Started: true}
 		if i := slices.IndexFunc(claims, func(c node.Claim) bool { return c.Node == id }); i >= 0 {
-			n.Met, n.Address = false, claims[i].By
+			n.Started, n.Address = false, claims[i].By
 		}
 		r.add(n)
 		changed = true
 	}
 	for _, v := range now.Shards { // members that predate the registry
 		for _, id := range slices.Concat(v.Voters, v.Learners) {
-			enter(id, Stays)
+			enter(id, Active)
 		}
 	}
-	if now.Whole() {
+	if now.Complete() {
 		for _, v := range now.Shards {
 			for _, m := range v.Removed {
-				enter(m.Node(), Gone)
+				enter(m.Node(), Removed)
 			}
 		}
 	}
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
-		if says := now.Nodes[n.ID]; says != nil && n.State != Gone && (!n.Met || n.Self != *says) {
-			n.Met, n.Self, changed = true, *says, true
+		if says := now.Nodes[n.ID]; says != nil && n.State != Removed && (!n.Started || n.Self != *says) {
+			n.Started, n.Self, changed = true, *says, true
 		}
 	}
 	complete := r.isComplete(now)
 	for i := range r.Nodes {
-		if n := &r.Nodes[i]; complete && n.Met && !n.Settled {
-			n.Settled, changed = true, true
+		if n := &r.Nodes[i]; complete && n.Started && !n.Replicated {
+			n.Replicated, changed = true, true
 		}
 	}
 	return changed
 }
 
 // isComplete reports whether every shard has as many reachable, active voters as it can have.
-func (r *Record) isComplete(now *Survey) bool {
-	there := func(id node.NodeID) bool { return now.Nodes[id] != nil && r.Is(id, Stays) }
+func (r *Registry) isComplete(now *ClusterView) bool {
+	there := func(id node.NodeID) bool { return now.Nodes[id] != nil && r.Is(id, Active) }
 	most := 0
 	for _, n := range r.Nodes {
 		if there(n.ID) {
 			most++
 		}
 	}
-	return now.Whole() && !slices.ContainsFunc(now.Shards, func(v View) bool {
+	return now.Complete() && !slices.ContainsFunc(now.Shards, func(v ShardView) bool {
 		votes := 0
 		for _, id := range v.Voters {
 			if there(id) {

@@ -10,9 +10,9 @@ import (
 
 // A rolling restart with another setting must not move shards to and fro.
 func TestTheLargestNumberOfReplicasCounts(t *testing.T) {
-	r := Record{Nodes: []Node{
-		{ID: 1, State: Stays}, {ID: 2, State: Stays, Self: Self{Replicas: 3}}, {ID: 3, State: Stays, Self: Self{Replicas: 5}},
-		{ID: 4, State: Gone, Self: Self{Replicas: 7}},
+	r := Registry{Nodes: []Node{
+		{ID: 1, State: Active}, {ID: 2, State: Active, Self: Self{Replicas: 3}}, {ID: 3, State: Active, Self: Self{Replicas: 5}},
+		{ID: 4, State: Removed, Self: Self{Replicas: 7}},
 	}}
 	if got := r.ReplicationFactor(); got != 5 {
 		t.Errorf("%d replicas are wanted, want 5", got)
@@ -20,19 +20,19 @@ func TestTheLargestNumberOfReplicasCounts(t *testing.T) {
 }
 
 func TestShardsChangeBesideEachOther(t *testing.T) {
-	r, now := &Record{}, NewSurvey(2)
+	r, now := &Registry{}, NewClusterView(2)
 	for id := node.NodeID(1); id <= 4; id++ {
-		r.Nodes = append(r.Nodes, Node{ID: id, State: Stays, Met: true, Self: Self{Replicas: 3}})
+		r.Nodes = append(r.Nodes, Node{ID: id, State: Active, Started: true, Self: Self{Replicas: 3}})
 	}
-	now.Hear(View{Shard: 0, Leader: 1, Voters: []node.NodeID{1, 2}, By: 1})
-	now.Hear(View{Shard: 1, Leader: 1, Voters: []node.NodeID{1, 2, 3, 4}, By: 1})
+	now.Observe(ShardView{Shard: 0, Leader: 1, Voters: []node.NodeID{1, 2}, Reporter: 1})
+	now.Observe(ShardView{Shard: 1, Leader: 1, Voters: []node.NodeID{1, 2, 3, 4}, Reporter: 1})
 	var kinds []node.MemberChangeKind
 	for {
-		next, found := Next(r, now, func(node.NodeID) time.Duration { return 0 }, time.Minute)
+		next, found := NextChange(r, now, func(node.NodeID) time.Duration { return 0 }, time.Minute)
 		if !found {
 			break
 		}
-		now.Begin(next)
+		now.BeginChange(next)
 		kinds = append(kinds, next.Kind)
 	}
 	if !slices.Equal(kinds, []node.MemberChangeKind{node.RemoveMember, node.AddMember}) {
@@ -48,27 +48,27 @@ func TestWhatWasWantedOfANodeLastCounts(t *testing.T) {
 		changed bool
 		fails   bool
 	}{
-		{Stays, 5, Leaves, true, false},
-		{Stays, 4, Leaves, false, true},
-		{Leaves, 4, Stays, false, true},
-		{Leaves, 4, Leaves, false, false},
-		{Stays, 5, Stays, true, false}, // so that a change that was given up comes too late
-		{Gone, 5, Leaves, false, false},
-		{Gone, 5, Stays, false, true},
+		{Active, 5, Leaving, true, false},
+		{Active, 4, Leaving, false, true},
+		{Leaving, 4, Active, false, true},
+		{Leaving, 4, Leaving, false, false},
+		{Active, 5, Active, true, false}, // so that a change that was given up comes too late
+		{Removed, 5, Leaving, false, false},
+		{Removed, 5, Active, false, true},
 	} {
-		r := Record{Version: 6, Nodes: []Node{{ID: 1, State: Stays, Met: true}, {ID: 2, State: c.is, Met: true, StateVersion: 5}}}
-		if changed, err := r.Want(2, c.want, c.since); changed != c.changed || (err != nil) != c.fails {
+		r := Registry{Version: 6, Nodes: []Node{{ID: 1, State: Active, Started: true}, {ID: 2, State: c.is, Started: true, StateVersion: 5}}}
+		if changed, err := r.SetState(2, c.want, c.since); changed != c.changed || (err != nil) != c.fails {
 			t.Errorf("%+v: changed %t, %v", c, changed, err)
 		}
 	}
 }
 
 func TestANodeIsGoneOnlyIfItCannotHaveGotAShardAgain(t *testing.T) {
-	now := NewSurvey(1)
-	now.Hear(View{Leader: 1, Voters: []node.NodeID{1}, By: 1})
+	now := NewClusterView(1)
+	now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1}, Reporter: 1})
 	for _, c := range []struct {
 		name string
-		now  *Survey
+		now  *ClusterView
 		node node.NodeID
 		next uint64 // version of the registry after the view was gathered
 		gone bool
@@ -76,21 +76,21 @@ func TestANodeIsGoneOnlyIfItCannotHaveGotAShardAgain(t *testing.T) {
 		{"a node without a shard", now, 2, 7, true},
 		{"a node with one", now, 1, 7, false},
 		{"a node that others have wanted to stay meanwhile", now, 2, 8, false},
-		{"a shard whose leader has not answered", NewSurvey(1), 2, 7, false},
+		{"a shard whose leader has not answered", NewClusterView(1), 2, 7, false},
 	} {
-		before := Record{Version: 7}
-		r := Record{Version: c.next, Nodes: []Node{{ID: 1, State: Leaves}, {ID: 2, State: Leaves}}}
-		if got := r.Dismiss(c.node, &before, c.now); got != c.gone || r.Is(c.node, Gone) != c.gone {
+		before := Registry{Version: 7}
+		r := Registry{Version: c.next, Nodes: []Node{{ID: 1, State: Leaving}, {ID: 2, State: Leaving}}}
+		if got := r.Retire(c.node, &before, c.now); got != c.gone || r.Is(c.node, Removed) != c.gone {
 			t.Errorf("%s is gone: %v", c.name, got)
 		}
 	}
 }
 
 func TestOnlyLearnersThatStayArePromoted(t *testing.T) {
-	r := &Record{Nodes: []Node{{ID: 1, State: Stays}, {ID: 2, State: Leaves}, {ID: 3, State: Gone}, {ID: 4, State: Stays}}}
-	now := NewSurvey(1)
-	now.Hear(View{Leader: 1, Voters: []node.NodeID{1}, Learners: []node.NodeID{2, 3, 4}, By: 1})
-	want := []Change{{At: 1, MemberChange: node.MemberChange{Kind: node.PromoteMember, Member: 4}}}
+	r := &Registry{Nodes: []Node{{ID: 1, State: Active}, {ID: 2, State: Leaving}, {ID: 3, State: Removed}, {ID: 4, State: Active}}}
+	now := NewClusterView(1)
+	now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1}, Learners: []node.NodeID{2, 3, 4}, Reporter: 1})
+	want := []Change{{Leader: 1, MemberChange: node.MemberChange{Kind: node.PromoteMember, Member: 4}}}
 	if got := Promotions(r, now); !slices.Equal(got, want) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
@@ -98,11 +98,11 @@ func TestOnlyLearnersThatStayArePromoted(t *testing.T) {
 
 // It may have given up the parent since the view was gathered, and be stopped.
 func TestNoShardBeginsOnANodeThatLeaves(t *testing.T) {
-	now := NewSurvey(1)
-	now.Hear(View{Leader: 1, Voters: []node.NodeID{1, 2}, By: 1})
+	now := NewClusterView(1)
+	now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1, 2}, Reporter: 1})
 	now.Nodes[1], now.Nodes[2] = &Self{}, &Self{}
-	for state, begins := range map[State]bool{Stays: true, Leaves: false, Gone: false} {
-		r := &Record{Shards: 2, Nodes: []Node{{ID: 1, State: Stays}, {ID: 2, State: state}}}
+	for state, begins := range map[State]bool{Active: true, Leaving: false, Removed: false} {
+		r := &Registry{Shards: 2, Nodes: []Node{{ID: 1, State: Active}, {ID: 2, State: state}}}
 		if got := r.AddShard(now, 1); got != begins {
 			t.Errorf("on a node that %s a shard begins: %t", state, got)
 		}
@@ -113,12 +113,12 @@ func TestNoShardBeginsOnANodeThatLeaves(t *testing.T) {
 func TestANodeIsReplacedAtOnceIfANewOneHasItsAddress(t *testing.T) {
 	unreachable := func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{3: time.Second}[id] }
 	for fourth, replaced := range map[string]bool{"c:1": true, "d:1": false} {
-		r, now := &Record{}, NewSurvey(1)
+		r, now := &Registry{}, NewClusterView(1)
 		for i, address := range []string{"a:1", "b:1", "c:1", fourth} {
-			r.Nodes = append(r.Nodes, Node{ID: node.NodeID(i + 1), State: Stays, Met: true, Self: Self{Address: address, Replicas: 3}})
+			r.Nodes = append(r.Nodes, Node{ID: node.NodeID(i + 1), State: Active, Started: true, Self: Self{Address: address, Replicas: 3}})
 		}
-		now.Hear(View{Leader: 1, Voters: []node.NodeID{1, 2, 3}, By: 1})
-		if next, found := Next(r, now, unreachable, time.Minute); found != replaced || found && next.Member.Node() != 4 {
+		now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1, 2, 3}, Reporter: 1})
+		if next, found := NextChange(r, now, unreachable, time.Minute); found != replaced || found && next.Member.Node() != 4 {
 			t.Errorf("with a new node at %s the next change is %+v, %t", fourth, next, found)
 		}
 	}

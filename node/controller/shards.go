@@ -10,19 +10,19 @@ import (
 // those voters creates its replica when it sees the entry, so the entry never changes.
 
 // MayAddShard reports whether the cluster is below its target shard count. first is the initial count.
-func (r *Record) MayAddShard(first int) bool { return r.Shards > first+len(r.Later) }
+func (r *Registry) MayAddShard(first int) bool { return r.Shards > first+len(r.AddedShards) }
 
 // AddShard registers the next shard on its parent's voters, if all of them are reachable and active. It reports whether it did.
-func (r *Record) AddShard(now *Survey, first int) bool {
-	next := node.ShardID(first + len(r.Later))
+func (r *Registry) AddShard(now *ClusterView, first int) bool {
+	next := node.ShardID(first + len(r.AddedShards))
 	parent := now.Shards[node.ParentOf(next, first)]
-	unfit := func(id node.NodeID) bool { return now.Nodes[id] == nil || !r.Is(id, Stays) }
+	unfit := func(id node.NodeID) bool { return now.Nodes[id] == nil || !r.Is(id, Active) }
 	if !r.MayAddShard(first) || int(next) != len(now.Shards) || !parent.byLeader() || slices.ContainsFunc(parent.Voters, unfit) {
 		return false
 	}
-	r.Later = append(r.Later, parent.Voters)
+	r.AddedShards = append(r.AddedShards, parent.Voters)
 	return true
 }
 
-// Leads reports whether a shard's leader has responded.
-func (s *Survey) Leads(shard node.ShardID) bool { return s.Shards[shard].byLeader() }
+// HasLeader reports whether a shard's leader has responded.
+func (s *ClusterView) HasLeader(shard node.ShardID) bool { return s.Shards[shard].byLeader() }

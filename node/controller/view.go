@@ -6,60 +6,60 @@ import (
 	"sqsd/node"
 )
 
-// View is one node's knowledge of a shard that it holds.
-type View struct {
-	Shard    node.ShardID    `json:"shard"`
-	Leader   node.NodeID     `json:"leader,omitzero"`
-	Applied  uint64          `json:"applied"`
-	Voters   []node.NodeID   `json:"voters"`
-	Learners []node.NodeID   `json:"learners,omitempty"`
-	Removed  []node.MemberID `json:"removed,omitempty"`
-	Moves    []node.Move     `json:"moves,omitempty"`
-	Size     uint64          `json:"size,omitzero"` // about, in bytes
+// ShardView is one node's knowledge of a shard that it holds.
+type ShardView struct {
+	Shard    node.ShardID       `json:"shard"`
+	Leader   node.NodeID        `json:"leader,omitzero"`
+	Applied  uint64             `json:"applied"`
+	Voters   []node.NodeID      `json:"voters"`
+	Learners []node.NodeID      `json:"learners,omitempty"`
+	Removed  []node.MemberID    `json:"removed,omitempty"`
+	Moves    []node.ReplicaMove `json:"moves,omitempty"`
+	Size     uint64             `json:"size,omitzero"` // about, in bytes
 
-	By node.NodeID `json:"-"` // the node that reported it; 0 if none did
+	Reporter node.NodeID `json:"-"` // the node that reported it; 0 if none did
 }
 
-// ViewOf builds a node's view from its replica's status and size in bytes.
-func ViewOf(s node.Status, size uint64, by node.NodeID) View {
-	return View{s.Shard, s.Leader, s.Applied, s.Members.Voters, s.Members.Learners, s.Members.Removed, s.Moves(), size, by}
+// ShardViewOf builds a node's view from its replica's status and size in bytes.
+func ShardViewOf(s node.Status, size uint64, by node.NodeID) ShardView {
+	return ShardView{s.Shard, s.Leader, s.Applied, s.Members.Voters, s.Members.Learners, s.Members.Removed, s.Moves(), size, by}
 }
 
 // Members returns the shard's membership.
-func (v View) Members() node.Members {
+func (v ShardView) Members() node.Members {
 	return node.Members{Voters: v.Voters, Learners: v.Learners, Removed: v.Removed}
 }
 
 // byLeader says that it is that of the shard's leader.
-func (v View) byLeader() bool { return v.By != 0 && v.By == v.Leader }
+func (v ShardView) byLeader() bool { return v.Reporter != 0 && v.Reporter == v.Leader }
 
 // isBetter says that it is to be believed rather than another one.
-func (v View) isBetter(o View) bool {
+func (v ShardView) isBetter(o ShardView) bool {
 	return v.byLeader() && !o.byLeader() || v.byLeader() == o.byLeader() && v.Applied > o.Applied
 }
 
-// Survey combines the knowledge of all reachable nodes.
-type Survey struct {
-	Shards []View                // the most reliable view of each shard; zero if no node reported it
+// ClusterView combines the knowledge of all reachable nodes.
+type ClusterView struct {
+	Shards []ShardView           // the most reliable view of each shard; zero if no node reported it
 	Nodes  map[node.NodeID]*Self // the nodes that responded
 }
 
-// NewSurvey returns an empty view of a cluster with the given number of shards.
-func NewSurvey(shards int) *Survey {
-	return &Survey{make([]View, shards), map[node.NodeID]*Self{}}
+// NewClusterView returns an empty view of a cluster with the given number of shards.
+func NewClusterView(shards int) *ClusterView {
+	return &ClusterView{make([]ShardView, shards), map[node.NodeID]*Self{}}
 }
 
-// Hear adds a shard view, unless a more reliable one is already known: the leader's, or else the one with the highest applied index.
-func (s *Survey) Hear(v View) {
+// Observe adds a shard view, unless a more reliable one is already known: the leader's, or else the one with the highest applied index.
+func (s *ClusterView) Observe(v ShardView) {
 	if int(v.Shard) < len(s.Shards) && v.isBetter(s.Shards[v.Shard]) {
 		s.Shards[v.Shard] = v
 	}
 }
 
-// Begin records that a change is in progress, so that the next one can be planned concurrently.
-func (s *Survey) Begin(c Change) {
+// BeginChange records that a change is in progress, so that the next one can be planned concurrently.
+func (s *ClusterView) BeginChange(c Change) {
 	v, id := &s.Shards[c.Shard], c.Member.Node()
-	v.By = 0 // nothing else changes there
+	v.Reporter = 0 // nothing else changes there
 	if c.Kind == node.AddMember {
 		v.Learners = append(slices.Clone(v.Learners), id)
 		return
@@ -67,20 +67,20 @@ func (s *Survey) Begin(c Change) {
 	v.Voters = slices.DeleteFunc(slices.Clone(v.Voters), func(voter node.NodeID) bool { return voter == id })
 }
 
-// Whole reports whether the leaders of all shards have responded.
-func (s *Survey) Whole() bool {
-	return !slices.ContainsFunc(s.Shards, func(v View) bool { return !v.byLeader() })
+// Complete reports whether the leaders of all shards have responded.
+func (s *ClusterView) Complete() bool {
+	return !slices.ContainsFunc(s.Shards, func(v ShardView) bool { return !v.byLeader() })
 }
 
-// Learns reports whether a reachable node is a learner of any shard.
-func (s *Survey) Learns() bool {
-	return slices.ContainsFunc(s.Shards, func(v View) bool {
+// HasLearners reports whether a reachable node is a learner of any shard.
+func (s *ClusterView) HasLearners() bool {
+	return slices.ContainsFunc(s.Shards, func(v ShardView) bool {
 		return slices.ContainsFunc(v.Learners, func(id node.NodeID) bool { return s.Nodes[id] != nil })
 	})
 }
 
-// Has counts the replicas that a node holds.
-func (s *Survey) Has(id node.NodeID) (n int) {
+// ReplicaCount counts the replicas that a node holds.
+func (s *ClusterView) ReplicaCount(id node.NodeID) (n int) {
 	for _, v := range s.Shards {
 		if slices.Contains(v.Voters, id) || slices.Contains(v.Learners, id) {
 			n++

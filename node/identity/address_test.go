@@ -60,7 +60,7 @@ func TestANodeThatHasLostItsDataLearnsWhereTheOthersAre(t *testing.T) {
 	}
 	m.stores[2] = newStore()
 	m.start(2)
-	if err := m.meet(1, 2); !errors.Is(err, ErrForgotten) {
+	if err := m.meet(1, 2); !errors.Is(err, ErrDataLost) {
 		t.Errorf("it is let in: %v", err)
 	}
 	m.wantFound(2, 1, "a:1")

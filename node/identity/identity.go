@@ -26,8 +26,8 @@ type Incarnation struct {
 	Boot   uint64 // random: two processes that were started on copies of one disk have the same Number, but not the same Boot
 }
 
-// Greeting is the handshake message that each side of a connection sends first.
-type Greeting struct {
+// Hello is the handshake message that each side of a connection sends first.
+type Hello struct {
 	Self Incarnation
 	// New is set if the sender has never been admitted (see [Identity.Admitted]), and so has never voted or stored an entry.
 	New bool
@@ -55,14 +55,14 @@ type Config struct {
 
 // Errors that fence a node: it must never run on its current data again.
 var (
-	// ErrForgotten means that a peer knows this node with a different data id.
-	ErrForgotten = errors.New("this node has lost its data, or was started with other data")
+	// ErrDataLost means that a peer knows this node with a different data id.
+	ErrDataLost = errors.New("this node has lost its data, or was started with other data")
 	// ErrRolledBack means that this node's disk is an older copy, and lacks votes or entries that the node has acknowledged.
 	ErrRolledBack = errors.New("this node's data is an older copy of what it had")
 )
 
-// IsRefusal reports whether err wraps one of the errors that fence a node.
-func IsRefusal(err error) bool { return errors.Is(err, ErrForgotten) || errors.Is(err, ErrRolledBack) }
+// IsFenced reports whether err wraps one of the errors that fence a node.
+func IsFenced(err error) bool { return errors.Is(err, ErrDataLost) || errors.Is(err, ErrRolledBack) }
 
 // Identity holds a node's data id and incarnation, those of its peers, and the addresses of all nodes. Peers reject a node that returns
 // with different data or an older copy of its data, and the node fences itself when it learns of this. Everything that an Identity
@@ -176,9 +176,9 @@ func (i *Identity) Incarnation() Incarnation { return i.self }
 // Ready reports whether the node may take part in handshakes.
 func (i *Identity) Ready() bool { return i.durable && i.fenced == nil }
 
-// Greet returns the handshake message for a peer.
-func (i *Identity) Greet(peer topology.NodeID) Greeting {
-	g := Greeting{Self: i.self, New: !i.admitted, Addresses: i.Addresses()}
+// Hello returns the handshake message for a peer.
+func (i *Identity) Hello(peer topology.NodeID) Hello {
+	g := Hello{Self: i.self, New: !i.admitted, Addresses: i.Addresses()}
 	if p := i.peers[peer]; p != nil {
 		g.Peer = p.incarnation
 	}
@@ -216,11 +216,11 @@ func (i *Identity) Missing() (peers []topology.NodeID) {
 	return peers
 }
 
-// Meet verifies a peer's hello and records its incarnation and addresses. It calls done, possibly before it returns: with nil once the
+// Accept verifies a peer's hello and records its incarnation and addresses. It calls done, possibly before it returns: with nil once the
 // record is durable, otherwise with the reason for rejecting the peer. The peer must already have verified this node's hello; see
 // [Identity].
-func (i *Identity) Meet(peer topology.NodeID, g Greeting, done func(error)) {
-	if _, err := i.Judge(peer, g); err != nil {
+func (i *Identity) Accept(peer topology.NodeID, g Hello, done func(error)) {
+	if _, err := i.Verify(peer, g); err != nil {
 		done(err)
 		return
 	}
@@ -242,8 +242,8 @@ func (i *Identity) Meet(peer topology.NodeID, g Greeting, done func(error)) {
 	i.save(done)
 }
 
-// Refuse stops the node with [ErrDataLost] or [ErrRolledBack], and records the error so that the node never starts on this data again.
-func (i *Identity) Refuse(err error) {
+// Fence stops the node with [ErrDataLost] or [ErrRolledBack], and records the error so that the node never starts on this data again.
+func (i *Identity) Fence(err error) {
 	if i.fenced != nil {
 		return
 	}

@@ -84,19 +84,19 @@ func (m *meeting) copyOf(id topology.NodeID) disk.Store {
 
 // greet lets one node verify the hello of another.
 func (m *meeting) greet(from, to topology.NodeID) (err error) {
-	m.nodes[to].Meet(from, m.nodes[from].Greet(to), func(e error) { err = e })
+	m.nodes[to].Accept(from, m.nodes[from].Hello(to), func(e error) { err = e })
 	return err
 }
 
 // meet lets one node greet another, which answers unless it must stop, and notes the first when that has confirmed.
 func (m *meeting) meet(a, b topology.NodeID) error {
-	greeting := m.nodes[a].Greet(b)
-	self, err := m.nodes[b].Judge(a, greeting)
+	greeting := m.nodes[a].Hello(b)
+	self, err := m.nodes[b].Verify(a, greeting)
 	if !self {
 		err = errors.Join(err, m.greet(b, a))
 	}
 	if err == nil {
-		m.nodes[b].Meet(a, greeting, func(e error) { err = e })
+		m.nodes[b].Accept(a, greeting, func(e error) { err = e })
 	}
 	return err
 }
@@ -127,7 +127,7 @@ func TestANodeThatJoinsIsKnownLikeTheOthers(t *testing.T) {
 	m := newMeeting(t, 1, 2)
 	m.stores[3] = newStore()
 	m.open(3, 2, true)
-	if !m.nodes[3].Admitted() || m.nodes[3].Greet(1).New {
+	if !m.nodes[3].Admitted() || m.nodes[3].Hello(1).New {
 		t.Error("node 3 waits for others, or calls itself new")
 	}
 	if err := m.meet(1, 3); err != nil || m.nodes[1].Admitted() {
@@ -139,7 +139,7 @@ func TestANodeThatJoinsIsKnownLikeTheOthers(t *testing.T) {
 	m.stores[3] = newStore()
 	m.open(3, 2, true)
 	m.wantRefused(m.meet(3, 1), "a different data id")
-	m.wantStopped(3, ErrForgotten)
+	m.wantStopped(3, ErrDataLost)
 }
 
 func TestANewClusterTakesPartWhenAllHaveMet(t *testing.T) {
@@ -181,7 +181,7 @@ func TestNodesWithLostDisksDoNotStartANewCluster(t *testing.T) {
 	}
 	m.wantRefused(m.greet(1, 3), "node 1 is known with a different data id")
 	m.wantRefused(m.greet(3, 1), "node 3 knows it with a different data id")
-	m.wantStopped(1, ErrForgotten)
+	m.wantStopped(1, ErrDataLost)
 	if m.nodes[1].Admitted() || m.failed[3] != nil {
 		t.Errorf("admitted %t; node 3 stops with %v", m.nodes[1].Admitted(), m.failed[3])
 	}
@@ -207,7 +207,7 @@ func TestANewNodeRemembersWhoItHasMet(t *testing.T) {
 
 func TestARestartAndALateGreetingAreNoRollback(t *testing.T) {
 	m := newMeeting(t, 1, 2)
-	late := m.nodes[2].Greet(1)
+	late := m.nodes[2].Hello(1)
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
 	}
@@ -215,7 +215,7 @@ func TestARestartAndALateGreetingAreNoRollback(t *testing.T) {
 	if err := errors.Join(m.meet(1, 2), m.meet(1, 2)); err != nil {
 		t.Errorf("an honest node is refused: %v", err)
 	}
-	m.nodes[1].Meet(2, late, func(err error) { m.wantRefused(err, "older copy") })
+	m.nodes[1].Accept(2, late, func(err error) { m.wantRefused(err, "older copy") })
 	if m.failed[1] != nil || m.failed[2] != nil {
 		t.Errorf("stopped: %v, %v", m.failed[1], m.failed[2])
 	}

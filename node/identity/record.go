@@ -60,11 +60,11 @@ func (r record) codePeers(c *codec.Coder) {
 
 // codeFence codes why the node is fenced: the kind of error, 0 for none, and its text.
 func (r record) codeFence(c *codec.Coder) {
-	kinds := [...]error{nil, ErrRolledBack, ErrForgotten}
+	kinds := [...]error{nil, ErrRolledBack, ErrDataLost}
 	kind, text := byte(0), ""
 	if r.fenced != nil {
 		kind, text = 1, r.fenced.Error()
-		if errors.Is(r.fenced, ErrForgotten) {
+		if errors.Is(r.fenced, ErrDataLost) {
 			kind = 2
 		}
 		text = text[:min(len(text), maxReason)]

@@ -8,9 +8,9 @@ import (
 	"sqsd/node/topology"
 )
 
-// Judge returns an error if a peer's hello must be rejected. It records nothing about the peer. If self is true, this node is at fault: it
+// Verify returns an error if a peer's hello must be rejected. It records nothing about the peer. If self is true, this node is at fault: it
 // has lost data, is now fenced, and must not respond. A peer that is itself rejected cannot fence this node.
-func (i *Identity) Judge(peer topology.NodeID, g Greeting) (self bool, err error) {
+func (i *Identity) Verify(peer topology.NodeID, g Hello) (self bool, err error) {
 	if i.fenced != nil {
 		return true, i.fenced
 	}
@@ -20,13 +20,13 @@ func (i *Identity) Judge(peer topology.NodeID, g Greeting) (self bool, err error
 	return i.verifySelf(peer, g)
 }
 
-// JudgeStranger checks a hello that names a different cluster id. It returns an error only if the hello shows that one of the two nodes has
+// VerifyForeign checks a hello that names a different cluster id. It returns an error only if the hello shows that one of the two nodes has
 // lost its data. If self is true, that node is this one.
 //
 // A new node derives its cluster id from its list of peers, which may have changed since the bootstrap. A node that lost its data can
 // therefore return with a different id than its own cluster has. So a new node believes a peer that knows it with different data. An
 // admitted node does not: in another cluster, its node id may belong to a different node.
-func (i *Identity) JudgeStranger(peer topology.NodeID, g Greeting) (self bool, err error) {
+func (i *Identity) VerifyForeign(peer topology.NodeID, g Hello) (self bool, err error) {
 	switch {
 	case i.fenced != nil:
 		return true, i.fenced
@@ -38,17 +38,17 @@ func (i *Identity) JudgeStranger(peer topology.NodeID, g Greeting) (self bool, e
 	return i.verifySelf(peer, g)
 }
 
-// JudgeSuccessor checks a node of this cluster that responds at another node's address. An error means that this node is now fenced.
+// VerifyReplacement checks a node of this cluster that responds at another node's address. An error means that this node is now fenced.
 //
 // A node that loses its data twice returns with its original id, which no peer may remember. If it finds a node that joined later, the
 // cluster is not waiting to bootstrap: it has already run, with this node on different data. Fencing is safe in any case, because a node
 // that is not admitted has neither voted nor stored entries.
-func (i *Identity) JudgeSuccessor(peer topology.NodeID, g Greeting) error {
+func (i *Identity) VerifyReplacement(peer topology.NodeID, g Hello) error {
 	if len(i.Missing()) == 0 || g.New || slices.Contains(i.cfg.Peers, peer) {
 		return nil
 	}
 	i.addresses = i.addresses.with(g.Addresses)
-	i.Refuse(fmt.Errorf("%w: it is configured to bootstrap a cluster that already exists, which node %d has joined", ErrForgotten, peer))
+	i.Fence(fmt.Errorf("%w: it is configured to bootstrap a cluster that already exists, which node %d has joined", ErrDataLost, peer))
 	return i.fenced
 }
 
@@ -71,10 +71,10 @@ func (l Incarnation) follows(known Incarnation) error {
 
 // verifySelf fences this node if the peer knows an incarnation that this node does not. It keeps the peer's addresses, where the node can
 // ask for a new id.
-func (i *Identity) verifySelf(peer topology.NodeID, g Greeting) (self bool, err error) {
+func (i *Identity) verifySelf(peer topology.NodeID, g Hello) (self bool, err error) {
 	if err = i.recall(peer, g.Peer); err != nil {
 		i.addresses = i.addresses.with(g.Addresses)
-		i.Refuse(err)
+		i.Fence(err)
 	}
 	return err != nil, err
 }
@@ -87,7 +87,7 @@ func (i *Identity) recall(peer topology.NodeID, known Incarnation) error {
 	case known == Incarnation{}:
 		return nil
 	case known.Data != i.self.Data:
-		return fmt.Errorf("%w: node %d knows it with %w (%s, now %s)", ErrForgotten, peer, errOtherData, known.Data, i.self.Data)
+		return fmt.Errorf("%w: node %d knows it with %w (%s, now %s)", ErrDataLost, peer, errOtherData, known.Data, i.self.Data)
 	case p != nil && known.Number < p.knows, slices.Contains(i.incarnations, known):
 		return nil // a delayed hello, or an incarnation of this node
 	}

@@ -33,17 +33,17 @@ func TestANodeThatLostItsDataIsToldByStrangers(t *testing.T) {
 	}
 	m.stores[2] = newStore()
 	m.start(2)
-	self, err := m.nodes[1].JudgeStranger(2, m.nodes[2].Greet(1))
+	self, err := m.nodes[1].VerifyForeign(2, m.nodes[2].Hello(1))
 	m.wantRefused(err, "node 2 is known with a different data id")
 	if self {
 		t.Error("the node that has its data is to stop")
 	}
 	for range 2 {
-		if self, err = m.nodes[2].JudgeStranger(1, m.nodes[1].Greet(2)); !self || !errors.Is(err, ErrForgotten) {
+		if self, err = m.nodes[2].VerifyForeign(1, m.nodes[1].Hello(2)); !self || !errors.Is(err, ErrDataLost) {
 			t.Errorf("the node that has lost its data is to stop: %t, %v", self, err)
 		}
 	}
-	m.wantStopped(2, ErrForgotten)
+	m.wantStopped(2, ErrDataLost)
 }
 
 func TestNodesOfTwoClustersDoNotStopEachOther(t *testing.T) {
@@ -58,10 +58,10 @@ func TestNodesOfTwoClustersDoNotStopEachOther(t *testing.T) {
 	}
 	indifferent := func(a, b *Identity) {
 		t.Helper()
-		if self, err := a.JudgeStranger(2, b.Greet(1)); self || err != nil {
+		if self, err := a.VerifyForeign(2, b.Hello(1)); self || err != nil {
 			t.Errorf("node 1 on node 2: %t, %v", self, err)
 		}
-		if self, err := b.JudgeStranger(1, a.Greet(2)); self || err != nil {
+		if self, err := b.VerifyForeign(1, a.Hello(2)); self || err != nil {
 			t.Errorf("node 2 on node 1: %t, %v", self, err)
 		}
 	}
@@ -89,14 +89,14 @@ func TestAnOlderCopyIsRefusedHoweverOftenItIsStarted(t *testing.T) {
 			for range starts {
 				m.start(2) // and ends before it meets anybody
 			}
-			known := m.nodes[1].Greet(2).Peer
+			known := m.nodes[1].Hello(2).Peer
 			a, b := topology.NodeID(1), topology.NodeID(2)
 			if dials {
 				a, b = b, a
 			}
 			m.wantRefused(m.meet(a, b), "")
 			m.wantStopped(2, ErrRolledBack)
-			if got := m.nodes[1].Greet(2).Peer; got != known {
+			if got := m.nodes[1].Hello(2).Peer; got != known {
 				t.Errorf("node 1 has noted %v of the copy, and forgotten %v", got, known)
 			}
 			m.wantRefused(m.try(2, 2, false), "node 1 last saw it in incarnation 2")
@@ -105,9 +105,9 @@ func TestAnOlderCopyIsRefusedHoweverOftenItIsStarted(t *testing.T) {
 }
 
 func TestANodeThatWasRefusedDoesNotStartAgain(t *testing.T) {
-	for _, want := range []error{ErrForgotten, ErrRolledBack} {
+	for _, want := range []error{ErrDataLost, ErrRolledBack} {
 		m := newMeeting(t, 1, 2)
-		m.nodes[2].Refuse(fmt.Errorf("%w: as a replica of it says", want))
+		m.nodes[2].Fence(fmt.Errorf("%w: as a replica of it says", want))
 		m.wantStopped(2, want)
 		m.wantRefused(m.meet(1, 2), "as a replica of it says")
 		if m.nodes[2].Ready() {
@@ -126,7 +126,7 @@ func TestLivesThatAPeerMayKnowAreRemembered(t *testing.T) {
 	if err := m.meet(1, 2); err != nil {
 		t.Fatal(err)
 	}
-	early := m.nodes[2].Greet(1)
+	early := m.nodes[2].Hello(1)
 	m.start(1)
 	if err := m.meet(1, 2); err != nil { // node 2 tells node 1 that it knows its incarnation 1, and notes incarnation 2
 		t.Fatal(err)
@@ -147,7 +147,7 @@ func TestLivesThatAPeerMayKnowAreRemembered(t *testing.T) {
 	if got := len(m.nodes[1].incarnations); got != recentIncarnations {
 		t.Errorf("%d lives are remembered, want %d", got, recentIncarnations)
 	}
-	m.nodes[1].Meet(2, early, func(error) {})
+	m.nodes[1].Accept(2, early, func(error) {})
 	if m.failed[1] != nil {
 		t.Errorf("a greeting that comes late stops the node: %v", m.failed[1])
 	}

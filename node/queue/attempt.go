@@ -116,9 +116,9 @@ func (m *Machine) rememberID(a wire.Attempt, id messageID) {
 	}
 }
 
-// Repeated returns the original response if req retries or replays a recent send, and nil otherwise. The response is valid until the
+// OriginalResponse returns the original response if req retries or replays a recent send, and nil otherwise. The response is valid until the
 // returned time.
-func (m *Machine) Repeated(req wire.Request) (answer wire.Response, until wire.Time) {
+func (m *Machine) OriginalResponse(req wire.Request) (answer wire.Response, until wire.Time) {
 	a := req.By().Attempt
 	if a.Number == 0 {
 		return nil, 0

@@ -11,15 +11,15 @@ import (
 	"sqsd/wire"
 )
 
-// ArchivedQueue is a queue in a backup.
-type ArchivedQueue struct {
+// BackupQueue is a queue in a backup.
+type BackupQueue struct {
 	Name       string     `json:"name"`
 	Attributes wire.Pairs `json:"attributes"`
 	Tags       wire.Pairs `json:"tags,omitempty"`
 }
 
-// ArchivedMessage is a message in a backup. It has everything except receipt handles, which are valid only in the original queue.
-type ArchivedMessage struct {
+// BackupMessage is a message in a backup. It has everything except receipt handles, which are valid only in the original queue.
+type BackupMessage struct {
 	Queue           string                 `json:"queue"`
 	ID              string                 `json:"id"`
 	Sent            wire.Time              `json:"sent"`               // in ms since 1970, like all times
@@ -34,23 +34,23 @@ type ArchivedMessage struct {
 	Attributes      wire.MessageAttributes `json:"attributes,omitempty"`
 	System          wire.MessageAttributes `json:"systemAttributes,omitempty"`
 	Body            string                 `json:"body,omitzero"`
-	Sealed          []byte                 `json:"sealed,omitempty"` // in the place of a body that is encrypted: see wire.SealedHead
+	Sealed          []byte                 `json:"sealed,omitempty"` // in the place of a body that is encrypted: see wire.EncryptedHeader
 }
 
-// ArchiveQueues calls f with every queue, in name order.
-func (m *Machine) ArchiveQueues(f func(ArchivedQueue)) {
+// BackupQueues calls f with every queue, in name order.
+func (m *Machine) BackupQueues(f func(BackupQueue)) {
 	m.names.Scan(func(_ string, q *queue) bool {
-		f(ArchivedQueue{q.name, q.attributes, q.tags})
+		f(BackupQueue{q.name, q.attributes, q.tags})
 		return true
 	})
 }
 
-func (r *message) archived(queueName string, first wire.Time, receives uint32, now wire.Time) *ArchivedMessage {
-	a := &ArchivedMessage{
+func (r *message) archived(queueName string, first wire.Time, receives uint32, now wire.Time) *BackupMessage {
+	a := &BackupMessage{
 		Queue: queueName, ID: r.id.String(), Sent: r.sent, FirstSent: r.firstSent, FirstReceived: first, Receives: receives, Group: r.group,
 		DeduplicationID: r.dedup, Sender: r.sender, DeadLetterOf: r.source, Attributes: r.attributes, System: r.system, Body: r.body,
 	}
-	if _, _, sealed := wire.CutSealedHead(r.body); sealed {
+	if _, _, sealed := wire.ParseEncryptedHeader(r.body); sealed {
 		a.Body, a.Sealed = "", []byte(r.body)
 	}
 	if r.due > now {
@@ -59,8 +59,8 @@ func (r *message) archived(queueName string, first wire.Time, receives uint32, n
 	return a
 }
 
-// Move returns the transfer that restores the message to its queue.
-func (a *ArchivedMessage) Move() (Move, error) {
+// Transfer returns the transfer that restores the message to its queue.
+func (a *BackupMessage) Transfer() (Transfer, error) {
 	r := message{
 		header: header{sent: a.Sent, firstSent: a.FirstSent, due: a.Due, group: a.Group}, sender: a.Sender, attributes: a.Attributes,
 		system: a.System,
@@ -68,13 +68,13 @@ func (a *ArchivedMessage) Move() (Move, error) {
 	}
 	id, err := hex.DecodeString(strings.ReplaceAll(a.ID, "-", ""))
 	if copy(r.id[:], id); err != nil || r.id.String() != a.ID {
-		return Move{}, fmt.Errorf("message ID %q is not a UUID", a.ID)
+		return Transfer{}, fmt.Errorf("message ID %q is not a UUID", a.ID)
 	}
-	return Move{Target: a.Queue, Reason: Restored, first: a.FirstReceived, receives: a.Receives, record: r}, nil
+	return Transfer{Target: a.Queue, Reason: Restored, first: a.FirstReceived, receives: a.Receives, record: r}, nil
 }
 
 // restore adds a message from a backup to its queue. The message is visible at once unless it is delayed.
-func (m *Machine) restore(q *queue, move *Move) {
+func (m *Machine) restore(q *queue, move *Transfer) {
 	r := move.record
 	r.sent, r.due = min(r.sent, m.now), max(r.due, m.now)
 	if r.sent <= m.now-q.retention {
@@ -88,12 +88,12 @@ func (m *Machine) restore(q *queue, move *Move) {
 	m.touch(q)
 }
 
-// Archive lists the messages of some shards at a barrier. A message in transfer is listed by its source shard. It belongs to its target
+// Backup lists the messages of some shards at a barrier. A message in transfer is listed by its source shard. It belongs to its target
 // queue, unless that queue is missing or has rejected it; then it appears at the position in the source queue to which it would return.
-type Archive struct {
+type Backup struct {
 	back   map[*queue][]transferKey // those that will come back, by ordinal
 	moving []transferKey            // the others
-	others []Arrivals               // of all shards
+	others []ShardSummary           // of all shards
 }
 
 // transferKey names an entry of an outbox.
@@ -104,73 +104,73 @@ type transferKey struct {
 	ordinal uint64
 }
 
-// Arrivals is what the backups of other shards need to know about one shard: its queue names and the state of its inboxes.
-type Arrivals struct {
-	Shard  uint32    `json:"shard"`
-	Queues []string  `json:"queues"`          // in order
-	Came   uint64    `json:"came,omitzero"`   // number of the latest completed migration from its parent
-	Shards uint32    `json:"shards,omitzero"` // that the cluster has at least
-	From   []Arrived `json:"from"`            // in order
+// ShardSummary is what the backups of other shards need to know about one shard: its queue names and the state of its inboxes.
+type ShardSummary struct {
+	Shard    uint32         `json:"shard"`
+	Queues   []string       `json:"queues"`          // in order
+	Ingested uint64         `json:"came,omitzero"`   // number of the latest completed migration from its parent
+	Shards   uint32         `json:"shards,omitzero"` // that the cluster has at least
+	From     []InboxSummary `json:"from"`            // in order
 }
 
-// Arrived has the outcomes of the latest transfers from one shard, numbered from First. Earlier transfers are settled.
-type Arrived struct {
+// InboxSummary has the outcomes of the latest transfers from one shard, numbered from First. Earlier transfers are settled.
+type InboxSummary struct {
 	From     uint32    `json:"from"`
 	First    uint64    `json:"first"`
 	Outcomes []Outcome `json:"outcomes,omitempty"`
 }
 
-// Arrivals returns what the backups of other shards need to know about this shard.
-func (m *Machine) Arrivals() Arrivals {
-	a := Arrivals{Shard: m.config.Shard, Came: m.split.came, Shards: m.split.shards}
+// Summary returns what the backups of other shards need to know about this shard.
+func (m *Machine) Summary() ShardSummary {
+	a := ShardSummary{Shard: m.config.Shard, Ingested: m.split.came, Shards: m.split.shards}
 	m.names.Scan(func(name string, _ *queue) bool {
 		a.Queues = append(a.Queues, name)
 		return true
 	})
 	for _, b := range m.inboxes {
-		a.From = append(a.From, Arrived{b.from, b.first, b.outcomes})
+		a.From = append(a.From, InboxSummary{b.from, b.first, b.outcomes})
 	}
 	return a
 }
 
 // has says whether the queue exists, in whatever shard.
-func (a *Archive) has(queueName string) bool {
-	return slices.ContainsFunc(a.others, func(o Arrivals) bool {
+func (a *Backup) has(queueName string) bool {
+	return slices.ContainsFunc(a.others, func(o ShardSummary) bool {
 		_, found := slices.BinarySearch(o.Queues, queueName)
 		return found
 	})
 }
 
 // hasLeft says whether a queue is on its way to a later shard, and complete there. Then that has its messages in the backup.
-func (a *Archive) hasLeft(m *Machine, q *queue) bool {
-	return m.isFrozen(q) && slices.ContainsFunc(a.others, func(o Arrivals) bool {
-		return o.Shard == m.config.next(q.name) && o.Came >= m.split.left
+func (a *Backup) hasLeft(m *Machine, q *queue) bool {
+	return m.isFrozen(q) && slices.ContainsFunc(a.others, func(o ShardSummary) bool {
+		return o.Shard == m.config.next(q.name) && o.Ingested >= m.split.left
 	})
 }
 
-func (a *Arrivals) inboxFrom(from uint32) inbox {
-	if i, found := slices.BinarySearchFunc(a.From, from, func(b Arrived, from uint32) int { return cmp.Compare(b.From, from) }); found {
+func (a *ShardSummary) inboxFrom(from uint32) inbox {
+	if i, found := slices.BinarySearchFunc(a.From, from, func(b InboxSummary, from uint32) int { return cmp.Compare(b.From, from) }); found {
 		return inbox{from, a.From[i].First, a.From[i].Outcomes}
 	}
 	return inbox{from: from}
 }
 
-// ErrNoCut means that the machines of a backup are not at the same barrier.
-var ErrNoCut = errors.New("the shards are not at the same backup barrier")
+// ErrBarrierMismatch means that the machines of a backup are not at the same barrier.
+var ErrBarrierMismatch = errors.New("the shards are not at the same backup barrier")
 
-// NewArchive prepares a backup of the given machines; elsewhere describes the cluster's other shards. A transfer to an unknown shard
+// NewBackup prepares a backup of the given machines; elsewhere describes the cluster's other shards. A transfer to an unknown shard
 // counts as not arrived. If the shards are not at the same barrier, the error is [ErrBarrierMismatch]. The backup is still usable then,
 // but messages in transfer may be missing or duplicated.
-func NewArchive(all []*Machine, elsewhere ...Arrivals) (a *Archive, err error) {
-	a = &Archive{back: map[*queue][]transferKey{}}
+func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error) {
+	a = &Backup{back: map[*queue][]transferKey{}}
 	others := slices.Clone(elsewhere)
 	for _, m := range all {
-		others = append(others, m.Arrivals())
+		others = append(others, m.Summary())
 	}
 	a.others = others
 	for _, o := range others {
 		if int(o.Shards) > len(others) {
-			err = fmt.Errorf("%w: the cluster has %d shards, but only %d were read", ErrNoCut, o.Shards, len(others))
+			err = fmt.Errorf("%w: the cluster has %d shards, but only %d were read", ErrBarrierMismatch, o.Shards, len(others))
 		}
 	}
 	for _, m := range all {
@@ -178,8 +178,8 @@ func NewArchive(all []*Machine, elsewhere ...Arrivals) (a *Archive, err error) {
 			err = errors.Join(err, a.addTransfers(m, &others[i]))
 		}
 		for _, b := range m.outboxes.boxes {
-			if !slices.ContainsFunc(others, func(a Arrivals) bool { return a.Shard == b.to }) {
-				a.addTransfers(m, &Arrivals{Shard: b.to, From: []Arrived{{m.config.Shard, b.first, nil}}})
+			if !slices.ContainsFunc(others, func(a ShardSummary) bool { return a.Shard == b.to }) {
+				a.addTransfers(m, &ShardSummary{Shard: b.to, From: []InboxSummary{{m.config.Shard, b.first, nil}}})
 			}
 		}
 	}
@@ -190,7 +190,7 @@ func NewArchive(all []*Machine, elsewhere ...Arrivals) (a *Archive, err error) {
 }
 
 // addTransfers finds the messages that were on their way from a shard to another one.
-func (a *Archive) addTransfers(m *Machine, other *Arrivals) error {
+func (a *Backup) addTransfers(m *Machine, other *ShardSummary) error {
 	b, in := m.outboxTo(other.Shard), other.inboxFrom(m.config.Shard)
 	failing := map[uint64]bool{} // move tasks that have a rejected message: the next ones will be withdrawn
 	for n := b.first; n < b.next; n++ {
@@ -206,15 +206,15 @@ func (a *Archive) addTransfers(m *Machine, other *Arrivals) error {
 			continue
 		}
 		key := transferKey{m, b.to, n, o.ordinal}
-		failing[o.task] = o.task != 0 && m.queues[o.origin] != nil && (outcome == Refused || failing[o.task] || m.isWithdrawn(&o))
-		if a.has(o.Target) && outcome != Refused && !failing[o.task] {
+		failing[o.task] = o.task != 0 && m.queues[o.origin] != nil && (outcome == Rejected || failing[o.task] || m.isWithdrawn(&o))
+		if a.has(o.Target) && outcome != Rejected && !failing[o.task] {
 			a.moving = append(a.moving, key)
 		} else if q := m.queues[o.origin]; q != nil && o.serial >= q.purgedTransfers {
 			a.back[q] = append(a.back[q], key)
 		}
 	}
 	if in.next() < b.first || in.next() > b.next {
-		return fmt.Errorf("%w: shard %d started %d transfers to shard %d and settled %d, but the target received %d", ErrNoCut,
+		return fmt.Errorf("%w: shard %d started %d transfers to shard %d and settled %d, but the target received %d", ErrBarrierMismatch,
 			m.config.Shard,
 			b.next, b.to, b.first, in.next())
 	}
@@ -230,7 +230,7 @@ func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool)
 }
 
 // Queue calls f with every message of a queue, in send order, until f returns false.
-func (a *Archive) Queue(m *Machine, name string, f func(*ArchivedMessage) (more bool)) {
+func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more bool)) {
 	q, ok := m.names.Get(name)
 	if !ok || a.hasLeft(m, q) {
 		return
@@ -254,8 +254,8 @@ func (a *Archive) Queue(m *Machine, name string, f func(*ArchivedMessage) (more 
 	comeBack(q.next)
 }
 
-// Moving calls f with every message in transfer that its target queue will accept.
-func (a *Archive) Moving(f func(*ArchivedMessage)) {
+// InTransfer calls f with every message in transfer that its target queue will accept.
+func (a *Backup) InTransfer(f func(*BackupMessage)) {
 	for _, key := range a.moving {
 		o, ok := key.from.outboxEntry(key.to, key.number)
 		if !ok {

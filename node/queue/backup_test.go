@@ -10,15 +10,15 @@ import (
 )
 
 // archived is everything that an archive of one shard has.
-func archived(t *testing.T, m *Machine) (queues []ArchivedQueue, messages []ArchivedMessage) {
+func archived(t *testing.T, m *Machine) (queues []BackupQueue, messages []BackupMessage) {
 	t.Helper()
-	a, err := NewArchive([]*Machine{m})
+	a, err := NewBackup([]*Machine{m})
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.ArchiveQueues(func(q ArchivedQueue) { queues = append(queues, q) })
+	m.BackupQueues(func(q BackupQueue) { queues = append(queues, q) })
 	for _, q := range queues {
-		a.Queue(m, q.Name, func(a *ArchivedMessage) bool {
+		a.Queue(m, q.Name, func(a *BackupMessage) bool {
 			messages = append(messages, *a)
 			return true
 		})
@@ -30,7 +30,7 @@ func archived(t *testing.T, m *Machine) (queues []ArchivedQueue, messages []Arch
 }
 
 // restored is a new machine with what is in an archive, which is brought in twice.
-func restored(t *testing.T, at wire.Time, queues []ArchivedQueue, messages []ArchivedMessage) *Machine {
+func restored(t *testing.T, at wire.Time, queues []BackupQueue, messages []BackupMessage) *Machine {
 	t.Helper()
 	m, err := Open(newMemoryStore(), Config{})
 	if err != nil {
@@ -41,11 +41,11 @@ func restored(t *testing.T, at wire.Time, queues []ArchivedQueue, messages []Arc
 	}
 	cmd := &AcceptCommand{From: 1 << 31}
 	for i := range messages {
-		move, err := messages[i].Move()
+		move, err := messages[i].Transfer()
 		if err != nil {
 			t.Fatal(err)
 		}
-		cmd.Moves = append(cmd.Moves, move)
+		cmd.Transfers = append(cmd.Transfers, move)
 	}
 	for range 2 {
 		round(m, at, cmd)
@@ -69,7 +69,7 @@ func TestAnArchiveBringsEverythingBackOnce(t *testing.T) {
 	}
 	// Delays and retention go on as if nothing had happened.
 	retention := 345_600 * second
-	oldest := slices.MinFunc(messages, func(a, b ArchivedMessage) int { return cmp.Compare(a.Sent, b.Sent) }).Sent
+	oldest := slices.MinFunc(messages, func(a, b BackupMessage) int { return cmp.Compare(a.Sent, b.Sent) }).Sent
 	round(back, oldest+retention-1, &TickCommand{})
 	if _, all := archived(t, back); len(all) != len(messages) {
 		t.Errorf("%d messages before the oldest expires, want %d", len(all), len(messages))

@@ -84,7 +84,7 @@ func BenchmarkApply(b *testing.B) {
 		attempt.Attempt = wire.Attempt{Number: 1}
 		measure(b, m, func() {
 			attempt.Attempt.Call += 0x9e3779b97f4a7c15 // as scattered as digests are
-			if again, _ := m.Repeated(&attempt); again != nil {
+			if again, _ := m.OriginalResponse(&attempt); again != nil {
 				b.Fatal("a call is taken for another one")
 			}
 			m.Apply(&attempt, true)

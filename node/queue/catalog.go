@@ -15,7 +15,7 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 		return created(q)
 	}
 	if m.place(req.QueueName) != Here {
-		return Result{Response: m.Elsewhere()}
+		return Result{Response: m.Redirect()}
 	}
 	t, deleted := m.deletedNames[req.QueueName]
 	if deleted && m.isBlocked(t) {

@@ -69,7 +69,7 @@ var commands = [...]command{
 	onShard(35, 3, layoutSplit, (*Machine).learnShards),
 	onShard(36, 3, func(c *codec.Coder, r *CopyCommand) { c.String(&r.QueueName) }, (*Machine).beginCopy),
 	onShard(37, 3, layoutIngest, (*Machine).ingest),
-	onShard(38, 3, func(*codec.Coder, *LeaveCommand) {}, (*Machine).freezeMigrating),
+	onShard(38, 3, func(*codec.Coder, *FreezeCommand) {}, (*Machine).freezeMigrating),
 	onShard(39, 3, layoutCutover, (*Machine).cutover),
 }
 
@@ -139,8 +139,8 @@ func (c command) ofTask() command {
 	return c
 }
 
-// Reads reports whether a request is read-only.
-func Reads(req wire.Request) bool {
+// IsRead reports whether a request is read-only.
+func IsRead(req wire.Request) bool {
 	c := commandOf(req)
 	return c != nil && c.reads
 }
@@ -151,9 +151,9 @@ func Grows(req wire.Request) bool {
 	return c != nil && c.grows
 }
 
-// Since returns the data format that introduced a request. Until a shard is upgraded to that format, some of its replicas may be unable
+// MinFormat returns the data format that introduced a request. Until a shard is upgraded to that format, some of its replicas may be unable
 // to apply the request.
-func Since(req wire.Request) byte {
+func MinFormat(req wire.Request) byte {
 	if c := commandOf(req); c != nil {
 		return c.since
 	}

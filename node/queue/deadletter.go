@@ -78,7 +78,7 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	}
 	r := m.readMessage(q, s.ordinal)
 	if !local {
-		m.startTransfer(q, g, s, outboxEntry{stays: true, Move: Move{Target: to.target, Reason: DeadLetter, record: r}})
+		m.startTransfer(q, g, s, outboxEntry{stays: true, Transfer: Transfer{Target: to.target, Reason: DeadLetter, record: r}})
 		return true
 	}
 	q.DeadLettered++

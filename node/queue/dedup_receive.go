@@ -101,9 +101,9 @@ func (m *Machine) rememberAttempt(q *queue, id string, before *attempt, taken []
 	})
 }
 
-// Repeats reports whether a receive retries an earlier attempt, in which case its response does not depend on which messages are
+// IsRetry reports whether a receive retries an earlier attempt, in which case its response does not depend on which messages are
 // visible.
-func (m *Machine) Repeats(req *wire.ReceiveMessageRequest) bool {
+func (m *Machine) IsRetry(req *wire.ReceiveMessageRequest) bool {
 	q, ok := m.names.Get(req.Name)
 	return ok && q.isFIFO && m.err == nil && m.classifyRetry(q, m.attemptBefore(q, req.ReceiveRequestAttemptID), true) != newReceive
 }

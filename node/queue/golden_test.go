@@ -80,8 +80,8 @@ func goldenMessage() message {
 	}
 }
 
-func goldenMove() Move {
-	return Move{Source: "from", Target: "to", Reason: DeadLetter, first: goldenSent, receives: 2, record: goldenMessage()}
+func goldenMove() Transfer {
+	return Transfer{Source: "from", Target: "to", Reason: DeadLetter, first: goldenSent, receives: 2, record: goldenMessage()}
 }
 
 // goldenRecords has every record with every field in use.
@@ -120,14 +120,14 @@ func goldenRecords() []codec.Record {
 			id: goldenID, sourceARN: "arn:dead", destination: "arn:orders", rate: wire.Int(20), started: goldenSent, end: 7, toMove: 300,
 			positions: []uint64{3, 300},
 		}, &taskProgress{taskRunning, failedNot, goldenSent + 1, true, 2, 3, 0, 0}, &taskProgress{status: taskRunning, from: 300, inFlight: 2},
-		&outboxEntry{serial: 1, origin: 2, ordinal: 3, stays: true, task: 4, Move: goldenMove()},
-		&outboxes{transfers: 9, boxes: []outbox{{3, 1, 5}}}, &inbox{first: 12, outcomes: []Outcome{Accepted, Refused}},
+		&outboxEntry{serial: 1, origin: 2, ordinal: 3, stays: true, task: 4, Transfer: goldenMove()},
+		&outboxes{transfers: 9, boxes: []outbox{{3, 1, 5}}}, &inbox{first: 12, outcomes: []Outcome{Accepted, Rejected}},
 		&m, &run{}, &s, &state{}, &changed, &letter, withGroup{&inGroup}, &delayed{state: inGroup}, &age{}, &turn{group: "lane"}, g,
 		&group{leaving: 300},
 		&dedupRecord{class: classSend, group: "lane", id: "id"}, &acceptedSend{4, goldenSent, 7, goldenID},
 		&attempt{4, goldenSent, []uint64{7, 300}}, &Users{Version: 300, Document: "who"}, &Nodes{Version: 300, Document: "where"},
 		&split{shards: 9, gives: 9, left: 3, name: "orders", keyspace: 300, since: goldenSent, came: 1, arriving: arrival{2, 300, "m1"}},
-		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: goldenLimits, Cut: 3},
+		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: goldenLimits, Barrier: 3},
 		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: usualLimits},
 	}
 }
@@ -212,18 +212,18 @@ func goldenCommands() []wire.Request {
 			{ID: "1", ReceiptHandle: "handle", VisibilityTimeout: wire.Int(-1)}, {ID: "2", Err: refusal},
 		}},
 		&TickCommand{},
-		&CutCommand{Number: 300},
+		&BarrierCommand{Number: 300},
 		&PutUsersCommand{Users: Users{Version: 300, Document: "who"}},
 		&GetUsersCommand{After: 300},
 		&PutNodesCommand{Nodes: Nodes{Version: 300, Document: "where"}},
 		&GetNodesCommand{},
-		&SplitCommand{Shards: 300, Leave: true},
+		&SplitCommand{Shards: 300, Migrate: true},
 		&CopyCommand{QueueName: "orders"},
-		&ArriveCommand{Cut: 5, Number: 300, Since: never, After: "m1", Until: "z2", Changed: []string{"m1"},
+		&IngestCommand{Barrier: 5, Number: 300, Since: never, After: "m1", Until: "z2", Changed: []string{"m1"},
 			Keys: []StoredKey{{"m2", "hello"}}},
-		&LeaveCommand{},
-		&ArriveCommand{Cut: 5, Number: 300, Since: goldenSent, Last: true, Catalog: "c", Counts: "n", Tasks: []StoredTask{{"t", "p"}}},
-		&LeftCommand{Cut: 5, Number: 300},
+		&FreezeCommand{},
+		&IngestCommand{Barrier: 5, Number: 300, Since: goldenSent, Last: true, Catalog: "c", Counts: "n", Tasks: []StoredTask{{"t", "p"}}},
+		&CutoverCommand{Barrier: 5, Number: 300},
 		&ReleaseCommand{QueueName: "orders", Handles: []string{"h1", "h2"}},
 		&wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: "k", Value: "v"}}},
 		&wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{"k"}},
@@ -233,8 +233,8 @@ func goldenCommands() []wire.Request {
 		},
 		&wire.RemovePermissionRequest{QueueRef: ref, Label: "l"},
 		&wire.ListDeadLetterSourceQueuesRequest{QueueRef: ref, MaxResults: wire.Int(10), After: "oa"},
-		&AcceptCommand{From: 3, To: 300, Cut: 5, First: 12, Moves: []Move{goldenMove()}},
-		&SettleCommand{To: 300, Cut: 5, First: 12, Outcomes: []Outcome{Accepted, Refused}},
+		&AcceptCommand{From: 3, To: 300, Barrier: 5, First: 12, Transfers: []Transfer{goldenMove()}},
+		&SettleCommand{To: 300, Barrier: 5, First: 12, Outcomes: []Outcome{Accepted, Rejected}},
 		&wire.StartMessageMoveTaskRequest{
 			SourceARN: "arn:dead", Source: "dead", DestinationARN: "arn:orders", Destination: "orders",
 			MaxNumberOfMessagesPerSecond: wire.Int(20), Positions: []uint64{3, 300},
@@ -286,7 +286,7 @@ func goldenResults() []Result {
 		{Response: &wire.BatchResponse{Successful: []wire.BatchResultEntry{{ID: "1"}}, Failed: failed}},
 		{Response: &wire.ListQueueTagsResponse{Tags: wire.Pairs{{Name: "k", Value: "v"}}}},
 		{Response: &wire.ListDeadLetterSourceQueuesResponse{QueueURLs: []string{"a", "b"}, NextToken: "b"}},
-		{Response: &AcceptResponse{Cut: 5, First: 12, Outcomes: []Outcome{Accepted, Refused}}},
+		{Response: &AcceptResponse{Barrier: 5, First: 12, Outcomes: []Outcome{Accepted, Rejected}}},
 		{Response: &wire.StartMessageMoveTaskResponse{TaskHandle: "handle"}},
 		{Response: &wire.CancelMessageMoveTaskResponse{ApproximateNumberOfMessagesMoved: 300}},
 		{Response: &wire.ListMessageMoveTasksResponse{Results: []wire.MoveTaskResult{{
@@ -299,9 +299,9 @@ func goldenResults() []Result {
 		}}}},
 		{Response: &Users{Version: 300, Document: "who"}},
 		{Response: &Nodes{Version: 300, Document: "where"}},
-		{Response: &Elsewhere{Cut: 5}},
+		{Response: &Redirect{Barrier: 5}},
 		{Response: &Listing{Names: []string{"a", "b"}, Next: "b", Shards: 300}},
-		{Response: &ArriveResponse{Cut: 5, Came: 300, After: "m1"}},
+		{Response: &IngestResponse{Barrier: 5, Ingested: 300, After: "m1"}},
 	}
 }
 

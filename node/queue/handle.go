@@ -81,7 +81,7 @@ const (
 func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Error) {
 	h, ok := parseHandle(text)
 	if !ok {
-		return nil, foreign, wire.NotAHandle(text)
+		return nil, foreign, wire.InvalidReceiptHandle(text)
 	}
 	if h.nonce != q.nonce {
 		m.probe(probeForeignHandle)

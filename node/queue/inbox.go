@@ -27,8 +27,8 @@ func (b *inbox) next() uint64 { return b.first + uint64(len(b.outcomes)) }
 // From format 2 on, a command that resends known transfers adds no new transfers of a move task: its sender does not know the earlier
 // outcomes yet, and may have to withdraw the later messages.
 func (m *Machine) accept(cmd *AcceptCommand) Result {
-	if len(cmd.Moves) == 0 {
-		return Result{Response: &AcceptResponse{Cut: m.barrier, First: cmd.First}}
+	if len(cmd.Transfers) == 0 {
+		return Result{Response: &AcceptResponse{Barrier: m.barrier, First: cmd.First}}
 	}
 	box := m.inbox(cmd.From)
 	if cmd.First > box.next() {
@@ -41,30 +41,30 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		box.first = cmd.First
 	}
 	repeats := cmd.First < box.next()
-	for i := range cmd.Moves {
+	for i := range cmd.Transfers {
 		if cmd.First+uint64(i) < box.next() {
 			m.probe(probeAcceptedBefore)
 			continue
 		}
-		if repeats && cmd.Moves[i].Reason == Redrive && m.isSince(secondFormat) {
+		if repeats && cmd.Transfers[i].Reason == Redrive && m.isSince(secondFormat) {
 			break
 		}
-		place := m.place(cmd.Moves[i].Target)
-		if place == OnLeave {
+		place := m.place(cmd.Transfers[i].Target)
+		if place == Frozen {
 			break // it waits for that
 		}
-		outcome := Passed
+		outcome := Forwarded
 		switch {
-		case place == Here, cmd.Moves[i].Target == "":
-			outcome = m.acceptTransfer(&cmd.Moves[i])
-		case cmd.Moves[i].Reason == Restored: // its sender counts messages by their first shards
-			m.appendToOutbox(&outboxEntry{Move: cmd.Moves[i]}, m.config.next(cmd.Moves[i].Target))
+		case place == Here, cmd.Transfers[i].Target == "":
+			outcome = m.acceptTransfer(&cmd.Transfers[i])
+		case cmd.Transfers[i].Reason == Restored: // its sender counts messages by their first shards
+			m.appendToOutbox(&outboxEntry{Transfer: cmd.Transfers[i]}, m.config.next(cmd.Transfers[i].Target))
 			outcome = Accepted
 		}
 		box.outcomes = append(box.outcomes, outcome)
 	}
 	m.put(shardKey(m.key[:0], classInbox, box.from), box)
-	return Result{Response: &AcceptResponse{Cut: m.barrier, First: box.first, Outcomes: slices.Clone(box.outcomes)}}
+	return Result{Response: &AcceptResponse{Barrier: m.barrier, First: box.first, Outcomes: slices.Clone(box.outcomes)}}
 }
 
 func compareInbox(b inbox, from uint32) int { return int(int64(b.from) - int64(from)) }
@@ -87,7 +87,7 @@ func (m *Machine) inbox(from uint32) *inbox {
 }
 
 // taker is the queue that takes a message from another shard; nil if there is none, or if it takes no dead letters of the source.
-func (m *Machine) taker(move *Move) *queue {
+func (m *Machine) taker(move *Transfer) *queue {
 	q, ok := m.names.Get(move.Target)
 	if !ok || move.Reason == DeadLetter && !m.allows(q, move.Source) {
 		return nil
@@ -96,11 +96,11 @@ func (m *Machine) taker(move *Move) *queue {
 }
 
 // acceptTransfer adds a message to its queue, if that takes it.
-func (m *Machine) acceptTransfer(move *Move) Outcome {
+func (m *Machine) acceptTransfer(move *Transfer) Outcome {
 	q := m.taker(move)
 	if q == nil {
 		m.probe(probeMoveRejected)
-		return Refused
+		return Rejected
 	}
 	r := move.record
 	switch move.Reason {

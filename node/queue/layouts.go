@@ -104,7 +104,7 @@ func layoutChangeBatch(c *codec.Coder, r *wire.ChangeMessageVisibilityBatchReque
 
 func layoutTick(*codec.Coder, *TickCommand) {}
 
-func layoutBarrier(c *codec.Coder, r *CutCommand) { c.Uint(&r.Number) }
+func layoutBarrier(c *codec.Coder, r *BarrierCommand) { c.Uint(&r.Number) }
 
 func layoutPutUsers(c *codec.Coder, r *PutUsersCommand) { layoutUsers(c, &r.Users) }
 
@@ -152,27 +152,27 @@ func layoutAccept(c *codec.Coder, r *AcceptCommand) {
 	const least = 24 // bytes that a move takes
 	c.Uint32(&r.From)
 	c.Uint32(&r.To)
-	c.Uint(&r.Cut)
+	c.Uint(&r.Barrier)
 	c.Uint(&r.First)
-	codec.List(c, &r.Moves, least, maxTransfers, func(c *codec.Coder, v *Move) { v.code(c) })
+	codec.List(c, &r.Transfers, least, maxTransfers, func(c *codec.Coder, v *Transfer) { v.code(c) })
 }
 
 func layoutSplit(c *codec.Coder, r *SplitCommand) {
 	c.Uint32(&r.Shards)
-	c.Bool(&r.Leave)
+	c.Bool(&r.Migrate)
 }
 
-func layoutCutover(c *codec.Coder, r *LeftCommand) {
-	c.Uint(&r.Cut)
+func layoutCutover(c *codec.Coder, r *CutoverCommand) {
+	c.Uint(&r.Barrier)
 	c.Uint(&r.Number)
 }
 
-func layoutIngest(c *codec.Coder, r *ArriveCommand) {
+func layoutIngest(c *codec.Coder, r *IngestCommand) {
 	pair := func(c *codec.Coder, a, b *string) {
 		c.String(a)
 		c.String(b)
 	}
-	c.Uint(&r.Cut)
+	c.Uint(&r.Barrier)
 	c.Uint(&r.Number)
 	c.Time(&r.Since)
 	c.String(&r.After)
@@ -187,7 +187,7 @@ func layoutIngest(c *codec.Coder, r *ArriveCommand) {
 
 func layoutSettle(c *codec.Coder, r *SettleCommand) {
 	c.Uint32(&r.To)
-	c.Uint(&r.Cut)
+	c.Uint(&r.Barrier)
 	c.Uint(&r.First)
 	codeOutcomes(c, &r.Outcomes)
 }

@@ -28,8 +28,8 @@ type Config struct {
 	PageKeys int
 	// Users, if set, receives the user database when the machine is opened and whenever the database changes.
 	Users func(Users)
-	// Mark, if set, receives the name of each coverage probe that the machine reaches; see [Probes].
-	Mark func(name string)
+	// Probe, if set, receives the name of each coverage probe that the machine reaches; see [Probes].
+	Probe func(name string)
 }
 
 // defaultPageKeys is the default of Config.PageKeys.
@@ -72,7 +72,7 @@ type Machine struct {
 
 	// For the command that is being applied: whether somebody waits for its result, and the dead letters that it moved to another shard.
 	want      bool
-	departure Departure
+	departure OutboxPosition
 
 	coder      codec.Coder // buffers, like those below
 	key, value []byte
@@ -131,7 +131,7 @@ func (m *Machine) Begin(s Stamp) {
 	m.random.Seed(s.key())
 	m.format = s.Format
 	m.changes.shard = true
-	m.barrier = max(m.barrier, s.Cut)
+	m.barrier = max(m.barrier, s.Barrier)
 	if s.Limits != m.limits {
 		m.limits = s.Limits
 		m.names.Scan(func(_ string, q *queue) bool {
@@ -148,12 +148,12 @@ func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.err != nil {
 		return broken()
 	}
-	m.want, m.departure = want, Departure{}
+	m.want, m.departure = want, OutboxPosition{}
 	result := m.run(cmd)
 	if m.err != nil {
 		return broken()
 	}
-	result.Departed = m.departure
+	result.Transferred = m.departure
 	return result
 }
 
@@ -167,7 +167,7 @@ func (m *Machine) run(req wire.Request) Result {
 		return c.shard(m, req)
 	}
 	if m.place(req.Queue()) != Here {
-		return Result{Response: m.Elsewhere()}
+		return Result{Response: m.Redirect()}
 	}
 	q, ok := m.names.Get(req.Queue())
 	if !ok {

@@ -45,7 +45,7 @@ func filled(t *testing.T) (*Machine, *memoryStore) {
 		Name:  wire.AttrRedrivePolicy,
 		Value: wire.RedrivePolicy{TargetARN: wire.QueueARN("r", "0", "elsewhere"), MaxReceiveCount: 1}.String(),
 	}}}, receive, receive)
-	round(m, 2500, send("last", 0), &AcceptCommand{From: 1, Moves: []Move{{Target: "none", Reason: DeadLetter}}},
+	round(m, 2500, send("last", 0), &AcceptCommand{From: 1, Transfers: []Transfer{{Target: "none", Reason: DeadLetter}}},
 		&wire.StartMessageMoveTaskRequest{Source: "poisoned", DestinationARN: wire.QueueARN("r", "0", "a")})
 	fillFIFO(m)
 	round(m, 2500, &PutUsersCommand{Users: Users{1, "who"}})

@@ -59,7 +59,7 @@ func manyGroups(t *rapid.T) (groups []string) {
 func (p *pair) prospect(req *wire.ReceiveMessageRequest) (least, most int) {
 	m, asked := p.both[0], int(req.MaxNumberOfMessages.Or(1))
 	id, found := m.Lookup(req.Name)
-	if !found || m.Repeats(req) || m.queues[id].redrive.target != "" {
+	if !found || m.IsRetry(req) || m.queues[id].redrive.target != "" {
 		return 0, wire.MaxReceiveMessages
 	}
 	least = min(m.Visible(id), asked)

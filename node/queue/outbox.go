@@ -47,7 +47,7 @@ type outboxEntry struct {
 	ordinal uint64
 	stays   bool   // see state.stays
 	task    uint64 // number of the move task; 0 if there is none
-	Move
+	Transfer
 }
 
 // Code implements codec.Record.
@@ -58,7 +58,7 @@ func (o *outboxEntry) Code(c *codec.Coder) {
 	c.Uint(&o.ordinal)
 	c.Bool(&o.stays)
 	c.Uint(&o.task)
-	o.Move.code(c)
+	o.Transfer.code(c)
 }
 
 // startTransfer puts a message that was taken out of its queue into the outbox for the target's shard. In a FIFO queue the message
@@ -81,12 +81,12 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	m.outboxes.transfers++
 	m.changes.outboxes = true
 	if o.Reason == DeadLetter {
-		m.departure = Departure{box.to, box.next}
+		m.departure = OutboxPosition{box.to, box.next}
 	}
 }
 
 // Settled reports whether all transfers before an outbox position are settled, so that each message has arrived or returned.
-func (m *Machine) Settled(d Departure) bool {
+func (m *Machine) Settled(d OutboxPosition) bool {
 	return m.outboxTo(d.To).first >= d.Next
 }
 
@@ -107,8 +107,8 @@ func (m *Machine) outbox(to uint32) *outbox {
 	return &m.outboxes.boxes[i]
 }
 
-// Handovers returns the shards to which there are unsettled transfers, in ascending order.
-func (m *Machine) Handovers() (shards []uint32) {
+// TransferTargets returns the shards to which there are unsettled transfers, in ascending order.
+func (m *Machine) TransferTargets() (shards []uint32) {
 	for _, b := range m.outboxes.boxes {
 		if b.first < b.next && !m.isCuttingOver(b.to) {
 			shards = append(shards, b.to)
@@ -117,19 +117,19 @@ func (m *Machine) Handovers() (shards []uint32) {
 	return shards
 }
 
-// Handover returns a command with the oldest unsettled transfers to a shard, or nil if there are none. The command has at least one
+// NextTransfers returns a command with the oldest unsettled transfers to a shard, or nil if there are none. The command has at least one
 // message, and otherwise at most maxBytes. The caller must retry it until it gets a response, and settle that response before it asks
 // for more.
-func (m *Machine) Handover(to uint32, maxBytes int) *AcceptCommand {
+func (m *Machine) NextTransfers(to uint32, maxBytes int) *AcceptCommand {
 	box := m.outboxTo(to)
 	if m.err != nil || box.first == box.next {
 		return nil
 	}
-	cmd := &AcceptCommand{From: m.config.Shard, To: to, Cut: m.barrier, First: box.first}
+	cmd := &AcceptCommand{From: m.config.Shard, To: to, Barrier: m.barrier, First: box.first}
 	size := 0
 	m.each(outboxEntryKey(nil, to, box.first), outboxEntryKey(nil, to, box.next), func(_, value []byte) (bool, error) {
 		size += len(value)
-		if len(cmd.Moves) > 0 && size > maxBytes || len(cmd.Moves) == maxTransfers {
+		if len(cmd.Transfers) > 0 && size > maxBytes || len(cmd.Transfers) == maxTransfers {
 			return false, nil
 		}
 		var o outboxEntry
@@ -138,7 +138,7 @@ func (m *Machine) Handover(to uint32, maxBytes int) *AcceptCommand {
 			m.probe(probeWithdrawn)
 			o.Target = "" // no queue has this name
 		}
-		cmd.Moves = append(cmd.Moves, o.Move)
+		cmd.Transfers = append(cmd.Transfers, o.Transfer)
 		return true, err
 	})
 	if m.err != nil {
@@ -182,9 +182,9 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 		m.store.Delete(outboxEntryKey(m.key[:0], box.to, box.first))
 		box.first++
 		m.changes.outboxes = true
-		if outcome == Passed {
+		if outcome == Forwarded {
 			outcome = m.forward(&o, cmd.To)
-			if box = m.outbox(cmd.To); outcome == Passed { // the boxes may have moved in memory
+			if box = m.outbox(cmd.To); outcome == Forwarded { // the boxes may have moved in memory
 				continue
 			}
 		}
@@ -242,8 +242,8 @@ func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	m.makeVisible(q, s)
 }
 
-// Departure is a position in the outbox for shard To: it covers the transfers numbered below Next. The zero value covers none.
-type Departure struct {
+// OutboxPosition is a position in the outbox for shard To: it covers the transfers numbered below Next. The zero value covers none.
+type OutboxPosition struct {
 	To   uint32
 	Next uint64
 }

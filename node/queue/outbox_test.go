@@ -10,9 +10,9 @@ import (
 )
 
 func TestMovesThatCannotBeStopTheMachine(t *testing.T) {
-	move := Move{Target: "none", Reason: DeadLetter}
+	move := Transfer{Target: "none", Reason: DeadLetter}
 	cases := map[string]wire.Request{
-		"accepted with a gap before":  &AcceptCommand{From: 1, First: 2, Moves: []Move{move}},
+		"accepted with a gap before":  &AcceptCommand{From: 1, First: 2, Transfers: []Transfer{move}},
 		"settled before they are due": &SettleCommand{To: 1, First: 1, Outcomes: []Outcome{Accepted}},
 		"settled though never made":   &SettleCommand{To: 1, First: 0, Outcomes: []Outcome{Accepted, Accepted}},
 		"settled in another shard":    &SettleCommand{To: 7, First: 0, Outcomes: []Outcome{Accepted}},
@@ -33,14 +33,14 @@ func TestATransferThatCannotBeReadStopsTheMachine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cmd := m.Handover(1, 1); cmd == nil || len(cmd.Moves) != 1 {
+	if cmd := m.NextTransfers(1, 1); cmd == nil || len(cmd.Transfers) != 1 {
 		t.Errorf("transfer %+v", cmd)
 	}
-	if cmd := m.Handover(2, 1); cmd != nil {
+	if cmd := m.NextTransfers(2, 1); cmd != nil {
 		t.Errorf("transfer %+v to a shard that nothing goes to", cmd)
 	}
 	broken.broken = true
-	if cmd := m.Handover(1, 1); cmd != nil || !errors.Is(m.Err(), disk.ErrIO) {
+	if cmd := m.NextTransfers(1, 1); cmd != nil || !errors.Is(m.Err(), disk.ErrIO) {
 		t.Errorf("transfer %+v, error %v", cmd, m.Err())
 	}
 }

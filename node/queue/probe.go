@@ -1,7 +1,7 @@
 package queue
 
-// Marks lists the coverage probes of this package: rare situations that a simulation sweep is expected to reach. See [Config].
-var Marks = [...]string{
+// Probes lists the coverage probes of this package: rare situations that a simulation sweep is expected to reach. See [Config].
+var Probes = [...]string{
 	probeDuplicate, probeDedupReused, probeAttemptRetried, probeNotRetryable, probeAttemptOver, probeExpiredHandle, probeDelayIncreased,
 	probeSweepEnded, probeGroupsForgotten, probeStepEnded, probeManySteps,
 	probeStaleHandle, probeGoneHandle, probeForeignHandle, probeInFlightLimit, probeInFlightExceeded, probeHiddenAgain,
@@ -73,7 +73,7 @@ const (
 )
 
 func (m *Machine) probe(name string) {
-	if m.config.Mark != nil {
-		m.config.Mark(name)
+	if m.config.Probe != nil {
+		m.config.Probe(name)
 	}
 }

@@ -11,14 +11,14 @@ import (
 func (m *Machine) Read(req wire.Request) Result {
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		if m.place(r.Name) != Here {
-			return Result{Response: m.Elsewhere()}
+			return Result{Response: m.Redirect()}
 		}
 		if q, ok := m.names.Get(r.Name); ok {
 			return m.receiveNothing(q, r)
 		}
 		return rejected(wire.NoSuchQueue())
 	}
-	if !Reads(req) {
+	if !IsRead(req) {
 		return unsupported(req)
 	}
 	return m.run(req)

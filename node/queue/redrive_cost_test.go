@@ -85,8 +85,8 @@ func TestAStepOfAMoveTaskReadsLittleMoreThanItMoves(t *testing.T) {
 					t.Errorf("a step moved %d messages and read %d records", moved, read)
 				}
 				if c.outboxes.pending() > 400 { // the other shard is slow to answer
-					cmd := c.Handover(1, 1<<20)
-					c.apply(&SettleCommand{To: 1, First: cmd.First, Outcomes: slices.Repeat([]Outcome{Accepted}, len(cmd.Moves))})
+					cmd := c.NextTransfers(1, 1<<20)
+					c.apply(&SettleCommand{To: 1, First: cmd.First, Outcomes: slices.Repeat([]Outcome{Accepted}, len(cmd.Transfers))})
 				}
 			}
 		})

@@ -77,7 +77,7 @@ func TestAMoveTaskKeepsTheOrderOfGroups(t *testing.T) {
 // archived are the messages of an archive in its order, by queue and group.
 func (w *twoShards) archived(t *rapid.T) map[string]map[string][]int {
 	queues := map[string]map[string][]int{}
-	add := func(a *ArchivedMessage) bool {
+	add := func(a *BackupMessage) bool {
 		if queues[a.Queue] == nil {
 			queues[a.Queue] = map[string][]int{}
 		}
@@ -85,14 +85,14 @@ func (w *twoShards) archived(t *rapid.T) map[string]map[string][]int {
 		queues[a.Queue][a.Group] = append(queues[a.Queue][a.Group], n)
 		return true
 	}
-	archive, err := NewArchive(w.machines[:])
+	archive, err := NewBackup(w.machines[:])
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range w.machines {
-		m.ArchiveQueues(func(q ArchivedQueue) { archive.Queue(m, q.Name, add) })
+		m.BackupQueues(func(q BackupQueue) { archive.Queue(m, q.Name, add) })
 	}
-	archive.Moving(func(a *ArchivedMessage) { add(a) })
+	archive.InTransfer(func(a *BackupMessage) { add(a) })
 	return queues
 }
 

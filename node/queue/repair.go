@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Damage describes what one queue lost to corruption.
-type Damage struct {
+// Corruption describes what one queue lost to corruption.
+type Corruption struct {
 	// Queue is the name of the queue, or its number, such as "#7", if the name is lost. It is empty for messages that were on their way
 	// to other shards.
 	Queue string `json:"queue"`
@@ -22,13 +22,13 @@ type Damage struct {
 }
 
 // shifts says that a message of an ordinal may have had another one.
-func (d Damage) shifts(ordinal uint64) bool { return d.shifted > 0 && ordinal >= d.shifted }
+func (d Corruption) shifts(ordinal uint64) bool { return d.shifted > 0 && ordinal >= d.shifted }
 
-// IsVague reports whether it may be impossible to tell which message a delete in the log refers to.
-func (d Damage) IsVague() bool { return d.Lost == Unknown || d.shifted > 0 }
+// IsAmbiguous reports whether it may be impossible to tell which message a delete in the log refers to.
+func (d Corruption) IsAmbiguous() bool { return d.Lost == Unknown || d.shifted > 0 }
 
-// IsNameless reports whether the corruption may have destroyed the name of a queue.
-func (d Damage) IsNameless() bool {
+// MayHaveLostName reports whether the corruption may have destroyed the name of a queue.
+func (d Corruption) MayHaveLostName() bool {
 	return d.Found || d.Lost == Unknown && (d.Queue == "" || strings.HasPrefix(d.Queue, "#"))
 }
 
@@ -36,7 +36,7 @@ func (d Damage) IsNameless() bool {
 const Unknown = -1
 
 // String describes the loss, without the queue's name.
-func (d Damage) String() string {
+func (d Corruption) String() string {
 	switch {
 	case d.Found:
 		return "created to hold the messages of a queue whose name was lost"
@@ -58,7 +58,7 @@ func (d Damage) String() string {
 type repair struct {
 	*Machine
 	transfers []outboxEntry // in transfer to other shards
-	hit       []Damage
+	hit       []Corruption
 	commit    func()
 	puts      int // messages since the last commit
 }
@@ -72,7 +72,7 @@ type repair struct {
 //
 // Ordinals, nonces and tokens stay, so that receipt handles stay valid. Intact queues do not change. Repair calls commit from
 // time to time. Then the store may write its batch.
-func Repair(store Store, config Config, commit func()) ([]Damage, error) {
+func Repair(store Store, config Config, commit func()) ([]Corruption, error) {
 	r, corrupt := beginRepair(store, config)
 	r.commit = commit
 	for _, q := range corrupt {
@@ -85,7 +85,7 @@ func Repair(store Store, config Config, commit func()) ([]Damage, error) {
 }
 
 // Examine returns the queues that Repair would rebuild. It writes to the store's batch, which the caller must discard.
-func Examine(store Store, config Config) ([]Damage, error) {
+func Examine(store Store, config Config) ([]Corruption, error) {
 	r, corrupt := beginRepair(store, config)
 	for _, q := range corrupt {
 		old, expected := r.counted(q)
@@ -123,7 +123,7 @@ func (r *repair) counted(q *queue) (old *queue, messages int) {
 
 // note adds a corrupt queue to the result.
 func (r *repair) note(q *queue, expected, found int) {
-	hit := Damage{Queue: q.name, Lost: expected - found}
+	hit := Corruption{Queue: q.name, Lost: expected - found}
 	if expected == Unknown {
 		hit.Lost = Unknown
 	}
@@ -155,7 +155,7 @@ func (r *repair) repairOutboxes() {
 		}
 	}
 	if missing > 0 {
-		r.hit = append(r.hit, Damage{Lost: missing})
+		r.hit = append(r.hit, Corruption{Lost: missing})
 	}
 	if len(r.outboxes.boxes) > 0 {
 		r.put(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
@@ -174,7 +174,7 @@ func (r *repair) dropStale() {
 				return nil
 			}
 			if stale = append(stale, bytes.Clone(key)); class == classCounts {
-				r.hit = append(r.hit, Damage{Queue: fmt.Sprintf("#%d", id), Lost: Unknown})
+				r.hit = append(r.hit, Corruption{Queue: fmt.Sprintf("#%d", id), Lost: Unknown})
 			}
 			return nil
 		})

@@ -12,9 +12,9 @@ import (
 // consume different random numbers. Receives then issue different tokens, even in intact queues, while later commands in the log still
 // carry the original ones. Replay matches the two.
 type Replay struct {
-	Hit []Damage
-	// Remade are the queues whose records were lost, so it is unknown which sends they originally rejected.
-	Remade []string
+	Corrupt []Corruption
+	// Recreated are the queues whose records were lost, so it is unknown which sends they originally rejected.
+	Recreated []string
 
 	entries []replayedEntry
 	earlier map[uint64]uint64 // receipts' tokens by those of the next receipt of the same message in the same entry
@@ -65,22 +65,22 @@ func (r *Replay) noteDelete(m *Machine, queueName, text string) {
 
 // isOther says whether a message that seems to repeat an earlier one is another, because that may have been rejected at first.
 func (r *Replay) isOther(m *Machine, q *queue, earlier uint64, body string) bool {
-	return r != nil && slices.Contains(r.Remade, q.name) && m.exists(q, earlier) && m.readMessage(q, earlier).body != body
+	return r != nil && slices.Contains(r.Recreated, q.name) && m.exists(q, earlier) && m.readMessage(q, earlier).body != body
 }
 
 // mayBeAnother says that a message of this ordinal may have had another one at first.
 func (r *Replay) mayBeAnother(q *queue, ordinal uint64) bool {
-	return slices.ContainsFunc(r.Hit, func(d Damage) bool {
+	return slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
 		return d.Queue == q.name && (d.Lost == Unknown || d.shifts(ordinal))
 	})
 }
 
-// Spares reports whether a logged delete must be skipped because it might now hit the wrong message: once a duplicate has become a
+// SkipsDelete reports whether a logged delete must be skipped because it might now hit the wrong message: once a duplicate has become a
 // message, all later ordinals have shifted. Delivering a message again is better than losing one.
-func (r *Replay) Spares(m *Machine, queueName, receipt string) bool {
+func (r *Replay) SkipsDelete(m *Machine, queueName, receipt string) bool {
 	q, ok := m.names.Get(queueName)
 	h, isHandle := parseHandle(receipt)
-	return ok && isHandle && q.nonce == h.nonce && slices.ContainsFunc(r.Hit, func(d Damage) bool {
+	return ok && isHandle && q.nonce == h.nonce && slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
 		return d.Queue == queueName && d.shifts(h.ordinal)
 	})
 }
@@ -158,15 +158,15 @@ func (r *Replay) effective() (all []handle) {
 	return all
 }
 
-// Remove deletes the records of messages in corrupt queues whose logged deletes had no effect in the replay, and reports whether there
+// ApplyMissedDeletes deletes the records of messages in corrupt queues whose logged deletes had no effect in the replay, and reports whether there
 // were any. Another Repair must follow. Messages that came from other queues are kept, because their ordinals may have changed.
-func (r *Replay) Remove(store Store) (found bool, err error) {
+func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 	m, err := Open(store, Config{})
 	if err != nil {
 		return false, err
 	}
 	corrupt := map[uint64]*queue{} // by nonce
-	for _, d := range r.Hit {
+	for _, d := range r.Corrupt {
 		if q, ok := m.names.Get(d.Queue); ok {
 			corrupt[q.nonce] = q
 		}
@@ -189,7 +189,7 @@ func (r *Replay) repairIngested(m *Machine, q *queue, since wire.Time) bool {
 	damage := one.problem(q)
 	if damage != nil {
 		one.rebuild(q)
-		r.Hit = append(r.Hit, one.hit...)
+		r.Corrupt = append(r.Corrupt, one.hit...)
 	}
 	m.now = now
 	return damage != nil

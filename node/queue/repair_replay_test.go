@@ -57,7 +57,7 @@ func TestTheLogFindsMessagesByTheTokensThatItKnows(t *testing.T) {
 
 // The first of two sends with an id may have been refused when the queue still had its record.
 func TestARemadeQueueTakesAnotherMessageWithTheSameID(t *testing.T) {
-	m, replay := newMachine(newMemoryStore(), Config{}), &Replay{Remade: []string{"q.fifo"}}
+	m, replay := newMachine(newMemoryStore(), Config{}), &Replay{Recreated: []string{"q.fifo"}}
 	create := createFIFO()
 	create.QueueName = "q.fifo"
 	round(m, 1000, create)
@@ -80,14 +80,14 @@ func TestAQueueArrivesWithoutWhatWasLostOnTheWay(t *testing.T) {
 	for range 3 {
 		round(parent, 1000, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageGroupID: "g"}})
 	}
-	round(parent, 1000, &SplitCommand{Shards: 2, Leave: true})
+	round(parent, 1000, &SplitCommand{Shards: 2, Migrate: true})
 	round(parent, 1000, &CopyCommand{QueueName: "q"})
-	round(parent, 1000, &LeaveCommand{})
+	round(parent, 1000, &FreezeCommand{})
 
 	store := newMemoryStore()
 	m, after := newMachine(store, Config{Shard: 1}), ""
 	for isWhole := false; !isWhole; {
-		part, _ := parent.Leaving(after, 1)
+		part, _ := parent.NextChunk(after, 1)
 		if after, isWhole = part.Until, part.Last; isWhole {
 			for _, key := range keysOf(store) {
 				if key[8] == classMessage || key[8] == classTurn {

@@ -105,11 +105,11 @@ func TestWhatALostMoveTaskHasSentIsNotANewOnes(t *testing.T) {
 func TestARepairedMachineGoesOnWithMovesWhoseNumbersItHasLost(t *testing.T) {
 	m, _ := repaired(t, newMemoryStore(), Config{ShardOf: elsewhere})
 	for _, cmd := range []wire.Request{
-		&AcceptCommand{From: 1, First: 7, Moves: []Move{{Target: "gone", Reason: DeadLetter}}},
-		&SettleCommand{To: 1, First: 5, Outcomes: []Outcome{Accepted, Refused}},
+		&AcceptCommand{From: 1, First: 7, Transfers: []Transfer{{Target: "gone", Reason: DeadLetter}}},
+		&SettleCommand{To: 1, First: 5, Outcomes: []Outcome{Accepted, Rejected}},
 		&SettleCommand{To: 1, First: 9, Outcomes: []Outcome{Accepted}},
 	} {
-		m.RejoinMoves(cmd)
+		m.AlignTransfers(cmd)
 		if round(m, 1000, cmd); m.Err() != nil {
 			t.Fatalf("%s: %v", cmd.Action(), m.Err())
 		}
@@ -117,7 +117,7 @@ func TestARepairedMachineGoesOnWithMovesWhoseNumbersItHasLost(t *testing.T) {
 }
 
 // repaired opens a store that has been repaired.
-func repaired(t interface{ Fatal(...any) }, store Store, config Config) (*Machine, []Damage) {
+func repaired(t interface{ Fatal(...any) }, store Store, config Config) (*Machine, []Corruption) {
 	hit, err := Repair(store, config, func() {})
 	if err != nil {
 		t.Fatal("repair: ", err)

@@ -2,9 +2,9 @@ package queue
 
 import "sqsd/wire"
 
-// RejoinMoves must be called before each log command is applied to a repaired machine. It aligns the transfer numbers with the command,
+// AlignTransfers must be called before each log command is applied to a repaired machine. It aligns the transfer numbers with the command,
 // because the machine may have lost them or may not have repeated every transfer.
-func (m *Machine) RejoinMoves(cmd wire.Request) {
+func (m *Machine) AlignTransfers(cmd wire.Request) {
 	switch cmd := cmd.(type) {
 	case *AcceptCommand:
 		if in := m.inbox(cmd.From); cmd.First > in.next() {
@@ -33,9 +33,9 @@ func (m *Machine) renumber(b *outbox, first uint64) {
 	m.changes.outboxes = true
 }
 
-// JoinMoves makes the shards of a node agree on their transfer numbers after one side has lost them. It also discards partly ingested
+// ReconcileTransfers makes the shards of a node agree on their transfer numbers after one side has lost them. It also discards partly ingested
 // queues, whose copy then starts again. Every shard must have applied its whole log.
-func JoinMoves(shards []Store) error {
+func ReconcileTransfers(shards []Store) error {
 	for _, store := range shards {
 		m := newMachine(store, Config{})
 		if m.get(classKey(nil, shardKeyspace, classSplit), &m.split); m.split.arriving.number != 0 {
@@ -85,4 +85,4 @@ func (m *Machine) skipTo(b *outbox, next uint64) {
 }
 
 // fillerTransfer is a move that no queue accepts.
-func fillerTransfer() *outboxEntry { return &outboxEntry{Move: Move{Reason: DeadLetter}} }
+func fillerTransfer() *outboxEntry { return &outboxEntry{Transfer: Transfer{Reason: DeadLetter}} }

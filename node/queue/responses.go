@@ -12,8 +12,8 @@ import (
 type Result struct {
 	Response wire.Response
 	Err      *wire.Error
-	// Departed covers the dead letters that a receive sent to another shard. It is not part of the encoded response.
-	Departed Departure
+	// Transferred covers the dead letters that a receive sent to another shard. It is not part of the encoded response.
+	Transferred OutboxPosition
 }
 
 // responseType pairs a type of response with its encoding in frames. A code never changes its meaning.
@@ -54,7 +54,7 @@ var responseTypes = [...]responseType{
 		layoutPage(c, &r.QueueURLs, &r.NextToken)
 	}),
 	newResponseType(13, func(c *codec.Coder, r *AcceptResponse) {
-		c.Uint(&r.Cut)
+		c.Uint(&r.Barrier)
 		c.Uint(&r.First)
 		codeOutcomes(c, &r.Outcomes)
 	}),
@@ -71,14 +71,14 @@ var responseTypes = [...]responseType{
 	}),
 	newResponseType(18, layoutUsers),
 	newResponseType(19, layoutNodes),
-	newResponseType(20, func(c *codec.Coder, r *Elsewhere) { c.Uint(&r.Cut) }),
+	newResponseType(20, func(c *codec.Coder, r *Redirect) { c.Uint(&r.Barrier) }),
 	newResponseType(21, func(c *codec.Coder, r *Listing) {
 		layoutPage(c, &r.Names, &r.Next)
 		c.Uint32(&r.Shards)
 	}),
-	newResponseType(22, func(c *codec.Coder, r *ArriveResponse) {
-		c.Uint(&r.Cut)
-		c.Uint(&r.Came)
+	newResponseType(22, func(c *codec.Coder, r *IngestResponse) {
+		c.Uint(&r.Barrier)
+		c.Uint(&r.Ingested)
 		c.String(&r.After)
 	}),
 }

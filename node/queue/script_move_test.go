@@ -36,7 +36,7 @@ func scriptNext(queueName string, shard uint32) uint32 {
 // useFor uses the shard that has a queue, or would get it.
 func (s *script) useFor(queueName string) {
 	shard := scriptShard(queueName)
-	if s.machines[0].place(queueName) == Left {
+	if s.machines[0].place(queueName) == Migrated {
 		shard = 1
 	}
 	s.use(shard)
@@ -45,17 +45,17 @@ func (s *script) useFor(queueName string) {
 // leave lets the queues that belong to shard 1 go there, one after the other.
 func (s *script) leave() (out string) {
 	s.copy()
-	for part, to := s.machine.Leaving("", 1<<20); part != nil; part, to = s.machine.Leaving("", 1<<20) {
+	for part, to := s.machine.NextChunk("", 1<<20); part != nil; part, to = s.machine.NextChunk("", 1<<20) {
 		name := s.machine.split.name
-		if part.IsAhead() {
-			s.apply(&LeaveCommand{})
+		if part.IsPrecopy() {
+			s.apply(&FreezeCommand{})
 			continue
 		}
 		s.use(to)
-		came := s.apply(part).Response.(*ArriveResponse).Came
+		came := s.apply(part).Response.(*IngestResponse).Ingested
 		s.use(0)
-		s.apply(&LeftCommand{Number: came})
-		if part.Brings() {
+		s.apply(&CutoverCommand{Number: came})
+		if part.IsFinal() {
 			out += name + " has left\n"
 		}
 		s.copy()
@@ -66,8 +66,8 @@ func (s *script) leave() (out string) {
 // copy begins to copy the next queue.
 func (s *script) copy() {
 	s.use(0)
-	s.apply(&SplitCommand{Shards: 2, Leave: true})
-	if _, name := s.machine.ToLeave(); name != "" {
+	s.apply(&SplitCommand{Shards: 2, Migrate: true})
+	if _, name := s.machine.PendingMigrations(); name != "" {
 		s.apply(&CopyCommand{QueueName: name})
 	}
 }
@@ -80,7 +80,7 @@ func (s *script) openAll() {
 	for i := range s.machines {
 		m, err := Open(s.stores[i], Config{
 			Account: "000000000000", Region: "local", Shard: uint32(i), ShardOf: scriptShard, NextShard: scriptNext,
-			Mark: func(name string) { s.probes[name] = true },
+			Probe: func(name string) { s.probes[name] = true },
 		})
 		if err != nil {
 			s.t.Fatal(err)
@@ -144,9 +144,9 @@ func (s *script) transferStep(verb string, args scriptArgs) (out string, ok bool
 // pack makes the command that hands over what is in the outbox to the other shard.
 func (s *script) pack(name string, args scriptArgs) string {
 	to := 1 - s.machine.config.Shard
-	cmd := s.machine.Handover(to, args.number("bytes", 1<<20))
-	if (cmd != nil) != (len(s.machine.Handovers()) > 0) {
-		return fmt.Sprintf("transfers to %v\n", s.machine.Handovers())
+	cmd := s.machine.NextTransfers(to, args.number("bytes", 1<<20))
+	if (cmd != nil) != (len(s.machine.TransferTargets()) > 0) {
+		return fmt.Sprintf("transfers to %v\n", s.machine.TransferTargets())
 	}
 	delete(s.answers, name)
 	delete(s.commands, name)
@@ -155,8 +155,8 @@ func (s *script) pack(name string, args scriptArgs) string {
 	}
 	s.commands[name] = cmd
 	out := ""
-	for i, m := range cmd.Moves {
-		if slices.Contains(args.words, "quiet") && i > 0 && i < len(cmd.Moves)-1 {
+	for i, m := range cmd.Transfers {
+		if slices.Contains(args.words, "quiet") && i > 0 && i < len(cmd.Transfers)-1 {
 			continue
 		}
 		out += fmt.Sprintf("%d: %s from %s to %s\n", cmd.First+uint64(i), m.record.body, m.Source, m.Target)

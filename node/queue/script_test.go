@@ -62,7 +62,7 @@ func TestScripts(t *testing.T) {
 		})
 		return states.String()
 	})
-	for _, name := range Marks {
+	for _, name := range Probes {
 		if !probes[name] {
 			t.Errorf("no script reaches %q", name)
 		}

@@ -19,7 +19,7 @@ func (m *Machine) sendMessage(q *queue, req *wire.SendMessageRequest) Result {
 
 func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) Result {
 	if err := m.validateBatch(q, req.Entries); err != nil {
-		return rejected(wire.RefuseBatch(err))
+		return rejected(wire.RejectBatch(err))
 	}
 	m.remember(q, req)
 	answer := &wire.SendMessageBatchResponse{}

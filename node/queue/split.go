@@ -49,8 +49,8 @@ func (m *Machine) saveSplit() { m.put(classKey(m.key[:0], shardKeyspace, classSp
 // SplitCommand announces the number of shards.
 type SplitCommand struct {
 	wire.Caller
-	Shards uint32
-	Leave  bool // start migrating the queues that belong to later shards
+	Shards  uint32
+	Migrate bool // start migrating the queues that belong to later shards
 }
 
 // Action names the command in traces.
@@ -62,7 +62,7 @@ func (*SplitCommand) Queue() string { return "" }
 func (m *Machine) learnShards(cmd *SplitCommand) Result {
 	before := m.split
 	m.split.shards = max(m.split.shards, cmd.Shards)
-	if cmd.Leave {
+	if cmd.Migrate {
 		m.split.gives = max(m.split.gives, cmd.Shards)
 	}
 	if m.split != before {
@@ -86,30 +86,30 @@ func (m *Machine) listing(names []string, next string, usual wire.Response) Resu
 	return Result{Response: usual}
 }
 
-// Elsewhere is the response to a request for a queue that has migrated, or is migrating, to a later shard. The request had no effect.
-type Elsewhere struct {
-	Cut uint64 // latest barrier that this shard has passed; the next shard must pass it before it executes the request
+// Redirect is the response to a request for a queue that has migrated, or is migrating, to a later shard. The request had no effect.
+type Redirect struct {
+	Barrier uint64 // latest barrier that this shard has passed; the next shard must pass it before it executes the request
 }
 
-// Elsewhere returns this shard's response for a queue that is no longer here.
-func (m *Machine) Elsewhere() *Elsewhere { return &Elsewhere{m.barrier} }
+// Redirect returns this shard's response for a queue that is no longer here.
+func (m *Machine) Redirect() *Redirect { return &Redirect{m.barrier} }
 
 // Place tells whether this shard serves a queue name.
 type Place byte
 
 // The locations of a queue.
 const (
-	Here    Place = iota
-	OnLeave       // frozen here until the next shard has all of it
-	Left          // permanently on the next shard or a later one
+	Here     Place = iota
+	Frozen         // frozen here until the next shard has all of it
+	Migrated       // permanently on the next shard or a later one
 )
 
 // Place tells whether this shard serves the queue that a request needs.
 func (m *Machine) Place(req wire.Request) Place {
 	if accept, ok := req.(*AcceptCommand); ok {
-		for i := range accept.Moves {
-			if m.place(accept.Moves[i].Target) == OnLeave {
-				return OnLeave
+		for i := range accept.Transfers {
+			if m.place(accept.Transfers[i].Target) == Frozen {
+				return Frozen
 			}
 		}
 		return Here
@@ -130,11 +130,11 @@ func (m *Machine) place(queueName string) Place {
 	t, deleted := m.deletedNames[queueName]
 	switch {
 	case exists && m.isFrozen(q):
-		return OnLeave
+		return Frozen
 	case exists, deleted && m.isBlocked(t), m.config.next(queueName) >= m.split.gives:
 		return Here
 	}
-	return Left
+	return Migrated
 }
 
 // next is the shard to which a queue of a name goes when it leaves this one, behind all shards if it never does.

@@ -18,8 +18,8 @@ func (*CopyCommand) Action() string { return "Copy" }
 // Queue implements wire.Request.
 func (*CopyCommand) Queue() string { return "" }
 
-// ToLeave returns how many queues still have to migrate, and the first one whose copy can start now; next is empty if there is none.
-func (m *Machine) ToLeave() (n int, next string) {
+// PendingMigrations returns how many queues still have to migrate, and the first one whose copy can start now; next is empty if there is none.
+func (m *Machine) PendingMigrations() (n int, next string) {
 	if m.tidy == m.split.gives {
 		return 0, ""
 	}
@@ -82,24 +82,24 @@ func (m *Machine) noteChange(key []byte) {
 	}
 }
 
-// LeaveCommand freezes the queue that is being copied. It is rejected while the queue has messages in transfer, because they may return
+// FreezeCommand freezes the queue that is being copied. It is rejected while the queue has messages in transfer, because they may return
 // to it.
-type LeaveCommand struct{ wire.Caller }
+type FreezeCommand struct{ wire.Caller }
 
 // Action names the command in traces.
-func (*LeaveCommand) Action() string { return "Leave" }
+func (*FreezeCommand) Action() string { return "Leave" }
 
 // Queue implements wire.Request.
-func (*LeaveCommand) Queue() string { return "" }
+func (*FreezeCommand) Queue() string { return "" }
 
-// MayLeave reports whether a [FreezeCommand] would succeed.
-func (m *Machine) MayLeave() bool {
+// CanFreeze reports whether a [FreezeCommand] would succeed.
+func (m *Machine) CanFreeze() bool {
 	q := m.migrating()
 	return q != nil && !m.isFrozen(q) && !m.hasTransfers(q)
 }
 
-func (m *Machine) freezeMigrating(*LeaveCommand) Result {
-	if !m.MayLeave() {
+func (m *Machine) freezeMigrating(*FreezeCommand) Result {
+	if !m.CanFreeze() {
 		return rejected(wire.Errorf(wire.UnsupportedOperation, "No queue is ready for a cutover."))
 	}
 	q := m.migrating()
@@ -118,9 +118,9 @@ func (m *Machine) freeze(q *queue) {
 	q.due = never
 }
 
-// Behind estimates how many changes remain to be copied once the new shard has all keys up to after. It returns math.MaxUint64 if the
+// CopyLag estimates how many changes remain to be copied once the new shard has all keys up to after. It returns math.MaxUint64 if the
 // copy has not reached the change log yet.
-func (m *Machine) Behind(after string) uint64 {
+func (m *Machine) CopyLag(after string) uint64 {
 	if after == "" || after[0] != classChange {
 		return math.MaxUint64
 	}
@@ -130,21 +130,21 @@ func (m *Machine) Behind(after string) uint64 {
 // maxPartKeys bounds the keys of a part, which take time, too.
 const maxPartKeys = 4000
 
-// Leaving returns the chunk of the migrating queue that follows the key after, or nil if no queue is migrating. The chunk has at least
+// NextChunk returns the chunk of the migrating queue that follows the key after, or nil if no queue is migrating. The chunk has at least
 // one key, and otherwise at most maxBytes.
-func (m *Machine) Leaving(after string, maxBytes int) (cmd *ArriveCommand, to uint32) {
+func (m *Machine) NextChunk(after string, maxBytes int) (cmd *IngestCommand, to uint32) {
 	s := &m.split
 	if s.keyspace == 0 || m.err != nil {
 		return nil, 0
 	}
-	cmd, to = &ArriveCommand{Cut: m.barrier, Number: s.left, After: after, Until: after, Last: true}, m.config.next(s.name)
+	cmd, to = &IngestCommand{Barrier: m.barrier, Number: s.left, After: after, Until: after, Last: true}, m.config.next(s.name)
 	q := m.migrating()
 	if q == nil {
 		return cmd, to
 	}
 	cmd.Since = s.since
 	m.addKeys(cmd, maxBytes)
-	if cmd.Last && !cmd.IsAhead() {
+	if cmd.Last && !cmd.IsPrecopy() {
 		cmd.Catalog, cmd.Counts = m.raw(classQueue, q.id), m.raw(classCounts, q.id)
 		for _, t := range q.tasks {
 			cmd.Tasks = append(cmd.Tasks, StoredTask{string(m.coder.Append(nil, t)), string(m.coder.Append(nil, &t.taskProgress))})
@@ -157,7 +157,7 @@ func (m *Machine) Leaving(after string, maxBytes int) (cmd *ArriveCommand, to ui
 }
 
 // addKeys adds the next keys of the queue that is leaving. Of a key that has changed it takes the value of now, and only once.
-func (m *Machine) addKeys(cmd *ArriveCommand, maxBytes int) {
+func (m *Machine) addKeys(cmd *IngestCommand, maxBytes int) {
 	lo, hi := classKey(nil, m.split.keyspace, 0), classKey(nil, m.split.keyspace+1, 0)
 	prefix := lo[:8:8]
 	if cmd.After != "" {
@@ -199,20 +199,20 @@ func (m *Machine) raw(class byte, id ID) string {
 	return string(value)
 }
 
-// LeftCommand completes a migration: it deletes the queue from the parent once the new shard has all of it.
-type LeftCommand struct {
+// CutoverCommand completes a migration: it deletes the queue from the parent once the new shard has all of it.
+type CutoverCommand struct {
 	wire.Caller
-	Cut    uint64 // latest barrier that the new shard had passed
-	Number uint64 // of the migration, as in IngestCommand
+	Barrier uint64 // latest barrier that the new shard had passed
+	Number  uint64 // of the migration, as in IngestCommand
 }
 
 // Action names the command in traces.
-func (*LeftCommand) Action() string { return "Left" }
+func (*CutoverCommand) Action() string { return "Left" }
 
 // Queue implements wire.Request.
-func (*LeftCommand) Queue() string { return "" }
+func (*CutoverCommand) Queue() string { return "" }
 
-func (m *Machine) cutover(cmd *LeftCommand) Result {
+func (m *Machine) cutover(cmd *CutoverCommand) Result {
 	if m.split.keyspace == 0 || cmd.Number != m.split.left {
 		return done()
 	}
@@ -240,12 +240,12 @@ func (m *Machine) forward(o *outboxEntry, from uint32) Outcome {
 	to := m.config.NextShard(o.Target, from)
 	if to == m.config.Shard {
 		if m.place(o.Target) == Here {
-			return m.acceptTransfer(&o.Move)
+			return m.acceptTransfer(&o.Transfer)
 		}
 		to = m.config.next(o.Target)
 	}
 	m.appendToOutbox(o, to)
-	return Passed
+	return Forwarded
 }
 
 func (m *Machine) appendToOutbox(o *outboxEntry, to uint32) {

@@ -7,11 +7,11 @@ import (
 	"sqsd/wire"
 )
 
-// ArriveCommand stores one chunk of a queue that migrates from this shard's parent. A chunk that does not continue the previous one is
+// IngestCommand stores one chunk of a queue that migrates from this shard's parent. A chunk that does not continue the previous one is
 // ignored, so the parent can retry. The response is an [IngestResponse].
-type ArriveCommand struct {
+type IngestCommand struct {
 	wire.Caller
-	Cut          uint64    // latest barrier that the parent has passed
+	Barrier      uint64    // latest barrier that the parent has passed
 	Number       uint64    // of the migration, as the parent counts them
 	Since        wire.Time // when the queue was frozen; never if it is still available
 	After, Until string    // the last key before this part, and the last one of it
@@ -30,22 +30,22 @@ type StoredKey struct{ Key, Value string }
 type StoredTask struct{ Task, Progress string }
 
 // Action names the command in traces.
-func (*ArriveCommand) Action() string { return "Arrive" }
+func (*IngestCommand) Action() string { return "Arrive" }
 
 // Queue implements wire.Request.
-func (*ArriveCommand) Queue() string { return "" }
+func (*IngestCommand) Queue() string { return "" }
 
-// IsAhead reports whether the queue is still available on its old shard, that is, not yet frozen.
-func (c *ArriveCommand) IsAhead() bool { return c.Since == never }
+// IsPrecopy reports whether the queue is still available on its old shard, that is, not yet frozen.
+func (c *IngestCommand) IsPrecopy() bool { return c.Since == never }
 
-// Brings reports whether this is the final chunk, after which this shard serves the queue.
-func (c *ArriveCommand) Brings() bool { return c.Last && c.Catalog != "" }
+// IsFinal reports whether this is the final chunk, after which this shard serves the queue.
+func (c *IngestCommand) IsFinal() bool { return c.Last && c.Catalog != "" }
 
-// ArriveResponse reports how much a shard has received from its parent.
-type ArriveResponse struct {
-	Cut   uint64 // latest barrier that the shard has passed
-	Came  uint64 // number of the latest migration that is complete or abandoned
-	After string // last key received of the next migration
+// IngestResponse reports how much a shard has received from its parent.
+type IngestResponse struct {
+	Barrier  uint64 // latest barrier that the shard has passed
+	Ingested uint64 // number of the latest migration that is complete or abandoned
+	After    string // last key received of the next migration
 }
 
 // arrival is a queue that has come in part.
@@ -61,7 +61,7 @@ func (a *arrival) code(c *codec.Coder) {
 	c.String(&a.after)
 }
 
-func (m *Machine) ingest(cmd *ArriveCommand) Result {
+func (m *Machine) ingest(cmd *IngestCommand) Result {
 	s := &m.split
 	switch {
 	case cmd.Number <= s.came: // an old one
@@ -77,7 +77,7 @@ func (m *Machine) ingest(cmd *ArriveCommand) Result {
 		}
 	}
 	m.saveSplit()
-	return Result{Response: &ArriveResponse{m.barrier, s.came, s.arriving.after}}
+	return Result{Response: &IngestResponse{m.barrier, s.came, s.arriving.after}}
 }
 
 // dropArrival forgets what has come of a queue.
@@ -90,7 +90,7 @@ func (m *Machine) dropArrival() {
 
 // takePart stores a chunk. After the final chunk the queue resumes, but not before this shard's clock has reached the time of the
 // freeze.
-func (m *Machine) takePart(cmd *ArriveCommand) {
+func (m *Machine) takePart(cmd *IngestCommand) {
 	s := &m.split
 	prefix := binary.BigEndian.AppendUint64(nil, s.arriving.keyspace)
 	for _, key := range cmd.Changed {
@@ -110,7 +110,7 @@ func (m *Machine) takePart(cmd *ArriveCommand) {
 
 // settleIn creates the queue from the ingested keys. They contain everything that clients can observe, so only shard-local numbers
 // change.
-func (m *Machine) settleIn(cmd *ArriveCommand, keyspace uint64) {
+func (m *Machine) settleIn(cmd *IngestCommand, keyspace uint64) {
 	var c catalog
 	m.check(m.coder.Read(cmd.Catalog, &c))
 	c.keyspace = keyspace

@@ -71,7 +71,7 @@ func (p *leavingPair) copy(t *rapid.T) {
 	p.round(t)
 	names, most := inOrderOfCreation(p.both[0]), rapid.SampledFrom([]int{100, 1000}).Draw(t, "bytes")
 	for i, parent := range p.both {
-		if part, _ := parent.Leaving("", most); part == nil && len(names) > 0 {
+		if part, _ := parent.NextChunk("", most); part == nil && len(names) > 0 {
 			p.beginCopy(t, parent, names[0])
 		}
 		p.bring(t, i, most, false)
@@ -79,7 +79,7 @@ func (p *leavingPair) copy(t *rapid.T) {
 }
 
 func (p *leavingPair) beginCopy(t *rapid.T, m *Machine, name string) {
-	p.entryOf(t, m, m.Now(), &SplitCommand{Shards: m.config.Shard + 2, Leave: true})
+	p.entryOf(t, m, m.Now(), &SplitCommand{Shards: m.config.Shard + 2, Migrate: true})
 	p.entryOf(t, m, m.Now(), &CopyCommand{QueueName: name})
 }
 
@@ -88,17 +88,17 @@ func (p *leavingPair) beginCopy(t *rapid.T, m *Machine, name string) {
 func (p *leavingPair) bring(t *rapid.T, i, most int, mayStandStill bool) (done bool) {
 	parent, next := p.both[i], p.next[i]
 	now := max(parent.Now(), next.Now())
-	has := p.entryOf(t, next, now, &ArriveCommand{}).Response.(*ArriveResponse)
-	part, _ := parent.Leaving(has.After, most)
+	has := p.entryOf(t, next, now, &IngestCommand{}).Response.(*IngestResponse)
+	part, _ := parent.NextChunk(has.After, most)
 	switch {
 	case part == nil:
 		return true
-	case has.Came == part.Number:
-		p.entryOf(t, parent, parent.Now(), &LeftCommand{Number: part.Number})
-	case !part.IsAhead() || !part.Last:
+	case has.Ingested == part.Number:
+		p.entryOf(t, parent, parent.Now(), &CutoverCommand{Number: part.Number})
+	case !part.IsPrecopy() || !part.Last:
 		p.entryOf(t, next, now, part)
 	case mayStandStill:
-		if res := p.entryOf(t, parent, parent.Now(), &LeaveCommand{}); res.Err != nil {
+		if res := p.entryOf(t, parent, parent.Now(), &FreezeCommand{}); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
@@ -143,7 +143,7 @@ func (p *leavingPair) entryOf(t *rapid.T, m *Machine, at wire.Time, cmd wire.Req
 	}
 	result := m.Apply(decoded, true)
 	m.Flush()
-	if part, ok := cmd.(*ArriveCommand); !ok || part.Last { // it reads everything
+	if part, ok := cmd.(*IngestCommand); !ok || part.Last { // it reads everything
 		if err := m.Check(); err != nil {
 			t.Fatalf("%s: %v", cmd.Action(), err)
 		}
@@ -182,15 +182,15 @@ func TestAMovedMessageFollowsItsQueue(t *testing.T) {
 		for range 20 {
 			w.send(t)
 		}
-		w.apply(t, 0, &SplitCommand{Shards: 2, Leave: true})
-		for w.machines[0].place(w.names[1]) != Left {
+		w.apply(t, 0, &SplitCommand{Shards: 2, Migrate: true})
+		for w.machines[0].place(w.names[1]) != Migrated {
 			w.leave(t)
 		}
 		actions, leave := w.actions(), func(t *rapid.T) { w.leave(t) }
 		actions["leave"], actions["leave soon"] = leave, leave
 		t.Repeat(actions)
 		w.finish(t)
-		if n, _ := w.machines[0].ToLeave(); n > 0 {
+		if n, _ := w.machines[0].PendingMigrations(); n > 0 {
 			t.Fatalf("%d queues have not left", n)
 		}
 		w.drain(t)
@@ -225,18 +225,18 @@ func (w *twoShards) leave(t *rapid.T) bool {
 		s := rapid.SampledFrom(w.steps[max(0, len(w.steps)-10):]).Draw(t, "step")
 		w.apply(t, s.shard, s.cmd)
 	}
-	from, has := w.machines[0], w.apply(t, 1, &ArriveCommand{}).Response.(*ArriveResponse)
-	part, _ := from.Leaving(has.After, rapid.SampledFrom([]int{1, 300, 1000, 1 << 20}).Draw(t, "bytes"))
+	from, has := w.machines[0], w.apply(t, 1, &IngestCommand{}).Response.(*IngestResponse)
+	part, _ := from.NextChunk(has.After, rapid.SampledFrom([]int{1, 300, 1000, 1 << 20}).Draw(t, "bytes"))
 	step := leaveStep{0, nil}
-	switch _, name := from.ToLeave(); {
+	switch _, name := from.PendingMigrations(); {
 	case name != "":
 		step.cmd = &CopyCommand{QueueName: name}
-	case part == nil, part.IsAhead() && part.Last && !from.MayLeave():
+	case part == nil, part.IsPrecopy() && part.Last && !from.CanFreeze():
 		return false
-	case part.IsAhead() && part.Last:
-		step.cmd = &LeaveCommand{}
-	case has.Came == part.Number:
-		step.cmd = &LeftCommand{Number: has.Came}
+	case part.IsPrecopy() && part.Last:
+		step.cmd = &FreezeCommand{}
+	case has.Ingested == part.Number:
+		step.cmd = &CutoverCommand{Number: has.Ingested}
 	default:
 		step = leaveStep{1, part}
 	}

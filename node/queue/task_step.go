@@ -151,7 +151,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		m.sendAsNew(target, &r)
 		t.moved++
 	} else {
-		m.startTransfer(q, g, s, outboxEntry{stays: s.stays, task: t.number, Move: Move{Target: to, Reason: Redrive, record: r}})
+		m.startTransfer(q, g, s, outboxEntry{stays: s.stays, task: t.number, Transfer: Transfer{Target: to, Reason: Redrive, record: r}})
 		t.pending++
 	}
 	m.updateGroup(q, g)

@@ -18,8 +18,8 @@ type Stamp struct {
 	Seed [16]byte
 	// Limits are the leader's settings that commands depend on, so that all replicas use the same.
 	Limits Limits
-	// Cut is the number of the latest barrier that the leader knows, see barrier.go.
-	Cut uint64
+	// Barrier is the number of the latest barrier that the leader knows, see barrier.go.
+	Barrier uint64
 	// Format is that of the entry: an older one keeps the results that it had. The entry begins with it, so it is not encoded here.
 	Format byte
 }
@@ -54,7 +54,7 @@ var usualLimits = Limits{DeletedQueueWindow: 60_000, PurgeWindow: 60_000, MaxInF
 func (s *Stamp) Code(c *codec.Coder) {
 	c.Time(&s.Time)
 	c.Fixed(s.Seed[:])
-	c.Uint(&s.Cut)
+	c.Uint(&s.Barrier)
 	usual := s.Limits == usualLimits
 	if c.Bool(&usual); usual {
 		s.Limits = usualLimits

@@ -14,8 +14,8 @@ import (
 // Transfers are numbered consecutively for each pair of shards. The source shard's leader resends the oldest transfers until they are
 // settled. The target shard deduplicates them by storing the next expected number and the latest outcomes.
 
-// Move is a message in transfer to a queue on another shard.
-type Move struct {
+// Transfer is a message in transfer to a queue on another shard.
+type Transfer struct {
 	// Source and Target are the names of the queues.
 	Source, Target string
 	// Reason is why the message moves.
@@ -26,7 +26,7 @@ type Move struct {
 	record   message // as it was in its old queue
 }
 
-func (v *Move) code(c *codec.Coder) {
+func (v *Transfer) code(c *codec.Coder) {
 	c.String(&v.Source)
 	c.String(&v.Target)
 	c.Byte((*byte)(&v.Reason))
@@ -40,10 +40,10 @@ func (v *Move) code(c *codec.Coder) {
 }
 
 // Size estimates the encoded size of the transfer in bytes.
-func (m *Move) Size() int { return len(m.record.body) + 256 }
+func (m *Transfer) Size() int { return len(m.record.body) + 256 }
 
 // MessageID returns the ID that the message had in its source queue.
-func (m *Move) MessageID() string { return m.record.id.String() }
+func (m *Transfer) MessageID() string { return m.record.id.String() }
 
 // Reason is the cause of a transfer. The values are stored and must never change.
 type Reason byte
@@ -65,15 +65,15 @@ type Outcome byte
 const (
 	// Accepted means that the message is in its target, unless it was too old for it.
 	Accepted Outcome = 1
-	// Refused means that the target queue does not exist, or does not allow dead letters from the source queue.
-	Refused Outcome = 2
-	// Passed means that the target queue has migrated to a later shard, where the message must be sent next.
-	Passed Outcome = 3
+	// Rejected means that the target queue does not exist, or does not allow dead letters from the source queue.
+	Rejected Outcome = 2
+	// Forwarded means that the target queue has migrated to a later shard, where the message must be sent next.
+	Forwarded Outcome = 3
 )
 
 func codeOutcomes(c *codec.Coder, outcomes *[]Outcome) {
 	codec.List(c, outcomes, 1, maxTransfers, func(c *codec.Coder, o *Outcome) {
-		if c.Byte((*byte)(o)); *o < Accepted || *o > Passed {
+		if c.Byte((*byte)(o)); *o < Accepted || *o > Forwarded {
 			c.Fail(codec.ErrNumber)
 		}
 	})
@@ -85,10 +85,10 @@ const maxTransfers = 100
 // AcceptCommand delivers transfers to their target shard, which skips any that it has already seen. The response is an [AcceptResponse].
 type AcceptCommand struct {
 	wire.Caller
-	From, To uint32 // shards
-	Cut      uint64 // latest barrier that From has passed
-	First    uint64 // number of the first transfer
-	Moves    []Move
+	From, To  uint32 // shards
+	Barrier   uint64 // latest barrier that From has passed
+	First     uint64 // number of the first transfer
+	Transfers []Transfer
 }
 
 // Action names the command in traces.
@@ -99,7 +99,7 @@ func (*AcceptCommand) Queue() string { return "" }
 
 // AcceptResponse has the outcomes of all unsettled transfers, including those of the command.
 type AcceptResponse struct {
-	Cut      uint64 // latest barrier that the shard has passed
+	Barrier  uint64 // latest barrier that the shard has passed
 	First    uint64
 	Outcomes []Outcome
 }
@@ -108,7 +108,7 @@ type AcceptResponse struct {
 type SettleCommand struct {
 	wire.Caller
 	To       uint32 // the shard of the new queues
-	Cut      uint64 // latest barrier that To had passed
+	Barrier  uint64 // latest barrier that To had passed
 	First    uint64
 	Outcomes []Outcome
 }

@@ -103,7 +103,7 @@ func (w *twoShards) home(name string) uint32 {
 	switch {
 	case !w.splits:
 		return scriptShard(name)
-	case w.machines[0].place(name) == Left:
+	case w.machines[0].place(name) == Migrated:
 		return 1
 	}
 	return 0
@@ -142,7 +142,7 @@ func (w *twoShards) wrongRefusals(m *Machine, cmd wire.Request) func(*rapid.T) {
 		return func(t *rapid.T) {
 			box := m.inboxFrom(cmd.From)
 			for n := max(before.next(), cmd.First); n < box.next(); n++ {
-				if to := cmd.Moves[n-cmd.First].Target; box.outcomes[n-box.first] == Refused && exists(to) {
+				if to := cmd.Transfers[n-cmd.First].Target; box.outcomes[n-box.first] == Rejected && exists(to) {
 					t.Fatalf("queue %s exists, and a message for it is refused", to)
 				}
 			}
@@ -151,7 +151,7 @@ func (w *twoShards) wrongRefusals(m *Machine, cmd wire.Request) func(*rapid.T) {
 		var passed []outboxEntry
 		for i, outcome := range cmd.Outcomes {
 			var o outboxEntry
-			if m.get(outboxEntryKey(nil, cmd.To, cmd.First+uint64(i)), &o) && outcome == Passed && o.Source != o.Target && exists(o.Target) {
+			if m.get(outboxEntryKey(nil, cmd.To, cmd.First+uint64(i)), &o) && outcome == Forwarded && o.Source != o.Target && exists(o.Target) {
 				passed = append(passed, o)
 			}
 		}
@@ -240,7 +240,7 @@ func (w *twoShards) deleteQueue(t *rapid.T) {
 		return
 	}
 	ref := w.ref(t)
-	if w.machines[0].place(ref.Name) == OnLeave {
+	if w.machines[0].place(ref.Name) == Frozen {
 		return
 	}
 	for _, body := range w.bodies(t, ref.Name) {
@@ -283,7 +283,7 @@ func (w *twoShards) forgetNumbers(t *rapid.T) {
 			t.Fatalf("repaired %+v, %v", hit, err)
 		}
 	}
-	if err := JoinMoves([]Store{w.stores[0], w.stores[1]}); err != nil {
+	if err := ReconcileTransfers([]Store{w.stores[0], w.stores[1]}); err != nil {
 		t.Fatal(err)
 	}
 	w.open(t, 0)
@@ -299,10 +299,10 @@ func (w *twoShards) pack(t *rapid.T) {
 }
 
 func (w *twoShards) nextTransfers(shard uint32, most int) *AcceptCommand {
-	if !slices.Contains(w.machines[shard].Handovers(), 1-shard) {
+	if !slices.Contains(w.machines[shard].TransferTargets(), 1-shard) {
 		return nil
 	}
-	return w.machines[shard].Handover(1-shard, most)
+	return w.machines[shard].NextTransfers(1-shard, most)
 }
 
 // accept carries out any command that was ever made, and keeps the answer.
@@ -341,7 +341,7 @@ func (w *twoShards) forgetLost(shard uint32, cmd *SettleCommand) {
 		}
 		var o outboxEntry
 		codec.Read(value, &o)
-		if outcome == Passed && (shard == 0 || w.machines[1].taker(&o.Move) != nil) {
+		if outcome == Forwarded && (shard == 0 || w.machines[1].taker(&o.Transfer) != nil) {
 			continue // it follows its queue
 		}
 		if w.machines[shard].queues[o.origin] == nil {
@@ -376,11 +376,11 @@ func (w *twoShards) homeless() map[string]int {
 			o, _ := m.outboxEntry(box.to, n)
 			_, exists := other.names.Get(o.Target)
 			_, here := m.names.Get(o.Target)
-			came, outcome := n < in.next(), Refused
+			came, outcome := n < in.next(), Rejected
 			if exists = exists || here; came && n >= in.first {
 				outcome = in.outcomes[n-in.first]
 			}
-			if m.queues[o.origin] == nil && (came && (outcome == Refused || outcome == Passed && !exists) || !came && !exists) {
+			if m.queues[o.origin] == nil && (came && (outcome == Rejected || outcome == Forwarded && !exists) || !came && !exists) {
 				found[o.record.body]++
 			}
 		}
@@ -390,10 +390,10 @@ func (w *twoShards) homeless() map[string]int {
 
 func (w *twoShards) checkPlaces(t *rapid.T) {
 	found := w.homeless()
-	var parts [2]*Archive // as if the shards were at different nodes
+	var parts [2]*Backup // as if the shards were at different nodes
 	for shard, m := range w.machines {
 		var err error
-		if parts[shard], err = NewArchive([]*Machine{m}, w.machines[1-shard].Arrivals()); err != nil {
+		if parts[shard], err = NewBackup([]*Machine{m}, w.machines[1-shard].Summary()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -402,14 +402,14 @@ func (w *twoShards) checkPlaces(t *rapid.T) {
 			t.Fatalf("queue %s counts %d messages, and has %v", name, w.stored(name), bodies)
 		}
 		for shard, part := range parts {
-			part.Queue(w.machines[shard], name, func(a *ArchivedMessage) bool {
+			part.Queue(w.machines[shard], name, func(a *BackupMessage) bool {
 				found[a.Body]++
 				return true
 			})
 		}
 	}
 	for _, part := range parts {
-		part.Moving(func(a *ArchivedMessage) { found[a.Body]++ })
+		part.InTransfer(func(a *BackupMessage) { found[a.Body]++ })
 	}
 	if fmt.Sprint(found) != fmt.Sprint(w.places) {
 		t.Fatalf("messages are in so many places: %v, should be %v", found, w.places)

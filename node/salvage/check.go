@@ -17,7 +17,7 @@ func CheckLog(cfg node.Config, log disk.Reader) error {
 }
 
 // CheckState returns the corrupt queues of shard cfg.Shard. The shard's log must be intact.
-func CheckState(cfg node.Config, log, state disk.Reader) ([]queue.Damage, error) {
+func CheckState(cfg node.Config, log, state disk.Reader) ([]queue.Corruption, error) {
 	l, found, err := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	if err != nil || !found {
 		return nil, err

@@ -19,7 +19,7 @@ import (
 //
 // Unreadable state is left out, and hit lists the affected queues. If the log is corrupt or missing, Read returns that error together with
 // a machine that holds everything before the corruption.
-func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queue.Damage, err error) {
+func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queue.Corruption, err error) {
 	l, found, logErr := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	meta := store.LogMeta{}
 	if found {
@@ -37,7 +37,7 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queu
 	if errors.Is(err, disk.ErrNotFound) {
 		applied, err = meta.FirstApplied(), nil
 	}
-	repair := func() (hit []queue.Damage, err error) {
+	repair := func() (hit []queue.Corruption, err error) {
 		if hit, err = queue.Repair(s, cfg.Machine(nil), func() {}); err == nil {
 			m, err = queue.Open(s, cfg.Machine(nil))
 		}
@@ -46,7 +46,7 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queu
 	if err == nil {
 		hit, err = repair()
 	}
-	isCorrupt, again := len(hit) > 0, redo{queue.Replay{Hit: hit}}
+	isCorrupt, again := len(hit) > 0, redo{queue.Replay{Corrupt: hit}}
 	apply := func(_ queue.Stamp, cmd wire.Request) { m.Apply(cmd, false) }
 	var skipped map[uint64]bool
 	if err == nil && isCorrupt {
@@ -67,13 +67,13 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queu
 		next += uint64(len(entries))
 	}
 	if err == nil && isCorrupt {
-		if found, failed := again.Remove(s); found && failed == nil {
+		if found, failed := again.ApplyMissedDeletes(s); found && failed == nil {
 			_, err = repair()
 		} else {
 			err = failed
 		}
 	}
-	return m, again.Hit, errors.Join(logErr, err)
+	return m, again.Corrupt, errors.Join(logErr, err)
 }
 
 // HasLeft reports whether the node never received a shard, or knew that it had been removed from it. Its copy is then stale. It uses cfg's

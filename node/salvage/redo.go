@@ -12,18 +12,18 @@ type redo struct{ queue.Replay }
 
 func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	r.Note(machine, at, cmd)
-	machine.RejoinMoves(cmd)
+	machine.AlignTransfers(cmd)
 	r.recreate(machine, cmd)
-	isRemade := slices.Contains(r.Remade, cmd.Queue())
+	isRemade := slices.Contains(r.Recreated, cmd.Queue())
 	switch c := cmd.(type) {
 	case *wire.DeleteMessageRequest:
-		if r.Spares(machine, c.Queue(), c.ReceiptHandle) {
+		if r.SkipsDelete(machine, c.Queue(), c.ReceiptHandle) {
 			return
 		}
 	case *wire.DeleteMessageBatchRequest:
 		certain := *c
 		certain.Entries = slices.DeleteFunc(slices.Clone(c.Entries), func(e wire.DeleteMessageBatchEntry) bool {
-			return r.Spares(machine, c.Queue(), e.ReceiptHandle)
+			return r.SkipsDelete(machine, c.Queue(), e.ReceiptHandle)
 		})
 		cmd = &certain
 	case *wire.PurgeQueueRequest:
@@ -47,7 +47,7 @@ func (r *redo) recreate(machine *queue.Machine, cmd wire.Request) {
 	name := cmd.Queue()
 	create, isCreate := cmd.(*wire.CreateQueueRequest)
 	_, exists := machine.Lookup(name)
-	if exists || !isCreate && !queue.Grows(cmd) || !slices.ContainsFunc(r.Hit, queue.Damage.IsNameless) {
+	if exists || !isCreate && !queue.Grows(cmd) || !slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
 		return
 	}
 	req := &wire.CreateQueueRequest{QueueName: name}
@@ -60,9 +60,9 @@ func (r *redo) recreate(machine *queue.Machine, cmd wire.Request) {
 	}
 	machine.AllowName(name)
 	machine.Apply(req, false)
-	if !slices.Contains(r.Remade, name) {
-		r.Remade = append(r.Remade, name)
-		r.Hit = append(r.Hit, queue.Damage{Queue: name, Lost: queue.Unknown})
+	if !slices.Contains(r.Recreated, name) {
+		r.Recreated = append(r.Recreated, name)
+		r.Corrupt = append(r.Corrupt, queue.Corruption{Queue: name, Lost: queue.Unknown})
 	}
 }
 

@@ -24,18 +24,18 @@ type CorruptStore interface {
 //
 // The old state is a checkpoint. A shard whose log was never truncated loses nothing, because the whole log is replayed. In other shards
 // only the corrupt queues change.
-func Repair(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backend) ([]queue.Damage, error) {
+func Repair(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backend) ([]queue.Corruption, error) {
 	var all []*repairer
 	var stores []queue.Store
-	var hit []queue.Damage
+	var hit []queue.Corruption
 	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || store.HasShard(log, cfg.Shard); cfg.Shard++ {
 		m := &repairer{cfg: cfg, from: from}
 		if err := m.run(log, to); err != nil {
 			return nil, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 		}
-		all, stores, hit = append(all, m), append(stores, m.state), append(hit, m.Hit...)
+		all, stores, hit = append(all, m), append(stores, m.state), append(hit, m.Corrupt...)
 	}
-	err := queue.JoinMoves(stores)
+	err := queue.ReconcileTransfers(stores)
 	for _, m := range all {
 		if m.state.Dirty() {
 			m.commit()
@@ -76,16 +76,16 @@ func (m *repairer) run(log disk.Reader, to store.Backend) error {
 		return m.catchUp(false)
 	}
 	queue.RecoverLatest(m.state, m.old().Get)
-	if m.Hit, err = m.repair(); err != nil {
+	if m.Corrupt, err = m.repair(); err != nil {
 		return err
 	}
-	if len(m.Hit) == 0 { // whole queues may be lost without a trace
-		m.Hit = []queue.Damage{{Lost: queue.Unknown}}
+	if len(m.Corrupt) == 0 { // whole queues may be lost without a trace
+		m.Corrupt = []queue.Corruption{{Lost: queue.Unknown}}
 	}
 	if err := m.catchUp(true); err != nil {
 		return err
 	}
-	if found, err := m.Remove(m.state); err != nil || !found {
+	if found, err := m.ApplyMissedDeletes(m.state); err != nil || !found {
 		return err
 	}
 	_, err = m.repair()
@@ -128,7 +128,7 @@ func (m *repairer) copy(to store.Backend) error {
 	return errors.Join(err, failed, to.Apply(&b), m.state.Commit(m.applied))
 }
 
-func (m *repairer) repair() ([]queue.Damage, error) {
+func (m *repairer) repair() ([]queue.Corruption, error) {
 	hit, err := queue.Repair(m.state, m.cfg.Machine(nil), m.commit)
 	m.commit()
 	return hit, errors.Join(err, m.failed)

@@ -171,7 +171,7 @@ func TestRepairLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
 			if err := w.r.Check(); err != nil {
 				t.Fatal(err)
 			}
-			w.wantLeft(lost, seed%5 == 0, slices.ContainsFunc(hit, queue.Damage.IsVague))
+			w.wantLeft(lost, seed%5 == 0, slices.ContainsFunc(hit, queue.Corruption.IsAmbiguous))
 		})
 	}
 }

@@ -25,7 +25,7 @@ func (*server) WakeAt(time.Duration)                   {}
 func (*server) Send(node.NodeID, node.ShardID, []byte) {}
 func (*server) Logf(node.ShardID, string, ...any)      {}
 func (*server) Debugf(node.ShardID, string, ...any)    {}
-func (*server) Mark(string)                            {}
+func (*server) Probe(string)                           {}
 func (s *server) Fail(_ node.ShardID, err error)       { s.t.Errorf("the replica failed: %v", err) }
 
 // open starts the replica at a given time and waits until it leads.

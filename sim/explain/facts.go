@@ -29,11 +29,11 @@ func (f *failure) facts() []Fact {
 
 // checkers says who finds violations.
 var checkers = map[model.Checker]string{
-	model.ByReplay:  "replaying the log against the specification, after the run",
-	model.ByAnswers: "the invariant checks on the client history, after the run",
-	model.BySearch:  "porcupine, which found no linearization of the client history",
-	model.ByWatch:   "the simulator, during the run",
-	model.ByResult:  "the simulator, after the run",
+	model.ByReplay:     "replaying the log against the specification, after the run",
+	model.ByInvariants: "the invariant checks on the client history, after the run",
+	model.BySearch:     "porcupine, which found no linearization of the client history",
+	model.ByMonitor:    "the simulator, during the run",
+	model.ByFinalCheck: "the simulator, after the run",
 }
 
 // where is the position in the log, and the leader at that time.
@@ -44,7 +44,7 @@ func (f *failure) where() string {
 	} else if f.shard >= 0 {
 		parts = append(parts, fmt.Sprintf("shard %d", f.shard))
 	}
-	if f.broken >= 0 && f.steps[f.broken].Broken != nil {
+	if f.broken >= 0 && f.steps[f.broken].Violation != nil {
 		s := &f.steps[f.broken]
 		if s.commit != nil {
 			parts = append(parts, fmt.Sprintf("log position %d.%d", s.commit.At.Index, s.commit.At.Sub))

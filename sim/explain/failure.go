@@ -34,8 +34,8 @@ type failure struct {
 func New(report *sim.Report, recording *Recording) (*Page, error) {
 	f := newFailure(report, recording.Events)
 	page := &Page{
-		Title: fmt.Sprintf("%s violated, seed %d", f.violation.Promise, report.Plan.Seed), Guarantee: string(f.violation.Promise),
-		GuaranteeName: f.violation.Promise.Name(), Statement: f.violation.Promise.Statement(),
+		Title: fmt.Sprintf("%s violated, seed %d", f.violation.Guarantee, report.Plan.Seed), Guarantee: string(f.violation.Guarantee),
+		GuaranteeName: f.violation.Guarantee.Name(), Statement: f.violation.Guarantee.Statement(),
 		Facts: f.facts(), Lifecycle: f.lifecycle(), Background: f.background(), Timeline: f.timeline(),
 		Trace: f.excerpt(recording.Trace.Bytes()),
 	}
@@ -91,7 +91,7 @@ func (f *failure) findShard() {
 func (f *failure) findBroken() {
 	for i := range f.steps {
 		s := &f.steps[i]
-		if reflect.DeepEqual(s.Broken, f.violation) {
+		if reflect.DeepEqual(s.Violation, f.violation) {
 			f.broken, f.brokenAt = i, s.at
 			f.shard = f.shardOf(s)
 			return
@@ -189,7 +189,7 @@ func (f *failure) findClients() {
 			add(o.Client)
 		}
 	}
-	if f.violation.Promise == model.Live && len(f.clients) > 0 {
+	if f.violation.Guarantee == model.Live && len(f.clients) > 0 {
 		return // the others were answered
 	}
 	last, first := f.lastStep(), 0

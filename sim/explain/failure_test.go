@@ -145,7 +145,7 @@ func damageRead(t *testing.T, report *sim.Report) {
 
 func TestThePageOfAStoppedRunHasNoLife(t *testing.T) {
 	report, recording := recorded(t)
-	report.Violation = model.NewViolation(model.ByWatch, model.NothingSilent, "", "", "panic: %s\n%s", "out of luck",
+	report.Violation = model.NewViolation(model.ByMonitor, model.NoSilentCorruption, "", "", "panic: %s\n%s", "out of luck",
 		"goroutine 1 [running]:")
 	last := recording.Events[len(recording.Events)-1]
 	recording.Events = append(recording.Events, sim.Event{

@@ -93,9 +93,9 @@ func (f *failure) setsAttribute(req wire.Request) bool {
 
 func (f *failure) row(i int) Row {
 	s := &f.steps[i]
-	r := Row{ID: i + 1, Time: since(s.at), Who: f.who(s), Full: s.Asked}
-	if s.Answered != "" {
-		r.Full += " → " + s.Answered
+	r := Row{ID: i + 1, Time: since(s.at), Who: f.who(s), Full: s.RequestText}
+	if s.ResponseText != "" {
+		r.Full += " → " + s.ResponseText
 	}
 	if o := s.operation; o != nil {
 		if c := f.index.calls[o.ID]; c.node > 0 {
@@ -112,11 +112,11 @@ func (f *failure) row(i int) Row {
 		r.Position = fmt.Sprintf("%d/%d read", s.operation.At.Shard, s.operation.At.Index)
 	}
 	switch {
-	case s.Broken != nil && i != f.broken:
-		r.Expected = "Another violation: " + f.words.phrase(s.Broken.Text)
-	case s.Broken != nil:
+	case s.Violation != nil && i != f.broken:
+		r.Expected = "Another violation: " + f.words.phrase(s.Violation.Text)
+	case s.Violation != nil:
 		r.Broken = true
-		r.Expected = "Violation: " + f.words.phrase(s.Broken.Text)
+		r.Expected = "Violation: " + f.words.phrase(s.Violation.Text)
 		r.State = "before: " + f.state(s.Before)
 	case i == f.broken:
 		r.Broken = true

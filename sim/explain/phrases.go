@@ -12,7 +12,7 @@ import (
 // what says in a few words what a step does.
 func (f *failure) what(s *step) string {
 	if f.violation.Message == "" {
-		return clip(f.words.plain(s.Asked), 160)
+		return clip(f.words.plain(s.RequestText), 160)
 	}
 	switch r := s.request().(type) {
 	case *wire.SendMessageRequest:
@@ -51,7 +51,7 @@ func (f *failure) what(s *step) string {
 	case *wire.DeleteQueueRequest:
 		return "deletes the queue"
 	}
-	return clip(f.words.plain(s.Asked), 90)
+	return clip(f.words.plain(s.RequestText), 90)
 }
 
 // by names the delivery whose handle is used, and says if the handle is stale.
@@ -81,7 +81,7 @@ func (f *failure) receives(s *step, r *wire.ReceiveMessageRequest) string {
 			continue
 		}
 		text := fmt.Sprintf("receives it: delivery %d", f.words.deliveries[all[i].ReceiptHandle].number)
-		if s.After.Known && s.After.Fate == spec.Held {
+		if s.After.Known && s.After.Fate == spec.InFlight {
 			text += ", in flight until " + since(replicated(s.After.Until))
 		} else if r.VisibilityTimeout.Set {
 			text += fmt.Sprintf(", visibility timeout %d s", r.VisibilityTimeout.Value)
@@ -96,7 +96,7 @@ func (f *failure) receives(s *step, r *wire.ReceiveMessageRequest) string {
 	if len(all) == 0 {
 		return "receives nothing"
 	}
-	return "receives other messages: " + clip(f.words.plain(s.Answered), 60)
+	return "receives other messages: " + clip(f.words.plain(s.ResponseText), 60)
 }
 
 func content(o *wire.NewMessage) string {
@@ -132,7 +132,7 @@ func (f *failure) responseText(s *step) string {
 	case resp == nil && (s.commit == nil || s.operation == nil):
 		text = ""
 	case f.violation.Message == "":
-		text = clip(f.words.plain(s.Answered), 70)
+		text = clip(f.words.plain(s.ResponseText), 70)
 		if r, ok := resp.(*wire.GetQueueAttributesResponse); ok {
 			text = "counters " + counters(r.Attributes)
 			if value, ok := r.Attributes.Get(f.attribute); ok && f.attribute != "" {
@@ -162,7 +162,7 @@ func (f *failure) state(s spec.State) string {
 	}
 	text := s.Fate
 	switch s.Fate {
-	case spec.Held:
+	case spec.InFlight:
 		text = fmt.Sprintf("in flight until %s, held by %s", since(replicated(s.Until)), f.holder(s))
 	case spec.Delayed:
 		text = "delayed until " + since(replicated(s.Until))

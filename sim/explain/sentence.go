@@ -34,7 +34,7 @@ func (f *failure) sentence() (sentence, details string) {
 		return upper(text) + ".", details
 	}
 	text = fmt.Sprintf("%s: %s", upper(f.subject()), text)
-	if f.broken < 0 || f.steps[f.broken].Broken == nil {
+	if f.broken < 0 || f.steps[f.broken].Violation == nil {
 		return text + ".", details
 	}
 	s := &f.steps[f.broken]
@@ -52,13 +52,13 @@ func (f *failure) wrongDelivery() string {
 	for _, m := range s.received() {
 		given = given || m.MessageID == f.violation.Message
 	}
-	if !given || !s.Before.Known || s.Broken == nil {
+	if !given || !s.Before.Known || s.Violation == nil {
 		return ""
 	}
 	text := fmt.Sprintf("%s was delivered to %s at %s", upper(f.subject()), f.who(s), since(s.at))
 	since := since(replicated(s.Before.Since))
 	switch s.Before.Fate {
-	case spec.Held:
+	case spec.InFlight:
 		return text + " while it was " + f.state(s.Before) + "."
 	case spec.Delayed:
 		return text + " although it was " + f.state(s.Before) + "."
@@ -79,7 +79,7 @@ func (f *failure) wrongDelivery() string {
 // wrongResponse is the sentence for an answer that is not the one that the specification wants; empty if that is not
 // what happened.
 func (f *failure) wrongResponse() string {
-	if f.violation.Want == "" || f.broken < 0 || f.steps[f.broken].Broken == nil {
+	if f.violation.Want == "" || f.broken < 0 || f.steps[f.broken].Violation == nil {
 		return ""
 	}
 	s, answered := &f.steps[f.broken], model.Success

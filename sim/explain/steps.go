@@ -86,7 +86,7 @@ func (f *failure) dropUnrelatedSteps() {
 		return
 	}
 	f.steps = slices.DeleteFunc(f.steps, func(s step) bool {
-		if s.Broken != nil || s.operation != nil && f.isEvidence(s.operation) {
+		if s.Violation != nil || s.operation != nil && f.isEvidence(s.operation) {
 			return false
 		}
 		switch s.request().(type) {

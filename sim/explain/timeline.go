@@ -46,7 +46,7 @@ func (f *failure) focus() float64 {
 		if o := f.operation(id); o != nil && actionClass(o.Request.Action()) != "receive" { // a poll may be called long before
 			from = min(from, time.Duration(o.Call))
 		}
-		if o := f.operation(id); o != nil && o.Unknown && f.violation.Promise == model.Live {
+		if o := f.operation(id); o != nil && o.Unknown && f.violation.Guarantee == model.Live {
 			return 1.1 * seconds(f.brokenAt-time.Duration(o.Call)) // all the time that it waited
 		}
 	}
@@ -75,7 +75,7 @@ func (f *failure) subjectLane() (Lane, bool) {
 	for i := range f.steps {
 		s := &f.steps[i]
 		if i == f.broken {
-			band.Markers = append(band.Markers, Marker{At: seconds(f.brokenAt), Class: "broken", Label: f.violation.Promise.Name(),
+			band.Markers = append(band.Markers, Marker{At: seconds(f.brokenAt), Class: "broken", Label: f.violation.Guarantee.Name(),
 				Title: f.words.phrase(f.violation.Text)})
 		}
 		if !s.After.Known {
@@ -85,7 +85,7 @@ func (f *failure) subjectLane() (Lane, bool) {
 		if i+1 < len(f.steps) {
 			end = f.steps[i+1].at
 		}
-		if i+1 == f.broken && s.After.Fate == spec.Held {
+		if i+1 == f.broken && s.After.Fate == spec.InFlight {
 			end = max(end, replicated(s.After.Until)) // what should have been
 		}
 		band.Bars = append(band.Bars, f.stateBars(s, i+1, end)...)
@@ -98,7 +98,7 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	label := f.state(s.After)
 	class := "counts"
 	switch s.After.Fate {
-	case spec.Held, spec.Delayed, spec.Visible:
+	case spec.InFlight, spec.Delayed, spec.Visible:
 		class = s.After.Fate
 	case "": // a queue
 	default:
@@ -106,12 +106,12 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	}
 	bar := Bar{From: seconds(s.at), To: seconds(end), Class: class, Label: label, Title: label, Row: row}
 	until := replicated(s.After.Until)
-	if class != spec.Held && class != spec.Delayed || until >= end {
+	if class != spec.InFlight && class != spec.Delayed || until >= end {
 		return []Bar{bar}
 	}
 	bar.To = seconds(until)
 	again := "visible"
-	if class == spec.Held {
+	if class == spec.InFlight {
 		again = "visible again"
 	}
 	return []Bar{bar, {From: bar.To, To: seconds(end), Class: spec.Visible, Label: again, Title: again}}

@@ -27,9 +27,9 @@ import (
 var activeMutant = filepath.Base(os.Args[0])
 `
 
-// Plant applies mutants to the module in root, without writing files. It returns the new text of every changed or added file, by
+// Apply applies mutants to the module in root, without writing files. It returns the new text of every changed or added file, by
 // path. A binary built from these activates the mutant whose name it is started under, so one build serves all mutants.
-func Plant(root string, all []Mutant) (changed map[string]string, err error) {
+func Apply(root string, all []Mutant) (changed map[string]string, err error) {
 	packages := map[string][]*function{}
 	var errs []error
 	for _, m := range all {

@@ -34,7 +34,7 @@ func TestMutantsFitTheCodeAsItIs(t *testing.T) {
 
 // fits plants mutants and checks the types of the packages that they change.
 func fits(all []Mutant, compiled types.Importer) error {
-	changed, err := Plant("../..", all)
+	changed, err := Apply("../..", all)
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func do() { g(1, 2); g(3, 4); g(3, 4) }
 		{"code that stands twice", []Edit{{"code", "do", "g(3, 4)", ""}}, "contains it 2 times"},
 		{"function that is gone", []Edit{{"code", "done", "g(1, 2)", ""}}, "no function done; the code occurs in [Machine.do do]"},
 	} {
-		changed, err := Plant(root, []Mutant{{Name: "wrong", Edits: c.edits}})
+		changed, err := Apply(root, []Mutant{{Name: "wrong", Edits: c.edits}})
 		if err == nil && !strings.Contains(changed[path], c.want) || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %q, %v", c.name, changed[path], err)
 		}

@@ -146,7 +146,7 @@ func (l *ledger) check(t *testing.T, file string, begun, ended time.Time) {
 	must(t, err)
 	defer f.Close()
 	has := map[string]int{}
-	_, err = backup.Read(f, backup.Visitor{Message: func(a *queue.ArchivedMessage) error {
+	_, err = backup.Read(f, backup.Visitor{Message: func(a *queue.BackupMessage) error {
 		has[a.Body]++
 		return nil
 	}})

@@ -49,7 +49,7 @@ func Request(req wire.Request) string {
 	case *wire.CancelMessageMoveTaskRequest:
 		return fmt.Sprintf("CancelMessageMoveTask(%s, %s)", r.Source, r.Task.TaskID)
 	case *model.Accept:
-		return fmt.Sprintf("Accept(from shard %d, %d: %v)", r.From, r.First, r.Moves)
+		return fmt.Sprintf("Accept(from shard %d, %d: %v)", r.From, r.First, r.Transfers)
 	case *model.Settle:
 		return fmt.Sprintf("Settle(to shard %d, %d: %v)", r.To, r.First, r.Accepted)
 	case *wire.TagQueueRequest:

@@ -14,7 +14,7 @@ type Case struct {
 	Name     string
 	Calls    []Timed
 	Drained  float64
-	Violates model.Promise
+	Violates model.Guarantee
 	Searched bool // the search must find it too
 }
 
@@ -33,7 +33,7 @@ func Lost(call float64, st Exchange) Timed { return Timed{st, call, 0, true} }
 
 // History builds the history, with a clock tolerance of 100 ms.
 func (p *Case) History() *model.History {
-	h := &model.History{Config: DefaultConfig, Tolerance: 1e8, Promptness: 1e8, DrainedAt: int64(p.Drained * 1e9)}
+	h := &model.History{Config: DefaultConfig, Tolerance: 1e8, MaxPollLatency: 1e8, DrainedAt: int64(p.Drained * 1e9)}
 	b := NewLedger()
 	for i, s := range p.Calls {
 		o := model.Operation{Client: i, ID: i, Call: int64(s.call * 1e9), Return: int64(s.finish * 1e9), Request: s.Req}
@@ -68,9 +68,9 @@ func Changes(handle string, timeouts ...int32) Exchange {
 }
 
 // WantViolation fails the test unless one of the violations is of the wanted guarantee. If want is empty, there must be no violation.
-func WantViolation(t *testing.T, vs []*model.Violation, want model.Promise) {
+func WantViolation(t *testing.T, vs []*model.Violation, want model.Guarantee) {
 	t.Helper()
-	if want == "" && len(vs) == 0 || slices.ContainsFunc(vs, func(v *model.Violation) bool { return v.Promise == want }) {
+	if want == "" && len(vs) == 0 || slices.ContainsFunc(vs, func(v *model.Violation) bool { return v.Guarantee == want }) {
 		return
 	}
 	t.Errorf("want guarantee %q violated, got %v", want, vs)

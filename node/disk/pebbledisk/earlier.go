@@ -16,9 +16,9 @@ import (
 // maxEarlier bounds how far Earlier goes back.
 const maxEarlier = 20
 
-// Earlier returns read-only file systems that show the store in dir at its latest version and then at successively earlier ones. A corrupt
+// Versions returns read-only file systems that show the store in dir at its latest version and then at successively earlier ones. A corrupt
 // WAL is truncated at the corruption.
-func Earlier(fs vfs.FS, dir string) (all []vfs.FS, err error) {
+func Versions(fs vfs.FS, dir string) (all []vfs.FS, err error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, mapError(err)

@@ -16,7 +16,7 @@ func TestAStoreCanBeReadAsItWasEarlier(t *testing.T) {
 			ok(t, fs.Remove("db/"+name))
 		}
 	}
-	earlier, err := Earlier(fs, "db")
+	earlier, err := Versions(fs, "db")
 	ok(t, err)
 	var counts []int
 	for _, fs := range earlier {

@@ -41,7 +41,7 @@ func (s idleTimeoutStream) Read(p []byte) (int, error) {
 func serveBackup(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		begun := false
-		err := n.Survey.Cut(r.Context(), func(parts []backup.Part) error {
+		err := n.Gather.AtBarrier(r.Context(), func(parts []backup.Part) error {
 			begun = true
 			only := backup.Options{QueuesOnly: r.FormValue("only") == "queues"}
 			_, err := backup.Write(newIdleTimeoutStream(w, r), backup.NewHeader(n.SQS.Account, n.SQS.Region), parts, only)
@@ -62,11 +62,11 @@ func restore(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		s := newIdleTimeoutStream(w, r)
 		to := backup.Cluster{
-			Shards: n.Host.FirstShards(), Account: n.SQS.Account, Region: n.SQS.Region, Do: n.Host.Do, Insist: n.Host.Insist,
-			Seal: n.Seals.Seal,
+			Shards: n.Host.InitialShards(), Account: n.SQS.Account, Region: n.SQS.Region, Do: n.Host.Do, DoWithRetry: n.Host.DoWithRetry,
+			Encrypt: n.EncryptionKeys.Encrypt,
 		}
 		asked := r.URL.Query()
-		done, err := backup.Restore(r.Context(), to, backup.Choice{Queues: asked["queue"], Again: asked.Get("again")}, s)
+		done, err := backup.Restore(r.Context(), to, backup.Selection{Queues: asked["queue"], Again: asked.Get("again")}, s)
 		n.Audit.Operator(r, "Import", err)
 		s.conn.SetWriteDeadline(time.Now().Add(streamIdleTimeout))
 		if err != nil {

@@ -25,7 +25,7 @@ type leaderReport struct {
 //	/health/ready   200 if requests can complete: every local replica has a leader, the node reaches a majority of the cluster and is
 //	                not stopping; a joining node also waits until all shards have their replicas
 //	/health/leader  the number of shards and the shards that this node leads, as JSON
-func (o *Operator) registerHealth() {
+func (o *Server) registerHealth() {
 	o.shared.HandleFunc("GET /health/live", func(w http.ResponseWriter, _ *http.Request) {
 		if _, err := o.node.Host.Status(); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -51,7 +51,7 @@ func (o *Operator) registerHealth() {
 
 // unready returns the reason why clients should use another node, or "" if this node is ready. The texts are a stable interface:
 // docs/deploy/haproxy.cfg matches "this node" to detect a node that still completes its requests in progress.
-func (o *Operator) unready() string {
+func (o *Server) unready() string {
 	if o.stopping.Load() {
 		return "this node is about to stop"
 	}
@@ -62,7 +62,7 @@ func (o *Operator) unready() string {
 	switch {
 	case o.node.Members.HasLeft(all): // it still forwards requests until it is stopped
 		return "this node was removed from the cluster"
-	case o.node.Members.Joins(all): // it forwards requests, but a rolling restart must wait for it
+	case o.node.Members.IsJoining(all): // it forwards requests, but a rolling restart must wait for it
 		return "this node is new, and some shards lack a replica"
 	case reportLeaders(all).WithoutLeader > 0:
 		return "some shards have no leader"
@@ -73,7 +73,7 @@ func (o *Operator) unready() string {
 }
 
 // reachesMajority reports whether this node and its reachable peers form a majority of the cluster.
-func (o *Operator) reachesMajority() bool {
+func (o *Server) reachesMajority() bool {
 	known := o.node.Peers.Peers()
 	reached := 1
 	for id := range known {
@@ -84,11 +84,11 @@ func (o *Operator) reachesMajority() bool {
 	return 2*reached > len(known)
 }
 
-// Stop makes /health/ready fail from now on.
-func (o *Operator) Stop() { o.stopping.Store(true) }
+// SetStopping makes /health/ready fail from now on.
+func (o *Server) SetStopping() { o.stopping.Store(true) }
 
 // AwaitBalancers waits until the load balancers have seen that the node is not ready, or ctx ends. It reports whether there are any.
-func (o *Operator) AwaitBalancers(ctx context.Context) bool { return o.balancers.await(ctx) }
+func (o *Server) AwaitBalancers(ctx context.Context) bool { return o.balancers.await(ctx) }
 
 func reportLeaders(all []node.Status) leaderReport {
 	l := leaderReport{Shards: len(all), Leads: []node.ShardID{}}
@@ -97,7 +97,7 @@ func reportLeaders(all []node.Status) leaderReport {
 			l.Led++
 			l.Leads = append(l.Leads, s.Shard)
 		}
-		if s.Leader == 0 && host.Held(s) {
+		if s.Leader == 0 && host.IsMember(s) {
 			l.WithoutLeader++
 		}
 	}

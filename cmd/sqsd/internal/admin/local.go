@@ -36,7 +36,7 @@ func only(may func(*http.Request) bool, message string, h http.Handler) http.Han
 		}
 		conn := limit.From(r.Context())
 		conn.Hold() // backups and imports may take long
-		defer conn.Rest(true)
+		defer conn.Release(true)
 		h.ServeHTTP(w, r)
 	})
 }

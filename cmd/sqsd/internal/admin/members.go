@@ -23,8 +23,8 @@ func (n *Node) wantShards(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("invalid number %q: must be an integer", r.FormValue("number")), http.StatusBadRequest)
 		return
 	}
-	for again := true; again; again = errors.Is(err, controller.ErrOvertaken) {
-		err = n.Members.WantShards(r.Context(), wanted)
+	for again := true; again; again = errors.Is(err, controller.ErrConflict) {
+		err = n.Members.GrowShards(r.Context(), wanted)
 	}
 	if open, ok := errors.AsType[*wire.Error](err); ok { // the shard with the record may still write it
 		http.Error(w, open.Text, open.Code.Status())
@@ -57,14 +57,14 @@ func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
 	conn := http.NewResponseController(w)
 	conn.SetReadDeadline(time.Time{}) // there may be no news for long
 	conn.SetWriteDeadline(time.Time{})
-	write := func(news membership.News) {
+	write := func(news membership.Progress) {
 		// A client that has gone ends ctx.
 		json.MarshalWrite(w, news)
 		w.Write([]byte{'\n'})
 		conn.Flush()
 	}
-	last := membership.News{End: true}
-	if err = n.Members.Change(r.WithContext(ctx), change, id, func(text string) { write(membership.News{Text: text}) }); err != nil {
+	last := membership.Progress{End: true}
+	if err = n.Members.Change(r.WithContext(ctx), change, id, func(text string) { write(membership.Progress{Text: text}) }); err != nil {
 		last.Error = err.Error()
 	}
 	write(last)

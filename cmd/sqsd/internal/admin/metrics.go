@@ -52,7 +52,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(diskFree, float64(c.Space.Free()))
 	gauge(diskReserve, float64(c.Space.Reserve()))
 	short := 0.0
-	if c.Space.Left() != node.Ample {
+	if c.Space.Level() != node.SpaceOK {
 		short = 1
 	}
 	gauge(diskShort, short)

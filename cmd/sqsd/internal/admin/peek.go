@@ -25,7 +25,7 @@ func (n *Node) peek(r *http.Request) (found wire.Response, err error) {
 	}
 	rejected := wire.Validate(req)
 	if rejected == nil {
-		found, rejected = n.Gate.Do(r.Context(), req)
+		found, rejected = n.Authorizer.Do(r.Context(), req)
 	}
 	if rejected != nil {
 		return nil, rejected

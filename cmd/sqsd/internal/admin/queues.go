@@ -95,7 +95,7 @@ func (c shardCollector) Describe(out chan<- *prometheus.Desc) { prometheus.Descr
 
 // Collect implements [prometheus.Collector].
 func (c shardCollector) Collect(out chan<- prometheus.Metric) {
-	totals, err := c.host.TotalsOf(host.Led)
+	totals, err := c.host.TotalsWhere(host.IsLeader)
 	if err != nil {
 		return
 	}
@@ -122,7 +122,7 @@ func (c queueCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements [prometheus.Collector].
 func (c queueCollector) Collect(out chan<- prometheus.Metric) {
-	led, err := c.host.ShardsOf(host.Led)
+	led, err := c.host.ShardsWhere(host.IsLeader)
 	if err != nil {
 		return
 	}
@@ -134,7 +134,7 @@ func (c queueCollector) Collect(out chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	queues := host.InOrder(byShard, c.most)
+	queues := host.MergeQueues(byShard, c.most)
 	left := -len(queues)
 	for _, t := range totals {
 		left += t.Queues

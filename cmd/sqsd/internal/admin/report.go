@@ -31,7 +31,7 @@ type Report struct {
 	DataSize    uint64  `json:"dataBytes,omitzero"` // bytes used by the state store and the log
 	DiskFree    uint64  `json:"diskFreeBytes"`
 	DiskReserve uint64  `json:"diskReserveBytes"`
-	DiskShort   bool    `json:"diskShort"` // free space is below DiskReserve
+	LowDisk     bool    `json:"diskShort"` // free space is below DiskReserve
 	// Messages is the number of messages in the node's replicas, or nil if the node does not report it.
 	Messages *int `json:"messages,omitempty"`
 	// Dropped is the number of unreadable messages that the repair at startup dropped, as far as it is known.
@@ -53,22 +53,22 @@ type Report struct {
 }
 
 // report builds this node's report.
-func (o *Operator) report(all []node.Status) Report {
+func (o *Server) report(all []node.Status) Report {
 	r := Report{
 		Version: version.Current().Version(), Format: o.node.Format, Started: o.started, Connections: o.node.MaxConnections,
 		DataSize: o.node.DataSize(), DiskFree: o.node.Space.Free(), DiskReserve: o.node.Space.Reserve(),
-		DiskShort:  o.node.Space.Left() != node.Ample,
+		LowDisk:    o.node.Space.Level() != node.SpaceOK,
 		ClockAhead: skewOf(all).Seconds(), SyncP99: quantile(o.syncs, 0.99),
 		CertificateExpires: certs.Expires(o.node.Certificates...),
-		EncryptionKeys:     o.node.Seals.String(),
-		Access:             o.node.Gate.Mode(),
+		EncryptionKeys:     o.node.EncryptionKeys.String(),
+		Access:             o.node.Authorizer.Mode(),
 		Signed:             !o.node.Unsigned,
 		Dropped:            o.droppedMessages(),
 		Files:              system.MaxFiles(),
-		PolicyFaults:       strings.Join(o.node.Users.Faults(), "; "),
+		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),
 		Drained:            slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
 	}
-	if totals, err := o.node.Host.TotalsOf(host.Held); err == nil {
+	if totals, err := o.node.Host.TotalsWhere(host.IsMember); err == nil {
 		r.Messages = new(int)
 		for _, t := range totals {
 			*r.Messages += t.Messages()
@@ -104,14 +104,14 @@ func quantile(h prometheus.Histogram, part float64) (value float64) {
 	return value
 }
 
-// Question is the peer request for a node's report. Released versions send this exact text.
-const Question = "how are you?"
+// ReportRequest is the peer request for a node's report. Released versions send this exact text.
+const ReportRequest = "how are you?"
 
 // reportTimeout is how long a peer has to return its report.
 const reportTimeout = time.Second
 
-// Answer returns this node's report as JSON, in response to a peer's request. It returns nil if the node's status is unavailable.
-func (o *Operator) Answer() []byte {
+// EncodedReport returns this node's report as JSON, in response to a peer's request. It returns nil if the node's status is unavailable.
+func (o *Server) EncodedReport() []byte {
 	all, err := o.node.Host.Status()
 	if err != nil {
 		return nil
@@ -121,11 +121,11 @@ func (o *Operator) Answer() []byte {
 }
 
 // fetchReports requests the reports of the given nodes, and returns an error for each node that did not deliver one.
-func (o *Operator) fetchReports(ctx context.Context, nodes []node.NodeID) (map[node.NodeID]Report, map[node.NodeID]error) {
+func (o *Server) fetchReports(ctx context.Context, nodes []node.NodeID) (map[node.NodeID]Report, map[node.NodeID]error) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	reports := map[node.NodeID]Report{}
-	answers, failures := o.node.Peers.AskAll(ctx, nodes, Question)
+	answers, failures := o.node.Peers.AskAll(ctx, nodes, ReportRequest)
 	for id, answer := range answers {
 		var r Report
 		if err := json.Unmarshal(answer, &r); err != nil {
@@ -137,11 +137,11 @@ func (o *Operator) fetchReports(ctx context.Context, nodes []node.NodeID) (map[n
 	return reports, failures
 }
 
-// SetAside records the queues that lost messages in the repair at startup.
-func (o *Operator) SetAside(queues []queue.Damage) { o.corrupt = queues }
+// SetDropped records the queues that lost messages in the repair at startup.
+func (o *Server) SetDropped(queues []queue.Corruption) { o.corrupt = queues }
 
 // droppedMessages is the number of messages that the repair dropped. A queue with an unknown loss counts as 1.
-func (o *Operator) droppedMessages() (messages int) {
+func (o *Server) droppedMessages() (messages int) {
 	for _, d := range o.corrupt {
 		if d.Lost == queue.Unknown {
 			d.Lost = 1

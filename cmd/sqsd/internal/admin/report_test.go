@@ -17,7 +17,7 @@ func TestReportsStayReadable(t *testing.T) {
 		`"certificateExpires":"2026-04-01T00:00:00Z"`
 	want := Report{
 		Version: "v1.2.3", Format: 1, Started: time.Date(2026, 3, 1, 9, 14, 7, 0, time.UTC), Drained: true, ClockAhead: -0.002,
-		DiskFree: 3, DiskReserve: 2, DiskShort: true, Dropped: 4, SyncP99: 0.1, Connections: 10_000, Files: 65_536, EncryptionKeys: "k1 of [k1 k2]",
+		DiskFree: 3, DiskReserve: 2, LowDisk: true, Dropped: 4, SyncP99: 0.1, Connections: 10_000, Files: 65_536, EncryptionKeys: "k1 of [k1 k2]",
 		Access: auth.Enforce, Signed: true,
 		CertificateExpires: time.Date(2026, 4, 1, 0, 0, 0, 0, time.UTC),
 	}

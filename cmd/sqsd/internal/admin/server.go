@@ -39,7 +39,7 @@ const (
 	shutdownTimeout = time.Second
 )
 
-// Node holds the components and settings of the local node that the admin API exposes. All pointers must be set before [Operator.Open].
+// Node holds the components and settings of the local node that the admin API exposes. All pointers must be set before [Server.Open].
 type Node struct {
 	ID             node.NodeID
 	Format         node.Format // the newest format that this binary supports
@@ -48,28 +48,28 @@ type Node struct {
 	OpenAccess     bool        // --open-access: remote clients are trusted like local ones
 	Unsigned       bool        // authentication is off
 	Host           *host.Host
-	Survey         *gather.Survey
-	Gate           *auth.Gate
-	Users          *users.Register
+	Gather         *gather.Gatherer
+	Authorizer     *auth.Authorizer
+	Users          *users.Registry
 	Members        *membership.Reconciler
 	Peers          *transport.Transport
 	Space          *datadir.Space
 	DataSize       func() uint64 // bytes that the state store and the log use on disk
 	SQS            wire.Config
 	Audit          *audit.Log
-	Seals          *encrypt.Keys
+	EncryptionKeys *encrypt.Keys
 	Certificates   []*certs.Pair // the certificates that this node presents
 }
 
-// Operator serves the admin API, the health checks and the metrics of one node.
-type Operator struct {
+// Server serves the admin API, the health checks and the metrics of one node.
+type Server struct {
 	node     Node
 	started  time.Time
 	registry *prometheus.Registry
 	syncs    prometheus.Histogram
-	corrupt  []queue.Damage // queues affected by the repair at startup
-	shared   *http.ServeMux // routes that the SQS endpoint also serves
-	all      *http.ServeMux // all routes of the admin endpoint
+	corrupt  []queue.Corruption // queues affected by the repair at startup
+	shared   *http.ServeMux     // routes that the SQS endpoint also serves
+	all      *http.ServeMux     // all routes of the admin endpoint
 	http     http.Server
 
 	balancers *balancers
@@ -77,8 +77,8 @@ type Operator struct {
 }
 
 // New returns a server that collects metrics but has no routes until Open is called.
-func New(logger *slog.Logger) *Operator {
-	o := &Operator{
+func New(logger *slog.Logger) *Server {
+	o := &Server{
 		registry: prometheus.NewRegistry(),
 		syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "sqsd_log_sync_seconds", Help: "Time to sync a raft log write to disk.",
@@ -102,13 +102,13 @@ func New(logger *slog.Logger) *Operator {
 }
 
 // LogSynced records the latency of one log sync.
-func (o *Operator) LogSynced(d time.Duration) { o.syncs.Observe(d.Seconds()) }
+func (o *Server) LogSynced(d time.Duration) { o.syncs.Observe(d.Seconds()) }
 
 // Metrics returns the registry in which other components register their metrics.
-func (o *Operator) Metrics() prometheus.Registerer { return o.registry }
+func (o *Server) Metrics() prometheus.Registerer { return o.registry }
 
 // Open attaches the node and registers all routes. It must be called once, before Serve.
-func (o *Operator) Open(n Node) {
+func (o *Server) Open(n Node) {
 	o.node = n
 	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host})
 	o.registerHealth()
@@ -127,12 +127,12 @@ func (o *Operator) Open(n Node) {
 	all.Handle("POST /users", n.trusted(jsonHandler(n.changeUsers)))
 	all.Handle("GET /users/secrets", ownerOnly(jsonHandler(n.exportUsers)))
 	members := http.NewServeMux() // so that unknown paths under /members are also restricted
-	members.Handle("GET /members", jsonHandler(func(*http.Request) (membership.Standing, error) { return n.Members.Standing() }))
+	members.Handle("GET /members", jsonHandler(func(*http.Request) (membership.ClusterStatus, error) { return n.Members.Status() }))
 	members.HandleFunc("POST /members/{change}/{node}", n.changeMembers)
 	all.Handle("/members", ownerOnly(members))
 	all.Handle("/members/", ownerOnly(members))
 	all.Handle("POST /shards", ownerOnly(http.HandlerFunc(n.wantShards)))
-	corruption := jsonHandler(func(*http.Request) ([]queue.Damage, error) { return o.corrupt, nil })
+	corruption := jsonHandler(func(*http.Request) ([]queue.Corruption, error) { return o.corrupt, nil })
 	all.Handle("GET /corruption", corruption)
 	all.Handle("GET /damage", corruption) // its older name
 	all.Handle("GET /queues", jsonHandler(o.queues))
@@ -140,8 +140,8 @@ func (o *Operator) Open(n Node) {
 	all.Handle("GET /metrics/queues", promhttp.HandlerFor(queues, promhttp.HandlerOpts{}))
 }
 
-// Show serves the console at /console/ and redirects the admin endpoint's root to it.
-func (o *Operator) Show(console http.Handler) {
+// MountConsole serves the console at /console/ and redirects the admin endpoint's root to it.
+func (o *Server) MountConsole(console http.Handler) {
 	o.all.Handle("/console/", console)
 	for _, path := range []string{"GET /{$}", "GET /console"} {
 		o.all.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
@@ -152,10 +152,10 @@ func (o *Operator) Show(console http.Handler) {
 }
 
 // ServeHTTP serves the routes that the SQS endpoint shares: health checks and node metrics.
-func (o *Operator) ServeHTTP(w http.ResponseWriter, r *http.Request) { o.shared.ServeHTTP(w, r) }
+func (o *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { o.shared.ServeHTTP(w, r) }
 
 // Serve serves the admin API on a TCP listener or the admin socket, until Shutdown or an error.
-func (o *Operator) Serve(l net.Listener) error {
+func (o *Server) Serve(l net.Listener) error {
 	if err := o.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
@@ -163,7 +163,7 @@ func (o *Operator) Serve(l net.Listener) error {
 }
 
 // Shutdown stops Serve. Requests in progress get shutdownTimeout to finish.
-func (o *Operator) Shutdown() {
+func (o *Server) Shutdown() {
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
 	if o.http.Shutdown(ctx) != nil {

@@ -71,12 +71,12 @@ type Queue struct {
 const MaxQueues = 10_000
 
 // Status finds out how the cluster is.
-func (o *Operator) Status(ctx context.Context) (now Status, err error) {
+func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	own, err := o.node.Host.Status()
 	if err != nil {
 		return now, err
 	}
-	standing := o.node.Members.Known(own)
+	standing := o.node.Members.LocalStatus(own)
 	var there []node.NodeID
 	for _, n := range standing.Nodes {
 		if n.ID != o.node.ID && n.Away.IsZero() {
@@ -87,9 +87,9 @@ func (o *Operator) Status(ctx context.Context) (now Status, err error) {
 	var failures map[node.NodeID]error
 	var asking sync.WaitGroup
 	asking.Go(func() { reports, failures = o.fetchReports(ctx, there) })
-	totals, err := o.node.Survey.Totals(ctx)
+	totals, err := o.node.Gather.Totals(ctx)
 	asking.Wait()
-	missing, some := errors.AsType[*gather.Missing](err)
+	missing, some := errors.AsType[*gather.PartialError](err)
 	if err != nil && !some {
 		return now, err
 	}
@@ -120,7 +120,7 @@ func (o *Operator) Status(ctx context.Context) (now Status, err error) {
 	members = slices.Compact(members)
 	reports[o.node.ID] = o.report(own)
 	for _, id := range members {
-		n := NodeStatus{ID: id, Leads: leads[id], Votes: votes[id], Away: o.node.Peers.Away(id)}
+		n := NodeStatus{ID: id, Leads: leads[id], Votes: votes[id], Away: o.node.Peers.UnreachableSince(id)}
 		if r, ok := reports[id]; ok {
 			n.Report = &r
 		} else {
@@ -141,7 +141,7 @@ func isFull(voters []node.NodeID, reports map[node.NodeID]Report) bool {
 	ample, short := 0, 0
 	for _, id := range voters {
 		switch r, ok := reports[id]; {
-		case ok && r.DiskShort:
+		case ok && r.LowDisk:
 			short++
 		case ok:
 			ample++
@@ -156,20 +156,20 @@ func (n *NodeStatus) explain(failure error) {
 		return
 	}
 	n.Problem = failure.Error()
-	if expired, ok := errors.AsType[*certs.Expired](failure); ok {
+	if expired, ok := errors.AsType[*certs.ExpiredError](failure); ok {
 		n.CertificateExpired = expired.At()
 	}
 }
 
 // queues lists the queues with their message counts.
-func (o *Operator) queues(r *http.Request) ([]Queue, error) {
-	all, err := o.node.Survey.Queues(r.Context(), MaxQueues, true)
+func (o *Server) queues(r *http.Request) ([]Queue, error) {
+	all, err := o.node.Gather.Queues(r.Context(), MaxQueues, true)
 	list, now := []Queue{}, time.Now()
 	for _, q := range all {
 		list = append(list, Queue{
 			Name: q.Name, Visible: q.Visible, InFlight: q.InFlight, Delayed: q.Delayed, Received: q.Received,
 			Age: ageOf(&q, now).Seconds(), Retention: (time.Duration(q.Retention) * time.Millisecond).Seconds(),
-			DeadLetterQueue: q.DeadLetterQueue, PolicyFault: o.node.Gate.PolicyFault(q.Name, q.Policy),
+			DeadLetterQueue: q.DeadLetterQueue, PolicyFault: o.node.Authorizer.PolicyWarning(q.Name, q.Policy),
 		})
 	}
 	return list, err

@@ -33,7 +33,7 @@ type Span struct {
 }
 
 // trace samples requests for a while and responds with their latency by action and stage.
-func (o *Operator) trace(w http.ResponseWriter, r *http.Request) {
+func (o *Server) trace(w http.ResponseWriter, r *http.Request) {
 	every, err := strconv.ParseUint(param(r, "sample", "every"), 10, 32)
 	long, late := time.ParseDuration(r.FormValue("for"))
 	if err != nil || late != nil || every == 0 || long <= 0 || long > writeTimeout/2 {

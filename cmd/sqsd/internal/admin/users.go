@@ -71,7 +71,7 @@ func (n *Node) explain(r *http.Request) (found auth.Explanation, err error) {
 	if _, known := wire.NewRequest(action); !known {
 		return found, wire.Errorf(wire.InvalidParameterValue, "unknown action %q: must be an SQS action, such as SendMessage", action)
 	}
-	found, rejected := n.Gate.Explain(r.Context(), by, action, r.FormValue("queue"))
+	found, rejected := n.Authorizer.Explain(r.Context(), by, action, r.FormValue("queue"))
 	if rejected != nil {
 		return found, rejected
 	}

@@ -81,7 +81,7 @@ func New(cfg Config) *Endpoint {
 func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.Handler) error {
 	clients := &fair{
 		requests: limit.NewShares(e.cfg.MaxConnections), backend: backend,
-		refused: limit.NewNotice(e.cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
+		refused: limit.NewLoggedCounter(e.cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
 	}
 	observing := e.cfg.SQS
 	observing.Observe = e.observe

@@ -12,7 +12,7 @@ import (
 // their requests are under way, and lets none have so many that others find no place.
 type fair struct {
 	requests *limit.Shares
-	refused  *limit.Notice
+	refused  *limit.LoggedCounter
 	backend  wire.Backend
 }
 
@@ -33,6 +33,6 @@ func (f *fair) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 	if !conn.Hold() {
 		return nil, wire.Errorf(wire.ServiceUnavailable, "The connection was closed because the server reached its connection limit. Retry.")
 	}
-	defer conn.Rest(req.By().Identity != "")
+	defer conn.Release(req.By().Identity != "")
 	return f.backend.Do(ctx, req)
 }

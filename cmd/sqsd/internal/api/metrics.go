@@ -47,8 +47,8 @@ func (e *Endpoint) observe(r *http.Request, c *wire.Observed) {
 }
 
 // register adds what the listener knows of its connections, and how many requests were refused because there were too many.
-func register(registry prometheus.Registerer, l *limit.Listener, unfair *limit.Notice) {
-	refused := func(reason string, n *limit.Notice) prometheus.Collector {
+func register(registry prometheus.Registerer, l *limit.Listener, unfair *limit.LoggedCounter) {
+	refused := func(reason string, n *limit.LoggedCounter) prometheus.Collector {
 		return prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "sqsd_requests_shed_total", Help: "Requests rejected by load shedding: a client's concurrency share, or the memory limit.",
 			ConstLabels: prometheus.Labels{"reason": reason},
@@ -63,4 +63,6 @@ func register(registry prometheus.Registerer, l *limit.Listener, unfair *limit.N
 		}, count(l.Full)))
 }
 
-func count(n *limit.Notice) func() float64 { return func() float64 { return float64(n.Count()) } }
+func count(n *limit.LoggedCounter) func() float64 {
+	return func() float64 { return float64(n.Count()) }
+}

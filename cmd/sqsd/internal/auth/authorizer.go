@@ -26,29 +26,29 @@ const (
 type Config struct {
 	Mode     Mode
 	Policies *iam.Cache
-	Users    *users.Register
+	Users    *users.Registry
 	Unsigned bool // authentication is off, so every caller is an administrator
 	Backend  wire.Backend
 	Audit    *audit.Log
 }
 
-// Gate is a wire.Backend that passes on the requests that policies allow.
-type Gate struct{ cfg Config }
+// Authorizer is a wire.Backend that passes on the requests that policies allow.
+type Authorizer struct{ cfg Config }
 
 // New returns an Authorizer.
-func New(cfg Config) *Gate { return &Gate{cfg} }
+func New(cfg Config) *Authorizer { return &Authorizer{cfg} }
 
 // Mode returns the configured mode.
-func (a *Gate) Mode() Mode { return a.cfg.Mode }
+func (a *Authorizer) Mode() Mode { return a.cfg.Mode }
 
 // user returns the holder of an access key, or the anonymous user if the key is not valid.
-func (a *Gate) user(accessKey string) iam.User {
+func (a *Authorizer) user(accessKey string) iam.User {
 	user, _ := a.lookup(accessKey)
 	return user
 }
 
 // lookup returns the user who holds an access key, or an error if the key is not valid. The empty key is the anonymous user.
-func (a *Gate) lookup(accessKey string) (iam.User, *wire.Error) {
+func (a *Authorizer) lookup(accessKey string) (iam.User, *wire.Error) {
 	switch {
 	case a.cfg.Unsigned:
 		return iam.User{Admin: true}, nil
@@ -59,7 +59,7 @@ func (a *Gate) lookup(accessKey string) (iam.User, *wire.Error) {
 }
 
 // Do implements wire.Backend.
-func (a *Gate) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+func (a *Authorizer) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	by := req.By()
 	if by.Access == nil || a.cfg.Mode == Off {
 		by.Access = nil
@@ -91,7 +91,7 @@ func (a *Gate) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 
 // authorize evaluates the caller's identity policies and records the result for the shard's leader. For a replicated user the leader
 // evaluates them itself.
-func (a *Gate) authorize(ctx context.Context, req wire.Request, user *iam.User) *wire.Error {
+func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.User) *wire.Error {
 	by, need, needs := req.By(), iam.PermissionOf(req), iam.PrecheckedPermissions(req)
 	by.Access.Principal = user.ARN
 	if users.IsReplicatedKey(by.Identity) && need.Queue == "" {
@@ -109,7 +109,7 @@ func (a *Gate) authorize(ctx context.Context, req wire.Request, user *iam.User) 
 }
 
 // checkPermissions checks the permissions that the receiving node is responsible for, and denies the first one that the caller lacks.
-func (a *Gate) checkPermissions(ctx context.Context, req wire.Request, needs []iam.Permission) *wire.Error {
+func (a *Authorizer) checkPermissions(ctx context.Context, req wire.Request, needs []iam.Permission) *wire.Error {
 	if len(needs) == 0 {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (a *Gate) checkPermissions(ctx context.Context, req wire.Request, needs []i
 
 // redrivePermissions lists the permissions that a move task without a destination needs: SendMessage on every source queue of its
 // dead-letter queue.
-func (a *Gate) redrivePermissions(ctx context.Context, req wire.Request) (needs []iam.Permission, err *wire.Error) {
+func (a *Authorizer) redrivePermissions(ctx context.Context, req wire.Request) (needs []iam.Permission, err *wire.Error) {
 	start, ok := req.(*wire.StartMessageMoveTaskRequest)
 	if !ok || start.Destination != "" {
 		return nil, nil
@@ -163,16 +163,16 @@ func (a *Gate) redrivePermissions(ctx context.Context, req wire.Request) (needs 
 	}
 }
 
-// Binds reports whether a policy can deny the caller's requests.
-func (a *Gate) Binds(by *wire.Caller) bool {
-	return a.cfg.Mode == Enforce && by.Access != nil && !a.Owns(by)
+// Restricts reports whether a policy can deny the caller's requests.
+func (a *Authorizer) Restricts(by *wire.Caller) bool {
+	return a.cfg.Mode == Enforce && by.Access != nil && !a.IsAdmin(by)
 }
 
-// Owns reports whether the caller is an administrator, to whom no policy applies in any mode.
-func (a *Gate) Owns(by *wire.Caller) bool { return a.user(by.Identity).Admin }
+// IsAdmin reports whether the caller is an administrator, to whom no policy applies in any mode.
+func (a *Authorizer) IsAdmin(by *wire.Caller) bool { return a.user(by.Identity).Admin }
 
 // PolicyOf reads a queue's policy. The policy is empty if the queue has none or does not exist.
-func (a *Gate) PolicyOf(ctx context.Context, queue string) (string, *wire.Error) {
+func (a *Authorizer) PolicyOf(ctx context.Context, queue string) (string, *wire.Error) {
 	if queue == "" {
 		return "", nil
 	}
@@ -188,12 +188,12 @@ func (a *Gate) PolicyOf(ctx context.Context, queue string) (string, *wire.Error)
 }
 
 // Decide evaluates one permission of a caller against the identity policies and the given queue policy.
-func (a *Gate) Decide(by *wire.Caller, need iam.Permission, policy string) iam.Decision {
+func (a *Authorizer) Decide(by *wire.Caller, need iam.Permission, policy string) iam.Decision {
 	user := a.user(by.Identity)
 	return a.decide(&user, by, need, policy)
 }
 
-func (a *Gate) decide(user *iam.User, by *wire.Caller, need iam.Permission, policy string) iam.Decision {
+func (a *Authorizer) decide(user *iam.User, by *wire.Caller, need iam.Permission, policy string) iam.Decision {
 	if by.Access == nil || user.Admin {
 		return iam.Decision{Finding: iam.Finding{Effect: iam.Allow}}
 	}
@@ -203,9 +203,9 @@ func (a *Gate) decide(user *iam.User, by *wire.Caller, need iam.Permission, poli
 	return iam.Decide(user.Evaluate(&call), a.cfg.Policies.Policy(policy).Evaluate(&call))
 }
 
-// Judge returns the authorization hook that a shard's leader runs (see node.Config). It evaluates the queue policy and the identity
+// LeaderCheck returns the authorization hook that a shard's leader runs (see node.Config). It evaluates the queue policy and the identity
 // policies of replicated users.
-func Judge(policies *iam.Cache, known *users.Register) func(req wire.Request, policy string) *wire.Error {
+func LeaderCheck(policies *iam.Cache, known *users.Registry) func(req wire.Request, policy string) *wire.Error {
 	return func(req wire.Request, policy string) *wire.Error {
 		by, user := req.By(), iam.User{}
 		if users.IsReplicatedKey(by.Identity) {
@@ -231,9 +231,9 @@ func Judge(policies *iam.Cache, known *users.Register) func(req wire.Request, po
 	}
 }
 
-// PolicyFault explains why a queue policy does not have its apparent effect, or returns "". In mode [Off] a policy may contain elements
+// PolicyWarning explains why a queue policy does not have its apparent effect, or returns "". In mode [Off] a policy may contain elements
 // that only AWS supports.
-func (a *Gate) PolicyFault(queue, policy string) string {
+func (a *Authorizer) PolicyWarning(queue, policy string) string {
 	p := a.cfg.Policies.Policy(policy)
 	fault := p.Warning
 	if written, err := wire.ReadPolicy(policy); err == nil && a.cfg.Mode == Off {
@@ -248,7 +248,7 @@ func (a *Gate) PolicyFault(queue, policy string) string {
 }
 
 // checkResource rejects a policy in which no statement covers its own queue.
-func (a *Gate) checkResource(queue string, p *iam.Policy) error {
+func (a *Authorizer) checkResource(queue string, p *iam.Policy) error {
 	if p.Covers(queue) {
 		return nil
 	}
@@ -257,7 +257,7 @@ func (a *Gate) checkResource(queue string, p *iam.Policy) error {
 }
 
 // checkPolicy rejects a new queue policy that is unsupported or has no effect. Setting the queue's current policy again is allowed.
-func (a *Gate) checkPolicy(ctx context.Context, req wire.Request) *wire.Error {
+func (a *Authorizer) checkPolicy(ctx context.Context, req wire.Request) *wire.Error {
 	var attributes wire.Pairs
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:

@@ -54,7 +54,7 @@ func TestAPolicyThatIsOnlyAboutOtherQueuesIsRefusedUnlessItIsThere(t *testing.T)
 				t.Errorf("%s of %s, where there is %q: %v", req.Action(), c.policy, c.stored, err)
 			}
 		}
-		if fault := g.PolicyFault("jobs", c.policy); (fault != "") != (c.policy == mistaken) {
+		if fault := g.PolicyWarning("jobs", c.policy); (fault != "") != (c.policy == mistaken) {
 			t.Errorf("%s: the fault is %q", c.policy, fault)
 		}
 	}

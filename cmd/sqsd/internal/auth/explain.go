@@ -16,7 +16,7 @@ type Explanation struct {
 }
 
 // Explain evaluates every permission that an action needs. It explains the first denied one, or else the action's own.
-func (a *Gate) Explain(ctx context.Context, by *wire.Caller, action, queue string) (Explanation, *wire.Error) {
+func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue string) (Explanation, *wire.Error) {
 	e := Explanation{Access: a.cfg.Mode}
 	user := a.user(by.Identity)
 	switch {
@@ -30,7 +30,7 @@ func (a *Gate) Explain(ctx context.Context, by *wire.Caller, action, queue strin
 	if err != nil {
 		return e, err
 	}
-	for i, need := range iam.NeedsFor(action, queue) {
+	for i, need := range iam.PermissionsFor(action, queue) {
 		d := a.Decide(by, need, policy)
 		if i == 0 || !d.Allowed() {
 			e.Allowed, e.Reason = d.Allowed(), reason(need, d)

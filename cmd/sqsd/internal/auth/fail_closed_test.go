@@ -52,7 +52,7 @@ func (b *redriveBackend) Do(_ context.Context, req wire.Request) (wire.Response,
 }
 
 // operatorRegistry knows one user, whose access key OPS has every permission that no queue policy denies.
-func operatorRegistry(t *testing.T) *users.Register {
+func operatorRegistry(t *testing.T) *users.Registry {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "credentials")
 	if err := os.WriteFile(file, []byte("[ops]\naws_access_key_id=OPS\naws_secret_access_key=secret\npolicy=operator\n"), 0o600); err != nil {
@@ -131,11 +131,11 @@ func TestTheLeaderDeniesWhatAUsersPoliciesMightDeny(t *testing.T) {
 		"a request without principal":    {[]string{policy("p.json", allow)}, denyShop, false},
 	} {
 		registry := users.New(testAccount, slog.New(slog.DiscardHandler))
-		registry.Take(queue.Users{Version: 1, Document: `{"users":[{"name":"shop","policies":[` + strings.Join(c.policies, ",") +
+		registry.Update(queue.Users{Version: 1, Document: `{"users":[{"name":"shop","policies":[` + strings.Join(c.policies, ",") +
 			`],"keys":[{"id":"SQSDSHOP","secret":"secret"}]}]}`})
 		req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "jobs"}}
 		*req.By() = wire.Caller{Identity: "SQSDSHOP", Access: &wire.Access{}}
-		err := Judge(iam.NewCache(testAccount), registry)(req, c.queuePolicy)
+		err := LeaderCheck(iam.NewCache(testAccount), registry)(req, c.queuePolicy)
 		if (err == nil) != c.allowed || err != nil && err.Code != wire.AccessDenied {
 			t.Errorf("%s: got %v, want allowed: %t", name, err, c.allowed)
 		}

@@ -44,10 +44,10 @@ type Summary struct {
 
 // line is one line of an archive; one member is set. Part is for nodes that make an archive together.
 type line struct {
-	Archive *Header                `json:"archive,omitempty"`
-	Queue   *queue.ArchivedQueue   `json:"queue,omitempty"`
-	Message *queue.ArchivedMessage `json:"message,omitempty"`
-	Lost    *Lost                  `json:"lost,omitempty"`
-	End     *Summary               `json:"end,omitempty"`
-	Part    *section               `json:"part,omitempty"`
+	Archive *Header              `json:"archive,omitempty"`
+	Queue   *queue.BackupQueue   `json:"queue,omitempty"`
+	Message *queue.BackupMessage `json:"message,omitempty"`
+	Lost    *Lost                `json:"lost,omitempty"`
+	End     *Summary             `json:"end,omitempty"`
+	Part    *section             `json:"part,omitempty"`
 }

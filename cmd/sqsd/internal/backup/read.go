@@ -26,8 +26,8 @@ var errIncomplete = errors.New("the backup is incomplete")
 // Visitor receives the records of a backup in order. Any of its functions may be nil.
 type Visitor struct {
 	Header  func(Header) error
-	Queue   func(*queue.ArchivedQueue) error
-	Message func(*queue.ArchivedMessage) error
+	Queue   func(*queue.BackupQueue) error
+	Message func(*queue.BackupMessage) error
 }
 
 // Read passes all records of a backup to v and verifies the backup. The records are known to be intact only if Read returns nil.
@@ -172,10 +172,10 @@ func (v *Visitor) visit(l *line, counted *Summary) error {
 }
 
 // check rejects a message that SendMessage would not have accepted.
-func check(a *queue.ArchivedMessage) error {
+func check(a *queue.BackupMessage) error {
 	send := sent(a)
 	if a.Sealed != nil {
-		if _, _, ok := wire.CutSealedHead(string(a.Sealed)); !ok || len(a.Sealed) > wire.MaxSealedBytes {
+		if _, _, ok := wire.ParseEncryptedHeader(string(a.Sealed)); !ok || len(a.Sealed) > wire.MaxEncryptedBytes {
 			return fmt.Errorf("message %s: the encrypted body is malformed", a.ID)
 		}
 		send.MessageBody = "sealed" // the plaintext was validated when it was sent
@@ -187,7 +187,7 @@ func check(a *queue.ArchivedMessage) error {
 }
 
 // sent is a message as its client has sent it.
-func sent(a *queue.ArchivedMessage) *wire.SendMessageRequest {
+func sent(a *queue.BackupMessage) *wire.SendMessageRequest {
 	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: a.Queue, Name: a.Queue}}
 	send.MessageBody, send.MessageAttributes, send.MessageSystemAttributes = a.Body, a.Attributes, a.System
 	send.MessageGroupID, send.MessageDeduplicationID = a.Group, a.DeduplicationID

@@ -55,7 +55,7 @@ func packed(t *testing.T, text string) []byte {
 }
 
 func TestABackupHasNoMessageThatNobodyCouldHaveSent(t *testing.T) {
-	head := wire.SealedHead{}.Append(nil)
+	head := wire.EncryptedHeader{}.Append(nil)
 	sealed := func(text string) string { return `"sealed":"` + base64.StdEncoding.EncodeToString([]byte(text)) + `"` }
 	for content, says := range map[string]string{
 		`"body":"text"`:                     "",
@@ -64,7 +64,7 @@ func TestABackupHasNoMessageThatNobodyCouldHaveSent(t *testing.T) {
 		`"body":""`:                         "MessageBody",
 		sealed("text"):                      "the encrypted body is malformed",
 		sealed(""):                          "the encrypted body is malformed",
-		sealed(string(head) + strings.Repeat("x", wire.MaxSealedBytes)): "the encrypted body is malformed",
+		sealed(string(head) + strings.Repeat("x", wire.MaxEncryptedBytes)): "the encrypted body is malformed",
 	} {
 		text := fmt.Sprintf("{\"archive\":{\"format\":%d}}\n{\"message\":{\"queue\":\"q\",%s}}\n", format, content)
 		_, err := Read(strings.NewReader(text), Visitor{})

@@ -15,8 +15,8 @@ import (
 
 // section is the line behind a section.
 type section struct {
-	Arrivals []queue.Arrivals `json:"arrivals,omitempty"` // of queues
-	Lines    int              `json:"lines"`
+	Arrivals []queue.ShardSummary `json:"arrivals,omitempty"` // of queues
+	Lines    int                  `json:"lines"`
 }
 
 // sectionBegins is how the line begins. No line of an archive does.
@@ -33,13 +33,13 @@ func Remote(in io.Reader, out io.WriteCloser) Part {
 	return &remote{bufio.NewReaderSize(in, 64<<10), out}
 }
 
-func (p *remote) queues(w *writer) []queue.Arrivals {
+func (p *remote) queues(w *writer) []queue.ShardSummary {
 	s := p.copy(w)
 	w.end.Queues += s.Lines
 	return s.Arrivals
 }
 
-func (p *remote) messages(w *writer, elsewhere []queue.Arrivals) {
+func (p *remote) messages(w *writer, elsewhere []queue.ShardSummary) {
 	if w.err == nil {
 		w.fail(json.MarshalWrite(p.out, elsewhere))
 		w.fail(p.out.Close())
@@ -102,7 +102,7 @@ func Send(out io.Writer, in io.Reader, all []*queue.Machine) error {
 	}
 	arrivals := p.queues(w)
 	end(section{arrivals, w.end.Queues})
-	var elsewhere []queue.Arrivals
+	var elsewhere []queue.ShardSummary
 	if err := json.UnmarshalRead(in, &elsewhere); errors.Is(err, io.EOF) {
 		return w.err
 	} else if err != nil {

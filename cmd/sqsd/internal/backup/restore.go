@@ -22,19 +22,19 @@ type Cluster struct {
 	Account, Region string
 	// Do executes an API request.
 	Do func(context.Context, wire.Request) (wire.Response, *wire.Error)
-	// Insist executes an idempotent command on a shard, and retries while the shard is unavailable.
-	Insist func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
-	// Seal encrypts a send request if encryption at rest is on.
-	Seal func(wire.Request) wire.Request
+	// DoWithRetry executes an idempotent command on a shard, and retries while the shard is unavailable.
+	DoWithRetry func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+	// Encrypt encrypts a send request if encryption at rest is on.
+	Encrypt func(wire.Request) wire.Request
 }
 
-// Choice selects what to restore from a backup.
-type Choice struct {
+// Selection selects what to restore from a backup.
+type Selection struct {
 	Queues []string // names; all if there are none
 	Again  string   // any token; messages are imported once per token
 }
 
-func (c Choice) has(queueName string) bool {
+func (c Selection) has(queueName string) bool {
 	return len(c.Queues) == 0 || slices.Contains(c.Queues, queueName)
 }
 
@@ -44,8 +44,8 @@ type Restored struct {
 	Messages int `json:"messages"` // that are new
 	// Skipped counts messages that an earlier import of the same backup and selection restored.
 	Skipped int `json:"skipped,omitzero"`
-	// Homeless counts messages whose queue was deleted during the restore.
-	Homeless int `json:"homeless,omitzero"`
+	// Orphaned counts messages whose queue was deleted during the restore.
+	Orphaned int `json:"homeless,omitzero"`
 	// Unlinked lists the redrive policies that were not restored, with the reasons.
 	Unlinked []string `json:"unlinked,omitempty"`
 }
@@ -55,14 +55,14 @@ type Restored struct {
 //
 // Messages arrive as cross-shard transfers, numbered without gaps, so a shard skips the ones it already has. The source shard ID is derived
 // from the backup's ID and the selection, and lies outside the range of real shards.
-func Restore(ctx context.Context, c Cluster, choice Choice, in io.Reader) (Restored, error) {
+func Restore(ctx context.Context, c Cluster, choice Selection, in io.Reader) (Restored, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &restoring{Cluster: c, Choice: choice, ctx: ctx}
+	r := &restoring{Cluster: c, Selection: choice, ctx: ctx}
 	visitor := Visitor{
 		Header: func(h Header) error { r.begin(h, cancel); return nil },
 		Queue:  r.define,
-		Message: func(a *queue.ArchivedMessage) error {
+		Message: func(a *queue.BackupMessage) error {
 			if !r.has(a.Queue) {
 				return nil
 			}
@@ -88,12 +88,12 @@ func Restore(ctx context.Context, c Cluster, choice Choice, in io.Reader) (Resto
 
 type restoring struct {
 	Cluster
-	Choice
+	Selection
 	ctx     context.Context
-	session uint32                 // in the place of a shard
-	arns    *strings.Replacer      // from the archive's ARNs to the cluster's
-	links   []*queue.ArchivedQueue // whose policies name other queues: set when all queues are there
-	moves   []chan queue.Move      // by shard
+	session uint32                // in the place of a shard
+	arns    *strings.Replacer     // from the archive's ARNs to the cluster's
+	links   []*queue.BackupQueue  // whose policies name other queues: set when all queues are there
+	moves   []chan queue.Transfer // by shard
 	working sync.WaitGroup
 
 	queues                      int
@@ -107,7 +107,7 @@ func (r *restoring) begin(h Header, stop context.CancelCauseFunc) {
 	r.session = id.Sum32() | 1<<31
 	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), wire.QueueARN(r.Region, r.Account, ""))
 	for shard := range r.Shards {
-		moves := make(chan queue.Move, maxMoves)
+		moves := make(chan queue.Transfer, maxMoves)
 		r.moves = append(r.moves, moves)
 		r.working.Go(func() {
 			if err := r.deliver(node.ShardID(shard), moves); err != nil {
@@ -118,7 +118,7 @@ func (r *restoring) begin(h Header, stop context.CancelCauseFunc) {
 }
 
 // define makes a queue, or gives one that exists the attributes and tags of the archive.
-func (r *restoring) define(q *queue.ArchivedQueue) error {
+func (r *restoring) define(q *queue.BackupQueue) error {
 	if !r.has(q.Name) {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (r *restoring) define(q *queue.ArchivedQueue) error {
 	for _, a := range q.Attributes {
 		a.Value = r.arns.Replace(a.Value)
 		if a.Name == wire.AttrRedrivePolicy || a.Name == wire.AttrRedriveAllowPolicy {
-			r.links = append(r.links, &queue.ArchivedQueue{Name: q.Name, Attributes: wire.Pairs{a}})
+			r.links = append(r.links, &queue.BackupQueue{Name: q.Name, Attributes: wire.Pairs{a}})
 		} else {
 			own = append(own, a)
 		}
@@ -178,12 +178,12 @@ func (r *restoring) ask(queueName string, req wire.Request) error {
 	return fmt.Errorf("queue %s: %w", queueName, err)
 }
 
-func (r *restoring) send(a *queue.ArchivedMessage) error {
+func (r *restoring) send(a *queue.BackupMessage) error {
 	if a.Sealed == nil {
-		o := &r.Seal(sent(a)).(*wire.SendMessageRequest).NewMessage
+		o := &r.Encrypt(sent(a)).(*wire.SendMessageRequest).NewMessage
 		a.Body, a.Attributes, a.DeduplicationID = o.MessageBody, o.MessageAttributes, o.MessageDeduplicationID
 	}
-	move, err := a.Move()
+	move, err := a.Transfer()
 	if err != nil {
 		return err
 	}
@@ -202,9 +202,9 @@ const (
 )
 
 // deliver transfers messages to a shard. Each message has its own number, so batch boundaries do not matter.
-func (r *restoring) deliver(shard node.ShardID, moves <-chan queue.Move) error {
+func (r *restoring) deliver(shard node.ShardID, moves <-chan queue.Transfer) error {
 	// Number 0 is no message and goes nowhere. The answer to it says how many came earlier.
-	cmd := &queue.AcceptCommand{From: r.session, To: uint32(shard), Moves: []queue.Move{{Reason: queue.Restored}}}
+	cmd := &queue.AcceptCommand{From: r.session, To: uint32(shard), Transfers: []queue.Transfer{{Reason: queue.Restored}}}
 	got, err := r.accept(cmd)
 	if err != nil {
 		return err
@@ -212,28 +212,28 @@ func (r *restoring) deliver(shard node.ShardID, moves <-chan queue.Move) error {
 	had, size := got.First+uint64(len(got.Outcomes)), 0
 	cmd = &queue.AcceptCommand{From: r.session, To: cmd.To, First: 1}
 	for move := range moves {
-		cmd.Moves = append(cmd.Moves, move)
+		cmd.Transfers = append(cmd.Transfers, move)
 		size += move.Size()
-		if len(cmd.Moves) < maxMoves && size < maxBytes && len(moves) > 0 {
+		if len(cmd.Transfers) < maxMoves && size < maxBytes && len(moves) > 0 {
 			continue
 		}
 		if got, err = r.accept(cmd); err != nil {
 			return err
 		}
 		r.count(cmd, got, had)
-		cmd, size = &queue.AcceptCommand{From: r.session, To: cmd.To, First: cmd.First + uint64(len(cmd.Moves))}, 0
+		cmd, size = &queue.AcceptCommand{From: r.session, To: cmd.To, First: cmd.First + uint64(len(cmd.Transfers))}, 0
 	}
 	return nil
 }
 
 func (r *restoring) accept(cmd *queue.AcceptCommand) (*queue.AcceptResponse, error) {
 	for {
-		resp, err := r.Insist(r.ctx, node.ShardID(cmd.To), cmd)
+		resp, err := r.DoWithRetry(r.ctx, node.ShardID(cmd.To), cmd)
 		if err != nil {
 			return nil, fmt.Errorf("shard %d: %s", cmd.To, err.Text)
 		}
 		got := resp.(*queue.AcceptResponse)
-		if got.First+uint64(len(got.Outcomes)) >= cmd.First+uint64(len(cmd.Moves)) { // else a queue is changing its shard
+		if got.First+uint64(len(got.Outcomes)) >= cmd.First+uint64(len(cmd.Transfers)) { // else a queue is changing its shard
 			return got, nil
 		}
 	}
@@ -241,9 +241,9 @@ func (r *restoring) accept(cmd *queue.AcceptCommand) (*queue.AcceptResponse, err
 
 // count adds up what became of messages. Those with numbers below had came earlier, and the shard may have forgotten what became of them.
 func (r *restoring) count(cmd *queue.AcceptCommand, got *queue.AcceptResponse, had uint64) {
-	for i := range cmd.Moves {
+	for i := range cmd.Transfers {
 		switch at := cmd.First + uint64(i); {
-		case at >= got.First && got.Outcomes[at-got.First] == queue.Refused:
+		case at >= got.First && got.Outcomes[at-got.First] == queue.Rejected:
 			r.orphaned.Add(1)
 		case at < max(had, got.First):
 			r.skipped.Add(1)

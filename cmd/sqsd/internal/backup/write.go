@@ -33,13 +33,13 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 	w := &writer{sum: sha256.New()}
 	w.out.Reset(io.MultiWriter(out, w.sum))
 	w.line(line{Archive: &h})
-	arrivals := make([][]queue.Arrivals, len(parts))
+	arrivals := make([][]queue.ShardSummary, len(parts))
 	for i, p := range parts {
 		arrivals[i] = p.queues(w)
 	}
 	if !o.QueuesOnly {
 		for i, p := range parts {
-			var elsewhere []queue.Arrivals
+			var elsewhere []queue.ShardSummary
 			for other, a := range arrivals {
 				if other != i {
 					elsewhere = append(elsewhere, a...)
@@ -69,7 +69,7 @@ func (w *writer) line(l line) {
 	}
 }
 
-func (w *writer) message(a *queue.ArchivedMessage) (more bool) {
+func (w *writer) message(a *queue.BackupMessage) (more bool) {
 	w.end.Messages++
 	w.line(line{Message: a})
 	return w.err == nil
@@ -90,9 +90,9 @@ func (w *writer) fail(err error) {
 // Part is the content of some shards at a barrier. Its methods are called once each, in this order.
 type Part interface {
 	// queues writes them, and returns what the other parts need to know.
-	queues(*writer) []queue.Arrivals
+	queues(*writer) []queue.ShardSummary
 	// messages writes those in queues, and moving those that were on their way.
-	messages(w *writer, elsewhere []queue.Arrivals)
+	messages(w *writer, elsewhere []queue.ShardSummary)
 	moving(*writer)
 }
 
@@ -100,7 +100,7 @@ type Part interface {
 type local struct {
 	all     []*queue.Machine
 	names   [][]string
-	archive *queue.Archive
+	archive *queue.Backup
 	uneven  func(error)
 }
 
@@ -108,22 +108,22 @@ type local struct {
 // the backup.
 func Local(all []*queue.Machine, uneven func(error)) Part { return &local{all: all, uneven: uneven} }
 
-func (p *local) queues(w *writer) (arrivals []queue.Arrivals) {
+func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 	for _, m := range p.all {
-		m.ArchiveQueues(func(q queue.ArchivedQueue) {
+		m.BackupQueues(func(q queue.BackupQueue) {
 			w.end.Queues++
 			w.line(line{Queue: &q})
 		})
-		a := m.Arrivals()
+		a := m.Summary()
 		p.names, arrivals = append(p.names, a.Queues), append(arrivals, a)
 	}
 	return arrivals
 }
 
-func (p *local) messages(w *writer, elsewhere []queue.Arrivals) {
+func (p *local) messages(w *writer, elsewhere []queue.ShardSummary) {
 	var err error
-	p.archive, err = queue.NewArchive(p.all, elsewhere...)
-	if errors.Is(err, queue.ErrNoCut) && p.uneven != nil {
+	p.archive, err = queue.NewBackup(p.all, elsewhere...)
+	if errors.Is(err, queue.ErrBarrierMismatch) && p.uneven != nil {
 		p.uneven(err)
 	} else {
 		w.fail(err)
@@ -137,7 +137,7 @@ func (p *local) messages(w *writer, elsewhere []queue.Arrivals) {
 }
 
 func (p *local) moving(w *writer) {
-	p.archive.Moving(func(a *queue.ArchivedMessage) { w.message(a) })
+	p.archive.InTransfer(func(a *queue.BackupMessage) { w.message(a) })
 	for _, m := range p.all {
 		w.fail(m.Err())
 	}

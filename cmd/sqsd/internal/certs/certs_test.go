@@ -24,7 +24,7 @@ func must(t *testing.T, err error) {
 func newNode(t *testing.T, years int) (dir string) {
 	t.Helper()
 	authority := t.TempDir()
-	must(t, NewAuthority(authority, time.Now()))
+	must(t, NewCA(authority, time.Now()))
 	dir, err := NewNode(authority, []string{"a.example.org", "10.0.0.1"}, time.Now().AddDate(-years, 0, 0))
 	must(t, err)
 	return dir
@@ -142,7 +142,7 @@ func TestKeysAreForTheirOwnerAndNeverOverwritten(t *testing.T) {
 	}
 	authority := filepath.Dir(dir)
 	_, again := NewNode(authority, []string{"a.example.org"}, time.Now())
-	for _, err := range []error{again, NewAuthority(authority, time.Now())} {
+	for _, err := range []error{again, NewCA(authority, time.Now())} {
 		if err == nil || !strings.Contains(err.Error(), "never overwrites a key") {
 			t.Errorf("got %v", err)
 		}
@@ -162,7 +162,7 @@ func TestANodeIsCalledByANameOrAnAddress(t *testing.T) {
 func TestALogWarnsWhenTheCertificateOfItsNodeExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority := t.TempDir()
-		must(t, NewAuthority(authority, time.Now()))
+		must(t, NewCA(authority, time.Now()))
 		dir, err := NewNode(authority, []string{"a"}, time.Now().AddDate(-nodeYears, 0, 0).Add(10*time.Second))
 		must(t, err)
 		ctx, end := context.WithCancel(t.Context())

@@ -8,28 +8,28 @@ import (
 	"time"
 )
 
-// Renewal tells an operator what to do about a certificate that has expired or expires soon.
-const Renewal = "replace it with a new certificate from sqsd cert node; the node reloads it without a restart"
+// RenewalAdvice tells an operator what to do about a certificate that has expired or expires soon.
+const RenewalAdvice = "replace it with a new certificate from sqsd cert node; the node reloads it without a restart"
 
-// Expired is the verification error for an expired certificate.
-type Expired struct{ x509.CertificateInvalidError }
+// ExpiredError is the verification error for an expired certificate.
+type ExpiredError struct{ x509.CertificateInvalidError }
 
 // At returns the expiry time.
-func (e *Expired) At() time.Time { return e.Cert.NotAfter }
+func (e *ExpiredError) At() time.Time { return e.Cert.NotAfter }
 
 // Error names the certificate, and says what to do.
-func (e *Expired) Error() string {
-	return fmt.Sprintf("certificate has expired: %q was valid until %s: %s", e.Cert.Subject.CommonName, e.At().Format(time.RFC3339), Renewal)
+func (e *ExpiredError) Error() string {
+	return fmt.Sprintf("certificate has expired: %q was valid until %s: %s", e.Cert.Subject.CommonName, e.At().Format(time.RFC3339), RenewalAdvice)
 }
 
 // Unwrap returns the error from package x509.
-func (e *Expired) Unwrap() error { return e.CertificateInvalidError }
+func (e *ExpiredError) Unwrap() error { return e.CertificateInvalidError }
 
 // asExpired makes an error of package x509 an [ExpiredError] if the certificate has expired.
 func asExpired(err error) error {
 	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 	if invalid.Reason == x509.Expired && invalid.Cert != nil && time.Now().After(invalid.Cert.NotAfter) {
-		return &Expired{invalid}
+		return &ExpiredError{invalid}
 	}
 	return err
 }
@@ -40,7 +40,7 @@ func (p *Pair) Explain(err error) error {
 	if p == nil || said == nil || said.Op != "remote error" {
 		return err
 	}
-	if own, ok := errors.AsType[*Expired](p.latest.Load().fits()); ok {
+	if own, ok := errors.AsType[*ExpiredError](p.latest.Load().fits()); ok {
 		return fmt.Errorf("the peer rejects this node, whose certificate expired at %s", own.At().Format(time.RFC3339))
 	}
 	return err
@@ -55,6 +55,6 @@ func (p *Pair) watch(h *held) {
 		time.AfterFunc(left, func() { p.watch(h) })
 		return
 	}
-	p.logger.Warn("this node's certificate has expired, so peers and clients reject it: "+Renewal, "file", p.file,
+	p.logger.Warn("this node's certificate has expired, so peers and clients reject it: "+RenewalAdvice, "file", p.file,
 		"name", h.Leaf.Subject.CommonName, "expired", h.Leaf.NotAfter)
 }

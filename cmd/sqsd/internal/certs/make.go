@@ -31,8 +31,8 @@ const (
 	caKeyFile = "ca.key"
 )
 
-// NewAuthority creates a CA in dir: the public ca.crt, and ca.key, which signs certificates.
-func NewAuthority(dir string, now time.Time) error {
+// NewCA creates a CA in dir: the public ca.crt, and ca.key, which signs certificates.
+func NewCA(dir string, now time.Time) error {
 	authority := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "sqsd CA " + now.Format(time.DateOnly)},
 		NotBefore: now.Add(-early), NotAfter: now.AddDate(caYears, 0, 0),

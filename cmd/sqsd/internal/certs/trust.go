@@ -12,9 +12,9 @@ import (
 // maxCABytes limits the size of a CA file. A system bundle has about 200 KB.
 const maxCABytes = 4 << 20
 
-// Trust returns the TLS configuration with which a command verifies the server at host: against the CAs in file, or against the
+// ClientConfig returns the TLS configuration with which a command verifies the server at host: against the CAs in file, or against the
 // system's CAs if file is empty. The name of a loopback host is not verified, because the certificate carries the server's external name.
-func Trust(file, host string) (*tls.Config, error) {
+func ClientConfig(file, host string) (*tls.Config, error) {
 	var authorities *x509.CertPool
 	if file != "" {
 		content, err := text.ReadCommented(file, maxCABytes)

@@ -112,7 +112,7 @@ func (s *session) reach(server *string) (*http.Client, error) {
 		return nil, err
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig, err = certs.Trust(s.ca, u.Hostname())
+	transport.TLSClientConfig, err = certs.ClientConfig(s.ca, u.Hostname())
 	return &http.Client{Transport: transport}, err
 }
 

@@ -113,7 +113,7 @@ func (p *progress) end() {
 
 // importFile is the command "sqsd import".
 func (s *session) importFile() *cobra.Command {
-	var choice backup.Choice
+	var choice backup.Selection
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Restore queues and messages from a backup or an export",
 		Long: `Verifies FILE, then restores its queues and messages into a cluster of any size. Messages keep their IDs and are
@@ -155,7 +155,7 @@ const randomLabel = "new"
 // verifyImport checks that a backup is intact and contains the selected queues.
 func verifyImport(name string, in io.Reader, queues []string) error {
 	missing := slices.Clone(queues)
-	if _, err := backup.Read(in, backup.Visitor{Queue: func(q *queue.ArchivedQueue) error {
+	if _, err := backup.Read(in, backup.Visitor{Queue: func(q *queue.BackupQueue) error {
 		missing = slices.DeleteFunc(missing, func(name string) bool { return name == q.Name })
 		return nil
 	}}); err != nil {
@@ -168,7 +168,7 @@ func verifyImport(name string, in io.Reader, queues []string) error {
 }
 
 // restore uploads a backup to a node, which restores the selected queues.
-func (s *session) restore(cmd *cobra.Command, name string, in io.Reader, choice backup.Choice) error {
+func (s *session) restore(cmd *cobra.Command, name string, in io.Reader, choice backup.Selection) error {
 	shown, query := newProgress(cmd.ErrOrStderr()), url.Values{"queue": choice.Queues, "again": {choice.Again}}
 	var got backup.Restored
 	resp, err := s.change(cmd, "/archive?"+query.Encode(), io.TeeReader(in, shown), "retry the import, which is idempotent")
@@ -188,8 +188,8 @@ func (s *session) restore(cmd *cobra.Command, name string, in io.Reader, choice 
 	for _, policy := range got.Unlinked {
 		fmt.Fprintf(w, "a policy was not restored: %s\n", policy)
 	}
-	if got.Homeless > 0 {
-		return fmt.Errorf("%d messages were not restored: their queues were deleted during the import", got.Homeless)
+	if got.Orphaned > 0 {
+		return fmt.Errorf("%d messages were not restored: their queues were deleted during the import", got.Orphaned)
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ The exit code is 1 if anything is corrupt.
 				}
 				fmt.Fprintf(w, "next step\t%s\n", found.Next)
 			})
-			if err == nil && !found.IsWhole() {
+			if err == nil && !found.IsIntact() {
 				err = errors.New("the data is corrupt")
 			}
 			return err
@@ -250,7 +250,7 @@ the directories of several nodes.
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dirs, out := args[:len(args)-1], newOutput(cmd, args[len(args)-1])
-			var got *repair.Exported
+			var got *repair.ExportResult
 			if err := writeBackup(out, func(w io.Writer) (err error) {
 				got, err = repair.Export(dirs, account, region, w)
 				return err
@@ -265,7 +265,7 @@ the directories of several nodes.
 			if !got.Until.IsZero() {
 				fmt.Fprintf(w, "changes after %s may be missing\n", got.Until.Format(time.RFC3339))
 			}
-			for _, d := range got.Damage {
+			for _, d := range got.Corruption {
 				fmt.Fprintln(w, d)
 			}
 			return nil

@@ -48,7 +48,7 @@ func certCA() *cobra.Command {
 node, so do not store DIR/ca.key on the nodes.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := certs.NewAuthority(args[0], time.Now())
+			err := certs.NewCA(args[0], time.Now())
 			if err == nil {
 				fmt.Fprintf(cmd.OutOrStdout(), "keep %s safe: anyone who has its ca.key can issue node certificates\n", args[0])
 			}

@@ -107,7 +107,7 @@ func (q queueAttributes) Set(text string) error {
 		return err
 	}
 	for name, text := range given {
-		plain, err := value.OfAttribute(name, text)
+		plain, err := value.NormalizeAttribute(name, text)
 		if err != nil {
 			return fmt.Errorf("%s: %q %w", name, text, err)
 		}

@@ -26,7 +26,7 @@ func (s *session) members() *cobra.Command {
 unreachable. To add a node, start it with --join.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var now membership.Standing
+			var now membership.ClusterStatus
 			if err := s.getJSON(cmd, "/members", &now); err != nil {
 				return err
 			}
@@ -81,7 +81,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 
 // confirmLoss asks whether a node is to leave the cluster, if it is there.
 func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
-	var now membership.Standing
+	var now membership.ClusterStatus
 	if err := s.getJSON(cmd, "/members", &now); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 	lines := bufio.NewScanner(body)
 	for lines.Scan() {
-		var n membership.News
+		var n membership.Progress
 		switch err := json.Unmarshal(lines.Bytes(), &n); {
 		case err != nil:
 			return err
@@ -125,14 +125,14 @@ func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 }
 
 // printMembers shows what a node knows of its cluster.
-func printMembers(w io.Writer, now *membership.Standing) {
+func printMembers(w io.Writer, now *membership.ClusterStatus) {
 	if now.Cluster == (cluster.ID{}) {
 		fmt.Fprintf(w, "node %d is a single-node server with %d shards\n", now.Node, now.Shards)
 		return
 	}
 	fmt.Fprintf(w, "cluster %s\nshards  %d\n\n", now.Cluster, now.Shards)
 	zone := func(string) string { return "" }
-	if slices.ContainsFunc(now.Nodes, func(n membership.NodeStanding) bool { return n.Zone != "" }) {
+	if slices.ContainsFunc(now.Nodes, func(n membership.MemberStatus) bool { return n.Zone != "" }) {
 		zone = func(name string) string { return "\t" + cmp.Or(name, "-") }
 	}
 	fmt.Fprintf(w, "NODE\tADDRESS%s\tVOTER\tLEARNER\tLEADER\tUNREACHABLE SINCE\n", zone("ZONE"))

@@ -44,7 +44,7 @@ a CloudFormation or SAM template, or an ElasticMQ configuration.`,
 					}
 				}
 				if len(queues) == len(file.Queues) {
-					for _, note := range file.Notes {
+					for _, note := range file.Warnings {
 						fmt.Fprintln(cmd.ErrOrStderr(), note)
 					}
 					return nil

@@ -177,7 +177,7 @@ func (s *session) set() *cobra.Command {
 				if !ok {
 					return fmt.Errorf("%q must have the form ATTRIBUTE=VALUE, such as VisibilityTimeout=60", arg)
 				}
-				plain, err := value.OfAttribute(name, text)
+				plain, err := value.NormalizeAttribute(name, text)
 				if err != nil {
 					return fmt.Errorf("%s %w", arg, err)
 				}

@@ -45,13 +45,13 @@ func (s *session) setPolicies() *cobra.Command {
 	return &cobra.Command{
 		Use: "policy NAME [POLICY]...", Short: "Replace a user's policies",
 		Long: `Replaces all policies of a user. Each POLICY is an IAM policy file or the name of a built-in policy:
-` + strings.Join(iam.ReadyMadeNames(), ", ") + ". Without POLICY, the user loses all its policies.",
+` + strings.Join(iam.BuiltInNames(), ", ") + ". Without POLICY, the user loses all its policies.",
 		Example: "  sqsd user policy shop producer reports.json", Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := users.Change{Do: "SetPolicies", User: args[0]}
 			for _, name := range args[1:] {
 				p := users.Policy{Name: filepath.Base(name)}
-				if _, ready := iam.ReadyMade(name); !ready {
+				if _, ready := iam.BuiltIn(name); !ready {
 					var err error
 					if p.Text, err = text.ReadFile(name, maxPolicy); err != nil {
 						return fmt.Errorf("%s is neither a built-in policy nor a readable file: %w", name, err)

@@ -142,7 +142,7 @@ func (s *Settings) addMonitoringSettings() {
 }
 
 func (s *Settings) setConsole(text string) error {
-	rights, known := map[string]console.Rights{"on": console.Change, "read-only": console.Look, "off": console.None}[text]
+	rights, known := map[string]console.Rights{"on": console.ReadWrite, "read-only": console.ReadOnly, "off": console.None}[text]
 	if !known {
 		return errors.New("must be on, read-only or off")
 	}

@@ -86,8 +86,8 @@ func (s *Space) Total() uint64   { return s.total }
 func (s *Space) Free() uint64    { return s.free.Load() }
 func (s *Space) Reserve() uint64 { return s.reserve }
 
-// Left returns whether disk space is ample, low or full.
-func (s *Space) Left() node.Space { return node.Space(s.left.Load()) }
+// Level returns whether disk space is ample, low or full.
+func (s *Space) Level() node.Space { return node.Space(s.left.Load()) }
 
 // Watch calls report whenever the level changes, and maintains the ballast file, until ctx ends. stored returns the size of the node's
 // data.
@@ -97,7 +97,7 @@ func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(nod
 			s.logger.Error("cannot check the free disk space", "error", err)
 		} else {
 			if s.updateLevel() {
-				report(s.Left())
+				report(s.Level())
 			}
 			s.keepBallast(stored)
 		}
@@ -113,19 +113,19 @@ func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(nod
 
 // spaceText says what each kind of space means, to the log.
 var spaceText = map[node.Space]string{
-	node.Ample: "the disk has enough free space again",
-	node.Low: "low on disk space: this node leads only if no other node can, and sends are accepted only while a quorum has free " +
+	node.SpaceOK: "the disk has enough free space again",
+	node.SpaceLow: "low on disk space: this node leads only if no other node can, and sends are accepted only while a quorum has free " +
 		"space; consume messages or add disk space",
-	node.Full: "the disk is full: this node stops storing data as long as a quorum of other nodes has free space; add disk space",
+	node.SpaceFull: "the disk is full: this node stops storing data as long as a quorum of other nodes has free space; add disk space",
 }
 
 // updateLevel recomputes the level, and reports whether it changed.
 func (s *Space) updateLevel() (changed bool) {
-	was, left := s.Left(), node.Ample
+	was, left := s.Level(), node.SpaceOK
 	for _, at := range []struct {
 		space node.Space
 		free  uint64
-	}{{node.Low, s.reserve}, {node.Full, s.reserve / 2}} {
+	}{{node.SpaceLow, s.reserve}, {node.SpaceFull, s.reserve / 2}} {
 		if was >= at.space {
 			at.free += at.free / 4 // hysteresis
 		}
@@ -148,7 +148,7 @@ func (s *Space) updateLevel() (changed bool) {
 // keepBallast creates the ballast file if there is space, and grows it with the stored data. Startup may write the log twice: to the tables
 // of the log store and to those of the state store.
 func (s *Space) keepBallast(stored func() uint64) {
-	if s.kept == s.mostBallast() || s.Left() != node.Ample || s.Free() < 2*s.reserve {
+	if s.kept == s.mostBallast() || s.Level() != node.SpaceOK || s.Free() < 2*s.reserve {
 		return
 	}
 	size, needed := max(s.kept, minBallast), 2*stored()

@@ -15,15 +15,15 @@ func TestTheReserveIsTouchedAndIsThereAgain(t *testing.T) {
 		free uint64
 		left node.Space
 	}{
-		{150, node.Ample}, {99, node.Low}, {50, node.Low},
-		{110, node.Low}, // not at the first byte, or it would go to and fro
-		{125, node.Ample}, {100, node.Ample},
-		{49, node.Full}, {60, node.Full}, {63, node.Low}, {10, node.Full}, {200, node.Ample},
+		{150, node.SpaceOK}, {99, node.SpaceLow}, {50, node.SpaceLow},
+		{110, node.SpaceLow}, // not at the first byte, or it would go to and fro
+		{125, node.SpaceOK}, {100, node.SpaceOK},
+		{49, node.SpaceFull}, {60, node.SpaceFull}, {63, node.SpaceLow}, {10, node.SpaceFull}, {200, node.SpaceOK},
 	} {
 		s.free.Store(step.free)
-		was := s.Left()
-		if changed := s.updateLevel(); changed != (was != step.left) || s.Left() != step.left {
-			t.Errorf("step %d, %d free: %d is left, changed %t; want %d", i+1, step.free, s.Left(), changed, step.left)
+		was := s.Level()
+		if changed := s.updateLevel(); changed != (was != step.left) || s.Level() != step.left {
+			t.Errorf("step %d, %d free: %d is left, changed %t; want %d", i+1, step.free, s.Level(), changed, step.left)
 		}
 	}
 }

@@ -15,7 +15,7 @@ type Backend struct {
 
 // Do implements wire.Backend.
 func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
-	resp, err := b.Backend.Do(ctx, b.Keys.Seal(req))
+	resp, err := b.Backend.Do(ctx, b.Keys.Encrypt(req))
 	switch got := resp.(type) {
 	case *wire.ReceiveMessageResponse:
 		if err := b.Keys.decrypt(got, wire.IsFIFO(req.Queue())); err != nil {
@@ -26,16 +26,16 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 		for i := range got.Messages {
 			m := &got.Messages[i].Message
 			if err := r.decrypt(m); err != nil {
-				m.Body, got.Messages[i].Sealed = err.Text, true
+				m.Body, got.Messages[i].Undecryptable = err.Text, true
 			}
 		}
 	}
 	return resp, err
 }
 
-// Seal returns a copy of a send request with its messages encrypted, and any other request as it is. The original stays unchanged,
+// Encrypt returns a copy of a send request with its messages encrypted, and any other request as it is. The original stays unchanged,
 // because the response carries digests of the plaintext.
-func (k *Keys) Seal(req wire.Request) wire.Request {
+func (k *Keys) Encrypt(req wire.Request) wire.Request {
 	r := k.ring.Load()
 	if r.off {
 		return req

@@ -28,7 +28,7 @@ func keysOf(t testing.TB, letters string) *Keys {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := &Keys{failed: limit.NewNotice(slog.New(slog.DiscardHandler), "")}
+	k := &Keys{failed: limit.NewLoggedCounter(slog.New(slog.DiscardHandler), "")}
 	k.ring.Store(r)
 	return k
 }
@@ -37,7 +37,7 @@ func keysOf(t testing.TB, letters string) *Keys {
 func (k *Keys) send(queueName, body, dedup string) wire.NewMessage {
 	req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: queueName}}
 	req.MessageBody, req.MessageDeduplicationID, req.MessageAttributes = body, dedup, given
-	return k.Seal(req).(*wire.SendMessageRequest).NewMessage
+	return k.Encrypt(req).(*wire.SendMessageRequest).NewMessage
 }
 
 var given = wire.MessageAttributes{
@@ -157,7 +157,7 @@ func TestAMessageThatIsLookedAtSaysWhyItStaysSealed(t *testing.T) {
 		t.Fatal(err)
 	}
 	good, bad := resp.(*wire.PeekResponse).Messages[0], resp.(*wire.PeekResponse).Messages[1]
-	if good.Sealed || good.Message.Body != "good" || !bad.Sealed || !strings.Contains(bad.Message.Body, "encrypted with key") {
+	if good.Undecryptable || good.Message.Body != "good" || !bad.Undecryptable || !strings.Contains(bad.Message.Body, "encrypted with key") {
 		t.Errorf("got %+v and %+v", good, bad)
 	}
 }
@@ -165,7 +165,7 @@ func TestAMessageThatIsLookedAtSaysWhyItStaysSealed(t *testing.T) {
 func TestOfABatchWhatIsRefusedStaysAsItIs(t *testing.T) {
 	refused := wire.SendMessageBatchEntry{ID: "b", NewMessage: wire.NewMessage{MessageBody: "\x01\xff\xff\xff\xff\x00"}, Err: wire.Missing("x")}
 	sent := &wire.SendMessageBatchRequest{Entries: []wire.SendMessageBatchEntry{{ID: "a", NewMessage: wire.NewMessage{MessageBody: "body"}}, refused}}
-	got := keysOf(t, "a").Seal(sent).(*wire.SendMessageBatchRequest).Entries
+	got := keysOf(t, "a").Encrypt(sent).(*wire.SendMessageBatchRequest).Entries
 	if !reflect.DeepEqual(got[1], refused) || got[0].MessageBody == "body" || sent.Entries[0].MessageBody != "body" {
 		t.Errorf("%+v became %+v", sent.Entries, got)
 	}

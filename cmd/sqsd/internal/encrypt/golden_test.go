@@ -32,8 +32,8 @@ func TestTheFormatOfASealedMessageIsFixed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	head, _, _ := wire.CutSealedHead(string(body))
-	if want, _, _ := wire.CutSealedHead(k.send("q.fifo", "body", "").MessageBody); head != want || body[0] != 1 {
+	head, _, _ := wire.ParseEncryptedHeader(string(body))
+	if want, _, _ := wire.ParseEncryptedHeader(k.send("q.fifo", "body", "").MessageBody); head != want || body[0] != 1 {
 		t.Errorf("the head is %+v in version %d, want %+v in version 1", head, body[0], want)
 	}
 	got, refused := k.receive("q.fifo", in("", string(body)))

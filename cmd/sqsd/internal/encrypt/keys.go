@@ -24,13 +24,13 @@ import (
 // Keys holds the encryption keys from the last valid version of the key file.
 type Keys struct {
 	ring   atomic.Pointer[ring]
-	failed *limit.Notice
+	failed *limit.LoggedCounter
 }
 
 // Open loads a key file, and reloads it on changes until ctx ends. With an empty name, nothing is encrypted, and encrypted messages cannot
 // be decrypted.
 func Open(ctx context.Context, name string, logger *slog.Logger) (*Keys, error) {
-	k := &Keys{failed: limit.NewNotice(logger, "cannot decrypt a message")}
+	k := &Keys{failed: limit.NewLoggedCounter(logger, "cannot decrypt a message")}
 	k.ring.Store(&ring{off: true})
 	if name == "" {
 		return k, nil

@@ -27,7 +27,7 @@ func (h *Host) do(ctx context.Context, shard node.ShardID, req wire.Request) (wi
 	for {
 		select {
 		case r := <-answer:
-			if !node.IsElsewhere(r) {
+			if !node.IsRedirect(r) {
 				trace.end()
 				return r.Response, r.Err
 			}
@@ -66,7 +66,7 @@ func (h *Host) endPoll(m *member, call *node.Call, answer <-chan node.Result) (w
 	m.loop.post(event{member: m, cancel: call})
 	select {
 	case r := <-answer:
-		if r.Err != nil && r.Err.Code != wire.ServiceUnavailable || r.Response != nil && !node.IsElsewhere(r) {
+		if r.Err != nil && r.Err.Code != wire.ServiceUnavailable || r.Response != nil && !node.IsRedirect(r) {
 			return r.Response, r.Err
 		}
 		return &wire.ReceiveMessageResponse{}, nil

@@ -15,8 +15,8 @@ import (
 // Shards is the cluster's number of shards.
 func (h *Host) Shards() int { return len(h.members()) }
 
-// FirstShards returns the cluster's initial number of shards.
-func (h *Host) FirstShards() int { return h.cfg.Replica.Shards }
+// InitialShards returns the cluster's initial number of shards.
+func (h *Host) InitialShards() int { return h.cfg.Replica.Shards }
 
 // BarrierView holds the state of some local replicas at a backup barrier. It must be closed.
 type BarrierView struct {
@@ -122,8 +122,8 @@ func (c *BarrierView) failIfCorrupt(i int, err error) {
 // retryPause is the delay between two attempts.
 const retryPause = 100 * time.Millisecond
 
-// Insist executes an idempotent command on a shard. It retries while the shard is unavailable, until ctx ends.
-func (h *Host) Insist(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
+// DoWithRetry executes an idempotent command on a shard. It retries while the shard is unavailable, until ctx ends.
+func (h *Host) DoWithRetry(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
 	for {
 		resp, err := h.do(ctx, shard, cmd)
 		if err == nil || err.Code != wire.ServiceUnavailable || ctx.Err() != nil {

@@ -69,7 +69,7 @@ type Host struct {
 // Start opens all replicas and runs them.
 func Start(cfg Config) (*Host, error) {
 	if cfg.MoveRate > 0 {
-		cfg.Replica.Pace = (&rateLimiter{rate: cfg.MoveRate}).spend
+		cfg.Replica.Throttle = (&rateLimiter{rate: cfg.MoveRate}).spend
 	}
 	h := &Host{cfg: cfg, clocks: &clocks{table: node.ClockTable{}}, failed: make(chan struct{}), ending: make(chan struct{})}
 	h.sizes.known = map[node.ShardID]size{}
@@ -152,7 +152,7 @@ func (h *Host) each(do func(*node.Replica)) {
 }
 
 // PeerDown tells all replicas that a peer's process appears to have exited.
-func (h *Host) PeerDown(id node.NodeID) { h.each(func(r *node.Replica) { r.Gone(id) }) }
+func (h *Host) PeerDown(id node.NodeID) { h.each(func(r *node.Replica) { r.PeerExited(id) }) }
 
 // SetSpace tells all replicas how much disk space is left.
 func (h *Host) SetSpace(s node.Space) {
@@ -190,7 +190,7 @@ func (h *Host) TransferLeadership(ctx context.Context) error {
 	all := h.members()
 	left := make(chan struct{}, len(all))
 	for _, m := range all {
-		m.loop.post(event{member: m, run: func() { m.replica.Leave(func() { left <- struct{}{} }) }})
+		m.loop.post(event{member: m, run: func() { m.replica.PrepareStop(func() { left <- struct{}{} }) }})
 	}
 	for range all {
 		select {
@@ -339,4 +339,4 @@ func (r reports) Debugf(shard node.ShardID, format string, args ...any) {
 	r.h.cfg.Logger.Debug(fmt.Sprintf(format, args...), "shard", shard)
 }
 
-func (r reports) Mark(name string) { r.h.cfg.Logger.Debug(name) }
+func (r reports) Probe(name string) { r.h.cfg.Logger.Debug(name) }

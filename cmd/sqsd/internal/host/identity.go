@@ -54,45 +54,45 @@ func (i *Identity) complete(completed func()) {
 func (i *Identity) Incarnation() uint64 { return i.node.Incarnation().Number }
 
 // Hello implements transport.Identity.
-func (i *Identity) Hello(id node.NodeID) identity.Greeting {
+func (i *Identity) Hello(id node.NodeID) identity.Hello {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	return i.node.Greet(id)
+	return i.node.Hello(id)
 }
 
 // Verify implements transport.Identity.
-func (i *Identity) Verify(id node.NodeID, g identity.Greeting) (self bool, err error) {
+func (i *Identity) Verify(id node.NodeID, g identity.Hello) (self bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	return i.node.Judge(id, g)
+	return i.node.Verify(id, g)
 }
 
 // VerifyForeign implements transport.Identity.
-func (i *Identity) VerifyForeign(id node.NodeID, g identity.Greeting) (self bool, err error) {
+func (i *Identity) VerifyForeign(id node.NodeID, g identity.Hello) (self bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	return i.node.JudgeStranger(id, g)
+	return i.node.VerifyForeign(id, g)
 }
 
 // VerifyReplacement implements transport.Identity.
-func (i *Identity) VerifyReplacement(id node.NodeID, g identity.Greeting) error {
+func (i *Identity) VerifyReplacement(id node.NodeID, g identity.Hello) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	return i.node.JudgeSuccessor(id, g)
+	return i.node.VerifyReplacement(id, g)
 }
 
 // Fence stops the node permanently because its data is unusable. It does not block.
 func (i *Identity) Fence(err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.node.Refuse(err)
+	i.node.Fence(err)
 }
 
-// Meet implements transport.Identity.
-func (i *Identity) Meet(id node.NodeID, g identity.Greeting) error {
+// Accept implements transport.Identity.
+func (i *Identity) Accept(id node.NodeID, g identity.Hello) error {
 	verified := make(chan error, 1)
 	i.mu.Lock()
-	i.node.Meet(id, g, func(err error) { verified <- err })
+	i.node.Accept(id, g, func(err error) { verified <- err })
 	i.mu.Unlock()
 	return <-verified
 }

@@ -35,7 +35,7 @@ func TestAnIdentityIsKeptOnTheDisk(t *testing.T) {
 	if first.Incarnation() != 1 || first.Admitted() {
 		t.Errorf("a new node is in incarnation %d, admitted %t", first.Incarnation(), first.Admitted())
 	}
-	must(t, first.Meet(2, identity.Greeting{Self: peer, New: true}))
+	must(t, first.Accept(2, identity.Hello{Self: peer, New: true}))
 	closeFirst()
 
 	stopped := make(chan error, 1)
@@ -44,8 +44,8 @@ func TestAnIdentityIsKeptOnTheDisk(t *testing.T) {
 	if second.Incarnation() != 2 || !second.Admitted() || second.Hello(2).Peer != peer || second.Hello(2).Self.Data != first.Hello(2).Self.Data {
 		t.Errorf("after a restart: incarnation %d, greets with %+v, before with %+v", second.Incarnation(), second.Hello(2), first.Hello(2))
 	}
-	err := second.Meet(2, identity.Greeting{Self: peer, Peer: identity.Incarnation{Data: identity.DataID{9}, Number: 1}})
-	if got := <-stopped; !errors.Is(err, identity.ErrForgotten) || !errors.Is(got, identity.ErrForgotten) {
+	err := second.Accept(2, identity.Hello{Self: peer, Peer: identity.Incarnation{Data: identity.DataID{9}, Number: 1}})
+	if got := <-stopped; !errors.Is(err, identity.ErrDataLost) || !errors.Is(got, identity.ErrDataLost) {
 		t.Errorf("a node that is known with other data goes on: %v, %v", err, got)
 	}
 }

@@ -9,19 +9,19 @@ import (
 	"sqsd/wire"
 )
 
-// Led reports whether a replica leads its shard. Only the leader knows about long polls, empty receives and follower lag.
-func Led(s node.Status) bool { return s.Leading }
+// IsLeader reports whether a replica leads its shard. Only the leader knows about long polls, empty receives and follower lag.
+func IsLeader(s node.Status) bool { return s.Leading }
 
 // IsActiveVoter reports whether a replica is a voter that knows its leader, so that its state is at most slightly stale.
 func IsActiveVoter(s node.Status) bool {
-	return Held(s) && s.Leader != 0 && slices.Contains(s.Members.Voters, s.Member.Node())
+	return IsMember(s) && s.Leader != 0 && slices.Contains(s.Members.Voters, s.Member.Node())
 }
 
-// Held reports whether a replica is a member of its shard.
-func Held(s node.Status) bool { return !s.Removed && s.Members.Has(s.Member) }
+// IsMember reports whether a replica is a member of its shard.
+func IsMember(s node.Status) bool { return !s.Removed && s.Members.Has(s.Member) }
 
-// ShardsOf returns the shards whose local replica has a role, such as [IsLeader].
-func (h *Host) ShardsOf(role func(node.Status) bool) (found []node.ShardID, err error) {
+// ShardsWhere returns the shards whose local replica has a role, such as [IsLeader].
+func (h *Host) ShardsWhere(role func(node.Status) bool) (found []node.ShardID, err error) {
 	all, err := h.Status()
 	for _, s := range all {
 		if role(s) {
@@ -50,7 +50,7 @@ func (t *Total) Messages() int { return t.Sum.Visible + t.Sum.InFlight + t.Sum.D
 func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
 	all, err := Ask(h, shards, func(r *node.Replica) Total {
 		sum, queues := r.Total()
-		return Total{Status: r.Status(), Cut: r.Cut(), Queues: queues, ToMove: r.ToLeave(), Sum: sum}
+		return Total{Status: r.Status(), Cut: r.Barrier(), Queues: queues, ToMove: r.QueuesToMove(), Sum: sum}
 	})
 	for i := range all {
 		all[i].Bytes = h.sizes.get(h.cfg.Disk, all[i].Shard)
@@ -58,9 +58,9 @@ func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
 	return all, err
 }
 
-// TotalsOf returns the totals of the shards whose local replica has a role.
-func (h *Host) TotalsOf(role func(node.Status) bool) ([]Total, error) {
-	shards, err := h.ShardsOf(role)
+// TotalsWhere returns the totals of the shards whose local replica has a role.
+func (h *Host) TotalsWhere(role func(node.Status) bool) ([]Total, error) {
+	shards, err := h.ShardsWhere(role)
 	if err != nil {
 		return nil, err
 	}
@@ -101,8 +101,8 @@ func (h *Host) Queues(shards []node.ShardID, most int, aged bool) ([][]node.Queu
 	return all, nil
 }
 
-// InOrder merges the queues of several shards by name, and returns up to most of them.
-func InOrder(byShard [][]node.QueueStatus, most int) []node.QueueStatus {
+// MergeQueues merges the queues of several shards by name, and returns up to most of them.
+func MergeQueues(byShard [][]node.QueueStatus, most int) []node.QueueStatus {
 	all := slices.Concat(byShard...)
 	slices.SortFunc(all, func(a, b node.QueueStatus) int { return cmp.Compare(a.Name, b.Name) })
 	return all[:min(len(all), most)]

@@ -109,7 +109,7 @@ func (e *evaluator) pairs(n *yaml.Node) (all wire.Pairs, err error) {
 func (e *evaluator) attributes(n *yaml.Node) (wire.Pairs, error) {
 	all, err := e.pairs(n)
 	for i := range all {
-		plain, wrong := value.OfAttribute(all[i].Name, all[i].Value)
+		plain, wrong := value.NormalizeAttribute(all[i].Name, all[i].Value)
 		if wrong != nil {
 			return nil, at(n, "%s: %q %w", all[i].Name, all[i].Value, wrong)
 		}

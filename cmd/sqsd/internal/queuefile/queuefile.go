@@ -29,8 +29,8 @@ var noWord = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
 type File struct {
 	// Queues are validated. A dead-letter queue precedes its source queues.
 	Queues []*wire.CreateQueueRequest
-	// Notes describe what was skipped, with line numbers.
-	Notes []string
+	// Warnings describe what was skipped, with line numbers.
+	Warnings []string
 }
 
 // Read parses a queue file. ARNs in the result belong to account.
@@ -61,8 +61,8 @@ func parse(name, content string, account iam.Account) (_ *File, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	for i, note := range r.Notes {
-		r.Notes[i] = name + ": " + note
+	for i, note := range r.Warnings {
+		r.Warnings[i] = name + ": " + note
 	}
 	return &r.File, nil
 }
@@ -144,7 +144,7 @@ func (r *reader) add(line int, q *wire.CreateQueueRequest) error {
 
 // warn records a warning.
 func (r *reader) warn(line int, format string, args ...any) {
-	r.Notes = append(r.Notes, fmt.Sprintf("line %d: ", line)+fmt.Sprintf(format, args...))
+	r.Warnings = append(r.Warnings, fmt.Sprintf("line %d: ", line)+fmt.Sprintf(format, args...))
 }
 
 // complete adds dead-letter queues that only their sources name, and puts all in order.

@@ -25,7 +25,7 @@ func read(t *testing.T, name, content string) (queues, notes string, err error) 
 	for _, q := range f.Queues {
 		queues += fmt.Sprintln(q.QueueName, q.Attributes, q.Tags)
 	}
-	return queues, strings.ReplaceAll(strings.Join(f.Notes, "\n"), path+": ", ""), nil
+	return queues, strings.ReplaceAll(strings.Join(f.Warnings, "\n"), path+": ", ""), nil
 }
 
 func wantQueues(t *testing.T, name, content, want, wantNotes string) {

@@ -61,7 +61,7 @@ func (t *template) wants(resource *yaml.Node) bool {
 
 // skip notes why something is left out.
 func (t *template) skip(why error, what string) {
-	t.Notes = append(t.Notes, why.Error()+": skipping "+what)
+	t.Warnings = append(t.Warnings, why.Error()+": skipping "+what)
 }
 
 // queueName is the name of the queue that a resource is. One that has no name gets its id, to which AWS would add something random.

@@ -43,7 +43,7 @@ func (v *Server) explain(err error) error {
 	case errors.Is(err, node.ErrNewerFormat):
 		return fmt.Errorf("data directory %q is intact but needs a newer sqsd: start the version that last used it: %w",
 			v.cfg.DataDir, err)
-	case identity.IsRefusal(err):
+	case identity.IsFenced(err):
 		return fmt.Errorf("%w (detected in an earlier run)", v.explainRejection(err))
 	case errors.Is(err, disk.ErrCorrupt):
 		return fmt.Errorf("data directory %q is corrupt and cannot be served: %w", v.cfg.DataDir, err)
@@ -62,7 +62,7 @@ func (v *Server) replicaFailed(err error) {
 
 // explainRejection names the data directory if err means that peers reject its data.
 func (v *Server) explainRejection(err error) error {
-	if identity.IsRefusal(err) {
+	if identity.IsFenced(err) {
 		return fmt.Errorf("data directory %q: %w", v.cfg.DataDir, err)
 	}
 	return err

@@ -45,7 +45,7 @@ func (v *Server) rejoinIfDiskFull(ctx context.Context) {
 // lacksSnapshotSpace reports whether this node cannot catch up because its disk is full or has no space for a snapshot.
 func (v *Server) lacksSnapshotSpace() bool {
 	all, err := v.host.Status()
-	return err == nil && (v.space.Left() == node.Full || slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }))
+	return err == nil && (v.space.Level() == node.SpaceFull || slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }))
 }
 
 // diskUsage describes this node's disk, in bytes.
@@ -60,7 +60,7 @@ func (r diskUsage) fitsOnlyInPlace(self node.NodeID, nodes []admin.NodeStatus) b
 		case n.Report == nil || n.Report.Messages == nil:
 		case n.ID == self:
 			own = *n.Report.Messages
-		case !n.Report.DiskShort:
+		case !n.Report.LowDisk:
 			withSpace++
 			most = max(most, *n.Report.Messages)
 		}

@@ -56,7 +56,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 		}
 	}
 	v.endpoint = api.New(api.Config{
-		SQS: sqs, Audit: v.audit.Call, TrustForwarded: v.cfg.TrustForwarded, WebOrigins: v.cfg.WebOrigins,
+		SQS: sqs, Audit: v.audit.Request, TrustForwarded: v.cfg.TrustForwarded, WebOrigins: v.cfg.WebOrigins,
 		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls,
 		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
 	})

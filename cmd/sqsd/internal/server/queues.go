@@ -36,7 +36,7 @@ func readQueues(cfg *Config, logger *slog.Logger) (*queuefile.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--queues: %w", err)
 	}
-	for _, note := range file.Notes {
+	for _, note := range file.Warnings {
 		logger.Warn("ignoring part of the queue file", "reason", note)
 	}
 	return file, nil

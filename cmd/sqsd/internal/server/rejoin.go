@@ -24,7 +24,7 @@ var ErrRestart = errors.New("the process must restart")
 
 // isUnusableData reports whether err means that the node must not continue with its data.
 func isUnusableData(err error) bool {
-	return isCorruption(err) || errors.Is(err, datadir.ErrCorrupt) || identity.IsRefusal(err) || errors.Is(err, errNoSpaceForSnapshot)
+	return isCorruption(err) || errors.Is(err, datadir.ErrCorrupt) || identity.IsFenced(err) || errors.Is(err, errNoSpaceForSnapshot)
 }
 
 // rejoin obtains a new node ID and stages an empty data directory for it.
@@ -35,7 +35,7 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 		go v.host.Stop()
 	}
 	of := v.dir.Cluster
-	if errors.Is(reason, identity.ErrForgotten) { // the local cluster ID may derive from a different --peers list
+	if errors.Is(reason, identity.ErrDataLost) { // the local cluster ID may derive from a different --peers list
 		of = cluster.ID{}
 	}
 	m, err := v.join(ctx, of)
@@ -45,7 +45,7 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 	// The previous members at this address were this node.
 	m.FormerIDs, m.Predecessors = append(m.FormerIDs, m.Predecessors...), nil
 	// The sole bootstrap member may have bootstrapped again on an empty disk, and accepted messages until a peer contacted it.
-	if m.KeepQuarantine = errors.Is(reason, identity.ErrForgotten) && len(v.dir.BootstrapMembers) == 1; m.KeepQuarantine {
+	if m.KeepQuarantine = errors.Is(reason, identity.ErrDataLost) && len(v.dir.BootstrapMembers) == 1; m.KeepQuarantine {
 		v.logger.Warn("keeping the quarantined data: it may hold messages that this node accepted before it met any peer",
 			"dir", filepath.Join(v.cfg.DataDir, datadir.QuarantineDir))
 	}

@@ -72,7 +72,7 @@ func (v *Server) repairState() error {
 	if v.repaired = r; r == nil {
 		return nil
 	}
-	v.admin.SetAside(r.Queues)
+	v.admin.SetDropped(r.Queues)
 	for _, d := range r.Queues {
 		v.logger.Error("disk corruption affected a queue", "queue", d.Queue, "impact", d.String())
 	}

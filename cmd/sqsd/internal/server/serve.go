@@ -41,7 +41,7 @@ func (v *Server) Announce(w io.Writer) {
 		}
 		operators = fmt.Sprintf("%s and metrics are at %s%s\n", what, scheme, localAddress(v.adminPort))
 	}
-	if v.cfg.Signed() && v.users.Nobody() && !v.dir.Joined() { // a node that joins hears of the users later
+	if v.cfg.Signed() && v.users.IsEmpty() && !v.dir.Joined() { // a node that joins hears of the users later
 		dir, _ := filepath.Abs(v.cfg.DataDir)
 		operators += fmt.Sprintf(`
 Requests must be signed, but no access key exists yet. Create the first one as the user that runs sqsd, or with sudo:
@@ -88,7 +88,7 @@ func (v *Server) Serve(ctx context.Context) error {
 	defer stop()
 	watched.Go(func() { v.space.Watch(watching, v.disk.Size, v.host.SetSpace) })
 	making.Go(func() { v.reclaimSpace(watching) }) // which may hang when the store has failed
-	watched.Go(func() { v.users.WatchUses(watching) })
+	watched.Go(func() { v.users.TrackUsage(watching) })
 	if v.console != nil {
 		watched.Go(func() { v.console.Watch(watching) })
 	}
@@ -134,7 +134,7 @@ func (v *Server) Serve(ctx context.Context) error {
 func (v *Server) reclaimSpace(ctx context.Context) {
 	for {
 		start := time.Now()
-		if v.space.Left() != node.Ample {
+		if v.space.Level() != node.SpaceOK {
 			if err := v.dir.DropQuarantine(); err != nil {
 				v.logger.Warn("cannot delete quarantined data", "error", err)
 			}
@@ -165,7 +165,7 @@ func (v *Server) leave() (drain time.Duration) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), noticeTimeout)
 	defer cancel()
-	v.admin.Stop()
+	v.admin.SetStopping()
 	v.transferLeadership(ctx)
 	if !v.admin.AwaitBalancers(ctx) {
 		return 0

@@ -74,18 +74,18 @@ type Config struct {
 type Server struct {
 	cfg        Config
 	logger     *slog.Logger
-	users      *users.Register
+	users      *users.Registry
 	keys       *encrypt.Keys
 	tls        *certs.Pair // for the SQS and admin endpoints; nil for plain HTTP
 	peerTLS    *certs.Pair // for mutual TLS; nil for plain TCP between nodes
 	policies   *iam.Cache
-	authorizer *auth.Gate
+	authorizer *auth.Authorizer
 	listener   net.Listener
 	adminPort  net.Listener // nil if there is none
 	peerPort   net.Listener // nil on a single-node server
 	socket     net.Listener // admin socket in the data directory; nil if it cannot be created
 	endpoint   *api.Endpoint
-	admin      *admin.Operator
+	admin      *admin.Server
 	audit      *audit.Log
 	console    *console.Console // nil if there is none
 	dir        *datadir.Dir
@@ -95,7 +95,7 @@ type Server struct {
 	identity   *host.Identity
 	peers      *transport.Transport
 	host       *host.Host
-	gatherer   *gather.Survey
+	gatherer   *gather.Gatherer
 	members    *membership.Reconciler
 	started    time.Time
 	queues     queueCreator
@@ -204,10 +204,10 @@ func (v *Server) openReplicas() (err error) {
 		},
 		Respond: func(ctx context.Context, question []byte) []byte {
 			switch string(question) {
-			case admin.Question:
-				return v.admin.Answer()
-			case users.UsesQuestion:
-				return v.users.AnswerUses()
+			case admin.ReportRequest:
+				return v.admin.EncodedReport()
+			case users.UsageQuery:
+				return v.users.UsageResponse()
 			}
 			return v.members.HandleJoin(ctx, question)
 		},
@@ -215,7 +215,7 @@ func (v *Server) openReplicas() (err error) {
 		OnPeerDown: func(id node.NodeID) { v.host.PeerDown(id) },
 		Logger:     v.logger,
 	})
-	v.users.OpenUses(users.UsesConfig{
+	v.users.OpenUsage(users.UsageConfig{
 		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: v.identity.Incarnation() == 1, Unsigned: !v.cfg.Signed(), Others: v.askForUses,
 	})
 	v.host, err = host.Start(host.Config{
@@ -238,8 +238,8 @@ func (v *Server) openReplicas() (err error) {
 	})
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
-		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Host: v.host, Survey: v.gatherer, Gate: v.authorizer,
-		Users: v.users, Peers: v.peers, Members: v.members, Space: v.space, DataSize: v.disk.Size, Audit: v.audit, Seals: v.keys,
+		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Host: v.host, Gather: v.gatherer, Authorizer: v.authorizer,
+		Users: v.users, Peers: v.peers, Members: v.members, Space: v.space, DataSize: v.disk.Size, Audit: v.audit, EncryptionKeys: v.keys,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS},
 	}
 	v.admin.Open(n)
@@ -257,7 +257,7 @@ func (v *Server) askForUses(ctx context.Context) (answers [][]byte) {
 			others = append(others, id)
 		}
 	}
-	all, _ := v.peers.AskAll(ctx, others, users.UsesQuestion)
+	all, _ := v.peers.AskAll(ctx, others, users.UsageQuery)
 	return slices.Collect(maps.Values(all))
 }
 
@@ -267,7 +267,7 @@ func (v *Server) openConsole(n admin.Node) {
 		return
 	}
 	v.console = console.New(console.Config{Node: n, Status: v.admin.Status, Rights: v.cfg.Console, Logger: v.logger})
-	v.admin.Show(v.console)
+	v.admin.MountConsole(v.console)
 }
 
 // hints returns the peer addresses from the settings and from the data directory's marker.
@@ -285,10 +285,10 @@ func (v *Server) replicaConfig() node.Config {
 	if c.Join {
 		c.Peers = v.dir.Peers.IDs()
 	}
-	c.Known = func() []node.NodeID { return v.peers.Peers().IDs() }
+	c.KnownNodes = func() []node.NodeID { return v.peers.Peers().IDs() }
 	c.Format = v.cfg.MaxFormat
 	c.Account, c.Region = v.cfg.SQS.Account, v.cfg.SQS.Region
-	c.Users, c.Judge = v.users.Take, auth.Judge(v.policies, v.users)
+	c.OnUsers, c.Authorize = v.users.Update, auth.LeaderCheck(v.policies, v.users)
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
 	c.CheckpointBytes, c.KeepBytes = v.sizes.checkpoint, v.sizes.keep

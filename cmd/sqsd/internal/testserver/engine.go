@@ -138,4 +138,4 @@ func (e *engine) Logf(_ node.ShardID, format string, args ...any) {
 
 func (e *engine) Debugf(node.ShardID, string, ...any) {}
 
-func (e *engine) Mark(string) {}
+func (e *engine) Probe(string) {}

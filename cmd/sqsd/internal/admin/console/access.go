@@ -15,8 +15,8 @@ type Rights int
 // The levels, each including the previous ones.
 const (
 	None Rights = iota
-	Look
-	Change
+	ReadOnly
+	ReadWrite
 	// Admin also allows managing the cluster and its users. It requires write access and a caller without policies, even if policies are not
 	// enforced, because the caller's changes remain once they are.
 	Admin
@@ -48,7 +48,7 @@ func (c *Console) caller(r *http.Request) caller {
 		by = wire.Caller{Identity: key, Access: wire.NewAccess(r)}
 	}
 	name := c.cfg.Users.User(by.Identity).Name()
-	if c.cfg.Rights == Change && c.cfg.Gate.Owns(&by) {
+	if c.cfg.Rights == ReadWrite && c.cfg.Authorizer.IsAdmin(&by) {
 		return caller{by, name, Admin}
 	}
 	return caller{by, name, c.cfg.Rights}
@@ -56,7 +56,7 @@ func (c *Console) caller(r *http.Request) caller {
 
 // may says whether the console is for such requests of the caller. Policies are asked when they are carried out.
 func (c caller) may(req wire.Request) bool {
-	return c.Rights >= Change || c.Rights >= Look && queue.Reads(req)
+	return c.Rights >= ReadWrite || c.Rights >= ReadOnly && queue.IsRead(req)
 }
 
 // rights say whether the caller may do something to a queue, so that pages show what they may do.
@@ -68,15 +68,15 @@ func (v *visit) rightsFor(queueName, policy string) rights {
 		if req, _ := wire.NewRequest(action); !v.caller.may(req) {
 			return false
 		}
-		if !v.cfg.Gate.Binds(&v.caller.Caller) {
+		if !v.cfg.Authorizer.Restricts(&v.caller.Caller) {
 			return true
 		}
 		text := ""
 		if name == queueName {
 			text = policy
 		}
-		for _, need := range iam.NeedsFor(action, name) {
-			if !v.cfg.Gate.Decide(&v.caller.Caller, need, text).Allowed() {
+		for _, need := range iam.PermissionsFor(action, name) {
+			if !v.cfg.Authorizer.Decide(&v.caller.Caller, need, text).Allowed() {
 				return false
 			}
 		}
@@ -86,11 +86,11 @@ func (v *visit) rightsFor(queueName, policy string) rights {
 
 // rightsOn reads the policy of a queue, if any policy counts for the caller.
 func (v *visit) rightsOn(queueName string) (rights, *wire.Error) {
-	if !v.cfg.Gate.Binds(&v.caller.Caller) {
+	if !v.cfg.Authorizer.Restricts(&v.caller.Caller) {
 		return v.rightsFor("", ""), nil
 	}
 	ctx, cancel := context.WithTimeout(v.Context(), lookTime)
 	defer cancel()
-	policy, err := v.cfg.Gate.PolicyOf(ctx, queueName)
+	policy, err := v.cfg.Authorizer.PolicyOf(ctx, queueName)
 	return v.rightsFor(queueName, policy), inTime(ctx, err)
 }

@@ -11,7 +11,7 @@ import (
 // clusterPage shows nodes and shards.
 type clusterPage struct {
 	Nodes     []nodeRow
-	Moves     []node.Move // under way
+	Moves     []node.ReplicaMove // under way
 	Shards    []shardRow
 	MayChange bool   // whoever looks at it
 	Address   string // where a new node finds this one; empty if it is alone

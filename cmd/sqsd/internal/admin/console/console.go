@@ -35,7 +35,7 @@ const maxFormBytes = 4 * wire.MaxMessageBytes
 
 // New returns a console that serves the paths under /console/.
 func New(cfg Config) *Console {
-	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup), watch: &watch{gather: cfg.Survey},
+	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup), watch: &watch{gather: cfg.Gather},
 		checkup: &checkup{status: cfg.Status}}
 	mux := http.NewServeMux()
 	mux.Handle("GET /console/static/", http.StripPrefix("/console/", http.FileServerFS(files)))
@@ -46,10 +46,10 @@ func New(cfg Config) *Console {
 		"{$}": queues, "queue": showQueue, "message": showMessage, "settings": settings, "redrive": redrive, "moves": moves,
 		"cluster": showCluster,
 	} {
-		mux.Handle("/console/"+path, c.serve(Look, render))
+		mux.Handle("/console/"+path, c.serve(ReadOnly, render))
 	}
 	for path, render := range map[string]func(*visit) page{"create": create, "send": send, "remove": remove} {
-		mux.Handle("/console/"+path, c.serve(Change, render))
+		mux.Handle("/console/"+path, c.serve(ReadWrite, render))
 	}
 	for path, render := range map[string]func(*visit) page{"leave": leave, "drain": drain, "users": showUsers} {
 		mux.Handle("/console/"+path, c.serve(Admin, render))
@@ -91,10 +91,10 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 		}
 		switch {
 		case v.caller.Rights >= needed:
-		case v.caller.Rights >= Change:
+		case v.caller.Rights >= ReadWrite:
 			c.write(w, v, failed(http.StatusForbidden, "Only administrators (users that no policy restricts) can manage the cluster."))
 			return
-		case v.caller.Rights >= Look:
+		case v.caller.Rights >= ReadOnly:
 			c.write(w, v, failed(http.StatusForbidden, readOnlyText))
 			return
 		case !c.cfg.Unsigned:
@@ -139,12 +139,12 @@ func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
 	if err := wire.Validate(req); err != nil {
 		return nil, err
 	}
-	if queue.Reads(req) {
+	if queue.IsRead(req) {
 		return v.look(req)
 	}
 	defer v.watch.changed()
-	resp, err := v.cfg.Gate.Do(v.Context(), req)
-	v.cfg.Audit.Call(v.Request, wire.ObserveRequest(req, err))
+	resp, err := v.cfg.Authorizer.Do(v.Context(), req)
+	v.cfg.Audit.Request(v.Request, wire.ObserveRequest(req, err))
 	return resp, err
 }
 
@@ -154,7 +154,7 @@ const lookTime = 2 * time.Second
 func (v *visit) look(req wire.Request) (wire.Response, *wire.Error) {
 	ctx, cancel := context.WithTimeout(v.Context(), lookTime)
 	defer cancel()
-	resp, err := v.cfg.Gate.Do(ctx, req)
+	resp, err := v.cfg.Authorizer.Do(ctx, req)
 	return resp, inTime(ctx, err)
 }
 

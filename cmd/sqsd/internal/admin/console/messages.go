@@ -134,7 +134,7 @@ func (l *messageList) wants(m *wire.PeekedMessage) bool {
 	find := strings.ToLower(l.Find)
 	has := func(text string) bool { return strings.Contains(strings.ToLower(text), find) }
 	group, _ := m.Message.Attributes.Get("MessageGroupId")
-	return !m.Sealed && has(m.Message.Body) || has(group) ||
+	return !m.Undecryptable && has(m.Message.Body) || has(group) ||
 		len(find) >= minIDPrefix && strings.HasPrefix(m.Message.MessageID, find) ||
 		slices.ContainsFunc(m.Message.MessageAttributes, func(a wire.MessageAttribute) bool { return has(a.Name + "=" + a.StringValue) }) ||
 		slices.ContainsFunc(m.Message.Attributes, func(a wire.Pair) bool { return strings.EqualFold(a.Name+"="+a.Value, find) })

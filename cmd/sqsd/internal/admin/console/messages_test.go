@@ -35,7 +35,7 @@ func TestAMessageFilterIgnoresGeneratedValues(t *testing.T) {
 			t.Errorf("filter %q matches: %t, want %t", find, got, want)
 		}
 	}
-	undecryptable := &wire.PeekedMessage{State: wire.Visible, Sealed: true, Message: wire.Message{Body: "key 4711 is missing"}}
+	undecryptable := &wire.PeekedMessage{State: wire.Visible, Undecryptable: true, Message: wire.Message{Body: "key 4711 is missing"}}
 	if (&messageList{Find: "4711"}).wants(undecryptable) {
 		t.Error("the filter matches the error text that replaces an undecryptable body")
 	}

@@ -82,7 +82,7 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 		Title: p.title, Problem: p.problem, Notice: notices[v.URL.Query().Get("done")], Template: p.template, Node: c.cfg.ID,
 		Caller: v.caller, Data: p.data,
 	}
-	if v.caller.Rights >= Look {
+	if v.caller.Rights >= ReadOnly {
 		_, found := c.checkup.look(v.Context())
 		shown.Trouble = doctor.Urgent(found)
 		if p.template == "queues" {

@@ -64,7 +64,7 @@ func (v *visit) sendAgain(s *sendPage) *wire.Error {
 		return err
 	case m == nil:
 		return wire.Errorf(wire.ResourceNotFound, "The message is no longer in the queue.")
-	case m.Sealed:
+	case m.Undecryptable:
 		return wire.Errorf(wire.ServiceUnavailable, "%s", m.Message.Body)
 	}
 	s.Body, s.CRLF = m.Message.Body, strings.Contains(m.Message.Body, "\r\n")

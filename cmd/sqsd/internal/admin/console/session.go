@@ -106,7 +106,7 @@ func (c *Console) askForKeys(w http.ResponseWriter, r *http.Request, key, proble
 		goTo(w, "./")
 		return
 	}
-	p := page{template: "login", title: "Log in", problem: problem, data: loginPage{key, c.cfg.Users.Nobody()}}
+	p := page{template: "login", title: "Log in", problem: problem, data: loginPage{key, c.cfg.Users.IsEmpty()}}
 	if problem != "" {
 		p.status = http.StatusForbidden
 	}
@@ -124,7 +124,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	}
 	denied := wire.Errorf(wire.UnrecognizedClient,
 		"Invalid access key ID or secret. Expired keys and keys with a session token cannot log in.")
-	c.cfg.Audit.Call(r, &wire.Observed{Caller: r.FormValue("key"), Refused: denied})
+	c.cfg.Audit.Request(r, &wire.Observed{Caller: r.FormValue("key"), Err: denied})
 	c.askForKeys(w, r, r.FormValue("key"), denied.Text)
 }
 

@@ -62,7 +62,7 @@ func showUsers(v *visit) page {
 	}
 	if u.Action != "" && v.Method != http.MethodPost {
 		by := &wire.Caller{Identity: u.Key, Access: wire.NewAccess(v.Request)}
-		answer, err := v.cfg.Gate.Explain(v.Context(), by, u.Action, u.Queue)
+		answer, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue)
 		if u.Answer = &answer; err != nil {
 			u.Answer = nil
 			p = p.withError(err)
@@ -83,7 +83,7 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	}
 	u.Made, u.Behind, err = v.cfg.Users.Change(v.Context(), v.caller.Identity, c)
 	u.For = c.User
-	v.cfg.Audit.Call(v.Request, &wire.Observed{Caller: v.caller.Identity, Action: c.String(), Refused: err})
+	v.cfg.Audit.Request(v.Request, &wire.Observed{Caller: v.caller.Identity, Action: c.String(), Err: err})
 	return err
 }
 
@@ -111,7 +111,7 @@ func policiesOf(u *users.User) (all []policyRow) {
 	for _, p := range u.Policies {
 		all = append(all, policyRow{p.Name, rulesOf(p), true})
 	}
-	for _, name := range iam.ReadyMadeNames() {
+	for _, name := range iam.BuiltInNames() {
 		if !slices.ContainsFunc(all, func(p policyRow) bool { return p.Name == name }) {
 			all = append(all, policyRow{name, rulesOf(users.Policy{Name: name}), false})
 		}
@@ -123,7 +123,7 @@ func rulesOf(p users.Policy) string {
 	if p.Text != "" {
 		return p.Text
 	}
-	if actions, _ := iam.ReadyMade(p.Name); len(actions) > 0 {
+	if actions, _ := iam.BuiltIn(p.Name); len(actions) > 0 {
 		return "On all queues: " + strings.Join(actions, ", ")
 	}
 	return "All actions, including cluster and user management. Queue policies do not restrict an admin."

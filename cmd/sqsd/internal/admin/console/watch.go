@@ -20,7 +20,7 @@ const (
 
 // watch knows what all queues hold, and what they held in the last minutes.
 type watch struct {
-	gather *gather.Survey
+	gather *gather.Gatherer
 
 	mu     sync.Mutex
 	asked  time.Time          // when the shards were asked for the queues; zero after a change that was made here
@@ -67,7 +67,7 @@ func (w *watch) look(ctx context.Context) error {
 
 // isPartial reports whether err only means that some shards are missing from the result.
 func isPartial(err error) bool {
-	_, is := errors.AsType[*gather.Missing](err)
+	_, is := errors.AsType[*gather.PartialError](err)
 	return is
 }
 

@@ -46,7 +46,7 @@ var checks = []check{
 			}
 			return []string{fmt.Sprintf("node %d", f.Node)}
 		}},
-	{"a certificate has expired, so peers and clients reject it", certs.Renewal, true, func(f *Facts) (found []string) {
+	{"a certificate has expired, so peers and clients reject it", certs.RenewalAdvice, true, func(f *Facts) (found []string) {
 		for _, n := range f.Nodes {
 			end := n.CertificateExpired
 			if n.Report != nil {
@@ -116,7 +116,7 @@ var checks = []check{
 		})},
 	{"a node will soon be low on disk space", "let consumers catch up, or enlarge the disk", false,
 		nodes(func(r *admin.Report) string {
-			return when(!r.DiskShort && r.DiskFree < 2*r.DiskReserve, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
+			return when(!r.LowDisk && r.DiskFree < 2*r.DiskReserve, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 		})},
 	{"a slow disk is delaying sends", "put --data-dir on a dedicated disk, preferably an SSD", false,
 		nodes(func(r *admin.Report) string {
@@ -126,7 +126,7 @@ var checks = []check{
 		false, nodes(func(r *admin.Report) string {
 			return when(r.Files > 0 && r.Files < uint64(r.Connections+otherFiles), "%d files for %d connections", r.Files, r.Connections)
 		})},
-	{"a certificate expires within 30 days", certs.Renewal, false,
+	{"a certificate expires within 30 days", certs.RenewalAdvice, false,
 		nodes(func(r *admin.Report) string {
 			end := r.CertificateExpires
 			return when(time.Now().Before(end) && time.Until(end) < renewal, "%s", end.Format(time.DateTime))
@@ -174,7 +174,7 @@ var checks = []check{
 const freeSpaceAdvice = "delete other files from the disk, enlarge the disk, or let consumers catch up"
 
 var lowDisk = nodes(func(r *admin.Report) string {
-	return when(r.DiskShort, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
+	return when(r.LowDisk, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 })
 
 func shards(all []node.ShardID) (found []string) {

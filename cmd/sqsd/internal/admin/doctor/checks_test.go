@@ -45,10 +45,10 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].Away = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
 		"sends are rejected because too many nodes are low on disk space": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.Nodes[1].Report.DiskShort, f.Nodes[2].Report.DiskShort, f.LowDisk = true, true, []node.ShardID{7}
+			f.Nodes[1].Report.LowDisk, f.Nodes[2].Report.LowDisk, f.LowDisk = true, true, []node.ShardID{7}
 		},
 		"a node is low on disk space, so other nodes have taken over its work": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
-			r.DiskShort = true
+			r.LowDisk = true
 		},
 		"a node cannot lead shards because of clock skew": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -0.6 },
 		"a two-node cluster loses quorum if either node fails": func(f *Facts, _ *admin.Report, _ *admin.Queue) {

@@ -66,8 +66,8 @@ func (c *Conn) Hold() bool {
 	return !c.gone
 }
 
-// Rest makes the connection evictable again. Connections of authenticated (known) clients are evicted last.
-func (c *Conn) Rest(known bool) {
+// Release makes the connection evictable again. Connections of authenticated (known) clients are evicted last.
+func (c *Conn) Release(known bool) {
 	if c == nil {
 		return
 	}

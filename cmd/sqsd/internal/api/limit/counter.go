@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Notice counts a frequent event and logs it at most once a minute.
-type Notice struct {
+// LoggedCounter counts a frequent event and logs it at most once a minute.
+type LoggedCounter struct {
 	logger *slog.Logger
 	text   string
 
@@ -16,14 +16,16 @@ type Notice struct {
 	said  time.Time
 }
 
-// NewNotice returns a counter that logs the given message.
-func NewNotice(logger *slog.Logger, text string) *Notice { return &Notice{logger: logger, text: text} }
+// NewLoggedCounter returns a counter that logs the given message.
+func NewLoggedCounter(logger *slog.Logger, text string) *LoggedCounter {
+	return &LoggedCounter{logger: logger, text: text}
+}
 
 // noticeEvery is the least time between two lines in the log.
 const noticeEvery = time.Minute
 
 // Add counts one event. about holds its log attributes.
-func (n *Notice) Add(about ...any) {
+func (n *LoggedCounter) Add(about ...any) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.count++
@@ -34,7 +36,7 @@ func (n *Notice) Add(about ...any) {
 }
 
 // Count is how often it has happened.
-func (n *Notice) Count() uint64 {
+func (n *LoggedCounter) Count() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.count

@@ -14,8 +14,8 @@ import (
 // Listener is a listener with a bounded number of connections.
 type Listener struct {
 	net.Listener
-	Full        *Notice // counts connections that found no free slot
-	OutOfMemory *Notice // counts requests that were rejected for lack of memory
+	Full        *LoggedCounter // counts connections that found no free slot
+	OutOfMemory *LoggedCounter // counts requests that were rejected for lack of memory
 	// unauthenticated and authenticated are the memory pools for requests that are still being read: one for new connections, one for
 	// connections that have authenticated before. Both are nil if memory is unlimited.
 	unauthenticated, authenticated *Shares
@@ -34,8 +34,8 @@ type Listener struct {
 func Listen(l net.Listener, connections, memory int, logger *slog.Logger) *Listener {
 	b := &Listener{
 		Listener: l, places: make(chan struct{}, connections), closed: make(chan struct{}), rested: make(chan struct{}, 1),
-		Full:        NewNotice(logger, "connection limit reached; new connections evict idle ones or wait"),
-		OutOfMemory: NewNotice(logger, "rejected a request: too many large requests in progress"),
+		Full:        NewLoggedCounter(logger, "connection limit reached; new connections evict idle ones or wait"),
+		OutOfMemory: NewLoggedCounter(logger, "rejected a request: too many large requests in progress"),
 	}
 	if memory > 0 {
 		b.unauthenticated, b.authenticated = NewShares(memory), NewShares(memory)

@@ -102,10 +102,10 @@ func TestStrangersMakeRoomFirstAndThenThoseWhoWereIdleLongest(t *testing.T) {
 			switch name {
 			case "known":
 				c.Hold()
-				c.Rest(true)
+				c.Release(true)
 			case "known, and back late":
 				c.Hold()
-				time.AfterFunc(grace/2, func() { c.Rest(true) })
+				time.AfterFunc(grace/2, func() { c.Release(true) })
 			case "busy":
 				c.Hold()
 			}
@@ -137,14 +137,14 @@ func TestClientsWhoKeepAskingMakeRoomToo(t *testing.T) {
 			asking.Go(func() {
 				for c.Hold() {
 					time.Sleep(grace / 20)
-					c.Rest(known)
+					c.Release(known)
 					time.Sleep(grace / 20)
 				}
 			})
 		}
 		for range 3 {
 			p.come("192.0.2.2")
-			(<-p.accepted).Rest(true)
+			(<-p.accepted).Release(true)
 		}
 	})
 }
@@ -164,7 +164,7 @@ func TestNewConnectionsWaitWhileAllAreBusy(t *testing.T) {
 			t.Error("a third connection was accepted")
 		default:
 		}
-		first.Rest(true)
+		first.Release(true)
 		<-p.accepted
 		if first.Hold() {
 			t.Error("a connection is held that has made room")
@@ -264,7 +264,7 @@ func TestManyStrangersLeaveMemoryToWhoeverWasKnownBefore(t *testing.T) {
 		known := p.come("192.0.2.1")
 		c := <-p.accepted
 		c.Hold()
-		c.Rest(true)
+		c.Release(true)
 		for i := range 12 { // each takes half of what is left
 			p.upload(p.come(fmt.Sprintf("198.51.100.%d", i)), 1<<20)
 		}

@@ -27,16 +27,16 @@ type rejection struct {
 // New returns an audit log that writes to logger.
 func New(logger *slog.Logger) *Log { return &Log{logger: logger, rejected: map[rejection]int{}} }
 
-// Call records an API request.
-func (l *Log) Call(r *http.Request, a *wire.Observed) {
+// Request records an API request.
+func (l *Log) Request(r *http.Request, a *wire.Observed) {
 	line := []any{"outcome", a.Outcome(), "caller", cmp.Or(a.Caller, "anonymous"), "remote", r.RemoteAddr, "request", a.RequestID}
 	if a.Action == "" {
-		l.reject(rejection{why: a.Refused.Code}, line)
+		l.reject(rejection{why: a.Err.Code}, line)
 		return
 	}
 	line = append(line, "action", a.Action, "queue", a.Queue, "changes", a.Changes)
-	if a.Refused != nil && a.Refused.Code == wire.AccessDenied {
-		l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, append(line, "reason", a.Refused.Text))
+	if a.Err != nil && a.Err.Code == wire.AccessDenied {
+		l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, append(line, "reason", a.Err.Text))
 		return
 	}
 	l.logger.Info("audit", line...)
@@ -45,7 +45,7 @@ func (l *Log) Call(r *http.Request, a *wire.Observed) {
 // Unenforced records a request that policies deny but that was executed because they are not enforced.
 func (l *Log) Unenforced(remote netip.Addr, a *wire.Observed) {
 	l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, []any{"outcome", "WouldBeDenied", "caller", a.Caller, "remote", remote,
-		"action", a.Action, "queue", a.Queue, "reason", a.Refused.Text})
+		"action", a.Action, "queue", a.Queue, "reason", a.Err.Text})
 }
 
 // Operator records an operator action and its outcome.

@@ -17,7 +17,7 @@ func TestRefusedCallersDoNotFillTheAuditLog(t *testing.T) {
 		l := New(slog.New(slog.NewTextHandler(&log, nil)))
 		refuse := func(code wire.Code, times int) {
 			for range times {
-				l.Call(httptest.NewRequest("POST", "/", nil), &wire.Observed{Caller: "AKIA", Refused: wire.Errorf(code, "no")})
+				l.Request(httptest.NewRequest("POST", "/", nil), &wire.Observed{Caller: "AKIA", Err: wire.Errorf(code, "no")})
 			}
 		}
 		for range 2 {

@@ -21,9 +21,9 @@ func PermissionOf(req wire.Request) Permission {
 	return Permission{strings.TrimSuffix(req.Action(), "Batch"), req.Queue()}
 }
 
-// NeedsFor returns all permissions that an action on a queue needs. A move task needs several on its source ("Amazon SQS API permissions:
+// PermissionsFor returns all permissions that an action on a queue needs. A move task needs several on its source ("Amazon SQS API permissions:
 // Actions and resource reference").
-func NeedsFor(action, queue string) []Permission {
+func PermissionsFor(action, queue string) []Permission {
 	all := []Permission{{strings.TrimSuffix(action, "Batch"), queue}}
 	if strings.Contains(action, "MessageMoveTask") {
 		all = append(all, Permission{"ReceiveMessage", queue}, Permission{"DeleteMessage", queue}, Permission{"GetQueueAttributes", queue})
@@ -58,7 +58,7 @@ func PrecheckedPermissions(req wire.Request) []Permission {
 	return nil
 }
 
-func permissionsOf(req wire.Request) []Permission { return NeedsFor(req.Action(), req.Queue()) }
+func permissionsOf(req wire.Request) []Permission { return PermissionsFor(req.Action(), req.Queue()) }
 
 func redrives(attributes wire.Pairs) bool {
 	policy, _ := attributes.Get(wire.AttrRedrivePolicy)

@@ -34,11 +34,11 @@ func (u User) Name() string {
 	return name
 }
 
-// ReadyMadeNames returns the names of the built-in policies.
-func ReadyMadeNames() []string { return append(slices.Sorted(maps.Keys(builtInPolicies)), admin) }
+// BuiltInNames returns the names of the built-in policies.
+func BuiltInNames() []string { return append(slices.Sorted(maps.Keys(builtInPolicies)), admin) }
 
-// ReadyMade returns the actions that a built-in policy allows, and whether the policy exists.
-func ReadyMade(name string) (actions []string, known bool) {
+// BuiltIn returns the actions that a built-in policy allows, and whether the policy exists.
+func BuiltIn(name string) (actions []string, known bool) {
 	actions, known = builtInPolicies[name]
 	return actions, known || name == admin
 }
@@ -48,7 +48,7 @@ func (a Account) User(name string, policies []string, read func(file string) (st
 	u.ARN = a.UserARN(name)
 	for _, policy := range policies {
 		text := ""
-		if _, builtIn := ReadyMade(policy); !builtIn {
+		if _, builtIn := BuiltIn(policy); !builtIn {
 			if text, err = read(policy); err != nil {
 				return u, fmt.Errorf("policy %s is not built in, and its file cannot be read: %w", policy, err)
 			}
@@ -63,7 +63,7 @@ func (a Account) User(name string, policies []string, read func(file string) (st
 // Attach adds an identity-based policy to a user. If text is empty, name selects a built-in policy; otherwise name is only a label.
 func (a Account) Attach(u *User, name, text string) (err error) {
 	var p *Policy
-	switch actions, builtIn := ReadyMade(name); {
+	switch actions, builtIn := BuiltIn(name); {
 	case text != "" || !builtIn:
 		if p, err = a.UserPolicy(text); err != nil {
 			return fmt.Errorf("policy %s: %w", name, err)

@@ -8,7 +8,7 @@ import (
 )
 
 // keysOf says how the keys of a user are: good, ended, or good until when.
-func keysOf(t *testing.T, r *Register) string {
+func keysOf(t *testing.T, r *Registry) string {
 	t.Helper()
 	d, err := parse(r.latest.Load().Document)
 	if err != nil {

@@ -88,7 +88,7 @@ func (d *Document) public() *Document {
 func rights(account iam.Account, name string, policies []Policy) (iam.User, error) {
 	user := iam.User{ARN: account.UserARN(name)}
 	for _, p := range policies {
-		if p.Text == "" && !slices.Contains(iam.ReadyMadeNames(), p.Name) {
+		if p.Text == "" && !slices.Contains(iam.BuiltInNames(), p.Name) {
 			return iam.User{}, fmt.Errorf("policy %s is not built in and has no text", p.Name)
 		}
 		if err := account.Attach(&user, p.Name, p.Text); err != nil {

@@ -10,12 +10,12 @@ import (
 
 // OpenFile loads a credentials file, and reloads it until ctx ends whenever it or one of its policy files changes. Its profiles are users
 // local to this node.
-func (r *Register) OpenFile(ctx context.Context, name string) error {
+func (r *Registry) OpenFile(ctx context.Context, name string) error {
 	return reload.Watch(ctx, r.logger, func(read reload.Read) error { return r.useFile(name, read) })
 }
 
 // useFile puts what the file says, with the policies that it names, in the place of what it said before.
-func (r *Register) useFile(name string, read reload.Read) error {
+func (r *Registry) useFile(name string, read reload.Read) error {
 	text, err := read(reload.File{Name: name, Secret: true})
 	if err != nil {
 		return err

@@ -14,14 +14,14 @@ import (
 
 // fixture is a credentials file and the texts that are read for it, by name.
 type fixture struct {
-	*Register
+	*Registry
 	texts map[string]string
 	log   strings.Builder
 }
 
 func newFixture() *fixture {
 	x := &fixture{texts: map[string]string{}}
-	x.Register = New(iam.Account{ID: "000000000000"}, slog.New(slog.NewTextHandler(&x.log, nil)))
+	x.Registry = New(iam.Account{ID: "000000000000"}, slog.New(slog.NewTextHandler(&x.log, nil)))
 	return x
 }
 

@@ -27,7 +27,7 @@ type read struct {
 const readPause = 10 * time.Millisecond
 
 // refresh takes the document as it is now.
-func (r *Register) refresh(ctx context.Context) *wire.Error {
+func (r *Registry) refresh(ctx context.Context) *wire.Error {
 	r.reads.mu.Lock()
 	this := r.reads.next
 	if this == nil {
@@ -44,14 +44,14 @@ func (r *Register) refresh(ctx context.Context) *wire.Error {
 	}
 }
 
-func (r *Register) run(this *read) {
+func (r *Registry) run(this *read) {
 	r.reads.turn <- struct{}{}
 	r.reads.mu.Lock()
 	r.reads.next = nil
 	r.reads.mu.Unlock()
 	var resp wire.Response
 	if resp, this.err = r.shards.Do(r.running, &queue.GetUsersCommand{After: r.latest.Load().Version}); this.err == nil {
-		r.Take(*resp.(*queue.Users))
+		r.Update(*resp.(*queue.Users))
 	}
 	close(this.done)
 	time.Sleep(readPause)

@@ -14,8 +14,8 @@ import (
 	"sqsd/wire"
 )
 
-// Register is a node's view of all users. It is safe for concurrent use.
-type Register struct {
+// Registry is a node's view of all users. It is safe for concurrent use.
+type Registry struct {
 	account iam.Account
 	logger  *slog.Logger
 	shards  Shards
@@ -35,8 +35,8 @@ type Shards interface {
 	wire.Backend
 	// Shards returns the number of shards.
 	Shards() int
-	// Insist has one of them carry out a command that may come twice. It tries again while the shard has no leader, until ctx ends.
-	Insist(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+	// DoWithRetry has one of them carry out a command that may come twice. It tries again while the shard has no leader, until ctx ends.
+	DoWithRetry(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
 }
 
 // edition is a parsed version of the user database.
@@ -52,8 +52,8 @@ type holder struct {
 }
 
 // New returns an empty registry.
-func New(account iam.Account, logger *slog.Logger) *Register {
-	r := &Register{account: account, logger: logger, replications: map[node.ShardID]*replication{}, reads: reads{turn: make(chan struct{}, 1)},
+func New(account iam.Account, logger *slog.Logger) *Registry {
+	r := &Registry{account: account, logger: logger, replications: map[node.ShardID]*replication{}, reads: reads{turn: make(chan struct{}, 1)},
 		uses: uses{known: Usage{Days: map[string]string{}}, saved: true}}
 	r.running, r.Close = context.WithCancel(context.Background())
 	r.file.Store(&map[string]holder{})
@@ -62,10 +62,10 @@ func New(account iam.Account, logger *slog.Logger) *Register {
 }
 
 // Open connects the registry to the shards. Only [Registry.Update] may be called before it.
-func (r *Register) Open(shards Shards) { r.shards = shards }
+func (r *Registry) Open(shards Shards) { r.shards = shards }
 
-// Take installs a version of the user database if it is newer than the current one.
-func (r *Register) Take(u queue.Users) {
+// Update installs a version of the user database if it is newer than the current one.
+func (r *Registry) Update(u queue.Users) {
 	r.taking.Lock()
 	defer r.taking.Unlock()
 	if before := r.latest.Load(); u.Version > before.Version {
@@ -75,7 +75,7 @@ func (r *Register) Take(u queue.Users) {
 }
 
 // read indexes the usable access keys. A user with a policy that cannot be parsed is denied everything.
-func (r *Register) read(u queue.Users, before *edition) *edition {
+func (r *Registry) read(u queue.Users, before *edition) *edition {
 	e := &edition{u, map[string]holder{}}
 	d, err := parse(u.Document)
 	if err != nil {
@@ -101,8 +101,8 @@ func (r *Register) read(u queue.Users, before *edition) *edition {
 	return e
 }
 
-// Faults lists, sorted by user, the policy elements that can never match.
-func (r *Register) Faults() (all []string) {
+// PolicyWarnings lists, sorted by user, the policy elements that can never match.
+func (r *Registry) PolicyWarnings() (all []string) {
 	for _, holders := range []map[string]holder{r.latest.Load().holders, *r.file.Load()} {
 		for _, h := range holders {
 			if h.Warning != nil {
@@ -114,11 +114,11 @@ func (r *Register) Faults() (all []string) {
 	return slices.Compact(all)
 }
 
-// Nobody reports whether this node knows no usable access key.
-func (r *Register) Nobody() bool { return len(r.latest.Load().holders)+len(*r.file.Load()) == 0 }
+// IsEmpty reports whether this node knows no usable access key.
+func (r *Registry) IsEmpty() bool { return len(r.latest.Load().holders)+len(*r.file.Load()) == 0 }
 
 // holder finds who has an access key, as far as this node knows.
-func (r *Register) holder(accessKey string) (h holder, known bool) {
+func (r *Registry) holder(accessKey string) (h holder, known bool) {
 	if IsReplicatedKey(accessKey) {
 		h, known = r.latest.Load().holders[accessKey]
 	} else {
@@ -128,13 +128,13 @@ func (r *Register) holder(accessKey string) (h holder, known bool) {
 }
 
 // User returns the holder of a valid access key as known to this node, or the anonymous user.
-func (r *Register) User(accessKey string) iam.User {
+func (r *Registry) User(accessKey string) iam.User {
 	user, _ := r.Resolve(accessKey)
 	return user
 }
 
 // Resolve returns the holder of an access key as known to this node, or an error if the key is unknown or expired.
-func (r *Register) Resolve(accessKey string) (iam.User, *wire.Error) {
+func (r *Registry) Resolve(accessKey string) (iam.User, *wire.Error) {
 	switch h, known := r.holder(accessKey); {
 	case !known:
 		return iam.User{}, wire.InvalidToken()
@@ -147,7 +147,7 @@ func (r *Register) Resolve(accessKey string) (iam.User, *wire.Error) {
 
 // Lookup returns the credential of an access key, or the zero Credential if there is none. An unknown replicated key may be new, so Lookup
 // then asks the leader.
-func (r *Register) Lookup(ctx context.Context, accessKey string) (wire.Credential, *wire.Error) {
+func (r *Registry) Lookup(ctx context.Context, accessKey string) (wire.Credential, *wire.Error) {
 	h, known := r.holder(accessKey)
 	if !known && IsReplicatedKey(accessKey) {
 		if err := r.refresh(ctx); err != nil {
@@ -160,7 +160,7 @@ func (r *Register) Lookup(ctx context.Context, accessKey string) (wire.Credentia
 
 // Confirm checks a replicated access key against the latest user database. Call it before a decision based on [Registry.User] that no
 // leader will check again.
-func (r *Register) Confirm(ctx context.Context, accessKey string) *wire.Error {
+func (r *Registry) Confirm(ctx context.Context, accessKey string) *wire.Error {
 	if !IsReplicatedKey(accessKey) {
 		return nil
 	}

@@ -50,7 +50,7 @@ func (c *cluster) in(shard node.ShardID, req wire.Request) (wire.Response, *wire
 	return &has, nil
 }
 
-func (c *cluster) Insist(ctx context.Context, shard node.ShardID, req wire.Request) (resp wire.Response, err *wire.Error) {
+func (c *cluster) DoWithRetry(ctx context.Context, shard node.ShardID, req wire.Request) (resp wire.Response, err *wire.Error) {
 	c.wait(shard, 1)
 	defer c.wait(shard, -1)
 	for {
@@ -102,7 +102,7 @@ func (c *cluster) set(shard node.ShardID, down bool) {
 }
 
 // node is one of the cluster's nodes.
-func (c *cluster) node(ctx context.Context) *Register {
+func (c *cluster) node(ctx context.Context) *Registry {
 	r := New(iam.Account{ID: "000000000000"}, slog.New(slog.DiscardHandler))
 	context.AfterFunc(ctx, r.Close)
 	r.Open(c)
@@ -120,7 +120,7 @@ func run(t *testing.T, test func(t *testing.T, ctx context.Context, c *cluster))
 }
 
 // change makes a change that must succeed in all shards.
-func change(t *testing.T, r *Register, c Change) *Key {
+func change(t *testing.T, r *Registry, c Change) *Key {
 	t.Helper()
 	made, behind, err := r.Change(t.Context(), "", &c)
 	if err != nil || len(behind) > 0 {

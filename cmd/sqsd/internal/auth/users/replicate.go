@@ -15,7 +15,7 @@ const shardTimeout = 10 * time.Second
 
 // Change applies a change on behalf of an access key, or of an operator if accessKey is empty. It returns the key that it created, if any,
 // and the unreachable shards, which still have the previous version. All other shards enforce the change by the time it returns.
-func (r *Register) Change(ctx context.Context, accessKey string, c *Change) (made *Key, behind []node.ShardID, refused *wire.Error) {
+func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (made *Key, behind []node.ShardID, refused *wire.Error) {
 	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
 	defer cancel()
 	if err := c.check(r.account); err != nil {
@@ -33,11 +33,11 @@ func (r *Register) Change(ctx context.Context, accessKey string, c *Change) (mad
 		if err != nil {
 			return nil, nil, wire.Errorf(wire.InvalidParameterValue, "%v", err)
 		}
-		has, refused := r.shards.Insist(ctx, 0, &queue.PutUsersCommand{Users: next})
+		has, refused := r.shards.DoWithRetry(ctx, 0, &queue.PutUsersCommand{Users: next})
 		if refused != nil {
 			return nil, nil, refused
 		}
-		r.Take(*has.(*queue.Users))
+		r.Update(*has.(*queue.Users))
 		if *has.(*queue.Users) == next { // else somebody was faster
 			return c.made, r.replicate(ctx), nil
 		}
@@ -45,7 +45,7 @@ func (r *Register) Change(ctx context.Context, accessKey string, c *Change) (mad
 }
 
 // List lists the users, without what is secret, and the shards that could not be reached and may not know them yet.
-func (r *Register) List(ctx context.Context) (d *Document, behind []node.ShardID, err error) {
+func (r *Registry) List(ctx context.Context) (d *Document, behind []node.ShardID, err error) {
 	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
 	defer cancel()
 	r.refresh(ctx) // if that fails, shard 0 is behind
@@ -59,7 +59,7 @@ func (r *Register) List(ctx context.Context) (d *Document, behind []node.ShardID
 }
 
 // Export is all users with what is secret. If shard 0 cannot be reached it is behind, and they are as this node knew them.
-func (r *Register) Export(ctx context.Context) (d Document, behind []node.ShardID, err error) {
+func (r *Registry) Export(ctx context.Context) (d Document, behind []node.ShardID, err error) {
 	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
 	defer cancel()
 	if r.refresh(ctx) != nil {
@@ -71,7 +71,7 @@ func (r *Register) Export(ctx context.Context) (d Document, behind []node.ShardI
 
 // replicate replicates the latest version to all shards and returns those that it has not reached when ctx ends. Replication to them
 // continues while this node runs.
-func (r *Register) replicate(ctx context.Context) (behind []node.ShardID) {
+func (r *Registry) replicate(ctx context.Context) (behind []node.ShardID) {
 	var all []*replication
 	for shard := range node.ShardID(r.shards.Shards()) {
 		all = append(all, r.replicateTo(shard))
@@ -95,7 +95,7 @@ type replication struct {
 }
 
 // replicateTo starts a replication, or returns the one in progress.
-func (r *Register) replicateTo(shard node.ShardID) *replication {
+func (r *Registry) replicateTo(shard node.ShardID) *replication {
 	r.taking.Lock()
 	defer r.taking.Unlock()
 	h := r.replications[shard]
@@ -108,7 +108,7 @@ func (r *Register) replicateTo(shard node.ShardID) *replication {
 }
 
 // run gives the shard the latest document until there is no later one.
-func (h *replication) run(r *Register, shard node.ShardID) {
+func (h *replication) run(r *Registry, shard node.ShardID) {
 	defer close(h.done)
 	for {
 		latest := r.latest.Load().Users
@@ -125,13 +125,13 @@ func (h *replication) run(r *Register, shard node.ShardID) {
 }
 
 // give sees to it that a shard has a document or a newer one.
-func (r *Register) give(shard node.ShardID, u queue.Users) bool {
-	has, err := r.shards.Insist(r.running, shard, &queue.GetUsersCommand{After: u.Version})
+func (r *Registry) give(shard node.ShardID, u queue.Users) bool {
+	has, err := r.shards.DoWithRetry(r.running, shard, &queue.GetUsersCommand{After: u.Version})
 	if err == nil && has.(*queue.Users).Version < u.Version {
-		has, err = r.shards.Insist(r.running, shard, &queue.PutUsersCommand{Users: u})
+		has, err = r.shards.DoWithRetry(r.running, shard, &queue.PutUsersCommand{Users: u})
 	}
 	if err == nil {
-		r.Take(*has.(*queue.Users))
+		r.Update(*has.(*queue.Users))
 	}
 	return err == nil
 }

@@ -51,8 +51,8 @@ func (u *uses) read() error {
 	return nil
 }
 
-// UsesQuestion is the peer query for another node's usage. Its text is part of the protocol between nodes.
-const UsesQuestion = "when were keys used?"
+// UsageQuery is the peer query for another node's usage. Its text is part of the protocol between nodes.
+const UsageQuery = "when were keys used?"
 
 const (
 	// always is before the first day of any cluster.
@@ -61,8 +61,8 @@ const (
 	noteEvery, learnEvery = 5 * time.Second, time.Minute
 )
 
-// UsesConfig configures usage tracking.
-type UsesConfig struct {
+// UsageConfig configures usage tracking.
+type UsageConfig struct {
 	File     string // path of the usage file
 	New      bool   // the node has never served a request
 	Unsigned bool   // authentication is off, so usage is unknown
@@ -72,7 +72,7 @@ type UsesConfig struct {
 
 // uses are those that a node knows.
 type uses struct {
-	cfg UsesConfig
+	cfg UsageConfig
 
 	mu    sync.Mutex
 	known Usage
@@ -84,8 +84,8 @@ func today() string { return time.Now().UTC().Format(time.DateOnly) }
 // tomorrow is the next whole day: if uses are missing now, it is the first one of which all may be known.
 func tomorrow() string { return time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly) }
 
-// OpenUses loads the usage file.
-func (r *Register) OpenUses(cfg UsesConfig) {
+// OpenUsage loads the usage file.
+func (r *Registry) OpenUsage(cfg UsageConfig) {
 	u := &r.uses
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -107,8 +107,8 @@ func (r *Register) OpenUses(cfg UsesConfig) {
 	}
 }
 
-// WatchUses records key usage until ctx ends.
-func (r *Register) WatchUses(ctx context.Context) {
+// TrackUsage records key usage until ctx ends.
+func (r *Registry) TrackUsage(ctx context.Context) {
 	for round, goesOn := 1, true; goesOn; round++ {
 		if goesOn = ticker.Wait(ctx, noteEvery); goesOn && round%int(learnEvery/noteEvery) == 0 {
 			r.learnUses(ctx)
@@ -119,7 +119,7 @@ func (r *Register) WatchUses(ctx context.Context) {
 }
 
 // noteUses takes over which keys have signed a request since it was called last.
-func (r *Register) noteUses(e *edition) {
+func (r *Registry) noteUses(e *edition) {
 	if r.uses.cfg.Unsigned {
 		r.uses.merge(Usage{Since: tomorrow()})
 	}
@@ -132,7 +132,7 @@ func (r *Register) noteUses(e *edition) {
 }
 
 // learnUses asks other nodes.
-func (r *Register) learnUses(ctx context.Context) {
+func (r *Registry) learnUses(ctx context.Context) {
 	if r.uses.cfg.Others == nil {
 		return
 	}
@@ -159,8 +159,8 @@ func (u *uses) merge(more Usage) {
 	}
 }
 
-// AnswerUses returns this node's response to the usage query.
-func (r *Register) AnswerUses() []byte {
+// UsageResponse returns this node's response to the usage query.
+func (r *Registry) UsageResponse() []byte {
 	r.noteUses(r.latest.Load())
 	r.uses.mu.Lock()
 	defer r.uses.mu.Unlock()
@@ -169,7 +169,7 @@ func (r *Register) AnswerUses() []byte {
 }
 
 // saveUses writes the file if there is something new: once a day for each key. Keys that are gone are left out.
-func (r *Register) saveUses() {
+func (r *Registry) saveUses() {
 	u := &r.uses
 	u.mu.Lock()
 	if u.saved {

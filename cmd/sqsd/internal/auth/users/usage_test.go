@@ -49,7 +49,7 @@ func TestTheFileOfUsesHasAVersion(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.file), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if r.OpenUses(UsesConfig{File: file}); r.uses.known.Since != c.since {
+		if r.OpenUsage(UsageConfig{File: file}); r.uses.known.Since != c.since {
 			t.Errorf("%s: uses are known since %s, want %s", c.file, r.uses.known.Since, c.since)
 		}
 	}
@@ -61,13 +61,13 @@ func TestUsesAreKeptFromStartToStartAndLearntFromOthers(t *testing.T) {
 		start := func(isNew bool, answers ...string) (known Usage) {
 			r := New(iam.Account{}, slog.New(slog.DiscardHandler))
 			ctx, end := context.WithCancel(t.Context())
-			r.OpenUses(UsesConfig{File: file, New: isNew, Others: func(context.Context) (all [][]byte) {
+			r.OpenUsage(UsageConfig{File: file, New: isNew, Others: func(context.Context) (all [][]byte) {
 				for _, a := range answers {
 					all = append(all, []byte(a))
 				}
 				return all
 			}})
-			go r.WatchUses(ctx)
+			go r.TrackUsage(ctx)
 			time.Sleep(learnEvery + noteEvery)
 			end()
 			synctest.Wait()

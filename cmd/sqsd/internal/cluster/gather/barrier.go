@@ -32,9 +32,9 @@ var errBarrierTimeout = fmt.Errorf("not all shards reached the backup barrier wi
 // barrierReached is the first line of a node's response once its shards are at the barrier. Any other line is an error.
 const barrierReached = "reached"
 
-// Cut calls f with a consistent snapshot of all shards at one barrier, while the shards continue to serve. It retries for a while if
+// AtBarrier calls f with a consistent snapshot of all shards at one barrier, while the shards continue to serve. It retries for a while if
 // it fails before f is called, as it does when another backup interferes or a replica moves.
-func (s *Survey) Cut(ctx context.Context, f func([]backup.Part) error) error {
+func (s *Gatherer) AtBarrier(ctx context.Context, f func([]backup.Part) error) error {
 	called := false
 	for until := time.Now().Add(barrierTimeout); ; {
 		err := s.tryBarrier(ctx, func(parts []backup.Part) error {
@@ -52,7 +52,7 @@ func (s *Survey) Cut(ctx context.Context, f func([]backup.Part) error) error {
 	}
 }
 
-func (s *Survey) tryBarrier(ctx context.Context, f func([]backup.Part) error) error {
+func (s *Gatherer) tryBarrier(ctx context.Context, f func([]backup.Part) error) error {
 	all, err := totals.ask(ctx, s, asked{}, anyone)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (s *Survey) tryBarrier(ctx context.Context, f func([]backup.Part) error) er
 		others = append(others, p)
 	}
 	for _, shard := range s.host.ShardIDs() {
-		go s.host.Insist(ctx, shard, &queue.CutCommand{Number: number})
+		go s.host.DoWithRetry(ctx, shard, &queue.BarrierCommand{Number: number})
 	}
 	machines, err := here.Machines(ctx)
 	if err != nil {
@@ -116,7 +116,7 @@ type otherPart struct {
 }
 
 // viewAt requests the state of some shards at a barrier from another node. When it returns, that node is waiting for the barrier.
-func (s *Survey) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID) (*otherPart, error) {
+func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID) (*otherPart, error) {
 	query := url.Values{"number": {strconv.FormatUint(number, 10)}}
 	for _, shard := range shards {
 		query.Add("shard", strconv.Itoa(int(shard)))
@@ -156,10 +156,10 @@ func (p *otherPart) await() error {
 }
 
 // serveBarrier streams the state of local shards at a barrier to the node that writes a backup. Released nodes use the path /cut.
-func (s *Survey) serveBarrier(w http.ResponseWriter, r *http.Request) {
+func (s *Gatherer) serveBarrier(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	number, err := strconv.ParseUint(query.Get("number"), 10, 64)
-	held, failed := s.host.ShardsOf(host.Held)
+	held, failed := s.host.ShardsWhere(host.IsMember)
 	err = errors.Join(err, failed)
 	var shards []node.ShardID
 	for _, text := range query["shard"] {

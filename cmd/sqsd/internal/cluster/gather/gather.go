@@ -28,8 +28,8 @@ type Network interface {
 	Request(ctx context.Context, id node.NodeID, path string, body io.Reader) (io.ReadCloser, error)
 }
 
-// Survey queries all shards of the cluster, and serves other nodes' queries about the local shards.
-type Survey struct {
+// Gatherer queries all shards of the cluster, and serves other nodes' queries about the local shards.
+type Gatherer struct {
 	self    node.NodeID
 	host    *host.Host
 	network Network
@@ -37,8 +37,8 @@ type Survey struct {
 }
 
 // New returns the gatherer of a node.
-func New(self node.NodeID, h *host.Host, network Network) *Survey {
-	s := &Survey{self: self, host: h, network: network}
+func New(self node.NodeID, h *host.Host, network Network) *Gatherer {
+	s := &Gatherer{self: self, host: h, network: network}
 	totals.serve(s)
 	queues.serve(s)
 	oldest.serve(s)
@@ -48,15 +48,15 @@ func New(self node.NodeID, h *host.Host, network Network) *Survey {
 }
 
 // ServeHTTP serves queries from other nodes.
-func (s *Survey) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.http.ServeHTTP(w, r) }
+func (s *Gatherer) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.http.ServeHTTP(w, r) }
 
-// Missing is the error of a query that got no response for some shards. The results for the other shards are still returned.
-type Missing struct {
+// PartialError is the error of a query that got no response for some shards. The results for the other shards are still returned.
+type PartialError struct {
 	Shards []node.ShardID
 	Why    map[node.NodeID]error // errors from the nodes that may have these shards
 }
 
-func (m *Missing) Error() string {
+func (m *PartialError) Error() string {
 	var why []string
 	for _, id := range slices.Sorted(maps.Keys(m.Why)) {
 		why = append(why, fmt.Sprintf("node %d: %v", id, m.Why[id]))
@@ -104,11 +104,11 @@ type source struct {
 
 var (
 	anyone  = source{host.IsActiveVoter, 300 * time.Millisecond}
-	leaders = source{host.Led, time.Second}
+	leaders = source{host.IsLeader, time.Second}
 )
 
 // ask returns the answers in order of the shards, and an error if some are missing.
-func (q query[T]) ask(ctx context.Context, s *Survey, a asked, from source) ([]answer[T], error) {
+func (q query[T]) ask(ctx context.Context, s *Gatherer, a asked, from source) ([]answer[T], error) {
 	shards := s.host.ShardIDs()
 	a.Shards = shards
 	all, err := q.here(s, &a, from.here)
@@ -127,7 +127,7 @@ func (q query[T]) ask(ctx context.Context, s *Survey, a asked, from source) ([]a
 		case <-over:
 		}
 	}
-	missing, waiting, late := &Missing{Why: map[node.NodeID]error{}}, 0, false
+	missing, waiting, late := &PartialError{Why: map[node.NodeID]error{}}, 0, false
 	for next := []bool{true, false}; ; { // leaders first, then any members
 		missing.Shards = left(shards, all)
 		switch {
@@ -180,8 +180,8 @@ func left[T any](shards []node.ShardID, all []answer[T]) (missing []node.ShardID
 }
 
 // here answers for those shards to which a replica here is something.
-func (q query[T]) here(s *Survey, a *asked, role func(node.Status) bool) (all []answer[T], err error) {
-	shards, err := s.host.ShardsOf(role)
+func (q query[T]) here(s *Gatherer, a *asked, role func(node.Status) bool) (all []answer[T], err error) {
+	shards, err := s.host.ShardsWhere(role)
 	if err != nil {
 		return nil, err
 	}
@@ -195,7 +195,7 @@ func (q query[T]) here(s *Survey, a *asked, role func(node.Status) bool) (all []
 
 // others asks all other nodes, and says how many replies will come. It notes why some cannot be asked. When members are asked, so is this
 // node: it may have a shard whose leader it does not hear.
-func (q query[T]) others(ctx context.Context, s *Survey, a asked, why map[node.NodeID]error, tell func(reply[T])) (asked int) {
+func (q query[T]) others(ctx context.Context, s *Gatherer, a asked, why map[node.NodeID]error, tell func(reply[T])) (asked int) {
 	for _, id := range s.network.Peers().IDs() {
 		switch {
 		case id == s.self && a.Leading:
@@ -208,7 +208,7 @@ func (q query[T]) others(ctx context.Context, s *Survey, a asked, why map[node.N
 		go func() {
 			r := reply[T]{from: id}
 			if id == s.self {
-				r.answers, r.err = q.here(s, &a, host.Held)
+				r.answers, r.err = q.here(s, &a, host.IsMember)
 			} else {
 				r.answers, r.err = q.at(ctx, s, id, &a)
 			}
@@ -221,7 +221,7 @@ func (q query[T]) others(ctx context.Context, s *Survey, a asked, why map[node.N
 var errUnreachable = errors.New("unreachable")
 
 // at asks one node.
-func (q query[T]) at(ctx context.Context, s *Survey, id node.NodeID, a *asked) (answers []answer[T], err error) {
+func (q query[T]) at(ctx context.Context, s *Gatherer, id node.NodeID, a *asked) (answers []answer[T], err error) {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(a); err != nil {
 		return nil, err
@@ -236,16 +236,16 @@ func (q query[T]) at(ctx context.Context, s *Survey, id node.NodeID, a *asked) (
 }
 
 // serve answers other nodes.
-func (q query[T]) serve(s *Survey) {
+func (q query[T]) serve(s *Gatherer) {
 	s.http.HandleFunc("POST "+q.path, func(w http.ResponseWriter, r *http.Request) {
 		a := &asked{}
 		if err := gob.NewDecoder(r.Body).Decode(a); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		role := host.Held
+		role := host.IsMember
 		if a.Leading {
-			role = host.Led
+			role = host.IsLeader
 		}
 		answers, err := q.here(s, a, role)
 		if err != nil {

@@ -38,7 +38,7 @@ const (
 
 // testNode is one of five nodes, each of which has six of ten shards.
 type testNode struct {
-	*Survey
+	*Gatherer
 	peers *transport.Transport
 	stop  func()
 	hangs atomic.Bool // it answers no questions
@@ -87,7 +87,7 @@ func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *
 	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = id, 1, testShards, at.IDs(), "000000000000", "us-east-1"
 	h, err := host.Start(host.Config{Replica: c, Loops: 1, Disk: d, Peers: n.peers, OnFail: fail, Logger: logger})
 	must(t, err)
-	n.Survey = New(id, h, n.peers)
+	n.Gatherer = New(id, h, n.peers)
 	n.peers.Start(l)
 	stopped := false
 	n.stop = func() {
@@ -127,7 +127,7 @@ func removeFrom(t *testing.T, all []*testNode, shard node.ShardID, id node.NodeI
 	eventually(t, "removal", func() error {
 		err := node.ErrBusy
 		for _, n := range all {
-			if led, _ := n.host.ShardsOf(host.Led); slices.Contains(led, shard) {
+			if led, _ := n.host.ShardsWhere(host.IsLeader); slices.Contains(led, shard) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				err = n.host.ChangeMembers(ctx, shard, node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(id)})
@@ -139,7 +139,7 @@ func removeFrom(t *testing.T, all []*testNode, shard node.ShardID, id node.NodeI
 		return err
 	})
 	eventually(t, "the removed node hears of it", func() error {
-		if held, err := all[id-1].host.ShardsOf(host.Held); err != nil || slices.Contains(held, shard) {
+		if held, err := all[id-1].host.ShardsWhere(host.IsMember); err != nil || slices.Contains(held, shard) {
 			return fmt.Errorf("node %d holds %v, %v", id, held, err)
 		}
 		return nil
@@ -185,14 +185,14 @@ func TestWhatCannotBeLearnedIsNamed(t *testing.T) {
 	for _, n := range nodes[:2] {
 		eventually(t, "the nodes are missed", func() error {
 			queues, err := n.Queues(t.Context(), 1000, false)
-			missing, ok := errors.AsType[*Missing](err)
+			missing, ok := errors.AsType[*PartialError](err)
 			if !ok || !slices.Equal(missing.Shards, lost) || missing.Why[3] == nil || len(queues) != there {
 				return fmt.Errorf("%d queues, %v; want %d, and that shards %v are missing", len(queues), err, there, lost)
 			}
 			return nil
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		if err := n.Cut(ctx, func([]backup.Part) error { return nil }); err == nil {
+		if err := n.AtBarrier(ctx, func([]backup.Part) error { return nil }); err == nil {
 			t.Error("there is a backup without some shards")
 		}
 		cancel()
@@ -213,7 +213,7 @@ func TestEachNodeKnowsTheWholeClusterThoughItHasAPart(t *testing.T) {
 	nodes := startNodes(t)
 	fill(t, nodes[0])
 	for _, n := range nodes {
-		held, err := n.host.ShardsOf(host.Held)
+		held, err := n.host.ShardsWhere(host.IsMember)
 		if err != nil || len(held) != testShards*3/testNodes {
 			t.Fatalf("node %d holds %v, %v", n.self, held, err)
 		}
@@ -241,12 +241,12 @@ func TestEachNodeKnowsTheWholeClusterThoughItHasAPart(t *testing.T) {
 			t.Errorf("node %d says that messages were sent at %v, %v", n.self, sent, err)
 		}
 		var b bytes.Buffer
-		must(t, n.Cut(t.Context(), func(parts []backup.Part) error {
+		must(t, n.AtBarrier(t.Context(), func(parts []backup.Part) error {
 			_, err := backup.Write(&b, backup.NewHeader("000000000000", "us-east-1"), parts, backup.Options{})
 			return err
 		}))
 		found := map[string]int{}
-		_, err = backup.Read(&b, backup.Visitor{Message: func(m *queue.ArchivedMessage) error {
+		_, err = backup.Read(&b, backup.Visitor{Message: func(m *queue.BackupMessage) error {
 			found[m.Queue]++
 			return nil
 		}})

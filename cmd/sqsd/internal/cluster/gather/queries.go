@@ -26,11 +26,13 @@ var (
 
 // anyoneWhoKnowsMoves prefers the leader of a shard that has learners, because only the leader knows their progress.
 var anyoneWhoKnowsMoves = source{
-	func(s node.Status) bool { return host.Led(s) || host.IsActiveVoter(s) && len(s.Members.Learners) == 0 }, anyone.prompt,
+	func(s node.Status) bool {
+		return host.IsLeader(s) || host.IsActiveVoter(s) && len(s.Members.Learners) == 0
+	}, anyone.prompt,
 }
 
 // Totals returns the totals of all shards, in shard order.
-func (s *Survey) Totals(ctx context.Context) (all []host.Total, err error) {
+func (s *Gatherer) Totals(ctx context.Context) (all []host.Total, err error) {
 	answers, err := totals.ask(ctx, s, asked{}, anyoneWhoKnowsMoves)
 	for _, a := range answers {
 		all = append(all, a.Is)
@@ -39,27 +41,27 @@ func (s *Survey) Totals(ctx context.Context) (all []host.Total, err error) {
 }
 
 // Members returns each shard's membership, from its leader if possible.
-func (s *Survey) Members(ctx context.Context) (all []controller.View) {
+func (s *Gatherer) Members(ctx context.Context) (all []controller.ShardView) {
 	answers, _ := totals.ask(ctx, s, asked{}, leaders)
 	for _, a := range answers {
-		all = append(all, controller.ViewOf(a.Is.Status, a.Is.Bytes, a.from))
+		all = append(all, controller.ShardViewOf(a.Is.Status, a.Is.Bytes, a.from))
 	}
 	return all
 }
 
 // Queues returns up to most of the cluster's queues, sorted by name. With aged it also finds each queue's oldest message, which is much
 // more expensive.
-func (s *Survey) Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error) {
+func (s *Gatherer) Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error) {
 	answers, err := queues.ask(ctx, s, asked{Most: most, Aged: aged}, anyone)
 	var byShard [][]node.QueueStatus
 	for _, a := range answers {
 		byShard = append(byShard, a.Is)
 	}
-	return host.InOrder(byShard, most), err
+	return host.MergeQueues(byShard, most), err
 }
 
 // Oldest returns the send time of the oldest message in each named queue, or 0 for an empty queue.
-func (s *Survey) Oldest(ctx context.Context, names []string) ([]wire.Time, error) {
+func (s *Gatherer) Oldest(ctx context.Context, names []string) ([]wire.Time, error) {
 	answers, err := oldest.ask(ctx, s, asked{Names: names}, anyone)
 	sent := make([]wire.Time, len(names))
 	for i, name := range names {
@@ -71,7 +73,7 @@ func (s *Survey) Oldest(ctx context.Context, names []string) ([]wire.Time, error
 }
 
 // MoveTasks returns the latest move tasks of all queues.
-func (s *Survey) MoveTasks(ctx context.Context) (all []wire.MoveTaskResult, err error) {
+func (s *Gatherer) MoveTasks(ctx context.Context) (all []wire.MoveTaskResult, err error) {
 	answers, err := moveTasks.ask(ctx, s, asked{}, anyone)
 	for _, a := range answers {
 		all = append(all, a.Is...)

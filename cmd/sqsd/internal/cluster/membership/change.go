@@ -16,8 +16,8 @@ var Changes = map[string]string{
 	string(remove): "RemoveNode", string(drain): "DrainNode", string(empty): "EmptyNode", string(undrain): "UndrainNode",
 }
 
-// News is one line of the streamed response to a membership change. The last line has End set.
-type News struct {
+// Progress is one line of the streamed response to a membership change. The last line has End set.
+type Progress struct {
 	Text  string `json:"text,omitempty"`
 	End   bool   `json:"end,omitempty"`
 	Error string `json:"error,omitempty"` // why the change is not complete; with End only

@@ -22,7 +22,7 @@ func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error 
 			return fmt.Errorf("shard %d: %w", shard, err)
 		}
 	}
-	now, err := r.Standing()
+	now, err := r.Status()
 	for _, n := range now.Nodes {
 		if slices.Contains(was, n.ID) && n.Voter+n.Learner > 0 {
 			level := slog.LevelInfo

@@ -24,7 +24,7 @@ const (
 func (r *Reconciler) RunController(ctx context.Context) {
 	for pause := controllerInterval; ticker.Wait(ctx, pause); {
 		all, err := r.cfg.Replicas.Status()
-		if err != nil || !all[0].Leading || !controller.HasRecord(all[0]) {
+		if err != nil || !all[0].Leading || !controller.HasRegistry(all[0]) {
 			pause = controllerInterval
 			continue
 		}
@@ -42,9 +42,9 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 	if err != nil {
 		return controllerInterval, err
 	}
-	rec, err := controller.Read(has)
-	if err == nil && (rec.Note(now, claims) || now.Learns()) { // a learner votes by the latest record only
-		rec, err = r.updateRegistry(ctx, func(rec *controller.Record) bool { return rec.Note(now, claims) })
+	rec, err := controller.DecodeRegistry(has)
+	if err == nil && (rec.Reconcile(now, claims) || now.HasLearners()) { // a learner votes by the latest record only
+		rec, err = r.updateRegistry(ctx, func(rec *controller.Registry) bool { return rec.Reconcile(now, claims) })
 	}
 	if err != nil {
 		return controllerInterval, err
@@ -54,19 +54,19 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 	var making sync.WaitGroup
 	defer making.Wait()
 	begin := func(c controller.Change) { making.Go(func() { r.debug(c.Shard, r.carryOut(ctx, c).Text) }) }
-	if now.Learns() {
+	if now.HasLearners() {
 		pause = learnPause
 		for _, c := range controller.Promotions(rec, now) {
 			begin(c)
 		}
 	}
 	for range changesAtOnce {
-		next, found := controller.Next(rec, now, r.downtime, r.cfg.ReplaceAfter)
+		next, found := controller.NextChange(rec, now, r.downtime, r.cfg.ReplaceAfter)
 		if !found {
 			break
 		}
 		pause = minPause
-		now.Begin(next)
+		now.BeginChange(next)
 		begin(next)
 	}
 	if pause == controllerInterval { // all shards are where they should be
@@ -86,9 +86,9 @@ func (r *Reconciler) carryOut(ctx context.Context, c controller.Change) response
 	q := request{Shard: c.Shard, Desired: want, Node: c.Member.Node(), Member: c.Member, Keep: c.Keep}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	for to := c.At; ; {
+	for to := c.Leader; ; {
 		a := r.ask(ctx, to, q)
-		if q.Node != c.At || a.State == done || a.State == rejected || wait(ctx, minPause) != nil {
+		if q.Node != c.Leader || a.State == done || a.State == rejected || wait(ctx, minPause) != nil {
 			return a
 		}
 		to = r.next(to, a)
@@ -100,7 +100,7 @@ func (r *Reconciler) downtime(id node.NodeID) time.Duration {
 	if id == r.cfg.Self || r.cfg.Network.Reaches(id) {
 		return 0
 	}
-	since := r.cfg.Network.Away(id)
+	since := r.cfg.Network.UnreachableSince(id)
 	if since.IsZero() { // nobody knows where it is
 		since = r.began
 	}

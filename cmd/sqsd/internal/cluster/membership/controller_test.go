@@ -78,7 +78,7 @@ func TestShardsFollowTheRecordOfNodes(t *testing.T) {
 		if w.wantShards(t, 3)[4] == 0 {
 			t.Error("a node that stays again has no shard")
 		}
-		if said := ask(remove, 5); !strings.Contains(said, "node 5 is") || w.wantShards(t, 3)[5] != 0 || !w.reconcilers[2].known().Is(5, controller.Gone) {
+		if said := ask(remove, 5); !strings.Contains(said, "node 5 is") || w.wantShards(t, 3)[5] != 0 || !w.reconcilers[2].known().Is(5, controller.Removed) {
 			t.Errorf("a node that is removed: %q", said)
 		}
 		if said := ask(remove, 9); said != "there is no node 9 in this cluster" {
@@ -116,8 +116,8 @@ func TestALateRequestDoesNotEmptyANode(t *testing.T) {
 			leaves bool
 		}{{0, waits, false}, {before, rejected, false}, {before + 1, done, true}} {
 			got := r.reconcileHere(t.Context(), request{Desired: empty, Node: 4, Since: c.since})
-			rec, err := r.updateRegistry(t.Context(), func(*controller.Record) bool { return false })
-			if got.State != c.want || err != nil || rec.Is(4, controller.Leaves) != c.leaves {
+			rec, err := r.updateRegistry(t.Context(), func(*controller.Registry) bool { return false })
+			if got.State != c.want || err != nil || rec.Is(4, controller.Leaving) != c.leaves {
 				t.Errorf("a request since version %d of %d: %+v, %+v, %v", c.since, before, got, rec, err)
 			}
 		}
@@ -135,7 +135,7 @@ func TestARemovalThatBeganBeforeTheRecordEndsInIt(t *testing.T) {
 		if _, err := r.retry(t.Context(), request{Shard: 1, Desired: remove, Node: 5}, r.debug); err != nil {
 			t.Fatal(err)
 		}
-		if rec, err := r.updateRegistry(t.Context(), func(*controller.Record) bool { return false }); err != nil || !rec.Is(5, controller.Gone) {
+		if rec, err := r.updateRegistry(t.Context(), func(*controller.Registry) bool { return false }); err != nil || !rec.Is(5, controller.Removed) {
 			t.Errorf("the record has %+v, %v", rec, err)
 		}
 	})
@@ -168,7 +168,7 @@ func TestANodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
 		w.loseReplica()
 		joins := func() bool {
 			all, err := w.reconcilers[5].cfg.Replicas.Status()
-			return err != nil || w.reconcilers[5].Joins(all)
+			return err != nil || w.reconcilers[5].IsJoining(all)
 		}
 		time.Sleep(controllerInterval + time.Second)
 		if !joins() {

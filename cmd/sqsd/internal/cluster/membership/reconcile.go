@@ -68,7 +68,7 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) response {
 			return a
 		}
 	}
-	if controller.HasRecord(all[q.Shard]) {
+	if controller.HasRegistry(all[q.Shard]) {
 		if a, answered := r.reconcileInRegistry(ctx, q, all[q.Shard].Members); answered {
 			return a
 		}
@@ -124,7 +124,7 @@ func (r *Reconciler) responseFor(q request, err error) response {
 		return response{State: done, Text: fmt.Sprintf("node %d is not a member", q.Node)}
 	case errors.Is(err, node.ErrWasRemoved), errors.Is(err, node.ErrNotMember), errors.Is(err, node.ErrLastVoter):
 		return response{State: rejected, Text: err.Error()}
-	case errors.Is(err, node.ErrLeads):
+	case errors.Is(err, node.ErrIsLeader):
 		return response{State: waits, Text: fmt.Sprintf("node %d is the leader; transferring leadership", q.Node)}
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {

@@ -31,7 +31,7 @@ type Config struct {
 	// ReplaceAfter is how long a node may be unreachable before its replicas are rebuilt on other nodes.
 	ReplaceAfter time.Duration
 	// Members returns each shard's membership, as far as the reachable nodes know it.
-	Members func(context.Context) []controller.View
+	Members func(context.Context) []controller.ShardView
 	// Missing returns the bootstrap members that a new node must connect to before it takes part in raft.
 	Missing  func() []node.NodeID
 	Replicas Replicas
@@ -52,8 +52,8 @@ type Replicas interface {
 	Registry() (*queue.Nodes, error)
 	// Do has shard 0 carry out a request about no queue.
 	Do(context.Context, wire.Request) (wire.Response, *wire.Error)
-	// Insist executes an idempotent command on a shard, and retries while the shard is unavailable.
-	Insist(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+	// DoWithRetry executes an idempotent command on a shard, and retries while the shard is unavailable.
+	DoWithRetry(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
 	// AddShards opens the replicas of shards that were added by splits, given their bootstrap members.
 	AddShards([][]node.NodeID) error
 }
@@ -65,8 +65,8 @@ type Network interface {
 	Peers() cluster.Peers
 	// Reaches reports whether this node is connected to a peer.
 	Reaches(node.NodeID) bool
-	// Away returns since when a peer has been unreachable. It is zero if the peer is reachable or has no known address.
-	Away(node.NodeID) time.Time
+	// UnreachableSince returns since when a peer has been unreachable. It is zero if the peer is reachable or has no known address.
+	UnreachableSince(node.NodeID) time.Time
 	// Failure is why a node is not reachable, as far as that is known.
 	Failure(node.NodeID) error
 	// Forget stops dialing a node that is no longer a member.
@@ -79,13 +79,13 @@ type Reconciler struct {
 	began    time.Time
 	mu       sync.Mutex
 	asks     map[uint64]chan response // requests under way, by id
-	registry *controller.Record       // see known
+	registry *controller.Registry     // see known
 	opened   int                      // shards to which queues may go, as enabled by this controller
 }
 
 // New makes a reconciler.
 func New(cfg Config) *Reconciler {
-	return &Reconciler{cfg: cfg, began: time.Now(), asks: map[uint64]chan response{}, registry: &controller.Record{}}
+	return &Reconciler{cfg: cfg, began: time.Now(), asks: map[uint64]chan response{}, registry: &controller.Registry{}}
 }
 
 const (

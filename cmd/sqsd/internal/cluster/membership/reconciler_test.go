@@ -59,11 +59,11 @@ func newWorld(t *testing.T, leaders ...node.NodeID) *world {
 }
 
 // members are the shards as their leaders know them.
-func (w *world) members(context.Context) (all []controller.View) {
+func (w *world) members(context.Context) (all []controller.ShardView) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i, s := range w.shards {
-		all = append(all, controller.View{Shard: node.ShardID(i), Leader: s.leader, Voters: s.Voters, Learners: s.Learners, Removed: s.Removed, By: s.leader})
+		all = append(all, controller.ShardView{Shard: node.ShardID(i), Leader: s.leader, Voters: s.Voters, Learners: s.Learners, Removed: s.Removed, Reporter: s.leader})
 	}
 	return all
 }
@@ -76,7 +76,7 @@ type replicas struct {
 
 func (replicas) AddShards([][]node.NodeID) error { return nil }
 
-func (r replicas) Insist(ctx context.Context, _ node.ShardID, req wire.Request) (wire.Response, *wire.Error) {
+func (r replicas) DoWithRetry(ctx context.Context, _ node.ShardID, req wire.Request) (wire.Response, *wire.Error) {
 	return r.Do(ctx, req)
 }
 
@@ -139,7 +139,7 @@ func (r replicas) ChangeMembers(_ context.Context, id node.ShardID, change node.
 	case id == g.leader:
 		g.leader = g.Voters[(slices.Index(g.Voters, id)+1)%len(g.Voters)]
 		time.AfterFunc(1500*time.Millisecond, func() { r.handBack(g, id) })
-		return node.ErrLeads
+		return node.ErrIsLeader
 	case slices.Contains(g.Voters, id):
 		g.Voters = slices.DeleteFunc(slices.Clone(g.Voters), func(v node.NodeID) bool { return v == id })
 		g.Removed = append(slices.DeleteFunc(slices.Clone(g.Removed), func(m node.MemberID) bool { return m.Node() == id }), change.Member)
@@ -177,8 +177,8 @@ func (n network) Send(to node.NodeID, frames []transport.Frame) {
 	}
 }
 
-func (n network) Away(node.NodeID) time.Time { return time.Time{} }
-func (n network) Failure(node.NodeID) error  { return nil }
+func (n network) UnreachableSince(node.NodeID) time.Time { return time.Time{} }
+func (n network) Failure(node.NodeID) error              { return nil }
 
 func (n network) Peers() cluster.Peers {
 	n.mu.Lock()
@@ -276,15 +276,15 @@ func TestWhatALeaderSaysDecidesWhatHappensNext(t *testing.T) {
 		want  string // reported last if it is done, else part of the error
 		fine  bool
 	}{
-		{"under way", vote, node.ErrChangeUnderWay, "node 4 is a voter", true},
+		{"under way", vote, node.ErrChangeInProgress, "node 4 is a voter", true},
 		{"busy", vote, node.ErrBusy, "node 4 is a voter", true},
 		{"unknown", vote, node.ErrOutcomeUnknown, "node 4 is a voter", true},
 		{"no decision", vote, context.DeadlineExceeded, "node 4 is a voter", true},
 		{"deposed", vote, node.NotLeaderError{Leader: 2}, "node 4 is a voter", true},
 		{"deposed, nobody known", vote, node.NotLeaderError{}, "node 4 is a voter", true},
 		{"added was removed", vote, node.ErrWasRemoved, "shard 0: " + node.ErrWasRemoved.Error(), false},
-		{"too few", remove, node.ErrTooFewAlive, "node 4 is removed", true},
-		{"leads", remove, node.ErrLeads, "node 4 is removed", true},
+		{"too few", remove, node.ErrWouldLoseQuorum, "node 4 is removed", true},
+		{"leads", remove, node.ErrIsLeader, "node 4 is removed", true},
 		{"removed was removed", remove, node.ErrWasRemoved, "node 4 is removed", true},
 		{"no member", remove, node.ErrNotMember, "node 4 is not a member", true},
 		{"last voter", remove, node.ErrLastVoter, "shard 0: " + node.ErrLastVoter.Error(), false},
@@ -418,9 +418,9 @@ func TestANewNodeReplacesTheOneAtItsAddress(t *testing.T) {
 func TestTheErrorAfterTheTimeLimitNamesShardAndReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
-		w.shards[1].says = slices.Repeat([]error{node.ErrTooFewAlive}, 10)
+		w.shards[1].says = slices.Repeat([]error{node.ErrWouldLoseQuorum}, 10)
 		_, err := w.reconcile(t, 10*minPause, remove, 3)
-		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "shard 1: "+node.ErrTooFewAlive.Error()) {
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "shard 1: "+node.ErrWouldLoseQuorum.Error()) {
 			t.Error(err)
 		}
 		if left := len(w.shards[1].says); left > 5 {

@@ -39,11 +39,11 @@ type request struct {
 	Node    node.NodeID  `json:"node,omitzero"`
 	// Member is the member of the shard that is meant, if it is not the first one that the node was: a late request does nothing to the next
 	// one. Release 0.1.0 knows only the first ones.
-	Member node.MemberID      `json:"member,omitzero"`
-	Keep   int                `json:"keep,omitzero"`   // voters that have to stay at least when one is removed
-	Since  uint64             `json:"since,omitzero"`  // version of the node registry when this was asked first; 0 if that is not known yet
-	For    *JoinRequest       `json:"for,omitzero"`    // of the new node to admit
-	Record *controller.Record `json:"record,omitzero"` // the latest one that the sender knows
+	Member node.MemberID        `json:"member,omitzero"`
+	Keep   int                  `json:"keep,omitzero"`   // voters that have to stay at least when one is removed
+	Since  uint64               `json:"since,omitzero"`  // version of the node registry when this was asked first; 0 if that is not known yet
+	For    *JoinRequest         `json:"for,omitzero"`    // of the new node to admit
+	Record *controller.Registry `json:"record,omitzero"` // the latest one that the sender knows
 }
 
 func (q request) member() node.MemberID { return cmp.Or(q.Member, node.MemberID(q.Node)) }

@@ -13,10 +13,10 @@ import (
 )
 
 // shards is how many the cluster has, as far as this node knows.
-func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().Later) }
+func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().AddedShards) }
 
-// WantShards increases the cluster's target shard count. The controller then splits shards one at a time; this method does not wait for it.
-func (r *Reconciler) WantShards(ctx context.Context, wanted int) error {
+// GrowShards increases the cluster's target shard count. The controller then splits shards one at a time; this method does not wait for it.
+func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {
 	if wanted > cluster.MaxShards {
 		return fmt.Errorf("%d shards are too many: a cluster has at most %d", wanted, cluster.MaxShards)
 	}
@@ -24,12 +24,12 @@ func (r *Reconciler) WantShards(ctx context.Context, wanted int) error {
 	if err != nil {
 		return err
 	}
-	if !controller.HasRecord(all[0]) {
+	if !controller.HasRegistry(all[0]) {
 		return errors.New("adding shards needs format 3: finish the rolling upgrade of all nodes first")
 	}
 	var refusal error
-	_, err = r.updateRegistry(ctx, func(rec *controller.Record) bool {
-		switch has := max(rec.Shards, r.cfg.Shards+len(rec.Later)); {
+	_, err = r.updateRegistry(ctx, func(rec *controller.Registry) bool {
+		switch has := max(rec.Shards, r.cfg.Shards+len(rec.AddedShards)); {
 		case rec.Version == 0:
 			refusal = errors.New("the node registry is still being initialized: try again in a moment")
 		case wanted < has:
@@ -48,9 +48,9 @@ func (r *Reconciler) WantShards(ctx context.Context, wanted int) error {
 
 // addShard takes the next step towards the target shard count, and reports whether it added a shard. Shards are added one at a time: the
 // nodes open the new shard, and once it has a leader, its parent starts moving queues to it.
-func (r *Reconciler) addShard(ctx context.Context, rec *controller.Record, now *controller.Survey) (changed bool, err error) {
-	if has := r.cfg.Shards + len(rec.Later); len(rec.Later) > 0 && r.opened < has {
-		if shard := node.ShardID(has - 1); int(shard) >= len(now.Shards) || !now.Leads(shard) {
+func (r *Reconciler) addShard(ctx context.Context, rec *controller.Registry, now *controller.ClusterView) (changed bool, err error) {
+	if has := r.cfg.Shards + len(rec.AddedShards); len(rec.AddedShards) > 0 && r.opened < has {
+		if shard := node.ShardID(has - 1); int(shard) >= len(now.Shards) || !now.HasLeader(shard) {
 			return false, nil
 		}
 		if err := r.openShards(ctx, has); err != nil {
@@ -61,7 +61,7 @@ func (r *Reconciler) addShard(ctx context.Context, rec *controller.Record, now *
 	if !rec.MayAddShard(r.cfg.Shards) {
 		return false, nil
 	}
-	rec, err = r.updateRegistry(ctx, func(rec *controller.Record) bool {
+	rec, err = r.updateRegistry(ctx, func(rec *controller.Registry) bool {
 		changed = rec.AddShard(now, r.cfg.Shards)
 		return changed
 	})
@@ -81,7 +81,7 @@ func (r *Reconciler) openShards(ctx context.Context, has int) error {
 		if failed != nil {
 			return nil
 		}
-		resp, refused := r.cfg.Replicas.Insist(ctx, shard, cmd)
+		resp, refused := r.cfg.Replicas.DoWithRetry(ctx, shard, cmd)
 		if refused != nil {
 			failed = refused
 		}
@@ -92,7 +92,7 @@ func (r *Reconciler) openShards(ctx context.Context, has int) error {
 	for shard := node.ShardID(r.cfg.Shards); int(shard) < has && failed == nil; shard++ {
 		insist(shard, &queue.SplitCommand{Shards: uint32(has)})
 		insist(shard, &queue.PutUsersCommand{Users: *users.(*queue.Users)})
-		insist(node.ParentOf(shard, r.cfg.Shards), &queue.SplitCommand{Shards: uint32(shard) + 1, Leave: true})
+		insist(node.ParentOf(shard, r.cfg.Shards), &queue.SplitCommand{Shards: uint32(shard) + 1, Migrate: true})
 	}
 	return failed
 }

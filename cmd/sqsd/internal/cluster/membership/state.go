@@ -33,7 +33,7 @@ func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.
 		if a = r.stateHere(ctx, q, m); a.State != done {
 			return a, true
 		}
-	} else if has || !r.known().Is(q.Node, controller.Gone) {
+	} else if has || !r.known().Is(q.Node, controller.Removed) {
 		// The node was taken out of shard 0 when there was no record yet, or this asks for what is so.
 		if a, err := r.retry(ctx, request{Desired: q.Desired, Node: q.Node}, r.debug); err != nil && a.State != rejected {
 			return response{State: waits, Text: a.Text}, true
@@ -47,19 +47,19 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 	if q.Desired == admit {
 		return r.enter(ctx, q, m)
 	}
-	wanted := controller.Leaves
+	wanted := controller.Leaving
 	switch q.Desired {
 	case stay:
-		wanted = controller.Stays
+		wanted = controller.Active
 	case replace:
-		wanted = controller.Gone
+		wanted = controller.Removed
 	}
 	var refusal error
 	wasToLeave := false
-	rec, err := r.updateRegistry(ctx, func(rec *controller.Record) (changed bool) {
+	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) (changed bool) {
 		if q.Since > 0 {
-			wasToLeave = rec.Is(q.Node, controller.Leaves)
-			changed, refusal = rec.Want(q.Node, wanted, q.Since)
+			wasToLeave = rec.Is(q.Node, controller.Leaving)
+			changed, refusal = rec.SetState(q.Node, wanted, q.Since)
 		}
 		return changed
 	})
@@ -76,24 +76,24 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 		return response{State: done}
 	case q.Desired == stay:
 		return response{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}
-	case rec.Is(q.Node, controller.Gone):
+	case rec.Is(q.Node, controller.Removed):
 		return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 	}
 	r.hear(rec) // so that the view includes the newest shards
 	now := r.collectView(ctx)
-	switch has := now.Has(q.Node); {
+	switch has := now.ReplicaCount(q.Node); {
 	case has > 0:
 		return response{State: waits, Text: fmt.Sprintf("node %d still has %d replicas", q.Node, has)}
-	case !now.Whole():
+	case !now.Complete():
 		return response{State: waits, Text: "some shards have no leader"}
 	case q.Desired == empty:
 		return response{State: done, Text: fmt.Sprintf("node %d is empty", q.Node)}
 	}
-	after, err := r.updateRegistry(ctx, func(after *controller.Record) bool { return after.Dismiss(q.Node, rec, now) })
+	after, err := r.updateRegistry(ctx, func(after *controller.Registry) bool { return after.Retire(q.Node, rec, now) })
 	switch {
 	case err != nil:
 		return response{State: waits, Text: err.Error()}
-	case !after.Is(q.Node, controller.Gone):
+	case !after.Is(q.Node, controller.Removed):
 		return response{State: waits, Text: "the node registry changed; retrying"}
 	}
 	return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
@@ -102,9 +102,9 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 // enter gives a new node its number.
 func (r *Reconciler) enter(ctx context.Context, q request, m node.Members) response {
 	var number node.NodeID
-	rec, err := r.updateRegistry(ctx, func(rec *controller.Record) (changed bool) {
+	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) (changed bool) {
 		if rec.Version > 0 {
-			number, changed = rec.Enter(controller.Application{Address: q.For.Address, Was: q.For.FormerIDs}, m.Known(), cluster.MaxNodes)
+			number, changed = rec.Register(controller.JoinRequest{Address: q.For.Address, FormerIDs: q.For.FormerIDs}, m.Known(), cluster.MaxNodes)
 		}
 		return changed
 	})

@@ -11,8 +11,8 @@ import (
 	"sqsd/node/controller"
 )
 
-// Standing is one node's view of the cluster's membership.
-type Standing struct {
+// ClusterStatus is one node's view of the cluster's membership.
+type ClusterStatus struct {
 	Cluster cluster.ID  `json:"cluster,omitzero"` // absent for a single-node server
 	Node    node.NodeID `json:"node"`             // the reporting node
 	Shards  int         `json:"shards"`
@@ -21,16 +21,16 @@ type Standing struct {
 	// Missing are the bootstrap members that this new node must connect to before it takes part in raft.
 	Missing []node.NodeID `json:"missing,omitempty"`
 	// Moves are the replica moves in progress.
-	Moves []node.Move `json:"moves,omitempty"`
+	Moves []node.ReplicaMove `json:"moves,omitempty"`
 	// Nodes are the members of any shard and the nodes with a known address, in rising order.
-	Nodes []NodeStanding `json:"nodes"`
+	Nodes []MemberStatus `json:"nodes"`
 
 	gone  []node.NodeID // that have left and cannot be reached; these are not among Nodes
 	joins bool          // this node has begun without any shard, and is not ready yet
 }
 
-// NodeStanding is one node's status. Voter, Learner and Leads count shards.
-type NodeStanding struct {
+// MemberStatus is one node's status. Voter, Learner and Leads count shards.
+type MemberStatus struct {
 	ID      node.NodeID `json:"id"`
 	Address string      `json:"address,omitempty"` // empty if it has not been met
 	Zone    string      `json:"zone,omitempty"`
@@ -44,33 +44,33 @@ type NodeStanding struct {
 	Problem string    `json:"problem,omitempty"` // why it does not
 }
 
-// Standing returns the current membership status. With a node registry it queries the peers, which may hold other shards.
-func (r *Reconciler) Standing() (Standing, error) {
+// Status returns the current membership status. With a node registry it queries the peers, which may hold other shards.
+func (r *Reconciler) Status() (ClusterStatus, error) {
 	all, err := r.cfg.Replicas.Status()
 	if err != nil {
-		return Standing{}, err
+		return ClusterStatus{}, err
 	}
-	var views []controller.View
+	var views []controller.ShardView
 	if r.hasRegistry(all) {
 		views = r.cfg.Members(context.Background())
 	}
 	return r.buildStatus(all, views), nil
 }
 
-// Known returns the membership status without querying peers; with a node registry it has no shard counts. all are the local
+// LocalStatus returns the membership status without querying peers; with a node registry it has no shard counts. all are the local
 // replicas.
-func (r *Reconciler) Known(all []node.Status) Standing { return r.buildStatus(all, nil) }
+func (r *Reconciler) LocalStatus(all []node.Status) ClusterStatus { return r.buildStatus(all, nil) }
 
 // buildStatus builds the status from the local replicas and from views of all shards, which may be nil.
-func (r *Reconciler) buildStatus(all []node.Status, views []controller.View) Standing {
-	now := Standing{Cluster: r.cfg.Cluster, Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
+func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView) ClusterStatus {
+	now := ClusterStatus{Cluster: r.cfg.Cluster, Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
 	addresses, rec, recorded := r.cfg.Network.Peers(), r.known(), r.hasRegistry(all)
-	at := func(id node.NodeID) *NodeStanding {
-		i, found := slices.BinarySearchFunc(now.Nodes, id, func(n NodeStanding, id node.NodeID) int { return int(n.ID) - int(id) })
+	at := func(id node.NodeID) *MemberStatus {
+		i, found := slices.BinarySearchFunc(now.Nodes, id, func(n MemberStatus, id node.NodeID) int { return int(n.ID) - int(id) })
 		if !found {
-			n := NodeStanding{ID: id, Address: addresses[id], Away: r.cfg.Network.Away(id)}
+			n := MemberStatus{ID: id, Address: addresses[id], Away: r.cfg.Network.UnreachableSince(id)}
 			if is := rec.Node(id); is != nil {
-				n.Zone, n.Leaves = is.Zone, is.State == controller.Leaves
+				n.Zone, n.Leaves = is.Zone, is.State == controller.Leaving
 			}
 			if err := r.cfg.Network.Failure(id); err != nil && !n.Away.IsZero() {
 				n.Problem = err.Error()
@@ -80,7 +80,7 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.View) Sta
 		return &now.Nodes[i]
 	}
 	for _, id := range addresses.IDs() {
-		left := rec.Is(id, controller.Gone) || !recorded && hasLeft(id, all)
+		left := rec.Is(id, controller.Removed) || !recorded && hasLeft(id, all)
 		if left && id != r.cfg.Self && !r.cfg.Network.Reaches(id) {
 			now.gone = append(now.gone, id)
 			continue
@@ -91,7 +91,7 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.View) Sta
 		now.Removed = len(all)
 	}
 	for _, status := range all {
-		v := controller.ViewOf(status, 0, r.cfg.Self)
+		v := controller.ShardViewOf(status, 0, r.cfg.Self)
 		switch {
 		case recorded:
 			continue
@@ -121,21 +121,21 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.View) Sta
 // hasRegistry reports whether the cluster has a node registry, even if this node has not seen it yet. If it does, only the registry
 // determines which nodes have joined or left.
 func (r *Reconciler) hasRegistry(all []node.Status) bool {
-	return r.known().Version > 0 || slices.ContainsFunc(all, controller.HasRecord)
+	return r.known().Version > 0 || slices.ContainsFunc(all, controller.HasRegistry)
 }
 
 // HasLeft reports whether this node knows that it was removed from the cluster. all are the local replicas.
 func (r *Reconciler) HasLeft(all []node.Status) bool {
 	if r.hasRegistry(all) {
-		return r.known().Is(r.cfg.Self, controller.Gone)
+		return r.known().Is(r.cfg.Self, controller.Removed)
 	}
 	return !slices.ContainsFunc(all, func(s node.Status) bool { return !s.Removed })
 }
 
-// Joins reports whether this node is new and some shards still lack replicas. Until they have them, losing another node can stop them.
-func (r *Reconciler) Joins(all []node.Status) bool {
+// IsJoining reports whether this node is new and some shards still lack replicas. Until they have them, losing another node can stop them.
+func (r *Reconciler) IsJoining(all []node.Status) bool {
 	if self := r.known().Node(r.cfg.Self); self != nil {
-		return !self.Settled
+		return !self.Replicated
 	}
 	votes := func(s node.Status) bool { return slices.Contains(s.Members.Voters, r.cfg.Self) }
 	if r.hasRegistry(all) { // which this node has not heard since its start
@@ -166,7 +166,7 @@ const (
 
 // Watch logs changes in this node's membership status until ctx ends.
 func (r *Reconciler) Watch(ctx context.Context) {
-	var before Standing
+	var before ClusterStatus
 	say := time.Now().Add(soon)
 	for {
 		if all, err := r.cfg.Replicas.Status(); err == nil {
@@ -175,8 +175,8 @@ func (r *Reconciler) Watch(ctx context.Context) {
 				r.cfg.Logger.Warn("--replicas has no effect until the cluster upgrades to format 3: all nodes must be up, run this version, "+
 					"and have no lower --max-format", "replicas", r.cfg.ReplicationFactor, "format", all[0].Format)
 			}
-			now := r.Known(all)
-			now.joins = now.Waiting > 0 || before.joins && r.Joins(all)
+			now := r.LocalStatus(all)
+			now.joins = now.Waiting > 0 || before.joins && r.IsJoining(all)
 			r.logChanges(before, now)
 			r.forget(now.gone)
 			before = now
@@ -194,7 +194,7 @@ func (r *Reconciler) Watch(ctx context.Context) {
 // ForgetRemoved stops dialing nodes that have left the cluster.
 func (r *Reconciler) ForgetRemoved() {
 	if all, err := r.cfg.Replicas.Status(); err == nil {
-		r.forget(r.Known(all).gone)
+		r.forget(r.LocalStatus(all).gone)
 	}
 }
 
@@ -205,7 +205,7 @@ func (r *Reconciler) forget(gone []node.NodeID) {
 }
 
 // logChanges logs what is new.
-func (r *Reconciler) logChanges(before, now Standing) {
+func (r *Reconciler) logChanges(before, now ClusterStatus) {
 	if len(now.Missing) > 0 && before.Shards == 0 {
 		r.cfg.Logger.Info("this node is new; waiting to connect to all bootstrap members", "node", now.Node, "missing", now.Missing)
 	}

@@ -12,10 +12,10 @@ import (
 const selfTime = time.Second
 
 // collectView collects the state of all reachable nodes and shards. The same request distributes the node registry.
-func (r *Reconciler) collectView(ctx context.Context) *controller.Survey {
+func (r *Reconciler) collectView(ctx context.Context) *controller.ClusterView {
 	var mu sync.Mutex
 	var asked sync.WaitGroup
-	s := controller.NewSurvey(r.shards())
+	s := controller.NewClusterView(r.shards())
 	q := request{Desired: look}
 	if rec := r.known(); rec.Version > 0 {
 		q.Record = rec
@@ -32,7 +32,7 @@ func (r *Reconciler) collectView(ctx context.Context) *controller.Survey {
 		})
 	}
 	for _, v := range r.cfg.Members(ctx) {
-		s.Hear(v)
+		s.Observe(v)
 	}
 	asked.Wait()
 	return s

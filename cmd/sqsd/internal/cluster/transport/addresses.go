@@ -108,9 +108,9 @@ func (t *Transport) Reaches(id node.NodeID) bool {
 	return s != nil && s.connected.Load()
 }
 
-// Away returns when an unreachable peer was last heard from, or when this node started. It is zero if the peer is reachable or has no known
+// UnreachableSince returns when an unreachable peer was last heard from, or when this node started. It is zero if the peer is reachable or has no known
 // address.
-func (t *Transport) Away(id node.NodeID) time.Time {
+func (t *Transport) UnreachableSince(id node.NodeID) time.Time {
 	s := t.sender(id)
 	if s == nil || s.connected.Load() {
 		return time.Time{}

@@ -20,7 +20,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
 func TestWireFormatIsFixed(t *testing.T) {
 	for name, got := range map[string][]byte{
-		"hello.hex": hello{cluster.ID{1, 2, 3}, 1, 2, identity.Greeting{
+		"hello.hex": hello{cluster.ID{1, 2, 3}, 1, 2, identity.Hello{
 			Self: identity.Incarnation{Data: identity.DataID{4, 5}, Number: 7, Boot: 8}, New: true, Peer: identity.Incarnation{Data: identity.DataID{6}, Number: 9, Boot: 10},
 			Addresses: identity.AddressBook{{Node: 1, Address: "a.example.org:9325", Incarnation: 7}, {Node: 300, Address: "b:1", Incarnation: 9}},
 		}}.encode(),
@@ -112,7 +112,7 @@ func FuzzReadFrame(f *testing.F) {
 
 func FuzzReadHello(f *testing.F) {
 	places := identity.AddressBook{{Node: 1, Address: "a:1", Incarnation: 7}}
-	f.Add(hello{cluster: cluster.ID{9}, from: 1, to: 2, greeting: identity.Greeting{Addresses: places}}.encode())
+	f.Add(hello{cluster: cluster.ID{9}, from: 1, to: 2, greeting: identity.Hello{Addresses: places}}.encode())
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		h, err := readHello(bytes.NewReader(in))

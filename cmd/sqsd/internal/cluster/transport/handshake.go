@@ -25,7 +25,7 @@ const version = 1
 type hello struct {
 	cluster  cluster.ID
 	from, to node.NodeID
-	greeting identity.Greeting
+	greeting identity.Hello
 }
 
 // helloHead is on the wire field by field, each in its own size, little endian.
@@ -121,7 +121,7 @@ func readGreeting(r io.Reader) (h hello, err error) {
 	if crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, addresses) != sum {
 		return hello{}, fmt.Errorf("%w: handshake checksum mismatch", errNotPeer)
 	}
-	h = hello{head.Cluster, head.From, head.To, identity.Greeting{Self: head.Self, New: head.New, Peer: head.Peer}}
+	h = hello{head.Cluster, head.From, head.To, identity.Hello{Self: head.Self, New: head.New, Peer: head.Peer}}
 	if err := codec.Read(addresses, &h.greeting.Addresses); err != nil {
 		return hello{}, fmt.Errorf("%w: addresses in the handshake: %w", errNotPeer, err)
 	}

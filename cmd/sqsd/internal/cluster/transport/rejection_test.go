@@ -55,7 +55,7 @@ func TestASenderThatIsRefusedSaysSoOnceAndDialsLessAndLess(t *testing.T) {
 }
 
 func TestGarbageClosesTheConnection(t *testing.T) {
-	hello := hello{cluster: cluster.ID{1}, from: 2, to: 1, greeting: identity.Greeting{Self: incarnationOf(2)}}.encode()
+	hello := hello{cluster: cluster.ID{1}, from: 2, to: 1, greeting: identity.Hello{Self: incarnationOf(2)}}.encode()
 	later := append([]byte(peerOpening), version+1, 0)
 	confirmed := append(bytes.Clone(hello), confirmation)
 	for _, c := range []struct {

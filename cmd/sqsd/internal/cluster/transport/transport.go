@@ -42,15 +42,15 @@ type Config struct {
 // Identity is a node's record of its own and its peers' data incarnations. Its methods are called concurrently.
 type Identity interface {
 	// Hello returns what to send to a peer in the handshake.
-	Hello(node.NodeID) identity.Greeting
+	Hello(node.NodeID) identity.Hello
 	// Verify returns an error if a peer must be rejected. self means that this node's own data is at fault, and that it must not respond.
-	Verify(node.NodeID, identity.Greeting) (self bool, err error)
+	Verify(node.NodeID, identity.Hello) (self bool, err error)
 	// VerifyForeign does the same for a peer that names another cluster, as far as its handshake proves anything.
-	VerifyForeign(node.NodeID, identity.Greeting) (self bool, err error)
+	VerifyForeign(node.NodeID, identity.Hello) (self bool, err error)
 	// VerifyReplacement returns an error if this node must stop, after it found a different member at a peer's address.
-	VerifyReplacement(node.NodeID, identity.Greeting) error
-	// Meet verifies a peer that has verified this node, and records it durably before it returns.
-	Meet(node.NodeID, identity.Greeting) error
+	VerifyReplacement(node.NodeID, identity.Hello) error
+	// Accept verifies a peer that has verified this node, and records it durably before it returns.
+	Accept(node.NodeID, identity.Hello) error
 	// Admitted reports whether this node may exchange frames with peers. Once true, it stays true.
 	Admitted() bool
 	// Addresses returns the known addresses of nodes.
@@ -66,9 +66,9 @@ type Transport struct {
 	running sync.WaitGroup
 	ctx     context.Context // ends with the transport
 	cancel  context.CancelFunc
-	expired *limit.Notice // connections from those whose certificate has
-	client  http.Client   // of the peers
-	http    http.Server   // for them
+	expired *limit.LoggedCounter // connections from those whose certificate has
+	client  http.Client          // of the peers
+	http    http.Server          // for them
 
 	mu       sync.RWMutex
 	listener net.Listener // nil until Start
@@ -79,7 +79,7 @@ type Transport struct {
 // New returns a transport that queues frames but does not connect until Start.
 func New(cfg Config) *Transport {
 	t := &Transport{cfg: cfg, logger: cfg.Logger, senders: map[node.NodeID]*sender{}, gone: map[node.NodeID]bool{},
-		expired: limit.NewNotice(cfg.Logger, "rejected a peer connection")}
+		expired: limit.NewLoggedCounter(cfg.Logger, "rejected a peer connection")}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.client.Transport = &http.Transport{DialContext: t.dialHTTP, IdleConnTimeout: httpIdle, DisableCompression: true}
 	t.http = http.Server{
@@ -123,7 +123,7 @@ func (t *Transport) Send(to node.NodeID, frames []Frame) {
 
 // meet notes who a peer is and what it knows of others.
 func (t *Transport) meet(h hello) error {
-	err := t.cfg.Identity.Meet(h.from, h.greeting)
+	err := t.cfg.Identity.Accept(h.from, h.greeting)
 	if err == nil {
 		t.follow()
 	}
@@ -161,7 +161,7 @@ func (t *Transport) check(h hello, from node.NodeID) (self bool, err error) {
 
 // level is that of the log for a handshake that failed. That this node has to stop is told when it does.
 func level(err error) slog.Level {
-	if identity.IsRefusal(err) {
+	if identity.IsFenced(err) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn
@@ -169,7 +169,7 @@ func level(err error) slog.Level {
 
 // isExpired says whether a peer is refused because its certificate has expired.
 func isExpired(err error) bool {
-	_, is := errors.AsType[*certs.Expired](err)
+	_, is := errors.AsType[*certs.ExpiredError](err)
 	return is
 }
 

@@ -104,10 +104,10 @@ type memory struct {
 	forgotten   chan<- error
 }
 
-func (m *memory) Hello(id node.NodeID) identity.Greeting {
+func (m *memory) Hello(id node.NodeID) identity.Hello {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return identity.Greeting{Self: m.incarnation, Peer: m.met[id], Addresses: m.known()}
+	return identity.Hello{Self: m.incarnation, Peer: m.met[id], Addresses: m.known()}
 }
 
 func (m *memory) known() (all identity.AddressBook) {
@@ -133,23 +133,23 @@ func (m *memory) Admitted() bool { return !m.outside }
 
 var errOtherLife = errors.New("known otherwise")
 
-func (m *memory) Verify(id node.NodeID, g identity.Greeting) (self bool, err error) {
+func (m *memory) Verify(id node.NodeID, g identity.Hello) (self bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	err = m.verify(id, g)
-	return err == identity.ErrForgotten, err
+	return err == identity.ErrDataLost, err
 }
 
-func (*memory) VerifyReplacement(node.NodeID, identity.Greeting) error { return nil }
+func (*memory) VerifyReplacement(node.NodeID, identity.Hello) error { return nil }
 
-func (m *memory) VerifyForeign(id node.NodeID, g identity.Greeting) (self bool, err error) {
+func (m *memory) VerifyForeign(id node.NodeID, g identity.Hello) (self bool, err error) {
 	if !m.outside {
 		return false, nil
 	}
 	return m.Verify(id, g)
 }
 
-func (m *memory) Meet(id node.NodeID, g identity.Greeting) error {
+func (m *memory) Accept(id node.NodeID, g identity.Hello) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := m.verify(id, g); err != nil {
@@ -164,13 +164,13 @@ func (m *memory) Meet(id node.NodeID, g identity.Greeting) error {
 	return nil
 }
 
-func (m *memory) verify(id node.NodeID, g identity.Greeting) error {
+func (m *memory) verify(id node.NodeID, g identity.Hello) error {
 	if g.Peer != (identity.Incarnation{}) && g.Peer != m.incarnation {
 		select {
-		case m.forgotten <- identity.ErrForgotten:
+		case m.forgotten <- identity.ErrDataLost:
 		default:
 		}
-		return identity.ErrForgotten
+		return identity.ErrDataLost
 	}
 	if known, ok := m.met[id]; ok && known != g.Self {
 		return errOtherLife
@@ -310,13 +310,13 @@ func TestItIsKnownSinceWhenAPeerIsAway(t *testing.T) {
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
 	a.Send(2, []Frame{{0, []byte("hello")}})
 	b.expect(t, received{1, 0, "hello"})
-	if since := a.Away(2); !since.IsZero() {
+	if since := a.UnreachableSince(2); !since.IsZero() {
 		t.Errorf("a peer that takes frames is away since %v", since)
 	}
 	heard := time.UnixMilli(a.sender(2).heard.Load())
 	b.Close()
 	a.log.waitFor(t, "peer is unreachable")
-	if since := a.Away(2); since.Before(heard) || since.After(time.Now()) {
+	if since := a.UnreachableSince(2); since.Before(heard) || since.After(time.Now()) {
 		t.Errorf("a peer that was heard at %v is away since %v", heard, since)
 	}
 }
@@ -357,7 +357,7 @@ func TestANodeThatHasLostItsDataIsRefusedAndTold(t *testing.T) {
 	second.Send(1, []Frame{{0, []byte("after")}})
 	select {
 	case err := <-second.forgotten:
-		if !errors.Is(err, identity.ErrForgotten) {
+		if !errors.Is(err, identity.ErrDataLost) {
 			t.Error(err)
 		}
 	case <-time.After(patience):

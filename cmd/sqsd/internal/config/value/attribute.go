@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// OfAttribute converts a queue attribute's value to the form that the API expects: durations to seconds and sizes to bytes.
-func OfAttribute(name, text string) (string, error) {
+// NormalizeAttribute converts a queue attribute's value to the form that the API expects: durations to seconds and sizes to bytes.
+func NormalizeAttribute(name, text string) (string, error) {
 	if _, err := strconv.Atoi(text); err == nil {
 		return text, nil
 	}

@@ -22,13 +22,13 @@ type Findings struct {
 	Log   string `json:"log"`
 	State string `json:"state"`
 	// Queues are the affected queues, as far as the state store is readable.
-	Queues []queue.Damage `json:"queues"`
+	Queues []queue.Corruption `json:"queues"`
 	// Next tells the operator what to do.
 	Next string `json:"next"`
 }
 
-// IsWhole reports whether the check found no corruption.
-func (f *Findings) IsWhole() bool { return f.Log == "" && f.State == "" && len(f.Queues) == 0 }
+// IsIntact reports whether the check found no corruption.
+func (f *Findings) IsIntact() bool { return f.Log == "" && f.State == "" && len(f.Queues) == 0 }
 
 // Check reads and verifies all data of a stopped node.
 func Check(path string) (*Findings, error) {
@@ -42,7 +42,7 @@ func Check(path string) (*Findings, error) {
 		return nil, err
 	}
 	switch alone := dir.Cluster == (cluster.ID{}); {
-	case f.IsWhole():
+	case f.IsIntact():
 		f.Next = "no action is needed"
 	case !alone:
 		f.Next = "start the node: it rejoins the cluster and copies the data from its peers"

@@ -20,15 +20,15 @@ import (
 	"sqsd/node/store"
 )
 
-// Exported describes an export and what it may lack.
-type Exported struct {
+// ExportResult describes an export and what it may lack.
+type ExportResult struct {
 	backup.Summary
 	// Until is the time after which changes may be missing. It is zero if the export is complete.
 	Until time.Time `json:"until,omitzero"`
 	// Missing are the shards of which none of the nodes has a replica.
 	Missing []node.ShardID `json:"missing,omitempty"`
-	// Damage describes the data that could not be read.
-	Damage []string `json:"damage,omitempty"`
+	// Corruption describes the data that could not be read.
+	Corruption []string `json:"damage,omitempty"`
 
 	lost []backup.Lost
 }
@@ -42,7 +42,7 @@ type stopped struct {
 
 // Export writes a backup of all readable queues and messages from a stopped single-node server, or from stopped nodes of one cluster. It
 // does not modify their data. account and region must be the values that the nodes ran with.
-func Export(paths []string, account, region string, out io.Writer) (*Exported, error) {
+func Export(paths []string, account, region string, out io.Writer) (*ExportResult, error) {
 	var nodes []stopped
 	for _, path := range paths {
 		dir, err := datadir.OpenStopped(path)
@@ -59,7 +59,7 @@ func Export(paths []string, account, region string, out io.Writer) (*Exported, e
 		defer closeState()
 		nodes = append(nodes, stopped{dir, path, log, state})
 	}
-	got := &Exported{}
+	got := &ExportResult{}
 	var all []*queue.Machine
 	cfg := node.Config{Shards: nodes[0].Shards, Format: node.NewestFormat, Account: account, Region: region}
 	exists := func(n stopped) bool { return store.HasShard(n.log, cfg.Shard) }
@@ -73,7 +73,7 @@ func Export(paths []string, account, region string, out io.Writer) (*Exported, e
 		}
 	}
 	uneven := func(err error) {
-		got.Damage = append(got.Damage, fmt.Sprintf("messages in transfer between queues may be duplicated or missing: %v", err))
+		got.Corruption = append(got.Corruption, fmt.Sprintf("messages in transfer between queues may be duplicated or missing: %v", err))
 	}
 	var err error
 	parts := []backup.Part{backup.Local(all, uneven)}
@@ -82,9 +82,9 @@ func Export(paths []string, account, region string, out io.Writer) (*Exported, e
 }
 
 // read reads a shard of that node which knows most of it. The machine is nil if none has it.
-func (e *Exported) read(cfg node.Config, nodes []stopped) (*queue.Machine, error) {
+func (e *ExportResult) read(cfg node.Config, nodes []stopped) (*queue.Machine, error) {
 	var best *queue.Machine
-	var hit []queue.Damage
+	var hit []queue.Corruption
 	var corruption error
 	for _, n := range nodes {
 		cfg.Node = n.Node
@@ -104,10 +104,10 @@ func (e *Exported) read(cfg node.Config, nodes []stopped) (*queue.Machine, error
 		return nil, nil
 	}
 	if corruption != nil {
-		e.Damage = append(e.Damage, fmt.Sprintf("shard %d: changes after this point are missing: %v", cfg.Shard, corruption))
+		e.Corruption = append(e.Corruption, fmt.Sprintf("shard %d: changes after this point are missing: %v", cfg.Shard, corruption))
 	}
 	for _, d := range hit {
-		e.Damage = append(e.Damage, fmt.Sprintf("queue %s: %v", d.Queue, d))
+		e.Corruption = append(e.Corruption, fmt.Sprintf("queue %s: %v", d.Queue, d))
 		e.lost = append(e.lost, backup.Lost{Queue: d.Queue, Messages: max(0, d.Lost)})
 	}
 	if alone := nodes[0].Cluster == (cluster.ID{}); best.Now() > 0 && (corruption != nil || !alone) {
@@ -120,7 +120,7 @@ func (e *Exported) read(cfg node.Config, nodes []stopped) (*queue.Machine, error
 
 // openRest opens what is left of a store, which may be nothing.
 func openRest(dir, name string, role pebbledisk.Role) (rest disk.Reader, done func()) {
-	contents, err := pebbledisk.Earlier(vfs.Default, filepath.Join(dir, name))
+	contents, err := pebbledisk.Versions(vfs.Default, filepath.Join(dir, name))
 	if err != nil || len(contents) == 0 {
 		return nothing{}, func() {}
 	}

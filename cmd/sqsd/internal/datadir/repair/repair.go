@@ -93,13 +93,13 @@ func checkSpace(state string, free uint64) error {
 // makeState makes a state from the log and from what can be read of the old one. That must say how far it has come. If it does not, an
 // earlier content of the old state will do to which the log reaches back, best one that is whole; and if the log reaches back to the
 // beginning, none.
-func makeState(dir string, cfg node.Config) ([]queue.Damage, error) {
+func makeState(dir string, cfg node.Config) ([]queue.Corruption, error) {
 	log, err := open(vfs.Default, dir, logDir, pebbledisk.Log)
 	if err != nil {
 		return nil, fmt.Errorf("log store: %w", err)
 	}
 	defer log.Close()
-	contents, err := pebbledisk.Earlier(vfs.Default, filepath.Join(dir, stateDir))
+	contents, err := pebbledisk.Versions(vfs.Default, filepath.Join(dir, stateDir))
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func makeState(dir string, cfg node.Config) ([]queue.Damage, error) {
 }
 
 // makeFrom makes a state from one content of the old one.
-func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeCorrupt bool) ([]queue.Damage, error) {
+func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeCorrupt bool) ([]queue.Corruption, error) {
 	old, err := open(fs, dir, stateDir, pebbledisk.State)
 	if err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeCorr
 	return rebuild(dir, cfg, log, whole{old})
 }
 
-func rebuild(dir string, cfg node.Config, log disk.Reader, from salvage.CorruptStore) ([]queue.Damage, error) {
+func rebuild(dir string, cfg node.Config, log disk.Reader, from salvage.CorruptStore) ([]queue.Corruption, error) {
 	path := filepath.Join(dir, newDir)
 	if err := os.RemoveAll(path); err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 type Result struct {
 	Reason string `json:"reason"`
 	// Queues are the affected queues. The repair fills them in.
-	Queues []queue.Damage `json:"queues"`
+	Queues []queue.Corruption `json:"queues"`
 }
 
 const reportName = "damage.json"

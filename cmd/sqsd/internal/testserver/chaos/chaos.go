@@ -98,7 +98,7 @@ func (c call) rejection() *wire.Error {
 	case c.suffers(unavailable, 0):
 		c.note(unavailable)
 		err := wire.Errorf(wire.ServiceUnavailable, "The request failed. Retry it.")
-		err.Brief = true
+		err.RetryImmediately = true
 		return err
 	case c.suffers(throttled, 0):
 		c.note(throttled)
