@@ -2,35 +2,35 @@ module sqsd
 
 go 1.26.0
 
-// What sqsd asks for itself, and why this module. A new one needs a reason that can stand here.
+// Every direct dependency states why it is needed.
 require (
-	github.com/HdrHistogram/hdrhistogram-go v1.4.0 // the load generator: latencies up to the last percentile in little memory
-	github.com/anishathalye/porcupine v1.3.1 // the simulator: it finds out whether a history is linearizable
-	github.com/aws/aws-sdk-go-v2 v1.49.1 // "sqsd queue" calls servers as every other client does, and tests do
-	github.com/aws/aws-sdk-go-v2/config v1.33.30 // finds the server and its keys as the AWS CLI does
-	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.13 // tells the module above not to look for keys in the network
+	github.com/HdrHistogram/hdrhistogram-go v1.4.0 // sqsbench: latency percentiles in constant memory
+	github.com/anishathalye/porcupine v1.3.1 // the linearizability checker
+	github.com/aws/aws-sdk-go-v2 v1.49.1 // "sqsd queue" and the tests use the official client
+	github.com/aws/aws-sdk-go-v2/config v1.33.30 // resolves endpoints and credentials as the AWS CLI does
+	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.13 // disables the credential lookup at the metadata service
 	github.com/aws/aws-sdk-go-v2/service/sqs v1.52.11 // the SQS client
-	github.com/aws/smithy-go v1.29.0 // the errors of that client
-	github.com/cespare/xxhash/v2 v2.3.0 // the simulator: fingerprints of runs, the same on every machine
-	github.com/cockroachdb/datadriven v1.0.3 // tests: scripts in files, which can be written anew
-	github.com/cockroachdb/pebble/v2 v2.1.7 // the stores: made for a replicated log, with snapshots and range deletes, and needs no C as RocksDB does
-	github.com/go-json-experiment/json v1.27.2 // JSON as SQS reads it: names in their exact case, none twice, and only text; encoding/json is laxer
-	github.com/hanwen/go-fuse/v2 v2.12.1 // tests: disks of real processes that are slow, full, or lose what was not synced
-	github.com/klauspost/compress v1.20.1 // gzip for backups, faster than the standard one; Pebble needs it anyway
-	github.com/peterbourgon/ff/v3 v3.4.0 // the load generator: flags that are variables of the environment as well
-	github.com/prometheus/client_golang v1.25.0 // metrics, in the format that all collectors read
-	github.com/prometheus/client_model v0.6.3 // "sqsd doctor" reads a histogram of the module above
-	github.com/spf13/cobra v1.10.2 // commands with help and completion for four shells
-	github.com/spf13/pflag v1.0.9 // the flags of cobra
-	github.com/tidwall/btree v1.8.2 // ordered maps of queues, messages and keys; the standard library has none
-	go.etcd.io/raft/v3 v3.7.0 // raft that leaves clock, disk and network to its caller, so that it can be simulated; hashicorp/raft has its own
-	go.yaml.in/yaml/v3 v3.0.5 // files of queues: it knows the line of each value, and the tags of CloudFormation
-	golang.org/x/net v0.61.0 // tests: reads HTML, and talks to a browser
-	golang.org/x/sync v0.24.0 // "sqsd queue list" asks for many queues at a time, and ends at the first error
+	github.com/aws/smithy-go v1.29.0 // error types of the SQS client
+	github.com/cespare/xxhash/v2 v2.3.0 // simulator: portable trace hashes
+	github.com/cockroachdb/datadriven v1.0.3 // tests: script files with regenerable output
+	github.com/cockroachdb/pebble/v2 v2.1.7 // the storage engine: snapshots and range deletes, in pure Go unlike RocksDB
+	github.com/go-json-experiment/json v1.27.2 // strict JSON as SQS parses it: case-sensitive, no duplicate names, valid UTF-8
+	github.com/hanwen/go-fuse/v2 v2.12.1 // tests: slow and full disks that lose unsynced writes
+	github.com/klauspost/compress v1.20.1 // faster gzip for backups; Pebble already depends on it
+	github.com/peterbourgon/ff/v3 v3.4.0 // sqsbench: flags from environment variables
+	github.com/prometheus/client_golang v1.25.0 // Prometheus metrics
+	github.com/prometheus/client_model v0.6.3 // "sqsd doctor" reads a Prometheus histogram
+	github.com/spf13/cobra v1.10.2 // subcommands, help and shell completion
+	github.com/spf13/pflag v1.0.9 // cobra's flags
+	github.com/tidwall/btree v1.8.2 // ordered maps, which the standard library lacks
+	go.etcd.io/raft/v3 v3.7.0 // raft without its own clock, disk or network, so that it can be simulated
+	go.yaml.in/yaml/v3 v3.0.5 // queue files: line numbers and CloudFormation tags
+	golang.org/x/net v0.61.0 // tests: HTML parsing and the browser connection
+	golang.org/x/sync v0.24.0 // "sqsd queue list": concurrent requests that stop at the first error
 	golang.org/x/sys v0.49.0 // Windows error codes, and terminal detection
-	golang.org/x/text v0.43.0 // files that Windows saves in UTF-16
-	google.golang.org/protobuf v1.36.12 // raft's messages are in it
-	pgregory.net/rapid v1.3.0 // tests: random cases that get smaller when they fail; testing/quick leaves them as they are
+	golang.org/x/text v0.43.0 // UTF-16 files saved on Windows
+	google.golang.org/protobuf v1.36.12 // the encoding of raft's messages
+	pgregory.net/rapid v1.3.0 // tests: property-based testing with shrinking
 )
 
 require (

@@ -124,7 +124,7 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 		r.env.Observer.Applied(at, header.Format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})
 	}
 	if !ran {
-		r.env.Host.Probe("entry passed over, too much was due")
+		r.env.Host.Probe("entry skipped because too many timers were due")
 		r.service.proposeAgain(own)
 		return nil
 	}

@@ -226,10 +226,10 @@ func (s *service) release(req wire.Request, res Result) {
 	}
 	receive := req.(*wire.ReceiveMessageRequest)
 	if wire.IsFIFO(receive.Name) && receive.ReceiveRequestAttemptID != "" {
-		s.env.Host.Probe("messages of a client that has gone left for its next attempt")
+		s.env.Host.Probe("messages of a disconnected client kept for its retry")
 		return
 	}
-	s.env.Host.Probe("release messages of a client that has gone")
+	s.env.Host.Probe("messages of a disconnected client released")
 	cmd := &queue.ReleaseCommand{QueueName: receive.Name}
 	for _, m := range got.Messages {
 		cmd.Handles = append(cmd.Handles, m.ReceiptHandle)

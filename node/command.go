@@ -12,7 +12,7 @@ type command struct{ request }
 func (q *command) serve(s *service) {
 	if queue.Grows(q.req) {
 		if id := s.nodeWithoutSpace(); id != 0 {
-			s.env.Host.Probe("message refused, a disk is nearly full")
+			s.env.Host.Probe("send rejected because a disk is nearly full")
 			s.finish(&q.request, unavailable(fmt.Sprintf(noSpaceText, id)))
 			return
 		}

@@ -37,7 +37,7 @@ const (
 // If none wins, raft's election timeout applies as usual.
 func (r *Replica) campaignInTurn() {
 	if r.lead.gone != 0 && r.clock.ticks == r.lead.goneAt+firstStands+nextStands*r.electionTurn(r.lead.gone) {
-		r.env.Host.Probe("election called because the leader has gone")
+		r.env.Host.Probe("election started because the leader exited")
 		_ = r.raft.Campaign()
 	}
 }

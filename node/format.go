@@ -156,7 +156,7 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 		logf(r.cfg.Shard, "upgraded the data format from %d to %d; older binaries can no longer open this data",
 			r.applied.Format, h.Format)
 	}
-	r.env.Host.Probe("format raised")
+	r.env.Host.Probe("format upgraded")
 	r.applied.Format = h.Format
 	return nil
 }

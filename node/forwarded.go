@@ -79,12 +79,12 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	if f.term != s.sessions.term {
 		// This replica no longer knows which calls it has seen in that term. It may have carried out another copy of this call,
 		// so it must not say that it has not. It says nothing.
-		s.env.Host.Probe("forwarded in a leadership that is forgotten")
+		s.env.Host.Probe("request forwarded to a forgotten term")
 		return nil
 	}
 	seen := s.sessions.of(from, f.boot)
 	if seen.has(f.id) {
-		s.env.Host.Probe("forwarded call repeated by the network")
+		s.env.Host.Probe("forwarded request duplicated by the network")
 		return nil
 	}
 	q := newOperation(request{

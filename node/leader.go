@@ -124,7 +124,7 @@ func (r *Replica) transferToPreferred() {
 		to = r.successor()
 	}
 	if to != r.cfg.Node && r.canLead(to) && !r.env.Clocks.Clock(to).drained {
-		r.env.Host.Probe("leadership handed to the preferred node")
+		r.env.Host.Probe("leadership transferred to the preferred node")
 		r.lead.transfers++
 		r.lead.since = r.elapsed()
 		r.transferLeadershipTo(to)
@@ -213,7 +213,7 @@ func (r *Replica) continueLeaving() {
 	case !d.requested:
 	case r.lead.leading:
 		d.ledTerm = r.lead.term
-		r.env.Host.Probe("leader hands over before its node stops")
+		r.env.Host.Probe("leadership transferred before shutdown")
 		r.transferLeadership()
 	case d.ledTerm == 0, d.ledTerm == r.lead.term, r.lead.leader != 0: // it has not led, or has stepped down, or another one leads
 		for _, done := range d.done {

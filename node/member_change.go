@@ -133,10 +133,10 @@ func (r *Replica) startChange(a requestedChange) error {
 		r.transferLeadership()
 		return ErrIsLeader
 	case m.IsVoter(id) && len(m.Voters) <= a.Keep:
-		r.env.Host.Probe("removal refused, too few would stay")
+		r.env.Host.Probe("removal rejected because too few voters would remain")
 		return ErrTooFewVoters
 	case m.IsVoter(id) && !r.quorumWithout(id):
-		r.env.Host.Probe("removal refused, too few are alive")
+		r.env.Host.Probe("removal rejected because it would lose the quorum")
 		return ErrWouldLoseQuorum
 	}
 	return r.proposeChange(raftpb.ConfChangeRemoveNode, id, "", a.done)

@@ -120,14 +120,14 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.env.Host.Probe("leadership declined before the node stops")
 		return nil
 	case !r.incarnationsMatch(from, l.from, l.to):
-		r.env.Host.Probe("raft message of a life that does not count")
+		r.env.Host.Probe("raft message of a stale incarnation")
 		return nil
 	}
 	if m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat {
 		r.lead.heard = r.elapsed()
 	}
 	if m.GetType() == raftpb.MsgApp && r.stepsAside() {
-		r.env.Host.Probe("entries not taken, the disk is full")
+		r.env.Host.Probe("entries dropped because the disk is full")
 		return nil
 	}
 	r.noteAck(sender, m)

@@ -66,7 +66,7 @@ func TestAPollBehindOneWhoseClientHasGoneIsServedAtOnce(t *testing.T) {
 }
 
 // What was forwarded to the old leader gets a last moment for its answer; what that one gives back has all its time again.
-func TestALongPollOutlivesAHandOver(t *testing.T) {
+func TestALongPollSurvivesALeadershipTransfer(t *testing.T) {
 	w := newWorld(t, 3)
 	old := w.leader()
 	w.do(old, &wire.CreateQueueRequest{QueueName: "q"})

@@ -152,7 +152,7 @@ func (s *service) proposeEntry(format Format, commands []pending) bool {
 	if s.raft.Propose(data) != nil {
 		// Raft takes no proposals during a leadership transfer or when too much of the log is uncommitted. Nothing was
 		// written, so the commands go on waiting.
-		s.env.Host.Probe("proposal refused by raft")
+		s.env.Host.Probe("proposal dropped by raft")
 		return false
 	}
 	for _, c := range commands {

@@ -32,7 +32,7 @@ func (r *Replica) rejoin(id MemberID, said *raftpb.Message) {
 	case len(r.writing.writes) > 0, len(r.completions) > 0, s.outgoing != nil, s.incoming != nil && s.incoming.syncing:
 		return
 	}
-	r.env.Host.Probe("removed node comes back as another member")
+	r.env.Host.Probe("removed node rejoins as a new member")
 	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard; deleting its replica")
 	// The new beginning of the log says which generation is the state. The old one is dropped when that is durable. No earlier incarnation of
 	// the node has used its number: a crash may bring back what was deleted.

@@ -88,7 +88,7 @@ func (r *Replica) followLeader() {
 		said.Type = raftpb.MsgHeartbeat.Enum()
 		r.step(said)
 	case !l.asleep && r.elapsed()-max(l.since, l.heard) > missedTicks*r.cfg.Tick:
-		r.env.Host.Probe("leader reminded by a follower")
+		r.env.Host.Probe("sleeping leader notified by a follower")
 		said.Type, said.From, said.To = raftpb.MsgHeartbeatResp.Enum(), said.To, said.From
 		r.sendRaft(said)
 	}

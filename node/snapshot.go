@@ -89,7 +89,7 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 	ack := newFrame(frameChunkAck, &head)
 	switch {
 	case r.space == SpaceFull, r.elapsed() < r.snapshots.rejectUntil:
-		r.env.Host.Probe("snapshot not taken, the disk is full")
+		r.env.Host.Probe("snapshot rejected because the disk is full")
 		return nil
 	case r.log.Restarting(), in != nil && in.syncing && in.index > r.applied.Index:
 		return nil // another snapshot is about to become the state; this chunk will be sent again
@@ -160,7 +160,7 @@ func (r *Replica) dropUseless() {
 	}
 	switch refused := in.durable && r.raft.BasicStatus().GetCommit() < in.index; {
 	case refused:
-		r.env.Host.Probe("snapshot of an earlier leader refused")
+		r.env.Host.Probe("snapshot of an earlier leader rejected")
 	case in.index <= r.applied.Index:
 	case r.space == SpaceFull && !in.syncing:
 		r.snapshots.rejectUntil = r.elapsed() + snapshotBackoff

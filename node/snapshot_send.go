@@ -34,7 +34,7 @@ type outgoingSnapshot struct {
 	number    uint64        // of the chunk that waits for its acknowledgement, or that is to be sent next
 	last      bool          // it is the last one
 	frame     []byte        // with the chunk; nil while that is still to be read and sent
-	due       time.Duration // when the next chunk may be, by Config.Pace
+	due       time.Duration // when the next chunk may be, by Config.Throttle
 	sent, of  int           // messages
 	firstSent time.Duration // when this chunk was sent for the first time
 	lastSent  time.Duration // and for the last time
@@ -176,7 +176,7 @@ func (r *Replica) resendChunk() {
 	switch {
 	case o == nil:
 	case !r.lead.leading || o.frame != nil && r.elapsed()-o.firstSent >= giveUpTicks*r.cfg.Tick || !r.members.IsMember(o.to):
-		r.env.Host.Probe("snapshot given up")
+		r.env.Host.Probe("snapshot abandoned")
 		r.endOutgoing(raft.SnapshotFailure)
 	case o.frame != nil && r.elapsed()-o.lastSent >= o.ackTimeout:
 		o.ackTimeout *= 2

@@ -45,13 +45,13 @@ func (s *service) startTransfers() {
 }
 
 func (s *service) startTransfer(to uint32, cmd *queue.AcceptCommand) {
-	s.env.Host.Probe("moves handed over to another shard")
+	s.env.Host.Probe("transfers sent to another shard")
 	h := &transfer{deadline: s.elapsed() + 2*s.cfg.CallTimeout}
 	s.transfers[to] = h
 	s.callShard(&h.calls, ShardID(to), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
-			s.env.Host.Probe("moves not handed over, tried again")
+			s.env.Host.Probe("transfers retried")
 			s.endTransfer(to, h)
 			return
 		}

@@ -163,7 +163,7 @@ func (w *World) checkBackup(b *backup) {
 	w.probe("backup: complete")
 	a, err := readArchive(all)
 	for range a.Moving {
-		w.probe("backup: message on its way between shards")
+		w.probe("backup: message in transfer between shards")
 	}
 	for shard, m := range all {
 		if errors.Is(m.Err(), disk.ErrCorrupt) {

@@ -55,7 +55,7 @@ func TestALostNodeGoesFirstWhereItIsMissed(t *testing.T) {
 	if !s.until(s.now+recovery, s.operator.isIdle) {
 		t.Fatal("the nodes are never removed")
 	}
-	if s.probes["removal refused, too few are alive"] == 0 {
+	if s.probes["removal rejected because it would lose the quorum"] == 0 {
 		t.Error("the one that is alive could go before the lost one")
 	}
 	if v := s.finish(); v != nil {

@@ -90,8 +90,8 @@ func (w *World) checkRepair(p *process, r random) {
 
 const (
 	repaired         = "repair: complete"
-	repairImpossible = "repair: the state does not say how far it has come"
-	entrySkipped     = "entry passed over, too much was due"
+	repairImpossible = "repair: applied index unreadable"
+	entrySkipped     = "entry skipped because too many timers were due"
 )
 
 // repairedStore takes the new state.

@@ -54,7 +54,7 @@ func TestLogsMayHoldWhatWasKeptForASnapshotThatWasGivenUp(t *testing.T) {
 	s.isolate(true)
 	s.sendMany(t, 500)
 	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo("q")}) // little is left to do that would make a checkpoint
-	if !s.until(s.now+recovery, func() bool { return s.probes["snapshot given up"] > 0 }) {
+	if !s.until(s.now+recovery, func() bool { return s.probes["snapshot abandoned"] > 0 }) {
 		t.Fatal("the snapshot is never given up")
 	}
 	if v := s.finish(); v != nil {

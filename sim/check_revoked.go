@@ -33,7 +33,7 @@ func keyOf(req wire.Request) uint64 {
 	return number
 }
 
-// learnUsers and checkKey are given to the node as Config.Users and Config.Judge.
+// learnUsers and checkKey are given to the node as Config.OnUsers and Config.Authorize.
 func (p *process) learnUsers(u queue.Users) {
 	p.world.keys.checkDocument(p, u)
 	p.users = max(p.users, u.Version)
@@ -176,8 +176,8 @@ func (l *keyRotation) call() {
 }
 
 const (
-	keyDenied      = "key: refused after it was revoked"
-	keyDeniedLater = "key: revoked while its call waited"
+	keyDenied      = "key: denied after it was revoked"
+	keyDeniedLater = "key: revoked while its request waited"
 )
 
 // checkApplied checks a command when the first replica applies it.

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +18,7 @@ import (
 type faultKind struct {
 	name  string
 	about string // its effect, for the page of a failed run
-	// formerly is the older name, if any. Plan files may still use it, and the probe keeps it.
+	// formerly is the older name, if any. Plan files may still use it.
 	formerly string
 
 	// fields are what a script says behind the victim: see FaultEvent.settings.
@@ -72,7 +71,7 @@ var faultKinds = []*faultKind{
 func (k *faultKind) number() int { return slices.Index(faultKinds, k) }
 
 // probe is the name of the probe that counts faults of this kind.
-func (k *faultKind) probe() string { return "fault: " + cmp.Or(k.formerly, k.name) }
+func (k *faultKind) probe() string { return "fault: " + k.name }
 
 // word is the name of the kind in a script.
 func (k *faultKind) word() string { return strings.ReplaceAll(k.name, " ", "-") }

@@ -51,7 +51,7 @@ func TestARemovalHasToWaitForNodesThatAreDown(t *testing.T) {
 	if !s.until(s.now+recovery, s.operator.isIdle) {
 		t.Fatal("node 3 is never removed")
 	}
-	if s.probes["removal refused, too few are alive"] == 0 {
+	if s.probes["removal rejected because it would lose the quorum"] == 0 {
 		t.Error("node 3 could go at once")
 	}
 }

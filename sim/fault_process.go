@@ -58,7 +58,7 @@ func (p *process) leave() {
 			led := p.world.leads(p, g)
 			p.members[g].replica.PrepareStop(func() {
 				if led {
-					p.world.probe("stop: a shard was handed over")
+					p.world.probe("stop: leadership transferred")
 				}
 			})
 		})

@@ -58,7 +58,7 @@ func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
 		t.Error("the sender leads on")
 	}
 	installed := func() bool { return joins.restored[0] }
-	if s.probes["snapshot of an earlier leader refused"] == 0 && !s.until(s.now+recovery, installed) {
+	if s.probes["snapshot of an earlier leader rejected"] == 0 && !s.until(s.now+recovery, installed) {
 		t.Error("the snapshot is neither refused nor installed")
 	}
 }
@@ -69,13 +69,13 @@ func TestALeaderDozesWhileAnotherClockIsWrong(t *testing.T) {
 	old := s.leader()
 	wrong := node.NodeID(int(old.id)%3 + 1)
 	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: wrong, Skew: 2 * time.Second, Duration: 10 * time.Second})
-	again := s.probes["fault: doze"]
+	again := s.probes["fault: short pause"]
 	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: old.id, Skew: 2 * time.Second, Duration: 10 * time.Second})
 	s.until(s.now+6*time.Second, nil)
 	if s.leader().id == wrong {
 		t.Error("the node with the wrong clock leads")
 	}
-	if n := s.probes["fault: doze"]; again != 0 || n != 1 {
+	if n := s.probes["fault: short pause"]; again != 0 || n != 1 {
 		t.Errorf("a leader dozes %d times, want once: of two clocks only one goes wrong", n)
 	}
 }

@@ -41,8 +41,8 @@ func TestRollingUpgrade(t *testing.T) {
 				"1s fault upgrade n1 for 100ms", "2s fault upgrade n2 for 100ms", "3s fault downgrade n1 for 100ms",
 				"4s fault upgrade n3 for 1s", "6s fault downgrade n2 for 100ms", "8s fault crash n1 for 100ms",
 			},
-			probes: []string{"format raised", "newer format waits for a member"},
-			never:  []string{"upgrade: old binary refuses to start", "upgrade: old binary stops at the raise"},
+			probes: []string{"format upgraded", "newer format waits for a member"},
+			never:  []string{"upgrade: old binary fails to start", "upgrade: old binary stops at the format upgrade"},
 		},
 		{
 			name: "downgraded after the raise", old: []node.NodeID{1, 3},
@@ -50,14 +50,14 @@ func TestRollingUpgrade(t *testing.T) {
 				"1s fault upgrade n1 for 100ms", "2s fault upgrade n3 for 100ms", "6s fault downgrade n2 for 100ms",
 				"8s fault downgrade n3 for 1s",
 			},
-			probes: []string{"format raised", "newer format waits for a member", "upgrade: old binary refuses to start"},
-			never:  []string{"upgrade: old binary stops at the raise"},
+			probes: []string{"format upgraded", "newer format waits for a member", "upgrade: old binary fails to start"},
+			never:  []string{"upgrade: old binary stops at the format upgrade"},
 		},
 		{
 			name: "downgraded while the raise is under way", old: []node.NodeID{3},
 			faults: []string{"4s fault upgrade n3 for 350ms back n2"},
-			probes: []string{"format raised", "upgrade: old binary stops at the raise"},
-			never:  []string{"upgrade: old binary refuses to start"},
+			probes: []string{"format upgraded", "upgrade: old binary stops at the format upgrade"},
+			never:  []string{"upgrade: old binary fails to start"},
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {

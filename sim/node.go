@@ -151,7 +151,7 @@ func (p *process) start() {
 		var err error
 		p.work(m, func() { replica, err = node.Open(config, env) })
 		if errors.Is(err, node.ErrNewerFormat) {
-			w.probe("upgrade: old binary refuses to start")
+			w.probe("upgrade: old binary fails to start")
 			w.formats.tooOld(p, g, err)
 			return
 		}

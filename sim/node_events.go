@@ -133,7 +133,7 @@ func (p *process) stopAfterFailure(shard int) {
 		return
 	}
 	if errors.Is(p.failure, node.ErrNewerFormat) {
-		p.world.probe("upgrade: old binary stops at the raise")
+		p.world.probe("upgrade: old binary stops at the format upgrade")
 		p.world.formats.tooOld(p, shard, p.failure)
 		return
 	}

@@ -322,7 +322,7 @@ func (o *operator) repeatLate(s shardChange) {
 	w := o.world
 	w.after(o.random.duration(0, 5*time.Second), func() {
 		if id := w.lastLeader[s.shard]; id != 0 && (o.rebalancer == nil || !o.rebalancer.ending) {
-			w.probe("operator: request repeated late")
+			w.probe("operator: request retried late")
 			o.tell(id, s)
 		}
 	})

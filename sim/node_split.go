@@ -171,7 +171,7 @@ func (op *operation) follow(result node.Result) bool {
 		return false
 	}
 	w, p := op.client.world, op.node
-	w.probe("call follows its queue to a later shard")
+	w.probe("request follows its queue to a later shard")
 	op.shard = node.NextShard(op.Request.Queue(), w.plan.cluster.first(), op.shard)
 	p.event(int(op.shard), func() { p.members[op.shard].replica.Submit(op.call) })
 	return true

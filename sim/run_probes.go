@@ -11,7 +11,7 @@ import (
 )
 
 // Probes lists the coverage probes: rare situations that node reports through its Host, injected faults, and unusual responses. A
-// sweep reports the probes that no seed reached. Probe names appear in the summary JSON of sqssim, so they never change.
+// sweep reports the probes that no seed reached.
 var Probes = slices.Concat(nodeProbes, queue.Probes[:], responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes())
 
 // snapshotSent says that a leader begins to send a snapshot, which triggers faults.
@@ -24,66 +24,66 @@ const asleep = "shard falls asleep"
 const leaderDeposed = "leader deposed"
 
 // transferSent is the probe at which a leader sends messages to another shard.
-const transferSent = "moves handed over to another shard"
+const transferSent = "transfers sent to another shard"
 
 var nodeProbes = []string{
-	"answer held back until dead letters have arrived",
-	"election called because the leader has gone",
+	"response delayed until dead letters have arrived",
+	"election started because the leader exited",
 	"entries not sent twice in a tick",
-	"entries not taken, the disk is full",
-	"leader reminded by a follower",
+	"entries dropped because the disk is full",
+	"sleeping leader notified by a follower",
 	entrySkipped,
-	"format raised",
-	"forwarded call repeated by the network",
-	"forwarded in a leadership that is forgotten",
+	"format upgraded",
+	"forwarded request duplicated by the network",
+	"request forwarded to a forgotten term",
 	"forwarded to a node that does not lead",
 	"frame of a newer format dropped",
 	"leader asked to remove itself",
 	leaderDeposed,
 	"leader forgotten because its process has ended",
-	"leader hands over before its node stops",
-	"leader shows itself to a node outside",
-	"leader steps aside because of its clock or disk",
+	"leadership transferred before shutdown",
+	"leader announced to a non-member",
+	"leader steps down because of its clock or disk",
 	"leadership declined because of the clock",
 	"leadership declined before the node stops",
-	"leadership handed to the preferred node",
+	"leadership transferred to the preferred node",
 	"learner promoted",
 	"malformed frame dropped",
 	"membership change applied again after a restart",
 	"membership change left undecided by its leader",
-	"message refused, a disk is nearly full",
-	"messages of a client that has gone left for its next attempt",
+	"send rejected because a disk is nearly full",
+	"messages of a disconnected client kept for its retry",
 	transferSent,
-	"moves not handed over, tried again",
+	"transfers retried",
 	"newer format waits for a member",
 	"outcome of commands hidden in a snapshot",
 	"peer rolled back",
 	"poll of a silent node ended",
 	"proposal lost to another leader",
-	"proposal refused by raft",
+	"proposal dropped by raft",
 	"queue replaced under a waiting receive",
-	"raft message of a life that does not count",
+	"raft message of a stale incarnation",
 	"raft message of a removed member dropped",
 	"raft message of or for an earlier member dropped",
-	"receive overtaken, waits on",
-	"release messages of a client that has gone",
-	"removed node comes back as another member",
-	"removal refused, too few are alive", "removal refused, too few would stay",
+	"overtaken receive keeps waiting",
+	"messages of a disconnected client released",
+	"removed node rejoins as a new member",
+	"removal rejected because it would lose the quorum", "removal rejected because too few voters would remain",
 	"member learns what is committed from one that asks for its vote",
 	"removed node tells a member what is committed",
 	"removed node told so by a member",
-	"repeated send recognised",
+	"retried send recognized",
 	"request waits for a queue that changes its shard",
 	asleep,
 	"silent leader forgotten by a node that may not stand for election",
 	"sleeping leader woken by a peer",
 	"sleeping shard has lost its leader",
 	"snapshot forgotten by its receiver",
-	"snapshot not taken, the disk is full",
-	"snapshot given up",
+	"snapshot rejected because the disk is full",
+	"snapshot abandoned",
 	"snapshot installed",
 	"snapshot installed by a node that joins",
-	"snapshot of an earlier leader refused",
+	"snapshot of an earlier leader rejected",
 	snapshotSent,
 	"snapshot sent to a node that has it",
 	"too many pending bytes",
@@ -91,16 +91,16 @@ var nodeProbes = []string{
 }
 
 var responseProbes = []string{
-	"answer: ChangeMessageVisibility InvalidParameterValue",
-	"answer: ChangeMessageVisibility ReceiptHandleIsInvalid",
-	"answer: CreateQueue AWS.SimpleQueueService.QueueDeletedRecently",
-	"answer: CreateQueue QueueAlreadyExists",
-	"answer: DeleteMessage ReceiptHandleIsInvalid",
-	"answer: PurgeQueue AWS.SimpleQueueService.PurgeQueueInProgress",
-	"answer: ReceiveMessage AWS.SimpleQueueService.NonExistentQueue",
-	"answer: ReceiveMessage OverLimit",
-	"answer: Release",
-	"answer: SendMessage InvalidParameterValue",
+	"response: ChangeMessageVisibility InvalidParameterValue",
+	"response: ChangeMessageVisibility ReceiptHandleIsInvalid",
+	"response: CreateQueue AWS.SimpleQueueService.QueueDeletedRecently",
+	"response: CreateQueue QueueAlreadyExists",
+	"response: DeleteMessage ReceiptHandleIsInvalid",
+	"response: PurgeQueue AWS.SimpleQueueService.PurgeQueueInProgress",
+	"response: ReceiveMessage AWS.SimpleQueueService.NonExistentQueue",
+	"response: ReceiveMessage OverLimit",
+	"response: Release",
+	"response: SendMessage InvalidParameterValue",
 	"command: received again",
 	"command: several in one entry",
 	"long poll: given messages",
@@ -108,13 +108,13 @@ var responseProbes = []string{
 }
 
 var upgradeProbes = []string{
-	"upgrade: old binary refuses to start",
-	"upgrade: old binary stops at the raise",
+	"upgrade: old binary fails to start",
+	"upgrade: old binary stops at the format upgrade",
 }
 
 var operatorProbes = []string{
-	keyDenied, keyDeniedLater, "operator: change not possible", "operator: request repeated late",
-	"backup: complete", "backup: message on its way between shards",
+	keyDenied, keyDeniedLater, "operator: change not possible", "operator: request retried late",
+	"backup: complete", "backup: message in transfer between shards",
 	repaired, repairImpossible,
 	"address: a node comes back at another address",
 }
@@ -128,13 +128,13 @@ var dataLossProbes = []string{
 
 // lossProbes names the probe for each error with which a node detects data loss.
 var lossProbes = map[error]string{
-	identity.ErrDataLost:   "data loss: this node has lost its data, or was started with other data",
-	identity.ErrRolledBack: "data loss: this node's data is an older copy of what it had",
+	identity.ErrDataLost:   "data loss: lost or foreign data detected",
+	identity.ErrRolledBack: "data loss: rollback detected",
 	disk.ErrCorrupt:        "data loss: corrupt data on disk",
 }
 
 func faultProbes() []string {
-	probes := []string{"network: queue of a link full", "stop: a shard was handed over"}
+	probes := []string{"network: queue of a link full", "stop: leadership transferred"}
 	for _, k := range faultKinds {
 		probes = append(probes, k.probe())
 	}
@@ -150,10 +150,10 @@ func (w *World) probeCommit(c *model.Commit) {
 		w.probe("command: several in one entry")
 	}
 	if _, ok := c.Request.(*model.Release); ok {
-		w.probe("answer: Release")
+		w.probe("response: Release")
 	}
 	if c.Err != nil {
-		w.probe("answer: " + c.Request.Action() + " " + c.Err.Code.Query())
+		w.probe("response: " + c.Request.Action() + " " + c.Err.Code.Query())
 	}
 	if r, ok := c.Response.(*wire.ReceiveMessageResponse); ok {
 		for i := range r.Messages {

@@ -12,7 +12,7 @@ const defaultRarity = 30
 // never reach it. Deep counts as Default, and Placement must reach only the probes listed for it.
 var rareProbes = map[string]map[Profile]int{
 	"fault: corrupt":     {Default: 150, Moves: 150, Corruption: 20},
-	"fault: lost":        {Default: 150, Moves: 150, Corruption: 20},
+	"fault: disk loss":   {Default: 150, Moves: 150, Corruption: 20},
 	"fault: rolled back": {Default: 250, Moves: 250, Corruption: 20},
 	"peer rolled back":   {Default: 2000, Moves: 2000, Corruption: 60},
 	"data loss: rollback to an earlier incarnation":                                          {Default: 300, Moves: 300, Corruption: 12},
@@ -21,14 +21,14 @@ var rareProbes = map[string]map[Profile]int{
 	lossProbes[identity.ErrDataLost]:                                                         {Default: 200, Moves: 200, Corruption: 6},
 	lossProbes[identity.ErrRolledBack]:                                                       {Default: 400, Moves: 400, Corruption: 15},
 	lossProbes[disk.ErrCorrupt]:                                                              {Default: 300, Moves: 300, Corruption: 10},
-	"stop: a shard was handed over":                                                          {Default: 60, Moves: 60, Corruption: 100},
+	"stop: leadership transferred":                                                           {Default: 60, Moves: 60, Corruption: 100},
 	"leadership declined before the node stops":                                              {Default: 300, Moves: 300, Corruption: 300},
 	"leadership declined because of the clock":                                               {Default: 90, Moves: 200},
 	"address: a node comes back at another address":                                          {Default: 80, Moves: 80},
-	"removal refused, too few are alive":                                                     {Default: 60, Moves: 60},
-	"removal refused, too few would stay":                                                    {Placement: 100},
+	"removal rejected because it would lose the quorum":                                      {Default: 60, Moves: 60},
+	"removal rejected because too few voters would remain":                                   {Placement: 100},
 	"removed node tells a member what is committed":                                          {Default: 150, Moves: 150},
-	"moves not handed over, tried again":                                                     {Default: 400, Moves: 40},
+	"transfers retried":                                                                      {Default: 400, Moves: 40},
 	"outcome of commands hidden in a snapshot":                                               {Default: 150, Moves: 150},
 	"poll of a silent node ended":                                                            {Default: 200, Moves: 200},
 	"queue: changed attributes take more than two steps":                                     {Default: 60, Moves: 60},
@@ -54,9 +54,9 @@ var rareProbes = map[string]map[Profile]int{
 	"queue: rejected message of a purged queue":                                              {Default: 1000, Moves: 200},
 	"queue: rejected message past its retention":                                             {Moves: 400},
 	"snapshot forgotten by its receiver":                                                     {Default: 150, Moves: 150},
-	"snapshot of an earlier leader refused":                                                  {Default: 200, Moves: 200},
+	"snapshot of an earlier leader rejected":                                                 {Default: 200, Moves: 200},
 	"too many pending bytes":                                                                 {Default: 100, Moves: 100},
-	"upgrade: old binary stops at the raise":                                                 {Default: 150, Moves: 150},
+	"upgrade: old binary stops at the format upgrade":                                        {Default: 150, Moves: 150},
 }
 
 // Rarity returns n if at least one in n runs of the profile is expected to reach the probe, and 0 if none is, as with Lite.

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var probeCall = regexp.MustCompile(`\.(?:Mark|Probe)\("([^"]*)"\)`)
+var probeCall = regexp.MustCompile(`\.Probe\("([^"]*)"\)`)
 
 func TestTheProbeListMatchesNode(t *testing.T) {
 	var reported []string

@@ -10,9 +10,9 @@ import (
 // A client hangs up while its receive is being committed.
 func TestMessagesOfAClientThatHasGone(t *testing.T) {
 	for _, test := range []struct{ name, queue, attempt, next, again, probe string }{
-		{"of a standard queue go to the next one", "q", "", "m", "", "release messages of a client that has gone"},
+		{"of a standard queue go to the next one", "q", "", "m", "", "messages of a disconnected client released"},
 		{"of a FIFO queue wait for its next attempt", "q.fifo", "a", "", "m",
-			"messages of a client that has gone left for its next attempt"},
+			"messages of a disconnected client kept for its retry"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096, test.queue)

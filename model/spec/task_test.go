@@ -37,12 +37,12 @@ func TestMoveTasksBreakPromises(t *testing.T) {
 	rate := func(r *wire.MoveTaskResult) { r.MaxNumberOfMessagesPerSecond = wire.Int(1) }
 	runScenarios(t, []scenario{
 		{"a message keeps its id", story(running, at(1010, Receive("q").Got("m1#2"))), model.AtomicMoves},
-		{"a message is moved twice", story(running, at(1010, Receive("q").Anew("a", "n1#1", 1010), Receive("q").Anew("a", "n2#1", 1010))),
+		{"a message is moved twice", story(running, at(1010, Receive("q").Redriven("a", "n1#1", 1010), Receive("q").Redriven("a", "n2#1", 1010))),
 			model.Linearizable},
 		{"a message is moved and stays", story(running, at(1010, ReceiveMax("d", 1).From("q", "m1#2"))), model.AtomicMoves},
 		{"a message is lost on the way", story(running, at(1010, Receive("q").Got())), model.PromptDelivery},
-		{"another message is moved first", story(running, at(1010, Receive("q").Anew("b", "n1#1", 1010))), model.NoSilentCorruption},
-		{"a message is moved too soon", story(running, at(1009, Receive("q").Anew("a", "n1#1", 1009))), model.Linearizable},
+		{"another message is moved first", story(running, at(1010, Receive("q").Redriven("b", "n1#1", 1010))), model.NoSilentCorruption},
+		{"a message is moved too soon", story(running, at(1009, Receive("q").Redriven("a", "n1#1", 1009))), model.Linearizable},
 		{"the receive count goes on", story(running, at(1010, Receive("q").GotWith("n1#1", func(m *wire.Message) {
 			m.Body, m.MD5OfBody = "a", ""
 			m.Attributes = m.Attributes.With("ApproximateReceiveCount", "2").With("SentTimestamp", "1010")
@@ -68,11 +68,11 @@ func TestMoveTasks(t *testing.T) {
 	}
 	runScenarios(t, []scenario{
 		{"messages go back one by one, as new ones, oldest first", story(back, at(1009, Receive("q").Got()),
-			at(1010, Receive("q").Anew("a", "n1#1", 1010), listedTask(wire.MoveTaskRunning, 1, 3, rate)),
+			at(1010, Receive("q").Redriven("a", "n1#1", 1010), listedTask(wire.MoveTaskRunning, 1, 3, rate)),
 			at(3010, listedTask(wire.MoveTaskCompleted, 3, 3, rate)),
 			at(3011, Receive("q").To(func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
-				first, _ := Receive("q").Anew("b", "n2#1", 2010).Respond(b, at)
-				second, _ := Receive("q").Anew("c", "n3#1", 3010).Respond(b, at)
+				first, _ := Receive("q").Redriven("b", "n2#1", 2010).Respond(b, at)
+				second, _ := Receive("q").Redriven("c", "n3#1", 3010).Respond(b, at)
 				both := first.(*wire.ReceiveMessageResponse)
 				both.Messages = append(both.Messages, second.(*wire.ReceiveMessageResponse).Messages...)
 				return both, nil
@@ -80,7 +80,7 @@ func TestMoveTasks(t *testing.T) {
 		{"without a rate a tenth of a second is enough", story(dead(), at(0, Created("p")), at(10, StartTask("p", 0).Task("1")),
 			at(109, GetAttributes("p").All("p")), at(110, GetAttributes("p").All("p", "ApproximateNumberOfMessages", "3"),
 				listedTask(wire.MoveTaskCompleted, 3, 3, to))), ""},
-		{"moved messages may move again", story(back, at(1010, receiveFor("q", 0).Anew("a", "n1#1", 1010), Receive("q").Got()),
+		{"moved messages may move again", story(back, at(1010, receiveFor("q", 0).Redriven("a", "n1#1", 1010), Receive("q").Got()),
 			at(3010, listedTask(wire.MoveTaskCompleted, 3, 3, rate), ReceiveMax("d", 1).From("q", "n1#2"))), ""},
 		{"a message that is held is not moved, and one that comes later is not either", story(dead(), at(1,
 			ReceiveMax("d", 1).From("q", "m1#2")), at(10, StartTask("", 0).Task("1"), Send("d", "z").Sent("m9")),
@@ -118,7 +118,7 @@ func TestMoveTasksBetweenShards(t *testing.T) {
 		in1(at(10, StartTask("p", 0).Task("1"))...), in1(at(110, listedTask(wire.MoveTaskRunning, 0, 2, to("")), Receive("d").Got())...))
 	runShardScenarios(t, shardsConfig, []scenario{
 		{"a task is over when its moves are settled", story(sentAway, at(0, Created("p"),
-			Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, true, true)), ReceiveMax("p", 1).Anew("a", "n1#1", 0)),
+			Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, true, true)), ReceiveMax("p", 1).Redriven("a", "n1#1", 0)),
 			in1(at(120, back(true, true), listedTask(wire.MoveTaskRunning, 2, 2, to("")))...),
 			in1(at(220, listedTask(wire.MoveTaskCompleted, 2, 2, to("")))...)), ""},
 		{"a refused message comes back and the task fails", story(sentAway, at(0,

@@ -103,7 +103,7 @@ type Bar struct {
 	Class string  `json:"class"`
 	Label string  `json:"label"`
 	Title string  `json:"title"`
-	Row   int     `json:"row"` // ID of a lifecycle row, 0 if it is none
+	Row   int     `json:"row"` // ID of its lifecycle entry; 0 for none
 }
 
 // Marker is an instant on the timeline.

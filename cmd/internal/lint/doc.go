@@ -1,13 +1,14 @@
-// Package lint holds the rules of the house as tests:
+// Package lint enforces the repository's rules as tests:
 //
-//   - determinism: in what the simulator runs there is no goroutine, channel, lock, wall clock, file, socket, global
-//     randomness, and no range over a map whose order could show;
-//   - imports: arrows go up only;
-//   - size: no file over 500 lines, no function over 70;
-//   - citations: the rules of SQS that comments cite are in docs/sqs-semantics.md;
-//   - links: those of the documents lead to files and headings that exist;
-//   - dependencies: go.mod says of each module that is asked for why;
-//   - quotes: docs/troubleshooting.md quotes what sqsd says.
+//   - determinism: simulated code has no goroutine, channel, lock, wall clock, file, socket or global randomness, and no map iteration
+//     whose order could matter;
+//   - imports: packages depend only on lower layers;
+//   - size: files have at most 500 lines, and functions at most 70;
+//   - contents: a package comment that lists files lists all of them;
+//   - citations: the SQS rules that comments cite exist in docs/sqs-semantics.md;
+//   - links: links in the documentation lead to existing files and headings;
+//   - dependencies: go.mod gives a reason for each direct dependency;
+//   - quotes: the messages in docs/troubleshooting.md exist in the source.
 //
-// It has no code outside its tests.
+// The package has no code outside its tests.
 package lint

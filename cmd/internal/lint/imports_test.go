@@ -22,13 +22,13 @@ var mayImport = map[string][]string{
 	"node/disk/pebbledisk":       {"node/disk"},
 	"sim":                        {"wire", "model", "node", "sim"},
 	"jepsen":                     {"wire", "model", "node", "sim/mutants", "jepsen"},
-	"cmd/internal":               {},
+	"cmd/internal":               {"cmd/internal"},
 	"cmd/sqsd":                   {"wire", "node", "cmd/sqsd", "cmd/internal"},
 	"cmd/sqssim":                 {"wire", "model", "node", "sim", "cmd/sqssim", "cmd/internal"},
 	"cmd/sqsbench":               {"wire", "cmd/sqsbench", "cmd/internal"},
 }
 
-func TestArrowsGoUpOnly(t *testing.T) {
+func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 	all := list(t, "./...")
 	checked := 0
 	for _, p := range all { // order: only the order of messages
@@ -38,7 +38,7 @@ func TestArrowsGoUpOnly(t *testing.T) {
 		checked++
 		allowed, known := rule(p)
 		if !known {
-			t.Errorf("%s has no place in the house: add it to the list of arrows", p.ImportPath)
+			t.Errorf("%s has no import rule: add it to mayImport", p.ImportPath)
 			continue
 		}
 		for _, path := range p.Imports {

@@ -1,6 +1,6 @@
-// Package compatibility holds the tables that say what sqsd does of the SQS API against its tests: those of docs/compatibility.md,
-// docs/errors.md and section 9 of docs/sqs-semantics.md.
+// Package compatibility verifies that the manual's claims about the SQS API are tested: the tables of docs/compatibility.md, docs/errors.md
+// and section 9 of docs/sqs-semantics.md.
 //
-// Here stands for each row which tests show it. They are run, and a row without a test that passes is an error. Which errors an
-// action can answer is not repeated here: the names of the tests say it, by protocol, action and code.
+// It maps each row to the tests that demonstrate it, runs them, and fails for a row without a passing test. The errors of each action are
+// derived from test names, which give the protocol, the action and the error code.
 package compatibility

@@ -145,7 +145,7 @@ func startRaised(t *testing.T, shards int, flags ...string) *process {
 	t.Helper()
 	p := start(t, append(flags, "--data-dir", t.TempDir(), "--shards", strconv.Itoa(shards), "--log-level", "debug")...)
 	p.waitReady(t)
-	p.waitLogs(t, `msg="format raised"`, shards)
+	p.waitLogs(t, `msg="format upgraded"`, shards)
 	return p
 }
 

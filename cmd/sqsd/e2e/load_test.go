@@ -141,7 +141,7 @@ func startLoad[S interface {
 	for _, c := range nodes {
 		clients = append(clients, c.client(func(o *sqs.Options) { o.RetryMaxAttempts = 1 }))
 	}
-	return startLoadOn(t, clients, "load", 4, 4*patience, nil)
+	return startLoadOn(t, clients, "load", 4, 4*waitLimit, nil)
 }
 
 // startLoadOn starts so many clients with a queue of their own, which end after a while at the latest.
@@ -281,7 +281,7 @@ func (l *history) waitProgress(t *testing.T) {
 	t.Helper()
 	select {
 	case <-l.progress:
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		l.wantNoFailure(t, "until now")
 		t.Fatal("clients receive nothing any more")
 	}

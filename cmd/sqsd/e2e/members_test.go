@@ -84,7 +84,7 @@ func (m *membership) ask(t *testing.T, id int, words ...string) (code int, stdou
 
 func askMembers(t *testing.T, dir string, words ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	out, err := newOutput(), newOutput()
 	code = cli.Run(ctx, append(append([]string{"members"}, words...), "--data-dir", dir), out, err)
@@ -115,7 +115,7 @@ func (m *membership) waitNodes(t *testing.T, asked int, want string) {
 func (m *membership) waitMembers(t *testing.T, asked int, shards int, want ...int) {
 	t.Helper()
 	var last string
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); <-time.After(pollPause) {
+	for deadline := time.Now().Add(waitLimit); time.Now().Before(deadline); <-time.After(pollPause) {
 		var known struct {
 			Nodes []struct{ ID, Voter, Learner int }
 		}

@@ -77,7 +77,7 @@ func (p *process) says(text string) bool { return strings.Contains(p.stderr.Stri
 // log all that it does.
 func waitRaised(t *testing.T, p *process, shards int) (told int) {
 	t.Helper()
-	p.waitLogs(t, `msg="format raised"`, shards)
+	p.waitLogs(t, `msg="format upgraded"`, shards)
 	for line := range strings.Lines(p.stderr.String()) {
 		if strings.Contains(line, raised) && !strings.Contains(line, "level=DEBUG") {
 			told++

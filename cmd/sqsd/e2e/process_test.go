@@ -58,7 +58,7 @@ func startChild(t *testing.T, args ...string) *child {
 func startProgram(t *testing.T, program string, args ...string) *child {
 	t.Helper()
 	c := launchProgram(t, program, args...)
-	deadline := time.After(patience)
+	deadline := time.After(waitLimit)
 	for c.endpoint == "" {
 		select {
 		case <-c.stdout.printed:
@@ -104,7 +104,7 @@ func (c *child) end(t *testing.T, signals ...os.Signal) *os.ProcessState {
 	for _, s := range signals {
 		must(t, c.cmd.Process.Signal(s))
 	}
-	timer := time.AfterFunc(patience, func() { _ = c.cmd.Process.Kill() })
+	timer := time.AfterFunc(waitLimit, func() { _ = c.cmd.Process.Kill() })
 	defer timer.Stop()
 	if err := c.cmd.Wait(); err != nil && c.cmd.ProcessState == nil {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ func TestAnSDKClientGoesThroughAQueuesLife(t *testing.T) {
 // queueLife does everything that an application does with a queue.
 func queueLife(t *testing.T, c *sqs.Client, name string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	created, err := c.CreateQueue(ctx, &sqs.CreateQueueInput{
 		QueueName: &name, Attributes: map[string]string{"VisibilityTimeout": "40"},

@@ -14,7 +14,7 @@ import (
 // askShards runs "sqsd shards" at a node.
 func askShards(t *testing.T, dir string, words ...string) (code int, said string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	out := newOutput()
 	code = cli.Run(ctx, append(append([]string{"shards"}, words...), "--data-dir", dir), out, out)

@@ -232,7 +232,7 @@ func TestKeyPairsComeAndGoWithTheFile(t *testing.T) {
 // waitServed waits until a client's requests are served.
 func (p *process) waitServed(t *testing.T, c *sqs.Client) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitLimit)
 	for {
 		_, err := c.ListQueues(t.Context(), &sqs.ListQueuesInput{})
 		if err == nil {

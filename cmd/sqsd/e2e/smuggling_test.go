@@ -35,7 +35,7 @@ func TestNoRequestIsHiddenInAnother(t *testing.T) {
 			conn, err := net.Dial("tcp", strings.TrimPrefix(p.endpoint, "http://"))
 			must(t, err)
 			defer conn.Close()
-			must(t, conn.SetDeadline(time.Now().Add(patience)))
+			must(t, conn.SetDeadline(time.Now().Add(waitLimit)))
 			_, err = io.WriteString(conn, "POST / HTTP/"+c.version+"\r\nHost: x\r\n"+c.framing+"\r\n\r\n"+c.body+hidden)
 			must(t, err)
 			answers := bufio.NewReader(conn)

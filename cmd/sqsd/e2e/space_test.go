@@ -133,7 +133,7 @@ func TestANodeStartsOnAFullDisk(t *testing.T) {
 		_, err := p.client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: body})
 		must(t, err)
 	}
-	for deadline := time.Now().Add(patience); diskUse(t, filepath.Join(dir, "ballast")) < 2*messages*int64(len(*body)); {
+	for deadline := time.Now().Add(waitLimit); diskUse(t, filepath.Join(dir, "ballast")) < 2*messages*int64(len(*body)); {
 		if time.Now().After(deadline) {
 			t.Fatal("the ballast has not grown with what is stored")
 		}
@@ -191,7 +191,7 @@ func TestWhileAClusterIsUpgradedAFullNodeStopsNoSends(t *testing.T) {
 // waitSends waits until a message is taken, and takes it back.
 func (p *child) waitSends(t *testing.T, client *sqs.Client, url *string) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(waitLimit); ; {
 		_, err := client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: aws.String("again")})
 		if err == nil {
 			break

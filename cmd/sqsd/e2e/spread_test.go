@@ -40,7 +40,7 @@ func startSpread(t *testing.T, nodes int, more ...string) (*membership, []*child
 	for _, c := range all {
 		c.waitReady(t)
 	}
-	t.Logf("%d nodes have their shares after %v", nodes, m.waitSpread(t, 1, nodes, 4*patience))
+	t.Logf("%d nodes have their shares after %v", nodes, m.waitSpread(t, 1, nodes, 4*waitLimit))
 	return m, all
 }
 

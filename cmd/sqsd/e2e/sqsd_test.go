@@ -21,8 +21,8 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// patience bounds waits for what must happen; a test fails when it runs out. A busy machine may take ten times as long as an idle one.
-const patience = 2 * time.Minute
+// waitLimit bounds waits for what must happen; a test fails when it runs out. A busy machine may take ten times as long as an idle one.
+const waitLimit = 2 * time.Minute
 
 // pollPause is between two looks at a node, which has other work to do.
 const pollPause = 20 * time.Millisecond
@@ -88,7 +88,7 @@ func start(t *testing.T, args ...string) *process {
 		p.exited <- cli.Run(ctx, append([]string{"--listen", "127.0.0.1:0"}, args...), p.stdout, p.stderr)
 	}()
 	t.Cleanup(func() { p.stop(t) })
-	deadline := time.After(patience)
+	deadline := time.After(waitLimit)
 	for p.endpoint == "" {
 		select {
 		case <-p.stdout.printed:
@@ -122,7 +122,7 @@ func (p *process) stop(t *testing.T) {
 		if code != exitOK {
 			t.Errorf("sqsd exited with %d: %s", code, p.stderr)
 		}
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		t.Fatal("sqsd did not shut down")
 	}
 	p.exited = nil
@@ -136,7 +136,7 @@ func (p *process) waitReady(t *testing.T) {
 
 func (p *process) waitHealth(t *testing.T, path string, good func(status int, body string) bool) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitLimit)
 	for {
 		status, body := p.get(t, path)
 		if good(status, body) {
@@ -157,7 +157,7 @@ func (p *process) waitLog(t *testing.T, text string) {
 // waitLogs waits until the log has said something some times.
 func (p *process) waitLogs(t *testing.T, text string, times int) {
 	t.Helper()
-	for deadline := time.After(patience); strings.Count(p.stderr.String(), text) < times; {
+	for deadline := time.After(waitLimit); strings.Count(p.stderr.String(), text) < times; {
 		select {
 		case <-p.stderr.printed:
 		case <-deadline:
@@ -198,7 +198,7 @@ func keyPair(accessKey, secret, token string) aws.CredentialsProviderFunc {
 // try runs sqsd with arguments that it should refuse, and returns its exit code and what it said.
 func try(t *testing.T, args ...string) (code int, stderr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	out := newOutput()
 	return cli.Run(ctx, args, io.Discard, out), out.String()

@@ -34,7 +34,7 @@ func runScripts(t *testing.T, scripts map[string]string, env ...string) {
 	must(t, err)
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 			defer cancel()
 			cmd := exec.CommandContext(ctx, "bash", "-c", shellPrelude+script)
 			cmd.Dir, cmd.WaitDelay = t.TempDir(), time.Second

@@ -32,7 +32,7 @@ func startManager(t *testing.T) manager {
 // next is what the manager hears next, with the file that comes with it.
 func (m manager) next(t *testing.T) (state string, file *os.File) {
 	t.Helper()
-	must(t, m.SetReadDeadline(time.Now().Add(patience)))
+	must(t, m.SetReadDeadline(time.Now().Add(waitLimit)))
 	said, rights := make([]byte, 200), make([]byte, 100)
 	n, with, _, _, err := m.ReadMsgUnix(said, rights)
 	must(t, err)

@@ -104,7 +104,7 @@ func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
 			conn, err := net.Dial("tcp", m.addresses[0])
 			must(t, err)
 			defer conn.Close()
-			must(t, conn.SetDeadline(time.Now().Add(patience)))
+			must(t, conn.SetDeadline(time.Now().Add(waitLimit)))
 			if n, err := tls.Client(conn, config).Read(make([]byte, 1)); n > 0 || !strings.Contains(err.Error(), "remote error: tls:") {
 				t.Errorf("read %d bytes, %v", n, err)
 			}

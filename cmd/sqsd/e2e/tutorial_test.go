@@ -30,7 +30,7 @@ func TestTheTutorialWorks(t *testing.T) {
 	must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
 	must(t, os.Symlink(self, filepath.Join(dir, "bin", "sqsd")))
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	shell, out := exec.CommandContext(ctx, "sh", "-ec", script), newOutput()
 	shell.Dir, shell.Stdout, shell.Stderr = dir, out, out

@@ -16,18 +16,18 @@ import (
 
 func TestAfterAnUpgradeADataDirectoryIsWhole(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
-		t.Run("of a server that was stopped", func(t *testing.T) { takeOver(t, leaveEstate(t, r, syscall.SIGTERM)) })
-		t.Run("of a server that was killed", func(t *testing.T) { takeOver(t, leaveEstate(t, r, syscall.SIGKILL)) })
+		t.Run("of a server that was stopped", func(t *testing.T) { takeOver(t, leaveFixture(t, r, syscall.SIGTERM)) })
+		t.Run("of a server that was killed", func(t *testing.T) { takeOver(t, leaveFixture(t, r, syscall.SIGKILL)) })
 	})
 }
 
 // takeOver starts this version on a data directory of a release.
-func takeOver(t *testing.T, e *estate) {
+func takeOver(t *testing.T, e *fixture) {
 	p := startChild(t, e.args()...)
 	p.waitReady(t)
 	c := p.by(e.admin)
 	t.Run("everything is as it was", func(t *testing.T) {
-		wantLines(t, e.whole, estateLines(t, p, c))
+		wantLines(t, e.whole, fixtureLines(t, p, c))
 	})
 	t.Run("a deduplication id is still known", func(t *testing.T) {
 		if again := order(t, c, "1"); *again.MessageId != *e.order.MessageId || *again.SequenceNumber != *e.order.SequenceNumber {
@@ -59,7 +59,7 @@ func takeOver(t *testing.T, e *estate) {
 
 func TestAfterAnUpgradeAnOldBackupIsImported(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
-		e := leaveEstate(t, r, syscall.SIGTERM)
+		e := leaveFixture(t, r, syscall.SIGTERM)
 		p := start(t, "--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "3")
 		if said, code := p.archiveCommand(t, "import", e.backup); code != exitOK {
 			t.Fatal(said)
@@ -98,12 +98,12 @@ func archived(t *testing.T, file string) (lines []string) {
 	return lines
 }
 
-// estate is what a server of a release leaves in its data directory.
-type estate struct {
+// fixture is what a server of a release leaves in its data directory.
+type fixture struct {
 	dir     string
 	admin   pair
 	backup  string                 // a file, made before messages were moved
-	whole   []string               // what estateLines says of it
+	whole   []string               // what fixtureLines says of it
 	flying  []types.Message        // received from jobs, and neither deleted nor visible
 	order   *sqs.SendMessageOutput // to orders.fifo, with a deduplication id
 	attempt []types.Message        // received from orders.fifo with a receive attempt id
@@ -112,10 +112,10 @@ type estate struct {
 // settled are the queues in which nothing moves by itself.
 var settled = []string{"jobs", "failed", "orders.fifo"}
 
-// leaveEstate fills a data directory with a server of the release, and ends that with a signal.
-func leaveEstate(t *testing.T, r *release, end os.Signal) *estate {
+// leaveFixture fills a data directory with a server of the release, and ends that with a signal.
+func leaveFixture(t *testing.T, r *release, end os.Signal) *fixture {
 	t.Helper()
-	e := &estate{dir: shortDir(t), backup: filepath.Join(t.TempDir(), "backup.jsonl")}
+	e := &fixture{dir: shortDir(t), backup: filepath.Join(t.TempDir(), "backup.jsonl")}
 	p := startProgram(t, r.program(), e.args()...)
 	p.waitReady(t)
 	r.do(t, "user", "add", "root", "--data-dir", e.dir)
@@ -138,19 +138,19 @@ func leaveEstate(t *testing.T, r *release, end os.Signal) *estate {
 		SourceArn: new(arn("parked")), DestinationArn: new(arn("retried")), MaxNumberOfMessagesPerSecond: new(int32(1)),
 	})
 	must(t, err)
-	e.whole = estateLines(t, p, c)
+	e.whole = fixtureLines(t, p, c)
 	p.end(t, end)
 	return e
 }
 
-func (e *estate) args() []string {
+func (e *fixture) args() []string {
 	return []string{"--data-dir", e.dir, "--admin-listen", "127.0.0.1:0", "--access", "enforce"}
 }
 
 func arn(queue string) string { return "arn:aws:sqs:us-east-1:000000000000:" + queue }
 
 // makeQueues makes those that are settled, of which failed has a dead letter, and the queue parked, whose messages can be moved to retried.
-func (e *estate) makeQueues(t *testing.T, c *sqs.Client) {
+func (e *fixture) makeQueues(t *testing.T, c *sqs.Client) {
 	t.Helper()
 	createQueue(t, c, "failed")
 	createQueue(t, c, "parked")
@@ -212,8 +212,8 @@ func attempt(t *testing.T, c *sqs.Client) []types.Message {
 	return out.Messages
 }
 
-// estateLines have all attributes, tags, messages and counters of the settled queues, and all users and keys.
-func estateLines(t *testing.T, c *child, client *sqs.Client) (lines []string) {
+// fixtureLines have all attributes, tags, messages and counters of the settled queues, and all users and keys.
+func fixtureLines(t *testing.T, c *child, client *sqs.Client) (lines []string) {
 	t.Helper()
 	socket := c.atSocket()
 	counters := ""

@@ -205,7 +205,7 @@ func TestAReceiveThatWaitsGetsNothingOnceItsKeyIsRevoked(t *testing.T) {
 // eventually waits until something is so.
 func eventually(t *testing.T, is func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !is(); <-time.After(pollPause) {
+	for deadline := time.Now().Add(waitLimit); !is(); <-time.After(pollPause) {
 		if time.Now().After(deadline) {
 			t.Fatal("it has not come to that")
 		}

@@ -175,8 +175,8 @@ func (st Exchange) MovedSoFar(n int64) Exchange {
 	return st.Result(&wire.CancelMessageMoveTaskResponse{ApproximateNumberOfMessagesMoved: n})
 }
 
-// Anew delivers one message that a move task moved at sentAt: it has a new ID and has never been received.
-func (st Exchange) Anew(body, handle string, sentAt wire.Time) Exchange {
+// Redriven delivers one message that a move task moved at sentAt: it has a new ID and has never been received.
+func (st Exchange) Redriven(body, handle string, sentAt wire.Time) Exchange {
 	return st.To(func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
 		id, _, _ := strings.Cut(handle, "#")
 		b.enter(&wire.QueueRef{}, &wire.NewMessage{MessageBody: body}, id, sentAt)

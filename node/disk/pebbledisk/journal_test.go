@@ -148,7 +148,7 @@ func TestATornEndOfTheLogIsAccepted(t *testing.T) {
 	crashed := writeCommits(t, Log, 20, 3000)
 	for _, keep := range []int64{0, 1, 100, 20_000, 32 << 10, 33_000, 50_000} {
 		fs := crashed.CrashClone(vfs.CrashCloneCfg{})
-		cutIn(t, fs, "db", ".log", keep)
+		truncateIn(t, fs, "db", ".log", keep)
 		n, err := countKeys(t, fs, Log)
 		if err != nil || int64(n) > keep/3000 {
 			t.Errorf("a log truncated at %d opens with %d batches, %v", keep, n, err)
@@ -171,8 +171,8 @@ func FuzzJournal(f *testing.F) {
 	})
 }
 
-// cutIn shortens the file of dir whose name contains part.
-func cutIn(t *testing.T, fs vfs.FS, dir, part string, keep int64) {
+// truncateIn shortens the file of dir whose name contains part.
+func truncateIn(t *testing.T, fs vfs.FS, dir, part string, keep int64) {
 	t.Helper()
 	name := filesIn(t, fs, dir, part)[0]
 	f, err := fs.Open(name)

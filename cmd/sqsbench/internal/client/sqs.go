@@ -112,7 +112,7 @@ func (c *Client) each(operation, queue string, entries []entry) (response, error
 	}
 	out, err := c.call(operation+"Batch", &request{QueueURL: queue, Entries: entries})
 	if rejected := len(entries) - len(out.Successful); err == nil && rejected > 0 {
-		failure := &BatchFailure{Failed: rejected, Code: "entry left out of the answer"}
+		failure := &BatchFailure{Failed: rejected, Code: "entry missing from the response"}
 		if len(out.Failed) > 0 {
 			failure.Code = out.Failed[0].Code
 		}
@@ -176,7 +176,7 @@ func (e *BatchFailure) Error() string {
 	return fmt.Sprintf("%d batch entries rejected: %s", e.Failed, e.Code)
 }
 
-var errMalformed = errors.New("malformed answer")
+var errMalformed = errors.New("malformed response")
 
 // parseError reads an error response: a header has the code, up to a semicolon, and the body the shape's name and the text.
 func parseError(status int, header string, body []byte) *Error {
@@ -199,7 +199,7 @@ func parseError(status int, header string, body []byte) *Error {
 	return e
 }
 
-// CodeOf names an error for counting: the SQS code of an error response, else "timeout", "malformed answer" or "connection".
+// CodeOf names an error for counting: the SQS code of an error response, else "timeout", "malformed response" or "connection".
 func CodeOf(err error) string {
 	if rejected, ok := errors.AsType[*Error](err); ok {
 		return rejected.Code

@@ -43,8 +43,8 @@ type NodeStatus struct {
 	ID    node.NodeID `json:"id"`
 	Leads int         `json:"leads"` // number of shards that it leads
 	Votes int         `json:"votes"` // number of shards in which it is a voter
-	// Away is when the responding node lost contact with this node, or zero if this node is reachable.
-	Away time.Time `json:"unreachableSince,omitzero"`
+	// UnreachableSince is when the responding node lost contact with this node, or zero if this node is reachable.
+	UnreachableSince time.Time `json:"unreachableSince,omitzero"`
 	// Problem is why this node is unreachable or did not respond. If the cause is an expired certificate, CertificateExpired is its expiry.
 	Problem            string    `json:"problem,omitempty"`
 	CertificateExpired time.Time `json:"certificateExpired,omitzero"`
@@ -79,7 +79,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	standing := o.node.Members.LocalStatus(own)
 	var there []node.NodeID
 	for _, n := range standing.Nodes {
-		if n.ID != o.node.ID && n.Away.IsZero() {
+		if n.ID != o.node.ID && n.UnreachableSince.IsZero() {
 			there = append(there, n.ID)
 		}
 	}
@@ -120,7 +120,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	members = slices.Compact(members)
 	reports[o.node.ID] = o.report(own)
 	for _, id := range members {
-		n := NodeStatus{ID: id, Leads: leads[id], Votes: votes[id], Away: o.node.Peers.UnreachableSince(id)}
+		n := NodeStatus{ID: id, Leads: leads[id], Votes: votes[id], UnreachableSince: o.node.Peers.UnreachableSince(id)}
 		if r, ok := reports[id]; ok {
 			n.Report = &r
 		} else {

@@ -138,8 +138,8 @@ func printMembers(w io.Writer, now *membership.ClusterStatus) {
 	fmt.Fprintf(w, "NODE\tADDRESS%s\tVOTER\tLEARNER\tLEADER\tUNREACHABLE SINCE\n", zone("ZONE"))
 	for _, n := range now.Nodes {
 		away := "-"
-		if !n.Away.IsZero() {
-			away = fmt.Sprintf("%s (%v)", n.Away.Format(time.RFC3339), time.Since(n.Away).Round(time.Second))
+		if !n.UnreachableSince.IsZero() {
+			away = fmt.Sprintf("%s (%v)", n.UnreachableSince.Format(time.RFC3339), time.Since(n.UnreachableSince).Round(time.Second))
 		}
 		fmt.Fprintf(w, "%d\t%s%s\t%d\t%d\t%d\t%s\n", n.ID, cmp.Or(n.Address, "-"), zone(n.Zone), n.Voter, n.Learner, n.Leads, away)
 	}

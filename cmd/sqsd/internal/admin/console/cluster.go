@@ -85,7 +85,7 @@ func (n *nodeRow) in(s *node.Status) (r role) {
 	default:
 		n.Votes++
 		r.Name = "follower"
-		if !n.Away.IsZero() {
+		if !n.UnreachableSince.IsZero() {
 			r.Name = "unreachable"
 		}
 	}

@@ -97,8 +97,8 @@ func (c *Console) showLogin(w http.ResponseWriter, r *http.Request) { c.askForKe
 
 // loginPage asks for a key pair.
 type loginPage struct {
-	Key    string // that was tried
-	Nobody bool   // has one yet
+	Key     string // that was tried
+	NoUsers bool   // has one yet
 }
 
 func (c *Console) askForKeys(w http.ResponseWriter, r *http.Request, key, problem string) {

@@ -24,7 +24,7 @@ type usersPage struct {
 
 	Actions            []string
 	Key, Action, Queue string            // of a question
-	Answer             *auth.Explanation // to it
+	Decision           *auth.Explanation // to it
 }
 
 // userRow is one user.
@@ -63,8 +63,8 @@ func showUsers(v *visit) page {
 	if u.Action != "" && v.Method != http.MethodPost {
 		by := &wire.Caller{Identity: u.Key, Access: wire.NewAccess(v.Request)}
 		answer, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue)
-		if u.Answer = &answer; err != nil {
-			u.Answer = nil
+		if u.Decision = &answer; err != nil {
+			u.Decision = nil
 			p = p.withError(err)
 		}
 	}

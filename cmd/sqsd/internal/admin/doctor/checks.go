@@ -64,8 +64,8 @@ var checks = []check{
 			switch {
 			case !n.CertificateExpired.IsZero(): // it may well run
 				continue
-			case !n.Away.IsZero():
-				text = fmt.Sprintf("node %d for %v", n.ID, time.Since(n.Away).Round(time.Second))
+			case !n.UnreachableSince.IsZero():
+				text = fmt.Sprintf("node %d for %v", n.ID, time.Since(n.UnreachableSince).Round(time.Second))
 			case n.Report == nil:
 				text = fmt.Sprintf("node %d is not responding", n.ID)
 			default:

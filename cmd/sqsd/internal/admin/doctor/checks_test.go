@@ -40,9 +40,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		},
 		"a certificate has expired, so peers and clients reject it": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			n := &f.Nodes[0]
-			n.Away, n.CertificateExpired, n.Report = time.Now(), time.Now().Add(-time.Hour), nil
+			n.UnreachableSince, n.CertificateExpired, n.Report = time.Now(), time.Now().Add(-time.Hour), nil
 		},
-		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].Away = time.Now() },
+		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].UnreachableSince = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
 		"sends are rejected because too many nodes are low on disk space": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[1].Report.LowDisk, f.Nodes[2].Report.LowDisk, f.LowDisk = true, true, []node.ShardID{7}

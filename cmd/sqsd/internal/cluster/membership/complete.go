@@ -26,7 +26,7 @@ func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error 
 	for _, n := range now.Nodes {
 		if slices.Contains(was, n.ID) && n.Voter+n.Learner > 0 {
 			level := slog.LevelInfo
-			if !n.Away.IsZero() {
+			if !n.UnreachableSince.IsZero() {
 				level = slog.LevelWarn
 			}
 			r.cfg.Logger.Log(ctx, level, "this node's previous ID belongs to a member at another address; if no node runs there, "+

@@ -39,9 +39,9 @@ type MemberStatus struct {
 	Voter   int         `json:"voter"`
 	Learner int         `json:"learner"`
 	Leads   int         `json:"leads"`
-	// Away is since when the reporting node has been unable to reach this node. It is absent if the node is reachable or has no address.
-	Away    time.Time `json:"unreachableSince,omitzero"`
-	Problem string    `json:"problem,omitempty"` // why it does not
+	// UnreachableSince is since when the reporting node has been unable to reach this node. It is absent if the node is reachable or has no address.
+	UnreachableSince time.Time `json:"unreachableSince,omitzero"`
+	Problem          string    `json:"problem,omitempty"` // why it does not
 }
 
 // Status returns the current membership status. With a node registry it queries the peers, which may hold other shards.
@@ -68,11 +68,11 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 	at := func(id node.NodeID) *MemberStatus {
 		i, found := slices.BinarySearchFunc(now.Nodes, id, func(n MemberStatus, id node.NodeID) int { return int(n.ID) - int(id) })
 		if !found {
-			n := MemberStatus{ID: id, Address: addresses[id], Away: r.cfg.Network.UnreachableSince(id)}
+			n := MemberStatus{ID: id, Address: addresses[id], UnreachableSince: r.cfg.Network.UnreachableSince(id)}
 			if is := rec.Node(id); is != nil {
 				n.Zone, n.Leaves = is.Zone, is.State == controller.Leaving
 			}
-			if err := r.cfg.Network.Failure(id); err != nil && !n.Away.IsZero() {
+			if err := r.cfg.Network.Failure(id); err != nil && !n.UnreachableSince.IsZero() {
 				n.Problem = err.Error()
 			}
 			now.Nodes = slices.Insert(now.Nodes, i, n)

@@ -1,11 +1,11 @@
-// Keeps the parts of a page live that are marked with data-live. The page is asked for again, and what differs is changed in place, so
-// that focus, selected text and opened details stay. Forms are not in such parts, but for buttons.
+// Refreshes the elements marked data-live. It refetches the page and patches the differences in place, which preserves focus, selected text
+// and open details. Live elements contain no form fields other than buttons.
 "use strict";
 
 const every = 2000; // ms
-let seen = new Date(); // when the page was last answered
+let seen = new Date(); // time of the last successful refresh
 
-// patch makes an element like a fresh one. Children that have an id are found by it, others by their place.
+// patch updates an element to match a fresh one. It matches children by id, or else by position.
 function patch(old, fresh) {
   for (const { name, value } of [...fresh.attributes])
     if (old.getAttribute(name) !== value) old.setAttribute(name, value);
@@ -32,7 +32,7 @@ function patch(old, fresh) {
   }
 }
 
-// dropMissing removes the children with an id that are not in the fresh element. What somebody has opened to read stays, marked as gone.
+// dropMissing removes children whose id is not in the fresh element. One that the user has expanded stays, marked as gone.
 function dropMissing(old, fresh) {
   const ids = new Set([...fresh.children].map((e) => e.id));
   for (const e of [...old.children]) {
@@ -42,7 +42,7 @@ function dropMissing(old, fresh) {
   }
 }
 
-// What was just done is said once.
+// Show a confirmation only once.
 const here = new URL(location.href);
 if (here.searchParams.has("done")) {
   here.searchParams.delete("done");
@@ -52,9 +52,9 @@ if (here.searchParams.has("done")) {
 async function refresh() {
   const silent = document.getElementById("silent");
   try {
-    const answer = await fetch(location.href, { signal: AbortSignal.timeout(5000) });
-    if (answer.redirected) return location.reload(); // the login has ended
-    const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+    const response = await fetch(location.href, { signal: AbortSignal.timeout(5000) });
+    if (response.redirected) return location.reload(); // the session has expired
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
     for (const part of document.querySelectorAll("[data-live]")) {
       const fresh = page.getElementById(part.id);
       if (fresh) patch(part, fresh);

@@ -56,7 +56,7 @@ func clearBlock(data []byte) []byte {
 	return data
 }
 
-func cut(data []byte) []byte { return data[:len(data)/2] }
+func truncate(data []byte) []byte { return data[:len(data)/2] }
 
 func remove([]byte) []byte { return nil }
 
@@ -115,7 +115,7 @@ func TestDamageEndsInServiceOfTheRestOrInAdvice(t *testing.T) {
 		{"state: bit flipped in a table", "state/*.sst", largest, flip(0.4)},
 		{"state: block of a table zero", "state/*.sst", largest, clearBlock},
 		{"state: end of a table flipped", "state/*.sst", largest, flip(1)},
-		{"state: table cut short", "state/*.sst", largest, cut},
+		{"state: table cut short", "state/*.sst", largest, truncate},
 		{"state: table missing", "state/*.sst", largest, remove},
 		{"state: bit flipped in the latest table", "state/*.sst", latest, flip(0.4)},
 		{"state: latest table missing", "state/*.sst", latest, remove},
@@ -123,7 +123,7 @@ func TestDamageEndsInServiceOfTheRestOrInAdvice(t *testing.T) {
 		{"state: end of a value file flipped", "state/*.blob", largest, flip(1)},
 		{"state: value file missing", "state/*.blob", largest, remove},
 		{"state: bit flipped in the manifest", "state/MANIFEST-*[0-9]", latest, flip(0.4)},
-		{"state: manifest cut short", "state/MANIFEST-*[0-9]", latest, cut},
+		{"state: manifest cut short", "state/MANIFEST-*[0-9]", latest, truncate},
 		{"state: manifest missing", "state/MANIFEST-*[0-9]", latest, remove},
 		{"state: bit flipped in both manifests", "state/MANIFEST-*", every, flip(0.4)},
 		{"state: both manifests missing", "state/MANIFEST-*", every, remove},
@@ -198,7 +198,7 @@ func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 			lines := strings.Split(strings.TrimSpace(c.stderr.String()), "\n")
 			why := strings.ReplaceAll(lines[max(0, len(lines)-2)], dir, "DIR")
 			return fmt.Sprintf("refused, and sqsd export saves %s: %s", cmp.Or(saved, "nothing"), why), false
-		case <-time.After(patience):
+		case <-time.After(waitLimit):
 			t.Fatalf("it neither serves nor ends: %s", c.stderr)
 		}
 	}
@@ -241,7 +241,7 @@ func TestANodeAloneThatMeetsDamageWhileItServesStartsAgainAndGoesOn(t *testing.T
 func drainAll(t *testing.T, c *child, name string) (n int) {
 	t.Helper()
 	client := c.client()
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(waitLimit); ; {
 		got, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &name, MaxNumberOfMessages: 10})
 		if missing := (*types.QueueDoesNotExist)(nil); errors.As(err, &missing) || err == nil && len(got.Messages) == 0 {
 			return n

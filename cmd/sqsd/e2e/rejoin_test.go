@@ -69,7 +69,7 @@ func TestAFounderComesBackWhenAllNodesHaveOtherNumbers(t *testing.T) {
 
 func waitGone(t *testing.T, name string) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(waitLimit); time.Now().Before(deadline); {
 		if _, err := os.Stat(name); err != nil {
 			return
 		}
