@@ -290,8 +290,8 @@ func TestTotalsSayHowLargeShardsAre(t *testing.T) {
 	send := &wire.SendMessageRequest{QueueRef: queueRef("q")}
 	send.MessageBody = hex.EncodeToString(body)
 	n.do(t, send)
-	// The answer leaves before the state is written, which is done before the loop answers again.
-	if _, err := n.Status(); err != nil {
+	// A replica buffers state changes until its next tick.
+	if _, err := Ask(n.Host, n.ShardIDs(), func(r *node.Replica) bool { r.Save(); return true }); err != nil {
 		t.Fatal(err)
 	}
 	flushed := make(chan error, 1)
