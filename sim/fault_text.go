@@ -48,7 +48,7 @@ func (e *FaultEvent) setting(name string) setting {
 	case "last":
 		return number(name, &e.Last, 0, 1000)
 	case "full":
-		return boolean(name, &e.Full)
+		return omitEmpty(boolean(name, &e.Full)) // plans of 0.1.0 lack it
 	case "skew":
 		return duration(name, &e.Skew, -longest, longest)
 	case "then":

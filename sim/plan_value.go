@@ -76,7 +76,7 @@ func omitEmpty(s setting) setting {
 
 // isLeftOut says that the text of a plan does not have the setting.
 func (s setting) isLeftOut() bool {
-	return s.omitEmpty && slices.Contains([]string{"0", "0s", nothing}, s.text())
+	return s.omitEmpty && slices.Contains([]string{"0", "0s", "false", nothing}, s.text())
 }
 
 // nothing is the text of an empty list.
