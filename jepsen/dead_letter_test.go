@@ -13,7 +13,7 @@ const deadLetterPairs = 3
 // While redrive policies move messages to queues of other shards, and the leaders of the one shard and the other are
 // killed: no message is lost or doubled, and none is in two queues.
 func TestDeadLettersGoToOtherShards(t *testing.T) {
-	s := newScene(t)
+	s := newScenario(t)
 	sources, err1 := s.cluster.OneQueuePerShard("queue")
 	targets, err2 := s.cluster.OneQueuePerShard("dead")
 	if err := errors.Join(err1, err2); err != nil {

@@ -11,7 +11,7 @@ import (
 // acknowledged delete comes back, and clients see 200 and 503 and nothing else. scenario.finish checks that.
 
 func TestLeaderKill(t *testing.T) {
-	s := newScene(t)
+	s := newScenario(t)
 	s.begin(s.loadOfAllShards(DefaultTimeout))
 	for i := range *kills {
 		// The leader of one shard after another: the preferred leaders of successive shards are different nodes.
@@ -26,7 +26,7 @@ func TestLeaderKill(t *testing.T) {
 }
 
 func TestFaultsInTurn(t *testing.T) {
-	s := newScene(t)
+	s := newScenario(t)
 	s.begin(s.loadOfAllShards(2 * time.Second)) // a paused node answers nothing: clients must lose patience
 	for range *rounds {
 		leader := s.leader()

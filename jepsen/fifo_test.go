@@ -30,7 +30,7 @@ const fifoQueue = "orders.fifo"
 // beginBeside locks the group of a sequence and starts the traffic of other clients in the same queue.
 func beginBeside(t *testing.T) (*scenario, *Sequence) {
 	t.Helper()
-	s := newScene(t)
+	s := newScenario(t)
 	s.load = Load{Queues: []string{fifoQueue}, Producers: 2, Consumers: 2, MetadataClients: 2, Pause: pause, Visibility: 3,
 		Timeout: DefaultTimeout}
 	c := s.newClient(0)

@@ -57,9 +57,12 @@ var sqsd = sync.OnceValues(func() (string, error) {
 // buildDir is removed when all tests are over.
 var buildDir string
 
-// newScene starts a cluster that nobody uses yet.
-func newScene(t *testing.T) *scenario {
+// newScenario starts a cluster that nobody uses yet.
+func newScenario(t *testing.T) *scenario {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("builds sqsd and runs a cluster for many seconds")
+	}
 	binary, err := sqsd()
 	if err != nil {
 		t.Fatal(err)

@@ -48,6 +48,9 @@ func TestInvariantsWithALogSeeThroughUnknownOutcomes(t *testing.T) {
 }
 
 func TestCorruptionIsFound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("checks thousands of histories")
+	}
 	for _, c := range spec.Corruptions() {
 		t.Run(c.Name, func(t *testing.T) {
 			corrupted, missed, blackBox := 0, 0, 0

@@ -17,7 +17,7 @@ var Sequence = sequence
 func CorrectHistories(seeds uint64) iter.Seq2[string, *model.History] {
 	return func(yield func(string, *model.History) bool) {
 		for _, k := range kinds {
-			for seed := range seeds {
+			for seed := range fewerIfShort(seeds) {
 				if !yield(fmt.Sprintf("%+v, seed %d", k, seed), newCorruptWorld(seed, 300, seed%2 == 0, k, nil).generate()) {
 					return
 				}

@@ -125,9 +125,17 @@ func TestReplayFindsTampering(t *testing.T) {
 	}
 }
 
+// fewerIfShort reduces a number of seeds for the fast suite.
+func fewerIfShort(seeds uint64) uint64 {
+	if testing.Short() {
+		return seeds / 10
+	}
+	return seeds
+}
+
 func TestReplayAcceptsCorrectHistories(t *testing.T) {
 	for _, k := range kinds {
-		for seed := range uint64(60) {
+		for seed := range fewerIfShort(60) {
 			h := newCorruptWorld(seed, 300, seed%2 == 0, k, nil).generate()
 			for _, v := range Replay(h) {
 				t.Errorf("%+v, seed %d: %v", k, seed, v)

@@ -10,6 +10,9 @@ import (
 // TestQuotas has the rows of sqs-semantics part 8 whose numbers are too large for a script, or that set no limit at all.
 // Everything happens in one millisecond.
 func TestQuotas(t *testing.T) {
+	if testing.Short() {
+		t.Skip("fills queues to their quotas")
+	}
 	t.Run("in flight, standard", func(t *testing.T) {
 		m := openMachine(t)
 		round(m, 1, &wire.CreateQueueRequest{QueueName: "a"})

@@ -72,6 +72,9 @@ func (c *costs) step() (moved, read int) {
 }
 
 func TestAStepOfAMoveTaskReadsLittleMoreThanItMoves(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves 120,000 messages")
+	}
 	const messages = 40_000
 	for _, groups := range []int{1, 20, messages} {
 		t.Run(fmt.Sprint(groups, " groups"), func(t *testing.T) {

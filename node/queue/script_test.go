@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -52,16 +53,21 @@ import (
 // testdata/states has what each script leaves in the stores.
 func TestScripts(t *testing.T) {
 	probes := map[string]bool{}
-	datadriven.RunTest(t, "testdata/states", func(t *testing.T, d *datadriven.TestData) string {
+	runAll := func(t *testing.T, format byte) string {
 		var states strings.Builder
 		datadriven.Walk(t, "testdata/script", func(t *testing.T, path string) {
 			s := newScript(t, probes)
-			s.format = byte(wantNumber(t, d))
+			s.format = format
 			datadriven.RunTest(t, path, s.run)
 			fmt.Fprintf(&states, "%s %016x %016x\n", filepath.Base(path), s.stores[0].hash(), s.stores[1].hash())
 		})
 		return states.String()
-	})
+	}
+	if testing.Short() {
+		runAll(t, byte(codec.NextFormat-1))
+		return
+	}
+	datadriven.RunTest(t, "testdata/states", func(t *testing.T, d *datadriven.TestData) string { return runAll(t, byte(wantNumber(t, d))) })
 	for _, name := range Probes {
 		if !probes[name] {
 			t.Errorf("no script reaches %q", name)

@@ -13,6 +13,9 @@ import (
 )
 
 func TestWhatThePagesSayIsTested(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the tests of other packages again")
+	}
 	refs := slices.Concat(errorTests, unsentTests, slices.Concat(slices.Collect(maps.Values(quotas))...),
 		slices.Concat(slices.Collect(maps.Values(choices))...))
 	var packages, functions []string

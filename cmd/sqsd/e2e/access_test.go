@@ -120,6 +120,7 @@ func TestProfilesMayDoWhatTheirPoliciesSay(t *testing.T) {
 }
 
 func TestAQueuesPolicyIsInForceAtEveryNodeFromTheAnswerOn(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t, "--credentials", teamFile(t))
 	const guest = `"Principal":{"AWS":"arn:aws:iam::000000000000:user/readonly"},"Action":"sqs:SendMessage"}`
 	queue := createQueue(t, nodes[0].member("admin"), "q")

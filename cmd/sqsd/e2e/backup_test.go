@@ -47,6 +47,7 @@ func (l *ledger) note(list map[string]time.Time, body string) {
 // TestABackupUnderLoadHasEverythingOnce has a node make a backup that has a third of the shards, while messages are sent, deleted and moved
 // to a dead-letter queue of another shard. It imports that twice into a node alone, and into seven nodes.
 func TestABackupUnderLoadHasEverythingOnce(t *testing.T) {
+	skipIfShort(t)
 	_, nodes := startPlaced(t, 9, 9, "--admin-listen", "127.0.0.1:0")
 	c := nodes[0].client()
 	createQueue(t, c, "failed")
@@ -173,6 +174,7 @@ func (l *ledger) check(t *testing.T, file string, begun, ended time.Time) {
 
 // TestWhatOneNodeHasMakesANewCluster loses two nodes of three for good, and brings what the third one has into a new cluster.
 func TestWhatOneNodeHasMakesANewCluster(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t)
 	c := nodes[0].client()
 	for i := range 20 {

@@ -117,6 +117,7 @@ func (g *guest) visits(s sight) {
 // Whatever changes a queue, a message or a count of what has happened is an entry in the log of its shard. So nothing has changed if
 // no shard has a new entry. The record of nodes comes by itself, a second after the start.
 func TestLookingAtTheConsoleChangesNothing(t *testing.T) {
+	skipIfShort(t)
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")
 	furnish(t, p)
 	waitRecord(t, p.dir)
@@ -202,6 +203,7 @@ func TestAMessageThatWasReceivedCanBeReleasedAndDeletedInTheConsole(t *testing.T
 }
 
 func TestANodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t)
 	g := nodes[0].guest(t)
 	g.sees("drain", formOf(t, "node=3&change=drain"), http.StatusOK, "<small>drained</small>")

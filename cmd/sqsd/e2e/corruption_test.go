@@ -105,6 +105,7 @@ func stoppedNode(t *testing.T) (dir string) {
 // TestDamageEndsInServiceOfTheRestOrInAdvice has one row for each kind of damage to the files of a node alone. -v shows what becomes
 // of each.
 func TestDamageEndsInServiceOfTheRestOrInAdvice(t *testing.T) {
+	skipIfShort(t)
 	whole := stoppedNode(t)
 	for _, c := range []struct {
 		name, file string

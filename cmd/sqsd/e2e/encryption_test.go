@@ -91,6 +91,7 @@ func (p *process) sendSecrets(t *testing.T) secrets {
 }
 
 func TestNoDiskAndNoLogHasWhatASealedMessageSays(t *testing.T) {
+	skipIfShort(t)
 	dir := t.TempDir()
 	plain := start(t, "--data-dir", dir)
 	s := plain.sendSecrets(t)
@@ -185,6 +186,7 @@ func TestSealingTakesNothingOfWhatAMessageMayHave(t *testing.T) {
 }
 
 func TestSealKeysComeAndGoWithoutARestart(t *testing.T) {
+	skipIfShort(t)
 	dir := t.TempDir()
 	before := start(t, "--data-dir", dir)
 	_, err := before.client().CreateQueue(t.Context(), &sqs.CreateQueueInput{

@@ -63,6 +63,7 @@ func TestErrorsOfAbsentQueues(t *testing.T) {
 
 // TestErrorsWithoutALeader names its cases like TestErrors.
 func TestErrorsWithoutALeader(t *testing.T) {
+	skipIfShort(t)
 	addresses := freeAddresses(t, 3)
 	p := start(t, "--data-dir", t.TempDir(), "--id", "2", "--shards", "2",
 		"--peers", "1="+addresses[0]+",2="+addresses[1]+",3="+addresses[2])

@@ -170,6 +170,7 @@ func (c *customer) work(t *testing.T) time.Duration {
 }
 
 func TestAClientIsServedUnderAttack(t *testing.T) {
+	skipIfShort(t)
 	file := filepath.Join(t.TempDir(), "keys.ini")
 	must(t, os.WriteFile(file, []byte(keysFile), 0o600))
 	p := startChild(t, "--data-dir", t.TempDir(), "--shards", "2", "--credentials", file, "--max-connections", strconv.Itoa(places()),

@@ -13,6 +13,7 @@ import (
 
 // An SDK repeats only some 35 calls that fail together.
 func TestReceivesThroughAnotherNodeOutliveTheLeader(t *testing.T) {
+	skipIfShort(t)
 	const receives = 100
 	nodes := newMembership(t, 3).start(t, 1)
 	leader, other := nodes[0], nodes[1]

@@ -63,6 +63,7 @@ func startRecognising(t *testing.T, more ...string) (leader, other *child) {
 }
 
 func TestASendWhoseAnswerIsLostWithItsLeaderIsStoredOnce(t *testing.T) {
+	skipIfShort(t)
 	keys := filepath.Join(t.TempDir(), "keys")
 	must(t, os.WriteFile(keys, []byte(newSealKey()), 0o600)) // the message is encrypted anew for each attempt
 	leader, other := startRecognising(t, "--encryption-keys", keys)
@@ -78,6 +79,7 @@ func TestASendWhoseAnswerIsLostWithItsLeaderIsStoredOnce(t *testing.T) {
 
 // An SDK repeats only some 35 calls that fail together.
 func TestSendsThroughAnotherNodeOutliveTheLeader(t *testing.T) {
+	skipIfShort(t)
 	const senders, after = 100, 2000
 	leader, other := startRecognising(t)
 	client := other.client()

@@ -152,6 +152,7 @@ func (m *membership) refuse(t *testing.T, id int, words string, parts ...string)
 
 // The commands are those of docs/operations.md. No node is started twice.
 func TestAClusterUnderLoadGetsANodeAndLosesOne(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 4)
 	nodes := m.start(t, 2)
 	l := startLoad(t, nodes[:2])
@@ -178,6 +179,7 @@ func TestAClusterUnderLoadGetsANodeAndLosesOne(t *testing.T) {
 }
 
 func TestANodeThatMovesIsFoundAgain(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 4)
 	nodes := m.start(t, 1)
 	nodes[2].wantStop(t)
@@ -190,6 +192,7 @@ func TestANodeThatMovesIsFoundAgain(t *testing.T) {
 }
 
 func TestARemovedNodeSaysSoAndPassesOnCalls(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 2)
 	m.refuse(t, 1, "remove 9", "there is no node 9 in this cluster")
@@ -213,6 +216,7 @@ func TestARemovedNodeSaysSoAndPassesOnCalls(t *testing.T) {
 }
 
 func TestANodeThatDoesNotFitIsRefused(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	start(t, m.founder(1, 1, "--shards", "1")...).waitReady(t)
 	for _, c := range []struct {

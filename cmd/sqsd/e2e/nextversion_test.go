@@ -19,7 +19,7 @@ import (
 // overlay makes these changes, so that the product needs no hooks for them.
 func nextVersion(t *testing.T) string {
 	t.Helper()
-	skipIfShort(t, "builds another version")
+	skipIfShort(t)
 	program, err := buildNextVersion()
 	must(t, err)
 	return program

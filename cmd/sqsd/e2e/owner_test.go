@@ -64,6 +64,7 @@ func TestACommandFindsTheNodeOfThisMachine(t *testing.T) {
 }
 
 func TestANodeThatServesEverybodyInAClusterThatDoesNotIsNamed(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 2)
 	first := start(t, m.founder(1, 1, "--shards", "1", "--access", "enforce")...)
 	first.waitReady(t)

@@ -61,6 +61,7 @@ func (m *membership) waitPlaced(t *testing.T, asked, shards int, nodes ...int) {
 
 // A shard of 5 MiB takes five seconds.
 func TestAMoveIsLimitedAndShown(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 4)
 	nodes := m.start(t, 1, "--move-rate", "1MiB")
 	url := createQueue(t, nodes[0].client(), "q")
@@ -85,6 +86,7 @@ func TestAMoveIsLimitedAndShown(t *testing.T) {
 
 // Five nodes have the shards of a cluster, then one is killed and replaced, one is emptied, and one joins.
 func TestShardsMoveUnderLoad(t *testing.T) {
+	skipIfShort(t)
 	const shards = 5
 	m := newMembership(t, 6)
 	var nodes []*child
@@ -110,6 +112,7 @@ func TestShardsMoveUnderLoad(t *testing.T) {
 
 // It does not know its old number, so it cannot say that this is gone.
 func TestANodeThatHadJoinedAndLostItsDiskGetsItsShardsAgainAtOnce(t *testing.T) {
+	skipIfShort(t)
 	const shards = 4
 	m := newMembership(t, 4)
 	m.start(t, shards, "--replicas", "3")

@@ -11,6 +11,7 @@ import (
 // A node of a cluster whose data is of no use gets it from the others, and nobody has to do anything but start it as ever. Each time
 // it has another number, and its old one is gone.
 func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
+	skipIfShort(t)
 	const shards = 2
 	m := newMembership(t, 3)
 	third := func() *child { return startChild(t, m.founder(3, 3)...) }
@@ -55,6 +56,7 @@ func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
 
 // At last nobody knows the number that the first node begins with, nor has anybody one that it looks for.
 func TestAFounderComesBackWhenAllNodesHaveOtherNumbers(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	for i := range 4 {
@@ -78,6 +80,7 @@ func waitGone(t *testing.T, name string) {
 }
 
 func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	alone := startChild(t, append(m.place(1), "--shards", "2")...)
 	sent := createQueue(t, alone.client(), "q")
@@ -96,6 +99,7 @@ func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
 // A cluster grew from node 1, which loses its disk and is started as it was at first. So it serves an empty cluster, until others
 // that joined later tell it.
 func TestAFounderThatBeganAgainAloneKeepsWhatItTookMeanwhile(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	first := startChild(t, m.founder(1, 1, "--shards", "1")...)
 	first.waitReady(t)
@@ -114,6 +118,7 @@ func TestAFounderThatBeganAgainAloneKeepsWhatItTookMeanwhile(t *testing.T) {
 
 // Nobody could give them the data. What they have stays where it is.
 func TestNodesThatAreTheMajorityKeepTheirDamagedData(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	for i := range 2 {
@@ -137,6 +142,7 @@ func TestNodesThatAreTheMajorityKeepTheirDamagedData(t *testing.T) {
 }
 
 func TestANodeThatMeetsDamageWhileItServesComesBack(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	url := createQueue(t, nodes[0].client(), "orders")

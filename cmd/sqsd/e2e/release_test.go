@@ -40,7 +40,7 @@ var releases = []*release{
 
 // eachRelease runs a test against each release. The first test that needs a release builds it.
 func eachRelease(t *testing.T, test func(t *testing.T, r *release)) {
-	skipIfShort(t, "builds earlier releases")
+	skipIfShort(t)
 	for _, r := range releases {
 		t.Run(r.version, func(t *testing.T) {
 			if err := historyMissing(); err != nil {

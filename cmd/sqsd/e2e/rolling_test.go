@@ -105,6 +105,7 @@ func (b *balancer) watch(node int, done <-chan struct{}) {
 }
 
 func TestClientsBehindABalancerSeeNothingOfARollingRestart(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	l := startLoad(t, []*balancer{startBalancer(t, nodes)})
@@ -137,6 +138,7 @@ func TestClientsBehindABalancerSeeNothingOfARollingRestart(t *testing.T) {
 }
 
 func TestClientsBehindABalancerSeeNothingOfARemoval(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 2)
 	b := startBalancer(t, nodes)

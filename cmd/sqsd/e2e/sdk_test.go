@@ -175,6 +175,7 @@ func TestThreeNodesServeOneQueue(t *testing.T) {
 }
 
 func TestTwoOfThreeNodesGoOn(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t)
 	url := createQueue(t, nodes[0].client(), "q")
 	send(t, nodes[0].client(), url, "before")

@@ -33,6 +33,7 @@ func waitRecord(t *testing.T, dir string) {
 }
 
 func TestANodeAloneGetsMoreShards(t *testing.T) {
+	skipIfShort(t)
 	p := start(t, "--data-dir", shortDir(t), "--shards", "1")
 	waitRecord(t, p.dir)
 	if code, said := askShards(t, p.dir, "2"); code != exitOK || !strings.HasSuffix("\n"+said, "\n2 shards\n") {
@@ -41,6 +42,7 @@ func TestANodeAloneGetsMoreShards(t *testing.T) {
 }
 
 func TestMoreShardsThatNobodyConfirmsMayStillCome(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	waitRecord(t, m.dirs[0])
@@ -54,6 +56,7 @@ func TestMoreShardsThatNobodyConfirmsMayStillCome(t *testing.T) {
 
 // A queue goes from shard to shard while clients use it. A node is away when more shards are wanted, and they come when it is back.
 func TestAClusterUnderLoadGetsMoreShards(t *testing.T) {
+	skipIfShort(t)
 	const wanted = 8
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)

@@ -205,6 +205,7 @@ func TestAProxysClientsSignForTheNameThatTheyKnow(t *testing.T) {
 }
 
 func TestKeyPairsComeAndGoWithTheFile(t *testing.T) {
+	skipIfShort(t)
 	p, file := startSigned(t)
 	createQueue(t, p.as("AKIAWORKER", "wJalrXUtnFEMI/K7MDENG", ""), "q")
 	replace := func(text string) {

@@ -67,6 +67,7 @@ func TestANewNodeTakesLittleOfTheDisk(t *testing.T) {
 
 // Producers are refused while the disk is nearly full, consumers make room, and producers go on, all without a restart.
 func TestANearlyFullDiskRefusesMessagesAndNothingElse(t *testing.T) {
+	skipIfShort(t)
 	p := startChild(t, "--data-dir", filepath.Join(smallDisk(t, "64m"), "alone"), "--shards", "1")
 	p.waitReady(t)
 	client, producer, body := p.client(), p.client(func(o *sqs.Options) { o.RetryMaxAttempts = 1 }), noise()
@@ -123,6 +124,7 @@ func fillDisk(t *testing.T, dir string) {
 }
 
 func TestANodeStartsOnAFullDisk(t *testing.T) {
+	skipIfShort(t)
 	const messages = 60
 	disk := smallDisk(t, "512m")
 	dir := filepath.Join(disk, "alone")
@@ -147,6 +149,7 @@ func TestANodeStartsOnAFullDisk(t *testing.T) {
 
 // A node with a full disk is no more trouble than one that is down, and comes back when the others have less than it.
 func TestAFullNodeStopsNoSendsAndComesBack(t *testing.T) {
+	skipIfShort(t)
 	const shards, messages = 1, 400 // twice what fits on the small disk
 	m := newMembership(t, 3)
 	m.dirs[2] = filepath.Join(smallDisk(t, "64m"), "third")

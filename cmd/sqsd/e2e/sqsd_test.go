@@ -34,11 +34,11 @@ const (
 	exitUsage  = 2
 )
 
-// skipIfShort keeps a test out of "make test". It still runs in "make test-all".
-func skipIfShort(t *testing.T, reason string) {
+// skipIfShort keeps a test out of "make test" because it builds a binary or takes more than two seconds. "make test-all" runs it.
+func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("not in the fast suite: " + reason)
+		t.Skip("not in the fast suite")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 )
 
 func TestAnyNodeTellsHowTheClusterIs(t *testing.T) {
+	skipIfShort(t)
 	nodes := startCluster(t)
 	dead := createQueue(t, nodes[0].client(), "dead")
 	send(t, nodes[0].client(), dead, "letter")

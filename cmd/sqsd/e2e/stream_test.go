@@ -47,6 +47,7 @@ func runScripts(t *testing.T, scripts map[string]string, env ...string) {
 }
 
 func TestCommandsWriteToStreamsAndThroughSymlinks(t *testing.T) {
+	skipIfShort(t)
 	file := savedQueues(t)
 	running := start(t, "--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "1")
 	stopped := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "1")

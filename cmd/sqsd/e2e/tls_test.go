@@ -135,6 +135,7 @@ func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
 
 // The steps are those of docs/operations.md.
 func TestAllCertificatesAreReplacedWithoutAFailedCall(t *testing.T) {
+	skipIfShort(t)
 	before, after := newAuthority(t), newAuthority(t)
 	m, certs := newMembership(t, 4), t.TempDir() // all nodes have the same ones
 	must(t, os.CopyFS(certs, os.DirFS(filepath.Join(before, "node"))))

@@ -85,7 +85,7 @@ func TestAfterAnUpgradeEverySettingIsRead(t *testing.T) {
 		t.Setenv("SQSD_NONE", "x") // shows that a server complains
 		for _, line := range commandLine(t, r.do, "sqsd") {
 			setting, ours := strings.CutPrefix(line, "sqsd --")
-			if !ours {
+			if !ours || setting == "help" || setting == "version" {
 				continue
 			}
 			name, value, _ := strings.Cut(setting, "=")

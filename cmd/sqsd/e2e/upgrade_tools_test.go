@@ -18,7 +18,7 @@ import (
 
 // TestAfterAnUpgradeTheToolsStillWork holds what CI scripts rely on in sqssim and sqsbench.
 func TestAfterAnUpgradeTheToolsStillWork(t *testing.T) {
-	skipIfShort(t, "builds sqssim and sqsbench")
+	skipIfShort(t)
 	now := t.TempDir()
 	must(t, buildCommands("../../..", now, "sqssim", "sqsbench"))
 	eachRelease(t, func(t *testing.T, r *release) {

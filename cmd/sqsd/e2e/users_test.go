@@ -69,6 +69,7 @@ func (p *process) refuses(t *testing.T, k pair, code string) {
 }
 
 func TestAKeysLastUseIsKnownWhicheverNodeWasCalled(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	var nodes []*process
 	begin := func(id int) *process {
@@ -104,6 +105,7 @@ func TestAKeysLastUseIsKnownWhicheverNodeWasCalled(t *testing.T) {
 }
 
 func TestAKeyIsGoodAtEveryNodeFromItsAnswerOnUntilItIsRevoked(t *testing.T) {
+	skipIfShort(t)
 	m := newMembership(t, 3)
 	var nodes []*process
 	startAll := func() {
@@ -146,6 +148,7 @@ func TestAKeyIsGoodAtEveryNodeFromItsAnswerOnUntilItIsRevoked(t *testing.T) {
 }
 
 func TestWhatAUserMayDoChangesAtAllNodesAtOnce(t *testing.T) {
+	skipIfShort(t)
 	nodes, admin, queue := startUsers(t)
 	nodes[0].users(t, "user add shop")
 	k := nodes[0].makeKey(t, "key create shop")
@@ -175,6 +178,7 @@ func TestWhatAUserMayDoChangesAtAllNodesAtOnce(t *testing.T) {
 }
 
 func TestAReceiveThatWaitsGetsNothingOnceItsKeyIsRevoked(t *testing.T) {
+	skipIfShort(t)
 	nodes, admin, queue := startUsers(t)
 	nodes[0].users(t, "user add worker")
 	nodes[0].users(t, "user policy worker consumer")
@@ -213,6 +217,7 @@ func eventually(t *testing.T, is func() bool) {
 }
 
 func TestAKeyCanEndByItself(t *testing.T) {
+	skipIfShort(t)
 	nodes, _, queue := startUsers(t)
 	nodes[0].users(t, "user add ci")
 	nodes[0].users(t, "user policy ci producer")
@@ -259,6 +264,7 @@ func TestAServerThatNobodyCanCallSaysHowToMakeTheFirstKey(t *testing.T) {
 }
 
 func TestUsersComeIntoANewClusterWithTheKeysThatTheyHad(t *testing.T) {
+	skipIfShort(t)
 	old, admin, _ := startUsers(t)
 	file := filepath.Join(t.TempDir(), "users.json")
 	old[1].users(t, "user add gone")

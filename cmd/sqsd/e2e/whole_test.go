@@ -16,6 +16,7 @@ import (
 
 // Each of five nodes has a part of the shards, and shows the whole cluster.
 func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
+	skipIfShort(t)
 	const queues = 20
 	m, nodes := startPlaced(t, 5, 5, "--admin-listen", "127.0.0.1:0")
 	for i := range queues {

@@ -57,6 +57,9 @@ func (f *smallFile) Write(p []byte) (int, error) {
 }
 
 func TestWhatMakesRoomDoesNotFillTheDisk(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compacts a large store")
+	}
 	const messages, size, room = 200_000, 400, 16 << 20
 	fs := &smallFS{MemFS: vfs.NewMem()}
 	const plenty = 1 << 40

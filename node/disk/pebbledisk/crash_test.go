@@ -27,9 +27,13 @@ var (
 // little different.
 
 func TestACrashLeavesAPrefixThatHoldsWhatWasSynced(t *testing.T) {
+	seeds := *crashSeeds
+	if testing.Short() {
+		seeds /= 10
+	}
 	var found atomic.Int64
 	t.Run("histories", func(t *testing.T) {
-		for seed := *crashFrom; seed < *crashFrom+*crashSeeds; seed++ {
+		for seed := *crashFrom; seed < *crashFrom+seeds; seed++ {
 			t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 				t.Parallel()
 				h := newCrashHistory(t, seed)
@@ -45,7 +49,7 @@ func TestACrashLeavesAPrefixThatHoldsWhatWasSynced(t *testing.T) {
 			})
 		}
 	})
-	if found.Load() == 0 && *crashSeeds >= 10 {
+	if found.Load() == 0 && seeds >= 10 {
 		t.Error("no flipped bit was found at all")
 	}
 }

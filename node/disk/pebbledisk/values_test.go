@@ -33,6 +33,9 @@ func TestValuesAreNotWrittenAnewWithoutRoomForThem(t *testing.T) {
 
 // Small values are in the tables, and a few deletions anywhere can have most tables written anew.
 func TestTablesAreWrittenAnewInPartsThatFit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compacts a large store")
+	}
 	const size, total, memTable = 400, 64 << 20, 1 << 20
 	fs := &smallFS{MemFS: vfs.NewMem()}
 	fs.free.Store(total)

@@ -1,0 +1,46 @@
+package repair
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/disk"
+)
+
+// newDataDir returns a data directory whose state store is flagged as corrupt.
+func newDataDir(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(dir, stateDir), 0o700), Schedule(dir, errors.New("bad checksum"))); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestARepairWithoutSpaceStaysScheduled(t *testing.T) {
+	dir := newDataDir(t)
+	if _, err := Run(dir, node.Config{}, 0); !errors.Is(err, disk.ErrNoSpace) {
+		t.Errorf("the repair returned %v, want %v", err, disk.ErrNoSpace)
+	}
+	if read(filepath.Join(dir, stateDir)) == nil {
+		t.Error("the state store is no longer flagged")
+	}
+}
+
+func TestARepairThatCrashedBetweenItsRenamesIsCompleted(t *testing.T) {
+	dir := newDataDir(t)
+	state := filepath.Join(dir, stateDir)
+	if err := errors.Join(os.Mkdir(filepath.Join(dir, newDir), 0o700), os.Rename(state, filepath.Join(dir, damagedDir))); err != nil {
+		t.Fatal(err)
+	}
+	result, err := Run(dir, node.Config{}, 0)
+	if err != nil || result == nil || result.Reason != "bad checksum" {
+		t.Errorf("the repair returned %+v, %v, want the report of the old store", result, err)
+	}
+	if !exists(state) || read(state) != nil {
+		t.Error("the rebuilt state store is not in place")
+	}
+}

@@ -1,0 +1,52 @@
+//go:build unix
+
+package systemd
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAStoredListenerReachesSystemdAndStaysNonBlocking(t *testing.T) {
+	dir, err := os.MkdirTemp("", "") // t.TempDir can exceed the length limit of a socket path
+	must(t, err)
+	defer os.RemoveAll(dir)
+	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(dir, "notify")})
+	must(t, err)
+	defer manager.Close()
+	t.Setenv("NOTIFY_SOCKET", manager.LocalAddr().String())
+	t.Setenv("FDSTORE", "1")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer listener.Close()
+
+	must(t, StoreListener("host:1", listener))
+
+	state, control := make([]byte, 100), make([]byte, 100)
+	n, controlBytes, _, _, err := manager.ReadMsgUnix(state, control)
+	must(t, err)
+	if want := "FDSTORE=1\nFDNAME=listen-host_1"; string(state[:n]) != want {
+		t.Errorf("systemd received %q, want %q", state[:n], want)
+	}
+	messages, err := syscall.ParseSocketControlMessage(control[:controlBytes])
+	must(t, err)
+	fds, err := syscall.ParseUnixRights(&messages[0])
+	must(t, err)
+	defer syscall.Close(fds[0])
+	// The received descriptor shares its flags with the listener.
+	if flags, err := unix.FcntlInt(uintptr(fds[0]), unix.F_GETFL, 0); err != nil || flags&unix.O_NONBLOCK == 0 {
+		t.Errorf("the listener is in blocking mode: flags %#x, %v", flags, err)
+	}
+}

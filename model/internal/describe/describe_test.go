@@ -1,0 +1,21 @@
+package describe
+
+import (
+	"testing"
+
+	"sqsd/wire"
+)
+
+func TestReceivesWithDifferentEffectsHaveDifferentTexts(t *testing.T) {
+	seen := map[string]bool{}
+	for _, r := range []*wire.ReceiveMessageRequest{
+		{}, {QueueRef: wire.QueueRef{Name: "q"}}, {MaxNumberOfMessages: wire.Int(1)}, {VisibilityTimeout: wire.Int(0)},
+		{VisibilityTimeout: wire.Int(1)}, {WaitTimeSeconds: wire.Int(0)}, {ReceiveRequestAttemptID: "1"},
+	} {
+		text := Request(r)
+		if seen[text] {
+			t.Errorf("two different requests are both %q", text)
+		}
+		seen[text] = true
+	}
+}
