@@ -34,11 +34,11 @@ type Checker string
 
 // The checkers. The values appear in the output of sqssim.
 const (
-	ByReplay     Checker = "replay"  // package spec
-	ByInvariants Checker = "answers" // package invariants
-	BySearch     Checker = "search"  // package linearize
-	ByMonitor    Checker = "watch"   // the simulator, during the run
-	ByFinalCheck Checker = "result"  // the simulator, after the run
+	ByReplay     Checker = "replay"     // package spec
+	ByInvariants Checker = "invariants" // package invariants
+	BySearch     Checker = "search"     // package linearize
+	ByMonitor    Checker = "monitor"    // the simulator, during the run
+	ByFinalCheck Checker = "final"      // the simulator, after the run
 )
 
 // Location is a position in a shard's log, or a whole shard.

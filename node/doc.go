@@ -40,7 +40,7 @@
 //
 // # Terms
 //
-//   - Replicated time is the state machine's clock. Only log entries advance it; a tick command does nothing else. Raft's ticks
+//   - Queue time is the state machine's replicated clock. Only log entries advance it; a tick command does nothing else. Raft's ticks
 //     (Config.Tick) are unrelated.
 //   - An incarnation is one run of a node, numbered durably. A boot is a random nonce that a replica draws when it opens.
 //   - A generation is one version of a shard's state on disk. Each incoming snapshot is written into a new one.

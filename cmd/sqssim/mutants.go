@@ -66,7 +66,7 @@ func runMutants(args []string) (bool, error) {
 	if err := h.build(all); err != nil {
 		return false, err
 	}
-	fmt.Printf("%-42s %6s %-6s %-8s %8s %-s  %s\n", "mutant", "seeds", "breaks", "found by", "seconds", h.columns(nil), "violation")
+	fmt.Printf("%-42s %6s %-6s %-10s %8s %-s  %s\n", "mutant", "seeds", "breaks", "found by", "seconds", h.columns(nil), "violation")
 	return h.sum(h.tryAll(all)), nil
 }
 
@@ -150,11 +150,11 @@ func (h *mutationTest) row(c *catch) string {
 	case c.err != nil:
 		return fmt.Sprintf("%-42s FAILED: %v", m.Name, c.err)
 	case c.seed == 0:
-		return fmt.Sprintf("%-42s %6s %-6s %-8s %8.1f  SURVIVED: %s", m.Name, "-", "-", "-", c.took.Seconds(),
+		return fmt.Sprintf("%-42s %6s %-6s %-10s %8.1f  SURVIVED: %s", m.Name, "-", "-", "-", c.took.Seconds(),
 			m.Description)
 	}
 	seen, _, _ := strings.Cut(c.text, "\n")
-	row := fmt.Sprintf("%-42s %6d %-6s %-8s %8.1f %s  %s", m.Name, c.seed, c.guarantee, c.check, c.took.Seconds(),
+	row := fmt.Sprintf("%-42s %6d %-6s %-10s %8.1f %s  %s", m.Name, c.seed, c.guarantee, c.check, c.took.Seconds(),
 		h.columns(c), seen)
 	if c.page != "" {
 		row += fmt.Sprintf("\n%47s page: %s", "", c.page)
