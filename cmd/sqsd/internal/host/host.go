@@ -22,7 +22,7 @@ import (
 type Config struct {
 	// Replica is the configuration of every replica; Shard is filled in.
 	Replica node.Config
-	// Loops is the number of event loops, capped at the initial number of shards.
+	// Loops is the number of event loops. Shards are assigned to them in turn, including shards that a split adds.
 	Loops int
 	// MoveRate limits the snapshot bytes per second that all replicas together send; 0 means no limit.
 	MoveRate int
@@ -75,7 +75,7 @@ func Start(cfg Config) (*Host, error) {
 	h.sizes.known = map[node.ShardID]size{}
 	h.replicas.Store(&[]*member{})
 	start := time.Now()
-	for range max(1, min(cfg.Loops, cfg.Replica.Shards)) {
+	for range max(1, cfg.Loops) {
 		h.loops = append(h.loops, newLoop(start, cfg.Peers))
 	}
 	log := cfg.Disk.Shard(func(func()) {}).Log
@@ -115,6 +115,9 @@ func (h *Host) open(shard node.ShardID, cfg node.Config) (*member, error) {
 // members are the replicas, by shard.
 func (h *Host) members() []*member { return *h.replicas.Load() }
 
+// loopsOf returns the loops that run the given replicas. The others are idle, and waking them would only cost time.
+func (h *Host) loopsOf(members []*member) []*loop { return h.loops[:min(len(h.loops), len(members))] }
+
 // AddShards opens the replicas of shards that were added by splits. bootstrap lists the initial members of each such shard.
 func (h *Host) AddShards(bootstrap [][]node.NodeID) error {
 	h.adding.Lock()
@@ -139,8 +142,9 @@ func (h *Host) AddShards(bootstrap [][]node.NodeID) error {
 
 // Deliver passes frames from a peer to the replicas. It drops frames for unknown shards.
 func (h *Host) Deliver(from node.NodeID, frames []transport.Frame) {
-	for _, l := range h.loops {
-		l.deliver(from, frames, h.members())
+	members := h.members()
+	for _, l := range h.loopsOf(members) {
+		l.deliver(from, frames, members)
 	}
 }
 
@@ -269,7 +273,8 @@ func Ask[T any](h *Host, shards []node.ShardID, question func(*node.Replica) T) 
 	defer cancel()
 	all := make([]T, len(shards))
 	members, answers := h.members(), make(chan struct{}, len(h.loops))
-	for _, l := range h.loops {
+	loops := h.loopsOf(members)
+	for _, l := range loops {
 		l.post(event{look: func() {
 			for i, shard := range shards {
 				if m := members[shard]; m.loop == l {
@@ -280,7 +285,7 @@ func Ask[T any](h *Host, shards []node.ShardID, question func(*node.Replica) T) 
 			answers <- struct{}{}
 		}})
 	}
-	for range h.loops {
+	for range loops {
 		select {
 		case <-answers:
 		case <-h.failed:

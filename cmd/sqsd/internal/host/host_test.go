@@ -307,3 +307,16 @@ func TestTotalsSayHowLargeShardsAre(t *testing.T) {
 		t.Errorf("the shard of a message of 400 kB, which can be compressed to half of that, has %d bytes", has)
 	}
 }
+
+func TestAnAddedShardRunsOnAnIdleLoop(t *testing.T) {
+	n := startNode(t, 1)
+	if err := n.AddShards([][]node.NodeID{{1}}); err != nil {
+		t.Fatal(err)
+	}
+	if all := n.members(); all[0].loop == all[1].loop {
+		t.Error("both shards run on one of the two loops")
+	}
+	if all, err := n.Status(); err != nil || len(all) != 2 || all[1].Shard != 1 {
+		t.Errorf("the status is %+v, %v, want both shards", all, err)
+	}
+}
