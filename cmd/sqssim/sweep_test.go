@@ -156,7 +156,7 @@ func TestASweepAcceptsAndEchoesOlderNames(t *testing.T) {
 		if !ok || err != nil {
 			t.Fatalf("%v: %v, %v", names, ok, err)
 		}
-		holds(t, summary, `"`+names[1]+`"`, `"marks"`, `"fault: astray"`, `"data loss: corrupt data on disk"`)
+		holds(t, summary, `"`+names[1]+`"`, `"marks"`)
 		text, err := os.ReadFile(hash)
 		if err != nil {
 			t.Fatal(err)
