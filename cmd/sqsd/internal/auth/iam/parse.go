@@ -33,7 +33,7 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 		return nil, fmt.Errorf("invalid policy document: %w", err)
 	}
 	if !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, d.Version) {
-		return nil, fmt.Errorf("Version must be 2012-10-17, not %s", d.Version)
+		return nil, fmt.Errorf("the Version must be 2012-10-17, not %s", d.Version)
 	}
 	if len(d.Statement) == 0 {
 		return nil, errors.New("the policy has no statement")
