@@ -16,7 +16,7 @@ type operator struct {
 	world      *World
 	random     random
 	tasks      []memberTask      // that are waiting
-	members    []node.NodeID     // when the change under way is complete
+	members    []node.NodeID     // once the current change is complete
 	steps      []shardChange     // that are left of it
 	away       node.NodeID       // who leaves shards and comes back; 0 if nobody does
 	ids        [][]node.MemberID // by shard and node: the member that it is when the steps are done, or would be

@@ -130,7 +130,7 @@ func (p *rebalancer) next() {
 		}
 		change, ok := controller.NextChange(r, now, p.away(at), w.plan.cluster.placement.replaceAfter)
 		last := p.latest
-		if last.Kind == node.RemoveMember && p.stays(last.Member.Node()) && !p.ending && o.random.chance(20) { // somebody wants it back at once
+		if last.Kind == node.RemoveMember && p.stays(last.Member.Node()) && !p.ending && o.random.chance(20) { // the operator re-adds it at once
 			last.Kind, last.Member = node.AddMember, last.Member.Next()
 			change, ok = last, true
 		}

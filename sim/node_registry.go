@@ -101,7 +101,7 @@ func (p *rebalancer) join(address string) {
 		return changed
 	}, func(_ *controller.Registry, err error) {
 		if errors.Is(err, controller.ErrConflict) {
-			w.probe("record of nodes: another change was faster")
+			w.probe("node registry: conflicting update")
 		}
 		if err != nil || number == 0 {
 			again()

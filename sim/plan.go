@@ -30,7 +30,7 @@ type Plan struct {
 	faultFree bool          // nothing goes wrong between nodes: promptness is checked throughout
 	batching  time.Duration // how long a node collects events at most before it advances
 	Chaos     time.Duration // how long clients work while things go wrong
-	settle    time.Duration // how long they go on after everything has healed
+	settle    time.Duration // how long they continue after everything has healed
 	core      []node.NodeID // the majority whose faults end first; empty if all end together
 	quiet     time.Duration // how long nothing happens then, so that messages expire
 	backups   time.Duration // mean time between two backups; 0 for none

@@ -74,7 +74,7 @@ type World struct {
 	advancing      replicaID        // the replica that is working now
 	work           work             // of all replicas so far
 	readings       []model.Reading  // what operators saw
-	archives       []model.Backup   // of complete backups, and of whole states that were made anew
+	archives       []model.Backup   // of complete backups, and of intact states that were rebuilt
 	repairs        []model.Repair
 	round          round         // of the replica that is working now
 	otherResult    *model.Commit // what the second replica made of a command, if it differs

@@ -42,7 +42,7 @@ func (d *Disk) wait() {
 	}
 }
 
-// SetFree takes space away, as a file of somebody else does, so that so many bytes are free just now. A negative number gives it back.
+// SetFree consumes space, as another process would, until the given number of bytes is free. A negative number releases it.
 func (d *Disk) SetFree(free int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 // least.
 type messageState struct {
 	sent bool
-	// deleted says that the last handle that clients know was used for a delete. That had no effect if somebody without a response
+	// deleted says that the last handle that clients know was used for a delete. That had no effect if a client without a response
 	// had received the message in between.
 	deleted     bool
 	gone        bool   // purged, or its queue was deleted
@@ -65,7 +65,7 @@ func (s *messageState) receive(in *invariants.Event) bool {
 		return s.sent && !s.gone && !s.deleted
 	}
 	fresh := s.count + 1
-	missed := in.Count > fresh || in.Count == 0 && in.Unseen // somebody without a response has received it
+	missed := in.Count > fresh || in.Count == 0 && in.Unseen // a client that got no response has received it
 	if in.MayReturn {                                        // it may have been in another queue meanwhile
 		s.gone, s.queueGone = false, false
 	}

@@ -42,7 +42,7 @@ func (s *Spec) nextDue(until wire.Time) (next *queueState) {
 	return next
 }
 
-// due is when a message may expire next, the delay of one in a FIFO queue may end, a task goes on, or one that it waits for becomes
+// due is when a message may expire next, the delay of one in a FIFO queue may end, a task continues, or one that it waits for becomes
 // visible.
 func (q *queueState) due(now wire.Time) wire.Time {
 	due := never

@@ -83,7 +83,7 @@ type Identity struct {
 	peers           map[topology.NodeID]*knownPeer // the peers that it has met
 	addresses       AddressBook                    // of other nodes
 	fenced          error                          // why this node must never run on this data again
-	saving          int                            // writes under way
+	saving          int                            // writes in progress
 	durable         bool                           // the present incarnation is durable
 	durablyAdmitted bool                           // admitted is durable
 }

@@ -115,7 +115,7 @@ func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Resu
 	return Result{Response: &wire.ReceiveMessageResponse{}}
 }
 
-// receiveResult returns the messages, if somebody waits for them.
+// receiveResult returns the messages, if a caller is waiting for them.
 func (m *Machine) receiveResult(q *queue, taken []*state) Result {
 	answer := &wire.ReceiveMessageResponse{}
 	if m.want && len(taken) > 0 {

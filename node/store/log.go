@@ -32,7 +32,7 @@ type Log struct {
 	cacheBytes int             // the most that it may have
 	trim       uint64          // entries up to here are deleted with the next write; 0 if there are none
 
-	restarting bool // a write that restarts the log behind a snapshot is under way; meanwhile nothing else writes the meta record
+	restarting bool // a write that restarts the log behind a snapshot is in progress; meanwhile nothing else writes the meta record
 
 	// snapshot makes the state's snapshot when raft asks for one.
 	snapshot func() (*raftpb.Snapshot, error)

@@ -32,7 +32,7 @@ type Config struct {
 	Audit    *audit.Log
 }
 
-// Authorizer is a wire.Backend that passes on the requests that policies allow.
+// Authorizer is a wire.Backend that forwards the requests that policies allow.
 type Authorizer struct{ cfg Config }
 
 // New returns an Authorizer.

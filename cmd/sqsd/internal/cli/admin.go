@@ -53,7 +53,7 @@ func (s *session) connect() (*http.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the data directory %w", err)
 	}
-	dirs := []string{own, "/var/lib/sqsd", "sqsd-data"} // of the service, and of somebody who tries it
+	dirs := []string{own, "/var/lib/sqsd", "sqsd-data"} // the service's directory, and the default
 	switch {
 	case s.dataDir != "":
 		dirs = []string{own}

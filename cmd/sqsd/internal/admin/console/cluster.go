@@ -11,7 +11,7 @@ import (
 // clusterPage shows nodes and shards.
 type clusterPage struct {
 	Nodes     []nodeRow
-	Moves     []node.ReplicaMove // under way
+	Moves     []node.ReplicaMove // in progress
 	Shards    []shardRow
 	MayChange bool   // whoever looks at it
 	Address   string // where a new node finds this one; empty if it is alone

@@ -26,7 +26,7 @@ type Listener struct {
 	open                           atomic.Int64 // connections
 
 	mu          sync.Mutex
-	idleUnknown list.List // connections without a request under way whose clients are not known, the one that is idle longest first
+	idleUnknown list.List // idle connections of unauthenticated clients, longest idle first
 	idle        list.List // the same of known clients
 }
 

@@ -78,7 +78,7 @@ type Reconciler struct {
 	cfg      Config
 	began    time.Time
 	mu       sync.Mutex
-	asks     map[uint64]chan response // requests under way, by id
+	asks     map[uint64]chan response // requests in flight, by id
 	registry *controller.Registry     // see known
 	opened   int                      // shards to which queues may go, as enabled by this controller
 }

@@ -57,7 +57,7 @@ type response struct {
 	Node node.NodeID `json:"node,omitzero"`
 	// Member is the member that the node is by now, if the request meant an earlier one.
 	Member node.MemberID `json:"member,omitzero"`
-	// Since says to somebody who has just begun to ask which version the node registry has.
+	// Since tells a new requester the current version of the node registry.
 	Since uint64           `json:"since,omitzero"`
 	Self  *controller.Self `json:"self,omitzero"`
 	Text  string           `json:"text"`

@@ -52,7 +52,7 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	if errors.Is(err, errOtherNode) {
-		logger.Debug("rejected a peer connection", "error", err) // the peer says so, and may go on trying
+		logger.Debug("rejected a peer connection", "error", err) // the peer logs it, and may keep retrying
 		return
 	}
 	if isExpired(err) {
