@@ -54,7 +54,7 @@ func (r *round) applied(cmd wire.Request, result queue.Result, format node.Forma
 }
 
 // beginnings counts the messages that commands may have changed at one time. What began together is due together, in the same
-// shard or in the one to which its queue goes. Time may stand still for many entries, behind a leader whose clock was ahead.
+// shard or in the one to which its queue goes. Time may not advance for many entries, behind a leader whose clock was ahead.
 type beginnings struct {
 	latest []int // at the time of the latest entry, by shard
 	most   int

@@ -153,8 +153,8 @@ func (s *splits) noteCommand(cmd wire.Request, result queue.Result) {
 	}
 }
 
-// checkStill is called when a replica has advanced. Nothing may go on in a queue that stands still. It does so only for a
-// moment, so that nobody else would notice.
+// checkStill runs after a replica has advanced. A queue that is frozen for a cutover must not change, and the freeze is too brief for
+// the periodic checks to see it.
 func (s *splits) checkStill(p *process, shard int) {
 	if s.still && slices.Contains(s.world.sound(), p) {
 		if err := p.members[shard].replica.Check(); err != nil {
