@@ -14,16 +14,27 @@ import (
 var (
 	simulated = []string{"model", "sim", "node"}
 	exempt    = []string{
-		"model/internal/modeltest", "node/disk/pebbledisk", "node/disk/disktest", "node/codec/codectest", "sim/mutants", "sim/explain",
+		"model/internal/modeltest", "node/disk/pebbledisk", "node/disk/disktest", "node/codec/codectest", "node/task/goroutine",
+		"sim/mutants", "sim/explain",
 	}
 )
 
 // forbiddenImports are packages without a place in deterministic code.
-var forbiddenImports = []string{"os", "os/exec", "os/signal", "net", "net/http", "sync", "sync/atomic", "hash/maphash",
-	"math/rand", "log", "log/slog", "testing"}
+var forbiddenImports = []string{"os", "os/exec", "os/signal", "net/http", "hash/maphash", "math/rand", "log", "testing"}
+
+// restricted are packages of which deterministic code may use only these names. A lock never blocks in the simulator, because no task
+// waits while it holds one. Contexts are derived through a task.Runtime, which wakes the tasks that wait on them.
+var restricted = map[string][]string{
+	"net":     {"SplitHostPort", "JoinHostPort"},
+	"sync":    {"Mutex", "RWMutex"},
+	"context": {"Context", "CancelFunc", "CancelCauseFunc", "Background", "Cause", "Canceled", "DeadlineExceeded"},
+}
 
 // seededReader is the one file that may touch crypto/rand: it puts a seeded reader in its place.
 const seededReader = "sim/run_seed.go"
+
+// simulatedRuntime is the one file that may derive contexts: it implements task.Runtime.
+const simulatedRuntime = "sim/node_runtime.go"
 
 // clocks are the functions of package time that read or wait for the wall clock.
 var clocks = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"}
@@ -132,7 +143,15 @@ func (s *source) packageOf(selector *ast.SelectorExpr) string {
 
 func (s *source) forbiddenUse(selector *ast.SelectorExpr) string {
 	name := selector.Sel.Name
-	switch s.packageOf(selector) {
+	pkg := s.packageOf(selector)
+	if allowed, is := restricted[pkg]; is && !slices.Contains(allowed, name) && !strings.HasSuffix(filepath.ToSlash(s.fset.Position(selector.Pos()).Filename), simulatedRuntime) {
+		return pkg + "." + name
+	}
+	switch pkg {
+	case "io":
+		if name == "Pipe" {
+			return "io.Pipe"
+		}
 	case "time":
 		if slices.Contains(clocks, name) {
 			return "time." + name

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
-	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/node/cluster"
 )
 
 // trusted restricts a route to clients that may read messages. With authentication on, being local is not enough, because any OS user

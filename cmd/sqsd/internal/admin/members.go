@@ -10,8 +10,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/cluster/membership"
+	"sqsd/node/cluster"
 	"sqsd/node/controller"
 	"sqsd/wire"
 )

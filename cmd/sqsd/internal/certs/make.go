@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/node/cluster"
 )
 
 const (
@@ -69,7 +69,7 @@ func NewNode(dir string, hosts []string, now time.Time) (made string, err error)
 		node.NotAfter = authority.Leaf.NotAfter
 	}
 	for _, host := range hosts {
-		host = value.Host(host)
+		host = cluster.CanonicalHost(host)
 		if ip := net.ParseIP(host); ip != nil {
 			node.IPAddresses = append(node.IPAddresses, ip)
 		} else if hostPattern.MatchString(host) {

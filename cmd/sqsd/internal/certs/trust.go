@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/cluster"
+	"sqsd/node/cluster"
 )
 
 // maxCABytes limits the size of a CA file. A system bundle has about 200 KB.

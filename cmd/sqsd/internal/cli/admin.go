@@ -22,9 +22,9 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/node/cluster"
 )
 
 const (

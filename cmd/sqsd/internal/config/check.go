@@ -9,8 +9,7 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/cluster"
-	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/node/cluster"
 	"sqsd/wire"
 )
 
@@ -69,7 +68,7 @@ func (s *Settings) checkListen() error {
 // findSelf decides from this node's address whether it is a bootstrap member or a joining node, so all nodes can share one configuration.
 func (s *Settings) findSelf() {
 	for id, address := range s.Peers {
-		if s.Node == 0 && value.SameAddress(address, s.Address) {
+		if s.Node == 0 && cluster.SameAddress(address, s.Address) {
 			s.Node = id
 		}
 	}

@@ -13,11 +13,11 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/console"
 	"sqsd/cmd/sqsd/internal/api"
 	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/server"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/wire"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/disk/pebbledisk"
 )
 

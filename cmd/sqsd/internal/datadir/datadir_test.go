@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 )
 
 func TestANewDataDirectoryIsItsUsersOnly(t *testing.T) {

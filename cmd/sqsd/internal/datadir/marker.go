@@ -8,8 +8,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 )
 
 const (

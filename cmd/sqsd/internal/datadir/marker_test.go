@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/cluster/membership"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/identity"
 )
 

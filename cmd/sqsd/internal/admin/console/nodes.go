@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/wire"
 )
 

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
+	"sqsd/node/cluster"
 )
 
 // Network reaches the other nodes.

@@ -17,10 +17,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/cmd/sqsd/internal/backup"
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/identity"
 	"sqsd/node/queue"

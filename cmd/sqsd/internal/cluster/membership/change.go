@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"slices"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 )
 
 // Changes maps the operations on a node to their names in the audit log.

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/controller"
 )
 

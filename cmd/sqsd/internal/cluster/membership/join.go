@@ -11,9 +11,9 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
+	"sqsd/node/cluster"
 )
 
 // JoinRequest is the request of a node that needs an ID in a cluster.

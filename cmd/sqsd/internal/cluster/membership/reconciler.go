@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
 	"sqsd/wire"

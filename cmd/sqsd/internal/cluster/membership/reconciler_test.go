@@ -14,9 +14,9 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
 	"sqsd/wire"

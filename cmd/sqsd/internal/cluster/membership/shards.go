@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
 	"sqsd/wire"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/controller"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/controller"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 )
 
 // follow keeps a sender for each peer of which an address is known. It is called whenever that may have changed.

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/identity"
 )
 

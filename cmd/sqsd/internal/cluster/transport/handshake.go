@@ -8,8 +8,8 @@ import (
 	"io"
 	"os"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/codec"
 	"sqsd/node/identity"
 )

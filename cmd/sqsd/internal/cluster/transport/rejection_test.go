@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/identity"
 )
 

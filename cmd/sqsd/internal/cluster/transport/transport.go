@@ -11,8 +11,8 @@ import (
 
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/identity"
 )
 

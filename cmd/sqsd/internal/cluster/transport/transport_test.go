@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/identity"
 )
 

@@ -3,32 +3,10 @@ package value
 import (
 	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
 )
-
-// Host returns the canonical form of a host name or IP address.
-func Host(text string) string {
-	text = strings.TrimSuffix(strings.ToLower(strings.Trim(text, "[]")), ".")
-	if ip, err := netip.ParseAddr(text); err == nil {
-		return ip.Unmap().String()
-	}
-	return text
-}
-
-// SameAddress reports whether two host:port addresses have the same canonical form.
-func SameAddress(a, b string) bool { return address(a) == address(b) }
-
-func address(text string) string {
-	host, port, err := net.SplitHostPort(text)
-	if err != nil {
-		return text
-	}
-	return net.JoinHostPort(Host(host), strings.TrimLeft(port, "0"))
-}
 
 // URL parses a server's URL. It lowercases the host and strips leading zeros from the port.
 func URL(text string) (*url.URL, error) {

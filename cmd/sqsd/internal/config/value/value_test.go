@@ -77,17 +77,6 @@ func TestSizesThatMayMeanTwoThingsAreRefused(t *testing.T) {
 	}
 }
 
-func TestAddressesAreTheSameHoweverTheyAreWritten(t *testing.T) {
-	for _, other := range []string{"A.example.org:9325", "a.example.org.:9325", "a.example.org:09325"} {
-		if !SameAddress("a.example.org:9325", other) {
-			t.Errorf("%s is another one", other)
-		}
-	}
-	if !SameAddress("[::1]:1", "[0:0:0:0:0:0:0:1]:1") || SameAddress("a:1", "a:2") || SameAddress("a:1", "b:1") {
-		t.Error("addresses are mixed up")
-	}
-}
-
 func TestSitesAreNamedAsBrowsersDo(t *testing.T) {
 	for text, want := range map[string]string{
 		"http://localhost:3000": "http://localhost:3000", "HTTPS://App.Example.org:443/": "https://app.example.org", "http://a:80": "http://a",

@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/cmd/sqsd/internal/backup"
-	"sqsd/cmd/sqsd/internal/cluster"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"

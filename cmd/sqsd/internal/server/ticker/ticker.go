@@ -5,16 +5,12 @@ package ticker
 import (
 	"context"
 	"time"
+
+	"sqsd/node/task"
+	"sqsd/node/task/goroutine"
 )
 
-// Wait sleeps for about one period, until the wall clock reaches a multiple of it, so the wakeups of different nodes coincide too. It
-// returns false if ctx ends first.
+// Wait is [task.Pause] for code outside the simulator.
 func Wait(ctx context.Context, period time.Duration) bool {
-	now := time.Now()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(now.Add(period).Round(period).Sub(now)):
-		return true
-	}
+	return task.Pause(ctx, goroutine.Runtime{}, period)
 }

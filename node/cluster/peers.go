@@ -4,15 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 
-	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node"
-	"sqsd/node/identity"
 )
 
 // Peers maps node IDs to peer addresses. It says nothing about membership, which each shard replicates.
@@ -38,7 +34,7 @@ func ParsePeers(list string) (Peers, error) {
 			return nil, fmt.Errorf("address %q of node %d %w", address, id, err)
 		}
 		for _, other := range peers.IDs() {
-			if other == id || value.SameAddress(peers[other], address) {
+			if other == id || SameAddress(peers[other], address) {
 				return nil, fmt.Errorf("%q and %d=%s: IDs and addresses must be unique", entry, other, peers[other])
 			}
 		}
@@ -48,37 +44,6 @@ func ParsePeers(list string) (Peers, error) {
 		return nil, fmt.Errorf("%d nodes are too many: a cluster has at most %d", len(peers), MaxNodes)
 	}
 	return peers, nil
-}
-
-// CheckAddress returns an error unless address is a host:port that peers can dial.
-func CheckAddress(address string) error {
-	host, port, err := net.SplitHostPort(address)
-	if n, numeric := strconv.ParseUint(port, 10, 16); err != nil || numeric != nil || n == 0 || host == "" {
-		return errors.New("must be host:port")
-	}
-	if len(address) > identity.MaxAddress || strings.ContainsAny(host, " /,=") {
-		return errors.New("has an invalid host name")
-	}
-	return nil
-}
-
-// IsLoopback reports whether host always refers to the local machine.
-func IsLoopback(host string) bool {
-	host = strings.ToLower(host)
-	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	return err == nil && ip.Unmap().IsLoopback() || host == "localhost" || strings.HasSuffix(host, ".localhost")
-}
-
-// ParseAddresses reads "host:port,host:port".
-func ParseAddresses(list string) (all []string, err error) {
-	for address := range strings.SplitSeq(list, ",") {
-		address = strings.TrimSpace(address)
-		if err := CheckAddress(address); err != nil {
-			return nil, fmt.Errorf("%q %w", address, err)
-		}
-		all = append(all, address)
-	}
-	return all, nil
 }
 
 // ParseNode parses a node ID.

@@ -23,3 +23,14 @@ func FuzzParsePeers(f *testing.F) {
 		}
 	})
 }
+
+func TestAddressesAreTheSameHoweverTheyAreWritten(t *testing.T) {
+	for _, other := range []string{"A.example.org:9325", "a.example.org.:9325", "a.example.org:09325"} {
+		if !SameAddress("a.example.org:9325", other) {
+			t.Errorf("%s is another one", other)
+		}
+	}
+	if !SameAddress("[::1]:1", "[0:0:0:0:0:0:0:1]:1") || SameAddress("a:1", "a:2") || SameAddress("a:1", "b:1") {
+		t.Error("addresses are mixed up")
+	}
+}

@@ -1,4 +1,0 @@
-// Package cluster defines cluster IDs, node IDs and peer addresses, and parses them from settings.
-//
-// It has values only: it opens no connections and does not track membership, which the shards replicate. Any sqsd package may import it.
-package cluster
