@@ -29,7 +29,7 @@ type Verdict struct {
 func Check(h *History, disturbed []model.Span, drained int64) Verdict {
 	wrong := wrongStatuses(h.Attempts())
 	report := check.Run(&model.History{
-		Operations: h.Operations(), Tolerance: int64(tolerance), FaultPeriods: disturbed, DrainedAt: drained,
+		Operations: h.Operations(), Tolerance: int64(tolerance), Disturbed: model.During(disturbed...), DrainedAt: drained,
 	})
 	j := Verdict{wrong[:min(maxFailures, len(wrong))], report}
 	stale := staleLists(h.Attempts())

@@ -2,6 +2,7 @@ package model
 
 import (
 	"math"
+	"slices"
 
 	"sqsd/wire"
 )
@@ -65,6 +66,13 @@ type Commit struct {
 // Span is a closed interval of true time in ns.
 type Span struct{ From, To int64 }
 
+// During returns a [History.Disturbed] for faults that concern every queue and node during the given spans.
+func During(spans ...Span) func(o *Operation, from, to int64) bool {
+	return func(_ *Operation, from, to int64) bool {
+		return slices.ContainsFunc(spans, func(s Span) bool { return from <= s.To && s.From <= to })
+	}
+}
+
 // History is everything that one run observed. Only Operations and Config are required; each other field enables further checks.
 type History struct {
 	Operations []Operation
@@ -83,8 +91,9 @@ type History struct {
 	Tolerance int64
 	// LeaderTime bounds a leader's clock at a true time in ns. If it is nil, reads are not checked for staleness.
 	LeaderTime func(at int64) (earliest, latest wire.Time)
-	// FaultPeriods are the periods of faults and of recovery from them, during which long polls may be late.
-	FaultPeriods []Span
+	// Disturbed reports whether a fault that concerns the operation's queue or node, or the recovery from one, could have delayed work on
+	// that queue at some instant of a closed interval of true time. If it is nil, there were no faults.
+	Disturbed func(o *Operation, from, to int64) bool
 	// MaxPollLatency is how long a long poll may take once a message is available, in ns; 0 disables the check.
 	MaxPollLatency int64
 	// DrainedAt is the true time at which all queues were known to be empty. If it is 0, lost messages cannot be detected.

@@ -186,12 +186,7 @@ func (p *Plan) modelConfig() model.Config {
 	l := p.cluster.limits
 	return model.Config{
 		Account: account, Region: region, DeletedQueueWindow: l.DeletedQueueWindow, PurgeWindow: l.PurgeWindow,
-		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch,
-		ShardOf: func(queue string) uint32 { return uint32(node.ShardOf(queue, p.cluster.first())) },
-		NextShard: func(queue string, shard uint32) uint32 {
-			return uint32(node.NextShard(queue, p.cluster.first(), node.ShardID(shard)))
-		},
-		ParentOf: func(shard uint32) uint32 { return uint32(node.ParentOf(node.ShardID(shard), p.cluster.first())) },
+		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch, Sharding: model.Sharding{Initial: p.cluster.first()},
 	}
 }
 

@@ -273,7 +273,7 @@ func (w *World) history() model.History {
 		Config: w.plan.modelConfig(), Tolerance: int64(w.tolerance()), LeaderTime: w.leaderTime, DrainedAt: int64(w.drainedAt),
 	}
 	slices.SortStableFunc(h.Backups, func(a, b model.Backup) int { return slices.CompareFunc(a.Barrier, b.Barrier, comparePositions) })
-	h.FaultPeriods, h.MaxPollLatency = append(w.disturbed(), w.waitsForMoves()...), int64(w.plan.promptness())
+	h.Disturbed, h.MaxPollLatency = model.During(append(w.disturbed(), w.waitsForMoves()...)...), int64(w.plan.promptness())
 	return h
 }
 

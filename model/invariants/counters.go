@@ -35,7 +35,7 @@ func checkCounters(s *index) (vs []*model.Violation) {
 		c := counts[q.name]
 		c.sort()
 		for _, o := range q.reads {
-			if v := c.check(q, s.isTarget(q.name), o, s.h.FaultPeriods); v != nil {
+			if v := c.check(q, s.isTarget(q.name), o, c.lateExpiries(s, q, o)); v != nil {
 				vs = append(vs, v.By(o.ID))
 			}
 		}
@@ -124,8 +124,28 @@ func before(all []int64, at int64) int {
 	return n
 }
 
-// check checks the counters of one read. If open is set, the queue may hold moved messages that no client has seen.
-func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, disturbed []model.Span) *model.Violation {
+// lateExpiries returns how many expired messages a read may still count. Expiry is immediate unless more than one step of it is due at once.
+// That happens after a fault, because replicated time stands still without a leader and then jumps.
+func (c *counterBounds) lateExpiries(s *index, q *queueIndex, o *model.Operation) (late int) {
+	if !s.mayFallBehind(q) {
+		return 0
+	}
+	catchUp := spec.CatchUpTime(&s.h.Config, len(s.messages)) + s.h.Tolerance
+	if !s.disturbed(o, o.Call-catchUp, o.Call) {
+		return 0
+	}
+	for _, at := range slices.Backward(c.expired[:before(c.expired, o.Call)]) {
+		if !s.disturbed(o, at-catchUp-s.h.Tolerance, at) {
+			break
+		}
+		late++
+	}
+	return late
+}
+
+// check checks the counters of one read. If open is set, the queue may hold moved messages that no client has seen. late is the number of
+// expired messages that the read may still count.
+func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, late int) *model.Violation {
 	resp, ok := o.Response.(*wire.GetQueueAttributesResponse)
 	if !ok {
 		return nil
@@ -139,12 +159,6 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, dist
 	total := visible + held + delayed
 	least := before(c.sentAcked, o.Call) - before(c.removable, o.Return+1)
 	most := before(c.sent, o.Return+1) - before(c.removed, o.Call)
-	late := 0
-	for _, d := range disturbed {
-		if d.From <= o.Call && o.Call <= d.To {
-			late = before(c.expired, o.Call) - before(c.expired, d.From)
-		}
-	}
 	if total < least || total > most+late && !open {
 		return violated(model.Linearizable, q.name, "",
 			"the counters report %d visible, %d in flight and %d delayed, but the queue holds between %d and %d messages",

@@ -113,11 +113,13 @@ func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 		model.TrueTime(p.from)).By(p.message.send.ID, o.ID)
 }
 
-// disturbedFrom says that there were faults when an operation began, or between an instant and its response.
+// disturbedFrom reports whether a fault could have delayed an operation when it started, or between an instant and its response.
 func (s *index) disturbedFrom(o *model.Operation, since int64) bool {
-	return slices.ContainsFunc(s.h.FaultPeriods, func(d model.Span) bool {
-		return d.From <= o.Call && o.Call <= d.To || since <= d.To && d.From <= o.Return
-	})
+	return s.disturbed(o, o.Call, o.Call) || s.disturbed(o, since, o.Return)
+}
+
+func (s *index) disturbed(o *model.Operation, from, to int64) bool {
+	return s.h.Disturbed != nil && s.h.Disturbed(o, from, to)
 }
 
 // findVisible finds the periods of all messages. A message of a FIFO queue counts as visible while it is certainly the first of

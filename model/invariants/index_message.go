@@ -42,7 +42,9 @@ func (s *index) addSend(o *model.Operation, queue string, out *wire.NewMessage, 
 		s.addID(m)
 	}
 	s.messages = append(s.messages, m)
-	s.queue(queue).sent++
+	q := s.queue(queue)
+	q.sent++
+	q.sentBytes += len(out.MessageBody)
 	s.addContent(m, out)
 }
 

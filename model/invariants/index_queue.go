@@ -20,7 +20,7 @@ type queueIndex struct {
 	emptyReceives   []*model.Operation // receives that were answered with nothing
 	reads           []*model.Operation // of attributes, answered with success
 	unknownReceives []int64            // calls of receives without a response, which may have taken messages, sorted
-	sent            int                // messages
+	sent, sentBytes int                // messages, and the total size of their bodies
 	received        map[string]struct{}
 	// What the attributes may have been at any time, in ns.
 	visibility, delay, retention, wait bounds
@@ -158,4 +158,9 @@ func (q *queueIndex) endsDelaysLate(c *model.Config) bool {
 // mayWait says that a receive may have been a long poll.
 func (q *queueIndex) mayWait(req *wire.ReceiveMessageRequest) bool {
 	return req.WaitTimeSeconds.Or(0) > 0 || !req.WaitTimeSeconds.Set && q.wait.most > 0
+}
+
+// mayFallBehind reports whether a queue may have held more messages than it expires or delays in one step.
+func (s *index) mayFallBehind(q *queueIndex) bool {
+	return s.isTarget(q.name) || !spec.FitsOneStep(&s.h.Config, q.sent, q.sentBytes)
 }

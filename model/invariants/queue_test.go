@@ -80,7 +80,7 @@ func TestEmptyReceives(t *testing.T) {
 	})
 	disturbed := Case{Calls: also(Completed(2, 3, Poll("q", 5).Got()))}
 	h := disturbed.History()
-	h.FaultPeriods = []model.Span{{From: 2 * 1e9, To: 4 * 1e9}}
+	h.Disturbed = model.During(model.Span{From: 2 * 1e9, To: 4 * 1e9})
 	t.Run("a long poll in a disturbance may end empty", func(t *testing.T) { WantViolation(t, invariants.Check(h), "") })
 }
 

@@ -25,18 +25,18 @@ func (s *Spec) isRedirected(name string) bool {
 	}
 	at, ok := s.deleted[name]
 	isRejected := ok && s.now < at+wire.Time(s.config.DeletedQueueWindow)
-	return s.split.shards > 0 && s.queue(name) == nil && !isRejected && s.config.NextShard(name, s.shard) < s.split.shards
+	return s.split.shards > 0 && s.queue(name) == nil && !isRejected && s.config.Sharding.Next(name, s.shard) < s.split.shards
 }
 
 // shardFor is the shard that a message is sent to for a queue: this one if the queue is here, or nowhere.
 func (s *Spec) shardFor(name string) uint32 {
 	switch {
-	case s.config.ShardOf == nil || s.queue(name) != nil:
+	case s.queue(name) != nil:
 		return s.shard
 	case s.isRedirected(name):
-		return s.config.NextShard(name, s.shard)
+		return s.config.Sharding.Next(name, s.shard)
 	}
-	return s.config.ShardOf(name)
+	return s.config.Sharding.First(name)
 }
 
 func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard }
@@ -61,7 +61,7 @@ func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) 
 			s.split.shards = max(s.split.shards, r.Shards)
 		}
 	case *model.Copy:
-		if s.split.copied == "" && s.queue(r.Name) != nil && s.config.NextShard(r.Name, s.shard) < s.split.shards {
+		if s.split.copied == "" && s.queue(r.Name) != nil && s.config.Sharding.Next(r.Name, s.shard) < s.split.shards {
 			s.split.left++
 			s.split.copied = r.Name
 		}
@@ -106,7 +106,7 @@ func (s *Spec) hasTransfers(q *queueState) bool {
 }
 
 // parent is the shard that queues come from.
-func (s *Spec) parent() *Spec { return s.shards.Spec(s.config.ParentOf(s.shard)) }
+func (s *Spec) parent() *Spec { return s.shards.Spec(s.config.Sharding.Parent(s.shard)) }
 
 func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	got, v := accepted[*model.Ingested](a, model.AtomicMoves, "", r.Action())
@@ -149,12 +149,12 @@ func (s *Spec) adopt(from *Spec, q *queueState) {
 
 // forward follows the queue of a message to a later shard. If that is this one, the message may have arrived, and it says so.
 func (s *Spec) forward(p *outboxEntry, from uint32) (passed, arrived bool) {
-	to := s.config.NextShard(p.target, from)
+	to := s.config.Sharding.Next(p.target, from)
 	if to == s.shard {
 		if !s.isRedirected(p.target) {
 			return false, s.acceptTransfer(p, p.target)
 		}
-		to = s.config.NextShard(p.target, s.shard)
+		to = s.config.Sharding.Next(p.target, s.shard)
 	}
 	h := s.outbox(to)
 	next := *p
@@ -174,7 +174,7 @@ func (s *Spec) withLeaving() []*queueState {
 
 // hasArrived says whether the queue that is leaving is complete in its new shard.
 func (s *Spec) hasArrived() bool {
-	return s.shards.Spec(s.config.NextShard(s.split.leaving.name, s.shard)).split.came >= s.split.left
+	return s.shards.Spec(s.config.Sharding.Next(s.split.leaving.name, s.shard)).split.came >= s.split.left
 }
 
 // exists says whether some shard has a queue of a name.

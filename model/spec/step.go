@@ -43,6 +43,16 @@ func MaxStep(c *model.Config) int {
 	return min(maxStep, c.DueBatch)
 }
 
+// FitsOneStep reports whether a queue can expire or delay that many messages, with bodies of that total size, in one step.
+func FitsOneStep(c *model.Config, messages, bytes int) bool {
+	return messages <= min(MaxStep(c), MaxStepGrouped) && bytes < maxStepBytes
+}
+
+// CatchUpTime bounds how long a shard with a leader takes to expire that many messages, in ns.
+func CatchUpTime(c *model.Config, messages int) int64 {
+	return int64(messages/min(MaxStep(c), MaxStepGrouped)+1) * int64(stepInterval) * 1e6
+}
+
 // makeStep does what is due by now in a queue, the oldest first.
 func (s *Spec) makeStep(q *queueState) {
 	if q.behind {

@@ -106,33 +106,33 @@ func TestMoveTasksBetweenShards(t *testing.T) {
 	move := func(first uint64, ids ...string) *model.Accept {
 		cmd := &model.Accept{From: 1, First: first}
 		for _, id := range ids {
-			cmd.Transfers = append(cmd.Transfers, model.Transfer{Source: "d", Target: "p", MessageID: id, Redriven: true})
+			cmd.Transfers = append(cmd.Transfers, model.Transfer{Source: "d", Target: "s", MessageID: id, Redriven: true})
 		}
 		return cmd
 	}
 	back := func(accepted ...bool) Exchange { return Exchange{Req: &model.Settle{To: 0, Accepted: accepted}}.OK() }
 	to := func(why string) func(*wire.MoveTaskResult) {
-		return func(r *wire.MoveTaskResult) { r.DestinationARN, r.FailureReason = ARN("p"), why }
+		return func(r *wire.MoveTaskResult) { r.DestinationARN, r.FailureReason = ARN("s"), why }
 	}
 	sentAway := story(in1(Created("d"), Send("d", "a").Sent("m1"), Send("d", "b").Sent("m2")),
-		in1(at(10, StartTask("p", 0).Task("1"))...), in1(at(110, listedTask(wire.MoveTaskRunning, 0, 2, to("")), Receive("d").Got())...))
+		in1(at(10, StartTask("s", 0).Task("1"))...), in1(at(110, listedTask(wire.MoveTaskRunning, 0, 2, to("")), Receive("d").Got())...))
 	runShardScenarios(t, shardsConfig, []scenario{
-		{"a task is over when its moves are settled", story(sentAway, at(0, Created("p"),
-			Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, true, true)), ReceiveMax("p", 1).Redriven("a", "n1#1", 0)),
+		{"a task is over when its moves are settled", story(sentAway, at(0, Created("s"),
+			Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, true, true)), ReceiveMax("s", 1).Redriven("a", "n1#1", 0)),
 			in1(at(120, back(true, true), listedTask(wire.MoveTaskRunning, 2, 2, to("")))...),
 			in1(at(220, listedTask(wire.MoveTaskCompleted, 2, 2, to("")))...)), ""},
 		{"a refused message comes back and the task fails", story(sentAway, at(0,
 			Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, false, false))), in1(at(120, back(false, false),
 			listedTask(wire.MoveTaskFailed, 0, 2, to(noDestination)), Receive("d").Got("m1#1", "m2#1"))...)), ""},
 		{"a cancelled task waits for what is on its way", story(sentAway, in1(at(111, cancelTask("1").MovedSoFar(0),
-			listedTask(wire.MoveTaskCancelling, 0, 2, to("")))...), at(0, Created("p"),
+			listedTask(wire.MoveTaskCancelling, 0, 2, to("")))...), at(0, Created("s"),
 			Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, true, true))),
 			in1(at(120, back(true, true), listedTask(wire.MoveTaskCancelled, 2, 2, to("")))...)), ""},
 		{"a task waits for what is on its way to a queue that is in its own shard by now", in1(story(
-			at(0, Created("d"), Send("d", "a").Sent("m1"), Send("d", "b").Sent("m2")), at(10, StartTask("p", 10).Task("1")),
-			at(110, Exchange{Req: &model.Split{Shards: 3}}.OK(), Created("p")), at(500, Receive("p").Got(), Receive("d").Got("m2#1")))...), ""},
-		{"a moved message arrives under its old id", story(sentAway, at(0, Created("p"), Exchange{Req: &model.Accept{From: 1,
-			Transfers: []model.Transfer{{Source: "d", Target: "p", MessageID: "m1"}}}}.Result(outcomes(0, true)))), model.AtomicMoves},
+			at(0, Created("d"), Send("d", "a").Sent("m1"), Send("d", "b").Sent("m2")), at(10, StartTask("s", 10).Task("1")),
+			at(110, Exchange{Req: &model.Split{Shards: 3}}.OK(), Created("s")), at(500, Receive("s").Got(), Receive("d").Got("m2#1")))...), ""},
+		{"a moved message arrives under its old id", story(sentAway, at(0, Created("s"), Exchange{Req: &model.Accept{From: 1,
+			Transfers: []model.Transfer{{Source: "d", Target: "s", MessageID: "m1"}}}}.Result(outcomes(0, true)))), model.AtomicMoves},
 	})
 }
 

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"sqsd/model"
@@ -10,15 +9,10 @@ import (
 	"sqsd/wire"
 )
 
-// shardsConfig has queues whose name begins with d in shard 1, and all others in shard 0.
+// shardsConfig has two shards: the queues q and s hash to shard 0, and d to shard 1.
 var shardsConfig = func() model.Config {
 	config := DefaultConfig
-	config.ShardOf = func(queue string) uint32 {
-		if strings.HasPrefix(queue, "d") {
-			return 1
-		}
-		return 0
-	}
+	config.Sharding.Initial = 2
 	return config
 }()
 

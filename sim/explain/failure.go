@@ -73,8 +73,8 @@ func newFailure(report *sim.Report, events []sim.Event) *failure {
 
 // findShard finds the shard that the violation is about.
 func (f *failure) findShard() {
-	if f.violation.Queue != "" && f.history.Config.ShardOf != nil {
-		f.shard = int(f.history.Config.ShardOf(f.violation.Queue))
+	if f.violation.Queue != "" {
+		f.shard = int(f.history.Config.Sharding.First(f.violation.Queue))
 		return
 	}
 	if f.violation.Location != nil {
