@@ -4,8 +4,7 @@
 // goroutine: API requests, frames from peers, disk completions and timers. A loop takes everything in its inbox, passes it to the replicas,
 // advances each affected replica once, and sleeps when the inbox is empty. Events that arrive in the meantime form the next batch.
 //
-// The node's [Identity] belongs to no loop. All peer connections use it, so a mutex guards it. Another mutex guards the table of peer
-// clocks that the replicas share.
+// A mutex guards the table of peer clocks that the replicas share.
 //
 // The caller provides the disk and the transport, and closes them.
 package host

@@ -31,8 +31,11 @@ import (
 	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/identity"
+	"sqsd/node/peers"
+	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
 
@@ -92,7 +95,7 @@ type Server struct {
 	space      *datadir.Space
 	sizes      sizes
 	disk       *pebbledisk.Disk
-	identity   *host.Identity
+	identity   *peers.Table
 	peers      *transport.Transport
 	host       *host.Host
 	gatherer   *gather.Gatherer
@@ -174,7 +177,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if err != nil {
 		return v.explain(err)
 	}
-	if err := v.openIdentity(); err != nil {
+	if err := v.openIdentity(ctx); err != nil {
 		return errors.Join(v.explain(err), v.disk.Close())
 	}
 	if err := v.openReplicas(); err != nil {
@@ -185,10 +188,14 @@ func (v *Server) openData(ctx context.Context) (err error) {
 }
 
 // openIdentity begins the node's next incarnation.
-func (v *Server) openIdentity() (err error) {
-	v.identity, err = host.OpenIdentity(v.disk, identity.Config{
-		Node: v.dir.Node, Peers: v.dir.BootstrapMembers, Join: v.dir.Joined(), Address: v.cfg.Address,
-		Fail: func(err error) { v.fail(v.explainRejection(err)) },
+func (v *Server) openIdentity(ctx context.Context) (err error) {
+	v.identity, err = peers.Open(context.WithoutCancel(ctx), peers.Config{
+		Identity: identity.Config{
+			Node: v.dir.Node, Peers: v.dir.BootstrapMembers, Join: v.dir.Joined(), Address: v.cfg.Address,
+			Fail: func(err error) { v.fail(v.explainRejection(err)) },
+		},
+		Cluster: v.dir.Cluster, Hints: v.hints(), Runtime: goroutine.Runtime{},
+		Log: func(post func(func())) disk.Store { return v.disk.Shard(post).Log },
 	})
 	return err
 }
@@ -196,8 +203,7 @@ func (v *Server) openIdentity() (err error) {
 // openReplicas opens the replicas and what connects them with those of other nodes.
 func (v *Server) openReplicas() (err error) {
 	v.peers = transport.New(transport.Config{
-		Cluster: v.dir.Cluster, Self: v.dir.Node, Address: v.cfg.Address, Hints: v.hints(), Identity: v.identity,
-		Certificate: v.peerTLS,
+		Table: v.identity, Certificate: v.peerTLS,
 		Deliver: func(from node.NodeID, frames []transport.Frame) {
 			v.members.Deliver(from, frames)
 			v.host.Deliver(from, frames)
@@ -216,7 +222,7 @@ func (v *Server) openReplicas() (err error) {
 		Logger:     v.logger,
 	})
 	v.users.OpenUsage(users.UsageConfig{
-		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: v.identity.Incarnation() == 1, Unsigned: !v.cfg.Signed(), Others: v.askForUses,
+		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: v.identity.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(), Others: v.askForUses,
 	})
 	v.host, err = host.Start(host.Config{
 		Replica: v.replicaConfig(), Loops: runtime.GOMAXPROCS(0), MoveRate: v.cfg.MoveRate,
@@ -280,7 +286,7 @@ func (v *Server) hints() cluster.Peers {
 
 func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
-	c.Node, c.Incarnation = v.dir.Node, v.identity.Incarnation()
+	c.Node, c.Incarnation = v.dir.Node, v.identity.Incarnation().Number
 	c.Shards, c.Peers, c.Join = v.dir.Shards, v.dir.BootstrapMembers, v.dir.Joined()
 	if c.Join {
 		c.Peers = v.dir.Peers.IDs()

@@ -21,9 +21,12 @@ import (
 	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/identity"
+	"sqsd/node/peers"
 	"sqsd/node/queue"
+	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
 
@@ -68,12 +71,15 @@ func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *
 	fail := func(err error) { t.Errorf("node %d: %v", id, err) }
 	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
 	must(t, err)
-	identity, err := host.OpenIdentity(d, identity.Config{Node: id, Peers: at.IDs(), Address: at[id], Fail: fail})
+	table, err := peers.Open(t.Context(), peers.Config{
+		Identity: identity.Config{Node: id, Peers: at.IDs(), Address: at[id], Fail: fail}, Cluster: cluster.New(at, testShards), Hints: at,
+		Runtime: goroutine.Runtime{}, Log: func(post func(func())) disk.Store { return d.Shard(post).Log },
+	})
 	must(t, err)
 	n := &testNode{}
 	logger := slog.New(slog.DiscardHandler)
 	n.peers = transport.New(transport.Config{
-		Cluster: cluster.New(at, testShards), Self: id, Address: at[id], Hints: at, Identity: identity, Logger: logger,
+		Table: table, Logger: logger,
 		Deliver: func(from node.NodeID, frames []transport.Frame) { n.host.Deliver(from, frames) },
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if n.hangs.Load() {

@@ -9,11 +9,11 @@ import (
 	"sqsd/node/cluster"
 )
 
-// follow keeps a sender for each peer of which an address is known. It is called whenever that may have changed.
+// follow keeps one sender for each peer in the table, and replaces it when the peer's addresses change.
 func (t *Transport) follow() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	known := t.addresses()
+	known := t.cfg.Table.Candidates()
 	for id, addresses := range known {
 		s := t.senders[id]
 		if s == nil || !slices.Equal(s.addresses, addresses) {
@@ -32,26 +32,6 @@ func (t *Transport) follow() {
 			delete(t.senders, id)
 		}
 	}
-}
-
-// addresses are those at which peers may be: first where a peer has said that it is. Who was at this node's address before is not
-// there.
-func (t *Transport) addresses() map[node.NodeID][]string {
-	all := map[node.NodeID][]string{}
-	add := func(id node.NodeID, address string) {
-		if id != t.cfg.Self && address != t.cfg.Address && !slices.Contains(all[id], address) {
-			all[id] = append(all[id], address)
-		}
-	}
-	for _, p := range t.cfg.Identity.Addresses() {
-		add(p.Node, p.Address)
-	}
-	for id, address := range t.cfg.Hints {
-		if !t.gone[id] {
-			add(id, address)
-		}
-	}
-	return all
 }
 
 // newSender makes the sender for a peer that follows another one, if there was one.
@@ -80,27 +60,10 @@ func (t *Transport) sender(id node.NodeID) *sender {
 }
 
 // Peers returns all nodes with a known address, including this one.
-func (t *Transport) Peers() cluster.Peers {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	all := cluster.Peers{}
-	for id, s := range t.senders {
-		all[id] = s.addresses[0]
-	}
-	for _, p := range t.cfg.Identity.Addresses() {
-		all[p.Node] = p.Address
-	}
-	return all
-}
+func (t *Transport) Peers() cluster.Peers { return t.cfg.Table.Known() }
 
-// Forget stops dialing a node that is no longer a member. If the node connects again, its address is learned again.
-func (t *Transport) Forget(id node.NodeID) {
-	t.cfg.Identity.Forget(id)
-	t.mu.Lock()
-	t.gone[id] = true
-	t.mu.Unlock()
-	t.follow()
-}
+// Forget stops dialing a node that is no longer a member.
+func (t *Transport) Forget(id node.NodeID) { t.cfg.Table.Forget(id) }
 
 // Reaches reports whether this node is connected to a peer.
 func (t *Transport) Reaches(id node.NodeID) bool {

@@ -1,8 +1,8 @@
 // Package transport carries frames between the nodes of a cluster over TCP.
 //
 // A node dials every peer and sends frames over that connection; it receives over the connections that peers dial. A connection begins with
-// a handshake in which both sides exchange their cluster and node IDs and what they know about each other's data. Frames then flow one way
-// and a heartbeat per second flows back, so the sender detects a dead path and redials.
+// a handshake in which both sides exchange their cluster and node IDs and what they know about each other's data; package peers decides its
+// outcome. Frames then flow one way and a heartbeat per second flows back, so the sender detects a dead path and redials.
 //
 // The transport is unreliable, as package node allows. Frames queued for a slow or dead peer are dropped, oldest first, and a broken
 // connection loses the frames in flight. A checksum protects each frame from corruption.

@@ -14,16 +14,17 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/identity"
+	"sqsd/node/peers"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
 func TestWireFormatIsFixed(t *testing.T) {
 	for name, got := range map[string][]byte{
-		"hello.hex": hello{cluster.ID{1, 2, 3}, 1, 2, identity.Hello{
+		"hello.hex": encodeHello(peers.Hello{Cluster: cluster.ID{1, 2, 3}, From: 1, To: 2, Hello: identity.Hello{
 			Self: identity.Incarnation{Data: identity.DataID{4, 5}, Number: 7, Boot: 8}, New: true, Peer: identity.Incarnation{Data: identity.DataID{6}, Number: 9, Boot: 10},
 			Addresses: identity.AddressBook{{Node: 1, Address: "a.example.org:9325", Incarnation: 7}, {Node: 300, Address: "b:1", Incarnation: 9}},
-		}}.encode(),
+		}}),
 		"ask.hex":   askOpening.encode(),
 		"frame.hex": appendFrame(nil, Frame{7, []byte("a frame's body")}),
 		"empty.hex": appendFrame(nil, Frame{}),
@@ -112,32 +113,14 @@ func FuzzReadFrame(f *testing.F) {
 
 func FuzzReadHello(f *testing.F) {
 	places := identity.AddressBook{{Node: 1, Address: "a:1", Incarnation: 7}}
-	f.Add(hello{cluster: cluster.ID{9}, from: 1, to: 2, greeting: identity.Hello{Addresses: places}}.encode())
+	f.Add(encodeHello(peers.Hello{Cluster: cluster.ID{9}, From: 1, To: 2, Hello: identity.Hello{Addresses: places}}))
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		h, err := readHello(bytes.NewReader(in))
-		if err == nil && !bytes.HasPrefix(in, h.encode()) {
-			t.Errorf("%x was read as %+v, which is %x", in, h, h.encode())
+		if err == nil && !bytes.HasPrefix(in, encodeHello(h)) {
+			t.Errorf("%x was read as %+v, which is %x", in, h, encodeHello(h))
 		}
 	})
-}
-
-func TestAHelloThatDoesNotFitIsRefused(t *testing.T) {
-	mine := cluster.ID{1}
-	for _, c := range []struct {
-		name string
-		h    hello
-		ok   bool
-	}{
-		{"fits", hello{cluster: mine, from: 2, to: 1}, true},
-		{"another cluster", hello{cluster: cluster.ID{2}, from: 2, to: 1}, false},
-		{"another node answers", hello{cluster: mine, from: 3, to: 1}, false},
-		{"meant for another node", hello{cluster: mine, from: 2, to: 3}, false},
-	} {
-		if err := c.h.check(mine, 2, 1); (err == nil) != c.ok {
-			t.Errorf("%s: %v", c.name, err)
-		}
-	}
 }
 
 func TestAFullOutboxDropsTheOldestFrames(t *testing.T) {

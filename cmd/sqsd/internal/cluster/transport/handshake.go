@@ -12,23 +12,14 @@ import (
 	"sqsd/node/cluster"
 	"sqsd/node/codec"
 	"sqsd/node/identity"
+	"sqsd/node/peers"
 )
 
 // version is that of the handshake and of the frames that follow it.
 const version = 1
 
-// The handshake begins with the dialer's hello and the receiver's. Each side verifies the other's hello, the receiver before it responds.
-// The dialer then confirms, the receiver records the peer and sends its first heartbeat, and frames follow.
-
-// hello is what both sides open with: magic, version, a helloHead, the addresses that the sender knows, and the checksum of all that.
-// Magic and version stay where they are in every version.
-type hello struct {
-	cluster  cluster.ID
-	from, to node.NodeID
-	greeting identity.Hello
-}
-
-// helloHead is on the wire field by field, each in its own size, little endian.
+// helloHead is the fixed-size part of an encoded [peers.Hello], in little-endian order. The encoding is the opening, a helloHead, the
+// sender's address book and a checksum of all three. The opening has the same layout in every version.
 type helloHead struct {
 	Cluster      cluster.ID
 	From, To     node.NodeID
@@ -68,8 +59,6 @@ func readOpening(r io.Reader) (opening, error) {
 var (
 	errNotPeer      = errors.New("not an sqsd peer")
 	errOtherVersion = errors.New("incompatible peer protocol version")
-	errOtherCluster = errors.New("peer belongs to another cluster")
-	errOtherNode    = errors.New("another node is at this address")
 )
 
 // brokenOff explains a handshake that could not be read to its end. Silence does not show who is at the other side.
@@ -83,28 +72,28 @@ func brokenOff(err error) error {
 // confirmation is sent by the dialer after it has verified the receiver's hello.
 const confirmation = '!'
 
-func (h hello) encode() []byte {
-	addresses, g := codec.Append(nil, &h.greeting.Addresses), h.greeting
+func encodeHello(h peers.Hello) []byte {
+	addresses := codec.Append(nil, &h.Addresses)
 	b, _ := binary.Append(peerOpening.encode(), binary.LittleEndian, // which can write all that has a fixed size
-		helloHead{h.cluster, h.from, h.to, g.Self, g.New, g.Peer, uint16(len(addresses))})
+		helloHead{h.Cluster, h.From, h.To, h.Self, h.New, h.Peer, uint16(len(addresses))})
 	b = append(b, addresses...)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 // readHello reads an opening that must be a hello.
-func readHello(r io.Reader) (hello, error) {
+func readHello(r io.Reader) (peers.Hello, error) {
 	o, err := readOpening(r)
 	if err == nil && o != peerOpening {
 		err = fmt.Errorf("%w: the connection began with %q", errNotPeer, string(o))
 	}
 	if err != nil {
-		return hello{}, err
+		return peers.Hello{}, err
 	}
-	return readGreeting(r)
+	return readHelloBody(r)
 }
 
-// readGreeting reads what follows the opening of a hello.
-func readGreeting(r io.Reader) (h hello, err error) {
+// readHelloBody reads what follows the opening of a hello.
+func readHelloBody(r io.Reader) (h peers.Hello, err error) {
 	var head helloHead
 	b := append(peerOpening.encode(), make([]byte, binary.Size(head))...)
 	if _, err = io.ReadFull(r, b[openingBytes:]); err == nil {
@@ -115,33 +104,21 @@ func readGreeting(r io.Reader) (h hello, err error) {
 		_, err = io.ReadFull(r, rest)
 	}
 	if err != nil {
-		return hello{}, brokenOff(err)
+		return peers.Hello{}, brokenOff(err)
 	}
 	addresses, sum := rest[:head.AddressBytes], binary.LittleEndian.Uint32(rest[head.AddressBytes:])
 	if crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, addresses) != sum {
-		return hello{}, fmt.Errorf("%w: handshake checksum mismatch", errNotPeer)
+		return peers.Hello{}, fmt.Errorf("%w: handshake checksum mismatch", errNotPeer)
 	}
-	h = hello{head.Cluster, head.From, head.To, identity.Hello{Self: head.Self, New: head.New, Peer: head.Peer}}
-	if err := codec.Read(addresses, &h.greeting.Addresses); err != nil {
-		return hello{}, fmt.Errorf("%w: addresses in the handshake: %w", errNotPeer, err)
+	h = peers.Hello{Cluster: head.Cluster, From: head.From, To: head.To}
+	h.Self, h.New, h.Peer = head.Self, head.New, head.Peer
+	if err := codec.Read(addresses, &h.Addresses); err != nil {
+		return peers.Hello{}, fmt.Errorf("%w: addresses in the handshake: %w", errNotPeer, err)
 	}
-	for _, p := range h.greeting.Addresses {
+	for _, p := range h.Addresses {
 		if err := cluster.CheckAddress(p.Address); err != nil {
-			return hello{}, fmt.Errorf("%w: address %q of node %d %w", errNotPeer, p.Address, p.Node, err)
+			return peers.Hello{}, fmt.Errorf("%w: address %q of node %d %w", errNotPeer, p.Address, p.Node, err)
 		}
 	}
 	return h, nil
-}
-
-// check says why the other side, which sent h, is not who this side expects. That it is of another cluster comes last.
-func (h hello) check(cluster cluster.ID, from, to node.NodeID) error {
-	switch {
-	case h.from != from:
-		return fmt.Errorf("%w: found node %d, expected node %d", errOtherNode, h.from, from)
-	case h.to != to:
-		return fmt.Errorf("%w: the peer expects node %d, but this is node %d", errOtherNode, h.to, to)
-	case h.cluster != cluster:
-		return errOtherCluster
-	}
-	return nil
 }

@@ -10,16 +10,22 @@ import (
 	"testing"
 
 	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/identity"
+	"sqsd/node/peers"
 )
 
 func startHTTP(t *testing.T, h http.Handler) (asks *Transport) {
 	t.Helper()
 	l := listenLocal(t)
 	logger := slog.New(slog.DiscardHandler)
-	answers := New(Config{Self: 1, Identity: &memory{}, HTTP: h, Logger: logger})
+	table := func(id node.NodeID, hints cluster.Peers) *peers.Table {
+		return openTable(t, newDisk(t), peers.Config{Identity: identity.Config{Node: id}, Hints: hints})
+	}
+	answers := New(Config{Table: table(1, nil), HTTP: h, Logger: logger})
 	answers.Start(l)
 	t.Cleanup(answers.Close)
-	asks = New(Config{Self: 2, Identity: &memory{}, Hints: map[node.NodeID]string{1: l.Addr().String()}, Logger: logger})
+	asks = New(Config{Table: table(2, cluster.Peers{1: l.Addr().String()}), Logger: logger})
 	t.Cleanup(asks.Close)
 	return asks
 }
@@ -79,8 +85,9 @@ func TestAnOldVersionIsNamedAsTheReason(t *testing.T) {
 			conn.Close()
 		}
 	}()
-	hints := map[node.NodeID]string{1: l.Addr().String()}
-	older := New(Config{Self: 2, Identity: &memory{}, Hints: hints, Logger: slog.New(slog.DiscardHandler)})
+	hints := cluster.Peers{1: l.Addr().String()}
+	table := openTable(t, newDisk(t), peers.Config{Identity: identity.Config{Node: 2}, Hints: hints})
+	older := New(Config{Table: table, Logger: slog.New(slog.DiscardHandler)})
 	defer older.Close()
 	for name, asks := range map[string]*Transport{"a question that it does not know": newer, "HTTP": older} {
 		if _, err := asks.Request(t.Context(), 1, "/", nil); !errors.Is(err, errOldVersion) {

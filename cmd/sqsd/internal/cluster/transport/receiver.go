@@ -13,6 +13,7 @@ import (
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
+	"sqsd/node/peers"
 )
 
 const (
@@ -51,7 +52,7 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 	if err == nil && from == 0 {
 		return
 	}
-	if errors.Is(err, errOtherNode) {
+	if errors.Is(err, peers.ErrOtherNode) {
 		logger.Debug("rejected a peer connection", "error", err) // the peer logs it, and may keep retrying
 		return
 	}
@@ -97,7 +98,7 @@ func (t *Transport) open(ctx context.Context, conn net.Conn) (node.NodeID, error
 
 // acceptHandshake performs the receiver's side of the handshake, and returns the peer's ID.
 func (t *Transport) acceptHandshake(conn net.Conn) (node.NodeID, error) {
-	h, err := readGreeting(conn)
+	h, err := readHelloBody(conn)
 	if err != nil {
 		return 0, err
 	}
@@ -106,33 +107,30 @@ func (t *Transport) acceptHandshake(conn net.Conn) (node.NodeID, error) {
 	}
 	var b [1]byte
 	if _, err := io.ReadFull(conn, b[:]); err != nil {
-		return 0, fmt.Errorf("node %d did not confirm the handshake; check its log: %w", h.from, unexpected(err))
+		return 0, fmt.Errorf("node %d did not confirm the handshake; check its log: %w", h.From, unexpected(err))
 	}
 	if b[0] != confirmation {
-		return 0, fmt.Errorf("%w: node %d sent the invalid confirmation %q", errNotPeer, h.from, b)
+		return 0, fmt.Errorf("%w: node %d sent the invalid confirmation %q", errNotPeer, h.From, b)
 	}
-	if err := t.meet(h); err != nil {
+	if err := t.record(h); err != nil {
 		return 0, err
 	}
 	if _, err := conn.Write(oneBeat); err != nil {
 		return 0, err
 	}
-	return h.from, conn.SetDeadline(time.Time{})
+	return h.From, conn.SetDeadline(time.Time{})
 }
 
-// respondToHello verifies a hello and responds to it. It also responds to a rejected peer, so that the peer can log the reason.
-func (t *Transport) respondToHello(conn net.Conn, h hello) error {
-	self, refused := t.check(h, h.from)
-	if refused == nil {
-		self, refused = t.cfg.Identity.Verify(h.from, h.greeting)
+// respondToHello verifies a hello and, if the table says so, responds to it.
+func (t *Transport) respondToHello(conn net.Conn, h peers.Hello) error {
+	respond, rejected := t.cfg.Table.CheckHello(h)
+	if !respond {
+		return rejected
 	}
-	if self {
-		return refused
+	if _, err := conn.Write(encodeHello(t.cfg.Table.Hello(h.From))); err != nil {
+		return errors.Join(rejected, err)
 	}
-	if _, err := conn.Write(t.hello(h.from).encode()); err != nil {
-		return errors.Join(refused, err)
-	}
-	return refused
+	return rejected
 }
 
 // receive delivers frames until the connection ends; the error is nil if the peer closed it between frames.
@@ -155,7 +153,7 @@ func (t *Transport) receive(conn net.Conn, from node.NodeID) error {
 			return err
 		}
 		if frames = append(frames, f); !buffered(r) {
-			if t.cfg.Identity.Admitted() {
+			if t.cfg.Table.Admitted() {
 				t.cfg.Deliver(from, frames)
 			}
 			clear(frames)

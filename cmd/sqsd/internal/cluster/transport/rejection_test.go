@@ -10,6 +10,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/identity"
+	"sqsd/node/peers"
 )
 
 func TestStrangersAreRefused(t *testing.T) {
@@ -55,7 +56,7 @@ func TestASenderThatIsRefusedSaysSoOnceAndDialsLessAndLess(t *testing.T) {
 }
 
 func TestGarbageClosesTheConnection(t *testing.T) {
-	hello := hello{cluster: cluster.ID{1}, from: 2, to: 1, greeting: identity.Hello{Self: incarnationOf(2)}}.encode()
+	hello := encodeHello(peers.Hello{Cluster: cluster.ID{1}, From: 2, To: 1, Hello: identity.Hello{Self: identity.Incarnation{Number: 1}}})
 	later := append([]byte(peerOpening), version+1, 0)
 	confirmed := append(bytes.Clone(hello), confirmation)
 	for _, c := range []struct {

@@ -101,17 +101,17 @@ func (s *sender) shake(conn net.Conn) error {
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return err
 	}
-	if _, err := conn.Write(s.transport.hello(s.to).encode()); err != nil {
+	if _, err := conn.Write(encodeHello(s.transport.cfg.Table.Hello(s.to))); err != nil {
 		return err
 	}
 	h, err := readHello(conn)
 	if err != nil {
 		return err
 	}
-	if _, err := s.transport.check(h, s.to); err != nil {
+	if err := s.transport.cfg.Table.CheckReply(s.to, h); err != nil {
 		return err
 	}
-	if err := s.transport.meet(h); err != nil {
+	if err := s.transport.record(h); err != nil {
 		return err
 	}
 	if _, err := conn.Write([]byte{confirmation}); err != nil {

@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -12,21 +11,16 @@ import (
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/identity"
+	"sqsd/node/peers"
 )
 
-// Config configures a transport. Certificate and Hints are optional.
+// Config configures a transport. Certificate is optional.
 type Config struct {
-	Cluster cluster.ID
-	Self    node.NodeID
-	Address string // at which the peers reach this node
+	// Table decides which peers to accept and where to dial them.
+	Table *peers.Table
 	// Certificate enables mutual TLS. If it is nil, the peer network must be private.
 	Certificate *certs.Pair
-	// Hints are additional addresses to try, for peers that have moved or have not connected yet.
-	Hints cluster.Peers
-	// Identity detects lost or rolled-back data, on this node and on peers, and stores the peers' addresses.
-	Identity Identity
 	// Deliver receives frames from a peer. It may keep their bodies but not the slice. It is called concurrently and must not block.
 	Deliver func(from node.NodeID, frames []Frame)
 	// Respond handles a request sent with [Ask]. The sender need not be a member.
@@ -37,26 +31,6 @@ type Config struct {
 	// block.
 	OnPeerDown func(node.NodeID)
 	Logger     *slog.Logger
-}
-
-// Identity is a node's record of its own and its peers' data incarnations. Its methods are called concurrently.
-type Identity interface {
-	// Hello returns what to send to a peer in the handshake.
-	Hello(node.NodeID) identity.Hello
-	// Verify returns an error if a peer must be rejected. self means that this node's own data is at fault, and that it must not respond.
-	Verify(node.NodeID, identity.Hello) (self bool, err error)
-	// VerifyForeign does the same for a peer that names another cluster, as far as its handshake proves anything.
-	VerifyForeign(node.NodeID, identity.Hello) (self bool, err error)
-	// VerifyReplacement returns an error if this node must stop, after it found a different member at a peer's address.
-	VerifyReplacement(node.NodeID, identity.Hello) error
-	// Accept verifies a peer that has verified this node, and records it durably before it returns.
-	Accept(node.NodeID, identity.Hello) error
-	// Admitted reports whether this node may exchange frames with peers. Once true, it stays true.
-	Admitted() bool
-	// Addresses returns the known addresses of nodes.
-	Addresses() identity.AddressBook
-	// Forget deletes a node's address until it is learned again.
-	Forget(node.NodeID)
 }
 
 // Transport sends frames to peers and receives theirs.
@@ -73,12 +47,11 @@ type Transport struct {
 	mu       sync.RWMutex
 	listener net.Listener // nil until Start
 	senders  map[node.NodeID]*sender
-	gone     map[node.NodeID]bool // whose hints do not count any more
 }
 
 // New returns a transport that queues frames but does not connect until Start.
 func New(cfg Config) *Transport {
-	t := &Transport{cfg: cfg, logger: cfg.Logger, senders: map[node.NodeID]*sender{}, gone: map[node.NodeID]bool{},
+	t := &Transport{cfg: cfg, logger: cfg.Logger, senders: map[node.NodeID]*sender{},
 		expired: limit.NewLoggedCounter(cfg.Logger, "rejected a peer connection")}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.client.Transport = &http.Transport{DialContext: t.dialHTTP, IdleConnTimeout: httpIdle, DisableCompression: true}
@@ -86,6 +59,7 @@ func New(cfg Config) *Transport {
 		Handler: cfg.HTTP, IdleTimeout: 2 * httpIdle, ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return t.ctx },
 	}
+	cfg.Table.OnChange(t.follow)
 	t.follow()
 	return t
 }
@@ -102,7 +76,7 @@ func (t *Transport) Start(listener net.Listener) {
 // Send queues frames for a peer, which may lose them. Their bodies are the transport's from now on. A node that is not
 // admitted sends none.
 func (t *Transport) Send(to node.NodeID, frames []Frame) {
-	if !t.cfg.Identity.Admitted() {
+	if !t.cfg.Table.Admitted() {
 		return
 	}
 	s := t.sender(to)
@@ -121,42 +95,11 @@ func (t *Transport) Send(to node.NodeID, frames []Frame) {
 	s.outbox.put(frames...)
 }
 
-// meet notes who a peer is and what it knows of others.
-func (t *Transport) meet(h hello) error {
-	err := t.cfg.Identity.Accept(h.from, h.greeting)
-	if err == nil {
-		t.follow()
-	}
-	return err
-}
-
-// hello is what this node opens a connection to a peer with.
-func (t *Transport) hello(to node.NodeID) hello {
-	return hello{t.cfg.Cluster, t.cfg.Self, to, t.cfg.Identity.Hello(to)}
-}
-
-// check says why a peer that sent h is not the node that is expected; self that this node must stop, and must not answer.
-func (t *Transport) check(h hello, from node.NodeID) (self bool, err error) {
-	err = h.check(t.cfg.Cluster, from, t.cfg.Self)
-	if h.from != from && h.cluster == t.cfg.Cluster {
-		if lost := t.cfg.Identity.VerifyReplacement(h.from, h.greeting); lost != nil {
-			return true, lost
-		}
-	}
-	if !errors.Is(err, errOtherCluster) {
-		return false, err
-	}
-	if self, lost := t.cfg.Identity.VerifyForeign(h.from, h.greeting); lost != nil {
-		return self, lost
-	}
-	switch selfNew := t.cfg.Identity.Hello(from).New; {
-	case selfNew && h.greeting.New:
-		err = fmt.Errorf("%w: all bootstrap members need the same --peers and --shards", err)
-	case selfNew:
-		err = fmt.Errorf("%w, which is already running: to add this node to it, start this node on an empty data directory with --join "+
-			"and the address of node %d", err, h.from)
-	}
-	return false, err
+// record waits until the table has accepted a peer durably, or has rejected it.
+func (t *Transport) record(h peers.Hello) error {
+	done := make(chan error, 1)
+	t.cfg.Table.Accept(h, func(err error) { done <- err })
+	return <-done
 }
 
 // level is that of the log for a handshake that failed. That this node has to stop is told when it does.

@@ -6,17 +6,22 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
-	"slices"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/disk"
+	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/identity"
+	"sqsd/node/peers"
+	"sqsd/node/task/goroutine"
 )
 
 // patience bounds waits for what must happen; a test fails when it runs out.
@@ -31,10 +36,10 @@ type received struct {
 // endpoint is one transport under test with what it received.
 type endpoint struct {
 	*Transport
-	got       chan received
-	gone      chan node.NodeID
-	log       *logBuffer
-	forgotten chan error
+	got    chan received
+	gone   chan node.NodeID
+	log    *logBuffer
+	fenced chan error
 }
 
 type logBuffer struct {
@@ -88,114 +93,40 @@ func listenLocal(t *testing.T) net.Listener {
 	return l
 }
 
-// incarnationOf is a node's incarnation in these tests, unless it has lost its data.
-func incarnationOf(id node.NodeID) identity.Incarnation {
-	return identity.Incarnation{Data: identity.DataID{byte(id)}, Number: 1}
-}
-
-// memory is an identity that keeps nothing on a disk.
-type memory struct {
-	mu          sync.Mutex
-	incarnation identity.Incarnation
-	starts      uint64
-	met         map[node.NodeID]identity.Incarnation
-	places      map[node.NodeID]identity.NodeAddress
-	outside     bool // not admitted yet
-	forgotten   chan<- error
-}
-
-func (m *memory) Hello(id node.NodeID) identity.Hello {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return identity.Hello{Self: m.incarnation, Peer: m.met[id], Addresses: m.known()}
-}
-
-func (m *memory) known() (all identity.AddressBook) {
-	for _, id := range slices.Sorted(maps.Keys(m.places)) {
-		all = append(all, m.places[id])
+// newDisk returns an empty disk in memory.
+func newDisk(t *testing.T) *pebbledisk.Disk {
+	t.Helper()
+	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
 	}
-	return all
+	t.Cleanup(func() { d.Close() })
+	return d
 }
 
-func (m *memory) Addresses() identity.AddressBook {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.known()
-}
-
-func (m *memory) Forget(id node.NodeID) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.places, id)
-}
-
-func (m *memory) Admitted() bool { return !m.outside }
-
-var errOtherLife = errors.New("known otherwise")
-
-func (m *memory) Verify(id node.NodeID, g identity.Hello) (self bool, err error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	err = m.verify(id, g)
-	return err == identity.ErrDataLost, err
-}
-
-func (*memory) VerifyReplacement(node.NodeID, identity.Hello) error { return nil }
-
-func (m *memory) VerifyForeign(id node.NodeID, g identity.Hello) (self bool, err error) {
-	if !m.outside {
-		return false, nil
+func openTable(t *testing.T, d *pebbledisk.Disk, c peers.Config) *peers.Table {
+	t.Helper()
+	c.Runtime, c.Log = goroutine.Runtime{}, func(post func(func())) disk.Store { return d.Shard(post).Log }
+	table, err := peers.Open(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return m.Verify(id, g)
+	return table
 }
 
-func (m *memory) Accept(id node.NodeID, g identity.Hello) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if err := m.verify(id, g); err != nil {
-		return err
-	}
-	m.met[id] = g.Self
-	for _, p := range g.Addresses {
-		if p.Incarnation > m.places[p.Node].Incarnation {
-			m.places[p.Node] = p
-		}
-	}
-	return nil
+// startEndpoint starts a new node that is admitted at once.
+func startEndpoint(t *testing.T, cluster cluster.ID, self node.NodeID, l net.Listener, hints cluster.Peers) endpoint {
+	return startOn(t, newDisk(t), cluster, identity.Config{Node: self}, l, hints)
 }
 
-func (m *memory) verify(id node.NodeID, g identity.Hello) error {
-	if g.Peer != (identity.Incarnation{}) && g.Peer != m.incarnation {
-		select {
-		case m.forgotten <- identity.ErrDataLost:
-		default:
-		}
-		return identity.ErrDataLost
-	}
-	if known, ok := m.met[id]; ok && known != g.Self {
-		return errOtherLife
-	}
-	return nil
-}
-
-func startEndpoint(
-	t *testing.T, cluster cluster.ID, self node.NodeID, l net.Listener, peers map[node.NodeID]string,
-) endpoint {
-	return startAs(t, cluster, self, &memory{incarnation: incarnationOf(self)}, l, peers)
-}
-
-func startAs(
-	t *testing.T, cluster cluster.ID, self node.NodeID, as *memory, l net.Listener, peers map[node.NodeID]string,
-) endpoint {
+func startOn(t *testing.T, d *pebbledisk.Disk, cluster cluster.ID, as identity.Config, l net.Listener, hints cluster.Peers) endpoint {
 	e := endpoint{
 		got: make(chan received, 1000), gone: make(chan node.NodeID, 10),
-		log: &logBuffer{changed: make(chan struct{}, 1)}, forgotten: make(chan error, 1),
+		log: &logBuffer{changed: make(chan struct{}, 1)}, fenced: make(chan error, 1),
 	}
-	as.met, as.forgotten = map[node.NodeID]identity.Incarnation{}, e.forgotten
-	as.starts++
-	as.places = map[node.NodeID]identity.NodeAddress{self: {Node: self, Address: l.Addr().String(), Incarnation: as.starts}}
+	as.Address, as.Fail = l.Addr().String(), func(err error) { e.fenced <- err }
 	e.Transport = New(Config{
-		Cluster: cluster, Self: self, Address: l.Addr().String(), Hints: peers, Identity: as,
+		Table: openTable(t, d, peers.Config{Identity: as, Cluster: cluster, Hints: hints}),
 		Deliver: func(from node.NodeID, frames []Frame) {
 			for _, f := range frames {
 				e.got <- received{from, f.Shard, string(f.Body)}
@@ -250,7 +181,8 @@ func TestASenderReconnectsToARestartedPeer(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
 	address := lb.Addr().String()
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: address})
-	first := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
+	d := newDisk(t)
+	first := startOn(t, d, cluster.ID{1}, identity.Config{Node: 2}, lb, cluster.Peers{1: la.Addr().String()})
 	a.Send(2, []Frame{{0, []byte("before")}})
 	first.expect(t, received{1, 0, "before"})
 	first.Close()
@@ -260,7 +192,7 @@ func TestASenderReconnectsToARestartedPeer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	second := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
+	second := startOn(t, d, cluster.ID{1}, identity.Config{Node: 2}, lb, map[node.NodeID]string{1: la.Addr().String()})
 	a.log.waitFor(t, "peer is reachable again")
 	a.Send(2, []Frame{{0, []byte("after")}})
 	second.expect(t, received{1, 0, "after"})
@@ -271,11 +203,15 @@ func TestAPeerIsFoundThroughAnotherOneWhereverItMoves(t *testing.T) {
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, nil)
 	toB := map[node.NodeID]string{2: lb.Addr().String()}
 	a := startEndpoint(t, cluster.ID{1}, 1, listenLocal(t), toB)
-	moving := &memory{incarnation: incarnationOf(3)}
+	moving := newDisk(t)
 	for _, body := range []string{"here", "there"} {
 		l := listenLocal(t)
-		c := startAs(t, cluster.ID{1}, 3, moving, l, toB)
-		for deadline := time.Now().Add(patience); a.Peers()[3] != l.Addr().String(); {
+		c := startOn(t, moving, cluster.ID{1}, identity.Config{Node: 3}, l, toB)
+		connected := func() bool {
+			s := a.sender(3)
+			return s != nil && s.addresses[0] == l.Addr().String() && s.connected.Load()
+		}
+		for deadline := time.Now().Add(patience); !connected(); runtime.Gosched() {
 			if time.Now().After(deadline) {
 				t.Fatalf("node 1 looks for the others at %v, node 2 at %v", a.Peers(), b.Peers())
 			}
@@ -294,7 +230,8 @@ func TestAQuestionNeedsNoPeer(t *testing.T) {
 	l := listenLocal(t)
 	e := endpoint{log: &logBuffer{changed: make(chan struct{}, 1)}}
 	e.Transport = New(Config{
-		Self: 1, Identity: &memory{}, Logger: slog.New(slog.NewTextHandler(e.log, nil)),
+		Table:   openTable(t, newDisk(t), peers.Config{Identity: identity.Config{Node: 1}}),
+		Logger:  slog.New(slog.NewTextHandler(e.log, nil)),
 		Respond: func(_ context.Context, question []byte) []byte { return append(question, '!') },
 	})
 	e.Start(l)
@@ -353,17 +290,17 @@ func TestANodeThatHasLostItsDataIsRefusedAndTold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	second := startAs(t, cluster.ID{1}, 2, &memory{incarnation: incarnationOf(99)}, lb, map[node.NodeID]string{1: la.Addr().String()})
+	second := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
 	second.Send(1, []Frame{{0, []byte("after")}})
 	select {
-	case err := <-second.forgotten:
+	case err := <-second.fenced:
 		if !errors.Is(err, identity.ErrDataLost) {
 			t.Error(err)
 		}
 	case <-time.After(patience):
-		t.Fatal("the node is never told that it was forgotten")
+		t.Fatal("the node is never fenced")
 	}
-	a.log.waitFor(t, errOtherLife.Error())
+	a.log.waitFor(t, "node 2 is known with a different data id")
 	if len(a.got) > 0 {
 		t.Errorf("its frame was delivered: %+v", <-a.got)
 	}
@@ -373,8 +310,8 @@ func TestANodeThatHasLostItsDataIsRefusedAndTold(t *testing.T) {
 func TestANodeThatIsNotAdmittedSendsAndTakesNoFrames(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
-	outside := &memory{incarnation: incarnationOf(2), outside: true}
-	first := startAs(t, cluster.ID{1}, 2, outside, lb, map[node.NodeID]string{1: la.Addr().String()})
+	outside := identity.Config{Node: 2, Peers: []node.NodeID{1, 2, 3}} // node 3 never connects
+	first := startOn(t, newDisk(t), cluster.ID{1}, outside, lb, map[node.NodeID]string{1: la.Addr().String()})
 	first.Send(1, []Frame{{0, []byte("not sent")}})
 	a.Send(2, []Frame{{0, []byte("not taken")}, {0, bytes.Repeat([]byte("x"), 1<<20)}})
 	first.Close()

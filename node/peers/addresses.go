@@ -1,0 +1,72 @@
+package peers
+
+import (
+	"slices"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/identity"
+)
+
+// OnChange sets the function to call whenever Candidates may have changed. It may be called concurrently, and must not block.
+func (t *Table) OnChange(f func()) {
+	t.mu.Lock()
+	defer t.unlock()
+	t.onChange = f
+}
+
+// Addresses returns the addresses that nodes have announced, including this node's.
+func (t *Table) Addresses() identity.AddressBook {
+	t.mu.Lock()
+	defer t.unlock()
+	return t.identity.Addresses()
+}
+
+// Candidates returns the addresses to dial for each peer: first the one that the peer announced, then its hint. It omits this node's own
+// address, which a former member may have had.
+func (t *Table) Candidates() map[node.NodeID][]string {
+	t.mu.Lock()
+	defer t.unlock()
+	return t.candidates()
+}
+
+func (t *Table) candidates() map[node.NodeID][]string {
+	all := map[node.NodeID][]string{}
+	add := func(id node.NodeID, address string) {
+		if id != t.cfg.Identity.Node && address != t.cfg.Identity.Address && !slices.Contains(all[id], address) {
+			all[id] = append(all[id], address)
+		}
+	}
+	for _, p := range t.identity.Addresses() {
+		add(p.Node, p.Address)
+	}
+	for id, address := range t.cfg.Hints { // order: any
+		if !t.forgotten[id] {
+			add(id, address)
+		}
+	}
+	return all
+}
+
+// Known returns the best address of every node that has one, including this node.
+func (t *Table) Known() cluster.Peers {
+	t.mu.Lock()
+	defer t.unlock()
+	all := cluster.Peers{}
+	for id, addresses := range t.candidates() { // order: any
+		all[id] = addresses[0]
+	}
+	for _, p := range t.identity.Addresses() {
+		all[p.Node] = p.Address
+	}
+	return all
+}
+
+// Forget drops the addresses of a node that is no longer a member. The table learns its address again if a peer still announces it.
+func (t *Table) Forget(id node.NodeID) {
+	t.mu.Lock()
+	defer t.unlock()
+	t.identity.Forget(id)
+	t.forgotten[id] = true
+	t.callbacks = append(t.callbacks, t.onChange)
+}

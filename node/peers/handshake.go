@@ -1,0 +1,92 @@
+package peers
+
+import (
+	"errors"
+	"fmt"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/identity"
+)
+
+// Hello is the message that each side of a connection sends first.
+type Hello struct {
+	Cluster  cluster.ID
+	From, To node.NodeID
+	identity.Hello
+}
+
+// Errors for a connection between nodes that did not expect each other.
+var (
+	ErrOtherNode    = errors.New("another node is at this address")
+	ErrOtherCluster = errors.New("peer belongs to another cluster")
+)
+
+// Hello returns this node's hello for a peer.
+func (t *Table) Hello(to node.NodeID) Hello {
+	t.mu.Lock()
+	defer t.unlock()
+	return Hello{t.cfg.Cluster, t.cfg.Identity.Node, to, t.identity.Hello(to)}
+}
+
+// CheckHello verifies a dialer's hello at the receiver. The receiver responds even to a dialer that it rejects, so that the dialer learns
+// the reason. It does not respond if its own data is at fault: the dialer would record an incarnation that must never run.
+func (t *Table) CheckHello(h Hello) (respond bool, err error) {
+	t.mu.Lock()
+	defer t.unlock()
+	fenced, err := t.checkIDs(h)
+	if err == nil {
+		fenced, err = t.identity.Verify(h.From, h.Hello)
+	}
+	return !fenced, err
+}
+
+// CheckReply verifies at the dialer that a reply comes from the node that it dialed. Accept verifies that node's data.
+func (t *Table) CheckReply(to node.NodeID, h Hello) error {
+	t.mu.Lock()
+	defer t.unlock()
+	if h.From == to {
+		_, err := t.checkIDs(h)
+		return err
+	}
+	if h.Cluster == t.cfg.Cluster {
+		if err := t.identity.VerifyReplacement(h.From, h.Hello); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: found node %d, expected node %d", ErrOtherNode, h.From, to)
+}
+
+// checkIDs verifies that a hello is meant for this node and this cluster. fenced means that this node's own data is at fault.
+func (t *Table) checkIDs(h Hello) (fenced bool, err error) {
+	if self := t.cfg.Identity.Node; h.To != self {
+		return false, fmt.Errorf("%w: the peer expects node %d, but this is node %d", ErrOtherNode, h.To, self)
+	}
+	if h.Cluster == t.cfg.Cluster {
+		return false, nil
+	}
+	if fenced, err := t.identity.VerifyForeign(h.From, h.Hello); err != nil {
+		return fenced, err
+	}
+	switch isNew := t.identity.Hello(h.From).New; {
+	case isNew && h.New:
+		return false, fmt.Errorf("%w: all bootstrap members need the same --peers and --shards", ErrOtherCluster)
+	case isNew:
+		return false, fmt.Errorf("%w, which is already running: to add this node to it, start this node on an empty data directory with --join "+
+			"and the address of node %d", ErrOtherCluster, h.From)
+	}
+	return false, ErrOtherCluster
+}
+
+// Accept verifies a peer that has verified this node, and records its incarnation and the addresses that it knows. It calls done, possibly
+// before it returns: with nil once the record is durable, otherwise with the reason for rejecting the peer.
+func (t *Table) Accept(h Hello, done func(error)) {
+	t.mu.Lock()
+	defer t.unlock()
+	t.identity.Accept(h.From, h.Hello, func(err error) {
+		if err == nil {
+			t.callbacks = append(t.callbacks, t.onChange)
+		}
+		t.callbacks = append(t.callbacks, func() { done(err) })
+	})
+}

@@ -1,0 +1,114 @@
+// Package peers decides which nodes this node accepts as peers, and where it dials them.
+//
+// A [Table] wraps the node's durable identity (package identity) for concurrent use, and adds the checks of cluster and node IDs. The
+// transport owns the connections and the encoding, and runs the handshake through the table:
+//
+//	dialer                          receiver
+//	Hello                    ->     CheckHello
+//	CheckReply, Accept       <-     Hello
+//	confirmation             ->     Accept
+//	frames may follow        <-     first heartbeat
+package peers
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/disk"
+	"sqsd/node/identity"
+	"sqsd/node/task"
+)
+
+// Config configures a [Table]. Hints is optional.
+type Config struct {
+	// Identity configures the node's identity. Open fills in Store and Random. Fail must not block, and may use the table.
+	Identity identity.Config
+	Cluster  cluster.ID
+	// Hints are additional addresses to dial, for peers that have moved or have not connected yet.
+	Hints   cluster.Peers
+	Runtime task.Runtime
+	// Log returns the log store, which runs its completions through post. It must not call post from within a write.
+	Log func(post func(func())) disk.Store
+}
+
+// Table holds what a node knows about its peers. It is safe for concurrent use, and only Open blocks. Callbacks run without its lock.
+type Table struct {
+	cfg      Config
+	admitted atomic.Bool // a copy of identity.Admitted, because the transport reads it for every batch of frames
+
+	mu        sync.Mutex
+	identity  *identity.Identity
+	forgotten map[node.NodeID]bool // nodes whose hints no longer apply
+	onChange  func()
+	callbacks []func() // run by unlock
+}
+
+// Open starts the node's next incarnation, and waits until it is durable.
+func Open(ctx context.Context, c Config) (*Table, error) {
+	t := &Table{cfg: c, forgotten: map[node.NodeID]bool{}, onChange: func() {}}
+	opened := task.NewMailbox[error](c.Runtime)
+	own := c.Identity
+	own.Store, own.Random = c.Log(t.complete), c.Runtime
+	own.Fail = func(err error) {
+		t.callbacks = append(t.callbacks, func() {
+			c.Identity.Fail(err)
+			opened.Put(err)
+		})
+	}
+	var err error
+	t.mu.Lock()
+	t.identity, err = identity.Open(own, func() { t.callbacks = append(t.callbacks, func() { opened.Put(nil) }) })
+	t.unlock()
+	if err != nil {
+		return nil, err
+	}
+	failed, err := opened.Take(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if failed != nil {
+		return nil, failed
+	}
+	return t, nil
+}
+
+// unlock releases the lock, and then runs the callbacks that became due while it was held.
+func (t *Table) unlock() {
+	due := t.callbacks
+	t.callbacks = nil
+	t.mu.Unlock()
+	for _, f := range due {
+		f()
+	}
+}
+
+// complete runs the completion of a write on the store's goroutine. This cannot deadlock: no holder of the lock waits for a write.
+func (t *Table) complete(completion func()) {
+	t.mu.Lock()
+	defer t.unlock()
+	completion()
+	t.admitted.Store(t.identity.Admitted())
+}
+
+// Incarnation returns the node's current incarnation.
+func (t *Table) Incarnation() identity.Incarnation { return t.identity.Incarnation() } // immutable
+
+// Admitted reports whether this node may exchange frames with its peers. Once true, it stays true.
+func (t *Table) Admitted() bool { return t.admitted.Load() }
+
+// Missing returns the bootstrap members that a new node must connect to before it is admitted.
+func (t *Table) Missing() []node.NodeID {
+	t.mu.Lock()
+	defer t.unlock()
+	return t.identity.Missing()
+}
+
+// Fence stops the node permanently because its data is unusable. Fail is called once that is durable.
+func (t *Table) Fence(err error) {
+	t.mu.Lock()
+	defer t.unlock()
+	t.identity.Fence(err)
+}
