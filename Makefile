@@ -55,7 +55,7 @@ tour: ## a new user's first steps: a server, a message in each language, and a t
 	docs/tour.sh
 
 sim: ## sweep SIM_SEEDS seeds, rerun a sample in another process and on Pebble, and require the coverage probes
-	go run ./cmd/sqssim sweep --count $(SIM_SEEDS) --profiles default,default,default,moves,corruption --require-probes
+	go run ./cmd/sqssim sweep --count $(SIM_SEEDS) --profiles default,default,default,moves,corruption,placement --require-probes
 
 sim-nightly: ## sweep all profiles for NIGHTLY_TIME from a seed derived from NIGHTLY_START; writes out/nightly.json
 	go build -o bin/sqssim ./cmd/sqssim

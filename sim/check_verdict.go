@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"sqsd/model"
@@ -14,10 +13,7 @@ import (
 // observe is reported only if there is no other violation.
 func (r *Report) check(w *World) {
 	found := check.Run(&r.History)
-	if found.Unknown > 0 {
-		r.Unknown = append(r.Unknown, fmt.Sprintf("%d of %d porcupine searches took too many steps", found.Unknown, found.Partitions))
-	}
-	r.Offending = found.Offending
+	r.Searches, r.Inconclusive, r.Offending = found.Partitions, found.Unknown, found.Offending
 	explained := found.Violations[:len(found.Violations)-len(found.Offending)]
 	if len(explained) == 0 {
 		explained = found.Violations // porcupine, last in the list, can only say that there is no explanation

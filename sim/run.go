@@ -32,8 +32,8 @@ type Report struct {
 	Violation *model.Violation
 	// Also are the other violations that the checkers found; they often follow from one cause.
 	Also []*model.Violation
-	// Unknown lists the checks that were inconclusive.
-	Unknown []string
+	// Searches counts the linearizability searches, and Inconclusive those that ended without a verdict.
+	Searches, Inconclusive int
 	// Offending are the parts of the history that porcupine found illegal.
 	Offending []*linearize.Partition
 	// Virtual is the virtual time that the run took.

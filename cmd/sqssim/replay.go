@@ -36,8 +36,8 @@ func replay(args []string) (bool, error) {
 	fmt.Printf("trace %016x\n", report.Hash)
 	fmt.Printf("%d operations, %d commands, %d events, %v simulated, %s\n", report.Operations, report.Commands,
 		report.Events, report.Virtual, runtime.Version())
-	for _, u := range report.Unknown {
-		fmt.Printf("inconclusive: %s\n", u)
+	if report.Inconclusive > 0 {
+		fmt.Printf("inconclusive: %s\n", describeInconclusive(report.Inconclusive, report.Searches))
 	}
 	if report.Violation == nil {
 		fmt.Println("passed")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -37,8 +38,14 @@ type summary struct {
 	Took           string  `json:"took"`
 	SeedsPerMinute float64 `json:"seedsPerMinute"`
 
+	// Searches counts the linearizability searches, and Inconclusive those without a verdict. The sweep fails if more than
+	// MaxInconclusiveSeeds seeds have an inconclusive search.
+	Searches             int `json:"searches"`
+	Inconclusive         int `json:"inconclusive"`
+	MaxInconclusiveSeeds int `json:"maxInconclusiveSeeds"`
+
 	Failures   []summaryFailure `json:"failures"`
-	Unknown    []string         `json:"unknown"` // inconclusive checks
+	Unknown    []string         `json:"unknown"` // one line per seed with an inconclusive search
 	Probes     []summaryProbe   `json:"marks"`
 	NotReached []string         `json:"notReached"` // expected probes
 }
@@ -71,6 +78,7 @@ func (s *sweeping) summary() *summary {
 		Virtual: t.virtual.Round(time.Second).String(), Took: took.Round(time.Second).String(),
 		SeedsPerMinute: float64(t.seeds) / max(took.Minutes(), 1.0/60),
 		Unknown:        t.unknown, NotReached: t.missing(),
+		Searches: t.searches, Inconclusive: t.inconclusive, MaxInconclusiveSeeds: int(math.Ceil(float64(t.seeds) * s.maxInconclusive / 100)),
 	}
 	for _, k := range t.kinds {
 		f := k.first
@@ -88,6 +96,8 @@ func (s *sweeping) summary() *summary {
 	}
 	return sum
 }
+
+func (s *summary) tooManyInconclusive() bool { return len(s.Unknown) > s.MaxInconclusiveSeeds }
 
 // commit is what the program was built from, as far as the build knows.
 func commit() string {
@@ -132,7 +142,7 @@ func (s *summary) printProbes(out io.Writer) {
 // print prints the failures and totals.
 func (s *summary) print(out io.Writer) {
 	if len(s.Unknown) > 0 {
-		fmt.Fprintf(out, "%d checks were inconclusive:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
+		fmt.Fprintf(out, "%d seeds had inconclusive searches:\n  %s\n", len(s.Unknown), strings.Join(s.Unknown, "\n  "))
 	}
 	for _, f := range s.Failures {
 		fmt.Fprintf(out, "seed %d (failures of this kind: %d): %s\n%s", f.Seed, f.Seeds, f.Text, indented(f.Commands))
@@ -144,8 +154,12 @@ func (s *summary) print(out io.Writer) {
 	fmt.Fprintf(out, "seeds:     %d, starting at %d (commit %s, %s)\n", s.Seeds, s.Start, s.Commit, s.Go)
 	fmt.Fprintf(out, "simulated: %s in %s; %d operations, %d commands, %d events\n", s.Virtual, s.Took, s.Operations, s.Commands, s.Events)
 	fmt.Fprintf(out, "rerun:     %d in another process and %d on the other store, to compare trace hashes\n", s.Again, s.OtherStore)
+	fmt.Fprintf(out, "searches:  %d for a linearization, %d without a verdict\n", s.Searches, s.Inconclusive)
 	fmt.Fprintf(out, "probes:    %d of %d reached\n", reached, len(s.Probes))
 	fmt.Fprintf(out, "%d passed, %d failed\n", s.Passed, s.Failed)
+	if s.tooManyInconclusive() {
+		fmt.Fprintf(out, "FAIL: %d seeds had inconclusive searches; --max-inconclusive allows %d\n", len(s.Unknown), s.MaxInconclusiveSeeds)
+	}
 	if len(s.NotReached) > 0 {
 		fmt.Fprintf(out, "%d expected probes were never reached:\n", len(s.NotReached))
 		for _, name := range s.NotReached {

@@ -20,17 +20,18 @@ import (
 
 // sweeping is a sweep: many seeds, and a sample of them again.
 type sweeping struct {
-	start      uint64
-	count      uint64        // of seeds; 0 if only time ends the sweep
-	lasts      time.Duration // 0 if only the count ends it
-	profiles   []sim.Profile
-	pebble     bool
-	rerunEvery uint64
-	limit      time.Duration // wall time of a run
-	maxKinds   int           // of failures, after which the sweep ends; 0 if nothing does
-	workers    int
-	program    string // of the workers
-	now        func() time.Time
+	start           uint64
+	count           uint64        // of seeds; 0 if only time ends the sweep
+	lasts           time.Duration // 0 if only the count ends it
+	profiles        []sim.Profile
+	pebble          bool
+	rerunEvery      uint64
+	limit           time.Duration // wall time of a run
+	maxKinds        int           // of failures, after which the sweep ends; 0 if nothing does
+	maxInconclusive float64       // percentage of the seeds that may have a search without a verdict
+	workers         int
+	program         string // of the workers
+	now             func() time.Time
 
 	began    time.Time
 	over     context.Context // ends the sweep early
@@ -76,7 +77,7 @@ func sweep(args []string) (bool, error) {
 		sum.printProbes(os.Stdout)
 	}
 	sum.print(os.Stdout)
-	return len(s.total.failed) == 0 && !(*requireProbes && len(sum.NotReached) > 0), writing
+	return len(s.total.failed) == 0 && !sum.tooManyInconclusive() && !(*requireProbes && len(sum.NotReached) > 0), writing
 }
 
 // sweepFlags defines the flags of a sweep. finish reads what they say.
@@ -92,6 +93,8 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 		"check determinism: rerun one in `K` seeds in another process, and one in K on the other store; 0 disables")
 	flags.DurationVar(&s.limit, "run-limit", runLimit, "report a run as hung after this long")
 	flags.IntVar(&s.maxKinds, "max-kinds", 0, "stop after this many distinct kinds of failure; 0 means no limit")
+	flags.Float64Var(&s.maxInconclusive, "max-inconclusive", 0.5,
+		"fail if more than this `percentage` of the seeds, rounded up, has a linearizability search without a verdict")
 	return s, func() (err error) {
 		s.start = firstSeed(*start)
 		for name := range strings.SplitSeq(*profiles, ",") {
@@ -106,6 +109,9 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 		}
 		if s.pebble, err = parseStore(*store); err != nil {
 			return err
+		}
+		if !(s.maxInconclusive >= 0 && s.maxInconclusive <= 100) {
+			return fmt.Errorf("--max-inconclusive is %v; it must be a percentage from 0 to 100", s.maxInconclusive)
 		}
 		if s.workers < 1 {
 			return errors.New("--workers must be at least 1")

@@ -126,6 +126,27 @@ func TestSummary(t *testing.T) {
 	}
 }
 
+func TestTooManyInconclusiveSearchesFailTheSweep(t *testing.T) {
+	for _, c := range []struct {
+		seeds, inconclusive int
+		percent             float64
+		fails               bool
+	}{{10, 1, 0.5, false}, {10, 2, 0.5, true}, {1000, 5, 0.5, false}, {1000, 6, 0.5, true}, {10, 1, 0, true}} {
+		s := &sweeping{now: time.Now, total: newTally(), maxInconclusive: c.percent}
+		for seed := range c.seeds {
+			r := result{Seed: uint64(seed), Searches: 7}
+			if seed < c.inconclusive {
+				r.Inconclusive = 2
+			}
+			s.total.add(outcome{job: job{Seed: r.Seed}, result: r}, true)
+		}
+		sum := s.summary()
+		if sum.tooManyInconclusive() != c.fails || sum.Searches != 7*c.seeds || sum.Inconclusive != 2*c.inconclusive {
+			t.Errorf("%+v: fails: %t, with %d of %d searches inconclusive", c, sum.tooManyInconclusive(), sum.Inconclusive, sum.Searches)
+		}
+	}
+}
+
 func TestProbesThatAreNotReachedInTimeAreMissing(t *testing.T) {
 	name := sim.Probes[0]
 	within := sim.Rarity(name, sim.Default)

@@ -18,7 +18,8 @@ type tally struct {
 	latest                   map[uint64]traced   // by seed
 	failed                   map[uint64]bool
 	kinds                    []*failureKind // in the order in which they were seen
-	unknown                  []string
+	searches, inconclusive   int
+	unknown                  []string // one line per seed with an inconclusive search
 	virtual                  time.Duration
 	events                   int
 	operations, commands     int
@@ -98,8 +99,10 @@ func (t *tally) add(o outcome, usual bool) (failures []failure) {
 		t.otherStore++
 	default:
 		t.operations += r.Operations
-		for _, u := range r.Unknown {
-			t.unknown = append(t.unknown, fmt.Sprintf("seed %d: %s", r.Seed, u))
+		t.searches += r.Searches
+		t.inconclusive += r.Inconclusive
+		if r.Inconclusive > 0 {
+			t.unknown = append(t.unknown, fmt.Sprintf("seed %d: %s", r.Seed, describeInconclusive(r.Inconclusive, r.Searches)))
 		}
 		for name, times := range r.Probes { // order: only sums
 			m := t.probes[name]
@@ -107,6 +110,10 @@ func (t *tally) add(o outcome, usual bool) (failures []failure) {
 		}
 	}
 	return failures
+}
+
+func describeInconclusive(inconclusive, searches int) string {
+	return fmt.Sprintf("%d of %d porcupine searches took too many steps", inconclusive, searches)
 }
 
 // fail books a failure under its kind.

@@ -29,17 +29,18 @@ type job struct {
 
 // result is what a worker says of a run.
 type result struct {
-	Seed       uint64
-	Hash       uint64
-	Violation  *model.Violation // nil if it passes
-	Plan       string           // with a comment that says how it fails
-	BadPlan    string           // why the job's plan was refused
-	Unknown    []string
-	Probes     map[string]int
-	Virtual    time.Duration
-	Events     int
-	Operations int
-	Commands   int
+	Seed         uint64
+	Hash         uint64
+	Violation    *model.Violation // nil if it passes
+	Plan         string           // with a comment that says how it fails
+	BadPlan      string           // why the job's plan was refused
+	Searches     int
+	Inconclusive int
+	Probes       map[string]int
+	Virtual      time.Duration
+	Events       int
+	Operations   int
+	Commands     int
 }
 
 // work runs jobs until there are no more.
@@ -61,8 +62,9 @@ func work(in io.Reader, out io.Writer) error {
 		}
 		report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
 		r := result{
-			Seed: plan.Seed, Hash: report.Hash, Unknown: report.Unknown, Probes: report.Probes, Virtual: report.Virtual,
+			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
+			Searches: report.Searches, Inconclusive: report.Inconclusive,
 		}
 		if report.Violation != nil && j.WantPlan {
 			r.Plan = report.Plan.Text(comment(report))

@@ -58,18 +58,33 @@ func (p *Partition) search(limit int) (taken int) {
 	return taken
 }
 
-// bounded is the model with a counter. After a number of steps it finds everything illegal.
+// searchNode is one node of porcupine's depth-first search.
+type searchNode struct {
+	state   any
+	decided bool // one child decides the node, so the search need not try the others
+}
+
+// bounded returns the model to search with. It counts steps, and rejects every operation once the limit is reached.
+//
+// It also prunes the search. If a read is legal in every possible state of a node, any linearization from that node stays valid with the
+// read moved to its front, so a failure below that child is a failure of the node. Without this, backtracking over n concurrent reads
+// visits all of their 2^n subsets.
 func (p *Partition) bounded(limit int, taken *int) porcupine.Model {
-	m := p.model
-	m.StepContext = nil
-	m.Step = func(state, input, output any) (bool, any) {
-		if *taken >= limit {
-			return false, state
-		}
-		*taken++
-		return p.model.Step(state, input, output)
+	return porcupine.Model{
+		Init:  func() any { return &searchNode{state: p.model.Init()} },
+		Equal: func(a, b any) bool { return p.model.Equal(a.(*searchNode).state, b.(*searchNode).state) },
+		Step: func(state, input, output any) (bool, any) {
+			node := state.(*searchNode)
+			if node.decided || *taken >= limit {
+				return false, nil
+			}
+			*taken++
+			ok, next := p.model.Step(node.state, input, output)
+			in, isName := input.(nameInput)
+			node.decided = ok && isName && in.isRead() && p.model.Equal(node.state, next)
+			return ok, &searchNode{state: next}
+		},
 	}
-	return m
 }
 
 // Note is an annotation in the visualization of a partition, such as a fault.

@@ -111,3 +111,18 @@ func TestASearchWithoutStepsIsUnknown(t *testing.T) {
 		t.Errorf("got %+v, want the queue legal after one step and the message unknown", parts)
 	}
 }
+
+// The search first tries the delete before the read that needs the queue, and has to backtrack past all other reads.
+func TestConcurrentReadsDoNotExhaustTheSearch(t *testing.T) {
+	for found, verdict := range map[float64]Verdict{3: Legal, 20: Illegal} {
+		calls := []Timed{Completed(0, 1, Created("q")), Completed(2, 10, DeleteQueue("q").OK())}
+		for range 40 {
+			calls = append(calls, Completed(2.5, 10, GetURL("q").Rejected(wire.QueueDoesNotExist)))
+		}
+		calls = append(calls, Completed(found, found+1, GetURL("q").Result(&wire.GetQueueURLResponse{QueueURL: "q"})))
+		p := Case{Calls: calls}
+		if got := Check(p.History(), DefaultSteps())[0].Verdict; got != verdict {
+			t.Errorf("the queue is found at %v s: the search says %s, want %s", found, got, verdict)
+		}
+	}
+}

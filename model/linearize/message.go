@@ -29,7 +29,8 @@ type messageState struct {
 
 // messageModel is deterministic, except for deletes: see messageState.deleted.
 var messageModel = porcupine.Model{
-	Init: func() any { return messageState{} },
+	Init:  func() any { return messageState{} },
+	Equal: func(a, b any) bool { return a == b },
 	Step: func(state, input, _ any) (bool, any) {
 		s := state.(messageState)
 		in := input.(invariants.Event)

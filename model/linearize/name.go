@@ -63,6 +63,9 @@ func (in *nameInput) changes() bool {
 	return in.op.Err == nil && isEdit(in.op.Request)
 }
 
+// isRead reports whether an operation leaves every state unchanged, as reads and rejected requests do.
+func (in *nameInput) isRead() bool { return !in.op.Unknown && !in.changes() }
+
 // perhaps gives the states after an operation whose outcome is unknown.
 func (s nameState) perhaps(in *nameInput) []any {
 	after := s
