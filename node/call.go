@@ -11,7 +11,6 @@ import (
 
 // callState is what the replica keeps of a call that was submitted to it, until the call is answered.
 type callState struct {
-	raw        []byte        // Request, encoded
 	arrived    time.Duration // on the monotonic clock
 	deadline   time.Duration // for the answer
 	holder     holder        // who has the call now; nil while it waits for a leader
@@ -89,11 +88,6 @@ func (s *service) open(c *Call) bool {
 	c.holder, c.emptyAt = nil, Position{}
 	c.deadline = c.arrived + s.cfg.CallTimeout + longestWait(c.Request)
 	s.calls.add(c)
-	if s.shardFormat() < codec.Format2 { // the leader may not know what an attempt is
-		c.Request.By().Attempt = wire.Attempt{}
-	}
-	s.encoding = queue.AppendCommand(s.encoding[:0], c.Request)
-	c.raw = bytes.Clone(s.encoding)
 	if !s.isOutside() && !s.knows(c.Request) {
 		c.respond(s, unavailable(tooNew))
 	}
@@ -102,7 +96,7 @@ func (s *service) open(c *Call) bool {
 
 // knows reports whether the shard's format supports a request. A node outside the shard cannot tell, so the leader checks again.
 func (s *service) knows(req wire.Request) bool {
-	return Format(queue.MinFormat(req)) <= s.applied.Format
+	return Format(queue.MinFormat(req)) <= s.shardFormat()
 }
 
 const tooNew = "this action is available once all nodes are upgraded"
@@ -122,7 +116,7 @@ func (s *service) route(c *Call) {
 	case s.hasLeft(c.Request):
 		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.lead.leading:
-		q := newOperation(request{req: c.Request, raw: c.raw, from: c, arrived: c.arrived})
+		q := newOperation(request{req: c.Request, raw: s.encode(c.Request), from: c, arrived: c.arrived})
 		c.holder = q
 		s.accept(q)
 	case s.lead.leader != 0:
@@ -130,6 +124,16 @@ func (s *service) route(c *Call) {
 	default:
 		s.park(c)
 	}
+}
+
+// encode encodes a request for the shard's leader. Format 1 cannot carry an SDK's attempt, so the caller must know the leader, and with it
+// the shard's format.
+func (s *service) encode(req wire.Request) []byte {
+	if s.shardFormat() < codec.Format2 {
+		req.By().Attempt = wire.Attempt{}
+	}
+	s.encoding = queue.AppendCommand(s.encoding[:0], req)
+	return bytes.Clone(s.encoding)
 }
 
 func (s *service) park(c *Call) {

@@ -43,28 +43,33 @@ type announcement struct {
 
 // Numbers of additional protobuf fields in raft's messages. Older binaries ignore them, like every unknown field.
 const (
-	// formatField is in heartbeat responses: the newest format that the sender knows. In heartbeats to nodes outside of the shard it is
-	// that of the shard.
+	// formatField is the newest format that the sender supports in a heartbeat response, and the shard's format in a leader's message.
 	formatField protowire.Number = 1000
 	// sleepField is 1 in the last heartbeats before a shard sleeps.
 	sleepField protowire.Number = 1001
 )
 
-// appendFields adds formatField to a heartbeat response if this node knows a newer format than the shard has, and to heartbeats that only
-// show who leads; and sleepField.
+// appendFields appends the additional fields of a message. Every message that reveals the leader carries the shard's format, because the
+// receiver may have no replica, or one that lags behind an upgrade.
 func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
-	field, said := formatField, r.applied.Format
 	switch {
+	case isFromLeader(m):
+		frame = appendVarintField(frame, formatField, uint64(r.applied.Format))
 	case m.GetType() == raftpb.MsgHeartbeatResp && r.cfg.Format > r.applied.Format:
-		said = r.cfg.Format
-	case m.GetType() == raftpb.MsgHeartbeat && !r.members.Has(MemberID(m.GetTo())):
-	case m.GetType() == raftpb.MsgHeartbeat && r.lead.asleep:
-		field, said = sleepField, 1
-	default:
-		return frame
+		frame = appendVarintField(frame, formatField, uint64(r.cfg.Format))
 	}
-	frame = protowire.AppendTag(frame, field, protowire.VarintType)
-	return protowire.AppendVarint(frame, uint64(said))
+	if m.GetType() == raftpb.MsgHeartbeat && r.lead.asleep && r.members.Has(MemberID(m.GetTo())) {
+		frame = appendVarintField(frame, sleepField, 1)
+	}
+	return frame
+}
+
+func appendVarintField(frame []byte, field protowire.Number, value uint64) []byte {
+	return protowire.AppendVarint(protowire.AppendTag(frame, field, protowire.VarintType), value)
+}
+
+func isFromLeader(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat
 }
 
 // announcedFormat reads formatField. A member that does not send it may know only the first format.
@@ -88,9 +93,9 @@ func additional(m *raftpb.Message, field protowire.Number) (said uint64) {
 	return said
 }
 
-// noteFormat remembers which format a member has announced. A node outside of the shard remembers that of the shard.
+// noteFormat records the shard's format from a leader's message, or a member's announcement from its heartbeat response.
 func (r *Replica) noteFormat(from NodeID, m *raftpb.Message) {
-	if m.GetType() == raftpb.MsgHeartbeat && r.isOutside() {
+	if isFromLeader(m) {
 		r.shown = max(r.shown, announcedFormat(m))
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.lead.leading && m.GetTerm() == r.lead.term {

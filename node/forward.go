@@ -64,7 +64,7 @@ func (s *service) forward(c *Call) {
 	s.send(f.to, newFrameWith(frameForward, &forwardFrame{
 		term: f.term, boot: s.boot, id: t.id, low: t.order[0],
 		age: uint64((s.elapsed() - c.arrived) / time.Millisecond), by: c.Request.By().Access,
-	}, c.raw))
+	}, s.encode(c.Request)))
 }
 
 // seekLeader is called at every tick. A node outside the shard gets no heartbeats, so it pings the nodes that it knows while it has open

@@ -34,12 +34,13 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		return
 	}
 	to := MemberID(m.GetTo()).Node()
-	b, err := appendProto(codec.Append(startFrame(frameRaft, 128), &incarnations{r.cfg.Incarnation, r.peer(to).incarnation}), m)
+	head := codec.Append(startFrame(frameRaft, 128), &incarnations{r.cfg.Incarnation, r.peer(to).incarnation})
+	b, err := appendProto(r.appendFields(head, m), m) // the fields go first: appending them later could copy a large frame
 	if err != nil {
 		r.fail(fmt.Errorf("encode raft message: %w", err))
 		return
 	}
-	r.send(to, r.appendFields(b, m))
+	r.send(to, b)
 }
 
 // isDuplicateAppend reports whether a peer was already sent entries from the same index in this tick. Raft resends everything that a peer
@@ -103,7 +104,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		return nil
 	case r.rejoining:
 		return nil
-	case to > r.member && r.cfg.Format >= codec.Format2 && (m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat):
+	case to > r.member && r.cfg.Format >= codec.Format2 && isFromLeader(m):
 		r.rejoin(to, m)
 		return nil
 	case to != r.member, sender < r.peer(from).member:
@@ -123,7 +124,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.env.Host.Probe("raft message of a stale incarnation")
 		return nil
 	}
-	if m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat {
+	if isFromLeader(m) {
 		r.lead.heard = r.elapsed()
 	}
 	if m.GetType() == raftpb.MsgApp && r.stepsAside() {

@@ -50,7 +50,7 @@ type Replica struct {
 
 	lead        leadership
 	formats     formatTable
-	shown       Format // of the shard, by leaders while this node was outside; 0 if none was
+	shown       Format // the shard's format according to its leaders; 0 before the first message from one
 	clock       replicaClock
 	snapshots   snapshotTable
 	checkpoints checkpointer

@@ -194,16 +194,28 @@ func TestInFormat1NothingSaysWhatAttemptASendIs(t *testing.T) {
 	}
 }
 
-func TestANodeOutsideOfTheShardPassesOnWhatAttemptASendIs(t *testing.T) {
-	w := newSends(t, "q")
-	c := w.replicas[0].cfg
-	c.Node, c.Join = 4, true
-	outside := w.open(c)
-	for n := range uint8(4) { // the first one waits until the node knows a leader, and nothing says which attempt it is
-		submit(outside, attempt(n+1, sendTo("q", "1")))
-		w.run(2 * c.Tick)
-	}
-	if got := w.stored("q"); got != "2" {
-		t.Errorf("%s messages are stored, want that of the first call and that of the others", got)
+func TestARetryIsRecognizedAtANodeThatHasNotHeardOfTheShardYet(t *testing.T) {
+	for name, isLearner := range map[string]bool{"a non-member": false, "a learner that waits for its snapshot": true} {
+		t.Run(name, func(t *testing.T) {
+			w := newSends(t, "q")
+			first := submit(w.leader(), attempt(1, sendTo("q", "1")))
+			w.settle()
+			c := w.replicas[0].cfg
+			c.Node, c.Join = 4, true
+			cold := w.open(c)
+			w.lose = func(f onTheWay) bool { return frameKind(f.frame[1]) == frameChunk }
+			if isLearner {
+				w.leader().ChangeMembers(MemberChange{Kind: AddMember, Member: 4}, func(error) {})
+				w.run(3 * c.Tick)
+				if !w.leader().members.Has(4) {
+					t.Fatal("node 4 was not added")
+				}
+			}
+			retry := submit(cold, attempt(2, sendTo("q", "1")))
+			w.run(4 * c.Tick)
+			if retry.res.Err != nil || !reflect.DeepEqual(retry.res.Response, first.res.Response) {
+				t.Errorf("the retry got %+v, the first attempt %+v", retry.res.Response, first.res.Response)
+			}
+		})
 	}
 }
