@@ -112,6 +112,8 @@ type Config struct {
 	// MaxPendingBytes bounds the commands that wait to be proposed or applied; further calls are rejected. A single larger command is still
 	// accepted when nothing else is pending.
 	MaxPendingBytes int
+	// Budget is shared by all replicas of the node. It may be nil.
+	Budget *Budget
 	// LogCacheBytes is how many bytes of the shard's newest log entries stay in memory, at least one entry. For followers
 	// that are further behind, entries are read from the disk.
 	LogCacheBytes int

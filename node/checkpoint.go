@@ -42,11 +42,12 @@ func (c *checkpointer) resume(l *store.Log, applied uint64) {
 // entry that it covers. Before that the log is the only durable copy.
 func (r *Replica) checkpoint() {
 	c := &r.checkpoints
-	if c.running || c.logBytes < r.cfg.CheckpointBytes || !r.saveState() {
+	checkpointBytes, keepBytes := r.cfg.logLimits()
+	if c.running || c.logBytes < checkpointBytes || !r.saveState() {
 		return
 	}
 	size := uint64(c.logBytes / c.entries)
-	keep, most := min(r.cfg.KeepEntries, uint64(r.cfg.KeepBytes)/size), catchUpBytes/size
+	keep, most := min(r.cfg.KeepEntries, uint64(keepBytes)/size), catchUpBytes/size
 	c.running, c.logBytes, c.entries = true, 0, 0
 	covered, generation := r.applied.Index, r.state.Generation()
 	r.env.Disk.State.Sync(&disk.Batch{}, func(err error) {

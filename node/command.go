@@ -19,7 +19,7 @@ func (q *command) serve(s *service) {
 	}
 	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
 	if s.mayEnqueue(&q.request, q.raw) {
-		s.proposer.add(pending{q: q, raw: q.raw})
+		s.enqueue(pending{q: q, raw: q.raw})
 	}
 }
 
@@ -41,6 +41,6 @@ var tickCommand = queue.AppendCommand(nil, &queue.TickCommand{})
 func (s *service) enqueueTick() {
 	if !s.proposer.ticking {
 		s.proposer.ticking = true
-		s.proposer.add(pending{q: &tick{command{request{req: &queue.TickCommand{}, raw: tickCommand, from: internal{}}}}, raw: tickCommand})
+		s.enqueue(pending{q: &tick{command{request{req: &queue.TickCommand{}, raw: tickCommand, from: internal{}}}}, raw: tickCommand})
 	}
 }

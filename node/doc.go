@@ -18,7 +18,7 @@
 // and responds to requests. Delivering many events before each Advance makes their commands share one fsync (group commit).
 //
 // The host must guarantee that:
-//   - Only one goroutine at a time calls into a replica. Replicas share nothing but [Clocks], so they may run in parallel.
+//   - Only one goroutine at a time calls into a replica. Replicas share nothing but [Clocks] and a [Budget], so they may run in parallel.
 //   - Advance follows every event before the loop goes idle, and [Replica.Save] precedes closing the disk.
 //   - No frame passes between two nodes until both have completed the handshake of package identity and are admitted. Config.Incarnation
 //     comes from that package.
@@ -65,6 +65,7 @@
 // The raft loop:
 //
 //	api.go            Config, Env, Call, Result
+//	budget.go         limits that the replicas of a node share
 //	replica.go        Replica and Open
 //	advance.go        events, Advance, raft's Ready, log writes
 //	apply.go          applying committed entries

@@ -37,14 +37,16 @@ type ownEntry struct {
 	commands []pending
 }
 
-func (p *proposer) add(c pending) {
-	p.bytes += len(c.raw)
-	p.waiting = append(p.waiting, c)
+// enqueue adds a command to the next log entry.
+func (s *service) enqueue(c pending) {
+	s.proposer.bytes += len(c.raw)
+	s.cfg.Budget.addPending(len(c.raw))
+	s.proposer.waiting = append(s.proposer.waiting, c)
 }
 
 // mayEnqueue says whether a command can wait for the next log entry. If there are too many, the request is refused.
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
-	if s.proposer.bytes > 0 && s.proposer.bytes+len(raw) > s.cfg.MaxPendingBytes {
+	if s.proposer.bytes > 0 && s.proposer.bytes+len(raw) > s.cfg.pendingLimit() {
 		s.env.Host.Probe("too many pending bytes")
 		s.finish(q, unavailable("too many requests are waiting to be written to the log"))
 		return false
@@ -56,6 +58,7 @@ func (s *service) mayEnqueue(q *request, raw []byte) bool {
 // leave gives back what a command holds while it is pending.
 func (s *service) leave(c pending) {
 	s.proposer.bytes -= len(c.raw)
+	s.cfg.Budget.addPending(-len(c.raw))
 	if c.isTick() {
 		s.proposer.ticking = false
 	}

@@ -93,6 +93,7 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	}
 	r.lead.term = r.log.HardState().GetTerm()
 	r.startTables()
+	cfg.Budget.addReplica()
 	if r.members.IsOnly(cfg.Node) {
 		return r, r.raft.Campaign() // there is nobody to wait for
 	}

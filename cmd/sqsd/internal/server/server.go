@@ -166,7 +166,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if err := v.repairState(); err != nil {
 		return v.explain(err)
 	}
-	v.sizes = sizesFor(v.space.Total(), v.dir.Shards)
+	v.sizes = sizesFor(v.space.Total())
 	v.disk, err = pebbledisk.OpenDisk(pebbledisk.Settings{
 		Dir: v.cfg.DataDir, CacheBytes: cacheBytes,
 		LogMemTableBytes: v.sizes.logMemTable, StateMemTableBytes: v.sizes.stateMemTable,
@@ -297,7 +297,6 @@ func (v *Server) replicaConfig() node.Config {
 	c.OnUsers, c.Authorize = v.users.Update, auth.LeaderCheck(v.policies, v.users)
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
-	c.CheckpointBytes, c.KeepBytes = v.sizes.checkpoint, v.sizes.keep
-	c.MaxPendingBytes = max(pendingBytes/c.Shards, 8<<20)
+	c.Budget = &node.Budget{PendingBytes: pendingBytes, CheckpointBytes: v.sizes.checkpoint, KeepBytes: v.sizes.keep}
 	return c
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math"
 	"os"
 	"runtime/debug"
 )
@@ -31,16 +32,16 @@ func LimitMemory() {
 // followers may need.
 type sizes struct {
 	logMemTable, stateMemTable uint64
-	checkpoint, keep           int // of each shard
+	checkpoint, keep           int // of all shards together
 }
 
 // sizesFor makes all that a small part of a file system, and no larger than is of use.
-func sizesFor(total uint64, shards int) sizes {
+func sizesFor(total uint64) sizes {
 	part := func(of, least, most uint64) uint64 { return min(max(total/of, least), most) }
 	return sizes{
 		logMemTable:   part(64, 2<<20, 64<<20),
 		stateMemTable: part(64, 2<<20, 32<<20),
-		checkpoint:    int(part(uint64(20*shards), 256<<10, 16<<20)),
-		keep:          int(part(uint64(40*shards), 256<<10, 64<<20)),
+		checkpoint:    int(part(20, 0, math.MaxInt)),
+		keep:          int(part(40, 0, math.MaxInt)),
 	}
 }

@@ -1,0 +1,48 @@
+package node
+
+import "sync/atomic"
+
+// Budget bounds the memory and log space that the replicas of one node use together, however many shards splits add. The per-shard limits
+// in [Config] apply as well. A nil Budget has no limits. It is safe for concurrent use, and lasts for one incarnation of the node.
+type Budget struct {
+	// PendingBytes bounds the commands that wait to be proposed or applied. A shard with nothing pending may exceed it by one command.
+	PendingBytes int
+	// CheckpointBytes and KeepBytes are divided evenly among the replicas, and lower the limits of the same names in Config.
+	CheckpointBytes, KeepBytes int
+
+	pending, replicas atomic.Int64
+}
+
+// minLogShare keeps a node with many shards and a small disk from checkpointing constantly.
+const minLogShare = 256 << 10
+
+func (b *Budget) addReplica() {
+	if b != nil {
+		b.replicas.Add(1)
+	}
+}
+
+func (b *Budget) addPending(bytes int) {
+	if b != nil {
+		b.pending.Add(int64(bytes))
+	}
+}
+
+// pendingLimit returns how many bytes a shard may have pending: no more than is still unused. Stalled shards therefore always leave a share
+// for the others; n of them hold about n/(n+1) of the budget if they fill up together.
+func (c *Config) pendingLimit() int {
+	if c.Budget == nil {
+		return c.MaxPendingBytes
+	}
+	return min(c.MaxPendingBytes, c.Budget.PendingBytes-int(c.Budget.pending.Load()))
+}
+
+// logLimits returns CheckpointBytes and KeepBytes for the node's current number of replicas.
+func (c *Config) logLimits() (checkpoint, keep int) {
+	b := c.Budget
+	if b == nil {
+		return c.CheckpointBytes, c.KeepBytes
+	}
+	share := func(total int) int { return max(total/int(b.replicas.Load()), minLogShare) }
+	return min(c.CheckpointBytes, share(b.CheckpointBytes)), min(c.KeepBytes, share(b.KeepBytes))
+}
