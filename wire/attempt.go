@@ -7,10 +7,8 @@ import (
 	"hash/crc32"
 	"math"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 )
 
 // Attempt identifies one HTTP request of a send, so that a retry can be recognized. It is zero if the client does not number its attempts.
@@ -41,10 +39,20 @@ func (a Attempt) Follows(b Attempt) bool {
 // proxyRequestID is the header in which a proxy identifies a request that it may replay.
 const proxyRequestID = "X-Request-Id"
 
-// attemptOf identifies a send request. payload is the hash of its body.
-func attemptOf(r *http.Request, identity string, payload *[sha256.Size]byte) Attempt {
+// readAttempt fills in what the headers of r say about retries of req. payload is the hash of the body.
+func readAttempt(req Request, r *http.Request, payload *[sha256.Size]byte) {
+	by := req.By()
+	number, limit := sdkAttempts(r.Header)
+	by.Retries, by.LastAttempt, by.Proxied = number < limit, limit > 0 && number == limit, r.Header.Get(proxyRequestID) != ""
+	switch req.(type) {
+	case *SendMessageRequest, *SendMessageBatchRequest:
+		by.Attempt = attemptOf(r, by.Identity, number, payload)
+	}
+}
+
+// attemptOf identifies a send request.
+func attemptOf(r *http.Request, identity string, number int, payload *[sha256.Size]byte) Attempt {
 	id := r.Header.Get("Amz-Sdk-Invocation-Id")
-	number, _ := sdkAttempts(r.Header)
 	if id == "" || number < 1 {
 		return Attempt{}
 	}
@@ -75,43 +83,4 @@ func sdkAttempts(header http.Header) (number, limit int) {
 		}
 	}
 	return number, limit
-}
-
-// failedSends are the sends that a handler has answered with a server error and that an SDK is about to retry. The shard may never have
-// seen such a request, and would then mistake its retry for the retry of another send with the same Call. The handler therefore submits
-// the retry as a replay of the failed request, which is stored unless exactly that request was.
-type failedSends struct {
-	mu     sync.Mutex
-	failed []failedSend // oldest first
-}
-
-type failedSend struct {
-	submitted Attempt
-	number    uint8 // as sent by the SDK
-}
-
-// maxFailedSends bounds failedSends. The retry of a forgotten send is submitted with its own attempt number.
-const maxFailedSends = 1024
-
-// add records that attempt number of a send, submitted as a, has failed.
-func (f *failedSends) add(a Attempt, number uint8) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.failed = append(f.failed[max(0, len(f.failed)+1-maxFailedSends):], failedSend{a, number})
-}
-
-// take removes and returns the failed request that a retries. If there is none, it returns a.
-func (f *failedSends) take(a Attempt) Attempt {
-	if a.Number == 1 {
-		return a
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for i, s := range slices.Backward(f.failed) {
-		if s.submitted.Call == a.Call && s.number+1 == a.Number {
-			f.failed = slices.Delete(f.failed, i, i+1)
-			return s.submitted
-		}
-	}
-	return a
 }

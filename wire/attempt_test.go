@@ -78,29 +78,23 @@ func TestAttemptsOfACallCanBeTold(t *testing.T) {
 	}
 }
 
-// Two calls share an invocation ID and both fail. Each retry must stand for one of the failed requests, so that it is stored unless
-// exactly that request was.
-func TestARetryOfAFailedSendReplaysThatRequest(t *testing.T) {
-	backend := &fakeBackend{}
-	h := newTestHandler(t, backend, Config{})
-	send := func(attempt string, err *Error, headers ...string) Attempt {
-		backend.err = err
-		headers = append(headers, "Amz-Sdk-Invocation-Id", "1", "Amz-Sdk-Request", "attempt="+attempt+"; max=4")
-		post(h, "SendMessage", `{"QueueUrl":"q","MessageBody":"a"}`, headers...)
-		return backend.got[len(backend.got)-1].By().Attempt
-	}
-	unavailable := Errorf(ServiceUnavailable, "The disk is full.")
-	a, b := send("1", unavailable), send("1", unavailable)
-	if got := send("1", nil); got == a || got == b {
-		t.Errorf("a first attempt replays a failed one: %+v", got)
-	}
-	if got := send("2", nil, "X-Request-Id", "x"); got.Number != 2 {
-		t.Errorf("a request that a proxy may replay at another node became %+v", got)
-	}
-	if second, third, other := send("2", unavailable), send("3", nil), send("2", nil); second != b || third != b || other != a {
-		t.Errorf("the retries are %+v, %+v and %+v; the failed requests were %+v and %+v", second, third, other, b, a)
-	}
-	if got := send("2", nil); got.Number != 2 {
-		t.Errorf("a failed request is replayed by two retries: %+v", got)
+func TestTheCallerSaysWhetherTheClientMayRetry(t *testing.T) {
+	for _, c := range []struct {
+		header, value string
+		want          Caller
+	}{
+		{"Amz-Sdk-Request", "attempt=1; max=3", Caller{Retries: true}},
+		{"Amz-Sdk-Request", "ttl=20261224T040000Z; attempt=2; max=3", Caller{Retries: true}},
+		{"Amz-Sdk-Request", "attempt=3; max=3", Caller{LastAttempt: true}},
+		{"Amz-Sdk-Request", "attempt=1", Caller{}},
+		{"Amz-Sdk-Request", "attempt=two; max=3", Caller{}},
+		{"Amz-Sdk-Request", "", Caller{}},
+		{"X-Request-Id", "x", Caller{Proxied: true}},
+	} {
+		backend := &fakeBackend{}
+		post(newTestHandler(t, backend, Config{}), "ReceiveMessage", `{"QueueUrl":"q"}`, c.header, c.value)
+		if got := *backend.got[0].By(); got != c.want {
+			t.Errorf("%s: %s gives %+v, want %+v", c.header, c.value, got, c.want)
+		}
 	}
 }

@@ -12,6 +12,6 @@
 //
 // An [Error] is a [Code] and a message. One table maps each code to its JSON type, Query code and HTTP status.
 //
-// The package imports no other sqsd package and starts no goroutines. Its only state is buffer pools, a Verifier's derived signing keys,
-// and a Handler's recently failed sends. docs/sqs-semantics.md specifies the SQS behavior that it follows.
+// The package imports no other sqsd package and starts no goroutines. Its only state is buffer pools and a Verifier's derived signing keys.
+// docs/sqs-semantics.md specifies the SQS behavior that it follows.
 package wire

@@ -44,8 +44,6 @@ type Handler struct {
 	config  Config
 	// unauthenticated admits one unauthenticated request to decoding at a time, so that such requests use at most one core.
 	unauthenticated chan struct{}
-
-	failedSends failedSends
 }
 
 // NewHandler validates the configuration and returns a Handler.
@@ -157,7 +155,7 @@ func (h *Handler) do(w http.ResponseWriter, r *http.Request, protocol codec) (c 
 	if err = h.admit(r, c.req); err != nil {
 		return c, nil, err
 	}
-	resp, err = h.submit(r, c.req)
+	resp, err = h.backend.Do(r.Context(), c.req)
 	if err == nil && c.action.answer != nil {
 		c.action.answer(h.view(r), c.req, resp)
 	}
@@ -198,10 +196,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (
 	c.caller = caller
 	if err == nil {
 		*c.req.By() = caller
-		switch c.req.(type) {
-		case *SendMessageRequest, *SendMessageBatchRequest:
-			c.req.By().Attempt = attemptOf(r, caller.Identity, &payload)
-		}
+		readAttempt(c.req, r, &payload)
 	}
 	return c, err
 }

@@ -21,6 +21,12 @@ type Caller struct {
 	Access *Access `json:"-"`
 	// Attempt is known of sends only.
 	Attempt Attempt `json:"-"`
+	// Retries is set if the SDK has attempts left, and LastAttempt if it has none. Neither is set if the client states no limit. These
+	// fields and Proxied stay on the node that received the request.
+	Retries     bool `json:"-"`
+	LastAttempt bool `json:"-"`
+	// Proxied is set if a proxy has given the request an X-Request-Id, and may replay it at another node.
+	Proxied bool `json:"-"`
 }
 
 // Access is what policies need to know of a caller.

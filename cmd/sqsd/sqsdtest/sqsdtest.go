@@ -26,6 +26,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"sqsd/cmd/sqsd/internal/testserver"
+	"sqsd/node/retry"
 	"sqsd/wire"
 )
 
@@ -58,7 +59,7 @@ func Start(t testing.TB, options ...Option) *Server {
 	if err != nil {
 		t.Fatalf("sqsdtest: %v", err)
 	}
-	handler, err := wire.NewHandler(queues, wire.Config{Account: config.Account, Region: config.Region})
+	handler, err := wire.NewHandler(retry.New(queues), wire.Config{Account: config.Account, Region: config.Region})
 	if err != nil {
 		t.Fatalf("sqsdtest: %v", err)
 	}

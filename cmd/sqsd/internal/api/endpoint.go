@@ -16,6 +16,7 @@ import (
 	"sqsd/cmd/sqsd/internal/api/fastpath"
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/node/retry"
 	"sqsd/wire"
 )
 
@@ -85,7 +86,7 @@ func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.H
 	}
 	observing := e.cfg.SQS
 	observing.Observe = e.observe
-	sqs, err := wire.NewHandler(clients, observing)
+	sqs, err := wire.NewHandler(retry.New(clients), observing)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/node/retry"
 	"sqsd/wire"
 )
 
@@ -30,7 +31,7 @@ func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
 		}
 		query := r.URL.Query()
 		o := &peekBackend{backend: backend, hidden: isSet(query.Get("ShowInvisible")), delayed: isSet(query.Get("ShowDelayed"))}
-		sqs, err := wire.NewHandler(o, e.cfg.SQS)
+		sqs, err := wire.NewHandler(retry.New(o), e.cfg.SQS)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return

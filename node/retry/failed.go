@@ -1,0 +1,47 @@
+package retry
+
+import (
+	"slices"
+	"sync"
+
+	"sqsd/wire"
+)
+
+// failedSends are the sends that have failed with a server error and that an SDK is about to retry. The shard may never have seen such a
+// request, and would then mistake its retry for the retry of another send with the same Call. The Backend therefore submits the retry as
+// a replay of the failed request, which is stored unless exactly that request was.
+type failedSends struct {
+	mu     sync.Mutex
+	failed []failedSend // oldest first
+}
+
+type failedSend struct {
+	submitted wire.Attempt
+	number    uint8 // as sent by the SDK
+}
+
+// maxFailedSends bounds failedSends. The retry of a forgotten send is submitted with its own attempt number.
+const maxFailedSends = 1024
+
+// add records that attempt number of a send, submitted as a, has failed.
+func (f *failedSends) add(a wire.Attempt, number uint8) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.failed = append(f.failed[max(0, len(f.failed)+1-maxFailedSends):], failedSend{a, number})
+}
+
+// take removes and returns the failed request that a retries. If there is none, it returns a.
+func (f *failedSends) take(a wire.Attempt) wire.Attempt {
+	if a.Number == 1 {
+		return a
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i, s := range slices.Backward(f.failed) {
+		if s.submitted.Call == a.Call && s.number+1 == a.Number {
+			f.failed = slices.Delete(f.failed, i, i+1)
+			return s.submitted
+		}
+	}
+	return a
+}

@@ -1,0 +1,72 @@
+// Package retry retries requests on the server, on behalf of SDKs, and links an SDK's retry of a send to the request that failed.
+//
+// It wraps the backend that a [wire.Handler] calls, above authorization, and decides from the request's [wire.Caller] alone.
+package retry
+
+import (
+	"context"
+
+	"sqsd/wire"
+)
+
+// Backend is a [wire.Backend] that retries a request once if its leader is lost.
+type Backend struct {
+	next   wire.Backend
+	failed failedSends
+}
+
+// New returns a backend that passes requests to next.
+func New(next wire.Backend) *Backend { return &Backend{next: next} }
+
+// Do implements wire.Backend. It may replace the Attempt of a send.
+func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	by := req.By()
+	if !isNumberedSend(req) || by.Proxied { // a proxy's replay must look the same at every node
+		return b.submit(ctx, req)
+	}
+	number := by.Attempt.Number
+	submitted := b.failed.take(by.Attempt)
+	by.Attempt = submitted
+	resp, err := b.submit(ctx, req)
+	if err != nil && !by.LastAttempt && (!err.Code.SenderFault() || err.Code == wire.RequestThrottled) {
+		b.failed.add(submitted, number)
+	}
+	return resp, err
+}
+
+// submit retries only if the SDK would, which spares its retry quota when many requests fail together. Other clients must learn that the
+// outcome is unknown.
+func (b *Backend) submit(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	resp, err := b.next.Do(ctx, req)
+	if err != nil && err.LeaderLost && req.By().Retries {
+		if next := retryOf(req); next != nil {
+			return b.next.Do(ctx, next)
+		}
+	}
+	return resp, err
+}
+
+// retryOf returns the request to submit to the next leader, or nil if a retry is unsafe.
+func retryOf(lost wire.Request) wire.Request {
+	switch r := lost.(type) {
+	case *wire.ReceiveMessageRequest:
+		next := *r
+		next.WaitTimeSeconds = wire.Int(0) // its wait time may be nearly over
+		return &next
+	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest:
+		return lost
+	}
+	if isNumberedSend(lost) {
+		return lost
+	}
+	return nil
+}
+
+// isNumberedSend reports whether req is a send whose replay a leader can recognize, and therefore stores once.
+func isNumberedSend(req wire.Request) bool {
+	switch req.(type) {
+	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest:
+		return req.By().Attempt.Number != 0
+	}
+	return false
+}
