@@ -26,10 +26,10 @@ func Build(dir string) (string, error) {
 
 // The clock of a node is read in one place. It is the system's, and those of a test add to it what the file named by clockVariable says.
 const (
-	clockSource   = "cmd/sqsd/internal/host/loop.go"
+	clockSource   = "cmd/sqsd/internal/eventloop/loop.go"
 	clockRead     = "time.Now().UnixMilli()"
 	clockVariable = "SQSD_JEPSEN_CLOCK"
-	clockText     = `package host
+	clockText     = `package eventloop
 
 import (
 	"os"

@@ -23,6 +23,9 @@ func (r *Replica) Deliver(from NodeID, frame []byte) {
 	r.frames = append(r.frames, inFrame{from, frame})
 }
 
+// Fail stops the replica because a reader of its [View] has found corruption.
+func (r *Replica) Fail(err error) { r.fail(err) }
+
 // fail stops the replica for good.
 func (r *Replica) fail(err error) {
 	if r.failed == nil {

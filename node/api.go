@@ -79,6 +79,8 @@ type Config struct {
 	Incarnation uint64
 	// Shards is the cluster's initial shard count. It is the same on every node and never changes, even after shard splits.
 	Shards int
+	// Settled returns how many shards hold all their queues, because the splits that added them are complete. It may be nil.
+	Settled func() int
 	// Peers are the initial voters, including this node; they matter only when the shard is created. With Join, they are instead the nodes
 	// to ask for the leader.
 	Peers []NodeID

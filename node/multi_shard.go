@@ -10,13 +10,30 @@ import (
 // listingShard is the shard that serves requests about all queues. It gets their parts from the other shards.
 const listingShard ShardID = 0
 
-// Route returns the shard that serves a request: that of the queue which the request names. Requests about all queues go to
-// one fixed shard.
-func Route(req wire.Request, shards int) ShardID {
-	if name := req.Queue(); name != "" {
-		return ShardOf(name, shards)
+// Route returns the shard at which a request starts: the last one in its queue's chain that is among the settled shards, whose splits are
+// complete. Requests about all queues go to one fixed shard.
+func Route(req wire.Request, initial, settled int) ShardID {
+	name := req.Queue()
+	if name == "" {
+		return listingShard
 	}
-	return listingShard
+	shard := ShardOf(name, initial)
+	for settled > initial {
+		next := NextShard(name, initial, shard)
+		if uint64(next) >= uint64(settled) {
+			break
+		}
+		shard = next
+	}
+	return shard
+}
+
+// route is [Route] with what the node knows.
+func (c *Config) route(req wire.Request) ShardID {
+	if c.Settled == nil {
+		return Route(req, c.Shards, c.Shards)
+	}
+	return Route(req, c.Shards, c.Settled())
 }
 
 // listAllShards answers a listing: every shard lists its own queues, and the results are merged.
@@ -33,7 +50,7 @@ func (s *service) listAllShards(c *Call) {
 		part := *req
 		part.MaxResults = wire.Int(pageLimit(req.MaxResults))
 		exists := &wire.GetQueueURLRequest{QueueName: req.Name}
-		s.ask(c, ShardOf(req.Name, s.cfg.Shards), exists, func(res Result) {
+		s.ask(c, s.cfg.route(exists), exists, func(res Result) {
 			if res.Err != nil {
 				c.respond(s, res)
 				return
@@ -126,7 +143,7 @@ func (s *service) checkOtherQueues(c *Call) {
 // readAttributes reads a queue's attributes in whatever shard it lives, and passes them or the error to then.
 func (s *service) readAttributes(c *Call, name string, then func(wire.Pairs, *wire.Error)) {
 	read := &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: name}}
-	s.ask(c, ShardOf(name, s.cfg.Shards), read, func(res Result) {
+	s.ask(c, s.cfg.route(read), read, func(res Result) {
 		if res.Err != nil {
 			then(nil, res.Err)
 			return

@@ -57,6 +57,9 @@ func (r *Replica) QueuesToMove() int {
 	return n
 }
 
+// SplitDone returns the shard count up to which this shard has moved all its queues to added shards. It is 0 while a split is in progress.
+func (r *Replica) SplitDone() int { return int(r.machine.SplitDone()) }
+
 // hasLeft says whether the queue of a request is in a later shard. No leader needs to say that, as it never comes back. But a send that was
 // applied here is answered from here.
 func (s *service) hasLeft(req wire.Request) bool {

@@ -241,7 +241,7 @@ func (c *client) perform(s Step, then func()) *operation {
 			Client: c.id, ID: s.Number, Call: int64(w.now), Return: model.Never, Request: req, Unknown: true,
 		},
 		step: s, hops: w.drawHops(s.Number), client: c, node: w.processes[s.Node-1],
-		shard: node.Route(req, w.plan.cluster.first()), then: then,
+		shard: node.Route(req, w.plan.cluster.first(), 0), then: then,
 	}
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		c.attempts[r.Name] = r.ReceiveRequestAttemptID

@@ -44,7 +44,7 @@ func (c *client) isSolo() bool { return c.world.isSolo() && c.id == c.world.plan
 // disturbsSolo says that a request would move time on in a shard that one client has to itself.
 func (w *World) disturbsSolo(req wire.Request) bool {
 	h, shards := &w.plan.solo, w.plan.cluster.first()
-	return w.isSolo() && (h.allShards || node.Route(req, shards) == node.ShardOf(h.queue, shards))
+	return w.isSolo() && (h.allShards || node.Route(req, shards, 0) == node.ShardOf(h.queue, shards))
 }
 
 // waitBeforeSolo shortens a long poll so that it ends before the solo period.

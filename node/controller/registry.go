@@ -23,6 +23,8 @@ type Registry struct {
 	// bootstrap.
 	Shards      int             `json:"shards,omitzero"`
 	AddedShards [][]node.NodeID `json:"laterShards,omitempty"`
+	// Settled is the number of shards that hold all their queues, because the splits that added them are complete. It may lag, or be 0.
+	Settled int `json:"settledShards,omitzero"`
 }
 
 // Node is an entry of the registry.

@@ -26,3 +26,9 @@ func (r *Registry) AddShard(now *ClusterView, first int) bool {
 
 // HasLeader reports whether a shard's leader has responded.
 func (s *ClusterView) HasLeader(shard node.ShardID) bool { return s.Shards[shard].byLeader() }
+
+// SplitIsDone reports whether an added shard has a leader, and its parent is among the settled shards and has no queue left for it.
+func (s *ClusterView) SplitIsDone(shard, first, settled int) bool {
+	parent := node.ParentOf(node.ShardID(shard), first)
+	return shard < len(s.Shards) && int(parent) < settled && s.HasLeader(node.ShardID(shard)) && s.Shards[parent].SplitDone > shard
+}

@@ -17,12 +17,17 @@ type ShardView struct {
 	Moves    []node.ReplicaMove `json:"moves,omitempty"`
 	Size     uint64             `json:"size,omitzero"` // about, in bytes
 
-	Reporter node.NodeID `json:"-"` // the node that reported it; 0 if none did
+	SplitDone int         `json:"-"` // see node.Replica.SplitDone
+	Barrier   uint64      `json:"-"` // the latest backup barrier
+	Reporter  node.NodeID `json:"-"` // the node that reported it; 0 if none did
 }
 
 // ShardViewOf builds a node's view from its replica's status and size in bytes.
 func ShardViewOf(s node.Status, size uint64, by node.NodeID) ShardView {
-	return ShardView{s.Shard, s.Leader, s.Applied, s.Members.Voters, s.Members.Learners, s.Members.Removed, s.Moves(), size, by}
+	return ShardView{
+		Shard: s.Shard, Leader: s.Leader, Applied: s.Applied, Voters: s.Members.Voters, Learners: s.Members.Learners,
+		Removed: s.Members.Removed, Moves: s.Moves(), Size: size, Reporter: by,
+	}
 }
 
 // Members returns the shard's membership.

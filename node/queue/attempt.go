@@ -3,6 +3,7 @@ package queue
 import (
 	"encoding/binary"
 	"errors"
+	"time"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -35,6 +36,9 @@ func decodeAttempt(data []byte) (a wire.Attempt, command []byte, err error) {
 	}
 	return a, data[attemptBytes:], nil
 }
+
+// RetryWindow is how long after a send its shard recognizes a retry.
+const RetryWindow = time.Duration(remembered) * time.Millisecond
 
 const (
 	// remembered is for how long a send is remembered at least, in queue time: so long that two attempts of a call can time out before the

@@ -37,6 +37,14 @@ func (m *Machine) PendingMigrations() (n int, next string) {
 	return n, next
 }
 
+// SplitDone returns the shard count up to which all queues have migrated, or 0 while one still has to.
+func (m *Machine) SplitDone() uint32 {
+	if n, _ := m.PendingMigrations(); n > 0 || m.split.keyspace != 0 {
+		return 0
+	}
+	return m.split.gives
+}
+
 // hasTransfers says whether messages of a queue are in transfer to other shards.
 func (m *Machine) hasTransfers(q *queue) (found bool) {
 	for _, b := range m.outboxes.boxes {

@@ -14,8 +14,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsd/cmd/sqsd/internal/backup"
+	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/node/backup"
 	"sqsd/node/queue"
 )
 
@@ -147,7 +148,7 @@ func (l *ledger) check(t *testing.T, file string, begun, ended time.Time) {
 	must(t, err)
 	defer f.Close()
 	has := map[string]int{}
-	_, err = backup.Read(f, backup.Visitor{Message: func(a *queue.BackupMessage) error {
+	_, err = backupfile.Read(f, backup.Visitor{Message: func(a *queue.BackupMessage) error {
 		has[a.Body]++
 		return nil
 	}})

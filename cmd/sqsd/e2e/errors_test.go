@@ -14,9 +14,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/cmd/sqsd/internal/cluster/transport"
-	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/host"
 	"sqsd/wire"
 	"sqsd/wire/wiretest"
 )

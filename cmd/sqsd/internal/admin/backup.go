@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/backup"
+	"sqsd/cmd/sqsd/internal/backupfile"
+	"sqsd/node/backup"
 )
 
 // streamIdleTimeout is how long a backup or restore stream may stall.
@@ -14,22 +15,24 @@ const streamIdleTimeout = time.Minute
 // idleTimeoutStream extends the connection's deadline on every read and write, so that only a stall times out, whatever the size.
 type idleTimeoutStream struct {
 	http.ResponseWriter
-	body io.Reader
-	conn *http.ResponseController
+	body  io.Reader
+	conn  *http.ResponseController
+	begun bool // something was written
 }
 
-func newIdleTimeoutStream(w http.ResponseWriter, r *http.Request) idleTimeoutStream {
-	return idleTimeoutStream{w, r.Body, http.NewResponseController(w)}
+func newIdleTimeoutStream(w http.ResponseWriter, r *http.Request) *idleTimeoutStream {
+	return &idleTimeoutStream{ResponseWriter: w, body: r.Body, conn: http.NewResponseController(w)}
 }
 
-func (s idleTimeoutStream) Write(p []byte) (int, error) {
+func (s *idleTimeoutStream) Write(p []byte) (int, error) {
 	if err := s.conn.SetWriteDeadline(time.Now().Add(streamIdleTimeout)); err != nil {
 		return 0, err
 	}
+	s.begun = true
 	return s.ResponseWriter.Write(p)
 }
 
-func (s idleTimeoutStream) Read(p []byte) (int, error) {
+func (s *idleTimeoutStream) Read(p []byte) (int, error) {
 	if err := s.conn.SetReadDeadline(time.Now().Add(streamIdleTimeout)); err != nil {
 		return 0, err
 	}
@@ -40,16 +43,11 @@ func (s idleTimeoutStream) Read(p []byte) (int, error) {
 // backup fails midway.
 func serveBackup(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		begun := false
-		err := n.Gather.AtBarrier(r.Context(), func(parts []backup.Part) error {
-			begun = true
-			only := backup.Options{QueuesOnly: r.FormValue("only") == "queues"}
-			_, err := backup.Write(newIdleTimeoutStream(w, r), backup.NewHeader(n.SQS.Account, n.SQS.Region), parts, only)
-			return err
-		})
+		out := newIdleTimeoutStream(w, r)
+		_, err := n.Backup(r.Context(), out, backup.Options{QueuesOnly: r.FormValue("only") == "queues"})
 		n.Audit.Operator(r, "Backup", err)
 		switch {
-		case err != nil && begun:
+		case err != nil && out.begun:
 			panic(http.ErrAbortHandler)
 		case err != nil:
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -61,12 +59,11 @@ func serveBackup(n Node) http.HandlerFunc {
 func restore(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		s := newIdleTimeoutStream(w, r)
-		to := backup.Cluster{
-			Shards: n.Host.InitialShards(), Account: n.SQS.Account, Region: n.SQS.Region, Do: n.Host.Do, DoWithRetry: n.Host.DoWithRetry,
-			Encrypt: n.EncryptionKeys.Encrypt,
+		var done backup.Restored
+		lines, err := backupfile.Unpack(s)
+		if asked := r.URL.Query(); err == nil {
+			done, err = n.Import(r.Context(), lines, backup.Selection{Queues: asked["queue"], Again: asked.Get("again")}, n.EncryptionKeys.Encrypt)
 		}
-		asked := r.URL.Query()
-		done, err := backup.Restore(r.Context(), to, backup.Selection{Queues: asked["queue"], Again: asked.Get("again")}, s)
 		n.Audit.Operator(r, "Import", err)
 		s.conn.SetWriteDeadline(time.Now().Add(streamIdleTimeout))
 		if err != nil {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/cluster/membership"
+	"sqsd/node"
 	"sqsd/node/cluster"
-	"sqsd/node/controller"
+	"sqsd/node/membership"
 	"sqsd/wire"
 )
 
@@ -23,14 +23,19 @@ func (n *Node) wantShards(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("invalid number %q: must be an integer", r.FormValue("number")), http.StatusBadRequest)
 		return
 	}
-	for again := true; again; again = errors.Is(err, controller.ErrConflict) {
-		err = n.Members.GrowShards(r.Context(), wanted)
-	}
+	err = n.Members.GrowShards(r.Context(), wanted)
 	if open, ok := errors.AsType[*wire.Error](err); ok { // the shard with the record may still write it
 		http.Error(w, open.Text, open.Code.Status())
 	} else if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	}
+}
+
+// ChangeMember applies one of [membership.Changes] to a node, and audits it as the caller of r.
+func (n *Node) ChangeMember(r *http.Request, change string, id node.NodeID, report func(text string)) error {
+	err := n.Members.Change(r.Context(), change, id, report)
+	n.Audit.Operator(r, fmt.Sprintf("%s %d", membership.Changes[change], id), err)
+	return err
 }
 
 // changeMembers applies one of [membership.Changes] to a node, as in POST /members/remove/4?timeout=10m. It streams the progress as one
@@ -64,7 +69,7 @@ func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
 		conn.Flush()
 	}
 	last := membership.Progress{End: true}
-	if err = n.Members.Change(r.WithContext(ctx), change, id, func(text string) { write(membership.Progress{Text: text}) }); err != nil {
+	if err = n.ChangeMember(r.WithContext(ctx), change, id, func(text string) { write(membership.Progress{Text: text}) }); err != nil {
 		last.Error = err.Error()
 	}
 	write(last)

@@ -44,7 +44,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	counter := func(d *prometheus.Desc, v uint64) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v))
 	}
-	load, frames := c.Host.Load(), c.Peers.Stats()
+	load, frames := c.Loops.Load(), c.Transport.Stats()
 	gauge(eventsWaiting, float64(load.Waiting))
 	counter(inboxDropped, load.Dropped)
 	gauge(peerQueue, float64(frames.QueuedBytes))

@@ -6,8 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
+	"sqsd/node/host"
 )
 
 // measure is a figure that every queue has, and so every shard as the sum of its queues. The names are the words that SQS

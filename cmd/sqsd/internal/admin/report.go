@@ -15,25 +15,23 @@ import (
 	"sqsd/cmd/internal/version"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
+	"sqsd/node/daemon"
 	"sqsd/node/queue"
 )
 
 // Report is a node's description of itself. Nodes of different versions exchange it as JSON, so keys may be added but never changed.
 type Report struct {
-	Version string      `json:"version"` // of the binary
-	Format  node.Format `json:"format"`  // the newest format that the node supports
-	Started time.Time   `json:"started"`
-	Drained bool        `json:"drained"` // it has transferred all its leadership
+	daemon.Report `json:",inline"`
+	Version       string      `json:"version"` // of the binary
+	Format        node.Format `json:"format"`  // the newest format that the node supports
+	Started       time.Time   `json:"started"`
+	Drained       bool        `json:"drained"` // it has transferred all its leadership
 	// ClockAhead is the offset of the node's clock from the cluster median, in seconds.
 	ClockAhead  float64 `json:"clockAheadSeconds"`
 	DataSize    uint64  `json:"dataBytes,omitzero"` // bytes used by the state store and the log
 	DiskFree    uint64  `json:"diskFreeBytes"`
 	DiskReserve uint64  `json:"diskReserveBytes"`
-	LowDisk     bool    `json:"diskShort"` // free space is below DiskReserve
-	// Messages is the number of messages in the node's replicas, or nil if the node does not report it.
-	Messages *int `json:"messages,omitempty"`
 	// Dropped is the number of unreadable messages that the repair at startup dropped, as far as it is known.
 	Dropped int `json:"messagesSetAside"`
 	// SyncP99 is a lower bound on the 99th percentile of the log sync latency, in seconds.
@@ -54,10 +52,10 @@ type Report struct {
 
 // report builds this node's report.
 func (o *Server) report(all []node.Status) Report {
-	r := Report{
+	return Report{
 		Version: version.Current().Version(), Format: o.node.Format, Started: o.started, Connections: o.node.MaxConnections,
 		DataSize: o.node.DataSize(), DiskFree: o.node.Space.Free(), DiskReserve: o.node.Space.Reserve(),
-		LowDisk:    o.node.Space.Level() != node.SpaceOK,
+		Report:     o.node.Report(),
 		ClockAhead: skewOf(all).Seconds(), SyncP99: quantile(o.syncs, 0.99),
 		CertificateExpires: certs.Expires(o.node.Certificates...),
 		EncryptionKeys:     o.node.EncryptionKeys.String(),
@@ -68,13 +66,6 @@ func (o *Server) report(all []node.Status) Report {
 		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),
 		Drained:            slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
 	}
-	if totals, err := o.node.Host.TotalsWhere(host.IsMember); err == nil {
-		r.Messages = new(int)
-		for _, t := range totals {
-			*r.Messages += t.Messages()
-		}
-	}
-	return r
 }
 
 // skewOf is the clock's offset from the cluster's median, of the shard that sees most of it.
@@ -104,12 +95,6 @@ func quantile(h prometheus.Histogram, part float64) (value float64) {
 	return value
 }
 
-// ReportRequest is the peer request for a node's report. Released versions send this exact text.
-const ReportRequest = "how are you?"
-
-// reportTimeout is how long a peer has to return its report.
-const reportTimeout = time.Second
-
 // EncodedReport returns this node's report as JSON, in response to a peer's request. It returns nil if the node's status is unavailable.
 func (o *Server) EncodedReport() []byte {
 	all, err := o.node.Host.Status()
@@ -122,10 +107,10 @@ func (o *Server) EncodedReport() []byte {
 
 // fetchReports requests the reports of the given nodes, and returns an error for each node that did not deliver one.
 func (o *Server) fetchReports(ctx context.Context, nodes []node.NodeID) (map[node.NodeID]Report, map[node.NodeID]error) {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	ctx, cancel := context.WithTimeout(ctx, daemon.ReportTimeout)
 	defer cancel()
 	reports := map[node.NodeID]Report{}
-	answers, failures := o.node.Peers.AskAll(ctx, nodes, ReportRequest)
+	answers, failures := o.node.Transport.AskAll(ctx, nodes, daemon.ReportRequest)
 	for id, answer := range answers {
 		var r Report
 		if err := json.Unmarshal(answer, &r); err != nil {

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,13 +17,13 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/cluster/gather"
-	"sqsd/cmd/sqsd/internal/cluster/membership"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/encrypt"
-	"sqsd/cmd/sqsd/internal/host"
+	"sqsd/cmd/sqsd/internal/eventloop"
 	"sqsd/node"
+	"sqsd/node/daemon"
+	"sqsd/node/membership"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -41,18 +40,17 @@ const (
 
 // Node holds the components and settings of the local node that the admin API exposes. All pointers must be set before [Server.Open].
 type Node struct {
+	*daemon.Daemon
 	ID             node.NodeID
 	Format         node.Format // the newest format that this binary supports
 	MaxConnections int         // limit of the SQS endpoint
 	MaxQueues      int         // limit on queues with per-queue metrics
 	OpenAccess     bool        // --open-access: remote clients are trusted like local ones
 	Unsigned       bool        // authentication is off
-	Host           *host.Host
-	Gather         *gather.Gatherer
+	Loops          *eventloop.Loops
 	Authorizer     *auth.Authorizer
 	Users          *users.Registry
-	Members        *membership.Reconciler
-	Peers          *transport.Transport
+	Transport      *transport.Transport
 	Space          *datadir.Space
 	DataSize       func() uint64 // bytes that the state store and the log use on disk
 	SQS            wire.Config
@@ -71,9 +69,6 @@ type Server struct {
 	shared   *http.ServeMux     // routes that the SQS endpoint also serves
 	all      *http.ServeMux     // all routes of the admin endpoint
 	http     http.Server
-
-	balancers *balancers
-	stopping  atomic.Bool // shutdown has begun
 }
 
 // New returns a server that collects metrics but has no routes until Open is called.
@@ -85,7 +80,7 @@ func New(logger *slog.Logger) *Server {
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 16),
 		}),
 		started: time.Now(),
-		shared:  http.NewServeMux(), all: http.NewServeMux(), balancers: newBalancers(),
+		shared:  http.NewServeMux(), all: http.NewServeMux(),
 		http: http.Server{
 			ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, ConnContext: limit.Context,
 			MaxHeaderBytes: maxHeaderBytes,

@@ -12,9 +12,9 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/cluster/gather"
-	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
+	"sqsd/node/gather"
+	"sqsd/node/host"
 	"sqsd/wire"
 )
 
@@ -120,11 +120,11 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	members = slices.Compact(members)
 	reports[o.node.ID] = o.report(own)
 	for _, id := range members {
-		n := NodeStatus{ID: id, Leads: leads[id], Votes: votes[id], UnreachableSince: o.node.Peers.UnreachableSince(id)}
+		n := NodeStatus{ID: id, Leads: leads[id], Votes: votes[id], UnreachableSince: o.node.Members.UnreachableSince(id)}
 		if r, ok := reports[id]; ok {
 			n.Report = &r
 		} else {
-			n.explain(cmp.Or(failures[id], o.node.Peers.Failure(id)))
+			n.explain(cmp.Or(failures[id], o.node.Transport.Failure(id)))
 		}
 		now.Nodes = append(now.Nodes, n)
 	}

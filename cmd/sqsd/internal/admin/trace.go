@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/host"
+	"sqsd/node/host"
 )
 
 // maxTraced limits the requests that one trace records.

@@ -18,8 +18,9 @@ import (
 
 	"sqsd/cmd/internal/system"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
-	"sqsd/cmd/sqsd/internal/backup"
+	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/datadir/repair"
+	"sqsd/node/backup"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -50,7 +51,7 @@ The exit code is 0 only if the backup is complete.`,
 					return err
 				}
 				defer resp.Body.Close()
-				got, err = backup.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), backup.Visitor{})
+				got, err = backupfile.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), backup.Visitor{})
 				return err
 			})
 			shown.end()
@@ -155,7 +156,7 @@ const randomLabel = "new"
 // verifyImport checks that a backup is intact and contains the selected queues.
 func verifyImport(name string, in io.Reader, queues []string) error {
 	missing := slices.Clone(queues)
-	if _, err := backup.Read(in, backup.Visitor{Queue: func(q *queue.BackupQueue) error {
+	if _, err := backupfile.Read(in, backup.Visitor{Queue: func(q *queue.BackupQueue) error {
 		missing = slices.DeleteFunc(missing, func(name string) bool { return name == q.Name })
 		return nil
 	}}); err != nil {
@@ -230,7 +231,7 @@ The exit code is 1 if anything is corrupt.
 }
 
 func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
-	got, err := backup.Read(in, backup.Visitor{})
+	got, err := backupfile.Read(in, backup.Visitor{})
 	if err != nil {
 		return err
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/cluster/membership"
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/membership"
 )
 
 // members is the command "sqsd members".

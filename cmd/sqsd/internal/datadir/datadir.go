@@ -15,6 +15,7 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/daemon"
 	"sqsd/node/disk/pebbledisk"
 )
 
@@ -81,9 +82,6 @@ func OpenStopped(path string) (*Dir, error) {
 // Close unlocks the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// ErrNew means that the directory is new, and that the node must obtain an ID from its cluster first.
-var ErrNew = errors.New("is new")
-
 // Claim verifies that the directory belongs to the node, or writes the marker if the directory is new.
 func (d *Dir) Claim(c Claim) error {
 	data, err := readMarker(d.path)
@@ -94,7 +92,7 @@ func (d *Dir) Claim(c Claim) error {
 		switch {
 		case len(c.Peers) > 0:
 		case c.Address != "":
-			return fmt.Errorf("data directory %q %w", d.path, ErrNew)
+			return fmt.Errorf("data directory %q %w", d.path, daemon.ErrNew)
 		case c.Node != 0: // the operator intends a cluster, and would get a single-node server
 			return fmt.Errorf("data directory %q is new, and --id %d is given without --peers: add --peers to start a cluster; "+
 				"omit --id to join one with --join or to run a single-node server", d.path, c.Node)
@@ -123,7 +121,7 @@ func (d *Dir) compare(c Claim, grows bool) error {
 	differ := func(name string, was, is any) {
 		differences = append(differences, fmt.Sprintf("%s was \"%v\" and is now \"%v\"", name, was, is))
 	}
-	if c.Node != 0 && !d.is(c.Node) {
+	if c.Node != 0 && c.Node != d.Node && !slices.Contains(d.FormerIDs, c.Node) {
 		differ("--id", d.Node, c.Node)
 	}
 	if c.Shards != 0 && c.Shards != d.Shards {
@@ -171,7 +169,7 @@ func (d *Dir) setMarker(m Marker) error {
 
 // write writes a marker to a file.
 func (d *Dir) write(file string, m Marker) error {
-	data, err := m.encode()
+	data, err := encodeMarker(m)
 	if err == nil {
 		err = WriteFile(filepath.Join(d.path, file), 0o644, Bytes(data))
 	}

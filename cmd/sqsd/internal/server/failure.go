@@ -1,12 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
+	"sqsd/node/daemon"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/identity"
@@ -25,7 +27,7 @@ func (v *Server) fail(err error) {
 func (v *Server) handleFailure(ctx context.Context, err error) error {
 	switch {
 	case v.dir == nil:
-	case v.cfg.Address != "" && len(v.others()) > 0:
+	case v.daemon.HasPeers():
 		if isUnusableData(err) {
 			return v.rejoin(ctx, err)
 		}
@@ -33,6 +35,23 @@ func (v *Server) handleFailure(ctx context.Context, err error) error {
 		return v.scheduleRepair(err)
 	}
 	return v.advise(err)
+}
+
+// ErrRestart asks the caller to restart sqsd in a new process. A failed store keeps its threads and locks until its process exits.
+var ErrRestart = errors.New("the process must restart")
+
+// isUnusableData reports whether err means that the node must not continue with its data.
+func isUnusableData(err error) bool {
+	return daemon.IsUnusableData(err) || isCorruption(err) || errors.Is(err, datadir.ErrCorrupt)
+}
+
+// rejoin stops serving and obtains a new node ID for the next start.
+func (v *Server) rejoin(ctx context.Context, reason error) error {
+	if v.loops != nil { // each may have to wait for a store that has failed
+		go v.peers.Close()
+		go v.stopReplicas()
+	}
+	return cmp.Or(v.daemon.Rejoin(ctx, reason), ErrRestart)
 }
 
 // explain adds to a startup error what it means for the data directory.
@@ -49,15 +68,6 @@ func (v *Server) explain(err error) error {
 		return fmt.Errorf("data directory %q is corrupt and cannot be served: %w", v.cfg.DataDir, err)
 	}
 	return fmt.Errorf("cannot open data directory %q: %w", v.cfg.DataDir, err)
-}
-
-// replicaFailed handles a replica's failure. Rolled-back data is recorded in the node's identity, so that later starts fail too.
-func (v *Server) replicaFailed(err error) {
-	if errors.Is(err, identity.ErrRolledBack) {
-		v.identity.Fence(err)
-		return
-	}
-	v.fail(err)
 }
 
 // explainRejection names the data directory if err means that peers reject its data.

@@ -44,7 +44,7 @@ func readQueues(cfg *Config, logger *slog.Logger) (*queuefile.File, error) {
 
 // makeQueues makes the queues of --queues before clients are served, unless that takes long. It goes on until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
-	v.queues.backend, v.queues.logger = v.host, v.logger
+	v.queues.backend, v.queues.logger = v.daemon.Host, v.logger
 	made := make(chan struct{})
 	go func() {
 		v.queues.makeAll(ctx)

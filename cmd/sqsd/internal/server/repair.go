@@ -46,12 +46,12 @@ func isCorruption(err error) bool {
 
 // abandon closes the stores, and gives up if a failed store hangs.
 func (v *Server) abandon() {
-	if v.host == nil {
+	if v.loops == nil {
 		return
 	}
 	closed := make(chan struct{})
 	go func() {
-		v.host.Stop()
+		v.stopReplicas()
 		v.disk.Close() // the failure is known
 		close(closed)
 	}()

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -70,23 +69,14 @@ func localAddress(l net.Listener) string {
 // Serve serves requests until ctx ends, and then shuts down gracefully. It returns early if a disk, replica or listener fails.
 func (v *Server) Serve(ctx context.Context) error {
 	watching, stop := context.WithCancel(ctx)
-	if v.peerPort != nil {
-		go v.members.Watch(watching)
-		if !v.cfg.Signed() {
-			go v.compareAccess(watching)
-		}
+	v.daemon.Run(watching)
+	if v.peerPort != nil && !v.cfg.Signed() {
+		go v.compareAccess(watching)
 	}
-	if v.dir.Joined() {
-		go v.completeJoin(watching)
-	}
-	if v.peerPort != nil {
-		go v.rejoinIfDiskFull(watching)
-	}
-	go v.members.RunController(watching)
 	var watched, making sync.WaitGroup
 	defer watched.Wait()
 	defer stop()
-	watched.Go(func() { v.space.Watch(watching, v.disk.Size, v.host.SetSpace) })
+	watched.Go(func() { v.space.Watch(watching, v.disk.Size, v.daemon.Host.SetSpace) })
 	making.Go(func() { v.reclaimSpace(watching) }) // which may hang when the store has failed
 	watched.Go(func() { v.users.TrackUsage(watching) })
 	if v.console != nil {
@@ -111,13 +101,11 @@ func (v *Server) Serve(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	v.logger.Info("shutting down")
-	drain := v.leave()
-	v.host.EndPolls()
-	v.endpoint.Shutdown(drain)
+	v.endpoint.Shutdown(v.daemon.Leave())
 	v.admin.Shutdown()
 	v.users.Close()
 	v.peers.Close()
-	v.host.Stop()
+	v.stopReplicas()
 	stop()
 	watched.Wait()
 	making.Wait()
@@ -148,46 +136,9 @@ func (v *Server) reclaimSpace(ctx context.Context) {
 	}
 }
 
-const (
-	// noticeTimeout is how long load balancers have to notice a shutdown: three health checks at five-second intervals.
-	noticeTimeout = 15 * time.Second
-	// transferTimeout limits leadership transfer at shutdown, which takes a few round trips and syncs.
-	transferTimeout = 3 * time.Second
-	// drainTime is how long the node still serves requests that were in flight when the load balancers noticed the shutdown.
-	drainTime = time.Second
-)
-
-// leave transfers leadership and waits for load balancers while this node still serves. It returns how long to drain client connections,
-// which is zero without peers or load balancers.
-func (v *Server) leave() (drain time.Duration) {
-	if all, err := v.host.Status(); err == nil && !slices.ContainsFunc(all, v.othersVote) {
-		return 0
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), noticeTimeout)
-	defer cancel()
-	v.admin.SetStopping()
-	v.transferLeadership(ctx)
-	if !v.admin.AwaitBalancers(ctx) {
-		return 0
-	}
-	if ctx.Err() != nil {
-		v.logger.Warn("a load balancer may still route requests to this node: have it check /health/ready at least every five seconds")
-	}
-	return drainTime
-}
-
-// transferLeadership transfers leadership of this node's shards, so that they do not have to wait for an election timeout.
-func (v *Server) transferLeadership(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
-	defer cancel()
-	if err := v.host.TransferLeadership(ctx); err != nil {
-		v.logger.Info("leadership transfer is incomplete; peers will elect new leaders", "reason", err)
-		return
-	}
-	v.logger.Info("transferred leadership of all shards")
-}
-
-// othersVote reports whether a shard has a voter other than this node.
-func (v *Server) othersVote(s node.Status) bool {
-	return slices.ContainsFunc(s.Members.Voters, func(id node.NodeID) bool { return id != v.dir.Node })
+// stopReplicas stops the event loops and fails the requests that still wait. The disk may then be closed.
+func (v *Server) stopReplicas() {
+	v.daemon.Host.Close()
+	v.loops.Stop()
+	v.daemon.Stop()
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"net"
-	"net/http"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -21,20 +20,15 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/cluster/gather"
-	"sqsd/cmd/sqsd/internal/cluster/membership"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/datadir/repair"
 	"sqsd/cmd/sqsd/internal/encrypt"
-	"sqsd/cmd/sqsd/internal/host"
+	"sqsd/cmd/sqsd/internal/eventloop"
 	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/node"
-	"sqsd/node/cluster"
-	"sqsd/node/disk"
+	"sqsd/node/daemon"
 	"sqsd/node/disk/pebbledisk"
-	"sqsd/node/identity"
-	"sqsd/node/peers"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
@@ -95,11 +89,9 @@ type Server struct {
 	space      *datadir.Space
 	sizes      sizes
 	disk       *pebbledisk.Disk
-	identity   *peers.Table
+	daemon     *daemon.Daemon
+	loops      *eventloop.Loops
 	peers      *transport.Transport
-	host       *host.Host
-	gatherer   *gather.Gatherer
-	members    *membership.Reconciler
 	started    time.Time
 	queues     queueCreator
 	repaired   *repair.Result // result of the repair at this start, or nil
@@ -113,6 +105,12 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		cfg: cfg, logger: logger, admin: admin.New(logger), audit: audit.New(logger), started: time.Now(),
 		policies: iam.NewCache(iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}), failed: make(chan error, 1),
 	}
+	v.daemon = daemon.New(daemon.Config{
+		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join,
+		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Zone: cfg.Zone, ReplicationFactor: cfg.Replicas, ReplaceAfter: cfg.ReplaceAfter,
+		MoveRate: cfg.MoveRate, Runtime: goroutine.Runtime{}, Ask: v.ask, Logger: logger,
+		Fail: func(err error) { v.fail(v.explainRejection(err)) },
+	})
 	var err error
 	if v.queues.file, err = readQueues(&cfg, logger); err != nil {
 		return nil, err
@@ -130,34 +128,19 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		return nil, err
 	}
 	if v.peerPort != nil {
-		v.members.ForgetRemoved()
+		v.daemon.Members.ForgetRemoved()
 		v.peers.Start(v.peerPort)
 	}
 	v.openSocket()
 	return v, nil
 }
 
-// openDir opens the data directory. A new node first obtains its ID from the cluster.
-func (v *Server) openDir(ctx context.Context) (err error) {
+// openData opens the data directory and starts the replicas.
+func (v *Server) openData(ctx context.Context) (err error) {
 	if v.dir, err = datadir.Open(v.cfg.DataDir); err != nil {
 		return err
 	}
-	if err = v.dir.Claim(v.cfg.Claim); !errors.Is(err, datadir.ErrNew) {
-		return err
-	}
-	m, err := v.join(ctx, cluster.ID{})
-	if err != nil {
-		return fmt.Errorf("cannot join the cluster: %w", err)
-	}
-	if err := errors.Join(v.dir.StageMarker(m), v.dir.CommitMarker()); err != nil {
-		return err
-	}
-	return v.dir.Claim(v.cfg.Claim)
-}
-
-// openData opens the data directory and starts the replicas.
-func (v *Server) openData(ctx context.Context) (err error) {
-	if err := v.openDir(ctx); err != nil {
+	if err := v.daemon.Claim(ctx, directory{v.dir, v.cfg.Claim}); err != nil {
 		return err
 	}
 	if v.space, err = datadir.OpenSpace(v.cfg.DataDir, v.logger); err != nil {
@@ -177,7 +160,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if err != nil {
 		return v.explain(err)
 	}
-	if err := v.openIdentity(ctx); err != nil {
+	if err := v.daemon.OpenPeers(storage{v.disk, v.space}); err != nil {
 		return errors.Join(v.explain(err), v.disk.Close())
 	}
 	if err := v.openReplicas(); err != nil {
@@ -187,65 +170,30 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	return nil
 }
 
-// openIdentity begins the node's next incarnation.
-func (v *Server) openIdentity(ctx context.Context) (err error) {
-	v.identity, err = peers.Open(context.WithoutCancel(ctx), peers.Config{
-		Identity: identity.Config{
-			Node: v.dir.Node, Peers: v.dir.BootstrapMembers, Join: v.dir.Joined(), Address: v.cfg.Address,
-			Fail: func(err error) { v.fail(v.explainRejection(err)) },
-		},
-		Cluster: v.dir.Cluster, Hints: v.hints(), Runtime: goroutine.Runtime{},
-		Log: func(post func(func())) disk.Store { return v.disk.Shard(post).Log },
-	})
-	return err
-}
-
 // openReplicas opens the replicas and what connects them with those of other nodes.
-func (v *Server) openReplicas() (err error) {
-	v.peers = transport.New(transport.Config{
-		Table: v.identity, Certificate: v.peerTLS,
-		Deliver: func(from node.NodeID, frames []transport.Frame) {
-			v.members.Deliver(from, frames)
-			v.host.Deliver(from, frames)
-		},
-		Respond: func(ctx context.Context, question []byte) []byte {
-			switch string(question) {
-			case admin.ReportRequest:
-				return v.admin.EncodedReport()
-			case users.UsageQuery:
-				return v.users.UsageResponse()
-			}
-			return v.members.HandleJoin(ctx, question)
-		},
-		HTTP:       http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { v.gatherer.ServeHTTP(w, r) }),
-		OnPeerDown: func(id node.NodeID) { v.host.PeerDown(id) },
-		Logger:     v.logger,
-	})
+func (v *Server) openReplicas() error {
+	d := v.daemon
+	v.peers = v.newTransport()
 	v.users.OpenUsage(users.UsageConfig{
-		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: v.identity.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(), Others: v.askForUses,
+		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: d.Peers.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(), Others: v.askForUses,
 	})
-	v.host, err = host.Start(host.Config{
-		Replica: v.replicaConfig(), Loops: runtime.GOMAXPROCS(0), MoveRate: v.cfg.MoveRate,
-		Disk: v.disk, Peers: v.peers, OnFail: v.replicaFailed, Logger: v.logger,
+	loops := eventloop.New(eventloop.Config{
+		Count: runtime.GOMAXPROCS(0), Disk: v.disk.Shard, Peers: v.peers, OnFail: d.ReplicaFailed, Logger: v.logger,
 	})
-	if err != nil {
+	if err := d.Open(v.replicaConfig(), loops, network{v.peers}); err != nil {
 		return err
 	}
-	v.gatherer = gather.New(v.dir.Node, v.host, v.peers)
-	v.users.Open(v.host)
+	v.loops = loops
+	loops.Start()
+	v.users.Open(d.Host)
 	v.authorizer = auth.New(auth.Config{
 		Mode: v.cfg.Access, Policies: v.policies, Users: v.users, Unsigned: !v.cfg.Signed(),
-		Backend: &encrypt.Backend{Backend: v.host, Keys: v.keys}, Audit: v.audit,
-	})
-	v.members = membership.New(membership.Config{
-		Self: v.dir.Node, Cluster: v.dir.Cluster, Shards: v.dir.Shards, Account: v.cfg.SQS.Account, Region: v.cfg.SQS.Region,
-		Address: v.cfg.Address, Zone: v.cfg.Zone, ReplicationFactor: v.cfg.Replicas, ReplaceAfter: v.cfg.ReplaceAfter,
-		Missing: v.identity.Missing, Members: v.gatherer.Members, Replicas: v.host, Network: v.peers, Audit: v.audit, Logger: v.logger,
+		Backend: &encrypt.Backend{Backend: d.Host, Keys: v.keys}, Audit: v.audit,
 	})
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
-		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Host: v.host, Gather: v.gatherer, Authorizer: v.authorizer,
-		Users: v.users, Peers: v.peers, Members: v.members, Space: v.space, DataSize: v.disk.Size, Audit: v.audit, EncryptionKeys: v.keys,
+		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Daemon: d, Loops: loops, Authorizer: v.authorizer,
+		Users: v.users, Transport: v.peers, Space: v.space, DataSize: v.disk.Size, Audit: v.audit, EncryptionKeys: v.keys,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS},
 	}
 	v.admin.Open(n)
@@ -258,7 +206,7 @@ func (v *Server) askForUses(ctx context.Context) (answers [][]byte) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	var others []node.NodeID
-	for id := range v.peers.Peers() {
+	for id := range v.daemon.Peers.Known() {
 		if v.peers.Reaches(id) {
 			others = append(others, id)
 		}
@@ -276,24 +224,9 @@ func (v *Server) openConsole(n admin.Node) {
 	v.admin.MountConsole(v.console)
 }
 
-// hints returns the peer addresses from the settings and from the data directory's marker.
-func (v *Server) hints() cluster.Peers {
-	hints := cluster.Peers{}
-	maps.Copy(hints, v.dir.Peers)
-	maps.Copy(hints, v.cfg.Peers)
-	return hints
-}
-
 func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
-	c.Node, c.Incarnation = v.dir.Node, v.identity.Incarnation().Number
-	c.Shards, c.Peers, c.Join = v.dir.Shards, v.dir.BootstrapMembers, v.dir.Joined()
-	if c.Join {
-		c.Peers = v.dir.Peers.IDs()
-	}
-	c.KnownNodes = func() []node.NodeID { return v.peers.Peers().IDs() }
 	c.Format = v.cfg.MaxFormat
-	c.Account, c.Region = v.cfg.SQS.Account, v.cfg.SQS.Region
 	c.OnUsers, c.Authorize = v.users.Update, auth.LeaderCheck(v.policies, v.users)
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/host"
 	"sqsd/node"
+	"sqsd/node/host"
 )
 
 // clusterPage shows nodes and shards.
@@ -43,7 +43,7 @@ type role struct {
 }
 
 func showCluster(v *visit) page {
-	addresses := v.cfg.Peers.Peers()
+	addresses := v.cfg.Peers.Known()
 	c := &clusterPage{MayChange: v.caller.Rights >= Admin, Address: addresses[v.cfg.ID]}
 	p := page{template: "cluster", title: "Cluster", data: c}
 	now, err := v.cfg.Status(v.Context())

@@ -40,7 +40,7 @@ func leave(v *visit) page {
 func (c *Console) remove(r *http.Request, id node.NodeID) {
 	ctx, cancel := context.WithTimeout(r.Context(), leaveTime)
 	defer cancel()
-	err := c.cfg.Members.Change(r.WithContext(ctx), "remove", id, func(text string) { c.removals.Store(id, "Removal in progress: "+text) })
+	err := c.cfg.ChangeMember(r.WithContext(ctx), "remove", id, func(text string) { c.removals.Store(id, "Removal in progress: "+text) })
 	if err != nil {
 		c.removals.Store(id, "Removal failed: "+err.Error())
 		return
@@ -62,7 +62,7 @@ func drain(v *visit) page {
 	}
 	ctx, cancel := context.WithTimeoutCause(v.Context(), drainTime, errSlowDrain)
 	defer cancel()
-	if err := v.cfg.Members.Change(v.Request.WithContext(ctx), change, id, func(string) {}); err != nil {
+	if err := v.cfg.ChangeMember(v.Request.WithContext(ctx), change, id, func(string) {}); err != nil {
 		p := showCluster(v)
 		p.status, p.problem = http.StatusServiceUnavailable, err.Error()
 		return p

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster/gather"
 	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
+	"sqsd/node/gather"
 	"sqsd/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsd/node"
-	"sqsd/node/cluster"
+	"sqsd/node/task/goroutine"
 )
 
 // follow keeps one sender for each peer in the table, and replaces it when the peer's addresses change.
@@ -59,26 +59,20 @@ func (t *Transport) sender(id node.NodeID) *sender {
 	return t.senders[id]
 }
 
-// Peers returns all nodes with a known address, including this one.
-func (t *Transport) Peers() cluster.Peers { return t.cfg.Table.Known() }
-
-// Forget stops dialing a node that is no longer a member.
-func (t *Transport) Forget(id node.NodeID) { t.cfg.Table.Forget(id) }
-
 // Reaches reports whether this node is connected to a peer.
 func (t *Transport) Reaches(id node.NodeID) bool {
 	s := t.sender(id)
 	return s != nil && s.connected.Load()
 }
 
-// UnreachableSince returns when an unreachable peer was last heard from, or when this node started. It is zero if the peer is reachable or has no known
-// address.
-func (t *Transport) UnreachableSince(id node.NodeID) time.Time {
+// Downtime returns the time since an unreachable peer was last heard from, or since its address became known. It is 0 if the peer is
+// reachable or has no known address.
+func (t *Transport) Downtime(id node.NodeID) time.Duration {
 	s := t.sender(id)
 	if s == nil || s.connected.Load() {
-		return time.Time{}
+		return 0
 	}
-	return time.UnixMilli(s.heard.Load())
+	return max(goroutine.Runtime{}.Elapsed()-time.Duration(s.heard.Load()), 1)
 }
 
 // Failure returns the latest connection error for a peer, or nil if the peer is reachable.

@@ -61,7 +61,7 @@ func exchange(conn net.Conn, question []byte) (answer []byte, err error) {
 
 // Ask sends one request to a peer.
 func (t *Transport) Ask(ctx context.Context, id node.NodeID, question []byte) (answer []byte, err error) {
-	return Ask(ctx, t.cfg.Certificate, t.Peers()[id], question)
+	return Ask(ctx, t.cfg.Certificate, t.cfg.Table.Known()[id], question)
 }
 
 // AskAll sends the same request to several peers concurrently, and returns the responses and the errors by peer.

@@ -13,6 +13,7 @@ import (
 
 	"sqsd/cmd/internal/system"
 	"sqsd/node"
+	"sqsd/node/task/goroutine"
 )
 
 const (
@@ -40,7 +41,7 @@ type sender struct {
 
 	connected atomic.Bool
 	failure   atomic.Pointer[error] // why it is not, or was not when it was last tried
-	heard     atomic.Int64          // when the peer last showed that it is there, or this node was started: Unix time in ms
+	heard     atomic.Int64          // when the peer last showed that it is there, or this node was started: monotonic time
 }
 
 // run dials and writes until ctx ends.
@@ -126,7 +127,7 @@ func (s *sender) shake(conn net.Conn) error {
 }
 
 // hear notes that the peer is there.
-func (s *sender) hear() { s.heard.Store(time.Now().UnixMilli()) }
+func (s *sender) hear() { s.heard.Store(int64(goroutine.Runtime{}.Elapsed())) }
 
 // write sends frames until the connection breaks or ctx ends.
 func (s *sender) write(ctx context.Context, conn net.Conn) error {

@@ -9,15 +9,16 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsd/cmd/sqsd/internal/backup"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
+	"sqsd/node/backup"
 	"sqsd/node/cluster"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
 	"sqsd/node/salvage"
 	"sqsd/node/store"
+	"sqsd/node/task/goroutine"
 )
 
 // ExportResult describes an export and what it may lack.
@@ -77,7 +78,7 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	}
 	var err error
 	parts := []backup.Part{backup.Local(all, uneven)}
-	got.Summary, err = backup.Write(out, backup.NewHeader(account, region), parts, backup.Options{Lost: got.lost})
+	got.Summary, err = backup.Write(out, backup.NewHeader(goroutine.Runtime{}, account, region), parts, backup.Options{Lost: got.lost})
 	return got, err
 }
 

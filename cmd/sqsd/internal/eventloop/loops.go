@@ -1,0 +1,199 @@
+package eventloop
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"sqsd/cmd/sqsd/internal/cluster/transport"
+	"sqsd/node"
+	"sqsd/node/disk"
+)
+
+// Config configures the loops. All fields are required.
+type Config struct {
+	// Count is the number of event loops. Shards are assigned to them in turn.
+	Count int
+	// Disk returns the node's disk as one shard sees it; post runs completions as events of the shard.
+	Disk  func(post func(func())) disk.Disk
+	Peers Sender
+	// OnFail is called when a replica has stopped permanently. It runs on an event loop and must not block.
+	OnFail func(error)
+	Logger *slog.Logger
+}
+
+// Sender sends frames to other nodes. It is unreliable and never waits.
+type Sender interface {
+	// Send takes ownership of the frames' bodies, but not of the slice.
+	Send(to node.NodeID, frames []transport.Frame)
+}
+
+// Loops is the set of a node's event loops.
+type Loops struct {
+	cfg      Config
+	clocks   *clocks
+	replicas atomic.Pointer[[]*member] // by shard; copied on write
+	loops    []*loop
+	failing  sync.Once
+	failed   chan struct{} // closed when a replica has failed
+}
+
+// New returns loops that queue events but do not run them until Start.
+func New(cfg Config) *Loops {
+	s := &Loops{cfg: cfg, clocks: &clocks{table: node.ClockTable{}}, failed: make(chan struct{})}
+	s.replicas.Store(&[]*member{})
+	for range max(1, cfg.Count) {
+		s.loops = append(s.loops, newLoop(cfg.Peers))
+	}
+	return s
+}
+
+// Start runs the loops.
+func (s *Loops) Start() {
+	for _, l := range s.loops {
+		go l.run(s.failed, s.broken)
+	}
+}
+
+// Stop saves the replicas' state and stops the loops. The caller may then close the disk.
+func (s *Loops) Stop() {
+	for _, l := range s.loops {
+		close(l.stop)
+	}
+	for _, l := range s.loops {
+		<-l.ended
+	}
+}
+
+// Open implements host.Loops, as do the next four methods.
+func (s *Loops) Open(cfg node.Config) (err error) {
+	l := s.loops[int(cfg.Shard)%len(s.loops)]
+	m := &member{loop: l, shard: cfg.Shard, wakeAt: never}
+	m.replica, err = node.Open(cfg, node.Env{
+		Clock: m, Network: network{s, l, cfg.Node}, Host: reports{s}, Random: rand.Reader, Clocks: s.clocks,
+		Disk: s.cfg.Disk(func(f func()) { l.post(event{member: m, run: f}) }),
+	})
+	if err != nil {
+		return err
+	}
+	l.post(event{member: m, run: func() { l.members = append(l.members, m) }})
+	all := append(slices.Clone(s.members()), m)
+	s.replicas.Store(&all)
+	return nil
+}
+
+func (s *Loops) Submit(shard node.ShardID, c *node.Call) { s.post(shard, event{submit: c}) }
+
+func (s *Loops) Cancel(shard node.ShardID, c *node.Call) { s.post(shard, event{cancel: c}) }
+
+func (s *Loops) Run(shard node.ShardID, f func(*node.Replica)) {
+	s.post(shard, event{run: func() { f(s.members()[shard].replica) }})
+}
+
+func (s *Loops) Inspect(shards []node.ShardID, f func(int, *node.Replica), done func()) {
+	members := s.members()
+	loops := s.loopsOf(members)
+	var left atomic.Int64
+	left.Store(int64(len(loops)))
+	for _, l := range loops {
+		l.post(event{look: func() {
+			for i, shard := range shards {
+				if m := members[shard]; m.loop == l {
+					l.working = m
+					f(i, m.replica)
+				}
+			}
+			if left.Add(-1) == 0 {
+				done()
+			}
+		}})
+	}
+}
+
+func (s *Loops) post(shard node.ShardID, e event) {
+	e.member = s.members()[shard]
+	e.member.loop.post(e)
+}
+
+// members returns the replicas, by shard.
+func (s *Loops) members() []*member { return *s.replicas.Load() }
+
+// loopsOf returns the loops that run the given replicas. The others are idle, and waking them would only cost time.
+func (s *Loops) loopsOf(members []*member) []*loop { return s.loops[:min(len(s.loops), len(members))] }
+
+// Deliver passes frames from a peer to the replicas. It drops frames for unknown shards.
+func (s *Loops) Deliver(from node.NodeID, frames []transport.Frame) {
+	members := s.members()
+	for _, l := range s.loopsOf(members) {
+		l.deliver(from, frames, members)
+	}
+}
+
+// broken stops the loops because a replica panicked.
+func (s *Loops) broken(m *member, p any, stack []byte) {
+	applying := m.replica.Applying()
+	s.cfg.Logger.Error("a replica stopped on an invariant violation", "shard", m.shard, "panic", p,
+		"applying", applying, "stack", string(stack))
+	err := fmt.Errorf("%w: %v", errInvariant, p)
+	if applying != "" {
+		err = fmt.Errorf("apply %s: %w", applying, err)
+	}
+	reports{s}.Fail(m.shard, err)
+}
+
+// errInvariant means that a replica stopped because its state or log violated an invariant.
+var errInvariant = errors.New("invariant violation")
+
+// Load is how busy the loops are.
+type Load struct {
+	Waiting int    // events that wait in inboxes
+	Dropped uint64 // frames dropped because an inbox was full, since the start
+}
+
+// Load reports how busy the loops are.
+func (s *Loops) Load() Load {
+	var sum Load
+	for _, l := range s.loops {
+		waiting, dropped := l.load()
+		sum.Waiting += waiting
+		sum.Dropped += dropped
+	}
+	return sum
+}
+
+// network implements node.Network for the replicas of one loop.
+type network struct {
+	loops *Loops
+	loop  *loop
+	self  node.NodeID
+}
+
+func (n network) Send(to node.NodeID, shard node.ShardID, frame []byte) {
+	if to == n.self {
+		n.loops.Deliver(to, []transport.Frame{{Shard: shard, Body: frame}})
+		return
+	}
+	n.loop.send(to, transport.Frame{Shard: shard, Body: frame})
+}
+
+// reports implements node.Host.
+type reports struct{ *Loops }
+
+func (r reports) Fail(shard node.ShardID, err error) {
+	r.failing.Do(func() { close(r.failed) })
+	r.cfg.OnFail(fmt.Errorf("replica of shard %d: %w", shard, err))
+}
+
+func (r reports) Logf(shard node.ShardID, format string, args ...any) {
+	r.cfg.Logger.Info(fmt.Sprintf(format, args...), "shard", shard)
+}
+
+func (r reports) Debugf(shard node.ShardID, format string, args ...any) {
+	r.cfg.Logger.Debug(fmt.Sprintf(format, args...), "shard", shard)
+}
+
+func (r reports) Probe(name string) { r.cfg.Logger.Debug(name) }

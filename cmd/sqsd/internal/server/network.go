@@ -1,0 +1,108 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/cluster/transport"
+	"sqsd/node"
+	"sqsd/node/daemon"
+	"sqsd/node/gather"
+	"sqsd/node/membership"
+)
+
+// network implements [daemon.Network] with the transport.
+type network struct{ peers *transport.Transport }
+
+func (n network) Send(to node.NodeID, shard node.ShardID, frame []byte) {
+	n.peers.Send(to, []transport.Frame{{Shard: shard, Body: frame}})
+}
+
+func (n network) Reaches(id node.NodeID) bool           { return n.peers.Reaches(id) }
+func (n network) Downtime(id node.NodeID) time.Duration { return n.peers.Downtime(id) }
+func (n network) Failure(id node.NodeID) error          { return n.peers.Failure(id) }
+
+func (n network) Request(ctx context.Context, id node.NodeID, path string, body []byte) (io.ReadCloser, error) {
+	return n.peers.Request(ctx, id, path, bytes.NewReader(body))
+}
+
+func (n network) Stream(ctx context.Context, id node.NodeID, path string) (io.ReadCloser, io.WriteCloser, error) {
+	sent, body := io.Pipe()
+	response, err := n.peers.Request(ctx, id, path, sent)
+	return response, body, err
+}
+
+// ask implements [membership.Ask].
+func (v *Server) ask(ctx context.Context, address string, request []byte) ([]byte, error) {
+	response, err := transport.Ask(ctx, v.peerTLS, address, request)
+	if failed, is := errors.AsType[*net.OpError](err); is {
+		err = failed.Err // without the ports, which differ each time
+	}
+	return response, err
+}
+
+// newTransport connects the node to its peers.
+func (v *Server) newTransport() *transport.Transport {
+	d := v.daemon
+	return transport.New(transport.Config{
+		Table: d.Peers, Certificate: v.peerTLS,
+		Deliver: func(from node.NodeID, frames []transport.Frame) {
+			for _, f := range frames {
+				if f.Shard == membership.FrameShard {
+					d.Members.Deliver(from, f.Body)
+				}
+			}
+			v.loops.Deliver(from, frames)
+		},
+		Respond: func(ctx context.Context, request []byte) []byte {
+			switch string(request) {
+			case daemon.ReportRequest:
+				return v.admin.EncodedReport()
+			case users.UsageQuery:
+				return v.users.UsageResponse()
+			}
+			return d.Respond(ctx, request)
+		},
+		HTTP:       http.HandlerFunc(v.serveGather),
+		OnPeerDown: func(id node.NodeID) { d.Host.PeerDown(id) },
+		Logger:     v.logger,
+	})
+}
+
+// serveGather passes a peer's HTTP request to the gatherer.
+func (v *Server) serveGather(w http.ResponseWriter, r *http.Request) {
+	out := &peerResponse{w: w, conn: http.NewResponseController(w)}
+	out.conn.EnableFullDuplex() // which HTTP/1 supports
+	switch err := v.daemon.Gather.Serve(r.Context(), r.URL.RequestURI(), r.Body, out); {
+	case err == nil:
+	case out.begun:
+		panic(http.ErrAbortHandler) // so that the peer sees that the response is incomplete
+	case errors.Is(err, gather.ErrUnknownPath):
+		http.NotFound(w, r)
+	default:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	}
+}
+
+// peerResponse implements [gather.Response].
+type peerResponse struct {
+	w     http.ResponseWriter
+	conn  *http.ResponseController
+	begun bool
+}
+
+func (p *peerResponse) Write(b []byte) (int, error) {
+	p.begun = true
+	return p.w.Write(b)
+}
+
+func (p *peerResponse) Flush() error {
+	p.begun = true
+	return p.conn.Flush()
+}

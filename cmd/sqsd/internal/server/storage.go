@@ -1,0 +1,31 @@
+package server
+
+import (
+	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/node/daemon"
+	"sqsd/node/disk"
+	"sqsd/node/disk/pebbledisk"
+)
+
+// directory implements [daemon.Directory].
+type directory struct {
+	*datadir.Dir
+	claim datadir.Claim
+}
+
+func (d directory) Claim() (daemon.Marker, error) {
+	err := d.Dir.Claim(d.claim)
+	return d.Marker, err
+}
+
+// storage implements [daemon.Disk].
+type storage struct {
+	*pebbledisk.Disk
+	space *datadir.Space
+}
+
+func (s storage) Log(post func(func())) disk.Store { return s.Shard(post).Log }
+
+func (s storage) Usage() daemon.DiskUsage {
+	return daemon.DiskUsage{Space: s.space.Level(), State: s.StateSize(), Free: s.space.Free(), Reserve: s.space.Reserve()}
+}

@@ -1,0 +1,14 @@
+// Package backup implements the backup file format: queues and messages as text that any cluster can import.
+//
+// A backup is a sequence of JSON lines. Each line is an object whose single key gives the record type:
+//
+//	{"archive": {"format": 1, "id": "9f…", "made": "2026-…", "account": "000000000000", "region": "us-east-1"}}
+//	{"queue":   {"name": "jobs", "attributes": {…}, "tags": {…}}}                   all queues come first
+//	{"message": {"queue": "jobs", "id": "…", "sent": 1700000000123, "body": "…"}}   in the order they were sent
+//	{"lost":    {"queue": "jobs", "messages": 3}}                                   messages that could not be read
+//	{"end":     {"queues": 1, "messages": 1, "sha256": "…"}}                        the checksum covers all earlier lines
+//
+// A backup without its end record is incomplete and is rejected. Package queue defines the fields of queues and messages.
+//
+// [Write] creates a backup from the state machines of all shards, [Read] reads and verifies one, and [Restore] imports one into a cluster.
+package backup

@@ -1,0 +1,53 @@
+package backup
+
+import (
+	"encoding/hex"
+	"time"
+
+	"sqsd/node/queue"
+	"sqsd/node/task"
+)
+
+// format is the version of the layout.
+const format = 1
+
+// Header is the first record of a backup.
+type Header struct {
+	Format int       `json:"format"`
+	ID     string    `json:"id"` // random; lets a cluster recognize messages that it has already imported
+	Made   time.Time `json:"made"`
+	// Account and Region are the values in the ARNs that queue attributes may contain.
+	Account string `json:"account"`
+	Region  string `json:"region"`
+}
+
+// NewHeader returns the header for a new backup.
+func NewHeader(rt task.Runtime, account, region string) Header {
+	var id [16]byte
+	_, _ = rt.Read(id[:]) // cannot fail
+	return Header{format, hex.EncodeToString(id[:]), rt.Now().UTC().Truncate(time.Second), account, region}
+}
+
+// Lost counts the messages of a queue that could not be read.
+type Lost struct {
+	Queue    string `json:"queue"`
+	Messages int    `json:"messages"`
+}
+
+// Summary is the last record of a backup.
+type Summary struct {
+	Queues   int    `json:"queues"`
+	Messages int    `json:"messages"`
+	Lost     int    `json:"lost,omitzero"` // messages that could not be read
+	SHA256   string `json:"sha256"`
+}
+
+// line is one line of an archive; one member is set. Part is for nodes that make an archive together.
+type line struct {
+	Archive *Header              `json:"archive,omitempty"`
+	Queue   *queue.BackupQueue   `json:"queue,omitempty"`
+	Message *queue.BackupMessage `json:"message,omitempty"`
+	Lost    *Lost                `json:"lost,omitempty"`
+	End     *Summary             `json:"end,omitempty"`
+	Part    *section             `json:"part,omitempty"`
+}

@@ -1,0 +1,170 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// maxLine bounds a line. A message has a MiB at most, and attributes; text may take twice as much in JSON.
+const maxLine = 8 << 20
+
+// errIncomplete means that a backup is truncated.
+var errIncomplete = errors.New("the backup is incomplete")
+
+// Visitor receives the records of a backup in order. Any of its functions may be nil.
+type Visitor struct {
+	Header  func(Header) error
+	Queue   func(*queue.BackupQueue) error
+	Message func(*queue.BackupMessage) error
+}
+
+// Read passes all records of a backup to v and verifies the backup. The records are known to be intact only if Read returns nil.
+func Read(in io.Reader, v Visitor) (Summary, error) {
+	lines := bufio.NewReaderSize(in, 64<<10)
+	sum, counted, last := sha256.New(), Summary{}, 0
+	for n := 1; ; n++ {
+		raw, err := readLine(lines)
+		if err == io.EOF {
+			return counted, errIncomplete
+		}
+		if n == 1 && err == nil && !bytes.HasPrefix(raw, []byte(`{"archive"`)) {
+			return counted, errors.New("the file does not begin with a backup header: it is not an sqsd backup, " +
+				"or another program has reformatted it")
+		}
+		var l line
+		if err == nil {
+			err = json.Unmarshal(raw, &l, json.RejectUnknownMembers(true))
+		}
+		if err != nil && len(raw) > 0 && !bytes.HasSuffix(raw, []byte("\n")) { // the archive ends within this line
+			return counted, errIncomplete
+		}
+		kind := l.kind()
+		if err == nil && (kind == 0 || kind < last || (kind == isHeader) != (n == 1)) {
+			err = errors.New("the record is invalid or out of order")
+		}
+		if err == nil && l.End != nil {
+			if _, err := readLine(lines); err == errIncomplete {
+				return counted, err
+			} else if err != io.EOF {
+				return counted, fmt.Errorf("the backup ends on line %d, but more data follows: remove that data, or pass one backup at a time", n)
+			}
+			return *l.End, l.End.check(counted, hex.EncodeToString(sum.Sum(nil)))
+		}
+		if err == nil {
+			err = v.visit(&l, &counted)
+		}
+		if err != nil {
+			return counted, fmt.Errorf("line %d of the backup: %w", n, err)
+		}
+		sum.Write(raw)
+		last = kind
+	}
+}
+
+// readLine returns the next line that is not empty, as it was written: an editor may have changed its end. The last one may have none.
+func readLine(r *bufio.Reader) (raw []byte, err error) {
+	for {
+		part, err := r.ReadSlice('\n')
+		raw = append(raw, part...)
+		switch {
+		case len(raw) > maxLine:
+			return nil, fmt.Errorf("the line is longer than %d bytes", maxLine)
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			return nil, errIncomplete
+		case err == bufio.ErrBufferFull:
+			continue
+		}
+		raw = bytes.TrimRight(raw, " \t\r\n")
+		switch {
+		case len(raw) > 0 && err == nil:
+			return append(raw, '\n'), nil
+		case len(raw) > 0 && err == io.EOF:
+			return raw, nil
+		case err != nil:
+			return nil, err
+		}
+	}
+}
+
+// The kinds of lines, in the order in which they come.
+const (
+	isHeader = iota + 1
+	isQueue
+	isMessage
+	isLost
+	isEnd
+)
+
+func (l *line) kind() (kind int) {
+	for i, set := range []bool{l.Archive != nil, l.Queue != nil, l.Message != nil, l.Lost != nil, l.End != nil} {
+		if set && kind > 0 {
+			return 0
+		} else if set {
+			kind = i + 1
+		}
+	}
+	return kind
+}
+
+func (v *Visitor) visit(l *line, counted *Summary) error {
+	switch {
+	case l.Archive != nil && l.Archive.Format != format:
+		return fmt.Errorf("unknown backup format %d: use a newer sqsd", l.Archive.Format)
+	case l.Archive != nil && v.Header != nil:
+		return v.Header(*l.Archive)
+	case l.Queue != nil:
+		counted.Queues++
+		if v.Queue != nil {
+			return v.Queue(l.Queue)
+		}
+	case l.Message != nil:
+		counted.Messages++
+		if err := check(l.Message); err != nil || v.Message == nil {
+			return err
+		}
+		return v.Message(l.Message)
+	case l.Lost != nil:
+		counted.Lost += l.Lost.Messages
+	}
+	return nil
+}
+
+// check rejects a message that SendMessage would not have accepted.
+func check(a *queue.BackupMessage) error {
+	send := sent(a)
+	if a.Sealed != nil {
+		if _, _, ok := wire.ParseEncryptedHeader(string(a.Sealed)); !ok || len(a.Sealed) > wire.MaxEncryptedBytes {
+			return fmt.Errorf("message %s: the encrypted body is malformed", a.ID)
+		}
+		send.MessageBody = "sealed" // the plaintext was validated when it was sent
+	}
+	if err := wire.Validate(send); err != nil {
+		return fmt.Errorf("message %s: %s", a.ID, err.Text)
+	}
+	return nil
+}
+
+// sent is a message as its client has sent it.
+func sent(a *queue.BackupMessage) *wire.SendMessageRequest {
+	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: a.Queue, Name: a.Queue}}
+	send.MessageBody, send.MessageAttributes, send.MessageSystemAttributes = a.Body, a.Attributes, a.System
+	send.MessageGroupID, send.MessageDeduplicationID = a.Group, a.DeduplicationID
+	return send
+}
+
+func (s Summary) check(counted Summary, sum string) error {
+	if counted.SHA256 = sum; s != counted {
+		return fmt.Errorf("the backup is corrupt: its last line declares %+v, but it contains %+v", s, counted)
+	}
+	return nil
+}

@@ -1,0 +1,261 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+	"sqsd/wire"
+)
+
+// Cluster is the target of a restore.
+type Cluster struct {
+	Runtime         task.Runtime
+	Shards          int // initial number of shards; messages are numbered per shard
+	Account, Region string
+	// Do executes an API request.
+	Do func(context.Context, wire.Request) (wire.Response, *wire.Error)
+	// DoWithRetry executes an idempotent command on a shard, and retries while the shard is unavailable.
+	DoWithRetry func(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+	// Encrypt encrypts a send request if encryption at rest is on.
+	Encrypt func(wire.Request) wire.Request
+}
+
+// Selection selects what to restore from a backup.
+type Selection struct {
+	Queues []string // names; all if there are none
+	Again  string   // any token; messages are imported once per token
+}
+
+func (c Selection) has(queueName string) bool {
+	return len(c.Queues) == 0 || slices.Contains(c.Queues, queueName)
+}
+
+// Restored is the result of a restore.
+type Restored struct {
+	Queues   int `json:"queues"`
+	Messages int `json:"messages"` // that are new
+	// Skipped counts messages that an earlier import of the same backup and selection restored.
+	Skipped int `json:"skipped,omitzero"`
+	// Orphaned counts messages whose queue was deleted during the restore.
+	Orphaned int `json:"homeless,omitzero"`
+	// Unlinked lists the redrive policies that were not restored, with the reasons.
+	Unlinked []string `json:"unlinked,omitempty"`
+}
+
+// Restore imports the queues and messages of a backup into a cluster. Existing queues get the backup's attributes and tags. Restore is
+// idempotent, so it can be retried after any failure: each message is imported once per selection.
+//
+// Messages arrive as cross-shard transfers, numbered without gaps, so a shard skips the ones it already has. The source shard ID is derived
+// from the backup's ID and the selection, and lies outside the range of real shards.
+func Restore(ctx context.Context, c Cluster, choice Selection, in io.Reader) (Restored, error) {
+	ctx, cancel := c.Runtime.WithCancel(ctx)
+	defer cancel(nil)
+	r := &restoring{Cluster: c, Selection: choice, ctx: ctx, abort: cancel}
+	visitor := Visitor{
+		Header: func(h Header) error { r.begin(h); return nil },
+		Queue:  r.define,
+		Message: func(a *queue.BackupMessage) error {
+			if !r.has(a.Queue) {
+				return nil
+			}
+			if err := r.link(); err != nil {
+				return err
+			}
+			return r.send(a)
+		},
+	}
+	_, err := Read(in, visitor)
+	if err == nil {
+		err = r.link()
+	}
+	for _, b := range r.batches {
+		r.flush(b)
+	}
+	for _, b := range r.batches {
+		b.sending.Wait()
+	}
+	if cause := context.Cause(ctx); cause != nil {
+		err = cause
+	}
+	return Restored{r.queues, int(r.messages.Load()), int(r.skipped.Load()), int(r.orphaned.Load()), r.unlinked}, err
+}
+
+type restoring struct {
+	Cluster
+	Selection
+	ctx     context.Context
+	abort   context.CancelCauseFunc
+	session uint32               // takes the place of a transfer's source shard
+	arns    *strings.Replacer    // from the backup's ARNs to the cluster's
+	links   []*queue.BackupQueue // policies that name other queues, to be set once all queues exist
+	batches []*batch             // by shard
+
+	queues                      int
+	unlinked                    []string
+	messages, skipped, orphaned atomic.Int64
+}
+
+// batch collects the next messages for a shard, while the previous ones are being sent.
+type batch struct {
+	next    *queue.AcceptCommand
+	bytes   int
+	sending *task.Group
+	had     uint64 // the shard had the messages below this number before the restore
+}
+
+func (r *restoring) begin(h Header) {
+	id := fnv.New32a()
+	fmt.Fprintf(id, "%s %s %q", h.ID, r.Again, slices.Compact(slices.Sorted(slices.Values(r.Queues))))
+	r.session = id.Sum32() | 1<<31
+	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), wire.QueueARN(r.Region, r.Account, ""))
+	for shard := range uint32(r.Shards) {
+		b := &batch{next: &queue.AcceptCommand{From: r.session, To: shard, First: 1}, sending: task.NewGroup(r.Runtime)}
+		r.batches = append(r.batches, b)
+		// Number 0 is not a message and goes nowhere. The response to it says how many messages the shard has.
+		b.sending.Go(func() {
+			if got := r.accept(&queue.AcceptCommand{From: r.session, To: shard, Transfers: []queue.Transfer{{Reason: queue.Restored}}}); got != nil {
+				b.had = got.First + uint64(len(got.Outcomes))
+			}
+		})
+	}
+}
+
+// define makes a queue, or gives one that exists the attributes and tags of the archive.
+func (r *restoring) define(q *queue.BackupQueue) error {
+	if !r.has(q.Name) {
+		return nil
+	}
+	var own wire.Pairs
+	for _, a := range q.Attributes {
+		a.Value = r.arns.Replace(a.Value)
+		if a.Name == wire.AttrRedrivePolicy || a.Name == wire.AttrRedriveAllowPolicy {
+			r.links = append(r.links, &queue.BackupQueue{Name: q.Name, Attributes: wire.Pairs{a}})
+		} else {
+			own = append(own, a)
+		}
+	}
+	r.queues++
+	err := r.ask(q.Name, &wire.CreateQueueRequest{QueueName: q.Name, Attributes: own, Tags: q.Tags})
+	if !errors.Is(err, errExists) {
+		return err
+	}
+	own = own.Without(wire.AttrFIFOQueue)
+	ref := wire.QueueRef{QueueURL: q.Name, Name: q.Name}
+	err = r.ask(q.Name, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: own})
+	if err == nil && len(q.Tags) > 0 {
+		err = r.ask(q.Name, &wire.TagQueueRequest{QueueRef: ref, Tags: q.Tags})
+	}
+	return err
+}
+
+// link sets the policies that name other queues. One that does not fit is left out: the dead-letter queue may have been deleted before the
+// backup, or not be one of those that are chosen.
+func (r *restoring) link() error {
+	for _, q := range r.links {
+		ref := wire.QueueRef{QueueURL: q.Name, Name: q.Name}
+		err := r.ask(q.Name, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: q.Attributes})
+		if refused, ok := errors.AsType[*wire.Error](err); ok && refused.Code == wire.InvalidParameterValue {
+			r.unlinked = append(r.unlinked, err.Error())
+		} else if err != nil {
+			return err
+		}
+	}
+	r.links = nil
+	return nil
+}
+
+// errExists says that a queue exists with other attributes.
+var errExists = errors.New("the queue exists with different attributes")
+
+func (r *restoring) ask(queueName string, req wire.Request) error {
+	err := wire.ValidateStored(req)
+	if err == nil {
+		_, err = r.Do(r.ctx, req)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case err.Code == wire.QueueNameExists:
+		return errExists
+	}
+	return fmt.Errorf("queue %s: %w", queueName, err)
+}
+
+func (r *restoring) send(a *queue.BackupMessage) error {
+	if a.Sealed == nil {
+		o := &r.Encrypt(sent(a)).(*wire.SendMessageRequest).NewMessage
+		a.Body, a.Attributes, a.DeduplicationID = o.MessageBody, o.MessageAttributes, o.MessageDeduplicationID
+	}
+	move, err := a.Transfer()
+	if err != nil {
+		return err
+	}
+	b := r.batches[node.ShardOf(a.Queue, r.Shards)]
+	b.next.Transfers, b.bytes = append(b.next.Transfers, move), b.bytes+move.Size()
+	if len(b.next.Transfers) == maxMoves || b.bytes >= maxBytes {
+		r.flush(b)
+	}
+	return context.Cause(r.ctx)
+}
+
+const (
+	// maxMoves and maxBytes bound what is sent at once; a single larger message goes alone.
+	maxMoves = 100
+	maxBytes = 256 << 10
+	// cutoverPause is the delay before messages are sent again whose queue is changing its shard.
+	cutoverPause = 10 * time.Millisecond
+)
+
+// flush sends a batch once the previous one has arrived. Each message has its own number, so batch boundaries do not matter.
+func (r *restoring) flush(b *batch) {
+	cmd := b.next
+	if len(cmd.Transfers) == 0 {
+		return
+	}
+	b.next, b.bytes = &queue.AcceptCommand{From: cmd.From, To: cmd.To, First: cmd.First + uint64(len(cmd.Transfers))}, 0
+	b.sending.Wait()
+	b.sending.Go(func() {
+		if got := r.accept(cmd); got != nil {
+			r.count(cmd, got, b.had)
+		}
+	})
+}
+
+// accept submits messages until their shard has accepted or rejected all of them. If it fails, it aborts the restore and returns nil.
+func (r *restoring) accept(cmd *queue.AcceptCommand) *queue.AcceptResponse {
+	for err := context.Cause(r.ctx); err == nil; err = task.Sleep(r.ctx, r.Runtime, cutoverPause) {
+		resp, failed := r.DoWithRetry(r.ctx, node.ShardID(cmd.To), cmd)
+		if failed != nil {
+			r.abort(fmt.Errorf("shard %d: %s", cmd.To, failed.Text))
+			break
+		}
+		if got := resp.(*queue.AcceptResponse); got.First+uint64(len(got.Outcomes)) >= cmd.First+uint64(len(cmd.Transfers)) {
+			return got
+		}
+	}
+	return nil
+}
+
+// count adds up what became of messages. Those with numbers below had came earlier, and the shard may have forgotten what became of them.
+func (r *restoring) count(cmd *queue.AcceptCommand, got *queue.AcceptResponse, had uint64) {
+	for i := range cmd.Transfers {
+		switch at := cmd.First + uint64(i); {
+		case at >= got.First && got.Outcomes[at-got.First] == queue.Rejected:
+			r.orphaned.Add(1)
+		case at < max(had, got.First):
+			r.skipped.Add(1)
+		default:
+			r.messages.Add(1)
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package daemon
+
+import (
+	"context"
+	"io"
+
+	"sqsd/node/backup"
+	"sqsd/wire"
+)
+
+// Backup writes a consistent backup of all shards to out, and returns the number of its barrier. It writes nothing until all shards have
+// reached that barrier.
+func (d *Daemon) Backup(ctx context.Context, out io.Writer, o backup.Options) (barrier uint64, err error) {
+	err = d.Gather.AtBarrier(ctx, func(number uint64, parts []backup.Part) error {
+		barrier = number
+		_, err := backup.Write(out, backup.NewHeader(d.rt, d.cfg.Account, d.cfg.Region), parts, o)
+		return err
+	})
+	return barrier, err
+}
+
+// Import restores a backup into the cluster; see [backup.Restore]. encrypt encrypts a send if encryption at rest is on.
+func (d *Daemon) Import(ctx context.Context, in io.Reader, s backup.Selection, encrypt func(wire.Request) wire.Request) (backup.Restored, error) {
+	return backup.Restore(ctx, backup.Cluster{
+		Runtime: d.rt, Shards: d.Host.InitialShards(), Account: d.cfg.Account, Region: d.cfg.Region,
+		Do: d.Host.Do, DoWithRetry: d.Host.DoWithRetry, Encrypt: encrypt,
+	}, s, in)
+}

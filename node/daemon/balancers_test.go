@@ -1,0 +1,54 @@
+package daemon
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Each case has a balancer that asks at regular times while the node is ready, and then, as it leaves, some more times.
+func TestANodeThatLeavesWaitsUntilBalancersHaveNoticed(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		every       time.Duration
+		asks, after int           // before the node leaves, and then
+		takes       time.Duration // until it need not wait any more
+		balancers   bool
+	}{
+		{"three refusals", time.Second, 10, 5, 3 * time.Second, true},
+		{"a balancer that is gone", time.Second, 10, 0, 3*time.Second + late, false},
+		{"questions of a person", time.Second, regular - 1, 0, 0, false},
+		{"a balancer that takes too long", 10 * time.Second, 10, 5, noticed, true},
+		{"nobody asks", time.Second, 0, 0, 0, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBalancers()
+				for range c.asks {
+					time.Sleep(c.every)
+					b.record("10.0.0.1", true, time.Now())
+				}
+				var asking sync.WaitGroup
+				defer asking.Wait()
+				asking.Go(func() {
+					for range c.after {
+						time.Sleep(c.every)
+						b.record("10.0.0.1", false, time.Now())
+					}
+				})
+				ctx, cancel := context.WithTimeout(t.Context(), noticed)
+				defer cancel()
+				began := time.Now()
+				balancers := b.await(ctx)
+				if took := time.Since(began); took != c.takes || balancers != c.balancers {
+					t.Errorf("after %v there are balancers: %v, want %v after %v", took, balancers, c.balancers, c.takes)
+				}
+			})
+		})
+	}
+}
+
+// noticed is how long balancers have in these tests.
+const noticed = 15 * time.Second

@@ -1,0 +1,170 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/disk"
+	"sqsd/node/gather"
+	"sqsd/node/host"
+	"sqsd/node/identity"
+	"sqsd/node/membership"
+	"sqsd/node/peers"
+	"sqsd/node/task"
+)
+
+// Config holds a node's settings and what it needs before its disk is open.
+type Config struct {
+	// Address is the node's peer address. It is empty for a single-node server.
+	Address string
+	// Node, Shards and Peers are the bootstrap settings, and Join lists addresses to join through. All may be unset.
+	Node   node.NodeID
+	Shards int
+	Peers  cluster.Peers
+	Join   []string
+
+	Account, Region   string
+	Zone              string
+	ReplicationFactor int // 0 for all nodes
+	ReplaceAfter      time.Duration
+	MoveRate          int // see host.Config
+
+	Runtime task.Runtime
+	Ask     membership.Ask
+	Logger  *slog.Logger
+	// Fail reports a fatal error, possibly more than once. It must not block.
+	Fail func(error)
+}
+
+// Disk is the node's disk.
+type Disk interface {
+	// Log returns the log store; post runs its completions.
+	Log(post func(func())) disk.Store
+	// StateSizeOf estimates the bytes of a key range in the state store.
+	StateSizeOf(lo, hi []byte) uint64
+	Usage() DiskUsage
+}
+
+// Network connects the node to the peers that its [peers.Table] accepts. It passes what they send to [Daemon.Members] (frames for
+// membership.FrameShard), the event loops (other frames), [Daemon.Respond] and [Daemon.Gather].
+type Network interface {
+	membership.Connections
+	gather.Requester
+}
+
+// Daemon is one run of a node.
+type Daemon struct {
+	// Marker is set by Claim, Peers by OpenPeers, and the rest by Open.
+	Marker  Marker
+	Peers   *peers.Table
+	Host    *host.Host
+	Gather  *gather.Gatherer
+	Members *membership.Reconciler
+
+	cfg     Config
+	rt      task.Runtime
+	dir     Directory
+	disk    Disk
+	running context.Context
+	stop    context.CancelCauseFunc
+	health  health
+}
+
+// New returns a node that is not open yet.
+func New(cfg Config) *Daemon {
+	d := &Daemon{cfg: cfg, rt: cfg.Runtime}
+	d.health.balancers = newBalancers(d.rt)
+	d.running, d.stop = d.rt.WithCancel(context.Background())
+	return d
+}
+
+// OpenPeers starts the node's next incarnation, and waits until that is durable.
+func (d *Daemon) OpenPeers(disk Disk) (err error) {
+	hints := cluster.Peers{}
+	maps.Copy(hints, d.Marker.Peers)
+	maps.Copy(hints, d.cfg.Peers)
+	d.disk = disk
+	d.Peers, err = peers.Open(context.Background(), peers.Config{
+		Identity: identity.Config{
+			Node: d.Marker.Node, Peers: d.Marker.BootstrapMembers, Join: d.Marker.Joined(), Address: d.cfg.Address, Fail: d.cfg.Fail,
+		},
+		Cluster: d.Marker.Cluster, Hints: hints, Runtime: d.rt, Log: disk.Log,
+	})
+	return err
+}
+
+// Open opens the replicas and the control plane. replica has the replicas' limits and callbacks; Open fills in who they are. The loops
+// must report a replica's failure to [Daemon.ReplicaFailed].
+func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network) (err error) {
+	m := &d.Marker
+	replica.Node, replica.Incarnation = m.Node, d.Peers.Incarnation().Number
+	replica.Shards, replica.Peers, replica.Join = m.Shards, m.BootstrapMembers, m.Joined()
+	if replica.Join {
+		replica.Peers = m.Peers.IDs()
+	}
+	replica.KnownNodes = func() []node.NodeID { return d.Peers.Known().IDs() }
+	replica.Account, replica.Region = d.cfg.Account, d.cfg.Region
+	d.Host, err = host.Open(d.running, host.Config{
+		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops,
+		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf,
+	})
+	if err != nil {
+		return err
+	}
+	connected := struct {
+		Network
+		*peers.Table
+	}{network, d.Peers}
+	d.Gather = gather.New(d.rt, m.Node, d.Host, connected)
+	d.Members = membership.New(membership.Config{
+		Self: m.Node, Cluster: m.Cluster, Shards: m.Shards, Account: d.cfg.Account, Region: d.cfg.Region,
+		Address: d.cfg.Address, Zone: d.cfg.Zone, ReplicationFactor: d.cfg.ReplicationFactor, ReplaceAfter: d.cfg.ReplaceAfter,
+		Missing: d.Peers.Missing, Members: d.Gather.Members, Replicas: d.Host, Network: connected, Runtime: d.rt, Logger: d.cfg.Logger,
+	})
+	d.health.open.Store(true)
+	return nil
+}
+
+// Run starts the background tasks, which end with ctx. The event loops must be running.
+func (d *Daemon) Run(ctx context.Context) {
+	tasks := []func(context.Context){d.Members.RunController}
+	if d.cfg.Address != "" {
+		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull)
+	}
+	if d.Marker.Joined() {
+		tasks = append(tasks, d.completeJoin)
+	}
+	for _, run := range tasks {
+		d.rt.Go(func() { run(ctx) })
+	}
+}
+
+// Respond responds to a request that was sent with Config.Ask.
+func (d *Daemon) Respond(ctx context.Context, request []byte) []byte {
+	if string(request) == ReportRequest {
+		report, _ := json.Marshal(d.Report()) // cannot fail
+		return report
+	}
+	return d.Members.HandleJoin(ctx, request)
+}
+
+// ReplicaFailed stops the node because a replica has stopped. Rolled-back data is recorded in the node's identity, so that later starts
+// fail too. It does not block.
+func (d *Daemon) ReplicaFailed(err error) {
+	d.Stop()
+	if errors.Is(err, identity.ErrRolledBack) {
+		d.Peers.Fence(err)
+		return
+	}
+	d.cfg.Fail(err)
+}
+
+// Stop fails all current and future requests. It does not block.
+func (d *Daemon) Stop() { d.stop(nil) }

@@ -1,0 +1,115 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/node"
+	"sqsd/node/host"
+	"sqsd/node/task"
+)
+
+// A node with a full disk stops appending to its log, so it does not even learn that its messages were deleted. By the time its peers hold
+// much less data, they have truncated the log entries that it needs, and a snapshot needs free space next to the old state. If there is
+// none, the node rejoins as if its data were corrupt: it leaves all shards, which proves that the peers have all its data, and then joins
+// with an empty data directory.
+
+// ErrNoSpaceForSnapshot is the reason for such a rejoin.
+var ErrNoSpaceForSnapshot = errors.New("the disk is full, and a snapshot from the peers fits only if it replaces the local data")
+
+// fullDiskInterval is how often a node with a full disk checks whether rejoining would help.
+const fullDiskInterval = 5 * time.Second
+
+// rejoinIfDiskFull makes this node rejoin when that is the only way for it to catch up.
+func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
+	for crowded := d.lacksSnapshotSpace(); task.Pause(ctx, d.rt, fullDiskInterval); {
+		was := crowded
+		if crowded = d.lacksSnapshotSpace(); !was || !crowded || !d.disk.Usage().fitsOnlyInPlace(d.Report(), d.peerReports(ctx)) {
+			continue
+		}
+		d.cfg.Logger.Warn("leaving the cluster to rejoin with an empty data directory", "reason", ErrNoSpaceForSnapshot)
+		if err := d.Members.Leave(ctx); err != nil {
+			d.cfg.Logger.Warn("cannot leave the cluster; will retry", "reason", err)
+			continue
+		}
+		d.cfg.Fail(ErrNoSpaceForSnapshot)
+		return
+	}
+}
+
+// lacksSnapshotSpace reports whether this node cannot catch up because its disk is full or has no space for a snapshot.
+func (d *Daemon) lacksSnapshotSpace() bool {
+	all, err := d.Host.Status()
+	return err == nil && (d.disk.Usage().Space == node.SpaceFull || slices.ContainsFunc(all, func(s node.Status) bool { return s.Crowded }))
+}
+
+// DiskUsage describes a node's disk. Sizes are in bytes.
+type DiskUsage struct {
+	Space                node.Space
+	State, Free, Reserve uint64
+}
+
+// fitsOnlyInPlace reports whether the peers' state would fit on this disk in place of the local state, but not next to it (space may have
+// been freed since the disk was seen full). A quorum of nodes must have free space. The size is estimated from message counts.
+func (u DiskUsage) fitsOnlyInPlace(own Report, peers []Report) bool {
+	if own.Messages == nil || *own.Messages == 0 {
+		return false
+	}
+	most, withSpace := 0, 0
+	for _, r := range peers {
+		if r.Messages != nil && !r.LowDisk {
+			withSpace++
+			most = max(most, *r.Messages)
+		}
+	}
+	needed := u.Reserve*5/4 + u.State/uint64(*own.Messages)*uint64(most)*5/4
+	return withSpace > (len(peers)+1)/2 && u.Free < needed && needed <= u.Free+u.State
+}
+
+// ReportRequest is the peer request for a node's report. Released versions send this exact text.
+const ReportRequest = "how are you?"
+
+// ReportTimeout is how long a peer has to return its report.
+const ReportTimeout = time.Second
+
+// Report is the part of a node's description of itself on which its peers base decisions. The server adds keys for operators. Nodes of
+// different versions exchange it as JSON, so keys may be added but never changed.
+type Report struct {
+	LowDisk bool `json:"diskShort"` // free space is below the reserve
+	// Messages is the number of messages in the node's replicas, or nil if the node does not report it.
+	Messages *int `json:"messages,omitempty"`
+}
+
+// Report returns this node's report.
+func (d *Daemon) Report() Report {
+	r := Report{LowDisk: d.disk.Usage().Space != node.SpaceOK}
+	if totals, err := d.Host.TotalsWhere(host.IsMember); err == nil {
+		r.Messages = new(int)
+		for _, t := range totals {
+			*r.Messages += t.Messages()
+		}
+	}
+	return r
+}
+
+// peerReports returns a report for each peer. It is empty if the peer did not respond.
+func (d *Daemon) peerReports(ctx context.Context) []Report {
+	ctx, cancel := d.rt.WithTimeout(ctx, ReportTimeout, nil)
+	defer cancel()
+	known, asking := d.Peers.Known(), task.NewGroup(d.rt)
+	delete(known, d.Marker.Node)
+	reports := make([]Report, len(known))
+	for i, id := range known.IDs() {
+		asking.Go(func() {
+			if response, err := d.cfg.Ask(ctx, known[id], []byte(ReportRequest)); err != nil || json.Unmarshal(response, &reports[i]) != nil {
+				reports[i] = Report{}
+			}
+		})
+	}
+	asking.Wait()
+	return reports
+}

@@ -1,0 +1,133 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/host"
+)
+
+// health is the state behind the health checks.
+type health struct {
+	open      atomic.Bool // Open has succeeded
+	started   atomic.Bool // the node has been ready
+	stopping  atomic.Bool // Leave has begun
+	balancers *balancers
+}
+
+// Live returns an error if the node is stuck and should be restarted. A node that is still starting or joining is live.
+func (d *Daemon) Live() error {
+	if !d.health.open.Load() {
+		return nil
+	}
+	_, err := d.Host.Status()
+	return err
+}
+
+// The reasons for not being ready are a stable interface. docs/deploy/haproxy.cfg matches "this node" to detect a node that still
+// completes its requests in progress.
+var (
+	errStarting    = errors.New("this node is starting or waiting to join")
+	errStopping    = errors.New("this node is about to stop")
+	errRemoved     = errors.New("this node was removed from the cluster")
+	errNew         = errors.New("this node is new, and some shards lack a replica")
+	errNoLeader    = errors.New("some shards have no leader")
+	errUnreachable = errors.New("too few of the other nodes can be reached")
+)
+
+// Ready answers a readiness check from an address. It returns the reason why clients should use another node, or nil.
+//
+// A shard without a quorum is unavailable through every node, so it is no such reason: if it were, a load balancer would drop all nodes,
+// and with them the healthy shards. A node is unready only if another one could serve more.
+func (d *Daemon) Ready(from string) error {
+	err := d.ready()
+	d.health.balancers.record(from, err == nil)
+	return err
+}
+
+func (d *Daemon) ready() error {
+	switch {
+	case !d.health.open.Load():
+		return errStarting
+	case d.health.stopping.Load():
+		return errStopping
+	}
+	all, err := d.Host.Status()
+	if err != nil {
+		return err
+	}
+	members, led, electing := 0, 0, 0
+	for _, s := range all {
+		if !host.IsMember(s) {
+			continue
+		}
+		if members++; s.Leader != 0 {
+			led++
+		} else if !d.Members.IsLost(s) {
+			electing++
+		}
+	}
+	switch {
+	case d.Members.HasLeft(all): // it still forwards requests until it is stopped
+		return errRemoved
+	case d.Members.IsJoining(all): // it forwards requests, but a rolling restart must wait for it
+		return errNew
+	case members > 0 && led == 0:
+		return errNoLeader
+	case !d.health.started.Load() && electing > 0: // a rolling restart must wait until all its replicas follow their leaders
+		return errNoLeader
+	case !d.Members.IsInformed(), d.Members.IsPartitioned(), members == 0 && !d.Members.ReachesMajority():
+		return errUnreachable
+	}
+	d.health.started.Store(true)
+	return nil
+}
+
+const (
+	// noticeTimeout is how long load balancers have to notice a shutdown: three health checks at five-second intervals.
+	noticeTimeout = 15 * time.Second
+	// transferTimeout limits leadership transfer at shutdown, which takes a few round trips and syncs.
+	transferTimeout = 3 * time.Second
+	// drainTime is how long the node still serves requests that were in flight when the load balancers noticed the shutdown.
+	drainTime = time.Second
+)
+
+// Leave begins a graceful shutdown. It transfers leadership and waits for load balancers while the node still serves, and then ends all
+// long polls. It returns how long to drain client connections, which is zero without peers or load balancers.
+func (d *Daemon) Leave() (drain time.Duration) {
+	defer d.Host.EndPolls()
+	if all, err := d.Host.Status(); err == nil && !slices.ContainsFunc(all, d.othersVote) {
+		return 0
+	}
+	ctx, cancel := d.rt.WithTimeout(context.Background(), noticeTimeout, nil)
+	defer cancel()
+	d.health.stopping.Store(true)
+	d.transferLeadership(ctx)
+	if !d.health.balancers.await(ctx) {
+		return 0
+	}
+	if ctx.Err() != nil {
+		d.cfg.Logger.Warn("a load balancer may still route requests to this node: have it check /health/ready at least every five seconds")
+	}
+	return drainTime
+}
+
+// transferLeadership transfers leadership of this node's shards, so that they do not have to wait for an election timeout.
+func (d *Daemon) transferLeadership(ctx context.Context) {
+	ctx, cancel := d.rt.WithTimeout(ctx, transferTimeout, nil)
+	defer cancel()
+	if err := d.Host.TransferLeadership(ctx); err != nil {
+		d.cfg.Logger.Info("leadership transfer is incomplete; peers will elect new leaders", "reason", err)
+		return
+	}
+	d.cfg.Logger.Info("transferred leadership of all shards")
+}
+
+// othersVote reports whether a shard has a voter other than this node.
+func (d *Daemon) othersVote(s node.Status) bool {
+	return slices.ContainsFunc(s.Members.Voters, func(id node.NodeID) bool { return id != d.Marker.Node })
+}

@@ -1,0 +1,202 @@
+package gather
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/backup"
+	"sqsd/node/host"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+)
+
+const (
+	// barrierTimeout is how long the shards may take to reach a barrier. They reach it at once unless one has no leader.
+	barrierTimeout = 10 * time.Second
+	// barrierRetryPause is the delay between two attempts.
+	barrierRetryPause = 100 * time.Millisecond
+)
+
+var errBarrierTimeout = fmt.Errorf("not all shards reached the backup barrier within %v", barrierTimeout)
+
+// barrierPath requests the state at a barrier. Released nodes use it.
+const barrierPath = "/cut"
+
+// barrierReached is the first line of a node's response once its shards are at the barrier. Any other line is an error.
+const barrierReached = "reached"
+
+// AtBarrier calls f with a consistent snapshot of all shards at one barrier, while the shards continue to serve. It retries for a while if
+// it fails before f is called, as it does when another backup interferes or a replica moves.
+func (s *Gatherer) AtBarrier(ctx context.Context, f func(barrier uint64, parts []backup.Part) error) error {
+	called := false
+	for until := s.rt.Elapsed() + barrierTimeout; ; {
+		err := s.tryBarrier(ctx, func(barrier uint64, parts []backup.Part) error {
+			called = true
+			return f(barrier, parts)
+		})
+		if err == nil || called || s.rt.Elapsed() > until || task.Sleep(ctx, s.rt, barrierRetryPause) != nil {
+			return err
+		}
+	}
+}
+
+func (s *Gatherer) tryBarrier(ctx context.Context, f func(barrier uint64, parts []backup.Part) error) error {
+	all, err := totals.ask(ctx, s, asked{}, anyone)
+	if err != nil {
+		return err
+	}
+	number, at := uint64(0), map[node.NodeID][]node.ShardID{}
+	for _, a := range all {
+		number = max(number, a.Is.Cut+1)
+		at[a.from] = append(at[a.from], a.Shard)
+	}
+	ctx, cancel := s.rt.WithCancel(ctx)
+	defer cancel(nil)
+	reaching, reached := s.rt.WithCancel(ctx) // only reaching the barrier has a timeout; reading it may take hours
+	s.rt.Go(func() {
+		if task.Sleep(reaching, s.rt, barrierTimeout) == nil {
+			cancel(errBarrierTimeout)
+		}
+	})
+
+	// Every node must wait for the barrier before the first shard passes it.
+	here := s.host.ViewAt(number, at[s.self])
+	defer here.Close()
+	delete(at, s.self)
+	var others []*otherPart
+	for _, id := range slices.Sorted(maps.Keys(at)) {
+		p, err := s.viewAt(ctx, id, number, at[id])
+		if err != nil {
+			return err
+		}
+		defer p.close()
+		others = append(others, p)
+	}
+	for _, shard := range s.host.ShardIDs() {
+		s.rt.Go(func() { _, _ = s.host.DoWithRetry(ctx, shard, &queue.BarrierCommand{Number: number}) })
+	}
+	machines, err := here.Machines(ctx)
+	if err != nil {
+		return err
+	}
+	parts := []backup.Part{backup.Local(machines, nil)}
+	for _, p := range others {
+		if err := p.await(); err != nil {
+			return causeOf(ctx, err)
+		}
+		parts = append(parts, backup.Remote(p, p.tell))
+	}
+	reached(nil)
+	err = f(number, parts)
+	here.ReportCorruption(machines)
+	return err
+}
+
+// causeOf is why a context has ended, or the error if it has not.
+func causeOf(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); cause != nil {
+		return cause
+	}
+	return err
+}
+
+// otherPart is the stream of another node's shards at a barrier.
+type otherPart struct {
+	node node.NodeID
+	in   *bufio.Reader
+	body io.Closer
+	tell io.WriteCloser
+}
+
+// viewAt requests the state of some shards at a barrier from another node. When it returns, that node is waiting for the barrier.
+func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID) (*otherPart, error) {
+	query := url.Values{"number": {strconv.FormatUint(number, 10)}}
+	for _, shard := range shards {
+		query.Add("shard", strconv.Itoa(int(shard)))
+	}
+	body, tell, err := s.network.Stream(ctx, id, barrierPath+"?"+query.Encode())
+	if err != nil {
+		return nil, fmt.Errorf("node %d: %w", id, causeOf(ctx, err))
+	}
+	return &otherPart{id, bufio.NewReader(body), body, tell}, nil
+}
+
+func (p *otherPart) close() {
+	p.tell.Close()
+	p.body.Close()
+}
+
+// Read names the node if it fails.
+func (p *otherPart) Read(b []byte) (int, error) {
+	n, err := p.in.Read(b)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = fmt.Errorf("node %d: %w", p.node, err)
+	}
+	return n, err
+}
+
+// await waits until the node has the states.
+func (p *otherPart) await() error {
+	said, err := p.in.ReadString('\n')
+	if said = strings.TrimSpace(said); err == nil && said != barrierReached {
+		err = errors.New(said)
+	}
+	if err != nil {
+		return fmt.Errorf("node %d: %w", p.node, err)
+	}
+	return nil
+}
+
+// serveBarrier streams the state of local shards at a barrier to the node that writes a backup.
+func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Reader, w Response) error {
+	query, _ := url.ParseQuery(rawQuery) // without a number if it is malformed
+	number, err := strconv.ParseUint(query.Get("number"), 10, 64)
+	held, failed := s.host.ShardsWhere(host.IsMember)
+	err = errors.Join(err, failed)
+	var shards []node.ShardID
+	for _, text := range query["shard"] {
+		shard, bad := strconv.ParseUint(text, 10, 32)
+		if shards = append(shards, node.ShardID(shard)); bad != nil || !slices.Contains(held, node.ShardID(shard)) {
+			err = errors.Join(err, fmt.Errorf("no replica of shard %s", text))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	view := s.host.ViewAt(number, shards)
+	defer view.Close()
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	ctx, cancel := s.rt.WithTimeout(ctx, barrierTimeout, errBarrierTimeout)
+	defer cancel()
+	all, err := view.Machines(ctx)
+	if err != nil {
+		_, err = fmt.Fprintln(w, err)
+		return err
+	}
+	fmt.Fprintln(w, barrierReached)
+	defer view.ReportCorruption(all)
+	return backup.Send(flushed{w}, body, all)
+}
+
+// flushed sends what is written at once.
+type flushed struct{ Response }
+
+func (f flushed) Write(b []byte) (int, error) {
+	n, err := f.Response.Write(b)
+	if err == nil {
+		err = f.Flush()
+	}
+	return n, err
+}

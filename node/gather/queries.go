@@ -1,0 +1,84 @@
+package gather
+
+import (
+	"context"
+
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/host"
+	"sqsd/wire"
+)
+
+type tasks = []wire.MoveTaskResult
+
+var (
+	totals = query[host.Total]{"/totals", func(h *host.Host, shards []node.ShardID, _ *asked) ([]host.Total, error) {
+		return h.Totals(shards)
+	}}
+	queues = query[[]node.QueueStatus]{"/queues", func(h *host.Host, shards []node.ShardID, a *asked) ([][]node.QueueStatus, error) {
+		return h.Queues(shards, a.Most, a.Aged)
+	}}
+	oldest = query[map[string]wire.Time]{"/oldest", func(h *host.Host, shards []node.ShardID, a *asked) ([]map[string]wire.Time, error) {
+		return h.Oldest(shards, a.Names)
+	}}
+	moveTasks = query[tasks]{"/tasks", func(h *host.Host, shards []node.ShardID, _ *asked) ([]tasks, error) { return h.MoveTasks(shards) }}
+)
+
+// anyoneWhoKnowsMoves prefers the leader of a shard that has learners, because only the leader knows their progress.
+var anyoneWhoKnowsMoves = source{
+	func(s node.Status) bool {
+		return host.IsLeader(s) || host.IsActiveVoter(s) && len(s.Members.Learners) == 0
+	}, anyone.prompt,
+}
+
+// Totals returns the totals of all shards, in shard order.
+func (s *Gatherer) Totals(ctx context.Context) (all []host.Total, err error) {
+	answers, err := totals.ask(ctx, s, asked{}, anyoneWhoKnowsMoves)
+	for _, a := range answers {
+		all = append(all, a.Is)
+	}
+	return all, err
+}
+
+// Members returns each shard's membership, from its leader if possible.
+func (s *Gatherer) Members(ctx context.Context) (all []controller.ShardView) {
+	answers, _ := totals.ask(ctx, s, asked{}, leaders)
+	for _, a := range answers {
+		v := controller.ShardViewOf(a.Is.Status, a.Is.Bytes, a.from)
+		v.SplitDone, v.Barrier = a.Is.Split, a.Is.Cut
+		all = append(all, v)
+	}
+	return all
+}
+
+// Queues returns up to most of the cluster's queues, sorted by name. With aged it also finds each queue's oldest message, which is much
+// more expensive.
+func (s *Gatherer) Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error) {
+	answers, err := queues.ask(ctx, s, asked{Most: most, Aged: aged}, anyone)
+	var byShard [][]node.QueueStatus
+	for _, a := range answers {
+		byShard = append(byShard, a.Is)
+	}
+	return host.MergeQueues(byShard, most), err
+}
+
+// Oldest returns the send time of the oldest message in each named queue, or 0 for an empty queue.
+func (s *Gatherer) Oldest(ctx context.Context, names []string) ([]wire.Time, error) {
+	answers, err := oldest.ask(ctx, s, asked{Names: names}, anyone)
+	sent := make([]wire.Time, len(names))
+	for i, name := range names {
+		for _, a := range answers { // one of them has the queue
+			sent[i] = max(sent[i], a.Is[name])
+		}
+	}
+	return sent, err
+}
+
+// MoveTasks returns the latest move tasks of all queues.
+func (s *Gatherer) MoveTasks(ctx context.Context) (all []wire.MoveTaskResult, err error) {
+	answers, err := moveTasks.ask(ctx, s, asked{}, anyone)
+	for _, a := range answers {
+		all = append(all, a.Is...)
+	}
+	return all, err
+}

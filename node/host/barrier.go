@@ -1,0 +1,99 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/queue"
+)
+
+// BarrierView holds the state of some local replicas at a backup barrier. It must be closed.
+type BarrierView struct {
+	host    *Host
+	shards  []node.ShardID
+	pending *countdown
+
+	mu     sync.Mutex
+	views  []*node.View // by index in shards
+	err    error        // the first failure
+	closed bool
+}
+
+// ViewAt requests the state of some shards at the barrier with the given number. It does not block; the caller then commits the barrier to
+// the shards.
+func (h *Host) ViewAt(number uint64, shards []node.ShardID) *BarrierView {
+	b := &BarrierView{host: h, shards: shards, pending: h.newCountdown(len(shards)), views: make([]*node.View, len(shards))}
+	for i, shard := range shards {
+		h.cfg.Loops.Run(shard, func(r *node.Replica) {
+			r.ViewAt(number, func(v *node.View, err error) { b.take(i, v, err) })
+		})
+	}
+	return b
+}
+
+// take runs on the event loops.
+func (b *BarrierView) take(i int, v *node.View, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case err != nil:
+		b.err = cmp.Or(b.err, err)
+		b.pending.signal.Notify()
+	case b.closed:
+		v.Close()
+	default:
+		b.views[i] = v
+		b.pending.done()
+	}
+}
+
+// Close releases the state.
+func (b *BarrierView) Close() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.closed = true
+	for _, v := range b.views {
+		if v != nil {
+			v.Close()
+		}
+	}
+}
+
+// Machines waits until all replicas have reached the barrier, and returns their state machines in shard order. It fails if a replica had
+// already passed the barrier when ViewAt was called.
+func (b *BarrierView) Machines(ctx context.Context) (all []*queue.Machine, err error) {
+	if err = b.host.wait(ctx, b.pending.signal); err == nil {
+		b.mu.Lock()
+		err = b.err
+		b.mu.Unlock()
+	}
+	if err != nil {
+		return nil, err
+	}
+	for i, v := range b.views {
+		m, err := v.Machine()
+		if err != nil {
+			b.failIfCorrupt(i, err)
+			return nil, err
+		}
+		all = append(all, m)
+	}
+	return all, nil
+}
+
+// ReportCorruption stops the replicas in whose state a reader has found corruption.
+func (b *BarrierView) ReportCorruption(all []*queue.Machine) {
+	for i, m := range all {
+		b.failIfCorrupt(i, m.Err())
+	}
+}
+
+func (b *BarrierView) failIfCorrupt(i int, err error) {
+	if errors.Is(err, disk.ErrCorrupt) {
+		b.host.cfg.Loops.Run(b.shards[i], func(r *node.Replica) { r.Fail(err) })
+	}
+}

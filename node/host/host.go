@@ -1,0 +1,215 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/store"
+	"sqsd/node/task"
+)
+
+// Config configures a host. All fields except MoveRate are required.
+type Config struct {
+	// Replica is the configuration of every replica. Shard and Settled are filled in, and so is Throttle if MoveRate is set.
+	Replica node.Config
+	// MoveRate limits the snapshot bytes per second that all replicas together send; 0 means no limit.
+	MoveRate int
+	Runtime  task.Runtime
+	Loops    Loops
+	// Log is the node's log store, which tells which shards the node has opened before.
+	Log disk.Store
+	// StateSize estimates the bytes of a key range in the state store.
+	StateSize func(lo, hi []byte) uint64
+}
+
+// Loops runs replicas on event loops. Except for Open, its methods only post an event and never block. The events of a shard run in order.
+type Loops interface {
+	// Open opens the replica of the next shard.
+	Open(node.Config) error
+	Submit(node.ShardID, *node.Call)
+	Cancel(node.ShardID, *node.Call)
+	// Run calls f on the replica's loop, and then lets the replica advance.
+	Run(shard node.ShardID, f func(*node.Replica))
+	// Inspect calls f with each index of shards and the replica of that shard, possibly in parallel, and then calls done.
+	Inspect(shards []node.ShardID, f func(int, *node.Replica), done func())
+}
+
+// Host is the set of a node's replicas. It is safe for concurrent use.
+type Host struct {
+	cfg      Config
+	rt       task.Runtime
+	running  context.Context // ends when the node stops or fails
+	polling  context.Context // ends with running, or at EndPolls
+	endPolls context.CancelCauseFunc
+	shards   atomic.Int64 // the number of open replicas
+	settled  atomic.Pointer[settlement]
+	tracer   atomic.Pointer[tracer]
+	sizes    sizes
+
+	mu      sync.Mutex // serializes opening replicas with the settings that they inherit
+	space   node.Space
+	drained bool
+}
+
+// Open opens the replicas of the initial shards, and of all added shards that the disk has. Waiting requests fail when running ends.
+func Open(running context.Context, cfg Config) (*Host, error) {
+	h := &Host{cfg: cfg, rt: cfg.Runtime, running: running, sizes: sizes{known: map[node.ShardID]size{}}}
+	h.polling, h.endPolls = h.rt.WithCancel(running)
+	h.settled.Store(&settlement{shards: cfg.Replica.Shards, before: cfg.Replica.Shards})
+	h.cfg.Replica.Settled = func() int { return h.settled.Load().shards }
+	if cfg.MoveRate > 0 {
+		h.cfg.Replica.Throttle = (&rateLimiter{rate: cfg.MoveRate, now: h.rt.Elapsed}).spend
+	}
+	for h.Shards() < h.InitialShards() || store.HasShard(cfg.Log, node.ShardID(h.Shards())) {
+		replica := h.cfg.Replica
+		replica.Join = replica.Join || h.Shards() >= h.InitialShards() // an added shard has its members on disk
+		if err := h.openNext(replica); err != nil {
+			return nil, err
+		}
+	}
+	return h, nil
+}
+
+func (h *Host) openNext(cfg node.Config) error {
+	cfg.Shard = node.ShardID(h.Shards())
+	if err := h.cfg.Loops.Open(cfg); err != nil {
+		return err
+	}
+	h.shards.Add(1)
+	return nil
+}
+
+// AddShards opens the replicas of shards that were added by splits. bootstrap lists the initial members of each such shard.
+func (h *Host) AddShards(bootstrap [][]node.NodeID) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for shard := h.Shards(); shard < h.InitialShards()+len(bootstrap); shard++ {
+		cfg := h.cfg.Replica
+		cfg.Peers = bootstrap[shard-cfg.Shards]
+		cfg.Join = !slices.Contains(cfg.Peers, cfg.Node)
+		if err := h.openNext(cfg); err != nil {
+			return fmt.Errorf("open shard %d: %w", shard, err)
+		}
+		space, drained := h.space, h.drained
+		h.cfg.Loops.Run(node.ShardID(shard), func(r *node.Replica) {
+			r.SetSpace(space)
+			r.Drain(drained)
+		})
+	}
+	return nil
+}
+
+// Shards returns the number of shards that this node knows of.
+func (h *Host) Shards() int { return int(h.shards.Load()) }
+
+// InitialShards returns the cluster's initial number of shards.
+func (h *Host) InitialShards() int { return h.cfg.Replica.Shards }
+
+// ShardIDs returns the IDs of all shards.
+func (h *Host) ShardIDs() (shards []node.ShardID) {
+	for shard := range node.ShardID(h.Shards()) {
+		shards = append(shards, shard)
+	}
+	return shards
+}
+
+// each posts a function to all replicas.
+func (h *Host) each(f func(*node.Replica)) {
+	for shard := range node.ShardID(h.Shards()) {
+		h.cfg.Loops.Run(shard, f)
+	}
+}
+
+// PeerDown tells all replicas that a peer's process appears to have exited.
+func (h *Host) PeerDown(id node.NodeID) { h.each(func(r *node.Replica) { r.PeerExited(id) }) }
+
+// SetSpace tells all replicas how much disk space is left.
+func (h *Host) SetSpace(s node.Space) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.space = s
+	h.each(func(r *node.Replica) { r.SetSpace(s) })
+}
+
+// Drain tells all replicas whether to yield leadership to other nodes.
+func (h *Host) Drain(drained bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.drained = drained
+	h.each(func(r *node.Replica) { r.Drain(drained) })
+}
+
+// TransferLeadership transfers leadership of all shards to other nodes, and waits for that until ctx ends. The node does not lead again.
+func (h *Host) TransferLeadership(ctx context.Context) error {
+	shards := h.ShardIDs()
+	all := h.newCountdown(len(shards))
+	for _, shard := range shards {
+		h.cfg.Loops.Run(shard, func(r *node.Replica) { r.PrepareStop(all.done) })
+	}
+	if err := h.wait(ctx, all.signal); err != nil {
+		return fmt.Errorf("this node still leads some shards: %w", err)
+	}
+	return nil
+}
+
+// ChangeMembers asks this node's replica of a shard for a membership change; see [node.Replica.ChangeMembers]. If ctx ends first, the
+// change may still be made.
+func (h *Host) ChangeMembers(ctx context.Context, shard node.ShardID, change node.MemberChange) error {
+	var outcome error
+	decided := h.rt.NewSignal()
+	h.cfg.Loops.Run(shard, func(r *node.Replica) {
+		r.ChangeMembers(change, func(err error) {
+			outcome = err
+			decided.Notify()
+		})
+	})
+	if err := h.wait(ctx, decided); err != nil {
+		return err
+	}
+	return outcome
+}
+
+// The texts of these errors are bodies of /health/ready and must not change.
+var (
+	errReplicaFailed = errors.New("a replica has failed")
+	errLoopStuck     = fmt.Errorf("an event loop does not answer: %w", context.DeadlineExceeded)
+)
+
+// wait waits for a signal from the event loops, which never comes once the node has stopped.
+func (h *Host) wait(ctx context.Context, s task.Signal) error {
+	switch {
+	case s.Wait(ctx, h.running):
+		return nil
+	case h.running.Err() != nil:
+		return errReplicaFailed
+	}
+	return context.Cause(ctx)
+}
+
+// countdown notifies its signal once done has been called a number of times.
+type countdown struct {
+	left   atomic.Int64
+	signal task.Signal
+}
+
+func (h *Host) newCountdown(n int) *countdown {
+	c := &countdown{signal: h.rt.NewSignal()}
+	c.left.Store(int64(n) + 1)
+	c.done() // for n = 0
+	return c
+}
+
+func (c *countdown) done() {
+	if c.left.Add(-1) == 0 {
+		c.signal.Notify()
+	}
+}
+
+// Close returns once the host no longer reads the disk.
+func (h *Host) Close() { h.sizes.stop() }

@@ -1,0 +1,24 @@
+package host
+
+import (
+	"sync"
+	"time"
+)
+
+// rateLimiter limits the snapshot bytes per second that all replicas together read and send.
+type rateLimiter struct {
+	rate int
+	now  func() time.Duration
+
+	mu   sync.Mutex
+	free time.Duration // when the bytes sent so far are paid for
+}
+
+// spend accounts for sent bytes, and returns how long to wait before sending more.
+func (p *rateLimiter) spend(bytes int) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := p.now()
+	p.free = max(p.free, now) + time.Duration(bytes)*time.Second/time.Duration(p.rate)
+	return p.free - now
+}

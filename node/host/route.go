@@ -1,0 +1,141 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+	"sqsd/wire"
+)
+
+// Do implements wire.Backend.
+func (h *Host) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	r := h.Execute(ctx, req)
+	return r.Response, r.Err
+}
+
+// Execute submits a request to the local replica of its queue's shard, which executes or forwards it.
+func (h *Host) Execute(ctx context.Context, req wire.Request) node.Result {
+	return h.execute(ctx, h.route(req), req)
+}
+
+// settlement says which splits are complete. Requests go straight to the shards that these splits added.
+type settlement struct {
+	shards int           // the shards below this number hold all their queues
+	before int           // the same for retried sends, until their original's shard has forgotten them
+	until  time.Duration // when that is
+}
+
+// Settle records that the splits which added the shards below a number are complete.
+func (h *Host) Settle(shards int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if old := h.settled.Load(); shards > old.shards && shards <= h.Shards() {
+		h.settled.Store(&settlement{shards, old.forRetries(h.rt), h.rt.Elapsed() + queue.RetryWindow})
+	}
+}
+
+func (s *settlement) forRetries(rt task.Runtime) int {
+	if rt.Elapsed() < s.until {
+		return s.before
+	}
+	return s.shards
+}
+
+// route returns the first shard to try. Only the shard that stored a send recognizes its retry, so shortly after a split a retry starts there.
+func (h *Host) route(req wire.Request) node.ShardID {
+	settled := h.settled.Load()
+	if req.By().Attempt.Number > 1 {
+		return node.Route(req, h.InitialShards(), settled.forRetries(h.rt))
+	}
+	return node.Route(req, h.InitialShards(), settled.shards)
+}
+
+// call is a request that a task waits for.
+type call struct {
+	node.Call
+	shard     node.ShardID
+	result    node.Result
+	responded task.Signal
+}
+
+func (c *call) done(r node.Result) {
+	c.result = r
+	c.responded.Notify()
+}
+
+// execute submits a request to a shard, and follows its queue to later shards.
+func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request) node.Result {
+	c := &call{shard: shard, responded: h.rt.NewSignal()}
+	c.Request, c.Done = req, c.done
+	trace := h.startTrace(&c.Call)
+	until := h.running
+	if mayPoll(req) {
+		until = h.polling
+	}
+	for {
+		h.cfg.Loops.Submit(c.shard, &c.Call)
+		if !c.responded.Wait(ctx, until) {
+			return h.cancel(ctx, c)
+		}
+		if !node.IsRedirect(c.result) {
+			trace.end()
+			return c.result
+		}
+		if c.shard = node.NextShard(req.Queue(), h.InitialShards(), c.shard); int(c.shard) >= h.Shards() {
+			return unavailable("this node does not know the queue's shard yet")
+		}
+	}
+}
+
+// mayPoll reports whether a request may wait for messages. A receive without a wait time uses its queue's.
+func mayPoll(req wire.Request) bool {
+	r, ok := req.(*wire.ReceiveMessageRequest)
+	return ok && r.WaitTimeSeconds.Or(1) > 0
+}
+
+// EndPolls makes all current and future long polls return empty. The node calls it at shutdown, so that clients poll another node.
+func (h *Host) EndPolls() { h.endPolls(nil) }
+
+// cancel ends a call that its client or this node no longer waits for.
+func (h *Host) cancel(ctx context.Context, c *call) node.Result {
+	h.cfg.Loops.Cancel(c.shard, &c.Call)
+	switch {
+	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
+		return unavailable("the request timed out and may have been executed")
+	case ctx.Err() != nil:
+		return unavailable("the client disconnected")
+	case h.wait(h.running, c.responded) != nil:
+		return unavailable("this node has stopped")
+	case node.IsRedirect(c.result), c.result.Err != nil && c.result.Err.Code == wire.ServiceUnavailable:
+		return node.Result{Response: &wire.ReceiveMessageResponse{}} // EndPolls has ended it
+	}
+	return c.result // it completed before the cancellation
+}
+
+// retryPause is the delay between two attempts.
+const retryPause = 100 * time.Millisecond
+
+// DoWithRetry executes an idempotent command on a shard. It retries while the shard is unavailable, until ctx ends.
+func (h *Host) DoWithRetry(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
+	for {
+		r := h.execute(ctx, shard, cmd)
+		if r.Err == nil || r.Err.Code != wire.ServiceUnavailable || task.Sleep(ctx, h.rt, retryPause) != nil {
+			return r.Response, r.Err
+		}
+	}
+}
+
+// ReadIndex returns a log index of a shard at which every command that completed before the call has been applied.
+func (h *Host) ReadIndex(ctx context.Context, shard node.ShardID) (uint64, *wire.Error) {
+	r := h.execute(ctx, shard, &queue.GetUsersCommand{After: math.MaxUint64}) // the cheapest read
+	return r.At.Index, r.Err
+}
+
+func unavailable(why string) node.Result {
+	return node.Result{Err: wire.Errorf(wire.ServiceUnavailable, "The service is not available: %s.", why)}
+}

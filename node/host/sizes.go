@@ -1,0 +1,43 @@
+package host
+
+import (
+	"sync"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/store"
+)
+
+// sizeMaxAge is how long a shard's size is cached. Estimating it costs disk reads.
+const sizeMaxAge = time.Minute
+
+// sizes caches the sizes of shards on disk.
+type sizes struct {
+	mu      sync.Mutex
+	known   map[node.ShardID]size
+	stopped bool
+}
+
+type size struct {
+	bytes uint64
+	at    time.Duration
+}
+
+func (h *Host) sizeOf(shard node.ShardID) uint64 {
+	s := &h.sizes
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	cached, known := s.known[shard]
+	if now := h.rt.Elapsed(); !s.stopped && (!known || now-cached.at > sizeMaxAge) {
+		cached = size{h.cfg.StateSize(store.StateRange(shard)), now}
+		s.known[shard] = cached
+	}
+	return cached.bytes
+}
+
+// stop waits for a running estimate and prevents further ones.
+func (s *sizes) stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopped = true
+}

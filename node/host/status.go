@@ -1,0 +1,173 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// statusTimeout is how long the event loops may take to report before the node counts as stuck.
+const statusTimeout = 2 * time.Second
+
+// ask runs a function on the replicas of some shards, each on its event loop. It returns the results in the order of shards, or an error if
+// a loop does not respond in time.
+func ask[T any](h *Host, shards []node.ShardID, question func(*node.Replica) T) ([]T, error) {
+	ctx, cancel := h.rt.WithTimeout(context.Background(), statusTimeout, errLoopStuck)
+	defer cancel()
+	all, responded := make([]T, len(shards)), h.rt.NewSignal()
+	h.cfg.Loops.Inspect(shards, func(i int, r *node.Replica) { all[i] = question(r) }, responded.Notify)
+	if err := h.wait(ctx, responded); err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+// Status returns the status of all replicas, indexed by shard, or an error if an event loop does not respond in time.
+func (h *Host) Status() ([]node.Status, error) { return ask(h, h.ShardIDs(), (*node.Replica).Status) }
+
+// Registry returns the node registry from the local replica of shard 0.
+func (h *Host) Registry() (*queue.Nodes, error) {
+	got, err := ask(h, []node.ShardID{0}, (*node.Replica).Nodes)
+	if err != nil {
+		return nil, err
+	}
+	return got[0], nil
+}
+
+// IsLeader reports whether a replica leads its shard. Only the leader knows about long polls, empty receives and follower lag.
+func IsLeader(s node.Status) bool { return s.Leading }
+
+// IsActiveVoter reports whether a replica is a voter that knows its leader, so that its state is at most slightly stale.
+func IsActiveVoter(s node.Status) bool {
+	return IsMember(s) && s.Leader != 0 && slices.Contains(s.Members.Voters, s.Member.Node())
+}
+
+// IsMember reports whether a replica is a member of its shard.
+func IsMember(s node.Status) bool { return !s.Removed && s.Members.Has(s.Member) }
+
+// ShardsWhere returns the shards whose local replica has a role, such as [IsLeader].
+func (h *Host) ShardsWhere(role func(node.Status) bool) (found []node.ShardID, err error) {
+	all, err := h.Status()
+	for _, s := range all {
+		if role(s) {
+			found = append(found, s.Shard)
+		}
+	}
+	return found, err
+}
+
+// The methods below return one result per shard, in the order of their shards argument.
+
+// Total is a shard's status and the sum over its queues. Nodes exchange it as gob, so its field names must not change.
+type Total struct {
+	node.Status
+	Cut    uint64 // number of the latest backup barrier
+	Queues int
+	ToMove int    // queues that a split has yet to move
+	Split  int    // see node.Replica.SplitDone
+	Bytes  uint64 // recent size on the reporting node's disk
+	Sum    node.QueueStatus
+}
+
+// Messages returns the number of messages in all states.
+func (t *Total) Messages() int { return t.Sum.Visible + t.Sum.InFlight + t.Sum.Delayed }
+
+// Totals returns the totals of some shards.
+func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
+	all, err := ask(h, shards, func(r *node.Replica) Total {
+		sum, queues := r.Total()
+		return Total{Status: r.Status(), Cut: r.Barrier(), Queues: queues, ToMove: r.QueuesToMove(), Split: r.SplitDone(), Sum: sum}
+	})
+	for i := range all {
+		all[i].Bytes = h.sizeOf(all[i].Shard)
+	}
+	return all, err
+}
+
+// TotalsWhere returns the totals of the shards whose local replica has a role.
+func (h *Host) TotalsWhere(role func(node.Status) bool) ([]Total, error) {
+	shards, err := h.ShardsWhere(role)
+	if err != nil {
+		return nil, err
+	}
+	return h.Totals(shards)
+}
+
+// queuesAtOnce bounds how long a report keeps a replica from its work.
+const queuesAtOnce = 100
+
+// Queues returns the shards' queues by name, and stops after it has at least most of them. With aged it also finds each queue's oldest
+// message, which is much more expensive.
+func (h *Host) Queues(shards []node.ShardID, most int, aged bool) ([][]node.QueueStatus, error) {
+	all := make([][]node.QueueStatus, len(shards))
+	reported := map[node.ShardID]string{} // the last name
+	for more, found := true, 0; more && found < most; {
+		pages, err := ask(h, shards, func(r *node.Replica) []node.QueueStatus {
+			page := r.Queues(reported[r.Status().Shard], queuesAtOnce)
+			for i := range page {
+				if aged {
+					page[i].Oldest = r.Oldest(page[i].Name)
+				}
+			}
+			return page
+		})
+		if err != nil {
+			return nil, err
+		}
+		more = false
+		for i, page := range pages {
+			if len(page) > 0 {
+				reported[shards[i]] = page[len(page)-1].Name
+			}
+			more = more || len(page) == queuesAtOnce
+			found += len(page)
+			all[i] = append(all[i], page...)
+		}
+	}
+	return all, nil
+}
+
+// MergeQueues merges the queues of several shards by name, and returns up to most of them.
+func MergeQueues(byShard [][]node.QueueStatus, most int) []node.QueueStatus {
+	all := slices.Concat(byShard...)
+	slices.SortFunc(all, func(a, b node.QueueStatus) int { return cmp.Compare(a.Name, b.Name) })
+	return all[:min(len(all), most)]
+}
+
+// Oldest returns the send time of the oldest message in each named queue. It omits queues that are empty or in other shards.
+func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.Time, error) {
+	all := make([]map[string]wire.Time, len(shards))
+	for i := range all {
+		all[i] = map[string]wire.Time{}
+	}
+	for ; len(names) > 0; names = names[min(len(names), queuesAtOnce):] {
+		some := names[:min(len(names), queuesAtOnce)]
+		pages, err := ask(h, shards, func(r *node.Replica) map[string]wire.Time {
+			found := map[string]wire.Time{}
+			for _, name := range some {
+				if sent := r.Oldest(name); sent != 0 {
+					found[name] = sent
+				}
+			}
+			return found
+		})
+		if err != nil {
+			return nil, err
+		}
+		for i, page := range pages {
+			maps.Copy(all[i], page)
+		}
+	}
+	return all, nil
+}
+
+// MoveTasks returns the latest move tasks of the shards' queues.
+func (h *Host) MoveTasks(shards []node.ShardID) ([][]wire.MoveTaskResult, error) {
+	return ask(h, shards, (*node.Replica).MoveTasks)
+}

@@ -1,0 +1,111 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+)
+
+// admitWithin limits the wait for a response to a join request. A retried request gets the same ID.
+const admitWithin = 2 * time.Second
+
+// HandleJoin handles an encoded [JoinRequest], and returns the encoded [JoinResponse].
+func (r *Reconciler) HandleJoin(ctx context.Context, application []byte) []byte {
+	answer, err := json.Marshal(r.admit(ctx, application))
+	if err != nil {
+		r.cfg.Logger.Error("membership: cannot encode the response to a join request", "error", err)
+	}
+	return answer
+}
+
+func (r *Reconciler) admit(ctx context.Context, application []byte) JoinResponse {
+	var a JoinRequest
+	err := json.Unmarshal(application, &a)
+	if err == nil {
+		err = r.checkJoinRequest(a)
+	}
+	if err != nil {
+		return JoinResponse{Rejected: true, Reason: err.Error()}
+	}
+	if a.Cluster != (cluster.ID{}) && a.Cluster != r.cfg.Cluster { // which may have its address from a node of that cluster
+		return JoinResponse{Reason: fmt.Sprintf("the node at this address now belongs to cluster %v, not %v", r.cfg.Cluster, a.Cluster)}
+	}
+	ctx, cancel := r.rt.WithTimeout(ctx, admitWithin, nil)
+	defer cancel()
+	got, err := r.retry(ctx, request{Desired: admit, For: &a}, func(node.ShardID, string) {})
+	if err != nil {
+		return JoinResponse{Rejected: got.State == rejected, Reason: err.Error()}
+	}
+	r.cfg.Logger.Info("assigned an ID to a joining node", "node", got.Node, "address", a.Address)
+	admitted := JoinResponse{Node: got.Node, Cluster: r.cfg.Cluster, Shards: r.cfg.Shards, Peers: r.reached()}
+	known := r.cfg.Network.Known()
+	for _, id := range known.IDs() {
+		if known[id] == a.Address && id != got.Node {
+			admitted.Predecessors = append(admitted.Predecessors, id)
+		}
+	}
+	return admitted
+}
+
+// checkJoinRequest rejects a node whose settings do not match the cluster's.
+func (r *Reconciler) checkJoinRequest(a JoinRequest) error {
+	for _, c := range []struct {
+		setting   string
+		has, says any
+	}{{"--account", r.cfg.Account, a.Account}, {"--region", r.cfg.Region, a.Region}, {"--shards", r.cfg.Shards, a.Shards}} {
+		if c.has != c.says && c.says != 0 {
+			return fmt.Errorf("the cluster has %s %v, not %v", c.setting, c.has, c.says)
+		}
+	}
+	if err := cluster.CheckAddress(a.Address); err != nil {
+		return fmt.Errorf("--peer-address %q %w", a.Address, err)
+	}
+	return nil
+}
+
+// assignID assigns the next unused ID to a new node in a cluster without a node registry. The node becomes a learner of shard 0, which
+// makes the ID unique. The shard also stores the node's address, so a retried request gets the same ID.
+func (r *Reconciler) assignID(ctx context.Context, q request, m node.Members) response {
+	for _, c := range m.Claims {
+		if c.By == q.For.Address && !slices.Contains(q.For.FormerIDs, c.Node) {
+			return response{State: done, Node: c.Node}
+		}
+	}
+	known, others := r.cfg.Network.Known(), 0
+	for _, id := range slices.Concat(m.Voters, m.Learners) {
+		if known[id] != q.For.Address {
+			others++
+		}
+	}
+	if others >= cluster.MaxNodes {
+		return tooMany(others)
+	}
+	q.Node = slices.Max(m.Known()) + 1
+	change := node.MemberChange{Kind: node.AddMember, Member: q.member(), By: q.For.Address}
+	return r.responseFor(q, r.cfg.Replicas.ChangeMembers(ctx, q.Shard, change))
+}
+
+func tooMany(others int) response {
+	return response{State: rejected, Text: fmt.Sprintf("the cluster already has %d nodes, which is the maximum", others)}
+}
+
+// rejectJoin returns the response to a join request that cannot be granted, if there is a reason.
+func (r *Reconciler) rejectJoin(q request) (a response, refuses bool) {
+	if q.For == nil {
+		return response{State: rejected, Text: "the join request names no node"}, true
+	}
+	reached := r.reached()
+	for _, id := range reached.IDs() {
+		if address := reached[id]; address == q.For.Address {
+			return response{State: waits, Text: fmt.Sprintf("node %d is already at %s: if that is a different node, give this node its "+
+				"own --peer-address", id, address)}, true
+		}
+	}
+	return a, false
+}

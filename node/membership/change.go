@@ -1,0 +1,103 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+)
+
+// Changes maps the operations on a node to their names in the audit log.
+var Changes = map[string]string{
+	string(remove): "RemoveNode", string(drain): "DrainNode", string(empty): "EmptyNode", string(undrain): "UndrainNode",
+}
+
+// Progress is one line of the streamed response to a membership change. The last line has End set.
+type Progress struct {
+	Text  string `json:"text,omitempty"`
+	End   bool   `json:"end,omitempty"`
+	Error string `json:"error,omitempty"` // why the change is not complete; with End only
+}
+
+// Change applies one of the [Changes] to a node. It can take long, and calls report with its progress.
+func (r *Reconciler) Change(ctx context.Context, change string, id node.NodeID, report func(text string)) error {
+	return r.change(ctx, desired(change), id, report)
+}
+
+func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID, report func(text string)) error {
+	switch {
+	case r.cfg.Cluster == (cluster.ID{}):
+		return errors.New("this node is a single-node server, not part of a cluster")
+	case change == remove && !r.knows(id):
+		return fmt.Errorf("there is no node %d in this cluster", id)
+	case change == remove:
+		return r.remove(ctx, id, report)
+	}
+	say := func(_ node.ShardID, text string) { report(text) }
+	if change == undrain && r.known().Version > 0 { // that it is to leave may not have come here yet
+		if _, err := r.retry(ctx, request{Desired: stay, Node: id}, say); err != nil {
+			return err
+		}
+	}
+	a, err := r.retry(ctx, request{Desired: change, Node: id}, say)
+	if err != nil && change == empty && a.State != rejected {
+		return fmt.Errorf("%w; its replicas may still move to other nodes until you undrain it", err)
+	}
+	return err
+}
+
+// Leave removes this node from all shards. When it succeeds, the other nodes have all of this node's data.
+func (r *Reconciler) Leave(ctx context.Context) error {
+	return r.remove(ctx, r.cfg.Self, func(text string) { r.cfg.Logger.Debug("membership: " + text) })
+}
+
+// remove removes a node from all shards. The node then only forwards requests.
+func (r *Reconciler) remove(ctx context.Context, id node.NodeID, report func(text string)) error {
+	err := r.reconcile(ctx, remove, id, func(shard node.ShardID, text string) { report(fmt.Sprintf("shard %d: %s", shard, text)) })
+	if err != nil {
+		return fmt.Errorf("%w; completed steps remain in effect, and it is safe to retry the removal", err)
+	}
+	return nil
+}
+
+// knows says that a node is or was a member, unless there is a shard whose members this node does not know.
+func (r *Reconciler) knows(id node.NodeID) bool {
+	if rec := r.known(); rec.Version > 0 {
+		return rec.Node(id) != nil
+	}
+	all, err := r.cfg.Replicas.Status()
+	return err != nil || slices.ContainsFunc(all, func(a node.Status) bool {
+		m := a.Members
+		return a.Removed || !m.Has(a.Member) || slices.Contains(m.Known(), id)
+	})
+}
+
+// ofNode are the desired states that concern no shard.
+var ofNode = []desired{drain, undrain}
+
+// changeHere brings about such a state of this node, if it is the one that is meant.
+func (r *Reconciler) changeHere(q request, all []node.Status) response {
+	switch {
+	case q.Node != r.cfg.Self && r.cfg.Network.Reaches(q.Node):
+		return response{State: elsewhere, Leader: q.Node}
+	case q.Node != r.cfg.Self:
+		return response{State: rejected, Text: fmt.Sprintf("node %d is unreachable", q.Node)}
+	}
+	r.cfg.Replicas.Drain(q.Desired == drain)
+	leads := 0
+	for _, status := range all {
+		if status.Leader == r.cfg.Self {
+			leads++
+		}
+	}
+	switch {
+	case q.Desired == undrain:
+		return response{State: done, Text: fmt.Sprintf("node %d can lead shards again", q.Node)}
+	case leads > 0:
+		return response{State: waits, Text: fmt.Sprintf("node %d still leads %d shards; transferring leadership", q.Node, leads)}
+	}
+	return response{State: done, Text: fmt.Sprintf("node %d is drained", q.Node)}
+}

@@ -1,0 +1,84 @@
+package membership
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/task"
+)
+
+// The controller distributes the node registry, but shard 0 may lack a quorum. A node that has just started, or cannot reach some peer,
+// therefore asks the other peers itself. Their responses also tell a dead peer from a network partition: in a partition, some node reaches
+// peers that this one does not.
+
+const (
+	// gossipEvery is how often a node asks while a peer is unreachable. A node that has heard from no peer yet asks every learnPause.
+	gossipEvery = time.Second
+	// partitionRounds is how many consecutive rounds must show a partition. Nodes notice a crash or a restart up to a round apart.
+	partitionRounds = 3
+)
+
+// gossip is what the latest rounds have shown.
+type gossip struct {
+	informed atomic.Bool  // a peer has responded since this node started
+	worse    atomic.Int64 // consecutive rounds in which a peer was better connected
+}
+
+// Gossip exchanges the node registry and connection states with peers when necessary, until ctx ends.
+func (r *Reconciler) Gossip(ctx context.Context) {
+	for period := learnPause; task.Pause(ctx, r.rt, period); {
+		if r.IsInformed() {
+			period = gossipEvery
+			if len(r.reached()) == len(r.cfg.Network.Known()) {
+				r.gossip.worse.Store(0)
+				continue
+			}
+		}
+		r.gossipOnce(ctx)
+	}
+}
+
+func (r *Reconciler) gossipOnce(ctx context.Context) {
+	if has, err := r.cfg.Replicas.Registry(); err == nil && has.Version > r.known().Version {
+		if rec, err := controller.DecodeRegistry(has); err == nil {
+			r.hear(rec)
+		}
+	}
+	own, worse := r.reached().IDs(), false
+	for _, a := range r.lookAround(ctx) { // order: any better peer counts
+		missing := func(id node.NodeID) bool { return !slices.Contains(a.Reaches, id) }
+		worse = worse || len(a.Reaches) > len(own) && !slices.ContainsFunc(own, missing)
+	}
+	if len(own) > 1 {
+		r.gossip.informed.Store(true)
+	}
+	if worse {
+		r.gossip.worse.Add(1)
+	} else {
+		r.gossip.worse.Store(0)
+	}
+}
+
+// IsInformed reports whether this node has asked its peers for the node registry since it started, or has no peers.
+func (r *Reconciler) IsInformed() bool {
+	return r.gossip.informed.Load() || len(r.cfg.Network.Known()) <= 1
+}
+
+// IsPartitioned reports whether a peer reaches every node that this node reaches, and more. This never holds for all nodes at once.
+func (r *Reconciler) IsPartitioned() bool { return r.gossip.worse.Load() >= partitionRounds }
+
+// ReachesMajority reports whether this node and its reachable peers form a majority of the cluster.
+func (r *Reconciler) ReachesMajority() bool { return 2*len(r.reached()) > len(r.cfg.Network.Known()) }
+
+// lostAfter is how long a quorum must be unreachable before its shard counts as lost rather than starting.
+const lostAfter = 5 * time.Second
+
+// IsLost reports whether so many of a shard's voters have been unreachable for a while that it cannot elect a leader.
+func (r *Reconciler) IsLost(s node.Status) bool {
+	left := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(id node.NodeID) bool { return r.downtime(id) >= lostAfter })
+	return len(left) <= len(s.Members.Voters)/2
+}

@@ -1,0 +1,84 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/task"
+)
+
+// JoinRequest is the request of a node that needs an ID in a cluster.
+type JoinRequest struct {
+	Address string     `json:"address"`          // the node's peer address
+	Cluster cluster.ID `json:"cluster,omitzero"` // the node's former cluster; zero if unknown
+	Account string     `json:"account"`
+	Region  string     `json:"region"`
+	Shards  int        `json:"shards,omitzero"` // the node's --shards; 0 if not set
+	// FormerIDs are the IDs that the node had before it lost its data.
+	FormerIDs []node.NodeID `json:"was,omitempty"`
+}
+
+// JoinResponse is the response to a [JoinRequest].
+type JoinResponse struct {
+	Node    node.NodeID   `json:"node,omitzero"` // the assigned ID, or 0
+	Cluster cluster.ID    `json:"cluster,omitzero"`
+	Shards  int           `json:"shards,omitzero"`
+	Peers   cluster.Peers `json:"peers,omitempty"` // addresses of the reachable nodes
+	// Predecessors are the members that had the new node's address.
+	Predecessors []node.NodeID `json:"before,omitempty"`
+	// Reason is the reason if no ID was assigned. If the request was also rejected, retrying is useless.
+	Reason   string `json:"why,omitempty"`
+	Rejected bool   `json:"refused,omitzero"`
+}
+
+// joinRetryPause is the pause after all addresses have been tried.
+const joinRetryPause = 500 * time.Millisecond
+
+// Ask sends one request to the node at an address, and returns the response. The sender need not be a member.
+type Ask func(ctx context.Context, address string, request []byte) ([]byte, error)
+
+// Join sends a join request to each address in turn, until the cluster assigns an ID or rejects the node, or ctx ends.
+func Join(ctx context.Context, rt task.Runtime, ask Ask, addresses []string, a JoinRequest, logger *slog.Logger) (JoinResponse, error) {
+	question, err := json.Marshal(a)
+	if err != nil {
+		return JoinResponse{}, err
+	}
+	reasons := map[string]string{} // by address: the latest reason why there is no number
+	for {
+		for _, at := range addresses {
+			got, why := askAt(ctx, ask, at, question)
+			switch {
+			case got.Node != 0:
+				return got, nil
+			case got.Rejected:
+				return got, fmt.Errorf("the cluster at %s rejected this node: %s", at, why)
+			case ctx.Err() != nil:
+				return got, context.Cause(ctx)
+			case reasons[at] != why:
+				reasons[at] = why
+				logger.Warn("cannot join the cluster yet; retrying", "address", at, "reason", why)
+			}
+		}
+		if err := task.Sleep(ctx, rt, joinRetryPause); err != nil {
+			return JoinResponse{}, err
+		}
+	}
+}
+
+// askAt asks the node at an address, and says why there is no number.
+func askAt(ctx context.Context, ask Ask, address string, question []byte) (got JoinResponse, why string) {
+	answer, err := ask(ctx, address, question)
+	if err == nil {
+		err = json.Unmarshal(answer, &got)
+	}
+	if err != nil {
+		return JoinResponse{}, err.Error()
+	}
+	return got, got.Reason
+}

@@ -1,0 +1,151 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/task"
+)
+
+// reconcile brings about a desired state of a node in all shards, one after the other. The error names the shard at which it ended, and
+// why. report is called when there is something new to say about a shard.
+func (r *Reconciler) reconcile(ctx context.Context, want desired, id node.NodeID, report func(shard node.ShardID, text string)) error {
+	for shard := range node.ShardID(r.shards()) {
+		if _, err := r.retry(ctx, request{Shard: shard, Desired: want, Node: id}, report); err != nil {
+			return fmt.Errorf("shard %d: %w", shard, err)
+		}
+	}
+	return nil
+}
+
+// retry sends a request to the shard's leader, with backoff, until the leader completes or rejects it. It returns the last response.
+func (r *Reconciler) retry(ctx context.Context, q request, report func(node.ShardID, string)) (a response, err error) {
+	to, said := r.cfg.Self, ""
+	for pause := minPause; ; pause = min(pause*5/4, maxPause) {
+		a = r.ask(ctx, to, q)
+		switch {
+		case a.State == rejected:
+			return a, errors.New(a.Text)
+		case a.Text != "" && a.Text != said && a.Leader == 0:
+			said = a.Text
+			report(q.Shard, said)
+		}
+		if a.State == done {
+			return a, nil
+		}
+		q.Member, q.Since = cmp.Or(a.Member, q.Member), cmp.Or(q.Since, a.Since)
+		if err := task.Sleep(ctx, r.rt, pause); err != nil {
+			return a, fmt.Errorf("%s: %w", said, err)
+		}
+		to = r.next(to, a)
+	}
+}
+
+// reconcileHere does what a request asks for if this node leads the shard.
+func (r *Reconciler) reconcileHere(ctx context.Context, q request) response {
+	all, err := r.cfg.Replicas.Status()
+	switch {
+	case err != nil:
+		return response{State: elsewhere, Text: fmt.Sprintf("node %d: %v", r.cfg.Self, err)}
+	case q.Desired == look:
+		return r.lookHere(q)
+	case slices.Contains(ofNode, q.Desired):
+		return r.changeHere(q, all)
+	case int(q.Shard) >= len(all):
+		return response{State: rejected, Text: fmt.Sprintf("node %d has %d shards", r.cfg.Self, len(all))}
+	case all[q.Shard].Leader == 0 && !all[q.Shard].Members.Has(all[q.Shard].Member): // this node does not have the shard
+		return response{State: elsewhere, Text: "looking for the leader"}
+	case !all[q.Shard].Leading:
+		return r.notHere(all[q.Shard].Leader)
+	}
+	if q.Desired == admit {
+		if a, final := r.rejectJoin(q); final {
+			return a
+		}
+	}
+	if controller.HasRegistry(all[q.Shard]) {
+		if a, answered := r.reconcileInRegistry(ctx, q, all[q.Shard].Members); answered {
+			return a
+		}
+	}
+	members, change := all[q.Shard].Members, node.MemberChange{Kind: node.RemoveMember, Member: q.member(), Keep: q.Keep}
+	if now := members.ID(q.Node); now > q.member() && !members.WasRemoved(q.Node) {
+		return response{State: waits, Member: now, Text: fmt.Sprintf("node %d has been added again since the request", q.Node)}
+	}
+	switch q.Desired {
+	case admit:
+		return r.assignID(ctx, q, members)
+	case vote, add, promote:
+		change.Kind = node.AddMember
+		switch {
+		case slices.Contains(members.Voters, q.Node):
+			return response{State: done, Text: fmt.Sprintf("node %d is a voter", q.Node)}
+		case q.Desired == promote, q.Desired == vote && slices.Contains(members.Learners, q.Node):
+			change.Kind = node.PromoteMember
+		case slices.Contains(members.Learners, q.Node):
+			return learns(q.Node)
+		case q.Desired == vote && slices.ContainsFunc(all, func(a node.Status) bool { return a.Members.WasRemoved(q.Node) }):
+			return response{State: rejected, Text: node.ErrWasRemoved.Error()}
+		case !r.cfg.Network.Reaches(q.Node):
+			return response{State: waits, Text: fmt.Sprintf("the leader, node %d, cannot reach node %d", r.cfg.Self, q.Node)}
+		}
+	case replace:
+		if r.cfg.Network.Reaches(q.Node) {
+			return response{State: waits, Text: fmt.Sprintf("node %d can still reach node %d", r.cfg.Self, q.Node)}
+		}
+	case remove, drop:
+	case empty, stay:
+		return response{State: rejected, Text: "this operation needs format 3: finish the rolling upgrade of all nodes first"}
+	default:
+		return response{State: rejected, Text: fmt.Sprintf("node %d does not support the operation %q", r.cfg.Self, q.Desired)}
+	}
+	return r.responseFor(q, r.cfg.Replicas.ChangeMembers(ctx, q.Shard, change))
+}
+
+// responseFor maps the outcome of a membership change to a response.
+func (r *Reconciler) responseFor(q request, err error) response {
+	var other node.NotLeaderError
+	adds := q.Desired == vote || q.Desired == add || q.Desired == promote || q.Desired == admit
+	switch {
+	case errors.As(err, &other):
+		return r.notHere(other.Leader)
+	case err != nil && q.Desired == admit: // somebody else may have got the number
+		return response{State: waits, Text: err.Error()}
+	case err == nil && adds:
+		return learns(q.Node)
+	case err == nil, !adds && errors.Is(err, node.ErrWasRemoved):
+		return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
+	case !adds && errors.Is(err, node.ErrNotMember):
+		return response{State: done, Text: fmt.Sprintf("node %d is not a member", q.Node)}
+	case errors.Is(err, node.ErrWasRemoved), errors.Is(err, node.ErrNotMember), errors.Is(err, node.ErrLastVoter):
+		return response{State: rejected, Text: err.Error()}
+	case errors.Is(err, node.ErrIsLeader):
+		return response{State: waits, Text: fmt.Sprintf("node %d is the leader; transferring leadership", q.Node)}
+	}
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		return response{State: waits, Text: "the change is in progress and waits for a quorum of voters"}
+	}
+	return response{State: waits, Text: err.Error()}
+}
+
+// learns says that a node has been added and does not vote yet.
+func learns(id node.NodeID) response {
+	return response{State: waits, Text: fmt.Sprintf("node %d is catching up as a learner", id)}
+}
+
+// notHere says who leads.
+func (r *Reconciler) notHere(leader node.NodeID) response {
+	text := fmt.Sprintf("node %d is the leader", leader)
+	switch {
+	case leader == r.cfg.Self: // it has just been elected
+		return response{State: waits, Text: text}
+	case leader == 0:
+		text = "no leader is known"
+	}
+	return response{State: elsewhere, Leader: leader, Text: text}
+}

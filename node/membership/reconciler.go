@@ -1,0 +1,192 @@
+package membership
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/controller"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+	"sqsd/wire"
+)
+
+// Config configures a reconciler. All functions and interfaces are required.
+type Config struct {
+	Self    node.NodeID
+	Cluster cluster.ID // zero for a single-node server
+	Shards  int        // initial number of shards
+	// Account and Region must match those of a joining node.
+	Account, Region string
+	// These fields are this node's entry in the node registry.
+	Address, Zone     string
+	ReplicationFactor int // 0 if not set
+	// ReplaceAfter is how long a node may be unreachable before its replicas are rebuilt on other nodes.
+	ReplaceAfter time.Duration
+	// Members returns each shard's membership, as far as the reachable nodes know it.
+	Members func(context.Context) []controller.ShardView
+	// Missing returns the bootstrap members that a new node must connect to before it takes part in raft.
+	Missing  func() []node.NodeID
+	Replicas Replicas
+	Network  Network
+	Runtime  task.Runtime
+	Logger   *slog.Logger
+}
+
+// Replicas is the reconciler's view of this node's replicas.
+type Replicas interface {
+	// Status reports on all of them, by shard.
+	Status() ([]node.Status, error)
+	// ChangeMembers asks one of them for a change of its shard's members.
+	ChangeMembers(context.Context, node.ShardID, node.MemberChange) error
+	// Drain tells all of them whether others are to lead in their place.
+	Drain(bool)
+	// Registry returns the local copy of the node registry.
+	Registry() (*queue.Nodes, error)
+	// Do has shard 0 carry out a request about no queue.
+	Do(context.Context, wire.Request) (wire.Response, *wire.Error)
+	// DoWithRetry executes an idempotent command on a shard, and retries while the shard is unavailable.
+	DoWithRetry(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
+	// AddShards opens the replicas of shards that were added by splits, given their bootstrap members.
+	AddShards([][]node.NodeID) error
+	// Settle lets requests go straight to the shards below a number, whose splits are complete.
+	Settle(shards int)
+	// ReadIndex returns a log index of a shard at which every completed command has been applied.
+	ReadIndex(context.Context, node.ShardID) (uint64, *wire.Error)
+}
+
+// Network is the node's addresses of its peers, and its connections to them.
+type Network interface {
+	Connections
+	// Known returns all nodes with a known address, including this one.
+	Known() cluster.Peers
+	// Forget stops dialing a node that is no longer a member.
+	Forget(node.NodeID)
+}
+
+// Connections sends frames to other nodes. It is unreliable and never waits.
+type Connections interface {
+	Send(to node.NodeID, shard node.ShardID, frame []byte)
+	// Reaches reports whether this node is connected to a peer.
+	Reaches(node.NodeID) bool
+	// Downtime returns how long a peer has been unreachable. It is 0 if the peer is reachable or has no known address.
+	Downtime(node.NodeID) time.Duration
+	// Failure returns why a peer is unreachable, if that is known.
+	Failure(node.NodeID) error
+}
+
+// Reconciler brings about desired states in the shards that this node leads, and asks other leaders for the same.
+type Reconciler struct {
+	cfg      Config
+	rt       task.Runtime
+	gossip   gossip
+	mu       sync.Mutex
+	asks     map[uint64]*task.Mailbox[response] // requests in flight, by id
+	registry *controller.Registry               // see known
+	opened   int                                // shards to which queues may go, as enabled by this controller
+}
+
+// New makes a reconciler.
+func New(cfg Config) *Reconciler {
+	return &Reconciler{cfg: cfg, rt: cfg.Runtime, asks: map[uint64]*task.Mailbox[response]{}, registry: &controller.Registry{}}
+}
+
+const (
+	// requestTimeout is how long a requester waits for a response, and responseTimeout is how long the responder works on one.
+	requestTimeout  = 3 * time.Second
+	responseTimeout = 2 * time.Second
+	// The pauses between two requests to one shard grow from minPause to maxPause.
+	minPause = 50 * time.Millisecond
+	maxPause = time.Second
+)
+
+// Deliver handles a frame for [FrameShard]. It does not block.
+func (r *Reconciler) Deliver(from node.NodeID, frame []byte) {
+	switch m, ok := readMessage(frame); {
+	case !ok:
+	case m.Request != nil:
+		r.rt.Go(func() { r.reply(from, m) })
+	default:
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if asked := r.asks[m.ID]; asked != nil {
+			asked.Put(*m.Answer)
+		}
+	}
+}
+
+// reply answers another node's request.
+func (r *Reconciler) reply(to node.NodeID, m message) {
+	ctx, cancel := r.rt.WithTimeout(context.Background(), responseTimeout, nil)
+	defer cancel()
+	a := r.reconcileHere(ctx, *m.Request)
+	r.cfg.Logger.Debug("membership: handled a peer's request", "peer", to, "desired", m.Request.Desired, "node", m.Request.Node,
+		"shard", m.Request.Shard, "response", a.Text)
+	r.send(to, message{ID: m.ID, Answer: &a})
+}
+
+func (r *Reconciler) send(to node.NodeID, m message) {
+	frame, err := json.Marshal(m)
+	if err != nil {
+		r.cfg.Logger.Error("membership: cannot encode a message", "error", err)
+		return
+	}
+	r.cfg.Network.Send(to, FrameShard, frame)
+}
+
+// ask sends a request to a node, perhaps this one.
+func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) response {
+	ctx, cancel := r.rt.WithTimeout(ctx, requestTimeout, nil)
+	defer cancel()
+	if to == r.cfg.Self {
+		return r.reconcileHere(ctx, q)
+	}
+	var nonce [8]byte
+	_, _ = r.rt.Read(nonce[:]) // cannot fail
+	id, responses := binary.LittleEndian.Uint64(nonce[:]), task.NewMailbox[response](r.rt)
+	r.mu.Lock()
+	r.asks[id] = responses
+	r.mu.Unlock()
+	r.send(to, message{ID: id, Request: &q})
+	a, err := responses.Take(ctx)
+	r.mu.Lock()
+	delete(r.asks, id)
+	r.mu.Unlock()
+	if err != nil {
+		return response{State: elsewhere, Text: fmt.Sprintf("node %d is not responding", to)}
+	}
+	return a
+}
+
+// next chooses the node to ask after one that could not do it: the leader that this has named, or the next node if that one
+// cannot be asked.
+func (r *Reconciler) next(asked node.NodeID, a response) node.NodeID {
+	reached := r.reached()
+	switch {
+	case a.State != elsewhere:
+		return asked
+	case reached[a.Leader] != "":
+		return a.Leader
+	}
+	ids := reached.IDs()
+	return ids[(slices.Index(ids, asked)+1)%len(ids)]
+}
+
+// reached are the nodes that this one can ask, itself among them, even if it is alone and has no address.
+func (r *Reconciler) reached() cluster.Peers {
+	peers := cluster.Peers{r.cfg.Self: r.cfg.Address}
+	for id, address := range r.cfg.Network.Known() { // order: the result is a map
+		if id == r.cfg.Self || r.cfg.Network.Reaches(id) {
+			peers[id] = address
+		}
+	}
+	return peers
+}

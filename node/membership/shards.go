@@ -1,0 +1,141 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/controller"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// shards is how many the cluster has, as far as this node knows.
+func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().AddedShards) }
+
+// GrowShards increases the cluster's target shard count. The controller then splits shards one at a time; this method does not wait for it.
+func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {
+	if wanted > cluster.MaxShards {
+		return fmt.Errorf("%d shards are too many: a cluster has at most %d", wanted, cluster.MaxShards)
+	}
+	all, err := r.cfg.Replicas.Status()
+	if err != nil {
+		return err
+	}
+	if !r.hasRegistry(all) {
+		return errors.New("adding shards needs format 3: finish the rolling upgrade of all nodes first")
+	}
+	var refusal error
+	grow := func(rec *controller.Registry) bool {
+		switch has := max(rec.Shards, r.cfg.Shards+len(rec.AddedShards)); {
+		case rec.Version == 0:
+			refusal = errors.New("the node registry is still being initialized: try again in a moment")
+		case wanted < has:
+			refusal = fmt.Errorf("the cluster has or is growing to %d shards, and the shard count cannot decrease", has)
+		case wanted > has:
+			rec.Shards = wanted
+			return true
+		}
+		return false
+	}
+	for again := true; again; again = errors.Is(err, controller.ErrConflict) {
+		_, err = r.updateRegistry(ctx, grow)
+	}
+	return cmp.Or(refusal, err)
+}
+
+// addShard takes the next step towards the target shard count, and reports whether it added a shard. Shards are added one at a time: the
+// nodes open the new shard, and once it has a leader, its parent starts moving queues to it.
+func (r *Reconciler) addShard(ctx context.Context, rec *controller.Registry, now *controller.ClusterView) (changed bool, err error) {
+	if has := r.cfg.Shards + len(rec.AddedShards); len(rec.AddedShards) > 0 && r.opened < has {
+		if shard := node.ShardID(has - 1); int(shard) >= len(now.Shards) || !now.HasLeader(shard) {
+			return false, nil
+		}
+		if err := r.openShards(ctx, has); err != nil {
+			return false, err
+		}
+		r.opened = has
+	}
+	if !rec.MayAddShard(r.cfg.Shards) {
+		return false, nil
+	}
+	rec, err = r.updateRegistry(ctx, func(rec *controller.Registry) bool {
+		changed = rec.AddShard(now, r.cfg.Shards)
+		return changed
+	})
+	if err == nil {
+		r.hear(rec)
+	}
+	return changed && err == nil, err
+}
+
+// openShards copies the users to the newest shards, and then lets queues move there. All reachable nodes know these shards by now, so they
+// replicate later user changes to them. A shard rejects this until it has upgraded its format, which needs all its bootstrap members.
+func (r *Reconciler) openShards(ctx context.Context, has int) error {
+	ctx, cancel := r.rt.WithTimeout(ctx, requestTimeout, nil)
+	defer cancel()
+	var failed error
+	insist := func(shard node.ShardID, cmd wire.Request) wire.Response {
+		if failed != nil {
+			return nil
+		}
+		resp, refused := r.cfg.Replicas.DoWithRetry(ctx, shard, cmd)
+		if refused != nil {
+			failed = refused
+		}
+		return resp
+	}
+	insist(0, &queue.SplitCommand{Shards: uint32(has)})
+	users := insist(0, &queue.GetUsersCommand{})
+	for shard := node.ShardID(r.cfg.Shards); int(shard) < has && failed == nil; shard++ {
+		insist(shard, &queue.SplitCommand{Shards: uint32(has)})
+		insist(shard, &queue.PutUsersCommand{Users: *users.(*queue.Users)})
+		insist(node.ParentOf(shard, r.cfg.Shards), &queue.SplitCommand{Shards: uint32(shard) + 1, Migrate: true})
+	}
+	return failed
+}
+
+// settleShards records in the registry which splits are complete. Requests then go straight to the added shards, and no longer depend on
+// their parents.
+func (r *Reconciler) settleShards(ctx context.Context, rec *controller.Registry, now *controller.ClusterView) error {
+	ctx, cancel := r.rt.WithTimeout(ctx, requestTimeout, nil)
+	defer cancel()
+	from := max(rec.Settled, r.cfg.Shards)
+	// A parent may itself be an added shard. What it reported before its own last queue arrived proves nothing, so the report must be
+	// confirmed by one from after this point.
+	var indexes []uint64
+	for shard := from; now.SplitIsDone(shard, r.cfg.Shards, from); shard++ {
+		index, err := r.cfg.Replicas.ReadIndex(ctx, node.ParentOf(node.ShardID(shard), r.cfg.Shards))
+		if err != nil {
+			return err
+		}
+		indexes = append(indexes, index)
+	}
+	if len(indexes) == 0 {
+		return nil
+	}
+	now, settled := r.collectView(ctx), from
+	for ; settled < from+len(indexes) && now.SplitIsDone(settled, r.cfg.Shards, from); settled++ {
+		parent := now.Shards[node.ParentOf(node.ShardID(settled), r.cfg.Shards)]
+		if parent.Applied < indexes[settled-from] {
+			break
+		}
+		// A redirect would have carried the parent's barrier along.
+		if _, err := r.cfg.Replicas.DoWithRetry(ctx, node.ShardID(settled), &queue.BarrierCommand{Number: parent.Barrier}); err != nil {
+			return err
+		}
+	}
+	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) bool {
+		before := max(rec.Settled, r.cfg.Shards)
+		rec.Settled = max(before, settled)
+		return settled > before
+	})
+	if err == nil {
+		r.hear(rec)
+		r.lookAround(ctx)
+	}
+	return err
+}

@@ -1,0 +1,165 @@
+package membership
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/controller"
+)
+
+// ClusterStatus is one node's view of the cluster's membership.
+type ClusterStatus struct {
+	Cluster cluster.ID  `json:"cluster,omitzero"` // absent for a single-node server
+	Node    node.NodeID `json:"node"`             // the reporting node
+	Shards  int         `json:"shards"`
+	Waiting int         `json:"waiting"` // shards of which this node is no member yet
+	Removed int         `json:"removed"` // shards that this node was removed from
+	// Missing are the bootstrap members that this new node must connect to before it takes part in raft.
+	Missing []node.NodeID `json:"missing,omitempty"`
+	// Moves are the replica moves in progress.
+	Moves []node.ReplicaMove `json:"moves,omitempty"`
+	// Nodes are the members of any shard and the nodes with a known address, in rising order.
+	Nodes []MemberStatus `json:"nodes"`
+
+	gone  []node.NodeID // that have left and cannot be reached; these are not among Nodes
+	joins bool          // this node has begun without any shard, and is not ready yet
+}
+
+// MemberStatus is one node's status. Voter, Learner and Leads count shards.
+type MemberStatus struct {
+	ID      node.NodeID `json:"id"`
+	Address string      `json:"address,omitempty"` // empty if it has not been met
+	Zone    string      `json:"zone,omitempty"`
+	Leaves  bool        `json:"leaves,omitzero"` // its shards go to others
+	Gone    bool        `json:"gone,omitzero"`   // it was removed, and still runs
+	Voter   int         `json:"voter"`
+	Learner int         `json:"learner"`
+	Leads   int         `json:"leads"`
+	// UnreachableSince is since when the reporting node has been unable to reach this node. It is absent if the node is reachable or has no address.
+	UnreachableSince time.Time `json:"unreachableSince,omitzero"`
+	Problem          string    `json:"problem,omitempty"` // why it does not
+}
+
+// Status returns the current membership status. With a node registry it queries the peers, which may hold other shards.
+func (r *Reconciler) Status() (ClusterStatus, error) {
+	all, err := r.cfg.Replicas.Status()
+	if err != nil {
+		return ClusterStatus{}, err
+	}
+	var views []controller.ShardView
+	if r.hasRegistry(all) {
+		views = r.cfg.Members(context.Background())
+	}
+	return r.buildStatus(all, views), nil
+}
+
+// LocalStatus returns the membership status without querying peers; with a node registry it has no shard counts. all are the local
+// replicas.
+func (r *Reconciler) LocalStatus(all []node.Status) ClusterStatus { return r.buildStatus(all, nil) }
+
+// buildStatus builds the status from the local replicas and from views of all shards, which may be nil.
+func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView) ClusterStatus {
+	now := ClusterStatus{Cluster: r.cfg.Cluster, Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
+	addresses, rec, recorded := r.cfg.Network.Known(), r.known(), r.hasRegistry(all)
+	at := func(id node.NodeID) *MemberStatus {
+		i, found := slices.BinarySearchFunc(now.Nodes, id, func(n MemberStatus, id node.NodeID) int { return int(n.ID) - int(id) })
+		if !found {
+			n := MemberStatus{ID: id, Address: addresses[id], UnreachableSince: r.UnreachableSince(id)}
+			if is := rec.Node(id); is != nil {
+				n.Zone, n.Leaves = is.Zone, is.State == controller.Leaving
+			}
+			if err := r.cfg.Network.Failure(id); err != nil && !n.UnreachableSince.IsZero() {
+				n.Problem = err.Error()
+			}
+			now.Nodes = slices.Insert(now.Nodes, i, n)
+		}
+		return &now.Nodes[i]
+	}
+	for _, id := range addresses.IDs() {
+		left := rec.Is(id, controller.Removed) || !recorded && hasLeft(id, all)
+		if left && id != r.cfg.Self && !r.cfg.Network.Reaches(id) {
+			now.gone = append(now.gone, id)
+			continue
+		}
+		at(id).Gone = left
+	}
+	if recorded && r.HasLeft(all) {
+		now.Removed = len(all)
+	}
+	for _, status := range all {
+		v := controller.ShardViewOf(status, 0, r.cfg.Self)
+		switch {
+		case recorded:
+			continue
+		case status.Removed:
+			now.Removed++
+			v.Leader = 0
+		case len(v.Voters) == 0:
+			now.Waiting++
+		}
+		views = append(views, v)
+	}
+	for _, v := range views {
+		for _, id := range v.Voters {
+			at(id).Voter++
+		}
+		for _, id := range v.Learners {
+			at(id).Learner++
+		}
+		now.Moves = append(now.Moves, v.Moves...)
+		if v.Leader != 0 {
+			at(v.Leader).Leads++
+		}
+	}
+	return now
+}
+
+// UnreachableSince returns since when a peer has been unreachable. It is zero if the peer is reachable or has no known address.
+func (r *Reconciler) UnreachableSince(id node.NodeID) time.Time {
+	if down := r.cfg.Network.Downtime(id); down > 0 {
+		return r.rt.Now().Add(-down).Round(time.Millisecond)
+	}
+	return time.Time{}
+}
+
+// hasRegistry reports whether the cluster has a node registry, even if this node has not seen it yet. If it does, only the registry
+// determines which nodes have joined or left.
+func (r *Reconciler) hasRegistry(all []node.Status) bool {
+	return r.known().Version > 0 || slices.ContainsFunc(all, controller.HasRegistry)
+}
+
+// HasLeft reports whether this node knows that it was removed from the cluster. all are the local replicas.
+func (r *Reconciler) HasLeft(all []node.Status) bool {
+	if r.hasRegistry(all) {
+		return r.known().Is(r.cfg.Self, controller.Removed)
+	}
+	return !slices.ContainsFunc(all, func(s node.Status) bool { return !s.Removed })
+}
+
+// IsJoining reports whether this node is new and some shards still lack replicas. Until they have them, losing another node can stop them.
+func (r *Reconciler) IsJoining(all []node.Status) bool {
+	if self := r.known().Node(r.cfg.Self); self != nil {
+		return !self.Replicated
+	}
+	votes := func(s node.Status) bool { return slices.Contains(s.Members.Voters, r.cfg.Self) }
+	if r.hasRegistry(all) { // which this node has not heard since its start
+		return !slices.ContainsFunc(all, votes)
+	}
+	return slices.ContainsFunc(all, func(s node.Status) bool { return !votes(s) })
+}
+
+// hasLeft says of a cluster without a record that a node was removed, and is a member of no shard any more, as far as this node knows the
+// members.
+func hasLeft(id node.NodeID, all []node.Status) (removed bool) {
+	for _, s := range all {
+		m := s.Members
+		if len(m.Voters) == 0 || slices.Contains(m.Voters, id) || slices.Contains(m.Learners, id) {
+			return false
+		}
+		removed = removed || m.WasRemoved(id)
+	}
+	return removed
+}

@@ -1,0 +1,74 @@
+package membership
+
+import (
+	"context"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/task"
+)
+
+const (
+	// watchEvery is how often a node checks its status for changes to log, and watchNewEvery is the same for a new node.
+	watchEvery, watchNewEvery = controllerInterval, time.Second
+	// A cluster that has just begun or been upgraded has the record soon. If it takes longer, the log says at times what --replicas waits for.
+	soon, atTimes = 10 * time.Second, 10 * time.Minute
+)
+
+// Watch logs changes in this node's membership status until ctx ends.
+func (r *Reconciler) Watch(ctx context.Context) {
+	var before ClusterStatus
+	say := r.rt.Elapsed() + soon
+	for {
+		if all, err := r.cfg.Replicas.Status(); err == nil {
+			if r.cfg.ReplicationFactor > 0 && !r.hasRegistry(all) && r.rt.Elapsed() > say {
+				say = r.rt.Elapsed() + atTimes
+				r.cfg.Logger.Warn("--replicas has no effect until the cluster upgrades to format 3: all nodes must be up, run this version, "+
+					"and have no lower --max-format", "replicas", r.cfg.ReplicationFactor, "format", all[0].Format)
+			}
+			now := r.LocalStatus(all)
+			now.joins = now.Waiting > 0 || before.joins && r.IsJoining(all)
+			r.logChanges(before, now)
+			r.forget(now.gone)
+			before = now
+		}
+		period := watchEvery
+		if before.joins || len(before.Missing) > 0 {
+			period = watchNewEvery
+		}
+		if !task.Pause(ctx, r.rt, period) {
+			return
+		}
+	}
+}
+
+// ForgetRemoved stops dialing nodes that have left the cluster.
+func (r *Reconciler) ForgetRemoved() {
+	if all, err := r.cfg.Replicas.Status(); err == nil {
+		r.forget(r.LocalStatus(all).gone)
+	}
+}
+
+func (r *Reconciler) forget(gone []node.NodeID) {
+	for _, id := range gone {
+		r.cfg.Network.Forget(id)
+	}
+}
+
+// logChanges logs what is new.
+func (r *Reconciler) logChanges(before, now ClusterStatus) {
+	if len(now.Missing) > 0 && before.Shards == 0 {
+		r.cfg.Logger.Info("this node is new; waiting to connect to all bootstrap members", "node", now.Node, "missing", now.Missing)
+	}
+	if len(now.Missing) == 0 && len(before.Missing) > 0 {
+		r.cfg.Logger.Info("connected to all bootstrap members", "node", now.Node)
+	}
+	switch {
+	case now.Removed == now.Shards && before.Removed < now.Shards:
+		r.cfg.Logger.Warn("this node has been removed from the cluster: stop it; its data directory is no longer needed")
+	case !now.joins && before.joins && now.Removed == 0:
+		r.cfg.Logger.Info("joined the cluster", "node", now.Node)
+	case now.Waiting > 0 && before.Shards == 0:
+		r.cfg.Logger.Info("joining the cluster", "node", now.Node, "shards", now.Waiting)
+	}
+}
