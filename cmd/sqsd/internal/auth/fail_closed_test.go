@@ -131,7 +131,7 @@ func TestTheLeaderDeniesWhatAUsersPoliciesMightDeny(t *testing.T) {
 		"a request without principal":    {[]string{policy("p.json", allow)}, denyShop, false},
 	} {
 		registry := users.New(testAccount, slog.New(slog.DiscardHandler))
-		registry.Update(queue.Users{Version: 1, Document: `{"users":[{"name":"shop","policies":[` + strings.Join(c.policies, ",") +
+		registry.Database().Update(queue.Users{Version: 1, Document: `{"users":[{"name":"shop","policies":[` + strings.Join(c.policies, ",") +
 			`],"keys":[{"id":"SQSDSHOP","secret":"secret"}]}]}`})
 		req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "jobs"}}
 		*req.By() = wire.Caller{Identity: "SQSDSHOP", Access: &wire.Access{}}

@@ -10,7 +10,7 @@ import (
 // keysOf says how the keys of a user are: good, ended, or good until when.
 func keysOf(t *testing.T, r *Registry) string {
 	t.Helper()
-	d, err := parse(r.latest.Load().Document)
+	d, err := parse(r.db.Latest().Document)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,15 +1,12 @@
 // Package users manages users, their access keys and their policies.
 //
-// The user database is one small versioned document ([Document]) that every shard replicates as opaque bytes (queue.Users). Each node
-// parses the newest version that any of its replicas has ([Registry.Update]). A request needs nothing else:
+// The user database is one small versioned document ([Document]) that package sqsd/node/users replicates to every shard. A [Registry]
+// parses the newest version that its node knows. A request needs nothing else:
 //
 //   - The receiving node looks up the secret and verifies the signature. If it does not know the access key, which may be new, it first
 //     asks the leader of shard 0 ([Registry.Lookup]).
 //   - The leader that executes the request has at least its own shard's version, so it knows whether the key is still valid and what its
 //     user may do (package auth).
-//
-// A change is committed in shard 0 by compare-and-swap on the version and then replicated to all other shards ([Registry.Change]). An
-// unreachable shard receives it later.
 //
 // A credentials file in the format of AWS's shared credentials adds users that are local to the nodes with that file
 // ([Registry.OpenFile]). Their policy files are in the same directory. An invalid file leaves the previous users in place, and errors

@@ -4,13 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/auth/iam"
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/task/goroutine"
+	userdb "sqsd/node/users"
 	"sqsd/wire"
 )
 
@@ -18,31 +18,11 @@ import (
 type Registry struct {
 	account iam.Account
 	logger  *slog.Logger
-	shards  Shards
-	running context.Context    // until Close
-	Close   context.CancelFunc // stops background work
+	db      *userdb.Database
 
-	file         atomic.Pointer[map[string]holder] // by access key: who is in the credentials file
-	latest       atomic.Pointer[edition]
-	taking       sync.Mutex                    // guards changes to latest and replications
-	replications map[node.ShardID]*replication // in progress
-	reads        reads
-	uses         uses
-}
-
-// Shards gives access to the cluster's shards.
-type Shards interface {
-	wire.Backend
-	// Shards returns the number of shards.
-	Shards() int
-	// DoWithRetry has one of them carry out a command that may come twice. It tries again while the shard has no leader, until ctx ends.
-	DoWithRetry(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
-}
-
-// edition is a parsed version of the user database.
-type edition struct {
-	queue.Users
-	holders map[string]holder // by access key: those who can sign
+	// The holders of the usable access keys, by key: from the credentials file, and from the latest version of db.
+	file, replicated atomic.Pointer[map[string]holder]
+	uses             uses
 }
 
 // holder is an access key with its user.
@@ -53,34 +33,28 @@ type holder struct {
 
 // New returns an empty registry.
 func New(account iam.Account, logger *slog.Logger) *Registry {
-	r := &Registry{account: account, logger: logger, replications: map[node.ShardID]*replication{}, reads: reads{turn: make(chan struct{}, 1)},
-		uses: uses{known: Usage{Days: map[string]string{}}, saved: true}}
-	r.running, r.Close = context.WithCancel(context.Background())
+	r := &Registry{account: account, logger: logger, uses: uses{known: Usage{Days: map[string]string{}}, saved: true}}
+	r.db = userdb.New(goroutine.Runtime{}, r.install)
 	r.file.Store(&map[string]holder{})
-	r.latest.Store(&edition{})
+	r.replicated.Store(&map[string]holder{})
 	return r
 }
 
-// Open connects the registry to the shards. Only [Registry.Update] may be called before it.
-func (r *Registry) Open(shards Shards) { r.shards = shards }
-
-// Update installs a version of the user database if it is newer than the current one.
-func (r *Registry) Update(u queue.Users) {
-	r.taking.Lock()
-	defer r.taking.Unlock()
-	if before := r.latest.Load(); u.Version > before.Version {
-		r.latest.Store(r.read(u, before))
-		r.noteUses(before)
-	}
+// install switches to a new version of the user database.
+func (r *Registry) install(u queue.Users) {
+	before := *r.replicated.Load()
+	holders := r.read(u, before)
+	r.replicated.Store(&holders)
+	r.noteUses(before)
 }
 
 // read indexes the usable access keys. A user with a policy that cannot be parsed is denied everything.
-func (r *Registry) read(u queue.Users, before *edition) *edition {
-	e := &edition{u, map[string]holder{}}
+func (r *Registry) read(u queue.Users, before map[string]holder) map[string]holder {
+	holders := map[string]holder{}
 	d, err := parse(u.Document)
 	if err != nil {
 		r.logger.Error("cannot parse the user database; all its users are denied", "version", u.Version)
-		return e
+		return holders
 	}
 	for _, u := range d.Users {
 		user, err := rights(r.account, u.Name, u.Policies)
@@ -90,20 +64,20 @@ func (r *Registry) read(u queue.Users, before *edition) *edition {
 		}
 		for _, k := range u.Keys {
 			if k.Secret != "" && !u.Disabled {
-				used := before.holders[k.ID].Used
+				used := before[k.ID].Used
 				if used == nil {
 					used = new(atomic.Bool)
 				}
-				e.holders[k.ID] = holder{wire.Credential{Secret: k.Secret, SessionToken: k.Token, Expires: k.Ends, Used: used}, user}
+				holders[k.ID] = holder{wire.Credential{Secret: k.Secret, SessionToken: k.Token, Expires: k.Ends, Used: used}, user}
 			}
 		}
 	}
-	return e
+	return holders
 }
 
 // PolicyWarnings lists, sorted by user, the policy elements that can never match.
 func (r *Registry) PolicyWarnings() (all []string) {
-	for _, holders := range []map[string]holder{r.latest.Load().holders, *r.file.Load()} {
+	for _, holders := range []map[string]holder{*r.replicated.Load(), *r.file.Load()} {
 		for _, h := range holders {
 			if h.Warning != nil {
 				all = append(all, h.Name()+": "+h.Warning.Error())
@@ -115,12 +89,12 @@ func (r *Registry) PolicyWarnings() (all []string) {
 }
 
 // IsEmpty reports whether this node knows no usable access key.
-func (r *Registry) IsEmpty() bool { return len(r.latest.Load().holders)+len(*r.file.Load()) == 0 }
+func (r *Registry) IsEmpty() bool { return len(*r.replicated.Load())+len(*r.file.Load()) == 0 }
 
 // holder finds who has an access key, as far as this node knows.
 func (r *Registry) holder(accessKey string) (h holder, known bool) {
 	if IsReplicatedKey(accessKey) {
-		h, known = r.latest.Load().holders[accessKey]
+		h, known = (*r.replicated.Load())[accessKey]
 	} else {
 		h, known = (*r.file.Load())[accessKey]
 	}
@@ -150,7 +124,7 @@ func (r *Registry) Resolve(accessKey string) (iam.User, *wire.Error) {
 func (r *Registry) Lookup(ctx context.Context, accessKey string) (wire.Credential, *wire.Error) {
 	h, known := r.holder(accessKey)
 	if !known && IsReplicatedKey(accessKey) {
-		if err := r.refresh(ctx); err != nil {
+		if err := r.db.Refresh(ctx); err != nil {
 			return wire.Credential{}, err
 		}
 		h, _ = r.holder(accessKey)
@@ -164,7 +138,7 @@ func (r *Registry) Confirm(ctx context.Context, accessKey string) *wire.Error {
 	if !IsReplicatedKey(accessKey) {
 		return nil
 	}
-	if err := r.refresh(ctx); err != nil {
+	if err := r.db.Refresh(ctx); err != nil {
 		return err
 	}
 	_, err := r.Resolve(accessKey)

@@ -113,17 +113,17 @@ func (r *Registry) TrackUsage(ctx context.Context) {
 		if goesOn = ticker.Wait(ctx, noteEvery); goesOn && round%int(learnEvery/noteEvery) == 0 {
 			r.learnUses(ctx)
 		}
-		r.noteUses(r.latest.Load())
+		r.noteUses(*r.replicated.Load())
 		r.saveUses()
 	}
 }
 
 // noteUses takes over which keys have signed a request since it was called last.
-func (r *Registry) noteUses(e *edition) {
+func (r *Registry) noteUses(holders map[string]holder) {
 	if r.uses.cfg.Unsigned {
 		r.uses.merge(Usage{Since: tomorrow()})
 	}
-	for key, h := range e.holders {
+	for key, h := range holders {
 		if h.Used.Load() {
 			h.Used.Store(false)
 			r.uses.merge(Usage{always, map[string]string{key: today()}})
@@ -161,7 +161,7 @@ func (u *uses) merge(more Usage) {
 
 // UsageResponse returns this node's response to the usage query.
 func (r *Registry) UsageResponse() []byte {
-	r.noteUses(r.latest.Load())
+	r.noteUses(*r.replicated.Load())
 	r.uses.mu.Lock()
 	defer r.uses.mu.Unlock()
 	answer, _ := json.Marshal(r.uses.known) // which can always be written
@@ -176,7 +176,7 @@ func (r *Registry) saveUses() {
 		u.mu.Unlock()
 		return
 	}
-	if d, err := parse(r.latest.Load().Document); err == nil && len(d.Users) > 0 {
+	if d, err := parse(r.db.Latest().Document); err == nil && len(d.Users) > 0 {
 		maps.DeleteFunc(u.known.Days, func(key, _ string) bool { return !d.has(key) })
 	}
 	text, err := json.Marshal(usesFile{usesFormat, u.known}, json.Deterministic(true))

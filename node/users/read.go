@@ -1,0 +1,57 @@
+package users
+
+import (
+	"context"
+	"time"
+
+	"sqsd/node/queue"
+	"sqsd/node/task"
+	"sqsd/wire"
+)
+
+// readPause separates two reads, which limits the load on the leader of shard 0 however many unknown access keys clients send.
+const readPause = 10 * time.Millisecond
+
+// read is one read from shard 0. Callers share a read only until it starts, so it sees every change that preceded their calls.
+type read struct {
+	done task.Event
+	err  *wire.Error
+}
+
+// Refresh updates the database to a version that includes every change committed before the call.
+func (d *Database) Refresh(ctx context.Context) *wire.Error {
+	d.mu.Lock()
+	if d.nextRead == nil {
+		d.nextRead = &read{}
+	}
+	r, idle := d.nextRead, !d.reading
+	d.reading = true
+	d.mu.Unlock()
+	if idle {
+		d.rt.Go(d.runReads)
+	}
+	if r.done.Wait(ctx, d.rt) != nil {
+		return wire.Errorf(wire.ServiceUnavailable, "The service is not available: timed out reading the user database.")
+	}
+	return r.err
+}
+
+// runReads performs one read at a time until no caller waits.
+func (d *Database) runReads() {
+	for r := d.takeRead(); r != nil; r = d.takeRead() {
+		var resp wire.Response
+		if resp, r.err = d.shards.Do(d.running, &queue.GetUsersCommand{After: d.Latest().Version}); r.err == nil {
+			d.Update(*resp.(*queue.Users))
+		}
+		r.done.Set()
+		_ = task.Sleep(d.running, d.rt, readPause) // callers need a response during shutdown too
+	}
+}
+
+func (d *Database) takeRead() *read {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r := d.nextRead
+	d.nextRead, d.reading = nil, r != nil
+	return r
+}

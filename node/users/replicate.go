@@ -1,0 +1,77 @@
+package users
+
+import (
+	"context"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+)
+
+// replication copies the latest version to one shard. All waiting callers share it, so an unavailable shard does not accumulate tasks.
+type replication struct {
+	done task.Event
+	err  error
+}
+
+// Replicate copies the latest version to all shards, and returns those that it has not reached when ctx ends. Replication to them
+// continues while this node runs.
+func (d *Database) Replicate(ctx context.Context) (behind []node.ShardID) {
+	var all []*replication
+	for shard := range node.ShardID(d.shards.Shards()) {
+		all = append(all, d.replicateTo(shard))
+	}
+	for shard, r := range all {
+		if r.done.Wait(ctx, d.rt) != nil || r.err != nil {
+			behind = append(behind, node.ShardID(shard))
+		}
+	}
+	return behind
+}
+
+// replicateTo starts a replication, or returns the one in progress.
+func (d *Database) replicateTo(shard node.ShardID) *replication {
+	d.mu.Lock()
+	r, inProgress := d.replications[shard]
+	if !inProgress {
+		r = &replication{}
+		d.replications[shard] = r
+	}
+	d.mu.Unlock()
+	if !inProgress {
+		d.rt.Go(func() {
+			r.err = d.runReplication(shard)
+			r.done.Set()
+		})
+	}
+	return r
+}
+
+// runReplication copies versions to a shard until it has the latest one. The comparison and the removal from d.replications are atomic, so
+// no caller joins a replication that ends with a version older than the caller's.
+func (d *Database) runReplication(shard node.ShardID) error {
+	for {
+		u := d.Latest()
+		err := d.copyTo(shard, u)
+		d.mu.Lock()
+		if err != nil || d.Latest().Version == u.Version {
+			delete(d.replications, shard)
+			d.mu.Unlock()
+			return err
+		}
+		d.mu.Unlock()
+	}
+}
+
+// copyTo ensures that a shard has u or a newer version. It reads first, which saves a log entry if the shard is up to date.
+func (d *Database) copyTo(shard node.ShardID, u queue.Users) error {
+	resp, err := d.shards.DoWithRetry(d.running, shard, &queue.GetUsersCommand{After: u.Version})
+	if err == nil && resp.(*queue.Users).Version < u.Version {
+		resp, err = d.shards.DoWithRetry(d.running, shard, &queue.PutUsersCommand{Users: u})
+	}
+	if err != nil {
+		return err
+	}
+	d.Update(*resp.(*queue.Users))
+	return nil
+}
