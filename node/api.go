@@ -52,8 +52,6 @@ type Observer interface {
 	// Applied is called for every command, in order, on every replica, with the format of its entry. An entry without commands, or whose
 	// commands were skipped because too much work was due, is reported as an anonymous tick at the time that it reached.
 	Applied(at Position, format Format, cmd wire.Request, result queue.Result)
-	// Wrote is called after each batch of applied entries, with the number of state writes that they made.
-	Wrote(shard ShardID, writes int)
 	// Restored is called when the replica's state was replaced by a snapshot at an index.
 	Restored(shard ShardID, index uint64)
 	// Committed is called for every entry before its commands are applied.

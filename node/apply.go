@@ -14,7 +14,6 @@ import (
 
 // apply applies committed entries and answers the calls whose commands are in them.
 func (r *Replica) apply(entries []*raftpb.Entry) {
-	writes := r.state.Writes()
 	for _, e := range entries {
 		if !r.saveIfFull() || !r.takeViews(e) {
 			return
@@ -28,9 +27,6 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 	}
 	if r.machine.Flush(); !r.machineOK() {
 		return
-	}
-	if r.env.Observer != nil {
-		r.env.Observer.Wrote(r.cfg.Shard, r.state.Writes()-writes)
 	}
 	if !r.lead.ready && r.lead.leading && r.applied.Term == r.lead.term {
 		r.becomeReady()

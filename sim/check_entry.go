@@ -1,9 +1,13 @@
 package sim
 
 import (
+	"bytes"
+
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/disk"
 	"sqsd/node/queue"
+	shardstore "sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -21,7 +25,7 @@ const (
 	taskLooks = 2000
 )
 
-// round is what a replica applies together: one entry or several.
+// round is the entries that a replica applies between two writes to its state store.
 type round struct {
 	last     uint64 // index of the latest entry
 	entries  int
@@ -99,10 +103,40 @@ func changed(cmd wire.Request, result queue.Result) int {
 	return 1
 }
 
-// checkRound checks the round of a shard that ends with so many writes.
-func (w *World) checkRound(shard, writes int) {
-	r := w.round
-	w.round = round{}
+// meteredState is a replica's state store. It ends a round whenever the replica saves its state, and counts the writes itself.
+type meteredState struct {
+	*store
+	round *round
+	// generation is the key prefix of the state that the replica reads. A snapshot that it receives is written under another prefix.
+	generation []byte
+}
+
+// meter returns the state store to give to the observer's replica.
+func (o *replicaObserver) meter(s *store) disk.Store { return &meteredState{store: s, round: &o.round} }
+
+var generationPrefixLen = len(shardstore.GenerationPrefix(0, 0))
+
+// Get implements disk.Reader.
+func (s *meteredState) Get(key []byte) ([]byte, error) {
+	s.generation = append(s.generation[:0], key[:generationPrefixLen]...)
+	return s.store.Get(key)
+}
+
+// Apply implements disk.Store.
+func (s *meteredState) Apply(b *disk.Batch) error {
+	saves := false
+	b.Each(func(kind disk.OpKind, key, _ []byte) {
+		saves = saves || kind == disk.OpSet && bytes.HasPrefix(key, s.generation)
+	})
+	if saves {
+		s.process.world.checkRound(s.shard, *s.round, b.Len())
+		*s.round = round{}
+	}
+	return s.store.Apply(b)
+}
+
+// checkRound checks a round that ends with the given number of writes.
+func (w *World) checkRound(shard int, r round, writes int) {
 	if r.entries == 0 || r.old {
 		return
 	}

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/disk"
 	"sqsd/node/queue"
+	shardstore "sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -29,15 +31,23 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 		plan := quietPlan(1, 1)
 		plan.cluster.limits.DueBatch = due
 		w, p := bootless(plan)
-		s := &store{volume: p.state, process: p, boot: 1}
 		o := &replicaObserver{world: w, process: p}
+		s := o.meter(&store{volume: p.state, process: p, boot: 1})
+		write := func(generation uint64, n int) {
+			var b disk.Batch
+			for i := range n {
+				b.Set(append(shardstore.GenerationPrefix(0, generation), key(i)...), nil)
+			}
+			_ = s.Apply(&b)
+		}
 		broken := breaks(func() {
 			o.Committed(0, 5, 1)
 			for i := range c.reads {
-				_, _ = s.Get(key(i))
+				_, _ = s.Get(append(shardstore.GenerationPrefix(0, 0), key(i)...))
 			}
 			o.Applied(place(5, 0, 1), c.format, c.command, queue.Result{Response: wire.Empty{}})
-			o.Wrote(0, c.writes)
+			write(1, 500) // a chunk of a snapshot is not the work of an entry
+			write(0, c.writes)
 		})
 		if (broken == nil) != c.fine {
 			t.Errorf("%s: %v", c.name, broken)

@@ -60,6 +60,7 @@ func newObserver(w *World) *observer {
 type replicaObserver struct {
 	world    *World
 	process  *process
+	round    round
 	started  bool
 	next     int  // the next command, as an index of the canonical log
 	diverged bool // it has other ticks than the first replica, so that positions do not compare
@@ -68,7 +69,7 @@ type replicaObserver struct {
 // Applied implements node.Observer.
 func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire.Request, result queue.Result) {
 	w := o.world
-	w.round.applied(cmd, result, format, w.work)
+	o.round.applied(cmd, result, format, w.work)
 	w.splits.noteCommand(cmd, result)
 	commit := model.Commit{
 		At: modelPosition(at), Format: byte(format), Request: command(cmd), Response: response(result.Response), Err: result.Err,
@@ -115,7 +116,7 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 // Committed implements node.Observer: an index has one entry for ever.
 func (o *replicaObserver) Committed(shard node.ShardID, index, term uint64) {
 	w := o.world
-	w.round.begin(index, w.work)
+	o.round.begin(index, w.work)
 	log := &w.observer.entries[shard]
 	for uint64(len(*log)) <= index {
 		*log = append(*log, 0)
@@ -127,11 +128,6 @@ func (o *replicaObserver) Committed(shard node.ShardID, index, term uint64) {
 	(*log)[index] = term
 }
 
-// Wrote implements node.Observer.
-func (o *replicaObserver) Wrote(shard node.ShardID, writes int) {
-	o.world.checkRound(int(shard), writes)
-}
-
 // Restored implements node.Observer.
 func (o *replicaObserver) Restored(shard node.ShardID, index uint64) {
 	o.world.trace.hash(kindRestore, uint64(o.process.id), index)
@@ -139,7 +135,7 @@ func (o *replicaObserver) Restored(shard node.ShardID, index uint64) {
 	o.process.restored[shard] = true
 	o.world.observer.restored[shard] = o.world.now
 	o.world.record(Event{Kind: EventRestore, Node: o.process.id, Shard: shard, Number: index})
-	o.started, o.diverged = true, false
+	o.started, o.diverged, o.round = true, false, round{}
 	o.next, _ = slices.BinarySearchFunc(o.world.observer.shards[shard], index+1, func(c model.Commit, index uint64) int {
 		return cmp.Compare(c.At.Index, index)
 	})

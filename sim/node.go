@@ -131,16 +131,17 @@ func (p *process) start() {
 	for g := range p.members {
 		m := &p.members[g]
 		m.clock = &nodeClock{hardware: &p.hardware, boot: p.hardware.read(), process: p, shard: g}
+		observer := &replicaObserver{world: w, process: p}
 		env := node.Env{
 			Clock:   m.clock,
 			Network: sender{p},
 			Disk: disk.Disk{
 				Log:   &store{volume: p.log, process: p, boot: p.boot, shard: g},
-				State: &store{volume: p.state, process: p, boot: p.boot, shard: g},
+				State: observer.meter(&store{volume: p.state, process: p, boot: p.boot, shard: g}),
 			},
 			Random: random,
 			Host:   host{p, p.boot}, Clocks: clocks,
-			Observer: &replicaObserver{world: w, process: p},
+			Observer: observer,
 		}
 		config := w.plan.config(p.id, node.ShardID(g), p.identity.Incarnation().Number)
 		config.Format, config.OnUsers, config.Authorize, config.Throttle = p.format, p.learnUsers, p.checkKey, snapshotDelay

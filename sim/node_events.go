@@ -113,7 +113,6 @@ func (p *process) advanceSoon(shard int) {
 // work lets a replica work. Its next work cannot begin before the time that this takes is over.
 func (p *process) work(m *member, do func()) {
 	before := p.world.work
-	p.world.round = round{}
 	do()
 	work := p.world.work.since(before)
 	takes := work.takes() * time.Duration(1+p.world.plan.disk.busy)

@@ -76,7 +76,6 @@ type World struct {
 	readings       []model.Reading  // what operators saw
 	archives       []model.Backup   // of complete backups, and of intact states that were rebuilt
 	repairs        []model.Repair
-	round          round         // of the replica that is working now
 	otherResult    *model.Commit // what the second replica made of a command, if it differs
 }
 

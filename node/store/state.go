@@ -27,7 +27,6 @@ type State struct {
 	written btree.Map[string, int] // by full key: where in the batch its latest write is, or removed
 	ranges  []keyRange             // that the batch removes
 	key     []byte                 // scratch
-	writes  int                    // so far, for observers
 }
 
 // Backend is the part of disk.Store that a [State] needs.
@@ -67,9 +66,6 @@ func (readOnly) Apply(*disk.Batch) error { return errReadOnly }
 // Generation returns the generation that s reads and writes.
 func (s *State) Generation() uint64 { return s.generation }
 
-// Writes returns the number of writes so far, committed or not.
-func (s *State) Writes() int { return s.writes }
-
 // Dirty reports whether there are writes to commit.
 func (s *State) Dirty() bool { return s.batch.Size() > 0 }
 
@@ -91,7 +87,6 @@ func (s *State) Set(key, value []byte) {
 
 // replace notes the latest write of a key. If the batch has set the key before, it takes that back and says so.
 func (s *State) replace(key []byte, at int) bool {
-	s.writes++
 	before, ok := s.written.Set(string(key), at)
 	if ok = ok && before != removed; ok {
 		s.batch.Drop(before)
@@ -126,7 +121,6 @@ func (s *State) DeleteRange(lo, hi []byte) {
 	for _, key := range covered {
 		s.written.Set(key, removed)
 	}
-	s.writes++
 	s.ranges = append(s.ranges, r)
 	s.batch.DeleteRange(r.lo, r.hi)
 }
