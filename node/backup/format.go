@@ -42,7 +42,7 @@ type Summary struct {
 	SHA256   string `json:"sha256"`
 }
 
-// line is one line of an archive; one member is set. Part is for nodes that make an archive together.
+// line is one record of a backup; exactly one field is set. Part occurs only between nodes.
 type line struct {
 	Archive *Header              `json:"archive,omitempty"`
 	Queue   *queue.BackupQueue   `json:"queue,omitempty"`

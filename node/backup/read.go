@@ -15,7 +15,7 @@ import (
 	"sqsd/wire"
 )
 
-// maxLine bounds a line. A message has a MiB at most, and attributes; text may take twice as much in JSON.
+// maxLine bounds a line. A message has at most 1 MiB, and JSON escaping expands it.
 const maxLine = 8 << 20
 
 // errIncomplete means that a backup is truncated.
@@ -45,7 +45,7 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 		if err == nil {
 			err = json.Unmarshal(raw, &l, json.RejectUnknownMembers(true))
 		}
-		if err != nil && len(raw) > 0 && !bytes.HasSuffix(raw, []byte("\n")) { // the archive ends within this line
+		if err != nil && len(raw) > 0 && !bytes.HasSuffix(raw, []byte("\n")) { // the backup is truncated within this line
 			return counted, errIncomplete
 		}
 		kind := l.kind()
@@ -71,7 +71,7 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 	}
 }
 
-// readLine returns the next line that is not empty, as it was written: an editor may have changed its end. The last one may have none.
+// readLine returns the next non-empty line with its original line end, which an editor may have changed. The last line may have none.
 func readLine(r *bufio.Reader) (raw []byte, err error) {
 	for {
 		part, err := r.ReadSlice('\n')
@@ -96,7 +96,7 @@ func readLine(r *bufio.Reader) (raw []byte, err error) {
 	}
 }
 
-// The kinds of lines, in the order in which they come.
+// The record types, in their order in a backup.
 const (
 	isHeader = iota + 1
 	isQueue
@@ -154,7 +154,7 @@ func check(a *queue.BackupMessage) error {
 	return nil
 }
 
-// sent is a message as its client has sent it.
+// sent returns the request that sent a message.
 func sent(a *queue.BackupMessage) *wire.SendMessageRequest {
 	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: a.Queue, Name: a.Queue}}
 	send.MessageBody, send.MessageAttributes, send.MessageSystemAttributes = a.Body, a.Attributes, a.System

@@ -10,19 +10,19 @@ import (
 	"sqsd/node/queue"
 )
 
-// A node that makes an archive gets the lines of other nodes' shards ready to be written. They come in three sections: queues, messages in
-// them, and messages on their way. Before the second one it says what the other node must know of all other shards.
+// The node that writes a backup receives encoded records for remote shards, in three sections: queues, stored messages, and messages in
+// transfer between shards. Before the second section, it sends the remote node a summary of all other shards.
 
-// section is the line behind a section.
+// section is the record that ends a section.
 type section struct {
-	Arrivals []queue.ShardSummary `json:"arrivals,omitempty"` // of queues
+	Arrivals []queue.ShardSummary `json:"arrivals,omitempty"` // in the first section only
 	Lines    int                  `json:"lines"`
 }
 
-// sectionBegins is how the line begins. No line of an archive does.
-const sectionBegins = `{"part":`
+// sectionPrefix is the prefix of that record. No backup record has it.
+const sectionPrefix = `{"part":`
 
-// remote is a part whose shards are at another node.
+// remote is a part whose shards are on another node.
 type remote struct {
 	in  *bufio.Reader
 	out io.WriteCloser
@@ -47,25 +47,25 @@ func (p *remote) messages(w *writer, elsewhere []queue.ShardSummary) {
 	w.end.Messages += p.copy(w).Lines
 }
 
-func (p *remote) moving(w *writer) { w.end.Messages += p.copy(w).Lines }
+func (p *remote) inTransfer(w *writer) { w.end.Messages += p.copy(w).Lines }
 
 // copy copies a section.
 func (p *remote) copy(w *writer) section {
 	for w.err == nil {
-		begins, err := p.in.Peek(len(sectionBegins))
-		if string(begins) == sectionBegins {
+		begins, err := p.in.Peek(len(sectionPrefix))
+		if string(begins) == sectionPrefix {
 			text, err := p.in.ReadBytes('\n')
 			l := line{Part: &section{}}
 			if err == nil {
 				err = json.Unmarshal(text, &l)
 			}
-			w.fail(brokenOff(err))
+			w.fail(noEOF(err))
 			return *l.Part
 		}
 		if err == nil {
 			err = copyLine(&w.out, p.in)
 		}
-		w.fail(brokenOff(err))
+		w.fail(noEOF(err))
 	}
 	return section{}
 }
@@ -83,8 +83,8 @@ func copyLine(out io.Writer, in *bufio.Reader) error {
 	}
 }
 
-// brokenOff is the error of a reader that should have had more.
-func brokenOff(err error) error {
+// noEOF turns a premature EOF into io.ErrUnexpectedEOF.
+func noEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}
@@ -111,7 +111,7 @@ func Send(out io.Writer, in io.Reader, all []*queue.Machine) error {
 	p.messages(w, elsewhere)
 	end(section{Lines: w.end.Messages})
 	before := w.end.Messages
-	p.moving(w)
+	p.inTransfer(w)
 	end(section{Lines: w.end.Messages - before})
 	return w.err
 }

@@ -43,7 +43,7 @@ func (c Selection) has(queueName string) bool {
 // Restored is the result of a restore.
 type Restored struct {
 	Queues   int `json:"queues"`
-	Messages int `json:"messages"` // that are new
+	Messages int `json:"messages"` // newly imported
 	// Skipped counts messages that an earlier import of the same backup and selection restored.
 	Skipped int `json:"skipped,omitzero"`
 	// Orphaned counts messages whose queue was deleted during the restore.
@@ -57,10 +57,10 @@ type Restored struct {
 //
 // Messages arrive as cross-shard transfers, numbered without gaps, so a shard skips the ones it already has. The source shard ID is derived
 // from the backup's ID and the selection, and lies outside the range of real shards.
-func Restore(ctx context.Context, c Cluster, choice Selection, in io.Reader) (Restored, error) {
+func Restore(ctx context.Context, c Cluster, selection Selection, in io.Reader) (Restored, error) {
 	ctx, cancel := c.Runtime.WithCancel(ctx)
 	defer cancel(nil)
-	r := &restoring{Cluster: c, Selection: choice, ctx: ctx, abort: cancel}
+	r := &restorer{Cluster: c, Selection: selection, ctx: ctx, abort: cancel}
 	visitor := Visitor{
 		Header: func(h Header) error { r.begin(h); return nil },
 		Queue:  r.define,
@@ -90,7 +90,7 @@ func Restore(ctx context.Context, c Cluster, choice Selection, in io.Reader) (Re
 	return Restored{r.queues, int(r.messages.Load()), int(r.skipped.Load()), int(r.orphaned.Load()), r.unlinked}, err
 }
 
-type restoring struct {
+type restorer struct {
 	Cluster
 	Selection
 	ctx     context.Context
@@ -113,7 +113,7 @@ type batch struct {
 	had     uint64 // the shard had the messages below this number before the restore
 }
 
-func (r *restoring) begin(h Header) {
+func (r *restorer) begin(h Header) {
 	id := fnv.New32a()
 	fmt.Fprintf(id, "%s %s %q", h.ID, r.Again, slices.Compact(slices.Sorted(slices.Values(r.Queues))))
 	r.session = id.Sum32() | 1<<31
@@ -130,8 +130,8 @@ func (r *restoring) begin(h Header) {
 	}
 }
 
-// define makes a queue, or gives one that exists the attributes and tags of the archive.
-func (r *restoring) define(q *queue.BackupQueue) error {
+// define creates a queue, or gives an existing one the backup's attributes and tags.
+func (r *restorer) define(q *queue.BackupQueue) error {
 	if !r.has(q.Name) {
 		return nil
 	}
@@ -158,13 +158,13 @@ func (r *restoring) define(q *queue.BackupQueue) error {
 	return err
 }
 
-// link sets the policies that name other queues. One that does not fit is left out: the dead-letter queue may have been deleted before the
-// backup, or not be one of those that are chosen.
-func (r *restoring) link() error {
+// link sets the policies that name other queues. It skips invalid ones: the dead-letter queue may have been deleted before the backup, or
+// may not be selected.
+func (r *restorer) link() error {
 	for _, q := range r.links {
 		ref := wire.QueueRef{QueueURL: q.Name, Name: q.Name}
 		err := r.ask(q.Name, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: q.Attributes})
-		if refused, ok := errors.AsType[*wire.Error](err); ok && refused.Code == wire.InvalidParameterValue {
+		if rejected, ok := errors.AsType[*wire.Error](err); ok && rejected.Code == wire.InvalidParameterValue {
 			r.unlinked = append(r.unlinked, err.Error())
 		} else if err != nil {
 			return err
@@ -174,10 +174,10 @@ func (r *restoring) link() error {
 	return nil
 }
 
-// errExists says that a queue exists with other attributes.
+// errExists means that a queue exists with different attributes.
 var errExists = errors.New("the queue exists with different attributes")
 
-func (r *restoring) ask(queueName string, req wire.Request) error {
+func (r *restorer) ask(queueName string, req wire.Request) error {
 	err := wire.ValidateStored(req)
 	if err == nil {
 		_, err = r.Do(r.ctx, req)
@@ -191,7 +191,7 @@ func (r *restoring) ask(queueName string, req wire.Request) error {
 	return fmt.Errorf("queue %s: %w", queueName, err)
 }
 
-func (r *restoring) send(a *queue.BackupMessage) error {
+func (r *restorer) send(a *queue.BackupMessage) error {
 	if a.Sealed == nil {
 		o := &r.Encrypt(sent(a)).(*wire.SendMessageRequest).NewMessage
 		a.Body, a.Attributes, a.DeduplicationID = o.MessageBody, o.MessageAttributes, o.MessageDeduplicationID
@@ -202,22 +202,22 @@ func (r *restoring) send(a *queue.BackupMessage) error {
 	}
 	b := r.batches[node.ShardOf(a.Queue, r.Shards)]
 	b.next.Transfers, b.bytes = append(b.next.Transfers, move), b.bytes+move.Size()
-	if len(b.next.Transfers) == maxMoves || b.bytes >= maxBytes {
+	if len(b.next.Transfers) == maxTransfers || b.bytes >= maxBytes {
 		r.flush(b)
 	}
 	return context.Cause(r.ctx)
 }
 
 const (
-	// maxMoves and maxBytes bound what is sent at once; a single larger message goes alone.
-	maxMoves = 100
-	maxBytes = 256 << 10
+	// maxTransfers and maxBytes bound a batch. A larger message is sent alone.
+	maxTransfers = 100
+	maxBytes     = 256 << 10
 	// cutoverPause is the delay before messages are sent again whose queue is changing its shard.
 	cutoverPause = 10 * time.Millisecond
 )
 
 // flush sends a batch once the previous one has arrived. Each message has its own number, so batch boundaries do not matter.
-func (r *restoring) flush(b *batch) {
+func (r *restorer) flush(b *batch) {
 	cmd := b.next
 	if len(cmd.Transfers) == 0 {
 		return
@@ -232,7 +232,7 @@ func (r *restoring) flush(b *batch) {
 }
 
 // accept submits messages until their shard has accepted or rejected all of them. If it fails, it aborts the restore and returns nil.
-func (r *restoring) accept(cmd *queue.AcceptCommand) *queue.AcceptResponse {
+func (r *restorer) accept(cmd *queue.AcceptCommand) *queue.AcceptResponse {
 	for err := context.Cause(r.ctx); err == nil; err = task.Sleep(r.ctx, r.Runtime, cutoverPause) {
 		resp, failed := r.DoWithRetry(r.ctx, node.ShardID(cmd.To), cmd)
 		if failed != nil {
@@ -246,8 +246,9 @@ func (r *restoring) accept(cmd *queue.AcceptCommand) *queue.AcceptResponse {
 	return nil
 }
 
-// count adds up what became of messages. Those with numbers below had came earlier, and the shard may have forgotten what became of them.
-func (r *restoring) count(cmd *queue.AcceptCommand, got *queue.AcceptResponse, had uint64) {
+// count tallies the outcomes of a batch. Messages numbered below had were imported earlier, and the shard may have forgotten their
+// outcomes.
+func (r *restorer) count(cmd *queue.AcceptCommand, got *queue.AcceptResponse, had uint64) {
 	for i := range cmd.Transfers {
 		switch at := cmd.First + uint64(i); {
 		case at >= got.First && got.Outcomes[at-got.First] == queue.Rejected:

@@ -13,7 +13,7 @@ import (
 	"sqsd/node/queue"
 )
 
-// writer writes the lines of an archive. After an error it does nothing more.
+// writer writes the records of a backup. It stops at the first error.
 type writer struct {
 	out bufio.Writer
 	sum hash.Hash
@@ -47,8 +47,8 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 			}
 			p.messages(w, elsewhere)
 		}
-		for _, p := range parts { // behind all that their new queues have
-			p.moving(w)
+		for _, p := range parts { // after all stored messages of their target queues
+			p.inTransfer(w)
 		}
 	}
 	for _, l := range o.Lost {
@@ -89,14 +89,14 @@ func (w *writer) fail(err error) {
 
 // Part is the content of some shards at a barrier. Its methods are called once each, in this order.
 type Part interface {
-	// queues writes them, and returns what the other parts need to know.
+	// queues writes the queues, and returns the summaries that the other parts need.
 	queues(*writer) []queue.ShardSummary
-	// messages writes those in queues, and moving those that were on their way.
+	// messages writes the stored messages, and inTransfer writes those in transfer between shards.
 	messages(w *writer, elsewhere []queue.ShardSummary)
-	moving(*writer)
+	inTransfer(*writer)
 }
 
-// local is a part whose shards are here.
+// local is a part whose shards are on this node.
 type local struct {
 	all     []*queue.Machine
 	names   [][]string
@@ -136,7 +136,7 @@ func (p *local) messages(w *writer, elsewhere []queue.ShardSummary) {
 	}
 }
 
-func (p *local) moving(w *writer) {
+func (p *local) inTransfer(w *writer) {
 	p.archive.InTransfer(func(a *queue.BackupMessage) { w.message(a) })
 	for _, m := range p.all {
 		w.fail(m.Err())

@@ -51,7 +51,7 @@ func (s *Gatherer) AtBarrier(ctx context.Context, f func(barrier uint64, parts [
 }
 
 func (s *Gatherer) tryBarrier(ctx context.Context, f func(barrier uint64, parts []backup.Part) error) error {
-	all, err := totals.ask(ctx, s, asked{}, anyone)
+	all, err := totals.ask(ctx, s, arguments{}, anyMember)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, f func(barrier uint64, parts 
 	here := s.host.ViewAt(number, at[s.self])
 	defer here.Close()
 	delete(at, s.self)
-	var others []*otherPart
+	var others []*remotePart
 	for _, id := range slices.Sorted(maps.Keys(at)) {
 		p, err := s.viewAt(ctx, id, number, at[id])
 		if err != nil {
@@ -94,7 +94,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, f func(barrier uint64, parts 
 		if err := p.await(); err != nil {
 			return causeOf(ctx, err)
 		}
-		parts = append(parts, backup.Remote(p, p.tell))
+		parts = append(parts, backup.Remote(p, p.out))
 	}
 	reached(nil)
 	err = f(number, parts)
@@ -102,7 +102,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, f func(barrier uint64, parts 
 	return err
 }
 
-// causeOf is why a context has ended, or the error if it has not.
+// causeOf returns the cause if ctx has ended, and otherwise err.
 func causeOf(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
@@ -110,34 +110,34 @@ func causeOf(ctx context.Context, err error) error {
 	return err
 }
 
-// otherPart is the stream of another node's shards at a barrier.
-type otherPart struct {
+// remotePart is the stream of another node's shards at a barrier.
+type remotePart struct {
 	node node.NodeID
 	in   *bufio.Reader
 	body io.Closer
-	tell io.WriteCloser
+	out  io.WriteCloser
 }
 
 // viewAt requests the state of some shards at a barrier from another node. When it returns, that node is waiting for the barrier.
-func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID) (*otherPart, error) {
+func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID) (*remotePart, error) {
 	query := url.Values{"number": {strconv.FormatUint(number, 10)}}
 	for _, shard := range shards {
 		query.Add("shard", strconv.Itoa(int(shard)))
 	}
-	body, tell, err := s.network.Stream(ctx, id, barrierPath+"?"+query.Encode())
+	body, out, err := s.network.Stream(ctx, id, barrierPath+"?"+query.Encode())
 	if err != nil {
 		return nil, fmt.Errorf("node %d: %w", id, causeOf(ctx, err))
 	}
-	return &otherPart{id, bufio.NewReader(body), body, tell}, nil
+	return &remotePart{id, bufio.NewReader(body), body, out}, nil
 }
 
-func (p *otherPart) close() {
-	p.tell.Close()
+func (p *remotePart) close() {
+	p.out.Close()
 	p.body.Close()
 }
 
-// Read names the node if it fails.
-func (p *otherPart) Read(b []byte) (int, error) {
+// Read adds the node's ID to errors.
+func (p *remotePart) Read(b []byte) (int, error) {
 	n, err := p.in.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = fmt.Errorf("node %d: %w", p.node, err)
@@ -145,11 +145,11 @@ func (p *otherPart) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// await waits until the node has the states.
-func (p *otherPart) await() error {
-	said, err := p.in.ReadString('\n')
-	if said = strings.TrimSpace(said); err == nil && said != barrierReached {
-		err = errors.New(said)
+// await waits until the node's shards have reached the barrier.
+func (p *remotePart) await() error {
+	line, err := p.in.ReadString('\n')
+	if line = strings.TrimSpace(line); err == nil && line != barrierReached {
+		err = errors.New(line)
 	}
 	if err != nil {
 		return fmt.Errorf("node %d: %w", p.node, err)
@@ -190,7 +190,7 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 	return backup.Send(flushed{w}, body, all)
 }
 
-// flushed sends what is written at once.
+// flushed flushes after every write.
 type flushed struct{ Response }
 
 func (f flushed) Write(b []byte) (int, error) {

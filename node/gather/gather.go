@@ -92,48 +92,48 @@ func (m *PartialError) Error() string {
 	return fmt.Sprintf("no response for shards %v (%s)", m.Shards, strings.Join(why, "; "))
 }
 
-// answer is what a node says of one shard.
-type answer[T any] struct {
+// shardResult is a node's result for one shard.
+type shardResult[T any] struct {
 	Shard node.ShardID
 	Is    T
 	from  node.NodeID
 }
 
-// query is a query about shards. Nodes of different versions query each other with gob, so the path and the field names of T, answer and
-// asked must never change. Fields may be added.
+// query is a query about shards. Nodes of different versions query each other with gob, so the path and the field names of T, shardResult and
+// arguments must never change. Fields may be added.
 type query[T any] struct {
 	path string
-	// of finds the answers for some shards with a replica here, in the same order.
-	of func(h *host.Host, shards []node.ShardID, a *asked) ([]T, error)
+	// of computes the results for some local replicas, in the order of shards.
+	of func(h *host.Host, shards []node.ShardID, a *arguments) ([]T, error)
 }
 
-// asked is what a node is asked by another one.
-type asked struct {
+// arguments holds the arguments of a query.
+type arguments struct {
 	Shards  []node.ShardID
-	Leading bool // only those that it leads
-	// What follows is for the questions about queues: at most so many, or those with some names, and whether the age of messages matters.
+	Leading bool // respond only for shards that the node leads
+	// The remaining fields apply to queries about queues: a limit, a filter by name, and whether to find the oldest messages.
 	Most  int
 	Names []string
 	Aged  bool
 }
 
-// queryTimeout is how long a node has to answer.
+// queryTimeout is how long a node has to respond.
 const queryTimeout = 3 * time.Second
 
-// source says whose answers are good.
+// source selects the replicas that may respond.
 type source struct {
-	here func(node.Status) bool // of shards to which the replica here is this, nobody else is asked
-	// prompt is how long only leaders are waited for, before any member is as good. A node that hangs may lead some shards.
-	prompt time.Duration
+	here func(node.Status) bool // whether the local replica suffices
+	// leaderWait is how long to wait for leaders before asking any member. A hung node may still lead some shards.
+	leaderWait time.Duration
 }
 
 var (
-	anyone  = source{host.IsActiveVoter, 300 * time.Millisecond}
-	leaders = source{host.IsLeader, time.Second}
+	anyMember = source{host.IsActiveVoter, 300 * time.Millisecond}
+	leaders   = source{host.IsLeader, time.Second}
 )
 
-// ask returns the answers in order of the shards, and an error if some are missing.
-func (q query[T]) ask(ctx context.Context, s *Gatherer, a asked, from source) ([]answer[T], error) {
+// ask returns the results in shard order, and a [PartialError] if some are missing.
+func (q query[T]) ask(ctx context.Context, s *Gatherer, a arguments, from source) ([]shardResult[T], error) {
 	shards := s.host.ShardIDs()
 	a.Shards = shards
 	all, err := q.here(s, &a, from.here)
@@ -142,12 +142,12 @@ func (q query[T]) ask(ctx context.Context, s *Gatherer, a asked, from source) ([
 	}
 	ctx, cancel := s.rt.WithTimeout(ctx, queryTimeout, nil)
 	defer cancel()
-	prompt, cancelPrompt := s.rt.WithTimeout(context.Background(), from.prompt, nil)
-	defer cancelPrompt()
+	leaderWait, cancelWait := s.rt.WithTimeout(context.Background(), from.leaderWait, nil)
+	defer cancelWait()
 	replies := task.NewMailbox[reply[T]](s.rt)
 	missing, waiting, late := &PartialError{Why: map[node.NodeID]error{}}, 0, false
 	for next := []bool{true, false}; ; { // leaders first, then any members
-		missing.Shards = left(shards, all)
+		missing.Shards = missingFrom(shards, all)
 		switch {
 		case len(missing.Shards) == 0:
 			return all, nil
@@ -158,15 +158,15 @@ func (q query[T]) ask(ctx context.Context, s *Gatherer, a asked, from source) ([
 		case waiting == 0:
 			return all, missing
 		}
-		r, err := replies.Take(prompt)
+		r, err := replies.Take(leaderWait)
 		if err != nil {
-			prompt, late = context.Background(), true // every query ends with ctx at the latest
+			leaderWait, late = context.Background(), true // every query ends with ctx at the latest
 			continue
 		}
 		if waiting--; r.err != nil {
 			missing.Why[r.from] = r.err
 		}
-		for _, a := range r.answers {
+		for _, a := range r.results {
 			if i, found := find(all, a.Shard); !found {
 				a.from = r.from
 				all = slices.Insert(all, i, a)
@@ -175,19 +175,19 @@ func (q query[T]) ask(ctx context.Context, s *Gatherer, a asked, from source) ([
 	}
 }
 
-// reply is what a node has answered.
+// reply is one node's response.
 type reply[T any] struct {
 	from    node.NodeID
-	answers []answer[T]
+	results []shardResult[T]
 	err     error
 }
 
-func find[T any](all []answer[T], shard node.ShardID) (int, bool) {
-	return slices.BinarySearchFunc(all, shard, func(a answer[T], shard node.ShardID) int { return int(a.Shard) - int(shard) })
+func find[T any](all []shardResult[T], shard node.ShardID) (int, bool) {
+	return slices.BinarySearchFunc(all, shard, func(a shardResult[T], shard node.ShardID) int { return int(a.Shard) - int(shard) })
 }
 
-// left are the shards that have no answer.
-func left[T any](shards []node.ShardID, all []answer[T]) (missing []node.ShardID) {
+// missingFrom returns the shards without a result.
+func missingFrom[T any](shards []node.ShardID, all []shardResult[T]) (missing []node.ShardID) {
 	for _, shard := range shards {
 		if _, found := find(all, shard); !found {
 			missing = append(missing, shard)
@@ -196,8 +196,8 @@ func left[T any](shards []node.ShardID, all []answer[T]) (missing []node.ShardID
 	return missing
 }
 
-// here answers for those shards to which a replica here is something.
-func (q query[T]) here(s *Gatherer, a *asked, role func(node.Status) bool) (all []answer[T], err error) {
+// here returns the results for the requested shards whose local replica has a role.
+func (q query[T]) here(s *Gatherer, a *arguments, role func(node.Status) bool) (all []shardResult[T], err error) {
 	shards, err := s.host.ShardsWhere(role)
 	if err != nil {
 		return nil, err
@@ -205,14 +205,14 @@ func (q query[T]) here(s *Gatherer, a *asked, role func(node.Status) bool) (all 
 	shards = slices.DeleteFunc(shards, func(shard node.ShardID) bool { return !slices.Contains(a.Shards, shard) })
 	found, err := q.of(s.host, shards, a)
 	for i, is := range found {
-		all = append(all, answer[T]{shards[i], is, s.self})
+		all = append(all, shardResult[T]{shards[i], is, s.self})
 	}
 	return all, err
 }
 
-// others asks all other nodes, and says how many replies will come. It notes why some cannot be asked. When members are asked, so is this
-// node: it may have a shard whose leader it does not hear.
-func (q query[T]) others(ctx context.Context, s *Gatherer, a asked, why map[node.NodeID]error, tell func(reply[T])) (asked int) {
+// others queries all reachable nodes, and returns the number of replies to expect. It records in why which nodes are unreachable. A query
+// to members includes this node, whose replica may have lost its leader.
+func (q query[T]) others(ctx context.Context, s *Gatherer, a arguments, why map[node.NodeID]error, deliver func(reply[T])) (sent int) {
 	for _, id := range s.network.Known().IDs() {
 		switch {
 		case id == s.self && a.Leading:
@@ -221,24 +221,24 @@ func (q query[T]) others(ctx context.Context, s *Gatherer, a asked, why map[node
 			why[id] = cmp.Or(s.network.Failure(id), errUnreachable)
 			continue
 		}
-		asked++
+		sent++
 		s.rt.Go(func() {
 			r := reply[T]{from: id}
 			if id == s.self {
-				r.answers, r.err = q.here(s, &a, host.IsMember)
+				r.results, r.err = q.here(s, &a, host.IsMember)
 			} else {
-				r.answers, r.err = q.at(ctx, s, id, &a)
+				r.results, r.err = q.at(ctx, s, id, &a)
 			}
-			tell(r)
+			deliver(r)
 		})
 	}
-	return asked
+	return sent
 }
 
 var errUnreachable = errors.New("unreachable")
 
-// at asks one node.
-func (q query[T]) at(ctx context.Context, s *Gatherer, id node.NodeID, a *asked) (answers []answer[T], err error) {
+// at queries one node.
+func (q query[T]) at(ctx context.Context, s *Gatherer, id node.NodeID, a *arguments) (results []shardResult[T], err error) {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(a); err != nil {
 		return nil, err
@@ -248,13 +248,13 @@ func (q query[T]) at(ctx context.Context, s *Gatherer, id node.NodeID, a *asked)
 		return nil, err
 	}
 	defer body.Close()
-	err = gob.NewDecoder(body).Decode(&answers)
-	return answers, err
+	err = gob.NewDecoder(body).Decode(&results)
+	return results, err
 }
 
 // serve responds to another node's query.
 func (q query[T]) serve(s *Gatherer, body io.Reader, w Response) error {
-	a := &asked{}
+	a := &arguments{}
 	if err := gob.NewDecoder(body).Decode(a); err != nil {
 		return err
 	}
@@ -262,9 +262,9 @@ func (q query[T]) serve(s *Gatherer, body io.Reader, w Response) error {
 	if a.Leading {
 		role = host.IsLeader
 	}
-	answers, err := q.here(s, a, role)
+	results, err := q.here(s, a, role)
 	if err != nil {
 		return err
 	}
-	return gob.NewEncoder(w).Encode(answers)
+	return gob.NewEncoder(w).Encode(results)
 }

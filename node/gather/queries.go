@@ -12,29 +12,29 @@ import (
 type tasks = []wire.MoveTaskResult
 
 var (
-	totals = query[host.Total]{"/totals", func(h *host.Host, shards []node.ShardID, _ *asked) ([]host.Total, error) {
+	totals = query[host.Total]{"/totals", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]host.Total, error) {
 		return h.Totals(shards)
 	}}
-	queues = query[[]node.QueueStatus]{"/queues", func(h *host.Host, shards []node.ShardID, a *asked) ([][]node.QueueStatus, error) {
+	queues = query[[]node.QueueStatus]{"/queues", func(h *host.Host, shards []node.ShardID, a *arguments) ([][]node.QueueStatus, error) {
 		return h.Queues(shards, a.Most, a.Aged)
 	}}
-	oldest = query[map[string]wire.Time]{"/oldest", func(h *host.Host, shards []node.ShardID, a *asked) ([]map[string]wire.Time, error) {
+	oldest = query[map[string]wire.Time]{"/oldest", func(h *host.Host, shards []node.ShardID, a *arguments) ([]map[string]wire.Time, error) {
 		return h.Oldest(shards, a.Names)
 	}}
-	moveTasks = query[tasks]{"/tasks", func(h *host.Host, shards []node.ShardID, _ *asked) ([]tasks, error) { return h.MoveTasks(shards) }}
+	moveTasks = query[tasks]{"/tasks", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]tasks, error) { return h.MoveTasks(shards) }}
 )
 
-// anyoneWhoKnowsMoves prefers the leader of a shard that has learners, because only the leader knows their progress.
-var anyoneWhoKnowsMoves = source{
+// leadersOfMoves prefers the leader of a shard that has learners, because only the leader knows their progress.
+var leadersOfMoves = source{
 	func(s node.Status) bool {
 		return host.IsLeader(s) || host.IsActiveVoter(s) && len(s.Members.Learners) == 0
-	}, anyone.prompt,
+	}, anyMember.leaderWait,
 }
 
 // Totals returns the totals of all shards, in shard order.
 func (s *Gatherer) Totals(ctx context.Context) (all []host.Total, err error) {
-	answers, err := totals.ask(ctx, s, asked{}, anyoneWhoKnowsMoves)
-	for _, a := range answers {
+	results, err := totals.ask(ctx, s, arguments{}, leadersOfMoves)
+	for _, a := range results {
 		all = append(all, a.Is)
 	}
 	return all, err
@@ -42,8 +42,8 @@ func (s *Gatherer) Totals(ctx context.Context) (all []host.Total, err error) {
 
 // Members returns each shard's membership, from its leader if possible.
 func (s *Gatherer) Members(ctx context.Context) (all []controller.ShardView) {
-	answers, _ := totals.ask(ctx, s, asked{}, leaders)
-	for _, a := range answers {
+	results, _ := totals.ask(ctx, s, arguments{}, leaders)
+	for _, a := range results {
 		v := controller.ShardViewOf(a.Is.Status, a.Is.Bytes, a.from)
 		v.SplitDone, v.Barrier = a.Is.Split, a.Is.Cut
 		all = append(all, v)
@@ -54,9 +54,9 @@ func (s *Gatherer) Members(ctx context.Context) (all []controller.ShardView) {
 // Queues returns up to most of the cluster's queues, sorted by name. With aged it also finds each queue's oldest message, which is much
 // more expensive.
 func (s *Gatherer) Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error) {
-	answers, err := queues.ask(ctx, s, asked{Most: most, Aged: aged}, anyone)
+	results, err := queues.ask(ctx, s, arguments{Most: most, Aged: aged}, anyMember)
 	var byShard [][]node.QueueStatus
-	for _, a := range answers {
+	for _, a := range results {
 		byShard = append(byShard, a.Is)
 	}
 	return host.MergeQueues(byShard, most), err
@@ -64,10 +64,10 @@ func (s *Gatherer) Queues(ctx context.Context, most int, aged bool) ([]node.Queu
 
 // Oldest returns the send time of the oldest message in each named queue, or 0 for an empty queue.
 func (s *Gatherer) Oldest(ctx context.Context, names []string) ([]wire.Time, error) {
-	answers, err := oldest.ask(ctx, s, asked{Names: names}, anyone)
+	results, err := oldest.ask(ctx, s, arguments{Names: names}, anyMember)
 	sent := make([]wire.Time, len(names))
 	for i, name := range names {
-		for _, a := range answers { // one of them has the queue
+		for _, a := range results { // one of them has the queue
 			sent[i] = max(sent[i], a.Is[name])
 		}
 	}
@@ -76,8 +76,8 @@ func (s *Gatherer) Oldest(ctx context.Context, names []string) ([]wire.Time, err
 
 // MoveTasks returns the latest move tasks of all queues.
 func (s *Gatherer) MoveTasks(ctx context.Context) (all []wire.MoveTaskResult, err error) {
-	answers, err := moveTasks.ask(ctx, s, asked{}, anyone)
-	for _, a := range answers {
+	results, err := moveTasks.ask(ctx, s, arguments{}, anyMember)
+	for _, a := range results {
 		all = append(all, a.Is...)
 	}
 	return all, err

@@ -17,11 +17,11 @@ const statusTimeout = 2 * time.Second
 
 // ask runs a function on the replicas of some shards, each on its event loop. It returns the results in the order of shards, or an error if
 // a loop does not respond in time.
-func ask[T any](h *Host, shards []node.ShardID, question func(*node.Replica) T) ([]T, error) {
+func ask[T any](h *Host, shards []node.ShardID, query func(*node.Replica) T) ([]T, error) {
 	ctx, cancel := h.rt.WithTimeout(context.Background(), statusTimeout, errLoopStuck)
 	defer cancel()
 	all, responded := make([]T, len(shards)), h.rt.NewSignal()
-	h.cfg.Loops.Inspect(shards, func(i int, r *node.Replica) { all[i] = question(r) }, responded.Notify)
+	h.cfg.Loops.Inspect(shards, func(i int, r *node.Replica) { all[i] = query(r) }, responded.Notify)
 	if err := h.wait(ctx, responded); err != nil {
 		return nil, err
 	}
@@ -99,14 +99,14 @@ func (h *Host) TotalsWhere(role func(node.Status) bool) ([]Total, error) {
 	return h.Totals(shards)
 }
 
-// queuesAtOnce bounds how long a report keeps a replica from its work.
+// queuesAtOnce is the page size, which bounds how long a query blocks an event loop.
 const queuesAtOnce = 100
 
 // Queues returns the shards' queues by name, and stops after it has at least most of them. With aged it also finds each queue's oldest
 // message, which is much more expensive.
 func (h *Host) Queues(shards []node.ShardID, most int, aged bool) ([][]node.QueueStatus, error) {
 	all := make([][]node.QueueStatus, len(shards))
-	reported := map[node.ShardID]string{} // the last name
+	reported := map[node.ShardID]string{} // the last name on each shard's previous page
 	for more, found := true, 0; more && found < most; {
 		pages, err := ask(h, shards, func(r *node.Replica) []node.QueueStatus {
 			page := r.Queues(reported[r.Status().Shard], queuesAtOnce)

@@ -16,24 +16,24 @@ import (
 const admitWithin = 2 * time.Second
 
 // HandleJoin handles an encoded [JoinRequest], and returns the encoded [JoinResponse].
-func (r *Reconciler) HandleJoin(ctx context.Context, application []byte) []byte {
-	answer, err := json.Marshal(r.admit(ctx, application))
+func (r *Reconciler) HandleJoin(ctx context.Context, encoded []byte) []byte {
+	out, err := json.Marshal(r.admit(ctx, encoded))
 	if err != nil {
 		r.cfg.Logger.Error("membership: cannot encode the response to a join request", "error", err)
 	}
-	return answer
+	return out
 }
 
-func (r *Reconciler) admit(ctx context.Context, application []byte) JoinResponse {
+func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	var a JoinRequest
-	err := json.Unmarshal(application, &a)
+	err := json.Unmarshal(encoded, &a)
 	if err == nil {
 		err = r.checkJoinRequest(a)
 	}
 	if err != nil {
 		return JoinResponse{Rejected: true, Reason: err.Error()}
 	}
-	if a.Cluster != (cluster.ID{}) && a.Cluster != r.cfg.Cluster { // which may have its address from a node of that cluster
+	if a.Cluster != (cluster.ID{}) && a.Cluster != r.cfg.Cluster { // the address was reassigned to another cluster
 		return JoinResponse{Reason: fmt.Sprintf("the node at this address now belongs to cluster %v, not %v", r.cfg.Cluster, a.Cluster)}
 	}
 	ctx, cancel := r.rt.WithTimeout(ctx, admitWithin, nil)
@@ -57,10 +57,10 @@ func (r *Reconciler) admit(ctx context.Context, application []byte) JoinResponse
 func (r *Reconciler) checkJoinRequest(a JoinRequest) error {
 	for _, c := range []struct {
 		setting   string
-		has, says any
+		want, got any
 	}{{"--account", r.cfg.Account, a.Account}, {"--region", r.cfg.Region, a.Region}, {"--shards", r.cfg.Shards, a.Shards}} {
-		if c.has != c.says && c.says != 0 {
-			return fmt.Errorf("the cluster has %s %v, not %v", c.setting, c.has, c.says)
+		if c.want != c.got && c.got != 0 {
+			return fmt.Errorf("the cluster has %s %v, not %v", c.setting, c.want, c.got)
 		}
 	}
 	if err := cluster.CheckAddress(a.Address); err != nil {
@@ -96,7 +96,7 @@ func tooMany(others int) response {
 }
 
 // rejectJoin returns the response to a join request that cannot be granted, if there is a reason.
-func (r *Reconciler) rejectJoin(q request) (a response, refuses bool) {
+func (r *Reconciler) rejectJoin(q request) (a response, final bool) {
 	if q.For == nil {
 		return response{State: rejected, Text: "the join request names no node"}, true
 	}

@@ -36,13 +36,13 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 	case change == remove:
 		return r.remove(ctx, id, report)
 	}
-	say := func(_ node.ShardID, text string) { report(text) }
-	if change == undrain && r.known().Version > 0 { // that it is to leave may not have come here yet
-		if _, err := r.retry(ctx, request{Desired: stay, Node: id}, say); err != nil {
+	progress := func(_ node.ShardID, text string) { report(text) }
+	if change == undrain && r.known().Version > 0 { // the local registry may not show yet that the node is leaving
+		if _, err := r.retry(ctx, request{Desired: stay, Node: id}, progress); err != nil {
 			return err
 		}
 	}
-	a, err := r.retry(ctx, request{Desired: change, Node: id}, say)
+	a, err := r.retry(ctx, request{Desired: change, Node: id}, progress)
 	if err != nil && change == empty && a.State != rejected {
 		return fmt.Errorf("%w; its replicas may still move to other nodes until you undrain it", err)
 	}
@@ -63,7 +63,7 @@ func (r *Reconciler) remove(ctx context.Context, id node.NodeID, report func(tex
 	return nil
 }
 
-// knows says that a node is or was a member, unless there is a shard whose members this node does not know.
+// knows reports whether a node is or was a member. It returns true if some shard's membership is unknown here.
 func (r *Reconciler) knows(id node.NodeID) bool {
 	if rec := r.known(); rec.Version > 0 {
 		return rec.Node(id) != nil
@@ -78,7 +78,7 @@ func (r *Reconciler) knows(id node.NodeID) bool {
 // ofNode are the desired states that concern no shard.
 var ofNode = []desired{drain, undrain}
 
-// changeHere brings about such a state of this node, if it is the one that is meant.
+// changeHere drains or undrains this node, or redirects the request to the node that it names.
 func (r *Reconciler) changeHere(q request, all []node.Status) response {
 	switch {
 	case q.Node != r.cfg.Self && r.cfg.Network.Reaches(q.Node):

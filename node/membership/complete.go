@@ -57,7 +57,7 @@ func (r *Reconciler) RemovePredecessors(ctx context.Context, before []node.NodeI
 	return nil
 }
 
-// replace removes those of some nodes from a shard that were at this node's address and are nowhere else.
+// replace removes from a shard those of the given nodes whose latest address is this node's.
 func (r *Reconciler) replace(ctx context.Context, shard node.ShardID, ids []node.NodeID) error {
 	for _, id := range ids {
 		if at := r.cfg.Network.Known(); at[id] != at[r.cfg.Self] {

@@ -15,7 +15,7 @@ const (
 	// after a change.
 	controllerInterval = 3 * time.Second
 	learnPause         = 200 * time.Millisecond
-	// changesAtOnce is how many shards change their members at a time.
+	// changesAtOnce is how many shards may change their membership concurrently.
 	changesAtOnce = 8
 )
 
@@ -38,12 +38,12 @@ func (r *Reconciler) RunController(ctx context.Context) {
 // existed. It returns the delay until the next round.
 func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause time.Duration, err error) {
 	now := r.collectView(ctx)
-	has, err := r.cfg.Replicas.Registry() // shard 0 sleeps while there is nothing to do, and a call would wake it
+	has, err := r.cfg.Replicas.Registry() // a local read, because a request would wake an idle shard 0
 	if err != nil {
 		return controllerInterval, err
 	}
 	rec, err := controller.DecodeRegistry(has)
-	if err == nil && (rec.Reconcile(now, claims) || now.HasLearners()) { // a learner votes by the latest record only
+	if err == nil && (rec.Reconcile(now, claims) || now.HasLearners()) { // promotions need the latest registry
 		rec, err = r.updateRegistry(ctx, func(rec *controller.Registry) bool { return rec.Reconcile(now, claims) })
 	}
 	if err != nil {
@@ -54,9 +54,9 @@ func (r *Reconciler) placeNext(ctx context.Context, claims []node.Claim) (pause 
 		r.cfg.Logger.Debug("membership: cannot record that a split is complete", "reason", err)
 	}
 	pause = controllerInterval
-	making := task.NewGroup(r.rt)
-	defer making.Wait()
-	begin := func(c controller.Change) { making.Go(func() { r.debug(c.Shard, r.carryOut(ctx, c).Text) }) }
+	changes := task.NewGroup(r.rt)
+	defer changes.Wait()
+	begin := func(c controller.Change) { changes.Go(func() { r.debug(c.Shard, r.carryOut(ctx, c).Text) }) }
 	if now.HasLearners() {
 		pause = learnPause
 		for _, c := range controller.Promotions(rec, now) {

@@ -45,14 +45,14 @@ type Ask func(ctx context.Context, address string, request []byte) ([]byte, erro
 
 // Join sends a join request to each address in turn, until the cluster assigns an ID or rejects the node, or ctx ends.
 func Join(ctx context.Context, rt task.Runtime, ask Ask, addresses []string, a JoinRequest, logger *slog.Logger) (JoinResponse, error) {
-	question, err := json.Marshal(a)
+	request, err := json.Marshal(a)
 	if err != nil {
 		return JoinResponse{}, err
 	}
-	reasons := map[string]string{} // by address: the latest reason why there is no number
+	reasons := map[string]string{} // the latest failure, by address
 	for {
 		for _, at := range addresses {
-			got, why := askAt(ctx, ask, at, question)
+			got, why := askAt(ctx, ask, at, request)
 			switch {
 			case got.Node != 0:
 				return got, nil
@@ -71,11 +71,11 @@ func Join(ctx context.Context, rt task.Runtime, ask Ask, addresses []string, a J
 	}
 }
 
-// askAt asks the node at an address, and says why there is no number.
-func askAt(ctx context.Context, ask Ask, address string, question []byte) (got JoinResponse, why string) {
-	answer, err := ask(ctx, address, question)
+// askAt sends a join request to an address. why is the reason if no ID was assigned.
+func askAt(ctx context.Context, ask Ask, address string, request []byte) (got JoinResponse, why string) {
+	response, err := ask(ctx, address, request)
 	if err == nil {
-		err = json.Unmarshal(answer, &got)
+		err = json.Unmarshal(response, &got)
 	}
 	if err != nil {
 		return JoinResponse{}, err.Error()

@@ -12,8 +12,8 @@ import (
 	"sqsd/node/task"
 )
 
-// reconcile brings about a desired state of a node in all shards, one after the other. The error names the shard at which it ended, and
-// why. report is called when there is something new to say about a shard.
+// reconcile applies a node's desired state to all shards in turn, and calls report with each shard's progress. The error names the shard
+// at which it failed.
 func (r *Reconciler) reconcile(ctx context.Context, want desired, id node.NodeID, report func(shard node.ShardID, text string)) error {
 	for shard := range node.ShardID(r.shards()) {
 		if _, err := r.retry(ctx, request{Shard: shard, Desired: want, Node: id}, report); err != nil {
@@ -25,28 +25,28 @@ func (r *Reconciler) reconcile(ctx context.Context, want desired, id node.NodeID
 
 // retry sends a request to the shard's leader, with backoff, until the leader completes or rejects it. It returns the last response.
 func (r *Reconciler) retry(ctx context.Context, q request, report func(node.ShardID, string)) (a response, err error) {
-	to, said := r.cfg.Self, ""
+	to, reported := r.cfg.Self, ""
 	for pause := minPause; ; pause = min(pause*5/4, maxPause) {
 		a = r.ask(ctx, to, q)
 		switch {
 		case a.State == rejected:
 			return a, errors.New(a.Text)
-		case a.Text != "" && a.Text != said && a.Leader == 0:
-			said = a.Text
-			report(q.Shard, said)
+		case a.Text != "" && a.Text != reported && a.Leader == 0:
+			reported = a.Text
+			report(q.Shard, reported)
 		}
 		if a.State == done {
 			return a, nil
 		}
 		q.Member, q.Since = cmp.Or(a.Member, q.Member), cmp.Or(q.Since, a.Since)
 		if err := task.Sleep(ctx, r.rt, pause); err != nil {
-			return a, fmt.Errorf("%s: %w", said, err)
+			return a, fmt.Errorf("%s: %w", reported, err)
 		}
 		to = r.next(to, a)
 	}
 }
 
-// reconcileHere does what a request asks for if this node leads the shard.
+// reconcileHere executes a request if this node leads the shard.
 func (r *Reconciler) reconcileHere(ctx context.Context, q request) response {
 	all, err := r.cfg.Replicas.Status()
 	switch {
@@ -69,7 +69,7 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) response {
 		}
 	}
 	if controller.HasRegistry(all[q.Shard]) {
-		if a, answered := r.reconcileInRegistry(ctx, q, all[q.Shard].Members); answered {
+		if a, handled := r.reconcileInRegistry(ctx, q, all[q.Shard].Members); handled {
 			return a
 		}
 	}
@@ -88,7 +88,7 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) response {
 		case q.Desired == promote, q.Desired == vote && slices.Contains(members.Learners, q.Node):
 			change.Kind = node.PromoteMember
 		case slices.Contains(members.Learners, q.Node):
-			return learns(q.Node)
+			return catchingUp(q.Node)
 		case q.Desired == vote && slices.ContainsFunc(all, func(a node.Status) bool { return a.Members.WasRemoved(q.Node) }):
 			return response{State: rejected, Text: node.ErrWasRemoved.Error()}
 		case !r.cfg.Network.Reaches(q.Node):
@@ -114,10 +114,10 @@ func (r *Reconciler) responseFor(q request, err error) response {
 	switch {
 	case errors.As(err, &other):
 		return r.notHere(other.Leader)
-	case err != nil && q.Desired == admit: // somebody else may have got the number
+	case err != nil && q.Desired == admit: // another node may have taken the ID
 		return response{State: waits, Text: err.Error()}
 	case err == nil && adds:
-		return learns(q.Node)
+		return catchingUp(q.Node)
 	case err == nil, !adds && errors.Is(err, node.ErrWasRemoved):
 		return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 	case !adds && errors.Is(err, node.ErrNotMember):
@@ -133,12 +133,12 @@ func (r *Reconciler) responseFor(q request, err error) response {
 	return response{State: waits, Text: err.Error()}
 }
 
-// learns says that a node has been added and does not vote yet.
-func learns(id node.NodeID) response {
+// catchingUp is the response for a node that has been added as a learner.
+func catchingUp(id node.NodeID) response {
 	return response{State: waits, Text: fmt.Sprintf("node %d is catching up as a learner", id)}
 }
 
-// notHere says who leads.
+// notHere redirects a request to the leader.
 func (r *Reconciler) notHere(leader node.NodeID) response {
 	text := fmt.Sprintf("node %d is the leader", leader)
 	switch {

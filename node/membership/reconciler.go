@@ -43,15 +43,15 @@ type Config struct {
 
 // Replicas is the reconciler's view of this node's replicas.
 type Replicas interface {
-	// Status reports on all of them, by shard.
+	// Status returns the status of all replicas, indexed by shard.
 	Status() ([]node.Status, error)
-	// ChangeMembers asks one of them for a change of its shard's members.
+	// ChangeMembers asks the replica of a shard for a membership change.
 	ChangeMembers(context.Context, node.ShardID, node.MemberChange) error
-	// Drain tells all of them whether others are to lead in their place.
+	// Drain tells all replicas whether to yield leadership to other nodes.
 	Drain(bool)
 	// Registry returns the local copy of the node registry.
 	Registry() (*queue.Nodes, error)
-	// Do has shard 0 carry out a request about no queue.
+	// Do executes a request. One that names no queue goes to shard 0.
 	Do(context.Context, wire.Request) (wire.Response, *wire.Error)
 	// DoWithRetry executes an idempotent command on a shard, and retries while the shard is unavailable.
 	DoWithRetry(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
@@ -83,7 +83,7 @@ type Connections interface {
 	Failure(node.NodeID) error
 }
 
-// Reconciler brings about desired states in the shards that this node leads, and asks other leaders for the same.
+// Reconciler applies desired states to the shards that this node leads, and forwards other requests to their leaders.
 type Reconciler struct {
 	cfg      Config
 	rt       task.Runtime
@@ -94,7 +94,7 @@ type Reconciler struct {
 	opened   int                                // shards to which queues may go, as enabled by this controller
 }
 
-// New makes a reconciler.
+// New returns a reconciler.
 func New(cfg Config) *Reconciler {
 	return &Reconciler{cfg: cfg, rt: cfg.Runtime, asks: map[uint64]*task.Mailbox[response]{}, registry: &controller.Registry{}}
 }
@@ -118,19 +118,19 @@ func (r *Reconciler) Deliver(from node.NodeID, frame []byte) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if asked := r.asks[m.ID]; asked != nil {
-			asked.Put(*m.Answer)
+			asked.Put(*m.Response)
 		}
 	}
 }
 
-// reply answers another node's request.
+// reply responds to another node's request.
 func (r *Reconciler) reply(to node.NodeID, m message) {
 	ctx, cancel := r.rt.WithTimeout(context.Background(), responseTimeout, nil)
 	defer cancel()
 	a := r.reconcileHere(ctx, *m.Request)
 	r.cfg.Logger.Debug("membership: handled a peer's request", "peer", to, "desired", m.Request.Desired, "node", m.Request.Node,
 		"shard", m.Request.Shard, "response", a.Text)
-	r.send(to, message{ID: m.ID, Answer: &a})
+	r.send(to, message{ID: m.ID, Response: &a})
 }
 
 func (r *Reconciler) send(to node.NodeID, m message) {
@@ -142,7 +142,7 @@ func (r *Reconciler) send(to node.NodeID, m message) {
 	r.cfg.Network.Send(to, FrameShard, frame)
 }
 
-// ask sends a request to a node, perhaps this one.
+// ask sends a request to a node, which may be this one.
 func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) response {
 	ctx, cancel := r.rt.WithTimeout(ctx, requestTimeout, nil)
 	defer cancel()
@@ -166,8 +166,7 @@ func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) respons
 	return a
 }
 
-// next chooses the node to ask after one that could not do it: the leader that this has named, or the next node if that one
-// cannot be asked.
+// next returns the node to ask after a response: the leader that the response names, or the next node if that leader is unreachable.
 func (r *Reconciler) next(asked node.NodeID, a response) node.NodeID {
 	reached := r.reached()
 	switch {
@@ -180,7 +179,7 @@ func (r *Reconciler) next(asked node.NodeID, a response) node.NodeID {
 	return ids[(slices.Index(ids, asked)+1)%len(ids)]
 }
 
-// reached are the nodes that this one can ask, itself among them, even if it is alone and has no address.
+// reached returns the reachable nodes. They include this one, even if it has no address.
 func (r *Reconciler) reached() cluster.Peers {
 	peers := cluster.Peers{r.cfg.Self: r.cfg.Address}
 	for id, address := range r.cfg.Network.Known() { // order: the result is a map

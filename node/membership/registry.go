@@ -10,9 +10,9 @@ import (
 // updateRegistry updates the node registry, unless change returns false. This node must lead shard 0.
 func (r *Reconciler) updateRegistry(ctx context.Context, change func(*controller.Registry) bool) (rec *controller.Registry, err error) {
 	ask := func(req wire.Request, then func(wire.Response, error)) {
-		got, refused := r.cfg.Replicas.Do(ctx, req)
-		if refused != nil {
-			then(nil, refused)
+		got, failed := r.cfg.Replicas.Do(ctx, req)
+		if failed != nil {
+			then(nil, failed)
 			return
 		}
 		then(got, nil)

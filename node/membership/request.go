@@ -12,49 +12,49 @@ import (
 // FrameShard is the shard ID that addresses a frame to the [Reconciler]. No cluster has so many shards.
 const FrameShard node.ShardID = 1 << 16
 
-// desired is the state that a node is to have.
+// desired is the requested state of a node.
 type desired string
 
 // The desired states. Released nodes exchange these values and the JSON keys below, so they must not change.
 const (
-	admit   desired = "admit"   // a new node is to have a number
-	vote    desired = "vote"    // the node is to vote
-	remove  desired = "remove"  // the node is to be removed permanently
-	replace desired = "replace" // the same, once nobody is reached under its number
-	drain   desired = "drain"   // the node is to lead nothing while others can, until it restarts
-	undrain desired = "undrain" // it is to lead its share again
-	empty   desired = "empty"   // its shards are to live elsewhere, until that is undone
-	stay    desired = "stay"    // it is to get its share of them again
-	look    desired = "look"    // nothing is to change: the node is to say what it knows
-	add     desired = "add"     // it is to learn this shard
-	promote desired = "promote" // it is to vote in this shard, which it learns
-	drop    desired = "drop"    // it is not to have this shard any more
+	admit   desired = "admit"   // assign an ID to a new node
+	vote    desired = "vote"    // make the node a voter
+	remove  desired = "remove"  // remove the node permanently
+	replace desired = "replace" // remove it once it is unreachable
+	drain   desired = "drain"   // transfer its leadership, until it restarts
+	undrain desired = "undrain" // undo drain
+	empty   desired = "empty"   // move its replicas to other nodes
+	stay    desired = "stay"    // undo empty
+	look    desired = "look"    // change nothing; report the node's state
+	add     desired = "add"     // add it to the shard as a learner
+	promote desired = "promote" // promote it from learner to voter of the shard
+	drop    desired = "drop"    // remove its replica of the shard
 )
 
-// request asks a node to bring about a desired state in one shard that it leads, or one of its own.
+// request asks a node to apply a desired state, to a shard that it leads or to itself.
 type request struct {
 	Shard   node.ShardID `json:"shard"`
 	Desired desired      `json:"wish"`
 	Node    node.NodeID  `json:"node,omitzero"`
-	// Member is the member of the shard that is meant, if it is not the first one that the node was: a late request does nothing to the next
-	// one. Release 0.1.0 knows only the first ones.
+	// Member is the node's member ID in the shard, unless this is its first membership. It keeps a delayed request from affecting a later
+	// membership. Release 0.1.0 knows only first memberships.
 	Member node.MemberID        `json:"member,omitzero"`
-	Keep   int                  `json:"keep,omitzero"`   // voters that have to stay at least when one is removed
-	Since  uint64               `json:"since,omitzero"`  // version of the node registry when this was asked first; 0 if that is not known yet
-	For    *JoinRequest         `json:"for,omitzero"`    // of the new node to admit
-	Record *controller.Registry `json:"record,omitzero"` // the latest one that the sender knows
+	Keep   int                  `json:"keep,omitzero"`   // minimum number of voters after a removal
+	Since  uint64               `json:"since,omitzero"`  // registry version at the first attempt; 0 if not known yet
+	For    *JoinRequest         `json:"for,omitzero"`    // the node to admit
+	Record *controller.Registry `json:"record,omitzero"` // the sender's latest registry
 }
 
 func (q request) member() node.MemberID { return cmp.Or(q.Member, node.MemberID(q.Node)) }
 
-// response is what came of it.
+// response is the result of a request.
 type response struct {
 	State state `json:"state"`
-	// Leader is the node to ask instead; 0 if nobody is known to lead.
+	// Leader is the node to ask instead, or 0 if no leader is known.
 	Leader node.NodeID `json:"leader,omitempty"`
-	// Node is the number of a node that was admitted.
+	// Node is the ID of an admitted node.
 	Node node.NodeID `json:"node,omitzero"`
-	// Member is the member that the node is by now, if the request meant an earlier one.
+	// Member is the node's current member ID, if the request named an earlier one.
 	Member node.MemberID `json:"member,omitzero"`
 	// Since tells a new requester the current version of the node registry.
 	Since uint64           `json:"since,omitzero"`
@@ -69,16 +69,16 @@ type state string
 
 const (
 	done      state = "done"
-	waits     state = "waits"     // the leader cannot do it yet: ask it again
+	waits     state = "waits"     // retry with the same node
 	elsewhere state = "elsewhere" // ask another node
-	rejected  state = "refused"   // it cannot be done
+	rejected  state = "refused"   // do not retry
 )
 
-// message is the body of a frame: a membership request or the answer to one.
+// message is the body of a frame: a membership request or its response.
 type message struct {
-	ID      uint64    `json:"id"` // of the request, random
-	Request *request  `json:"question,omitempty"`
-	Answer  *response `json:"answer,omitempty"`
+	ID       uint64    `json:"id"` // of the request, random
+	Request  *request  `json:"question,omitempty"`
+	Response *response `json:"answer,omitempty"`
 }
 
 // readMessage decodes a frame, and reports whether it is valid.
@@ -86,5 +86,5 @@ func readMessage(frame []byte) (m message, ok bool) {
 	if json.Unmarshal(frame, &m) != nil {
 		return m, false
 	}
-	return m, (m.Request == nil) != (m.Answer == nil)
+	return m, (m.Request == nil) != (m.Response == nil)
 }

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// shards is how many the cluster has, as far as this node knows.
+// shards returns the number of shards that this node knows of.
 func (r *Reconciler) shards() int { return r.cfg.Shards + len(r.known().AddedShards) }
 
 // GrowShards increases the cluster's target shard count. The controller then splits shards one at a time; this method does not wait for it.
@@ -28,13 +28,13 @@ func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {
 	if !r.hasRegistry(all) {
 		return errors.New("adding shards needs format 3: finish the rolling upgrade of all nodes first")
 	}
-	var refusal error
+	var rejection error
 	grow := func(rec *controller.Registry) bool {
 		switch has := max(rec.Shards, r.cfg.Shards+len(rec.AddedShards)); {
 		case rec.Version == 0:
-			refusal = errors.New("the node registry is still being initialized: try again in a moment")
+			rejection = errors.New("the node registry is still being initialized: try again in a moment")
 		case wanted < has:
-			refusal = fmt.Errorf("the cluster has or is growing to %d shards, and the shard count cannot decrease", has)
+			rejection = fmt.Errorf("the cluster has or is growing to %d shards, and the shard count cannot decrease", has)
 		case wanted > has:
 			rec.Shards = wanted
 			return true
@@ -44,7 +44,7 @@ func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {
 	for again := true; again; again = errors.Is(err, controller.ErrConflict) {
 		_, err = r.updateRegistry(ctx, grow)
 	}
-	return cmp.Or(refusal, err)
+	return cmp.Or(rejection, err)
 }
 
 // addShard takes the next step towards the target shard count, and reports whether it added a shard. Shards are added one at a time: the
@@ -78,22 +78,22 @@ func (r *Reconciler) openShards(ctx context.Context, has int) error {
 	ctx, cancel := r.rt.WithTimeout(ctx, requestTimeout, nil)
 	defer cancel()
 	var failed error
-	insist := func(shard node.ShardID, cmd wire.Request) wire.Response {
+	execute := func(shard node.ShardID, cmd wire.Request) wire.Response {
 		if failed != nil {
 			return nil
 		}
-		resp, refused := r.cfg.Replicas.DoWithRetry(ctx, shard, cmd)
-		if refused != nil {
-			failed = refused
+		resp, err := r.cfg.Replicas.DoWithRetry(ctx, shard, cmd)
+		if err != nil {
+			failed = err
 		}
 		return resp
 	}
-	insist(0, &queue.SplitCommand{Shards: uint32(has)})
-	users := insist(0, &queue.GetUsersCommand{})
+	execute(0, &queue.SplitCommand{Shards: uint32(has)})
+	users := execute(0, &queue.GetUsersCommand{})
 	for shard := node.ShardID(r.cfg.Shards); int(shard) < has && failed == nil; shard++ {
-		insist(shard, &queue.SplitCommand{Shards: uint32(has)})
-		insist(shard, &queue.PutUsersCommand{Users: *users.(*queue.Users)})
-		insist(node.ParentOf(shard, r.cfg.Shards), &queue.SplitCommand{Shards: uint32(shard) + 1, Migrate: true})
+		execute(shard, &queue.SplitCommand{Shards: uint32(has)})
+		execute(shard, &queue.PutUsersCommand{Users: *users.(*queue.Users)})
+		execute(node.ParentOf(shard, r.cfg.Shards), &queue.SplitCommand{Shards: uint32(shard) + 1, Migrate: true})
 	}
 	return failed
 }

@@ -13,9 +13,9 @@ import (
 // With a node registry, only the controller changes shard membership. The leader of shard 0 writes a requested node state to the registry,
 // and the request is done when the shards match it.
 
-// reconcileInRegistry handles a request on a shard leader in a cluster with a node registry. answered is false for a request that concerns
+// reconcileInRegistry handles a request on a shard leader in a cluster with a node registry. handled is false for a request that concerns
 // only the shard's own membership.
-func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.Members) (a response, answered bool) {
+func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.Members) (a response, handled bool) {
 	has := slices.Contains(m.Voters, q.Node) || slices.Contains(m.Learners, q.Node)
 	switch q.Desired {
 	case add, promote, drop:
@@ -34,7 +34,7 @@ func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.
 			return a, true
 		}
 	} else if has || !r.known().Is(q.Node, controller.Removed) {
-		// The node was taken out of shard 0 when there was no record yet, or this asks for what is so.
+		// The node left shard 0 before the registry existed, or the request is already satisfied.
 		if a, err := r.retry(ctx, request{Desired: q.Desired, Node: q.Node}, r.debug); err != nil && a.State != rejected {
 			return response{State: waits, Text: a.Text}, true
 		}
@@ -45,7 +45,7 @@ func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.
 // stateHere writes the requested node state to the registry, and responds whether the shards match it yet.
 func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) response {
 	if q.Desired == admit {
-		return r.enter(ctx, q, m)
+		return r.register(ctx, q, m)
 	}
 	wanted := controller.Leaving
 	switch q.Desired {
@@ -54,12 +54,12 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 	case replace:
 		wanted = controller.Removed
 	}
-	var refusal error
-	wasToLeave := false
+	var rejection error
+	wasLeaving := false
 	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) (changed bool) {
 		if q.Since > 0 {
-			wasToLeave = rec.Is(q.Node, controller.Leaving)
-			changed, refusal = rec.SetState(q.Node, wanted, q.Since)
+			wasLeaving = rec.Is(q.Node, controller.Leaving)
+			changed, rejection = rec.SetState(q.Node, wanted, q.Since)
 		}
 		return changed
 	})
@@ -67,12 +67,12 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 	case err != nil:
 		return response{State: waits, Text: err.Error()}
 	case rec.Version == 0:
-		return begins
-	case q.Since == 0: // this may be a late request, whose sender has given up
+		return initializing
+	case q.Since == 0: // this may be a delayed request that its sender has abandoned
 		return response{State: waits, Since: rec.Version}
-	case refusal != nil:
-		return response{State: rejected, Text: refusal.Error()}
-	case q.Desired == stay && !wasToLeave:
+	case rejection != nil:
+		return response{State: rejected, Text: rejection.Error()}
+	case q.Desired == stay && !wasLeaving:
 		return response{State: done}
 	case q.Desired == stay:
 		return response{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}
@@ -99,12 +99,12 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 	return response{State: done, Text: fmt.Sprintf("node %d is removed", q.Node)}
 }
 
-// enter gives a new node its number.
-func (r *Reconciler) enter(ctx context.Context, q request, m node.Members) response {
-	var number node.NodeID
+// register assigns an ID to a new node.
+func (r *Reconciler) register(ctx context.Context, q request, m node.Members) response {
+	var id node.NodeID
 	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) (changed bool) {
 		if rec.Version > 0 {
-			number, changed = rec.Register(controller.JoinRequest{Address: q.For.Address, FormerIDs: q.For.FormerIDs}, m.Known(), cluster.MaxNodes)
+			id, changed = rec.Register(controller.JoinRequest{Address: q.For.Address, FormerIDs: q.For.FormerIDs}, m.Known(), cluster.MaxNodes)
 		}
 		return changed
 	})
@@ -112,12 +112,12 @@ func (r *Reconciler) enter(ctx context.Context, q request, m node.Members) respo
 	case err != nil:
 		return response{State: waits, Text: err.Error()}
 	case rec.Version == 0:
-		return begins
-	case number == 0:
+		return initializing
+	case id == 0:
 		return tooMany(cluster.MaxNodes)
 	}
-	return response{State: done, Node: number}
+	return response{State: done, Node: id}
 }
 
-// begins is the response until the controller has created the node registry.
-var begins = response{State: waits, Text: "the node registry is still being initialized"}
+// initializing is the response until the controller has created the node registry.
+var initializing = response{State: waits, Text: "the node registry is still being initialized"}

@@ -15,32 +15,32 @@ type ClusterStatus struct {
 	Cluster cluster.ID  `json:"cluster,omitzero"` // absent for a single-node server
 	Node    node.NodeID `json:"node"`             // the reporting node
 	Shards  int         `json:"shards"`
-	Waiting int         `json:"waiting"` // shards of which this node is no member yet
+	Waiting int         `json:"waiting"` // shards that this node has not joined yet
 	Removed int         `json:"removed"` // shards that this node was removed from
 	// Missing are the bootstrap members that this new node must connect to before it takes part in raft.
 	Missing []node.NodeID `json:"missing,omitempty"`
 	// Moves are the replica moves in progress.
 	Moves []node.ReplicaMove `json:"moves,omitempty"`
-	// Nodes are the members of any shard and the nodes with a known address, in rising order.
+	// Nodes lists the members of any shard and the nodes with a known address, by ID.
 	Nodes []MemberStatus `json:"nodes"`
 
-	gone  []node.NodeID // that have left and cannot be reached; these are not among Nodes
-	joins bool          // this node has begun without any shard, and is not ready yet
+	gone  []node.NodeID // removed and unreachable nodes, which Nodes omits
+	joins bool          // this node started without replicas and is not ready yet
 }
 
 // MemberStatus is one node's status. Voter, Learner and Leads count shards.
 type MemberStatus struct {
 	ID      node.NodeID `json:"id"`
-	Address string      `json:"address,omitempty"` // empty if it has not been met
+	Address string      `json:"address,omitempty"` // empty if unknown
 	Zone    string      `json:"zone,omitempty"`
-	Leaves  bool        `json:"leaves,omitzero"` // its shards go to others
-	Gone    bool        `json:"gone,omitzero"`   // it was removed, and still runs
+	Leaves  bool        `json:"leaves,omitzero"` // its replicas are moving to other nodes
+	Gone    bool        `json:"gone,omitzero"`   // it was removed but is still running
 	Voter   int         `json:"voter"`
 	Learner int         `json:"learner"`
 	Leads   int         `json:"leads"`
-	// UnreachableSince is since when the reporting node has been unable to reach this node. It is absent if the node is reachable or has no address.
+	// UnreachableSince is when the reporting node lost contact. It is absent if the node is reachable or has no address.
 	UnreachableSince time.Time `json:"unreachableSince,omitzero"`
-	Problem          string    `json:"problem,omitempty"` // why it does not
+	Problem          string    `json:"problem,omitempty"` // why it is unreachable
 }
 
 // Status returns the current membership status. With a node registry it queries the peers, which may hold other shards.
@@ -145,14 +145,13 @@ func (r *Reconciler) IsJoining(all []node.Status) bool {
 		return !self.Replicated
 	}
 	votes := func(s node.Status) bool { return slices.Contains(s.Members.Voters, r.cfg.Self) }
-	if r.hasRegistry(all) { // which this node has not heard since its start
+	if r.hasRegistry(all) { // this node has not received it since it started
 		return !slices.ContainsFunc(all, votes)
 	}
 	return slices.ContainsFunc(all, func(s node.Status) bool { return !votes(s) })
 }
 
-// hasLeft says of a cluster without a record that a node was removed, and is a member of no shard any more, as far as this node knows the
-// members.
+// hasLeft reports whether the local replicas show that a node was removed from all shards. It applies to clusters without a registry.
 func hasLeft(id node.NodeID, all []node.Status) (removed bool) {
 	for _, s := range all {
 		m := s.Members

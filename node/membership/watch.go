@@ -11,18 +11,18 @@ import (
 const (
 	// watchEvery is how often a node checks its status for changes to log, and watchNewEvery is the same for a new node.
 	watchEvery, watchNewEvery = controllerInterval, time.Second
-	// A cluster that has just begun or been upgraded has the record soon. If it takes longer, the log says at times what --replicas waits for.
-	soon, atTimes = 10 * time.Second, 10 * time.Minute
+	// A new or upgraded cluster creates its registry within firstWarning. If it does not, the node warns that --replicas has no effect.
+	firstWarning, warnEvery = 10 * time.Second, 10 * time.Minute
 )
 
 // Watch logs changes in this node's membership status until ctx ends.
 func (r *Reconciler) Watch(ctx context.Context) {
 	var before ClusterStatus
-	say := r.rt.Elapsed() + soon
+	warnAt := r.rt.Elapsed() + firstWarning
 	for {
 		if all, err := r.cfg.Replicas.Status(); err == nil {
-			if r.cfg.ReplicationFactor > 0 && !r.hasRegistry(all) && r.rt.Elapsed() > say {
-				say = r.rt.Elapsed() + atTimes
+			if r.cfg.ReplicationFactor > 0 && !r.hasRegistry(all) && r.rt.Elapsed() > warnAt {
+				warnAt = r.rt.Elapsed() + warnEvery
 				r.cfg.Logger.Warn("--replicas has no effect until the cluster upgrades to format 3: all nodes must be up, run this version, "+
 					"and have no lower --max-format", "replicas", r.cfg.ReplicationFactor, "format", all[0].Format)
 			}
@@ -55,7 +55,7 @@ func (r *Reconciler) forget(gone []node.NodeID) {
 	}
 }
 
-// logChanges logs what is new.
+// logChanges logs the differences between two statuses.
 func (r *Reconciler) logChanges(before, now ClusterStatus) {
 	if len(now.Missing) > 0 && before.Shards == 0 {
 		r.cfg.Logger.Info("this node is new; waiting to connect to all bootstrap members", "node", now.Node, "missing", now.Missing)
