@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsd/node/task/goroutine"
 )
 
 // Each case has a balancer that asks at regular times while the node is ready, and then, as it leaves, some more times.
@@ -20,25 +22,25 @@ func TestANodeThatLeavesWaitsUntilBalancersHaveNoticed(t *testing.T) {
 		{"three refusals", time.Second, 10, 5, 3 * time.Second, true},
 		{"a balancer that is gone", time.Second, 10, 0, 3*time.Second + late, false},
 		{"questions of a person", time.Second, regular - 1, 0, 0, false},
-		{"a balancer that takes too long", 10 * time.Second, 10, 5, noticed, true},
+		{"a balancer that takes too long", 10 * time.Second, 10, 5, noticeTimeout, true},
 		{"nobody asks", time.Second, 0, 0, 0, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := newBalancers()
+				b := newBalancers(bubble{start: time.Now()})
 				for range c.asks {
 					time.Sleep(c.every)
-					b.record("10.0.0.1", true, time.Now())
+					b.record("10.0.0.1", true)
 				}
 				var asking sync.WaitGroup
 				defer asking.Wait()
 				asking.Go(func() {
 					for range c.after {
 						time.Sleep(c.every)
-						b.record("10.0.0.1", false, time.Now())
+						b.record("10.0.0.1", false)
 					}
 				})
-				ctx, cancel := context.WithTimeout(t.Context(), noticed)
+				ctx, cancel := context.WithTimeout(t.Context(), noticeTimeout)
 				defer cancel()
 				began := time.Now()
 				balancers := b.await(ctx)
@@ -50,5 +52,10 @@ func TestANodeThatLeavesWaitsUntilBalancersHaveNoticed(t *testing.T) {
 	}
 }
 
-// noticed is how long balancers have in these tests.
-const noticed = 15 * time.Second
+// bubble is the production runtime with a monotonic clock that starts inside a synctest bubble.
+type bubble struct {
+	goroutine.Runtime
+	start time.Time
+}
+
+func (b bubble) Elapsed() time.Duration { return time.Since(b.start) }

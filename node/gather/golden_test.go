@@ -15,23 +15,23 @@ import (
 
 // first holds the requests and responses of the first version that had these queries.
 var first = map[string]any{
-	"asked": &asked{Shards: []node.ShardID{1, 7}, Leading: true, Most: 100, Names: []string{"jobs"}, Aged: true},
-	"totals": &[]answer[host.Total]{{Shard: 7, Is: host.Total{
+	"asked": &arguments{Shards: []node.ShardID{1, 7}, Leading: true, Most: 100, Names: []string{"jobs"}, Aged: true},
+	"totals": &[]shardResult[host.Total]{{Shard: 7, Is: host.Total{
 		Status: node.Status{
 			Shard: 7, Member: 2, Term: 3, Leader: 2, Leading: true, Last: 10, Applied: 9, Time: 1000, Format: 2, Polls: 1, Skew: time.Second,
 			Members: node.Members{Voters: []node.NodeID{1, 2, 3}, Learners: []node.NodeID{4}}, Lags: []node.Lag{{Node: 1, Entries: 5}},
 		},
 		Cut: 4, Queues: 1, Sum: node.QueueStatus{Status: queue.Status{Visible: 1, InFlight: 2, Delayed: 3}},
 	}}},
-	"queues": &[]answer[[]node.QueueStatus]{{Shard: 7, Is: []node.QueueStatus{{
+	"queues": &[]shardResult[[]node.QueueStatus]{{Shard: 7, Is: []node.QueueStatus{{
 		Status: queue.Status{
 			Name: "jobs", Visible: 1, InFlight: 2, Delayed: 3, Retention: 60_000, DeadLetterQueue: "dead", Policy: "{}", EmptyReceives: 4, Next: 5,
 			Statistics: queue.Statistics{Sent: 6, Received: 7, Deleted: 8},
 		},
 		Polls: 9, Oldest: 1000,
 	}}}},
-	"oldest": &[]answer[map[string]wire.Time]{{Shard: 7, Is: map[string]wire.Time{"jobs": 1000}}},
-	"tasks": &[]answer[tasks]{{Shard: 7, Is: tasks{{
+	"oldest": &[]shardResult[map[string]wire.Time]{{Shard: 7, Is: map[string]wire.Time{"jobs": 1000}}},
+	"tasks": &[]shardResult[tasks]{{Shard: 7, Is: tasks{{
 		TaskHandle: "h", Status: wire.MoveTaskRunning, SourceARN: "a", DestinationARN: "b", MaxNumberOfMessagesPerSecond: wire.Int(1),
 		ApproximateNumberOfMessagesMoved: 2, ApproximateNumberOfMessagesToMove: 3, FailureReason: "r", StartedTimestamp: 4,
 	}}}},
@@ -40,7 +40,9 @@ var first = map[string]any{
 func TestTheFirstVersionIsStillUnderstood(t *testing.T) {
 	for name, want := range first {
 		f, err := os.Open("testdata/" + name + ".gob")
-		must(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		defer f.Close()
 		got := reflect.New(reflect.TypeOf(want).Elem())
 		if err := gob.NewDecoder(f).DecodeValue(got); err != nil || !reflect.DeepEqual(got.Interface(), want) {

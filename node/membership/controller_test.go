@@ -300,7 +300,7 @@ func TestTheLogSaysThatReplicasWaitForTheFormat(t *testing.T) {
 		w.reconcilers[1].cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		go w.reconcilers[1].Watch(ctx)
 		for _, want := range []int{1, 2} {
-			time.Sleep(atTimes)
+			time.Sleep(warnEvery)
 			if got := strings.Count(log.String(), "--replicas has no effect"); got != want {
 				t.Errorf("it was said %d times, want %d: %s", got, want, &log)
 			}

@@ -12,9 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsd/node/task/goroutine"
+
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/controller"
@@ -52,7 +53,7 @@ func newWorld(t *testing.T, leaders ...node.NodeID) *world {
 		w.reconcilers[id] = New(Config{
 			Self: id, Cluster: cluster.ID{1}, Shards: len(leaders), Account: "1", Region: "here",
 			Missing: func() []node.NodeID { return nil }, Members: w.members, Replicas: replicas{w, id}, Network: network{w, id},
-			Logger: slog.New(slog.DiscardHandler),
+			Runtime: goroutine.Runtime{}, Logger: slog.New(slog.DiscardHandler),
 		})
 	}
 	return w
@@ -74,7 +75,9 @@ type replicas struct {
 	self node.NodeID
 }
 
-func (replicas) AddShards([][]node.NodeID) error { return nil }
+func (replicas) AddShards([][]node.NodeID) error                               { return nil }
+func (replicas) Settle(int)                                                    {}
+func (replicas) ReadIndex(context.Context, node.ShardID) (uint64, *wire.Error) { return 0, nil }
 
 func (r replicas) DoWithRetry(ctx context.Context, _ node.ShardID, req wire.Request) (wire.Response, *wire.Error) {
 	return r.Do(ctx, req)
@@ -165,7 +168,7 @@ type network struct {
 	self node.NodeID
 }
 
-func (n network) Send(to node.NodeID, frames []transport.Frame) {
+func (n network) Send(to node.NodeID, _ node.ShardID, frame []byte) {
 	n.mu.Lock()
 	lost := n.lose > 0
 	if lost {
@@ -173,14 +176,14 @@ func (n network) Send(to node.NodeID, frames []transport.Frame) {
 	}
 	n.mu.Unlock()
 	if s := n.reconcilers[to]; s != nil && !lost {
-		s.Deliver(n.self, frames)
+		s.Deliver(n.self, frame)
 	}
 }
 
-func (n network) UnreachableSince(node.NodeID) time.Time { return time.Time{} }
-func (n network) Failure(node.NodeID) error              { return nil }
+func (n network) Downtime(node.NodeID) time.Duration { return 0 }
+func (n network) Failure(node.NodeID) error          { return nil }
 
-func (n network) Peers() cluster.Peers {
+func (n network) Known() cluster.Peers {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.places)
@@ -429,20 +432,18 @@ func TestTheErrorAfterTheTimeLimitNamesShardAndReason(t *testing.T) {
 	})
 }
 
-func TestMembershipRequestsAreToldFromOtherFrames(t *testing.T) {
+func TestMembershipMessagesKeepTheirEncoding(t *testing.T) {
 	const question = `{"id":7,"question":{"shard":1,"wish":"vote","node":4}}`
 	const reply = `{"id":7,"answer":{"state":"elsewhere","leader":2,"text":"node 2 leads"}}`
 	for _, text := range []string{question, reply} {
-		m, ok := readMessage(transport.Frame{Shard: requestShard, Body: []byte(text)})
-		if f, err := m.frame(); !ok || err != nil || string(f.Body) != text || f.Shard != requestShard {
-			t.Errorf("%s is written again as %s, %v", text, f.Body, err)
+		m, ok := readMessage([]byte(text))
+		if f, err := json.Marshal(m); !ok || err != nil || string(f) != text {
+			t.Errorf("%s is written again as %s, %v", text, f, err)
 		}
 	}
-	for _, f := range []transport.Frame{
-		{Shard: 1, Body: []byte(question)}, {Shard: requestShard, Body: []byte("{")}, {Shard: requestShard, Body: []byte(`{"id":7}`)},
-	} {
-		if m, ok := readMessage(f); ok {
-			t.Errorf("%s in shard %d is taken for %+v", f.Body, f.Shard, m)
+	for _, f := range []string{"{", `{"id":7}`} {
+		if m, ok := readMessage([]byte(f)); ok {
+			t.Errorf("%s is decoded as %+v", f, m)
 		}
 	}
 }
@@ -454,14 +455,14 @@ func FuzzMembershipRequests(f *testing.F) {
 	f.Add([]byte(`{"id":7,"question":{"shard":0,"wish":"admit","for":{"address":"e:5"}}}`))
 	f.Add([]byte(`{"id":7,"answer":{"state":"elsewhere","leader":2,"text":"node 2 leads"}}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		m, ok := readMessage(transport.Frame{Shard: requestShard, Body: body})
+		m, ok := readMessage(body)
 		if !ok {
 			return
 		}
-		again, err := m.frame()
+		again, err := json.Marshal(m)
 		if got, ok := readMessage(again); err != nil || !ok || got.ID != m.ID {
-			t.Errorf("%s is written again as %s: %v", body, again.Body, err)
+			t.Errorf("%s is written again as %s: %v", body, again, err)
 		}
-		newWorld(t, 1).reconcilers[1].Deliver(2, []transport.Frame{{Shard: requestShard, Body: body}})
+		newWorld(t, 1).reconcilers[1].Deliver(2, body)
 	})
 }

@@ -46,7 +46,7 @@ var choices = map[string][]ref{
 	},
 	"43": {"wire TestQueueURLsBeginWhereTheCallerSeesTheServer", "cmd/sqsd/e2e TestQueueURLsBeginWithThePublicURL"},
 	"48": {"cmd/sqsd/e2e TestErrorsWithoutALeader", "cmd/sqsd/e2e TestShutdownEndsLongPollsEmpty"},
-	"49": {"cmd/sqsd/internal/host TestAFullDiskStopsTheNodeAndAcknowledgesNothing"},
+	"49": {"cmd/sqsd/internal/eventloop TestAFullDiskStopsTheNodeAndAcknowledgesNothing"},
 	"50": {
 		script("attributes"), "wire TestQueueAttributeValues/KmsMasterKeyId",
 		"wire TestKMSKeyExcludesManagedEncryptionInOneCall",

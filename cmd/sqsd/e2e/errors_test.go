@@ -11,6 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"sqsd/cmd/sqsd/internal/eventloop"
+	"sqsd/node/task/goroutine"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/cmd/sqsd/internal/cluster/transport"
@@ -111,17 +114,20 @@ func startWithInFlightLimit(t *testing.T, limit int) *process {
 	c := node.DefaultConfig()
 	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, 1, []node.NodeID{1}, wire.DefaultAccount, "us-east-1"
 	c.Limits.MaxInFlight = limit
-	h, err := host.Start(host.Config{
-		Replica: c, Loops: 1, Disk: d, Peers: nobody{},
-		OnFail: func(err error) { t.Error(err) }, Logger: slog.New(slog.DiscardHandler),
+	loops := eventloop.New(eventloop.Config{
+		Count: 1, Disk: d.Shard, Peers: nobody{}, OnFail: func(err error) { t.Error(err) }, Logger: slog.New(slog.DiscardHandler),
+	})
+	h, err := host.Open(t.Context(), host.Config{
+		Replica: c, Runtime: goroutine.Runtime{}, Loops: loops, Log: d.Shard(func(func()) {}).Log, StateSize: d.StateSizeOf,
 	})
 	must(t, err)
+	loops.Start()
 	handler, err := wire.NewHandler(h, wire.Config{Region: c.Region})
 	must(t, err)
 	server := httptest.NewServer(handler)
 	t.Cleanup(func() {
 		server.Close()
-		h.Stop()
+		loops.Stop()
 		must(t, d.Close())
 	})
 	return &process{endpoint: server.URL}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"sqsd/node/daemon"
+
 	"sqsd/node"
 	"sqsd/node/cluster"
 )
@@ -39,7 +41,7 @@ func TestAFileWithSecretsIsItsUsersOnlyWhateverWasThere(t *testing.T) {
 // A server may be killed at any moment while a directory gets another marker.
 func TestWhatIsOfNoUseIsSetAsideWhole(t *testing.T) {
 	alone := Claim{Address: "c:1"}
-	joined := Marker{Node: 4, Shards: 8, Cluster: cluster.New(somePeers, 8), FormerIDs: []node.NodeID{3}}
+	joined := daemon.Marker{Node: 4, Shards: 8, Cluster: cluster.New(somePeers, 8), FormerIDs: []node.NodeID{3}}
 	for moved := range 4 { // files, when the server is killed
 		path := t.TempDir()
 		d, err := Open(path)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"sqsd/node/daemon"
+
 	"sqsd/node"
 	"sqsd/node/cluster"
 )
@@ -26,7 +28,7 @@ func must(t *testing.T, err error) {
 }
 
 func TestTheMarkerFormatIsFixed(t *testing.T) {
-	joined := Marker{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, FormerIDs: []node.NodeID{3, 4}, Predecessors: []node.NodeID{3},
+	joined := daemon.Marker{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, FormerIDs: []node.NodeID{3, 4}, Predecessors: []node.NodeID{3},
 		KeepQuarantine: true}
 	for name, c := range map[string]Claim{
 		"marker-alone.json":   {},
@@ -36,7 +38,7 @@ func TestTheMarkerFormatIsFixed(t *testing.T) {
 		dir := t.TempDir()
 		d, err := Open(dir)
 		must(t, err)
-		if err = d.Claim(c); errors.Is(err, ErrNew) {
+		if err = d.Claim(c); errors.Is(err, daemon.ErrNew) {
 			must(t, errors.Join(d.StageMarker(joined), d.Close()))
 			d, err = Open(dir)
 			must(t, err)

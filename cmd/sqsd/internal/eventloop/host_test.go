@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node/host"
+	"sqsd/node/task/goroutine"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -24,8 +27,8 @@ import (
 	"sqsd/wire"
 )
 
-// patience bounds waits for what must happen.
-const patience = 20 * time.Second
+// timeout bounds waits for what must happen.
+const timeout = 20 * time.Second
 
 // nowhere loses all frames.
 type nowhere struct{}
@@ -34,7 +37,9 @@ func (nowhere) Send(node.NodeID, []transport.Frame) {}
 
 // testNode is a node alone, with a disk in memory that can be made to fail.
 type testNode struct {
-	*Host
+	*host.Host
+	*Loops
+	disk  *pebbledisk.Disk
 	full  atomic.Bool // the log's disk
 	fails chan error
 }
@@ -58,15 +63,24 @@ func startNode(t *testing.T, shards int) *testNode {
 	c := node.DefaultConfig()
 	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, shards, []node.NodeID{1}, "000000000000", "us-east-1"
 	c.Tick, c.ElectionTicks = 5*time.Millisecond, 2
-	n.Host, err = Start(Config{
-		Replica: c, Loops: 2, Disk: d, Peers: nowhere{},
-		OnFail: func(err error) { n.fails <- err }, Logger: slog.New(slog.DiscardHandler),
+	running, stop := context.WithCancel(context.Background())
+	n.disk, n.Loops = d, New(Config{
+		Count: 2, Disk: d.Shard, Peers: nowhere{}, Logger: slog.New(slog.DiscardHandler),
+		OnFail: func(err error) {
+			stop()
+			n.fails <- err
+		},
+	})
+	n.Host, err = host.Open(running, host.Config{
+		Replica: c, Runtime: goroutine.Runtime{}, Loops: n.Loops, Log: d.Shard(func(func()) {}).Log, StateSize: d.StateSizeOf,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	n.Start()
 	t.Cleanup(func() {
 		n.Stop()
+		stop()
 		if err := d.Close(); err != nil && !n.full.Load() {
 			t.Error(err)
 		}
@@ -76,7 +90,7 @@ func startNode(t *testing.T, shards int) *testNode {
 
 func (n *testNode) do(t *testing.T, req wire.Request) wire.Response {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	resp, err := n.Do(ctx, req)
 	if err != nil {
@@ -97,7 +111,7 @@ func (n *testNode) receive(wait int32) (*wire.ReceiveMessageResponse, *wire.Erro
 // waitPolls waits until so many receives are in line.
 func (n *testNode) waitPolls(t *testing.T, want int) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
 		all, err := n.Status()
 		polls := 0
 		for _, s := range all {
@@ -142,7 +156,7 @@ func TestALongPollIsWokenByASend(t *testing.T) {
 		if r == nil || len(r.Messages) != 1 || r.Messages[0].Body != "hello" {
 			t.Errorf("the poll received %+v", r)
 		}
-	case <-time.After(patience / 2):
+	case <-time.After(timeout / 2):
 		t.Fatal("the poll was not woken")
 	}
 }
@@ -209,7 +223,7 @@ func TestAFullDiskStopsTheNodeAndAcknowledgesNothing(t *testing.T) {
 		if !errors.Is(err, disk.ErrNoSpace) {
 			t.Errorf("OnFail was told %v", err)
 		}
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		t.Fatal("OnFail was not called")
 	}
 	if _, err := n.Status(); err == nil {
@@ -230,7 +244,7 @@ func TestAPanicWhileACommandIsAppliedNamesCommandAndQueue(t *testing.T) {
 			!strings.Contains(said, "a bug") || strings.Contains(said, "secret") {
 			t.Errorf("OnFail was told %v", err)
 		}
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		t.Fatal("OnFail was not called")
 	}
 }
@@ -246,7 +260,7 @@ func TestAReplicaThatPanicsEndsTheService(t *testing.T) {
 			!strings.Contains(err.Error(), "entry 7 behind entry 3") {
 			t.Errorf("OnFail was told %v", err)
 		}
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		t.Fatal("OnFail was not called")
 	}
 	for _, l := range n.loops {
@@ -261,7 +275,7 @@ func TestAReplicaThatPanicsEndsTheService(t *testing.T) {
 }
 
 func TestAFloodOfFramesIsBounded(t *testing.T) {
-	l := newLoop(time.Now(), nowhere{}) // not running: nothing takes from the inbox
+	l := newLoop(nowhere{}) // not running: nothing takes from the inbox
 	m := &member{loop: l}
 	const size = 1 << 20
 	frame := []transport.Frame{{Body: make([]byte, size)}}
@@ -291,11 +305,11 @@ func TestTotalsSayHowLargeShardsAre(t *testing.T) {
 	send.MessageBody = hex.EncodeToString(body)
 	n.do(t, send)
 	// A replica buffers state changes until its next tick.
-	if _, err := Ask(n.Host, n.ShardIDs(), func(r *node.Replica) bool { r.Save(); return true }); err != nil {
-		t.Fatal(err)
-	}
+	saved := make(chan struct{})
+	n.Inspect(n.ShardIDs(), func(_ int, r *node.Replica) { r.Save() }, func() { close(saved) })
+	<-saved
 	flushed := make(chan error, 1)
-	n.cfg.Disk.Shard(func(event func()) { event() }).State.Sync(&disk.Batch{}, func(err error) { flushed <- err })
+	n.disk.Shard(func(event func()) { event() }).State.Sync(&disk.Batch{}, func(err error) { flushed <- err })
 	if err := <-flushed; err != nil {
 		t.Fatal(err)
 	}

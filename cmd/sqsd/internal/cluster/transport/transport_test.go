@@ -213,15 +213,15 @@ func TestAPeerIsFoundThroughAnotherOneWhereverItMoves(t *testing.T) {
 		}
 		for deadline := time.Now().Add(patience); !connected(); runtime.Gosched() {
 			if time.Now().After(deadline) {
-				t.Fatalf("node 1 looks for the others at %v, node 2 at %v", a.Peers(), b.Peers())
+				t.Fatalf("node 1 looks for the others at %v, node 2 at %v", a.cfg.Table.Known(), b.cfg.Table.Known())
 			}
 		}
 		a.Send(3, []Frame{{0, []byte(body)}})
 		c.expect(t, received{1, 0, body})
 		c.Close()
 	}
-	a.Forget(3)
-	if at := a.Peers()[3]; at != "" {
+	a.cfg.Table.Forget(3)
+	if at := a.cfg.Table.Known()[3]; at != "" {
 		t.Errorf("a peer that was forgotten is looked for at %s", at)
 	}
 }
@@ -247,14 +247,14 @@ func TestItIsKnownSinceWhenAPeerIsAway(t *testing.T) {
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
 	a.Send(2, []Frame{{0, []byte("hello")}})
 	b.expect(t, received{1, 0, "hello"})
-	if since := a.UnreachableSince(2); !since.IsZero() {
-		t.Errorf("a peer that takes frames is away since %v", since)
+	if down := a.Downtime(2); down != 0 {
+		t.Errorf("a peer that takes frames has been down for %v", down)
 	}
-	heard := time.UnixMilli(a.sender(2).heard.Load())
+	heard := time.Duration(a.sender(2).heard.Load())
 	b.Close()
 	a.log.waitFor(t, "peer is unreachable")
-	if since := a.UnreachableSince(2); since.Before(heard) || since.After(time.Now()) {
-		t.Errorf("a peer that was heard at %v is away since %v", heard, since)
+	if down := a.Downtime(2); down <= 0 || down > (goroutine.Runtime{}).Elapsed()-heard {
+		t.Errorf("a peer that was heard at %v has been down for %v", heard, down)
 	}
 }
 

@@ -1,4 +1,4 @@
-package gather
+package server
 
 import (
 	"bytes"
@@ -10,19 +10,24 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/eventloop"
+	"sqsd/node/daemon"
+	"sqsd/node/gather"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsd/node/backup"
 	"sqsd/cmd/sqsd/internal/cluster/transport"
-	"sqsd/node/host"
 	"sqsd/node"
+	"sqsd/node/backup"
 	"sqsd/node/cluster"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/host"
 	"sqsd/node/identity"
 	"sqsd/node/peers"
 	"sqsd/node/queue"
@@ -41,8 +46,9 @@ const (
 
 // testNode is one of five nodes, each of which has six of ten shards.
 type testNode struct {
-	*Gatherer
-	peers *transport.Transport
+	*gather.Gatherer
+	self  node.NodeID
+	host  *host.Host
 	stop  func()
 	hangs atomic.Bool // it answers no questions
 }
@@ -76,34 +82,42 @@ func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *
 		Runtime: goroutine.Runtime{}, Log: func(post func(func())) disk.Store { return d.Shard(post).Log },
 	})
 	must(t, err)
-	n := &testNode{}
+	n := &testNode{self: id}
+	v := &Server{daemon: &daemon.Daemon{}}
 	logger := slog.New(slog.DiscardHandler)
-	n.peers = transport.New(transport.Config{
+	v.peers = transport.New(transport.Config{
 		Table: table, Logger: logger,
-		Deliver: func(from node.NodeID, frames []transport.Frame) { n.host.Deliver(from, frames) },
+		Deliver: func(from node.NodeID, frames []transport.Frame) { v.loops.Deliver(from, frames) },
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if n.hangs.Load() {
 				<-r.Context().Done()
 			}
-			n.ServeHTTP(w, r)
+			v.serveGather(w, r)
 		}),
 		OnPeerDown: func(id node.NodeID) { n.host.PeerDown(id) },
 	})
 	c := node.DefaultConfig()
 	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = id, 1, testShards, at.IDs(), "000000000000", "us-east-1"
-	h, err := host.Start(host.Config{Replica: c, Loops: 1, Disk: d, Peers: n.peers, OnFail: fail, Logger: logger})
+	v.loops = eventloop.New(eventloop.Config{Count: 1, Disk: d.Shard, Peers: v.peers, OnFail: fail, Logger: logger})
+	running, stop := context.WithCancel(t.Context())
+	n.host, err = host.Open(running, host.Config{
+		Replica: c, Runtime: goroutine.Runtime{}, Loops: v.loops, Log: d.Shard(func(func()) {}).Log, StateSize: d.StateSizeOf,
+	})
 	must(t, err)
-	n.Gatherer = New(id, h, n.peers)
-	n.peers.Start(l)
-	stopped := false
-	n.stop = func() {
-		if !stopped {
-			stopped = true
-			n.peers.Close()
-			h.Stop()
-			must(t, d.Close())
-		}
-	}
+	n.Gatherer = gather.New(goroutine.Runtime{}, id, n.host, struct {
+		network
+		*peers.Table
+	}{network{v.peers}, table})
+	v.daemon.Gather = n.Gatherer
+	v.loops.Start()
+	v.peers.Start(l)
+	n.stop = sync.OnceFunc(func() {
+		v.peers.Close()
+		n.host.Close()
+		v.loops.Stop()
+		stop()
+		must(t, d.Close())
+	})
 	t.Cleanup(n.stop)
 	return n
 }
@@ -191,14 +205,14 @@ func TestWhatCannotBeLearnedIsNamed(t *testing.T) {
 	for _, n := range nodes[:2] {
 		eventually(t, "the nodes are missed", func() error {
 			queues, err := n.Queues(t.Context(), 1000, false)
-			missing, ok := errors.AsType[*PartialError](err)
+			missing, ok := errors.AsType[*gather.PartialError](err)
 			if !ok || !slices.Equal(missing.Shards, lost) || missing.Why[3] == nil || len(queues) != there {
 				return fmt.Errorf("%d queues, %v; want %d, and that shards %v are missing", len(queues), err, there, lost)
 			}
 			return nil
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		if err := n.AtBarrier(ctx, func([]backup.Part) error { return nil }); err == nil {
+		if err := n.AtBarrier(ctx, func(uint64, []backup.Part) error { return nil }); err == nil {
 			t.Error("there is a backup without some shards")
 		}
 		cancel()
@@ -210,7 +224,7 @@ func TestANodeThatHangsKeepsNobodyWaiting(t *testing.T) {
 	nodes[1].hangs.Store(true)
 	began := time.Now()
 	totals, err := nodes[0].Totals(t.Context())
-	if took := time.Since(began); err != nil || len(totals) != testShards || took >= queryTimeout {
+	if took := time.Since(began); err != nil || len(totals) != testShards || took >= 3*time.Second { // the timeout of a query
 		t.Errorf("after %v there are %d of %d shards, %v", took, len(totals), testShards, err)
 	}
 }
@@ -247,8 +261,8 @@ func TestEachNodeKnowsTheWholeClusterThoughItHasAPart(t *testing.T) {
 			t.Errorf("node %d says that messages were sent at %v, %v", n.self, sent, err)
 		}
 		var b bytes.Buffer
-		must(t, n.AtBarrier(t.Context(), func(parts []backup.Part) error {
-			_, err := backup.Write(&b, backup.NewHeader("000000000000", "us-east-1"), parts, backup.Options{})
+		must(t, n.AtBarrier(t.Context(), func(_ uint64, parts []backup.Part) error {
+			_, err := backup.Write(&b, backup.NewHeader(goroutine.Runtime{}, "000000000000", "us-east-1"), parts, backup.Options{})
 			return err
 		}))
 		found := map[string]int{}
