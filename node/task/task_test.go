@@ -58,3 +58,24 @@ func TestSleepEndsWithItsContext(t *testing.T) {
 		}
 	})
 }
+
+func TestPausesEndAtAMultipleOfThePeriod(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct{ from, to time.Duration }{{0, 1000 * ms}, {400 * ms, 1000 * ms}, {999 * ms, 2000 * ms}} {
+		synctest.Test(t, func(t *testing.T) {
+			midnight := time.Now()
+			<-time.After(c.from)
+			if !task.Pause(t.Context(), rt, time.Second) || time.Since(midnight) != c.to {
+				t.Errorf("a pause from %v ends at %v, want %v", c.from, time.Since(midnight), c.to)
+			}
+		})
+	}
+}
+
+func TestPauseEndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if task.Pause(ctx, rt, time.Hour) {
+		t.Error("Pause reports that its context is still running")
+	}
+}

@@ -12,8 +12,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
+	"sqsd/node/task"
+	"sqsd/node/task/goroutine"
 )
 
 const (
@@ -105,7 +106,7 @@ func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(nod
 		if s.Free() > 2*s.reserve+much {
 			wait = idleInterval
 		}
-		if !ticker.Wait(ctx, wait) {
+		if !task.Pause(ctx, goroutine.Runtime{}, wait) {
 			return
 		}
 	}

@@ -11,8 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
+	"sqsd/node/task"
+	"sqsd/node/task/goroutine"
 )
 
 // Announce prints the server's endpoints and a first command to try.
@@ -130,7 +131,7 @@ func (v *Server) reclaimSpace(ctx context.Context) {
 				return // the node stops, or the store has failed and says so itself
 			}
 		}
-		if !ticker.Wait(ctx, time.Second+(5*time.Since(start)).Round(time.Second)) {
+		if !task.Pause(ctx, goroutine.Runtime{}, time.Second+(5*time.Since(start)).Round(time.Second)) {
 			return
 		}
 	}

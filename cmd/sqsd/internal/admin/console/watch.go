@@ -6,9 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
 	"sqsd/node/gather"
+	"sqsd/node/task"
+	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
 
@@ -32,7 +33,7 @@ type watch struct {
 // run takes samples until ctx ends.
 func (w *watch) run(ctx context.Context) {
 	w.sample(ctx)
-	for ticker.Wait(ctx, sampleEvery) {
+	for task.Pause(ctx, goroutine.Runtime{}, sampleEvery) {
 		w.sample(ctx)
 	}
 }

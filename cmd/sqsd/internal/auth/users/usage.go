@@ -14,7 +14,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/cmd/sqsd/internal/server/ticker"
+	"sqsd/node/task"
+	"sqsd/node/task/goroutine"
 )
 
 // Usage records the UTC day on which each access key was last used. Each node tracks its own requests in a local file and merges the
@@ -110,7 +111,7 @@ func (r *Registry) OpenUsage(cfg UsageConfig) {
 // TrackUsage records key usage until ctx ends.
 func (r *Registry) TrackUsage(ctx context.Context) {
 	for round, goesOn := 1, true; goesOn; round++ {
-		if goesOn = ticker.Wait(ctx, noteEvery); goesOn && round%int(learnEvery/noteEvery) == 0 {
+		if goesOn = task.Pause(ctx, goroutine.Runtime{}, noteEvery); goesOn && round%int(learnEvery/noteEvery) == 0 {
 			r.learnUses(ctx)
 		}
 		r.noteUses(*r.replicated.Load())

@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
-	"sqsd/cmd/sqsd/internal/server/ticker"
 	"sqsd/node"
 	"sqsd/node/peers"
+	"sqsd/node/task"
+	"sqsd/node/task/goroutine"
 )
 
 const (
@@ -166,7 +167,7 @@ var oneBeat = []byte{'.'}
 
 // beat tells the sender that this side is there.
 func beat(ctx context.Context, conn net.Conn) {
-	for ticker.Wait(ctx, beatEvery) {
+	for task.Pause(ctx, goroutine.Runtime{}, beatEvery) {
 		if err := conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 			return
 		}
