@@ -34,6 +34,8 @@ func (n network) Request(ctx context.Context, id node.NodeID, path string, body 
 
 func (n network) Stream(ctx context.Context, id node.NodeID, path string) (io.ReadCloser, io.WriteCloser, error) {
 	sent, body := io.Pipe()
+	// A canceled request returns only after the HTTP client's read of the body has returned.
+	context.AfterFunc(ctx, func() { body.CloseWithError(context.Cause(ctx)) })
 	response, err := n.peers.Request(ctx, id, path, sent)
 	return response, body, err
 }
