@@ -13,7 +13,7 @@ import (
 
 // health is the state behind the health checks.
 type health struct {
-	open      atomic.Bool // Open has succeeded
+	open      atomic.Bool // Open has succeeded, and Rejoin has not begun
 	started   atomic.Bool // the node has been ready
 	stopping  atomic.Bool // Leave has begun
 	balancers *balancers
@@ -31,7 +31,9 @@ func (d *Daemon) Live() error {
 // The reasons for not being ready are a stable interface. docs/deploy/haproxy.cfg matches "this node" to detect a node that still
 // completes its requests in progress.
 var (
-	errStarting    = errors.New("this node is starting or waiting to join")
+	// ErrStarting is the reason until the node is open, and while it rejoins.
+	ErrStarting = errors.New("this node is starting or waiting to join")
+
 	errStopping    = errors.New("this node is about to stop")
 	errRemoved     = errors.New("this node was removed from the cluster")
 	errNew         = errors.New("this node is new, and some shards lack a replica")
@@ -52,7 +54,7 @@ func (d *Daemon) Ready(from string) error {
 func (d *Daemon) ready() error {
 	switch {
 	case !d.health.open.Load():
-		return errStarting
+		return ErrStarting
 	case d.health.stopping.Load():
 		return errStopping
 	}

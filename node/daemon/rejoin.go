@@ -47,6 +47,7 @@ func (d *Daemon) HasPeers() bool { return d.cfg.Address != "" && len(d.others())
 // node's connections, or at least begun to.
 func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 	d.cfg.Logger.Error("local data is unusable; rejoining the cluster as a new member", "reason", reason)
+	d.health.open.Store(false) // restarting the process would not help, so it stays live
 	d.Stop()
 	of, lost := d.Marker.Cluster, errors.Is(reason, identity.ErrDataLost)
 	if lost { // the local cluster ID may derive from a different --peers list

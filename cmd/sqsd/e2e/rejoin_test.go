@@ -125,11 +125,14 @@ func TestNodesThatAreTheMajorityKeepTheirDamagedData(t *testing.T) {
 		nodes[i].end(t, os.Kill)
 		spoil(t, filepath.Join(m.dirs[i], "log"), "MANIFEST-*")
 	}
+	ports := freeAddresses(t, 2)
 	for i := range 2 {
-		nodes[i] = launch(t, m.founder(i+1, 3)...)
+		nodes[i] = launch(t, append(m.founder(i+1, 3), "--listen", ports[i])...)
+		nodes[i].endpoint = "http://" + ports[i]
 	}
 	for i := range 2 {
 		nodes[i].waitLog(t, "no leader is known")
+		nodes[i].wantLiveButStarting(t)
 	}
 	for i := range 2 {
 		if state := nodes[i].end(t, os.Interrupt); state.ExitCode() != exitOK {

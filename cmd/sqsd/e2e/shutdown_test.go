@@ -1,6 +1,9 @@
 package e2e
 
 import (
+	"bufio"
+	"errors"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -65,5 +68,47 @@ func TestANodeWithoutItsClusterIsLiveButNotReady(t *testing.T) {
 	}
 	if status, _ := p.get(t, "/health/ready"); status != http.StatusServiceUnavailable {
 		t.Errorf("/health/ready answers %d", status)
+	}
+}
+
+func TestANodeThatWaitsToJoinIsLiveAndHoldsRequests(t *testing.T) {
+	skipIfShort(t)
+	at := freeAddresses(t, 4)
+	sqsPort, adminPort, own, founder := at[0], at[1], at[2], at[3]
+	joining := launch(t, "--data-dir", t.TempDir(), "--listen", sqsPort, "--admin-listen", adminPort, "--peer-address", own, "--join", founder)
+	joining.waitLog(t, "cannot join the cluster yet")
+	joining.endpoint = "http://" + sqsPort
+	joining.wantLiveButStarting(t)
+	(&process{endpoint: "http://" + adminPort}).wantLiveButStarting(t)
+
+	// The request is complete before the cluster exists.
+	conn, err := net.Dial("tcp", sqsPort)
+	must(t, err)
+	defer conn.Close()
+	req, err := http.NewRequest(http.MethodPost, joining.endpoint, strings.NewReader("Action=CreateQueue&QueueName=early"))
+	must(t, err)
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	must(t, errors.Join(req.Write(conn), conn.SetDeadline(time.Now().Add(waitLimit))))
+	joining.wantLiveButStarting(t)
+
+	start(t, "--data-dir", t.TempDir(), "--shards", "1", "--id", "1", "--peers", "1="+founder)
+	resp, err := http.ReadResponse(bufio.NewReader(conn), req)
+	must(t, err)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Errorf("the request that waited got %s", resp.Status)
+	}
+}
+
+// wantLiveButStarting checks the health of a node that is not open.
+func (p *process) wantLiveButStarting(t *testing.T) {
+	t.Helper()
+	if status, body := p.get(t, "/health/live"); status != http.StatusOK {
+		t.Errorf("/health/live responds %d %s", status, body)
+	}
+	for _, path := range []string{"/health/ready", "/health/leader"} {
+		if status, body := p.get(t, path); status != http.StatusServiceUnavailable || !strings.Contains(body, "this node is starting") {
+			t.Errorf("%s responds %d %s", path, status, body)
+		}
 	}
 }

@@ -41,6 +41,9 @@ func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
 		if err != nil || len(listed.QueueUrls) != queues {
 			t.Errorf("node %d lists %v, %v", i+1, listed, err)
 		}
+		if code, out := askShards(t, m.dirs[i], "5"); code != exitOK {
+			t.Errorf("sqsd shards 5 at node %d: exit code %d, %s", i+1, code, out)
+		}
 		said, code := p.archiveCommand(t, "backup", filepath.Join(t.TempDir(), "backup.jsonl.gz"))
 		if want := fmt.Sprintf("%d queues and %d messages", queues, queues); code != exitOK || !strings.Contains(said, want) {
 			t.Errorf("sqsd backup at node %d: exit code %d, %s", i+1, code, said)
@@ -61,7 +64,7 @@ func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
 
 	for i, p := range nodes {
 		p.wantStop(t)
-		if i == 2 {
+		if i == 3 { // no shard has a quorum
 			nodes[4].waitHealth(t, "/health/ready", func(status int, _ string) bool { return status == http.StatusServiceUnavailable })
 		}
 	}

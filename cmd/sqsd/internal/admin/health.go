@@ -5,8 +5,15 @@ import (
 	"net/http"
 
 	"sqsd/node"
+	"sqsd/node/daemon"
 	"sqsd/node/host"
 )
+
+// Health decides the liveness and readiness checks; see [daemon.Daemon]. Its methods must work before the node is open.
+type Health interface {
+	Live() error
+	Ready(from string) error
+}
 
 // leaderReport is the body of /health/leader.
 type leaderReport struct {
@@ -34,10 +41,13 @@ func healthHandler(word string, check func(from string) error) http.HandlerFunc 
 //	/health/live    see [daemon.Daemon.Live]
 //	/health/ready   see [daemon.Daemon.Ready]
 //	/health/leader  the number of shards and the shards that this node leads, as JSON
-func (o *Server) registerHealth() {
-	o.shared.Handle("GET /health/live", healthHandler("live", func(string) error { return o.node.Live() }))
-	o.shared.Handle("GET /health/ready", healthHandler("ready", o.node.Ready))
+func (o *Server) registerHealth(h Health) {
+	o.shared.Handle("GET /health/live", healthHandler("live", func(string) error { return h.Live() }))
+	o.shared.Handle("GET /health/ready", healthHandler("ready", h.Ready))
 	o.shared.HandleFunc("GET /health/leader", jsonHandler(func(*http.Request) (leaderReport, error) {
+		if !o.gate.IsOpen() {
+			return leaderReport{}, daemon.ErrStarting
+		}
 		all, err := o.node.Host.Status()
 		return reportLeaders(all), err
 	}))

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/api/startup"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/users"
@@ -62,6 +64,7 @@ type Node struct {
 // Server serves the admin API, the health checks and the metrics of one node.
 type Server struct {
 	node     Node
+	gate     *startup.Gate
 	started  time.Time
 	registry *prometheus.Registry
 	syncs    prometheus.Histogram
@@ -71,9 +74,11 @@ type Server struct {
 	http     http.Server
 }
 
-// New returns a server that collects metrics but has no routes until Open is called.
-func New(logger *slog.Logger) *Server {
+// New returns a server that collects metrics and serves the liveness and readiness checks. Other requests wait for gate, which the caller
+// opens after [Server.Open].
+func New(health Health, gate *startup.Gate, logger *slog.Logger) *Server {
 	o := &Server{
+		gate:     gate,
 		registry: prometheus.NewRegistry(),
 		syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "sqsd_log_sync_seconds", Help: "Time to sync a raft log write to disk.",
@@ -87,7 +92,10 @@ func New(logger *slog.Logger) *Server {
 			ErrorLog:       slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 		},
 	}
-	o.http.Handler = http.NewCrossOriginProtection().Handler(o.all) // prevents cross-site request forgery
+	o.registerHealth(health)
+	o.all.Handle("/", o.shared)
+	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { o.route(o.all, w, r) })
+	o.http.Handler = http.NewCrossOriginProtection().Handler(all) // prevents cross-site request forgery
 	dropped := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsd_messages_set_aside",
 		Help: "Unreadable messages dropped by the repair of a corrupt state store at startup. A queue with an unknown loss counts as 1.",
@@ -102,16 +110,14 @@ func (o *Server) LogSynced(d time.Duration) { o.syncs.Observe(d.Seconds()) }
 // Metrics returns the registry in which other components register their metrics.
 func (o *Server) Metrics() prometheus.Registerer { return o.registry }
 
-// Open attaches the node and registers all routes. It must be called once, before Serve.
+// Open attaches the node and registers the remaining routes. It must be called once.
 func (o *Server) Open(n Node) {
 	o.node = n
 	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host})
-	o.registerHealth()
 	o.shared.Handle("GET /metrics", promhttp.HandlerFor(o.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
 	queues := prometheus.NewRegistry()
 	queues.MustRegister(queueCollector{n.Host, n.MaxQueues})
 	all := o.all
-	all.Handle("/", o.shared)
 	all.Handle("GET /queues/{name}/messages", n.trusted(jsonHandler(n.peek)))
 	all.Handle("GET /archive", n.trusted(serveBackup(n)))
 	all.Handle("POST /archive", n.trusted(restore(n)))
@@ -147,7 +153,14 @@ func (o *Server) MountConsole(console http.Handler) {
 }
 
 // ServeHTTP serves the routes that the SQS endpoint shares: health checks and node metrics.
-func (o *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { o.shared.ServeHTTP(w, r) }
+func (o *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { o.route(o.shared, w, r) }
+
+// route serves health checks at once, and other requests when the node is open.
+func (o *Server) route(routes *http.ServeMux, w http.ResponseWriter, r *http.Request) {
+	if strings.HasPrefix(r.URL.Path, "/health/") || o.gate.Admit(w, r) {
+		routes.ServeHTTP(w, r)
+	}
+}
 
 // Serve serves the admin API on a TCP listener or the admin socket, until Shutdown or an error.
 func (o *Server) Serve(l net.Listener) error {

@@ -15,6 +15,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/api/fastpath"
 	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/api/startup"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node/retry"
 	"sqsd/wire"
@@ -43,7 +44,8 @@ type Config struct {
 	Trusts         func(*http.Request) bool            // reports whether the client may peek without authentication
 	WebOrigins     []string                            // CORS origins that are allowed while authentication is off
 	MaxConnections int
-	Certificate    *certs.Pair // nil for plain HTTP
+	Certificate    *certs.Pair   // nil for plain HTTP
+	Gate           *startup.Gate // holds SQS requests and peeks until the backend is open; may be nil
 	Metrics        prometheus.Registerer
 	Logger         *slog.Logger
 	// Control serves the paths below ControlPath in test mode. Otherwise both are unset.
@@ -144,15 +146,15 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 		if e.leaving.Load() || len(r.TransferEncoding) > 0 || !r.ProtoAtLeast(1, 1) {
 			w.Header().Set("Connection", "close")
 		}
-		if strings.HasPrefix(r.URL.Path, peekPath) {
-			peek.ServeHTTP(w, r)
-			return
-		}
-		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && (r.URL.Path == "/metrics" || strings.HasPrefix(r.URL.Path, "/health/")) {
+		switch path := r.URL.Path; {
+		case (r.Method == http.MethodGet || r.Method == http.MethodHead) && (path == "/metrics" || strings.HasPrefix(path, "/health/")):
 			operations.ServeHTTP(w, r)
-			return
+		case !e.cfg.Gate.Admit(w, r):
+		case strings.HasPrefix(path, peekPath):
+			peek.ServeHTTP(w, r)
+		default:
+			sqs.ServeHTTP(w, r)
 		}
-		sqs.ServeHTTP(w, r)
 	})
 }
 

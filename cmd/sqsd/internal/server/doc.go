@@ -10,9 +10,10 @@
 //	api                  the SQS endpoint
 //	admin                the admin endpoint and the console
 //
-// [Start] opens everything, so a server that cannot serve fails before it announces itself. [Server.Serve] runs until its context ends or
-// until the first disk or replica failure. A cluster node with unusable data rejoins as a new member, and a single-node server
-// repairs a corrupt state store (repair.go). Any other failure ends the process with an error that tells the operator what to do.
+// [Start] opens everything, so a server that cannot serve fails before it announces itself. Health checks get a response meanwhile
+// (endpoints.go). [Server.Serve] runs until its context ends or until the first disk or replica failure. A cluster node with unusable data
+// rejoins as a new member, and a single-node server repairs a corrupt state store (repair.go). Any other failure ends the process with an
+// error that tells the operator what to do.
 //
 // [StartTest] starts the in-memory server behind sqsd --test. Package config validates the settings for both.
 package server

@@ -57,7 +57,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	}
 	v.endpoint = api.New(api.Config{
 		SQS: sqs, Audit: v.audit.Request, TrustForwarded: v.cfg.TrustForwarded, WebOrigins: v.cfg.WebOrigins,
-		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls,
+		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls, Gate: v.sqsGate,
 		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
 	})
 	if v.listener = systemd.StoredListener(v.cfg.Listen); v.listener == nil {

@@ -83,21 +83,18 @@ func (v *Server) Serve(ctx context.Context) error {
 	if v.console != nil {
 		watched.Go(func() { v.console.Watch(watching) })
 	}
-	served := make(chan error, 3)
+	v.adminGate.Open()
 	go func() {
 		v.makeQueues(watching)
-		served <- v.endpoint.Serve(v.listener, v.authorizer, v.admin)
+		v.sqsGate.Open()
 	}()
-	if v.adminPort != nil {
-		go func() { served <- v.admin.Serve(v.tls.Listen(v.adminPort)) }()
-	}
 	if v.socket != nil {
-		go func() { served <- v.admin.Serve(v.socket) }()
+		go func() { v.served <- v.admin.Serve(v.socket) }()
 	}
 	select {
 	case err := <-v.failed:
 		return v.handleFailure(ctx, err)
-	case err := <-served:
+	case err := <-v.served:
 		return err
 	case <-ctx.Done():
 	}

@@ -15,6 +15,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/console"
 	"sqsd/cmd/sqsd/internal/api"
+	"sqsd/cmd/sqsd/internal/api/startup"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/iam"
@@ -84,6 +85,9 @@ type Server struct {
 	socket     net.Listener // admin socket in the data directory; nil if it cannot be created
 	endpoint   *api.Endpoint
 	admin      *admin.Server
+	sqsGate    *startup.Gate
+	adminGate  *startup.Gate
+	served     chan error // why a listener has stopped serving
 	audit      *audit.Log
 	console    *console.Console // nil if there is none
 	dir        *datadir.Dir
@@ -99,13 +103,15 @@ type Server struct {
 	failed     chan error     // the first failure of disk or replica
 }
 
-// Start opens a node and its listeners. A new node first joins its cluster, which can block until ctx ends. On an error, Start closes what
-// it opened, except after a disk failure, when the process exits anyway.
+// Start opens a node and its listeners. A new node first joins its cluster, which can block until ctx ends. Only health checks are
+// served until [Server.Serve]. On an error, Start closes what it opened, except after a disk failure, when the process exits anyway.
 func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error) {
 	v := &Server{
-		cfg: cfg, logger: logger, admin: admin.New(logger), audit: audit.New(logger), started: time.Now(),
+		cfg: cfg, logger: logger, audit: audit.New(logger), started: time.Now(),
 		policies: iam.NewCache(iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}), failed: make(chan error, 1),
+		sqsGate: startup.NewGate(), adminGate: startup.NewGate(), served: make(chan error, 3),
 	}
+	v.admin = admin.New(health{v}, v.adminGate, logger)
 	v.daemon = daemon.New(daemon.Config{
 		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join,
 		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Zone: cfg.Zone, ReplicationFactor: cfg.Replicas, ReplaceAfter: cfg.ReplaceAfter,
@@ -121,12 +127,9 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 	if err := v.openEndpoint(ctx); err != nil {
 		return nil, errors.Join(err, v.closePorts())
 	}
+	v.serveEndpoints()
 	if err := v.openData(ctx); err != nil {
-		err = errors.Join(v.closePorts(), v.handleFailure(ctx, err))
-		if v.dir != nil {
-			err = errors.Join(err, v.dir.Close())
-		}
-		return nil, err
+		return nil, v.abortStart(ctx, err)
 	}
 	if v.peerPort != nil {
 		v.daemon.Members.ForgetRemoved()
