@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue"
 	"sqsd/node/store"
 )
 
@@ -34,7 +35,7 @@ func TestAMemberSaysWhatItKnowsAndOldBinariesReadItAsEver(t *testing.T) {
 		frames := &[][]byte{}
 		r := &Replica{
 			cfg: Config{Format: test.knows}, env: Env{Network: outbox{still{t}, frames}}, applied: store.Applied{Format: test.shard},
-			peers: map[NodeID]*peerState{},
+			peers: map[NodeID]*peerState{}, machine: &queue.Machine{},
 		}
 		beat.Type = &test.kind
 		r.sendRaft(beat)
@@ -58,10 +59,10 @@ func TestTheRaiseWaitsForTheLatestFreshWordOfEveryMember(t *testing.T) {
 		want Format
 	}{
 		{"nobody has spoken", nil, 0},
-		{"one is silent", map[NodeID]announcement{2: {NextFormat, fresh}}, 0},
-		{"one knows less", map[NodeID]announcement{2: {NextFormat, fresh}, 3: {codec.Format1, fresh}}, codec.Format1},
-		{"one has not spoken for long", map[NodeID]announcement{2: {NextFormat, fresh}, 3: {NextFormat, old}}, 0},
-		{"all know", map[NodeID]announcement{2: {NextFormat, fresh}, 3: {NextFormat, fresh}}, NextFormat},
+		{"one is silent", map[NodeID]announcement{2: {format: NextFormat, at: fresh}}, 0},
+		{"one knows less", map[NodeID]announcement{2: {format: NextFormat, at: fresh}, 3: {format: codec.Format1, at: fresh}}, codec.Format1},
+		{"one has not spoken for long", map[NodeID]announcement{2: {format: NextFormat, at: fresh}, 3: {format: NextFormat, at: old}}, 0},
+		{"all know", map[NodeID]announcement{2: {format: NextFormat, at: fresh}, 3: {format: NextFormat, at: fresh}}, NextFormat},
 	} {
 		members := Members{Voters: []NodeID{1, 2}, Learners: []NodeID{3}, Removed: []MemberID{4}}
 		cfg := lone()
@@ -79,7 +80,7 @@ func TestALeaderGoesByTheLatestWordOfItsLeadership(t *testing.T) {
 	r.service.init(r)
 	r.startLeadership()
 	hear := func(term uint64, knows Format) {
-		teller := &Replica{cfg: Config{Format: knows}, applied: store.Applied{Format: codec.Format1}}
+		teller := &Replica{cfg: Config{Format: knows}, applied: store.Applied{Format: codec.Format1}, machine: &queue.Machine{}}
 		m := &raftpb.Message{Type: new(raftpb.MsgHeartbeatResp), Term: &term}
 		b, err := appendProto(nil, m)
 		if err != nil {

@@ -39,6 +39,8 @@ type Network interface {
 type Host interface {
 	// Fail reports that the replica has stopped permanently, because of a disk error or a broken invariant.
 	Fail(shard ShardID, err error)
+	// Warnf records a problem that needs an operator.
+	Warnf(shard ShardID, format string, args ...any)
 	// Logf records a rare event of interest to operators, such as a change of leader.
 	Logf(shard ShardID, format string, args ...any)
 	// Debugf records an event that is useful only for troubleshooting.
@@ -87,7 +89,7 @@ type Config struct {
 	// KnownNodes lists the nodes of the cluster, to ask for the leader when the shard has left every node that this replica knows. It may be
 	// nil.
 	KnownNodes func() []NodeID
-	// Account and Region appear in queue ARNs.
+	// Account and Region appear in queue ARNs. From format 4 a shard adopts them only if all its members are configured alike.
 	Account, Region string
 	// OnUsers is called with the shard's user database when the replica opens and whenever the database changes. It may be nil.
 	OnUsers func(queue.Users)

@@ -28,7 +28,8 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 	if r.machine.Flush(); !r.machineOK() {
 		return
 	}
-	if !r.lead.ready && r.lead.leading && r.applied.Term == r.lead.term {
+	// A single-node server that was restarted with another namespace adopts it before it serves any request.
+	if !r.lead.ready && r.lead.leading && r.applied.Term == r.lead.term && !r.changeNamespace() {
 		r.becomeReady()
 	}
 	r.spreadChange()

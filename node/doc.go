@@ -120,4 +120,5 @@
 //	member_change.go  adding, promoting and removing members
 //	rejoin.go         rejoining a shard after removal
 //	format.go         format upgrades
+//	namespace.go      agreeing on the account and region
 package node

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue"
 	"sqsd/node/store"
 )
 
@@ -19,7 +20,7 @@ import (
 // replicas upgrade at the same log position. A shard never downgrades, and a binary that does not know a shard's format rejects its data.
 type Format = codec.Format
 
-// NextFormat is the format that no release writes yet.
+// NextFormat is the format that no binary writes yet.
 const NextFormat = codec.NextFormat
 
 // NewestFormat is the newest format that this binary reads and writes.
@@ -35,10 +36,11 @@ type formatTable struct {
 	delayed   bool                    // a member has not announced the newer format yet
 }
 
-// announcement is a member's latest statement of the newest format that it knows.
+// announcement is a member's latest statement of the newest format that it supports, and of its namespace.
 type announcement struct {
-	format Format
-	at     time.Duration // on the monotonic clock
+	format    Format
+	namespace queue.Namespace // zero if it is that of the shard
+	at        time.Duration   // on the monotonic clock
 }
 
 // Numbers of additional protobuf fields in raft's messages. Older binaries ignore them, like every unknown field.
@@ -47,6 +49,8 @@ const (
 	formatField protowire.Number = 1000
 	// sleepField is 1 in the last heartbeats before a shard sleeps.
 	sleepField protowire.Number = 1001
+	// namespaceField is in heartbeat responses: the sender's configured queue.Namespace, unless the shard has that one.
+	namespaceField protowire.Number = 1002
 )
 
 // appendFields appends the additional fields of a message. Every message that reveals the leader carries the shard's format, because the
@@ -57,6 +61,9 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 		frame = appendVarintField(frame, formatField, uint64(r.applied.Format))
 	case m.GetType() == raftpb.MsgHeartbeatResp && r.cfg.Format > r.applied.Format:
 		frame = appendVarintField(frame, formatField, uint64(r.cfg.Format))
+	}
+	if m.GetType() == raftpb.MsgHeartbeatResp && r.namespaceDiffers() {
+		frame = appendNamespaceField(frame, r.cfg.namespace())
 	}
 	if m.GetType() == raftpb.MsgHeartbeat && r.lead.asleep && r.members.Has(MemberID(m.GetTo())) {
 		frame = appendVarintField(frame, sleepField, 1)
@@ -77,20 +84,26 @@ func announcedFormat(m *raftpb.Message) Format {
 	return max(codec.Format1, Format(min(additional(m, formatField), uint64(NextFormat))))
 }
 
-// additional is what an additional field of a message says; 0 if it is not there.
-func additional(m *raftpb.Message, field protowire.Number) (said uint64) {
+// additional returns the value of an additional integer field, or 0 if the message lacks it.
+func additional(m *raftpb.Message, field protowire.Number) uint64 {
+	value, _ := protowire.ConsumeVarint(rawField(m, field, protowire.VarintType))
+	return value
+}
+
+// rawField returns the encoded value of an additional field, or nil if the message lacks it.
+func rawField(m *raftpb.Message, field protowire.Number, kind protowire.Type) (value []byte) {
 	for b := []byte(m.ProtoReflect().GetUnknown()); len(b) > 0; {
-		number, kind, n := protowire.ConsumeField(b)
+		number, got, n := protowire.ConsumeField(b)
 		if n < 0 {
 			break
 		}
-		if number == field && kind == protowire.VarintType {
-			_, _, skip := protowire.ConsumeTag(b)
-			said, _ = protowire.ConsumeVarint(b[skip:])
+		if number == field && got == kind {
+			_, _, tag := protowire.ConsumeTag(b)
+			value = b[tag:n]
 		}
 		b = b[n:]
 	}
-	return said
+	return value
 }
 
 // noteFormat records the shard's format from a leader's message, or a member's announcement from its heartbeat response.
@@ -99,25 +112,30 @@ func (r *Replica) noteFormat(from NodeID, m *raftpb.Message) {
 		r.shown = max(r.shown, announcedFormat(m))
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.lead.leading && m.GetTerm() == r.lead.term {
-		r.formats.announced[from] = announcement{announcedFormat(m), r.elapsed()}
+		r.formats.announced[from] = announcement{announcedFormat(m), announcedNamespace(m), r.elapsed()}
 	}
 }
 
 // allMembers lists the nodes that have a replica of the shard.
 func (r *Replica) allMembers() []NodeID { return slices.Concat(r.members.Voters, r.members.Learners) }
 
-// commonFormat is the newest format that all members have announced lately. Older announcements do not count: a node that is
-// down may come back with an older binary.
+// recentAnnouncement returns a member's announcement, or zero if that is old: a node that is down may come back with an older binary or
+// other settings.
+func (r *Replica) recentAnnouncement(p NodeID) announcement {
+	if a := r.formats.announced[p]; r.elapsed()-a.at <= 2*r.electionTimeout() {
+		return a
+	}
+	return announcement{}
+}
+
+// commonFormat is the newest format that all members have recently announced.
 func (r *Replica) commonFormat() Format {
 	known := r.cfg.Format
 	for _, p := range r.allMembers() {
 		if p == r.cfg.Node {
 			continue
 		}
-		s := r.formats.announced[p]
-		if r.elapsed()-s.at > 2*r.electionTimeout() {
-			s.format = 0
-		}
+		s := r.recentAnnouncement(p)
 		known = min(known, s.format)
 	}
 	return known
@@ -128,7 +146,10 @@ func (r *Replica) upgradeFormat() {
 	if !r.lead.ready || r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeInProgress() || !r.service.mayPropose() {
 		return
 	}
-	to := r.commonFormat()
+	to, namespace := r.commonFormat(), queue.Namespace{}
+	if to >= codec.Format4 && r.applied.Format < codec.Format4 {
+		to, namespace = r.firstNamespace(to)
+	}
 	if to <= max(r.applied.Format, r.formats.proposed) {
 		if !r.formats.delayed {
 			r.env.Host.Probe("newer format waits for a member")
@@ -136,7 +157,7 @@ func (r *Replica) upgradeFormat() {
 		r.formats.delayed = true
 		return
 	}
-	if r.service.proposeEntry(to, nil) {
+	if r.service.proposeEntry(to, namespace, nil) {
 		r.formats.proposed = to
 	}
 }

@@ -29,6 +29,7 @@ func examples() []codectest.Example {
 		example("removed-again", startFrameOf(second(3), frameRemoved, 0), decodeFrame[noBody]),
 		example("ping", ping(3), decodeFrame[clockFrame]),
 		example("ping-returned", ping(second(3)), decodeFrame[clockFrame]),
+		{Name: "announcement", Data: announcementFields()},
 		example("chunk-ack", newFrame(frameChunkAck, &chunkHead{index: 41, term: 7, number: 3}), decodeFrame[chunkHead]),
 	}
 }

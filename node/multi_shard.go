@@ -165,12 +165,13 @@ func (s *service) checkRedrive(c *Call, source, text string) {
 			c.respond(s, Result{Err: err})
 			return
 		}
-		sourceARN := wire.QueueARN(s.cfg.Region, s.cfg.Account, source)
-		if err := queue.CheckRedriveTarget(policy, sourceARN, attributes); err != nil {
-			c.respond(s, Result{Err: err})
-			return
-		}
-		s.route(c)
+		s.withNamespace(c, attributes, func(n queue.Namespace) {
+			if err := queue.CheckRedriveTarget(policy, n.ARN(source), attributes); err != nil {
+				c.respond(s, Result{Err: err})
+				return
+			}
+			s.route(c)
+		})
 	})
 }
 

@@ -99,7 +99,7 @@ func (s *service) propose() bool {
 		n++
 	}
 	n = otherCalls(p.waiting[:n])
-	if !s.proposeEntry(s.applied.Format, p.waiting[:n]) {
+	if !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n]) {
 		return false
 	}
 	p.waiting = append([]pending(nil), p.waiting[n:]...)
@@ -129,17 +129,17 @@ func (s *service) dropWaiting(which func(operation) bool, then func(operation)) 
 	return true
 }
 
-// mayPropose says whether this replica can propose an entry now: it serves as leader, its clock is right, and the entry
-// before is applied. Commands that arrive meanwhile share the next one.
-func (s *service) mayPropose() bool {
-	return s.lead.ready && s.proposer.entry == nil && s.clock.mayLead(s.Replica)
-}
+// mayPropose reports whether this replica serves as leader and can propose an entry now.
+func (s *service) mayPropose() bool { return s.lead.ready && s.mayAppend() }
 
-// proposeEntry proposes one entry of some commands and says whether raft took it.
-func (s *service) proposeEntry(format Format, commands []pending) bool {
+// mayAppend reports whether the leader's clock is right and its previous entry is applied. Commands that arrive meanwhile share the next one.
+func (s *service) mayAppend() bool { return s.proposer.entry == nil && s.clock.mayLead(s.Replica) }
+
+// proposeEntry proposes one entry and reports whether raft accepted it. Unless namespace is zero, the entry sets the shard's namespace.
+func (s *service) proposeEntry(format Format, namespace queue.Namespace, commands []pending) bool {
 	p := &s.proposer
 	header := store.EntryHeader{Format: format, Proposer: s.cfg.Node, Boot: s.boot, Seq: p.seq + 1, Count: len(commands)}
-	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Barrier: max(s.barrier, s.machine.Barrier())}
+	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Barrier: max(s.barrier, s.machine.Barrier()), Namespace: namespace}
 	if _, err := io.ReadFull(s.env.Random, header.Stamp.Seed[:]); err != nil {
 		s.fail(fmt.Errorf("read random bytes: %w", err))
 		return false

@@ -23,6 +23,7 @@ func (still) Now() wire.Time                  { return 1_000_000 }
 func (still) Elapsed() time.Duration          { return time.Hour }
 func (still) WakeAt(time.Duration)            {}
 func (still) Send(NodeID, ShardID, []byte)    {}
+func (still) Warnf(ShardID, string, ...any)   {}
 func (still) Logf(ShardID, string, ...any)    {}
 func (still) Debugf(ShardID, string, ...any)  {}
 func (still) Probe(string)                    {}

@@ -51,6 +51,7 @@ type Replica struct {
 	lead        leadership
 	formats     formatTable
 	shown       Format // the shard's format according to its leaders; 0 before the first message from one
+	namespaces  namespaceTable
 	clock       replicaClock
 	snapshots   snapshotTable
 	checkpoints checkpointer
@@ -132,6 +133,8 @@ func (c Config) validate() error {
 		return errors.New("Config.Incarnation must not be 0")
 	case c.Format < codec.Format1 || c.Format > NextFormat:
 		return fmt.Errorf("Config.Format is %d; it must be between %d and %d", c.Format, codec.Format1, NextFormat)
+	case len(c.Account)+len(c.Region) > maxNamespaceBytes:
+		return fmt.Errorf("Config.Account and Region must not exceed %d bytes together", maxNamespaceBytes)
 	case c.Shards < 1:
 		return fmt.Errorf("Config.Shards is %d; it must be at least 1", c.Shards)
 	case c.Tick <= 0 || c.ElectionTicks < 2 || c.CallTimeout <= 0 || c.MaxSkew <= 0:

@@ -39,8 +39,8 @@ func (r *Replica) mayNap() bool {
 
 // isDrowsy says whether the leader may let the shard sleep, as far as it can see.
 func (r *Replica) isDrowsy() bool {
-	if !r.lead.ready || r.applied.Format < codec.Format3 || r.applied.Format < r.cfg.Format || r.preferred() != r.cfg.Node ||
-		r.wantsOthersToLead() || r.leaving.requested || r.changeInProgress() || len(r.members.Learners) > 0 {
+	if !r.lead.ready || r.applied.Format < codec.Format3 || r.applied.Format < r.cfg.Format || r.namespaceDiffers() ||
+		r.preferred() != r.cfg.Node || r.wantsOthersToLead() || r.leaving.requested || r.changeInProgress() || len(r.members.Learners) > 0 {
 		return false
 	}
 	for _, p := range r.members.Voters {

@@ -22,7 +22,9 @@ type Status struct {
 	Applied uint64
 	Time    wire.Time // the replicated time there
 	Format  Format    // that the shard has been upgraded to
-	Polls   int       // receives that wait for messages
+	// Namespace is the replicated account and region. It is zero before format 4.
+	Namespace queue.Namespace
+	Polls     int // receives that wait for messages
 	// Forwarded counts the calls that were forwarded and may still be answered.
 	Forwarded int
 	// Skew is this node's clock offset from the median of the cluster's clocks; positive if ahead.
@@ -55,7 +57,7 @@ func (r *Replica) Status() Status {
 	return Status{
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index,
-		Time:    r.machine.Now(), Format: r.applied.Format,
+		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Skew: ahead, Drained: r.drained,
 		Asleep: r.lead.asleep, Failed: r.failed,
 		Crowded: r.elapsed() < r.snapshots.rejectUntil,

@@ -67,6 +67,7 @@ func (r *Replica) onTick() {
 	}
 	r.continueLeaving()
 	r.upgradeFormat()
+	r.checkNamespace()
 	r.service.expireCalls()
 	r.service.seekLeader()
 	r.service.retryParked()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ type world struct {
 	replicas []*Replica
 	line     []onTheWay
 	lose     func(onTheWay) bool
+	warnings []string
 	set      time.Duration // by which the wall clocks of all were set ahead
 }
 
@@ -41,7 +43,17 @@ func (s side) Send(to NodeID, _ ShardID, frame []byte) {
 	s.world.line = append(s.world.line, onTheWay{s.node, to, frame})
 }
 
+func (s side) Warnf(_ ShardID, format string, args ...any) {
+	s.world.warnings = append(s.world.warnings, fmt.Sprintf("node %d: ", s.node)+fmt.Sprintf(format, args...))
+}
+
 func newWorld(t *testing.T, nodes int) *world {
+	t.Helper()
+	return newConfiguredWorld(t, nodes, func(*Config) {})
+}
+
+// newConfiguredWorld lets configure change the configuration of each node.
+func newConfiguredWorld(t *testing.T, nodes int, configure func(*Config)) *world {
 	t.Helper()
 	w := &world{t: t, lose: func(onTheWay) bool { return false }}
 	c := DefaultConfig()
@@ -50,7 +62,9 @@ func newWorld(t *testing.T, nodes int) *world {
 		c.Peers = append(c.Peers, NodeID(i+1))
 	}
 	for _, c.Node = range c.Peers {
-		w.open(c)
+		own := c
+		configure(&own)
+		w.open(own)
 	}
 	w.run(3 * c.Tick) // they get to know each other, and nobody stands for election yet
 	w.elect(w.replicas[0])
@@ -69,6 +83,22 @@ func (w *world) open(c Config) *Replica {
 		w.t.Fatal(err)
 	}
 	w.replicas = append(w.replicas, r)
+	return r
+}
+
+// reconfigure restarts a node with a changed configuration.
+func (w *world) reconfigure(id NodeID, configure func(*Config)) *Replica {
+	w.t.Helper()
+	old := w.replicas[id-1]
+	old.Save()
+	c := old.cfg
+	c.Incarnation++
+	configure(&c)
+	r, err := Open(c, old.env)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.replicas[id-1] = r
 	return r
 }
 

@@ -42,6 +42,8 @@ func (h host) Logf(shard node.ShardID, format string, args ...any) {
 	}
 }
 
+func (h host) Warnf(shard node.ShardID, format string, args ...any) { h.Logf(shard, format, args...) }
+
 func (h host) Debugf(shard node.ShardID, format string, args ...any) { h.Logf(shard, format, args...) }
 
 func (h host) Probe(name string) {

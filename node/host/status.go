@@ -171,3 +171,13 @@ func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.
 func (h *Host) MoveTasks(shards []node.ShardID) ([][]wire.MoveTaskResult, error) {
 	return ask(h, shards, (*node.Replica).MoveTasks)
 }
+
+// Namespaces returns the distinct namespaces of some shards.
+func Namespaces(totals []Total) (all []queue.Namespace) {
+	for _, t := range totals {
+		if !t.Namespace.IsZero() && !slices.Contains(all, t.Namespace) {
+			all = append(all, t.Namespace)
+		}
+	}
+	return all
+}

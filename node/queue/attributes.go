@@ -124,7 +124,3 @@ func (m *Machine) setPolicy(q *queue, text string) Result {
 	m.saveCatalog(q)
 	return done()
 }
-
-func (m *Machine) arn(queueName string) string {
-	return wire.QueueARN(m.config.Region, m.config.Account, queueName)
-}

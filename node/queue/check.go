@@ -29,6 +29,9 @@ func (m *Machine) Check() error {
 	if m.split != rebuilt.split {
 		return fmt.Errorf("split state differs: memory has %+v, the store has %+v", m.split, rebuilt.split)
 	}
+	if m.namespace != rebuilt.namespace {
+		return fmt.Errorf("namespace differs: memory has %+v, the store has %+v", m.namespace, rebuilt.namespace)
+	}
 	if m.users != rebuilt.users {
 		return fmt.Errorf("user database version differs: memory has %d, the store has %d", m.users, rebuilt.users)
 	}

@@ -71,6 +71,7 @@ var commands = [...]command{
 	onShard(37, 3, layoutIngest, (*Machine).ingest),
 	onShard(38, 3, func(*codec.Coder, *FreezeCommand) {}, (*Machine).freezeMigrating),
 	onShard(39, 3, layoutCutover, (*Machine).cutover),
+	onShard(40, 4, func(*codec.Coder, *GetNamespaceCommand) {}, (*Machine).getNamespace).reading(),
 }
 
 var (

@@ -1,7 +1,7 @@
 // Package queue is the replicated state machine of one shard: the queues, their messages, and the effect of every log command on them.
 //
 // A [Machine] is deterministic. Replicas that have applied the same log hold the same bytes in their stores, whether or not they
-// restarted along the way. Every input that could differ between replicas, namely time, randomness and configured limits, is chosen
+// restarted along the way. Every input that could differ between replicas, namely time, randomness and settings, is chosen
 // by the leader and recorded in the log entry as a [Stamp]. The package does not use raft, sockets, clocks or goroutines.
 //
 // # Applying the log
@@ -105,7 +105,7 @@
 //	retries         attempt.go, dedup.go, dedup_send.go, dedup_receive.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, outbox.go, inbox.go
 //	shard splits    split.go, split_source.go, split_target.go
-//	administration  statistics.go, peek.go, backup.go, barrier.go, users.go, nodes.go
+//	administration  statistics.go, peek.go, backup.go, barrier.go, users.go, nodes.go, namespace.go
 //	storage         store.go, set.go, heap.go, read_ahead.go, load.go
 //	corruption      check.go, check_group.go, repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
 //	encoding        format.go, commands.go, layouts.go, responses.go; testdata/golden pins every encoding

@@ -11,6 +11,8 @@ const (
 	// thirdFormat adds the node registry and shard splits. It deletes expired deduplication IDs a few at a time (dedup.go), and expires
 	// fewer grouped messages in one step.
 	thirdFormat byte = 3
+	// fourthFormat replicates the account and region (namespace.go).
+	fourthFormat byte = 4
 )
 
 // isSince says whether the entry that is being applied has a format or a newer one.

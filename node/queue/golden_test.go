@@ -56,6 +56,7 @@ func keySamples(*testing.T) []sample {
 		{"users", classKey(nil, shardKeyspace, classUsers)},
 		{"nodes", classKey(nil, shardKeyspace, classNodes)},
 		{"split", classKey(nil, shardKeyspace, classSplit)},
+		{"namespace", classKey(nil, shardKeyspace, classNamespace)},
 		{"message", numberKey(nil, content, classMessage, 7)},
 		{"run", elementKey(nil, content, &run{7, 3})},
 		{"visible", elementKey(nil, content, &at)},
@@ -129,6 +130,7 @@ func goldenRecords() []codec.Record {
 		&split{shards: 9, gives: 9, left: 3, name: "orders", keyspace: 300, since: goldenSent, came: 1, arriving: arrival{2, 300, "m1"}},
 		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: goldenLimits, Barrier: 3},
 		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: usualLimits},
+		&Namespace{"123456789012", "eu-west-1"},
 	}
 }
 
@@ -242,6 +244,7 @@ func goldenCommands() []wire.Request {
 		&wire.CancelMessageMoveTaskRequest{Source: "dead", Task: goldenTask, TaskHandle: goldenTask.Encode()},
 		&wire.ListMessageMoveTasksRequest{SourceARN: "arn:dead", Source: "dead", MaxResults: wire.Int(10)},
 		&wire.PeekRequest{QueueRef: ref, After: 300, MaxResults: wire.Int(10)},
+		&GetNamespaceCommand{},
 	}
 }
 
@@ -302,6 +305,7 @@ func goldenResults() []Result {
 		{Response: &Redirect{Barrier: 5}},
 		{Response: &Listing{Names: []string{"a", "b"}, Next: "b", Shards: 300}},
 		{Response: &IngestResponse{Barrier: 5, Ingested: 300, After: "m1"}},
+		{Response: &Namespace{"123456789012", "eu-west-1"}},
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 //	'i' shard(4)         inbox: what came from another shard
 //	'u'                  user database
 //	'h'                  node registry
+//	'g'                  namespace: account and region
 //	'y'                  state of shard splits
 //
 // The messages of each queue have a keyspace of their own. A purge gives the queue a new one and deletes the old one as a range, so
@@ -52,6 +53,7 @@ const (
 	classInbox       = 'i'
 	classUsers       = 'u'
 	classNodes       = 'h'
+	classNamespace   = 'g'
 	classSplit       = 'y'
 
 	classMessage     = 'm'
@@ -69,7 +71,7 @@ const (
 )
 
 // rewritten are the classes whose keys are set again and again. All other keys are set once before they are deleted.
-const rewritten = "sqckjpiulhy"
+const rewritten = "sqckjpiulhyg"
 
 // shardKeyspace is the one that belongs to no queue.
 const shardKeyspace = 0

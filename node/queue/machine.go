@@ -13,9 +13,9 @@ import (
 	"sqsd/wire"
 )
 
-// Config configures a machine. All replicas of a shard must use the same values, except for PageKeys and the two callbacks.
+// Config configures a machine. All replicas of a shard must use the same values, except where a field says otherwise.
 type Config struct {
-	// Account and Region appear in queue ARNs.
+	// Account and Region appear in queue ARNs until the shard has a [Namespace]. From then on they have no effect, and may differ.
 	Account, Region string
 	// Shard is the number of this shard. ShardOf returns the first shard of a queue name. NextShard returns the higher-numbered shard to
 	// which the name migrates in a split, or a number above all shards if it never does. Neither mapping may ever change. If both are nil,
@@ -50,6 +50,8 @@ type Machine struct {
 	queues map[ID]*queue
 	names  btree.Map[string, *queue]
 	timers heap[*queue] // by queue.due
+
+	namespace Namespace
 
 	tombstones   []tombstone // in order of deletion
 	deletedNames map[string]tombstone
@@ -132,6 +134,9 @@ func (m *Machine) Begin(s Stamp) {
 	m.format = s.Format
 	m.changes.shard = true
 	m.barrier = max(m.barrier, s.Barrier)
+	if !s.Namespace.IsZero() {
+		m.setNamespace(s.Namespace)
+	}
 	if s.Limits != m.limits {
 		m.limits = s.Limits
 		m.names.Scan(func(_ string, q *queue) bool {

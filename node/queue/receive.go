@@ -157,7 +157,7 @@ func (m *Machine) systemAttributes(r *message, s *state) wire.Pairs {
 	}
 	add("MessageDeduplicationId", r.dedup)
 	add("MessageGroupId", r.group)
-	add("SenderId", cmp.Or(r.sender, m.config.Account))
+	add("SenderId", cmp.Or(r.sender, m.currentNamespace().Account))
 	add("SentTimestamp", strconv.FormatInt(int64(cmp.Or(r.firstSent, r.sent)), 10))
 	if r.dedup != "" {
 		add("SequenceNumber", sequenceNumber(s.ordinal))

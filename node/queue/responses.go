@@ -81,6 +81,7 @@ var responseTypes = [...]responseType{
 		c.Uint(&r.Ingested)
 		c.String(&r.After)
 	}),
+	newResponseType(23, layoutNamespace),
 }
 
 var (

@@ -213,7 +213,7 @@ func (s *script) line(words []string) string {
 		}
 		return fmt.Sprintf("%d gets, %d scans\n", gets, scans)
 	case "keys":
-		return fmt.Sprintf("%d\n", s.store.values.Len())
+		return fmt.Sprintf("%d\n", s.keys())
 	case "counts":
 		return s.counts(args.name(0))
 	case "send":
@@ -352,10 +352,21 @@ func refusal(word string) *wire.Error {
 	return wire.Errorf(wire.InvalidMessageContents, "refused by validation")
 }
 
+// keys counts the keys in the store, except for the namespace, which only some formats have.
+func (s *script) keys() int {
+	if s.machine.Namespace().IsZero() {
+		return s.store.values.Len()
+	}
+	return s.store.values.Len() - 1
+}
+
 // begin begins an entry.
 func (s *script) begin() {
 	s.entry++
 	stamp := Stamp{Time: s.clock, Limits: s.limits, Format: s.format}
+	if c := &s.machine.config; s.format >= fourthFormat { // the results must not depend on the node's settings
+		stamp.Namespace, c.Account, c.Region = s.machine.currentNamespace(), "999999999999", "elsewhere"
+	}
 	binary.BigEndian.PutUint64(stamp.Seed[:], s.entry)
 	s.machine.Begin(stamp)
 }

@@ -22,6 +22,8 @@ type Stamp struct {
 	Barrier uint64
 	// Format is that of the entry: an older one keeps the results that it had. The entry begins with it, so it is not encoded here.
 	Format byte
+	// Namespace, unless it is zero, becomes the shard's namespace. It is encoded in the entry's header, from format 4.
+	Namespace Namespace
 }
 
 // key is the seed as the generator wants it.

@@ -15,7 +15,8 @@ import (
 )
 
 // Read recovers a shard's queues in memory, without writing to the disk. It applies the whole log, including entries that this node does
-// not know to be committed, because another node may have acknowledged them. It uses cfg's Shard, Shards, Account, Region and Format.
+// not know to be committed, because another node may have acknowledged them. It uses cfg's Shard, Shards and Format,
+// and its Account and Region for entries before format 4.
 //
 // Unreadable state is left out, and hit lists the affected queues. If the log is corrupt or missing, Read returns that error together with
 // a machine that holds everything before the corruption.

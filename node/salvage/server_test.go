@@ -23,6 +23,7 @@ func (s *server) Now() wire.Time                       { return s.now }
 func (*server) Elapsed() time.Duration                 { return time.Hour }
 func (*server) WakeAt(time.Duration)                   {}
 func (*server) Send(node.NodeID, node.ShardID, []byte) {}
+func (*server) Warnf(node.ShardID, string, ...any)     {}
 func (*server) Logf(node.ShardID, string, ...any)      {}
 func (*server) Debugf(node.ShardID, string, ...any)    {}
 func (*server) Probe(string)                           {}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -41,6 +42,15 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 	count := uint32(h.Count)
 	c.Uint32(&count)
 	h.Count = int(count)
+	if h.Format < codec.Format4 {
+		return
+	}
+	setsNamespace := !h.Stamp.Namespace.IsZero()
+	if c.Bool(&setsNamespace); setsNamespace {
+		if h.Stamp.Namespace.Code(c); h.Stamp.Namespace.IsZero() {
+			c.Fail(errors.New("the entry sets an empty namespace"))
+		}
+	}
 }
 
 // ReadEntry reads an entry's header and separates its commands, which share the memory of data.

@@ -20,6 +20,8 @@ func examples() []codectest.Example {
 	stamp := queue.Stamp{Time: 1_700_000_000_000, Limits: queue.DefaultLimits()}
 	limited := stamp
 	limited.Limits.PurgeWindow = 0
+	named := stamp
+	named.Namespace = queue.Namespace{Account: "123456789012", Region: "eu-west-1"}
 	rejoined := topology.MemberID(3).Next()
 	meta := func() codec.Record { return &LogMeta{} }
 	members := func() codec.Record { return &topology.Members{} }
@@ -42,8 +44,10 @@ func examples() []codectest.Example {
 		{Name: "record-hard-state", Data: encodeHardState(&raftpb.HardState{Term: &term, Vote: &vote, Commit: &commit}), Decode: recodeHardState},
 		{Name: "record-entry", Data: encodeLogEntry(entry), Decode: recodeLogEntry},
 		{Name: "record-change-entry", Data: encodeLogEntry(changeEntry(raftpb.ConfChangeAddLearnerNode, 5)), Decode: recodeLogEntry},
-		{Name: "entry-header", Data: header(stamp), Decode: recodeHeader},
-		{Name: "entry-header-limits", Data: header(limited), Decode: recodeHeader},
+		{Name: "entry-header", Data: header(codec.Format1, stamp), Decode: recodeHeader},
+		{Name: "entry-header-limits", Data: header(codec.Format1, limited), Decode: recodeHeader},
+		{Name: "entry-header-4", Data: header(codec.Format4, stamp), Decode: recodeHeader},
+		{Name: "entry-header-4-namespace", Data: header(codec.Format4, named), Decode: recodeHeader},
 	}
 }
 
@@ -58,8 +62,8 @@ func changeEntry(kind raftpb.ConfChangeType, id uint64) *raftpb.Entry {
 	return &raftpb.Entry{Term: new(uint64(7)), Type: raftpb.EntryConfChangeV2.Enum(), Data: data}
 }
 
-func header(stamp queue.Stamp) []byte {
-	return codec.Append(nil, &EntryHeader{Format: codec.Format1, Proposer: 1, Boot: 99, Seq: 12, Stamp: stamp, Count: 2})
+func header(format codec.Format, stamp queue.Stamp) []byte {
+	return codec.Append(nil, &EntryHeader{Format: format, Proposer: 1, Boot: 99, Seq: 12, Stamp: stamp, Count: 2})
 }
 
 func encodeLogEntry(e *raftpb.Entry) []byte { return append(logEntryHead(e), e.GetData()...) }

@@ -35,7 +35,7 @@ var releases = []*release{
 		version: "0.1.0", commit: "bcac61470bb6c61497a66d88e69b745b1cfb12d3",
 		changed: []string{"sqsd --max-format=1"}, // the default is the newest format
 	},
-	{version: "0.2.0", commit: "7eef093c449f9fcb7c8db7da885921d7a7a27139"},
+	{version: "0.2.0", commit: "7eef093c449f9fcb7c8db7da885921d7a7a27139", changed: []string{"sqsd --max-format=3"}},
 }
 
 // eachRelease runs a test against each release. The first test that needs a release builds it.

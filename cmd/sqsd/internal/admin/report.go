@@ -39,6 +39,8 @@ type Report struct {
 	// Connections is the limit on client connections, and Files is the process's open file limit.
 	Connections int    `json:"maxConnections"`
 	Files       uint64 `json:"maxFiles"`
+	// Namespace is the node's --account and --region, or zero if the node does not report them.
+	Namespace queue.Namespace `json:"namespace,omitzero"`
 	// EncryptionKeys names the active encryption key and all loaded keys. It is empty if encryption at rest is off.
 	EncryptionKeys string `json:"sealKeys,omitempty"`
 	// Access is the --access mode, or empty if the node does not report it. Signed is true if authentication is on.
@@ -58,6 +60,7 @@ func (o *Server) report(all []node.Status) Report {
 		Report:     o.node.Report(),
 		ClockAhead: skewOf(all).Seconds(), SyncP99: quantile(o.syncs, 0.99),
 		CertificateExpires: certs.Expires(o.node.Certificates...),
+		Namespace:          queue.Namespace{Account: o.node.SQS.Account, Region: o.node.SQS.Region},
 		EncryptionKeys:     o.node.EncryptionKeys.String(),
 		Access:             o.node.Authorizer.Mode(),
 		Signed:             !o.node.Unsigned,

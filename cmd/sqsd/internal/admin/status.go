@@ -15,6 +15,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/gather"
 	"sqsd/node/host"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -34,6 +35,8 @@ type Status struct {
 	Visible  int            `json:"visible"`               // messages, here and below
 	InFlight int            `json:"inFlight"`
 	Delayed  int            `json:"delayed"`
+	// Namespaces lists the accounts and regions that shards in format 4 use. There are several only during a change.
+	Namespaces []queue.Namespace `json:"namespaces,omitempty"`
 	// All has the totals of every reachable shard.
 	All []host.Total `json:"-"`
 }
@@ -93,7 +96,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	if err != nil && !some {
 		return now, err
 	}
-	now = Status{Node: o.node.ID, Shards: len(own), Leaderless: []node.ShardID{}, All: totals}
+	now = Status{Node: o.node.ID, Shards: len(own), Leaderless: []node.ShardID{}, Namespaces: host.Namespaces(totals), All: totals}
 	if standing.Removed == len(own) {
 		now.Removed = standing.Removed
 	}

@@ -272,7 +272,7 @@ the directories of several nodes.
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `ID` that the server was started with")
-	cmd.Flags().StringVar(&region, "region", defaultRegion, "`region` that the server was started with")
+	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `ID` that the server was started with, for data before format 4")
+	cmd.Flags().StringVar(&region, "region", defaultRegion, "`region` that the server was started with, for data before format 4")
 	return interruptible(cmd)
 }

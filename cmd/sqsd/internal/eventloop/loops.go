@@ -188,6 +188,10 @@ func (r reports) Fail(shard node.ShardID, err error) {
 	r.cfg.OnFail(fmt.Errorf("replica of shard %d: %w", shard, err))
 }
 
+func (r reports) Warnf(shard node.ShardID, format string, args ...any) {
+	r.cfg.Logger.Warn(fmt.Sprintf(format, args...), "shard", shard)
+}
+
 func (r reports) Logf(shard node.ShardID, format string, args ...any) {
 	r.cfg.Logger.Info(fmt.Sprintf(format, args...), "shard", shard)
 }

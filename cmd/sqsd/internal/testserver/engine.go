@@ -132,6 +132,10 @@ func (e *engine) Send(to node.NodeID, _ node.ShardID, frame []byte) {
 // Fail implements node.Host, as do the methods below.
 func (e *engine) Fail(_ node.ShardID, err error) { crash(err) }
 
+func (e *engine) Warnf(_ node.ShardID, format string, args ...any) {
+	e.logger.Warn(fmt.Sprintf(format, args...))
+}
+
 func (e *engine) Logf(_ node.ShardID, format string, args ...any) {
 	e.logger.Info(fmt.Sprintf(format, args...))
 }

@@ -8,6 +8,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node"
+	"sqsd/node/queue"
 )
 
 // check detects one kind of problem.
@@ -135,6 +136,9 @@ var checks = []check{
 		nodes(func(r *admin.Report) string { return when(r.Drained, "its leadership was transferred") })},
 	{"nodes run different versions", "finish the rolling upgrade: a new format takes effect only when all nodes support it", false,
 		differences(func(r *admin.Report) string { return fmt.Sprintf("%s, format %d", r.Version, r.Format) })},
+	{"nodes have different --account or --region settings",
+		"restart them with the same values: otherwise a node rejects valid queue URLs and signatures, and misreads the ARNs in policies", false,
+		namespaceMismatches},
 	{"nodes have different encryption keys",
 		"use the same --encryption-keys file on all nodes: otherwise some may store messages unencrypted or fail to decrypt them", false,
 		differences(func(r *admin.Report) string { return cmp.Or(r.EncryptionKeys, "none") })},
@@ -176,6 +180,20 @@ const freeSpaceAdvice = "delete other files from the disk, enlarge the disk, or 
 var lowDisk = nodes(func(r *admin.Report) string {
 	return when(r.LowDisk, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 })
+
+// namespaceMismatches finds the nodes whose account or region differs from a shard's. Before format 4 it can only compare the nodes.
+func namespaceMismatches(f *Facts) (found []string) {
+	if len(f.Namespaces) == 0 {
+		return differences(func(r *admin.Report) string { return r.Namespace.Flags(queue.Namespace{}) })(f)
+	}
+	for _, used := range f.Namespaces {
+		found = append(found, nodes(func(r *admin.Report) string {
+			own := r.Namespace
+			return when(!own.IsZero() && own != used, "runs with %s, but shards use %s", own.Flags(used), used.Flags(own))
+		})(f)...)
+	}
+	return found
+}
 
 func shards(all []node.ShardID) (found []string) {
 	for _, shard := range all {

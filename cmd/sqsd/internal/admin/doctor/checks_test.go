@@ -2,12 +2,19 @@ package doctor
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node"
+	"sqsd/node/queue"
+)
+
+var (
+	europe  = queue.Namespace{Account: "000000000000", Region: "eu-west-1"}
+	america = queue.Namespace{Account: "000000000000", Region: "us-east-1"}
 )
 
 // well is a cluster in which nothing is wrong.
@@ -64,8 +71,11 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a certificate expires within 30 days": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.CertificateExpires = time.Now().Add(renewal - time.Hour)
 		},
-		"a node is drained":                            func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
-		"nodes run different versions":                 func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
+		"a node is drained":            func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
+		"nodes run different versions": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
+		"nodes have different --account or --region settings": func(f *Facts, r *admin.Report, _ *admin.Queue) {
+			f.Namespaces, r.Namespace = []queue.Namespace{europe}, america
+		},
 		"nodes have different encryption keys":         func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.EncryptionKeys = "" },
 		"nodes have different authentication settings": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Access, r.Signed = auth.Off, false },
 		"a user policy does not work as written": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
@@ -89,5 +99,19 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		if found := Examine(f); len(found) != 1 || found[0].Problem != c.problem {
 			t.Errorf("%s: found %v", c.problem, found)
 		}
+	}
+}
+
+func TestARegionMismatchNamesTheFlagAndBothValues(t *testing.T) {
+	f := well()
+	f.Nodes[0].Report.Namespace, f.Nodes[1].Report.Namespace = europe, america // the third node runs an older version
+	want := []string{"node 1: --account 000000000000 --region eu-west-1", "node 2: --account 000000000000 --region us-east-1"}
+	if got := namespaceMismatches(f); !slices.Equal(got, want) {
+		t.Errorf("before format 4: %q, want %q", got, want)
+	}
+	f.Namespaces = []queue.Namespace{europe}
+	want = []string{"node 2: runs with --region us-east-1, but shards use --region eu-west-1"}
+	if got := namespaceMismatches(f); !slices.Equal(got, want) {
+		t.Errorf("in format 4: %q, want %q", got, want)
 	}
 }

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -42,7 +43,7 @@ type stopped struct {
 }
 
 // Export writes a backup of all readable queues and messages from a stopped single-node server, or from stopped nodes of one cluster. It
-// does not modify their data. account and region must be the values that the nodes ran with.
+// does not modify their data. Before format 4, account and region must be the values that the nodes ran with.
 func Export(paths []string, account, region string, out io.Writer) (*ExportResult, error) {
 	var nodes []stopped
 	for _, path := range paths {
@@ -62,6 +63,7 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	}
 	got := &ExportResult{}
 	var all []*queue.Machine
+	var stored queue.Namespace
 	cfg := node.Config{Shards: nodes[0].Shards, Format: node.NewestFormat, Account: account, Region: region}
 	exists := func(n stopped) bool { return store.HasShard(n.log, cfg.Shard) }
 	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || slices.ContainsFunc(nodes, exists); cfg.Shard++ {
@@ -70,7 +72,7 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 			return nil, err
 		}
 		if m != nil {
-			all = append(all, m)
+			all, stored = append(all, m), cmp.Or(stored, m.Namespace())
 		}
 	}
 	uneven := func(err error) {
@@ -78,7 +80,8 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	}
 	var err error
 	parts := []backup.Part{backup.Local(all, uneven)}
-	got.Summary, err = backup.Write(out, backup.NewHeader(goroutine.Runtime{}, account, region), parts, backup.Options{Lost: got.lost})
+	header := backup.NewHeader(goroutine.Runtime{}, cmp.Or(stored.Account, account), cmp.Or(stored.Region, region))
+	got.Summary, err = backup.Write(out, header, parts, backup.Options{Lost: got.lost})
 	return got, err
 }
 

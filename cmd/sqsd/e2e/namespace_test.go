@@ -1,0 +1,44 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/cli"
+)
+
+func TestANodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *testing.T) {
+	skipIfShort(t)
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1, "--region", "eu-west-1")
+	eventually(t, func() bool {
+		return strings.Contains(doNow(t, "status", "--json", "--data-dir", m.dirs[0]), `"namespaces"`)
+	})
+	nodes[2].wantStop(t)
+	odd := startChild(t, m.founder(3, 3)...)
+	odd.waitLog(t, `level=WARN msg="this node runs with --region us-east-1, but the shard uses --region eu-west-1`)
+	odd.waitReady(t)
+
+	eventually(t, func() bool {
+		var out strings.Builder
+		code := cli.Run(t.Context(), []string{"doctor", "--data-dir", m.dirs[0]}, &out, &out)
+		return code != exitOK && strings.Contains(out.String(), "node 3: runs with --region us-east-1, but shards use --region eu-west-1")
+	})
+
+	file := filepath.Join(t.TempDir(), "backup")
+	wantRegion := func(command string) {
+		data, err := os.ReadFile(file)
+		must(t, err)
+		if !strings.Contains(string(data), `"region":"eu-west-1"`) {
+			t.Errorf("sqsd %s wrote %q, want the cluster's region", command, data)
+		}
+		must(t, os.Remove(file))
+	}
+	doNow(t, "backup", "--data-dir", m.dirs[2], file)
+	wantRegion("backup")
+	odd.wantStop(t)
+	doNow(t, "export", m.dirs[2], file)
+	wantRegion("export")
+}

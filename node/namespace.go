@@ -1,0 +1,155 @@
+package node
+
+import (
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"sqsd/node/codec"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// A shard gets its namespace (account and region) in the entry that upgrades it to format 4, so no entry of that format depends on the
+// settings of the node that applies it. Members announce their own settings while those differ from the shard's. The leader changes the
+// namespace only when all members have announced the same one, so a misconfigured node has no effect, even as leader.
+
+// maxNamespaceBytes keeps an entry's header within the limit of codec.ReadHead.
+const maxNamespaceBytes = 100
+
+// namespaceTable holds a replica's unreplicated state about namespaces.
+type namespaceTable struct {
+	warned queue.Namespace // the latest one that was logged as differing from this node's
+
+	// At the leader of a shard that a split has added.
+	inherited queue.Namespace // from the parent shard; zero until that has responded
+	calls     shardCalls
+	askAt     time.Duration // when to ask the parent again
+}
+
+func (c *Config) namespace() queue.Namespace {
+	return queue.Namespace{Account: c.Account, Region: c.Region}
+}
+
+// namespaceDiffers reports whether the shard lacks a namespace, or has another one than this node is configured with.
+func (r *Replica) namespaceDiffers() bool {
+	return r.cfg.Format >= codec.Format4 && r.machine.Namespace() != r.cfg.namespace()
+}
+
+func appendNamespaceField(frame []byte, n queue.Namespace) []byte {
+	return protowire.AppendBytes(protowire.AppendTag(frame, namespaceField, protowire.BytesType), codec.Append(nil, &n))
+}
+
+// announcedNamespace reads namespaceField. The result is zero if the field is missing or malformed.
+func announcedNamespace(m *raftpb.Message) (n queue.Namespace) {
+	if value, _ := protowire.ConsumeBytes(rawField(m, namespaceField, protowire.BytesType)); codec.Read(value, &n) != nil {
+		return queue.Namespace{}
+	}
+	return n
+}
+
+// dissenter returns a member that has not recently announced this node's namespace, or 0 if all have.
+func (r *Replica) dissenter() NodeID {
+	for _, p := range r.allMembers() {
+		if p != r.cfg.Node && r.recentAnnouncement(p).namespace != r.cfg.namespace() {
+			return p
+		}
+	}
+	return 0
+}
+
+// firstNamespace chooses the namespace for an upgrade to format 4 or later. It returns the format to upgrade to, which is lower than wanted
+// if no namespace can be chosen yet.
+func (r *Replica) firstNamespace(wanted Format) (Format, queue.Namespace) {
+	p := r.dissenter()
+	switch {
+	case p == 0:
+		return wanted, r.cfg.namespace()
+	case !r.namespaces.inherited.IsZero():
+		r.env.Host.Probe("new shard inherits the account and region of its parent")
+		return wanted, r.namespaces.inherited
+	}
+	if own, other := r.cfg.namespace(), r.recentAnnouncement(p).namespace; r.isNewMismatch(other) {
+		r.env.Host.Warnf(r.cfg.Shard, "this node runs with %s, but node %d with %s: use the same settings on all nodes",
+			own.Flags(other), p, other.Flags(own))
+	}
+	if int(r.cfg.Shard) < r.cfg.Shards {
+		return codec.Format3, queue.Namespace{}
+	}
+	r.askParent()
+	return r.applied.Format, queue.Namespace{} // format 3 would let queues move in, and the replicas diverge
+}
+
+// askParent requests the namespace of the shard from which this one takes its queues.
+func (r *Replica) askParent() {
+	t := &r.namespaces
+	if r.elapsed() < t.askAt {
+		return
+	}
+	t.calls.drop(&r.service)
+	t.askAt = r.elapsed() + r.cfg.CallTimeout
+	r.service.callShard(&t.calls, ParentOf(r.cfg.Shard, r.cfg.Shards), &queue.GetNamespaceCommand{}, func(res Result) {
+		if n, ok := res.Response.(*queue.Namespace); ok {
+			t.inherited = *n
+		}
+		t.askAt = r.elapsed() + r.electionTimeout()
+	})
+}
+
+// changeNamespace proposes this node's namespace if all members are configured with it and the shard has another one. It reports whether it
+// did.
+func (r *Replica) changeNamespace() bool {
+	if !r.lead.leading || r.applied.Term != r.lead.term || r.applied.Format < codec.Format4 || !r.namespaceDiffers() ||
+		r.changeInProgress() || r.dissenter() != 0 || !r.service.mayAppend() {
+		return false
+	}
+	own, old := r.cfg.namespace(), r.machine.Namespace()
+	if own.IsZero() || !r.service.proposeEntry(r.applied.Format, own, nil) {
+		return false
+	}
+	if !old.IsZero() { // else a repair has dropped it
+		r.env.Host.Warnf(r.cfg.Shard, "changing from %s to %s, which all replicas now run with: update the policies that contain ARNs",
+			old.Flags(own), own.Flags(old))
+	}
+	return true
+}
+
+// checkNamespace is called at every tick. It changes the shard's namespace or warns, if this node is configured with another one.
+func (r *Replica) checkNamespace() {
+	own, used := r.cfg.namespace(), r.machine.Namespace()
+	isCurrent := !r.isOutside() && r.lead.leader != 0 && r.applied.Term == r.lead.term
+	if !r.changeNamespace() && isCurrent && r.isNewMismatch(used) {
+		r.env.Host.Warnf(r.cfg.Shard, "this node runs with %s, but the shard uses %s: use the same settings on all nodes",
+			own.Flags(used), used.Flags(own))
+	}
+}
+
+// isNewMismatch reports whether n differs from this node's namespace and has not been logged yet. The caller must then log it.
+func (r *Replica) isNewMismatch(n queue.Namespace) bool {
+	if n.IsZero() || n == r.cfg.namespace() || n == r.namespaces.warned {
+		return false
+	}
+	r.namespaces.warned = n
+	return true
+}
+
+// withNamespace passes the namespace for a call's checks to then. attributes are those of a queue that the call has read, or nil if that
+// queue does not exist. This node's settings are the last resort, for a shard that is not known to have a namespace.
+func (s *service) withNamespace(c *Call, attributes wire.Pairs, then func(queue.Namespace)) {
+	switch arn, found := attributes.Get(wire.AttrQueueARN); {
+	case found:
+		region, account, _, _ := wire.ParseARN(arn)
+		then(queue.Namespace{Account: account, Region: region})
+	case s.shardFormat() < codec.Format4:
+		then(s.cfg.namespace())
+	default:
+		s.ask(c, s.cfg.Shard, &queue.GetNamespaceCommand{}, func(res Result) {
+			if res.Err != nil {
+				c.respond(s, Result{Err: res.Err})
+				return
+			}
+			then(*res.Response.(*queue.Namespace))
+		})
+	}
+}
