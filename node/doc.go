@@ -51,6 +51,8 @@
 //
 // # Related packages
 //
+//	node/daemon      a whole node; its package comment lists the other parts
+//	node/host        the replicas of one node, and the routing of requests to them
 //	node/queue       the state machine
 //	node/store       the raft log, the state, and their records on disk
 //	node/disk        the key-value store interface, with Pebble and in-memory implementations

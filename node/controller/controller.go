@@ -1,9 +1,8 @@
 // Package controller is the control plane's decision logic. It runs on the leader of shard 0, maintains the node registry and rebalances
 // replicas.
 //
-// The caller runs a reconciliation loop: it gathers a [ClusterView] from the reachable nodes, updates the [Registry], and asks a shard's
-// leader for the next membership [Change]. No plan is stored, so a new leader of shard 0 simply continues. The package does no I/O; the
-// server and the simulator each supply the loop and the network.
+// Package membership runs the reconciliation loop: it gathers a [ClusterView] from the reachable nodes, updates the [Registry], and asks a
+// shard's leader for the next membership [Change]. No plan is stored, so a new leader of shard 0 simply continues. This package does no I/O.
 package controller
 
 import (
