@@ -24,8 +24,9 @@ const (
 
 // gossip is what the latest rounds have shown.
 type gossip struct {
-	informed atomic.Bool  // a peer has responded since this node started
-	worse    atomic.Int64 // consecutive rounds in which a peer was better connected
+	informed atomic.Bool                   // a peer has responded since this node started
+	worse    atomic.Int64                  // consecutive rounds in which a peer was better connected
+	alive    atomic.Pointer[[]node.NodeID] // the nodes that any responder of the latest round reached
 }
 
 // Gossip exchanges the node registry and connection states with peers when necessary, until ctx ends.
@@ -49,10 +50,13 @@ func (r *Reconciler) gossipOnce(ctx context.Context) {
 		}
 	}
 	own, worse := r.reached().IDs(), false
-	for _, a := range r.lookAround(ctx) { // order: any better peer counts
+	var alive []node.NodeID
+	for _, a := range r.lookAround(ctx) { // order: any better peer counts, and alive is a set
+		alive = append(alive, a.Reaches...)
 		missing := func(id node.NodeID) bool { return !slices.Contains(a.Reaches, id) }
 		worse = worse || len(a.Reaches) > len(own) && !slices.ContainsFunc(own, missing)
 	}
+	r.gossip.alive.Store(&alive)
 	if len(own) > 1 {
 		r.gossip.informed.Store(true)
 	}
@@ -77,8 +81,12 @@ func (r *Reconciler) ReachesMajority() bool { return 2*len(r.reached()) > len(r.
 // lostAfter is how long a quorum must be unreachable before its shard counts as lost rather than starting.
 const lostAfter = 5 * time.Second
 
-// IsLost reports whether so many of a shard's voters have been unreachable for a while that it cannot elect a leader.
+// IsLost reports whether so many of a shard's voters have been unreachable for a while that it cannot elect a leader. A voter that a peer
+// reaches does not count: a restarted node may take long to connect to it, for example because DNS is stale.
 func (r *Reconciler) IsLost(s node.Status) bool {
-	left := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(id node.NodeID) bool { return r.downtime(id) >= lostAfter })
+	alive := r.gossip.alive.Load()
+	left := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(id node.NodeID) bool {
+		return r.downtime(id) >= lostAfter && (alive == nil || !slices.Contains(*alive, id))
+	})
 	return len(left) <= len(s.Members.Voters)/2
 }

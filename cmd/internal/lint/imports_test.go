@@ -45,6 +45,9 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 			if i := all[path]; i != nil && i.own() && !i.inside(allowed...) {
 				t.Errorf("%s imports %s, but may only import %v", p.ImportPath, path, allowed)
 			}
+			if path == "sqsd/node/task/goroutine" && p.inside("node", "sim") {
+				t.Errorf("%s imports the production runtime: take a task.Runtime instead", p.ImportPath)
+			}
 		}
 	}
 	if checked < 5 {
