@@ -9,10 +9,18 @@ import (
 	"sqsd/model"
 )
 
-// Fault model of clocks: wall clocks jump and drift within bounds. A wall clock may stop for a while and then be corrected. One
-// clock at a time may be so skewed that its node must not lead. That happens only in runs in which no node is down or unreachable:
-// two clocks that disagree cannot show which is wrong, and in that case the nodes prefer to have a leader. See node_clock.go for
-// what a node reads.
+// Fault model of clocks: wall clocks jump and drift within bounds. A wall clock may stop for a while and then be corrected. One clock at a
+// time may be so skewed, by a second or by weeks, that its node must not lead; the node may restart with it. See node_clock.go for what a
+// node reads.
+//
+// Two clocks that disagree cannot show which is wrong, and G11 excludes that case. In a cluster of three, a wrong clock therefore never
+// meets a fault that makes another node unreachable. In a cluster of five it meets all of them, because a quorum always has a third clock.
+
+// outvotesOneClock is the cluster size from which every quorum has more right clocks than wrong ones.
+const outvotesOneClock = 5
+
+// maxWrongClock bounds the offset of a wrong clock. It exceeds the longest retention period.
+const maxWrongClock = 30 * 24 * time.Hour
 
 var faultJump = &faultKind{
 	name: "jump", about: "the wall clock jumps",
@@ -55,7 +63,9 @@ var faultBadClock = &faultKind{
 	draw: func(f *faults, e *FaultEvent) {
 		r, clock := f.random, &f.world.plan.clock
 		e.Duration *= 3
-		e.Skew, e.SkewAfter = r.duration(2, 5)*clock.maxSkew, r.duration(-clock.skew, clock.skew)
+		e.Skew = oneOf(r, r.duration(2, 5)*clock.maxSkew, r.duration(2, 5)*clock.maxSkew, r.duration(1, 20)*time.Minute, time.Hour,
+			r.duration(time.Hour, 3*24*time.Hour), r.duration(3*24*time.Hour, maxWrongClock))
+		e.SkewAfter = r.duration(-clock.skew, clock.skew)
 		if r.chance(50) {
 			e.Skew = -e.Skew
 		}
@@ -68,6 +78,16 @@ var faultBadClock = &faultKind{
 		if !p.hardware.frozen && f.misset(p, e.Duration, func() { p.hardware.setSkew(e.SkewAfter) }) {
 			f.happens(e)
 			p.hardware.setSkew(e.Skew)
+		}
+	},
+}
+
+var faultClockRestart = &faultKind{
+	name: "clock restart", about: "the node crashes and restarts while its wall clock is too skewed for it to lead",
+	fields: []string{"for"}, secondary: true, betweenNodes: true,
+	inject: func(f *faults, e FaultEvent) {
+		if f.victim(e) == f.wrongClock {
+			faultCrash.inject(f, e)
 		}
 	},
 }
@@ -129,7 +149,8 @@ func (e *FaultEvent) checkSkew(skew time.Duration, p *Plan) error {
 
 func abs[N int | time.Duration](n N) N { return max(n, -n) }
 
-// remeasured is how many ticks it takes until all nodes have measured a clock again, even if a few frames are lost.
+// remeasured is how many ticks it takes until all nodes have measured a clock again, even if a few frames are lost, or have discarded their
+// last measurement.
 const remeasured = 20
 
 // misset makes the clock of a node so wrong for a while that it must not lead. It returns false if another clock is, or was until
@@ -144,7 +165,7 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	f.world.after(lasts, func() {
 		if f.wrongClock == p {
 			right()
-			f.world.after(remeasured*f.world.plan.cluster.tick, func() {
+			f.world.after(remeasured*w.plan.cluster.tick+w.plan.clock.maxSkew, func() { // a reading may be in transit for maxSkew
 				if f.wrongClock == p {
 					f.wrongClock = nil
 				}
@@ -152,6 +173,22 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 		}
 	})
 	return true
+}
+
+// forceElection adds a fault while a clock is wrong, so that its node gets a chance to lead.
+func (f *faults) forceElection(lasts time.Duration) {
+	w, r := f.world, f.triggers.random
+	anyFault := w.plan.cluster.nodes >= outvotesOneClock
+	leader := w.lastLeader[r.IntN(len(w.lastLeader))]
+	switch {
+	case r.chance(30) && (anyFault || w.plan.link.loss == 0): // otherwise it may read only one other clock after its restart
+		f.injectAfter(r.duration(0, lasts/2), FaultEvent{Kind: faultClockRestart, Node: f.wrongClock.id, Duration: r.duration(0, lasts/2)})
+	case anyFault && leader != 0:
+		kind := oneOf(r, faultCrash, faultIsolate, faultPause)
+		f.injectAfter(r.duration(0, lasts/2), FaultEvent{Kind: kind, Node: leader, Duration: f.drawTimeouts(1, 4)})
+	default:
+		f.pauseLeader(lasts)
+	}
 }
 
 // leaderless is how long a shard may be without a leader while one clock is wrong: several elections.
@@ -162,7 +199,8 @@ func (f *faults) watchLeaders(p *process, led time.Duration) {
 	w := f.world
 	slow := w.plan.link.loss > 5 || w.plan.link.bandwidth > 0
 	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.device.stalledUntil > w.now })
-	if stalled || slow || w.led() {
+	disconnected := slices.ContainsFunc(f.script, func(e FaultEvent) bool { return e.Kind.disconnects })
+	if stalled || slow || disconnected || w.led() {
 		led = w.now
 	}
 	if w.now-led > leaderless {

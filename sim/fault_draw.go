@@ -33,7 +33,7 @@ func drawFaults(r random, profile Profile, nodes int) faultPlan {
 			f.weights[i] = 2
 		}
 	}
-	f.separate(r)
+	f.separate(r, nodes)
 	return f
 }
 
@@ -47,10 +47,10 @@ func drawn() (n int) {
 	return n
 }
 
-// separate disables either the fault kinds that disconnect nodes or those that need connectivity.
-func (f *faultPlan) separate(r random) {
+// separate disables either the fault kinds that disconnect nodes or those that need connectivity. A large cluster may keep both.
+func (f *faultPlan) separate(r random, nodes int) {
 	needsConnectivity := func(k *faultKind) bool { return k.needsConnectivity }
-	if !f.has(needsConnectivity) {
+	if !f.has(needsConnectivity) || nodes >= outvotesOneClock && r.chance(40) {
 		return
 	}
 	leave := func(k *faultKind) bool { return k.disconnects }

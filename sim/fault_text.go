@@ -50,7 +50,7 @@ func (e *FaultEvent) setting(name string) setting {
 	case "full":
 		return omitEmpty(boolean(name, &e.Full)) // plans of 0.1.0 lack it
 	case "skew":
-		return duration(name, &e.Skew, -longest, longest)
+		return duration(name, &e.Skew, -maxWrongClock, maxWrongClock)
 	case "then":
 		return duration(name, &e.SkewAfter, -longest, longest)
 	case "ppm":
@@ -116,8 +116,8 @@ func checkFaults(events []FaultEvent, p *Plan) error {
 			disconnects = e.Kind
 		}
 	}
-	if needsConnectivity != nil && disconnects != nil {
-		return fmt.Errorf("%s cannot be combined with %s: detecting a skewed clock requires that no node is down or unreachable",
+	if needsConnectivity != nil && disconnects != nil && (p.cluster.nodes < outvotesOneClock || p.cluster.spares > 0) {
+		return fmt.Errorf("%s cannot be combined with %s: detecting a skewed clock requires five permanent members, or that all nodes are reachable",
 			needsConnectivity.word(), disconnects.word())
 	}
 	return nil

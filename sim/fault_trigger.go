@@ -67,7 +67,7 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 		before := f.wrongClock
 		f.inject(e)
 		if f.wrongClock != before {
-			f.pauseLeader(e.Duration)
+			f.forceElection(e.Duration)
 		}
 	}
 }

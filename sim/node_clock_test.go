@@ -70,7 +70,7 @@ func TestAClockGoesAstrayOnceTheLastOneIsMeasuredAnew(t *testing.T) {
 	if stray(s.processes[1]) {
 		t.Error("a second clock goes astray before the first, which is right again, was measured")
 	}
-	s.until(s.now+remeasured*s.plan.cluster.tick, nil)
+	s.until(s.now+remeasured*s.plan.cluster.tick+s.plan.clock.maxSkew, nil)
 	if !stray(s.processes[1]) {
 		t.Error("no other clock ever goes astray")
 	}

@@ -9,7 +9,7 @@ import (
 
 // golden are plans with every kind of line, as released versions wrote them. They must always be read, and be written back the same
 // except for the respelled keywords.
-var golden = []string{"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan"}
+var golden = []string{"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/clocks.plan"}
 
 var respelled = strings.NewReplacer(
 	"\ncalm ", "\nfault-free ", "\nlink-repeat ", "\nlink-duplicate ", " patience ", " timeout ", "loses answer", "loses response",

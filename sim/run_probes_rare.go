@@ -11,10 +11,11 @@ const defaultRarity = 30
 // rareProbes gives, by profile, the number of runs in which a probe is reached at least once. Profiles that are not listed may
 // never reach it. Deep counts as Default, and Placement must reach only the probes listed for it.
 var rareProbes = map[string]map[Profile]int{
-	"fault: corrupt":     {Default: 150, Moves: 150, Corruption: 20},
-	"fault: disk loss":   {Default: 150, Moves: 150, Corruption: 20},
-	"fault: rolled back": {Default: 250, Moves: 250, Corruption: 20},
-	"peer rolled back":   {Default: 2000, Moves: 2000, Corruption: 60},
+	"fault: corrupt":       {Default: 150, Moves: 150, Corruption: 20},
+	"fault: clock restart": {Default: 100, Moves: 100},
+	"fault: disk loss":     {Default: 150, Moves: 150, Corruption: 20},
+	"fault: rolled back":   {Default: 250, Moves: 250, Corruption: 20},
+	"peer rolled back":     {Default: 2000, Moves: 2000, Corruption: 60},
 	"data loss: rollback to an earlier incarnation":                                          {Default: 300, Moves: 300, Corruption: 12},
 	"data loss: rollback within an incarnation":                                              {Default: 2000, Moves: 2000, Corruption: 60},
 	"data loss: the cluster may stop":                                                        {Corruption: 5},
