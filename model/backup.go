@@ -43,7 +43,14 @@ type Repair struct {
 	Backup
 	// Unreadable are prefixes of the message bodies that could not be read.
 	Unreadable []string
-	// Ambiguous means that removed messages may legitimately have come back: a corrupt queue lost its message count or its latest deletes,
-	// or the log has skipped entries that no later entry identifies as skipped, because the leader changed.
+	// Affected are the queues that the repair reported to the operator.
+	Affected []AffectedQueue
+}
+
+// AffectedQueue is one line of a repair's report.
+type AffectedQueue struct {
+	// Name is empty if the repair could not tell which queue lost data.
+	Name string
+	// Ambiguous means that the queue lost its message count or deduplication IDs, so logged deletes no longer identify their messages.
 	Ambiguous bool
 }

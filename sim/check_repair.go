@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -75,9 +76,11 @@ func (w *World) checkRepair(p *process, r random) {
 		}
 		repair.Barrier = append(repair.Barrier, model.Position{Shard: uint32(shard), Index: s.Applied, Read: true, Time: s.Time})
 	}
-	repair.Ambiguous = w.probes[entrySkipped] > 0
 	for _, d := range hit {
-		repair.Ambiguous = repair.Ambiguous || d.IsAmbiguous()
+		if d.Found || strings.HasPrefix(d.Queue, "#") {
+			d.Queue = ""
+		}
+		repair.Affected = append(repair.Affected, model.AffectedQueue{Name: d.Queue, Ambiguous: d.IsAmbiguous()})
 	}
 	w.probe(repaired)
 	if old.gaps > 0 {
@@ -91,7 +94,6 @@ func (w *World) checkRepair(p *process, r random) {
 const (
 	repaired         = "repair: complete"
 	repairImpossible = "repair: applied index unreadable"
-	entrySkipped     = "entry skipped because too many timers were due"
 )
 
 // repairedStore takes the new state.

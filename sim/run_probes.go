@@ -32,7 +32,7 @@ var nodeProbes = []string{
 	"entries not sent twice in a tick",
 	"entries dropped because the disk is full",
 	"sleeping leader notified by a follower",
-	entrySkipped,
+	"entry skipped because too many timers were due",
 	"format upgraded",
 	"forwarded request duplicated by the network",
 	"request forwarded to a forgotten term",

@@ -50,14 +50,21 @@ func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
 }
 
 func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
+	twiceWithAmbiguous := func(queue string) func(*model.Repair) {
+		return func(r *model.Repair) {
+			r.Stored, r.Affected = append(r.Stored, r.Stored[0]), []model.AffectedQueue{{Name: queue, Ambiguous: true}}
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(*model.Repair)
 		want   model.Guarantee
 	}{
-		"right":                          {func(*model.Repair) {}, ""},
-		"a message is gone":              {func(r *model.Repair) { r.Stored = nil }, model.Durable},
-		"a message that nobody can read": {func(r *model.Repair) { r.Stored, r.Unreadable = nil, []string{"a"} }, ""},
-		"a message is there twice":       {func(r *model.Repair) { r.Stored = append(r.Stored, r.Stored[0]) }, model.FinalDelete},
+		"right":                                  {func(*model.Repair) {}, ""},
+		"a message is gone":                      {func(r *model.Repair) { r.Stored = nil }, model.Durable},
+		"a message that nobody can read":         {func(r *model.Repair) { r.Stored, r.Unreadable = nil, []string{"a"} }, ""},
+		"a message is there twice":               {func(r *model.Repair) { r.Stored = append(r.Stored, r.Stored[0]) }, model.FinalDelete},
+		"twice in a queue reported as ambiguous": {twiceWithAmbiguous("q"), ""},
+		"twice, and another queue is ambiguous":  {twiceWithAmbiguous("other"), model.FinalDelete},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, a := archiveOf(t)

@@ -8,40 +8,28 @@ import (
 	"sqsd/wire"
 )
 
-// checkRepair checks that nothing is lost but what could not be read, and that nothing is there twice or again. Which queue has a
-// message, and how often it was received, may have been lost. So if messages have moved between queues, others may have moved when the
-// log was applied again, and nobody can tell. Nor can anybody always tell whether a delete in the log was by an old handle.
-func (g *cluster) checkRepair(r *model.Repair) *model.Violation {
-	if g.haveMoved() {
-		return nil
-	}
+// checkRepair checks that a repair loses only unreadable messages, and neither duplicates a message nor brings a removed one back. It does
+// not check which queue holds a message or how often it was received. repair_limits.go has the exceptions.
+func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violation {
+	limits := g.repairLimits(r, log)
 	type expected struct {
 		*message
 		mayBeGone bool
 	}
 	want := map[string][]expected{} // by body, those that may be gone last
-	for shard, at := range r.Barrier {
-		s := g.Spec(uint32(shard))
-		s.advance(max(s.now, at.Time))
-		for _, q := range s.withLeaving() {
-			if q == s.split.leaving && s.hasArrived() {
-				continue // the new shard has its messages
-			}
-			for _, m := range q.messages {
-				same := want[m.content.MessageBody]
-				if mayHaveLost(r, m, s.now) {
-					same = append(same, expected{m, true})
-				} else {
-					same = slices.Insert(same, 0, expected{m, false})
-				}
-				want[m.content.MessageBody] = same
-			}
+	g.eachAtBarrier(r.Barrier, func(s *Spec, m *message) {
+		same := want[m.content.MessageBody]
+		if limits.mayLose[m.queue.name] || mayHaveLost(r, m, s.now) {
+			same = append(same, expected{m, true})
+		} else {
+			same = slices.Insert(same, 0, expected{m, false})
 		}
-	}
-	for _, got := range slices.Concat(r.Stored, r.Moving) { // the log may also have moved some for the first time
+		want[m.content.MessageBody] = same
+	})
+	for _, got := range slices.Concat(r.Stored, r.Moving) {
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
-		} else if !r.Ambiguous && g.haveSeen(&got) {
+		} else if !limits.mayRestore[got.Queue] && g.haveSeen(&got) {
 			return violated(model.FinalDelete, got.Queue, got.ID, "the repair duplicated the message or brought it back after its removal")
 		}
 	}
@@ -57,6 +45,28 @@ func (g *cluster) checkRepair(r *model.Repair) *model.Violation {
 		return violated(model.Durable, gone.queue.name, gone.id, "the repair lost the message, although it was readable")
 	}
 	return nil
+}
+
+// eachAtBarrier advances the shards to a barrier, and calls f with every message that is stored or in transfer.
+func (g *cluster) eachAtBarrier(barrier []model.Position, f func(*Spec, *message)) {
+	for shard, at := range barrier {
+		s := g.Spec(uint32(shard))
+		s.advance(max(s.now, at.Time))
+	}
+	for shard := range barrier {
+		s := g.Spec(uint32(shard))
+		for _, q := range s.withLeaving() {
+			if q == s.split.leaving && s.hasArrived() {
+				continue // the new shard has its messages
+			}
+			for _, m := range g.withReturning(q, s, len(barrier)) {
+				f(s, m)
+			}
+		}
+		for to := range barrier {
+			s.eachMoving(g.Spec(uint32(to)), func(s *Spec, m *message, _ model.BackupMessage) { f(s, m) })
+		}
+	}
 }
 
 // mayHaveLost says whether a message may be gone. One whose retention is over may wait for others to go first, which were corrupt.
@@ -82,23 +92,6 @@ func (g *cluster) haveSeen(a *model.BackupMessage) bool {
 			if is(m) {
 				return true
 			}
-		}
-	}
-	return false
-}
-
-// haveMoved says whether messages have moved between queues.
-func (g *cluster) haveMoved() bool {
-	for _, s := range g.specs { // order: any one will do
-		all := s.past
-		for _, q := range s.queues {
-			all.Add(&q.happened)
-		}
-		for _, h := range s.outboxes { // order: a sum
-			all.Moved += uint64(len(h.entries))
-		}
-		if all.DeadLettered+all.Moved > 0 {
-			return true
 		}
 	}
 	return false

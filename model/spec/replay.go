@@ -39,7 +39,7 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 		}
 	}
 	for _, r := range h.Repairs {
-		if v := replayTo(all, &r.Backup, func(g *cluster, _ *model.Backup) *model.Violation { return g.checkRepair(&r) }); v != nil {
+		if v := replayTo(all, &r.Backup, func(g *cluster, _ *model.Backup) *model.Violation { return g.checkRepair(&r, h.Commits) }); v != nil {
 			vs = append(vs, v)
 		}
 	}

@@ -1,0 +1,100 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// repairLimits names the queues in which a repair may lose readable messages or restore removed ones, as the section "Repair and restore"
+// of docs/guarantees.md states. A repair replays the end of the log on what is left of a checkpoint, where commands may have other results
+// than they had originally.
+type repairLimits struct {
+	mayLose, mayRestore map[string]bool
+}
+
+func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits {
+	l := repairLimits{map[string]bool{}, map[string]bool{}}
+	diverged := map[string]bool{} // queues in which the replay may differ from the original run
+	for _, q := range r.Affected {
+		diverged[q.Name] = true
+		l.mayRestore[q.Name] = l.mayRestore[q.Name] || q.Ambiguous
+	}
+	for _, shard := range shardsWithAbandonedEntry(log) {
+		for _, q := range g.Spec(shard).withLeaving() {
+			diverged[q.name], l.mayRestore[q.name] = true, true
+		}
+	}
+	if !g.haveMoved() {
+		return l
+	}
+	// A receive in a diverged queue may move other messages than it did originally, and the log identifies moves only by number.
+	links := moveLinks(log)
+	for spreads := true; spreads; {
+		spreads = false
+		for _, link := range links {
+			if diverged[""] || diverged[link[0]] || diverged[link[1]] {
+				for _, name := range link {
+					spreads = spreads || !diverged[name]
+					diverged[name], l.mayLose[name], l.mayRestore[name] = true, true, true
+				}
+			}
+		}
+	}
+	return l
+}
+
+// shardsWithAbandonedEntry returns the shards in which a leader's last entry was skipped because too many timers were due. Only the
+// retry in the next entry marks an entry as skipped, so a repair executes this one.
+func shardsWithAbandonedEntry(log []model.Commit) (shards []uint32) {
+	next := map[uint32]uint64{} // by shard: the index of the command that follows
+	for _, c := range slices.Backward(log) {
+		if c.At.Proposer == 0 && next[c.At.Shard] != c.At.Index+1 && !slices.Contains(shards, c.At.Shard) {
+			shards = append(shards, c.At.Shard)
+		}
+		next[c.At.Shard] = c.At.Index
+	}
+	return shards
+}
+
+// moveLinks returns the pairs of queues that a redrive policy or a move task in the log connects.
+func moveLinks(log []model.Commit) (links [][2]string) {
+	addPolicy := func(queue string, attributes wire.Pairs) {
+		text, _ := attributes.Get(wire.AttrRedrivePolicy)
+		if policy, err := wire.ParseRedrivePolicy(text); text != "" && err == nil {
+			_, _, target, _ := wire.ParseARN(policy.TargetARN)
+			links = append(links, [2]string{queue, target})
+		}
+	}
+	for _, c := range log {
+		switch req := c.Request.(type) {
+		case *wire.CreateQueueRequest:
+			addPolicy(req.QueueName, req.Attributes)
+		case *wire.SetQueueAttributesRequest:
+			addPolicy(req.Name, req.Attributes)
+		case *wire.StartMessageMoveTaskRequest:
+			if req.Destination != "" { // otherwise the messages return along a redrive policy
+				links = append(links, [2]string{req.Source, req.Destination})
+			}
+		}
+	}
+	return links
+}
+
+// haveMoved reports whether messages have moved between queues.
+func (g *cluster) haveMoved() bool {
+	for _, s := range g.specs { // order: any one will do
+		all := s.past
+		for _, q := range s.queues {
+			all.Add(&q.happened)
+		}
+		for _, h := range s.outboxes { // order: a sum
+			all.Moved += uint64(len(h.entries))
+		}
+		if all.DeadLettered+all.Moved > 0 {
+			return true
+		}
+	}
+	return false
+}
