@@ -19,7 +19,8 @@
 //
 // These packages never import node, so the state machine and the specification are separate implementations. Both import wire and
 // share its request and response types, validation and limits, including the rules for merging attributes, tags and policies. The
-// checkers cannot detect a bug in that shared code; the tests of wire cover it.
+// checkers cannot detect a bug in that shared code; the tests of wire cover it. Package spec also mirrors the server's design for bounded
+// steps, transfers and splits, because it predicts exact responses. Packages invariants and linearize know only the documented limits.
 //
 // # Files
 //

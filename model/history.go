@@ -1,8 +1,10 @@
 package model
 
 import (
+	"cmp"
 	"math"
 	"slices"
+	"sort"
 
 	"sqsd/wire"
 )
@@ -68,8 +70,13 @@ type Span struct{ From, To int64 }
 
 // During returns a [History.Disturbed] for faults that concern every queue and node during the given spans.
 func During(spans ...Span) func(o *Operation, from, to int64) bool {
+	spans = slices.SortedFunc(slices.Values(spans), func(a, b Span) int { return cmp.Compare(a.From, b.From) })
+	for i := 1; i < len(spans); i++ {
+		spans[i].To = max(spans[i].To, spans[i-1].To) // so the last span that starts in time decides
+	}
 	return func(_ *Operation, from, to int64) bool {
-		return slices.ContainsFunc(spans, func(s Span) bool { return from <= s.To && s.From <= to })
+		started := sort.Search(len(spans), func(i int) bool { return spans[i].From > to })
+		return started > 0 && from <= spans[started-1].To
 	}
 }
 

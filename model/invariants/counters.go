@@ -85,9 +85,9 @@ func (c *counterBounds) addPossible(s *index, m *seenMessage) {
 	if m.send == nil {
 		return
 	}
-	if delay := s.byQueue[m.queue].delayOf(m.content).most; delay > 0 {
+	if s.byQueue[m.queue].delayOf(m.content).most > 0 {
 		c.delayedFrom = append(c.delayedFrom, m.send.Call)
-		c.delayedUntil = append(c.delayedUntil, max(m.send.Call, min(later(m.send.End(), delay+s.h.Tolerance), s.removedBy(m))))
+		c.delayedUntil = append(c.delayedUntil, max(m.send.Call, min(s.delayOverBy(m), s.removedBy(m))))
 	}
 }
 
@@ -124,25 +124,6 @@ func before(all []int64, at int64) int {
 	return n
 }
 
-// lateExpiries returns how many expired messages a read may still count. Expiry is immediate unless more than one step of it is due at once.
-// That happens after a fault, because replicated time stands still without a leader and then jumps.
-func (c *counterBounds) lateExpiries(s *index, q *queueIndex, o *model.Operation) (late int) {
-	if !s.mayFallBehind(q) {
-		return 0
-	}
-	catchUp := spec.CatchUpTime(&s.h.Config, len(s.messages)) + s.h.Tolerance
-	if !s.disturbed(o, o.Call-catchUp, o.Call) {
-		return 0
-	}
-	for _, at := range slices.Backward(c.expired[:before(c.expired, o.Call)]) {
-		if !s.disturbed(o, at-catchUp-s.h.Tolerance, at) {
-			break
-		}
-		late++
-	}
-	return late
-}
-
 // check checks the counters of one read. If open is set, the queue may hold moved messages that no client has seen. late is the number of
 // expired messages that the read may still count.
 func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, late int) *model.Violation {
@@ -171,8 +152,7 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, late
 	if most := within(c.inFlightFrom, c.inFlightUntil); held > most && q.unknownReceivesBefore(o.Return) == 0 {
 		return violated(model.MonotonicTime, q.name, "", "the counters report %d messages in flight, want at most %d", held, most)
 	}
-	// A FIFO queue ends delays in steps, so it may be behind. Only the log tells how far.
-	if most := within(c.delayedFrom, c.delayedUntil); delayed > most && !wire.IsFIFO(q.name) {
+	if most := within(c.delayedFrom, c.delayedUntil); delayed > most {
 		return violated(model.MonotonicTime, q.name, "", "the counters report %d delayed messages, want at most %d", delayed, most)
 	}
 	return nil

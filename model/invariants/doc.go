@@ -17,6 +17,7 @@
 //	holder.go          a message in flight is not delivered again
 //	delete.go          deletes are final, and stale receipt handles have no effect
 //	time.go            delays, retention, purges and queue deletion
+//	steps.go           how late a queue may be with expiry and delays
 //	moves.go           dead-lettering and move tasks
 //	lost.go            no acknowledged message is lost
 //	empty.go           no receive misses a visible message, and long polls return promptly

@@ -161,12 +161,16 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 		return nil
 	}
 	q := s.byQueue[m.queue]
-	gone := s.removableFrom(m)
+	removable := s.removableFrom(m)
+	gone := removable
 	if len(q.unknownReceives) > 0 {
 		gone = min(gone, q.unknownReceives[0]) // from then on it may be held by a client that has no response
 	}
-	if m.acked && !q.endsDelaysLate(&s.h.Config) {
-		p := &visiblePeriod{from: m.send.Return + q.delayOf(m.content).most + s.h.Tolerance, until: gone, message: m, first: true}
+	if from := s.delayOverBy(m); m.acked && from != model.Never {
+		p := &visiblePeriod{from: from, until: gone, message: m, first: true}
+		if s.escapedUnknownReceives(m) {
+			p.until = removable
+		}
 		p.endAt(m.receipts)
 		all = append(all, p)
 	}
@@ -179,6 +183,13 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 		all = append(all, p)
 	}
 	return slices.DeleteFunc(all, func(p *visiblePeriod) bool { return p.from < 0 || p.from >= p.until && p.next == nil })
+}
+
+// escapedUnknownReceives reports whether no receive of unknown outcome can have hidden a message before its first receipt: by taking it, by
+// blocking its group, or by filling the in-flight limit.
+func (s *index) escapedUnknownReceives(m *seenMessage) bool {
+	q, limit := s.byQueue[m.queue], s.h.Config.MaxInFlight
+	return len(m.receipts) > 0 && m.receipts[0].count == 1 && !wire.IsFIFO(q.name) && (limit == 0 || q.sent < limit && !s.isTarget(q.name))
 }
 
 // endAt ends a period with the first call that may have received the message. The first receipt in order has done it, if it was

@@ -14,6 +14,7 @@ const second = int64(1e9)
 // index is a history organized by message and by queue.
 type index struct {
 	h        *model.History
+	lastCall int64          // when the last operation started
 	messages []*seenMessage // in the order of their sends; those that nobody sent, or that were moved, come last
 	byID     map[idKey]*seenMessage
 	byBody   map[bodyKey][]*seenMessage
@@ -117,6 +118,7 @@ func newIndex(h *model.History) *index {
 	for i := range h.Operations {
 		s.addToQueue(&h.Operations[i])
 		s.addRoutes(&h.Operations[i])
+		s.lastCall = max(s.lastCall, h.Operations[i].Call)
 	}
 	for _, q := range s.queues {
 		q.finish()

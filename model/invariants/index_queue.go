@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"sqsd/model"
-	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -150,17 +149,7 @@ func (q *queueIndex) delayOf(out *wire.NewMessage) bounds {
 	return q.delay
 }
 
-// endsDelaysLate says that messages may stay hidden for a moment when their delay is over: in a FIFO queue that is done in steps.
-func (q *queueIndex) endsDelaysLate(c *model.Config) bool {
-	return wire.IsFIFO(q.name) && q.delay.most > 0 && q.sent > spec.MaxStep(c)
-}
-
 // mayWait says that a receive may have been a long poll.
 func (q *queueIndex) mayWait(req *wire.ReceiveMessageRequest) bool {
 	return req.WaitTimeSeconds.Or(0) > 0 || !req.WaitTimeSeconds.Set && q.wait.most > 0
-}
-
-// mayFallBehind reports whether a queue may have held more messages than it expires or delays in one step.
-func (s *index) mayFallBehind(q *queueIndex) bool {
-	return s.isTarget(q.name) || !spec.FitsOneStep(&s.h.Config, q.sent, q.sentBytes)
 }

@@ -2,17 +2,11 @@ package invariants
 
 import (
 	"sqsd/model"
-	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
-// checkTimes checks that nothing is received before its delay has ended, or after its retention. A queue with more messages than a step
-// expires may be late with the others: the log says whether it is.
+// checkTimes checks that nothing is received before its delay has ended, or after its retention.
 func checkTimes(s *index) (vs []*model.Violation) {
-	sent := map[string]int{} // by queue
-	for _, m := range s.messages {
-		sent[m.queue]++
-	}
 	for _, m := range s.messages {
 		if m.send == nil || len(m.receipts) == 0 || m.movedFrom != nil || m.redrivenFrom != nil {
 			continue
@@ -26,8 +20,7 @@ func checkTimes(s *index) (vs []*model.Violation) {
 					By(m.send.ID, r.op.ID))
 				break
 			}
-			atOnce := sent[m.queue] <= min(spec.MaxStep(&s.h.Config), spec.MaxStepGrouped)
-			if m.acked && atOnce && !s.retentionMayRestart(m) && r.op.Call-s.h.Tolerance > m.send.Return+q.retention.most {
+			if m.acked && !s.retentionMayRestart(m) && r.op.Call > s.doneBy(m, s.expiredBy(m)) {
 				vs = append(vs, violated(model.MonotonicTime, m.queue, m.id, "delivered to a receive that started at %v, but it had expired by %v",
 					model.TrueTime(r.op.Call), model.TrueTime(m.send.Return+q.retention.most)).By(m.send.ID, r.op.ID))
 				break

@@ -17,8 +17,8 @@ const (
 	maxStep      int       = 256
 )
 
-// MaxStepGrouped is how many of the messages that expire in one step may have a message group, from format 3 on.
-const MaxStepGrouped = 96
+// maxStepGrouped is how many of the messages that expire in one step may have a message group, from format 3 on.
+const maxStepGrouped = 96
 
 // stepping is how far a queue is with that.
 type stepping struct {
@@ -32,11 +32,11 @@ func (s *Spec) stepSize() int {
 	if s.format < secondFormat {
 		return math.MaxInt
 	}
-	return MaxStep(&s.config)
+	return maxStepOf(&s.config)
 }
 
-// MaxStep is how many messages a queue expires or delays in one step under the given configuration.
-func MaxStep(c *model.Config) int {
+// maxStepOf is how many messages a queue expires or delays in one step under the given configuration.
+func maxStepOf(c *model.Config) int {
 	if c.DueBatch == 0 {
 		return maxStep
 	}
@@ -45,12 +45,13 @@ func MaxStep(c *model.Config) int {
 
 // FitsOneStep reports whether a queue can expire or delay that many messages, with bodies of that total size, in one step.
 func FitsOneStep(c *model.Config, messages, bytes int) bool {
-	return messages <= min(MaxStep(c), MaxStepGrouped) && bytes < maxStepBytes
+	return messages <= min(maxStepOf(c), maxStepGrouped) && bytes < maxStepBytes
 }
 
-// CatchUpTime bounds how long a shard with a leader takes to expire that many messages, in ns.
-func CatchUpTime(c *model.Config, messages int) int64 {
-	return int64(messages/min(MaxStep(c), MaxStepGrouped)+1) * int64(stepInterval) * 1e6
+// CatchUpTime bounds how long a shard with a leader takes to expire that many messages or to end their delays. Each step is a log entry,
+// which takes at most commit to apply. Both times are in ns.
+func CatchUpTime(c *model.Config, messages int, commit int64) int64 {
+	return int64(messages/min(maxStepOf(c), maxStepGrouped)+1) * (int64(stepInterval)*1e6 + commit)
 }
 
 // makeStep does what is due by now in a queue, the oldest first.
@@ -165,7 +166,7 @@ func (s *Spec) expire(q *queueState) {
 	})
 	size, grouped := 0, 0
 	for _, m := range over[:min(len(over), s.stepSize())] {
-		if size >= maxStepBytes && s.format >= secondFormat || grouped == MaxStepGrouped && s.format >= thirdFormat {
+		if size >= maxStepBytes && s.format >= secondFormat || grouped == maxStepGrouped && s.format >= thirdFormat {
 			return
 		}
 		if m.content.MessageGroupID != "" {

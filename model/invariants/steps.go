@@ -1,0 +1,67 @@
+package invariants
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// A queue expires messages, and a FIFO queue ends their delays, in bounded steps. If more than one step is due at once, the rest is late.
+// This file bounds how late, by the section "Message retention" of docs/guarantees.md.
+
+// mayFallBehind reports whether a queue may have held more messages than it handles in one step.
+func (s *index) mayFallBehind(q *queueIndex) bool {
+	return s.isTarget(q.name) || !spec.FitsOneStep(&s.h.Config, q.sent, q.sentBytes)
+}
+
+// catchUpTime bounds how long a queue stays behind without faults. The queues of a shard take turns, so the messages of all of them count.
+func (s *index) catchUpTime() int64 {
+	return spec.CatchUpTime(&s.h.Config, len(s.messages), s.h.MaxPollLatency) + s.h.Tolerance
+}
+
+// doneBy returns a time by which a message's queue has certainly done what was due at the given time, or Never if there is none.
+func (s *index) doneBy(m *seenMessage, due int64) int64 {
+	if !s.mayFallBehind(s.byQueue[m.queue]) {
+		return due
+	}
+	for catchUp := s.catchUpTime(); s.h.MaxPollLatency > 0 && due <= s.lastCall; due += catchUp {
+		if !s.disturbed(m.send, due, due+catchUp) {
+			return due + catchUp
+		}
+	}
+	return model.Never
+}
+
+// delayOverBy returns a time by which the delay of a message has certainly ended, or Never if there is none.
+func (s *index) delayOverBy(m *seenMessage) int64 {
+	delay := s.byQueue[m.queue].delayOf(m.content).most
+	if delay == 0 {
+		return later(m.send.End(), 1) // no clock is involved
+	}
+	due := later(m.send.End(), delay+s.h.Tolerance)
+	if wire.IsFIFO(m.queue) {
+		return s.doneBy(m, due)
+	}
+	return due
+}
+
+// lateExpiries returns how many expired messages a read may still count. Expiry is immediate unless more than one step of it is due at once.
+// That happens after a fault, because replicated time stands still without a leader and then jumps.
+func (c *counterBounds) lateExpiries(s *index, q *queueIndex, o *model.Operation) (late int) {
+	if !s.mayFallBehind(q) {
+		return 0
+	}
+	catchUp := s.catchUpTime()
+	if !s.disturbed(o, o.Call-catchUp, o.Call) {
+		return 0
+	}
+	for _, at := range slices.Backward(c.expired[:before(c.expired, o.Call)]) {
+		if !s.disturbed(o, at-catchUp-s.h.Tolerance, at) {
+			break
+		}
+		late++
+	}
+	return late
+}
