@@ -13,6 +13,10 @@ import (
 // a node that waits for a processor stamps late.
 const tolerance = time.Second
 
+// maxPollLatency is how long a long poll may take once a message is available. It is half of the clients' wait time, so a lost wake-up
+// fails the check.
+const maxPollLatency = 500 * time.Millisecond
+
 // maxFailures bounds the reported failures of each kind.
 const maxFailures = 10
 
@@ -24,12 +28,13 @@ type Verdict struct {
 	*check.Report
 }
 
-// Check checks a history. Latency is not checked during the disturbed spans. drained is a time at which all queues were known to be empty;
-// 0 disables the check for lost messages.
+// Check checks a history. Long polls are timed outside the disturbed spans. drained is a time at which all queues were known to be
+// empty; 0 disables the check for lost messages.
 func Check(h *History, disturbed []model.Span, drained int64) Verdict {
 	wrong := wrongStatuses(h.Attempts())
 	report := check.Run(&model.History{
-		Operations: h.Operations(), Tolerance: int64(tolerance), Disturbed: model.During(disturbed...), DrainedAt: drained,
+		Operations: h.Operations(), Tolerance: int64(tolerance), DrainedAt: drained,
+		MaxPollLatency: int64(maxPollLatency), Disturbed: model.During(append(stalls(h.Attempts()), disturbed...)...),
 	})
 	j := Verdict{wrong[:min(maxFailures, len(wrong))], report}
 	stale := staleLists(h.Attempts())
@@ -38,6 +43,17 @@ func Check(h *History, disturbed []model.Span, drained int64) Verdict {
 		j.Failures = append(j.Failures, v)
 	}
 	return j
+}
+
+// stalls returns the spans of slow requests other than receives. These wait for no message, so they show that the machine was short of CPU
+// or that its disk was slow, which also delays long polls. A poll that the server fails to wake slows no other request.
+func stalls(attempts []*Attempt) (spans []model.Span) {
+	for _, a := range attempts {
+		if _, polls := a.Request.(*wire.ReceiveMessageRequest); !polls && a.Return-a.Call > int64(maxPollLatency/2) {
+			spans = append(spans, model.Span{From: a.Call, To: a.Return})
+		}
+	}
+	return spans
 }
 
 // wrongStatuses describes the attempts that ended in a way that a client must never see: anything

@@ -75,6 +75,36 @@ func TestCheckFindsViolations(t *testing.T) {
 	}
 }
 
+func TestCheckTimesLongPolls(t *testing.T) {
+	const ms = int64(time.Millisecond)
+	md5 := "0cc175b9c0f1b6a831c399e269772661"
+	message := wire.Message{MessageID: "m", ReceiptHandle: "h", Body: "a", MD5OfBody: md5}
+	for name, c := range map[string]struct {
+		sent, received int64 // when the responses arrive; the send starts at 100 ms
+		disturbed      []model.Span
+		late           bool
+	}{
+		"prompt":                {110 * ms, 120 * ms, nil, false},
+		"late":                  {110 * ms, 1000 * ms, nil, true},
+		"late during a fault":   {110 * ms, 1000 * ms, []model.Span{{From: 500 * ms, To: 600 * ms}}, false},
+		"late after a fault":    {110 * ms, 1000 * ms, []model.Span{{From: 1 * ms, To: 5 * ms}}, true},
+		"the send was slow too": {400 * ms, 1000 * ms, nil, false},
+	} {
+		history := NewHistory()
+		for _, o := range []model.Operation{
+			{Return: ms, Request: &wire.CreateQueueRequest{QueueName: "q"}, Response: &wire.CreateQueueResponse{QueueURL: "q"}},
+			{Call: 100 * ms, Return: c.sent, Request: send("q", "a"), Response: &wire.SendMessageResponse{MessageID: "m", MD5OfMessageBody: md5}},
+			{Call: 10 * ms, Return: c.received, Request: receive("q", 1, 30), Response: &wire.ReceiveMessageResponse{Messages: []wire.Message{message}}},
+		} {
+			history.Add(&Attempt{Outcome: Succeeded, Operation: o})
+		}
+		got := Check(history, c.disturbed, 0).Violations
+		if late := len(got) == 1 && got[0].Guarantee == model.PromptDelivery; late != c.late || !late && len(got) > 0 {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
 func TestCheckReportsAtMostTenOfAKind(t *testing.T) {
 	history := NewHistory()
 	for range 2 * maxFailures {

@@ -178,7 +178,7 @@ func longLoad(wave string) Load {
 func (l *longRun) end(ctx context.Context, w *Wave) error {
 	ctx, cancel := context.WithTimeout(ctx, drainTime)
 	defer cancel()
-	j, err := w.End(ctx, 10)
+	j, err := w.End(ctx, 10, l.nemesis.Disturbed)
 	if err != nil {
 		err = fmt.Errorf("%s: %w", w.Name, err)
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"sqsd/model"
 )
 
 // Nemesis injects faults drawn from a seed into a cluster of hosts. Faults of one kind are sequential, and different kinds overlap.
@@ -30,6 +32,7 @@ type Nemesis struct {
 
 	mu     sync.Mutex
 	faults []Fault
+	active map[string]time.Duration // by kind: when the fault in progress started
 }
 
 // kind is a kind of faults.
@@ -94,8 +97,7 @@ func (n *Nemesis) fault(ctx context.Context, k kind, what string, lasts time.Dur
 		n.others.RLock()
 		defer n.others.RUnlock()
 	}
-	from := time.Since(n.Start)
-	defer func() { n.note(k.name, what, from) }()
+	defer n.record(k.name, what)()
 	n.Logf("%s: %s, for %v", k.name, what, lasts.Round(time.Millisecond))
 	ctx, cancel := context.WithTimeout(ctx, lasts+2*patienceOfOperators)
 	defer cancel()
@@ -104,11 +106,37 @@ func (n *Nemesis) fault(ctx context.Context, k kind, what string, lasts time.Dur
 	return errors.Join(err, end(ctx))
 }
 
-// note remembers a fault that ends now.
-func (n *Nemesis) note(kind, what string, from time.Duration) {
+// record records that a fault starts now, and returns a function that records its end.
+func (n *Nemesis) record(kind, what string) (end func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.faults = append(n.faults, Fault{kind, what, from, time.Since(n.Start)})
+	if n.active == nil {
+		n.active = map[string]time.Duration{}
+	}
+	n.active[kind] = time.Since(n.Start)
+	return func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.faults = append(n.faults, Fault{kind, what, n.active[kind], time.Since(n.Start)})
+		delete(n.active, kind)
+	}
+}
+
+// recovery is how long a cluster may take after a fault to reconnect, elect leaders and catch up.
+const recovery = 5 * time.Second
+
+// Disturbed returns the periods of all faults so far and of the recovery from them, relative to the given time.
+func (n *Nemesis) Disturbed(since time.Time) (spans []model.Span) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	offset := since.Sub(n.Start)
+	for _, f := range n.faults {
+		spans = append(spans, model.Span{From: int64(f.From - offset), To: int64(f.To + recovery - offset)})
+	}
+	for _, from := range n.active {
+		spans = append(spans, model.Span{From: int64(from - offset), To: model.Never})
+	}
+	return spans
 }
 
 // Faults are those that have ended, in order of their beginnings.

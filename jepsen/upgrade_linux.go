@@ -41,7 +41,7 @@ func (n *Nemesis) upgrade(ctx context.Context, random *rand.Rand) error {
 		}
 		h := n.Hosts[i]
 		n.Logf("members: upgrade of node %d", h.ID)
-		from := time.Since(n.Start)
+		end := n.record("members", fmt.Sprintf("upgrade of node %d", h.ID))
 		n.others.RLock()
 		h.busy.Lock()
 		err := h.Kill()
@@ -50,7 +50,7 @@ func (n *Nemesis) upgrade(ctx context.Context, random *rand.Rand) error {
 		err = errors.Join(err, h.Start())
 		h.busy.Unlock()
 		n.others.RUnlock()
-		n.note("members", fmt.Sprintf("upgrade of node %d", h.ID), from)
+		end()
 		if err != nil {
 			return err
 		}

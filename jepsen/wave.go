@@ -42,7 +42,8 @@ func BeginWave(ctx context.Context, name string, cluster *Cluster, load Load) (*
 }
 
 // End stops the clients, drains the queues, checks the history and deletes the queues. It waits a while for messages that appear lost.
-func (w *Wave) End(ctx context.Context, visibility int32) (Verdict, error) {
+// disturbed returns the periods of faults, relative to the given time.
+func (w *Wave) End(ctx context.Context, visibility int32, disturbed func(since time.Time) []model.Span) (Verdict, error) {
 	defer w.stop()
 	if err := w.running.End(); err != nil {
 		return Verdict{Report: &check.Report{}}, err
@@ -52,7 +53,7 @@ func (w *Wave) End(ctx context.Context, visibility int32) (Verdict, error) {
 		if err != nil {
 			return Verdict{Report: &check.Report{}}, err
 		}
-		j := Check(w.History, []model.Span{{From: 0, To: drained}}, drained)
+		j := Check(w.History, disturbed(w.History.start), drained)
 		if time.Since(ended) > settling || !slices.ContainsFunc(j.Violations, mayBeOnItsWay) {
 			return j, w.deleteQueues(ctx)
 		}
