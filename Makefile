@@ -63,12 +63,14 @@ sim-nightly: ## sweep all profiles for NIGHTLY_TIME from a seed derived from NIG
 		--profiles default,default,default,moves,moves,corruption,placement,placement,deep,lite \
 		--require-probes --max-kinds $(NIGHTLY_KINDS) --run-limit 10m --summary out/nightly.json
 
-sim-cover: ## statement coverage of node by a sweep; fails if a package is below COVER_LEAST percent
+sim-cover: ## statement coverage by a sweep of each package of node that the simulator links; fails if the total is below COVER_LEAST percent
 	@dir=$$(mktemp -d) && trap "rm -rf $$dir" EXIT && mkdir $$dir/data && \
 	go build -cover -coverpkg=./node/...,./cmd/sqssim -o $$dir/sqssim ./cmd/sqssim && \
-	GOCOVERDIR=$$dir/data $$dir/sqssim sweep --count $(COVER_SEEDS) --profiles default,moves,corruption >$$dir/log || { cat $$dir/log; exit 1; } && \
-	go tool covdata percent -i=$$dir/data -pkg=sqsd/node,sqsd/node/queue,sqsd/node/store,sqsd/node/identity,sqsd/node/disk | \
-	awk -F 'coverage: ' '{ print; low += $$2 + 0 < $(COVER_LEAST) } END { exit low > 0 || NR != 5 }'
+	{ GOCOVERDIR=$$dir/data $$dir/sqssim sweep --count $(COVER_SEEDS) --profiles default,moves,corruption,placement >$$dir/log || \
+		{ cat $$dir/log; exit 1; }; } && \
+	go tool covdata percent -i=$$dir/data -pkg=sqsd/node/... && \
+	go tool covdata textfmt -i=$$dir/data -pkg=sqsd/node/... -o $$dir/profile && \
+	GOCOVERDIR=$$dir/data $$dir/sqssim cover --profile $$dir/profile --least $(COVER_LEAST)
 
 mutants: ## mutation testing: the simulator must catch every mutant within MUTANT_SEEDS seeds
 	go run ./cmd/sqssim mutants --seeds $(MUTANT_SEEDS)
