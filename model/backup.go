@@ -7,9 +7,9 @@ type Backup struct {
 	Name string
 	// Barrier is the position of each shard, by shard number. Nothing that a shard did after its position has affected another shard.
 	Barrier []Position
-	Queues  []BackupQueue // by shard, then by name
-	// Stored are the messages of the queues, in the same order. Moving are the messages in transfer.
-	Stored, Moving []BackupMessage
+	Queues  []BackupQueue
+	// Messages are in the order of the file: the stored ones of each queue in send order, and then those in transfer.
+	Messages []BackupMessage
 }
 
 // BackupQueue is a queue in a backup.

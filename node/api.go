@@ -56,6 +56,10 @@ type Observer interface {
 	Applied(at Position, format Format, cmd wire.Request, result queue.Result)
 	// Restored is called when the replica's state was replaced by a snapshot at an index.
 	Restored(shard ShardID, index uint64)
+	// Viewed is called when the replica opens a view of its state at a backup barrier.
+	Viewed(at Position, barrier uint64)
+	// Requested is called for every membership change that is requested here. It returns the function to call in place of done.
+	Requested(shard ShardID, change MemberChange, done func(error)) func(error)
 	// Committed is called for every entry before its commands are applied.
 	Committed(shard ShardID, index, term uint64)
 }

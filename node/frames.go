@@ -95,6 +95,13 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 	return h, body, nil
 }
 
+// IsRequestFrame reports whether a frame carries a forwarded call or its outcome. Unlike all other frames, these are not sent again if
+// they are lost. The simulator's fault record uses it.
+func IsRequestFrame(frame []byte) bool {
+	head, _, err := openFrame(frame, NextFormat)
+	return err == nil && head.kind >= frameForward && head.kind <= frameCancel
+}
+
 // forwardFrame is the body of frameForward. The request follows the other fields.
 type forwardFrame struct {
 	term uint64 // the leader's term as the sender knows it; only the leader of that term may execute the call

@@ -91,6 +91,9 @@ type pendingChange struct {
 // nil when a quorum knows that the change is committed, or when the leader has recorded a [PromoteMember]; otherwise with one of the errors
 // above.
 func (r *Replica) ChangeMembers(change MemberChange, done func(error)) {
+	if r.env.Observer != nil {
+		done = r.env.Observer.Requested(r.cfg.Shard, change, done)
+	}
 	r.changes.requested = append(r.changes.requested, requestedChange{change, done})
 }
 

@@ -60,6 +60,9 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 		return false
 	}
 	r.eachView(h.Stamp.Barrier, func(v awaitedView) {
+		if r.env.Observer != nil {
+			r.env.Observer.Viewed(r.position(), v.barrier)
+		}
 		v.done(&View{r.env.Disk.State.Snapshot(), r.cfg.Shard, r.state.Generation(), r.cfg.Machine(nil)}, nil)
 	})
 	return true

@@ -1,188 +1,127 @@
 package sim
 
 import (
-	"errors"
+	"bytes"
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/disk"
+	"sqsd/node/backup"
 	"sqsd/node/queue"
-	"sqsd/wire"
 )
 
-// backup consists of a view of every shard at one barrier. It must contain everything the queues held at the barrier, and exactly
-// one copy of each message in transfer between shards.
-type backup struct {
-	world  *World
-	number uint64
-	parts  []backupPart // by shard
-	left   int          // that are missing
-	over   bool
-}
+// A backup must contain everything that the queues held at its barrier, and exactly one copy of each message in transfer between shards.
+// The specification checks that at the end of the run.
 
-// backupPart is what a node gives of one shard.
-type backupPart struct {
-	process *process
-	boot    uint64
-	view    *node.View // nil until it is there
-	applied uint64     // the last entry before the barrier
-}
-
-func (p *backupPart) isThere() bool { return p.process.alive && p.process.boot == p.boot }
-
-// backupTimeout is when a backup is given up: a shard may have no leader.
-const backupTimeout = 5 * time.Second
-
-// imported is how many percent of backups are tried out.
-const imported = 20
-
-// makeBackups makes a backup now and then, as long as clients work.
-func (w *World) makeBackups() {
-	if w.plan.backups == 0 || w.clients.stopped {
-		return
-	}
-	w.after(w.random.backups.spread(w.plan.backups), func() {
-		if p := oneOf(w.random.backups, w.cluster()...); p.alive && !p.paused && p.admitted && !w.clients.stopped {
-			w.makeBackup(p)
+var faultBackup = &faultKind{
+	name: "backup", about: "the operator makes a backup at the node",
+	secondary: true, admin: true,
+	inject: func(f *faults, e FaultEvent) {
+		if p := f.victim(e); p.open && f.world.backups < 2 {
+			f.happens(e)
+			f.world.makeBackup(p)
 		}
-		w.makeBackups()
-	})
+	},
+}
+
+// backupSteps draws when backups are made.
+func (p *Plan) backupSteps() (steps []FaultEvent) {
+	r := newRandom(p.environment(), "backups")
+	for at := time.Second; p.backups > 0; {
+		if at += r.spread(p.backups) + time.Millisecond; at >= p.idle.from && at < p.idle.until {
+			at += p.idle.until - p.idle.from
+		}
+		if at >= p.Chaos {
+			break
+		}
+		steps = append(steps, FaultEvent{At: at, Kind: faultBackup, Node: node.NodeID(r.between(1, p.cluster.nodes+p.cluster.spares))})
+	}
+	return steps
 }
 
 func (w *World) makeBackup(p *process) {
-	b := &backup{world: w, left: len(p.members)}
-	for shard := range p.members {
-		from := w.memberNear(p, shard)
-		b.parts = append(b.parts, backupPart{process: from, boot: from.boot})
-		b.number = max(b.number, from.members[shard].replica.Barrier()+1)
-	}
-	w.trace.hash(kindBackup, uint64(p.id), b.number)
-	apart := oneOf(w.random.backups, 0, 0, 10*time.Millisecond, time.Second) // between the barriers of two shards
-	for shard := range b.parts {
-		from := b.parts[shard].process
-		from.event(shard, func() {
-			if b.isOpen() {
-				from.members[shard].replica.ViewAt(b.number, func(v *node.View, err error) { b.addView(shard, v, err) })
-			}
-		})
-		w.after(time.Duration(shard)*apart, func() { b.proposeBarrier(shard) })
-	}
-	w.after(backupTimeout, b.end)
-}
-
-// memberNear is a node that has a replica of a shard: one itself, if it has.
-func (w *World) memberNear(p *process, shard int) *process {
-	has := func(q *process) bool {
-		s := q.members[shard].replica.Status()
-		return s.Members.Has(s.Member) && !s.Removed
-	}
-	if w.operator.rebalancer == nil || has(p) {
-		return p
-	}
-	for _, q := range w.cluster() {
-		if q.isRunning() && has(q) {
-			return q
+	var file bytes.Buffer
+	var barrier uint64
+	since, lost := w.now, w.nodesWithLoss()
+	w.backups++
+	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
+		barrier, err = at.daemon.Backup(ctx, &file, backup.Options{})
+		if w.nodesWithLoss() == 0 {
+			w.checkCommand(at, "sqsd backup", since, err, 0)
 		}
-	}
-	return p
-}
-
-func (b *backup) isOpen() bool {
-	return !b.over && !slices.ContainsFunc(b.parts, func(p backupPart) bool { return !p.isThere() })
-}
-
-func (b *backup) proposeBarrier(shard int) {
-	p := b.parts[shard].process
-	p.event(shard, func() {
-		if !b.isOpen() {
-			return
+		return err
+	}, func(err error) {
+		w.backups--
+		if err == nil && (lost == 0 || !slices.ContainsFunc(w.processes, (*process).hasLostData)) {
+			w.checkBackup(barrier, file.Bytes())
 		}
-		p.members[shard].replica.Submit(&node.Call{Request: &queue.BarrierCommand{Number: b.number}, Done: func(r node.Result) {
-			if r.Err != nil && r.Err.Code == wire.ServiceUnavailable {
-				p.after(100*time.Millisecond, func() { b.proposeBarrier(shard) })
-			}
-		}})
 	})
 }
 
-func (b *backup) addView(shard int, v *node.View, err error) {
-	if err != nil {
-		b.end()
-		return
-	}
-	if b.over {
-		v.Close()
-		return
-	}
-	p := &b.parts[shard]
-	p.view, p.applied = v, p.process.members[shard].replica.Status().Applied
-	if b.left--; b.left == 0 {
-		if b.isOpen() { // and no other node has crashed with its part
-			b.world.checkBackup(b)
-		}
-		b.end()
-	}
+// viewOf names the state of a shard at a barrier.
+type viewOf struct {
+	shard   node.ShardID
+	barrier uint64
 }
 
-func (b *backup) end() {
-	if b.over {
-		return
-	}
-	b.over = true
-	for _, p := range b.parts {
-		if p.view != nil && p.isThere() {
-			p.view.Close()
-		}
-	}
+// Viewed implements node.Observer.
+func (o *replicaObserver) Viewed(at node.Position, barrier uint64) {
+	o.world.observer.views[viewOf{at.Shard, barrier}] = model.Position{Shard: uint32(at.Shard), Index: at.Index, Read: true, Time: at.Time}
 }
 
-// isCorrupt stops the node, because its backup has found damaged data.
-func (b *backup) isCorrupt(shard int, err error) {
-	p := b.parts[shard]
-	host{p.process, p.boot}.Fail(node.ShardID(shard), err)
-	p.process.after(0, func() { p.process.afterEvent(shard) })
-}
-
-func (w *World) checkBackup(b *backup) {
-	defer func(before work) { w.work = before }(w.work) // nodes read backups on other threads
-	var all []*queue.Machine
-	for shard, p := range b.parts {
-		m, err := p.view.Machine()
-		if errors.Is(err, disk.ErrCorrupt) {
-			b.isCorrupt(shard, err)
-			return
-		}
-		if err != nil {
-			w.violate(model.NoSilentCorruption, "", "cannot read a backup from node %d: %v", p.process.id, err)
-		}
-		all = append(all, m)
-	}
+// checkBackup reads a complete backup for the specification.
+func (w *World) checkBackup(barrier uint64, file []byte) {
 	w.probe("backup: complete")
-	a, err := readArchive(all)
-	for range a.Moving {
-		w.probe("backup: message in transfer between shards")
-	}
-	for shard, m := range all {
-		if errors.Is(m.Err(), disk.ErrCorrupt) {
-			b.isCorrupt(shard, m.Err())
-			return
-		}
-	}
+	w.trace.hash(kindBackup, 0, barrier)
+	a, err := readBackup(file)
+	a.Name = fmt.Sprintf("backup %d", barrier)
 	if err != nil {
-		w.violate(model.AtomicMoves, "", "backup %d has duplicate or missing messages: %v", b.number, err)
+		w.violate(model.NoSilentCorruption, "", "cannot read %s: %v", a.Name, err)
 	}
-	if slices.ContainsFunc(b.parts, func(p backupPart) bool { return p.process.hasLostData() }) {
-		return
+	for shard := range node.ShardID(w.shards()) {
+		a.Barrier = append(a.Barrier, w.observer.views[viewOf{shard, barrier}])
 	}
-	for shard, m := range all {
-		a.Barrier = append(a.Barrier, model.Position{Shard: uint32(shard), Index: b.parts[shard].applied, Read: true, Time: m.Now()})
+	a.Barrier = w.withAllShards(a.Barrier)
+	w.archives, w.lastBackup = append(w.archives, a), file
+}
+
+// withAllShards adds the shards that did not exist yet to the positions of a barrier.
+func (w *World) withAllShards(barrier []model.Position) []model.Position {
+	barrier = append(barrier, make([]model.Position, w.plan.cluster.shards-len(barrier))...)
+	for shard := range barrier {
+		barrier[shard].Shard, barrier[shard].Read = uint32(shard), true
 	}
-	a.Name = fmt.Sprintf("backup %d", b.number)
-	if w.random.backups.chance(imported) {
-		w.checkImport(&a, all)
+	return barrier
+}
+
+// readBackup reads a backup file.
+func readBackup(file []byte) (a model.Backup, err error) {
+	_, err = backup.Read(bytes.NewReader(file), backup.Visitor{
+		Queue: func(q *queue.BackupQueue) error {
+			a.Queues = append(a.Queues, model.BackupQueue{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags})
+			return nil
+		},
+		Message: func(m *queue.BackupMessage) error {
+			a.Messages = append(a.Messages, model.BackupMessage{BackupState: model.BackupState{
+				Queue: m.Queue, ID: m.ID, Sent: m.Sent, FirstSent: m.FirstSent, Due: m.Due, FirstReceived: m.FirstReceived,
+				Receives: int(m.Receives), Group: m.Group, DeduplicationID: m.DeduplicationID, Sender: cmp.Or(m.Sender, account),
+				DeadLetterOf: m.DeadLetterOf, Body: m.Body,
+			}, Attributes: m.Attributes, System: m.System})
+			return nil
+		},
+	})
+	return a, err
+}
+
+// readMachines reads what an export of the state machines of all shards holds.
+func readMachines(all []*queue.Machine) (model.Backup, error) {
+	var file bytes.Buffer
+	if _, err := backup.Write(&file, backup.Header{Format: 1}, []backup.Part{backup.Local(all, nil)}, backup.Options{}); err != nil {
+		return model.Backup{}, err
 	}
-	w.archives = append(w.archives, a)
+	return readBackup(file.Bytes())
 }

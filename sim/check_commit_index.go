@@ -35,7 +35,7 @@ func (n *network) checkCommitIndex(from node.NodeID, shard node.ShardID, m *raft
 		return
 	}
 	if said >= uint64(len(n.world.observer.entries[shard])) {
-		voters := n.world.processes[from-1].members[shard].replica.Status().Members.Voters
+		voters := n.world.processes[from-1].status(int(shard)).Members.Voters
 		if !c.hasQuorum(said, len(voters)/2+1) {
 			n.world.violate(model.Durable, "",
 				"node %d told node %d that entry %d of %v is committed, but no node has applied it and no quorum of %v has acknowledged it",

@@ -20,12 +20,11 @@ func (w *World) emptying() time.Duration {
 	return (beyondRetention+60)*time.Second + time.Duration(len(w.clients.history))*(100*time.Millisecond)
 }
 
-// drain receives and deletes everything until all queues stay empty. From here on every call must be answered.
+// drain receives and deletes everything until all queues stay empty.
 func (w *World) drain() {
 	if !w.until(w.now+recovery, w.led) {
 		w.violate(model.Live, "", "a shard has no leader %v after all faults ended", recovery)
 	}
-	w.recoveredAt = w.now
 	w.converge() // while there is something in the queues
 	var drainers []*drainer
 	for i, name := range w.plan.work.queues {
@@ -60,7 +59,7 @@ func (w *World) empty(drainers []*drainer) {
 }
 
 func (w *World) led() bool {
-	for g := range w.plan.cluster.shards {
+	for g := range w.shards() {
 		found := false
 		for _, p := range w.processes {
 			found = found || w.leads(p, g)
@@ -73,7 +72,7 @@ func (w *World) led() bool {
 }
 
 func (w *World) leads(p *process, shard int) bool {
-	return p.alive && p.members[shard].replica.Status().Leading
+	return p.open && shard < len(p.members) && p.members[shard].leading
 }
 
 // drainer empties one queue.
@@ -86,27 +85,13 @@ type drainer struct {
 
 func (d *drainer) ref() wire.QueueRef { return wire.QueueRef{QueueURL: d.queue, Name: d.queue} }
 
-// smallPending is a bound on pending commands that a few batches can reach.
-const smallPending = 1 << 16
-
-// excused says that a call may stay without an answer: there was an election just then, so few commands may be pending that
-// other clients have filled the queue, or some queue stood still for long, having changed faster than it was copied to its new shard.
-func (w *World) excused(op *operation) bool {
-	return w.observer.electedSince(op.Call) ||
-		op.unavailable && (w.plan.cluster.maxPending < smallPending || w.splits.behind > time.Duration(op.Call))
-}
-
-// mustCall makes a request that must be answered, or can be repeated because it is excused.
+// mustCall repeats a request until it has a response. The availability oracle judges those that have none.
 func (d *drainer) mustCall(req wire.Request, then func(op *operation)) {
 	var op *operation
 	op = d.client.call(req, func() {
-		if op.Unknown && d.client.world.excused(op) {
+		if op.Unknown {
 			d.client.world.after(300*time.Millisecond, func() { d.mustCall(req, then) })
 			return
-		}
-		if op.Unknown {
-			d.client.world.violate(model.Live, d.queue, "operation %d got no response from a healthy cluster: %s", model.OperationID(op.ID),
-				describeRequest(req))
 		}
 		then(op)
 	})

@@ -5,6 +5,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/membership"
 )
 
 // hardState is what peers know of the term and the vote of a replica. Raft sends such answers only when both are on the disk, so
@@ -39,8 +40,11 @@ func (n *network) checkHardState(id node.NodeID, s node.Status) {
 // checkMessage checks the term and the vote in a message, and the commit index.
 func (n *network) checkMessage(from node.NodeID, shard node.ShardID, frame []byte) {
 	m := node.RaftMessage(frame)
-	if m == nil {
+	if m == nil || shard == membership.FrameShard {
 		return
+	}
+	if m.GetType() == raftpb.MsgVote {
+		n.world.causes.noteCampaign(shard, m.GetTerm())
 	}
 	n.checkCommitIndex(from, shard, m)
 	if n.world.processes[from-1].hasLostData() {

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/controller"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -27,9 +28,21 @@ type observer struct {
 	restored []time.Duration
 	arrivals moveArrivals
 	// entries are the terms of committed entries, by shard; 0 if nobody has applied the entry.
-	entries  [][]uint64
-	together beginnings
-	tasks    []bool // a move task was started, by shard
+	entries    [][]uint64
+	together   beginnings
+	cutovers   cutovers
+	stored     map[int]storedSend        // by the number of the call's first step
+	views      map[viewOf]model.Position // of the barriers that replicas have opened views at
+	upgradedAt []time.Duration           // by shard: when it was first seen in the newest format
+
+	members       []node.Members       // by shard: at the latest entry that a replica has applied
+	applied       []uint64             // by shard: that entry
+	claims        []node.Claim         // under which learners were added
+	removed       []node.NodeID        // whose removal the operator has seen complete
+	registry      *controller.Registry // the latest one in the log of shard 0
+	registrySince time.Duration        // when there first was one
+
+	tasks []bool // a move task was started, by shard
 }
 
 // origin identifies a proposed command.
@@ -53,6 +66,11 @@ func newObserver(w *World) *observer {
 		together: beginnings{latest: make([]int, w.plan.cluster.shards)},
 		tasks:    make([]bool, w.plan.cluster.shards),
 		arrivals: newArrivals(w.plan.cluster.shards),
+		cutovers: cutovers{world: w, copying: make([]string, w.plan.cluster.shards)},
+		stored:   map[int]storedSend{}, views: map[viewOf]model.Position{},
+		upgradedAt: slices.Repeat([]time.Duration{forever}, w.plan.cluster.shards),
+		members:    make([]node.Members, w.plan.cluster.shards), applied: make([]uint64, w.plan.cluster.shards),
+		registry: &controller.Registry{}, registrySince: forever,
 	}
 }
 
@@ -70,7 +88,7 @@ type replicaObserver struct {
 func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire.Request, result queue.Result) {
 	w := o.world
 	o.round.applied(cmd, result, format, w.work)
-	w.splits.noteCommand(cmd, result)
+	w.splits.noteCommand(at, cmd, result)
 	commit := model.Commit{
 		At: modelPosition(at), Format: byte(format), Request: command(cmd), Response: response(result.Response), Err: result.Err,
 	}
@@ -94,7 +112,9 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 	switch {
 	case o.next == len(log):
 		w.keys.checkApplied(at, cmd)
-		w.operator.checkRecord(cmd, result)
+		w.observer.checkRegistry(cmd, result)
+		w.observer.cutovers.note(at.Shard, cmd, result)
+		w.observer.checkStoredOnce(&commit)
 		w.observer.together.note(log, at, changed(cmd, result))
 		w.observer.extend(commit)
 	case comparePositions(log[o.next].At, commit.At) != 0:
@@ -132,7 +152,7 @@ func (o *replicaObserver) Committed(shard node.ShardID, index, term uint64) {
 func (o *replicaObserver) Restored(shard node.ShardID, index uint64) {
 	o.world.trace.hash(kindRestore, uint64(o.process.id), index)
 	o.process.printf("shard %d: installs a snapshot at entry %d", shard, index)
-	o.process.restored[shard] = true
+	o.process.restored[shard] = o.world.now
 	o.world.observer.restored[shard] = o.world.now
 	o.world.record(Event{Kind: EventRestore, Node: o.process.id, Shard: shard, Number: index})
 	o.started, o.diverged, o.round = true, false, round{}
@@ -191,13 +211,21 @@ func (o *observer) compare(who node.NodeID, want, got model.Commit) {
 
 // advanced checks a replica after it has advanced. A term has one leader.
 func (o *observer) advanced(p *process, shard int) {
-	m := &p.members[shard]
+	m := p.members[shard]
 	status := m.replica.Status()
 	o.world.formats.watch(p, shard, &status)
-	o.world.operator.watch(p, &status)
+	if m.last = status.Last; status.Applied > o.applied[shard] && status.Failed == nil && !p.hasLostData() {
+		o.applied[shard] = status.Applied
+		o.noteMembers(&status)
+	}
+	if status.Format == node.NewestFormat {
+		o.upgradedAt[shard] = min(o.upgradedAt[shard], o.world.now)
+	}
+	o.world.watchChanges(p, &status)
 	o.world.splits.checkStill(p, shard)
 	if status.Leading != m.leading {
 		m.leading = status.Leading
+		o.world.causes.noteLeader(p, shard, m.leading)
 		kind := EventFollows
 		if m.leading {
 			kind = EventLeads
@@ -211,11 +239,6 @@ func (o *observer) advanced(p *process, shard int) {
 		o.world.violate(model.PromptDelivery, queue, "a receive is still waiting on node %d, although %s", p.id, why)
 	}
 	p.ledAt = o.world.now
-	for _, v := range status.Members.Voters {
-		if int(v) > o.world.plan.cluster.nodes && !o.world.processes[v-1].restored[shard] {
-			o.world.violate(model.Live, "", "node %d is a voter of %v but has not received the shard's state", v, model.Shard(shard))
-		}
-	}
 	t := term{shard, status.Term}
 	leader, known := o.terms[t]
 	if !known {
@@ -228,12 +251,6 @@ func (o *observer) advanced(p *process, shard int) {
 	if leader != p.id {
 		o.world.violate(model.Linearizable, "", "nodes %d and %d both lead %v in term %d", leader, p.id, model.Shard(shard), status.Term)
 	}
-}
-
-// electedSince says whether there was an election at a time or later.
-func (o *observer) electedSince(at int64) bool {
-	n := len(o.elections)
-	return n > 0 && int64(o.elections[n-1]) >= at
 }
 
 func modelPosition(at node.Position) model.Position {

@@ -46,19 +46,9 @@ func (w *World) checkMovesArrived(op *operation, result node.Result) {
 	}
 	op.movedDeadLetters = true
 	most := w.plan.cluster.callTimeout / 5
-	if len(got.Messages) == 0 && a.reached[[2]uint32{uint32(op.shard), sent.To}] < sent.Next &&
-		a.deposed[op.shard] < time.Duration(op.Call) && w.now-time.Duration(op.Call) < most-most/50 {
+	if len(got.Messages) == 0 && a.reached[[2]uint32{uint32(result.At.Shard), sent.To}] < sent.Next &&
+		a.deposed[result.At.Shard] < time.Duration(op.Call) && w.now-time.Duration(op.Call) < most-most/50 {
 		w.violate(model.AtomicMoves, op.Request.Queue(),
 			"operation %d got its response before the messages it moved reached the dead-letter queue", model.OperationID(op.ID))
 	}
-}
-
-// waitsForMoves are the instants of answers that had to wait for dead letters, and need not be prompt.
-func (w *World) waitsForMoves() (spans []model.Span) {
-	for _, op := range w.clients.history {
-		if op.movedDeadLetters {
-			spans = append(spans, model.Span{From: op.Return, To: op.Return})
-		}
-	}
-	return spans
 }

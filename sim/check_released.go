@@ -13,10 +13,10 @@ import (
 func attemptID(operation int) string { return fmt.Sprintf("operation-%d", operation) }
 
 // checkAbandonedReceives checks receives that were answered ServiceUnavailable and took messages all the same. The node must
-// release these, unless the receive can be repeated. In a fault-free run nothing keeps it from that but a snapshot that hides
-// what they were.
+// release these, unless the receive can be repeated. In a fault-free run nothing keeps it from that but its own shutdown, or a
+// snapshot that hides what they were.
 func (w *World) checkAbandonedReceives() *model.Violation {
-	if !w.plan.faultFree || w.probes["outcome of commands hidden in a snapshot"] > 0 {
+	if !w.plan.faultFree || w.probes[faultRestart.probe()]+w.probes[faultRemove.probe()] > 0 || w.probes["outcome of commands hidden in a snapshot"] > 0 {
 		return nil
 	}
 	left, asked := map[string]*operation{}, map[string]int{}
@@ -26,7 +26,7 @@ func (w *World) checkAbandonedReceives() *model.Violation {
 			continue
 		}
 		asked[r.ReceiveRequestAttemptID]++
-		if op.unavailable {
+		if op.abandoned {
 			left[r.ReceiveRequestAttemptID] = op
 		}
 	}

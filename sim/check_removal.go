@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -15,68 +14,64 @@ import (
 // that the removal is done, and stops the removed node, a majority must know of it. Otherwise the leader may go down for good
 // while the others wait for the vote of a node that is gone.
 
-func (p *process) askChange(s shardChange, done func(error)) {
-	m := &p.members[s.shard]
-	m.pendingChange = s.change
-	m.replica.ChangeMembers(s.change, func(err error) {
-		m.pendingChange = node.MemberChange{}
-		if s.change.Kind == node.RemoveMember && (err == nil || errors.Is(err, node.ErrWasRemoved)) {
-			p.world.operator.checkConfirmed(p, s.shard, s.change.Member)
-			p.world.operator.observer.changeConfirmed(p)
+// Requested implements node.Observer.
+func (o *replicaObserver) Requested(shard node.ShardID, change node.MemberChange, done func(error)) func(error) {
+	w, p, m := o.world, o.process, o.process.members[shard]
+	if change.Kind != node.PromoteMember {
+		w.disturber.changeRequested(change, w.observer.members[shard].Voters)
+	}
+	m.requested = append(m.requested, &change)
+	return func(err error) {
+		m.requested = slices.DeleteFunc(m.requested, func(c *node.MemberChange) bool { return c == &change })
+		if change.Kind == node.RemoveMember && (err == nil || errors.Is(err, node.ErrWasRemoved)) {
+			w.checkConfirmed(p, shard, change.Member)
+			w.disturber.changeConfirmed(p)
+		}
+		if change.Kind == node.AddMember && err == nil && change.By != "" {
+			w.observer.claims = append(w.observer.claims, node.Claim{Node: change.Member.Node(), By: change.By})
 		}
 		done(err)
-	})
+	}
 }
 
-// watch is called after a replica has advanced. A request that it has not refused by then is accepted.
-func (o *operator) watch(p *process, s *node.Status) {
-	m := &p.members[s.Shard]
-	change := m.pendingChange
-	m.pendingChange = node.MemberChange{}
-	if s.Failed != nil {
+// watchChanges is called after a replica has advanced. A request that it has not rejected by then is accepted.
+func (w *World) watchChanges(p *process, s *node.Status) {
+	m := p.members[s.Shard]
+	accepted := m.requested
+	if m.requested = nil; s.Failed != nil {
 		return
 	}
 	if s.Removed {
-		o.observer.removalKnown(p)
+		w.disturber.removalKnown(p)
 	}
-	o.checkClaims(p, s)
-	if o.rebalancer != nil {
-		o.rebalancer.checkStrength(s)
-		o.rebalancer.checkVoters(s)
+	w.checkClaims(p, s)
+	for _, change := range accepted {
+		if change.Kind == node.RemoveMember && s.Members.Has(change.Member) && s.Members.IsVoter(change.Member.Node()) {
+			w.checkRemoval(p, s, change.Member.Node())
+		}
+		w.disturber.changeAccepted(p)
 	}
-	if change.Kind == 0 || change.Kind == node.PromoteMember {
-		return
-	}
-	if change.Kind == node.RemoveMember && isVoter(s, change.Member) {
-		o.checkRemoval(p, s, change.Member.Node())
-	}
-	o.observer.changeAccepted(p)
 }
 
-// claimOf says for whom the operator adds a node.
-func claimOf(id node.NodeID) string { return fmt.Sprint("node ", id) }
-
-// checkClaims checks that a shard knows for whom its learners were added. Otherwise a new node that asks again would get another
-// number.
-func (o *operator) checkClaims(p *process, s *node.Status) {
-	for _, id := range s.Members.Learners {
-		if !slices.Contains(s.Members.Claims, node.Claim{Node: id, By: claimOf(id)}) {
-			o.world.violate(model.NoSilentCorruption, "", "node %d lost the claim under which node %d was added to %v", p.id, id,
+// checkClaims checks that shard 0 knows for whom it added a learner. Otherwise a new node that asks again would get another ID.
+func (w *World) checkClaims(p *process, s *node.Status) {
+	for _, c := range w.observer.claims {
+		if s.Shard == 0 && s.Members.IsLearner(c.Node) && s.Members.ID(c.Node).IsFirst() && !slices.Contains(s.Members.Claims, c) {
+			w.violate(model.NoSilentCorruption, "", "node %d lost the claim under which node %d was added to %v", p.id, c.Node,
 				model.Shard(s.Shard))
 		}
 	}
 }
 
 // checkRemoval checks that the shard can do without a voter that its leader is about to remove.
-func (o *operator) checkRemoval(leader *process, s *node.Status, id node.NodeID) {
-	w := o.world
+func (w *World) checkRemoval(leader *process, s *node.Status, id node.NodeID) {
 	var stay, alive []node.NodeID
 	for _, v := range s.Members.Voters {
 		if v == id {
 			continue
 		}
 		stay = append(stay, v)
-		if v == leader.id || w.now-w.lastContact(leader, w.processes[v-1]) <= w.noticeTime() {
+		if v == leader.marker.Node || w.now-w.lastContact(leader, w.byNode(v)) <= w.noticeTime() {
 			alive = append(alive, v)
 		}
 	}
@@ -89,15 +84,14 @@ func (o *operator) checkRemoval(leader *process, s *node.Status, id node.NodeID)
 
 // checkConfirmed checks that most voters know of a removal that is done. Nodes that have just gone down or started count as
 // knowing it.
-func (o *operator) checkConfirmed(leader *process, shard node.ShardID, id node.MemberID) {
-	w := o.world
-	stay := leader.members[shard].replica.Status().Members.Voters
+func (w *World) checkConfirmed(leader *process, shard node.ShardID, id node.MemberID) {
+	stay := leader.status(int(shard)).Members.Voters
 	var know []node.NodeID
 	for _, v := range stay {
-		p := w.processes[v-1]
+		p := w.byNode(v)
 		switch {
 		case !p.alive && w.now-p.silentSince > w.noticeTime():
-		case p.alive && w.now-p.startedAt > w.noticeTime() && p.members[shard].replica.Status().Members.Has(id):
+		case p.alive && w.now-p.startedAt > w.noticeTime() && p.status(int(shard)).Members.Has(id):
 		default:
 			know = append(know, v)
 		}

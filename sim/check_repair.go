@@ -23,20 +23,19 @@ import (
 const repairs = 3
 
 func (w *World) checkRepairs() {
-	if w.plan.backups > 0 { // the barrier of a backup in progress would straddle this instant
-		w.until(w.now+backupTimeout, nil)
-	}
+	w.until(w.now+recovery, func() bool { return w.backups == 0 }) // the barrier of one in progress would straddle this instant
 	r := newRandom(w.plan.environment(), "repairs")
 	for range repairs {
-		if sound := w.sound(); len(sound) > 0 && w.plan.cluster.spares == 0 { // a repair rejects a log in which members change
+		if sound := w.sound(); len(sound) > 0 && !w.observer.membersChanged() { // a repair rejects a log in which members change
 			w.checkRepair(oneOf(r, sound...), r)
 		}
 	}
 }
 
 func (w *World) checkRepair(p *process, r random) {
-	config := w.plan.config(p.id, 0, 0)
-	config.Format = node.NextFormat
+	config := w.plan.config(p.id)
+	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
+	config.Account, config.Region = p.settings.account, p.settings.region
 	log, made := p.log.durable.Clone(), repairedStore{memdisk.New()}
 	old := &holed{Content: p.state.durable.Clone()}
 	for range r.between(0, 2) {
@@ -62,7 +61,7 @@ func (w *World) checkRepair(p *process, r random) {
 		w.violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
 	}
 	repair := model.Repair{Unreadable: old.bodies()}
-	if repair.Backup, err = readArchive(all); err != nil {
+	if repair.Backup, err = readMachines(all); err != nil {
 		w.violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
 	for shard, m := range all {
@@ -76,6 +75,7 @@ func (w *World) checkRepair(p *process, r random) {
 		}
 		repair.Barrier = append(repair.Barrier, model.Position{Shard: uint32(shard), Index: s.Applied, Read: true, Time: s.Time})
 	}
+	repair.Barrier = w.withAllShards(repair.Barrier)
 	for _, d := range hit {
 		if d.Found || strings.HasPrefix(d.Queue, "#") {
 			d.Queue = ""

@@ -15,12 +15,13 @@ const catchingUp = 4 * recovery
 // converge waits until all replicas of a shard have applied the same entries and compares their states.
 func (w *World) converge() {
 	w.phase("converge")
-	for g := range w.plan.cluster.shards {
-		nodes := w.having(g)
+	for g := range w.shards() {
+		var nodes []*process
 		same := func() bool {
-			first := nodes[0].members[g].replica.Status().Applied
+			nodes = w.having(g) // the controller may still be balancing disks
+			first := nodes[0].status(g).Applied
 			for _, p := range nodes {
-				if p.members[g].replica.Status().Applied != first {
+				if p.status(g).Applied != first {
 					return false
 				}
 			}
@@ -28,7 +29,7 @@ func (w *World) converge() {
 		}
 		if !w.until(w.now+catchingUp, same) {
 			for _, p := range nodes {
-				w.trace.printf(uint64(p.id), "shard %d has applied %d", g, p.members[g].replica.Status().Applied)
+				w.trace.printf(uint64(p.id), "shard %d has applied %d", g, p.status(g).Applied)
 			}
 			w.violate(model.Live, "", "the replicas of %v did not converge within %v", model.Shard(g), catchingUp)
 		}
@@ -40,30 +41,26 @@ func (w *World) converge() {
 	w.until(w.now+time.Millisecond, nil)
 }
 
-// having are the nodes that have a replica of a shard in the end, and have not stopped for good.
+// having are the nodes that are voters of a shard.
 func (w *World) having(shard int) []*process {
-	voters := w.operator.voters(shard)
-	return slices.DeleteFunc(w.remaining(), func(p *process) bool { return !slices.Contains(voters, p.id) })
+	return slices.DeleteFunc(w.cluster(), func(p *process) bool { return !w.observer.members[shard].IsVoter(p.marker.Node) })
 }
 
 // checkForgotten waits until nodes without a replica of a shard have nothing of it any more, so that their disks have room for others.
 func (w *World) checkForgotten(shard int) {
-	if node.NewestFormat < 3 {
-		return
-	}
 	has := func(p *process) bool {
-		return !slices.Contains(w.operator.voters(shard), p.id) && p.members[shard].replica.Status().Applied > 0
+		return !w.observer.members[shard].IsMember(p.marker.Node) && p.status(shard).Applied > 0
 	}
-	if !w.until(w.now+recovery, func() bool { return !slices.ContainsFunc(w.remaining(), has) }) {
+	if !w.until(w.now+recovery, func() bool { return !slices.ContainsFunc(w.cluster(), has) }) {
 		w.violate(model.Live, "", "a node that was removed from %v still holds its data after %v", model.Shard(shard), recovery)
 	}
 }
 
-// compareMembers checks that all members of a shard know those that the operator wants.
+// compareMembers checks that all members of a shard know its voters.
 func (w *World) compareMembers(nodes []*process, shard int) {
-	voters := w.operator.voters(shard)
+	voters := w.observer.members[shard].Voters
 	for _, p := range nodes {
-		if m := p.members[shard].replica.Status().Members; !slices.Equal(m.Voters, voters) || len(m.Learners) > 0 {
+		if m := p.status(shard).Members; !slices.Equal(m.Voters, voters) {
 			w.violate(model.Durable, "", "node %d has voters %v and learners %v for %v, want %v", p.id, m.Voters,
 				m.Learners, model.Shard(shard), voters)
 		}
@@ -79,6 +76,9 @@ func (w *World) compareStates(nodes []*process, shard int) {
 	}
 	states := map[uint64]state{} // by entry
 	for _, p := range nodes {
+		if shard >= len(p.members) {
+			continue
+		}
 		replica := p.members[shard].replica
 		if err := replica.Check(); err != nil {
 			w.differ(model.NoSilentCorruption, "", "the in-memory and on-disk state of node %d, %v, differ: %v", p.id, model.Shard(shard), err)
@@ -126,15 +126,15 @@ func (w *World) inspect() {
 // compareHealthy compares the replicas of all nodes that are up and whose disks are sound.
 func (w *World) compareHealthy() {
 	sound := w.sound()
-	for g := range w.plan.cluster.shards {
+	for g := range w.shards() {
 		w.compareStates(sound, g)
 	}
 }
 
 // sound are the nodes that are up and have nothing wrong with their disks.
 func (w *World) sound() (some []*process) {
-	for _, p := range w.remaining() {
-		if p.alive && !p.isCorrupt() && !p.hasLostData() && !p.sawDeviceError && p.failure == nil {
+	for _, p := range w.cluster() {
+		if p.open && !p.isCorrupt() && !p.hasLostData() && !p.sawDeviceError && p.failure == nil {
 			some = append(some, p)
 		}
 	}

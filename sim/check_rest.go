@@ -2,7 +2,6 @@ package sim
 
 import (
 	"sqsd/model"
-	"sqsd/node"
 )
 
 // checkLogsTrimmed checks that logs do not grow without end. At the end they hold what is kept for nodes that lag, and what comes
@@ -12,10 +11,10 @@ func (w *World) checkLogsTrimmed() {
 	most := c.shards * (int(c.keep) + c.checkpoint/smallestEntry + logSlack)
 	for g, at := range w.observer.restored {
 		if at > w.healedAt {
-			most += int(w.having(g)[0].members[g].replica.Status().Applied)
+			most += int(w.having(g)[0].status(g).Applied)
 		}
 	}
-	for _, p := range w.remaining() {
+	for _, p := range w.cluster() {
 		if n := p.log.visible.Tree.Len(); n > most {
 			w.violate(model.Live, "", "the logs of node %d hold %d records, want at most %d after truncation: the disk would fill up", p.id,
 				n, most)
@@ -28,20 +27,22 @@ const (
 	logSlack      = 150 // records of what is not durable yet, and of others than entries
 )
 
-// checkPreferredLeaders waits until every shard is led by its preferred node, unless that has stopped for good. So the work is
-// spread over the nodes.
+// checkPreferredLeaders waits until every shard is led by its preferred node. So the work is spread over the nodes.
 func (w *World) checkPreferredLeaders() {
-	for g := range w.plan.cluster.shards {
-		p := w.processes[w.preferred(g)-1]
-		if p.stoppedFor == nil && !w.until(w.now+catchingUp, func() bool { return w.leads(p, g) }) {
-			w.violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended", model.Shard(g), p.id, catchingUp)
+	for _, p := range w.cluster() {
+		p.daemon.Host.Drain(false) // a request may have come after the operator had given it up
+	}
+	for g := range w.shards() {
+		if !w.until(w.now+catchingUp, func() bool { return w.leads(w.preferred(g), g) }) {
+			w.violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended", model.Shard(g), w.preferred(g).id,
+				catchingUp)
 		}
 	}
 }
 
-func (w *World) preferred(shard int) node.NodeID {
-	voters := w.having(shard)[0].members[shard].replica.Status().Members.Voters
-	return voters[shard%len(voters)]
+func (w *World) preferred(shard int) *process {
+	voters := w.observer.members[shard].Voters
+	return w.byNode(voters[shard%len(voters)])
 }
 
 // checkIdle checks that a cluster without calls does next to nothing: clocks tick, nodes ask each other for the time, leaders
@@ -53,7 +54,7 @@ func (w *World) checkIdle() {
 	w.until(w.now+ticks*c.tick, nil)
 	before := w.events
 	w.until(w.now+ticks*c.tick, nil)
-	nodes := len(w.remaining())
+	nodes := len(w.cluster())
 	if n := int(w.events - before); n > most*ticks*nodes*nodes*c.shards {
 		w.violate(model.Live, "", "%d idle nodes processed %d events in %d ticks: the cluster never becomes idle", nodes, n, ticks)
 	}
@@ -61,13 +62,13 @@ func (w *World) checkIdle() {
 
 // checkAsleep checks that no shard sleeps while a voter lacks a part of its log: nothing would bring it.
 func (w *World) checkAsleep(leader *process, shard int) {
-	s := leader.members[shard].replica.Status()
+	s := leader.status(shard)
 	for _, id := range s.Members.Voters {
-		p := w.processes[id-1]
-		if !p.alive || p.isCorrupt() || p.hasLostData() || p.sawDeviceError || p.failure != nil {
+		p := w.byNode(id)
+		if !p.open || p.marker.Node != id || p.isCorrupt() || p.hasLostData() || p.sawDeviceError || p.failure != nil {
 			continue
 		}
-		if has := p.members[shard].replica.Status().Last; has < s.Last {
+		if has := p.status(shard).Last; has < s.Last {
 			w.violate(model.Live, "", "%v is asleep, but the log of node %d ends at %d and the leader's at %d", model.Shard(shard), id, has,
 				s.Last)
 		}
@@ -79,7 +80,7 @@ func (w *World) checkCallsForgotten() {
 	const abandoned, released, late = 1, 1, 1 // call timeouts: of a call, of the release of what it got, and of their last answers
 	c := &w.plan.cluster
 	w.until(w.now+(abandoned+released+late)*c.callTimeout+2*c.tick, nil)
-	for _, p := range w.remaining() {
+	for _, p := range w.cluster() {
 		for g, m := range p.members {
 			if n := m.replica.Status().Forwarded; n > 0 {
 				w.violate(model.Live, "", "node %d still tracks %d pending requests for %v, although all clients have timed out", p.id, n,

@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"context"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,14 +36,9 @@ func keyOf(req wire.Request) uint64 {
 	return number
 }
 
-// learnUsers and checkKey are given to the node as Config.OnUsers and Config.Authorize.
-func (p *process) learnUsers(u queue.Users) {
-	p.world.keys.checkDocument(p, u)
-	p.users = max(p.users, u.Version)
-}
-
+// checkKey is given to the node as Config.Authorize.
 func (p *process) checkKey(req wire.Request, _ string) *wire.Error {
-	if key := keyOf(req); key != 0 && key != p.users {
+	if key := keyOf(req); key != 0 && key != p.users.Latest().Version {
 		return wire.InvalidToken()
 	}
 	return nil
@@ -72,17 +70,34 @@ func (l *keyRotation) start() {
 	}
 }
 
-// replace makes the next key. The one before is revoked when all shards have the new one.
+// replace makes the next key, at any node. The one before is revoked when a change has reached all shards.
 func (l *keyRotation) replace() {
+	w := l.world
 	l.latest++
-	left := len(l.applied)
-	for shard := range l.applied {
-		l.put(shard, func() {
-			if left--; left == 0 {
-				l.valid = l.latest
-				l.later(l.world.plan.keys, l.replace)
-			}
-		})
+	next := queue.Users{Version: l.latest, Document: documentOf(l.latest)}
+	w.operator.insist("key create", func(ctx context.Context, at *process) error {
+		if w.clients.stopped {
+			return nil
+		}
+		behind, err := at.users.Change(ctx, func(queue.Users) (queue.Users, *wire.Error) { return next, nil })
+		if err != nil {
+			return err
+		}
+		if len(behind) > 0 {
+			return fmt.Errorf("shards %v are behind", behind)
+		}
+		l.valid = next.Version
+		return nil
+	}, func() { l.later(w.plan.keys, l.replace) })
+}
+
+// checkReplicated waits until all shards have the latest version that any has. A change that was interrupted must not stay half done.
+func (l *keyRotation) checkReplicated() {
+	w := l.world
+	behind := func(put keyPut) bool { return put.version < l.applied[0].version }
+	if !w.until(w.now+recovery, func() bool { return !slices.ContainsFunc(l.applied[:w.shards()], behind) }) {
+		w.violate(model.Live, "", "%v still lacks version %d of the user database %v after all faults ended",
+			model.Shard(slices.IndexFunc(l.applied, behind)), l.applied[0].version, recovery)
 	}
 }
 
@@ -94,29 +109,9 @@ func (l *keyRotation) later(mean time.Duration, then func()) {
 	})
 }
 
-// put gives a shard the latest document, and tries again until some node has answered.
-func (l *keyRotation) put(shard int, then func()) {
-	answered := false
-	users := queue.Users{Version: l.latest, Document: documentOf(l.latest)}
-	l.ask(shard, &queue.PutUsersCommand{Users: users}, func(p *process, r node.Result) {
-		if r.Err == nil && !answered {
-			answered = true
-			l.checkDocument(p, *r.Response.(*queue.Users))
-			then()
-		}
-	})
-	l.later(l.world.plan.cluster.callTimeout/4, func() {
-		if !answered {
-			answered = true // the next attempt counts
-			l.put(shard, then)
-		}
-	})
-}
-
-// ask calls some node.
+// ask calls a shard through some node.
 func (l *keyRotation) ask(shard int, req wire.Request, answered func(*process, node.Result)) {
-	p := oneOf(l.random, l.world.cluster()...)
-	if p.alive {
+	if p := oneOf(l.random, l.world.cluster()...); p.open && shard < len(p.members) {
 		p.event(shard, func() {
 			p.members[shard].replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { answered(p, r) }})
 		})
@@ -148,7 +143,7 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, 
 	key := keyOf(req)
 	switch {
 	case key == 0:
-	case r.Err == nil && key < valid && req.By().Attempt.Number > 1 && queue.Grows(req):
+	case r.Err == nil && key < valid && r.At.Read && isSend(req):
 		// An earlier attempt may have had its effect before. If this one has had any, checkApplied sees it.
 	case r.Err == nil && key < valid:
 		l.world.violate(model.Linearizable, req.Queue(),
@@ -166,7 +161,7 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, 
 func (l *keyRotation) call() {
 	valid, by := l.valid, wire.Caller{Identity: l.oneOfLatest(l.random)}
 	req := oneOf[wire.Request](l.random, &queue.BarrierCommand{Caller: by}, &queue.GetUsersCommand{Caller: by})
-	l.ask(l.random.IntN(len(l.applied)), req, func(p *process, r node.Result) {
+	l.ask(l.random.IntN(l.world.plan.cluster.first()), req, func(p *process, r node.Result) {
 		l.checkResponse(p, req, valid, r)
 		if u, ok := r.Response.(*queue.Users); ok {
 			l.checkDocument(p, *u)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	"sqsd/model"
@@ -15,7 +16,7 @@ func (w *World) checkEffectTimes() *model.Violation {
 			continue
 		}
 		at := time.Duration(op.At.Time-Epoch) * time.Millisecond
-		called, answered := time.Duration(op.Call), time.Duration(op.Return)
+		called, answered := time.Duration(cmp.Or(op.began, op.Call)), time.Duration(op.Return)
 		early := at < called-w.clockError(called) && !op.At.Read
 		if early || at > answered+w.clockError(answered) {
 			return model.NewViolation(model.ByFinalCheck, model.MonotonicTime, op.Request.Queue(), "",

@@ -20,12 +20,12 @@ func (r *Report) check(w *World) {
 	}
 	all := append(slices.Clip(explained), w.lostByDifference(&r.History))
 	if r.Violation == nil {
-		all = append(all, w.checkReleasedDeliveries(), w.checkAbandonedReceives(), w.checkUnavailable(), w.checkElections(), w.checkEffectTimes())
+		all = append(all, w.checkReleasedDeliveries(), w.checkAbandonedReceives(), w.checkElections(), w.checkEffectTimes())
 	} else {
 		all = append(all, r.Violation)
 		r.Violation = nil
 	}
-	all = slices.DeleteFunc(all, func(v *model.Violation) bool { return v == nil })
+	all = slices.DeleteFunc(append(all, w.outage), func(v *model.Violation) bool { return v == nil })
 	for _, v := range all {
 		if r.Violation == nil || specificity(v) > specificity(r.Violation) {
 			r.Violation = v

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/wire"
 )
 
@@ -21,10 +20,11 @@ type clients struct {
 	all              []*client
 	numbers          int // of operations so far
 	history          []*operation
-	script           []Step                // what has been done
-	answers          map[int]wire.Response // with handles, that have reached a client, by number of the operation
-	inFlight         [][]*operation        // by node: handed to a replica of its current boot and not answered
-	open             int                   // operations whose client waits
+	script           []Step                  // what has been done
+	answers          map[int]wire.Response   // with handles, that have reached a client, by number of the operation
+	inFlight         [][]*operation          // by node: handed to a replica of its current boot and not answered
+	sends            map[string][]*operation // by the body of their first message
+	open             int                     // operations whose client waits
 	deliveries       []knownDelivery
 	fifoSends        []wire.NewMessage // latest messages to FIFO queues
 	tasks            []string          // references to the latest move tasks
@@ -49,7 +49,10 @@ type client struct {
 }
 
 func newClients(w *World) *clients {
-	c := &clients{world: w, answers: map[int]wire.Response{}, inFlight: make([][]*operation, w.plan.cluster.nodes+w.plan.cluster.spares)}
+	c := &clients{
+		world: w, answers: map[int]wire.Response{}, sends: map[string][]*operation{},
+		inFlight: make([][]*operation, w.plan.cluster.nodes+w.plan.cluster.spares),
+	}
 	for id := range w.plan.work.clients {
 		c.all = append(c.all, newClient(w, id))
 	}
@@ -182,9 +185,11 @@ func (c *client) call(req wire.Request, then func()) *operation {
 func (c *client) begin(s Step, then func()) *operation {
 	w := c.world
 	p := c.chooseNode()
-	s.Number, s.Client, s.Node = w.clients.numbers, c.id, p.id
+	if s.Number, s.Client, s.Node = w.clients.numbers, c.id, p.id; c.random.chance(w.plan.work.balanced) && w.now > balancerStarts {
+		s.Node = 0
+	}
 	w.clients.numbers++
-	if !p.healed {
+	if !p.healed && !w.clients.stopped {
 		if c.random.perMille(w.plan.work.impatient) {
 			// Often so short that the call may still be on its way.
 			s.Timeout = c.random.duration(time.Millisecond, oneOf(c.random, 10*time.Millisecond, 1500*time.Millisecond))
@@ -198,6 +203,9 @@ func (c *client) begin(s Step, then func()) *operation {
 	return c.perform(s, then)
 }
 
+// balancerStarts is when the load balancer has checked the nodes of a new cluster.
+const balancerStarts = 3 * time.Second
+
 // chooseNode draws a node to call. If only the core is healthy, that is mostly one of the core. A suspended leader gets more
 // calls than others, because what it knows may be old.
 func (c *client) chooseNode() *process {
@@ -208,11 +216,11 @@ func (c *client) chooseNode() *process {
 	if p := w.faults.outdated(); p != nil && c.random.chance(30) {
 		return p
 	}
-	if some := w.remaining(); w.faults.stopped && len(some) > 0 {
-		return oneOf(c.random, some...)
-	}
 	return oneOf(c.random, w.cluster()...)
 }
+
+// isSDK reports whether the client says that it has attempts left, so that a node may retry for it.
+func (c *client) isSDK() bool { return c.id%3 != 0 }
 
 // identity is the usual access key of the client; the first one does not sign its requests.
 func (c *client) identity() string {
@@ -232,6 +240,8 @@ func (c *client) perform(s Step, then func()) *operation {
 	}
 	s.At = w.now
 	req = s.withAttempt(req)
+	req.By().Retries, req.By().LastAttempt = c.isSDK() && s.Attempt < mostAttempts, s.Attempt == mostAttempts
+	req.By().Proxied = s.Node == 0
 	req.By().Identity = cmp.Or(w.keys.signer(s.Number), c.identity())
 	if !w.clients.stopped {
 		w.clients.script = append(w.clients.script, s)
@@ -240,17 +250,22 @@ func (c *client) perform(s Step, then func()) *operation {
 		Operation: model.Operation{
 			Client: c.id, ID: s.Number, Call: int64(w.now), Return: model.Never, Request: req, Unknown: true,
 		},
-		step: s, hops: w.drawHops(s.Number), client: c, node: w.processes[s.Node-1],
-		shard: node.Route(req, w.plan.cluster.first(), 0), then: then,
+		step: s, hops: w.drawHops(s.Number), client: c, then: then,
+	}
+	if s.Node != 0 {
+		op.node = w.processes[s.Node-1]
 	}
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		c.attempts[r.Name] = r.ReceiveRequestAttemptID
 	}
 	w.clients.history = append(w.clients.history, op)
+	if body := firstBody(req); body != "" {
+		w.clients.sends[body] = append(w.clients.sends[body], op)
+	}
 	w.clients.open++
 	w.trace.hash(kindCall, uint64(s.Node), uint64(op.ID))
 	if w.trace.writing() {
-		w.trace.printf(0, "client %d sends to n%d, operation %d: %s", c.id, s.Node, op.ID, describeRequest(req))
+		w.trace.printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, describeRequest(req))
 	}
 	w.record(Event{Kind: EventRequest, Node: s.Node, Operation: op.ID})
 	w.after(cmp.Or(s.Timeout, w.plan.clientTimeout(req)), op.giveUp)
@@ -265,8 +280,18 @@ func (c *clients) crashed(p *process) {
 	calls := c.inFlight[p.id-1]
 	c.inFlight[p.id-1] = nil
 	for _, op := range calls {
-		op.settled = true
+		op.settled, op.settledAt = true, c.world.now
 		c.world.after(op.hops.answer, op.end)
+	}
+}
+
+// disconnect closes the load balancer's connections to a node that it has marked down.
+func (c *clients) disconnect(p *process) {
+	for _, op := range slices.Clone(c.inFlight[p.id-1]) {
+		if op.step.Node == 0 {
+			op.cancel()
+			c.world.after(op.hops.answer, op.end)
+		}
 	}
 }
 
@@ -314,7 +339,10 @@ func (c *clients) operations() []model.Operation {
 	var ops []model.Operation
 	for _, op := range c.history {
 		if !op.neverArrived && !op.barred {
+			by := op.Request.By()
+			by.Retries, by.LastAttempt, by.Proxied = false, false, false // as in the log
 			ops = append(ops, op.Operation)
+			ops[len(ops)-1].Call = cmp.Or(op.began, op.Call)
 		}
 	}
 	return ops

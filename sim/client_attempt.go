@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/wire"
 )
 
-// An SDK repeats a send that has no answer: the same request, with the id of the call and the number of the attempt. Nodes may recognise
-// it, and answer it like the first one.
+// An SDK repeats a send that has no answer: the same request, with the id of the call and the number of the attempt. Nodes recognize
+// it, and respond as to the first one, within the limits that docs/guarantees.md states under "Retried sends".
 
 // mostAttempts is how often a client sends a message at most.
 const mostAttempts = 4
@@ -21,6 +22,7 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	if s.Attempt > 0 {
 		said = wire.Attempt{Call: uint64(s.Of) + 1, Number: uint8(s.Attempt)}
 	}
+	said.Via = uint32(s.Number) + 1
 	switch r := req.(type) {
 	case *wire.SendMessageRequest:
 		send := *r
@@ -64,20 +66,97 @@ func (c *client) sendAgain(next Step) {
 	})
 }
 
-// findFirst finds out where a send that was recognised took effect: at the command of the same call with the same answer. The
+// findFirst finds out where a send that was recognized took effect: at the command of the same call with the same response. The
 // call began with its first attempt. If there is no such command, the message is lost.
 func (op *operation) findFirst(at *model.Position) {
 	w := op.client.world
-	log := w.observer.shards[op.shard]
-	for i := len(log) - 1; i >= 0; i-- {
-		c := &log[i]
+	for _, c := range slices.Backward(w.observer.shards[at.Shard]) {
 		if c.Request.By().Attempt.Call != op.Request.By().Attempt.Call || !reflect.DeepEqual(c.Response, op.Response) {
 			continue
 		}
 		*at = c.At
-		if first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of }); first >= 0 {
-			op.Call = w.clients.history[first].Call
+		if first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of }); first >= 0 && op.step.Attempt > 0 {
+			op.began = w.clients.history[first].Call
 		}
 		return
 	}
+}
+
+// storedSend is where and when a send of an SDK was first stored.
+type storedSend struct {
+	at      model.Position
+	since   time.Duration
+	attempt wire.Attempt
+	format  node.Format
+}
+
+// checkStoredOnce is called when the first replica applies a command. A retry of a send must not be stored again.
+func (o *observer) checkStoredOnce(c *model.Commit) {
+	w := o.world
+	if !isSend(c.Request) || c.Err != nil || wire.IsFIFO(c.Request.Queue()) || !storesAny(c.Response) {
+		return
+	}
+	op := w.clients.senderOf(c.Request)
+	if op == nil {
+		return
+	}
+	call, now := op.call(), storedSend{c.At, w.now, c.Request.By().Attempt, node.Format(c.Format)}
+	first, again := o.stored[call]
+	o.stored[call] = now
+	leader := w.byNode(node.NodeID(c.At.Proposer))
+	switch {
+	case !again, w.clients.repeats(call):
+	case w.now-first.since > retryWindow-w.tolerance(), first.since > time.Duration(op.Call) && op.submits < 2:
+	case first.at.Shard != c.At.Shard, o.upgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
+	case leader.startedAt > first.since || !leader.open || leader.restored[c.At.Shard] > first.since:
+	default:
+		w.violate(model.AtMostOnce, c.Request.Queue(), "operation %d retried a send that was stored at %v, and was stored again at %v",
+			model.OperationID(op.ID), first.at.Location(), c.At.Location())
+	}
+}
+
+func storesAny(resp wire.Response) bool {
+	batch, ok := resp.(*wire.SendMessageBatchResponse)
+	_, single := resp.(*wire.SendMessageResponse)
+	return single || ok && len(batch.Successful) > 0
+}
+
+// call identifies the send that an operation is an attempt of.
+func (op *operation) call() int {
+	if op.step.Attempt > 0 {
+		return op.step.Of
+	}
+	return op.step.Number
+}
+
+// senderOf returns the latest operation that has sent what a command sends, if there is exactly one call that did.
+func (c *clients) senderOf(cmd wire.Request) (sender *operation) {
+	for _, op := range c.sends[firstBody(cmd)] {
+		if sender != nil && sender.call() != op.call() {
+			return nil
+		}
+		if !op.neverArrived && op.submits > 0 {
+			sender = op
+		}
+	}
+	return sender
+}
+
+// repeats reports whether a client has sent a call's first attempt twice. Those are two sends.
+func (c *clients) repeats(call int) bool {
+	return slices.ContainsFunc(c.script, func(s Step) bool { return s.Attempt == 1 && s.Of == call })
+}
+
+func firstBody(req wire.Request) string {
+	switch r := req.(type) {
+	case *wire.SendMessageRequest:
+		return r.MessageBody
+	case *wire.SendMessageBatchRequest:
+		for i := range r.Entries {
+			if r.Entries[i].Err == nil {
+				return r.Entries[i].MessageBody
+			}
+		}
+	}
+	return ""
 }

@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/model"
@@ -12,22 +14,27 @@ import (
 // operation is a call on its way between client and node, which share no memory.
 type operation struct {
 	model.Operation
-	step             Step
-	hops             hops
-	client           *client
-	node             *process
-	boot             uint64
-	shard            node.ShardID
-	call             *node.Call
+	step     Step
+	hops     hops
+	client   *client
+	node     *process // nil until the load balancer has chosen one
+	validKey uint64   // when it reached the node
+	hangUp   func()   // tells the node that the client has gone; nil until the node has it
+	result   node.Result
+	submits  int   // by the node, which may retry it
+	began    int64 // when the first attempt of a recognized send did; 0 for other operations
+	then     func()
+
 	neverArrived     bool          // the node was down
-	barred           bool          // it was refused because of its key, so that it had no effect
-	validKey         uint64        // when it reached the node
-	ended            bool          // the client has an answer or has given up
-	settled          bool          // the node has answered, or has crashed
-	unavailable      bool          // the node has answered ServiceUnavailable; the call may still take effect
-	refusedAt        time.Duration // when that was, if the client was still waiting
+	lost             bool          // the request or the response was lost between client and node
+	barred           bool          // it was rejected for its key or for lack of disk space, so that it had no effect
+	ended            bool          // the client has a response or has given up
+	settled          bool          // the node has responded, or has crashed
+	settledAt        time.Duration // when that was
+	unavailable      *wire.Error   // the ServiceUnavailable that has reached the client; the call may still take effect
+	abandoned        bool          // its replica has given it up, and has to release what it receives
+	endedByShutdown  bool          // the node was stopping, and returned no messages
 	movedDeadLetters bool          // it has moved dead letters to another shard, and waited until they had arrived
-	then             func()
 }
 
 // hops are the times that request, answer and hang-up travel.
@@ -40,62 +47,101 @@ func (w *World) drawHops(operation int) hops {
 	return hops{request: hop(), answer: hop(), hangUp: hop()}
 }
 
-func (op *operation) loses(way Loss) bool { return !op.node.healed && op.step.Loses&way != 0 }
+// loses reports whether the network loses a message between client and node, and notes that.
+func (op *operation) loses(way Loss) bool {
+	healed := op.client.world.faults.stopped
+	if op.node != nil {
+		healed = op.node.healed
+	}
+	loses := !healed && op.step.Loses&way != 0
+	op.lost = op.lost || loses && way != LoseHangUp
+	return loses
+}
 
 // arrive hands the call to the node.
 func (op *operation) arrive() {
-	p, w := op.node, op.client.world
-	if !p.alive {
+	w := op.client.world
+	if op.node == nil {
+		op.node = w.balancer.choose(op.ID)
+	}
+	p := op.node
+	if p == nil || !p.acceptsClients() {
 		// The connection is refused: nothing happened, and the history leaves the operation out.
 		op.neverArrived = true
 		w.after(op.hops.answer, op.end)
 		return
 	}
 	w.faults.seeCall(op)
-	op.boot, op.validKey = p.boot, w.keys.valid
-	op.call = &node.Call{Request: op.Request, Done: op.done}
+	ctx, cancel := p.tasks.WithCancel(context.Background())
+	op.validKey, op.hangUp = w.keys.valid, func() { cancel(nil) }
 	w.clients.inFlight[p.id-1] = append(w.clients.inFlight[p.id-1], op)
-	p.event(int(op.shard), func() { p.members[op.shard].replica.Submit(op.call) })
+	p.event(ofNode, func() {
+		p.tasks.begin(func() {
+			w.task.op = op
+			_, _ = p.api.Do(ctx, op.Request) // op.result has more
+			op.done()
+		})
+	})
 	if op.ended && !op.loses(LoseHangUp) {
 		w.after(op.hops.hangUp, op.cancel)
 	}
 }
 
-// done is called by the replica.
-func (op *operation) done(result node.Result) {
-	w := op.client.world
-	if op.settled {
-		w.violate(model.Linearizable, op.Request.Queue(), "operation %d got two responses", model.OperationID(op.ID))
+// backend lies between the node's retries and its host, where the server has authorization and encryption. It shows the history what the
+// node submits.
+type backend struct{ *process }
+
+func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	w, op := b.world, b.world.task.op
+	if op.submits++; op.submits > 1 {
+		w.probe(serverRetry)
+		first := *op // it may have taken effect, as if its client had given up
+		first.ID, first.ended, first.settled, first.settledAt = op.ID+serverRetries, true, true, w.now
+		w.clients.history, op.Request, op.abandoned = append(w.clients.history, &first), req, false
 	}
-	if op.follow(result) {
-		return
+	op.result = b.daemon.Host.Execute(ctx, req)
+	if ctx.Err() == nil && op.result.Err != nil && op.result.Err.Code == wire.ServiceUnavailable {
+		op.abandoned = true
 	}
+	return op.result.Response, op.result.Err
+}
+
+// serverRetries is added to the ID of an operation for the attempt that the node has retried.
+const serverRetries = 1_000_000
+
+// watchCancel notes whether a call that the node cancels was still open.
+func (op *operation) watchCancel(c *node.Call) {
+	done := c.Done
+	c.Done = func(r node.Result) {
+		op.abandoned = r.Err != nil && r.Err.Code == wire.ServiceUnavailable
+		done(r)
+	}
+}
+
+// done sends the node's response.
+func (op *operation) done() {
+	w, result := op.client.world, op.result
 	op.forget()
 	w.checkMovesArrived(op, result)
 	w.checkSpace(op, result)
 	w.keys.checkResponse(op.node, op.Request, op.validKey, result)
-	op.unavailable = result.Err != nil && result.Err.Code == wire.ServiceUnavailable
-	if op.unavailable && !op.ended {
-		op.refusedAt = w.now
-	}
+	_, isReceive := result.Response.(*wire.ReceiveMessageResponse)
+	op.endedByShutdown = isReceive && op.node.stopping && result.At == (node.Position{})
 	w.record(Event{Kind: EventResponse, Node: op.node.id, Operation: op.ID, Text: errorCode(result.Err)})
 	w.trace.hash(kindResponse, uint64(op.node.id), digestResponse(result.Response, result.Err)^uint64(op.ID))
 	if w.trace.writing() {
 		w.trace.printf(uint64(op.node.id), "responds to operation %d at %d/%d.%d: %s", op.ID, result.At.Shard,
 			result.At.Index, result.At.Sub, describe(op.Request, result.Response, result.Err))
 	}
-	if op.loses(LoseResponse) {
-		return
+	if !op.loses(LoseResponse) {
+		w.after(op.hops.answer, func() { op.respond(result) })
 	}
-	w.after(op.hops.answer, func() { op.respond(result) })
 }
 
 func (op *operation) forget() {
-	op.settled = true
-	calls := op.client.world.clients.inFlight[op.node.id-1]
-	if i := slices.Index(calls, op); i >= 0 {
-		op.client.world.clients.inFlight[op.node.id-1] = slices.Delete(calls, i, i+1)
-	}
+	w := op.client.world
+	op.settled, op.settledAt = true, w.now
+	w.clients.inFlight[op.node.id-1] = slices.DeleteFunc(w.clients.inFlight[op.node.id-1], func(other *operation) bool { return other == op })
 }
 
 // respond reaches the client.
@@ -104,13 +150,19 @@ func (op *operation) respond(result node.Result) {
 		return
 	}
 	w := op.client.world
-	if result.Err == nil || result.Err.Code != wire.ServiceUnavailable {
+	switch {
+	case op.endedByShutdown: // the response says nothing about the queue, and the receive may have taken messages
+		op.lost = true
+	case result.Err != nil && result.Err.Code == wire.ServiceUnavailable:
+		op.unavailable = result.Err
+		op.barred = strings.Contains(result.Err.Text, "low on disk space") // the manual says that it was not stored
+	default:
 		op.Unknown = false
 		op.Return = int64(w.now)
 		op.Response, op.Err, op.barred = result.Response, result.Err, isBarred(result)
 		if result.At != (node.Position{}) {
 			at := modelPosition(result.At)
-			if at.Read && result.Err == nil && op.Request.By().Attempt.Number > 1 { // a first attempt must be stored
+			if at.Read && result.Err == nil && isSend(op.Request) && (op.step.Attempt > 1 || op.submits > 1) { // a first attempt must be stored
 				op.findFirst(&at)
 			}
 			op.At = &at
@@ -128,7 +180,7 @@ func (op *operation) giveUp() {
 	}
 	w := op.client.world
 	w.trace.printf(0, "client %d times out on operation %d", op.Client, op.ID)
-	if op.call != nil && !op.settled && !op.loses(LoseHangUp) {
+	if op.hangUp != nil && !op.settled && !op.loses(LoseHangUp) {
 		w.after(op.hops.hangUp, op.cancel)
 	}
 	op.end()
@@ -136,15 +188,9 @@ func (op *operation) giveUp() {
 
 // cancel tells the node that the client has gone.
 func (op *operation) cancel() {
-	p := op.node
-	if op.settled || !p.alive || p.boot != op.boot {
-		return
+	if !op.settled {
+		op.node.event(ofNode, op.hangUp)
 	}
-	p.event(int(op.shard), func() {
-		if !op.settled {
-			p.members[op.shard].replica.Cancel(op.call)
-		}
-	})
 }
 
 func (op *operation) end() {
@@ -152,8 +198,13 @@ func (op *operation) end() {
 		return
 	}
 	op.ended = true
-	op.client.world.clients.open--
-	op.client.world.record(Event{Kind: EventEnd, Node: op.node.id, Operation: op.ID})
+	w, machine := op.client.world, op.step.Node
+	if op.node != nil {
+		machine = op.node.id
+	}
+	w.clients.open--
+	w.record(Event{Kind: EventEnd, Node: machine, Operation: op.ID})
+	w.checkAvailability(op)
 	if op.then != nil {
 		op.then()
 	}

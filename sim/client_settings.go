@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"sqsd/node"
 	"sqsd/wire"
 )
 
@@ -16,9 +15,11 @@ var settings = []struct {
 	{"DelaySeconds", []int{0, 0, 0, 1, 2}},
 	{"MaximumMessageSize", []int{1024, 4096, 1048576}},
 	{"MessageRetentionPeriod", []int{60, 61, 345600}},
-	{"ReceiveMessageWaitTimeSeconds", []int{0, 0, 1, 3}},
+	{"ReceiveMessageWaitTimeSeconds", []int{0, 0, 1, longestQueueWait}},
 	{"VisibilityTimeout", []int{0, 1, 2, 3, 5}},
 }
+
+const longestQueueWait = 3 // seconds
 
 // attributes draws some settings of a queue; at least one if asked to.
 func (c *client) attributes(queue string, some bool) wire.Pairs {
@@ -112,8 +113,8 @@ func (c *client) neverCreated(queue string) string {
 func (c *client) elsewhere(queue string) string {
 	var others []string
 	for _, other := range c.world.plan.work.queues {
-		shards := c.world.plan.cluster.first()
-		if wire.IsFIFO(other) == wire.IsFIFO(queue) && node.ShardOf(other, shards) != node.ShardOf(queue, shards) {
+		sharding := c.world.plan.sharding()
+		if wire.IsFIFO(other) == wire.IsFIFO(queue) && sharding.First(other) != sharding.First(queue) {
 			others = append(others, other)
 		}
 	}

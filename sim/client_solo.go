@@ -3,7 +3,6 @@ package sim
 import (
 	"time"
 
-	"sqsd/node"
 	"sqsd/wire"
 )
 
@@ -43,8 +42,8 @@ func (c *client) isSolo() bool { return c.world.isSolo() && c.id == c.world.plan
 
 // disturbsSolo says that a request would move time on in a shard that one client has to itself.
 func (w *World) disturbsSolo(req wire.Request) bool {
-	h, shards := &w.plan.solo, w.plan.cluster.first()
-	return w.isSolo() && (h.allShards || node.Route(req, shards, 0) == node.ShardOf(h.queue, shards))
+	h, sharding := &w.plan.solo, w.plan.sharding()
+	return w.isSolo() && (h.allShards || req.Queue() == "" || sharding.First(req.Queue()) == sharding.First(h.queue))
 }
 
 // waitBeforeSolo shortens a long poll so that it ends before the solo period.

@@ -44,8 +44,9 @@ type volume struct {
 	lastWrite   uint64           // number of the last write
 	lastVisible uint64           // number of the last write that is in visible
 	syncedAt    time.Duration
-	corruption  *corruption // nil if all can be read
-	mirror      mirror      // nil unless the run is on real Pebble
+	slowUntil   time.Duration // when the last sync of a stall completes
+	corruption  *corruption   // nil if all can be read
+	mirror      mirror        // nil unless the run is on real Pebble
 }
 
 type write struct {
@@ -72,7 +73,8 @@ type store struct {
 	volume  *volume
 	process *process
 	boot    uint64
-	shard   int // or ofNode
+	shard   int          // or ofNode
+	post    func(func()) // runs completions, if it is not nil
 }
 
 // Apply implements disk.Store.
@@ -94,7 +96,11 @@ func (s *store) Sync(b *disk.Batch, done func(error)) {
 			if err != nil {
 				p.noteDiskError(s.shard)
 			}
-			done(err)
+			if s.post == nil {
+				done(err)
+				return
+			}
+			s.post(func() { done(err) })
 		})
 	}
 	if err := s.usable(); err != nil {
@@ -188,6 +194,7 @@ func (v *volume) delay() time.Duration {
 	took := v.device.latency/4 + w.random.disk.spread(v.device.latency)
 	if v.device.stalledUntil > w.now {
 		took = min(100*took, v.device.stalledUntil-w.now+took)
+		v.slowUntil = max(v.syncedAt, w.now+took)
 	}
 	v.syncedAt = max(v.syncedAt, w.now+took)
 	return v.syncedAt - w.now

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -38,8 +39,10 @@ type faultKind struct {
 	// ownDraw says that a separate draw turns it on, mostly together with something else that it needs.
 	ownDraw bool
 
-	// secondary says that it only follows from another fault.
+	// secondary says that it only follows from another fault or from the plan.
 	secondary bool
+	// admin says that it is an operator's command, which fault-free runs have too.
+	admin bool
 
 	// draw adds what only this kind has; it may be nil.
 	draw func(f *faults, e *FaultEvent)
@@ -66,6 +69,7 @@ var faultKinds = []*faultKind{
 	faultDrain,
 	faultRejoin,
 	faultClockRestart,
+	faultAddShards, faultBackup, faultRestart,
 }
 
 // number is the place of the kind among all.
@@ -121,9 +125,18 @@ func newFaults(w *World) *faults {
 func (f *faults) start() {
 	if f.world.plan.Script != nil {
 		f.play()
-	} else {
-		f.next()
+		return
 	}
+	f.events = f.world.plan.adminSteps()
+	f.play()
+	f.next()
+}
+
+// adminSteps draws the splits and backups that the plan's settings ask for, in order of time.
+func (p *Plan) adminSteps() []FaultEvent {
+	steps := append(p.splitSteps(), p.backupSteps()...)
+	slices.SortStableFunc(steps, func(a, b FaultEvent) int { return cmp.Compare(a.At, b.At) })
+	return steps
 }
 
 // next draws a fault after a while, and so on.
@@ -172,6 +185,7 @@ func (f *faults) inject(e FaultEvent) {
 	f.script = append(f.script, e)
 	w.trace.hash(kindFault, uint64(e.Node), uint64(e.Kind.number()))
 	e.Kind.inject(f, e)
+	w.causes.update()
 }
 
 // happens notes that a fault really happens.
@@ -220,21 +234,21 @@ func (f *faults) healNode(p *process, skew time.Duration) {
 	if p.device.failing != nil && p.alive {
 		p.crash("failed disk replaced")
 	}
-	crowded := func(m member) bool { return m.replica.Status().Crowded }
+	crowded := func(m *member) bool { return m.replica.Status().Crowded }
 	if p.alive && slices.ContainsFunc(p.members, crowded) {
 		p.crash("disk space freed") // else it takes no snapshot for minutes
 	}
-	if p.stopping && p.alive {
+	if p.stopping && !f.world.plan.faultFree {
 		p.crash("stopped")
 	}
-	if p.isCorrupt() && p.stoppedFor == nil {
+	if p.isCorrupt() && p.open {
 		p.takeOut()
 	}
 	p.hardware.thaw()
 	p.hardware.setDrift(0)
-	p.hardware.setSkew(skew)
-	if !p.alive {
-		p.start()
+	if !f.world.plan.faultFree {
+		f.setSkew(p, skew)
 	}
+	p.start()
 	p.resume()
 }

@@ -33,9 +33,17 @@ var faultJump = &faultKind{
 	inject: func(f *faults, e FaultEvent) {
 		if p := f.victim(e); p != f.wrongClock {
 			f.happens(e)
-			p.hardware.setSkew(e.Skew)
+			f.setSkew(p, e.Skew)
 		}
 	},
+}
+
+// setSkew steps a clock. A node whose clock has jumped may not lead until it has compared it with the others.
+func (f *faults) setSkew(p *process, skew time.Duration) {
+	before := p.hardware.wall()
+	if p.hardware.setSkew(skew); abs(time.Duration(p.hardware.wall()-before)*time.Millisecond) > f.world.plan.clock.maxSkew/3 {
+		f.world.causes.note(p, nil, "a jump of the clock")
+	}
 }
 
 var faultDrift = &faultKind{

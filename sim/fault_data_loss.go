@@ -13,9 +13,9 @@ import (
 )
 
 // Fault model of data loss: part of a store becomes unreadable, once or permanently, or a node restarts with empty stores or with
-// an older copy of them (fault_rollback.go). This affects a minority of the nodes. They must not serve wrong data: they stop when
-// they detect the loss or a peer reports it, and they refuse to restart unless the data has become readable again. In the
-// corruption profile all nodes but one lose data, and the cluster may stop.
+// an older copy of them (fault_rollback.go). This affects a minority of the nodes. They must not serve wrong data: when they detect the
+// loss or a peer reports it, they stop and rejoin under a new ID. In the corruption profile all nodes but one lose data, and the cluster
+// may stop.
 //
 // A plan with data loss is rejected where guarantees could be violated without a bug: in a cluster of one or two nodes, which has
 // no minority (in the corruption profile one of two may lose data); with spare nodes, because the current membership would decide
@@ -28,7 +28,8 @@ import (
 type dataLoss struct {
 	expected      error // with which the node has to stop
 	mustBeNoticed bool  // a peer that is up must notice it
-	starts        int   // of the node since then
+	noticed       bool  // the node has stopped because of it
+	rejoined      bool  // and has a new ID and an empty disk since
 }
 
 var faultCorrupt = &faultKind{
@@ -78,14 +79,17 @@ var faultDiskLoss = &faultKind{
 		}
 		f.happens(e)
 		p.crash("disk lost")
-		p.restore(&diskCopy{log: memdisk.New(), state: memdisk.New()})
+		p.restore(emptyDisk())
 		p.loss.mustBeNoticed = slices.ContainsFunc(f.world.cluster(), func(q *process) bool { return q.loss == nil })
 		f.restart(p, e.Duration)
 	},
 }
 
+func emptyDisk() *diskCopy { return &diskCopy{log: memdisk.New(), state: memdisk.New()} }
+
 // restore replaces what the stores of a node hold, which must be down.
 func (p *process) restore(c *diskCopy) {
+	p.marker, p.staged = c.marker, nil
 	p.log.restore(c.log)
 	p.state.restore(c.state)
 }
@@ -146,15 +150,9 @@ func (w *World) shouldEndEarly() bool {
 	return w.hasLostMajority() && w.now > w.faults.majorityLostAt+3*time.Second
 }
 
-// allAdmitted says that every node has met all others.
+// allAdmitted says that every bootstrap member has met all others.
 func (w *World) allAdmitted() bool {
-	return !slices.ContainsFunc(w.cluster(), func(p *process) bool { return !p.admitted })
-}
-
-func (w *World) noteFormed() {
-	if w.formedAt == 0 && w.allAdmitted() {
-		w.formedAt = w.now
-	}
+	return !slices.ContainsFunc(w.cluster(), func(p *process) bool { return !p.admitted && !w.plan.joins(p.id) })
 }
 
 // lose notes that a node loses data. It returns false if that is not possible now.
@@ -172,7 +170,7 @@ func (f *faults) lose(p *process, ends error) bool {
 
 // hasLostData says that the node has forgotten something, so that it may break promises until its peers refuse it.
 func (p *process) hasLostData() bool {
-	return p.loss != nil && p.loss.expected != disk.ErrCorrupt
+	return p.loss != nil && !p.loss.rejoined && p.loss.expected != disk.ErrCorrupt
 }
 
 // isCorrupt says that a part of its disk cannot be read.
@@ -180,62 +178,67 @@ func (p *process) isCorrupt() bool { return p.log.corruption != nil || p.state.c
 
 // isExpectedLoss says that a node stops with the error that belongs to its data loss.
 func (p *process) isExpectedLoss(err error) bool {
-	return p.loss != nil && errors.Is(err, p.loss.expected) && (p.hasLostData() || p.readCorrupt)
+	return p.loss != nil && !p.loss.rejoined && errors.Is(err, p.loss.expected) && (p.hasLostData() || p.readCorrupt)
 }
 
-// stopForLoss stops a node that has noticed its data loss. It starts again only if the data can be read then.
-func (p *process) stopForLoss(err error) {
-	p.crash(err.Error())
-	lasting := p.hasLostData() || p.log.corruption.isLasting() || p.state.corruption.isLasting()
-	if !lasting {
-		p.world.faults.restart(p, p.device.repairTime)
-		return
+// takeOut reports corruption to a node that has not read that part of its disk yet, as a compaction does.
+func (p *process) takeOut() {
+	p.readCorrupt = true
+	p.fail(fmt.Errorf("%w: found by a compaction", disk.ErrCorrupt))
+	p.stopAfterFailure()
+}
+
+// noteLoss is called when a node stops because its data is unusable.
+func (p *process) noteLoss() {
+	if p.loss != nil && !p.loss.noticed {
+		p.loss.noticed = true
+		p.world.probe(lossProbes[p.loss.expected])
 	}
-	p.stoppedFor = err
-	p.world.probe(lossProbes[p.loss.expected])
 	if f := p.world.faults; f.rolledBack == p {
 		f.rolledBack = nil
 	}
-	if p.hasLostData() {
-		p.restartAfterLoss(err)
-	}
 }
 
-// restartAfterLoss starts a stopped node again, as a supervisor does. The node must refuse each time.
-func (p *process) restartAfterLoss(err error) {
-	if p.loss.starts == 3 {
+// isRejoining reports whether a node has stopped because of its data loss, and does not have a new ID yet.
+func (p *process) isRejoining() bool { return p.loss != nil && p.loss.noticed && !p.loss.rejoined }
+
+// checkOpened checks a node that has opened its replicas.
+func (w *World) checkOpened(p *process) {
+	if p.isRejoining() && p.hasLostData() {
+		w.violate(model.NoSilentCorruption, "", "node %d restarted although it had detected data loss: %v", p.id, p.loss.expected)
+	}
+	w.noteAdmitted(p)
+}
+
+// noteAdmitted is called when a node may have met all bootstrap members.
+func (w *World) noteAdmitted(p *process) {
+	if !p.open || !p.daemon.Peers.Admitted() {
 		return
 	}
-	p.loss.starts++
-	p.world.after(time.Second, func() {
-		p.stoppedFor = nil
-		p.start()
-		if p.alive {
-			p.world.violate(model.NoSilentCorruption, "", "node %d restarted although it had detected data loss: %v", p.id, err)
-		}
-		p.stoppedFor = err
-	})
+	if p.hasLostData() && p.loss.expected == identity.ErrDataLost && p.loss.mustBeNoticed {
+		w.violate(model.NoSilentCorruption, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
+	}
+	if p.admitted = true; w.formedAt == 0 && w.allAdmitted() {
+		w.formedAt = w.now
+	}
 }
 
-// takeOut stops a node whose disk cannot be read, though it has not noticed that yet.
-func (p *process) takeOut() { p.stopForLoss(fmt.Errorf("%w: taken out of service", disk.ErrCorrupt)) }
+// forget drops what is known of a node's promises, because it begins again under a new ID.
+func (w *World) forget(p *process) {
+	if p.loss != nil {
+		p.loss.rejoined = true
+	}
+	clear(p.restored)
+	clear(w.network.hardStates[p.id-1])
+	clear(w.formats.seen[p.id-1])
+}
 
 // checkLossesNoticed waits until all nodes have stopped whose data loss their peers must notice.
 func (w *World) checkLossesNoticed() {
-	serving := func(p *process) bool { return p.loss != nil && p.loss.mustBeNoticed && p.stoppedFor == nil }
+	serving := func(p *process) bool { return p.loss != nil && p.loss.mustBeNoticed && !p.loss.noticed }
 	if w.until(w.now+recovery, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
 		return
 	}
 	p := w.processes[slices.IndexFunc(w.processes, serving)]
 	w.violate(model.NoSilentCorruption, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
-}
-
-// remaining are the nodes of the cluster that have not stopped for good.
-func (w *World) remaining() (some []*process) {
-	for _, p := range w.cluster() {
-		if p.stoppedFor == nil {
-			some = append(some, p)
-		}
-	}
-	return some
 }

@@ -46,7 +46,11 @@ var faultLowSpace = &faultKind{
 	name: "low space", formerly: "short",
 	about:  "the node is low on disk space: it gives up leadership, and stops taking part if the disk is full",
 	fields: []string{"full", "for"}, disconnects: true,
-	draw: func(f *faults, e *FaultEvent) { e.Full = f.random.chance(50) },
+	draw: func(f *faults, e *FaultEvent) {
+		if e.Full = f.random.chance(50); f.random.chance(20) {
+			e.Duration += 15 * time.Second // long enough for the node to consider a rejoin
+		}
+	},
 	inject: func(f *faults, e FaultEvent) {
 		p, space := f.victim(e), node.SpaceLow
 		if e.Full {
@@ -78,7 +82,7 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 	if result.Err != nil || !isSend(op.Request) || result.At.Proposer == 0 {
 		return
 	}
-	leader := w.processes[result.At.Proposer-1]
+	leader := w.byNode(result.At.Proposer)
 	if d := &leader.device; d.space(w.now) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
 		w.violate(model.NoSilentCorruption, op.Request.Queue(), "operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
@@ -95,11 +99,8 @@ func isSend(req wire.Request) bool {
 }
 
 func (p *process) reportSpace() {
-	if !p.alive {
-		return
-	}
-	for shard := range p.members {
-		p.event(shard, func() { p.members[shard].replica.SetSpace(p.device.space(p.world.now)) })
+	if p.open {
+		p.daemon.Host.SetSpace(p.device.space(p.world.now))
 	}
 }
 

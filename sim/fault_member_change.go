@@ -18,6 +18,15 @@ import (
 //   - If shards are placed on a subset of the nodes, that leader may be lost permanently.
 //   - A member is isolated before another node is removed, and afterwards reaches only the removed node.
 
+// disturber is told how changes go on, and may disturb them. It is [faults]; a direct call would be an initialization cycle.
+type disturber interface {
+	changeBegins(t memberTask, staying []*process)
+	changeRequested(change node.MemberChange, voters []node.NodeID)
+	changeAccepted(leader *process)
+	changeConfirmed(p *process)
+	removalKnown(p *process)
+}
+
 // disturbance is how a change of the members is disturbed.
 type disturbance int
 
@@ -35,37 +44,56 @@ type disturbedChange struct {
 	how      disturbance
 	removed  node.NodeID // 0 if only a lost node is removed
 	isolated node.NodeID // will meet the removed node before it meets others; 0 if nobody will
+	members  []*process
 }
 
-// changeBegins is called before the members change.
-func (f *faults) changeBegins(t memberTask, members []node.NodeID) {
-	f.memberChange = disturbedChange{}
-	if !f.fires(onMemberChange) && !f.disturbsPlacement() {
+// changeBegins is called when the operator begins a change of the nodes.
+func (f *faults) changeBegins(t memberTask, staying []*process) {
+	if f.memberChange = (disturbedChange{}); f.fires(onMemberChange) {
+		f.disturb(cmp.Or(t.remove, t.back), t.lost, staying)
+	}
+}
+
+// changeRequested is called when the controller asks for a change of one shard. There are many, so only some are disturbed.
+func (f *faults) changeRequested(change node.MemberChange, voters []node.NodeID) {
+	w := f.world
+	if w.plan.cluster.placement.replicas == 0 || w.plan.Script != nil || w.plan.faultFree || f.stopped || w.now < f.nextDisturbance {
 		return
 	}
+	if f.nextDisturbance = w.now + 300*time.Millisecond; !f.triggers.random.chance(25) {
+		return
+	}
+	var members []*process
+	for _, id := range voters {
+		members = append(members, w.machineOf(id))
+	}
+	var removed node.NodeID
+	if p := w.byNode(change.Member.Node()); p != nil && change.Kind == node.RemoveMember {
+		removed = p.id
+	}
+	f.disturb(removed, 0, members)
+}
+
+// disturb draws how a change is disturbed.
+func (f *faults) disturb(removed, lost node.NodeID, members []*process) {
 	r := f.triggers.random
-	f.memberChange = disturbedChange{how: disturbance(r.IntN(int(disturbances))), removed: cmp.Or(t.remove, t.back)}
+	f.memberChange = disturbedChange{how: disturbance(r.IntN(int(disturbances))), removed: removed, members: members}
 	var others []node.NodeID
 	for _, i := range r.Perm(len(members)) {
-		if id := members[i]; id != f.memberChange.removed && id != t.lost {
+		if id := members[i].id; id != removed && id != lost {
 			others = append(others, id)
 		}
 	}
 	switch f.memberChange.how {
 	case othersDown:
 		spare := (len(members) - 1) / 2
-		if t.lost != 0 {
+		if lost != 0 {
 			spare--
 		}
 		f.takeDown(others[:min(max(spare, 0), len(others))])
 	case memberIsolated:
 		f.isolateMember(others)
 	}
-}
-
-// disturbsPlacement draws whether the next change of a shard's places is disturbed. There are many.
-func (f *faults) disturbsPlacement() bool {
-	return f.world.plan.cluster.placement.replicas > 0 && f.world.plan.Script == nil && !f.stopped && f.triggers.random.chance(15)
 }
 
 // takeDown lets nodes be down, or hear nobody, for long.
@@ -92,7 +120,7 @@ func (f *faults) isolateMember(members []node.NodeID) {
 func (f *faults) changeAccepted(leader *process) {
 	switch f.memberChange.how {
 	case leaderDown:
-		if f.world.operator.rebalancer != nil && f.triggers.random.chance(30) {
+		if f.world.plan.cluster.placement.replicas > 0 && f.triggers.random.chance(30) {
 			if spare := f.world.operator.spare(); spare != 0 { // the others must know enough
 				f.injectAfter(f.triggers.random.duration(0, 20*time.Millisecond), FaultEvent{Kind: faultReplace, Node: leader.id, Peer: spare})
 				f.memberChange.how = undisturbed
@@ -122,9 +150,12 @@ func (f *faults) removalKnown(p *process) {
 	}
 	switch f.memberChange.how {
 	case membersCrash:
-		for _, id := range f.world.operator.members {
-			e := FaultEvent{Kind: faultCrash, Node: id, Duration: f.drawTimeouts(2, 5)}
-			if id == f.memberChange.isolated {
+		for _, member := range f.memberChange.members {
+			if member == p {
+				continue
+			}
+			e := FaultEvent{Kind: faultCrash, Node: member.id, Duration: f.drawTimeouts(2, 5)}
+			if member.id == f.memberChange.isolated {
 				e.Duration = f.triggers.random.duration(0, 50*time.Millisecond)
 			}
 			f.injectAfter(0, e)

@@ -7,14 +7,13 @@ import (
 	"sqsd/node"
 )
 
-// Fault model of membership: nodes are added, removed and replaced while the cluster serves requests. A node may also leave its
-// shards and rejoin them. One operator applies each change to all shards in turn, and skips changes that are impossible. At most
-// one node is lost at a time. In half of the runs a three-node cluster keeps three voters, except while a node rejoins. No node is
-// lost or removed before all nodes have met.
+// Fault model of membership: nodes are added, removed, emptied and replaced while the cluster serves requests, by the commands that an
+// operator has (operator.go). Changes that are impossible are skipped. A node is lost only while every shard can do without it. In half of
+// the runs a three-node cluster keeps three voters, except while a node is emptied. No node is lost or removed before all nodes have met.
 
 var faultJoin = &faultKind{
 	name: "join", about: "the node joins the cluster",
-	ownDraw: true, disconnects: true,
+	ownDraw: true, disconnects: true, admin: true,
 	draw: func(f *faults, e *FaultEvent) { e.Duration, e.Node = 0, f.world.operator.spare() },
 	check: func(e *FaultEvent, p *Plan) error {
 		if int(e.Node) <= p.cluster.nodes {
@@ -27,10 +26,10 @@ var faultJoin = &faultKind{
 
 var faultRemove = &faultKind{
 	name: "remove", about: "the node is removed from the cluster",
-	fields: []string{"lost"}, ownDraw: true, disconnects: true,
+	fields: []string{"lost"}, ownDraw: true, disconnects: true, admin: true,
 	draw: func(f *faults, e *FaultEvent) {
 		e.Duration = 0
-		if lost := oneOf(f.random, f.world.cluster()...).id; lost != e.Node && f.random.chance(30) {
+		if lost := oneOf(f.random, f.world.cluster()...).id; lost != e.Node && f.random.chance(30) && !f.world.plan.faultFree {
 			e.Side = []node.NodeID{lost}
 		}
 	},
@@ -70,8 +69,8 @@ var faultReplace = &faultKind{
 }
 
 var faultRejoin = &faultKind{
-	name: "rejoin", formerly: "return", about: "the node is removed from its shards and then added again",
-	ownDraw: true, disconnects: true, betweenNodes: true,
+	name: "rejoin", formerly: "return", about: "the node is emptied, and then gets its share of the replicas again",
+	admin: true, ownDraw: true, disconnects: true, betweenNodes: true,
 	draw:   func(_ *faults, e *FaultEvent) { e.Duration = 0 },
 	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{back: e.Node, fault: &e}) },
 }
@@ -103,8 +102,12 @@ func (p *Plan) drawMembers(r random) {
 func (p *Plan) drawPlacement(r random) {
 	p.cluster.spares, p.cluster.placement = r.between(6, 7)-p.cluster.nodes, placementPlan{
 		replicas: 3, zones: oneOf(r, 0, 2, 3), replaceAfter: oneOf(r, 500*time.Millisecond, 3*time.Second, 10*time.Second),
+		large: r.chance(30),
 	}
-	p.core = nil
+	if p.core = nil; p.faultFree {
+		p.cluster.placement.replaceAfter = 10 * time.Minute
+		return
+	}
 	others := 0
 	for i, k := range faultKinds {
 		if k.needsConnectivity || k.rare {
@@ -116,6 +119,24 @@ func (p *Plan) drawPlacement(r random) {
 		p.faults.weights[k.number()] = 1 + others*oneOf(r, 1, 2, 4)/20
 	}
 	p.faults.weights[faultJoin.number()] += others / 10
+}
+
+// drawMaintenance lets an operator change and restart the nodes of most fault-free runs.
+func (p *Plan) drawMaintenance(r random) {
+	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || p.Profile != Placement && r.chance(40) {
+		return
+	}
+	if p.Profile != Placement {
+		p.cluster.spares = r.between(1, 2)
+	}
+	p.faults.every = p.Chaos / 6
+	for _, k := range []*faultKind{faultJoin, faultRemove, faultRejoin, faultDrain, faultRestart} {
+		p.faults.weights[k.number()] = oneOf(r, 0, 1, 3)
+	}
+	if r.chance(40) {
+		p.cluster.old, p.cluster.oldFormat = p.nodes(), node.NewestFormat-1
+		p.faults.weights[faultRestart.number()] = 10
+	}
 }
 
 const mostSpares = 4

@@ -150,7 +150,7 @@ var faultBadFrame = &faultKind{
 	},
 	inject: func(f *faults, e FaultEvent) {
 		boot := f.world.processes[e.Peer-1].boot
-		if f.victim(e).accepts(e.Peer, boot) {
+		if f.victim(e).accepts(e.Peer, boot) != 0 {
 			f.happens(e)
 		}
 		f.world.network.deliver(e.Node, e.Peer, boot, e.Shard, e.Frame)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"sqsd/node"
 )
 
 // Fault model of processes: a node crashes between any two events and restarts after a while. It may transfer its leaderships
@@ -32,7 +34,7 @@ var faultStop = &faultKind{
 		if p.alive {
 			f.happens(e)
 		}
-		p.leave()
+		p.stop(func() {})
 		f.end(p, p.boot, e)
 	},
 }
@@ -51,44 +53,27 @@ func (f *faults) end(p *process, boot uint64, e FaultEvent) {
 	})
 }
 
-func (p *process) leave() {
-	p.stopping = true
-	for g := range p.members {
-		p.event(g, func() {
-			led := p.world.leads(p, g)
-			p.members[g].replica.PrepareStop(func() {
-				if led {
-					p.world.probe("stop: leadership transferred")
-				}
-			})
-		})
-	}
-}
-
 var faultDrain = &faultKind{
 	name: "drain", about: "the node is drained: other nodes lead where they can, until it restarts or the drain ends",
-	fields: []string{"for"}, betweenNodes: true,
+	fields: []string{"for"}, betweenNodes: true, admin: true,
 	draw: func(_ *faults, e *FaultEvent) { e.Duration *= 5 },
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		if !p.alive {
-			return
+		if p.open {
+			f.happens(e)
+			f.world.operator.drain(p, e.Duration)
 		}
-		f.happens(e)
-		p.drain(true)
-		boot := p.boot
-		f.world.after(e.Duration, func() {
-			if p.alive && p.boot == boot {
-				p.drain(false)
-			}
-		})
 	},
 }
 
-func (p *process) drain(drained bool) {
-	for g := range p.members {
-		p.event(g, func() { p.members[g].replica.Drain(drained) })
-	}
+var faultRestart = &faultKind{
+	name: "restart", about: "the node shuts down gracefully once all nodes are ready, and starts with the newest binary",
+	betweenNodes: true, disconnects: true, ownDraw: true, admin: true,
+	draw: func(f *faults, e *FaultEvent) {
+		e.Duration = 0
+		f.aimAt(e, func(p *process) bool { return p.settings.format < node.NewestFormat })
+	},
+	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{restart: e.Node, fault: &e}) },
 }
 
 var faultPowerLoss = &faultKind{

@@ -19,7 +19,7 @@ var faultRedeliver = &faultKind{
 	},
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		boot, copies := p.boot, f.echoes.of(p)
+		boot, id, copies := p.boot, p.marker.Node, f.echoes.of(p)
 		happens := f.happensOnce(e)
 		if p.alive {
 			happens()
@@ -27,7 +27,7 @@ var faultRedeliver = &faultKind{
 		p.crash("echo")
 		f.restart(p, e.Duration)
 		f.at(f.world.now+e.Duration+e.Delay, func() {
-			if p.boot != boot+1 || f.rolledBack != nil {
+			if p.boot != boot+1 || f.rolledBack != nil || p.marker.Node != id {
 				return
 			}
 			for _, again := range copies {

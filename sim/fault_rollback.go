@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"sqsd/node/daemon"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/identity"
 )
@@ -27,10 +28,10 @@ var faultRollback = &faultKind{
 	check: checkLoss,
 	inject: func(f *faults, e FaultEvent) {
 		w, p := f.world, f.victim(e)
-		if !w.allAdmitted() || !p.alive {
+		if !w.allAdmitted() || !p.open {
 			return
 		}
-		copied := &diskCopy{boot: p.boot, at: w.now, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+		copied := &diskCopy{boot: p.boot, at: w.now, marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
 		f.at(w.now+e.Age, func() { f.rollBack(e, copied, 100) })
 	},
 }
@@ -39,6 +40,7 @@ var faultRollback = &faultKind{
 type diskCopy struct {
 	boot       uint64
 	at         time.Duration
+	marker     daemon.Marker
 	log, state *memdisk.Content
 }
 
@@ -100,9 +102,9 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 	}
 	for _, q := range w.cluster() {
 		switch {
-		case q == p || q.stoppedFor != nil && !sameLife:
+		case q == p || q.isRejoining() && !sameLife:
 			continue
-		case !q.isHealthy() || q.isCorrupt() || !q.sessions[p.id-1].accepted[p.boot]:
+		case !q.isHealthy() || q.isCorrupt() || q.transport.accepted[bootOf{p.id, p.boot}] == 0:
 			return false
 		case sameLife && (q.startedAt > c.at || q.slowUntil > w.now || q.device.stalledUntil > w.now):
 			return false
@@ -113,19 +115,19 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 }
 
 func (p *process) isHealthy() bool {
-	return p.alive && !p.paused && p.device.failing == nil && p.device.fullUntil <= p.world.now
+	return p.open && !p.paused && !p.stopping && p.device.failing == nil && p.device.fullUntil <= p.world.now
 }
 
 // allFollow says that in every shard all nodes that run follow one leader.
 func (w *World) allFollow() bool {
-	for g := range w.plan.cluster.shards {
+	for g := range w.shards() {
 		id := w.lastLeader[g]
 		if id == 0 || !w.leads(w.processes[id-1], g) {
 			return false
 		}
-		term := w.processes[id-1].members[g].replica.Status().Term
+		term := w.processes[id-1].status(g).Term
 		for _, p := range w.cluster() {
-			if p.alive && p.members[g].replica.Status().Term != term {
+			if p.open && p.status(g).Term != term {
 				return false
 			}
 		}

@@ -57,11 +57,16 @@ func (e *FaultEvent) setting(name string) setting {
 		return number(name, &e.Drift, -fastest, fastest)
 	case "shard":
 		return number(name, &e.Shard, 0, math.MaxInt32)
+	case "count":
+		return number(name, &e.Count, 1, math.MaxInt32)
 	case "frame":
 		return value(name, &e.Frame, hex.EncodeToString, hex.DecodeString)
 	}
 	panic("unreachable: no fault has a field " + name)
 }
+
+// isAdmin reports whether an operator does it on purpose, so that clients must not notice it.
+func (e *FaultEvent) isAdmin() bool { return e.Kind.admin && len(e.Side) == 0 }
 
 // text is the fault without its time.
 func (e *FaultEvent) text() string {
@@ -131,7 +136,7 @@ func (e *FaultEvent) check(p *Plan) error {
 		}
 	}
 	switch {
-	case p.faultFree:
+	case p.faultFree && !e.isAdmin():
 		return fmt.Errorf("faults are not allowed in a fault-free run")
 	case int(e.Shard) >= p.cluster.shards || int(e.Shard) < 0:
 		return fmt.Errorf("there is no shard %d, the cluster has %d", e.Shard, p.cluster.shards)

@@ -38,6 +38,7 @@ type triggers struct {
 	snapshotReceiver *process
 	snapshotShard    int
 	memberChange     disturbedChange
+	nextDisturbance  time.Duration // of a change that the controller requests
 }
 
 // triggerOf is the moment at which a kind of fault does most harm.
@@ -63,7 +64,7 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 			f.hadExclusive, f.exclusiveUntil = true, f.world.now+readTimeout
 		}
 	default:
-		f.waiting[onMemberChange] = f.waiting[onMemberChange] || slices.Contains(memberFaults, e.Kind)
+		f.waiting[onMemberChange] = f.waiting[onMemberChange] || slices.Contains(memberFaults, e.Kind) && !f.world.plan.faultFree
 		before := f.wrongClock
 		f.inject(e)
 		if f.wrongClock != before {
@@ -99,7 +100,7 @@ func (f *faults) seeCall(op *operation) {
 	default:
 		return
 	}
-	if !f.waiting[onRead] || w.lastLeader[op.shard] != op.node.id || !w.isWhole() || !f.fires(onRead) {
+	if !f.waiting[onRead] || w.lastLeader[w.plan.sharding().Owner(op.Request.Queue(), w.shards())] != op.node.id || !w.isWhole() || !f.fires(onRead) {
 		return
 	}
 	e := FaultEvent{Kind: faultSuspend, Node: op.node.id, Duration: f.drawTimeouts(3, 4)}
@@ -137,7 +138,7 @@ func (f *faults) seeSnapshotSent(leader *process, shard int) {
 		if p == leader || !p.alive || p.paused {
 			continue
 		}
-		if applied := p.members[shard].replica.Status().Applied; to == nil || applied < has {
+		if applied := p.status(shard).Applied; to == nil || applied < has {
 			to, has = p, applied
 		}
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -9,20 +10,24 @@ import (
 	"sqsd/node/queue"
 )
 
-// Fault model of upgrades: some or all nodes start with an old binary that supports only the first format, and are restarted with
+// Fault model of upgrades: some or all nodes start with an old binary that supports only an earlier format, and are restarted with
 // the newest binary or the old one. Sometimes a node is downgraded just as the last one is upgraded, so the format may be upgraded
 // without it. Before a format upgrade every binary must run. After it the old binary must reject the data, at startup or when it
 // reaches the upgrade entry, and the newest binary must find all data intact. At the end all nodes run the newest binary, and all
 // shards must be upgraded.
 
-// oldest is the only format of the old binary.
+// oldest is the first format.
 const oldest node.Format = 1
+
+func (p *Plan) oldFormat() node.Format { return max(p.cluster.oldFormat, oldest) }
+
+func (p *process) isOld() bool { return p.settings.format < node.NewestFormat }
 
 var faultUpgrade = &faultKind{
 	name: "upgrade", about: "the node restarts with a newer binary",
 	fields: []string{"for", "back"}, ownDraw: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
-		others := f.aimAt(e, func(p *process) bool { return p.format == oldest })
+		others := f.aimAt(e, func(p *process) bool { return p.isOld() })
 		if others == 0 && f.random.chance(30) {
 			if back := oneOf(f.random, f.world.cluster()...); back.id != e.Node {
 				e.Side = []node.NodeID{back.id}
@@ -34,7 +39,7 @@ var faultUpgrade = &faultKind{
 		f.world.after(e.Duration, func() {
 			for _, id := range e.Side {
 				if !f.stopped {
-					f.replaceBinary(f.world.processes[id-1], oldest, e.Duration)
+					f.replaceBinary(f.world.processes[id-1], f.world.plan.oldFormat(), e.Duration)
 				}
 			}
 		})
@@ -44,8 +49,8 @@ var faultUpgrade = &faultKind{
 var faultDowngrade = &faultKind{
 	name: "downgrade", about: "the node restarts with an older binary",
 	fields: []string{"for"}, ownDraw: true, disconnects: true,
-	draw:   func(f *faults, e *FaultEvent) { f.aimAt(e, func(p *process) bool { return p.format > oldest }) },
-	inject: func(f *faults, e FaultEvent) { f.startWith(oldest, e) },
+	draw:   func(f *faults, e *FaultEvent) { f.aimAt(e, func(p *process) bool { return !p.isOld() }) },
+	inject: func(f *faults, e FaultEvent) { f.startWith(f.world.plan.oldFormat(), e) },
 }
 
 // aimAt draws a victim among the nodes that fit, if there are any, and returns how many others there are.
@@ -66,7 +71,7 @@ func (f *faults) aimAt(e *FaultEvent, fits func(*process) bool) (others int) {
 // startWith replaces the victim's binary.
 func (f *faults) startWith(format node.Format, e FaultEvent) {
 	p := f.victim(e)
-	if p.inCluster() && (p.alive || p.format != format) {
+	if p.inCluster() && (p.alive || p.settings.format != format) {
 		f.happens(e)
 	}
 	f.replaceBinary(p, format, e.Duration)
@@ -77,7 +82,7 @@ func (f *faults) replaceBinary(p *process, format node.Format, down time.Duratio
 	if !p.inCluster() {
 		return
 	}
-	p.format = format
+	p.settings.format = format
 	if p.alive {
 		p.crash("binary replaced")
 		f.restart(p, down)
@@ -94,6 +99,7 @@ func (p *Plan) drawUpgrade(r random) {
 		p.cluster.limits = queue.DefaultLimits() // log entries of newer formats leave these out
 	}
 	some := r.chance(30)
+	p.cluster.oldFormat = oneOf(r, oldest, node.Format(r.between(1, int(node.NewestFormat)-1)))
 	for i := range p.cluster.nodes {
 		if !some || r.chance(50) {
 			p.cluster.old = append(p.cluster.old, node.NodeID(i+1))
@@ -113,9 +119,9 @@ func (p *Plan) drawUpgrade(r random) {
 // formats is what was seen of formats and binaries.
 type formats struct {
 	world *World
-	knew  []bool   // by node: it has run the newest binary
-	from  []uint64 // by shard: from this entry on every replica must be raised; 0 if none was seen yet
-	seen  [][]bool // by node and shard: the replica was seen raised
+	knew  []bool   // by machine: it has run the newest binary
+	from  []uint64 // by shard: from this entry on every replica must be past the old format; 0 if none was seen yet
+	seen  [][]bool // by machine and shard: the replica was seen past it
 }
 
 func newFormats(w *World) *formats {
@@ -132,8 +138,10 @@ func newFormats(w *World) *formats {
 func (f *formats) watch(p *process, shard int, s *node.Status) {
 	switch from := &f.from[shard]; {
 	case s.Failed != nil:
-	case s.Format > oldest:
-		f.mayBeUpgraded(p, shard)
+	case s.Format > f.world.plan.oldFormat():
+		if *from == 0 {
+			f.mayBeUpgraded(p, s)
+		}
 		f.seen[p.id-1][shard] = true
 		if *from == 0 || s.Applied < *from {
 			*from = s.Applied
@@ -144,57 +152,68 @@ func (f *formats) watch(p *process, shard int, s *node.Status) {
 	}
 }
 
-// mayBeUpgraded checks that every member has run the newest binary before a shard is raised.
-func (f *formats) mayBeUpgraded(p *process, shard int) {
-	for _, id := range f.world.operator.members {
-		if !f.knew[id-1] && id != f.world.operator.away {
+// mayBeUpgraded checks that every voter has run the newest binary before a shard is upgraded.
+func (f *formats) mayBeUpgraded(p *process, s *node.Status) {
+	for _, id := range s.Members.Voters {
+		if !f.knew[f.world.machineOf(id).id-1] {
 			f.world.violate(model.Live, "",
 				"node %d finds %v upgraded to a newer format, but node %d has never run a binary that supports it", p.id,
-				model.Shard(shard), id)
+				model.Shard(s.Shard), id)
 		}
 	}
 }
 
-// started checks a replica that has just started.
-func (f *formats) started(p *process, shard int) {
-	if p.format == oldest && f.seen[p.id-1][shard] {
+func (f *formats) starts(p *process) { f.knew[p.id-1] = f.knew[p.id-1] || !p.isOld() }
+
+// opened checks a replica that has just been opened.
+func (f *formats) opened(p *process, shard int) {
+	if p.isOld() && f.seen[p.id-1][shard] && p.members[shard].replica.Status().Applied > 0 {
 		f.world.violate(model.NoSilentCorruption, "", "node %d started with an old binary on %v, which it had seen in a newer format", p.id,
 			model.Shard(shard))
 	}
 }
 
-// tooOld restarts a node with the newest binary after the old one has refused the format of a shard.
-func (f *formats) tooOld(p *process, shard int, err error) {
-	if p.format > oldest {
-		f.world.violate(model.NoSilentCorruption, "", "node %d rejected the data of %v although it runs the newest binary: %v",
-			p.id, model.Shard(shard), err)
+// tooOld restarts a node with the newest binary after the old one has rejected its data.
+func (f *formats) tooOld(p *process, err error) {
+	if !p.isOld() {
+		f.world.violate(model.NoSilentCorruption, "", "node %d rejected its data although it runs the newest binary: %v", p.id, err)
 	}
-	f.mayBeUpgraded(p, shard)
+	if errors.Is(err, errStart) {
+		f.world.probe("upgrade: old binary fails to start")
+	} else {
+		f.world.probe("upgrade: old binary stops at the format upgrade")
+	}
 	p.crash(err.Error())
-	p.format = node.NewestFormat
+	p.settings.format = node.NewestFormat
 	f.world.faults.restart(p, 10*time.Millisecond)
 }
 
-// allNewest replaces the old binaries that are left.
+// allNewest replaces the old binaries that are left: in a fault-free run by a rolling upgrade.
 func (f *formats) allNewest() {
 	for _, p := range f.world.processes {
-		if p.format == oldest {
+		if p.isOld() && !f.world.plan.faultFree {
 			p.crash("binary replaced")
-			p.format = node.NewestFormat
+			p.settings.format = node.NewestFormat
 		}
 	}
 }
 
-// upgraded waits until a shard is raised, unless a node has stopped for good: that one cannot say that it knows the format.
+// finishUpgrade restarts the old nodes of a fault-free run one by one.
+func (f *formats) finishUpgrade() {
+	w := f.world
+	for _, p := range w.cluster() {
+		if p.isOld() {
+			w.operator.restart(p)
+			w.operator.awaitIdle()
+		}
+	}
+}
+
+// upgraded waits until a shard is upgraded.
 func (f *formats) upgraded(shard int) {
 	w := f.world
-	if len(w.remaining()) < len(w.cluster()) {
-		return
-	}
 	all := func() bool {
-		return !slices.ContainsFunc(w.having(shard), func(p *process) bool {
-			return p.members[shard].replica.Status().Format < node.NewestFormat
-		})
+		return !slices.ContainsFunc(w.having(shard), func(p *process) bool { return p.status(shard).Format < node.NewestFormat })
 	}
 	if !w.until(w.now+recovery, all) {
 		w.violate(model.Live, "", "%v was not upgraded to format %d within %v, although all nodes support it",

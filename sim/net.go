@@ -6,8 +6,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/membership"
 )
 
 // Fault model of links: a frame takes the link's base latency plus jitter. It may be lost or duplicated, and the duplicate may
@@ -54,7 +54,8 @@ type network struct {
 	plan  linkPlan
 	links [][]link // by sender and receiver, numbered from 0
 	// undisturbed is a period in which no link loses, repeats or delays frames.
-	undisturbed struct{ from, until time.Duration }
+	undisturbed  struct{ from, until time.Duration }
+	delayedUntil time.Duration // see sendBytes
 	// hardStates are what replicas have told each other of their terms and votes, by node and shard.
 	hardStates [][]hardState
 	// commitIndexes are what replicas have told each other of their logs, by shard.
@@ -85,46 +86,69 @@ func newNetwork(w *World, plan linkPlan, nodes int) *network {
 	return n
 }
 
+// send sends a frame from one machine to another.
 func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	w := n.world
 	w.trace.hash(kindSend, uint64(from), xxhash.Sum64(frame)^uint64(to)<<32^uint64(shard))
-	if to == 0 || int(to) > len(n.links) {
-		w.violate(model.NoSilentCorruption, "", "node %d sent a frame to node %d, which does not exist", from, to)
-	}
-	boot := w.processes[from-1].boot
+	boot, target := w.processes[from-1].boot, w.processes[to-1]
 	if to == from {
 		w.after(w.random.network.duration(time.Microsecond, 20*time.Microsecond)+w.splits.takeDelay(), func() {
 			n.deliver(to, from, boot, shard, frame)
 		})
 		return
 	}
-	n.sendBytes(from, to, len(frame), func() { n.deliver(to, from, boot, shard, frame) }, func() {
-		n.deliver(to, from, boot, shard, slices.Clone(frame))
-	})
+	id := target.marker.Node
+	deliver := func() {
+		if target.marker.Node == id { // the connection was to that node
+			n.deliver(to, from, boot, shard, slices.Clone(frame))
+		}
+	}
+	if n.sendBytes(from, to, len(frame), deliver) {
+		w.causes.noteFrame(from, to, shard, frame, n.delayedUntil)
+	}
+	if shard == membership.FrameShard && !n.links[from-1][to-1].healthy && !w.plan.faultFree && w.random.network.chance(5) {
+		w.probe(lateRequest)
+		n.arrive(&n.links[from-1][to-1], w.now+w.random.network.duration(0, 5*time.Second), to, deliver)
+	}
 }
 
 func (n *network) sendHandshake(from, to node.NodeID, take func()) {
 	n.world.trace.hash(kindSend, uint64(from), uint64(to))
-	n.sendBytes(from, to, handshakeBytes, take, take)
+	if n.sendBytes(from, to, handshakeBytes, take) {
+		n.world.causes.note(n.world.processes[from-1], n.world.processes[to-1], "a lost handshake")
+	}
 }
 
-// sendBytes sends something that take receives. again receives a second copy, if there is one.
-func (n *network) sendBytes(from, to node.NodeID, bytes int, take, again func()) {
+// sendBytes sends something that take receives, perhaps twice. It reports whether a link without a fault has lost or delayed it, and
+// then sets delayedUntil.
+func (n *network) sendBytes(from, to node.NodeID, bytes int, take func()) (disturbed bool) {
 	w := n.world
 	l := &n.links[from-1][to-1]
-	if l.blocked || n.drawFault(l, n.plan.loss) {
+	if n.delayedUntil = w.now; l.blocked || n.drawFault(l, n.plan.loss) {
 		w.trace.hash(kindDrop, uint64(to), 0)
-		return
+		return !l.blocked
 	}
-	n.carry(l, to, bytes, take)
-	if !n.drawFault(l, n.plan.repeat) {
-		return
+	at, fits := n.carry(l, to, bytes, take)
+	switch {
+	case !n.drawFault(l, n.plan.repeat):
+	case n.plan.ordered || w.random.network.chance(50):
+		n.carry(l, to, bytes, take)
+	default:
+		n.arrive(l, w.now+l.latency+w.random.network.spread(500*time.Millisecond), to, take)
 	}
-	if n.plan.ordered || w.random.network.chance(50) {
-		n.carry(l, to, bytes, again)
-		return
-	}
-	n.arrive(l, w.now+l.latency+w.random.network.spread(500*time.Millisecond), to, again)
+	n.delayedUntil = max(at, w.now)
+	return !fits || at-w.now > l.latency+5*n.plan.jitter && max(l.cloggedUntil, l.slowUntil) <= w.now
+}
+
+// connects reports whether bytes pass between two machines in both directions.
+func (n *network) connects(p, q *process) bool {
+	there, back := &n.links[p.id-1][q.id-1], &n.links[q.id-1][p.id-1]
+	return !there.blocked && !back.blocked && max(there.cloggedUntil, back.cloggedUntil) <= n.world.now
+}
+
+// streamDelay draws how long bytes of a stream take.
+func (n *network) streamDelay(from, to *process) time.Duration {
+	return n.links[from.id-1][to.id-1].latency + n.world.random.tasks.spread(n.plan.jitter)
 }
 
 // drawFault draws whether a frame has a fault that some frames have.
@@ -132,19 +156,20 @@ func (n *network) drawFault(l *link, perMille int) bool {
 	return !l.healthy && n.world.now >= n.undisturbed.until && n.world.random.network.perMille(perMille)
 }
 
-func (n *network) carry(l *link, to node.NodeID, bytes int, take func()) {
+func (n *network) carry(l *link, to node.NodeID, bytes int, take func()) (at time.Duration, fits bool) {
 	sent, fits := n.transmit(l, bytes+frameOverhead)
 	if !fits {
 		n.world.trace.hash(kindDrop, uint64(to), 3)
 		n.world.probe("network: queue of a link full")
-		return
+		return 0, false
 	}
-	at := max(sent+n.travelTime(l), l.cloggedUntil)
+	at = max(sent+n.travelTime(l), l.cloggedUntil)
 	if n.plan.ordered {
 		at = max(at, l.lastArrival)
 	}
 	l.lastArrival = max(at, l.lastArrival)
 	n.arrive(l, at, to, take)
+	return at, true
 }
 
 // transmit puts bytes into the queue of a link and returns when they have been sent. It returns false if the queue is full.
@@ -201,6 +226,7 @@ func (n *network) partition(lost func(from, to int) bool) {
 		}
 	}
 	n.recordLinks()
+	n.world.causes.update()
 }
 
 func (n *network) clog(from, to int, until time.Duration) {
@@ -225,6 +251,7 @@ func (n *network) heal(nodes func(i int) bool) {
 		}
 	}
 	n.recordLinks()
+	n.world.causes.update()
 }
 
 func (n *network) isWhole() bool {

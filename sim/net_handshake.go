@@ -1,31 +1,56 @@
 package sim
 
 import (
-	"fmt"
+	"errors"
+	"maps"
+	"slices"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/identity"
+	"sqsd/node/membership"
+	"sqsd/node/peers"
 )
 
-// Fault model of handshakes: before frames pass, two node incarnations exchange a hello, a reply, a confirmation and an acceptance,
-// as on a new connection. Each may be lost or late. Meanwhile frames are queued, and the oldest are dropped if there are too many.
-// A node accepts frames, even late ones, from every incarnation it has accepted. When a process ends, its peers know at once that
-// the connection is closed.
+// Fault model of connections: before frames pass, two node incarnations exchange a hello, a reply, a confirmation and an acceptance. Each
+// may be lost or late. Meanwhile frames are queued, and the oldest are dropped if there are too many. A node accepts frames, even late
+// ones, from every incarnation that it has accepted. When a process ends, its peers know at once that the connection is closed. Otherwise
+// they notice a dead path by its missing heartbeats.
 
 const (
-	// dialEvery is the time between two greetings if there is no answer.
-	dialEvery = 100 * time.Millisecond
+	// The pause between two hellos grows from minRedial to maxRedial.
+	minRedial = 100 * time.Millisecond
+	maxRedial = 400 * time.Millisecond
 	mostHeld  = 100
+	// beatEvery and beatTimeout are those of the server's transport.
+	beatEvery   = time.Second
+	beatTimeout = 4 * time.Second
 )
 
-// session is the state of the connection to a peer, in one boot.
-type session struct {
-	accepted map[uint64]bool // boots of the peer that were accepted
-	open     uint64          // boot of the peer that accepts frames; 0 if none does
-	dialled  time.Duration   // when the peer was greeted last
-	held     []heldFrame
+// transport is a node's connections in one boot. It implements daemon.Network and node.Network. Package peers makes its decisions.
+type transport struct {
+	process  *process
+	table    *peers.Table
+	outgoing []*connection          // by rising ID
+	accepted map[bootOf]node.NodeID // the IDs of the boots that may send frames
+}
+
+// bootOf identifies a run of a machine's node.
+type bootOf struct {
+	machine node.NodeID
+	boot    uint64
+}
+
+// connection carries frames to one peer.
+type connection struct {
+	to        node.NodeID
+	addresses []string // empty once the peer is forgotten
+	peer      *process // nil while there is no connection
+	dialing   bool
+	heard     time.Duration
+	held      []heldFrame
 }
 
 type heldFrame struct {
@@ -33,148 +58,231 @@ type heldFrame struct {
 	frame []byte
 }
 
-// openIdentity begins the node's next incarnation.
-func (p *process) openIdentity() (err error) {
-	w := p.world
-	p.sessions = make([]session, len(w.processes))
-	for i := range p.sessions {
-		p.sessions[i] = session{accepted: map[uint64]bool{}, dialled: -dialEvery}
-	}
-	p.identity, err = identity.Open(identity.Config{
-		Node: p.id, Peers: w.plan.nodes(), Join: w.plan.joins(p.id), Address: p.address(),
-		Store:  &store{volume: p.log, process: p, boot: p.boot, shard: ofNode},
-		Random: newByteStream(w.plan.environment(), fmt.Sprintf("identity of node %d boot %d", p.id, p.boot)),
-		Fail:   func(err error) { p.fail("identity", err) },
-	}, p.dialRegularly)
-	return err
+func newTransport(p *process) *transport {
+	t := &transport{process: p, table: p.daemon.Peers, accepted: map[bootOf]node.NodeID{}}
+	t.table.OnChange(t.follow)
+	t.follow()
+	return t
 }
 
-// send sends a frame, or keeps it until there is a connection.
-func (p *process) send(to node.NodeID, shard node.ShardID, frame []byte) {
-	w := p.world
-	if to == p.id || to == 0 || int(to) > len(w.processes) {
-		w.network.send(p.id, to, shard, frame)
+// start begins to dial.
+func (t *transport) start() {
+	t.follow()
+	t.beat()
+}
+
+// follow keeps a connection for each peer with an address.
+func (t *transport) follow() {
+	known := t.table.Candidates()
+	for _, id := range slices.Sorted(maps.Keys(known)) {
+		if t.to(id) == nil {
+			t.outgoing = append(t.outgoing, &connection{to: id, heard: t.process.world.now})
+		}
+	}
+	t.outgoing = slices.DeleteFunc(t.outgoing, func(c *connection) bool {
+		c.addresses = known[c.to]
+		return c.addresses == nil
+	})
+	for _, c := range t.outgoing {
+		t.connect(c)
+	}
+}
+
+func (t *transport) to(id node.NodeID) *connection {
+	for _, c := range t.outgoing {
+		if c.to == id {
+			return c
+		}
+	}
+	return nil
+}
+
+func (t *transport) Reaches(id node.NodeID) bool {
+	c := t.to(id)
+	return c != nil && c.peer != nil
+}
+
+func (t *transport) Downtime(id node.NodeID) time.Duration {
+	if c := t.to(id); c != nil && c.peer == nil {
+		return max(t.process.world.now-c.heard, 1)
+	}
+	return 0
+}
+
+func (t *transport) Failure(node.NodeID) error { return nil }
+
+// Send sends a frame, or holds it until there is a connection.
+func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
+	p, w := t.process, t.process.world
+	if to == p.marker.Node {
+		w.network.send(p.id, p.id, shard, frame)
 		return
 	}
 	w.network.checkMessage(p.id, shard, frame)
-	if !p.identity.Admitted() {
+	c := t.to(to)
+	switch {
+	case !t.table.Admitted() || c == nil:
 		w.trace.hash(kindDrop, uint64(to), 3)
-		p.dial(w.processes[to-1])
-		return
+	case c.peer != nil:
+		w.network.send(p.id, c.peer.id, shard, frame)
+	default:
+		c.held = appendBounded(c.held, heldFrame{shard, frame}, mostHeld)
 	}
-	if p.loss != nil && p.loss.expected == identity.ErrDataLost && p.loss.mustBeNoticed {
-		w.violate(model.NoSilentCorruption, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
-	}
-	if !p.admitted {
-		p.admitted = true
-		w.noteFormed()
-	}
-	s := &p.sessions[to-1]
-	if s.open == w.processes[to-1].boot {
-		w.network.send(p.id, to, shard, frame)
-		return
-	}
-	if s.held = append(s.held, heldFrame{shard, frame}); len(s.held) > mostHeld {
-		s.held = s.held[1:]
-	}
-	p.dial(w.processes[to-1])
 }
 
-// dial greets a peer whose address is known, unless that was done a moment ago.
-func (p *process) dial(to *process) {
-	w, s := p.world, &p.sessions[to.id-1]
-	if to == p || !p.identity.Ready() || s.open == to.boot || w.now-s.dialled < dialEvery || !p.knowsAddress(to) {
-		return
+// beat closes the connections on which no heartbeat has arrived for long.
+func (t *transport) beat() {
+	p, w := t.process, t.process.world
+	for _, c := range t.outgoing {
+		switch {
+		case c.peer == nil:
+		case c.peer.isRunning() && w.network.connects(p, c.peer):
+			c.heard = w.now
+		case w.now-c.heard >= beatTimeout:
+			c.peer = nil
+			t.connect(c)
+		}
 	}
-	s.dialled = w.now
-	boot, greeting := p.boot, p.identity.Hello(to.id)
-	w.network.sendHandshake(p.id, to.id, func() { to.handleHandshake(p, boot, greeting) })
+	p.after(beatEvery, t.beat)
 }
 
-// handleHandshake checks a greeting and answers it.
-func (p *process) handleHandshake(from *process, boot uint64, g identity.Hello) {
-	p.handshake(boot, func() {
-		if !p.identity.Ready() {
+// broken closes the connections to a process that has ended, and reports whether there was one.
+func (t *transport) broken(peer *process) (id node.NodeID) {
+	for _, c := range t.outgoing {
+		if c.peer == peer {
+			c.peer, id = nil, c.to
+			t.connect(c)
+		}
+	}
+	return id
+}
+
+// connect dials until there is a connection.
+func (t *transport) connect(c *connection) {
+	if c.dialing || c.peer != nil || !t.process.open {
+		return
+	}
+	c.dialing = true
+	var dial func(tries int)
+	dial = func(tries int) {
+		if c.dialing = c.peer == nil && c.addresses != nil; !c.dialing {
 			return
 		}
-		self, err := p.identity.Verify(from.id, g)
-		p.rejected(from, g, err)
-		if self {
+		if peer := t.process.world.byAddress(c.addresses[tries%len(c.addresses)]); peer != nil {
+			t.shake(c, peer)
+		}
+		t.process.after(min(minRedial*time.Duration(1+tries/4), maxRedial), func() { dial(tries + 1) })
+	}
+	t.process.after(0, func() { dial(0) })
+}
+
+// shake attempts a handshake with whatever runs on a machine.
+func (t *transport) shake(c *connection, peer *process) {
+	p, hello := t.process, t.table.Hello(c.to)
+	dialer := bootOf{p.id, p.boot}
+	t.tell(peer, nil, func(other *transport) {
+		respond, rejected := other.table.CheckHello(hello)
+		if peer.checkRejection(p, hello, rejected); !respond {
 			return
 		}
-		own, answer := p.boot, p.identity.Hello(from.id)
-		p.world.network.sendHandshake(p.id, from.id, func() {
-			from.handleHandshakeReply(boot, p, answer, func() { p.confirmed(own, from, boot, g) })
+		reply := other.table.Hello(hello.From)
+		other.tell(p, t, func(*transport) {
+			if t.table.CheckReply(c.to, reply) != nil {
+				return
+			}
+			t.accept(peer, reply, func() {
+				t.tell(peer, other, func(*transport) {
+					if rejected != nil {
+						return
+					}
+					other.accept(p, hello, func() {
+						other.accepted[dialer] = hello.From
+						other.tell(p, t, func(*transport) { t.opened(c, other) })
+					})
+				})
+			})
 		})
 	})
 }
 
-// handleHandshakeReply checks the answer of a peer. confirm arrives at the peer.
-func (p *process) handleHandshakeReply(own uint64, peer *process, g identity.Hello, confirm func()) {
-	if p.boot != own {
-		return
-	}
-	p.handshake(own, func() {
-		p.meet(peer, g, func() { p.world.network.sendHandshake(p.id, peer.id, confirm) })
+// tell sends a step of a handshake to a machine. It is lost unless the expected boot runs there, or any open one if that is nil.
+func (t *transport) tell(to *process, expected *transport, take func(*transport)) {
+	t.process.world.network.sendHandshake(t.process.id, to.id, func() {
+		if other := to.transport; to.open && to.reachable() && (expected == nil || expected == other) {
+			to.trace(kindHandshake, uint64(t.process.id))
+			to.event(ofNode, func() { take(other) })
+		}
 	})
 }
 
-// confirmed accepts a boot of a peer that has accepted this one, and says so.
-func (p *process) confirmed(own uint64, peer *process, boot uint64, g identity.Hello) {
-	if p.boot != own {
-		return
-	}
-	p.handshake(boot, func() {
-		p.meet(peer, g, func() {
-			p.sessions[peer.id-1].accepted[boot] = true
-			p.world.network.sendHandshake(p.id, peer.id, func() { peer.opened(boot, p, own) })
-		})
+// accept lets the node verify and record a peer. then is called unless it rejects the peer.
+func (t *transport) accept(peer *process, h peers.Hello, then func()) {
+	p, address := t.process, peer.address()
+	t.table.Accept(h, func(err error) {
+		if p.checkRejection(peer, h, err); err != nil {
+			return
+		}
+		if peer.isStill(h) {
+			p.metAddresses[peer.id-1] = address
+		}
+		p.world.noteAdmitted(p)
+		then()
 	})
 }
 
 // opened sends the frames that were waiting.
-func (p *process) opened(own uint64, peer *process, boot uint64) {
-	if p.boot != own {
+func (t *transport) opened(c *connection, other *transport) {
+	p, peer := t.process, other.process
+	if peer.transport != other {
 		return
 	}
-	p.handshake(boot, func() {
-		s := &p.sessions[peer.id-1]
-		s.open = boot
-		held := s.held
-		s.held = nil
-		for _, f := range held {
-			p.world.network.send(p.id, peer.id, f.shard, f.frame)
-		}
-	})
-}
-
-func (p *process) handshake(boot uint64, take func()) {
-	if p.reachable() {
-		p.trace(kindHandshake, boot)
-		p.event(ofNode, take)
+	c.peer, c.heard = peer, p.world.now
+	for _, f := range c.held {
+		p.world.network.send(p.id, peer.id, f.shard, f.frame)
 	}
+	c.held = nil
 }
 
-// meet lets the node check and note a greeting. noted is called if it does not refuse it.
-func (p *process) meet(peer *process, g identity.Hello, noted func()) {
-	p.identity.Accept(peer.id, g, func(err error) {
-		if err == nil {
-			if peer.identity != nil && peer.identity.Incarnation() == g.Self { // and not one that has ended since
-				p.noteAddress(peer)
-			}
-			noted()
-		}
-		p.rejected(peer, g, err)
-	})
+// isStill reports whether the incarnation that sent a hello is running.
+func (p *process) isStill(h peers.Hello) bool {
+	return p.open && p.daemon.Peers.Incarnation() == h.Self
 }
 
-// rejected checks that a node has a good reason to refuse a greeting.
-func (p *process) rejected(peer *process, g identity.Hello, err error) {
-	if err == nil {
+// checkRejection checks that a node has a good reason to reject a hello.
+func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
+	if err == nil || errors.Is(err, peers.ErrOtherNode) && h.To != p.marker.Node {
 		return
 	}
 	p.printf("rejects node %d: %v", peer.id, err)
-	if p.failure == nil && peer.loss == nil && p.loss == nil && peer.alive && peer.identity.Incarnation() == g.Self {
+	if p.failure == nil && peer.loss == nil && p.loss == nil && peer.isStill(h) {
 		p.world.violate(model.Live, "", "node %d was rejected although its disk is intact: %v", peer.id, err)
 	}
+}
+
+// accepts returns the ID under which the node takes frames from a boot of a machine, or 0.
+func (p *process) accepts(from node.NodeID, boot uint64) node.NodeID {
+	switch {
+	case !p.open || !p.reachable():
+		return 0
+	case from == p.id && boot == p.boot:
+		return p.marker.Node
+	case !p.daemon.Peers.Admitted():
+		return 0
+	}
+	return p.transport.accepted[bootOf{from, boot}]
+}
+
+// deliver takes a frame from a boot of a machine.
+func (p *process) deliver(machine node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
+	from := p.accepts(machine, boot)
+	if from == 0 || shard != membership.FrameShard && int(shard) >= len(p.members) {
+		p.world.trace.hash(kindDrop, uint64(p.id), 2)
+		return
+	}
+	p.trace(kindDeliver, xxhash.Sum64(frame)^uint64(from)<<32)
+	if shard == membership.FrameShard {
+		p.event(ofNode, func() { p.daemon.Members.Deliver(from, frame) })
+		return
+	}
+	p.event(int(shard), func() { p.members[shard].replica.Deliver(from, frame) })
 }

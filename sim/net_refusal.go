@@ -2,8 +2,6 @@ package sim
 
 import (
 	"time"
-
-	"sqsd/node"
 )
 
 // Fault model of refused connections: when a process ends, its connections break and new ones are refused. Peers report this to
@@ -13,28 +11,29 @@ import (
 func (w *World) reportEnd(ended *process) {
 	r := w.random.refusals
 	for _, p := range w.processes {
-		if p == ended || !p.alive || len(p.sessions) == 0 || p.sessions[ended.id-1].open != ended.boot || r.chance(10) {
+		if !p.open {
 			continue
 		}
-		late, gone := r.duration(25*time.Millisecond, 75*time.Millisecond), ended.id
-		if r.chance(20) {
+		gone, machine := p.transport.broken(ended), ended
+		if gone == 0 || r.chance(10) {
+			continue
+		}
+		late := r.duration(25*time.Millisecond, 75*time.Millisecond)
+		if !w.plan.faultFree && r.chance(20) {
 			late = r.spread(time.Second)
 		}
-		if r.chance(10) {
-			gone = oneOf(r, w.cluster()...).id
+		if !w.plan.faultFree && r.chance(10) {
+			machine = oneOf(r, w.cluster()...)
+			gone = machine.marker.Node
 		}
-		boot := p.boot
-		w.faults.at(w.now+late, func() {
-			if p.alive && p.boot == boot && p.id != gone && !w.network.links[p.id-1][gone-1].blocked {
-				p.reportGone(gone)
+		p.after(late, func() {
+			if p != machine && gone != 0 && !w.network.links[p.id-1][machine.id-1].blocked {
+				p.printf("connection refused by node %d", machine.id)
+				if machine.open {
+					w.causes.note(p, machine, "a refused connection")
+				}
+				p.daemon.Host.PeerDown(gone)
 			}
 		})
-	}
-}
-
-func (p *process) reportGone(gone node.NodeID) {
-	p.printf("connection refused by node %d", gone)
-	for g := range p.members {
-		p.event(g, func() { p.members[g].replica.PeerExited(gone) })
 	}
 }

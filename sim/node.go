@@ -1,16 +1,17 @@
 package sim
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
-	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/disk"
+	"sqsd/node/daemon"
 	"sqsd/node/disk/pebbledisk"
-	"sqsd/node/identity"
+	"sqsd/node/task"
+	"sqsd/node/users"
+	"sqsd/wire"
 )
 
 // Fault model of a node: a crash between any two events discards all its memory; frames already sent stay in flight. A restart
@@ -18,25 +19,27 @@ import (
 // and its disk completes pending writes. A suspended node also loses incoming frames. A replica's work takes the time of its reads
 // and writes, and a slow node takes longer for each round.
 
-// process is a node, through all its boots.
+// process is a machine, and the node that runs on it through all its boots.
 type process struct {
-	world    *World
+	world *World
+	// id numbers the machine in plans and traces. It is also the ID of a bootstrap member; any other node's ID is in its marker.
 	id       node.NodeID
 	hardware hardwareClock
-	format   node.Format // the newest that its binary knows
+	settings nodeSettings
 	device   device
 	log      *volume
 	state    *volume
-
-	identity *identity.Identity
-	sessions []session // by peer
+	marker   daemon.Marker  // of its data directory; zero if that is empty
+	staged   *daemon.Marker // takes effect at the next start
+	ids      []node.NodeID  // all that it has had
+	tasks    taskRuntime
 
 	moves         int      // to another address
-	toldAddresses []string // by peer: its address when this node was new; empty if unknown
-	metAddresses  []string // by peer: its address when they last met
+	toldAddresses []string // by machine: its address when this node was new; empty if unknown
+	metAddresses  []string // by machine: its address when they last met
 
 	boot        uint64 // number of the latest start
-	alive       bool
+	alive       bool   // the process exists
 	paused      bool
 	staysFaulty bool          // it is outside of the core and stays as it is
 	healed      bool          // it has no faults any more, and no client loses requests or answers
@@ -45,39 +48,57 @@ type process struct {
 	slowBy      time.Duration // how much longer a round of work takes
 	slowUntil   time.Duration // until then
 	silentSince time.Duration // since when it is down or paused, if it is
-	members     []member      // by shard; empty while down
+	resumedAt   time.Duration
+	instance    // of this boot
 
-	loss       *dataLoss     // nil if its disk has lost nothing
-	stoppedFor error         // why it stays down for good
-	admitted   bool          // it has been admitted to the cluster
-	users      uint64        // version of the document of users that this boot knows
-	startedAt  time.Duration // when the latest boot was
-	stopping   bool          // this boot is about to stop
-	ledAt      time.Duration // when it was last seen to lead a shard
+	loss      *dataLoss     // nil if its disk has lost nothing
+	admitted  bool          // it has been admitted to the cluster
+	startedAt time.Duration // when the latest boot was
+	ledAt     time.Duration // when it was last seen to lead a shard
 
-	joined   bool   // it is in the cluster or about to be
-	retired  bool   // it is out of the cluster for good
-	restored []bool // by shard: it has had a snapshot
+	joined   bool            // it is in the cluster or about to be
+	retired  bool            // it is out of the cluster for good
+	restored []time.Duration // by shard: when it last installed a snapshot; 0 if it never has
+}
 
-	readCorrupt    bool  // this boot has read a corrupt range
-	sawDeviceError bool  // this boot has seen an error of its device
-	failure        error // this boot has called Host.Fail
+// instance is the memory of one boot.
+type instance struct {
+	daemon    *daemon.Daemon
+	users     *users.Database
+	api       wire.Backend
+	transport *transport
+	members   []*member // by shard, as far as the node knows the shards
+	open      bool      // the node serves its peers and clients
+	stopping  bool      // a graceful shutdown has begun
+	closed    bool      // it accepts no more clients
+	wasReady  bool
+
+	readCorrupt    bool  // it has read a corrupt range
+	sawDeviceError bool  // it has seen an error of its device
+	failure        error // with which it has to stop
+}
+
+// nodeSettings are the flags in which nodes may differ.
+type nodeSettings struct {
+	format          node.Format // the newest that its binary knows
+	account, region string
 }
 
 // member is a replica with what it was given.
 type member struct {
-	replica       *node.Replica
-	clock         *nodeClock
-	scheduled     bool              // a call of Advance is on its way
-	busyUntil     time.Duration     // its latest work takes until then
-	leading       bool              // as far as was seen
-	pendingChange node.MemberChange // that it has neither accepted nor refused
-	sawDiskError  bool              // an operation of its stores has returned an error
+	replica      *node.Replica
+	clock        *nodeClock
+	scheduled    bool                 // a call of Advance is on its way
+	busyUntil    time.Duration        // its latest work takes until then
+	last         uint64               // entry in its log, as far as was seen
+	leading      bool                 // as far as was seen
+	requested    []*node.MemberChange // that it has neither accepted nor rejected
+	sawDiskError bool                 // an operation of its stores has returned an error
 }
 
 // noteDiskError notes that a replica has got an error from a store.
 func (p *process) noteDiskError(shard int) {
-	if shard != ofNode {
+	if shard != ofNode && p.world.task == nil { // a task that reads a view reports it later
 		p.members[shard].sawDiskError = true
 	}
 }
@@ -97,95 +118,62 @@ func (p *process) retire(why string) {
 	p.crash(why)
 }
 
-// start boots the node if it is in the cluster and has not stopped for good.
+func (p *process) acceptsClients() bool { return p.open && !p.closed }
+
+// status is that of a replica. It is zero if the node is down or does not know the shard.
+func (p *process) status(shard int) node.Status {
+	if !p.open || shard >= len(p.members) {
+		return node.Status{}
+	}
+	return p.members[shard].replica.Status()
+}
+
+// byNode returns the machine that has or had a node ID, or nil if the ID has not reached any.
+func (w *World) byNode(id node.NodeID) *process {
+	for _, p := range w.processes {
+		if slices.Contains(p.ids, id) {
+			return p
+		}
+	}
+	return nil
+}
+
+// start boots the node if it is in the cluster.
 func (p *process) start() {
-	if !p.inCluster() || p.stoppedFor != nil {
+	if !p.inCluster() || p.alive {
 		return
 	}
-	w := p.world
-	if p.boot++; p.boot == 1 {
+	if p.boot == 0 {
 		p.learnAddresses()
+	} else {
+		p.drawAddress()
 	}
-	p.drawAddress()
-	p.startedAt, p.readCorrupt, p.stopping = w.now, false, false
 	for _, v := range []*volume{p.log, p.state} {
 		if !v.corruption.isLasting() {
 			v.corruption = nil
 		}
 	}
-	p.alive, p.paused, p.losesFrom, p.backlog = true, false, 0, nil
-	p.sawDeviceError, p.failure, p.users = false, nil, 0
-	p.device.restart(w.now)
-	p.trace(kindStart, p.boot)
+	p.device.restart(p.world.now)
+	p.exec()
 	p.printf("starts, boot %d", p.boot)
-	w.record(Event{Kind: EventStart, Node: p.id, Number: p.boot})
-	if p.format == node.NewestFormat {
-		w.formats.knew[p.id-1] = true
-	}
-	p.members = make([]member, w.plan.cluster.shards)
-	if err := p.openIdentity(); err != nil {
-		p.failToStart(fmt.Errorf("identity: %w", err))
-		return
-	}
-	random, clocks := newByteStream(w.plan.environment(), fmt.Sprintf("node %d boot %d", p.id, p.boot)), node.ClockTable{}
-	for g := range p.members {
-		m := &p.members[g]
-		m.clock = &nodeClock{hardware: &p.hardware, boot: p.hardware.read(), process: p, shard: g}
-		observer := &replicaObserver{world: w, process: p}
-		env := node.Env{
-			Clock:   m.clock,
-			Network: sender{p},
-			Disk: disk.Disk{
-				Log:   &store{volume: p.log, process: p, boot: p.boot, shard: g},
-				State: observer.meter(&store{volume: p.state, process: p, boot: p.boot, shard: g}),
-			},
-			Random: random,
-			Host:   host{p, p.boot}, Clocks: clocks,
-			Observer: observer,
+	p.world.record(Event{Kind: EventStart, Node: p.id, Number: p.boot})
+	p.world.formats.starts(p)
+	p.daemon = daemon.New(p.daemonConfig())
+	p.tasks.Go(func() {
+		if err := p.openDaemon(); err != nil {
+			p.fail(fmt.Errorf("%w: %w", errStart, err))
 		}
-		config := w.plan.config(p.id, node.ShardID(g), p.identity.Incarnation().Number)
-		config.Format, config.OnUsers, config.Authorize, config.Throttle = p.format, p.learnUsers, p.checkKey, snapshotDelay
-		if w.operator.rebalancer != nil {
-			config.KnownNodes = p.knownNodes
-		}
-		var replica *node.Replica
-		var err error
-		p.work(m, func() { replica, err = node.Open(config, env) })
-		if errors.Is(err, node.ErrNewerFormat) {
-			w.probe("upgrade: old binary fails to start")
-			w.formats.tooOld(p, g, err)
-			return
-		}
-		if err != nil {
-			p.failToStart(fmt.Errorf("shard %d: %w", g, err))
-			return
-		}
-		w.formats.started(p, g)
-		m.replica = replica
-		replica.SetSpace(p.device.space(w.now))
-		w.network.checkHardState(p.id, replica.Status())
-		// A crash may come just after a snapshot was written, before Restored is called. A new shard begins at entry 1.
-		p.restored[g] = p.restored[g] || replica.Status().Applied > 1
-		p.advanceSoon(g)
-	}
+	})
 }
 
-// snapshotDelay makes snapshots wait between their chunks, for less time than a tick.
-func snapshotDelay(bytes int) time.Duration {
-	return time.Duration(min(bytes, 10_000)) * time.Microsecond
-}
-
-// failToStart ends a boot that cannot open its stores. That is right if the data is damaged or the disk has failed.
-func (p *process) failToStart(err error) {
-	if p.isDeviceError(err) {
-		p.crash(err.Error())
-		p.world.faults.restart(p, p.device.repairTime)
-		return
-	}
-	if !p.isExpectedLoss(err) {
-		p.world.violate(model.Durable, "", "node %d failed to start from an intact disk: %v", p.id, err)
-	}
-	p.stopForLoss(err)
+// exec begins a boot.
+func (p *process) exec() {
+	w := p.world
+	p.boot++
+	p.alive, p.paused, p.losesFrom, p.backlog, p.startedAt = true, false, 0, nil, w.now
+	p.tasks.started = p.hardware.read()
+	p.tasks.Reader = newByteStream(w.plan.environment(), fmt.Sprintf("node %d boot %d", p.id, p.boot))
+	p.trace(kindStart, p.boot)
 }
 
 // crash ends this boot.
@@ -193,29 +181,61 @@ func (p *process) crash(why string) {
 	if !p.alive {
 		return
 	}
+	w := p.world
 	if !p.paused {
-		p.silentSince = p.world.now
+		p.silentSince = w.now
 	}
 	p.trace(kindCrash, p.boot)
 	p.printf("crashes: %s", why)
-	p.world.record(Event{Kind: EventCrash, Node: p.id, Text: why})
-	p.alive, p.paused, p.backlog, p.members = false, false, nil, nil
+	w.record(Event{Kind: EventCrash, Node: p.id, Text: why})
+	p.alive, p.open, p.paused, p.backlog = false, false, false, nil
+	p.tasks.kill()
+	p.instance = instance{}
 	p.log.crash()
 	p.state.crash()
-	p.world.clients.crashed(p)
-	p.world.reportEnd(p)
+	w.causes.update()
+	for shard := range w.plan.cluster.shards {
+		w.causes.noteLeader(p, shard, false)
+	}
+	w.clients.crashed(p)
+	w.reportEnd(p)
+}
+
+// stop shuts the node down gracefully, as on SIGTERM, and calls exited if it gets that far.
+func (p *process) stop(exited func()) {
+	if !p.open || p.stopping {
+		return
+	}
+	w := p.world
+	p.stopping = true
+	p.tasks.Go(func() {
+		led := slices.ContainsFunc(p.members, func(m *member) bool { return m.leading })
+		drain := p.daemon.Leave()
+		if led && !slices.ContainsFunc(p.members, func(m *member) bool { return m.leading }) {
+			w.probe("stop: leadership transferred")
+		}
+		_ = task.Sleep(context.Background(), &p.tasks, drain)
+		for p.closed = true; len(w.clients.inFlight[p.id-1]) > 0; {
+			_ = task.Sleep(context.Background(), &p.tasks, 20*time.Millisecond)
+		}
+		p.after(0, func() {
+			p.crash("stopped")
+			exited()
+		})
+	})
 }
 
 // newProcess makes a node that has not started yet.
 func newProcess(w *World, id node.NodeID, onPebble bool) *process {
 	plan := &w.plan
 	p := &process{
-		world: w, id: id, format: node.NewestFormat, joined: int(id) <= plan.cluster.nodes,
-		restored: make([]bool, plan.cluster.shards),
+		world: w, id: id, settings: nodeSettings{node.NewestFormat, account, region}, joined: int(id) <= plan.cluster.nodes,
+		restored: make([]time.Duration, plan.cluster.shards),
 	}
 	if slices.Contains(plan.cluster.old, id) {
-		p.format = oldest
+		p.settings.format = plan.cluster.oldFormat
 	}
+	p.tasks.process = p
 	clocks, disks := w.random.clocks, w.random.disk
 	if !p.joined {
 		clocks, disks = w.random.spares, w.random.spares
@@ -239,8 +259,10 @@ func newProcess(w *World, id node.NodeID, onPebble bool) *process {
 	return p
 }
 
-// close closes real stores.
+// close ends the tasks and closes real stores.
 func (p *process) close() {
+	p.open = false
+	p.tasks.kill()
 	for _, v := range []*volume{p.log, p.state} {
 		if v.mirror != nil {
 			v.mirror.close()

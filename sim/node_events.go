@@ -2,13 +2,9 @@ package sim
 
 import (
 	"cmp"
-	"errors"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/node/disk"
 )
 
@@ -50,34 +46,20 @@ func (p *process) reachable() bool {
 	return p.alive && !(p.paused && p.losesFrom > 0 && p.world.now > p.losesFrom)
 }
 
-func (p *process) accepts(from node.NodeID, boot uint64) bool {
-	return p.reachable() && (from == p.id || p.identity.Admitted() && p.sessions[from-1].accepted[boot])
-}
-
-func (p *process) deliver(from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
-	if !p.accepts(from, boot) {
-		p.world.trace.hash(kindDrop, uint64(p.id), 2)
-		return
-	}
-	p.trace(kindDeliver, xxhash.Sum64(frame)^uint64(from)<<32)
-	p.event(int(shard), func() { p.members[shard].replica.Deliver(from, frame) })
-}
-
 // wake is called by the replica's clock.
 func (p *process) wake(shard int) {
 	p.trace(kindWake, uint64(shard))
 	p.event(shard, func() {}) // there is something due
 }
 
-// afterEvent lets the replica advance soon, or stops the node if the replica has failed.
+// afterEvent lets the replica advance soon, or stops the node if it has failed.
 func (p *process) afterEvent(shard int) {
-	if p.failure != nil {
-		if p.world.advancing.node != p.id { // else this happens in the middle of Advance, and advanceSoon stops the node
-			p.stopAfterFailure(shard)
+	switch w := p.world; {
+	case p.failure != nil:
+		if w.advancing.node != p.id && w.task == nil { // else the node stops when Advance or the task returns
+			p.stopAfterFailure()
 		}
-		return
-	}
-	if p.alive && shard != ofNode {
+	case p.alive && shard != ofNode:
 		p.advanceSoon(shard)
 	}
 }
@@ -86,7 +68,7 @@ func (p *process) slow(by, until time.Duration) { p.slowBy, p.slowUntil = by, un
 
 // advanceSoon schedules a call of Advance, which does the work of all events until then.
 func (p *process) advanceSoon(shard int) {
-	m := &p.members[shard]
+	m := p.members[shard]
 	if m.scheduled {
 		return
 	}
@@ -102,8 +84,8 @@ func (p *process) advanceSoon(shard int) {
 		p.world.advancing = replicaID{}
 		p.world.observer.advanced(p, shard)
 		if p.failure != nil {
-			p.stopAfterFailure(shard)
-		} else if m.sawDiskError {
+			p.stopAfterFailure()
+		} else if m.sawDiskError && m.replica.Status().Failed == nil {
 			p.world.violate(model.NoSilentCorruption, "", "node %d kept running after %v saw a disk error: %v", p.id, model.Shard(shard),
 				cmp.Or(p.device.failing, disk.ErrCorrupt))
 		}
@@ -120,30 +102,4 @@ func (p *process) work(m *member, do func()) {
 		p.printf("is busy for %v: %+v", takes, work)
 	}
 	m.busyUntil = p.world.now + takes
-}
-
-// stopAfterFailure stops a node whose replica has failed. Without an error of its disk that is a bug.
-func (p *process) stopAfterFailure(shard int) {
-	if p.failure == nil || !p.alive {
-		return
-	}
-	if p.isExpectedLoss(p.failure) {
-		p.stopForLoss(p.failure)
-		return
-	}
-	if errors.Is(p.failure, node.ErrNewerFormat) {
-		p.world.probe("upgrade: old binary stops at the format upgrade")
-		p.world.formats.tooOld(p, shard, p.failure)
-		return
-	}
-	if !p.isDeviceError(p.failure) {
-		p.world.violate(model.NoSilentCorruption, "", "node %d stopped although its disk had not failed: %v", p.id, p.failure)
-		return
-	}
-	p.crash(p.failure.Error())
-	p.world.faults.restart(p, p.device.repairTime)
-}
-
-func (p *process) isDeviceError(err error) bool {
-	return p.sawDeviceError && (errors.Is(err, disk.ErrIO) || errors.Is(err, disk.ErrNoSpace))
 }

@@ -11,6 +11,7 @@ func (p *process) pause(d time.Duration) {
 	}
 	p.paused, p.silentSince = true, p.world.now
 	p.trace(kindPause, 0)
+	p.world.causes.update()
 	p.printf("pauses for %v", d)
 	p.world.record(Event{Kind: EventPause, Node: p.id, Until: p.world.now + d})
 	boot := p.boot
@@ -33,7 +34,7 @@ func (p *process) resume() {
 	if !p.paused {
 		return
 	}
-	p.paused, p.losesFrom = false, 0
+	p.paused, p.losesFrom, p.resumedAt = false, 0, p.world.now
 	p.trace(kindResume, uint64(len(p.backlog)))
 	p.printf("resumes with %d pending events", len(p.backlog))
 	p.world.record(Event{Kind: EventResume, Node: p.id})

@@ -32,8 +32,9 @@ type Plan struct {
 	Chaos     time.Duration // how long clients work while things go wrong
 	settle    time.Duration // how long they continue after everything has healed
 	core      []node.NodeID // the majority whose faults end first; empty if all end together
+	outage    int           // how many nodes fail for long once the cluster has recovered
 	quiet     time.Duration // how long nothing happens then, so that messages expire
-	backups   time.Duration // mean time between two backups; 0 for none
+	backups   time.Duration // mean time between two backups, if the script is drawn; 0 for none
 	keys      time.Duration // mean time until a key is replaced; 0 for none
 	idle      idlePlan
 	solo      soloPlan
@@ -48,6 +49,7 @@ type clusterPlan struct {
 	spares        int           // nodes that may be added
 	fewest        int           // voters that it keeps; 0 stands for those that it begins with, up to three
 	old           []node.NodeID // those that begin with an old binary
+	oldFormat     node.Format   // the newest that it knows
 	tick          time.Duration
 	electionTicks int
 	callTimeout   time.Duration
@@ -62,6 +64,14 @@ type clusterPlan struct {
 	placement     placementPlan
 	moving        int // percent of restarts at another address
 	page          int // keys, of the first node's pages; 0 if all nodes have the usual ones
+}
+
+// placementPlan is where the shards of a run live.
+type placementPlan struct {
+	replicas     int           // of each shard; 0 if every node has every shard
+	zones        int           // 0 if no node has one
+	replaceAfter time.Duration // --replace-after
+	large        bool          // shards count as large, so that the controller also balances disk usage
 }
 
 // diskPlan is how the nodes' devices behave when they are healthy.
@@ -91,6 +101,7 @@ type workPlan struct {
 	beat      time.Duration // clients that act together do so at multiples of it
 	together  int           // percent of pauses that end at such an instant
 	hop       time.Duration
+	balanced  int // percent of requests that go through the load balancer
 	loss      int // per mille of requests, of answers and of hang-ups
 	impatient int // per mille of operations given up early
 	redriven  int // percent of settings with a redrive policy
@@ -157,20 +168,22 @@ func (p *Plan) promptness() time.Duration {
 	return 10*way + 4*sync + 12*p.work.hop + work + 20*time.Millisecond
 }
 
-func (p *Plan) config(id node.NodeID, shard node.ShardID, life uint64) node.Config {
+// config has the limits of a machine's replicas.
+func (p *Plan) config(machine node.NodeID) node.Config {
 	c := &p.cluster
 	page := c.page
 	if page > 0 {
-		page += int(id) - 1 // the state must not depend on it
+		page += int(machine) - 1 // the state must not depend on it
 	}
 	return node.Config{
-		Node: id, Shard: shard, Incarnation: life, Peers: p.nodes(), Join: p.joins(id),
-		Shards: c.first(), Account: account, Region: region, Limits: c.limits,
-		Tick: c.tick, ElectionTicks: c.electionTicks, CallTimeout: c.callTimeout, MaxSkew: p.clock.maxSkew,
+		Limits: c.limits, Tick: c.tick, ElectionTicks: c.electionTicks, CallTimeout: c.callTimeout, MaxSkew: p.clock.maxSkew,
 		MaxEntryBytes: c.maxEntry, MaxPendingBytes: c.maxPending, CheckpointBytes: c.checkpoint, KeepEntries: c.keep, KeepBytes: 64 << 20,
 		LogCacheBytes: c.logCache, StateBatchKeys: c.batchKeys, SnapshotChunkBytes: c.chunk, PageKeys: page,
+		Budget: &node.Budget{PendingBytes: 4 << 20, CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
 	}
 }
+
+func (p *Plan) sharding() model.Sharding { return model.Sharding{Initial: p.cluster.first()} }
 
 // joins says that a node is added to the cluster, which has others at the beginning.
 func (p *Plan) joins(id node.NodeID) bool { return int(id) > p.cluster.nodes }
@@ -186,7 +199,7 @@ func (p *Plan) modelConfig() model.Config {
 	l := p.cluster.limits
 	return model.Config{
 		Account: account, Region: region, DeletedQueueWindow: l.DeletedQueueWindow, PurgeWindow: l.PurgeWindow,
-		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch, Sharding: model.Sharding{Initial: p.cluster.first()},
+		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch, Sharding: p.sharding(),
 	}
 }
 
@@ -197,12 +210,7 @@ const (
 
 // clientTimeout is how long a client waits for the response to a request.
 func (p *Plan) clientTimeout(req wire.Request) time.Duration {
-	d := p.cluster.callTimeout + time.Second
-	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
-		// The queue's own waiting time, at most that of settings, counts if the request has none.
-		d += time.Duration(r.WaitTimeSeconds.Or(3)) * time.Second
-	}
-	return d
+	return p.cluster.callTimeout + time.Second + longestWait(req)
 }
 
 // String summarizes the plan in one line.

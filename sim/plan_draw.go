@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/node"
+	"sqsd/model"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -35,6 +35,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	if profile != Lite {
 		p.work.drawReaders(newRandom(seed, "watchers"))
 	}
+	p.work.balanced = oneOf(newRandom(seed, "balanced"), 0, 30, 90)
 	p.batching = oneOf(r, 0, 20*time.Microsecond, 500*time.Microsecond)
 	p.Chaos = r.duration(15*time.Second, 35*time.Second)
 	p.settle = 2 * time.Second
@@ -64,12 +65,12 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	if profile != Lite {
 		p.drawRecreate(newRandom(seed, "swap"))
 		if p.drawSolo(newRandom(seed, "hush")); p.solo.until == 0 { // backups and keys move time on
-			p.backups = oneOf(newRandom(seed, "backups"), 0, 300*time.Millisecond, 3*time.Second)
+			p.backups = oneOf(newRandom(seed, "backups"), 0, time.Second, 5*time.Second)
 			p.keys = oneOf(newRandom(seed, "keys"), 0, 100*time.Millisecond, 2*time.Second)
 		}
 	}
 	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos)) // healthy clocks must stay within their bound
-	if r.chance(20) && profile != Corruption && profile != Placement {
+	if r.chance(20) && profile != Corruption {
 		p.makeFaultFree(r)
 	}
 	p.drawChanges(seed)
@@ -89,12 +90,14 @@ func (p *Plan) drawChanges(seed uint64) {
 			p.core = nil // the majority may change, or lose data
 		}
 		p.drawMoving(newRandom(seed, "moving"))
+		p.drawOutage(newRandom(seed, "outage"))
+		p.drawMaintenance(newRandom(seed, "maintenance"))
 	}
 }
 
 // drawSplits adds shards during some runs, and during all runs of the Placement profile.
 func (p *Plan) drawSplits(r random) {
-	if p.Profile == Corruption || p.faultFree || p.solo.until != 0 || !r.chance(25) && p.Profile != Placement {
+	if p.Profile == Corruption || p.solo.until != 0 || !r.chance(25) && p.Profile != Placement {
 		return
 	}
 	p.cluster.later = r.between(1, 3)
@@ -108,7 +111,7 @@ func (p *Plan) drawSplits(r random) {
 			p.recreate.queue = p.work.queues[i]
 		}
 	}
-	if p.Profile == Moves && r.chance(75) {
+	if p.Profile == Moves && !p.faultFree && r.chance(75) {
 		p.cluster.slowTransfer = r.duration(100*time.Millisecond, time.Second)
 	}
 }
@@ -117,7 +120,7 @@ func (p *Plan) drawSplits(r random) {
 func (c *clusterPlan) nameToLeave(like string) string {
 	for i := 0; ; i++ {
 		name := strings.Replace(like, "q", fmt.Sprintf("q%d-", i), 1)
-		if next := node.NextShard(name, c.first(), node.ShardOf(name, c.first())); int(next) < c.shards {
+		if s := (model.Sharding{Initial: c.first()}); s.Owner(name, c.shards) != s.First(name) {
 			return name
 		}
 	}
@@ -181,11 +184,11 @@ func (p *Plan) makeFaultFree(r random) {
 		p.work.weights[actPoll], p.work.weights[actSendBatch], p.work.weights[actDelete] = 60, 6, 3
 		p.work.weights[actSend], p.work.weights[actChange] = 10, oneOf(r, 0, 5)
 	}
-	p.faults.weights = nil
+	clear(p.faults.weights)
 	p.link = linkPlan{latency: p.link.latency, jitter: p.link.jitter, ordered: p.link.ordered}
 	p.disk.busy = min(p.disk.busy, 10)
 	p.cluster.limits.DueBatch = queue.DefaultLimits().DueBatch
-	p.cluster.maxEntry, p.cluster.maxPending = 1<<16, 1<<20
+	p.cluster.maxEntry, p.cluster.maxPending, p.cluster.chunk = 1<<16, 1<<20, max(p.cluster.chunk, 2000)
 }
 
 func drawCluster(r random, profile Profile) clusterPlan {

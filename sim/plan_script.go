@@ -22,7 +22,7 @@ type Step struct {
 	At time.Duration
 	// Number names the step within its script. It is also the operation's ID in the history.
 	Number int
-	// Client is who does it, Node whom it calls.
+	// Client is who does it, Node whom it calls: 0 for the load balancer.
 	Client int
 	Node   node.NodeID
 	// Loses is what the network drops between client and node, while the node has faults.
@@ -45,7 +45,7 @@ const (
 	LoseHangUp // the node does not learn that the client has given up
 )
 
-// FaultEvent is one injected fault. Its kind determines which fields apply: see faultKind.fields.
+// FaultEvent is one injected fault or admin command. Its kind determines which fields apply: see faultKind.fields.
 type FaultEvent struct {
 	At       time.Duration
 	Kind     *faultKind
@@ -69,6 +69,8 @@ type FaultEvent struct {
 	First, Last int           // the unreadable range [First, Last), in thousandths of the keys
 	Persistent  bool          // the range stays unreadable after a restart
 	Full        bool          // the disk fails because it is full
+
+	Count int // the number of shards to grow to
 
 	Shard node.ShardID // the destination of a bad frame
 	Frame []byte       // its content

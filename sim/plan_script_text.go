@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/node"
 	"sqsd/wire"
 )
 
@@ -17,6 +18,7 @@ import (
 //	12.4s #18 client 3 -> n1 attempt 2 of #17 SendMessage {"QueueUrl":"q0","MessageBody":"m-3-5"}
 //	12.5s #19 client 0 -> n1 loses response timeout 300ms DeleteMessage {"QueueUrl":"q0","ReceiptHandle":"#12/1"}
 //	14.2s fault crash n1 for 800ms
+//	15s admin add-shards n2 count 4
 
 // longest is the longest time in a script.
 const longest = 24 * time.Hour
@@ -27,10 +29,20 @@ var losses = []struct {
 	name string
 }{{LoseRequest, "request"}, {LoseResponse, "response"}, {LoseHangUp, "hang-up"}}
 
+// loadBalancer stands in a step where a node would.
+const loadBalancer = "lb"
+
+func entryText(id node.NodeID) string {
+	if id == 0 {
+		return loadBalancer
+	}
+	return nodeText(id)
+}
+
 // text is the step without its time.
 func (s *Step) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "#%d client %d -> %s ", s.Number, s.Client, nodeText(s.Node))
+	fmt.Fprintf(&b, "#%d client %d -> %s ", s.Number, s.Client, entryText(s.Node))
 	for i, lost := 0, s.lost(); i < len(lost); i++ {
 		b.WriteString([]string{"loses ", ","}[min(i, 1)] + lost[i])
 	}
@@ -66,7 +78,7 @@ func parseStep(line string) (s Step, err error) {
 	number, hash := strings.CutPrefix(word(), "#")
 	s.Number, err = strconv.Atoi(number)
 	if !hash || err != nil || s.Number < 0 {
-		return s, fmt.Errorf("want fault, or a step number such as #17")
+		return s, fmt.Errorf("want fault, admin, or a step number such as #17")
 	}
 	if word() != "client" {
 		return s, fmt.Errorf("step #%d: want client and a client number after the step number", s.Number)
@@ -79,7 +91,7 @@ func parseStep(line string) (s Step, err error) {
 		return s, fmt.Errorf("step #%d: want -> and a node after the client", s.Number)
 	}
 	called := word()
-	if s.Node, err = parseNode(called); err != nil {
+	if s.Node, err = parseNode(called); err != nil && called != loadBalancer {
 		return s, fmt.Errorf("step #%d: %q: %w", s.Number, called, err)
 	}
 	action := word()
@@ -130,7 +142,11 @@ func (s *Script) text() string {
 	}
 	var lines []line
 	for i := range s.Faults {
-		lines = append(lines, line{s.Faults[i].At, "fault " + s.Faults[i].text()})
+		word := "fault "
+		if s.Faults[i].isAdmin() {
+			word = "admin "
+		}
+		lines = append(lines, line{s.Faults[i].At, word + s.Faults[i].text()})
 	}
 	for i := range s.Steps {
 		lines = append(lines, line{s.Steps[i].At, s.Steps[i].text()})
@@ -150,7 +166,7 @@ func (s *Script) parseLine(line string) error {
 	if err := duration("time", &at, 0, longest).parse(instant); err != nil {
 		return err
 	}
-	if words := strings.Fields(rest); len(words) > 0 && words[0] == "fault" {
+	if words := strings.Fields(rest); len(words) > 0 && (words[0] == "fault" || words[0] == "admin") {
 		e, err := parseFault(words[1:])
 		e.At = at
 		s.Faults = append(s.Faults, e)

@@ -12,6 +12,8 @@ import (
 var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.quiet = 0 },
 	func(p *Plan) { p.core = nil },
+	func(p *Plan) { p.outage = 0 },
+	func(p *Plan) { p.cluster.placement.large = false },
 	func(p *Plan) { p.EndSoon(0) },
 	func(p *Plan) { p.EndSoon(100 * time.Millisecond) },
 	func(p *Plan) { p.EndSoon(time.Second) },
@@ -47,7 +49,6 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.cluster.maxPending = 1 << 20 },
 	func(p *Plan) { p.cluster.chunk = 1 << 16 },
 	func(p *Plan) { p.cluster.page = 0 },
-	func(p *Plan) { p.backups = 0 },
 	func(p *Plan) { p.keys = 0 },
 	func(p *Plan) { p.cluster.limits.DeletedQueueWindow = 0 },
 	func(p *Plan) { p.cluster.limits.PurgeWindow = 0 },
@@ -69,6 +70,7 @@ func (p *Plan) EndSoon(d time.Duration) {
 
 func (p *Plan) oneShard() {
 	p.cluster.shards, p.cluster.later = 1, 0
+	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool { return e.Kind == faultAddShards })
 	for i := range p.Script.Faults {
 		p.Script.Faults[i].Shard = 0
 	}
@@ -82,6 +84,9 @@ func (p *Plan) onlyNodes(stay ...node.NodeID) {
 	number := func(old node.NodeID) node.NodeID { return node.NodeID(slices.Index(stay, old) + 1) }
 	for i := range p.Script.Steps {
 		s := &p.Script.Steps[i]
+		if s.Node == 0 {
+			continue
+		}
 		if s.Node = number(s.Node); s.Node == 0 {
 			s.Node = node.NodeID(1 + i%len(stay))
 		}

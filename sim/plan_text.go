@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sqsd/node"
 )
 
-// planHeader is the first line of a plan's text. A text of another version is refused.
-const planHeader = "sqssim plan 1"
+// planHeader is the first line of a plan's text. Version 1 is still read: its splits and backups are settings, and not steps.
+const planHeader, firstPlanHeader = "sqssim plan 2", "sqssim plan 1"
 
 // olderKeywords maps the spellings of releases 0.1.0 and 0.2.0 to the keywords that are written now. Both are read. Fault kinds carry
 // their older names themselves: see faultKind.formerly.
@@ -36,7 +38,9 @@ func (p *Plan) settings() []setting {
 		omitEmpty(number("replicas", &c.placement.replicas, 0, 9)),
 		omitEmpty(number("zones", &c.placement.zones, 0, 9)),
 		omitEmpty(duration("replace-after", &c.placement.replaceAfter, 0, longest)),
+		omitEmpty(boolean("large-shards", &c.placement.large)),
 		omitEmpty(nodeList("old", &c.old)),
+		omitEmpty(number("old-format", &c.oldFormat, 0, int(node.NewestFormat)-1)),
 		number("clients", &p.work.clients, 1, 10_000),
 		list("queues", &p.work.queues, strings.Clone, parseQueue), // that are drained at the end
 		boolean("fault-free", &p.faultFree),
@@ -70,6 +74,7 @@ func (p *Plan) settings() []setting {
 		duration("clock-skew", &p.clock.skew, 0, longest),
 		number("clock-drift", &p.clock.drift, 0, fastest),
 		omitEmpty(nodeList("core", &p.core)),
+		omitEmpty(number("outage", &p.outage, 0, 8)),
 		omitEmpty(number("disk-busy", &p.disk.busy, 0, 1000)),
 		omitEmpty(number("moving", &c.moving, 0, 100)),
 		omitEmpty(number("page", &c.page, 2, math.MaxInt32)),
@@ -77,7 +82,6 @@ func (p *Plan) settings() []setting {
 		omitEmpty(duration("link-farther", &p.link.farther, 0, time.Minute)),
 		omitEmpty(number("link-tail", &p.link.tail, 0, 1000)),
 		omitEmpty(number("link-bandwidth", &p.link.bandwidth, 0, math.MaxInt32)),
-		omitEmpty(duration("backups", &p.backups, 0, longest)),
 		omitEmpty(duration("keys", &p.keys, 0, longest)),
 		omitEmpty(duration("slow-transfer", &c.slowTransfer, 0, time.Minute)),
 	}
@@ -104,7 +108,7 @@ func (p *Plan) Text(comment string) string {
 func ParsePlan(text string) (Plan, error) {
 	p := Plan{Script: &Script{}}
 	header, rest, _ := strings.Cut(text, "\n")
-	if strings.TrimSpace(header) != planHeader {
+	if header = strings.TrimSpace(header); header != planHeader && header != firstPlanHeader {
 		return p, fmt.Errorf("line 1 is %.40q, want %q", header, planHeader)
 	}
 	var words []string
@@ -128,8 +132,18 @@ func ParsePlan(text string) (Plan, error) {
 			words = append(words, keyword(pair[0]), pair[1])
 		}
 	}
-	if err := parseSettings(p.settings(), words); err != nil {
+	settings := p.settings()
+	if header == firstPlanHeader {
+		settings = append(settings, omitEmpty(duration("backups", &p.backups, 0, longest)))
+	}
+	if err := parseSettings(settings, words); err != nil {
 		return p, err
+	}
+	if header == firstPlanHeader && p.cluster.later < p.cluster.shards {
+		p.Script.Faults, p.backups = append(p.Script.Faults, p.adminSteps()...), 0
+	}
+	if len(p.cluster.old) > 0 {
+		p.cluster.oldFormat = max(p.cluster.oldFormat, oldest)
 	}
 	p.Profile = p.Profile.standard()
 	p.Script.sort()
@@ -147,8 +161,8 @@ func (p *Plan) check() error {
 		return fmt.Errorf("replicas is %d, but the cluster has %d nodes", p.cluster.placement.replicas, p.cluster.nodes)
 	case p.cluster.later >= p.cluster.shards:
 		return fmt.Errorf("later-shards is %d, but the cluster has %d", p.cluster.later, p.cluster.shards)
-	case p.faultFree && len(p.cluster.old) > 0:
-		return fmt.Errorf("old binaries are not allowed in a fault-free run: an upgrade restarts nodes")
+	case p.faultFree && p.outage > 0:
+		return fmt.Errorf("an outage is not allowed in a fault-free run")
 	case p.cluster.moving > 0 && len(p.core) > 0:
 		return fmt.Errorf("moving cannot be combined with core: the core might need the other nodes to find new addresses")
 	case p.faultFree && (p.link.loss > 0 || p.link.repeat > 0):

@@ -32,7 +32,7 @@ func value[V any](name string, at *V, text func(V) string, parse func(string) (V
 }
 
 // number is an integer between two bounds.
-func number[N ~int | ~int64 | ~uint32 | ~uint64](name string, at *N, least, most int) setting {
+func number[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](name string, at *N, least, most int) setting {
 	return value(name, at, func(n N) string { return strconv.Itoa(int(n)) }, func(text string) (N, error) {
 		n, err := strconv.Atoi(text)
 		if err == nil && (n < least || n > most) {

@@ -1,9 +1,7 @@
 package sim
 
 import (
-	"cmp"
 	"io"
-	"math"
 	"slices"
 	"time"
 
@@ -40,6 +38,8 @@ type Report struct {
 	Virtual time.Duration
 	// Events, Operations and Commands count what happened: events of the queue, calls of clients, commands in the logs.
 	Events, Operations, Commands int
+	// Judged and Excused count the operations for which a failure would have been a violation, and those that a fault could have failed.
+	Judged, Excused int
 	// Probes counts the hits of each coverage probe.
 	Probes map[string]int
 	// History is the input of the checkers. It is incomplete if a violation stopped the run early.
@@ -49,34 +49,41 @@ type Report struct {
 // World is the state of one run: the event queue, nodes, network, clients and fault injector.
 type World struct {
 	scheduler
-	plan           Plan
-	trace          *trace
-	watch          func(Event) // nil if nobody watches
-	random         streams
-	processes      []*process // by number, the spare ones last
-	operator       *operator
-	keys           *keyRotation
-	splits         *splits
-	network        *network
-	clients        *clients
-	faults         *faults
-	observer       *observer
-	formats        *formats
-	lastLeader     []node.NodeID // by shard: the newest leader; 0 if there was none
-	probes         map[string]int
-	onlyCoreHealed bool             // only the core has no faults any more
-	formedAt       time.Duration    // when all nodes had met; 0 before that
-	stallsEnd      time.Duration    // when the last slow sync is done
-	healedAt       time.Duration    // when all faults had ended; 0 before that
-	recoveredAt    time.Duration    // when every shard had a leader again; 0 before that
-	drainedAt      time.Duration    // when all queues were empty; 0 before that
-	difference     *model.Violation // the first difference between replicas, or in a store
-	advancing      replicaID        // the replica that is working now
-	work           work             // of all replicas so far
-	readings       []model.Reading  // what operators saw
-	archives       []model.Backup   // of complete backups, and of intact states that were rebuilt
-	repairs        []model.Repair
-	otherResult    *model.Commit // what the second replica made of a command, if it differs
+	plan            Plan
+	trace           *trace
+	watch           func(Event) // nil if nobody watches
+	random          streams
+	processes       []*process // by number, the spare ones last
+	operator        *operator
+	balancer        *balancer
+	causes          *causes
+	keys            *keyRotation
+	splits          *splits
+	network         *network
+	clients         *clients
+	faults          *faults
+	disturber       disturber
+	observer        *observer
+	formats         *formats
+	lastLeader      []node.NodeID // by shard: the newest leader; 0 if there was none
+	probes          map[string]int
+	onlyCoreHealed  bool             // only the core has no faults any more
+	formedAt        time.Duration    // when all nodes had met; 0 before that
+	stallsEnd       time.Duration    // when the last slow sync is done
+	healedAt        time.Duration    // when all faults had ended; 0 before that
+	drainedAt       time.Duration    // when all queues were empty; 0 before that
+	difference      *model.Violation // the first difference between replicas, or in a store
+	outage          *model.Violation // the first request that failed without a cause
+	judged, excused int              // requests without and with a possible cause of failure
+	backups         int              // in progress
+	lastBackup      []byte           // the latest complete one
+	task            *coroutine       // that is running now, if any
+	advancing       replicaID        // the replica that is working now
+	work            work             // of all replicas so far
+	readings        []model.Reading  // what operators saw
+	archives        []model.Backup   // of complete backups, and of intact states that were rebuilt
+	repairs         []model.Repair
+	otherResult     *model.Commit // what the second replica made of a command, if it differs
 }
 
 type replicaID struct {
@@ -86,7 +93,7 @@ type replicaID struct {
 
 // streams are the random streams of parts that have none of their own.
 type streams struct {
-	network, refusals, disk, clocks, schedule, spares, inspections, backups, placement, readings random
+	network, refusals, disk, clocks, schedule, spares, inspections, placement, readings, tasks, operator, balancer random
 }
 
 type stop struct{ violation *model.Violation }
@@ -106,9 +113,10 @@ func Run(plan Plan, options Options) *Report {
 		p.close()
 	}
 	report.History = w.history()
-	if report.Violation == nil || w.difference != nil {
+	if report.Violation == nil || w.difference != nil || w.outage != nil {
 		report.check(w)
 	}
+	report.Judged, report.Excused = w.judged, w.excused
 	report.Hash, report.Virtual, report.Probes = w.trace.sum(), w.now, w.probes
 	report.Events, report.Operations, report.Commands = int(w.events), len(report.History.Operations), len(w.observer.all)
 	return report
@@ -121,15 +129,18 @@ func newWorld(plan Plan, options Options) *World {
 		network: newRandom(plan.environment(), "network"), refusals: newRandom(plan.environment(), "refusals"),
 		disk: newRandom(plan.environment(), "disk"), clocks: newRandom(plan.environment(), "clocks"),
 		schedule: newRandom(plan.environment(), "schedule"), spares: newRandom(plan.environment(), "spares"),
-		inspections: newRandom(plan.environment(), "inspections"), backups: newRandom(plan.environment(), "backups"),
+		inspections: newRandom(plan.environment(), "inspections"), tasks: newRandom(plan.environment(), "tasks"),
+		operator: newRandom(plan.environment(), "operator"), balancer: newRandom(plan.environment(), "health checks"),
 		placement: newRandom(plan.environment(), "places"), readings: newRandom(plan.environment(), "readings"),
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares
+	w.causes, w.balancer = newCauses(w), newBalancer(w)
 	w.network = newNetwork(w, plan.link, nodes)
 	w.observer = newObserver(w)
 	w.formats = newFormats(w)
 	w.clients = newClients(w)
 	w.faults = newFaults(w)
+	w.disturber = w.faults
 	w.operator = newOperator(w)
 	w.keys = newKeyRotation(w)
 	w.splits = newSplits(w)
@@ -146,12 +157,9 @@ func (w *World) run() *model.Violation {
 		w.phase("chaos")
 		w.clients.start()
 		w.faults.start()
-		w.operator.start()
 		w.inspect()
 		w.readFigures()
-		w.makeBackups()
 		w.keys.start()
-		w.splits.start()
 		w.until(w.plan.Chaos, w.shouldEndEarly)
 		w.healAndCheck()
 	})
@@ -190,6 +198,8 @@ func (w *World) boot() {
 	for _, p := range w.processes {
 		p.start()
 	}
+	w.causes.start()
+	w.balancer.start()
 }
 
 // healAndCheck ends all faults, those of the core first if there is one, and checks what must hold then: calls are answered,
@@ -203,21 +213,28 @@ func (w *World) healAndCheck() {
 	w.faults.heal(func(int) bool { return true })
 	w.until(w.now+w.plan.settle, nil)
 	w.clients.stopped = true
-	w.operator.finish()
-	w.finishCalls()
 	w.checkLossesNoticed()
 	if w.hasLostMajority() {
 		w.probe("data loss: the cluster may stop")
+		w.finishCalls()
 		w.compareHealthy()
 		return
 	}
 
+	w.operator.finish()
+	w.finishCalls()
+	w.checkReady()
 	w.checkRepairs()
+	w.splits.finish()
+	w.operator.finish() // the added shards, too
+	w.keys.checkReplicated()
+	if w.plan.outage > 0 {
+		w.liveOutage()
+	}
 	w.phase("quiet")
 	w.until(max(w.now+w.plan.quiet, w.stallsEnd), nil)
 	w.compareHealthy()
 
-	w.splits.finish()
 	w.phase("drain")
 	w.drain()
 
@@ -272,22 +289,12 @@ func (w *World) history() model.History {
 		Config: w.plan.modelConfig(), Tolerance: int64(w.tolerance()), LeaderTime: w.leaderTime, DrainedAt: int64(w.drainedAt),
 	}
 	slices.SortStableFunc(h.Backups, func(a, b model.Backup) int { return slices.CompareFunc(a.Barrier, b.Barrier, comparePositions) })
-	h.Disturbed, h.MaxPollLatency = model.During(append(w.disturbed(), w.waitsForMoves()...)...), int64(w.plan.promptness())
+	byID := map[int]*operation{}
+	for _, op := range w.clients.history {
+		byID[op.ID] = op
+	}
+	h.Disturbed, h.MaxPollLatency = w.isDisturbed(byID), int64(w.plan.promptness())
 	return h
-}
-
-// disturbed returns the periods in which long polls may be late: until the cluster has recovered or, in a fault-free run, around
-// each election.
-func (w *World) disturbed() []model.Span {
-	if !w.plan.faultFree {
-		return []model.Span{{From: 0, To: cmp.Or(int64(w.recoveredAt), math.MaxInt64)}}
-	}
-	around := time.Duration(w.plan.cluster.electionTicks+2) * w.plan.cluster.tick
-	var spans []model.Span
-	for _, at := range w.observer.elections {
-		spans = append(spans, model.Span{From: int64(at - 2*around), To: int64(at + around)})
-	}
-	return spans
 }
 
 // tolerance bounds how far a span of replicated time may differ from the same span of true time.

@@ -112,9 +112,16 @@ var upgradeProbes = []string{
 	"upgrade: old binary stops at the format upgrade",
 }
 
+const (
+	lateRequest = "network: membership frame delivered again late"
+	serverRetry = "request retried by its node"
+	markedDown  = "load balancer: node marked down"
+	rejoined    = "data loss: node rejoined under a new ID"
+)
+
 var operatorProbes = []string{
-	keyDenied, keyDeniedLater, "operator: change not possible", "operator: request retried late",
-	"backup: complete", "backup: message in transfer between shards",
+	keyDenied, keyDeniedLater, "operator: change not possible", lateRequest, "operator: shard added", serverRetry, markedDown,
+	"backup: complete",
 	repaired, repairImpossible,
 	"address: a node comes back at another address",
 }
@@ -122,7 +129,7 @@ var operatorProbes = []string{
 var dataLossProbes = []string{
 	"data loss: rollback to an earlier incarnation",
 	"data loss: rollback within an incarnation",
-	"data loss: the cluster may stop",
+	"data loss: the cluster may stop", rejoined,
 	lossProbes[identity.ErrDataLost], lossProbes[identity.ErrRolledBack], lossProbes[disk.ErrCorrupt],
 }
 

@@ -49,6 +49,7 @@ const (
 	EventApply     EventKind = "apply"     // a node applies a command; the first to do so shows that it is committed
 	EventRestore   EventKind = "restore"   // a replica's state is replaced by a snapshot at index Number
 	EventFail      EventKind = "fail"      // a replica stops permanently, Text says why
+	EventHealth    EventKind = "health"    // the load balancer has a new result of its readiness check, in Text
 	EventViolation EventKind = "violation" // a violation is detected
 )
 

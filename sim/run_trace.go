@@ -48,6 +48,7 @@ const (
 	kindLog
 	kindHandshake
 	kindBackup
+	kindHealth
 )
 
 // hash records an event of a node with a digest of what it carried.

@@ -12,7 +12,7 @@ import (
 // checkBackup checks a backup when all shards are at its barrier.
 func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 	var queues []model.BackupQueue
-	stored := &backupCheck{backup: a, left: a.Stored}
+	stored := &backupCheck{backup: a, left: slices.Clone(a.Messages)}
 	for shard, at := range a.Barrier {
 		s := g.Spec(uint32(shard))
 		s.advance(max(s.now, at.Time))
@@ -26,19 +26,20 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 			}
 		}
 	}
-	moving := &backupCheck{backup: a, left: a.Moving}
+	stored.moving = true
 	for shard := range a.Barrier {
 		for to := range a.Barrier {
-			g.Spec(uint32(shard)).eachMoving(g.Spec(uint32(to)), moving.next)
+			g.Spec(uint32(shard)).eachMoving(g.Spec(uint32(to)), stored.next)
 		}
 	}
 	same := func(a, b model.BackupQueue) bool {
 		return a.Name == b.Name && slices.Equal(a.Attributes, b.Attributes) && slices.Equal(a.Tags, b.Tags)
 	}
-	if !slices.EqualFunc(a.Queues, queues, same) {
+	byName := func(a, b model.BackupQueue) int { return cmp.Compare(a.Name, b.Name) }
+	if slices.SortStableFunc(queues, byName); !slices.EqualFunc(slices.SortedStableFunc(slices.Values(a.Queues), byName), queues, same) {
 		return violated(model.AtomicMoves, "", "", "%s contains the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
 	}
-	return cmp.Or(stored.end(), moving.end())
+	return stored.end()
 }
 
 // inBackup is a message as a backup has it that belongs to a queue.
@@ -107,6 +108,7 @@ func (s *Spec) eachMoving(to *Spec, f func(*Spec, *message, model.BackupMessage)
 type backupCheck struct {
 	backup    *model.Backup
 	left      []model.BackupMessage
+	moving    bool             // the messages in transfer are next
 	violation *model.Violation // the first one
 }
 
@@ -114,12 +116,17 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	if c.violation != nil {
 		return
 	}
-	if len(c.left) == 0 {
+	// The stored messages of a queue come in their order, and so do those on their way to it from any one queue. The source of a message
+	// that a task moves is not recorded.
+	i := slices.IndexFunc(c.left, func(got model.BackupMessage) bool {
+		return got.Queue == want.Queue && (!c.moving || got.DeadLetterOf == want.DeadLetterOf && (got.DeadLetterOf != "" || got.Body == want.Body))
+	})
+	if i < 0 {
 		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "missing from %s", c.backup.Name)
 		return
 	}
-	got := c.left[0]
-	c.left = c.left[1:]
+	got := c.left[i]
+	c.left = slices.Delete(c.left, i, i+1)
 	s.learnID(m, got.ID)
 	want.ID = m.id
 	if m.moved && m.queue.fifo != nil {

@@ -23,7 +23,7 @@ func archiveOf(t *testing.T) (h *model.History, right model.Backup) {
 	for _, q := range s.queues {
 		right.Queues = append(right.Queues, model.BackupQueue{Name: q.name, Attributes: q.attributes, Tags: q.tags})
 		for _, m := range q.messages {
-			right.Stored = append(right.Stored, s.inBackup(m, q.name))
+			right.Messages = append(right.Messages, s.inBackup(m, q.name))
 		}
 	}
 	return h, right
@@ -35,9 +35,9 @@ func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
 		want   model.Guarantee
 	}{
 		"right":                    {func(*model.Backup) {}, ""},
-		"a message is missing":     {func(a *model.Backup) { a.Stored = nil }, model.AtomicMoves},
-		"a message is there twice": {func(a *model.Backup) { a.Moving = a.Stored }, model.AtomicMoves},
-		"a receive is forgotten":   {func(a *model.Backup) { a.Stored[0].Receives = 0 }, model.AtomicMoves},
+		"a message is missing":     {func(a *model.Backup) { a.Messages = nil }, model.AtomicMoves},
+		"a message is there twice": {func(a *model.Backup) { a.Messages = append(a.Messages, a.Messages...) }, model.AtomicMoves},
+		"a receive is forgotten":   {func(a *model.Backup) { a.Messages[0].Receives = 0 }, model.AtomicMoves},
 		"a queue is missing":       {func(a *model.Backup) { a.Queues = nil }, model.AtomicMoves},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -52,7 +52,7 @@ func TestAnArchiveHasWhatTheQueuesHad(t *testing.T) {
 func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
 	twiceWithAmbiguous := func(queue string) func(*model.Repair) {
 		return func(r *model.Repair) {
-			r.Stored, r.Affected = append(r.Stored, r.Stored[0]), []model.AffectedQueue{{Name: queue, Ambiguous: true}}
+			r.Messages, r.Affected = append(r.Messages, r.Messages[0]), []model.AffectedQueue{{Name: queue, Ambiguous: true}}
 		}
 	}
 	for name, c := range map[string]struct {
@@ -60,9 +60,9 @@ func TestARepairLosesOnlyWhatCouldNotBeRead(t *testing.T) {
 		want   model.Guarantee
 	}{
 		"right":                                  {func(*model.Repair) {}, ""},
-		"a message is gone":                      {func(r *model.Repair) { r.Stored = nil }, model.Durable},
-		"a message that nobody can read":         {func(r *model.Repair) { r.Stored, r.Unreadable = nil, []string{"a"} }, ""},
-		"a message is there twice":               {func(r *model.Repair) { r.Stored = append(r.Stored, r.Stored[0]) }, model.FinalDelete},
+		"a message is gone":                      {func(r *model.Repair) { r.Messages = nil }, model.Durable},
+		"a message that nobody can read":         {func(r *model.Repair) { r.Messages, r.Unreadable = nil, []string{"a"} }, ""},
+		"a message is there twice":               {func(r *model.Repair) { r.Messages = append(r.Messages, r.Messages[0]) }, model.FinalDelete},
 		"twice in a queue reported as ambiguous": {twiceWithAmbiguous("q"), ""},
 		"twice, and another queue is ambiguous":  {twiceWithAmbiguous("other"), model.FinalDelete},
 	} {

@@ -26,7 +26,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 		}
 		want[m.content.MessageBody] = same
 	})
-	for _, got := range slices.Concat(r.Stored, r.Moving) {
+	for _, got := range r.Messages { // the log may also have moved some for the first time
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
 		} else if !limits.mayRestore[got.Queue] && g.haveSeen(&got) {

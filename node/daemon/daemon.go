@@ -18,6 +18,7 @@ import (
 	"sqsd/node/membership"
 	"sqsd/node/peers"
 	"sqsd/node/task"
+	"sqsd/node/users"
 )
 
 // Config holds a node's settings and what it needs before its disk is open.
@@ -70,6 +71,7 @@ type Daemon struct {
 
 	cfg     Config
 	rt      task.Runtime
+	users   *users.Database
 	dir     Directory
 	disk    Disk
 	running context.Context
@@ -102,13 +104,14 @@ func (d *Daemon) OpenPeers(disk Disk) (err error) {
 
 // Open opens the replicas and the control plane. replica has the replicas' limits and callbacks; Open fills in who they are. The loops
 // must report a replica's failure to [Daemon.ReplicaFailed].
-func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network) (err error) {
+func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, users *users.Database) (err error) {
 	m := &d.Marker
 	replica.Node, replica.Incarnation = m.Node, d.Peers.Incarnation().Number
 	replica.Shards, replica.Peers, replica.Join = m.Shards, m.BootstrapMembers, m.Joined()
 	if replica.Join {
 		replica.Peers = m.Peers.IDs()
 	}
+	replica.OnUsers = users.Update
 	replica.KnownNodes = func() []node.NodeID { return d.Peers.Known().IDs() }
 	replica.Account, replica.Region = d.cfg.Account, d.cfg.Region
 	d.Host, err = host.Open(d.running, host.Config{
@@ -118,6 +121,8 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network) (e
 	if err != nil {
 		return err
 	}
+	d.users = users
+	users.Open(d.running, d.Host)
 	connected := struct {
 		Network
 		*peers.Table
@@ -134,7 +139,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network) (e
 
 // Run starts the background tasks, which end with ctx. The event loops must be running.
 func (d *Daemon) Run(ctx context.Context) {
-	tasks := []func(context.Context){d.Members.RunController}
+	tasks := []func(context.Context){d.Members.RunController, d.users.Repair}
 	if d.cfg.Address != "" {
 		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull)
 	}

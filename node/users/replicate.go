@@ -2,6 +2,7 @@ package users
 
 import (
 	"context"
+	"time"
 
 	"sqsd/node"
 	"sqsd/node/queue"
@@ -74,4 +75,25 @@ func (d *Database) copyTo(shard node.ShardID, u queue.Users) error {
 	}
 	d.Update(*resp.(*queue.Users))
 	return nil
+}
+
+// repairEvery is how often a node looks for a version or a shard that it has not checked.
+const repairEvery = 3 * time.Second
+
+// Repair replicates every version that this node learns of, and to every new shard, until ctx ends. The node that made a change may have
+// crashed, timed out or not known of a shard that was just added.
+func (d *Database) Repair(ctx context.Context) {
+	type state struct {
+		version uint64
+		shards  int
+	}
+	for done := (state{}); task.Pause(ctx, d.rt, repairEvery); {
+		if now := (state{d.Latest().Version, d.shards.Shards()}); now.version > 0 && now != done {
+			attempt, cancel := d.rt.WithTimeout(ctx, Timeout, nil)
+			if len(d.Replicate(attempt)) == 0 {
+				done = now
+			}
+			cancel()
+		}
+	}
 }

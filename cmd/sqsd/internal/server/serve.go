@@ -101,7 +101,6 @@ func (v *Server) Serve(ctx context.Context) error {
 	v.logger.Info("shutting down")
 	v.endpoint.Shutdown(v.daemon.Leave())
 	v.admin.Shutdown()
-	v.stopUsers()
 	v.peers.Close()
 	v.stopReplicas()
 	stop()

@@ -73,7 +73,6 @@ type Server struct {
 	cfg        Config
 	logger     *slog.Logger
 	users      *users.Registry
-	stopUsers  context.CancelFunc // ends the replication of users
 	keys       *encrypt.Keys
 	tls        *certs.Pair // for the SQS and admin endpoints; nil for plain HTTP
 	peerTLS    *certs.Pair // for mutual TLS; nil for plain TCP between nodes
@@ -184,14 +183,11 @@ func (v *Server) openReplicas() error {
 	loops := eventloop.New(eventloop.Config{
 		Count: runtime.GOMAXPROCS(0), Disk: v.disk.Shard, Peers: v.peers, OnFail: d.ReplicaFailed, Logger: v.logger,
 	})
-	if err := d.Open(v.replicaConfig(), loops, network{v.peers}); err != nil {
+	if err := d.Open(v.replicaConfig(), loops, network{v.peers}, v.users.Database()); err != nil {
 		return err
 	}
 	v.loops = loops
 	loops.Start()
-	var replicating context.Context
-	replicating, v.stopUsers = context.WithCancel(context.Background())
-	v.users.Database().Open(replicating, d.Host)
 	v.authorizer = auth.New(auth.Config{
 		Mode: v.cfg.Access, Policies: v.policies, Users: v.users, Unsigned: !v.cfg.Signed(),
 		Backend: &encrypt.Backend{Backend: d.Host, Keys: v.keys}, Audit: v.audit,
@@ -233,7 +229,7 @@ func (v *Server) openConsole(n admin.Node) {
 func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
 	c.Format = v.cfg.MaxFormat
-	c.OnUsers, c.Authorize = v.users.Database().Update, auth.LeaderCheck(v.policies, v.users)
+	c.Authorize = auth.LeaderCheck(v.policies, v.users)
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
 	c.Budget = &node.Budget{PendingBytes: pendingBytes, CheckpointBytes: v.sizes.checkpoint, KeepBytes: v.sizes.keep}

@@ -1,0 +1,225 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+)
+
+// This file searches the fault record for what could have failed or delayed a request. The rules are those of G10 in docs/guarantees.md.
+
+// inquiry is a request for which a cause is sought.
+type inquiry struct {
+	from, to time.Duration
+	entry    *process // the node that it was sent to; nil if the load balancer had none
+	balanced bool     // the load balancer chose that node
+	send     bool     // it needs disk space
+	delay    bool     // any delay is to be explained, and not only one as long as a failover
+}
+
+// failover is how long a shard may be unavailable after a fault. The manual promises two seconds for an election timeout of 0.75 s, and
+// up to seven ticks more in an idle shard, on a fast network.
+func (p *Plan) failover() time.Duration {
+	c := &p.cluster
+	return time.Duration(c.electionTicks)*c.tick*8/3 + 7*c.tick + p.promptness()
+}
+
+const (
+	// balancerNotices is how long the load balancer may take to follow a change of readiness.
+	balancerNotices = fastCheckEvery + checkEvery + 2*checkTimeout
+	// partitionNoticed is how long a node that is partly cut off may stay ready.
+	partitionNoticed = beatTimeout + beatEvery + 4*time.Second
+	// manyFrames is how many lost frames of a shard can make a request miss its timeout.
+	manyFrames = 6
+)
+
+// find returns a cause for a failure or delay in a shard, or "".
+func (c *causes) find(shard int, q inquiry) string {
+	s := c.newSearch(shard, q)
+	for _, find := range []func() string{s.recentFault, s.lastingFault, s.lostFrames} {
+		if what := find(); what != "" {
+			return what
+		}
+	}
+	return ""
+}
+
+// search is an inquiry into one shard.
+type search struct {
+	inquiry
+	world   *World
+	record  *shardRecord
+	since   time.Duration   // faults from then on are within the failover time
+	sets    [][]node.NodeID // the shard's voters in that time
+	members []*process      // their machines
+	leaders []*process
+	faults  []*cause // of the members, the entry node, and the links between them
+}
+
+func (c *causes) newSearch(shard int, q inquiry) *search {
+	w := c.world
+	s := &search{inquiry: q, world: w, record: &c.shards[shard], since: q.from - w.plan.failover()}
+	// A split vote costs another election timeout.
+	for _, at := range slices.Backward(s.record.campaigns) {
+		if at <= q.to && at >= s.since && at > q.from-4*w.plan.failover() {
+			s.since = min(s.since, at-w.plan.failover())
+		}
+	}
+	if q.entry == nil {
+		s.since -= balancerNotices
+	}
+	for i, v := range s.record.voters {
+		if v.from <= q.to && (i+1 == len(s.record.voters) || s.record.voters[i+1].from >= s.since) {
+			s.sets = append(s.sets, v.ids)
+		}
+	}
+	if len(s.sets) == 0 && shard < w.plan.cluster.first() {
+		s.sets = append(s.sets, w.plan.nodes())
+	}
+	for _, id := range slices.Concat(s.sets...) {
+		s.members = append(s.members, w.machineOf(id))
+	}
+	for _, l := range s.record.leaders {
+		if l.from <= q.to && l.to >= s.since {
+			s.leaders = append(s.leaders, l.at)
+		}
+	}
+	concerns := func(p *process) bool { return p == nil || p == q.entry || slices.Contains(s.members, p) }
+	for _, f := range c.all {
+		if f.overlaps(s.since-balancerNotices-partitionNoticed, q.to) && concerns(f.at) && concerns(f.peer) && (f.kind != lagging || f.shard == shard) {
+			s.faults = append(s.faults, f)
+		}
+	}
+	return s
+}
+
+// machineOf is byNode for a bootstrap member that may not have started yet.
+func (w *World) machineOf(id node.NodeID) *process {
+	if !w.plan.joins(id) {
+		return w.processes[id-1]
+	}
+	return w.byNode(id)
+}
+
+// recentFault finds a fault that began or ended within the failover time. In a fault-free run only the cluster's start counts: nodes
+// that join, leave or restart there do so gracefully.
+func (s *search) recentFault() string {
+	within := func(at time.Duration) bool { return s.since <= at && at <= s.to }
+	for _, f := range s.faults {
+		switch {
+		case f.kind == lagging:
+		case s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced):
+		case within(f.from), within(f.to), f.kind == everywhere && f.overlaps(s.since, s.to):
+			return f.String()
+		}
+	}
+	return ""
+}
+
+// lastingFault finds faults that leave the shard without a quorum, slow its leader down, or cut the entry node off from it.
+func (s *search) lastingFault() string {
+	for _, voters := range s.sets {
+		if !s.hasQuorum(voters, nil) {
+			return fmt.Sprintf("no quorum of %v", voters)
+		}
+	}
+	for _, f := range s.faults {
+		involves := func(p *process) bool { return p != nil && (f.at == p || f.peer == p) }
+		switch {
+		case !f.overlaps(s.since, s.to), f.kind == lagging, f.kind == lowSpace, s.world.plan.faultFree && f.what == downtime:
+		case f.kind == slow && slices.ContainsFunc(s.leaders, involves), f.peer == nil && f.kind == slow && involves(s.entry):
+			return f.String()
+		case involves(s.entry) && (f.peer == nil || len(s.leaders) == 0 || slices.ContainsFunc(s.leaders, involves)) && !s.isAvoidable(f):
+			return f.String()
+		}
+	}
+	// A leader keeps leading as long as a majority responds, however slowly.
+	for _, leader := range s.leaders {
+		for _, voters := range s.sets {
+			if !s.isImpaired(leader, nil) && !s.hasQuorum(voters, leader) {
+				return fmt.Sprintf("no fast quorum for the leader n%d", leader.id)
+			}
+		}
+	}
+	return ""
+}
+
+// isAvoidable reports whether the load balancer has had time to drop an entry node with a fault, and has a node that is not cut off.
+func (s *search) isAvoidable(f *cause) bool {
+	w := s.world
+	if !s.balanced || f.kind == slow || s.from < f.from+partitionNoticed+balancerNotices {
+		return false
+	}
+	cutOff := func(p *process) bool {
+		return slices.ContainsFunc(w.causes.all, func(c *cause) bool {
+			return c.kind == absent && c.overlaps(f.from, s.to) && (c.at == p || c.peer == p) && (c.peer == nil || c.at.open && c.peer.open)
+		})
+	}
+	return slices.ContainsFunc(w.cluster(), func(p *process) bool { return !cutOff(p) })
+}
+
+// hasQuorum reports whether a majority of some voters is free of faults and connected: to each other, or to a leader if that is not nil.
+func (s *search) hasQuorum(voters []node.NodeID, leader *process) bool {
+	var healthy []*process
+	for _, id := range voters {
+		if p := s.world.machineOf(id); p != nil && (len(p.ids) == 0 || p.ids[len(p.ids)-1] == id) && !s.isImpaired(p, nil) {
+			healthy = append(healthy, p)
+		}
+	}
+	majority := len(voters)/2 + 1
+	if leader != nil {
+		return len(slices.DeleteFunc(healthy, func(p *process) bool { return s.isImpaired(leader, p) })) >= majority
+	}
+	return s.hasClique(healthy, majority)
+}
+
+// hasClique reports whether n of some machines are connected to each other.
+func (s *search) hasClique(machines []*process, n int) bool {
+	if n == 0 || len(machines) < n {
+		return n == 0
+	}
+	first, rest := machines[0], machines[1:]
+	connected := slices.DeleteFunc(slices.Clone(rest), func(p *process) bool { return s.isImpaired(first, p) })
+	return s.hasClique(connected, n-1) || s.hasClique(rest, n)
+}
+
+// isImpaired reports whether a machine has a fault, or its link to q if that is not nil.
+func (s *search) isImpaired(p, q *process) bool {
+	return slices.ContainsFunc(s.faults, func(f *cause) bool {
+		return (f.at == p && f.peer == q || f.at == q && f.peer == p) && f.overlaps(s.since, s.to) && (f.kind != lowSpace || s.send)
+	})
+}
+
+// lostFrames finds losses on links without a fault. Any can delay a request by some ticks. To fail it, they must hit the request itself,
+// be many, or be followed by a change of leader.
+func (s *search) lostFrames() string {
+	all := s.record.lost
+	first, _ := slices.BinarySearchFunc(all, s.since-maxFrameDelay, func(f lostFrame, at time.Duration) int { return cmp.Compare(f.at, at) })
+	deposed := len(s.leaders) != 1 || s.entry == nil || !slices.ContainsFunc(s.record.leaders, func(l leadership) bool {
+		return l.from < s.since && l.to > s.to
+	})
+	during := 0
+	for _, f := range all[first:] {
+		if f.at > s.to {
+			break
+		}
+		if f.until < s.since {
+			continue
+		}
+		own := s.entry != nil && (f.from == s.entry.id || f.to == s.entry.id)
+		if f.until >= s.from {
+			during++
+		}
+		if deposed || during >= manyFrames || f.until >= s.from && f.request && own || s.delay && f.until >= s.from-3*s.world.plan.cluster.tick {
+			return fmt.Sprintf("a frame from n%d to n%d that was lost or delayed at %v", f.from, f.to, model.TrueTime(f.at))
+		}
+	}
+	return ""
+}
+
+// maxFrameDelay bounds how long a link without a fault delays a frame.
+const maxFrameDelay = 10 * time.Second

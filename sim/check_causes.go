@@ -1,0 +1,246 @@
+package sim
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+)
+
+// The fault record is what the simulator knows to have gone wrong: which machine or link, and when. The availability oracle
+// (check_availability.go) looks there for the cause of every failed or late request. Nothing that the product does by itself, such as an
+// election or a split, is recorded as a cause.
+
+// forever is the end of a fault that lasts.
+const forever = time.Duration(math.MaxInt64 / 2)
+
+// cause is a fault of a machine, or of the link between two.
+type cause struct {
+	what     string
+	kind     causeKind
+	at, peer *process // peer is nil unless it is a link
+	shard    int      // of a lagging replica
+	from, to time.Duration
+}
+
+type causeKind uint8
+
+const (
+	absent     causeKind = iota // the machine or link does nothing: the others fail over
+	slow                        // it works, but slowly or with a skewed clock: no failover is promised
+	lowSpace                    // the machine does not count toward the quorum for sends
+	lagging                     // the replica does not count toward the quorum until it has caught up after a fault
+	everywhere                  // it concerns all shards
+)
+
+func (c cause) overlaps(from, to time.Duration) bool { return c.from <= to && from <= c.to }
+
+func (c cause) String() string {
+	switch {
+	case c.peer != nil:
+		return fmt.Sprintf("%s between n%d and n%d at %v", c.what, c.at.id, c.peer.id, model.TrueTime(c.from))
+	case c.at != nil:
+		return fmt.Sprintf("%s of n%d at %v", c.what, c.at.id, model.TrueTime(c.from))
+	}
+	return c.what
+}
+
+// lostFrame is a frame that a link without a fault has lost or delayed.
+type lostFrame struct {
+	from, to  node.NodeID // machines
+	at, until time.Duration
+	request   bool // see node.IsRequestFrame
+}
+
+// voters are those of a shard from an instant on.
+type voters struct {
+	from time.Duration
+	ids  []node.NodeID
+}
+
+// leadership is a period in which a machine led a shard.
+type leadership struct {
+	at       *process
+	from, to time.Duration
+}
+
+// shardRecord is the history of one shard.
+type shardRecord struct {
+	lost      []lostFrame
+	voters    []voters
+	leaders   []leadership
+	campaigns []time.Duration
+	term      uint64 // of the latest campaign
+	committed uint64 // the last entry that was committed at the previous sample
+	lastNoise time.Duration
+}
+
+// causes is the fault record.
+type causes struct {
+	world   *World
+	all     []*cause
+	lasting []*cause
+	seen    []cause // scratch of update
+	shards  []shardRecord
+	latest  []time.Duration // by machine: the end of its latest fault so far
+}
+
+func newCauses(w *World) *causes {
+	c := &w.plan.cluster
+	return &causes{world: w, shards: make([]shardRecord, c.shards), latest: make([]time.Duration, c.nodes+c.spares)}
+}
+
+// sampleEvery is how often the record looks for faults that have ended, clocks that have drifted apart, and replicas that lag.
+const sampleEvery = 100 * time.Millisecond
+
+func (c *causes) start() {
+	c.update()
+	for shard := range c.shards {
+		c.shards[shard].committed = uint64(max(1, len(c.world.observer.entries[shard])) - 1)
+	}
+	c.world.after(sampleEvery, c.start)
+}
+
+// update compares the state of all machines and links with the lasting faults of the record.
+func (c *causes) update() {
+	w := c.world
+	c.seen = c.seen[:0]
+	for i, p := range w.processes {
+		if !p.joined {
+			continue
+		}
+		c.seeMachine(p)
+		for _, q := range w.processes[:i] {
+			if q.joined && !p.retired && !q.retired {
+				c.seeLink(q, p)
+			}
+		}
+	}
+	same := func(a *cause, b cause) bool {
+		return a.what == b.what && a.at == b.at && a.peer == b.peer && a.shard == b.shard
+	}
+	c.lasting = slices.DeleteFunc(c.lasting, func(old *cause) bool {
+		i := slices.IndexFunc(c.seen, func(now cause) bool { return same(old, now) })
+		if i >= 0 {
+			c.seen = slices.Delete(c.seen, i, i+1)
+		} else {
+			old.to = w.now
+		}
+		c.touch(old)
+		return i < 0
+	})
+	for _, now := range c.seen {
+		now.from, now.to = w.now, forever
+		c.lasting = append(c.lasting, c.add(now))
+	}
+}
+
+func (c *causes) add(new cause) *cause {
+	c.all = append(c.all, &new)
+	c.touch(&new)
+	return &new
+}
+
+func (c *causes) touch(fault *cause) {
+	for _, p := range []*process{fault.at, fault.peer} {
+		if p != nil && fault.kind != lagging {
+			c.latest[p.id-1] = c.world.now
+		}
+	}
+}
+
+func (c *causes) seeMachine(p *process) {
+	w := c.world
+	see := func(is bool, what string, kind causeKind) {
+		if is {
+			c.seen = append(c.seen, cause{what: what, kind: kind, at: p})
+		}
+	}
+	if !p.open || !p.daemon.Peers.Admitted() {
+		see(true, downtime, absent)
+		return
+	}
+	see(p.paused, "a pause", absent)
+	see(p.hasLostData(), "lost data", absent)
+	see(p.stopping && !w.plan.faultFree, "a shutdown", absent)
+	see(p.slowUntil > w.now, "slowness", slow)
+	see(max(p.device.stalledUntil, p.log.slowUntil, p.state.slowUntil) > w.now, "a slow disk", slow)
+	see(p.device.space(w.now) != node.SpaceOK, "low disk space", lowSpace)
+	for shard, m := range p.members {
+		record := &c.shards[shard]
+		if m.last < record.committed && w.now < max(c.latest[p.id-1], record.lastNoise)+catchingUp && !w.plan.faultFree &&
+			w.observer.members[shard].IsVoter(p.marker.Node) {
+			c.seen = append(c.seen, cause{what: "the catching up", kind: lagging, at: p, shard: shard})
+		}
+	}
+}
+
+const downtime = "the downtime"
+
+func (c *causes) seeLink(p, q *process) {
+	w := c.world
+	see := func(is bool, what string, kind causeKind) {
+		if is {
+			c.seen = append(c.seen, cause{what: what, kind: kind, at: p, peer: q})
+		}
+	}
+	there, back := &w.network.links[p.id-1][q.id-1], &w.network.links[q.id-1][p.id-1]
+	see(there.blocked, "a partition", absent)
+	see(back.blocked, "a partition, the other way,", absent)
+	see(max(there.cloggedUntil, back.cloggedUntil) > w.now, "a clog", absent)
+	see(max(there.slowUntil, back.slowUntil) > w.now, "a slow link", slow)
+	// A node measures a peer's clock with an error of half a round trip.
+	apart := abs(time.Duration(p.hardware.wall()-q.hardware.wall()) * time.Millisecond)
+	see(apart > w.plan.clock.maxSkew*4/5, "clock skew", slow)
+}
+
+// note records a fault of a link, or of a machine if q is nil, that takes no time.
+func (c *causes) note(p, q *process, what string) {
+	c.add(cause{what: what, at: p, peer: q, from: c.world.now, to: c.world.now})
+}
+
+// noteFrame records that a link without a fault has lost a frame, or delays it.
+func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byte, until time.Duration) {
+	if c.world.plan.faultFree {
+		return
+	}
+	lost := lostFrame{from, to, c.world.now, until, node.IsRequestFrame(frame)}
+	for i := range c.shards {
+		// One replica measures a peer's clock for all, so the loss of a ping concerns them all. So does that of the node registry.
+		if s := &c.shards[i]; i == int(shard) || !lost.request && node.RaftMessage(frame) == nil {
+			s.lost, s.lastNoise = append(s.lost, lost), until
+		}
+	}
+}
+
+func (c *causes) noteVoters(shard node.ShardID, ids []node.NodeID) {
+	c.shards[shard].voters = append(c.shards[shard].voters, voters{c.world.now, ids})
+}
+
+// noteLeader records that a machine has begun or ceased to lead.
+func (c *causes) noteLeader(p *process, shard int, leads bool) {
+	s := &c.shards[shard]
+	for i := range s.leaders {
+		if l := &s.leaders[i]; l.at == p && l.to == forever {
+			l.to = c.world.now
+		}
+	}
+	if leads {
+		s.leaders = append(s.leaders, leadership{p, c.world.now, forever})
+	}
+}
+
+// noteCampaign records a request for votes.
+func (c *causes) noteCampaign(shard node.ShardID, term uint64) {
+	if s := &c.shards[shard]; term > s.term {
+		s.term, s.campaigns = term, append(s.campaigns, c.world.now)
+	}
+}
+
+// hadNoSpace reports whether a machine was ever low on disk space.
+func (c *causes) hadNoSpace(p *process) bool {
+	return slices.ContainsFunc(c.all, func(fault *cause) bool { return fault.at == p && fault.kind == lowSpace })
+}

@@ -1,0 +1,180 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/wire"
+)
+
+// This file has the liveness modes, in which faults become permanent and the availability oracle requires progress from the rest.
+//
+// In some runs the faults of a random quorum, the core, end first. The other nodes stay down, paused, partitioned or out of space until
+// the heal phase. The core must elect leaders within recovery, and apply on all its nodes what any of them had applied within catchingUp.
+//
+// In some runs an outage follows the heal phase: any one or two nodes fail for longer than every timeout, so that some shards may lose
+// their quorum. The queues of all other shards must stay available, at each remaining node and through the load balancer.
+
+// drawCore draws a majority in some of the runs with several nodes.
+func drawCore(r random, nodes int) []node.NodeID {
+	if nodes < 3 || !r.chance(35) {
+		return nil
+	}
+	var core []node.NodeID
+	for _, i := range r.Perm(nodes)[:nodes/2+1] {
+		core = append(core, node.NodeID(i+1))
+	}
+	slices.Sort(core)
+	return core
+}
+
+func (p *Plan) checkCore() error {
+	n := len(p.core)
+	distinct := slices.Compact(slices.Sorted(slices.Values(p.core)))
+	most := p.cluster.nodes
+	if n > 0 && (p.faultFree || p.cluster.spares > 0 || n <= most/2 || len(distinct) != n || int(distinct[n-1]) > most) {
+		return fmt.Errorf("core is %s, want a quorum of %d nodes, in a plan that has faults and no spares",
+			listText(p.core, nodeText), most)
+	}
+	return nil
+}
+
+// liveCore ends the faults of the core and checks what stands at the head of this file.
+func (w *World) liveCore() {
+	w.phase("core")
+	w.onlyCoreHealed = true
+	w.faults.heal(w.inCore)
+	w.faults.keepOut(w.inCore)
+	w.until(max(w.stallsEnd, w.now+w.noticeTime()), nil) // until then some may still count as low on disk
+	w.demandLeaders(w.now + recovery)
+	for g := range w.plan.cluster.first() {
+		w.demandEntries(g)
+	}
+	w.until(w.now+w.plan.failover()+w.plan.settle, nil)
+	w.onlyCoreHealed = false
+}
+
+func (w *World) demandLeaders(deadline time.Duration) {
+	if !w.until(deadline, w.coreLed) || w.now > deadline {
+		w.violate(model.Live, "", "a shard has no stable leader in core %s, %v after the core healed", listText(w.plan.core, nodeText),
+			recovery)
+	}
+}
+
+func (w *World) inCore(i int) bool { return slices.Contains(w.plan.core, node.NodeID(i+1)) }
+
+func (w *World) coreLed() bool {
+	for g := range w.plan.cluster.first() {
+		if !slices.ContainsFunc(w.plan.core, func(id node.NodeID) bool { return w.leads(w.processes[id-1], g) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// demandEntries waits until all replicas of a shard in the core have applied what any of them has applied by now.
+func (w *World) demandEntries(shard int) {
+	applied := func(id node.NodeID) uint64 { return w.processes[id-1].status(shard).Applied }
+	var most uint64
+	for _, id := range w.plan.core {
+		most = max(most, applied(id))
+	}
+	behind := func(id node.NodeID) bool { return applied(id) < most }
+	if !w.until(w.now+catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) }) {
+		w.violate(model.Live, "", "the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard),
+			listText(w.plan.core, nodeText), most, catchingUp)
+	}
+}
+
+// keepOut disables every node outside the core that is not already down, paused or partitioned. A disk without free space is enough
+// for that: the core must take messages all the same.
+func (f *faults) keepOut(inCore func(i int) bool) {
+	w, r := f.world, newRandom(f.world.plan.environment(), "core")
+	n := len(w.processes)
+	deaf, mute := make([]bool, n), make([]bool, n)
+	for i, p := range w.processes {
+		if p.staysFaulty = !inCore(i); inCore(i) {
+			continue
+		}
+		for j := range w.processes {
+			deaf[i] = deaf[i] || inCore(j) && w.network.links[j][i].blocked
+			mute[i] = mute[i] || inCore(j) && w.network.links[i][j].blocked
+		}
+		if !p.alive || p.paused || deaf[i] || mute[i] {
+			continue
+		}
+		switch r.IntN(10) {
+		case 0, 8, 9:
+			p.crash("it stays down")
+		case 1:
+			p.pause(longest)
+		case 2:
+			deaf[i] = true
+		case 3:
+			mute[i] = true
+		case 4:
+			deaf[i], mute[i] = true, true
+		default:
+			p.shorten(oneOf(r, node.SpaceLow, node.SpaceFull), w.now+longest)
+		}
+	}
+	w.network.partition(func(from, to int) bool {
+		return w.network.links[from][to].blocked || inCore(from) && deaf[to] || mute[from] && inCore(to)
+	})
+}
+
+// drawOutage decides whether the run has an outage, and how many nodes fail in it.
+func (p *Plan) drawOutage(r random) {
+	switch {
+	case p.faultFree || p.cluster.nodes < 3 || p.Profile == Corruption:
+	case p.Profile == Placement:
+		p.outage = oneOf(r, 1, 2, 2, 2, 3)
+	case len(p.core) == 0 && r.chance(25):
+		p.outage = r.between(1, 2)
+	}
+}
+
+// outageLasts is long enough for the load balancer to notice a partition, and for a few requests after that.
+const outageLasts = partitionNoticed + balancerNotices + 2*time.Second
+
+// liveOutage lets some nodes of a cluster at rest fail, and keeps asking all others for every queue.
+func (w *World) liveOutage() {
+	w.until(w.splits.settled[w.splits.wanted-1]+settling+time.Second, nil)
+	w.phase("outage")
+	r, nodes := newRandom(w.plan.environment(), "outage"), w.cluster()
+	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	failing := nodes[:min(w.plan.outage, len(nodes)-1)]
+	w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
+	end := w.now + outageLasts
+	for i, name := range w.plan.work.queues {
+		c := newClient(w, len(w.clients.all)+len(w.plan.work.queues)+i)
+		c.probe(name, nodes[len(failing):], end)
+	}
+	w.until(end, nil)
+	w.until(end+recovery, func() bool { return w.clients.open == 0 })
+	w.phase("heal")
+	w.healedAt = w.now
+	w.faults.heal(func(int) bool { return true })
+	w.operator.finish()
+	w.finishCalls()
+	w.checkReady()
+}
+
+// probe sends requests for a queue until an instant, without waiting for responses: to some nodes, and through the load balancer.
+func (c *client) probe(queue string, nodes []*process, until time.Duration) {
+	w, ref := c.world, wire.QueueRef{QueueURL: queue, Name: queue}
+	var req wire.Request = &wire.ListQueueTagsRequest{QueueRef: ref}
+	if c.random.chance(30) {
+		req = oneOf[wire.Request](c.random, &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: "key-0", Value: "outage"}}},
+			&wire.SendMessageRequest{QueueRef: ref, NewMessage: c.newMessage(queue)})
+	}
+	s := Step{Number: w.clients.numbers, Client: c.id, Node: oneOf(c.random, 0, oneOf(c.random, nodes...).id), Request: req}
+	w.clients.numbers++
+	c.perform(s, nil)
+	if w.now < until {
+		w.after(c.random.spread(400*time.Millisecond), func() { c.probe(queue, nodes, until) })
+	}
+}

@@ -1,0 +1,142 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// This file checks the node registry and the placement of replicas against the manual ("Scaling and rebalancing" in docs/operations.md).
+// It does not call the controller.
+
+// checkRegistry checks the node registry when the first replica changes it: no removed node comes back, and no node is forgotten.
+func (o *observer) checkRegistry(cmd wire.Request, result queue.Result) {
+	has, ok := result.Response.(*queue.Nodes)
+	if !ok || has.Version <= o.registry.Version {
+		return
+	}
+	w := o.world
+	now, err := controller.DecodeRegistry(has)
+	if err != nil {
+		w.violate(model.NoSilentCorruption, "", "cannot read the node registry: %v", err)
+	}
+	for _, before := range o.registry.Nodes {
+		switch n := now.Node(before.ID); {
+		case n == nil:
+			w.violate(model.NoSilentCorruption, "", "%s dropped node %d from the node registry", cmd.Action(), before.ID)
+		case before.State == controller.Removed && n.State != controller.Removed:
+			w.violate(model.NoSilentCorruption, "", "%s revived node %d, which had left the cluster", cmd.Action(), before.ID)
+		}
+	}
+	o.registry, o.registrySince = now, min(o.registrySince, w.now)
+	w.splits.noteRegistry(now)
+}
+
+// noteMembers is called with the status of the first replica that reaches an index.
+func (o *observer) noteMembers(s *node.Status) {
+	w, before := o.world, o.members[s.Shard]
+	o.members[s.Shard] = s.Members
+	if slices.Equal(before.Voters, s.Members.Voters) {
+		return
+	}
+	w.causes.noteVoters(s.Shard, s.Members.Voters)
+	for _, id := range s.Members.Voters {
+		p := w.byNode(id)
+		switch {
+		case before.IsEmpty() || before.IsVoter(id):
+		case p == nil || p.marker.Node == id && p.restored[s.Shard] == 0:
+			w.violate(model.Live, "", "node %d is a voter of %v but has not received the shard's state", id, model.Shard(s.Shard))
+		case slices.Contains(o.removed, id):
+			w.violate(model.Live, "", "node %d became a voter of %v after the operator was told that it is removed", id, model.Shard(s.Shard))
+		}
+	}
+	// With a replication factor the new replica comes first. Only a replica that is gone anyway may be dropped before.
+	if replicas := w.plan.cluster.placement.replicas; len(s.Members.Voters) < min(replicas, len(before.Voters)) && s.Format >= 3 {
+		for _, id := range before.Voters {
+			if !s.Members.IsVoter(id) && w.isCurrent(id) && !w.causes.hadNoSpace(w.byNode(id)) && len(w.operator.staying()) >= replicas {
+				w.violate(model.Live, "", "%v is left with voters %v, although no node was lost", model.Shard(s.Shard), s.Members.Voters)
+			}
+		}
+	}
+}
+
+// checkRemoved checks that no shard needs a node whose removal is complete. The operator stops it now.
+func (w *World) checkRemoved(id node.NodeID) {
+	w.observer.removed = append(w.observer.removed, id)
+	for shard, m := range w.observer.members {
+		if m.IsVoter(id) {
+			w.violate(model.Live, "", "the removal of node %d is reported as complete, but it is a voter of %v", id, model.Shard(shard))
+		}
+	}
+}
+
+// checkPlacement returns what is wrong with the placement of a cluster at rest, or "".
+func (w *World) checkPlacement() string {
+	nodes := w.cluster()
+	want := min(len(nodes), cmp.Or(w.plan.cluster.placement.replicas, len(nodes)))
+	for shard, m := range w.observer.members[:w.shards()] {
+		var zones []string
+		for _, id := range m.Voters {
+			if !w.isCurrent(id) {
+				return fmt.Sprintf("%v still has node %d, which is gone", model.Shard(shard), id)
+			}
+			zones = append(zones, w.plan.zone(w.byNode(id).id))
+		}
+		switch {
+		case len(m.Voters) != want || len(m.Learners) > 0:
+			return fmt.Sprintf("%v has voters %v and learners %v, want %d voters", model.Shard(shard), m.Voters, m.Learners, want)
+		case distinct(zones) < min(want, distinct(w.zones())):
+			return fmt.Sprintf("%v has its replicas in zones %v of %v", model.Shard(shard), zones, w.zones())
+		}
+	}
+	return w.checkBalance()
+}
+
+// checkBalance checks that nodes of one zone hold about equally many shards. One with more data may have fewer.
+func (w *World) checkBalance() string {
+	count := func(p *process) (n int) {
+		for _, m := range w.observer.members {
+			if m.IsVoter(p.marker.Node) {
+				n++
+			}
+		}
+		return n
+	}
+	for _, p := range w.cluster() {
+		for _, q := range w.cluster() {
+			if w.plan.zone(p.id) == w.plan.zone(q.id) && count(p) > count(q)+1 && (count(q) == 0 || !w.plan.cluster.placement.large) {
+				return fmt.Sprintf("node %d has %d shards, and node %d in the same zone has %d", p.id, count(p), q.id, count(q))
+			}
+		}
+	}
+	return ""
+}
+
+// zone is the failure domain of a machine; empty in runs without zones.
+func (p *Plan) zone(machine node.NodeID) string {
+	if zones := p.cluster.placement.zones; zones > 0 {
+		return string(rune('a' + int(machine)%zones))
+	}
+	return ""
+}
+
+func (w *World) zones() (all []string) {
+	for _, p := range w.cluster() {
+		all = append(all, w.plan.zone(p.id))
+	}
+	return all
+}
+
+func distinct(all []string) int { return len(slices.Compact(slices.Sorted(slices.Values(all)))) }
+
+// membersChanged reports whether any shard has had other members.
+func (o *observer) membersChanged() bool {
+	return slices.ContainsFunc(o.world.processes, func(p *process) bool { return len(p.ids) > 0 && p.ids[len(p.ids)-1] != p.id }) ||
+		o.world.plan.cluster.spares > 0 || slices.ContainsFunc(o.members, func(m node.Members) bool { return len(m.Removed) > 0 })
+}

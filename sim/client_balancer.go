@@ -1,0 +1,148 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+)
+
+// The load balancer follows /health/ready as docs/deploy/haproxy.cfg does. It reaches every machine, whatever the partitions between them.
+// It retries only refused connections: the clients' own retries stand for its others.
+
+const (
+	checkEvery     = time.Second
+	fastCheckEvery = 1500 * time.Millisecond // after the first failure
+	checkTimeout   = time.Second
+	checksToFall   = 2
+)
+
+// balancer is the load balancer.
+type balancer struct {
+	world   *World
+	servers []server // by machine
+}
+
+// server is what the load balancer knows of a node.
+type server struct {
+	up, draining bool
+	failures     int // consecutive
+}
+
+func newBalancer(w *World) *balancer {
+	return &balancer{world: w, servers: make([]server, w.plan.cluster.nodes+w.plan.cluster.spares)}
+}
+
+func (b *balancer) start() {
+	for _, p := range b.world.processes {
+		b.world.after(b.world.random.balancer.duration(0, checkEvery), func() { b.check(p) })
+	}
+}
+
+// isUp reports whether a node gets new requests.
+func (b *balancer) isUp(p *process) bool { return b.servers[p.id-1].up && !b.servers[p.id-1].draining }
+
+// allReady reports whether all nodes are ready, as far as the load balancer knows.
+func (w *World) allReady() bool {
+	return !slices.ContainsFunc(w.cluster(), func(p *process) bool { return !p.wasReady || p.stopping || !w.balancer.isUp(p) })
+}
+
+// choose returns the node for a request, or nil if none is ready.
+func (b *balancer) choose(operation int) *process {
+	ready := slices.DeleteFunc(b.world.cluster(), func(p *process) bool { return !b.isUp(p) || !p.acceptsClients() })
+	if len(ready) == 0 {
+		return nil
+	}
+	return oneOf(newNumberedRandom(b.world.plan.environment(), "balancer", operation), ready...)
+}
+
+// check checks a node, and schedules the next check.
+func (b *balancer) check(p *process) {
+	w, boot, began, ended := b.world, p.boot, b.world.now, false
+	end := func(err error) {
+		if !ended {
+			ended = true
+			w.after(b.note(p, err), func() { b.check(p) })
+		}
+	}
+	switch {
+	case p.retired:
+		b.servers[p.id-1] = server{}
+	case !p.alive || p.closed:
+		end(errRefused)
+	default:
+		p.tasks.Go(func() {
+			err := errors.Join(p.daemon.Live(), p.daemon.Ready("balancer"))
+			if err == nil && !p.wasReady {
+				p.wasReady = true
+				w.checkFirstReady(p)
+			}
+			end(err)
+		})
+		w.after(checkTimeout, func() {
+			if !ended && p.alive && p.boot == boot && p.silentSince < began && !p.paused && p.resumedAt < began {
+				w.unavailable("", nil, "node %d is running, but does not respond to health checks", p.id)
+			}
+			end(context.DeadlineExceeded)
+		})
+	}
+}
+
+// note takes the result of a check, and returns the pause until the next one.
+func (b *balancer) note(p *process, err error) time.Duration {
+	w, s := b.world, &b.servers[p.id-1]
+	before := *s
+	switch {
+	case err == nil:
+		*s = server{up: true}
+	case strings.Contains(err.Error(), "this node"):
+		*s = server{up: true, draining: true}
+	default:
+		s.failures = min(s.failures+1, checksToFall)
+		s.up = s.up && s.failures < checksToFall
+	}
+	if *s != before {
+		w.trace.hash(kindHealth, uint64(p.id), uint64(s.failures))
+		text := "ready"
+		if err != nil {
+			text = "not ready: " + err.Error()
+		}
+		p.printf("is %s", text)
+		w.record(Event{Kind: EventHealth, Node: p.id, Text: text})
+	}
+	if before.up && !s.up {
+		w.probe(markedDown)
+		w.after(0, func() { w.clients.disconnect(p) })
+	}
+	if s.up && s.failures > 0 {
+		return fastCheckEvery
+	}
+	return checkEvery
+}
+
+// checkFirstReady checks that a rolling restart could go on now: the node follows the leader of each of its shards that has had one.
+func (w *World) checkFirstReady(p *process) {
+	for shard := range p.members {
+		s, leaders := p.status(shard), w.causes.shards[shard].leaders
+		if s.Leader != 0 || s.Removed || !s.Members.Has(s.Member) || len(leaders) == 0 || !w.observer.members[shard].IsVoter(p.marker.Node) {
+			continue
+		}
+		if l := leaders[len(leaders)-1]; l.to == forever && l.from < p.startedAt && w.causes.latest[l.at.id-1] < p.startedAt-beatTimeout &&
+			w.now < p.startedAt+beatTimeout {
+			w.unavailable("", nil, "node %d became ready before its replica of %v had found the leader", p.id, model.Shard(shard))
+		}
+	}
+}
+
+// checkReady waits until all nodes are ready.
+func (w *World) checkReady() {
+	for end := w.now + recovery; !w.allReady(); w.until(w.now+100*time.Millisecond, nil) {
+		if w.now > end {
+			p := w.cluster()[slices.IndexFunc(w.cluster(), func(p *process) bool { return !p.wasReady || !w.balancer.isUp(p) })]
+			w.violate(model.Live, "", "node %d is not ready %v after all faults ended", p.id, recovery)
+		}
+	}
+}

@@ -1,0 +1,213 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/cluster"
+	"sqsd/node/daemon"
+	"sqsd/node/disk"
+	"sqsd/node/queue"
+	"sqsd/node/retry"
+	"sqsd/node/users"
+)
+
+// This file gives package daemon what cmd/sqsd gives it in production: settings, a data directory, a disk and event loops.
+
+// errStart wraps the error of a node that could not open.
+var errStart = errors.New("cannot start")
+
+func (p *process) daemonConfig() daemon.Config {
+	w := p.world
+	c := &w.plan.cluster
+	cfg := daemon.Config{
+		Account: p.settings.account, Region: p.settings.region, Zone: w.plan.zone(p.id), ReplicationFactor: c.placement.replicas,
+		ReplaceAfter: cmp.Or(c.placement.replaceAfter, time.Hour), MoveRate: moveRate,
+		Runtime: &p.tasks, Ask: p.ask, Logger: slog.New(logHandler{p}), Fail: p.fail,
+	}
+	if c.nodes+c.spares == 1 {
+		return cfg // a single-node server
+	}
+	cfg.Address = p.address()
+	if w.plan.joins(p.id) {
+		cfg.Join = slices.DeleteFunc(slices.Clone(p.toldAddresses), func(a string) bool { return a == "" })
+		return cfg
+	}
+	cfg.Node, cfg.Shards, cfg.Peers = p.id, c.first(), cluster.Peers{}
+	for _, id := range w.plan.nodes() {
+		cfg.Peers[id] = p.toldAddresses[id-1]
+	}
+	return cfg
+}
+
+// moveRate makes snapshots wait between their chunks, for less time than a tick.
+const moveRate = 4 << 20
+
+// openDaemon takes the daemon through its start.
+func (p *process) openDaemon() error {
+	w, d, ctx := p.world, p.daemon, context.Background()
+	dir := directory{p}
+	if err := errors.Join(dir.CommitMarker(), d.Claim(ctx, dir)); err != nil {
+		return err
+	}
+	if err := d.OpenPeers(nodeDisk{p}); err != nil {
+		return err
+	}
+	p.transport = newTransport(p)
+	p.users = users.New(&p.tasks, func(u queue.Users) { w.keys.checkDocument(p, u) })
+	replica := w.plan.config(p.id)
+	replica.Format, replica.Authorize = p.settings.format, p.checkKey
+	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
+		return err
+	}
+	p.open, p.api = true, retry.New(backend{p})
+	w.checkOpened(p)
+	p.reportSpace()
+	d.Members.ForgetRemoved()
+	p.transport.start()
+	d.Run(ctx)
+	w.causes.update()
+	return nil
+}
+
+// fail notes that the node has to stop. It does so at the end of the current event.
+func (p *process) fail(err error) {
+	p.printf("fails: %v", err)
+	p.failure = cmp.Or(p.failure, err)
+}
+
+// stopAfterFailure stops a node that has failed. Without a fault of its disk that is a bug.
+func (p *process) stopAfterFailure() {
+	w, err := p.world, p.failure
+	switch {
+	case p.isExpectedLoss(err), errors.Is(err, daemon.ErrNoSpaceForSnapshot):
+		p.rejoin(err)
+	case errors.Is(err, node.ErrNewerFormat):
+		w.formats.tooOld(p, err)
+	case p.sawDeviceError && (errors.Is(err, disk.ErrIO) || errors.Is(err, disk.ErrNoSpace)):
+		p.crash(err.Error())
+		w.faults.restart(p, p.device.repairTime)
+	case errors.Is(err, errStart):
+		w.violate(model.Durable, "", "node %d failed to start from an intact disk: %v", p.id, err)
+	default:
+		w.violate(model.NoSilentCorruption, "", "node %d stopped although its disk had not failed: %v", p.id, err)
+	}
+}
+
+// rejoin ends the replicas and connections of a node with unusable data. The process stays to obtain a new ID, and then restarts.
+func (p *process) rejoin(reason error) {
+	w, d := p.world, p.daemon
+	if !daemon.IsUnusableData(reason) || !d.HasPeers() {
+		w.violate(model.Live, "", "node %d does not try to rejoin after: %v", p.id, reason)
+	}
+	p.noteLoss()
+	p.crash(reason.Error())
+	if w.random.operator.chance(20) { // it is killed first, and must still know at its next start
+		w.faults.restart(p, 10*time.Millisecond)
+		return
+	}
+	p.exec()
+	p.daemon = d
+	p.tasks.Go(func() {
+		if err := d.Rejoin(context.Background(), reason); err != nil {
+			w.violate(model.Live, "", "node %d cannot rejoin: %v", p.id, err)
+		}
+		p.after(0, func() {
+			p.crash("restarts to rejoin")
+			w.faults.restart(p, 10*time.Millisecond)
+		})
+	})
+}
+
+// directory implements daemon.Directory. Its writes are atomic and durable at once.
+type directory struct{ *process }
+
+func (d directory) Claim() (daemon.Marker, error) {
+	w := d.world
+	switch cfg := d.daemonConfig(); {
+	case d.marker.Node != 0:
+	case w.plan.joins(d.id):
+		return d.marker, daemon.ErrNew
+	default:
+		d.marker, d.ids = daemon.BootstrapMarker(d.id, w.plan.cluster.first(), cfg.Peers), append(d.ids, d.id)
+	}
+	return d.marker, nil
+}
+
+func (d directory) StageMarker(m daemon.Marker) error {
+	w := d.world
+	if other := w.byNode(m.Node); other != nil || !w.plan.joins(m.Node) {
+		w.violate(model.NoSilentCorruption, "", "node %d was assigned the ID %d, which has been in use", d.id, m.Node)
+	}
+	d.printf("is assigned the ID %d", m.Node)
+	d.staged, d.ids = &m, append(d.ids, m.Node)
+	return nil
+}
+
+func (d directory) CommitMarker() error {
+	staged := d.staged
+	if staged == nil {
+		return nil
+	}
+	if d.marker.Node != 0 {
+		d.world.probe(rejoined)
+		d.restore(emptyDisk())
+		d.device.shortUntil = 0
+		d.world.forget(d.process)
+	}
+	d.marker, d.staged = *staged, nil
+	return nil
+}
+
+func (directory) DropQuarantine() error { return nil }
+
+// nodeDisk implements daemon.Disk. Some runs report sizes as if messages were large, so that they affect the placement.
+type nodeDisk struct{ *process }
+
+const sizeFactor = 1 << 22
+
+func (d nodeDisk) Log(post func(func())) disk.Store {
+	return &store{volume: d.log, process: d.process, boot: d.boot, shard: ofNode, post: post}
+}
+
+func (d nodeDisk) StateSizeOf(lo, hi []byte) (size uint64) {
+	if !d.world.plan.cluster.placement.large {
+		return 0
+	}
+	_ = d.state.visible.Scan(lo, hi, func(key, value []byte) bool {
+		size += uint64(len(key)+len(value)) * sizeFactor
+		return true
+	})
+	return size
+}
+
+// Usage reports a full disk as filled by the node's own state only in runs whose membership may change, because the node may then rejoin.
+func (d nodeDisk) Usage() daemon.DiskUsage {
+	u := daemon.DiskUsage{Space: d.device.space(d.world.now)}
+	if d.world.plan.cluster.spares > 0 {
+		u.State = sizeFactor
+	}
+	return u
+}
+
+// logHandler writes a node's log to the trace.
+type logHandler struct{ *process }
+
+func (h logHandler) Enabled(context.Context, slog.Level) bool { return h.world.trace.writing() }
+func (h logHandler) WithAttrs([]slog.Attr) slog.Handler       { return h }
+func (h logHandler) WithGroup(string) slog.Handler            { return h }
+
+func (h logHandler) Handle(_ context.Context, r slog.Record) error {
+	line := r.Message
+	for a := range r.Attrs {
+		line += " " + a.String()
+	}
+	h.printf("%s", line)
+	return nil
+}

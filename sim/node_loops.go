@@ -1,0 +1,109 @@
+package sim
+
+import (
+	"fmt"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/disk"
+)
+
+// loops implements host.Loops. Each replica has a thread of its own: see node_events.go.
+type loops struct {
+	*process
+	clocks node.ClockTable
+}
+
+func (l *loops) Open(cfg node.Config) (err error) {
+	p, w, shard := l.process, l.world, int(cfg.Shard)
+	if shard >= w.plan.cluster.shards {
+		w.violate(model.NoSilentCorruption, "", "node %d opened %v, which nobody asked for", p.id, model.Shard(shard))
+	}
+	m := &member{clock: &nodeClock{hardware: &p.hardware, boot: p.tasks.started, process: p, shard: shard}}
+	p.members = append(p.members, m)
+	observer := &replicaObserver{world: w, process: p}
+	env := node.Env{
+		Clock: m.clock, Network: p.transport, Random: &p.tasks, Host: replicaHost{p}, Clocks: l.clocks, Observer: observer,
+		Disk: disk.Disk{
+			Log:   &store{volume: p.log, process: p, boot: p.boot, shard: shard},
+			State: observer.meter(&store{volume: p.state, process: p, boot: p.boot, shard: shard}),
+		},
+	}
+	if p.work(m, func() { m.replica, err = node.Open(cfg, env) }); err != nil {
+		p.members = p.members[:shard]
+		p.fail(fmt.Errorf("%w: %w", errStart, err))
+		return err
+	}
+	status := m.replica.Status()
+	w.formats.opened(p, shard)
+	w.network.checkHardState(p.id, status)
+	// A crash may come just after a snapshot was written, before Restored is called. A new shard begins at entry 1.
+	if status.Applied > 1 && p.restored[shard] == 0 {
+		p.restored[shard] = w.now
+	}
+	p.advanceSoon(shard)
+	return nil
+}
+
+func (l *loops) Submit(shard node.ShardID, c *node.Call) {
+	l.Run(shard, func(r *node.Replica) { r.Submit(c) })
+}
+
+func (l *loops) Cancel(shard node.ShardID, c *node.Call) {
+	if task := l.world.task; task != nil && task.op != nil {
+		task.op.watchCancel(c)
+	}
+	l.Run(shard, func(r *node.Replica) { r.Cancel(c) })
+}
+
+func (l *loops) Run(shard node.ShardID, f func(*node.Replica)) {
+	if l.open { // and not while a crash unwinds the tasks
+		l.event(int(shard), func() { f(l.members[shard].replica) })
+	}
+}
+
+func (l *loops) Inspect(shards []node.ShardID, f func(int, *node.Replica), done func()) {
+	l.tasks.soon(func() {
+		for i, shard := range shards {
+			f(i, l.members[shard].replica)
+		}
+		done()
+	})
+}
+
+// replicaHost implements node.Host.
+type replicaHost struct{ *process }
+
+func (h replicaHost) Fail(shard node.ShardID, err error) {
+	h.world.record(Event{Kind: EventFail, Node: h.id, Shard: shard, Text: err.Error()})
+	h.daemon.ReplicaFailed(fmt.Errorf("shard %d: %w", shard, err))
+}
+
+func (h replicaHost) Logf(shard node.ShardID, format string, args ...any) {
+	if h.world.trace.writing() {
+		h.printf("shard %d: %s", shard, fmt.Sprintf(format, args...))
+	}
+}
+
+func (h replicaHost) Debugf(shard node.ShardID, format string, args ...any) {
+	h.Logf(shard, format, args...)
+}
+
+func (h replicaHost) Probe(name string) {
+	w := h.world
+	w.probe(name)
+	switch name {
+	case snapshotSent:
+		w.faults.seeSnapshotSent(h.process, w.advancing.shard)
+	case asleep:
+		w.checkAsleep(h.process, w.advancing.shard)
+	case transferSent:
+		w.splits.seeTransfer(node.ShardID(w.advancing.shard))
+	case leaderDeposed:
+		w.observer.arrivals.deposed[w.advancing.shard] = w.now
+	}
+}
+
+func (h replicaHost) Warnf(shard node.ShardID, format string, args ...any) {
+	h.Logf(shard, format, args...)
+}

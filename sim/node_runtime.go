@@ -1,0 +1,172 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"iter"
+	"slices"
+	"time"
+
+	"sqsd/node/task"
+)
+
+// The control plane and the API requests of a node are tasks (package task). Here each task is a coroutine, which runs inside one event
+// until it blocks. A crash unwinds all tasks of the node, and a pause delays them like any other event.
+
+// taskRuntime implements task.Runtime for a process, through all its boots.
+type taskRuntime struct {
+	io.Reader
+	process *process
+	started time.Duration // the machine's reading at the latest boot
+	blocked []*coroutine
+	idle    []*coroutine // finished, and kept because growing a stack is expensive
+	killing bool
+}
+
+// coroutine runs one task after another.
+type coroutine struct {
+	resume func() (struct{}, bool)
+	stop   func()
+	yield  func(struct{}) bool
+	run    func()
+	op     *operation         // that the task serves, if any
+	until  [2]context.Context // end its wait
+	woken  bool               // an event will resume it
+}
+
+// killed unwinds a task.
+type killed struct{}
+
+// Go implements task.Runtime, as do the next five methods.
+func (rt *taskRuntime) Go(f func()) { rt.soon(func() { rt.begin(f) }) }
+
+func (rt *taskRuntime) Now() time.Time { return time.UnixMilli(int64(rt.process.hardware.wall())) }
+
+func (rt *taskRuntime) Elapsed() time.Duration { return rt.process.hardware.read() - rt.started }
+
+func (rt *taskRuntime) WithCancel(parent context.Context) (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	return ctx, func(cause error) {
+		if ctx.Err() != nil {
+			return
+		}
+		cancel(cause)
+		for _, c := range rt.blocked {
+			if c.isOver() {
+				rt.wake(c)
+			}
+		}
+	}
+}
+
+func (rt *taskRuntime) WithTimeout(parent context.Context, d time.Duration, cause error) (context.Context, context.CancelFunc) {
+	ctx, cancel := rt.WithCancel(parent)
+	rt.process.after(rt.process.hardware.wait(d), func() { cancel(cmp.Or(cause, context.DeadlineExceeded)) })
+	return ctx, func() { cancel(nil) }
+}
+
+func (rt *taskRuntime) NewSignal() task.Signal { return &signal{rt: rt} }
+
+// soon schedules an event after the time that a thread takes to be scheduled.
+func (rt *taskRuntime) soon(run func()) {
+	w := rt.process.world
+	rt.process.after(w.random.tasks.duration(0, w.plan.batching/4+time.Microsecond), run)
+}
+
+// begin runs a new task until it blocks.
+func (rt *taskRuntime) begin(f func()) {
+	var c *coroutine
+	if n := len(rt.idle); n > 0 {
+		c, rt.idle = rt.idle[n-1], rt.idle[:n-1]
+	} else {
+		c = &coroutine{}
+		c.resume, c.stop = iter.Pull(func(yield func(struct{}) bool) { rt.serve(c, yield) })
+	}
+	c.run, c.op = f, nil
+	rt.enter(c)
+}
+
+// serve is the body of a coroutine.
+func (rt *taskRuntime) serve(c *coroutine, yield func(struct{}) bool) {
+	defer func() {
+		switch r := recover().(type) {
+		case nil, killed:
+		case stop:
+			panic(r)
+		default:
+			panic(stop{rt.process.world.panicked(r)}) // only here is the stack still known
+		}
+	}()
+	for c.yield = yield; ; {
+		c.run()
+		if rt.idle = append(rt.idle, c); !yield(struct{}{}) {
+			return
+		}
+	}
+}
+
+func (rt *taskRuntime) enter(c *coroutine) {
+	w := rt.process.world
+	w.task = c
+	c.resume()
+	w.task = nil
+	rt.process.afterEvent(ofNode)
+}
+
+func (rt *taskRuntime) wake(c *coroutine) {
+	if c.woken || rt.killing {
+		return
+	}
+	c.woken = true
+	rt.soon(func() {
+		rt.blocked = slices.DeleteFunc(rt.blocked, func(other *coroutine) bool { return other == c })
+		rt.enter(c)
+	})
+}
+
+func (c *coroutine) isOver() bool { return c.until[0].Err() != nil || c.until[1].Err() != nil }
+
+// kill unwinds all tasks. Their deferred functions run, but cannot block.
+func (rt *taskRuntime) kill() {
+	rt.killing = true
+	for _, c := range slices.Concat(rt.blocked, rt.idle) {
+		c.stop()
+	}
+	rt.blocked, rt.idle, rt.killing = nil, nil, false
+}
+
+// signal implements task.Signal.
+type signal struct {
+	rt       *taskRuntime
+	notified bool
+	waiting  *coroutine
+}
+
+func (s *signal) Notify() {
+	if s.notified = true; s.waiting != nil {
+		s.rt.wake(s.waiting)
+	}
+}
+
+func (s *signal) Wait(ctx, other context.Context) bool {
+	rt := s.rt
+	if rt.killing {
+		panic(killed{})
+	}
+	c := rt.process.world.task
+	if c.until = [2]context.Context{ctx, other}; !s.notified && !c.isOver() {
+		s.waiting, c.woken, rt.blocked = c, false, append(rt.blocked, c)
+		if !c.yield(struct{}{}) {
+			s.waiting = nil
+			panic(killed{})
+		}
+		s.waiting = nil
+	}
+	// If both have happened, Go's select takes either.
+	if !s.notified || c.isOver() && rt.process.world.random.tasks.chance(50) {
+		return false
+	}
+	s.notified = false
+	return true
+}

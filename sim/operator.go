@@ -1,0 +1,336 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+)
+
+// The operator runs admin commands as a person does with the CLI: at any node, and again at another one if that fails. Where every node has
+// every shard it changes one node at a time. With a replication factor its changes overlap.
+type operator struct {
+	world   *World
+	random  random
+	waiting []memberTask
+	running int        // tasks and other commands
+	leaving []*process // that are being removed, emptied or restarted
+}
+
+// memberTask is a change of the cluster's nodes, which it names by their machines. Any of them may be 0.
+type memberTask struct {
+	add, remove node.NodeID
+	lost        node.NodeID // is lost permanently first, and removed last, as if the operator did not know yet
+	back        node.NodeID // is emptied, and gets its replicas back
+	restart     node.NodeID // is restarted gracefully, with the newest binary
+	fault       *FaultEvent // that happens with it; nil if none does
+}
+
+func (t *memberTask) removed() []node.NodeID {
+	return slices.DeleteFunc([]node.NodeID{t.remove, t.lost}, func(id node.NodeID) bool { return id == 0 })
+}
+
+func newOperator(w *World) *operator { return &operator{world: w, random: w.random.operator} }
+
+// staying returns the nodes that the operator has no plans for.
+func (o *operator) staying() []*process {
+	return slices.DeleteFunc(o.world.cluster(), func(p *process) bool { return slices.Contains(o.leaving, p) })
+}
+
+// spare is a node that can still be added; 0 if there is none.
+func (o *operator) spare() node.NodeID {
+	for _, p := range o.world.processes {
+		if !p.joined && !slices.ContainsFunc(o.waiting, func(t memberTask) bool { return t.add == p.id }) {
+			return p.id
+		}
+	}
+	return 0
+}
+
+func (o *operator) add(t memberTask) {
+	o.waiting = append(o.waiting, t)
+	o.next()
+}
+
+func (o *operator) isIdle() bool { return o.running == 0 && len(o.waiting) == 0 }
+
+// next begins the waiting tasks whose turn it is, and skips those that are not possible.
+func (o *operator) next() {
+	for len(o.waiting) > 0 {
+		t := o.waiting[0]
+		overlaps := o.world.plan.cluster.placement.replicas > 0 && t.restart == 0 && !o.world.plan.faultFree
+		if o.running > 0 && !overlaps {
+			return
+		}
+		if o.waiting = o.waiting[1:]; o.isPossible(t) {
+			o.begin(t)
+		} else {
+			o.world.probe("operator: change not possible")
+		}
+	}
+}
+
+// isPossible reports whether enough nodes stay, and whether the shards can do without one that is lost.
+func (o *operator) isPossible(t memberTask) bool {
+	w, c := o.world, &o.world.plan.cluster
+	if t.add != 0 && w.processes[t.add-1].joined {
+		return false
+	}
+	staying := slices.DeleteFunc(o.staying(), func(p *process) bool { return !p.admitted })
+	fewest := max(cmp.Or(c.fewest, min(3, c.nodes)), c.placement.replicas)
+	for _, id := range []node.NodeID{t.remove, t.lost, t.back, t.restart} {
+		if id == 0 {
+			continue
+		}
+		if !slices.Contains(staying, w.processes[id-1]) || !w.allAdmitted() {
+			return false
+		}
+		staying = slices.DeleteFunc(staying, func(p *process) bool { return p.id == id })
+	}
+	switch left := len(staying) + min(int(t.add), 1); {
+	case t.restart != 0:
+		return w.isRedundant()
+	case t.back != 0:
+		return left >= max(1, c.placement.replicas)
+	case t.lost != 0 && !w.isRedundant():
+		return false
+	default:
+		return len(t.removed()) == 0 || left >= fewest && w.allCanFind(staying)
+	}
+}
+
+// isRedundant reports whether every shard keeps a quorum without any one node, and no node is about to give up its replicas for lack of space.
+func (w *World) isRedundant() bool {
+	for _, m := range w.observer.members {
+		gone := func(id node.NodeID) bool {
+			return !w.isCurrent(id) || w.byNode(id).device.space(w.now) == node.SpaceFull
+		}
+		if !m.IsEmpty() && (len(m.Voters) < 3 || slices.ContainsFunc(m.Voters, gone)) {
+			return false
+		}
+	}
+	return w.splits.areOpen()
+}
+
+// isCurrent reports whether a node of the cluster has an ID now.
+func (w *World) isCurrent(id node.NodeID) bool {
+	p := w.byNode(id)
+	return p != nil && p.inCluster() && p.marker.Node == id && p.staged == nil
+}
+
+// job counts as running until the returned function is called.
+func (o *operator) job(leaves node.NodeID) (done func()) {
+	var p *process
+	if o.running++; leaves != 0 {
+		p = o.world.processes[leaves-1]
+		o.leaving = append(o.leaving, p)
+	}
+	return func() {
+		o.running--
+		o.leaving = slices.DeleteFunc(o.leaving, func(q *process) bool { return q == p })
+		o.next()
+	}
+}
+
+func (o *operator) begin(t memberTask) {
+	w := o.world
+	if t.fault != nil {
+		w.faults.happens(*t.fault)
+	}
+	w.disturber.changeBegins(t, o.staying())
+	var notice time.Duration // until then no leader can know that a node is lost
+	if t.lost != 0 {
+		w.processes[t.lost-1].retire("permanently lost")
+		notice = w.noticeTime()
+		o.remove(t.lost, o.random.spread(w.plan.cluster.placement.replaceAfter))
+	}
+	if t.add != 0 {
+		o.join(w.processes[t.add-1])
+	}
+	if t.remove != 0 {
+		o.remove(t.remove, notice)
+	}
+	if t.back != 0 {
+		o.empty(w.processes[t.back-1])
+	}
+	if t.restart != 0 {
+		o.restart(w.processes[t.restart-1])
+	}
+}
+
+// join starts a new node, and waits until it is ready.
+func (o *operator) join(p *process) {
+	done := o.job(0)
+	p.joined = true
+	p.start()
+	o.await(func() bool { return p.retired || o.world.balancer.isUp(p) }, done)
+}
+
+// remove removes a node after a delay. A node that still runs is stopped a little later.
+func (o *operator) remove(machine node.NodeID, delay time.Duration) {
+	w, p, done := o.world, o.world.processes[machine-1], o.job(machine)
+	var id node.NodeID
+	var remove func()
+	remove = func() {
+		o.insist("remove", func(ctx context.Context, at *process) error {
+			id = p.ids[len(p.ids)-1]
+			return at.daemon.Members.Change(ctx, "remove", id, func(string) {})
+		}, func() {
+			w.checkRemoved(id)
+			w.after(o.random.duration(0, time.Second), func() {
+				if id != p.ids[len(p.ids)-1] && !p.retired { // it has rejoined meanwhile
+					remove()
+					return
+				}
+				o.retire(p, done)
+			})
+		})
+	}
+	w.after(delay, remove)
+}
+
+// retire stops a removed node for good, gracefully in a fault-free run.
+func (o *operator) retire(p *process, then func()) {
+	retire := func() {
+		p.retire("removed from the cluster")
+		then()
+	}
+	if o.world.plan.faultFree {
+		p.stop(retire)
+		return
+	}
+	retire()
+}
+
+// empty asks for a node to be emptied, and undoes that when it is done or after a while.
+func (o *operator) empty(p *process) {
+	done := o.job(p.id)
+	o.try("empty", o.random.spread(5*time.Second), func(ctx context.Context, at *process) error {
+		return at.daemon.Members.Change(ctx, "empty", p.marker.Node, func(string) {})
+	}, func(error) { o.undrain(p, done) })
+}
+
+// drain drains a node for a while.
+func (o *operator) drain(p *process, lasts time.Duration) {
+	boot := p.boot
+	o.try("drain", lasts, func(ctx context.Context, at *process) error {
+		return at.daemon.Members.Change(ctx, "drain", p.marker.Node, func(string) {})
+	}, func(error) {})
+	o.world.after(lasts, func() {
+		if p.open && p.boot == boot {
+			p.daemon.Host.Drain(false) // the command would also undo an emptying
+		}
+	})
+}
+
+func (o *operator) undrain(p *process, then func()) {
+	o.insist("undrain", func(ctx context.Context, at *process) error {
+		if p.retired {
+			return nil
+		}
+		return at.daemon.Members.Change(ctx, "undrain", p.marker.Node, func(string) {})
+	}, then)
+}
+
+// restart is one step of a rolling upgrade. It begins when all nodes are ready, and ends when the node is ready again.
+func (o *operator) restart(p *process) {
+	w, done := o.world, o.job(p.id)
+	o.await(w.allReady, func() {
+		boot := p.boot
+		p.stop(func() {
+			p.settings.format = node.NewestFormat
+			w.faults.restart(p, o.random.duration(0, time.Second))
+		})
+		o.await(func() bool { return p.retired || p.boot > boot && p.wasReady }, done)
+	})
+}
+
+// await calls then once a condition holds.
+func (o *operator) await(holds func() bool, then func()) {
+	o.world.after(100*time.Millisecond, func() {
+		if holds() {
+			then()
+		} else {
+			o.await(holds, then)
+		}
+	})
+}
+
+// adminCommand is an admin command. It runs as a task of the node that it was sent to.
+type adminCommand func(ctx context.Context, at *process) error
+
+// commandTimeout is how long the operator lets a command run before trying it at another node.
+const commandTimeout = 15 * time.Second
+
+// try runs a command at any node.
+func (o *operator) try(name string, timeout time.Duration, run adminCommand, then func(error)) {
+	o.runAt(oneOf(o.random, o.world.cluster()...), name, timeout, run, then)
+}
+
+// insist runs a command until it succeeds.
+func (o *operator) insist(name string, run adminCommand, then func()) {
+	o.try(name, commandTimeout, run, func(err error) {
+		if err == nil {
+			then()
+			return
+		}
+		o.world.after(o.random.duration(time.Millisecond, 500*time.Millisecond), func() { o.insist(name, run, then) })
+	})
+}
+
+// runAt runs a command at a node, and passes its outcome to then in a later event.
+func (o *operator) runAt(p *process, name string, timeout time.Duration, run adminCommand, then func(error)) {
+	w := o.world
+	finish := func(err error) {
+		w.after(0, func() {
+			if w.trace.writing() {
+				p.printf("admin command %s ends: %v", name, err)
+			}
+			then(err)
+		})
+	}
+	if !p.open || p.paused || p.stopping {
+		finish(errRefused)
+		return
+	}
+	p.printf("admin command %s", name)
+	p.tasks.begin(func() {
+		err := errReset // if the process ends
+		defer func() { finish(err) }()
+		ctx, cancel := p.tasks.WithTimeout(context.Background(), timeout, nil)
+		defer cancel()
+		err = run(ctx, p)
+	})
+}
+
+// finish waits until the changes under way are made and the shards are where they belong. No other change begins.
+func (o *operator) finish() {
+	w := o.world
+	o.waiting = nil
+	o.awaitIdle()
+	w.formats.finishUpgrade()
+	o.awaitEnd(w.checkPlacement)
+}
+
+func (o *operator) awaitIdle() {
+	o.awaitEnd(func() string {
+		if o.isIdle() {
+			return ""
+		}
+		return "an admin command has not finished"
+	})
+}
+
+// awaitEnd waits until nothing is wrong any more.
+func (o *operator) awaitEnd(wrong func() string) {
+	w := o.world
+	within := recovery + time.Duration(w.plan.cluster.shards*len(w.processes))*catchingUp/8
+	for end := w.now + within; wrong() != ""; w.until(w.now+200*time.Millisecond, nil) {
+		if w.now > end {
+			w.violate(model.Live, "", "%s, %v after all faults ended", wrong(), within)
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// The operator may ask any node for more shards while the cluster serves requests. In some runs the first transfer of messages that a
+// splitting shard sends is slow.
+
+// splits is what the simulator has seen of the shards that come later.
+type splits struct {
+	world  *World
+	wanted int // the shard count that the operator has asked for
+	// By shard: when the node registry first had it, and when it first had its split as complete. Both are forever before that.
+	added, settled []time.Duration
+	giving         []bool // by shard: it was told to give queues to an added one
+	still          bool   // the replica that is advancing lets a queue stand still
+	slow           bool   // the next frame of a node to itself has messages of a shard that is giving
+}
+
+func newSplits(w *World) *splits {
+	c := &w.plan.cluster
+	s := &splits{world: w, wanted: c.first(), giving: make([]bool, c.shards)}
+	s.added = slices.Concat(make([]time.Duration, c.first()), slices.Repeat([]time.Duration{forever}, c.later))
+	s.settled = slices.Clone(s.added)
+	return s
+}
+
+// first is how many shards the cluster begins with.
+func (c *clusterPlan) first() int { return c.shards - c.later }
+
+// shards is how many the cluster has by now.
+func (w *World) shards() int {
+	if n := slices.Index(w.splits.added, forever); n >= 0 {
+		return n
+	}
+	return len(w.splits.added)
+}
+
+// areOpen reports whether all shards that the operator has asked for have begun to work.
+func (s *splits) areOpen() bool {
+	for shard := range s.wanted {
+		if s.world.observer.members[shard].IsEmpty() || s.world.lastLeader[shard] == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+var faultAddShards = &faultKind{
+	name: "add shards", about: "the operator asks the node for more shards",
+	fields: []string{"count"}, secondary: true, admin: true,
+	check: func(e *FaultEvent, p *Plan) error {
+		if e.Count <= p.cluster.first() || e.Count > p.cluster.shards {
+			return fmt.Errorf("the count is %d, want more than %d and at most %d", e.Count, p.cluster.first(), p.cluster.shards)
+		}
+		return nil
+	},
+	inject: func(f *faults, e FaultEvent) {
+		if s := f.world.splits; e.Count > s.wanted {
+			f.happens(e)
+			s.wanted = e.Count
+			s.request(f.victim(e))
+		}
+	},
+}
+
+// request asks a node for the wanted shards, and then other nodes until one has accepted.
+func (s *splits) request(p *process) {
+	w, since := s.world, s.world.now
+	w.operator.runAt(p, "shards", commandTimeout, func(ctx context.Context, at *process) error {
+		wanted := s.wanted
+		err := at.daemon.Members.GrowShards(ctx, wanted)
+		if wanted == s.wanted { // else a later request may have overtaken it
+			w.checkCommand(at, "sqsd shards", since, err, w.observer.registrySince)
+		}
+		return err
+	}, func(err error) {
+		if err != nil && !w.hasLostMajority() {
+			w.after(300*time.Millisecond, func() { s.request(oneOf(w.operator.random, w.cluster()...)) })
+		}
+	})
+}
+
+// splitSteps draws the steps that ask for the later shards, at once or one after another.
+func (p *Plan) splitSteps() (steps []FaultEvent) {
+	r := newRandom(p.environment(), "splits")
+	var at time.Duration
+	for count := p.cluster.first(); count < p.cluster.shards; {
+		at, count = min(at+r.spread(p.Chaos/8), p.Chaos*9/10), r.between(count+1, p.cluster.shards)
+		steps = append(steps, FaultEvent{At: at, Kind: faultAddShards, Node: oneOf(r, p.nodes()...), Count: count})
+	}
+	return steps
+}
+
+// seeTransfer is called when a shard is about to send messages to another one.
+func (s *splits) seeTransfer(shard node.ShardID) {
+	s.slow = s.slow || s.world.plan.cluster.slowTransfer > 0 && !s.giving[shard] && s.isNext(shard)
+}
+
+// isNext reports whether a shard is the parent of the latest one.
+func (s *splits) isNext(shard node.ShardID) bool {
+	latest := s.world.shards() - 1
+	return latest >= s.world.plan.cluster.first() && s.world.plan.sharding().Parent(uint32(latest)) == uint32(shard)
+}
+
+// takeDelay is how much longer the frame takes that a node sends to itself now.
+func (s *splits) takeDelay() (d time.Duration) {
+	if s.slow {
+		s.slow, d = false, s.world.plan.cluster.slowTransfer
+		s.world.causes.add(cause{what: "a slow transfer", from: s.world.now, to: s.world.now + d, kind: everywhere})
+	}
+	return d
+}
+
+// noteRegistry is called when the node registry changes.
+func (s *splits) noteRegistry(r *controller.Registry) {
+	w := s.world
+	has := w.plan.cluster.first() + len(r.AddedShards)
+	if has > s.wanted || r.Settled > has {
+		w.violate(model.NoSilentCorruption, "", "the node registry has %d shards and %d complete splits, but %d shards were requested", has,
+			r.Settled, s.wanted)
+	}
+	for shard := range has {
+		if s.added[shard] == forever {
+			w.probe("operator: shard added")
+			s.added[shard] = w.now
+			clear(s.giving)
+		}
+		if shard < r.Settled {
+			s.settled[shard] = min(s.settled[shard], w.now)
+		}
+	}
+}
+
+// finish waits until all queues are where they belong.
+func (s *splits) finish() {
+	w := s.world
+	if within := w.plan.Chaos + 4*recovery; !w.until(w.now+within, func() bool { return s.settled[s.wanted-1] != forever }) {
+		w.violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended", model.Shard(slices.Index(s.settled, forever)),
+			within)
+	}
+}
+
+// noteCommand is called for every command that a replica applies.
+func (s *splits) noteCommand(at node.Position, cmd wire.Request, result queue.Result) {
+	switch c := cmd.(type) {
+	case *queue.FreezeCommand:
+		s.still = s.still || result.Err == nil
+	case *queue.SplitCommand:
+		s.giving[at.Shard] = s.giving[at.Shard] || c.Migrate && int(c.Shards) == s.world.shards()
+	}
+}
+
+// checkStill runs after a replica has advanced. A queue that is frozen for a cutover must not change, and the freeze is too brief for
+// the periodic checks to see it.
+func (s *splits) checkStill(p *process, shard int) {
+	if s.still && slices.Contains(s.world.sound(), p) {
+		if err := p.members[shard].replica.Check(); err != nil {
+			s.world.violate(model.NoSilentCorruption, "", "node %d, %v: a queue changed while frozen for the cutover: %v", p.id,
+				model.Shard(shard), err)
+		}
+	}
+	s.still = false
+}
