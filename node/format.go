@@ -135,8 +135,7 @@ func (r *Replica) commonFormat() Format {
 		if p == r.cfg.Node {
 			continue
 		}
-		s := r.recentAnnouncement(p)
-		known = min(known, s.format)
+		known = min(known, r.recentAnnouncement(p).format)
 	}
 	return known
 }

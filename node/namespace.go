@@ -67,7 +67,6 @@ func (r *Replica) firstNamespace(wanted Format) (Format, queue.Namespace) {
 	case p == 0:
 		return wanted, r.cfg.namespace()
 	case !r.namespaces.inherited.IsZero():
-		r.env.Host.Probe("new shard inherits the account and region of its parent")
 		return wanted, r.namespaces.inherited
 	}
 	if own, other := r.cfg.namespace(), r.recentAnnouncement(p).namespace; r.isNewMismatch(other) {

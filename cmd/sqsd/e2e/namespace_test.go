@@ -12,10 +12,8 @@ import (
 func TestANodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
-	nodes := m.start(t, 1, "--region", "eu-west-1")
-	eventually(t, func() bool {
-		return strings.Contains(doNow(t, "status", "--json", "--data-dir", m.dirs[0]), `"namespaces"`)
-	})
+	nodes := m.start(t, 1, "--region", "eu-west-1", "--log-level", "debug")
+	nodes[2].waitLog(t, `msg="format upgraded"`)
 	nodes[2].wantStop(t)
 	odd := startChild(t, m.founder(3, 3)...)
 	odd.waitLog(t, `level=WARN msg="this node runs with --region us-east-1, but the shard uses --region eu-west-1`)
