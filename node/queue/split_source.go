@@ -31,15 +31,26 @@ func (m *Machine) PendingMigrations() (n int, next string) {
 		}
 		return true
 	})
-	if n == 0 { // no such queue can be made any more
+	if n == 0 && m.namesHeldUntil() == never { // no such queue can be created any more
 		m.tidy = m.split.gives
 	}
 	return n, next
 }
 
-// SplitDone returns the shard count up to which all queues have migrated, or 0 while one still has to.
+// namesHeldUntil returns when this shard stops rejecting the last recently deleted name that belongs to a later shard, or never if it
+// rejects none.
+func (m *Machine) namesHeldUntil() wire.Time {
+	for i := len(m.tombstones) - 1; m.tidy != m.split.gives && i >= 0 && m.isBlocked(m.tombstones[i]); i-- {
+		if t := m.tombstones[i]; m.config.next(t.name) < m.split.gives {
+			return t.at + wire.Time(m.limits.DeletedQueueWindow)
+		}
+	}
+	return never
+}
+
+// SplitDone returns the shard count up to which this shard has handed over all queues and names, or 0 while it still holds one.
 func (m *Machine) SplitDone() uint32 {
-	if n, _ := m.PendingMigrations(); n > 0 || m.split.keyspace != 0 {
+	if n, _ := m.PendingMigrations(); n > 0 || m.split.keyspace != 0 || m.namesHeldUntil() != never {
 		return 0
 	}
 	return m.split.gives

@@ -183,12 +183,12 @@ func (m *Machine) removeTask(q *queue, t *task) {
 	m.store.Delete(taskKey(m.key[:0], classProgress, q.id, t.number))
 }
 
-// NextUrgent returns the next time at which a move task, or a queue that is behind, needs the clock to advance. Other timers can wait
-// until their queue is used.
+// NextUrgent returns the next time at which a move task, a split or a queue that is behind needs the clock to advance. Other timers can
+// wait until their queue is used.
 func (m *Machine) NextUrgent() (wire.Time, bool) {
-	at := never
+	at := m.namesHeldUntil()
 	if len(m.behind) > 0 {
-		at = (m.now/stepInterval + 1) * stepInterval
+		at = min(at, (m.now/stepInterval+1)*stepInterval)
 	}
 	for _, q := range m.busy {
 		if t := q.activeTask(); t != nil {
