@@ -22,14 +22,15 @@ type visiblePeriod struct {
 // messages in flight, or where a receive may have moved as many messages to the dead-letter queue as it can.
 func checkEmpty(s *index) (vs []*model.Violation) {
 	for _, q := range s.queues {
-		if most := s.h.Config.MaxInFlight; most > 0 && len(q.received) >= most {
-			continue
-		}
+		mayBeFull := s.mayBeFull(q)
 		all := slices.Clone(s.visible[q.name])
 		slices.SortStableFunc(all, func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
 		longest := longestPrefixes(all)
 		moves := s.possibleMoves(q.name)
 		for _, o := range q.emptyReceives {
+			if mayBeFull(o) {
+				continue
+			}
 			if v := s.shortPoll(q, o); v != nil {
 				vs = append(vs, v)
 			}
@@ -41,12 +42,28 @@ func checkEmpty(s *index) (vs []*model.Violation) {
 			}
 		}
 		for _, p := range all {
-			if v := s.late(q, p); v != nil {
+			if v := s.late(q, p); v != nil && !mayBeFull(p.next.op) {
 				vs = append(vs, v)
 			}
 		}
 	}
 	return vs
+}
+
+// mayBeFull returns a function that reports whether a queue may have been at its in-flight limit during an operation.
+func (s *index) mayBeFull(q *queueIndex) func(*model.Operation) bool {
+	limit := s.h.Config.MaxInFlight
+	var c counterBounds
+	for _, m := range s.messages {
+		if limit > 0 && m.queue == q.name {
+			c.addPossible(s, m)
+		}
+	}
+	c.sort()
+	return func(o *model.Operation) bool {
+		known := before(c.inFlightFrom, o.Return+1) - before(c.inFlightUntil, o.Call)
+		return limit > 0 && known+q.unknownReceivesBefore(o.Return)*wire.MaxReceiveMessages >= limit
+	}
 }
 
 // longestPrefixes says for each index which of the periods up to there ends last.
@@ -185,11 +202,10 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 	return slices.DeleteFunc(all, func(p *visiblePeriod) bool { return p.from < 0 || p.from >= p.until && p.next == nil })
 }
 
-// escapedUnknownReceives reports whether no receive of unknown outcome can have hidden a message before its first receipt: by taking it, by
-// blocking its group, or by filling the in-flight limit.
+// escapedUnknownReceives reports whether no receive of unknown outcome can have hidden a message before its first receipt, by taking it or
+// by blocking its group.
 func (s *index) escapedUnknownReceives(m *seenMessage) bool {
-	q, limit := s.byQueue[m.queue], s.h.Config.MaxInFlight
-	return len(m.receipts) > 0 && m.receipts[0].count == 1 && !wire.IsFIFO(q.name) && (limit == 0 || q.sent < limit && !s.isTarget(q.name))
+	return len(m.receipts) > 0 && m.receipts[0].count == 1 && !wire.IsFIFO(m.queue)
 }
 
 // endAt ends a period with the first call that may have received the message. The first receipt in order has done it, if it was

@@ -20,7 +20,6 @@ type queueIndex struct {
 	reads           []*model.Operation // of attributes, answered with success
 	unknownReceives []int64            // calls of receives without a response, which may have taken messages, sorted
 	sent, sentBytes int                // messages, and the total size of their bodies
-	received        map[string]struct{}
 	// What the attributes may have been at any time, in ns.
 	visibility, delay, retention, wait bounds
 	scopes                             scopes
@@ -51,7 +50,7 @@ func (b *bounds) add(seconds string) {
 func (s *index) queue(name string) *queueIndex {
 	q := s.byQueue[name]
 	if q == nil {
-		q = &queueIndex{name: name, received: map[string]struct{}{}}
+		q = &queueIndex{name: name}
 		s.byQueue[name] = q
 		s.queues = append(s.queues, q)
 	}
@@ -98,10 +97,6 @@ func (q *queueIndex) addReceive(o *model.Operation) {
 		q.unknownReceives = append(q.unknownReceives, o.Call)
 	case resp == nil || len(resp.Messages) == 0:
 		q.emptyReceives = append(q.emptyReceives, o)
-	default:
-		for i := range resp.Messages {
-			q.received[resp.Messages[i].MessageID] = struct{}{}
-		}
 	}
 }
 

@@ -72,6 +72,9 @@ func TestEmptyReceives(t *testing.T) {
 		{Name: "it is delayed", Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, SendDelayed("q", "a", 5).Sent("m1")),
 			Completed(2, 6, Receive("q").Got())}},
 		{Name: "a long poll is woken in time", Calls: also(Completed(0.5, 1.15, Poll("q", 5).Got("m1#1")))},
+		{Name: "the queue is no longer at its limit", Violates: model.PromptDelivery, Calls: []Timed{Completed(0, 0.1, Created("q")),
+			Completed(1, 1.1, BatchSend("q", "a", "b", "c", "d", "e").Results("a=m1", "b=m2", "c=m3", "d=m4", "e=m5")),
+			Completed(2, 2.1, Receive("q").Got("m1#1", "m2#1", "m3#1", "m4#1", "m5#1")), Completed(40, 41, Poll("q", 1).Got())}},
 		{Name: "the queue is at its limit", Calls: []Timed{Completed(0, 0.1, Created("q")), Completed(1, 1.1, BatchSend("q", "a", "b", "c",
 			"d", "e", "f").
 			Results("a=m1", "b=m2", "c=m3", "d=m4", "e=m5", "f=m6")), Completed(2, 2.1, Receive("q").Got("m1#1", "m2#1", "m3#1",
