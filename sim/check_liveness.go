@@ -168,8 +168,12 @@ func (c *client) probe(queue string, nodes []*process, until time.Duration) {
 	w, ref := c.world, wire.QueueRef{QueueURL: queue, Name: queue}
 	var req wire.Request = &wire.ListQueueTagsRequest{QueueRef: ref}
 	if c.random.chance(30) {
+		m := c.plainMessage() // newMessage depends on settings that a plan file does not have
+		if wire.IsFIFO(queue) {
+			m.MessageGroupID, m.MessageDeduplicationID = "outage", fmt.Sprintf("d-%d-%d", c.id, c.sent)
+		}
 		req = oneOf[wire.Request](c.random, &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: "key-0", Value: "outage"}}},
-			&wire.SendMessageRequest{QueueRef: ref, NewMessage: c.newMessage(queue)})
+			&wire.SendMessageRequest{QueueRef: ref, NewMessage: m})
 	}
 	s := Step{Number: w.clients.numbers, Client: c.id, Node: oneOf(c.random, 0, oneOf(c.random, nodes...).id), Request: req}
 	w.clients.numbers++

@@ -15,7 +15,7 @@ func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
 		s.processes[1].crash("test")
 		s.faults.restart(s.processes[1], time.Millisecond)
 		s.faults.heal(s.inCore)
-		s.faults.keepOut()
+		s.faults.keepOut(s.inCore)
 		s.until(s.now+100*time.Millisecond, nil)
 		if s.processes[1].alive {
 			t.Fatal("what was down before the core healed starts again")

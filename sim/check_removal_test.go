@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func TestARemovalIsCheckedAgainstTheNodesTheLeaderCanHaveHeard(t *testing.T) {
 			leader, others := s.leaderAndOthers()
 			removes := func() *model.Violation {
 				status := leader.members[0].replica.Status()
-				return breaks(func() { s.operator.checkRemoval(leader, &status, others[0].id) })
+				return breaks(func() { s.checkRemoval(leader, &status, others[0].id) })
 			}
 			c.goes(s, others[1])
 			if v := removes(); v != nil {
@@ -55,8 +56,8 @@ func TestALostNodeGoesFirstWhereItIsMissed(t *testing.T) {
 	if !s.until(s.now+recovery, s.operator.isIdle) {
 		t.Fatal("the nodes are never removed")
 	}
-	if s.probes["removal rejected because it would lose the quorum"] == 0 {
-		t.Error("the one that is alive could go before the lost one")
+	if got := s.voters(0); !slices.Equal(got, []node.NodeID{1}) {
+		t.Errorf("the voters are %v, want only node 1", got)
 	}
 	if v := s.finish(); v != nil {
 		t.Error(v)

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node"
 	"sqsd/wire"
 )
 
@@ -20,7 +19,7 @@ func TestInAHushOneClientAsks(t *testing.T) {
 	asked := 0
 	for _, o := range report.History.Operations {
 		at := time.Duration(o.Call)
-		if at < plan.solo.from || at >= plan.solo.until || node.Route(o.Request, 1, 0) != 0 {
+		if at < plan.solo.from || at >= plan.solo.until {
 			continue
 		}
 		if o.Client != plan.solo.client {

@@ -19,7 +19,7 @@ func TestStoresKeepTheContract(t *testing.T) {
 					plan.disk.late = late
 					w := newWorld(plan, Options{Pebble: onPebble})
 					p := w.processes[0]
-					p.boot, p.alive, p.members = 1, true, []member{{scheduled: true}}
+					p.boot, p.alive, p.members = 1, true, []*member{{scheduled: true}}
 					t.Cleanup(p.close)
 					return disktest.Opened{
 						Store:     &store{volume: p.state, process: p, boot: 1},

@@ -14,7 +14,7 @@ func TestReadsAndWritesTakeTheirPrice(t *testing.T) {
 	plan.disk.busy = 9
 	_, p := bootless(plan)
 	s := &store{volume: p.state, process: p, boot: 1}
-	m := &p.members[0]
+	m := p.members[0]
 	for _, c := range []struct {
 		what  string
 		do    func()
@@ -50,7 +50,7 @@ func TestACallWaitsUntilItsShardIsFree(t *testing.T) {
 	send.MessageBody = strings.Repeat("m", 10)
 	takes := func() time.Duration { op := s.call(t, send); return time.Duration(op.Return - op.Call) }
 	alone := takes()
-	m := &s.processes[0].members[0]
+	m := s.processes[0].members[0]
 	m.busyUntil = s.now + time.Second
 	if got := takes(); got < time.Second || got > time.Second+2*alone {
 		t.Errorf("a send takes %v while its shard is busy for a second, and %v else", got, alone)

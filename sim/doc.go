@@ -1,22 +1,30 @@
-// Package sim is the deterministic simulator. It runs a whole cluster of [node.Replica], its clients and its faults on one
-// goroutine, driven by one seed, and checks the result against the specification in package model.
+// Package sim is the deterministic simulator. It runs a whole cluster, its clients, its operator and its faults in one
+// event loop, driven by one seed, and checks the result against the specification in package model.
 //
 //	report := sim.Run(sim.NewPlan(seed, sim.Default), sim.Options{})
 //
 // [NewPlan] draws a [Plan] from the seed: the cluster size, deliberately small limits, the workload and the enabled fault kinds.
 // [Run] executes the plan and returns a [Report] with the client history, the trace hash and any [model.Violation] of the
-// guarantees G1 to G12. The report's plan includes a [Script] of every request and fault. It can be saved with [Plan.Text], edited,
-// minimized with package shrink, and run again. Command sqssim does all this; docs/simulation.md is its manual.
+// guarantees G1 to G12. The report's plan includes a [Script] of every request, admin command and fault. It can be saved with
+// [Plan.Text], edited, minimized with package shrink, and run again. Command sqssim does all this; see docs/simulation.md.
 //
-// The replicas are the code that ships, on an injected clock, network, disk and source of randomness. The parts of sqsd around them
-// (routing, handshakes, membership, backup and import) are represented by stand-ins in this package.
+// Each node is the code that ships, package daemon: replicas, routing, retries, readiness, the controller, joins, splits and backups.
+// This package supplies what cmd/sqsd supplies in production: clocks, connections, disks, randomness and threads.
+//
+// A machine (n1, n2, ...) keeps its number for the whole run, and plans, traces and events use that number. The node on a machine gets
+// a different node ID when it joins or rejoins; the nodes' own log lines and voter lists use node IDs.
+//
+// # Availability
+//
+// The simulator keeps its own record of faults. Every request that fails or is late needs a cause in that record, for the shard of its
+// queue or the node that it was sent to, within the failover time. Elections, splits, rebalancing and admin commands are not causes.
 //
 // # Determinism
 //
 // The same seed, profile and code produce the same trace hash on any machine. Four rules keep it so:
 //
-//   - Everything that happens is an event in one queue ordered by virtual time. The package starts no goroutine, never sleeps and
-//     reads no real clock.
+//   - Everything that happens is an event in one queue ordered by virtual time. A node's tasks are coroutines that run inside an
+//     event, one at a time. Nothing sleeps or reads a real clock.
 //   - Each purpose draws from its own random stream, so an extra draw in one component does not shift the others.
 //   - Nothing depends on map order, addresses or the store implementation. A run on Pebble has the same hash as one in memory.
 //   - Raft draws election timeouts from crypto/rand.Reader, so Run replaces that variable. A process can therefore execute only one
@@ -24,16 +32,17 @@
 //
 // # Phases of a run
 //
-//	chaos     clients send requests while faults are injected
+//	chaos     clients send requests while faults are injected and the operator runs admin commands
 //	core      in some runs, only a quorum (the core) is healed, and it must serve requests
-//	heal      all faults end, and clients continue briefly
+//	heal      all faults end; admin commands, splits and rebalancing must finish, and all nodes must become ready
+//	outage    in some runs, nodes fail for longer than every timeout; shards that keep a quorum must serve requests, then all heal
 //	quiet     no requests; in some runs long enough for messages to expire
 //	drain     every queue is emptied, which exposes lost and stuck messages
 //	converge  all replicas must reach the same state
 //
 // The chaos phase may contain special periods: an idle period, in which messages expire; a solo period, in which one client has a
-// shard to itself; and a recreate period, in which a queue is repeatedly deleted and created. A fault-free run injects no faults and
-// also checks latency bounds.
+// shard to itself; and a recreate period, in which a queue is repeatedly deleted and created. A fault-free run injects no faults, but
+// may have splits, backups, membership changes and a rolling upgrade, none of which may fail a request.
 //
 // # Coverage probes
 //
@@ -69,21 +78,25 @@
 //
 // Nodes:
 //
-//	node.go            start, crash and restart
-//	node_events.go     the event loop
-//	node_host.go       the host and transport that a replica is given
-//	node_clock.go      the hardware clock: offset, drift and jumps
-//	node_pause.go      pauses
-//	node_address.go    addresses, and how peers learn them
-//	node_operator.go   an operator who adds and removes nodes
-//	node_placement.go  the controller loop: replica placement and rebalancing
-//	node_registry.go   updates of the node registry
-//	node_split.go      shard splits
+//	node.go          a machine: start, crash and graceful shutdown
+//	node_daemon.go   the settings, data directory and disk that package daemon is given; failure and rejoin
+//	node_loops.go    the replicas of a node and their host
+//	node_events.go   the event loop of a replica
+//	node_runtime.go  tasks as coroutines
+//	node_clock.go    the hardware clock: offset, drift and jumps
+//	node_pause.go    pauses
+//	node_address.go  addresses, and how peers learn them
+//
+// Operator:
+//
+//	operator.go        admin commands: join, remove, empty, drain and rolling restart
+//	operator_split.go  adding shards, and the progress of splits
 //
 // Network:
 //
 //	net.go            links: latency, loss, duplication, reordering and partitions
-//	net_handshake.go  the handshake between two nodes
+//	net_handshake.go  connections between nodes: handshakes and heartbeats
+//	net_stream.go     byte streams for joins, scatter-gather queries and backups
 //	net_refusal.go    refused connections after a process ends
 //
 // Disks:
@@ -97,6 +110,7 @@
 //
 //	client.go            the client loop and its state
 //	client_operation.go  a request in flight between client and node
+//	client_balancer.go   the load balancer, and the checks of readiness
 //	client_requests.go   random requests
 //	client_message.go    random messages
 //	client_settings.go   random attributes, tags, permissions and move tasks
@@ -123,6 +137,13 @@
 //	fault_trigger.go        faults timed to do most harm
 //	fault_member_change.go  faults timed to membership changes
 //
+// Availability:
+//
+//	check_availability.go  every failed or late request needs a cause
+//	check_causes.go        the fault record
+//	check_cause_search.go  which faults excuse which requests
+//	check_liveness.go      the core and outage phases, in which faults are permanent
+//
 // Invariants checked during a run:
 //
 //	check_log.go           all replicas apply the same commands with the same results
@@ -130,10 +151,9 @@
 //	check_hard_state.go    terms and votes survive a crash
 //	check_entry.go         the work per log entry is independent of queue length
 //	check_removal.go       no removal leaves a shard without a quorum
+//	check_placement.go     the node registry, replica counts, zones and balance follow the manual
 //	check_moves.go         a receive returns only after its dead letters have arrived
-//	check_core.go          a healthy quorum serves requests
 //	check_backup.go        a backup contains each message in transfer exactly once
-//	check_archive.go       an import restores what the backup contains
 //	check_revoked.go       a revoked access key has no effect
 //	check_repair.go        a single-node server can repair its state
 //	check_replicas.go      memory matches disk, and replicas match each other
@@ -141,11 +161,10 @@
 //
 // Checks at the end of a run:
 //
-//	check_drain.go       every message can be received and deleted
-//	check_rest.go        leaders are balanced, logs are truncated, and the cluster becomes idle
-//	check_released.go    messages delivered to abandoned receives become visible again
-//	check_fault_free.go  without faults, elections are rare and no request fails
-//	check_time.go        queue time stays close to true time
-//	check_verdict.go     runs the checkers of package model and picks the violation to report
-//	check_kind.go        classifies failures and panics
+//	check_drain.go     every message can be received and deleted
+//	check_rest.go      leaders are balanced, logs are truncated, and the cluster becomes idle
+//	check_released.go  messages delivered to abandoned receives become visible again
+//	check_time.go      queue time stays close to true time
+//	check_verdict.go   runs the checkers of package model and picks the violation to report
+//	check_kind.go      classifies failures and panics
 package sim

@@ -34,7 +34,7 @@ func (s *scenario) sendSome(t *testing.T) {
 	s.until(s.now+time.Second, nil)
 }
 
-func TestANodeWhoseDiskLiesEndsAndTheOthersGoOn(t *testing.T) {
+func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		lie  func(s *scenario, p *process, before *diskCopy)
@@ -62,21 +62,18 @@ func TestANodeWhoseDiskLiesEndsAndTheOthersGoOn(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 			s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 			p := s.follower()
-			before := &diskCopy{boot: p.boot, at: s.now, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+			before := &diskCopy{boot: p.boot, at: s.now, marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
 			s.sendSome(t)
 			c.lie(s, p, before)
 			s.until(s.now+3*time.Second, nil)
-			if !errors.Is(p.stoppedFor, c.want) {
-				t.Errorf("node %d ended with %v, want %v", p.id, p.stoppedFor, c.want)
+			if !p.loss.noticed || p.loss.expected != c.want {
+				t.Errorf("the loss of node %d is %+v, want it noticed as %v", p.id, p.loss, c.want)
 			}
-			s.faults.stopped = true
-			if v := breaks(func() { s.client.call(&wire.ListQueuesRequest{}, nil) }); v != nil {
-				t.Error(v)
+			if v := s.finish(); v != nil {
+				t.Fatal(v)
 			}
-			s.faults.heal(func(int) bool { return true })
-			s.drain()
-			if p.alive {
-				t.Errorf("node %d was started again", p.id)
+			if id := p.marker.Node; id == p.id || !s.observer.members[0].IsVoter(id) {
+				t.Errorf("node %d has the ID %d, and the voters are %v", p.id, id, s.observer.members[0].Voters)
 			}
 		})
 	}
@@ -87,12 +84,12 @@ func TestACopyThatLacksNothingGoesOn(t *testing.T) {
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.until(s.now+time.Second, nil)
 	p := s.follower()
-	before := &diskCopy{boot: p.boot, at: s.now, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+	before := &diskCopy{boot: p.boot, at: s.now, marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
 	s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
 	s.until(s.now+200*time.Millisecond, nil)
 	s.sendSome(t)
-	if p.loss == nil || p.stoppedFor != nil || !p.alive {
-		t.Errorf("lie %v, ended with %v, alive %t", p.loss, p.stoppedFor, p.alive)
+	if p.loss == nil || p.loss.noticed || !p.alive {
+		t.Errorf("loss %+v, alive %t", p.loss, p.alive)
 	}
 }
 

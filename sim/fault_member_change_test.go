@@ -3,8 +3,6 @@ package sim
 import (
 	"testing"
 	"time"
-
-	"sqsd/node"
 )
 
 // A node is removed, and what was drawn to happen then does.
@@ -30,7 +28,7 @@ func TestWhatHappensWhenANodeKnowsThatItWasRemoved(t *testing.T) {
 				t.Fatal("node 4 does not join")
 			}
 			s.operator.add(memberTask{remove: 3})
-			s.faults.memberChange = disturbedChange{how: c.way, removed: 3, isolated: 2}
+			s.faults.memberChange = disturbedChange{how: c.way, removed: 3, isolated: 2, members: s.cluster()}
 			if !s.until(s.now+recovery, func() bool { return c.want(s) }) {
 				t.Error("it does not happen")
 			}
@@ -45,13 +43,13 @@ func TestARemovalHasToWaitForNodesThatAreDown(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.plan.cluster.fewest = 2
 	s.leaderAndOthers()
-	s.faults.takeDown([]node.NodeID{2})
+	s.faults.inject(FaultEvent{Kind: faultCrash, Node: 2, Duration: 4 * time.Second})
 	s.until(s.now+800*time.Millisecond, nil) // the leader has noticed
 	s.operator.add(memberTask{remove: 3})
-	if !s.until(s.now+recovery, s.operator.isIdle) {
-		t.Fatal("node 3 is never removed")
+	if s.until(s.now+3*time.Second, nil); len(s.voters(0)) != 3 {
+		t.Errorf("the voters are %v while node 2 is down", s.voters(0))
 	}
-	if s.probes["removal rejected because it would lose the quorum"] == 0 {
-		t.Error("node 3 could go at once")
+	if !s.until(s.now+recovery, s.operator.isIdle) || len(s.voters(0)) != 2 {
+		t.Error("node 3 is never removed")
 	}
 }

@@ -57,7 +57,7 @@ func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
 	if !s.until(s.now+recovery, func() bool { return s.leader() != sender }) || s.probes["fault: stop"] != 1 {
 		t.Error("the sender leads on")
 	}
-	installed := func() bool { return joins.restored[0] }
+	installed := func() bool { return joins.restored[0] > 0 }
 	if s.probes["snapshot of an earlier leader rejected"] == 0 && !s.until(s.now+recovery, installed) {
 		t.Error("the snapshot is neither refused nor installed")
 	}

@@ -15,7 +15,7 @@ func upgrades(t *testing.T, old []node.NodeID, faults ...string) Plan {
 	t.Helper()
 	p := quietPlan(4, 3)
 	p.faultFree, p.cluster.old, p.Chaos, p.quiet, p.idle = false, old, 12*time.Second, 0, idlePlan{}
-	p.Script = &Script{}
+	p.Script, p.cluster.oldFormat = &Script{}, oldest
 	for _, line := range faults {
 		if err := p.Script.parseLine(line); err != nil {
 			t.Fatal(err)
@@ -98,21 +98,17 @@ func TestFormatsAreWatched(t *testing.T) {
 		{"old binary starts where the shard was raised", model.NoSilentCorruption, func(w *World) {
 			w.know(1, 2, 3)
 			w.show(1, node.NewestFormat, 10)
-			w.processes[0].format = oldest
-			w.formats.started(w.processes[0], 0)
+			w.processes[0].settings.format = oldest
+			w.formats.opened(w.processes[0], 0)
 		}},
 		{"old binary starts before the raise", "", func(w *World) {
-			w.processes[0].format = oldest
-			w.formats.started(w.processes[0], 0)
+			w.processes[0].settings.format = oldest
+			w.formats.opened(w.processes[0], 0)
 		}},
-		{"newest binary refuses", model.NoSilentCorruption, func(w *World) { w.know(1, 2, 3); w.formats.tooOld(w.processes[0], 0, newer) }},
-		{"old binary refuses although nothing can be raised", model.Live, func(w *World) {
-			w.know(1, 3)
-			w.processes[0].format = oldest
-			w.formats.tooOld(w.processes[0], 0, newer)
-		}},
+		{"newest binary refuses", model.NoSilentCorruption, func(w *World) { w.know(1, 2, 3); w.formats.tooOld(w.processes[0], newer) }},
 	} {
-		w := newWorld(quietPlan(1, 3), Options{})
+		w := newScenario(t, 3, 1, 1<<20, 4096).World
+		w.formats = newFormats(w)
 		violation := breaks(func() { test.show(w) })
 		if violation == nil && test.promise != "" || violation != nil && violation.Guarantee != test.promise {
 			t.Errorf("%s: %v, want %q", test.name, violation, test.promise)
@@ -127,7 +123,7 @@ func (w *World) know(nodes ...int) {
 }
 
 func (w *World) show(id int, format node.Format, applied uint64) {
-	w.formats.watch(w.processes[id-1], 0, &node.Status{Format: format, Applied: applied})
+	w.formats.watch(w.processes[id-1], 0, &node.Status{Format: format, Applied: applied, Members: w.observer.members[0]})
 }
 
 func TestOldNodesKeepTheirBinariesWhenNodesAreTakenOut(t *testing.T) {
@@ -145,12 +141,12 @@ func TestOldNodesKeepTheirBinariesWhenNodesAreTakenOut(t *testing.T) {
 func TestAPlanIsRefusedWhoseOldNodesCannotBe(t *testing.T) {
 	for _, spoil := range []func(*Plan){
 		func(p *Plan) { p.cluster.old = []node.NodeID{4} },
-		func(p *Plan) { p.faultFree = true },
+		func(p *Plan) { p.cluster.oldFormat = node.NewestFormat },
 	} {
 		p := upgrades(t, []node.NodeID{1})
 		spoil(&p)
 		if _, err := ParsePlan(p.Text("")); err == nil {
-			t.Errorf("a plan with old %v of %d nodes, fault-free %t, is taken", p.cluster.old, p.cluster.nodes, p.faultFree)
+			t.Errorf("a plan with old %v of %d nodes in format %d is accepted", p.cluster.old, p.cluster.nodes, p.cluster.oldFormat)
 		}
 	}
 }

@@ -9,7 +9,7 @@ func TestEverySeedOfPlacesHasMovesAndSplits(t *testing.T) {
 			t.Errorf("seed %d has %d later shards, and %d replicas of each", seed, p.cluster.later, p.cluster.placement.replicas)
 		}
 		for _, k := range memberFaults {
-			if p.faults.weights[k.number()] == 0 {
+			if !p.faultFree && p.faults.weights[k.number()] == 0 {
 				t.Errorf("seed %d lacks the fault %s", seed, k.name)
 			}
 		}

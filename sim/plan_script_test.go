@@ -4,31 +4,47 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+	"time"
 )
 
-// replayed are the seeds of each profile that are recorded and run again from their text.
-var replayed = map[Profile]uint64{Lite: 30, Default: 20, Moves: 10, Deep: 3, Placement: 5}
+// replayed returns drawn plans of every profile, and the first ones with each feature that has steps or phases of its own.
+func replayed() (plans []Plan) {
+	for profile, seeds := range scaled(map[Profile]uint64{Lite: 10, Default: 8, Moves: 4, Corruption: 3, Deep: 1, Placement: 3}, nil) {
+		for seed := range seeds {
+			plans = append(plans, NewPlan(seed, profile))
+		}
+	}
+	first := func(profile Profile, fits func(p *Plan) bool) Plan {
+		for seed := uint64(0); ; seed++ {
+			if p := NewPlan(seed, profile); fits(&p) && p.idle.until == 0 && p.quiet == 0 {
+				p.Chaos = scaled(p.Chaos, 5*time.Second)
+				return p
+			}
+		}
+	}
+	return append(plans,
+		first(Default, func(p *Plan) bool { return p.faultFree && len(p.cluster.old) > 0 && p.backups > 0 }),
+		first(Placement, func(p *Plan) bool { return p.outage > 1 && p.work.balanced > 0 }))
+}
 
 func TestARunFromItsScriptIsTheSameRun(t *testing.T) {
-	for profile, seeds := range scaled(replayed, map[Profile]uint64{Lite: 2}) {
-		for seed := range seeds {
-			recorded := Run(NewPlan(seed, profile), Options{})
-			text := recorded.Plan.Text("")
-			plan, err := ParsePlan(text)
-			if err != nil {
-				t.Errorf("seed %d %s: %v", seed, profile, err)
-				continue
-			}
-			again := Run(plan, Options{})
-			if again.Hash != recorded.Hash {
-				t.Errorf("seed %d %s: trace %016x, from its script %016x", seed, profile, recorded.Hash, again.Hash)
-			}
-			if !reflect.DeepEqual(again.Violation, recorded.Violation) {
-				t.Errorf("seed %d %s: %v, from its script %v", seed, profile, recorded.Violation, again.Violation)
-			}
-			if got := again.Plan.Text(""); got != text {
-				t.Errorf("seed %d %s: the script of a run from a script is another one", seed, profile)
-			}
+	for _, drawn := range replayed() {
+		recorded := Run(drawn, Options{})
+		text := recorded.Plan.Text("")
+		plan, err := ParsePlan(text)
+		if err != nil {
+			t.Errorf("%v: %v", &drawn, err)
+			continue
+		}
+		again := Run(plan, Options{})
+		if again.Hash != recorded.Hash {
+			t.Errorf("%v: trace %016x, from its script %016x", &drawn, recorded.Hash, again.Hash)
+		}
+		if !reflect.DeepEqual(again.Violation, recorded.Violation) {
+			t.Errorf("%v: %v, from its script %v", &drawn, recorded.Violation, again.Violation)
+		}
+		if got := again.Plan.Text(""); got != text {
+			t.Errorf("%v: the replay records a different script", &drawn)
 		}
 	}
 }

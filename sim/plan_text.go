@@ -62,6 +62,7 @@ func (p *Plan) settings() []setting {
 		number("purge-window", &l.PurgeWindow, 0, math.MaxInt32),
 		number("max-in-flight", &l.MaxInFlight, 1, math.MaxInt32),
 		number("due-batch", &l.DueBatch, 1, math.MaxInt32),
+		omitEmpty(number("balanced", &p.work.balanced, 0, 100)), // the drain draws its requests
 		duration("hop", &p.work.hop, 0, time.Minute),
 		duration("link-latency", &p.link.latency, 1, time.Minute),
 		duration("link-jitter", &p.link.jitter, 0, time.Minute),

@@ -9,15 +9,20 @@ import (
 
 // golden are plans with every kind of line, as released versions wrote them. They must always be read, and be written back the same
 // except for the respelled keywords.
-var golden = []string{"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/clocks.plan"}
+var golden = []string{
+	"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/clocks.plan",
+	"testdata/admin.plan",
+}
 
 var respelled = strings.NewReplacer(
 	"\ncalm ", "\nfault-free ", "\nlink-repeat ", "\nlink-duplicate ", " patience ", " timeout ", "loses answer", "loses response",
 	",answer", ",response",
 	"fault astray ", "fault bad-clock ", "fault stranger ", "fault bad-frame ", "fault short ", "fault low-space ",
 	"fault doze ", "fault short-pause ", "fault echo ", "fault redeliver ", "fault flicker ", "fault crash-loop ",
-	"fault return ", "fault rejoin ", "fault split ", "fault partition ", "fault device ", "fault disk-error ",
+	"fault return ", "admin rejoin ", "fault split ", "fault partition ", "fault device ", "fault disk-error ",
 	"fault lost ", "fault disk-loss ",
+	"sqssim plan 1", "sqssim plan 2", "\nold n1,n2,n3\nclients", "\nold n1,n2,n3\nold-format 1\nclients",
+	"fault drain ", "admin drain ", "fault join ", "admin join ", "fault remove n1\n", "admin remove n1\n",
 )
 
 func readGolden(t testing.TB, file string) string {
@@ -51,6 +56,31 @@ func TestThePlanFormatStays(t *testing.T) {
 	for _, k := range faultKinds {
 		if !seen[k] {
 			t.Errorf("no golden plan has a fault of the kind %s", k.word())
+		}
+	}
+}
+
+func TestVersion1SettingsBecomeAdminSteps(t *testing.T) {
+	text := strings.Replace(readGolden(t, "testdata/members.plan"), "shards 2\n", "shards 4\nlater-shards 2\nbackups 5s\n", 1)
+	plan, err := ParsePlan(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{" admin add-shards ", " count 4\n", " admin backup "} {
+		if got := plan.Text(""); !strings.Contains(got, want) {
+			t.Errorf("the plan has no %q:\n%s", want, got)
+		}
+	}
+}
+
+func TestGoldenPlansPass(t *testing.T) {
+	for _, file := range golden {
+		plan, err := ParsePlan(readGolden(t, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if v := Run(plan, Options{}).Violation; v != nil {
+			t.Errorf("%s: %v", file, v)
 		}
 	}
 }
@@ -102,7 +132,9 @@ func TestATextHoldsAllOfAPlan(t *testing.T) {
 func TestWhatIsWrongWithAPlanIsSaid(t *testing.T) {
 	text := readGolden(t, golden[0])
 	for _, c := range []struct{ old, new, want string }{
-		{"sqssim plan 1", "sqssim plan 2", `line 1 is "sqssim plan 2", want "sqssim plan 1"`},
+		{"sqssim plan 1", "sqssim plan 3", `line 1 is "sqssim plan 3", want "sqssim plan 2"`},
+		{"sqssim plan 1", "sqssim plan 2\nbackups 1s", `unknown "backups"`},
+		{"fault jump n1 skew -12.5ms", "admin add-shards n1 count 3", "want more than 2 and at most 2"},
 		{"nodes 3\n", "", "nodes is missing"},
 		{"nodes 3\n", "nodes 3\nnodes 3\n", "nodes is given twice"},
 		{"nodes 3\n", "nodes\n", "want a setting and its value"},
@@ -146,7 +178,7 @@ func TestWhatIsWrongWithAPlanIsSaid(t *testing.T) {
 		{"link-latency", "core n1,n2\nlink-latency", "not allowed in a plan with a core"},
 		{"shards 2\n", "shards 2\nspares 5\n", `spares "5": want 0 to 4`},
 		{"10ms #0", "10 #0", `time "10"`},
-		{"10ms #0", "10ms 0", "want fault, or a step number"},
+		{"10ms #0", "10ms 0", "want fault, admin, or a step number"},
 	} {
 		if strings.Count(text, c.old) < 1 {
 			t.Fatalf("the golden plan has no %q", c.old)

@@ -114,7 +114,7 @@ var upgradeProbes = []string{
 
 const (
 	lateRequest = "network: membership frame delivered again late"
-	serverRetry = "request retried by its node"
+	serverRetry = "retry: request retried by its node"
 	markedDown  = "load balancer: node marked down"
 	rejoined    = "data loss: node rejoined under a new ID"
 )

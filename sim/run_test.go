@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"runtime"
 	"testing"
+	"time"
 
 	"sqsd/node/disk/memdisk"
 )
@@ -40,6 +42,21 @@ func TestARunIsAFunctionOfItsSeed(t *testing.T) {
 	}
 }
 
+func TestNoCoroutineOutlivesARun(t *testing.T) {
+	for _, stopsEarly := range []bool{false, true} {
+		plan, before := NewPlan(1, Lite), runtime.NumGoroutine()
+		plan.Chaos = time.Second
+		report := Run(plan, Options{Watch: func(e Event) {
+			if stopsEarly && e.Kind == EventResponse {
+				panic("a bug in a task")
+			}
+		}})
+		if after := runtime.NumGoroutine(); after > before || (report.Violation != nil) != stopsEarly {
+			t.Errorf("%d goroutines before a run that ends with %v, and %d after it", before, report.Violation, after)
+		}
+	}
+}
+
 func TestALostWriteIsSeen(t *testing.T) {
 	plan := NewPlan(4, Lite)
 	w := newWorld(plan, Options{})
@@ -53,6 +70,7 @@ func TestALostWriteIsSeen(t *testing.T) {
 		}
 	})
 	defer seedRaft(plan.Seed)()
+	closeLater(t, w)
 	if v := w.run(); v == nil {
 		t.Error("losing all that was acknowledged violates no guarantee")
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"testing"
 	"time"
 
 	"sqsd/model"
@@ -15,7 +16,8 @@ func quietPlan(seed uint64, nodes int) Plan {
 	p.disk = diskPlan{latency: time.Millisecond}
 	p.clock.skew, p.clock.drift = 0, 0
 	p.work.loss, p.work.impatient = 0, 0
-	p.faults.weights = nil
+	p.faults.weights, p.outage, p.work.balanced = nil, 0, 0
+	p.cluster.later = 0
 	return p
 }
 
@@ -24,15 +26,28 @@ func bootless(plan Plan) (*World, *process) {
 	w := newWorld(plan, Options{})
 	p := w.processes[0]
 	p.boot, p.alive = 1, true
-	p.members = []member{{scheduled: true}} // Advance is never called
+	p.members = []*member{{scheduled: true}} // Advance is never called
 	return w, p
 }
 
-// breaks returns the promise that f breaks, or nil.
+// closeLater ends the coroutines of a world with the test.
+func closeLater(t *testing.T, w *World) {
+	t.Cleanup(func() {
+		for _, p := range w.processes {
+			p.close()
+		}
+	})
+}
+
+// breaks returns the violation that stops f, or nil.
 func breaks(f func()) (v *model.Violation) {
 	defer func() {
-		if s, ok := recover().(stop); ok {
-			v = s.violation
+		switch r := recover().(type) {
+		case nil:
+		case stop:
+			v = r.violation
+		default:
+			panic(r)
 		}
 	}()
 	f()

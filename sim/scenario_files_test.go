@@ -32,7 +32,7 @@ import (
 //	partition NODE...     isolates them from the others     heal
 //	clock NODE DURATION                sets a wall clock off by so much
 //	join NODE     remove NODE          an operator adds a node behind the first N or removes one, and is done
-//	members QUEUE                      the voters of the queue's shard, as its leader has them
+//	members QUEUE                      the voters of the queue's shard
 //	LINE at=NODE                       a request goes to the first node that is up, or to this one
 //	ask LINE                           sends a request without waiting; answers prints what came since, in order
 //	leads QUEUE NODE                   whether the node leads the queue's shard
@@ -121,12 +121,10 @@ func (s *play) line(t *testing.T, words []string) string {
 	case "join", "remove":
 		s.change(t, verb, node.NodeID(mustNumber(t, strings.TrimPrefix(rest[0], "n"))))
 	case "members":
-		leader := s.processes[s.lastLeader[s.shardOf(rest[0])]-1]
-		status := leader.members[s.shardOf(rest[0])].replica.Status()
-		return listText(status.Members.Voters, nodeText)
+		return listText(s.voters(s.shardOf(rest[0])), nodeText)
 	case "leads":
 		p := s.nodes(t, rest[1:])[0]
-		return strconv.FormatBool(p.alive && p.members[s.shardOf(rest[0])].replica.Status().Leading)
+		return strconv.FormatBool(s.leads(p, int(s.shardOf(rest[0]))))
 	case "ask":
 		s.asked = append(s.asked, s.send(t, rest))
 	case "answers":
@@ -181,8 +179,8 @@ func (s *play) change(t *testing.T, verb string, id node.NodeID) {
 	if verb == "remove" {
 		what = memberTask{remove: id}
 	}
-	s.operator.add(what)
-	if !s.operator.busy || !s.until(s.now+catchingUp, s.operator.isIdle) {
+	s.operator.begin(what)
+	if !s.until(s.now+catchingUp, s.operator.isIdle) {
 		t.Fatalf("%s n%d: not done", verb, id)
 	}
 }

@@ -31,7 +31,7 @@ func TestMessagesOfAClientThatHasGone(t *testing.T) {
 				})
 			}
 			gone := receive(test.attempt)
-			s.until(s.now+time.Second, func() bool { return gone.call != nil })
+			s.until(s.now+time.Second, func() bool { return gone.submits > 0 })
 			s.until(s.now+100*time.Microsecond, nil) // it is proposed, but not committed yet
 			gone.cancel()
 			s.until(s.now+time.Second, nil)
@@ -48,7 +48,7 @@ func TestMessagesOfAClientThatHasGone(t *testing.T) {
 			if got := body(receive(test.attempt)); got != test.again {
 				t.Errorf("the same one gets %q, want %q", got, test.again)
 			}
-			if !gone.unavailable || s.probes[test.probe] != 1 {
+			if gone.unavailable == nil || s.probes[test.probe] != 1 {
 				t.Errorf("its call was given up: %v, %d receives were given up in time", gone.unavailable, s.probes[test.probe])
 			}
 		})

@@ -12,7 +12,7 @@ func TestAKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
 	leader, others := s.leaderAndOthers()
 	leader.crash("test")
 	for _, p := range others {
-		p.reportGone(leader.id)
+		p.daemon.Host.PeerDown(leader.id)
 	}
 	if !s.until(s.now+4*s.plan.cluster.tick, s.led) {
 		t.Fatal("nobody leads")
@@ -32,7 +32,7 @@ func TestALeaderStaysIfOneNodeAloneTakesItForDead(t *testing.T) {
 	leader, others := s.leaderAndOthers()
 	term := leader.members[0].replica.Status().Term
 	for _, p := range others {
-		p.reportGone(leader.id)
+		p.daemon.Host.PeerDown(leader.id)
 		s.until(s.now+recovery, nil)
 	}
 	if now := leader.members[0].replica.Status(); !now.Leading || now.Term != term {

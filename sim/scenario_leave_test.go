@@ -51,7 +51,7 @@ func TestANodeThatIsAboutToStopTakesNoLeadership(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	preferred := s.processes[0]
 	s.until(s.now+recovery, func() bool { return s.leads(preferred, 0) })
-	preferred.leave()
+	preferred.event(0, func() { preferred.members[0].replica.PrepareStop(func() {}) })
 	s.until(s.now+time.Second, func() bool { return !s.leads(preferred, 0) })
 	s.probes["leadership transferred to the preferred node"] = 0
 	if s.until(s.now+4*recovery, func() bool { return s.leads(preferred, 0) }) {
@@ -69,7 +69,7 @@ func TestADrainedNodeLeadsOnlyWhileNoOtherCan(t *testing.T) {
 	preferred := s.processes[0]
 	leads := func() bool { return s.leads(preferred, 0) }
 	s.until(s.now+recovery, leads)
-	preferred.drain(true)
+	preferred.daemon.Host.Drain(true)
 	if !s.until(s.now+recovery, func() bool { return s.led() && !leads() }) {
 		t.Fatal("it does not transfer leadership")
 	}
@@ -78,13 +78,13 @@ func TestADrainedNodeLeadsOnlyWhileNoOtherCan(t *testing.T) {
 		t.Error("it is to lead again")
 	}
 	for _, p := range s.processes[1:3] {
-		p.drain(true)
+		p.daemon.Host.Drain(true)
 	}
 	s.processes[1+slices.IndexFunc(s.processes[1:3], func(p *process) bool { return s.leads(p, 0) })].crash("test")
 	if !s.until(s.now+recovery, s.led) {
 		t.Error("nobody leads, because all are drained")
 	}
-	preferred.drain(false)
+	preferred.daemon.Host.Drain(false)
 	if !s.until(s.now+recovery, leads) {
 		t.Error("it does not lead again")
 	}

@@ -45,8 +45,8 @@ func TestAChangeOfMembersSurvivesACrash(t *testing.T) {
 					s.until(s.now+recovery, s.operator.isIdle)
 				}
 				steps = s.changeWithCrash(t, c.change, victims, step)
-				if !slices.Equal(slices.Sorted(slices.Values(s.operator.members)), c.want) {
-					t.Fatalf("the members are %v, want %v", s.operator.members, c.want)
+				if got := s.voters(0); !slices.Equal(got, c.want) {
+					t.Fatalf("the members are %v, want %v", got, c.want)
 				}
 				if got := s.drainedBodies(); !slices.Equal(got, []string{"m"}) {
 					t.Fatalf("crash after event %d: the queue held %v in the end", step, got)
@@ -68,14 +68,13 @@ func (s *scenario) changeWithCrash(t *testing.T, change memberTask, victims func
 	t.Helper()
 	begin := s.events
 	s.operator.add(change)
-	made := func() bool { return len(s.operator.steps) == 0 }
 	if victims != nil {
 		s.until(s.now+recovery, func() bool { return s.events == begin+step })
 		for _, p := range victims(s) {
 			p.crash("test")
 			s.faults.restart(p, 20*time.Millisecond)
 		}
-	} else if !s.until(s.now+recovery, made) {
+	} else if !s.until(s.now+recovery, s.operator.isIdle) {
 		t.Fatal("the change is never made")
 	}
 	steps = s.events - begin

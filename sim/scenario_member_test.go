@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -13,7 +14,7 @@ import (
 // change asks a node for a change of shard 0 and lets the world go on until it is answered.
 func (s *scenario) changeAt(t *testing.T, p *process, kind node.MemberChangeKind, id node.NodeID) error {
 	t.Helper()
-	return s.changeKeeping(t, p, node.MemberChange{Kind: kind, Member: node.MemberID(id), By: claimOf(id)})
+	return s.changeKeeping(t, p, node.MemberChange{Kind: kind, Member: node.MemberID(id), By: fmt.Sprint("node ", id)})
 }
 
 func (s *scenario) changeKeeping(t *testing.T, p *process, change node.MemberChange) error {
@@ -60,11 +61,11 @@ func TestOnlyTheLeaderChangesMembers(t *testing.T) {
 func TestALeaderThatIsToBeRemovedHandsLeadershipOver(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, _ := s.leaderAndOthers()
-	asked := int64(s.now)
+	elections := len(s.observer.elections)
 	if err := s.changeAt(t, leader, node.RemoveMember, leader.id); !errors.Is(err, node.ErrIsLeader) {
 		t.Errorf("the leader answers %v", err)
 	}
-	if !s.observer.electedSince(asked) {
+	if len(s.observer.elections) == elections {
 		t.Error("nobody else was elected")
 	}
 }
@@ -123,7 +124,7 @@ func TestARemovalOfWhichTheLeaderAloneKnowsIsNotAnswered(t *testing.T) {
 			func(err error) { answers = append(answers, err) })
 	})
 	s.until(s.now+recovery, func() bool { return !slices.Contains(replica.Status().Members.Voters, removed) })
-	if v := breaks(func() { s.operator.checkConfirmed(leader, 0, node.MemberID(removed)) }); v == nil || v.Guarantee != model.Live {
+	if v := breaks(func() { s.checkConfirmed(leader, 0, node.MemberID(removed)) }); v == nil || v.Guarantee != model.Live {
 		t.Errorf("the leader must not say yet that it is done: %v", v)
 	}
 	s.network.partition(func(from, to int) bool { return from == int(leader.id)-1 || to == int(leader.id)-1 })
@@ -145,11 +146,10 @@ func TestARemovedNodeLearnsThatItIs(t *testing.T) {
 		t.Fatalf("status of a node that cannot know: %+v", status)
 	}
 	s.network.heal(func(int) bool { return true })
-	s.until(s.now+3*time.Second, nil)
-	if status := removed.members[0].replica.Status(); slices.Contains(status.Members.Voters, removed.id) {
-		t.Errorf("status %+v", status)
+	if !s.until(s.now+3*time.Second, func() bool { return !removed.status(0).Members.IsVoter(removed.id) }) {
+		t.Errorf("status %+v", removed.status(0))
 	}
-	if status := leader.members[0].replica.Status(); !status.Leading || slices.Contains(status.Members.Voters, removed.id) {
-		t.Errorf("status of the leader %+v", status)
+	if !s.leads(leader, 0) {
+		t.Error("the removed node has deposed the leader")
 	}
 }

@@ -21,22 +21,21 @@ func TestEachNodeHasItsShareOfAnEvenLoad(t *testing.T) {
 	plan.cluster.tick, plan.cluster.checkpoint = 200*time.Millisecond, 1<<30 // idle shards are most of the work; and no log is trimmed
 	plan.cluster.spares, plan.cluster.placement = 12, placementPlan{replicas: 3, replaceAfter: time.Minute}
 	s := playScenario(t, plan)
-	places, commands := s.operator.rebalancer, make([]int, len(s.processes))
+	commands := make([]int, len(s.processes))
 	s.watch = func(e Event) {
 		if e.Kind == EventApply {
 			commands[e.Node-1]++
 		}
 	}
 	s.faults.stopped = true
-	s.operator.start()
 	s.callAll(queues, func(q string) wire.Request { return &wire.CreateQueueRequest{QueueName: q} })
 	for _, nodes := range sizes {
-		for places.free() > len(s.processes)-nodes {
+		for len(s.cluster()) < nodes {
 			s.operator.add(memberTask{add: s.operator.spare()})
-			s.until(s.now+recovery, func() bool { return places.joining == 0 })
+			s.until(s.now+recovery, s.operator.isIdle)
 		}
-		if !places.settle(10 * time.Minute) {
-			t.Fatalf("the shards do not come to rest on %d nodes", nodes)
+		if v := breaks(s.operator.finish); v != nil {
+			t.Fatalf("%d nodes: %v", nodes, v)
 		}
 		s.until(s.now+recovery, nil) // nodes forget the shards that they have given up
 		clear(commands)

@@ -43,6 +43,7 @@ func playScenario(t *testing.T, plan Plan) *scenario {
 	t.Cleanup(seedRaft(plan.Seed))
 	w := newWorld(plan, Options{})
 	s := &scenario{World: w, client: w.clients.all[0]}
+	closeLater(t, w)
 	w.boot()
 	if !w.until(recovery, w.led) {
 		t.Fatal("no leaders")
@@ -99,3 +100,12 @@ func inShards(shards int, suffix string) []string {
 }
 
 func refTo(queue string) wire.QueueRef { return wire.QueueRef{QueueURL: queue, Name: queue} }
+
+// voters returns the machines of a shard's voters, in rising order.
+func (s *scenario) voters(shard node.ShardID) (machines []node.NodeID) {
+	for _, id := range s.observer.members[shard].Voters {
+		machines = append(machines, s.byNode(id).id)
+	}
+	slices.Sort(machines)
+	return machines
+}

@@ -98,7 +98,7 @@ func prepareMove(t *testing.T, s *scenario, queues []string) (source wire.QueueR
 // drainedBodies are the bodies of what was received after everything had healed, in order.
 func (s *scenario) drainedBodies() (bodies []string) {
 	for _, op := range s.clients.history {
-		if r, ok := op.Response.(*wire.ReceiveMessageResponse); ok && time.Duration(op.Call) >= s.recoveredAt {
+		if r, ok := op.Response.(*wire.ReceiveMessageResponse); ok && time.Duration(op.Call) >= s.healedAt {
 			for i := range r.Messages {
 				bodies = append(bodies, r.Messages[i].Body)
 			}

@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/node"
+	"sqsd/wire"
+)
+
+// Shard 0 has the voters n1 to n3, and n1 leads it. Shard 1 has n3 to n5. A request for shard 0 reaches n2 and fails within a second.
+func TestWhatExcusesAFailedRequest(t *testing.T) {
+	const sent, old = 100 * time.Second, 10 * time.Second
+	const recent = sent - 100*time.Millisecond
+	var w *World
+	var q inquiry
+	fault := func(kind causeKind, from, to time.Duration, machines ...int) {
+		c := cause{what: "a fault", kind: kind, at: w.processes[machines[0]-1], from: from, to: to}
+		if len(machines) > 1 {
+			c.peer = w.processes[machines[1]-1]
+		}
+		w.causes.add(c)
+	}
+	lasting := func(kind causeKind, machines ...int) { fault(kind, old, forever, machines...) }
+	frames := func(n int, from node.NodeID, request bool) {
+		for range n {
+			w.causes.shards[0].lost = append(w.causes.shards[0].lost, lostFrame{from, 1, sent, sent, request})
+		}
+	}
+	for _, c := range []struct {
+		name    string
+		record  func()
+		excused bool
+	}{
+		{"no fault", func() {}, false},
+		{"an election without a fault", func() { w.causes.shards[0].campaigns = []time.Duration{recent} }, false},
+		{"a recent crash of the leader", func() { fault(absent, recent, forever, 1) }, true},
+		{"a crash that ended long ago", func() { fault(absent, old, 2*old, 1) }, false},
+		{"a crash after the response", func() { fault(absent, sent+2*time.Second, forever, 1) }, false},
+		{"a recent crash in another shard", func() { fault(absent, recent, forever, 4) }, false},
+		{"a lost quorum in another shard", func() { lasting(absent, 4); lasting(absent, 5) }, false},
+		{"an old fault of a follower", func() { lasting(absent, 3) }, false},
+		{"a lost quorum", func() { lasting(absent, 1); lasting(absent, 3) }, true},
+		{"a follower is down and the other one lags", func() { lasting(absent, 3); lasting(lagging, 2) }, true},
+		{"a slow leader", func() { lasting(slow, 1) }, true},
+		{"a slow follower", func() { lasting(slow, 3) }, false},
+		{"an old partition between followers", func() { lasting(absent, 2, 3) }, false},
+		{"the entry node cannot reach the leader", func() { lasting(absent, 1, 2) }, true},
+		{"the load balancer could have avoided that node", func() { lasting(absent, 1, 2); q.balanced = true }, false},
+		{"a quorum is low on space for a send", func() { lasting(lowSpace, 1); lasting(lowSpace, 3); q.send = true }, true},
+		{"a quorum is low on space for a delete", func() { lasting(lowSpace, 1); lasting(lowSpace, 3) }, false},
+		{"one lost raft frame", func() { frames(1, 3, false) }, false},
+		{"one lost raft frame before a late poll", func() { frames(1, 3, false); q.delay = true }, true},
+		{"many lost raft frames", func() { frames(manyFrames, 3, false) }, true},
+		{"a lost request frame of the entry node", func() { frames(1, 2, true) }, true},
+		{"a lost request frame of another node", func() { frames(1, 3, true) }, false},
+	} {
+		plan := scenarioPlan(5, 2, 1<<20, 4096)
+		w = newWorld(plan, Options{})
+		for _, p := range w.cluster() {
+			p.open = true
+		}
+		w.causes.noteVoters(0, []node.NodeID{1, 2, 3})
+		w.causes.noteVoters(1, []node.NodeID{3, 4, 5})
+		w.causes.noteLeader(w.processes[0], 0, true)
+		q = inquiry{from: sent, to: sent + time.Second, entry: w.processes[1]}
+		c.record()
+		if cause := w.causes.find(0, q); (cause != "") != c.excused {
+			t.Errorf("%s: the cause is %q, want one: %t", c.name, cause, c.excused)
+		}
+	}
+}
+
+func TestARequestThatFailsWithoutAFaultViolatesLiveness(t *testing.T) {
+	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
+	s.until(s.now+5*time.Second, nil)
+	collect(s.World) // no frame arrives, and the fault record does not know it
+	op := s.ask(&wire.PurgeQueueRequest{QueueRef: refTo("q")})
+	s.until(s.now+recovery, func() bool { return op.ended })
+	if v := s.outage; v == nil || v.Queue != "q" || !strings.Contains(v.Text.String(), "PurgeQueue") {
+		t.Errorf("the violation is %v, want one that names the request and its queue", v)
+	}
+}
