@@ -126,6 +126,7 @@
 //	fault_draw.go           which kinds a run enables
 //	fault_text.go           faults in a .plan file
 //	fault_process.go        crashes and pauses
+//	fault_settings.go       nodes that restart with another account or region
 //	fault_network.go        partitions, slow links and malformed frames
 //	fault_redeliver.go      frames redelivered after a crash
 //	fault_disk.go           slow, failing and full disks

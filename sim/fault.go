@@ -70,6 +70,7 @@ var faultKinds = []*faultKind{
 	faultRejoin,
 	faultClockRestart,
 	faultAddShards, faultBackup, faultRestart,
+	faultOtherRegion, faultOtherAccount,
 }
 
 // number is the place of the kind among all.
@@ -102,6 +103,7 @@ type faults struct {
 	stopped        bool
 	partitions     int           // number of the latest partition
 	wrongClock     *process      // whose clock is too far off to lead; nil if there is none
+	misconfigured  *process      // the one node that may run with other settings; nil until it first does
 	hadWrongClock  bool          // there has been one
 	majorityLostAt time.Duration // when most nodes had lost data; 0 if they have not
 	rolledBack     *process      // that runs on an older copy of its disk; no other fault happens until that is noticed
@@ -228,6 +230,7 @@ func (f *faults) heal(nodes func(i int) bool) {
 
 func (f *faults) healNode(p *process, skew time.Duration) {
 	p.healed = true
+	f.correctSettings(p)
 	p.device.stalledUntil, p.device.fullUntil, p.device.shortUntil, p.slowUntil = 0, 0, 0, 0
 	p.reportSpace()
 	f.world.stallsEnd = max(f.world.stallsEnd, p.log.syncedAt, p.state.syncedAt)

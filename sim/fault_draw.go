@@ -104,3 +104,12 @@ func (f *faults) aim() node.NodeID {
 	}
 	return oneOf(f.random, w.cluster()...).id
 }
+
+// drawSparse gives some runs few, long faults on a reliable network. In other runs a recent fault excuses most failed requests.
+func (p *Plan) drawSparse(r random) {
+	if p.Profile == Lite || !r.chance(20) {
+		return
+	}
+	p.faults.every, p.faults.lasts = 6*time.Second, oneOf(r, time.Second, 10*time.Second)
+	p.link.loss, p.link.tail = 0, 0
+}

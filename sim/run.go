@@ -39,6 +39,7 @@ type Report struct {
 	// Events, Operations and Commands count what happened: events of the queue, calls of clients, commands in the logs.
 	Events, Operations, Commands int
 	// Judged and Excused count the operations for which a failure would have been a violation, and those that a fault could have failed.
+	// Both are 0 in a fault-free run.
 	Judged, Excused int
 	// Probes counts the hits of each coverage probe.
 	Probes map[string]int
@@ -116,7 +117,9 @@ func Run(plan Plan, options Options) *Report {
 	if report.Violation == nil || w.difference != nil || w.outage != nil {
 		report.check(w)
 	}
-	report.Judged, report.Excused = w.judged, w.excused
+	if !w.plan.faultFree {
+		report.Judged, report.Excused = w.judged, w.excused
+	}
 	report.Hash, report.Virtual, report.Probes = w.trace.sum(), w.now, w.probes
 	report.Events, report.Operations, report.Commands = int(w.events), len(report.History.Operations), len(w.observer.all)
 	return report

@@ -38,6 +38,10 @@ type summary struct {
 	Took           string  `json:"took"`
 	SeedsPerMinute float64 `json:"seedsPerMinute"`
 
+	// Judged counts the requests of runs with faults for which a 503 would have been a violation, and Excused the others.
+	Judged  int `json:"judged"`
+	Excused int `json:"excused"`
+
 	// Searches counts the linearizability searches, and Inconclusive those without a verdict. The sweep fails if more than
 	// MaxInconclusiveSeeds seeds have an inconclusive search.
 	Searches             int `json:"searches"`
@@ -78,6 +82,7 @@ func (s *sweeping) summary() *summary {
 		Virtual: t.virtual.Round(time.Second).String(), Took: took.Round(time.Second).String(),
 		SeedsPerMinute: float64(t.seeds) / max(took.Minutes(), 1.0/60),
 		Unknown:        t.unknown, NotReached: t.missing(),
+		Judged: t.judged, Excused: t.excused,
 		Searches: t.searches, Inconclusive: t.inconclusive, MaxInconclusiveSeeds: int(math.Ceil(float64(t.seeds) * s.maxInconclusive / 100)),
 	}
 	for _, k := range t.kinds {
@@ -154,6 +159,8 @@ func (s *summary) print(out io.Writer) {
 	fmt.Fprintf(out, "seeds:     %d, starting at %d (commit %s, %s)\n", s.Seeds, s.Start, s.Commit, s.Go)
 	fmt.Fprintf(out, "simulated: %s in %s; %d operations, %d commands, %d events\n", s.Virtual, s.Took, s.Operations, s.Commands, s.Events)
 	fmt.Fprintf(out, "rerun:     %d in another process and %d on the other store, to compare trace hashes\n", s.Again, s.OtherStore)
+	fmt.Fprintf(out, "judged:    %.1f %% of the requests in runs with faults had no excuse for a 503\n",
+		100*float64(s.Judged)/float64(max(1, s.Judged+s.Excused)))
 	fmt.Fprintf(out, "searches:  %d for a linearization, %d without a verdict\n", s.Searches, s.Inconclusive)
 	fmt.Fprintf(out, "probes:    %d of %d reached\n", reached, len(s.Probes))
 	fmt.Fprintf(out, "%d passed, %d failed\n", s.Passed, s.Failed)

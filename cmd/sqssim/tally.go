@@ -19,6 +19,7 @@ type tally struct {
 	failed                   map[uint64]bool
 	kinds                    []*failureKind // in the order in which they were seen
 	searches, inconclusive   int
+	judged, excused          int
 	unknown                  []string // one line per seed with an inconclusive search
 	virtual                  time.Duration
 	events                   int
@@ -99,6 +100,8 @@ func (t *tally) add(o outcome, usual bool) (failures []failure) {
 		t.otherStore++
 	default:
 		t.operations += r.Operations
+		t.judged += r.Judged
+		t.excused += r.Excused
 		t.searches += r.Searches
 		t.inconclusive += r.Inconclusive
 		if r.Inconclusive > 0 {

@@ -36,6 +36,8 @@ type result struct {
 	BadPlan      string           // why the job's plan was refused
 	Searches     int
 	Inconclusive int
+	Judged       int
+	Excused      int
 	Probes       map[string]int
 	Virtual      time.Duration
 	Events       int
@@ -64,7 +66,7 @@ func work(in io.Reader, out io.Writer) error {
 		r := result{
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
-			Searches: report.Searches, Inconclusive: report.Inconclusive,
+			Searches: report.Searches, Inconclusive: report.Inconclusive, Judged: report.Judged, Excused: report.Excused,
 		}
 		if report.Violation != nil && j.WantPlan {
 			r.Plan = report.Plan.Text(comment(report))

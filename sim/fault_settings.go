@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"slices"
+	"time"
+)
+
+// Fault model of settings: one node restarts with another region or account, and again with the right one after a while. No result may
+// change. The manual makes that promise for shards in format 4 that have a member with the right values, so the fault spares clusters
+// that upgrade or change their members, and it always hits the same node.
+
+const (
+	otherAccount = "111111111111"
+	otherRegion  = "eu-west-1"
+)
+
+var faultOtherRegion = misconfiguration("other region", "region", func(s *nodeSettings) { s.region = otherRegion })
+
+var faultOtherAccount = misconfiguration("other account", "account", func(s *nodeSettings) { s.account = otherAccount })
+
+func misconfiguration(name, flag string, change func(*nodeSettings)) *faultKind {
+	return &faultKind{
+		name: name, about: "the node restarts with another --" + flag,
+		fields: []string{"for"}, betweenNodes: true, disconnects: true,
+		draw: func(f *faults, e *FaultEvent) {
+			if e.Duration *= 3; f.misconfigured != nil {
+				e.Node = f.misconfigured.id
+			}
+		},
+		inject: func(f *faults, e FaultEvent) {
+			p := f.victim(e)
+			if !f.mayMisconfigure(p) {
+				return
+			}
+			f.happens(e)
+			f.misconfigured = p
+			change(&p.settings)
+			p.crash("restarts with another --" + flag)
+			f.restart(p, 0)
+			f.at(f.world.now+e.Duration, func() { f.correctSettings(p) })
+		},
+	}
+}
+
+func (f *faults) mayMisconfigure(p *process) bool {
+	w := f.world
+	c := &w.plan.cluster
+	return (f.misconfigured == nil || f.misconfigured == p) && c.nodes > 1 && c.spares == 0 && c.placement.replicas != 1 &&
+		!slices.ContainsFunc(w.processes, (*process).isOld) &&
+		!slices.ContainsFunc(w.observer.upgradedAt[:c.first()], func(at time.Duration) bool { return at > w.now })
+}
+
+// correctSettings restarts a misconfigured node with the cluster's account and region.
+func (f *faults) correctSettings(p *process) {
+	if p.settings.account == account && p.settings.region == region {
+		return
+	}
+	p.settings.account, p.settings.region = account, region
+	if p.alive {
+		p.crash("restarts with the right settings")
+		f.restart(p, 0)
+	}
+}
