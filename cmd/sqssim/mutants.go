@@ -22,15 +22,16 @@ import (
 
 // mutationTest holds the settings of "sqssim mutants".
 type mutationTest struct {
-	root    string // of the source
-	dir     string // for mutated files and programs
-	seeds   uint64
-	median  int // that the seeds to the catches may have
-	workers int // of each mutant
-	shrink  bool
-	budget  time.Duration // to shrink each catch
-	out     string        // directory for the shrunk plans; none are written if empty
-	explain string        // directory for a page of each catch; none if empty
+	root     string // of the source
+	dir      string // for mutated files and programs
+	seeds    uint64
+	profiles []sim.Profile // to use instead of each mutant's own
+	median   int           // that the seeds to the catches may have
+	workers  int           // of each mutant
+	shrink   bool
+	budget   time.Duration // to shrink each catch
+	out      string        // directory for the shrunk plans; none are written if empty
+	explain  string        // directory for a page of each catch; none if empty
 }
 
 // runMutants builds the mutants and sweeps seeds for each until one fails. A surviving mutant is a gap in the simulator.
@@ -39,6 +40,10 @@ func runMutants(args []string) (bool, error) {
 	flags := flag.NewFlagSet("mutants", flag.ExitOnError)
 	only := flags.String("only", "", "comma-separated `list` of mutant names or classes; own selects all unnumbered mutants (default: all)")
 	flags.Uint64Var(&h.seeds, "seeds", 2000, "each mutant must be caught within this many seeds")
+	flags.Func("profiles", "comma-separated `list` of profiles to sweep, as for sweep (default: each mutant's own)", func(list string) (err error) {
+		h.profiles, err = parseProfiles(list)
+		return err
+	})
 	flags.IntVar(&h.median, "median", 100, "half of the mutants must be caught within this many seeds")
 	flags.IntVar(&h.workers, "workers", runtime.NumCPU(), "number of parallel runs")
 	flags.BoolVar(&h.shrink, "shrink", false, "shrink the plan that caught each mutant")
@@ -188,7 +193,11 @@ func (h *mutationTest) try(m mutants.Mutant) (c catch) {
 		c.err = err
 		return c
 	}
-	first := h.sweep(program, profile)
+	profiles := h.profiles
+	if profiles == nil {
+		profiles = []sim.Profile{profile}
+	}
+	first := h.sweep(program, profiles)
 	c.took = time.Since(began)
 	if first == nil {
 		return c
@@ -209,13 +218,13 @@ func (h *mutationTest) try(m mutants.Mutant) (c catch) {
 }
 
 // sweep runs the seeds of a program in order. It returns the first run that fails, or nil.
-func (h *mutationTest) sweep(program string, profile sim.Profile) (first *outcome) {
+func (h *mutationTest) sweep(program string, profiles []sim.Profile) (first *outcome) {
 	jobs, cancel := make(chan job), make(chan struct{})
 	go func() {
 		defer close(jobs)
 		for seed := uint64(1); seed <= h.seeds; seed++ {
 			select {
-			case jobs <- job{Seed: seed, Profile: profile}:
+			case jobs <- job{Seed: seed, Profile: profiles[seed%uint64(len(profiles))]}:
 			case <-cancel:
 				return
 			}

@@ -97,12 +97,8 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 		"fail if more than this `percentage` of the seeds, rounded up, has a linearizability search without a verdict")
 	return s, func() (err error) {
 		s.start = firstSeed(*start)
-		for name := range strings.SplitSeq(*profiles, ",") {
-			p, err := sim.ParseProfile(name)
-			if err != nil {
-				return err
-			}
-			s.profiles = append(s.profiles, p)
+		if s.profiles, err = parseProfiles(*profiles); err != nil {
+			return err
 		}
 		if s.count == 0 && s.lasts == 0 {
 			s.count = 1000
@@ -118,6 +114,17 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 		}
 		return nil
 	}
+}
+
+func parseProfiles(list string) (profiles []sim.Profile, err error) {
+	for name := range strings.SplitSeq(list, ",") {
+		p, err := sim.ParseProfile(name)
+		if err != nil {
+			return nil, err
+		}
+		profiles = append(profiles, p)
+	}
+	return profiles, nil
 }
 
 // firstSeed is the seed that a text stands for: its number, or one of 40 bits that another text is mixed into.
