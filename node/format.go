@@ -51,6 +51,8 @@ const (
 	sleepField protowire.Number = 1001
 	// namespaceField is in heartbeat responses: the sender's configured queue.Namespace, unless the shard has that one.
 	namespaceField protowire.Number = 1002
+	// neededField is 1 in the heartbeats of a leader that reaches no quorum with disk space.
+	neededField protowire.Number = 1003
 )
 
 // appendFields appends the additional fields of a message. Every message that reveals the leader carries the shard's format, because the
@@ -67,6 +69,9 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 	}
 	if m.GetType() == raftpb.MsgHeartbeat && r.lead.asleep && r.members.Has(MemberID(m.GetTo())) {
 		frame = appendVarintField(frame, sleepField, 1)
+	}
+	if m.GetType() == raftpb.MsgHeartbeat && !r.quorumHasSpace() {
+		frame = appendVarintField(frame, neededField, 1)
 	}
 	return frame
 }

@@ -19,6 +19,7 @@ type leadership struct {
 	ready bool
 	// since is when this leadership was noticed, or the latest transfer to the preferred node was started.
 	since     time.Duration
+	needed    bool          // the leader's last heartbeat said that it reaches no quorum with disk space; at a follower only
 	heard     time.Duration // when the leader's last message came; at a follower only
 	first     uint64        // index of the first entry of the term; set at the leader only
 	transfers int           // to the preferred node that this leader has started

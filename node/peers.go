@@ -127,6 +127,9 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	if isFromLeader(m) {
 		r.lead.heard = r.elapsed()
 	}
+	if m.GetType() == raftpb.MsgHeartbeat {
+		r.lead.needed = additional(m, neededField) != 0
+	}
 	if m.GetType() == raftpb.MsgApp && r.stepsAside() {
 		r.env.Host.Probe("entries dropped because the disk is full")
 		return nil

@@ -53,9 +53,10 @@ func (r *Replica) nodeWithoutSpace() NodeID {
 	return 0
 }
 
-// stepsAside says that this node takes nothing from its leader, because its disk is full and the others can do without it.
+// stepsAside reports whether this node ignores its leader, because its disk is full and the others can do without it. The leader must
+// agree: this node may reach two voters that cannot reach each other.
 func (r *Replica) stepsAside() bool {
-	return r.space == SpaceFull && !r.lead.leading && r.quorumHasSpace()
+	return r.space == SpaceFull && !r.lead.leading && !r.lead.needed && r.quorumHasSpace()
 }
 
 // wantsOthersToLead says that this node leads only if no other can.
