@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -39,6 +40,9 @@ var (
 	errNew         = errors.New("this node is new, and some shards lack a replica")
 	errNoLeader    = errors.New("some shards have no leader")
 	errUnreachable = errors.New("too few of the other nodes can be reached")
+
+	errForwardsOnly = fmt.Errorf("%w: this node can only forward requests", errNoLeader)
+	errPartitioned  = fmt.Errorf("%w: a peer reaches more than this node", errUnreachable)
 )
 
 // Ready answers a readiness check from an address. It returns the reason why clients should use another node, or nil.
@@ -78,11 +82,15 @@ func (d *Daemon) ready() error {
 		return errRemoved
 	case d.Members.IsJoining(all): // it forwards requests, but a rolling restart must wait for it
 		return errNew
+	case members > 0 && led == 0 && members < len(all) && d.Members.ReachesMajority():
+		return errForwardsOnly
 	case members > 0 && led == 0:
 		return errNoLeader
 	case !d.health.started.Load() && electing > 0: // a rolling restart must wait until all its replicas follow their leaders
 		return errNoLeader
-	case !d.Members.IsInformed(), d.Members.IsPartitioned(), members == 0 && !d.Members.ReachesMajority():
+	case d.Members.IsPartitioned():
+		return errPartitioned
+	case !d.Members.IsInformed(), members == 0 && !d.Members.ReachesMajority():
 		return errUnreachable
 	}
 	d.health.started.Store(true)
