@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/host"
 )
 
 // Changes maps the operations on a node to their names in the audit log.
@@ -37,7 +38,7 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 		return r.remove(ctx, id, report)
 	}
 	progress := func(_ node.ShardID, text string) { report(text) }
-	if change == undrain && r.known().Version > 0 { // the local registry may not show yet that the node is leaving
+	if change == undrain && r.mayHaveRegistry() { // the local copy may not show yet that the node is leaving
 		if _, err := r.retry(ctx, request{Desired: stay, Node: id}, progress); err != nil {
 			return err
 		}
@@ -73,6 +74,12 @@ func (r *Reconciler) knows(id node.NodeID) bool {
 		m := a.Members
 		return a.Removed || !m.Has(a.Member) || slices.Contains(m.Known(), id)
 	})
+}
+
+// mayHaveRegistry reports whether the cluster may have a node registry. A node that has just started has not seen it yet.
+func (r *Reconciler) mayHaveRegistry() bool {
+	all, err := r.cfg.Replicas.Status()
+	return err != nil || r.hasRegistry(all) || !slices.ContainsFunc(all, host.IsMember)
 }
 
 // ofNode are the desired states that concern no shard.
