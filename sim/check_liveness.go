@@ -106,19 +106,18 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 		if !p.alive || p.paused || deaf[i] || mute[i] {
 			continue
 		}
-		switch r.IntN(10) {
-		case 0, 8, 9:
+		kind := oneOf(r, faultCrash, faultPause, faultDeaf, faultMute, faultIsolate, faultLowSpace, faultLowSpace, faultLowSpace, faultCrash, faultCrash)
+		p.printf("fault: %s, until the next heal phase", kind.name)
+		w.record(Event{Kind: EventFault, Node: p.id, Text: kind.name, Until: w.now + outageLasts})
+		switch kind {
+		case faultCrash:
 			p.crash("it stays down")
-		case 1:
+		case faultPause:
 			p.pause(longest)
-		case 2:
-			deaf[i] = true
-		case 3:
-			mute[i] = true
-		case 4:
-			deaf[i], mute[i] = true, true
-		default:
+		case faultLowSpace:
 			p.shorten(oneOf(r, node.SpaceLow, node.SpaceFull), w.now+longest)
+		default:
+			deaf[i], mute[i] = kind != faultMute, kind != faultDeaf
 		}
 	}
 	w.network.partition(func(from, to int) bool {

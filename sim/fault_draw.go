@@ -33,6 +33,9 @@ func drawFaults(r random, profile Profile, nodes int) faultPlan {
 			f.weights[i] = 2
 		}
 	}
+	if f.has(func(k *faultKind) bool { return k.rare }) { // the cluster rejects a misconfigured node that rejoins after data loss
+		f.weights[faultOtherRegion.number()], f.weights[faultOtherAccount.number()] = 0, 0
+	}
 	f.separate(r, nodes)
 	return f
 }

@@ -13,11 +13,12 @@ import (
 // The operator runs admin commands as a person does with the CLI: at any node, and again at another one if that fails. Where every node has
 // every shard it changes one node at a time. With a replication factor its changes overlap.
 type operator struct {
-	world   *World
-	random  random
-	waiting []memberTask
-	running int        // tasks and other commands
-	leaving []*process // that are being removed, emptied or restarted
+	world       *World
+	random      random
+	waiting     []memberTask
+	running     int           // tasks and other commands
+	leaving     []*process    // that are being removed, emptied or restarted
+	tooFewUntil time.Duration // see keepsTooFew
 }
 
 // memberTask is a change of the cluster's nodes, which it names by their machines. Any of them may be 0.
@@ -38,6 +39,12 @@ func newOperator(w *World) *operator { return &operator{world: w, random: w.rand
 // staying returns the nodes that the operator has no plans for.
 func (o *operator) staying() []*process {
 	return slices.DeleteFunc(o.world.cluster(), func(p *process) bool { return slices.Contains(o.leaving, p) })
+}
+
+// keepsTooFew reports whether the operator has asked for fewer nodes than the replication factor. A removal that the controller has
+// already requested may follow an undrain.
+func (o *operator) keepsTooFew() bool {
+	return len(o.staying()) < o.world.plan.cluster.placement.replicas || o.world.now < o.tooFewUntil
 }
 
 // spare is a node that can still be added; 0 if there is none.
@@ -130,6 +137,9 @@ func (o *operator) job(leaves node.NodeID) (done func()) {
 	}
 	return func() {
 		o.running--
+		if len(o.staying()) < o.world.plan.cluster.placement.replicas {
+			o.tooFewUntil = o.world.now + commandTimeout
+		}
 		o.leaving = slices.DeleteFunc(o.leaving, func(q *process) bool { return q == p })
 		o.next()
 	}
