@@ -101,7 +101,7 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	if !f.pong {
 		r.send(from, codec.Append(startFrameOf(r.member, framePong, 62), &clockFrame{
 			pong: true, sent: f.sent, wall: r.env.Clock.Now(), incarnation: r.cfg.Incarnation, startState: r.startState,
-			lowOnDisk: r.space != SpaceOK, drained: r.wantsOthersToLead() || r.nodeHangs() || r.clock.wrong,
+			lowOnDisk: r.space != SpaceOK, drained: r.wantsOthersToLead() || r.leaving.requested || r.nodeHangs() || r.clock.wrong,
 		}))
 		r.service.showLeader(sender)
 		return

@@ -57,10 +57,8 @@ func TestANodeThatIsAboutToStopTakesNoLeadership(t *testing.T) {
 	if s.until(s.now+4*recovery, func() bool { return s.leads(preferred, 0) }) {
 		t.Error("it leads again")
 	}
-	pause := time.Duration(3*s.plan.cluster.electionTicks) * s.plan.cluster.tick
-	offers, steady := s.probes["leadership transferred to the preferred node"], int(4*recovery/pause)
-	if offers == 0 || offers > steady/4 {
-		t.Errorf("it is asked %d times, want less than one time in four of %d", offers, steady)
+	if offers := s.probes["leadership transferred to the preferred node"]; offers > 0 {
+		t.Errorf("leadership was offered to it %d times, and each time the shard could not propose", offers)
 	}
 }
 
