@@ -106,6 +106,7 @@ func (m *Machine) takePart(cmd *IngestCommand) {
 	m.probe(probeArrived)
 	m.settleIn(cmd, s.arriving.keyspace)
 	s.came, s.arriving = cmd.Number, arrival{}
+	m.tidy = 0 // the queue may belong to a shard that was added while it was on its way
 }
 
 // settleIn creates the queue from the ingested keys. They contain everything that clients can observe, so only shard-local numbers
