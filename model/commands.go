@@ -37,11 +37,16 @@ func (*Accept) Action() string { return "Accept" }
 
 func (*Accept) Queue() string { return "" }
 
+// IsImport reports whether the transfers come from an import. Its source is a number outside the range of shards.
+func (a *Accept) IsImport() bool { return a.From >= 1<<31 }
+
 // Transfer is a message in transfer to a queue on another shard.
 type Transfer struct {
 	Source, Target string // queue names
 	MessageID      string // in the source
 	Redriven       bool   // a move task sent it, so it becomes a new message in the target
+	// Restored is the message as the imported backup has it, or nil if the message comes from a queue.
+	Restored *BackupMessage `json:"-"`
 }
 
 // Outcomes is the response to an [Accept]: whether each transfer from number First on was accepted.

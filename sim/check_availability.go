@@ -164,6 +164,7 @@ func (w *World) isOverloaded(op *operation) bool {
 	if c.shards > 1 { // a transfer or a part of a split may be pending, too
 		bytes = max(c.maxEntry, c.chunk)
 	}
+	bytes += w.importedBytes(time.Duration(op.Call))
 	for _, other := range slices.Backward(w.clients.history) {
 		if other.Call < op.Call-int64(time.Minute) {
 			break
@@ -205,7 +206,9 @@ func (w *World) checkCommand(at *process, name string, since time.Duration, err 
 	if err == nil || since < possible+settling || since < at.startedAt+settling {
 		return
 	}
-	w.causes.update()
+	if w.causes.update(); w.causes.hindersCommands(since) {
+		return
+	}
 	for _, shard := range w.allShards(w.now) {
 		if w.causes.find(shard, inquiry{from: since, to: w.now, entry: at, delay: true}) != "" {
 			return
@@ -268,7 +271,8 @@ const manyParts = 3
 // checkElections checks that a fault-free run has few elections besides those that the operator causes, if its clocks are good enough.
 func (w *World) checkElections() *model.Violation {
 	const first, perChange = 3, 8 // leaders of each shard: the first, the preferred one and one for luck; and while a node comes or goes
-	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), func(e FaultEvent) bool { return e.Kind == faultBackup }))
+	keepsLeaders := func(e FaultEvent) bool { return e.Kind == faultBackup || e.Kind == faultImport }
+	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
 	n, shards := len(w.observer.elections), w.plan.cluster.shards
 	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind == slow })
 	if !w.plan.faultFree || skewed || n <= (first+perChange*changes)*shards {

@@ -86,6 +86,7 @@ func (w *World) checkBackup(barrier uint64, file []byte) {
 		a.Barrier = append(a.Barrier, w.observer.views[viewOf{shard, barrier}])
 	}
 	a.Barrier = w.withAllShards(a.Barrier)
+	w.checkImported(&a)
 	w.archives, w.lastBackup = append(w.archives, a), file
 }
 

@@ -90,6 +90,9 @@ func (c *causes) newSearch(shard int, q inquiry) *search {
 	}
 	concerns := func(p *process) bool { return p == nil || p == q.entry || slices.Contains(s.members, p) }
 	for _, f := range c.all {
+		if f.kind == controlPlane {
+			continue
+		}
 		if f.overlaps(s.since-balancerNotices-partitionNoticed, q.to) && concerns(f.at) && concerns(f.peer) && (f.kind != lagging || f.shard == shard) {
 			s.faults = append(s.faults, f)
 		}

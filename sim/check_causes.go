@@ -29,11 +29,12 @@ type cause struct {
 type causeKind uint8
 
 const (
-	absent     causeKind = iota // the machine or link does nothing: the others fail over
-	slow                        // it works, but slowly or with a skewed clock: no failover is promised
-	lowSpace                    // the machine does not count toward the quorum for sends
-	lagging                     // the replica does not count toward the quorum until it has caught up after a fault
-	everywhere                  // it concerns all shards
+	absent       causeKind = iota // the machine or link does nothing: the others fail over
+	slow                          // it works, but slowly or with a skewed clock: no failover is promised
+	lowSpace                      // the machine does not count toward the quorum for sends
+	lagging                       // the replica does not count toward the quorum until it has caught up after a fault
+	everywhere                    // it concerns all shards
+	controlPlane                  // it concerns admin commands, and no request
 )
 
 func (c cause) overlaps(from, to time.Duration) bool { return c.from <= to && from <= c.to }
@@ -146,7 +147,7 @@ func (c *causes) add(new cause) *cause {
 
 func (c *causes) touch(fault *cause) {
 	for _, p := range []*process{fault.at, fault.peer} {
-		if p != nil && fault.kind != lagging {
+		if p != nil && fault.kind != lagging && fault.kind != controlPlane {
 			c.latest[p.id-1] = c.world.now
 		}
 	}
@@ -159,6 +160,7 @@ func (c *causes) seeMachine(p *process) {
 			c.seen = append(c.seen, cause{what: what, kind: kind, at: p})
 		}
 	}
+	see(p.control.until() > w.now, "a control plane fault", controlPlane)
 	if !p.open || !p.daemon.Peers.Admitted() {
 		see(true, downtime, absent)
 		return

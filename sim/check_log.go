@@ -90,7 +90,7 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 	o.round.applied(cmd, result, format, w.work)
 	w.splits.noteCommand(at, cmd, result)
 	commit := model.Commit{
-		At: modelPosition(at), Format: byte(format), Request: command(cmd), Response: response(result.Response), Err: result.Err,
+		At: modelPosition(at), Format: byte(format), Request: w.command(cmd), Response: response(result.Response), Err: result.Err,
 	}
 	w.trace.hash(kindApply, uint64(o.process.id), at.Index<<20|uint64(at.Sub)<<4|uint64(at.Shard))
 	if w.trace.writing() {
@@ -114,6 +114,7 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 		w.keys.checkApplied(at, cmd)
 		w.observer.checkRegistry(cmd, result)
 		w.observer.cutovers.note(at.Shard, cmd, result)
+		w.noteActivityCommand(at.Shard, cmd, result)
 		w.observer.checkStoredOnce(&commit)
 		w.observer.together.note(log, at, changed(cmd, result))
 		w.observer.extend(commit)
@@ -186,6 +187,7 @@ func (o *observer) extend(c model.Commit) {
 	}
 	o.shards[shard] = append(log, c)
 	w.probeCommit(&c)
+	w.probeImport(&c)
 	o.all = append(o.all, c)
 }
 
@@ -239,6 +241,7 @@ func (o *observer) advanced(p *process, shard int) {
 		o.world.violate(model.PromptDelivery, queue, "a receive is still waiting on node %d, although %s", p.id, why)
 	}
 	p.ledAt = o.world.now
+	defer o.world.noteActivityStatus(p, &status)
 	t := term{shard, status.Term}
 	leader, known := o.terms[t]
 	if !known {
@@ -261,7 +264,7 @@ func modelPosition(at node.Position) model.Position {
 }
 
 // command translates a command for package model.
-func command(cmd wire.Request) wire.Request {
+func (w *World) command(cmd wire.Request) wire.Request {
 	switch c := cmd.(type) {
 	case *queue.TickCommand, *queue.BarrierCommand, *queue.PutUsersCommand, *queue.PutNodesCommand:
 		return &model.Tick{}
@@ -273,6 +276,7 @@ func command(cmd wire.Request) wire.Request {
 			m := &c.Transfers[i]
 			accept.Transfers = append(accept.Transfers, model.Transfer{
 				Source: m.Source, Target: m.Target, MessageID: m.MessageID(), Redriven: m.Reason == queue.Redrive,
+				Restored: w.restoredMessage(m),
 			})
 		}
 		return accept

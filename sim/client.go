@@ -29,7 +29,8 @@ type clients struct {
 	fifoSends        []wire.NewMessage // latest messages to FIFO queues
 	tasks            []string          // references to the latest move tasks
 	deadLetterQueues []string          // of the latest redrive policies
-	stopped          bool              // no new operations
+	urgent           []urgentRequest
+	stopped          bool // no new operations
 }
 
 // client does one operation at a time.
@@ -135,7 +136,7 @@ func (c *client) nextCall() {
 		c.recreateStep()
 		return
 	}
-	req := c.drawRequest(c.drawAction())
+	req := c.nextRequest()
 	if req == nil || c.world.disturbsSolo(req) {
 		c.pause()
 		return

@@ -75,6 +75,7 @@ func (b *balancer) check(p *process) {
 		end(errRefused)
 	default:
 		p.tasks.Go(func() {
+			w.task.checksHealth = true
 			err := errors.Join(p.daemon.Live(), p.daemon.Ready("balancer"))
 			if err == nil && !p.wasReady {
 				p.wasReady = true

@@ -42,13 +42,14 @@
 //
 // The chaos phase may contain special periods: an idle period, in which messages expire; a solo period, in which one client has a
 // shard to itself; and a recreate period, in which a queue is repeatedly deleted and created. A fault-free run injects no faults, but
-// may have splits, backups, membership changes and a rolling upgrade, none of which may fail a request.
+// may have splits, backups, imports, membership changes and a rolling upgrade, none of which may fail a request.
 //
 // # Coverage probes
 //
 // A passing run proves little if it never reaches the hard cases. A probe counts a rare situation, such as a snapshot from a
-// deposed leader. [Rarity] states how often each of the [Probes] should be hit, and a sweep can fail when one is not. Package
-// mutants tests the simulator from the other side, with deliberate bugs that it must catch.
+// deposed leader. [Rarity] states how often each of the [Probes] should be hit, and a sweep can fail when one is not. Each [Pair] of
+// long-running activities has a probe that counts their overlaps. Package mutants tests the simulator from the other side, with
+// deliberate bugs that it must catch.
 //
 // # Files
 //
@@ -62,6 +63,8 @@
 //	run_responses.go    requests and responses as text and as hashes
 //	run_probes.go       coverage probes
 //	run_probes_rare.go  how often each probe is expected
+//	run_activities.go   which long-running activities are in progress in each shard
+//	run_overlaps.go     pairs of activities: which are impossible, and how often the others are expected
 //
 // Plans:
 //
@@ -89,8 +92,9 @@
 //
 // Operator:
 //
-//	operator.go        admin commands: join, remove, empty, drain and rolling restart
-//	operator_split.go  adding shards, and the progress of splits
+//	operator.go         admin commands: join, remove, empty, drain and rolling restart
+//	operator_split.go   adding shards, and the progress of splits
+//	operator_import.go  importing a copy of a backup
 //
 // Network:
 //
@@ -137,6 +141,8 @@
 //	fault_upgrade.go        upgrades and downgrades
 //	fault_trigger.go        faults timed to do most harm
 //	fault_member_change.go  faults timed to membership changes
+//	fault_coincide.go       activities that start one another
+//	fault_control_plane.go  late tasks, and streams that stall or break
 //
 // Availability:
 //
@@ -155,6 +161,7 @@
 //	check_placement.go     the node registry, replica counts, zones and balance follow the manual
 //	check_moves.go         a receive returns only after its dead letters have arrived
 //	check_backup.go        a backup contains each message in transfer exactly once
+//	check_import.go        an import restores each message exactly once, and reports what it did
 //	check_revoked.go       a revoked access key has no effect
 //	check_repair.go        a single-node server can repair its state
 //	check_replicas.go      memory matches disk, and replicas match each other

@@ -71,6 +71,7 @@ var faultKinds = []*faultKind{
 	faultClockRestart,
 	faultAddShards, faultBackup, faultRestart,
 	faultOtherRegion, faultOtherAccount,
+	faultImport, faultSlowTasks, faultStallStreams, faultResetStreams,
 }
 
 // number is the place of the kind among all.
@@ -98,6 +99,7 @@ type faults struct {
 	plan   faultPlan
 	random random
 	triggers
+	coincidences   coincidences
 	events         []FaultEvent // of the plan's script that are left
 	script         []FaultEvent // all that were injected, possible or not
 	stopped        bool
@@ -134,9 +136,9 @@ func (f *faults) start() {
 	f.next()
 }
 
-// adminSteps draws the splits and backups that the plan's settings ask for, in order of time.
+// adminSteps draws the splits and backups that the plan's settings ask for, and adds its extra steps, in order of time.
 func (p *Plan) adminSteps() []FaultEvent {
-	steps := append(p.splitSteps(), p.backupSteps()...)
+	steps := slices.Concat(p.splitSteps(), p.backupSteps(), p.extraSteps)
 	slices.SortStableFunc(steps, func(a, b FaultEvent) int { return cmp.Compare(a.At, b.At) })
 	return steps
 }
@@ -188,6 +190,7 @@ func (f *faults) inject(e FaultEvent) {
 	w.trace.hash(kindFault, uint64(e.Node), uint64(e.Kind.number()))
 	e.Kind.inject(f, e)
 	w.causes.update()
+	w.observeActivities()
 }
 
 // happens notes that a fault really happens.
@@ -229,7 +232,7 @@ func (f *faults) heal(nodes func(i int) bool) {
 }
 
 func (f *faults) healNode(p *process, skew time.Duration) {
-	p.healed = true
+	p.healed, p.control = true, controlFaults{}
 	f.correctSettings(p)
 	p.device.stalledUntil, p.device.fullUntil, p.device.shortUntil, p.slowUntil = 0, 0, 0, 0
 	p.reportSpace()

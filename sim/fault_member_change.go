@@ -20,6 +20,7 @@ import (
 
 // disturber is told how changes go on, and may disturb them. It is [faults]; a direct call would be an initialization cycle.
 type disturber interface {
+	seeActivity(begun Activity, shard int)
 	changeBegins(t memberTask, staying []*process)
 	changeRequested(change node.MemberChange, voters []node.NodeID)
 	changeAccepted(leader *process)

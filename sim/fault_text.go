@@ -31,6 +31,8 @@ func (e *FaultEvent) setting(name string) setting {
 		return list(name, &e.Times, time.Duration.String, time.ParseDuration)
 	case "late":
 		return duration(name, &e.Delay, 0, time.Second)
+	case "expiring":
+		return omitEmpty(duration(name, &e.Delay, 0, time.Minute))
 	case "with", "off":
 		return nodeList(name, &e.Side)
 	case "back", "lost":

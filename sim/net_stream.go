@@ -82,10 +82,10 @@ func (s *pipe) arrive() {
 	switch {
 	case s.arrived != nil && (!s.to.alive || s.to.boot != s.boot), s.ctx != nil && s.ctx.Err() != nil:
 		s.ended = true
-	case !w.network.connects(s.from, s.to) || s.to.paused:
+	case !w.network.connects(s.from, s.to) || s.to.paused || s.isStalled():
 		w.after(retransmitEvery, s.arrive)
 	default:
-		if s.arrived == nil {
+		if s.drawReset(); s.arrived == nil {
 			s.opened()
 		}
 		for _, next := range s.sent {

@@ -33,6 +33,7 @@ type process struct {
 	staged   *daemon.Marker // takes effect at the next start
 	ids      []node.NodeID  // all that it has had
 	tasks    taskRuntime
+	control  controlFaults
 
 	moves         int      // to another address
 	toldAddresses []string // by machine: its address when this node was new; empty if unknown

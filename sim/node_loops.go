@@ -92,6 +92,7 @@ func (h replicaHost) Debugf(shard node.ShardID, format string, args ...any) {
 func (h replicaHost) Probe(name string) {
 	w := h.world
 	w.probe(name)
+	w.noteActivityProbe(h.process, name)
 	switch name {
 	case snapshotSent:
 		w.faults.seeSnapshotSent(h.process, w.advancing.shard)

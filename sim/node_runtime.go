@@ -33,6 +33,8 @@ type coroutine struct {
 	op     *operation         // that the task serves, if any
 	until  [2]context.Context // end its wait
 	woken  bool               // an event will resume it
+
+	checksHealth bool // the task serves a health check
 }
 
 // killed unwinds a task.
@@ -83,7 +85,7 @@ func (rt *taskRuntime) begin(f func()) {
 		c = &coroutine{}
 		c.resume, c.stop = iter.Pull(func(yield func(struct{}) bool) { rt.serve(c, yield) })
 	}
-	c.run, c.op = f, nil
+	c.run, c.op, c.checksHealth = f, nil, false
 	rt.enter(c)
 }
 
@@ -119,10 +121,15 @@ func (rt *taskRuntime) wake(c *coroutine) {
 		return
 	}
 	c.woken = true
-	rt.soon(func() {
+	resume := func() {
 		rt.blocked = slices.DeleteFunc(rt.blocked, func(other *coroutine) bool { return other == c })
 		rt.enter(c)
-	})
+	}
+	if late := rt.process.lateBy(c); late > 0 {
+		rt.process.after(late, resume)
+		return
+	}
+	rt.soon(resume)
 }
 
 func (c *coroutine) isOver() bool { return c.until[0].Err() != nil || c.until[1].Err() != nil }

@@ -39,6 +39,9 @@ type Plan struct {
 	idle      idlePlan
 	solo      soloPlan
 	recreate  recreatePlan
+
+	coinciding activitySet  // activities that start one another, if the script is drawn
+	extraSteps []FaultEvent // imports and control plane faults, if the script is drawn
 }
 
 // clusterPlan is the cluster and its limits.

@@ -93,6 +93,8 @@ func (p *Plan) drawChanges(seed uint64) {
 		p.drawMoving(newRandom(seed, "moving"))
 		p.drawOutage(newRandom(seed, "outage"))
 		p.drawMaintenance(newRandom(seed, "maintenance"))
+		p.drawCoincidence(newRandom(seed, "coincidence"))
+		p.extraSteps = append(p.importSteps(), p.controlSteps()...)
 	}
 }
 

@@ -59,7 +59,7 @@ type FaultEvent struct {
 	// Times holds each node's restart delay after a power loss, or the alternating down and up times of a crash loop or flap.
 	Times []time.Duration
 
-	Delay     time.Duration // added to each round of work of a slow node
+	Delay     time.Duration // added to each round of work of a slow node, or the time until imported messages expire
 	Skew      time.Duration // the wall clock's offset during the fault
 	SkewAfter time.Duration // the offset after the fault
 	Drift     int           // clock drift in parts per million
@@ -70,7 +70,7 @@ type FaultEvent struct {
 	Persistent  bool          // the range stays unreadable after a restart
 	Full        bool          // the disk fails because it is full
 
-	Count int // the number of shards to grow to
+	Count int // the number of shards to grow to, or of messages to import
 
 	Shard node.ShardID // the destination of a bad frame
 	Frame []byte       // its content

@@ -43,6 +43,8 @@ type Report struct {
 	Judged, Excused int
 	// Probes counts the hits of each coverage probe.
 	Probes map[string]int
+	// Overlaps are the pairs of activities that were in progress in a shard at the same time.
+	Overlaps []Pair
 	// History is the input of the checkers. It is incomplete if a violation stopped the run early.
 	History model.History
 }
@@ -78,11 +80,13 @@ type World struct {
 	judged, excused int              // requests without and with a possible cause of failure
 	backups         int              // in progress
 	lastBackup      []byte           // the latest complete one
-	task            *coroutine       // that is running now, if any
-	advancing       replicaID        // the replica that is working now
-	work            work             // of all replicas so far
-	readings        []model.Reading  // what operators saw
-	archives        []model.Backup   // of complete backups, and of intact states that were rebuilt
+	imports         []*importJob
+	activities      []shardActivities
+	task            *coroutine      // that is running now, if any
+	advancing       replicaID       // the replica that is working now
+	work            work            // of all replicas so far
+	readings        []model.Reading // what operators saw
+	archives        []model.Backup  // of complete backups, and of intact states that were rebuilt
 	repairs         []model.Repair
 	otherResult     *model.Commit // what the second replica made of a command, if it differs
 }
@@ -121,6 +125,7 @@ func Run(plan Plan, options Options) *Report {
 		report.Judged, report.Excused = w.judged, w.excused
 	}
 	report.Hash, report.Virtual, report.Probes = w.trace.sum(), w.now, w.probes
+	report.Overlaps = overlaps(w.probes)
 	report.Events, report.Operations, report.Commands = int(w.events), len(report.History.Operations), len(w.observer.all)
 	return report
 }
@@ -140,7 +145,7 @@ func newWorld(plan Plan, options Options) *World {
 	w.causes, w.balancer = newCauses(w), newBalancer(w)
 	w.network = newNetwork(w, plan.link, nodes)
 	w.observer = newObserver(w)
-	w.formats = newFormats(w)
+	w.formats, w.activities = newFormats(w), make([]shardActivities, plan.cluster.shards)
 	w.clients = newClients(w)
 	w.faults = newFaults(w)
 	w.disturber = w.faults
@@ -225,6 +230,7 @@ func (w *World) healAndCheck() {
 	}
 
 	w.operator.finish()
+	w.finishImports()
 	w.finishCalls()
 	w.checkReady()
 	w.checkRepairs()
@@ -291,6 +297,7 @@ func (w *World) history() model.History {
 		Operations: w.clients.operations(), Commits: w.observer.all, Readings: w.readings, Backups: w.archives, Repairs: w.repairs,
 		Config: w.plan.modelConfig(), Tolerance: int64(w.tolerance()), LeaderTime: w.leaderTime, DrainedAt: int64(w.drainedAt),
 	}
+	h.Operations = append(h.Operations, w.importRequests()...)
 	slices.SortStableFunc(h.Backups, func(a, b model.Backup) int { return slices.CompareFunc(a.Barrier, b.Barrier, comparePositions) })
 	byID := map[int]*operation{}
 	for _, op := range w.clients.history {

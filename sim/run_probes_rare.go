@@ -56,6 +56,9 @@ var rareProbes = map[string]map[Profile]int{
 	"queue: rejected message past its retention":                                             {Moves: 400},
 	"snapshot forgotten by its receiver":                                                     {Default: 150, Moves: 150},
 	"snapshot of an earlier leader rejected":                                                 {Default: 200, Moves: 200},
+	importResumed:                                                                            {Default: 500, Moves: 500},
+	importFollows:                                                                            {Default: 150, Moves: 150, Placement: 50},
+	importWaits:                                                                              {Default: 600, Moves: 600, Placement: 200},
 	"too many pending bytes":                                                                 {Default: 100, Moves: 100},
 	"upgrade: old binary stops at the format upgrade":                                        {Default: 150, Moves: 150},
 }
@@ -64,6 +67,9 @@ var rareProbes = map[string]map[Profile]int{
 func Rarity(probe string, profile Profile) int {
 	if profile = profile.standard(); profile == Deep {
 		profile = Default
+	}
+	if runs, isOverlap := overlapRarity(probe, profile); isOverlap {
+		return runs
 	}
 	if runs, rare := rareProbes[probe]; rare {
 		return runs[profile]

@@ -17,7 +17,7 @@ func quietPlan(seed uint64, nodes int) Plan {
 	p.clock.skew, p.clock.drift = 0, 0
 	p.work.loss, p.work.impatient = 0, 0
 	p.faults.weights, p.outage, p.work.balanced = nil, 0, 0
-	p.cluster.later = 0
+	p.cluster.later, p.coinciding, p.extraSteps = 0, 0, nil
 	return p
 }
 

@@ -51,7 +51,9 @@ type summary struct {
 	Failures   []summaryFailure `json:"failures"`
 	Unknown    []string         `json:"unknown"` // one line per seed with an inconclusive search
 	Probes     []summaryProbe   `json:"marks"`
-	NotReached []string         `json:"notReached"` // expected probes
+	NotReached []string         `json:"notReached"` // expected probes, including those of overlaps
+
+	Overlaps []summaryOverlap `json:"overlaps"`
 }
 
 // summaryFailure is one kind of failure.
@@ -81,7 +83,7 @@ func (s *sweeping) summary() *summary {
 		Operations: t.operations, Commands: t.commands, Events: t.events,
 		Virtual: t.virtual.Round(time.Second).String(), Took: took.Round(time.Second).String(),
 		SeedsPerMinute: float64(t.seeds) / max(took.Minutes(), 1.0/60),
-		Unknown:        t.unknown, NotReached: t.missing(),
+		Unknown:        t.unknown, NotReached: t.missing(), Overlaps: t.overlaps(),
 		Judged: t.judged, Excused: t.excused,
 		Searches: t.searches, Inconclusive: t.inconclusive, MaxInconclusiveSeeds: int(math.Ceil(float64(t.seeds) * s.maxInconclusive / 100)),
 	}
@@ -96,7 +98,7 @@ func (s *sweeping) summary() *summary {
 		}
 	}
 	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.DeleteFunc(names, isOverlapProbe) {
 		sum.Probes = append(sum.Probes, summaryProbe{name, t.probes[name].runs, t.probes[name].times, t.expected(name)})
 	}
 	return sum
@@ -132,7 +134,7 @@ func (s *summary) write(file string) error {
 	return os.Rename(file+".new", file)
 }
 
-// printProbes prints how often each probe was reached.
+// printProbes prints how often each probe was reached, and how often each pair of activities overlapped.
 func (s *summary) printProbes(out io.Writer) {
 	fmt.Fprintf(out, "%-76s %8s %10s\n", "probe", "runs", "hits")
 	for _, m := range s.Probes {
@@ -142,6 +144,7 @@ func (s *summary) printProbes(out io.Writer) {
 			fmt.Fprintf(out, "%-76s %8s\n", m.Name, "never")
 		}
 	}
+	s.printOverlaps(out)
 }
 
 // print prints the failures and totals.
@@ -163,6 +166,7 @@ func (s *summary) print(out io.Writer) {
 		100*float64(s.Judged)/float64(max(1, s.Judged+s.Excused)))
 	fmt.Fprintf(out, "searches:  %d for a linearization, %d without a verdict\n", s.Searches, s.Inconclusive)
 	fmt.Fprintf(out, "probes:    %d of %d reached\n", reached, len(s.Probes))
+	s.printOverlapCount(out)
 	fmt.Fprintf(out, "%d passed, %d failed\n", s.Passed, s.Failed)
 	if s.tooManyInconclusive() {
 		fmt.Fprintf(out, "FAIL: %d seeds had inconclusive searches; --max-inconclusive allows %d\n", len(s.Unknown), s.MaxInconclusiveSeeds)

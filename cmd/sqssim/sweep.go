@@ -44,9 +44,10 @@ type sweeping struct {
 func sweep(args []string) (bool, error) {
 	flags := flag.NewFlagSet("sweep", flag.ExitOnError)
 	s, finish := sweepFlags(flags)
-	requireProbes := flags.Bool("require-probes", false, "fail if a coverage probe that a sweep of this size should reach was not reached")
+	requireProbes := flags.Bool("require-probes", false,
+		"fail if a sweep of this size should have reached a coverage probe or an overlap of activities, but did not")
 	flags.BoolVar(requireProbes, "require-marks", false, "")
-	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe")
+	showProbes := flags.Bool("show-probes", false, "print the hit count of every coverage probe, and the matrix of overlapping activities")
 	file := flags.String("summary", "", "write a JSON summary to this `file`, after each new kind of failure and at the end")
 	hashes := flags.String("hashes", "", "write the trace hash of every seed to this `file`")
 	if err := parseFlags(flags, args); err != nil {

@@ -2,8 +2,11 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"sqsd/model"
 	"sqsd/sim"
@@ -45,5 +48,31 @@ func TestCommandsOfAFailureCanBeCarriedOut(t *testing.T) {
 				t.Errorf("%v, want the commands %q", failures, c.want)
 			}
 		})
+	}
+}
+
+func TestASweepReportsOverlapsAndRequiresThePossibleOnes(t *testing.T) {
+	possible := slices.DeleteFunc(sim.Pairs(), func(p sim.Pair) bool { return p.Impossible() != "" })
+	s := &sweeping{now: time.Now, total: newTally()}
+	s.total.add(outcome{job: job{Profile: sim.Default}, result: result{Probes: map[string]int{possible[0].Probe(): 3}}}, true)
+	if missing := s.summary().NotReached; len(missing) > 0 {
+		t.Errorf("one seed should have reached %q", missing)
+	}
+	s.total.runs[sim.Default] = 1_000_000
+	sum := s.summary()
+	for _, p := range sim.Pairs() {
+		if got, want := slices.Contains(sum.NotReached, p.Probe()), slices.Contains(possible[1:], p); got != want {
+			t.Errorf("%v is reported as missing: %t, want %t", p, got, want)
+		}
+	}
+	var out strings.Builder
+	sum.printProbes(&out)
+	sum.print(&out)
+	for _, want := range []string{
+		fmt.Sprintf("overlaps:  1 of %d possible", len(possible)), "\n 2 rebalance             1\n", "- purge + sleep is impossible: ",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the output lacks %q:\n%s", want, &out)
+		}
 	}
 }

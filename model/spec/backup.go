@@ -96,7 +96,9 @@ func (s *Spec) eachMoving(to *Spec, f func(*Spec, *message, model.BackupMessage)
 		}
 		p := h.entries[number]
 		a := s.inBackup(p.message, p.target)
-		a.DeadLetterOf = p.message.queue.name
+		if a.DeadLetterOf = p.message.queue.name; p.restored != nil {
+			a.Sent, a.DeadLetterOf = p.restored.Sent, p.restored.DeadLetterOf
+		}
 		if p.task != nil {
 			a.Receives, a.FirstReceived, a.DeadLetterOf = 0, 0, ""
 		}

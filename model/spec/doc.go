@@ -34,6 +34,7 @@
 //	split.go       shard splits
 //	reading.go     statistics read through the admin API
 //	backup.go      the contents of a backup
+//	restore.go     messages that an import restores
 //	repair_*.go    the state after a repair
 //	replay_*.go    log replay: matching, overdue reads, unknown outcomes and stories
 package spec

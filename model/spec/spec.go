@@ -216,7 +216,7 @@ func (s *Spec) append(m *message) {
 	m.queue.oldest = min(m.queue.oldest, m.sentAt)
 	mustQueue := m.queue.behind && slices.ContainsFunc(m.queue.messages, func(o *message) bool { return o.delayed })
 	if m.queue.fifo != nil && (s.now < m.delayEnds() || mustQueue) {
-		m.delayed, m.queue.delayed = true, min(m.queue.delayed, m.sentAt)
+		m.delayed, m.queue.delayed = true, min(m.queue.delayed, m.cameAt)
 	}
 	m.queue.takesTurns = m.queue.takesTurns || m.hasTurnGroup()
 	s.noteWaiting(m.queue)

@@ -18,9 +18,13 @@ type splitState struct {
 	came    uint64
 }
 
+func (s *Spec) isFrozen(name string) bool {
+	return s.split.leaving != nil && s.split.leaving.name == name
+}
+
 // isRedirected says whether the queue of a name is in a later shard or on its way there. A name that is rejected stays as long.
 func (s *Spec) isRedirected(name string) bool {
-	if s.split.leaving != nil && s.split.leaving.name == name {
+	if s.isFrozen(name) {
 		return true
 	}
 	at, ok := s.deleted[name]
@@ -180,7 +184,7 @@ func (s *Spec) hasArrived() bool {
 // exists says whether some shard has a queue of a name.
 func (g *cluster) exists(name string) bool {
 	for _, s := range g.specs { // order: any one will do
-		if s.queue(name) != nil || s.split.leaving != nil && s.split.leaving.name == name {
+		if s.queue(name) != nil || s.isFrozen(name) {
 			return true
 		}
 	}

@@ -66,7 +66,7 @@ func (s *Spec) makeStep(q *queueState) {
 	for _, m := range q.messages {
 		q.oldest = min(q.oldest, m.sentAt)
 		if m.delayed {
-			q.delayed = min(q.delayed, m.sentAt)
+			q.delayed = min(q.delayed, m.cameAt)
 		}
 	}
 	q.behind = q.overdue() <= s.now
@@ -108,8 +108,8 @@ func (q *queueState) overdue() wire.Time {
 // catchUp ends a queue's being behind if clients or a move task have taken what was left.
 func (q *queueState) catchUp(now wire.Time) { q.behind = q.behind && q.overdue() <= now }
 
-// delayEnds is the end of a message's delay in a FIFO queue.
-func (m *message) delayEnds() wire.Time { return m.sentAt + m.queue.seconds(wire.AttrDelaySeconds) }
+// delayEnds is the end of a message's delay in a FIFO queue. The delay of a restored message begins again.
+func (m *message) delayEnds() wire.Time { return m.cameAt + m.queue.seconds(wire.AttrDelaySeconds) }
 
 func (s *Spec) endDelays(q *queueState) {
 	left := s.stepSize()

@@ -48,6 +48,8 @@ type outboxEntry struct {
 	first        uint64    // of the accept that brought it: those before were settled when it was sent
 	withdrawn    bool      // it was sent to no queue
 	passed       bool      // its queue had gone to a later shard, and it must follow
+	// restored is set for a message of an import that follows its queue to a later shard.
+	restored *model.BackupMessage
 }
 
 func (s *Spec) outbox(to uint32) *outbox {
@@ -72,6 +74,9 @@ func (s *Spec) startTransfer(p *outboxEntry) {
 }
 
 func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
+	if req.IsImport() {
+		return s.acceptImport(req, a)
+	}
 	h := s.shards.Spec(req.From).outbox(s.shard)
 	if req.First > uint64(len(h.accepted)) {
 		return violated(model.AtomicMoves, "", "", "gap in transfers: got number %d from %v, want at most %d", req.First, model.Shard(req.From),
@@ -94,7 +99,9 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 		}
 		p := h.entries[number]
 		s.shards.Spec(req.From).learnID(p.message, move.MessageID)
-		want := model.Transfer{Source: p.message.queue.name, Target: p.target, MessageID: p.message.id, Redriven: p.task != nil}
+		want := model.Transfer{
+			Source: p.message.queue.name, Target: p.target, MessageID: p.message.id, Redriven: p.task != nil, Restored: p.restored,
+		}
 		p.first = req.First
 		if p.withdrawn = move.Target == "" && p.task != nil && p.task.failure == noDestination; p.withdrawn { // its task may have ended since
 			want.Target = ""
@@ -104,12 +111,10 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 				*move,
 				want)
 		}
-		if want.Target != "" && s.isRedirected(want.Target) {
-			if s.split.leaving != nil && s.split.leaving.name == want.Target {
-				break // it waits for that
-			}
-			p.passed = true
+		if s.isFrozen(want.Target) {
+			break // it waits for the cutover
 		}
+		p.passed = want.Target != "" && p.restored == nil && s.isRedirected(want.Target)
 		h.accepted = append(h.accepted, !p.passed && s.acceptTransfer(p, want.Target))
 	}
 	return h.checkOutcomes(a)
@@ -119,6 +124,8 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 func (s *Spec) acceptTransfer(p *outboxEntry, target string) (taken bool) {
 	q := s.queue(target)
 	switch {
+	case p.restored != nil:
+		return s.restore(p.restored)
 	case q == nil || p.task == nil && !s.takesLetters(target, p.message.queue):
 		return false
 	case p.task != nil:
@@ -253,7 +260,7 @@ func (s *Spec) isReady(req wire.Request) bool {
 	switch r := req.(type) {
 	case *model.Accept:
 		h := s.shards.Spec(r.From).outbox(s.shard)
-		return r.First <= uint64(h.settled) && r.First+uint64(len(r.Transfers)) <= uint64(len(h.entries))
+		return r.IsImport() || r.First <= uint64(h.settled) && r.First+uint64(len(r.Transfers)) <= uint64(len(h.entries))
 	case *model.Settle:
 		return r.First+uint64(len(r.Accepted)) <= uint64(len(s.outbox(r.To).accepted))
 	case *model.Ingest:

@@ -1,0 +1,152 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/wire"
+)
+
+// Fault model of coincidences: some runs draw a group of activities (run_activities.go). When one of them begins in a shard, the others
+// are started there at once, by ordinary steps and faults. The script records those, so a run of the script needs no group.
+
+const (
+	// Each activity triggers the others at most mostTriggers times, triggerPause apart, and not while the cluster starts.
+	mostTriggers = 2
+	triggerPause = 1500 * time.Millisecond
+)
+
+// coincidences is how often and when each activity has triggered the others.
+type coincidences struct {
+	triggered [Activities]int
+	latest    [Activities]time.Duration
+}
+
+// drawCoincidence draws the group. It favors the activities that few plans allow.
+func (p *Plan) drawCoincidence(r random) {
+	if p.solo.until != 0 || !r.chance(15) && (p.cluster.later == 0 || !r.chance(30)) {
+		return
+	}
+	c := &p.cluster
+	for a, possible := range [Activities]bool{
+		splitCopy: c.later > 0, rebalance: c.spares > 0, moveTask: p.work.redriven > 0, formatUpgrade: len(c.old) > 0,
+	} {
+		p.coinciding.set(Activity(a), possible && r.chance(85))
+	}
+	for _, a := range []Activity{snapshot, bulkExpiry, purging, backingUp, importing, fullDisk, leaderTransfer, sleep} {
+		p.coinciding.set(a, r.chance(45))
+	}
+}
+
+// seeActivity is called when an activity begins in a shard.
+func (f *faults) seeActivity(begun Activity, shard int) {
+	w, c := f.world, &f.coincidences
+	if w.plan.Script != nil || !w.plan.coinciding.has(begun) || f.stopped || w.isFaultFree() || w.now < f.exclusiveUntil ||
+		c.triggered[begun] == mostTriggers || w.now < c.latest[begun]+triggerPause {
+		return
+	}
+	c.triggered[begun]++
+	c.latest[begun] = w.now
+	for a := range Activities {
+		if w.plan.coinciding.has(a) && !w.activities[shard].current.has(a) {
+			f.startActivity(a, shard)
+		}
+	}
+}
+
+// startActivity does what leads to an activity in a shard soonest. Nothing makes a shard sleep.
+func (f *faults) startActivity(a Activity, shard int) {
+	w, r := f.world, f.triggers.random
+	leader, anyNode := w.lastLeader[shard], oneOf(r, w.cluster()...).id
+	lasts := r.duration(200*time.Millisecond, time.Second)
+	switch a {
+	case splitCopy:
+		if w.splits.wanted < w.plan.cluster.shards {
+			f.begin(FaultEvent{Kind: faultAddShards, Node: anyNode, Count: w.splits.wanted + 1})
+		}
+	case rebalance:
+		if spare := w.operator.spare(); spare != 0 {
+			f.begin(FaultEvent{Kind: faultJoin, Node: spare})
+		} else if w.operator.isIdle() {
+			f.begin(FaultEvent{Kind: faultRejoin, Node: anyNode})
+		}
+	case snapshot: // if the leader truncates its log meanwhile
+		if anyNode != leader {
+			f.begin(FaultEvent{Kind: faultIsolate, Node: anyNode, Duration: lasts / 2})
+		}
+	case moveTask, purging:
+		w.clients.urgent = append(w.clients.urgent, urgentRequest{a, shard})
+	case bulkExpiry:
+		f.begin(FaultEvent{Kind: faultImport, Node: anyNode, Count: 6 * manyExpired, Delay: w.plan.promptness()/2 + lasts/2})
+	case backingUp:
+		f.begin(FaultEvent{Kind: faultBackup, Node: anyNode})
+	case importing:
+		f.begin(drawImport(r, anyNode))
+	case formatUpgrade:
+		f.upgradeAll()
+	case fullDisk:
+		f.begin(FaultEvent{Kind: faultLowSpace, Node: oneOf(r, leader, anyNode), Duration: lasts, Full: r.chance(50)})
+	case leaderTransfer:
+		f.begin(FaultEvent{Kind: faultDrain, Node: leader, Duration: lasts})
+	}
+}
+
+// begin injects a fault at once, if the plan allows its kind.
+func (f *faults) begin(e FaultEvent) {
+	p := &f.world.plan
+	switch {
+	case p.faultFree && !e.isAdmin():
+	case e.Kind.betweenNodes && p.cluster.nodes == 1:
+	case e.Kind.disconnects && f.plan.has(func(k *faultKind) bool { return k.needsConnectivity }):
+	case e.Kind == faultImport && len(f.world.imports) == mostImports:
+	default:
+		f.injectAfter(0, e)
+	}
+}
+
+// upgradeAll replaces the old binaries. A fault-free run has its rolling upgrade instead.
+func (f *faults) upgradeAll() {
+	for _, p := range f.world.cluster() {
+		if p.isOld() {
+			f.begin(FaultEvent{Kind: faultUpgrade, Node: p.id, Duration: 10 * time.Millisecond})
+		}
+	}
+}
+
+// urgentRequest asks the next free client to start a purge or a move task in a shard.
+type urgentRequest struct {
+	activity Activity
+	shard    int
+}
+
+// nextRequest returns an urgent request if there is one, and otherwise draws one.
+func (c *client) nextRequest() wire.Request {
+	all := c.world.clients
+	if len(all.urgent) == 0 {
+		return c.drawRequest(c.drawAction())
+	}
+	u := all.urgent[0]
+	all.urgent = all.urgent[1:]
+	if u.activity == purging {
+		name := c.queueIn(u.shard, c.world.plan.work.queues)
+		return &wire.PurgeQueueRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}
+	}
+	r := c.taskFrom(c.queueIn(u.shard, all.deadLetterQueues))
+	r.MaxNumberOfMessagesPerSecond = wire.Int(oneOf[int32](c.random, 1, 3, 20)) // so that it lasts
+	return r
+}
+
+// queueIn draws one of some queues, if possible one that a shard is copying or has.
+func (c *client) queueIn(shard int, names []string) string {
+	w := c.world
+	if copied := w.copiedQueue(shard); slices.Contains(names, copied) {
+		return copied
+	}
+	here := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return int(w.plan.sharding().Owner(name, w.shards())) != shard
+	})
+	if len(here) == 0 {
+		return c.queueName()
+	}
+	return oneOf(c.random, here...)
+}

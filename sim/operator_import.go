@@ -1,0 +1,281 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/backup"
+	"sqsd/node/queue"
+	"sqsd/node/task"
+	"sqsd/wire"
+)
+
+// The operator imports a copy of the latest backup into the live cluster, under queue names that clients do not use. After a failure it
+// runs the command again at another node. After a success it runs it once more, and then makes a backup: see check_import.go.
+
+var faultImport = &faultKind{
+	name: "import", about: "the operator imports a copy of the latest backup at the node",
+	fields: []string{"count", "for", "expiring"}, secondary: true, admin: true,
+	check: func(e *FaultEvent, _ *Plan) error {
+		if e.Count > mostImported {
+			return fmt.Errorf("the count is %d, want at most %d", e.Count, mostImported)
+		}
+		return nil
+	},
+	inject: func(f *faults, e FaultEvent) {
+		if w := f.world; len(w.imports) < mostImports {
+			f.happens(e)
+			i := &importJob{world: w, step: e, prefix: fmt.Sprintf("%s%d-", importPrefix, len(w.imports)+1)}
+			w.imports = append(w.imports, i)
+			w.backUpUntil(func() bool { return w.lastBackup != nil }, func() {
+				i.copyBackup(w.lastBackup)
+				i.run(f.victim(e))
+			})
+		}
+	},
+}
+
+const (
+	mostImports, mostImported = 3, 1000 // in a run, and messages in each
+	importPrefix              = "import"
+	importRetryPause          = 300 * time.Millisecond
+)
+
+// importSteps draws an import for some of the runs that have backups.
+func (p *Plan) importSteps() []FaultEvent {
+	r := newRandom(p.environment(), "imports")
+	if p.backups == 0 || !r.chance(10) && (p.cluster.later == 0 || !r.chance(25)) {
+		return nil
+	}
+	e := drawImport(r, oneOf(r, p.nodes()...))
+	e.At = p.drawActiveTime(r)
+	if splits := p.splitSteps(); len(splits) > 0 {
+		e.At = max(oneOf(r, splits...).At-e.Duration, time.Second)
+	}
+	return []FaultEvent{e}
+}
+
+// drawImport draws an import of up to three batches for each shard.
+func drawImport(r random, at node.NodeID) FaultEvent {
+	return FaultEvent{Kind: faultImport, Node: at, Count: oneOf(r, 10, 50, 120, 220), Duration: r.spread(time.Second)}
+}
+
+// importJob is one import step.
+type importJob struct {
+	world   *World
+	step    FaultEvent // Count is the number of messages, Duration that of each upload, and Delay the time until all messages expire
+	prefix  string     // of its queue names
+	file    []byte
+	content model.Backup
+	began   time.Duration
+
+	running   bool
+	attempts  int
+	reported  int              // messages that its attempts have reported as new
+	successes int              // the second one ends it
+	submitted time.Duration    // when an attempt last ended
+	complete  []model.Position // by shard: the end of the log at the latest success
+	verified  bool             // a backup after that was checked
+}
+
+func (i *importJob) isDone() bool { return i.successes == 2 }
+
+// backUpUntil makes backups until a condition holds or the run is over.
+func (w *World) backUpUntil(holds func() bool, then func()) {
+	switch {
+	case holds():
+		then()
+	case !w.clients.stopped:
+		if w.backups == 0 {
+			w.makeBackup(oneOf(w.operator.random, w.cluster()...))
+		}
+		w.after(importRetryPause, func() { w.backUpUntil(holds, then) })
+	}
+}
+
+// run runs the command at a node, and then at others until it has succeeded twice.
+func (i *importJob) run(p *process) {
+	w, since := i.world, i.world.now
+	var got backup.Restored
+	i.running = true
+	w.operator.runAt(p, "import", time.Minute, func(ctx context.Context, at *process) (err error) {
+		i.attempts++
+		in := &upload{ctx: ctx, at: at, rest: i.file, piece: len(i.file)/uploadPieces + 1}
+		if i.successes == 0 {
+			in.pause, in.mayEnd = i.step.Duration/uploadPieces, i.meetsSplit
+		}
+		got, err = at.daemon.Import(ctx, in, backup.Selection{}, func(req wire.Request) wire.Request { return req })
+		i.checkFailure(at, since, err)
+		return err
+	}, func(err error) {
+		i.running, i.submitted = false, w.now
+		if i.checkCounts(got, err); err == nil {
+			i.succeed()
+		}
+		if !i.isDone() && !w.hasLostMajority() {
+			w.after(importRetryPause, func() { i.run(oneOf(w.operator.random, w.cluster()...)) })
+		}
+	})
+}
+
+func (i *importJob) succeed() {
+	w := i.world
+	i.complete = nil
+	for _, log := range w.observer.shards {
+		i.complete = append(i.complete, lastPosition(log))
+	}
+	if i.successes++; i.isDone() {
+		w.backUpUntil(func() bool { return i.verified }, func() {})
+	}
+}
+
+func lastPosition(log []model.Commit) model.Position {
+	if len(log) == 0 {
+		return model.Position{}
+	}
+	return log[len(log)-1].At
+}
+
+// finishImports waits for the imports that have begun.
+func (w *World) finishImports() {
+	w.operator.awaitEnd(func() string {
+		if slices.ContainsFunc(w.imports, func(i *importJob) bool { return i.file != nil && !i.isDone() }) {
+			return "an import has not finished"
+		}
+		return ""
+	})
+}
+
+// meetsSplit reports whether the last batches would meet the migration of their queue now, or no split is to come. Random timing would
+// rarely hit one.
+func (i *importJob) meetsSplit() bool {
+	w := i.world
+	return i.step.Delay > 0 || w.splits.settled[len(w.splits.settled)-1] != forever ||
+		slices.ContainsFunc(w.observer.cutovers.copying, func(queue string) bool { return w.importOf(queue) == i })
+}
+
+// upload is the body of an import request, which arrives in pieces.
+type upload struct {
+	ctx    context.Context
+	at     *process
+	rest   []byte
+	piece  int
+	pause  time.Duration
+	mayEnd func() bool // delays the end for up to longestHold; it may be nil
+}
+
+const (
+	uploadPieces = 8
+	longestHold  = 8 * time.Second
+	holdStep     = 2 * time.Millisecond
+)
+
+func (u *upload) Read(b []byte) (int, error) {
+	if len(u.rest) == 0 {
+		for until := u.at.world.now + longestHold; u.mayEnd != nil && !u.mayEnd() && u.at.world.now < until && u.ctx.Err() == nil; {
+			_ = task.Sleep(u.ctx, &u.at.tasks, holdStep)
+		}
+		return 0, io.EOF
+	}
+	n := copy(b, u.rest[:min(u.piece, len(u.rest))])
+	u.rest = u.rest[n:]
+	return n, task.Sleep(u.ctx, &u.at.tasks, u.pause)
+}
+
+// copyBackup writes the file to import: the clients' queues of a backup under new names, and as many messages as the step asks for.
+func (i *importJob) copyBackup(original []byte) {
+	w := i.world
+	var file bytes.Buffer
+	var end backup.Summary
+	var messages []*queue.BackupMessage
+	write := func(key string, record any) error {
+		defer file.WriteByte('\n')
+		return json.MarshalWrite(&file, map[string]any{key: record})
+	}
+	retentions := map[string]wire.Time{}
+	_, err := backup.Read(bytes.NewReader(original), backup.Visitor{
+		Header: func(h backup.Header) error {
+			h.ID += i.prefix
+			return write("archive", h)
+		},
+		Queue: func(q *queue.BackupQueue) error {
+			if _, listed := retentions[q.Name]; listed || isImported(q.Name) { // both shards list a queue during its cutover
+				return nil
+			}
+			seconds, _ := strconv.Atoi(attribute(q.Attributes, wire.AttrMessageRetentionPeriod))
+			retentions[q.Name] = wire.Time(seconds) * 1000
+			end.Queues++
+			return write("queue", i.copyQueue(*q))
+		},
+		Message: func(m *queue.BackupMessage) error {
+			if !isImported(m.Queue) {
+				messages = append(messages, m)
+			}
+			return nil
+		},
+	})
+	for ; len(messages) > 0 && end.Messages < i.step.Count; end.Messages++ {
+		m := *messages[end.Messages*len(messages)/i.step.Count]
+		if i.step.Delay > 0 {
+			m.Sent, m.FirstSent = w.processes[i.step.Node-1].hardware.wall()+wire.Time(i.step.Delay.Milliseconds())-retentions[m.Queue], 0
+		}
+		err = cmp.Or(err, write("message", i.copyMessage(m, end.Messages)))
+	}
+	sum := sha256.Sum256(file.Bytes())
+	end.SHA256 = hex.EncodeToString(sum[:])
+	if err = cmp.Or(err, write("end", end)); err == nil {
+		i.file, i.began = file.Bytes(), w.now
+		i.content, err = readBackup(i.file)
+	}
+	if err != nil {
+		w.violate(model.NoSilentCorruption, "", "cannot copy the latest backup: %v", err)
+	}
+}
+
+func isImported(queue string) bool { return strings.HasPrefix(queue, importPrefix) }
+
+// rename returns the name of a queue's copy. If the run has a split, the copy migrates.
+func (i *importJob) rename(queue string) string {
+	if c := &i.world.plan.cluster; c.later > 0 {
+		return c.nameToLeave(i.prefix + "q-" + queue)
+	}
+	return i.prefix + queue
+}
+
+func (i *importJob) copyQueue(q queue.BackupQueue) queue.BackupQueue {
+	q.Name = i.rename(q.Name)
+	for n, a := range q.Attributes {
+		for _, name := range i.world.plan.work.queues {
+			a.Value = strings.ReplaceAll(a.Value, arnOf(name)+`"`, arnOf(i.rename(name))+`"`)
+		}
+		q.Attributes[n] = a
+	}
+	return q
+}
+
+// copyMessage gives a message an identity of its own, because the checkers tell messages apart by ID and body.
+func (i *importJob) copyMessage(m queue.BackupMessage, number int) queue.BackupMessage {
+	number += slices.Index(i.world.imports, i) * mostImported
+	m.Queue, m.ID = i.rename(m.Queue), fmt.Sprintf("00000000-0000-4000-8000-%012d", number)
+	m.Body = fmt.Sprintf("m-%d-%d", importClient, number)
+	if m.DeduplicationID != "" {
+		m.DeduplicationID = m.ID
+	}
+	if m.DeadLetterOf != "" {
+		m.DeadLetterOf = i.rename(m.DeadLetterOf)
+	}
+	return m
+}
