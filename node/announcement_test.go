@@ -39,7 +39,7 @@ func TestAMemberSaysWhatItKnowsAndOldBinariesReadItAsEver(t *testing.T) {
 		}
 		beat.Type = &test.kind
 		r.sendRaft(beat)
-		got := RaftMessage((*frames)[0])
+		got := raftMessage((*frames)[0])
 		if said := announcedFormat(got); said != test.said {
 			t.Errorf("%+v: the message says %d", test, said)
 		}

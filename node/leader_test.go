@@ -32,7 +32,7 @@ func TestTheOneWithTheLongestLogIsElectedThoughItMissedARemoval(t *testing.T) {
 	leader, last := w.replicas[0], w.replicas[0].log.Last()
 	removal := last + 1
 	w.lose = func(f onTheWay) bool {
-		m := RaftMessage(f.frame)
+		m := raftMessage(f.frame)
 		if f.to == 2 {
 			return len(m.GetEntries()) > 0 && m.GetEntries()[0].GetIndex() > removal
 		}
@@ -65,7 +65,7 @@ func TestALeaderWithAWrongClockGivesUpThoughItsTransferIsLostAndOthersRead(t *te
 	w.do(leader, &wire.CreateQueueRequest{QueueName: "empty"})
 	w.run(2 * time.Second) // the nodes measure each other's clocks
 	w.lose = func(f onTheWay) bool {
-		m := RaftMessage(f.frame)
+		m := raftMessage(f.frame)
 		return m != nil && m.GetType() == raftpb.MsgTimeoutNow
 	}
 	leader.env.Clock = ahead{leader.env.Clock}
@@ -87,7 +87,7 @@ func TestANodeThatIsLowOnDiskAsksOneAfterAnotherToLeadUntilOneTakesOver(t *testi
 		w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
 		var asked []NodeID
 		w.lose = func(f onTheWay) bool {
-			m := RaftMessage(f.frame)
+			m := raftMessage(f.frame)
 			if m == nil || m.GetType() != raftpb.MsgTimeoutNow {
 				return false
 			}

@@ -123,7 +123,7 @@ func TestARemovedNodeSaysSoWhenTheOthersCanDoWithoutIt(t *testing.T) {
 	answered := false
 	leader.ChangeMembers(MemberChange{Kind: RemoveMember, Member: 4}, func(error) { answered = true })
 	w.lose = func(f onTheWay) bool {
-		m := RaftMessage(f.frame)
+		m := raftMessage(f.frame)
 		return f.from == 1 && f.to != 4 && m != nil && m.GetCommit() > before
 	}
 	w.run(3 * leader.cfg.Tick)

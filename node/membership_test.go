@@ -28,7 +28,7 @@ func TestARemovedNodeTellsAMemberWhatIsCommitted(t *testing.T) {
 		}))
 		removed.Advance()
 		for _, f := range w.line {
-			if m := RaftMessage(f.frame); m != nil && m.GetType() == raftpb.MsgApp {
+			if m := raftMessage(f.frame); m != nil && m.GetType() == raftpb.MsgApp {
 				said = append(said, m)
 			}
 		}

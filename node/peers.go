@@ -65,16 +65,14 @@ type incarnations struct{ from, to uint64 }
 // Code implements codec.Record.
 func (l *incarnations) Code(c *codec.Coder) { c.Uints(&l.from, &l.to) }
 
-// RaftMessage returns the raft message in a frame, or nil if there is none. The simulator's network checks use it.
-func RaftMessage(frame []byte) *raftpb.Message {
+// RaftPayload returns the encoded raft message in a frame, or nil if there is none. The simulator's network checks use it.
+func RaftPayload(frame []byte) []byte {
 	head, body, err := openFrame(frame, NextFormat)
 	if err != nil || head.kind != frameRaft {
 		return nil
 	}
-	if _, m, err := decodeRaft(body); err == nil {
-		return m
-	}
-	return nil
+	payload, _ := codec.ReadHead(body, &incarnations{})
+	return payload
 }
 
 // decodeRaft reads the body of frameRaft.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/wire"
@@ -84,7 +85,7 @@ func TestAnswersThatComeTogetherGetTheEntriesOnce(t *testing.T) {
 	answers, copies := map[bool][]byte{}, 0 // the latest ones of node 3, by whether they reject
 	missing := false
 	w.lose = func(f onTheWay) bool {
-		m := RaftMessage(f.frame)
+		m := raftMessage(f.frame)
 		if f.from == 3 && m.GetType() == raftpb.MsgAppResp {
 			answers[m.GetReject()] = slices.Clone(f.frame)
 		}
@@ -123,4 +124,13 @@ func TestAFollowerSyncsOnceForAnEntry(t *testing.T) {
 	if applied := follower.Status().Applied; log.syncs != 1 || applied != w.leader().Status().Applied {
 		t.Errorf("%d syncs, and it has applied entry %d", log.syncs, applied)
 	}
+}
+
+// raftMessage returns the raft message in a frame, or nil if there is none.
+func raftMessage(frame []byte) *raftpb.Message {
+	m := &raftpb.Message{}
+	if payload := RaftPayload(frame); payload == nil || proto.Unmarshal(payload, m) != nil {
+		return nil
+	}
+	return m
 }

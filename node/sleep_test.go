@@ -26,7 +26,7 @@ func (w *world) beats(d time.Duration) (n int) {
 	before := w.lose
 	defer func() { w.lose = before }()
 	w.lose = func(f onTheWay) bool {
-		if RaftMessage(f.frame) != nil {
+		if raftMessage(f.frame) != nil {
 			n++
 		}
 		return before(f)
@@ -74,7 +74,7 @@ func TestAFollowerThatMissedTheLastHeartbeatWakesTheLeader(t *testing.T) {
 	w := newWorld(t, 3)
 	lost := false
 	w.lose = func(f onTheWay) bool {
-		m := RaftMessage(f.frame)
+		m := raftMessage(f.frame)
 		is := f.to == 3 && m != nil && additional(m, sleepField) > 0 && !lost
 		lost = lost || is
 		return is
@@ -91,7 +91,7 @@ func TestAFollowerThatWakesAloneElectsNobody(t *testing.T) {
 	w := newWorld(t, 3)
 	var old *onTheWay
 	w.lose = func(f onTheWay) bool {
-		if m := RaftMessage(f.frame); f.to == 3 && m.GetType() == raftpb.MsgHeartbeat && old == nil {
+		if m := raftMessage(f.frame); f.to == 3 && m.GetType() == raftpb.MsgHeartbeat && old == nil {
 			old = &onTheWay{f.from, f.to, append([]byte(nil), f.frame...)}
 		}
 		return false
@@ -107,7 +107,7 @@ func TestAFollowerThatWakesAloneElectsNobody(t *testing.T) {
 
 func TestAShardDoesNotSleepWhileAVoterIsBehind(t *testing.T) {
 	w := newWorld(t, 3)
-	w.lose = func(f onTheWay) bool { m := RaftMessage(f.frame); return f.to == 3 && len(m.GetEntries()) > 0 }
+	w.lose = func(f onTheWay) bool { m := raftMessage(f.frame); return f.to == 3 && len(m.GetEntries()) > 0 }
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	w.run(30 * time.Second)
 	if w.leader().Status().Asleep {

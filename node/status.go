@@ -53,16 +53,22 @@ type Lag struct {
 
 // Status reports the replica's state. It may be called between Advances.
 func (r *Replica) Status() Status {
-	ahead, _ := r.clock.skew(r)
+	s := r.BasicStatus()
+	s.Skew, _ = r.clock.skew(r)
+	s.Lags = r.lags()
+	return s
+}
+
+// BasicStatus is Status without Skew and Lags, which take most of its time.
+func (r *Replica) BasicStatus() Status {
 	return Status{
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index,
 		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
-		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Skew: ahead, Drained: r.drained,
+		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
 		Asleep: r.lead.asleep, Failed: r.failed,
 		Crowded: r.elapsed() < r.snapshots.rejectUntil,
 		Members: r.members, Removed: r.changes.toldRemoved,
-		Lags: r.lags(),
 	}
 }
 

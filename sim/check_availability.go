@@ -105,7 +105,7 @@ func (w *World) shardsOf(op *operation, q inquiry) (shards []int) {
 		grace += retryWindow
 	}
 	learned := q.from - grace
-	if q.entry != nil && !w.plan.faultFree { // a node hears of it when it has recovered from its own faults
+	if q.entry != nil && !w.plan.faultFree && w.plan.cluster.later > 0 { // a node hears of it when it has recovered from its own faults
 		for _, f := range w.causes.all {
 			if (f.at == q.entry || f.peer == q.entry) && f.kind == absent && f.overlaps(learned, q.to) && f.to != forever {
 				learned = min(learned, f.from-grace)

@@ -40,6 +40,13 @@ const (
 // find returns a cause for a failure or delay in a shard, or "".
 func (c *causes) find(shard int, q inquiry) string {
 	s := c.newSearch(shard, q)
+	// Most requests have a fault that began recently, and those are quick to find.
+	recent, _ := slices.BinarySearchFunc(c.all, s.since, func(f *cause, at time.Duration) int { return cmp.Compare(f.from, at) })
+	s.faults = s.relevant(c.all[recent:])
+	if what := s.recentFault(); what != "" {
+		return what
+	}
+	s.faults = s.relevant(c.all)
 	for _, find := range []func() string{s.recentFault, s.lastingFault, s.lostFrames} {
 		if what := find(); what != "" {
 			return what
@@ -52,6 +59,7 @@ func (c *causes) find(shard int, q inquiry) string {
 type search struct {
 	inquiry
 	world   *World
+	shard   int
 	record  *shardRecord
 	since   time.Duration   // faults from then on are within the failover time
 	sets    [][]node.NodeID // the shard's voters in that time
@@ -62,7 +70,7 @@ type search struct {
 
 func (c *causes) newSearch(shard int, q inquiry) *search {
 	w := c.world
-	s := &search{inquiry: q, world: w, record: &c.shards[shard], since: q.from - w.plan.failover()}
+	s := &search{inquiry: q, world: w, shard: shard, record: &c.shards[shard], since: q.from - w.plan.failover()}
 	// A split vote costs another election timeout.
 	for _, at := range slices.Backward(s.record.campaigns) {
 		if at <= q.to && at >= s.since && at > q.from-4*w.plan.failover() {
@@ -88,16 +96,22 @@ func (c *causes) newSearch(shard int, q inquiry) *search {
 			s.leaders = append(s.leaders, l.at)
 		}
 	}
-	concerns := func(p *process) bool { return p == nil || p == q.entry || slices.Contains(s.members, p) }
-	for _, f := range c.all {
-		if f.kind == controlPlane {
-			continue
+	return s
+}
+
+// relevant returns those of some faults that concern the search.
+func (s *search) relevant(all []*cause) (faults []*cause) {
+	concerns := func(p *process) bool { return p == nil || p == s.entry || slices.Contains(s.members, p) }
+	for _, f := range all {
+		if f.from > s.to {
+			break
 		}
-		if f.overlaps(s.since-balancerNotices-partitionNoticed, q.to) && concerns(f.at) && concerns(f.peer) && (f.kind != lagging || f.shard == shard) {
-			s.faults = append(s.faults, f)
+		if f.overlaps(s.since-balancerNotices-partitionNoticed, s.to) && concerns(f.at) && concerns(f.peer) &&
+			f.kind != controlPlane && (f.kind != lagging || f.shard == s.shard) {
+			faults = append(faults, f)
 		}
 	}
-	return s
+	return faults
 }
 
 // machineOf is byNode for a bootstrap member that may not have started yet.

@@ -82,7 +82,7 @@ type shardRecord struct {
 // causes is the fault record.
 type causes struct {
 	world   *World
-	all     []*cause
+	all     []*cause // in the order in which they began
 	lasting []*cause
 	seen    []cause // scratch of update
 	shards  []shardRecord
@@ -212,7 +212,7 @@ func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byt
 	lost := lostFrame{from, to, c.world.now, until, node.IsRequestFrame(frame)}
 	for i := range c.shards {
 		// One replica measures a peer's clock for all, so the loss of a ping concerns them all. So does that of the node registry.
-		if s := &c.shards[i]; i == int(shard) || !lost.request && node.RaftMessage(frame) == nil {
+		if s := &c.shards[i]; i == int(shard) || !lost.request && node.RaftPayload(frame) == nil {
 			s.lost, s.lastNoise = append(s.lost, lost), until
 		}
 	}

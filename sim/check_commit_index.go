@@ -24,13 +24,13 @@ type matchIndexes struct {
 }
 
 // checkCommitIndex checks the commit index in a message.
-func (n *network) checkCommitIndex(from node.NodeID, shard node.ShardID, m *raftpb.Message) {
+func (n *network) checkCommitIndex(from node.NodeID, shard node.ShardID, m raftHeader) {
 	c := &n.commitIndexes[shard]
-	if m.GetType() == raftpb.MsgAppResp && !m.GetReject() {
-		has := c.matchIn(m.GetTerm(), len(n.links))
-		has[from-1] = max(has[from-1], m.GetIndex())
+	if m.kind == raftpb.MsgAppResp && !m.reject {
+		has := c.matchIn(m.term, len(n.links))
+		has[from-1] = max(has[from-1], m.index)
 	}
-	said := m.GetCommit()
+	said := m.commit
 	if said <= max(c.upTo, 1) { // a shard begins behind entry 1
 		return
 	}
@@ -39,7 +39,7 @@ func (n *network) checkCommitIndex(from node.NodeID, shard node.ShardID, m *raft
 		if !c.hasQuorum(said, len(voters)/2+1) {
 			n.world.violate(model.Durable, "",
 				"node %d told node %d that entry %d of %v is committed, but no node has applied it and no quorum of %v has acknowledged it",
-				from, m.GetTo(), said, model.Shard(shard), voters)
+				from, m.to, said, model.Shard(shard), voters)
 		}
 	}
 	c.upTo = said

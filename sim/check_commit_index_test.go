@@ -13,7 +13,7 @@ func TestWhatIsCalledCommittedIsHeldByAMajority(t *testing.T) {
 	last := uint64(len(s.observer.entries[0])) - 1
 	say := func(kind raftpb.MessageType, from, index, commit uint64) *model.Violation {
 		return breaks(func() {
-			s.network.checkCommitIndex(s.processes[from-1].id, 0, &raftpb.Message{Type: &kind, Term: new(uint64(9)), Index: &index, Commit: &commit})
+			s.network.checkCommitIndex(s.processes[from-1].id, 0, raftHeader{kind: kind, term: 9, index: index, commit: commit})
 		})
 	}
 	if v := say(raftpb.MsgHeartbeat, 1, 0, last); v != nil {

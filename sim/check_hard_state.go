@@ -2,6 +2,7 @@ package sim
 
 import (
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"sqsd/model"
 	"sqsd/node"
@@ -39,36 +40,64 @@ func (n *network) checkHardState(id node.NodeID, s node.Status) {
 
 // checkMessage checks the term and the vote in a message, and the commit index.
 func (n *network) checkMessage(from node.NodeID, shard node.ShardID, frame []byte) {
-	m := node.RaftMessage(frame)
-	if m == nil || shard == membership.FrameShard {
+	m, ok := readRaftHeader(frame)
+	if !ok || shard == membership.FrameShard {
 		return
 	}
-	if m.GetType() == raftpb.MsgVote {
-		n.world.causes.noteCampaign(shard, m.GetTerm())
+	if m.kind == raftpb.MsgVote {
+		n.world.causes.noteCampaign(shard, m.term)
 	}
 	n.checkCommitIndex(from, shard, m)
 	if n.world.processes[from-1].hasLostData() {
 		return
 	}
-	p := n.hardStates[from-1][shard].of(node.MemberID(m.GetFrom()))
+	p := n.hardStates[from-1][shard].of(m.from)
 	switch {
-	case m.GetType() != raftpb.MsgVoteResp && m.GetType() != raftpb.MsgAppResp:
+	case m.kind != raftpb.MsgVoteResp && m.kind != raftpb.MsgAppResp:
 		return
-	case m.GetTerm() < p.term:
+	case m.term < p.term:
 		n.world.violate(model.Durable, "",
 			"node %d responded in term %d of %v, but had already responded in term %d: the term was not on stable storage", from,
-			m.GetTerm(), model.Shard(shard), p.term)
-	case m.GetTerm() > p.term:
-		p.term, p.vote = m.GetTerm(), 0
+			m.term, model.Shard(shard), p.term)
+	case m.term > p.term:
+		p.term, p.vote = m.term, 0
 	}
-	if m.GetType() == raftpb.MsgAppResp || m.GetReject() {
+	if m.kind == raftpb.MsgAppResp || m.reject {
 		return
 	}
-	to := node.MemberID(m.GetTo())
+	to := m.to
 	if p.vote != 0 && p.vote != to {
 		n.world.violate(model.Durable, "",
 			"node %d voted for node %d in term %d of %v, but had already voted for node %d: the vote was not on stable storage", from,
 			to.Node(), p.term, model.Shard(shard), p.vote.Node())
 	}
 	p.vote = to
+}
+
+// raftHeader has the integer fields of a raft message.
+type raftHeader struct {
+	kind                raftpb.MessageType
+	to, from            node.MemberID
+	term, index, commit uint64
+	reject              bool
+}
+
+// readRaftHeader reads a frame without decoding its entries, which would take a twentieth of a run's time.
+func readRaftHeader(frame []byte) (h raftHeader, ok bool) {
+	var fields [11]uint64 // by their numbers in raft.proto
+	b := node.RaftPayload(frame)
+	for ok = b != nil; len(b) > 0; {
+		number, kind, size := protowire.ConsumeField(b)
+		if size < 0 {
+			return h, false
+		}
+		if kind == protowire.VarintType && int(number) < len(fields) {
+			fields[number], _ = protowire.ConsumeVarint(b[protowire.SizeTag(number):])
+		}
+		b = b[size:]
+	}
+	return raftHeader{
+		kind: raftpb.MessageType(fields[1]), to: node.MemberID(fields[2]), from: node.MemberID(fields[3]),
+		term: fields[4], index: fields[6], commit: fields[8], reject: fields[10] != 0,
+	}, ok
 }

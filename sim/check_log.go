@@ -214,7 +214,7 @@ func (o *observer) compare(who node.NodeID, want, got model.Commit) {
 // advanced checks a replica after it has advanced. A term has one leader.
 func (o *observer) advanced(p *process, shard int) {
 	m := p.members[shard]
-	status := m.replica.Status()
+	status := m.replica.BasicStatus()
 	o.world.formats.watch(p, shard, &status)
 	if m.last = status.Last; status.Applied > o.applied[shard] && status.Failed == nil && !p.hasLostData() {
 		o.applied[shard] = status.Applied

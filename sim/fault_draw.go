@@ -17,7 +17,7 @@ type faultPlan struct {
 func drawFaults(r random, profile Profile, nodes int) faultPlan {
 	f := faultPlan{
 		weights: make([]int, len(faultKinds)),
-		every:   oneOf(r, 5*time.Second, 17*time.Second, 51*time.Second) / time.Duration(drawn()),
+		every:   oneOf(r, 150*time.Millisecond, 500*time.Millisecond, 1500*time.Millisecond),
 		lasts:   oneOf(r, 200*time.Millisecond, time.Second, 3*time.Second),
 		leaders: oneOf(r, 0, 50, 90),
 	}
@@ -38,16 +38,6 @@ func drawFaults(r random, profile Profile, nodes int) faultPlan {
 	}
 	f.separate(r, nodes)
 	return f
-}
-
-// drawn is the number of kinds that a draw turns on.
-func drawn() (n int) {
-	for _, k := range faultKinds {
-		if !k.secondary {
-			n++
-		}
-	}
-	return n
 }
 
 // separate disables either the fault kinds that disconnect nodes or those that need connectivity. A large cluster may keep both.

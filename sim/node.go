@@ -126,7 +126,7 @@ func (p *process) status(shard int) node.Status {
 	if !p.open || shard >= len(p.members) {
 		return node.Status{}
 	}
-	return p.members[shard].replica.Status()
+	return p.members[shard].replica.BasicStatus()
 }
 
 // byNode returns the machine that has or had a node ID, or nil if the ID has not reached any.

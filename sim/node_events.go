@@ -10,12 +10,15 @@ import (
 
 // after schedules something for this boot. A pause delays it.
 func (p *process) after(d time.Duration, run func()) {
-	p.afterUnpaused(d, func() {
-		if p.paused {
+	boot := p.boot
+	p.world.after(d, func() {
+		switch {
+		case !p.alive || p.boot != boot:
+		case p.paused:
 			p.backlog = append(p.backlog, run)
-			return
+		default:
+			run()
 		}
-		run()
 	})
 }
 

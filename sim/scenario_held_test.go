@@ -19,7 +19,7 @@ func TestANodeThatWasSuspendedIsNotSentItsEntriesForEveryHeartbeat(t *testing.T)
 	copies := 0
 	deliver := s.network.deliver
 	s.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
-		if m := node.RaftMessage(frame); to == p.id && m.GetType() == raftpb.MsgApp {
+		if m, _ := readRaftHeader(frame); to == p.id && m.kind == raftpb.MsgApp {
 			if p.paused {
 				return // the leader has to ask how much of the log the node has
 			}
