@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -90,7 +91,11 @@ func NewViolation(by Checker, p Guarantee, queue, message, words string, values 
 
 // By adds the operations that exhibit the violation, and returns v.
 func (v *Violation) By(operations ...int) *Violation {
-	v.Operations = append(v.Operations, operations...)
+	for _, id := range operations {
+		if !slices.Contains(v.Operations, id) {
+			v.Operations = append(v.Operations, id)
+		}
+	}
 	return v
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range scaled[uint64](40, 12) {
 		s := newScenario(t, 5, 1, 1<<20, 4096)
 		s.plan.Seed, s.plan.core = seed, []node.NodeID{1, 3, 4}
 		s.processes[1].crash("test")

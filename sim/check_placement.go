@@ -42,6 +42,7 @@ func (o *observer) checkRegistry(cmd wire.Request, result queue.Result) {
 func (o *observer) noteMembers(s *node.Status) {
 	w, before := o.world, o.members[s.Shard]
 	o.members[s.Shard] = s.Members
+	w.recordMembers(s.Shard, before, s.Members)
 	if slices.Equal(before.Voters, s.Members.Voters) {
 		return
 	}

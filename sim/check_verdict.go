@@ -47,6 +47,9 @@ func specificity(v *model.Violation) (rank int) {
 	if v.Message != "" {
 		rank++
 	}
+	if v.Guarantee == model.AtomicMoves && v.Check == model.ByReplay && v.Queue != "" && v.Location != nil && len(v.Operations) == 0 {
+		rank += 2 // a wrong step of a split or transfer explains the messages that are lost after it
+	}
 	return rank
 }
 

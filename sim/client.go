@@ -268,7 +268,7 @@ func (c *client) perform(s Step, then func()) *operation {
 	if w.trace.writing() {
 		w.trace.printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, describeRequest(req))
 	}
-	w.record(Event{Kind: EventRequest, Node: s.Node, Operation: op.ID})
+	w.record(Event{Kind: EventRequest, Node: s.Node, Operation: op.ID, Request: &op.Operation})
 	w.after(cmp.Or(s.Timeout, w.plan.clientTimeout(req)), op.giveUp)
 	if !op.loses(LoseRequest) {
 		w.after(op.hops.request, op.arrive)

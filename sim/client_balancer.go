@@ -112,7 +112,11 @@ func (b *balancer) note(p *process, err error) time.Duration {
 			text = "not ready: " + err.Error()
 		}
 		p.printf("is %s", text)
-		w.record(Event{Kind: EventHealth, Node: p.id, Text: text})
+		e := Event{Kind: EventHealth, Node: p.id, Text: text}
+		if b.isUp(p) {
+			e.Number = 1
+		}
+		w.record(e)
 	}
 	if before.up && !s.up {
 		w.probe(markedDown)

@@ -8,8 +8,8 @@ import (
 func TestInASwapAQueueIsReplacedUnderReceivesInLine(t *testing.T) {
 	plan := quietPlan(1, 3)
 	plan.work.queues, plan.cluster.limits.DeletedQueueWindow = []string{"q0"}, 0
-	plan.Chaos, plan.quiet, plan.idle, plan.solo = 10*time.Second, 0, idlePlan{}, soloPlan{}
-	plan.recreate = recreatePlan{from: 2 * time.Second, until: 8 * time.Second, queue: "q0"}
+	plan.Chaos, plan.quiet, plan.idle, plan.solo = 4*time.Second, 0, idlePlan{}, soloPlan{}
+	plan.recreate = recreatePlan{from: time.Second, until: 4 * time.Second, queue: "q0"}
 	report := Run(plan, Options{})
 	if report.Violation != nil {
 		t.Fatal(report.Violation)

@@ -197,10 +197,8 @@ func (f *faults) inject(e FaultEvent) {
 func (f *faults) happens(e FaultEvent) {
 	w := f.world
 	w.probe(e.Kind.probe())
-	if w.trace.writing() {
-		w.trace.printf(uint64(e.Node), "fault: %s", e.text())
-	}
-	w.record(Event{Kind: EventFault, Node: e.Node, Text: e.Kind.name, Until: w.now + e.Duration})
+	w.trace.printf(uint64(e.Node), "%s", e.line())
+	w.record(Event{Kind: EventFault, Node: e.Node, Text: e.Kind.name, Step: e.line(), Until: w.now + e.Duration})
 }
 
 // happensOnce is happens for a fault that strikes several times: only the first one counts.

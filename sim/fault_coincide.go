@@ -95,7 +95,7 @@ func (f *faults) startActivity(a Activity, shard int) {
 func (f *faults) begin(e FaultEvent) {
 	p := &f.world.plan
 	switch {
-	case p.faultFree && !e.isAdmin():
+	case p.faultFree && !e.IsAdmin():
 	case e.Kind.betweenNodes && p.cluster.nodes == 1:
 	case e.Kind.disconnects && f.plan.has(func(k *faultKind) bool { return k.needsConnectivity }):
 	case e.Kind == faultImport && len(f.world.imports) == mostImports:

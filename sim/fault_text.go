@@ -67,8 +67,16 @@ func (e *FaultEvent) setting(name string) setting {
 	panic("unreachable: no fault has a field " + name)
 }
 
-// isAdmin reports whether an operator does it on purpose, so that clients must not notice it.
-func (e *FaultEvent) isAdmin() bool { return e.Kind.admin && len(e.Side) == 0 }
+// IsAdmin reports whether an operator does it on purpose, so that clients must not notice it.
+func (e *FaultEvent) IsAdmin() bool { return e.Kind.admin && len(e.Side) == 0 }
+
+// line is the event's line in a script, without its time.
+func (e *FaultEvent) line() string {
+	if e.IsAdmin() {
+		return "admin " + e.text()
+	}
+	return "fault " + e.text()
+}
 
 // text is the fault without its time.
 func (e *FaultEvent) text() string {
@@ -138,7 +146,7 @@ func (e *FaultEvent) check(p *Plan) error {
 		}
 	}
 	switch {
-	case p.faultFree && !e.isAdmin():
+	case p.faultFree && !e.IsAdmin():
 		return fmt.Errorf("faults are not allowed in a fault-free run")
 	case int(e.Shard) >= p.cluster.shards || int(e.Shard) < 0:
 		return fmt.Errorf("there is no shard %d, the cluster has %d", e.Shard, p.cluster.shards)

@@ -146,6 +146,7 @@ func (d directory) StageMarker(m daemon.Marker) error {
 		w.violate(model.NoSilentCorruption, "", "node %d was assigned the ID %d, which has been in use", d.id, m.Node)
 	}
 	d.printf("is assigned the ID %d", m.Node)
+	w.record(Event{Kind: EventAssigned, Node: d.id, Number: uint64(m.Node)})
 	d.staged, d.ids = &m, append(d.ids, m.Node)
 	return nil
 }

@@ -299,6 +299,9 @@ func (o *operator) runAt(p *process, name string, timeout time.Duration, run adm
 			if w.trace.writing() {
 				p.printf("admin command %s ends: %v", name, err)
 			}
+			if err != nil {
+				w.record(Event{Kind: EventCommand, Node: p.id, Text: name + " failed: " + err.Error()})
+			}
 			then(err)
 		})
 	}

@@ -134,10 +134,12 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 		if s.added[shard] == forever {
 			w.probe("operator: shard added")
 			s.added[shard] = w.now
+			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split in progress"})
 			clear(s.giving)
 		}
-		if shard < r.Settled {
-			s.settled[shard] = min(s.settled[shard], w.now)
+		if shard < r.Settled && s.settled[shard] == forever {
+			s.settled[shard] = w.now
+			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split complete"})
 		}
 	}
 }

@@ -142,11 +142,7 @@ func (s *Script) text() string {
 	}
 	var lines []line
 	for i := range s.Faults {
-		word := "fault "
-		if s.Faults[i].isAdmin() {
-			word = "admin "
-		}
-		lines = append(lines, line{s.Faults[i].At, word + s.Faults[i].text()})
+		lines = append(lines, line{s.Faults[i].At, s.Faults[i].line()})
 	}
 	for i := range s.Steps {
 		lines = append(lines, line{s.Steps[i].At, s.Steps[i].text()})

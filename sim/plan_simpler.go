@@ -19,6 +19,9 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.EndSoon(time.Second) },
 	func(p *Plan) { p.EndSoon(3 * time.Second) },
 	func(p *Plan) { p.oneShard() },
+	func(p *Plan) { p.laterShards(0) },
+	func(p *Plan) { p.laterShards(1) },
+	func(p *Plan) { p.laterShards(2) },
 	func(p *Plan) { p.cluster.placement = placementPlan{} },
 	func(p *Plan) { p.noSpares() },
 	func(p *Plan) { p.onlyNodes(1) },
@@ -50,6 +53,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.cluster.chunk = 1 << 16 },
 	func(p *Plan) { p.cluster.page = 0 },
 	func(p *Plan) { p.keys = 0 },
+	func(p *Plan) { p.work.balanced = 0 },
 	func(p *Plan) { p.cluster.limits.DeletedQueueWindow = 0 },
 	func(p *Plan) { p.cluster.limits.PurgeWindow = 0 },
 	func(p *Plan) { p.cluster.limits.MaxInFlight = 120_000 },
@@ -70,10 +74,18 @@ func (p *Plan) EndSoon(d time.Duration) {
 
 func (p *Plan) oneShard() {
 	p.cluster.shards, p.cluster.later = 1, 0
-	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool { return e.Kind == faultAddShards })
+	p.laterShards(0)
+}
+
+// laterShards adds at most n shards during the run.
+func (p *Plan) laterShards(n int) {
+	c := &p.cluster
+	c.shards, c.later = c.first()+min(n, c.later), min(n, c.later)
 	for i := range p.Script.Faults {
-		p.Script.Faults[i].Shard = 0
+		e := &p.Script.Faults[i]
+		e.Count, e.Shard = min(e.Count, c.shards), min(e.Shard, node.ShardID(c.shards-1))
 	}
+	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool { return e.Kind == faultAddShards && n == 0 })
 }
 
 // onlyNodes leaves only some nodes in the cluster. They get the calls to the others.
@@ -112,6 +124,10 @@ func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node
 			times = append(times, e.Times[id-1])
 		}
 		e.Times = times
+		return true
+	}
+	if e.Kind == faultAddShards || e.Kind == faultBackup { // any node can run them
+		e.Node = max(1, number(e.Node))
 		return true
 	}
 	if e.Node = number(e.Node); e.Node == 0 || e.Kind.betweenNodes && len(stay) < 3 {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 type Event struct {
 	At   time.Duration
 	Kind EventKind
-	Node node.NodeID // 0 is the world
+	Node node.NodeID // a machine; 0 is the world, or the load balancer
 	// Shard is that of a replica. Number is a term, a boot, or the index of an entry; Sub is a command in it.
 	Shard  node.ShardID
 	Number uint64
@@ -25,6 +26,10 @@ type Event struct {
 	Until time.Duration
 	// Text says more, in a few words.
 	Text string
+	// Step is a fault or admin command as a plan file has it.
+	Step string
+	// Request is set for EventRequest. The history omits requests that had no effect.
+	Request *model.Operation
 	// Violation is set for EventViolation.
 	Violation *model.Violation
 }
@@ -49,7 +54,11 @@ const (
 	EventApply     EventKind = "apply"     // a node applies a command; the first to do so shows that it is committed
 	EventRestore   EventKind = "restore"   // a replica's state is replaced by a snapshot at index Number
 	EventFail      EventKind = "fail"      // a replica stops permanently, Text says why
-	EventHealth    EventKind = "health"    // the load balancer has a new result of its readiness check, in Text
+	EventHealth    EventKind = "health"    // Text is a new readiness result; Number is 1 if the load balancer sends requests to the node
+	EventAssigned  EventKind = "assigned"  // a machine that joins or rejoins is assigned the node ID Number
+	EventMembers   EventKind = "members"   // Text lists the machines of a shard's voters and learners
+	EventSplit     EventKind = "split"     // Text says how far the split that adds a shard has come
+	EventCommand   EventKind = "command"   // an admin command fails at a node; Text has its name and the error
 	EventViolation EventKind = "violation" // a violation is detected
 )
 
@@ -59,6 +68,36 @@ func (w *World) record(e Event) {
 		w.watch(e)
 	}
 }
+
+// recordMembers records a change of a shard's voters or learners.
+func (w *World) recordMembers(shard node.ShardID, before, now node.Members) {
+	if w.watch == nil || slices.Equal(before.Voters, now.Voters) && slices.Equal(before.Learners, now.Learners) {
+		return
+	}
+	machines := func(ids []node.NodeID) string {
+		var names []string
+		for _, id := range ids {
+			switch p := w.machineOf(id); {
+			case p == nil:
+				names = append(names, fmt.Sprintf("ID %d", id))
+			case p.id != id:
+				names = append(names, fmt.Sprintf("n%d (ID %d)", p.id, id))
+			default:
+				names = append(names, nodeText(id))
+			}
+		}
+		return strings.Join(names, ", ")
+	}
+	text := "voters " + machines(now.Voters)
+	if len(now.Learners) > 0 {
+		text += "; learners " + machines(now.Learners)
+	}
+	w.record(Event{Kind: EventMembers, Shard: shard, Text: text})
+}
+
+// ClientOperation returns the ID under which events and the trace have an operation of the history. The two differ for an attempt that the
+// node itself retried.
+func ClientOperation(id int) int { return id % serverRetries }
 
 // errorCode returns the code of an error response, or "" for nil.
 func errorCode(err *wire.Error) string {

@@ -24,7 +24,7 @@ func TestWatchingChangesNothing(t *testing.T) {
 
 func TestEventsTellTheLivesOfNodesAndCalls(t *testing.T) {
 	seen := map[EventKind]int{}
-	for seed := range uint64(6) {
+	for seed := range scaled[uint64](6, 3) {
 		l := &lives{t: t, seen: seen, up: map[node.NodeID]bool{}, leads: map[replicaName]bool{}, open: map[int]bool{}}
 		if report := Run(NewPlan(seed, Lite), Options{Watch: l.take}); report.Violation != nil || len(l.open) > 0 {
 			t.Errorf("seed %d: violation %v, calls that never ended: %v", seed, report.Violation, l.open)

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"sqsd/model"
-	"sqsd/model/internal/describe"
 	"sqsd/wire"
 )
 
@@ -44,6 +43,8 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 		}
 	}
 	replayTo(all, nil, nil)
+	// A shard that has stopped leaves the others waiting. A wrong read stops none, and may follow from a command that waits in vain.
+	stopped := len(vs) > 0 || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil })
 	for _, r := range all {
 		for _, v := range []*model.Violation{r.wrongRead, r.violation} {
 			if v != nil {
@@ -51,11 +52,16 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 			}
 		}
 	}
-	if len(vs) == 0 {
-		for _, r := range all {
-			if v := r.unfinished(); v != nil {
-				vs = append(vs, v)
-			}
+	if stopped {
+		return vs
+	}
+	// Later commands may wait only because of the first one that does.
+	if waiting := slices.DeleteFunc(slices.Clone(all), func(r *shardReplay) bool { return len(r.commits) == 0 }); len(waiting) > 0 {
+		all = []*shardReplay{slices.MinFunc(waiting, func(a, b *shardReplay) int { return a.commits[0] - b.commits[0] })}
+	}
+	for _, r := range all {
+		if v := r.unfinished(); v != nil {
+			vs = append(vs, v)
 		}
 	}
 	return vs
@@ -197,8 +203,7 @@ func (r *shardReplay) read() {
 func (r *shardReplay) unfinished() *model.Violation {
 	if len(r.commits) > 0 {
 		c := &r.h.Commits[r.commits[0]]
-		return violated(model.AtomicMoves, "", "", "%s at %v refers to transfers that no shard started or acknowledged",
-			describe.Request(c.Request), c.At.Location())
+		return r.spec.blockedBy(c.Request).At(&c.At)
 	}
 	if m := r.spec.unsettled(); m != nil && r.h.DrainedAt > 0 {
 		return violated(model.Live, m.queue.name, m.id, "its transfer to another shard started at %d and was never settled", m.fateAt)

@@ -65,6 +65,12 @@ func StepOf(h *model.History, operation int) Step {
 	return t.step(-1, operation)
 }
 
+// StepOfCommit describes a single command as a step.
+func StepOfCommit(h *model.History, commit int) Step {
+	t := &storyBuilder{h: h}
+	return t.step(commit, -1)
+}
+
 // storyBuilder collects the steps of a story while shards are replayed.
 type storyBuilder struct {
 	h        *model.History
@@ -85,12 +91,13 @@ func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func(
 		at = t.h.Operations[operation].At.Time
 	}
 	step.Before = t.subject.state(r.spec, at)
+	migrates := commit >= 0 && t.subject.queue != "" && r.spec.migrates(t.h.Commits[commit].Request) == t.subject.queue
 	step.Violation = take()
 	if step.Violation == nil {
 		step.After = t.subject.state(r.spec, at)
 	}
 	changed := t.subject.message != "" && step.After.Known && step.Before != step.After
-	if t.isAbout(&step) || changed || step.Violation != nil && step.Before.Known {
+	if t.isAbout(&step) || changed || migrates || step.Violation != nil && step.Before.Known {
 		t.add(step, r.last)
 	}
 	return step.Violation

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/internal/describe"
 	"sqsd/wire"
 )
 
@@ -12,8 +13,9 @@ type splitState struct {
 	told    bool        // that the cluster has more shards than it began with
 	shards  uint32      // queues leave for those below this one
 	left    uint64      // number of the latest queue that has begun to leave
-	copied  string      // its name, until it has left
-	leaving *queueState // the same, from when it stands still
+	latest  string      // its name
+	copying bool        // it has not left yet
+	leaving *queueState // its state, while it is frozen
 	since   wire.Time
 	came    uint64
 }
@@ -51,9 +53,12 @@ func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Viola
 	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Queue() == "" || listing || is == s.isRedirected(req.Queue()) {
 		return is, nil
 	}
-	return is, violated(model.AtomicMoves, req.Queue(), "", "%s returned %s, want a redirect to another shard: %t", req.Action(),
-		describeReply(a),
-		!is)
+	if is {
+		return is, violated(model.AtomicMoves, req.Queue(), "", "%v redirected %s to another shard, although it owns the queue",
+			model.Shard(s.shard), req.Action())
+	}
+	return is, violated(model.AtomicMoves, req.Queue(), "", "%v responded to %s with %s, want a redirect: the queue has migrated to %v",
+		model.Shard(s.shard), req.Action(), describeReply(a), model.Shard(s.config.Sharding.Next(req.Queue(), s.shard)))
 }
 
 // doSplit carries out a command about splits, and says whether it is one.
@@ -65,9 +70,9 @@ func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) 
 			s.split.shards = max(s.split.shards, r.Shards)
 		}
 	case *model.Copy:
-		if s.split.copied == "" && s.queue(r.Name) != nil && s.config.Sharding.Next(r.Name, s.shard) < s.split.shards {
+		if !s.split.copying && s.queue(r.Name) != nil && s.config.Sharding.Next(r.Name, s.shard) < s.split.shards {
 			s.split.left++
-			s.split.copied = r.Name
+			s.split.latest, s.split.copying = r.Name, true
 		}
 	case *model.Freeze:
 		v = s.freeze(a)
@@ -75,7 +80,7 @@ func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) 
 		v = s.ingest(r, a)
 	case *model.Cutover:
 		if r.Number == s.split.left {
-			s.split.copied, s.split.leaving = "", nil
+			s.split.copying, s.split.leaving = false, nil
 		}
 	default:
 		return false, nil
@@ -87,12 +92,16 @@ func (s *Spec) freeze(a reply) *model.Violation {
 	if a.err != nil {
 		return nil
 	}
-	name := s.split.copied
+	name := s.split.latest
 	i, exists := s.index(name)
-	if !exists || s.hasTransfers(s.queues[i]) {
-		return violated(model.AtomicMoves, name, "", "frozen on %v, but it is missing (exists: %t) or has messages in transfer",
-			model.Shard(s.shard),
-			exists)
+	switch shard := model.Shard(s.shard); {
+	case !s.split.copying:
+		return violated(model.AtomicMoves, "", "", "%v froze a queue for the cutover, although it was not copying any", shard)
+	case !exists:
+		return violated(model.AtomicMoves, name, "", "%v froze the queue for the cutover, although it was deleted or already frozen", shard)
+	case s.hasTransfers(s.queues[i]):
+		return violated(model.AtomicMoves, name, "",
+			"%v froze the queue for the cutover while messages of it were in transfer to another shard, and could still be returned", shard)
 	}
 	s.split.leaving, s.split.since = s.queues[i], s.now
 	s.queues = slices.Delete(s.queues, i, i+1)
@@ -119,11 +128,18 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	}
 	from := s.parent()
 	q := from.split.leaving
-	if got.Number != r.Number || r.Number != from.split.left || q == nil || s.now < from.split.since {
-		return violated(model.AtomicMoves, "", "", "migration %d from %v completed at %d, but the latest migration is %d, frozen at %d",
-			got.Number,
-			model.Shard(from.shard),
-			s.now, from.split.left, from.split.since)
+	switch name, here, parent := from.split.latest, model.Shard(s.shard), model.Shard(from.shard); {
+	case got.Number != r.Number:
+		return violated(model.AtomicMoves, name, "", "%v acknowledged migration %d, although it has received only migration %d from %v", here,
+			got.Number, r.Number, parent)
+	case r.Number != from.split.left:
+		return violated(model.AtomicMoves, name, "", "%v completed migration %d, although %v had already begun migration %d", here, r.Number,
+			parent, from.split.left)
+	case q == nil:
+		return s.takenTooEarly()
+	case s.now < from.split.since:
+		return violated(model.AtomicMoves, name, "", "the queue's time went backwards in a split: %v resumed it at %d, but %v froze it at %d",
+			here, s.now, parent, from.split.since)
 	}
 	s.split.came = r.Number
 	if s.queue(q.name) != nil {
@@ -137,6 +153,43 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	s.adopt(from, q)
 	s.advance(s.now) // what was due since
 	return nil
+}
+
+func (s *Spec) takenTooEarly() *model.Violation {
+	from := s.parent()
+	return violated(model.AtomicMoves, from.split.latest, "", "%v took the queue over, although %v had not frozen it", model.Shard(s.shard),
+		model.Shard(from.shard))
+}
+
+// blockedBy returns the violation of a command that waits for a step which another shard never took.
+func (s *Spec) blockedBy(req wire.Request) *model.Violation {
+	switch req.(type) {
+	case *model.Accept:
+		return violated(model.AtomicMoves, "", "", "%s refers to transfers that no shard started", describe.Request(req))
+	case *model.Settle:
+		return violated(model.AtomicMoves, "", "", "%s refers to transfers that no shard acknowledged", describe.Request(req))
+	case *model.Ingest:
+		return s.takenTooEarly()
+	case *model.Cutover:
+		name := s.split.latest
+		return violated(model.AtomicMoves, name, "", "%v dropped the queue in a split, although %v had not received all of it",
+			model.Shard(s.shard), model.Shard(s.config.Sharding.Next(name, s.shard)))
+	}
+	return violated(model.AtomicMoves, req.Queue(), "", "%v executed %s, although %v still owned the queue", model.Shard(s.shard),
+		req.Action(), model.Shard(s.parent().shard))
+}
+
+// migrates returns the queue whose migration the next command belongs to, or "".
+func (s *Spec) migrates(req wire.Request) string {
+	switch r := req.(type) {
+	case *model.Copy:
+		return r.Name
+	case *model.Freeze, *model.Cutover:
+		return s.split.latest
+	case *model.Ingest:
+		return s.parent().split.latest
+	}
+	return ""
 }
 
 // adopt takes over what another shard knows of the messages of a queue.

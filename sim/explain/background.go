@@ -1,31 +1,39 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
+	"sqsd/model"
+	"sqsd/node"
 	"sqsd/sim"
 )
 
-// before is how far back the background goes, and happenings the most that it lists.
-const before, maxEvents = 5 * time.Second, 14
+// before is how long before the failing request the background begins, and maxEvents the most that it lists.
+const before, maxEvents = 5 * time.Second, 24
 
-// background lists faults and changes of leaders before it broke.
+// background lists the events of the cluster before the violation.
 func (f *failure) background() []ClusterEvent {
 	var all []ClusterEvent
+	from, started := f.began()-before, map[node.NodeID]bool{}
 	for i := range f.events {
 		e := &f.events[i]
-		if e.At < f.brokenAt-before || e.At > f.brokenAt || e.Kind == sim.EventViolation {
+		started[e.Node] = started[e.Node] || e.Kind == sim.EventStart
+		if e.At < from || e.At > f.brokenAt || e.Kind == sim.EventHealth && !started[e.Node] {
 			continue
 		}
 		what := f.eventText(e)
 		if what == "" {
 			continue
 		}
-		who := "network"
-		if e.Node > 0 {
-			who = fmt.Sprintf("n%d", e.Node)
-		} else if e.Kind == sim.EventPhase {
+		who := "cluster"
+		switch {
+		case e.Node > 0:
+			who = nodeName(int(e.Node))
+		case e.Kind == sim.EventLinks:
+			who = "network"
+		case e.Kind == sim.EventPhase:
 			who = "run"
 		}
 		all = append(all, ClusterEvent{since(e.At), who, f.words.plain(what)})
@@ -41,32 +49,45 @@ func (f *failure) eventText(e *sim.Event) string {
 			return "phase " + e.Text
 		}
 	case sim.EventStart:
-		if e.Number == 1 {
+		if e.At == 0 {
 			return ""
 		}
 		return fmt.Sprintf("starts, boot %d", e.Number)
 	case sim.EventCrash:
 		return "crashes: " + e.Text
 	case sim.EventPause:
+		if e.Until > f.end {
+			return "pauses until all faults end"
+		}
 		return "pauses until " + since(e.Until)
 	case sim.EventResume:
 		return "resumes"
 	case sim.EventFault:
-		return faultText(e.Text)
+		if sim.FaultDescription(e.Text) != "" { // the others are the links of a fault that is listed
+			return faultText(e)
+		}
+	case sim.EventHealth:
+		return "is " + healthText(e)
+	case sim.EventAssigned:
+		return fmt.Sprintf("is assigned node ID %d", e.Number)
+	case sim.EventCommand:
+		return "admin command " + e.Text
 	case sim.EventLinks:
 		if e.Text == "" {
-			return "partition healed"
+			return "no link is blocked"
 		}
 		return "blocked: " + e.Text
-	case sim.EventRestore:
-		return fmt.Sprintf("shard %d: installs a snapshot at entry %d", e.Shard, e.Number)
 	case sim.EventFail:
 		return fmt.Sprintf("shard %d fails: %s", e.Shard, e.Text)
 	}
-	if f.shard >= 0 && int(e.Shard) != f.shard {
+	if !f.concerns(e.Shard) {
 		return ""
 	}
 	switch e.Kind {
+	case sim.EventRestore:
+		return fmt.Sprintf("shard %d: installs a snapshot at entry %d", e.Shard, e.Number)
+	case sim.EventMembers, sim.EventSplit:
+		return fmt.Sprintf("shard %d: %s", e.Shard, e.Text)
 	case sim.EventLeads:
 		return fmt.Sprintf("leads shard %d in term %d", e.Shard, e.Number)
 	case sim.EventFollows:
@@ -75,9 +96,33 @@ func (f *failure) eventText(e *sim.Event) string {
 	return ""
 }
 
-func faultText(name string) string {
-	if text := sim.FaultDescription(name); text != "" {
-		return "fault " + name + ": " + text
+func faultText(e *sim.Event) string {
+	text := cmp.Or(e.Step, "fault "+e.Text)
+	if about := sim.FaultDescription(e.Text); about != "" {
+		return text + ": " + about
 	}
-	return "fault: " + name
+	return text
+}
+
+// isStall reports whether the violation is that something never happened, long after its cause.
+func (f *failure) isStall() bool {
+	v := f.violation
+	return v.Guarantee == model.Live && v.Queue == "" && len(v.Operations) == 0
+}
+
+// began is when the request was sent that failed or was late, or when the cluster last changed before a stall. For other violations it is
+// their time.
+func (f *failure) began() time.Duration {
+	at := f.brokenAt
+	for _, id := range f.violation.Operations {
+		if o := f.operation(id); o != nil && f.violation.Guarantee == model.Live {
+			at = min(at, time.Duration(o.Call))
+		}
+	}
+	for i := 0; f.isStall() && i < len(f.events) && f.events[i].At < f.brokenAt; i++ {
+		if e := &f.events[i]; e.Kind != sim.EventCommand && f.eventText(e) != "" {
+			at = e.At
+		}
+	}
+	return at
 }

@@ -2,20 +2,31 @@ package explain
 
 import (
 	"bytes"
+	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"sqsd/model"
+	"sqsd/sim"
 )
 
-// The excerpt of the trace has the last lines before it broke and some after, and all lines that name the message.
-const linesBefore, linesAfter, linesSubject = 250, 40, 200
+// The excerpt of the trace has the lines around the violation, and those that name the message, the failing request or the failing entry.
+const linesBefore, linesAfter, linesSubject = 120, 20, 200
+
+// maxRepeats is how often the excerpt has a line that differs only in its time.
+const maxRepeats = 3
+
+// routine matches the lines of requests and commands. While a request is pending, the excerpt has all other lines: the nodes' logs.
+var routine = regexp.MustCompile(`^ *\S+ \S+ +(applies |responds to |client \d+ )`)
 
 // excerpt picks the lines of a trace that are worth reading first.
 func (f *failure) excerpt(trace []byte) []TraceLine {
 	lines := bytes.Split(bytes.TrimSuffix(trace, []byte("\n")), []byte("\n"))
 	broke := len(lines)
 	for i := range lines {
-		if at, ok := timeOfLine(lines[i]); ok && at > f.brokenAt {
+		if at, ok := timeOfLine(lines[i]); ok && at > f.brokenAt+time.Microsecond { // the trace rounds
 			broke = i
 			break
 		}
@@ -36,9 +47,16 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 		wanted[i] = true
 	}
 	var picked []TraceLine
+	began, shown := f.began(), map[string]int{}
 	for i, previous := 0, -1; i < len(lines); i++ {
 		near := i >= broke-linesBefore && i < broke+linesAfter
-		if !near && !wanted[i] {
+		at, _ := timeOfLine(lines[i])
+		logged := at >= began && i < broke && !routine.Match(lines[i])
+		if !near && !logged && !wanted[i] {
+			continue
+		}
+		_, text, _ := strings.Cut(strings.TrimSpace(string(lines[i])), " ")
+		if shown[text]++; shown[text] > maxRepeats && !wanted[i] {
 			continue
 		}
 		picked = append(picked, TraceLine{Text: clip(string(lines[i]), 300), Subject: wanted[i], Gap: i != previous+1})
@@ -47,14 +65,24 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 	return picked
 }
 
-// names are the message's id and handles.
+// names are the texts by which the trace refers to what the violation names.
 func (f *failure) names() [][]byte {
-	if f.violation.Message == "" {
-		return nil
+	v := f.violation
+	names := [][]byte{fmt.Appendf(nil, " %s violated", v.Guarantee)}
+	if v.Message != "" {
+		names = append(names, []byte(v.Message))
 	}
-	names := [][]byte{[]byte(f.violation.Message)}
 	for handle := range f.words.deliveries {
 		names = append(names, []byte(handle))
+	}
+	if at := v.Location; at != nil && at.Index > 0 && !at.Read {
+		names = append(names, fmt.Appendf(nil, "applies %d/%d.%d ", at.Shard, at.Index, at.Sub))
+	}
+	for _, id := range v.Operations {
+		if v.Check != model.BySearch { // porcupine names all operations of its partition
+			id = sim.ClientOperation(id)
+			names = append(names, fmt.Appendf(nil, "operation %d:", id), fmt.Appendf(nil, "operation %d at ", id))
+		}
 	}
 	return names
 }

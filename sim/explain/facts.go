@@ -3,12 +3,11 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/node"
 	"sqsd/wire"
 )
 
@@ -36,62 +35,30 @@ var checkers = map[model.Checker]string{
 	model.ByFinalCheck: "the simulator, after the run",
 }
 
-// where is the position in the log, and the leader at that time.
+// where is the queue, the position in the log, and the leaders at that time.
 func (f *failure) where() string {
 	var parts []string
-	if f.violation.Queue != "" && f.shard >= 0 {
-		parts = append(parts, fmt.Sprintf("queue %s, shard %d", f.violation.Queue, f.shard))
-	} else if f.shard >= 0 {
-		parts = append(parts, fmt.Sprintf("shard %d", f.shard))
+	if f.violation.Queue != "" {
+		parts = append(parts, "queue "+f.violation.Queue)
 	}
-	if f.broken >= 0 && f.steps[f.broken].Violation != nil {
-		s := &f.steps[f.broken]
-		if s.commit != nil {
-			parts = append(parts, fmt.Sprintf("log position %d.%d", s.commit.At.Index, s.commit.At.Sub))
-		} else {
-			parts = append(parts, fmt.Sprintf("a read after log entry %d", s.operation.At.Index))
+	state := f.stateAt(f.brokenAt)
+	for _, shard := range f.shards {
+		text := fmt.Sprintf("shard %d", shard)
+		if at := f.violation.Location; at != nil && int(at.Shard) == shard && at.Index > 0 {
+			text = at.String()
 		}
+		parts = append(parts, text+", "+state.leaders(node.ShardID(shard)))
 	}
-	if leader := f.leader(f.brokenAt); leader != "" && f.shard >= 0 {
-		parts = append(parts, leader)
-	}
-	return strings.Join(parts, ", ")
-}
-
-// leader names the leader of the shard at a time, or all nodes that believed to lead.
-func (f *failure) leader(at time.Duration) string {
-	var leading []sim.Event
-	for _, e := range f.events {
-		if e.At > at {
-			break
-		}
-		switch {
-		case e.Kind == sim.EventCrash, e.Kind == sim.EventFollows && int(e.Shard) == f.shard:
-			leading = slices.DeleteFunc(leading, func(l sim.Event) bool { return l.Node == e.Node })
-		case e.Kind == sim.EventLeads && int(e.Shard) == f.shard:
-			leading = append(leading, e)
-		}
-	}
-	if len(leading) == 0 {
-		return "no leader at that time"
-	}
-	var all []string
-	for _, e := range leading {
-		all = append(all, fmt.Sprintf("n%d has led term %d since %s", e.Node, e.Number, since(e.At)))
-	}
-	return strings.Join(all, ", ")
+	return strings.Join(parts, "; ")
 }
 
 // describe is an operation in one line.
 func (f *failure) describe(o *model.Operation) string {
-	text := fmt.Sprintf("%s, %s (operation %d", f.client(o.Client), o.Request.Action(), o.ID)
-	if c := f.index.calls[o.ID]; c.node > 0 {
-		text += fmt.Sprintf(" via n%d", c.node)
-	}
-	text += "): sent at " + since(time.Duration(o.Call))
+	text := fmt.Sprintf("%s, %s (operation %d%s): sent at %s", f.client(o.Client), o.Request.Action(), o.ID, f.index.call(o).via(),
+		since(time.Duration(o.Call)))
 	switch {
 	case o.Unknown:
-		return text + ", no response"
+		return text + ", " + f.index.outcome(o)
 	case o.Err != nil:
 		return text + ", failed with " + codeOf(o.Err) + " at " + since(time.Duration(o.Return))
 	}

@@ -3,10 +3,14 @@ package explain
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/sim"
 )
 
@@ -23,7 +27,7 @@ type failure struct {
 	homeQueue string // the queue that the message was sent to, or the queue that the page is about
 	broken    int    // index of the step that violated the guarantee; -1 if none did
 	brokenAt  time.Duration
-	shard     int           // that the queue lives in; -1 if it is not known
+	shards    []int         // that the violation concerns, the most important first; empty if it concerns all
 	byID      map[int]int   // indexes of the history's operations, by ID
 	drainers  map[int]bool  // clients that only drain queues at the end
 	end       time.Duration // of the run
@@ -36,8 +40,9 @@ func New(report *sim.Report, recording *Recording) (*Page, error) {
 	page := &Page{
 		Title: fmt.Sprintf("%s violated, seed %d", f.violation.Guarantee, report.Plan.Seed), Guarantee: string(f.violation.Guarantee),
 		GuaranteeName: f.violation.Guarantee.Name(), Statement: f.violation.Guarantee.Statement(),
-		Facts: f.facts(), Lifecycle: f.lifecycle(), Background: f.background(), Timeline: f.timeline(),
-		Trace: f.excerpt(recording.Trace.Bytes()),
+		Facts: f.facts(), Lifecycle: f.lifecycle(), Cluster: f.cluster(), Background: f.background(),
+		Timeline: f.timeline(),
+		Trace:    f.excerpt(recording.Trace.Bytes()),
 	}
 	page.Sentence, page.Details = f.sentence()
 	for _, v := range report.Also {
@@ -49,10 +54,11 @@ func New(report *sim.Report, recording *Recording) (*Page, error) {
 
 func newFailure(report *sim.Report, events []sim.Event) *failure {
 	f := &failure{
-		report: report, violation: report.Violation, history: &report.History, events: events,
-		index: newIndex(events), words: words{deliveries: map[string]delivery{}}, broken: -1, shard: -1, byID: map[int]int{},
+		report: report, violation: report.Violation, history: new(report.History), events: events,
+		index: newIndex(events), words: words{deliveries: map[string]delivery{}}, broken: -1, byID: map[int]int{},
 		drainers: map[int]bool{}, end: report.Virtual,
 	}
+	f.addUnservedEvidence()
 	first := map[int]time.Duration{} // call of each client
 	for i := range f.history.Operations {
 		o := &f.history.Operations[i]
@@ -62,29 +68,57 @@ func newFailure(report *sim.Report, events []sim.Event) *failure {
 			f.drainers[o.Client] = f.index.phase(first[o.Client]) == "drain"
 		}
 	}
-	f.findShard()
 	f.addSteps()
 	f.numberDeliveries()
 	f.words.learn(f.history)
 	f.findBroken()
+	f.findShards()
 	f.findClients()
 	return f
 }
 
-// findShard finds the shard that the violation is about.
-func (f *failure) findShard() {
-	if f.violation.Queue != "" {
-		f.shard = int(f.history.Config.Sharding.First(f.violation.Queue))
-		return
-	}
-	if f.violation.Location != nil {
-		f.shard = int(f.violation.Location.Shard)
-	}
-	for _, e := range f.events {
-		if e.Kind == sim.EventFail {
-			f.shard = int(e.Shard)
+// addUnservedEvidence adds the operations that the violation names and that the history omits, because they had no effect.
+func (f *failure) addUnservedEvidence() {
+	for _, id := range f.violation.Operations {
+		has := slices.ContainsFunc(f.history.Operations, func(o model.Operation) bool { return o.ID == id })
+		if o := f.index.calls[id].operation; o != nil && !has {
+			f.history.Operations = append(slices.Clip(f.history.Operations), *o)
 		}
 	}
+}
+
+var shardName = regexp.MustCompile(`\bshard (\d+)`)
+
+// findShards finds the shards that the violation names, or else the one that had its queue at that time.
+func (f *failure) findShards() {
+	add := func(shard int) {
+		if !slices.Contains(f.shards, shard) {
+			f.shards = append(f.shards, shard)
+		}
+	}
+	if at := f.violation.Location; at != nil {
+		add(int(at.Shard))
+	}
+	text, _, _ := strings.Cut(f.violation.Text.String(), "\n")
+	for _, m := range shardName.FindAllStringSubmatch(text, -1) {
+		shard, _ := strconv.Atoi(m[1]) // digits
+		add(shard)
+	}
+	if len(f.shards) > 0 || f.violation.Queue == "" {
+		return
+	}
+	for _, s := range slices.Backward(f.steps[:f.lastStep()+1]) {
+		if at := s.position(); at != nil {
+			add(int(at.Shard))
+			return
+		}
+	}
+	add(int(f.history.Config.Sharding.First(f.violation.Queue)))
+}
+
+// concerns reports whether the page shows a shard in detail.
+func (f *failure) concerns(shard node.ShardID) bool {
+	return len(f.shards) == 0 || slices.Contains(f.shards, int(shard))
 }
 
 // findBroken finds the step that violated the guarantee, and when it did.
@@ -93,7 +127,6 @@ func (f *failure) findBroken() {
 		s := &f.steps[i]
 		if reflect.DeepEqual(s.Violation, f.violation) {
 			f.broken, f.brokenAt = i, s.at
-			f.shard = f.shardOf(s)
 			return
 		}
 	}
@@ -102,13 +135,28 @@ func (f *failure) findBroken() {
 		f.findBrokenStep()
 		return
 	}
+	if at := f.violation.Location; at != nil {
+		f.brokenAt = f.appliedAt(*at)
+	}
 	// The check of what clients saw names operations: the last one that had an answer showed it.
 	for _, id := range f.violation.Operations {
 		if o := f.operation(id); o != nil {
 			f.brokenAt = max(f.brokenAt, seen(o))
 		}
 	}
-	f.findBrokenStep()
+	if f.findBrokenStep(); f.brokenAt == 0 { // it concerns the run as a whole
+		f.brokenAt = f.end
+	}
+}
+
+// appliedAt returns when a shard's log had reached a position; 0 if it has no command up to there.
+func (f *failure) appliedAt(at model.Location) (applied time.Duration) {
+	for i := range f.history.Commits {
+		if c := &f.history.Commits[i].At; c.Shard == at.Shard && c.Index <= at.Index {
+			applied = f.index.committed[position{c.Shard, c.Sub, c.Index}]
+		}
+	}
+	return applied
 }
 
 // findBrokenStep takes the step that the violation names, of several the one that was answered last, for the one that broke the
@@ -128,16 +176,6 @@ func (f *failure) findBrokenStep() {
 	if f.broken >= 0 {
 		f.brokenAt = max(f.brokenAt, f.steps[f.broken].at)
 	}
-}
-
-func (f *failure) shardOf(s *step) int {
-	switch {
-	case s.commit != nil:
-		return int(s.commit.At.Shard)
-	case s.operation.At != nil:
-		return int(s.operation.At.Shard)
-	}
-	return f.shard
 }
 
 // operation finds an operation by its ID; nil if there is none.
@@ -164,7 +202,7 @@ func (f *failure) client(id int) string {
 // who did a step.
 func (f *failure) who(s *step) string {
 	switch s.request().(type) {
-	case *model.Tick, *model.Release, *model.Accept, *model.Settle:
+	case *model.Tick, *model.Release, *model.Accept, *model.Settle, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover:
 		return "cluster"
 	}
 	if s.operation == nil {
@@ -189,7 +227,7 @@ func (f *failure) findClients() {
 			add(o.Client)
 		}
 	}
-	if f.violation.Guarantee == model.Live && len(f.clients) > 0 {
+	if f.isStall() || f.violation.Guarantee == model.Live && len(f.clients) > 0 {
 		return // the others were answered
 	}
 	last, first := f.lastStep(), 0

@@ -98,9 +98,7 @@ func (f *failure) row(i int) Row {
 		r.Full += " → " + s.ResponseText
 	}
 	if o := s.operation; o != nil {
-		if c := f.index.calls[o.ID]; c.node > 0 {
-			r.Who += fmt.Sprintf(" via n%d", c.node)
-		}
+		r.Who += strings.Replace(f.index.call(o).via(), "the load balancer", "lb", 1)
 		r.Evidence = f.isEvidence(o) || f.setsAttribute(o.Request)
 		r.Full = fmt.Sprintf("operation %d, sent at %s: ", o.ID, since(time.Duration(o.Call))) + r.Full
 	}

@@ -3,8 +3,10 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
+	"sqsd/node"
 	"sqsd/sim"
 )
 
@@ -13,6 +15,9 @@ type nodeLane struct {
 	up, paused int         // bars of the process that are not closed; -1 if there is none
 	leads      map[int]int // by shard, the bar that is not closed
 	process    Band
+	unready    Band   // when the load balancer does not use it
+	used       bool   // the load balancer uses it now
+	note       string // its latest node ID, if that is not the machine's number
 	shards     map[int]*Band
 }
 
@@ -33,11 +38,17 @@ func (f *failure) nodeLanes() []Lane {
 	}
 	f.addAppliedMarkers(nodes)
 	var lanes []Lane
-	for id := 1; nodes[id] != nil; id++ {
+	for _, id := range slices.Sorted(maps.Keys(nodes)) {
 		n := nodes[id]
-		lane := Lane{Label: nodeName(id), Kind: "node", Rows: []Band{n.process}}
-		for shard := 0; shard < 64; shard++ {
-			if n.shards[shard] != nil && (f.shard < 0 || shard == f.shard) {
+		if len(n.process.Bars) == 0 { // a spare that never started
+			continue
+		}
+		lane := Lane{Label: nodeName(id), Note: n.note, Kind: "node", Rows: []Band{n.process}}
+		if len(n.unready.Bars) > 0 {
+			lane.Rows = append(lane.Rows, n.unready)
+		}
+		for _, shard := range slices.Sorted(maps.Keys(n.shards)) {
+			if f.concerns(node.ShardID(shard)) {
 				lane.Rows = append(lane.Rows, *n.shards[shard])
 			}
 		}
@@ -53,11 +64,14 @@ func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
 	}
 	switch e.Kind {
 	case sim.EventStart:
-		n.up = len(n.process.Bars)
+		if n.up = len(n.process.Bars); !n.used {
+			n.unready.Bars = append(n.unready.Bars, Bar{From: at, To: seconds(f.end), Class: "unready", Label: "not ready", Title: "not ready"})
+		}
 		label := fmt.Sprintf("up, boot %d", e.Number)
 		n.process.Bars = append(n.process.Bars, Bar{From: at, To: seconds(f.end), Class: "up", Label: label, Title: label})
 	case sim.EventCrash:
 		n.close(at)
+		n.endUnready(at, seconds(f.end))
 		addMarker("crash", "crash", "crashes: "+e.Text)
 	case sim.EventPause:
 		n.paused = len(n.process.Bars)
@@ -75,8 +89,14 @@ func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
 	case sim.EventFault:
 		f.addFault(n, e, addMarker)
 	case sim.EventRestore:
-		if f.shard < 0 || int(e.Shard) == f.shard {
+		if f.concerns(e.Shard) {
 			addMarker("restore", "snapshot", fmt.Sprintf("shard %d: state replaced by a snapshot at entry %d", e.Shard, e.Number))
+		}
+	case sim.EventHealth:
+		n.addHealth(e, seconds(f.end))
+	case sim.EventAssigned:
+		if e.Number != uint64(e.Node) {
+			n.note = fmt.Sprintf("ID %d from %s", e.Number, since(e.At))
 		}
 	case sim.EventFail:
 		addMarker("fail", "fails", fmt.Sprintf("shard %d: %s", e.Shard, e.Text))
@@ -97,7 +117,22 @@ func (f *failure) addFault(n *nodeLane, e *sim.Event, addMarker func(class, labe
 			Label: "slow", Title: "the node processes events slowly"})
 		return
 	}
-	addMarker("fault", e.Text, faultText(e.Text))
+	addMarker("fault", e.Text, faultText(e))
+}
+
+// addHealth ends the bar of the previous readiness result, and begins one if the node is up but not ready.
+func (n *nodeLane) addHealth(e *sim.Event, end float64) {
+	n.endUnready(seconds(e.At), end)
+	if n.used = e.Number == 1; !n.used && n.up >= 0 {
+		n.unready.Bars = append(n.unready.Bars, Bar{From: seconds(e.At), To: end, Class: "unready", Label: e.Text, Title: e.Text})
+	}
+}
+
+// endUnready ends the bar that would last until the end of the run, if there is one.
+func (n *nodeLane) endUnready(at, end float64) {
+	if last := len(n.unready.Bars) - 1; last >= 0 && n.unready.Bars[last].To == end {
+		n.unready.Bars[last].To = at
+	}
 }
 
 // close ends everything that a crash ends.

@@ -26,7 +26,9 @@ type Page struct {
 	Commands []string
 	// Lifecycle is the history of the affected message or queue.
 	Lifecycle Lifecycle
-	// Background lists the faults and leader changes before the violation.
+	// Cluster describes the nodes and shards at the time of the violation.
+	Cluster []ClusterRow
+	// Background lists the faults, admin commands and changes of the cluster before the violation.
 	Background []ClusterEvent
 	Timeline   Timeline
 	// Porcupine is porcupine's whole page of the offending part of the history, and PorcupineNote says what it shows.
@@ -61,13 +63,19 @@ type Row struct {
 	Expected         string // what the specification says where it broke
 }
 
-// ClusterEvent is a fault or a leader change.
+// ClusterRow is the state of a node, a shard or the network.
+type ClusterRow struct {
+	Name, State, Detail string
+	Subject             bool // the violation concerns it
+}
+
+// ClusterEvent is a fault, an admin command or a change of the cluster.
 type ClusterEvent struct{ Time, Who, What string }
 
 // TraceLine is a line of the trace.
 type TraceLine struct {
 	Text string
-	// Subject says that the line names the message, Gap that lines were left out before it.
+	// Subject says that the line names the message, the failing request or the failing entry, Gap that lines were left out before it.
 	Subject, Gap bool
 }
 

@@ -11,6 +11,16 @@ import (
 
 // what says in a few words what a step does.
 func (f *failure) what(s *step) string {
+	switch s.request().(type) {
+	case *model.Copy:
+		return "split: starts to copy the queue to its new shard"
+	case *model.Freeze:
+		return "split: freezes the queue for the cutover"
+	case *model.Ingest:
+		return "split: the new shard takes the queue over"
+	case *model.Cutover:
+		return "split: the old shard drops the queue"
+	}
 	if f.violation.Message == "" {
 		return clip(f.words.plain(s.RequestText), 160)
 	}
@@ -125,13 +135,16 @@ func batchContent(r *wire.SendMessageBatchRequest, resp *wire.SendMessageBatchRe
 // responseText says how a step ended for its client.
 func (f *failure) responseText(s *step) string {
 	resp, err := s.response()
+	_, redirected := resp.(*model.Redirect)
 	text := "ok"
 	switch {
 	case err != nil:
 		text = codeOf(err)
+	case redirected:
+		text = "redirect to a later shard"
 	case resp == nil && (s.commit == nil || s.operation == nil):
 		text = ""
-	case f.violation.Message == "":
+	case f.violation.Message == "" && s.request().Queue() != "":
 		text = clip(f.words.plain(s.ResponseText), 70)
 		if r, ok := resp.(*wire.GetQueueAttributesResponse); ok {
 			text = "counters " + counters(r.Attributes)
@@ -143,13 +156,10 @@ func (f *failure) responseText(s *step) string {
 	if s.operation == nil || !s.operation.Unknown {
 		return text
 	}
-	unheard := "the client got no response"
-	if c := f.index.calls[s.operation.ID]; c.errorCode != "" {
-		unheard = "the client got " + c.errorCode
-	} else if c.ended > 0 {
-		unheard += " and timed out at " + since(c.ended)
+	if text == "" {
+		return f.index.outcome(s.operation)
 	}
-	return strings.TrimPrefix(text+", "+unheard, ", ")
+	return text + "; for the client: " + f.index.outcome(s.operation)
 }
 
 // state is what the specification has of the message or queue, in words.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"sqsd/model"
 	"sqsd/model/linearize"
 	"sqsd/sim"
 )
@@ -38,6 +39,9 @@ func (f *failure) partition() *linearize.Partition {
 		if p.Queue == f.violation.Queue && p.Message == f.violation.Message {
 			return p
 		}
+	}
+	if g := f.violation.Guarantee; g == model.Live || g == model.PromptDelivery { // linearizability says nothing about them
+		return nil
 	}
 	for _, p := range linearize.Check(f.history, linearize.DefaultSteps()) {
 		if p.Queue == f.violation.Queue && p.Message == f.violation.Message {

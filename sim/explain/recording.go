@@ -28,9 +28,43 @@ type position struct {
 
 // call is the way of a client's operation.
 type call struct {
-	node      int
+	operation *model.Operation
+	node      int           // 0 if the load balancer had none
+	balanced  bool          // it went through the load balancer
 	ended     time.Duration // 0 if it did not end
-	errorCode string        // the error that the node answered
+	errorCode string        // of the node's response
+}
+
+// call returns the way of an operation of the history.
+func (x *index) call(o *model.Operation) call { return x.calls[sim.ClientOperation(o.ID)] }
+
+// via names the way of a request, after a space.
+func (c call) via() string {
+	switch {
+	case c.balanced && c.node > 0:
+		return " via the load balancer and " + nodeName(c.node)
+	case c.balanced:
+		return " via the load balancer"
+	case c.node > 0:
+		return " via " + nodeName(c.node)
+	}
+	return ""
+}
+
+// outcome says what became of an operation whose outcome its client does not know.
+func (x *index) outcome(o *model.Operation) string {
+	switch c := x.call(o); {
+	case sim.ClientOperation(o.ID) != o.ID:
+		return "the node retried it"
+	case c.ended == 0:
+		return "no response"
+	case c.node == 0:
+		return "no node was ready at " + since(c.ended)
+	case c.errorCode != "":
+		return "failed with " + c.errorCode + " at " + since(c.ended)
+	default:
+		return "no response until " + since(c.ended)
+	}
 }
 
 // index sorts events by what they are about.
@@ -60,11 +94,13 @@ func newIndex(events []sim.Event) *index {
 			x.violations[e.Violation] = e.At
 			continue
 		case sim.EventRequest:
-			c.node = int(e.Node)
+			c.operation, c.node, c.balanced = e.Request, int(e.Node), e.Node == 0
 		case sim.EventResponse:
-			c.errorCode = e.Text
+			if c.ended == 0 {
+				c.errorCode = e.Text
+			}
 		case sim.EventEnd:
-			c.ended = e.At
+			c.node, c.ended = int(e.Node), e.At
 		default:
 			continue
 		}

@@ -21,7 +21,7 @@ func (f *failure) sentence() (sentence, details string) {
 		return told, details
 	}
 	text, _, _ := strings.Cut(f.words.plain(f.violation.Text.Show(func(value any) (string, bool) {
-		if text, ok := value.(string); ok && len(text) > longest {
+		if text, ok := value.(string); ok && len(text) > longest && f.violation.Guarantee != model.Live { // there the error is the point
 			return clip(text, longest), true
 		}
 		return plainTime(value)
@@ -38,6 +38,9 @@ func (f *failure) sentence() (sentence, details string) {
 		return text + ".", details
 	}
 	s := &f.steps[f.broken]
+	if s.operation == nil {
+		return text + ".", details
+	}
 	return fmt.Sprintf("%s. This showed in the response to the %s that %s sent at %s.", text, s.request().Action(), f.who(s),
 		since(f.called(s))), details
 }

@@ -21,7 +21,7 @@ type step struct {
 
 // addSteps takes the story from the model and gives every step its time.
 func (f *failure) addSteps() {
-	for _, s := range spec.Story(f.history, f.violation.Queue, f.violation.Message) {
+	for _, s := range f.story() {
 		each := step{Step: s}
 		if s.Operation >= 0 {
 			each.operation = &f.history.Operations[s.Operation]
@@ -42,13 +42,24 @@ func (f *failure) addSteps() {
 	f.homeQueue = cmp.Or(f.homeQueue, f.violation.Queue)
 	// A read is answered late: it happened before the next step, but not before its call.
 	for i := len(f.steps) - 2; i >= 0; i-- {
-		if s, next := &f.steps[i], &f.steps[i+1]; s.commit == nil && s.operation.At != nil && next.placed() {
+		if s, next := &f.steps[i], &f.steps[i+1]; s.commit == nil && s.operation.At != nil && next.position() != nil {
 			s.at = max(time.Duration(s.operation.Call), min(s.at, next.at))
 		}
 	}
 	f.addEvidence()
 	f.dropUnrelatedSteps()
 	slices.SortStableFunc(f.steps, func(a, b step) int { return int(a.at - b.at) })
+}
+
+// story returns the story of the message or queue, with the command that the violation names.
+func (f *failure) story() []spec.Step {
+	v := f.violation
+	story := spec.Story(f.history, v.Queue, v.Message)
+	named := slices.IndexFunc(f.history.Commits, func(c model.Commit) bool { return v.Location != nil && c.At.Location() == *v.Location })
+	if named >= 0 && !slices.ContainsFunc(story, func(s spec.Step) bool { return s.Commit == named }) {
+		story = append(story, spec.StepOfCommit(f.history, named))
+	}
+	return story
 }
 
 // seen is when a client had its answer or, if there was none, when it called.
@@ -59,7 +70,13 @@ func seen(o *model.Operation) time.Duration {
 	return time.Duration(o.Return)
 }
 
-func (s *step) placed() bool { return s.commit != nil || s.operation.At != nil }
+// position is where the step is in a log; nil if it is not in any.
+func (s *step) position() *model.Position {
+	if s.commit != nil {
+		return &s.commit.At
+	}
+	return s.operation.At
+}
 
 // addEvidence adds the operations that the violation names and that are no part of the story.
 func (f *failure) addEvidence() {

@@ -38,6 +38,9 @@ func seconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e6 }
 // focus is how many seconds before that are shown at first.
 func (f *failure) focus() float64 {
 	const steps, least, most = 6, 0.12, 12.0
+	if f.isStall() {
+		return seconds(f.brokenAt - f.began() + before)
+	}
 	from := f.brokenAt - 3*time.Second
 	if last := f.lastStep(); last >= 0 {
 		from = f.steps[max(0, last-steps)].at
@@ -164,7 +167,7 @@ func (f *failure) clientLanes() []Lane {
 func (f *failure) operationBar(o *model.Operation, row int) Bar {
 	bar := Bar{From: seconds(time.Duration(o.Call)), Class: actionClass(o.Request.Action()), Label: o.Request.Action(), Row: row}
 	end := f.end
-	c := f.index.calls[o.ID]
+	c := f.index.call(o)
 	switch {
 	case !o.Unknown:
 		end = time.Duration(o.Return)

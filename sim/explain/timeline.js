@@ -211,6 +211,8 @@
   for (const b of document.querySelectorAll('button.copy')) {
     b.onclick = () => navigator.clipboard.writeText(b.previousElementSibling.textContent).then(() => { b.textContent = 'copied'; });
   }
+  const trace = document.querySelector('pre.trace'), marked = [...trace.querySelectorAll('b')].pop();
+  trace.scrollTop = marked ? marked.offsetTop - trace.clientHeight * 0.7 : trace.scrollHeight;
   addEventListener('resize', draw);
   draw();
 })();

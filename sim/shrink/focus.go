@@ -24,15 +24,18 @@ func (s *shrinker) focus() {
 	if len(centers) == 0 && len(items) > 0 {
 		centers = append(centers, items[len(items)-1].at())
 	}
-	s.try(3, 2*len(focusWidths), func(i int) sim.Plan {
-		width, faults := focusWidths[i/2], i%2 == 1
+	kept := []func(e *sim.FaultEvent) bool{
+		func(*sim.FaultEvent) bool { return false }, (*sim.FaultEvent).IsAdmin, func(*sim.FaultEvent) bool { return true },
+	}
+	s.try(3, len(kept)*len(focusWidths), func(i int) sim.Plan {
+		width, keeps := focusWidths[i/len(kept)], kept[i%len(kept)]
 		near := func(it item) bool {
 			return slices.ContainsFunc(centers, func(c time.Duration) bool { return it.at() >= c-width && it.at() <= c+width })
 		}
 		needed := neededSteps(&s.best, near)
 		p := keeping(&s.best, func(_ int, it item) bool {
 			if it.fault != nil {
-				return faults
+				return keeps(it.fault)
 			}
 			return needed[it.step.Number]
 		})

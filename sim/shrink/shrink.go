@@ -1,8 +1,8 @@
 // Package shrink minimizes a failing plan: it searches for a smaller plan whose run violates the same guarantee.
 //
-// [Minimize] first keeps only the steps near the operations that expose the failure. It then removes steps and faults, by kind and in
-// ever smaller chunks (delta debugging), resets settings to simple values, and simplifies the remaining requests. Any removal shifts
-// the random numbers drawn after it, so a candidate that passes is retried with other variations of the environment.
+// [Minimize] first keeps only the steps near the operations that expose the failure. It then removes steps, faults and admin commands,
+// by kind and in ever smaller chunks (delta debugging), resets settings to simple values, and simplifies the remaining requests. Any
+// removal shifts the random numbers drawn after it, so a candidate that passes is retried with other variations of the environment.
 //
 // The package only generates candidates. The caller's [Attempt] runs them, which lets sqssim use several worker processes.
 package shrink
@@ -138,10 +138,13 @@ func keeping(p *sim.Plan, keep func(i int, it item) bool) sim.Plan {
 // kinds are ways to sort items into kinds. Each kind is tried to be left out as a whole.
 var kinds = []func(it item) string{
 	func(it item) string {
-		if it.fault != nil {
-			return "faults"
+		switch {
+		case it.fault == nil:
+			return ""
+		case it.fault.IsAdmin():
+			return "admin commands"
 		}
-		return ""
+		return "faults"
 	},
 	func(it item) string {
 		if it.fault != nil {

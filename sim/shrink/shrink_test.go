@@ -1,7 +1,9 @@
 package shrink
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,5 +103,26 @@ func TestAShrunkPlanReachesTheSameOnItsOwn(t *testing.T) {
 	}
 	if _, ok := reaches(small); !ok {
 		t.Error("the shrunk plan does not reach what it should")
+	}
+}
+
+func TestAFailureInASplitShrinksToOneAdminStep(t *testing.T) {
+	drawn := sim.NewPlan(1, sim.Placement)
+	drawn.Script = &sim.Script{}
+	settings := regexp.MustCompile(`(?m)^(shards|later-shards|fault-free) .*\n`).ReplaceAllString(drawn.Text(""), "")
+	plan, err := sim.ParsePlan(strings.Replace(settings, "\n\n", "\nshards 5\nlater-shards 3\nfault-free false\n\n", 1) + `
+1s admin backup n2
+2s admin add-shards n2 count 4
+3s fault crash n1 for 1s
+4s admin add-shards n3 count 5
+5s admin drain n1 for 1s`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	small := Minimize(Failing{Plan: plan}, failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
+		return p, slices.ContainsFunc(p.Script.Faults, func(e sim.FaultEvent) bool { return e.Name() == "add-shards" })
+	}))
+	if _, faults := small.Size(); faults != 1 || small.Script.Faults[0].Count != 3 {
+		t.Errorf("want one step that adds one shard:\n%s", small.Text(""))
 	}
 }

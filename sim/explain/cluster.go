@@ -1,0 +1,141 @@
+package explain
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/node"
+	"sqsd/sim"
+)
+
+// clusterState is what the events up to an instant leave in effect.
+type clusterState struct {
+	process, health, assigned map[node.NodeID]*sim.Event  // the latest of each kind
+	members, splits           map[node.ShardID]*sim.Event // the same
+	links                     *sim.Event
+	leading, faults           []*sim.Event
+}
+
+func (f *failure) stateAt(at time.Duration) *clusterState {
+	s := &clusterState{
+		process: map[node.NodeID]*sim.Event{}, health: map[node.NodeID]*sim.Event{}, assigned: map[node.NodeID]*sim.Event{},
+		members: map[node.ShardID]*sim.Event{}, splits: map[node.ShardID]*sim.Event{}, links: &sim.Event{},
+	}
+	for i := 0; i < len(f.events) && f.events[i].At <= at; i++ {
+		s.take(&f.events[i])
+	}
+	s.faults = slices.DeleteFunc(s.faults, func(e *sim.Event) bool { return e.Until <= at })
+	return s
+}
+
+func (s *clusterState) take(e *sim.Event) {
+	switch e.Kind {
+	case sim.EventCrash:
+		s.leading = slices.DeleteFunc(s.leading, func(l *sim.Event) bool { return l.Node == e.Node })
+		s.process[e.Node] = e
+	case sim.EventStart, sim.EventPause, sim.EventResume:
+		s.process[e.Node] = e
+	case sim.EventHealth:
+		s.health[e.Node] = e
+	case sim.EventAssigned:
+		s.assigned[e.Node] = e
+	case sim.EventMembers:
+		s.members[e.Shard] = e
+	case sim.EventSplit:
+		s.splits[e.Shard] = e
+	case sim.EventLinks:
+		s.links = e
+	case sim.EventLeads:
+		s.leading = append(s.leading, e)
+	case sim.EventFollows:
+		s.leading = slices.DeleteFunc(s.leading, func(l *sim.Event) bool { return l.Node == e.Node && l.Shard == e.Shard })
+	case sim.EventFault:
+		s.faults = append(s.faults, e)
+	case sim.EventPhase:
+		if e.Text == "heal" {
+			s.faults = nil
+		}
+	}
+}
+
+// leaders names the leader of a shard, or all nodes that believe they lead it.
+func (s *clusterState) leaders(shard node.ShardID) string {
+	var all []string
+	for _, e := range s.leading {
+		if e.Shard == shard {
+			all = append(all, fmt.Sprintf("n%d in term %d since %s", e.Node, e.Number, since(e.At)))
+		}
+	}
+	if len(all) == 0 {
+		return "no leader"
+	}
+	return "led by " + strings.Join(all, " and by ")
+}
+
+// cluster describes every node and shard at the time of the violation. Unlike the recent events, it shows faults that began long before.
+func (f *failure) cluster() (rows []ClusterRow) {
+	s := f.stateAt(f.brokenAt)
+	for _, id := range slices.Sorted(maps.Keys(s.process)) {
+		row := ClusterRow{Name: nodeName(int(id)), State: s.processText(id)}
+		if e := s.assigned[id]; e != nil && e.Number != uint64(id) {
+			row.Name += fmt.Sprintf(" (ID %d)", e.Number)
+		}
+		if e := s.health[id]; e != nil && s.process[id].Kind != sim.EventCrash {
+			row.Detail = healthText(e) + ", since " + since(e.At)
+		}
+		rows = append(rows, row)
+	}
+	if s.links.Text != "" {
+		rows = append(rows, ClusterRow{Name: "network", State: "partitioned since " + since(s.links.At), Detail: "blocked: " + s.links.Text})
+	}
+	shards := slices.AppendSeq(slices.Collect(maps.Keys(s.members)), maps.Keys(s.splits))
+	slices.Sort(shards)
+	for _, shard := range slices.Compact(shards) {
+		var details []string
+		for _, e := range []*sim.Event{s.members[shard], s.splits[shard]} {
+			if e != nil {
+				details = append(details, fmt.Sprintf("%s (%s)", e.Text, age(e)))
+			}
+		}
+		rows = append(rows, ClusterRow{
+			Name: fmt.Sprintf("shard %d", shard), State: s.leaders(shard), Detail: strings.Join(details, "; "),
+			Subject: slices.Contains(f.shards, int(shard)),
+		})
+	}
+	return rows
+}
+
+func (s *clusterState) processText(id node.NodeID) string {
+	e := s.process[id]
+	text := "up since " + since(e.At)
+	switch e.Kind {
+	case sim.EventCrash:
+		return fmt.Sprintf("down since %s (%s)", since(e.At), e.Text)
+	case sim.EventPause:
+		text = "paused since " + since(e.At)
+	}
+	for _, fault := range s.faults {
+		if fault.Node == id {
+			text += fmt.Sprintf("; %s since %s", fault.Text, since(fault.At))
+		}
+	}
+	return text
+}
+
+func age(e *sim.Event) string {
+	if e.At < time.Millisecond {
+		return "from the start"
+	}
+	return "since " + since(e.At)
+}
+
+// healthText describes the result of a readiness check.
+func healthText(e *sim.Event) string {
+	if e.Number == 1 && e.Text != "ready" {
+		return e.Text + " (the load balancer still uses it)"
+	}
+	return e.Text
+}

@@ -1,0 +1,96 @@
+package explain
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/sim"
+)
+
+// maintained records a run in which a request finds no ready node, a queue migrates to shard 2, and n5 joins with the ID 4.
+func maintained(t *testing.T) (report *sim.Report, recording *Recording, queue string) {
+	t.Helper()
+	for i := 0; (model.Sharding{Initial: 2}).Owner(queue, 3) != 2 || queue == ""; i++ {
+		queue = fmt.Sprint("jobs-", i)
+	}
+	golden, err := os.ReadFile("../testdata/admin.plan")
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings, _, _ := strings.Cut(string(golden), "\n\n")
+	settings = strings.NewReplacer("old n1\n", "", "\noutage 1", "", "queues q0", "queues "+queue).Replace(settings)
+	plan, err := sim.ParsePlan(settings + fmt.Sprintf(`
+
+1ms #0 client 0 -> lb ListQueueTags {"QueueUrl":%[1]q}
+2s #1 client 0 -> n1 CreateQueue {"QueueName":%[1]q}
+3s admin add-shards n2 count 3
+4s admin join n5`, queue))
+	if err != nil {
+		t.Fatal(err)
+	}
+	recording = &Recording{}
+	var options sim.Options
+	recording.Watch(&options)
+	if report = sim.Run(plan, options); report.Violation != nil {
+		t.Fatal(report.Violation)
+	}
+	return report, recording, queue
+}
+
+// wantTexts checks that a part of a page has some texts.
+func wantTexts(t *testing.T, part any, texts ...string) {
+	t.Helper()
+	for _, want := range texts {
+		if got := fmt.Sprint(part); !strings.Contains(got, want) {
+			t.Errorf("want %q in %s", want, got)
+		}
+	}
+}
+
+func TestPagesOfClusterFailures(t *testing.T) {
+	report, recording, queue := maintained(t)
+	pageOf := func(t *testing.T, v *model.Violation) *Page {
+		report.Violation = v
+		page, err := New(report, recording)
+		if err != nil {
+			t.Fatal(err)
+		}
+		render(t, page)
+		return page
+	}
+	marked := func(p *Page) []TraceLine {
+		return slices.DeleteFunc(p.Trace, func(l TraceLine) bool { return !l.Subject })
+	}
+
+	t.Run("a request that never reached a node", func(t *testing.T) {
+		page := pageOf(t, model.NewViolation(model.ByMonitor, model.Live, queue, "", "operation %d failed", model.OperationID(0)))
+		wantTexts(t, page.Facts, "When 0.001 s", "ListQueueTags (operation 0 via the load balancer)", "no node was ready")
+		wantTexts(t, marked(page), "sends to lb, operation 0")
+	})
+	t.Run("a stall shows the last changes, however old", func(t *testing.T) {
+		page := pageOf(t, model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%v is stuck", model.Shard(2)))
+		wantTexts(t, page.Facts, "When "+since(report.Virtual), "shard 2, led by n")
+		wantTexts(t, page.Cluster, "n5 (ID 4) up since 4.000 s ready", "split complete")
+		wantTexts(t, page.Background, "phase ")
+	})
+	t.Run("a split that skips the freeze", func(t *testing.T) {
+		commits := report.History.Commits
+		commits[slices.IndexFunc(commits, func(c model.Commit) bool { return c.Request.Action() == "Leave" })].Request = &model.Tick{}
+		violations := spec.Replay(&report.History)
+		v := violations[slices.IndexFunc(violations, func(v *model.Violation) bool { return v.Location.Shard == 2 })]
+		page := pageOf(t, v)
+		wantTexts(t, page.Sentence, "Queue "+queue+": shard 2 took the queue over, although shard 0 had not frozen it.")
+		wantTexts(t, page.Facts, "of shard 2, led by n", "; shard 0, led by n")
+		wantTexts(t, page.Lifecycle.Rows, "starts to copy the queue", "the new shard takes the queue over")
+		wantTexts(t, page.Background, "shard 2: split in progress")
+		wantTexts(t, marked(page), fmt.Sprintf("applies 2/%d.%d ", v.Location.Index, v.Location.Sub))
+		if at := page.Timeline.Broken; at < 3 {
+			t.Errorf("the violation is at %v s, before the split", at)
+		}
+	})
+}
