@@ -37,7 +37,7 @@ func (w *World) checkAvailability(op *operation) {
 	if w.causeOf(op, q) != "" {
 		w.excused++
 	} else if w.judged++; what != "" && !w.isOverloaded(op) {
-		w.unavailable(op.Request.Queue(), []int{op.ID}, "%s, operation %d, %s, although %s", op.Request.Action(), model.OperationID(op.ID), what,
+		w.unavailable(op.Request.Queue(), nil, "%s, operation %d, %s, although %s", op.Request.Action(), model.OperationID(op.ID), what,
 			w.healthOf(op, q))
 	}
 }

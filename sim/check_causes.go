@@ -222,6 +222,12 @@ func (c *causes) noteVoters(shard node.ShardID, ids []node.NodeID) {
 	c.shards[shard].voters = append(c.shards[shard].voters, voters{c.world.now, ids})
 }
 
+// votersSince returns when a shard's voters last changed.
+func (c *causes) votersSince(shard node.ShardID) time.Duration {
+	all := c.shards[shard].voters
+	return all[len(all)-1].from
+}
+
 // noteLeader records that a machine has begun or ceased to lead.
 func (c *causes) noteLeader(p *process, shard int, leads bool) {
 	s := &c.shards[shard]

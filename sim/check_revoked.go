@@ -23,6 +23,8 @@ type keyRotation struct {
 	latest  uint64   // version that was put last
 	valid   uint64   // version that all shards have
 	applied []keyPut // by shard: the latest one in the canonical log
+	// documents has the first document of each version in the log of shard 0.
+	documents map[uint64]string
 }
 
 type keyPut struct{ version, entry uint64 }
@@ -44,23 +46,18 @@ func (p *process) checkKey(req wire.Request, _ string) *wire.Error {
 	return nil
 }
 
-// documentOf is the document of a version.
-func documentOf(version uint64) string {
-	if version == 0 {
-		return ""
-	}
-	return "valid: " + keyPrefix + strconv.FormatUint(version, 10)
-}
-
 func (l *keyRotation) checkDocument(p *process, u queue.Users) {
-	if want := documentOf(u.Version); u.Document != want {
+	if want := l.documents[u.Version]; u.Document != want {
 		l.world.violate(model.NoSilentCorruption, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
 			want)
 	}
 }
 
 func newKeyRotation(w *World) *keyRotation {
-	return &keyRotation{world: w, random: newRandom(w.plan.environment(), "keys"), applied: make([]keyPut, w.plan.cluster.shards)}
+	return &keyRotation{
+		world: w, random: newRandom(w.plan.environment(), "keys"), applied: make([]keyPut, w.plan.cluster.shards),
+		documents: map[uint64]string{0: ""},
+	}
 }
 
 func (l *keyRotation) start() {
@@ -70,25 +67,44 @@ func (l *keyRotation) start() {
 	}
 }
 
-// replace makes the next key, at any node. The one before is revoked when a change has reached all shards.
+// replace creates the next key at any node, sometimes in a race with a second operator. The previous key is revoked when a change has
+// reached all shards.
 func (l *keyRotation) replace() {
 	w := l.world
-	l.latest++
-	next := queue.Users{Version: l.latest, Document: documentOf(l.latest)}
-	w.operator.insist("key create", func(ctx context.Context, at *process) error {
-		if w.clients.stopped {
+	if l.latest++; l.random.chance(20) {
+		w.operator.try("key create", commandTimeout, l.create("second operator"), func(error) {})
+	}
+	w.operator.insist("key create", l.create("first operator"), func() { l.later(w.plan.keys, l.replace) })
+}
+
+// create returns a command that creates the latest key, unless another operator does so first.
+func (l *keyRotation) create(by string) adminCommand {
+	next := queue.Users{Version: l.latest, Document: fmt.Sprintf("%s%d of the %s", keyPrefix, l.latest, by)}
+	exists := wire.BadValue("key", by, "it exists")
+	return func(ctx context.Context, at *process) error {
+		if l.world.clients.stopped {
 			return nil
 		}
-		behind, err := at.users.Change(ctx, func(queue.Users) (queue.Users, *wire.Error) { return next, nil })
-		if err != nil {
+		behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
+			if now.Version >= next.Version && now != next {
+				return now, exists
+			}
+			return next, nil
+		})
+		switch {
+		case err == exists:
+			return nil
+		case err != nil:
 			return err
-		}
-		if len(behind) > 0 {
+		case l.documents[next.Version] != next.Document:
+			l.world.violate(model.Durable, "", "node %d acknowledged %q, but the user database has %q", at.id, next.Document,
+				l.documents[next.Version])
+		case len(behind) > 0:
 			return fmt.Errorf("shards %v are behind", behind)
 		}
-		l.valid = next.Version
+		l.valid = max(l.valid, next.Version)
 		return nil
-	}, func() { l.later(w.plan.keys, l.replace) })
+	}
 }
 
 // checkReplicated waits until all shards have the latest version that any has. A change that was interrupted must not stay half done.
@@ -179,7 +195,9 @@ const (
 func (l *keyRotation) checkApplied(at node.Position, cmd wire.Request) {
 	last := &l.applied[at.Shard]
 	if put, ok := cmd.(*queue.PutUsersCommand); ok && put.Version > last.version {
-		*last = keyPut{put.Version, at.Index}
+		if *last = (keyPut{put.Version, at.Index}); at.Shard == 0 {
+			l.documents[put.Version] = put.Document
+		}
 	}
 	if key := keyOf(cmd); key != 0 && key < last.version && at.Index > last.entry {
 		l.world.violate(model.Linearizable, "", "%s with access key %d was executed in entry %d of %v, but the key was revoked in entry %d",

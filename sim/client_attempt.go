@@ -104,11 +104,14 @@ func (o *observer) checkStoredOnce(c *model.Commit) {
 	first, again := o.stored[call]
 	o.stored[call] = now
 	leader := w.byNode(node.NodeID(c.At.Proposer))
+	forgot := func(p *process) bool {
+		return p.joined && (p.startedAt > first.since || !p.open || p.restored[first.at.Shard] > first.since)
+	}
 	switch {
 	case !again, w.clients.repeats(call):
 	case w.now-first.since > retryWindow-w.tolerance(), first.since > time.Duration(op.Call) && op.submits < 2:
-	case first.at.Shard != c.At.Shard, o.upgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
-	case leader.startedAt > first.since || !leader.open || leader.restored[c.At.Shard] > first.since:
+	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot), o.upgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
+	case forgot(leader):
 	default:
 		w.violate(model.AtMostOnce, c.Request.Queue(), "operation %d retried a send that was stored at %v, and was stored again at %v",
 			model.OperationID(op.ID), first.at.Location(), c.At.Location())

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -76,7 +75,10 @@ func (b *balancer) check(p *process) {
 	default:
 		p.tasks.Go(func() {
 			w.task.checksHealth = true
-			err := errors.Join(p.daemon.Live(), p.daemon.Ready("balancer"))
+			if err := p.daemon.Live(); err != nil && !p.paused && p.resumedAt < began {
+				w.unavailable("", nil, "node %d is running, but fails its liveness check: %v", p.id, err)
+			}
+			err := p.daemon.Ready("balancer")
 			if err == nil && !p.wasReady {
 				p.wasReady = true
 				w.checkFirstReady(p)

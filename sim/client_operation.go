@@ -95,6 +95,7 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	w, op := b.world, b.world.task.op
 	if op.submits++; op.submits > 1 {
 		w.probe(serverRetry)
+		op.checkRetry(req)
 		first := *op // it may have taken effect, as if its client had given up
 		first.ID, first.ended, first.settled, first.settledAt = op.ID+serverRetries, true, true, w.now
 		w.clients.history, op.Request, op.abandoned = append(w.clients.history, &first), req, false
@@ -104,6 +105,19 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		op.abandoned = true
 	}
 	return op.result.Response, op.result.Err
+}
+
+// checkRetry checks that a node retries only for an SDK that has attempts left, and that a long poll does not start its wait again.
+func (op *operation) checkRetry(retry wire.Request) {
+	w, waited := op.client.world, op.client.world.now-time.Duration(op.Call)
+	switch {
+	case !op.client.isSDK() || op.step.Attempt >= mostAttempts:
+		w.violate(model.AtMostOnce, retry.Queue(), "node %d retried operation %d, although its client would not have", op.node.id,
+			model.OperationID(op.ID))
+	case longestWait(retry) > max(0, longestWait(op.Request)-waited):
+		w.unavailable(retry.Queue(), nil, "node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
+			model.OperationID(op.ID), longestWait(retry), waited, longestWait(op.Request))
+	}
 }
 
 // serverRetries is added to the ID of an operation for the attempt that the node has retried.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"sqsd/model"
@@ -77,7 +78,8 @@ func (d *device) space(now time.Duration) node.Space {
 	return d.shortOf
 }
 
-// checkSpace checks that a leader takes no message that was sent while its own disk was full. What it knows of other disks may be old.
+// checkSpace checks that a leader accepts no message while its own disk is full, or while it is low on space and so is every quorum. What
+// it knows of other disks may be as old as noticeTime.
 func (w *World) checkSpace(op *operation, result node.Result) {
 	if result.Err != nil || !isSend(op.Request) || result.At.Proposer == 0 {
 		return
@@ -86,6 +88,17 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 	if d := &leader.device; d.space(w.now) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
 		w.violate(model.NoSilentCorruption, op.Request.Queue(), "operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
+	}
+	hadSpace := func(id node.NodeID) bool {
+		d := &w.machineOf(id).device
+		return d.space(w.now) == node.SpaceOK || d.shortSince > time.Duration(op.Call)-w.noticeTime()
+	}
+	voters := w.observer.members[result.At.Shard].Voters
+	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })
+	if !result.At.Read && !hadSpace(result.At.Proposer) && len(withSpace) <= len(voters)/2 &&
+		w.causes.votersSince(result.At.Shard) < time.Duration(op.Call) {
+		w.violate(model.NoSilentCorruption, op.Request.Queue(), "operation %d was accepted although only nodes %v of %v have disk space",
+			model.OperationID(op.ID), withSpace, voters)
 	}
 }
 
