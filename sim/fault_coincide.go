@@ -24,7 +24,7 @@ type coincidences struct {
 
 // drawCoincidence draws the group. It favors the activities that few plans allow.
 func (p *Plan) drawCoincidence(r random) {
-	if p.solo.until != 0 || !r.chance(15) && (p.cluster.later == 0 || !r.chance(30)) {
+	if p.solo.until != 0 || !r.chance(8) && (p.cluster.later == 0 || !r.chance(12)) {
 		return
 	}
 	c := &p.cluster

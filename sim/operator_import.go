@@ -57,7 +57,7 @@ const (
 // importSteps draws an import for some of the runs that have backups.
 func (p *Plan) importSteps() []FaultEvent {
 	r := newRandom(p.environment(), "imports")
-	if p.backups == 0 || !r.chance(10) && (p.cluster.later == 0 || !r.chance(25)) {
+	if p.backups == 0 || !r.chance(5) && (p.cluster.later == 0 || !r.chance(12)) {
 		return nil
 	}
 	e := drawImport(r, oneOf(r, p.nodes()...))

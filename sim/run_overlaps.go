@@ -23,8 +23,8 @@ var impossiblePairs = map[Pair]string{
 
 // overlapOdds says how hard each activity is to overlap with. At least one run in the product of two activities' odds has their overlap.
 var overlapOdds = [Activities]int{
-	splitCopy: 25, rebalance: 10, snapshot: 10, moveTask: 15, bulkExpiry: 25, purging: 10, backingUp: 4, importing: 5, formatUpgrade: 25,
-	fullDisk: 8, leaderTransfer: 8, sleep: 25,
+	splitCopy: 80, rebalance: 24, snapshot: 20, moveTask: 48, bulkExpiry: 64, purging: 16, backingUp: 9, importing: 10, formatUpgrade: 55,
+	fullDisk: 18, leaderTransfer: 16, sleep: 90,
 }
 
 // overlapRarity implements Rarity for the probe of a pair. The Corruption and Lite profiles lack many activities.

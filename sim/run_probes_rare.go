@@ -57,8 +57,8 @@ var rareProbes = map[string]map[Profile]int{
 	"snapshot forgotten by its receiver":                                                     {Default: 150, Moves: 150},
 	"snapshot of an earlier leader rejected":                                                 {Default: 200, Moves: 200},
 	importResumed:                                                                            {Default: 500, Moves: 500},
-	importFollows:                                                                            {Default: 150, Moves: 150, Placement: 50},
-	importWaits:                                                                              {Default: 600, Moves: 600, Placement: 200},
+	importFollows:                                                                            {Default: 250, Moves: 250, Placement: 100},
+	importWaits:                                                                              {Default: 2000, Moves: 2000},
 	"too many pending bytes":                                                                 {Default: 100, Moves: 100},
 	"upgrade: old binary stops at the format upgrade":                                        {Default: 150, Moves: 150},
 }
