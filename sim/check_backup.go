@@ -57,7 +57,7 @@ func (w *World) makeBackup(p *process) {
 	}, func(err error) {
 		w.backups--
 		if err == nil && (lost == 0 || !slices.ContainsFunc(w.processes, (*process).hasLostData)) {
-			w.checkBackup(barrier, file.Bytes())
+			w.checkBackup(barrier, file.Bytes(), since)
 		}
 	})
 }
@@ -73,8 +73,8 @@ func (o *replicaObserver) Viewed(at node.Position, barrier uint64) {
 	o.world.observer.views[viewOf{at.Shard, barrier}] = model.Position{Shard: uint32(at.Shard), Index: at.Index, Read: true, Time: at.Time}
 }
 
-// checkBackup reads a complete backup for the specification.
-func (w *World) checkBackup(barrier uint64, file []byte) {
+// checkBackup reads a complete backup for the specification. It must include every shard whose split was complete when it began.
+func (w *World) checkBackup(barrier uint64, file []byte, began time.Duration) {
 	w.probe("backup: complete")
 	w.trace.hash(kindBackup, 0, barrier)
 	a, err := readBackup(file)
@@ -83,7 +83,11 @@ func (w *World) checkBackup(barrier uint64, file []byte) {
 		w.violate(model.NoSilentCorruption, "", "cannot read %s: %v", a.Name, err)
 	}
 	for shard := range node.ShardID(w.shards()) {
-		a.Barrier = append(a.Barrier, w.observer.views[viewOf{shard, barrier}])
+		at, included := w.observer.views[viewOf{shard, barrier}]
+		if !included && w.splits.settled[shard] <= began {
+			w.violate(model.Durable, "", "%s is reported as complete, but lacks %v", a.Name, model.Shard(shard))
+		}
+		a.Barrier = append(a.Barrier, at)
 	}
 	a.Barrier = w.withAllShards(a.Barrier)
 	w.checkImported(&a)

@@ -152,6 +152,9 @@ func (w *World) liveOutage() {
 		c := newClient(w, len(w.clients.all)+len(w.plan.work.queues)+i)
 		c.probe(name, nodes[len(failing):], end)
 	}
+	if r.chance(30) {
+		w.after(r.duration(0, outageLasts/2), func() { w.makeBackup(nodes[len(nodes)-1]) })
+	}
 	w.until(end, nil)
 	w.until(end+recovery, func() bool { return w.clients.open == 0 })
 	w.phase("heal")

@@ -138,9 +138,11 @@ func (op *operation) done() {
 	op.forget()
 	w.checkMovesArrived(op, result)
 	w.checkSpace(op, result)
-	w.keys.checkResponse(op.node, op.Request, op.validKey, result)
 	_, isReceive := result.Response.(*wire.ReceiveMessageResponse)
 	op.endedByShutdown = isReceive && op.node.stopping && result.At == (node.Position{})
+	if !op.endedByShutdown { // such a response is empty, and no shard has checked its key
+		w.keys.checkResponse(op.node, op.Request, op.validKey, result)
+	}
 	w.record(Event{Kind: EventResponse, Node: op.node.id, Operation: op.ID, Text: errorCode(result.Err)})
 	w.trace.hash(kindResponse, uint64(op.node.id), digestResponse(result.Response, result.Err)^uint64(op.ID))
 	if w.trace.writing() {

@@ -71,6 +71,7 @@ var faultKinds = []*faultKind{
 	faultClockRestart,
 	faultAddShards, faultBackup, faultRestart,
 	faultOtherRegion, faultOtherAccount,
+	faultAllLow, faultWipe,
 	faultImport, faultSlowTasks, faultStallStreams, faultResetStreams,
 }
 

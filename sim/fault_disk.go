@@ -53,15 +53,33 @@ var faultLowSpace = &faultKind{
 		}
 	},
 	inject: func(f *faults, e FaultEvent) {
-		p, space := f.victim(e), node.SpaceLow
-		if e.Full {
-			space = node.SpaceFull
-		}
+		p := f.victim(e)
 		if until := f.world.now + e.Duration; until > p.device.shortUntil {
 			f.happens(e)
-			p.shorten(space, until)
+			p.shorten(e.space(), until)
 		}
 	},
+}
+
+var faultAllLow = &faultKind{
+	name: "all low", about: "all nodes are low on disk space, as when a backlog fills their replicas alike",
+	fields: []string{"full", "for"}, everyone: true, betweenNodes: true, disconnects: true,
+	draw: func(f *faults, e *FaultEvent) { e.Full, e.Duration = f.random.chance(50), 2*e.Duration },
+	inject: func(f *faults, e FaultEvent) {
+		f.happens(e)
+		for _, p := range f.world.cluster() {
+			if until := f.world.now + e.Duration; until > p.device.shortUntil {
+				p.shorten(e.space(), until)
+			}
+		}
+	},
+}
+
+func (e *FaultEvent) space() node.Space {
+	if e.Full {
+		return node.SpaceFull
+	}
+	return node.SpaceLow
 }
 
 // shorten leaves a node so much space for a while.

@@ -68,6 +68,20 @@ var faultReplace = &faultKind{
 	},
 }
 
+var faultWipe = &faultKind{
+	name: "wipe", about: "a node that has joined loses its disk and its ID, and joins again at the same address",
+	ownDraw: true, disconnects: true, betweenNodes: true,
+	draw: func(f *faults, e *FaultEvent) {
+		e.Duration = 0
+		f.aimAt(e, func(p *process) bool { return f.world.plan.joins(p.id) })
+	},
+	inject: func(f *faults, e FaultEvent) {
+		if f.world.plan.joins(e.Node) && f.world.plan.cluster.placement.replicas > 0 {
+			f.world.operator.add(memberTask{lost: e.Node, returns: true, fault: &e})
+		}
+	},
+}
+
 var faultRejoin = &faultKind{
 	name: "rejoin", formerly: "return", about: "the node is emptied, and then gets its share of the replicas again",
 	admin: true, ownDraw: true, disconnects: true, betweenNodes: true,
@@ -119,6 +133,10 @@ func (p *Plan) drawPlacement(r random) {
 		p.faults.weights[k.number()] = 1 + others*oneOf(r, 1, 2, 4)/20
 	}
 	p.faults.weights[faultJoin.number()] += others / 10
+	if r.chance(30) {
+		p.faults.weights[faultWipe.number()] = p.faults.weights[faultJoin.number()]
+		p.cluster.placement.replaceAfter = 10 * time.Minute // the new node must not wait for it
+	}
 }
 
 // drawMaintenance lets an operator change and restart the nodes of most fault-free runs.

@@ -25,6 +25,7 @@ type operator struct {
 type memberTask struct {
 	add, remove node.NodeID
 	lost        node.NodeID // is lost permanently first, and removed last, as if the operator did not know yet
+	returns     bool        // the machine of the lost node joins again with an empty disk
 	back        node.NodeID // is emptied, and gets its replicas back
 	restart     node.NodeID // is restarted gracefully, with the newest binary
 	fault       *FaultEvent // that happens with it; nil if none does
@@ -152,10 +153,12 @@ func (o *operator) begin(t memberTask) {
 	}
 	w.disturber.changeBegins(t, o.staying())
 	var notice time.Duration // until then no leader can know that a node is lost
-	if t.lost != 0 {
+	if t.returns {
+		o.wipe(w.processes[t.lost-1])
+	} else if t.lost != 0 {
 		w.processes[t.lost-1].retire("permanently lost")
 		notice = w.noticeTime()
-		o.remove(t.lost, o.random.spread(w.plan.cluster.placement.replaceAfter))
+		o.remove(t.lost, o.random.spread(min(w.plan.cluster.placement.replaceAfter, 10*time.Second)))
 	}
 	if t.add != 0 {
 		o.join(w.processes[t.add-1])
@@ -177,6 +180,26 @@ func (o *operator) join(p *process) {
 	p.joined = true
 	p.start()
 	o.await(func() bool { return p.retired || o.world.balancer.isUp(p) }, done)
+}
+
+// wipe starts a node on an empty disk. The operator removes its old ID only after the cluster has replaced its replicas, unless it has
+// moved to another address.
+func (o *operator) wipe(p *process) {
+	w, done, old, address := o.world, o.job(p.id), p.marker.Node, p.address()
+	p.crash("disk lost")
+	p.restore(emptyDisk())
+	w.forget(p)
+	p.admitted = false
+	p.learnAddresses()
+	p.start()
+	o.await(func() bool {
+		has := func(m node.Members) bool { return m.IsMember(old) }
+		return p.admitted && (p.address() != address || !slices.ContainsFunc(w.observer.members, has))
+	}, func() {
+		o.insist("remove", func(ctx context.Context, at *process) error {
+			return at.daemon.Members.Change(ctx, "remove", old, func(string) {})
+		}, done)
+	})
 }
 
 // remove removes a node after a delay. A node that still runs is stopped a little later.

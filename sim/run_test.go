@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"runtime"
 	"testing"
 	"time"
@@ -44,17 +45,23 @@ func TestARunIsAFunctionOfItsSeed(t *testing.T) {
 
 func TestNoCoroutineOutlivesARun(t *testing.T) {
 	for _, stopsEarly := range []bool{false, true} {
-		plan, before := NewPlan(1, Lite), runtime.NumGoroutine()
+		plan, before := NewPlan(1, Lite), coroutines()
 		plan.Chaos = time.Second
 		report := Run(plan, Options{Watch: func(e Event) {
 			if stopsEarly && e.Kind == EventResponse {
 				panic("a bug in a task")
 			}
 		}})
-		if after := runtime.NumGoroutine(); after > before || (report.Violation != nil) != stopsEarly {
-			t.Errorf("%d goroutines before a run that ends with %v, and %d after it", before, report.Violation, after)
+		if after := coroutines(); after > before || (report.Violation != nil) != stopsEarly {
+			t.Errorf("%d coroutines before a run that ends with %v, and %d after it", before, report.Violation, after)
 		}
 	}
+}
+
+// coroutines ignores other goroutines, such as porcupine's, which end a moment after a run.
+func coroutines() int {
+	stacks := make([]byte, 1<<22)
+	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("created by iter.Pull"))
 }
 
 func TestALostWriteIsSeen(t *testing.T) {

@@ -221,9 +221,9 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 		if r.Node(id) != nil {
 			return
 		}
-		n := Node{ID: id, State: s, Started: true}
+		n := Node{ID: id, State: s, Started: true, Replicated: s == Active} // a bootstrap member is not new
 		if i := slices.IndexFunc(claims, func(c node.Claim) bool { return c.Node == id }); i >= 0 {
-			n.Started, n.Address = false, claims[i].By
+			n.Started, n.Replicated, n.Address = false, false, claims[i].By
 		}
 		r.add(n)
 		changed = true

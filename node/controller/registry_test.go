@@ -123,3 +123,13 @@ func TestANodeIsReplacedAtOnceIfANewOneHasItsAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANodeThatJoinedIsNewInTheFirstRegistry(t *testing.T) {
+	incomplete := &ClusterView{Shards: make([]ShardView, 2)}
+	incomplete.Shards[0].Voters = []node.NodeID{1, 2}
+	var r Registry
+	r.Reconcile(incomplete, []node.Claim{{Node: 2, By: "b:1"}})
+	if !r.Node(1).Replicated || r.Node(2).Replicated {
+		t.Errorf("the nodes are %+v, want only node 2 to wait for replicas", r.Nodes)
+	}
+}
