@@ -247,6 +247,7 @@ func (c *cutovers) note(shard node.ShardID, cmd wire.Request, result queue.Resul
 	case *queue.FreezeCommand:
 		if result.Err == nil {
 			c.frozen = append(c.frozen, cutover{queue: c.copying[shard], shard: shard, from: c.world.now, to: forever})
+			c.world.splits.seeFreeze(shard)
 		}
 	case *queue.IngestCommand:
 		last(node.ShardID(c.world.plan.sharding().Parent(uint32(shard)))).parts++

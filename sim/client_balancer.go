@@ -144,6 +144,16 @@ func (w *World) checkFirstReady(p *process) {
 	}
 }
 
+// checkPollsEnded checks that a node that shuts down in a fault-free run no longer holds long polls.
+func (w *World) checkPollsEnded(p *process) {
+	for _, op := range w.clients.inFlight[p.id-1] {
+		if w.plan.faultFree && longestWait(op.Request) > 0 && time.Duration(op.Call) < w.now-w.plan.failover()/2 {
+			w.unavailable(op.Request.Queue(), nil, "node %d is shutting down, but has not ended the long poll of operation %d", p.id,
+				model.OperationID(op.ID))
+		}
+	}
+}
+
 // checkReady waits until all nodes are ready.
 func (w *World) checkReady() {
 	for end := w.now + recovery; !w.allReady(); w.until(w.now+100*time.Millisecond, nil) {

@@ -100,7 +100,7 @@ func (f *faults) aim() node.NodeID {
 
 // drawSparse gives some runs few, long faults on a reliable network. In other runs a recent fault excuses most failed requests.
 func (p *Plan) drawSparse(r random) {
-	if p.Profile == Lite || !r.chance(20) {
+	if p.Profile == Lite || !r.chance(20) && (p.Profile != Placement || r.chance(75)) {
 		return
 	}
 	p.faults.every, p.faults.lasts = 6*time.Second, oneOf(r, time.Second, 10*time.Second)

@@ -212,6 +212,7 @@ func (p *process) stop(exited func()) {
 	p.tasks.Go(func() {
 		led := slices.ContainsFunc(p.members, func(m *member) bool { return m.leading })
 		drain := p.daemon.Leave()
+		p.after(w.plan.failover(), func() { w.checkPollsEnded(p) })
 		if led && !slices.ContainsFunc(p.members, func(m *member) bool { return m.leading }) {
 			w.probe("stop: leadership transferred")
 		}

@@ -119,7 +119,19 @@ func (s *splits) takeDelay() (d time.Duration) {
 		s.slow, d = false, s.world.plan.cluster.slowTransfer
 		s.world.causes.add(cause{what: "a slow transfer", from: s.world.now, to: s.world.now + d, kind: everywhere})
 	}
+	if w := s.world; w.advancing.node != 0 && w.observer.cutovers.copying[w.advancing.shard] != "" {
+		d += w.plan.cluster.slowSplit
+	}
 	return d
+}
+
+// seeFreeze is called when a cutover begins. Some runs then change the leader, so that two leaders drive the same cutover.
+func (s *splits) seeFreeze(shard node.ShardID) {
+	w, r := s.world, s.world.faults.triggers.random
+	if w.plan.Script != nil || w.faults.stopped || w.plan.cluster.slowSplit == 0 || !r.chance(60) {
+		return
+	}
+	w.faults.begin(FaultEvent{Kind: oneOf(r, faultDrain, faultMute), Node: w.lastLeader[shard], Duration: r.duration(0, w.plan.failover())})
 }
 
 // noteRegistry is called when the node registry changes.
@@ -150,6 +162,11 @@ func (s *splits) finish() {
 	if within := w.plan.Chaos + 4*recovery; !w.until(w.now+within, func() bool { return s.settled[s.wanted-1] != forever }) {
 		w.violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended", model.Shard(slices.Index(s.settled, forever)),
 			within)
+	}
+	if w.plan.cluster.later > 0 { // the command is idempotent, and every node must accept it
+		for _, p := range w.cluster() {
+			s.request(p)
+		}
 	}
 }
 

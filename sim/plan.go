@@ -48,6 +48,7 @@ type Plan struct {
 type clusterPlan struct {
 	nodes, shards int
 	later         int           // of the shards: they are added while the run goes on
+	slowSplit     time.Duration // how long each chunk of a moving queue takes to reach the new shard
 	slowTransfer  time.Duration // of the messages that a parent shard transfers during a split; 0 if the split does not wait for one
 	spares        int           // nodes that may be added
 	fewest        int           // voters that it keeps; 0 stands for those that it begins with, up to three

@@ -117,6 +117,13 @@ func (p *Plan) drawSplits(r random) {
 	if p.Profile == Moves && !p.faultFree && r.chance(75) {
 		p.cluster.slowTransfer = r.duration(100*time.Millisecond, time.Second)
 	}
+	// Simulated queues are short. Small, slow chunks let requests and faults arrive while one is copied.
+	if r.chance(60) {
+		p.cluster.slowSplit = r.duration(20*time.Millisecond, 150*time.Millisecond)
+		if p.link.far == 0 {
+			p.cluster.chunk = min(p.cluster.chunk, 500)
+		}
+	}
 }
 
 // nameToLeave is a name like another one, of a queue that changes its shard.

@@ -52,6 +52,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.cluster.maxPending = 1 << 20 },
 	func(p *Plan) { p.cluster.chunk = 1 << 16 },
 	func(p *Plan) { p.cluster.page = 0 },
+	func(p *Plan) { p.cluster.slowSplit = 0 },
 	func(p *Plan) { p.keys = 0 },
 	func(p *Plan) { p.work.balanced = 0 },
 	func(p *Plan) { p.cluster.limits.DeletedQueueWindow = 0 },

@@ -84,6 +84,7 @@ func (p *Plan) settings() []setting {
 		omitEmpty(number("link-tail", &p.link.tail, 0, 1000)),
 		omitEmpty(number("link-bandwidth", &p.link.bandwidth, 0, math.MaxInt32)),
 		omitEmpty(duration("keys", &p.keys, 0, longest)),
+		omitEmpty(duration("slow-split", &c.slowSplit, 0, time.Minute)),
 		omitEmpty(duration("slow-transfer", &c.slowTransfer, 0, time.Minute)),
 	}
 }
