@@ -113,11 +113,7 @@ func (i *importJob) run(p *process) {
 	i.running = true
 	w.operator.runAt(p, "import", time.Minute, func(ctx context.Context, at *process) (err error) {
 		i.attempts++
-		in := &upload{ctx: ctx, at: at, rest: i.file, piece: len(i.file)/uploadPieces + 1}
-		if i.successes == 0 {
-			in.pause, in.mayEnd = i.step.Duration/uploadPieces, i.meetsSplit
-		}
-		got, err = at.daemon.Import(ctx, in, backup.Selection{}, func(req wire.Request) wire.Request { return req })
+		got, err = i.importAt(ctx, at)
 		i.checkFailure(at, since, err)
 		return err
 	}, func(err error) {
@@ -129,6 +125,37 @@ func (i *importJob) run(p *process) {
 			w.after(importRetryPause, func() { i.run(oneOf(w.operator.random, w.cluster()...)) })
 		}
 	})
+}
+
+// importAt imports each selection in turn, and adds up the results.
+func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Restored, err error) {
+	for _, selection := range i.selections() {
+		in := &upload{ctx: ctx, at: at, rest: i.file, piece: len(i.file)/uploadPieces + 1}
+		if i.successes == 0 {
+			in.pause, in.mayEnd = i.step.Duration/uploadPieces, i.meetsSplit
+		}
+		got, err := at.daemon.Import(ctx, in, selection, func(req wire.Request) wire.Request { return req })
+		sum.Queues, sum.Messages = sum.Queues+got.Queues, sum.Messages+got.Messages
+		sum.Skipped, sum.Orphaned = sum.Skipped+got.Skipped, sum.Orphaned+got.Orphaned
+		if err != nil {
+			return sum, err
+		}
+	}
+	return sum, nil
+}
+
+// selections imports the first queue separately if no redrive policy links the queues.
+func (i *importJob) selections() []backup.Selection {
+	var names []string
+	for _, q := range i.content.Queues {
+		if names = append(names, q.Name); attribute(q.Attributes, wire.AttrRedrivePolicy) != "" {
+			return []backup.Selection{{}}
+		}
+	}
+	if len(names) < 2 {
+		return []backup.Selection{{}}
+	}
+	return []backup.Selection{{Queues: names[:1]}, {Queues: names[1:]}}
 }
 
 func (i *importJob) succeed() {

@@ -22,14 +22,14 @@ type splits struct {
 	wanted int // the shard count that the operator has asked for
 	// By shard: when the node registry first had it, and when it first had its split as complete. Both are forever before that.
 	added, settled []time.Duration
-	giving         []bool // by shard: it was told to give queues to an added one
-	still          bool   // the replica that is advancing lets a queue stand still
-	slow           bool   // the next frame of a node to itself has messages of a shard that is giving
+	gives          []int // by shard: the shard count up to which it was told to move its queues
+	still          bool  // the replica that is advancing lets a queue stand still
+	slow           bool  // the next frame of a node to itself has messages of a shard that is giving
 }
 
 func newSplits(w *World) *splits {
 	c := &w.plan.cluster
-	s := &splits{world: w, wanted: c.first(), giving: make([]bool, c.shards)}
+	s := &splits{world: w, wanted: c.first(), gives: make([]int, c.shards)}
 	s.added = slices.Concat(make([]time.Duration, c.first()), slices.Repeat([]time.Duration{forever}, c.later))
 	s.settled = slices.Clone(s.added)
 	return s
@@ -104,7 +104,7 @@ func (p *Plan) splitSteps() (steps []FaultEvent) {
 
 // seeTransfer is called when a shard is about to send messages to another one.
 func (s *splits) seeTransfer(shard node.ShardID) {
-	s.slow = s.slow || s.world.plan.cluster.slowTransfer > 0 && !s.giving[shard] && s.isNext(shard)
+	s.slow = s.slow || s.world.plan.cluster.slowTransfer > 0 && s.gives[shard] < s.world.shards() && s.isNext(shard)
 }
 
 // isNext reports whether a shard is the parent of the latest one.
@@ -147,9 +147,12 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 			w.probe("operator: shard added")
 			s.added[shard] = w.now
 			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split in progress"})
-			clear(s.giving)
 		}
 		if shard < r.Settled && s.settled[shard] == forever {
+			if parent := w.plan.sharding().Parent(uint32(shard)); s.gives[parent] <= shard {
+				w.violate(model.AtomicMoves, "", "the split that adds %v is recorded as complete before %v has begun to move its queues",
+					model.Shard(shard), model.Shard(parent))
+			}
 			s.settled[shard] = w.now
 			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split complete"})
 		}
@@ -176,7 +179,9 @@ func (s *splits) noteCommand(at node.Position, cmd wire.Request, result queue.Re
 	case *queue.FreezeCommand:
 		s.still = s.still || result.Err == nil
 	case *queue.SplitCommand:
-		s.giving[at.Shard] = s.giving[at.Shard] || c.Migrate && int(c.Shards) == s.world.shards()
+		if c.Migrate {
+			s.gives[at.Shard] = max(s.gives[at.Shard], int(c.Shards))
+		}
 	}
 }
 

@@ -24,7 +24,7 @@ func TestAQueueThatArrivesAfterTheNextSplitMigratesAgain(t *testing.T) {
 		s.call(t, &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: wire.NewMessage{MessageBody: body}})
 	}
 	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 4})
-	s.until(s.now+time.Minute, func() bool { return s.splits.giving[1] })
+	s.until(s.now+time.Minute, func() bool { return s.splits.gives[1] == s.shards() })
 	if len(s.observer.cutovers.frozen) > 0 {
 		t.Fatal("the queue has arrived before its new shard was split")
 	}
