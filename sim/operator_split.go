@@ -119,7 +119,7 @@ func (s *splits) takeDelay() (d time.Duration) {
 		s.slow, d = false, s.world.plan.cluster.slowTransfer
 		s.world.causes.add(cause{what: "a slow transfer", from: s.world.now, to: s.world.now + d, kind: everywhere})
 	}
-	if w := s.world; w.advancing.node != 0 && w.observer.cutovers.copying[w.advancing.shard] != "" {
+	if w := s.world; w.advancing.node != 0 && !w.faults.stopped && w.observer.cutovers.copying[w.advancing.shard] != "" {
 		d += w.plan.cluster.slowSplit
 	}
 	return d

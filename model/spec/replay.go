@@ -32,16 +32,7 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 	for _, shard := range m.shards {
 		all = append(all, &shardReplay{h: h, m: m, story: tell, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
 	}
-	for _, a := range h.Backups {
-		if v := replayTo(all, &a, (*cluster).checkBackup); v != nil {
-			vs = append(vs, v)
-		}
-	}
-	for _, r := range h.Repairs {
-		if v := replayTo(all, &r.Backup, func(g *cluster, _ *model.Backup) *model.Violation { return g.checkRepair(&r, h.Commits) }); v != nil {
-			vs = append(vs, v)
-		}
-	}
+	vs = append(vs, replayBarriers(h, all)...)
 	replayTo(all, nil, nil)
 	// A shard that has stopped leaves the others waiting. A wrong read stops none, and may follow from a command that waits in vain.
 	stopped := len(vs) > 0 || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil })
@@ -61,6 +52,25 @@ func replay(h *model.History, m *matching, tell *storyBuilder) []*model.Violatio
 	}
 	for _, r := range all {
 		if v := r.unfinished(); v != nil {
+			vs = append(vs, v)
+		}
+	}
+	return vs
+}
+
+// replayBarriers checks the backups and the repairs in the order of their barriers.
+func replayBarriers(h *model.History, all []*shardReplay) (vs []*model.Violation) {
+	isLater := func(a, b model.Position) int { return max(0, cmp.Compare(a.Index, b.Index)) }
+	for backups, repairs := h.Backups, h.Repairs; len(backups)+len(repairs) > 0; {
+		var v *model.Violation
+		if len(repairs) == 0 || len(backups) > 0 && slices.CompareFunc(backups[0].Barrier, repairs[0].Barrier, isLater) == 0 {
+			v, backups = replayTo(all, &backups[0], (*cluster).checkBackup), backups[1:]
+		} else {
+			r := &repairs[0]
+			v = replayTo(all, &r.Backup, func(g *cluster, _ *model.Backup) *model.Violation { return g.checkRepair(r, h.Commits) })
+			repairs = repairs[1:]
+		}
+		if v != nil {
 			vs = append(vs, v)
 		}
 	}
