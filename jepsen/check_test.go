@@ -80,20 +80,22 @@ func TestCheckTimesLongPolls(t *testing.T) {
 	md5 := "0cc175b9c0f1b6a831c399e269772661"
 	message := wire.Message{MessageID: "m", ReceiptHandle: "h", Body: "a", MD5OfBody: md5}
 	for name, c := range map[string]struct {
-		sent, received int64 // when the responses arrive; the send starts at 100 ms
-		disturbed      []model.Span
-		late           bool
+		// When the responses arrive. The send starts at 100 ms, and another client's request at 500 ms.
+		sent, other, received int64
+		disturbed             []model.Span
+		late                  bool
 	}{
-		"prompt":                {110 * ms, 120 * ms, nil, false},
-		"late":                  {110 * ms, 1000 * ms, nil, true},
-		"late during a fault":   {110 * ms, 1000 * ms, []model.Span{{From: 500 * ms, To: 600 * ms}}, false},
-		"late after a fault":    {110 * ms, 1000 * ms, []model.Span{{From: 1 * ms, To: 5 * ms}}, true},
-		"the send was slow too": {400 * ms, 1000 * ms, nil, false},
+		"prompt":                 {110 * ms, 510 * ms, 120 * ms, nil, false},
+		"late":                   {110 * ms, 510 * ms, 1000 * ms, nil, true},
+		"late during a fault":    {110 * ms, 510 * ms, 1000 * ms, []model.Span{{From: 500 * ms, To: 600 * ms}}, false},
+		"late after a fault":     {110 * ms, 510 * ms, 1000 * ms, []model.Span{{From: 1 * ms, To: 5 * ms}}, true},
+		"late while others wait": {110 * ms, 900 * ms, 1000 * ms, nil, false},
 	} {
 		history := NewHistory()
 		for _, o := range []model.Operation{
 			{Return: ms, Request: &wire.CreateQueueRequest{QueueName: "q"}, Response: &wire.CreateQueueResponse{QueueURL: "q"}},
 			{Call: 100 * ms, Return: c.sent, Request: send("q", "a"), Response: &wire.SendMessageResponse{MessageID: "m", MD5OfMessageBody: md5}},
+			{Call: 500 * ms, Return: c.other, Request: &wire.GetQueueURLRequest{QueueName: "q"}, Response: &wire.GetQueueURLResponse{QueueURL: "q"}},
 			{Call: 10 * ms, Return: c.received, Request: receive("q", 1, 30), Response: &wire.ReceiveMessageResponse{Messages: []wire.Message{message}}},
 		} {
 			history.Add(&Attempt{Outcome: Succeeded, Operation: o})

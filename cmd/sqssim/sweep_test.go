@@ -116,7 +116,7 @@ func TestSummary(t *testing.T) {
 	if err := json.Unmarshal(text, &read); err != nil {
 		t.Fatal(err)
 	}
-	if read.Seeds != 2 || read.Passed != 1 || read.Failed != 1 || read.Go == "" || len(read.Probes) < len(sim.Probes) {
+	if read.Seeds != 2 || read.Passed != 1 || read.Failed != 1 || read.Go == "" || len(read.Probes)+len(read.Overlaps) < len(sim.Probes) {
 		t.Errorf("%d of %d seeds passed and %d failed, with %s, and %d probes", read.Passed, read.Seeds, read.Failed, read.Go,
 			len(read.Probes))
 	}

@@ -166,6 +166,9 @@ func TestANodeJoinsUntilAllShardsHaveTheirReplicas(t *testing.T) {
 		defer cancel()
 		w := placed(ctx, t, 3, 1, 2)
 		w.loseReplica()
+		w.mu.Lock()
+		w.shards[0].Claims = []node.Claim{{Node: 5, By: "e:5"}} // it is no bootstrap member
+		w.mu.Unlock()
 		joins := func() bool {
 			all, err := w.reconcilers[5].cfg.Replicas.Status()
 			return err != nil || w.reconcilers[5].IsJoining(all)
