@@ -95,8 +95,8 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	if sender < r.members.ID(from) {
 		r.tellRemoved(sender)
 	}
-	if !f.pong && r.stepsAside() {
-		return // a leader of release 0.1.0 refuses messages while a node answers whose disk is low
+	if !f.pong && r.stepsAside() && r.lead.leader != 0 { // without a leader, a candidate may need this clock to campaign
+		return // a leader of release 0.1.0 rejects sends while a node with a full disk responds
 	}
 	if !f.pong {
 		r.send(from, codec.Append(startFrameOf(r.member, framePong, 62), &clockFrame{
