@@ -20,6 +20,7 @@ const catchUpBytes = 4 << 30
 type checkpointer struct {
 	logBytes int  // of the entries applied since the last checkpoint
 	entries  int  // their number
+	due      bool // the next checkpoint must not wait for more entries
 	running  bool // a sync of the state store is under way
 }
 
@@ -43,12 +44,12 @@ func (c *checkpointer) resume(l *store.Log, applied uint64) {
 func (r *Replica) checkpoint() {
 	c := &r.checkpoints
 	checkpointBytes, keepBytes := r.cfg.logLimits()
-	if c.running || c.logBytes < checkpointBytes || !r.saveState() {
+	if c.running || !c.due && c.logBytes < checkpointBytes || !r.saveState() {
 		return
 	}
 	size := uint64(c.logBytes / c.entries)
 	keep, most := min(r.cfg.KeepEntries, uint64(keepBytes)/size), catchUpBytes/size
-	c.running, c.logBytes, c.entries = true, 0, 0
+	c.running, c.due, c.logBytes, c.entries = true, false, 0, 0
 	covered, generation := r.applied.Index, r.state.Generation()
 	r.env.Disk.State.Sync(&disk.Batch{}, func(err error) {
 		if err != nil {

@@ -187,6 +187,9 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 			r.applied.Format, h.Format)
 	}
 	r.env.Host.Probe("format upgraded")
+	if _, queues := r.machine.Total(); queues > 0 && r.applied.Format < codec.Format4 && h.Format >= codec.Format4 {
+		r.checkpoints.due = true // else a restart would apply the earlier entries again, with the node's own account and region
+	}
 	r.applied.Format = h.Format
 	return nil
 }

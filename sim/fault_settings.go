@@ -3,6 +3,10 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"sqsd/node"
+	"sqsd/node/codec"
+	nodestore "sqsd/node/store"
 )
 
 // Fault model of settings: one node restarts with another region or account, and again with the right one after a while. No result may
@@ -46,8 +50,26 @@ func (f *faults) mayMisconfigure(p *process) bool {
 	w := f.world
 	c := &w.plan.cluster
 	return (f.misconfigured == nil || f.misconfigured == p) && c.nodes > 1 && c.spares == 0 && c.placement.replicas != 1 &&
-		!slices.ContainsFunc(w.processes, (*process).isOld) &&
+		!slices.ContainsFunc(w.processes, (*process).isOld) && !p.needsOldEntries() &&
 		!slices.ContainsFunc(w.observer.upgradedAt[:c.first()], func(at time.Duration) bool { return at > w.now })
+}
+
+// needsOldEntries reports whether a node would apply commands from before the upgrade to format 4 if it restarted now.
+func (p *process) needsOldEntries() bool {
+	for shard, log := range p.world.observer.shards {
+		if len(log) == 0 || node.Format(log[0].Format) >= codec.Format4 {
+			continue
+		}
+		meta, err := nodestore.ReadLogMeta(p.log.durable, node.ShardID(shard), node.NextFormat)
+		if err != nil {
+			return true
+		}
+		applied, err := nodestore.NewReadOnlyState(p.state.durable, node.ShardID(shard), meta.Generation).LoadApplied(node.NextFormat)
+		if err != nil || applied.Format < codec.Format4 {
+			return true
+		}
+	}
+	return false
 }
 
 // correctSettings restarts a misconfigured node with the cluster's account and region.
