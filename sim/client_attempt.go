@@ -55,9 +55,13 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	return next, op.Err == nil && op.step.Attempt == 0 && !wire.IsFIFO(op.Request.Queue()) && c.random.chance(2)
 }
 
-// sendAgain makes the next attempt, after a pause as SDKs make one.
+// sendAgain makes the next attempt after a backoff. While its queue is copied the backoff is long, so that the retry follows the split.
 func (c *client) sendAgain(next Step) {
-	c.wait(c.random.duration(0, oneOf(c.random, time.Millisecond, time.Second)), func() {
+	longest := oneOf(c.random, time.Millisecond, time.Second)
+	if slices.Contains(c.world.observer.cutovers.copying, next.Request.Queue()) {
+		longest = retryWindow / 2
+	}
+	c.wait(c.random.duration(0, longest), func() {
 		if c.world.clients.stopped {
 			return
 		}
@@ -100,6 +104,7 @@ func (o *observer) checkStoredOnce(c *model.Commit) {
 	if op == nil {
 		return
 	}
+	o.checkLabelled(c)
 	call, now := op.call(), storedSend{c.At, w.now, c.Request.By().Attempt, node.Format(c.Format)}
 	first, again := o.stored[call]
 	o.stored[call] = now
@@ -115,6 +120,19 @@ func (o *observer) checkStoredOnce(c *model.Commit) {
 	default:
 		w.violate(model.AtMostOnce, c.Request.Queue(), "operation %d retried a send that was stored at %v, and was stored again at %v",
 			model.OperationID(op.ID), first.at.Location(), c.At.Location())
+	}
+}
+
+// checkLabelled checks that a send is stored with its attempt, without which no retry could be recognized. Only a node that was running
+// before the shard's format upgrade may omit it.
+func (o *observer) checkLabelled(c *model.Commit) {
+	w := o.world
+	mayOmit := func(op *operation) bool {
+		return op.node == nil || op.node.startedAt <= o.upgradedAt[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
+	}
+	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
+		w.violate(model.AtMostOnce, c.Request.Queue(), "operation %d was stored at %v without its attempt, so a retry would be stored again",
+			model.OperationID(sends[0].ID), c.At.Location())
 	}
 }
 

@@ -134,7 +134,7 @@ func (p *Plan) drawPlacement(r random) {
 	}
 	p.faults.weights[faultJoin.number()] += others / 10
 	if r.chance(30) {
-		p.faults.weights[faultWipe.number()] = p.faults.weights[faultJoin.number()]
+		p.faults.weights[faultWipe.number()] = 2 * p.faults.weights[faultJoin.number()]
 		p.cluster.placement.replaceAfter = 10 * time.Minute // the new node must not wait for it
 	}
 }

@@ -163,10 +163,10 @@ func ParseProfile(name string) (Profile, error) {
 // environment is the seed of everything that neither plan nor script decides.
 func (p *Plan) environment() uint64 { return p.Seed + p.Variation*oddStep }
 
-// promptness bounds the time a long poll in a fault-free run may take once a message is available: a few round trips and syncs,
+// promptness bounds the time an undisturbed long poll may take once a message is available: a few round trips and syncs,
 // plus the work for many concurrent clients.
 func (p *Plan) promptness() time.Duration {
-	way := p.link.latency*3/2 + p.link.jitter*5 + p.batching
+	way := max(p.link.latency*3/2, p.link.farther) + p.link.jitter*5 + p.batching
 	sync := p.disk.latency * 2 * 5
 	work := time.Duration(1+p.disk.busy) * 5 * time.Millisecond
 	return 10*way + 4*sync + 12*p.work.hop + work + 20*time.Millisecond
