@@ -140,6 +140,9 @@ func (s *service) park(c *Call) {
 	c.holder = nil
 	c.reached(s, "waits for a leader")
 	s.calls.parked = append(s.calls.parked, c)
+	if len(s.calls.parked) == 1 && s.isOutside() && s.elapsed()-c.arrived < s.cfg.Tick/2 { // a new call need not wait for the next tick
+		s.seekLeader()
+	}
 }
 
 // retryParked routes parked calls again, after a change of leader and at every tick.

@@ -86,10 +86,21 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 			trace.end()
 			return c.result
 		}
-		if c.shard = node.NextShard(req.Queue(), h.InitialShards(), c.shard); int(c.shard) >= h.Shards() {
+		if c.shard = node.NextShard(req.Queue(), h.InitialShards(), c.shard); !h.awaitShard(ctx, c.shard) {
 			return unavailable("this node does not know the queue's shard yet")
 		}
 	}
+}
+
+// awaitShard waits until this node has opened an added shard. A node that has just started learns of it from its peers.
+func (h *Host) awaitShard(ctx context.Context, shard node.ShardID) bool {
+	const pause, timeout = 10 * time.Millisecond, 3 * time.Second
+	for end := h.rt.Elapsed() + timeout; int(shard) >= h.Shards(); {
+		if h.rt.Elapsed() > end || task.Sleep(ctx, h.rt, pause) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // mayPoll reports whether a request may wait for messages. A receive without a wait time uses its queue's.
