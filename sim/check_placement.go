@@ -38,6 +38,11 @@ func (o *observer) checkRegistry(cmd wire.Request, result queue.Result) {
 	w.splits.noteRegistry(now)
 }
 
+// hasStarted reports whether the node registry has a node as started. Until then a join from its address counts as a retry, and gets its ID.
+func (o *observer) hasStarted(id node.NodeID) bool {
+	return o.registry != nil && o.registry.Node(id) != nil && o.registry.Node(id).Started
+}
+
 // noteMembers is called with the status of the first replica that reaches an index.
 func (o *observer) noteMembers(s *node.Status) {
 	w, before := o.world, o.members[s.Shard]

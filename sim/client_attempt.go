@@ -113,7 +113,7 @@ func (o *observer) checkStoredOnce(c *model.Commit) {
 		return p.joined && (p.startedAt > first.since || !p.open || p.restored[first.at.Shard] > first.since)
 	}
 	switch {
-	case !again, w.clients.repeats(call):
+	case !again, w.clients.repeats(call), now.attempt.Via != uint32(op.step.Number)+1: // the last: a later attempt may have overtaken it
 	case w.now-first.since > retryWindow-w.tolerance(), first.since > time.Duration(op.Call) && op.submits < 2:
 	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot), o.upgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
 	case forgot(leader):

@@ -75,7 +75,8 @@ func (b *balancer) check(p *process) {
 	default:
 		p.tasks.Go(func() {
 			w.task.checksHealth = true
-			if err := p.daemon.Live(); err != nil && !p.paused && p.resumedAt < began {
+			failed := func(m *member) bool { return m.replica.BasicStatus().Failed != nil }
+			if err := p.daemon.Live(); err != nil && !p.paused && p.resumedAt < began && !slices.ContainsFunc(p.members, failed) {
 				w.unavailable("", nil, "node %d is running, but fails its liveness check: %v", p.id, err)
 			}
 			err := p.daemon.Ready("balancer")

@@ -103,7 +103,7 @@ func (o *operator) isPossible(t memberTask) bool {
 		return w.isRedundant()
 	case t.back != 0:
 		return left >= max(1, c.placement.replicas)
-	case t.lost != 0 && !w.isRedundant():
+	case t.lost != 0 && !w.isRedundant(), t.returns && !w.observer.hasStarted(w.processes[t.lost-1].marker.Node):
 		return false
 	default:
 		return len(t.removed()) == 0 || left >= fewest && w.allCanFind(staying)

@@ -152,7 +152,8 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, late
 	if most := within(c.inFlightFrom, c.inFlightUntil); held > most && q.unknownReceivesBefore(o.Return) == 0 {
 		return violated(model.MonotonicTime, q.name, "", "the counters report %d messages in flight, want at most %d", held, most)
 	}
-	if most := within(c.delayedFrom, c.delayedUntil); delayed > most {
+	// The delay of a FIFO queue also applies to messages that move in.
+	if most := within(c.delayedFrom, c.delayedUntil); delayed > most && !(open && wire.IsFIFO(q.name)) {
 		return violated(model.MonotonicTime, q.name, "", "the counters report %d delayed messages, want at most %d", delayed, most)
 	}
 	return nil
