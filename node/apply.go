@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/disk"
@@ -48,8 +49,17 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 // saveIfFull is saveState if there is enough to write.
 func (r *Replica) saveIfFull() bool { return !r.state.IsFull(r.cfg.StateBatchKeys) || r.saveState() }
 
-// Save gives the state store all that the replica has applied. Every tick does that. A host calls Save between two Advances before it
-// closes the disk, so that the state is whole without the log.
+// Close saves the state, so that it is complete without the log, and releases the replica's store snapshots. A host calls it after the last
+// Advance, before it closes the disk.
+func (r *Replica) Close() {
+	r.Save()
+	r.snapshots.dropPrepared()
+	if r.snapshots.outgoing != nil {
+		r.endOutgoing(raft.SnapshotFailure)
+	}
+}
+
+// Save writes all that the replica has applied to the state store. Every tick does that.
 func (r *Replica) Save() {
 	if r.failed == nil && r.state.Dirty() {
 		r.saveState()

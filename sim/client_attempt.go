@@ -163,6 +163,12 @@ func (c *clients) senderOf(cmd wire.Request) (sender *operation) {
 	return sender
 }
 
+// isNeedlessRetry reports whether a script retries a send that has succeeded in this run. No SDK does that.
+func (c *clients) isNeedlessRetry(s Step) bool {
+	succeeded := func(op *operation) bool { return op.call() == s.Of && op.ended && !op.Unknown && op.Err == nil }
+	return s.Attempt > 1 && !c.repeats(s.Of) && slices.ContainsFunc(c.sends[firstBody(s.Request)], succeeded)
+}
+
 // repeats reports whether a client has sent a call's first attempt twice. Those are two sends.
 func (c *clients) repeats(call int) bool {
 	return slices.ContainsFunc(c.script, func(s Step) bool { return s.Attempt == 1 && s.Of == call })

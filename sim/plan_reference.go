@@ -123,7 +123,7 @@ func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
 		_, ok := c.handle(text)
 		return text, ok
 	})
-	if !ok {
+	if !ok || c.isNeedlessRetry(s) {
 		return s, nil, false
 	}
 	req, _ = mapHandles(s.Request, c.handle)

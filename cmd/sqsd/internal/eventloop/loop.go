@@ -126,7 +126,7 @@ func (l *loop) run(failed <-chan struct{}, broken func(m *member, p any, stack [
 		select {
 		case <-l.stop:
 			for _, m := range l.members {
-				m.replica.Save()
+				m.replica.Close()
 			}
 			return
 		case <-failed:
