@@ -178,16 +178,12 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 		return nil
 	}
 	q := s.byQueue[m.queue]
-	removable := s.removableFrom(m)
-	gone := removable
+	gone := s.removableFrom(m)
 	if len(q.unknownReceives) > 0 {
 		gone = min(gone, q.unknownReceives[0]) // from then on it may be held by a client that has no response
 	}
 	if from := s.delayOverBy(m); m.acked && from != model.Never {
 		p := &visiblePeriod{from: from, until: gone, message: m, first: true}
-		if s.escapedUnknownReceives(m) {
-			p.until = removable
-		}
 		p.endAt(m.receipts)
 		all = append(all, p)
 	}
@@ -200,12 +196,6 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 		all = append(all, p)
 	}
 	return slices.DeleteFunc(all, func(p *visiblePeriod) bool { return p.from < 0 || p.from >= p.until && p.next == nil })
-}
-
-// escapedUnknownReceives reports whether no receive of unknown outcome can have hidden a message before its first receipt, by taking it or
-// by blocking its group.
-func (s *index) escapedUnknownReceives(m *seenMessage) bool {
-	return len(m.receipts) > 0 && m.receipts[0].count == 1 && !wire.IsFIFO(m.queue)
 }
 
 // endAt ends a period with the first call that may have received the message. The first receipt in order has done it, if it was
