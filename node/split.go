@@ -161,6 +161,7 @@ func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
 		due += s.cfg.Throttle(s.cfg.SnapshotChunkBytes)
 	}
 	t.next = s.elapsed() + s.cfg.CallTimeout
+	s.env.Host.Probe("chunk of a queue sent to its new shard")
 	s.callShard(&t.calls, to, part, func(res Result) {
 		switch has, ok := res.Response.(*queue.IngestResponse); {
 		case ok && has.Ingested >= part.Number:

@@ -77,7 +77,12 @@ var faultWipe = &faultKind{
 	},
 	inject: func(f *faults, e FaultEvent) {
 		if f.world.plan.joins(e.Node) && f.world.plan.cluster.placement.replicas > 0 {
-			f.world.operator.add(memberTask{lost: e.Node, returns: true, fault: &e})
+			w, p := f.world, f.victim(e)
+			w.operator.await(func() bool { return f.stopped || p.retired || w.observer.hasStarted(p.marker.Node) }, func() {
+				if !f.stopped {
+					w.operator.add(memberTask{lost: e.Node, returns: true, fault: &e})
+				}
+			})
 		}
 	},
 }

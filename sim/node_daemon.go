@@ -108,7 +108,7 @@ func (p *process) rejoin(reason error) {
 	}
 	p.noteLoss()
 	p.crash(reason.Error())
-	if w.random.operator.chance(20) { // it is killed first, and must still know at its next start
+	if w.random.operator.chance(20) && !w.faults.stopped { // it is killed first, and must notice again after its next start
 		w.faults.restart(p, 10*time.Millisecond)
 		return
 	}

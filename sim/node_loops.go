@@ -98,6 +98,8 @@ func (h replicaHost) Probe(name string) {
 		w.faults.seeSnapshotSent(h.process, w.advancing.shard)
 	case asleep:
 		w.checkAsleep(h.process, w.advancing.shard)
+	case chunkSent:
+		w.splits.slowChunk = !w.faults.stopped
 	case transferSent:
 		w.splits.seeTransfer(node.ShardID(w.advancing.shard))
 	case leaderDeposed:

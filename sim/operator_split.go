@@ -25,6 +25,7 @@ type splits struct {
 	gives          []int // by shard: the shard count up to which it was told to move its queues
 	still          bool  // the replica that is advancing lets a queue stand still
 	slow           bool  // the next frame of a node to itself has messages of a shard that is giving
+	slowChunk      bool  // that frame has a chunk of a moving queue
 }
 
 func newSplits(w *World) *splits {
@@ -119,8 +120,8 @@ func (s *splits) takeDelay() (d time.Duration) {
 		s.slow, d = false, s.world.plan.cluster.slowTransfer
 		s.world.causes.add(cause{what: "a slow transfer", from: s.world.now, to: s.world.now + d, kind: everywhere})
 	}
-	if w := s.world; w.advancing.node != 0 && !w.faults.stopped && w.observer.cutovers.copying[w.advancing.shard] != "" {
-		d += w.plan.cluster.slowSplit
+	if s.slowChunk {
+		s.slowChunk, d = false, d+s.world.plan.cluster.slowSplit
 	}
 	return d
 }

@@ -27,7 +27,11 @@ const leaderDeposed = "leader deposed"
 // transferSent is the probe at which a leader sends messages to another shard.
 const transferSent = "transfers sent to another shard"
 
+// chunkSent is the probe at which a leader sends a part of a queue that a split moves.
+const chunkSent = "chunk of a queue sent to its new shard"
+
 var nodeProbes = []string{
+	chunkSent,
 	"response delayed until dead letters have arrived",
 	"election started because the leader exited",
 	"entries not sent twice in a tick",

@@ -13,6 +13,7 @@ const defaultRarity = 30
 var rareProbes = map[string]map[Profile]int{
 	"fault: corrupt":       {Default: 150, Moves: 150, Corruption: 20},
 	"fault: clock restart": {Default: 100, Moves: 100},
+	"fault: wipe":          {Placement: 300},
 	"fault: disk loss":     {Default: 150, Moves: 150, Corruption: 20},
 	"fault: rolled back":   {Default: 250, Moves: 250, Corruption: 20},
 	"peer rolled back":     {Default: 2000, Moves: 2000, Corruption: 60},
