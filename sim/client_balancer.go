@@ -131,7 +131,7 @@ func (b *balancer) note(p *process, err error) time.Duration {
 	return checkEvery
 }
 
-// checkFirstReady checks that a rolling restart could go on now: the node follows the leader of each of its shards that has had one.
+// checkFirstReady checks that a rolling restart could continue: the node follows the leader of each of its shards that has had one.
 func (w *World) checkFirstReady(p *process) {
 	for shard := range p.members {
 		s, leaders := p.status(shard), w.causes.shards[shard].leaders

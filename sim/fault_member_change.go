@@ -18,7 +18,7 @@ import (
 //   - If shards are placed on a subset of the nodes, that leader may be lost permanently.
 //   - A member is isolated before another node is removed, and afterwards reaches only the removed node.
 
-// disturber is told how changes go on, and may disturb them. It is [faults]; a direct call would be an initialization cycle.
+// disturber is told how changes progress, and may disturb them. It is [faults]; a direct call would be an initialization cycle.
 type disturber interface {
 	seeActivity(begun Activity, shard int)
 	changeBegins(t memberTask, staying []*process)

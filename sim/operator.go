@@ -342,7 +342,7 @@ func (o *operator) runAt(p *process, name string, timeout time.Duration, run adm
 	})
 }
 
-// finish waits until the changes under way are made and the shards are where they belong. No other change begins.
+// finish waits until the changes in progress are made and the shards are where they belong. No other change begins.
 func (o *operator) finish() {
 	w := o.world
 	o.waiting = nil

@@ -23,7 +23,7 @@ type splits struct {
 	// By shard: when the node registry first had it, and when it first had its split as complete. Both are forever before that.
 	added, settled []time.Duration
 	gives          []int // by shard: the shard count up to which it was told to move its queues
-	still          bool  // the replica that is advancing lets a queue stand still
+	still          bool  // the replica that is advancing has frozen a queue
 	slow           bool  // the next frame of a node to itself has messages of a shard that is giving
 	slowChunk      bool  // that frame has a chunk of a moving queue
 }
