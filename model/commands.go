@@ -7,7 +7,7 @@ type Tick struct{ wire.Caller }
 
 func (*Tick) Action() string { return "Tick" }
 
-func (*Tick) Queue() string { return "" }
+func (*Tick) Resource() wire.Resource { return wire.Resource{} }
 
 // Release is the internal command that makes messages visible again whose delivery never reached the client. It ignores stale receipt
 // handles.
@@ -19,7 +19,7 @@ type Release struct {
 
 func (*Release) Action() string { return "Release" }
 
-func (r *Release) Queue() string { return r.QueueName }
+func (r *Release) Resource() wire.Resource { return wire.Queue(r.QueueName) }
 
 // A transfer moves a message to a queue on another shard in three steps. A command removes the message from its queue. An [Accept] on
 // the target shard adds or rejects it. A [Settle] on the source shard completes the transfer, or returns the message. In between, the
@@ -35,7 +35,7 @@ type Accept struct {
 
 func (*Accept) Action() string { return "Accept" }
 
-func (*Accept) Queue() string { return "" }
+func (*Accept) Resource() wire.Resource { return wire.Resource{} }
 
 // IsImport reports whether the transfers come from an import. Its source is a number outside the range of shards.
 func (a *Accept) IsImport() bool { return a.From >= 1<<31 }
@@ -66,7 +66,7 @@ type Settle struct {
 
 func (*Settle) Action() string { return "Settle" }
 
-func (*Settle) Queue() string { return "" }
+func (*Settle) Resource() wire.Resource { return wire.Resource{} }
 
 // A shard split migrates queues to a new shard with all their state. A queue stays available after a [Copy]. A [Freeze] stops it, and it
 // resumes on the new shard with the final [Ingest]. Requests wait until the [Cutover], and are then redirected to the new shard.
@@ -80,7 +80,7 @@ type Split struct {
 
 func (*Split) Action() string { return "Split" }
 
-func (*Split) Queue() string { return "" }
+func (*Split) Resource() wire.Resource { return wire.Resource{} }
 
 // Copy is the internal command that starts to copy a queue, if it belongs to a new shard and no other queue is migrating.
 type Copy struct {
@@ -90,14 +90,14 @@ type Copy struct {
 
 func (*Copy) Action() string { return "Copy" }
 
-func (*Copy) Queue() string { return "" }
+func (*Copy) Resource() wire.Resource { return wire.Resource{} }
 
 // Freeze is the internal command that freezes the queue being copied. The server may reject it.
 type Freeze struct{ wire.Caller }
 
 func (*Freeze) Action() string { return "Leave" }
 
-func (*Freeze) Queue() string { return "" }
+func (*Freeze) Resource() wire.Resource { return wire.Resource{} }
 
 // Ingest is the internal command that delivers the final chunk of a queue to its new shard. The parent shard numbers its migrations.
 type Ingest struct {
@@ -107,7 +107,7 @@ type Ingest struct {
 
 func (*Ingest) Action() string { return "Arrive" }
 
-func (*Ingest) Queue() string { return "" }
+func (*Ingest) Resource() wire.Resource { return wire.Resource{} }
 
 // Ingested is the response to an [Ingest]: the number of the latest complete migration.
 type Ingested struct{ Number uint64 }
@@ -120,7 +120,7 @@ type Cutover struct {
 
 func (*Cutover) Action() string { return "Left" }
 
-func (*Cutover) Queue() string { return "" }
+func (*Cutover) Resource() wire.Resource { return wire.Resource{} }
 
 // Redirect is the response to a request whose queue has migrated or is frozen. The request had no effect.
 type Redirect struct{}

@@ -174,8 +174,8 @@ func (r *Replica) Applying() string {
 	text := fmt.Sprintf("entry %d", a.entry)
 	if a.command != nil {
 		text += ", " + a.command.Action()
-		if name := a.command.Queue(); name != "" {
-			text += " of queue " + name
+		if resource := a.command.Resource(); resource.Name != "" {
+			text += " of " + resource.String()
 		}
 	}
 	return text

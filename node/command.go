@@ -9,7 +9,7 @@ type command struct{ request }
 
 func (q *command) serve(s *service) {
 	if queue.Grows(q.req) {
-		if reason := s.admit(q.req.Queue()); reason != "" {
+		if reason := s.admit(q.req.Resource().Name); reason != "" {
 			s.finish(&q.request, unavailable(reason))
 			return
 		}

@@ -14,11 +14,11 @@ const listingShard ShardID = 0
 // Route returns the shard at which a request starts: the last one in its queue's chain that is among the settled shards, whose splits are
 // complete. Requests about all queues go to one fixed shard.
 func Route(req wire.Request, initial, settled int) ShardID {
-	name := req.Queue()
-	if name == "" {
+	resource := req.Resource()
+	if resource.Name == "" {
 		return listingShard
 	}
-	return OwnerOf(name, initial, settled)
+	return OwnerOf(resource.Key(), initial, settled)
 }
 
 // route is [Route] with what the node knows.

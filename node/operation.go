@@ -82,7 +82,7 @@ func (s *service) giveBack(q operation) {
 // finish answers a request.
 func (s *service) finish(q *request, res Result) {
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) == 0 && s.lead.ready {
-		s.machine.CountEmptyReceive(q.req.Queue())
+		s.machine.CountEmptyReceive(q.req.Resource().Name)
 	}
 	if q.canceled {
 		s.release(q.req, res)

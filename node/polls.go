@@ -154,7 +154,7 @@ func (s *service) serveWaiting(id queue.ID, expected int) {
 	if l == nil || len(l.waiting) == 0 {
 		return
 	}
-	if !s.isQueue(l.waiting[0].req.Queue(), id) {
+	if !s.isQueue(l.waiting[0].req.Resource().Name, id) {
 		s.serveAgain(l)
 		return
 	}
@@ -230,7 +230,7 @@ func (s *service) isQueue(name string, id queue.ID) bool {
 
 // serveAgain serves the receives of a deleted queue as if they had just arrived: a new queue may have the name.
 func (s *service) serveAgain(l *waitList) {
-	if _, again := s.machine.Lookup(l.waiting[0].req.Queue()); again {
+	if _, again := s.machine.Lookup(l.waiting[0].req.Resource().Name); again {
 		s.env.Host.Probe("queue replaced under a waiting receive")
 	}
 	for len(l.waiting) > 0 {
@@ -247,7 +247,7 @@ func (r *Replica) CheckPolls() (queue, why string) {
 	t := &r.service.polls
 	for id, l := range t.lists { // order: of several, the first by name
 		for _, q := range l.waiting {
-			name := q.req.Queue()
+			name := q.req.Resource().Name
 			if why != "" && name >= queue {
 				continue
 			}

@@ -91,7 +91,7 @@ func (q *receive) confirmed(s *service) {
 
 // mayWait says whether a receive has its queue and time to wait for messages.
 func (s *service) mayWait(q *receive) bool {
-	_, ok := s.machine.Lookup(q.req.Queue())
+	_, ok := s.machine.Lookup(q.req.Resource().Name)
 	return ok && s.elapsed() < q.end
 }
 
@@ -110,7 +110,7 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 		return
 	}
 	s.env.Host.Probe("overtaken receive keeps waiting")
-	q.queueID, _ = s.machine.Lookup(q.req.Queue())
+	q.queueID, _ = s.machine.Lookup(q.req.Resource().Name)
 	q.emptyAt = at
 	s.startWaiting(q)
 	s.polls.recheck = append(s.polls.recheck, q.queueID) // there may be more behind those that it moved to a dead-letter queue

@@ -31,7 +31,7 @@ func IsRedirect(res Result) bool {
 
 // next is the shard to which a request goes that has found its queue elsewhere.
 func (c *Config) next(req wire.Request, shard ShardID) ShardID {
-	return NextShard(req.Queue(), c.Shards, shard)
+	return NextShard(req.Resource().Key(), c.Shards, shard)
 }
 
 // passBarrier holds a redirected call until this shard has passed the barrier that the previous shard had passed. The call's effect may

@@ -36,7 +36,7 @@ func (w *World) checkAvailability(op *operation) {
 	if w.causeOf(op, q) != "" {
 		w.excused++
 	} else if w.judged++; what != "" && !w.isOverloaded(op) && !w.isAtLimit(op) {
-		w.unavailable(op.Request.Queue(), nil, "%s, operation %d, %s, although %s", op.Request.Action(), model.OperationID(op.ID), what,
+		w.unavailable(op.Request.Resource().Name, nil, "%s, operation %d, %s, although %s", op.Request.Action(), model.OperationID(op.ID), what,
 			w.healthOf(op, q))
 	}
 }
@@ -83,7 +83,7 @@ func (w *World) causeOf(op *operation, q inquiry) string {
 			return what
 		}
 	}
-	return w.observer.cutovers.causeOf(op.Request.Queue(), q)
+	return w.observer.cutovers.causeOf(op.Request.Resource().Name, q)
 }
 
 const (
@@ -96,7 +96,7 @@ const (
 // shardsOf returns the shards that an operation depends on: that of its queue, and the earlier ones of a recent split. Listings need
 // all shards, and so do requests that check other queues.
 func (w *World) shardsOf(op *operation, q inquiry) (shards []int) {
-	name, grace := op.Request.Queue(), settling
+	name, grace := op.Request.Resource().Name, settling
 	if name == "" || namesOtherQueues(op.Request) {
 		return w.allShards(q.to)
 	}

@@ -119,7 +119,7 @@ func (a *audit) findLinks() {
 		case *wire.StartMessageMoveTaskRequest:
 			target = r.Destination
 		}
-		if from, to := a.root(e.cmd.Queue()), a.root(target); target != "" && from != to {
+		if from, to := a.root(e.cmd.Resource().Name), a.root(target); target != "" && from != to {
 			a.links[from] = to
 		}
 	}
@@ -170,7 +170,7 @@ func (a *audit) findCosts() {
 // deliver notes the deliveries of a receive.
 func (a *audit) deliver(i int, got *wire.ReceiveMessageResponse) {
 	e := a.entries[i]
-	name := e.cmd.Queue()
+	name := e.cmd.Resource().Name
 	for _, m := range got.Messages {
 		a.deliveries[m.ReceiptHandle] = auditedCopy{name, m.MessageID, m.Body, i}
 		if e.discarded {
@@ -200,7 +200,7 @@ func (a *audit) delete(e ledgerEntry) {
 	}
 	for _, handle := range deletedHandles(e.cmd) {
 		m := a.deliveries[handle]
-		if m.queue != e.cmd.Queue() {
+		if m.queue != e.cmd.Resource().Name {
 			continue
 		}
 		a.handled[m.body] = true
@@ -214,12 +214,12 @@ func (a *audit) delete(e ledgerEntry) {
 func storedBy(i int, e ledgerEntry) (all []auditedCopy) {
 	switch got := e.response.(type) {
 	case *wire.SendMessageResponse:
-		all = append(all, auditedCopy{e.cmd.Queue(), got.MessageID, e.cmd.(*wire.SendMessageRequest).MessageBody, i})
+		all = append(all, auditedCopy{e.cmd.Resource().Name, got.MessageID, e.cmd.(*wire.SendMessageRequest).MessageBody, i})
 	case *wire.SendMessageBatchResponse:
 		for _, entry := range e.cmd.(*wire.SendMessageBatchRequest).Entries {
 			for _, ok := range got.Successful {
 				if ok.ID == entry.ID {
-					all = append(all, auditedCopy{e.cmd.Queue(), ok.MessageID, entry.MessageBody, i})
+					all = append(all, auditedCopy{e.cmd.Resource().Name, ok.MessageID, entry.MessageBody, i})
 				}
 			}
 		}

@@ -127,11 +127,11 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 		w.observer.extend(commit)
 	case comparePositions(log[o.next].At, commit.At) != 0:
 		missed := log[o.next]
-		w.violate(model.Durable, missed.Request.Queue(), "node %d applied %s at %v and skipped the command committed at %d.%d: %s",
+		w.violate(model.Durable, missed.Request.Resource().Name, "node %d applied %s at %v and skipped the command committed at %d.%d: %s",
 			o.process.id, cmd.Action(), commit.At.Location(), missed.At.Index, missed.At.Sub, describe(missed.Request, missed.Response, missed.Err))
 	case log[o.next].At.Proposer != commit.At.Proposer && (log[o.next].At.Proposer == 0 || commit.At.Proposer == 0):
 		o.diverged = true
-		w.differ(model.Linearizable, commit.Request.Queue(),
+		w.differ(model.Linearizable, commit.Request.Resource().Name,
 			"replicas diverged: queue time stopped within entry %d of %v on only one of them: node %d applied %s of %v, the first "+
 				"replica applied %s of %v", at.Index, model.Shard(at.Shard), o.process.id, cmd.Action(), commit.At,
 			log[o.next].Request.Action(), log[o.next].At)
@@ -179,18 +179,18 @@ func (o *observer) extend(c model.Commit) {
 	if n := len(log); n > 0 {
 		last := log[n-1].At
 		if comparePositions(last, c.At) >= 0 {
-			w.violate(model.Durable, c.Request.Queue(), "%s was applied at %v, after %d.%d, which has been lost",
+			w.violate(model.Durable, c.Request.Resource().Name, "%s was applied at %v, after %d.%d, which has been lost",
 				c.Request.Action(), c.At.Location(), last.Index, last.Sub)
 		}
 		if c.At.Time < last.Time {
-			w.violate(model.MonotonicTime, c.Request.Queue(), "queue time went backwards from %d to %d at %v",
+			w.violate(model.MonotonicTime, c.Request.Resource().Name, "queue time went backwards from %d to %d at %v",
 				last.Time, c.At.Time, c.At.Location())
 		}
 	}
 	if c.At.Proposer != 0 {
 		id := origin{node.ShardID(shard), node.NodeID(c.At.Proposer), c.At.Boot, c.At.Seq}
 		if first, twice := o.origins[id]; twice {
-			w.violate(model.AtMostOnce, c.Request.Queue(), "one proposal of %s was applied twice, at %d.%d and at %v",
+			w.violate(model.AtMostOnce, c.Request.Resource().Name, "one proposal of %s was applied twice, at %d.%d and at %v",
 				c.Request.Action(), first.Index, first.Sub, c.At.Location())
 		}
 		o.origins[id] = c.At
@@ -210,7 +210,7 @@ func (o *observer) compare(who node.NodeID, want, got model.Commit) {
 	at := got.At
 	at.Time = want.At.Time
 	if want.At != at || !reflect.DeepEqual(want.Request, got.Request) {
-		w.violate(model.Durable, got.Request.Queue(),
+		w.violate(model.Durable, got.Request.Resource().Name,
 			"node %d applied a different command at %v than the committed one:\n  committed %v %s\n  applied   %v %s", who,
 			got.At.Location(), want.At, describe(want.Request, want.Response, want.Err), got.At, describe(got.Request, got.Response, got.Err))
 	}
@@ -218,7 +218,7 @@ func (o *observer) compare(who node.NodeID, want, got model.Commit) {
 		if w.difference == nil {
 			w.otherResult = &got
 		}
-		w.differ(model.Linearizable, got.Request.Queue(),
+		w.differ(model.Linearizable, got.Request.Resource().Name,
 			"replicas diverged: node %d returned a different result at %v:\n  first at %d: %s\n  now at %d: %s", who, at.Location(),
 			want.At.Time, describe(want.Request, want.Response, want.Err), got.At.Time, describe(got.Request, got.Response, got.Err))
 	}

@@ -57,7 +57,7 @@ func (w *World) noteSizes(shard int, replica *node.Replica) {
 // sizeRange returns the least and the most that a leader may have seen in an operation's queue.
 func (w *World) sizeRange(op *operation) (least, most int) {
 	least = math.MaxInt
-	for _, s := range slices.Backward(w.sizes[op.Request.Queue()]) {
+	for _, s := range slices.Backward(w.sizes[op.Request.Resource().Name]) {
 		if least, most = min(least, s.bytes), max(most, s.bytes); s.from < time.Duration(op.Call)-w.plan.failover() {
 			return least, most
 		}
@@ -74,7 +74,7 @@ func (w *World) isAtLimit(op *operation) bool {
 
 // checkSize checks the outcome of a send. It reports whether the queue was small at some time.
 func (w *World) checkSize(op *operation, result node.Result) (wasSmall bool) {
-	c, name := &w.plan.cluster, op.Request.Queue()
+	c, name := &w.plan.cluster, op.Request.Resource().Name
 	least, most := w.sizeRange(op)
 	if result.Err == nil && c.maxQueue > 0 && least >= c.maxQueue {
 		w.violate(model.NoSilentCorruption, name, "operation %d was accepted although the queue held at least %d bytes, and its limit is %d",

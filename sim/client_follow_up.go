@@ -122,7 +122,7 @@ func (c *client) followUp(op *operation) wire.Request {
 
 // afterPeek starts a move task for some messages of a dead-letter queue.
 func (c *client) afterPeek(op *operation) wire.Request {
-	name := op.Request.Queue()
+	name := op.Request.Resource().Name
 	seen, ok := op.Response.(*wire.PeekResponse)
 	if !ok || !slices.Contains(c.world.clients.deadLetterQueues, name) {
 		return nil

@@ -112,10 +112,10 @@ func (op *operation) checkRetry(retry wire.Request) {
 	w, waited := op.client.world, op.client.world.now-time.Duration(op.Call)
 	switch {
 	case !op.client.isSDK() || op.step.Attempt >= mostAttempts:
-		w.violate(model.AtMostOnce, retry.Queue(), "node %d retried operation %d, although its client would not have", op.node.id,
+		w.violate(model.AtMostOnce, retry.Resource().Name, "node %d retried operation %d, although its client would not have", op.node.id,
 			model.OperationID(op.ID))
 	case longestWait(retry) > max(0, longestWait(op.Request)-waited):
-		w.unavailable(retry.Queue(), nil, "node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
+		w.unavailable(retry.Resource().Name, nil, "node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
 			model.OperationID(op.ID), longestWait(retry), waited, longestWait(op.Request))
 	}
 }

@@ -108,7 +108,7 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 	}
 	leader := w.byNode(result.At.Proposer)
 	if d := &leader.device; d.space(w.now) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
-		w.violate(model.NoSilentCorruption, op.Request.Queue(), "operation %d was accepted although the disk of the leader, node %d, is full",
+		w.violate(model.NoSilentCorruption, op.Request.Resource().Name, "operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
 	}
 	hadSpace := func(id node.NodeID) bool {
@@ -119,7 +119,7 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })
 	if !result.At.Read && !hadSpace(result.At.Proposer) && len(withSpace) <= len(voters)/2 &&
 		w.causes.votersSince(result.At.Shard) < time.Duration(op.Call) {
-		w.violate(model.NoSilentCorruption, op.Request.Queue(), "operation %d was accepted although only nodes %v of %v have disk space",
+		w.violate(model.NoSilentCorruption, op.Request.Resource().Name, "operation %d was accepted although only nodes %v of %v have disk space",
 			model.OperationID(op.ID), withSpace, voters)
 	}
 }

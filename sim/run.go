@@ -299,7 +299,7 @@ func (w *World) finishCalls() {
 	if !w.until(w.now+longest+recoveryTime, done) {
 		for _, calls := range w.clients.inFlight {
 			for _, op := range calls {
-				w.violate(model.Live, op.Request.Queue(), "operation %d on node %d has no response %v after all faults ended: %s",
+				w.violate(model.Live, op.Request.Resource().Name, "operation %d on node %d has no response %v after all faults ended: %s",
 					model.OperationID(op.ID), op.node.id, longest+recoveryTime, describeRequest(op.Request))
 			}
 		}

@@ -215,7 +215,7 @@ func (s *play) show(op *operation) string {
 	}
 	switch r := op.Response.(type) {
 	case *wire.ReceiveMessageResponse:
-		queue := op.Request.Queue()
+		queue := op.Request.Resource().Name
 		bodies := []string{}
 		for _, m := range r.Messages {
 			s.handles[queue+" "+m.Body] = m.ReceiptHandle

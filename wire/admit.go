@@ -91,6 +91,6 @@ func trace(r *http.Request, m *NewMessage) {
 
 // exists says whether the queue of a request exists, or its caller cannot find out just now, or may not.
 func (h *Handler) exists(ctx context.Context, req Request) bool {
-	_, err := h.backend.Do(ctx, &GetQueueURLRequest{Caller: *req.By(), QueueName: req.Queue()})
+	_, err := h.backend.Do(ctx, &GetQueueURLRequest{Caller: *req.By(), QueueName: req.Resource().Name})
 	return err == nil || err.Code != QueueDoesNotExist
 }

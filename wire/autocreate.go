@@ -23,7 +23,7 @@ func (h *Handler) createAndRetry(r *http.Request, req Request, requestID string)
 	if _, deletes := req.(*DeleteQueueRequest); deletes {
 		return Empty{}, nil // creating and deleting the queue would only reserve its name
 	}
-	create := &CreateQueueRequest{Caller: Caller{Identity: req.By().Identity}, QueueName: req.Queue()}
+	create := &CreateQueueRequest{Caller: Caller{Identity: req.By().Identity}, QueueName: req.Resource().Name}
 	if h.config.Policies {
 		create.Access = NewAccess(r)
 	}

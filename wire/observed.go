@@ -47,7 +47,7 @@ func (c *call) observed(requestID string, refused *Error) *Observed {
 	if c.req == nil {
 		return o
 	}
-	o.Queue = truncate(c.req.Queue(), maxObserved)
+	o.Queue = truncate(c.req.Resource().Name, maxObserved)
 	var set Pairs
 	switch req := c.req.(type) {
 	case *CreateQueueRequest:

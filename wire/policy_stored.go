@@ -116,7 +116,7 @@ func (h *Handler) keepsPolicy(ctx context.Context, req Request) bool {
 	if !isStoredPolicy(text) {
 		return false
 	}
-	resp, err := h.backend.Do(ctx, &GetQueueAttributesRequest{QueueRef: QueueRef{Caller: *req.By(), Name: req.Queue()}})
+	resp, err := h.backend.Do(ctx, &GetQueueAttributesRequest{QueueRef: QueueRef{Caller: *req.By(), Name: req.Resource().Name}})
 	if err != nil {
 		return false
 	}

@@ -7,8 +7,8 @@ import "net/netip"
 type Request interface {
 	// Action is the name of the API operation, for example "SendMessage".
 	Action() string
-	// Queue is the name of the queue that the request is about; empty if it is about many.
-	Queue() string
+	// Resource is the queue or topic that the request addresses.
+	Resource() Resource
 	// By is who makes the request.
 	By() *Caller
 }
@@ -62,8 +62,8 @@ type QueueRef struct {
 // Ref returns r, so that embedding QueueRef makes a request a [QueueRequest].
 func (r *QueueRef) Ref() *QueueRef { return r }
 
-// Queue implements [Request].
-func (r *QueueRef) Queue() string { return r.Name }
+// Resource implements [Request].
+func (r *QueueRef) Resource() Resource { return Queue(r.Name) }
 
 // CreateQueueRequest asks for a queue; see the API reference, CreateQueue.
 type CreateQueueRequest struct {
@@ -298,10 +298,10 @@ func (*StartMessageMoveTaskRequest) Action() string         { return "StartMessa
 func (*CancelMessageMoveTaskRequest) Action() string        { return "CancelMessageMoveTask" }
 func (*ListMessageMoveTasksRequest) Action() string         { return "ListMessageMoveTasks" }
 
-// Queue implements [Request], here and below.
-func (r *CreateQueueRequest) Queue() string           { return r.QueueName }
-func (r *GetQueueURLRequest) Queue() string           { return r.QueueName }
-func (*ListQueuesRequest) Queue() string              { return "" }
-func (r *StartMessageMoveTaskRequest) Queue() string  { return r.Source }
-func (r *CancelMessageMoveTaskRequest) Queue() string { return r.Source }
-func (r *ListMessageMoveTasksRequest) Queue() string  { return r.Source }
+// Resource implements [Request], here and below.
+func (r *CreateQueueRequest) Resource() Resource           { return Queue(r.QueueName) }
+func (r *GetQueueURLRequest) Resource() Resource           { return Queue(r.QueueName) }
+func (*ListQueuesRequest) Resource() Resource              { return Resource{} }
+func (r *StartMessageMoveTaskRequest) Resource() Resource  { return Queue(r.Source) }
+func (r *CancelMessageMoveTaskRequest) Resource() Resource { return Queue(r.Source) }
+func (r *ListMessageMoveTasksRequest) Resource() Resource  { return Queue(r.Source) }

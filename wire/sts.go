@@ -17,11 +17,11 @@ const (
 
 type callerIdentityRequest struct{ Caller }
 
-func (*callerIdentityRequest) Action() string   { return getCallerIdentity }
-func (*callerIdentityRequest) Queue() string    { return "" }
-func (*callerIdentityRequest) readForm(*form)   {}
-func (*callerIdentityRequest) required() *Error { return nil }
-func (*callerIdentityRequest) content() *Error  { return nil }
+func (*callerIdentityRequest) Action() string     { return getCallerIdentity }
+func (*callerIdentityRequest) Resource() Resource { return Resource{} }
+func (*callerIdentityRequest) readForm(*form)     {}
+func (*callerIdentityRequest) required() *Error   { return nil }
+func (*callerIdentityRequest) content() *Error    { return nil }
 
 type callerIdentityResponse struct {
 	ARN     string `json:"Arn"`

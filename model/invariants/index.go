@@ -180,7 +180,7 @@ func (s *index) addUse(handle string, u *handleUse) {
 	r := s.receipts[handle]
 	switch {
 	case r == nil:
-	case u.op.Request.Queue() != r.op.Request.Queue():
+	case u.op.Request.Resource().Name != r.op.Request.Resource().Name:
 		r.usesElsewhere = append(r.usesElsewhere, u)
 	default:
 		r.uses = append(r.uses, u)
@@ -211,7 +211,7 @@ func entryOutcome(o *model.Operation, entry string) (Outcome, string) {
 		for _, f := range resp.Failed {
 			switch {
 			case f.ID != entry:
-			case f.Code == wire.ReceiptHandleIsInvalid.Query() && wire.IsFIFO(o.Request.Queue()):
+			case f.Code == wire.ReceiptHandleIsInvalid.Query() && wire.IsFIFO(o.Request.Resource().Name):
 				return Rejected, wire.InvalidParameterValue.Query()
 			default:
 				return Rejected, f.Code

@@ -58,7 +58,7 @@ func (s *index) queue(name string) *queueIndex {
 }
 
 func (s *index) addToQueue(o *model.Operation) {
-	name := o.Request.Queue()
+	name := o.Request.Resource().Name
 	if name == "" {
 		return
 	}

@@ -22,7 +22,7 @@ func checkOrigin(s *index) (vs []*model.Violation) {
 }
 
 func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
-	queue := r.op.Request.Queue()
+	queue := r.op.Request.Resource().Name
 	got := r.message
 	switch {
 	case m.send == nil && len(s.byBody[bodyKey{queue, got.Body}]) > 0:

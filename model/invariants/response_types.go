@@ -11,7 +11,7 @@ import (
 func CheckResponseTypes(h *model.History) (vs []*model.Violation) {
 	for i := range h.Operations {
 		if o := &h.Operations[i]; o.Response != nil && !fits(o.Request, o.Response) {
-			vs = append(vs, violated(model.AtMostOnce, o.Request.Queue(), "", "%s got the response to a different request: %s",
+			vs = append(vs, violated(model.AtMostOnce, o.Request.Resource().Name, "", "%s got the response to a different request: %s",
 				describe.Request(o.Request), describe.Response(o.Response)).By(o.ID))
 		}
 	}

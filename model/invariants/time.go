@@ -83,11 +83,11 @@ func checkDeletedName(s *index) (vs []*model.Violation) {
 	}
 	for i := range s.h.Operations {
 		o := &s.h.Operations[i]
-		if !o.Succeeded() || o.Request.Queue() == "" {
+		if !o.Succeeded() || o.Request.Resource().Name == "" {
 			continue
 		}
-		if removal := s.byQueue[o.Request.Queue()].removedFor(o); removal != nil {
-			vs = append(vs, violated(model.AtomicPurge, o.Request.Queue(), "", "%s succeeded, but the queue had been deleted",
+		if removal := s.byQueue[o.Request.Resource().Name].removedFor(o); removal != nil {
+			vs = append(vs, violated(model.AtomicPurge, o.Request.Resource().Name, "", "%s succeeded, but the queue had been deleted",
 				o.Request.Action()).By(removal.ID, o.ID))
 		}
 	}

@@ -240,16 +240,16 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 		}
 	}
 	if got, ok := o.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
-		return violated(model.ExclusiveDelivery, o.Request.Queue(), got.Messages[0].MessageID, "delivered without a command in the log").
+		return violated(model.ExclusiveDelivery, o.Request.Resource().Name, got.Messages[0].MessageID, "delivered without a command in the log").
 			By(o.ID)
 	}
 	if _, receives := o.Request.(*wire.ReceiveMessageRequest); !receives && !isReadOnly(o.Request) && o.Err == nil {
-		return violated(model.Durable, o.Request.Queue(), "", "%s succeeded without a command in the log", o.Request.Action()).At(o.At).By(o.ID)
+		return violated(model.Durable, o.Request.Resource().Name, "", "%s succeeded without a command in the log", o.Request.Action()).At(o.At).By(o.ID)
 	}
 	moves := s.moves
 	v := s.step(o.At.Time, o.Request, reply{response: o.Response, err: o.Err})
 	if v == nil && s.moves > moves {
-		v = violated(model.Linearizable, o.Request.Queue(), "",
+		v = violated(model.Linearizable, o.Request.Resource().Name, "",
 			"a message had reached its maximum receive count, but was not moved to the dead-letter queue")
 	}
 	if v != nil {
@@ -281,7 +281,7 @@ func realTimeOrder(operations []model.Operation) []*model.Violation {
 			byReturn = byReturn[1:]
 		}
 		if l := last[o.At.Shard]; l != nil && comparePositions(o.At, l.At) < 0 {
-			vs = append(vs, violated(model.Linearizable, o.Request.Queue(), "",
+			vs = append(vs, violated(model.Linearizable, o.Request.Resource().Name, "",
 				"%s started at %v, after %s had returned at %v, but took effect before it: at index %d, want %d or later",
 				o.Request.Action(), model.TrueTime(o.Call), l.Request.Action(), model.TrueTime(l.Return), o.At.Index, l.At.Index).By(l.ID, o.ID))
 		}

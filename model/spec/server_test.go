@@ -94,7 +94,7 @@ func (s *server) answer(req wire.Request) (wire.Response, *wire.Error) {
 	if strings.HasSuffix(req.Action(), "MoveTask") || strings.HasSuffix(req.Action(), "MoveTasks") {
 		return s.tasks(req)
 	}
-	q := s.spec.queue(req.Queue())
+	q := s.spec.queue(req.Resource().Name)
 	if q == nil {
 		return nil, wire.NoSuchQueue()
 	}
@@ -123,7 +123,7 @@ func (s *server) answer(req wire.Request) (wire.Response, *wire.Error) {
 
 // tasks answers requests about tasks.
 func (s *server) tasks(req wire.Request) (wire.Response, *wire.Error) {
-	q := s.spec.queue(req.Queue())
+	q := s.spec.queue(req.Resource().Name)
 	if q == nil {
 		return nil, wire.Errorf(wire.ResourceNotFound, "gone")
 	}

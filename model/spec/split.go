@@ -50,15 +50,15 @@ func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard 
 // checkRedirect checks whether a request must be made in another shard, and says whether it is.
 func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Violation) {
 	_, is = a.response.(*model.Redirect)
-	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Queue() == "" || listing || is == s.isRedirected(req.Queue()) {
+	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Resource().Name == "" || listing || is == s.isRedirected(req.Resource().Name) {
 		return is, nil
 	}
 	if is {
-		return is, violated(model.AtomicMoves, req.Queue(), "", "%v redirected %s to another shard, although it owns the queue",
+		return is, violated(model.AtomicMoves, req.Resource().Name, "", "%v redirected %s to another shard, although it owns the queue",
 			model.Shard(s.shard), req.Action())
 	}
-	return is, violated(model.AtomicMoves, req.Queue(), "", "%v responded to %s with %s, want a redirect: the queue has migrated to %v",
-		model.Shard(s.shard), req.Action(), describeReply(a), model.Shard(s.config.Sharding.Next(req.Queue(), s.shard)))
+	return is, violated(model.AtomicMoves, req.Resource().Name, "", "%v responded to %s with %s, want a redirect: the queue has migrated to %v",
+		model.Shard(s.shard), req.Action(), describeReply(a), model.Shard(s.config.Sharding.Next(req.Resource().Name, s.shard)))
 }
 
 // doSplit carries out a command about splits, and says whether it is one.
@@ -175,7 +175,7 @@ func (s *Spec) blockedBy(req wire.Request) *model.Violation {
 		return violated(model.AtomicMoves, name, "", "%v dropped the queue in a split, although %v had not received all of it",
 			model.Shard(s.shard), model.Shard(s.config.Sharding.Next(name, s.shard)))
 	}
-	return violated(model.AtomicMoves, req.Queue(), "", "%v executed %s, although %v still owned the queue", model.Shard(s.shard),
+	return violated(model.AtomicMoves, req.Resource().Name, "", "%v executed %s, although %v still owned the queue", model.Shard(s.shard),
 		req.Action(), model.Shard(s.parent().shard))
 }
 

@@ -271,7 +271,7 @@ func (s *Spec) isReady(req wire.Request) bool {
 		return isStale || r.Number <= s.shards.Spec(s.config.Sharding.Next(s.split.leaving.name, s.shard)).split.came
 	}
 	// What is asked of a name that is new here comes behind all that happened to it in the shards before.
-	name := req.Queue()
+	name := req.Resource().Name
 	isFirst := name == "" || s.config.Sharding.First(name) == s.shard
 	return isFirst || s.queue(name) != nil || s.parent().isRedirected(name)
 }

@@ -86,7 +86,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 			trace.end()
 			return c.result
 		}
-		if c.shard = node.NextShard(req.Queue(), h.InitialShards(), c.shard); !h.awaitShard(ctx, c.shard) {
+		if c.shard = node.NextShard(req.Resource().Key(), h.InitialShards(), c.shard); !h.awaitShard(ctx, c.shard) {
 			return unavailable("this node does not know the queue's shard yet")
 		}
 	}

@@ -19,8 +19,8 @@ type BarrierCommand struct {
 // Action names the command in traces.
 func (*BarrierCommand) Action() string { return "Cut" }
 
-// Queue implements wire.Request.
-func (*BarrierCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*BarrierCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) passBarrier(*BarrierCommand) Result { return done() }
 

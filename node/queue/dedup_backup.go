@@ -55,8 +55,8 @@ type rememberedSend struct {
 // Action names the command in traces.
 func (*RememberCommand) Action() string { return "Remember" }
 
-// Queue implements wire.Request.
-func (c *RememberCommand) Queue() string { return c.QueueName }
+// Resource implements wire.Request.
+func (c *RememberCommand) Resource() wire.Resource { return wire.Queue(c.QueueName) }
 
 // Len returns the number of sends in the command.
 func (c *RememberCommand) Len() int { return len(c.sends) }

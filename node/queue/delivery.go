@@ -127,8 +127,8 @@ type ReleaseCommand struct {
 // Action names the command in traces.
 func (*ReleaseCommand) Action() string { return "Release" }
 
-// Queue implements wire.Request.
-func (c *ReleaseCommand) Queue() string { return c.QueueName }
+// Resource implements wire.Request.
+func (c *ReleaseCommand) Resource() wire.Resource { return wire.Queue(c.QueueName) }
 
 func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 	for _, text := range cmd.Handles {

@@ -197,10 +197,10 @@ func (m *Machine) run(req wire.Request) Result {
 	case c.shard != nil:
 		return c.shard(m, req)
 	}
-	if m.place(req.Queue()) != Here {
+	if m.place(req.Resource().Name) != Here {
 		return Result{Response: m.Redirect()}
 	}
-	q, ok := m.names.Get(req.Queue())
+	q, ok := m.names.Get(req.Resource().Name)
 	if !ok {
 		return rejected(c.missing())
 	}

@@ -66,8 +66,8 @@ type GetNamespaceCommand struct{ wire.Caller }
 // Action names the command in traces.
 func (*GetNamespaceCommand) Action() string { return "GetNamespace" }
 
-// Queue implements wire.Request.
-func (*GetNamespaceCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*GetNamespaceCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) getNamespace(*GetNamespaceCommand) Result {
 	return Result{Response: new(m.currentNamespace())}

@@ -32,8 +32,8 @@ type PutNodesCommand struct {
 // Action names the command in traces.
 func (*PutNodesCommand) Action() string { return "PutNodes" }
 
-// Queue implements wire.Request.
-func (*PutNodesCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*PutNodesCommand) Resource() wire.Resource { return wire.Resource{} }
 
 // GetNodesCommand reads the node registry.
 type GetNodesCommand struct{ wire.Caller }
@@ -41,8 +41,8 @@ type GetNodesCommand struct{ wire.Caller }
 // Action names the command in traces.
 func (*GetNodesCommand) Action() string { return "GetNodes" }
 
-// Queue implements wire.Request.
-func (*GetNodesCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*GetNodesCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) putNodes(c *PutNodesCommand) Result {
 	has := m.nodes()

@@ -51,8 +51,8 @@ type RecoverCommand struct {
 // Action names the command in traces.
 func (*RecoverCommand) Action() string { return "Recover" }
 
-// Queue implements wire.Request.
-func (*RecoverCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*RecoverCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func layoutRecover(c *codec.Coder, r *RecoverCommand) {
 	c.Uint32(&r.Epoch)
@@ -82,8 +82,8 @@ type ResumeCommand struct{ wire.Caller }
 // Action names the command in traces.
 func (*ResumeCommand) Action() string { return "Resume" }
 
-// Queue implements wire.Request.
-func (*ResumeCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*ResumeCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) resume(*ResumeCommand) Result {
 	if m.recovery.awaitsImport {
@@ -112,5 +112,5 @@ func (m *Machine) NeedsImport(req wire.Request) bool {
 		return slices.ContainsFunc(req.Transfers, func(t Transfer) bool { return isMissing(t.Target) })
 	}
 	c := commandOf(req)
-	return c != nil && c.queue != nil && isMissing(req.Queue())
+	return c != nil && c.queue != nil && isMissing(req.Resource().Name)
 }

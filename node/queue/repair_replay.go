@@ -44,10 +44,10 @@ func (r *Replay) Note(m *Machine, at Stamp, cmd wire.Request) {
 	m.command = e.commands
 	switch cmd := cmd.(type) {
 	case *wire.DeleteMessageRequest:
-		r.noteDelete(m, cmd.Queue(), cmd.ReceiptHandle)
+		r.noteDelete(m, cmd.Resource().Name, cmd.ReceiptHandle)
 	case *wire.DeleteMessageBatchRequest:
 		for i := range cmd.Entries {
-			r.noteDelete(m, cmd.Queue(), cmd.Entries[i].ReceiptHandle)
+			r.noteDelete(m, cmd.Resource().Name, cmd.Entries[i].ReceiptHandle)
 		}
 	}
 }

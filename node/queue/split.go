@@ -56,8 +56,8 @@ type SplitCommand struct {
 // Action names the command in traces.
 func (*SplitCommand) Action() string { return "Split" }
 
-// Queue implements wire.Request.
-func (*SplitCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*SplitCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) learnShards(cmd *SplitCommand) Result {
 	before := m.split
@@ -124,7 +124,7 @@ func (m *Machine) Place(req wire.Request) Place {
 	if _, creates := req.(*wire.CreateQueueRequest); c == nil || c.queue == nil && !creates {
 		return Here
 	}
-	return m.place(req.Queue())
+	return m.place(req.Resource().Name)
 }
 
 // place says where the queue of a name is. A name that is rejected because its queue was deleted stays here as long.

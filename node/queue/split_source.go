@@ -16,8 +16,8 @@ type CopyCommand struct {
 // Action names the command in traces.
 func (*CopyCommand) Action() string { return "Copy" }
 
-// Queue implements wire.Request.
-func (*CopyCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*CopyCommand) Resource() wire.Resource { return wire.Resource{} }
 
 // PendingMigrations returns how many queues still have to migrate, and the first one whose copy can start now; next is empty if there is none.
 func (m *Machine) PendingMigrations() (n int, next string) {
@@ -118,8 +118,8 @@ type FreezeCommand struct{ wire.Caller }
 // Action names the command in traces.
 func (*FreezeCommand) Action() string { return "Leave" }
 
-// Queue implements wire.Request.
-func (*FreezeCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*FreezeCommand) Resource() wire.Resource { return wire.Resource{} }
 
 // CanFreeze reports whether a [FreezeCommand] would succeed.
 func (m *Machine) CanFreeze() bool {
@@ -273,8 +273,8 @@ type CutoverCommand struct {
 // Action names the command in traces.
 func (*CutoverCommand) Action() string { return "Left" }
 
-// Queue implements wire.Request.
-func (*CutoverCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*CutoverCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) cutover(cmd *CutoverCommand) Result {
 	if m.split.keyspace == 0 || cmd.Number != m.split.left {

@@ -32,8 +32,8 @@ type StoredTask struct{ Task, Progress string }
 // Action names the command in traces.
 func (*IngestCommand) Action() string { return "Arrive" }
 
-// Queue implements wire.Request.
-func (*IngestCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*IngestCommand) Resource() wire.Resource { return wire.Resource{} }
 
 // IsPrecopy reports whether the queue is still available on its old shard, that is, not yet frozen.
 func (c *IngestCommand) IsPrecopy() bool { return c.Since == never }

@@ -112,7 +112,7 @@ type TickCommand struct{ wire.Caller }
 // Action names the command in traces.
 func (*TickCommand) Action() string { return "Tick" }
 
-// Queue implements wire.Request.
-func (*TickCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*TickCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) tick(*TickCommand) Result { return done() }

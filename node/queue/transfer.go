@@ -97,8 +97,8 @@ type AcceptCommand struct {
 // Action names the command in traces.
 func (*AcceptCommand) Action() string { return "Accept" }
 
-// Queue implements wire.Request.
-func (*AcceptCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*AcceptCommand) Resource() wire.Resource { return wire.Resource{} }
 
 // AcceptResponse has the outcomes of all unsettled transfers, including those of the command.
 type AcceptResponse struct {
@@ -119,5 +119,5 @@ type SettleCommand struct {
 // Action names the command in traces.
 func (*SettleCommand) Action() string { return "Settle" }
 
-// Queue implements wire.Request.
-func (*SettleCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*SettleCommand) Resource() wire.Resource { return wire.Resource{} }

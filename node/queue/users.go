@@ -29,8 +29,8 @@ type PutUsersCommand struct {
 // Action names the command in traces.
 func (*PutUsersCommand) Action() string { return "PutUsers" }
 
-// Queue implements wire.Request.
-func (*PutUsersCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*PutUsersCommand) Resource() wire.Resource { return wire.Resource{} }
 
 // GetUsersCommand reads the user database. The response omits the document unless its version is greater than After.
 type GetUsersCommand struct {
@@ -41,8 +41,8 @@ type GetUsersCommand struct {
 // Action names the command in traces.
 func (*GetUsersCommand) Action() string { return "GetUsers" }
 
-// Queue implements wire.Request.
-func (*GetUsersCommand) Queue() string { return "" }
+// Resource implements wire.Request.
+func (*GetUsersCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) putUsers(c *PutUsersCommand) Result {
 	if c.Version > m.users {

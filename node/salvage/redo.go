@@ -14,16 +14,16 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	r.Note(machine, at, cmd)
 	machine.AlignTransfers(cmd)
 	r.recreate(machine, cmd)
-	isRemade := slices.Contains(r.Recreated, cmd.Queue())
+	isRemade := slices.Contains(r.Recreated, cmd.Resource().Name)
 	switch c := cmd.(type) {
 	case *wire.DeleteMessageRequest:
-		if r.SkipsDelete(machine, c.Queue(), c.ReceiptHandle) {
+		if r.SkipsDelete(machine, c.Resource().Name, c.ReceiptHandle) {
 			return
 		}
 	case *wire.DeleteMessageBatchRequest:
 		certain := *c
 		certain.Entries = slices.DeleteFunc(slices.Clone(c.Entries), func(e wire.DeleteMessageBatchEntry) bool {
-			return r.SkipsDelete(machine, c.Queue(), e.ReceiptHandle)
+			return r.SkipsDelete(machine, c.Resource().Name, e.ReceiptHandle)
 		})
 		cmd = &certain
 	case *wire.PurgeQueueRequest:
@@ -33,7 +33,7 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	case *wire.SetQueueAttributesRequest:
 		if isRemade { // the same is so of limits that cost messages
 			set := *c
-			set.Attributes = permissive(c.Queue(), c.Attributes).Without(wire.AttrMessageRetentionPeriod)
+			set.Attributes = permissive(c.Resource().Name, c.Attributes).Without(wire.AttrMessageRetentionPeriod)
 			cmd = &set
 		}
 	}
@@ -44,7 +44,7 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 // commands it originally rejected. So it accepts anything that a queue with any attributes would have accepted, and its name is always
 // available.
 func (r *redo) recreate(machine *queue.Machine, cmd wire.Request) {
-	name := cmd.Queue()
+	name := cmd.Resource().Name
 	create, isCreate := cmd.(*wire.CreateQueueRequest)
 	_, exists := machine.Lookup(name)
 	if exists || !isCreate && !queue.Grows(cmd) || !slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {

@@ -144,7 +144,7 @@ func (f *failure) responseText(s *step) string {
 		text = "redirect to a later shard"
 	case resp == nil && (s.commit == nil || s.operation == nil):
 		text = ""
-	case f.violation.Message == "" && s.request().Queue() != "":
+	case f.violation.Message == "" && s.request().Resource().Name != "":
 		text = clip(f.words.plain(s.ResponseText), 70)
 		if r, ok := resp.(*wire.GetQueueAttributesResponse); ok {
 			text = "counters " + counters(r.Attributes)

@@ -154,7 +154,7 @@ var kinds = []func(it item) string{
 	},
 	func(it item) string {
 		if it.step != nil {
-			return it.step.Request.Queue()
+			return it.step.Request.Resource().Name
 		}
 		return ""
 	},

@@ -61,7 +61,7 @@ func Request(req wire.Request) string {
 	case *wire.RemovePermissionRequest:
 		return fmt.Sprintf("RemovePermission(%s, %s)", r.Name, r.Label)
 	}
-	return fmt.Sprintf("%s(%s)", req.Action(), req.Queue())
+	return fmt.Sprintf("%s(%s)", req.Action(), req.Resource().Name)
 }
 
 func entries[E any](req wire.QueueRequest, entries []E, describe func(*E) string) string {

@@ -18,7 +18,7 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	resp, err := b.Backend.Do(ctx, b.Keys.Encrypt(req))
 	switch got := resp.(type) {
 	case *wire.ReceiveMessageResponse:
-		if err := b.Keys.decrypt(got, wire.IsFIFO(req.Queue())); err != nil {
+		if err := b.Keys.decrypt(got, wire.IsFIFO(req.Resource().Name)); err != nil {
 			return nil, err
 		}
 	case *wire.PeekResponse:

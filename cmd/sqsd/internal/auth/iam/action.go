@@ -17,11 +17,11 @@ type Permission struct{ Action, Queue string }
 func PermissionOf(req wire.Request) Permission {
 	switch req.(type) {
 	case *wire.PeekRequest:
-		return Permission{"ReceiveMessage", req.Queue()}
+		return Permission{"ReceiveMessage", req.Resource().Name}
 	case *wire.DiscardRequest:
-		return Permission{"DeleteMessage", req.Queue()}
+		return Permission{"DeleteMessage", req.Resource().Name}
 	}
-	return Permission{strings.TrimSuffix(req.Action(), "Batch"), req.Queue()}
+	return Permission{strings.TrimSuffix(req.Action(), "Batch"), req.Resource().Name}
 }
 
 // PermissionsFor returns all permissions that an action on a queue needs. A move task needs several on its source ("Amazon SQS API permissions:
@@ -61,7 +61,9 @@ func PrecheckedPermissions(req wire.Request) []Permission {
 	return nil
 }
 
-func permissionsOf(req wire.Request) []Permission { return PermissionsFor(req.Action(), req.Queue()) }
+func permissionsOf(req wire.Request) []Permission {
+	return PermissionsFor(req.Action(), req.Resource().Name)
+}
 
 func redrives(attributes wire.Pairs) bool {
 	policy, _ := attributes.Get(wire.AttrRedrivePolicy)

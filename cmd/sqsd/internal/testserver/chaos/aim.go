@@ -87,7 +87,7 @@ func (in *Injector) takeAim(e effect, at place) *aim {
 }
 
 func (in *Injector) failIfAimed(req wire.Request) *wire.Error {
-	at := place{req.Queue(), req.Action()}
+	at := place{req.Resource().Name, req.Action()}
 	a := in.takeAim(failCall, at)
 	if a == nil {
 		return nil
@@ -103,7 +103,7 @@ func (in *Injector) failIfAimed(req wire.Request) *wire.Error {
 // loseIfAimed calls do, and replaces its response if that is aimed at. It decides afterwards, so that it also hits a long poll that was
 // already waiting.
 func (in *Injector) loseIfAimed(req wire.Request, do func() (wire.Response, *wire.Error)) (wire.Response, *wire.Error) {
-	at, messages := place{req.Queue(), req.Action()}, in.handledBy(req)
+	at, messages := place{req.Resource().Name, req.Action()}, in.handledBy(req)
 	in.mu.Lock()
 	if slices.ContainsFunc(in.aims, func(a *aim) bool { return a.matches(loseResponse, at) }) {
 		req.By().Attempt = wire.Attempt{} // sqsd would recognize the SDK's retry of a send, but SQS stores it again

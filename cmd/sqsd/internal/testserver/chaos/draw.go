@@ -21,7 +21,7 @@ type call struct {
 func (in *Injector) begin(req wire.Request) call {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	at := place{req.Queue(), req.Action()}
+	at := place{req.Resource().Name, req.Action()}
 	in.run.calls[at]++
 	return call{in, in.run, at, in.run.calls[at]}
 }
