@@ -8,7 +8,8 @@ import (
 
 // mayImport says which directories of the repository a package may import, by the longest prefix of its own.
 var mayImport = map[string][]string{
-	"wire":                       {},
+	"wire":                       {"wire/filter"},
+	"wire/filter":                {},
 	"cmd/sqsd/internal/auth/iam": {"wire"},
 	"model":                      {"wire", "model"},
 	"node":                       {"wire", "node"},

@@ -1,0 +1,209 @@
+// Package filter parses and evaluates the filter policies of SNS subscriptions.
+//
+// A policy is a JSON object. Every key must match, and a key matches if any member of its list does. A nested object addresses a nested
+// value, and "$or" lists alternative policies. docs/topics.md describes the operators.
+package filter
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// The limits of a policy, as on AWS.
+const (
+	MaxBytes        = 256 << 10
+	maxKeys         = 5
+	maxCombinations = 150
+)
+
+var errTooComplex = fmt.Errorf("the filter policy is too complex: it can have at most %d combinations", maxCombinations)
+
+// Policy is a parsed filter policy. It is safe for concurrent use.
+type Policy struct {
+	conditions []condition
+	choices    [][]*Policy // the lists of "$or"; one policy of each must match
+
+	keys, combinations int
+	nested             bool
+}
+
+// condition is a key and its list.
+type condition struct {
+	path    string // the keys of the enclosing objects and its own, joined by dots
+	matches []matcher
+	absent  bool // the list has {"exists": false}
+}
+
+// Parse parses a policy.
+func Parse(text string) (*Policy, error) {
+	if len(text) > MaxBytes {
+		return nil, fmt.Errorf("the filter policy has %d bytes, and can have at most %d", len(text), MaxBytes)
+	}
+	object, isObject := Decode(text).(map[string]any)
+	if !isObject {
+		return nil, errors.New("failed to parse JSON: a filter policy must be an object")
+	}
+	p := &Policy{combinations: 1}
+	return p, p.addObject(object, "", 1)
+}
+
+// Decode returns the value of a JSON text, or nil if the text is not JSON.
+func Decode(text string) (value any) {
+	if json.Unmarshal([]byte(text), &value, jsontext.AllowDuplicateNames(true)) != nil {
+		return nil
+	}
+	return value
+}
+
+// IsEmpty reports whether the policy has no conditions.
+func (p *Policy) IsEmpty() bool { return p.keys == 0 }
+
+// IsNested reports whether the policy addresses nested values, which only a message body has.
+func (p *Policy) IsNested() bool { return p.nested }
+
+// addObject adds the members of an object at a depth. prefix is its path, with a trailing dot.
+func (p *Policy) addObject(object map[string]any, prefix string, depth int) error {
+	if depth > maxCombinations {
+		return errTooComplex
+	}
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		var err error
+		switch value := object[key].(type) {
+		case map[string]any:
+			if len(value) == 0 {
+				return fmt.Errorf("%.100q has an empty object", key)
+			}
+			p.nested = true
+			err = p.addObject(value, prefix+key+".", depth+1)
+		case []any:
+			if key == "$or" && isChoice(value) {
+				err = p.addChoice(value, prefix, depth)
+			} else {
+				err = p.addCondition(prefix+key, value, depth)
+			}
+		default:
+			err = fmt.Errorf("%.100q must be an object or an array", key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isChoice reports whether the list of "$or" holds policies. Otherwise "$or" is an ordinary key.
+func isChoice(list []any) bool {
+	return len(list) >= 2 && !slices.ContainsFunc(list, func(member any) bool {
+		object, _ := member.(map[string]any)
+		return len(object) == 0 || slices.ContainsFunc(slices.Sorted(maps.Keys(object)), isOperator)
+	})
+}
+
+func (p *Policy) addChoice(list []any, prefix string, depth int) error {
+	var choice []*Policy
+	keys, combinations := 0, 0
+	for _, member := range list {
+		branch := &Policy{combinations: 1}
+		if err := branch.addObject(member.(map[string]any), prefix, depth); err != nil {
+			return err
+		}
+		choice, p.nested = append(choice, branch), p.nested || branch.nested
+		if keys, combinations = max(keys, branch.keys), combinations+branch.combinations; combinations > maxCombinations {
+			return errTooComplex
+		}
+	}
+	p.choices = append(p.choices, choice)
+	return p.count(keys, combinations)
+}
+
+func (p *Policy) addCondition(path string, list []any, depth int) error {
+	if len(list) == 0 {
+		return fmt.Errorf("%.100q has an empty array", path)
+	}
+	if err := p.count(1, len(list)*depth); err != nil {
+		return err
+	}
+	c := condition{path: path}
+	for _, member := range list {
+		if object, _ := member.(map[string]any); len(object) == 1 && object["exists"] == false {
+			c.absent = true
+			continue
+		}
+		match, err := parseMatcher(member)
+		if err != nil {
+			return fmt.Errorf("%.100q: %w", path, err)
+		}
+		c.matches = append(c.matches, match)
+	}
+	p.conditions = append(p.conditions, c)
+	return nil
+}
+
+func (p *Policy) count(keys, combinations int) error {
+	p.keys, p.combinations = p.keys+keys, p.combinations*combinations
+	switch {
+	case p.keys > maxKeys:
+		return fmt.Errorf("the filter policy can not have more than %d keys", maxKeys)
+	case p.combinations > maxCombinations:
+		return errTooComplex
+	}
+	return nil
+}
+
+// Matches reports whether the policy accepts a value from [Decode]. Only a non-empty object can match.
+func (p *Policy) Matches(value any) bool {
+	if object, _ := value.(map[string]any); len(object) == 0 {
+		return false
+	}
+	for i := range p.conditions {
+		if !p.conditions[i].holds(value) {
+			return false
+		}
+	}
+	for _, choice := range p.choices {
+		if !slices.ContainsFunc(choice, func(branch *Policy) bool { return branch.Matches(value) }) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *condition) holds(root any) bool {
+	found := false
+	matched := anyAt(root, c.path, func(leaf any) bool {
+		found = true
+		return slices.ContainsFunc(c.matches, func(match matcher) bool { return match(leaf) })
+	})
+	return matched || c.absent && !found
+}
+
+// anyAt reports whether f accepts a leaf at a path. It looks through arrays, and a key may contain dots.
+func anyAt(value any, path string, f matcher) bool {
+	switch value := value.(type) {
+	case []any:
+		return slices.ContainsFunc(value, func(element any) bool { return anyAt(element, path, f) })
+	case map[string]any:
+		for key, child := range value { // order: the result is a disjunction
+			if key == path && anyLeaf(child, f) ||
+				len(key) < len(path) && path[len(key)] == '.' && path[:len(key)] == key && anyAt(child, path[len(key)+1:], f) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func anyLeaf(value any, f matcher) bool {
+	switch value := value.(type) {
+	case []any:
+		return slices.ContainsFunc(value, func(element any) bool { return anyLeaf(element, f) })
+	case map[string]any:
+		return false
+	}
+	return f(value)
+}

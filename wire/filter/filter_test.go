@@ -1,0 +1,91 @@
+package filter
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+var matchCases = []struct{ policy, yes, no string }{
+	{`{"k":["a",5,true,null]}`, `{"k":"a"} {"k":5.0} {"k":true} {"k":null} {"k":["x","a"]}`, `{"k":"A"} {"k":"5"} {"k":false} {"j":1} {} ["a"] a`},
+	{`{"a":["x"],"b":["y"]}`, `{"a":"x","b":"y"}`, `{"a":"x"} {"a":"x","b":"x"}`},
+	{`{"k":[{"prefix":"eu-"},{"suffix":".png"}]}`, `{"k":"eu-1"} {"k":"a.png"}`, `{"k":"1-eu-"} {"k":5}`},
+	{`{"k":[{"equals-ignore-case":"ab"}]}`, `{"k":"aB"}`, `{"k":"abc"}`},
+	{`{"k":[{"wildcard":"a*b*a"}]}`, `{"k":"aba"} {"k":"a-b-b-a"}`, `{"k":"ab"} {"k":"aa"} {"k":"baba"}`},
+	{`{"k":[{"wildcard":"a*a"}]}`, `{"k":"aa"}`, `{"k":"a"}`},
+	{`{"k":[{"anything-but":["a",1]}]}`, `{"k":"b"} {"k":2} {"k":["a","b"]}`, `{"k":"a"} {"k":1} {"k":["a",1]} {"j":"b"}`},
+	{`{"k":[{"anything-but":{"prefix":"x"}}]}`, `{"k":"ax"}`, `{"k":"xa"}`},
+	{`{"k":[{"numeric":[">",10,"<=",50]}]}`, `{"k":10.00001} {"k":50}`, `{"k":10} {"k":10.000001} {"k":50.1} {"k":"20"}`},
+	{`{"k":[{"numeric":["<",0]}]}`, `{"k":-1e12}`, `{"k":0}`},
+	{`{"k":[{"exists":true}]}`, `{"k":0} {"k":false}`, `{"k":null} {"k":""} {"k":{"a":1}} {"j":1}`},
+	{`{"k":[{"exists":false},"a"]}`, `{"j":1} {"k":"a"} {"k":{"a":1}}`, `{"k":"b"} {}`},
+	{`{"k":[{"cidr":"10.0.0.0/24"},{"cidr":"2001:db8::/32"}]}`, `{"k":"10.0.0.255"} {"k":"2001:db8::1"}`, `{"k":"10.0.1.0"} {"k":"10.0.0"}`},
+	{`{"a":{"b":["x"]}}`, `{"a":{"b":"x"}} {"a.b":"x"} {"a":[[{"b":"y"}],{"b":["x"]}]}`, `{"b":"x"} {"a":"x"} {"ab":"x"}`},
+	{`{"a.b":["x"]}`, `{"a":{"b":"x"}}`, `{"a":{"c":"x"}}`},
+	{`{"k":["v"],"$or":[{"a":[1]},{"b":[1],"$or":[{"c":[1]},{"d":[1]}]}]}`, `{"k":"v","a":1} {"k":"v","b":1,"d":1}`, `{"a":1} {"k":"v","b":1}`},
+	{`{"$or":[{"prefix":"a"},{"suffix":"z"}]}`, `{"$or":"az"}`, `{"prefix":"a"}`},
+}
+
+func TestMatches(t *testing.T) {
+	for _, c := range matchCases {
+		p, err := Parse(c.policy)
+		if err != nil {
+			t.Errorf("%s: %v", c.policy, err)
+			continue
+		}
+		for want, values := range map[bool]string{true: c.yes, false: c.no} {
+			for value := range strings.FieldsSeq(values) {
+				if got := p.Matches(Decode(value)); got != want {
+					t.Errorf("%s on %s = %t, want %t", c.policy, value, got, want)
+				}
+			}
+		}
+	}
+}
+
+func list(n int) string { return "[" + strings.Repeat("1,", n-1) + "1]" }
+
+func TestInvalidPoliciesAreRejectedWithTheCause(t *testing.T) {
+	for policy, want := range map[string]string{
+		`no`:                                                "failed to parse JSON",
+		`{"k":"v"}`:                                         "must be an object or an array",
+		`{"k":[]}`:                                          "empty array",
+		`{"k":[["v"]]}`:                                     "a match value must be",
+		`{"k":[{"near":"v"}]}`:                              "unrecognized match type",
+		`{"k":[{"prefix":1}]}`:                              "must be a string",
+		`{"k":[{"exists":"yes"}]}`:                          "true or false",
+		`{"k":[{"exists":[]}]}`:                             "true or false",
+		`{"k":[{"cidr":"10.0.0.1"}]}`:                       "address range",
+		`{"k":[{"wildcard":"*a*b*c*"}]}`:                    "at most 3",
+		`{"k":[{"prefix":"a","suffix":"z"}]}`:               "exactly one key",
+		`{"k":[{"numeric":["<",9,">",1]}]}`:                 "lower bound first",
+		`{"k":[{"numeric":[">",1,"<",1]}]}`:                 "less than",
+		`{"k":[{"numeric":["~",1]}]}`:                       "unrecognized numeric operator",
+		`{"k":[{"anything-but":true}]}`:                     "anything-but must be",
+		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1],"f":[1]}`: "more than 5 keys",
+		fmt.Sprintf(`{"a":%s,"b":%s}`, list(76), list(2)):   "too complex",
+		fmt.Sprintf(`{"a":{"b":%s}}`, list(76)):             "too complex",
+		fmt.Sprintf(`{"$or":[{"a":%s},{"b":%s}]}`, list(100), list(51)):   "too complex",
+		`{"k":["` + strings.Repeat("v", MaxBytes) + `"]}`:                 "bytes",
+		strings.Repeat(`{"k":`, 5000) + "[1]" + strings.Repeat("}", 5000): "too complex",
+	} {
+		if _, err := Parse(policy); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.80s: got %v, want %q", policy, err, want)
+		}
+	}
+}
+
+func FuzzPolicy(f *testing.F) {
+	for _, c := range matchCases {
+		f.Add(c.policy, strings.Fields(c.yes)[0])
+	}
+	f.Fuzz(func(t *testing.T, policy, body string) {
+		p, err := Parse(policy)
+		if err != nil {
+			return
+		}
+		if first := p.Matches(Decode(body)); first != p.Matches(Decode(body)) || p.Matches(nil) {
+			t.Errorf("%s on %s depends on map order, or matches a body that is not JSON", policy, body)
+		}
+	})
+}

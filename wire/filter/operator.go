@@ -1,0 +1,191 @@
+package filter
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// matcher tests a leaf: a string, a float64, a bool or nil.
+type matcher func(leaf any) bool
+
+// stringOperators compare a string with their operand.
+var stringOperators = map[string]func(value, operand string) bool{
+	"prefix": strings.HasPrefix, "suffix": strings.HasSuffix, "equals-ignore-case": strings.EqualFold, "wildcard": matchesWildcard,
+}
+
+func isOperator(name string) bool {
+	return stringOperators[name] != nil || slices.Contains([]string{"anything-but", "numeric", "exists", "cidr"}, name)
+}
+
+// parseMatcher parses a member of a key's list.
+func parseMatcher(member any) (matcher, error) {
+	switch member := member.(type) {
+	case []any:
+		return nil, errors.New("a match value must be a string, a number, true, false, null or an operator")
+	case map[string]any:
+		name, operand, err := onlyMember(member)
+		if err != nil {
+			return nil, err
+		}
+		return parseOperator(name, operand)
+	case float64:
+		return parseNumeric([]any{"=", member})
+	}
+	return func(leaf any) bool { return leaf == member }, nil
+}
+
+func onlyMember(object map[string]any) (name string, operand any, err error) {
+	if len(object) != 1 {
+		return "", nil, errors.New("a match expression must have exactly one key")
+	}
+	name = slices.Sorted(maps.Keys(object))[0]
+	return name, object[name], nil
+}
+
+func parseOperator(name string, operand any) (matcher, error) {
+	switch name {
+	case "anything-but":
+		return parseAnythingBut(operand)
+	case "numeric":
+		list, _ := operand.([]any)
+		return parseNumeric(list)
+	case "cidr":
+		return parseCIDR(operand)
+	case "exists":
+		if operand != true { // addCondition handles false
+			return nil, errors.New("exists must be true or false")
+		}
+		return func(leaf any) bool { return leaf != nil && leaf != "" }, nil
+	}
+	return parseStringOperator(name, operand)
+}
+
+// maxWildcards is the number of asterisks that a pattern may have.
+const maxWildcards = 3
+
+func parseStringOperator(name string, operand any) (matcher, error) {
+	compare := stringOperators[name]
+	want, isString := operand.(string)
+	switch {
+	case compare == nil:
+		return nil, fmt.Errorf("unrecognized match type %.100q", name)
+	case !isString:
+		return nil, fmt.Errorf("%s must be a string", name)
+	case name == "wildcard" && strings.Count(want, "*") > maxWildcards:
+		return nil, fmt.Errorf("a wildcard pattern can have at most %d asterisks", maxWildcards)
+	}
+	return func(leaf any) bool {
+		text, isString := leaf.(string)
+		return isString && compare(text, want)
+	}, nil
+}
+
+func matchesWildcard(value, pattern string) bool {
+	parts := strings.Split(pattern, "*")
+	rest, ok := strings.CutPrefix(value, parts[0])
+	if len(parts) == 1 {
+		return value == pattern
+	}
+	for _, part := range parts[1 : len(parts)-1] {
+		if ok {
+			_, rest, ok = strings.Cut(rest, part)
+		}
+	}
+	return ok && strings.HasSuffix(rest, parts[len(parts)-1])
+}
+
+// parseAnythingBut accepts a value, a list of values, or a string operator with one or several operands.
+func parseAnythingBut(operand any) (matcher, error) {
+	parse := func(value any) (matcher, error) {
+		switch value.(type) {
+		case string, float64:
+			return parseMatcher(value)
+		}
+		return nil, errors.New("anything-but must be a string, a number, a list of them, or a string operator")
+	}
+	if object, isObject := operand.(map[string]any); isObject {
+		name, inner, err := onlyMember(object)
+		if err != nil {
+			return nil, err
+		}
+		operand, parse = inner, func(value any) (matcher, error) {
+			if value == "" {
+				return nil, fmt.Errorf("the %.100s of anything-but must not be empty", name)
+			}
+			return parseStringOperator(name, value)
+		}
+	}
+	list, isList := operand.([]any)
+	if !isList {
+		list = []any{operand}
+	} else if len(list) == 0 {
+		return nil, errors.New("anything-but has an empty array")
+	}
+	excluded := make([]matcher, len(list))
+	for i, value := range list {
+		var err error
+		if excluded[i], err = parse(value); err != nil {
+			return nil, err
+		}
+	}
+	return func(leaf any) bool {
+		return !slices.ContainsFunc(excluded, func(match matcher) bool { return match(leaf) })
+	}, nil
+}
+
+// scaled returns a number in units of its fifth decimal, the precision of comparisons.
+func scaled(number float64) float64 { return math.Round(number * 1e5) }
+
+// parseNumeric accepts one comparison, or a lower bound followed by an upper one.
+func parseNumeric(list []any) (matcher, error) {
+	if len(list) != 2 && len(list) != 4 {
+		return nil, errors.New(`numeric must have the form ["=", 5] or [">", 0, "<=", 5]`)
+	}
+	low, high := math.Inf(-1), math.Inf(1)
+	for i := 0; i < len(list); i += 2 {
+		operator, _ := list[i].(string)
+		number, isNumber := list[i+1].(float64)
+		if !isNumber {
+			return nil, errors.New("each operator of numeric must be followed by a number")
+		}
+		if len(list) == 4 && !strings.HasPrefix(operator, "><"[i/2:i/2+1]) || i == 2 && number <= list[1].(float64) {
+			return nil, errors.New("a numeric range must have its lower bound first, and that must be less than the upper bound")
+		}
+		switch bound := scaled(number); operator {
+		case "=":
+			low, high = bound, bound
+		case ">":
+			low = math.Nextafter(bound, math.Inf(1))
+		case ">=":
+			low = bound
+		case "<":
+			high = math.Nextafter(bound, math.Inf(-1))
+		case "<=":
+			high = bound
+		default:
+			return nil, fmt.Errorf("unrecognized numeric operator %.100q", fmt.Sprint(list[i]))
+		}
+	}
+	return func(leaf any) bool {
+		number, isNumber := leaf.(float64)
+		return isNumber && low <= scaled(number) && scaled(number) <= high
+	}, nil
+}
+
+func parseCIDR(operand any) (matcher, error) {
+	text, _ := operand.(string)
+	prefix, err := netip.ParsePrefix(text)
+	if err != nil {
+		return nil, errors.New(`cidr must be an address range such as "10.0.0.0/24"`)
+	}
+	return func(leaf any) bool {
+		text, _ := leaf.(string)
+		address, err := netip.ParseAddr(text)
+		return err == nil && prefix.Contains(address)
+	}, nil
+}
