@@ -20,7 +20,7 @@ func (s *service) authorize(q *request) *wire.Error {
 	case by.Access == nil:
 		return s.cfg.Authorize(q.req, "")
 	}
-	return s.cfg.Authorize(q.req, s.machine.Policy(q.req.Resource().Name))
+	return s.cfg.Authorize(q.req, s.machine.Policy(q.req.Resource()))
 }
 
 // codeAccess codes the caller of a forwarded call. The log omits it, because a command is authorized before it is proposed.

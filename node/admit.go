@@ -4,16 +4,38 @@ import (
 	"fmt"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
 // The leader admits a send before it proposes it, so a rejected send has no effect and no command's result depends on a node's settings.
-// Only sends are limited: dead letters, moved messages and imports have been accepted before, and must not be lost.
+// Dead letters, moved messages and imports are not limited: they have been accepted before, and must not be lost.
 
-// admit returns the reason for rejecting a send to a queue, or "".
-func (s *service) admit(queueName string) string {
+// admit returns the reason for rejecting a command, or "".
+func (s *service) admit(req wire.Request) string {
+	switch req := req.(type) {
+	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest:
+		return s.admitSend(req.Resource().Name)
+	case *wire.PublishRequest:
+		return s.admitPublish(req.Name)
+	case *queue.AcceptCommand:
+		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // they wait in their outbox
+			return fmt.Sprintf(noSpaceText, id)
+		}
+	}
+	return ""
+}
+
+// queueSize returns a queue's bytes and its limit, and whether it has reached that.
+func (s *service) queueSize(queueName string) (bytes, limit uint64, isFull bool) {
 	bytes, tag := s.machine.Size(queueName)
-	if limit, _ := wire.SizeLimit(tag, s.cfg.MaxQueueBytes); limit > 0 && bytes >= limit {
+	limit, _ = wire.SizeLimit(tag, s.cfg.MaxQueueBytes)
+	return bytes, limit, limit > 0 && bytes >= limit
+}
+
+func (s *service) admitSend(queueName string) string {
+	bytes, limit, isFull := s.queueSize(queueName)
+	if isFull {
 		s.env.Host.Probe("send rejected by its queue's size limit")
 		return fmt.Sprintf("queue %s holds about %d bytes and has reached its limit of %d, so sends are rejected until messages are deleted; "+
 			"the tag %s changes the limit", queueName, bytes, limit, wire.SizeLimitTag)

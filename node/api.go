@@ -111,6 +111,8 @@ type Config struct {
 	// Authorize returns an error if the caller is denied the request. policy is the queue's policy; it is empty if the queue has none or the
 	// request has no wire.Access. If the function is nil, every request is allowed.
 	Authorize func(req wire.Request, policy string) *wire.Error
+	// AuthorizeDelivery reports whether a queue with a policy accepts messages from a topic. If it is nil, every queue does.
+	AuthorizeDelivery func(topic, queue, policy string) bool
 	// Limits are stamped on the entries that this replica proposes.
 	Limits queue.Limits
 	// Format is the newest format that this node reads and writes. Newer data is rejected.
@@ -131,6 +133,8 @@ type Config struct {
 	MaxPendingBytes int
 	// MaxQueueBytes is the size at which a queue rejects sends, unless its wire.SizeLimitTag sets another. 0 means no limit.
 	MaxQueueBytes uint64
+	// MaxPendingDeliveries is the backlog of deliveries to one shard at which the topics that deliver there reject messages.
+	MaxPendingDeliveries uint64
 	// SmallQueueBytes is the size below which a queue accepts sends while disks are low on space, but not full.
 	SmallQueueBytes uint64
 	// Budget is shared by all replicas of the node. It may be nil.
@@ -195,19 +199,20 @@ type Position struct {
 // DefaultConfig returns settings for production, to be completed with Node, Shard, Incarnation, Shards, Peers, Account and Region.
 func DefaultConfig() Config {
 	return Config{
-		Limits:             queue.DefaultLimits(),
-		Format:             NewestFormat,
-		Tick:               150 * time.Millisecond,
-		ElectionTicks:      5,
-		CallTimeout:        5 * time.Second,
-		MaxSkew:            500 * time.Millisecond,
-		MaxEntryBytes:      1 << 20,
-		MaxPendingBytes:    64 << 20,
-		LogCacheBytes:      4 << 20,
-		CheckpointBytes:    16 << 20,
-		KeepEntries:        5000,
-		KeepBytes:          64 << 20,
-		StateBatchKeys:     1000,
-		SnapshotChunkBytes: 256 << 10,
+		Limits:               queue.DefaultLimits(),
+		Format:               NewestFormat,
+		Tick:                 150 * time.Millisecond,
+		ElectionTicks:        5,
+		CallTimeout:          5 * time.Second,
+		MaxSkew:              500 * time.Millisecond,
+		MaxEntryBytes:        1 << 20,
+		MaxPendingBytes:      64 << 20,
+		MaxPendingDeliveries: 1_000_000,
+		LogCacheBytes:        4 << 20,
+		CheckpointBytes:      16 << 20,
+		KeepEntries:          5000,
+		KeepBytes:            64 << 20,
+		StateBatchKeys:       1000,
+		SnapshotChunkBytes:   256 << 10,
 	}
 }

@@ -8,14 +8,12 @@ import (
 type command struct{ request }
 
 func (q *command) serve(s *service) {
-	if queue.Grows(q.req) {
-		if reason := s.admit(q.req.Resource().Name); reason != "" {
-			s.finish(&q.request, unavailable(reason))
-			return
-		}
-		if s.throttle(q) {
-			return
-		}
+	if reason := s.admit(q.req); reason != "" {
+		s.finish(&q.request, unavailable(reason))
+		return
+	}
+	if queue.Grows(q.req) && s.throttle(q) {
+		return
 	}
 	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
 	if s.mayEnqueue(&q.request, q.raw) {
@@ -27,8 +25,13 @@ func (q *command) serve(s *service) {
 func (q *command) confirmed(s *service) { q.serve(s) }
 
 func (q *command) applied(s *service, res queue.Result, at Position) {
-	if !s.divertApplied(q, res) {
-		s.finish(&q.request, Result{Response: res.Response, Err: res.Err, At: at})
+	switch result := (Result{Response: res.Response, Err: res.Err, At: at}); {
+	case s.divertApplied(q, res):
+	case len(res.Deliveries) > 0:
+		q.from.reached(s, "waits for its deliveries")
+		s.publishes.held = append(s.publishes.held, heldPublish{q, result, res.Deliveries})
+	default:
+		s.finish(&q.request, result)
 	}
 }
 

@@ -54,6 +54,7 @@
 //	node/daemon      a whole node; its package comment lists the other parts
 //	node/host        the replicas of one node, and the routing of requests to them
 //	node/queue       the state machine
+//	node/fanout      filter policies and envelopes of topics
 //	node/store       the raft log, the state, and their records on disk
 //	node/disk        the key-value store interface, with Pebble and in-memory implementations
 //	node/identity    detection of lost and rolled-back disks
@@ -97,6 +98,7 @@
 //	pipeline.go       when an entry may follow those in flight
 //	retry.go          deduplication of sends that an SDK retries
 //	receive.go        ReceiveMessage
+//	publish.go        publishing to topics: admission, and waiting for deliveries
 //	polls.go          long polls
 //
 // Work across shards:

@@ -41,6 +41,14 @@ func (s *service) listAllShards(c *Call) {
 		s.listPage(c, req.MaxResults, part, func(names []string, next string) {
 			c.respond(s, Result{Response: &wire.ListQueuesResponse{QueueURLs: names, NextToken: next}})
 		})
+	case *wire.ListTopicsRequest:
+		s.listTopicPage(c, req.PageRequest, func(p wire.PageRequest) wire.Request {
+			return &wire.ListTopicsRequest{Caller: req.Caller, PageRequest: p}
+		})
+	case *wire.ListSubscriptionsRequest:
+		s.listTopicPage(c, req.PageRequest, func(p wire.PageRequest) wire.Request {
+			return &wire.ListSubscriptionsRequest{Caller: req.Caller, PageRequest: p}
+		})
 	case *wire.ListDeadLetterSourceQueuesRequest:
 		part := func(size int32) wire.Request {
 			part := *req
@@ -58,6 +66,14 @@ func (s *service) listAllShards(c *Call) {
 			})
 		})
 	}
+}
+
+// listTopicPage responds to a listing of topics or subscriptions.
+func (s *service) listTopicPage(c *Call, page wire.PageRequest, request func(wire.PageRequest) wire.Request) {
+	part := func(size int32) wire.Request {
+		return request(wire.PageRequest{After: page.After, Size: wire.Int(size)})
+	}
+	s.listPage(c, page.Size, part, func(keys []string, next string) { c.respond(s, Result{Response: &wire.Page{Keys: keys, Next: next}}) })
 }
 
 // listPage passes one page of a listing to then; part returns the request for up to size names of one shard. Names are hashed, so each
@@ -89,7 +105,7 @@ func (c *Config) shareOfPage(limit int32) int32 {
 // listsAllShards says whether a request lists queues of all shards.
 func listsAllShards(req wire.Request) bool {
 	switch req.(type) {
-	case *wire.ListQueuesRequest, *wire.ListDeadLetterSourceQueuesRequest:
+	case *wire.ListQueuesRequest, *wire.ListDeadLetterSourceQueuesRequest, *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest:
 		return true
 	}
 	return false
@@ -124,6 +140,8 @@ func pageOf(response wire.Response) (names []string, next string) {
 	switch r := response.(type) {
 	case *wire.ListQueuesResponse:
 		return r.QueueURLs, r.NextToken
+	case *wire.Page:
+		return r.Keys, r.Next
 	case *queue.Listing:
 		return r.Names, r.Next
 	case *wire.ListDeadLetterSourceQueuesResponse:

@@ -102,8 +102,9 @@ func (s *service) propose() bool {
 	}
 	s.anticipate()
 	n, size := 0, 0
-	for n < len(p.waiting) && (n == 0 || size+len(p.waiting[n].raw) <= s.cfg.MaxEntryBytes) {
-		size += len(p.waiting[n].raw)
+	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.cfg.MaxEntryBytes) {
+		size += s.weight(&p.waiting[n])
+		s.judgeDeliveries(&p.waiting[n])
 		n++
 	}
 	n = otherCalls(p.inFlight, p.waiting[:n])
@@ -112,6 +113,11 @@ func (s *service) propose() bool {
 	}
 	p.waiting = append([]pending(nil), p.waiting[n:]...)
 	return true
+}
+
+// weight is what a command counts toward Config.MaxEntryBytes.
+func (s *service) weight(c *pending) int {
+	return len(c.raw) + s.machine.FanOutBytes(c.q.base().req, len(c.raw))
 }
 
 // dropWaiting takes some operations out of the line and passes them to then. It says whether there were any.

@@ -160,6 +160,7 @@ func (s *service) holdUntil(q *receive, res Result) time.Duration {
 // sendHeldResponses sends the held responses that need not wait any longer: all of them on a non-leader, since only a leader transfers
 // messages. An empty receive is retried if messages are visible now, because the other shard may have rejected its dead letters.
 func (s *service) sendHeldResponses() {
+	s.releasePublishes()
 	held := s.held
 	s.held = nil
 	for _, h := range held {

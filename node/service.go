@@ -26,6 +26,7 @@ type service struct {
 	confirmations confirmationTable
 	polls         pollTable
 	held          []heldResponse
+	publishes     publishTable
 	transfers     transferTable
 	splits        splitTable
 	sessions      sessionTable

@@ -3,6 +3,8 @@ package node
 import (
 	"hash/fnv"
 	"math"
+
+	"sqsd/wire"
 )
 
 // A cluster starts with a fixed number of shards and may add more, one at a time. Each new shard takes over part of one parent's queues,
@@ -17,8 +19,11 @@ const noShard = ShardID(math.MaxUint32)
 func ShardOf(name string, first int) ShardID { return ShardID(hashOf(name) % uint64(first)) }
 
 // NextShard returns the shard after shard in a name's chain. If there is none, or shard is not in the chain, the result is greater than any
-// real shard.
+// real shard. A name is a [wire.Resource.Key]. Topics stay in their first shard, because a busy one always has pending deliveries.
 func NextShard(name string, first int, shard ShardID) ShardID {
+	if wire.ResourceOf(name).Kind == wire.TopicKind {
+		return noShard
+	}
 	h, base := hashOf(name), uint64(first)
 	for base <= uint64(shard) {
 		base *= 2

@@ -39,7 +39,7 @@ func (s *service) noteChunk(part *queue.IngestCommand) {
 func (s *service) throttle(q *command) bool {
 	p, now, timeout := &s.splits.progress, s.elapsed(), s.cfg.CallTimeout
 	switch {
-	case p.number == 0 || q.req.Resource().Name != s.machine.Copying() || now-p.began < timeout || now-p.moved > timeout/4:
+	case p.number == 0 || q.req.Resource().Key() != s.machine.Copying() || now-p.began < timeout || now-p.moved > timeout/4:
 		return false
 	case p.credit > 0:
 		p.credit -= queue.ChunkShare(q.req, len(q.raw), s.cfg.SnapshotChunkBytes)

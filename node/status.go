@@ -38,7 +38,10 @@ type Status struct {
 	Diverged bool
 	// AwaitsImport means that the shard was restarted empty. It does not say that a queue is missing until it is resumed.
 	AwaitsImport bool
-	Failed       error
+	// FanOut counts the messages of the shard's topics, and PendingDeliveries their copies that have not arrived yet.
+	FanOut            queue.FanOut
+	PendingDeliveries uint64
+	Failed            error
 	// Members are the members as of Applied; there are none while the node waits to join.
 	Members Members
 	// Removed says that a member has told this node that it was removed from the shard. The replica has nothing more to do, and can be
@@ -66,7 +69,12 @@ func (r *Replica) Status() Status {
 
 // BasicStatus is Status without Skew and Lags, which take most of its time.
 func (r *Replica) BasicStatus() Status {
+	pending := uint64(0)
+	for b := range r.machine.Backlogs() {
+		pending += b.Next - b.First
+	}
 	return Status{
+		FanOut: r.machine.FanOut(), PendingDeliveries: pending,
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index,
 		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),

@@ -6,7 +6,7 @@ import (
 	"sqsd/node/queue"
 )
 
-// transferTable holds the transfers in flight, at most one per target shard.
+// transferTable holds the transfers in flight, at most one per outbox.
 //
 // A message that moves to a queue in another shard waits in this shard's outbox. The leader sends the oldest messages to the target shard,
 // which accepts them, and then proposes a command that settles them here and removes them from the outbox. Every step is idempotent, so a
@@ -51,13 +51,14 @@ func (s *service) startTransfer(to uint32, cmd *queue.AcceptCommand) {
 	s.env.Host.Probe("transfers sent to another shard")
 	h := &transfer{deadline: s.elapsed() + 2*s.cfg.CallTimeout}
 	s.transfers[to] = h
-	s.callShard(&h.calls, ShardID(to), cmd, func(res Result) {
+	s.callShard(&h.calls, ShardID(queue.TargetShard(to)), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
 			s.env.Host.Probe("transfers retried")
 			s.endTransfer(to, h)
 			return
 		}
+		s.warnOfDrops(cmd, accepted)
 		settle := &queue.SettleCommand{To: to, Barrier: accepted.Barrier, First: accepted.First, Outcomes: accepted.Outcomes}
 		s.start(&Call{Request: settle, Done: func(Result) {
 			s.endTransfer(to, h)

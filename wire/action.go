@@ -14,13 +14,15 @@ type action struct {
 	request func() validator
 	// answer completes the backend's response as the caller sees the server; nil if there is nothing to complete.
 	answer func(v *view, req Request, resp Response)
+	// result writes the result element of an SNS operation; nil if it has none.
+	result func(x *xmlWriter, v *view, req Request, resp Response)
 	// noQueue says that the operation cannot be sent to a queue's address.
 	noQueue bool
 	// audited says that the audit log has its calls: those that change what queues are, or take messages away from consumers.
 	audited bool
 }
 
-// Actions are the names of all operations.
+// Actions are the names of the operations of SQS.
 func Actions() []string { return slices.Sorted(maps.Keys(actions)) }
 
 // NewRequest returns an empty request of an operation, such as "SendMessage", or of the operators' [PeekRequest]. It reports

@@ -8,6 +8,9 @@ import (
 // admit completes a decoded request and validates it. The order is that of SQS: required members, the queue, then content,
 // so that whoever addresses a queue that does not exist hears of that first.
 func (h *Handler) admit(r *http.Request, req validator) *Error {
+	if req.Resource().Kind == TopicKind {
+		return h.admitSNS(r, req)
+	}
 	queue, _ := req.(QueueRequest)
 	if queue != nil && queue.Ref().QueueURL == "" {
 		return h.noQueueURL(r, "")

@@ -51,7 +51,7 @@ func readAttempt(req Request, r *http.Request, payload *[sha256.Size]byte) {
 	number, limit := sdkAttempts(r.Header)
 	by.Retries, by.LastAttempt, by.Proxied = number < limit, limit > 0 && number == limit, r.Header.Get(proxyRequestID) != ""
 	switch req.(type) {
-	case *SendMessageRequest, *SendMessageBatchRequest:
+	case *SendMessageRequest, *SendMessageBatchRequest, *PublishRequest:
 		by.Attempt = attemptOf(r, by, number, payload)
 	}
 }

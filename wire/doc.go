@@ -1,4 +1,4 @@
-// Package wire implements the Amazon SQS API at the protocol level: request and response types, errors, the HTTP codecs, signature
+// Package wire implements the Amazon SQS and SNS APIs at the protocol level: request and response types, errors, the HTTP codecs, signature
 // verification, and every validation rule that depends only on the request.
 //
 // [Handler] detects the protocol (AWS JSON 1.0 or AWS Query), reads a bounded body, authenticates the caller with a [Verifier], decodes
@@ -10,10 +10,12 @@
 // The backend works with queue names and returns complete messages and attribute sets. The handler converts names to URLs, filters the
 // attributes as requested, and encodes the response in the caller's protocol.
 //
+// SNS requests take the same path (sns.go). They address a topic instead of a queue; see [Resource].
+//
 // The handler itself responds to the STS action GetCallerIdentity, and creates missing queues if [Config.AutoCreateQueues] is set.
 //
 // An [Error] is a [Code] and a message. One table maps each code to its JSON type, Query code and HTTP status.
 //
-// The package imports no other sqsd package and starts no goroutines. Its only state is buffer pools and a Verifier's derived signing keys.
+// The package imports only its own subpackages and starts no goroutines. Its only state is buffer pools and derived signing keys.
 // docs/sqs-semantics.md specifies the SQS behavior that it follows.
 package wire

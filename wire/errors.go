@@ -42,10 +42,18 @@ const (
 	ExpiredToken
 	InvalidSecurity
 	EmptyValue // of entries of batches only
+
+	// Only SNS has these.
+	NotFound
+	ValidationError
+	TagLimitExceeded
+	SubscriptionLimitExceeded
+	FilterPolicyLimitExceeded
 )
 
 const (
 	modelled  = "com.amazonaws.sqs#"
+	ofSNS     = "com.amazonaws.sns#"
 	framework = "com.amazon.coral.service#"
 	legacy    = "AWS.SimpleQueueService."
 )
@@ -90,6 +98,12 @@ var codes = [...]codeInfo{
 	ExpiredToken:                 {framework + "ExpiredTokenException", "ExpiredToken", 403},
 	InvalidSecurity:              {modelled + "InvalidSecurity", "InvalidSecurity", 403},
 	EmptyValue:                   {framework + "EmptyValueException", "EmptyValue", 400},
+
+	NotFound:                  {ofSNS + "NotFound", "NotFound", 404},
+	ValidationError:           {ofSNS + "ValidationError", "ValidationError", 400},
+	TagLimitExceeded:          {ofSNS + "TagLimitExceeded", "TagLimitExceeded", 400},
+	SubscriptionLimitExceeded: {ofSNS + "SubscriptionLimitExceeded", "SubscriptionLimitExceeded", 403},
+	FilterPolicyLimitExceeded: {ofSNS + "FilterPolicyLimitExceeded", "FilterPolicyLimitExceeded", 403},
 }
 
 // Shape is the value of __type in the JSON protocol.

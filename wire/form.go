@@ -76,7 +76,7 @@ func (f *form) add(parameter string) bool {
 	return true
 }
 
-// maxFormDepth bounds the parts of a parameter's name; the longest name of the API has 6.
+// maxFormDepth bounds the parts of a parameter's name; the longest name, in PublishBatch, has 8.
 const maxFormDepth = 8
 
 // at is the part of the form below a name; it is empty if there is none.
@@ -177,8 +177,12 @@ func (f *form) pairs(list, name, value string) Pairs {
 
 // attributes is a map of message attributes.
 func (f *form) attributes(list string) MessageAttributes {
+	return f.attributesUpTo(list, MaxMessageAttributes+1)
+}
+
+func (f *form) attributesUpTo(list string, most int) MessageAttributes {
 	var attributes MessageAttributes
-	for _, part := range f.list(list, MaxMessageAttributes+1) {
+	for _, part := range f.list(list, most) {
 		value := part.at("Value")
 		attributes = append(attributes, MessageAttribute{
 			Name: part.read("Name"), DataType: value.read("DataType"), StringValue: value.read("StringValue"),

@@ -42,7 +42,7 @@ type Config struct {
 	Observe func(*http.Request, *Observed)
 }
 
-// Handler serves the SQS API over HTTP. Limits on time and on headers are the HTTP server's. A panic of the backend
+// Handler serves the SQS and SNS APIs over HTTP. Limits on time and on headers are the HTTP server's. A panic of the backend
 // goes through it.
 type Handler struct {
 	backend Backend
@@ -110,8 +110,8 @@ var retryAfter = []string{"1000"}
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id, protocol, header := h.config.requestID(), h.codecOf(r), w.Header()
 	header["X-Amzn-Requestid"] = []string{id}
-	header["Content-Type"] = protocol.contentType()
 	c, resp, refused := h.do(w, r, protocol, id)
+	header["Content-Type"] = protocol.contentType()
 	if h.config.Observe != nil {
 		h.config.Observe(r, c.observed(id, refused))
 	}
@@ -171,6 +171,11 @@ func (h *Handler) do(w http.ResponseWriter, r *http.Request, protocol codec, req
 	if err == nil && c.action.answer != nil {
 		c.action.answer(h.view(r), c.req, resp)
 	}
+	if err == nil && c.action.result != nil {
+		var x xmlWriter
+		c.action.result(&x, h.view(r), c.req, resp)
+		resp = xmlResult(x.text)
+	}
 	return c, resp, err
 }
 
@@ -206,7 +211,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (
 	caller := c.caller
 	c, err = protocol.decode(r, body.Bytes())
 	c.caller = caller
-	if err == nil && said.signature != nil && said.scope.service == stsService && c.name != getCallerIdentity {
+	if err == nil && said.signature != nil && !verifier.covers(said.scope.service, c.req) {
 		return call{caller: caller, unproven: true}, verifier.wrongService()
 	}
 	if err == nil {

@@ -84,7 +84,13 @@ func pageToken(after string) string {
 
 // parsePageToken is the queue name in a page token.
 func parsePageToken(token string) (after string, ok bool) {
-	if len(token) > 2*MaxQueueNameLength {
+	after, ok = decodePageToken(token, 2*MaxQueueNameLength)
+	return after, ok && IsQueueName(after)
+}
+
+// decodePageToken returns the key in a page token of at most maxLength characters.
+func decodePageToken(token string, maxLength int) (after string, ok bool) {
+	if len(token) > maxLength {
 		return "", false
 	}
 	raw, err := base64.RawURLEncoding.Strict().DecodeString(token)
@@ -92,5 +98,5 @@ func parsePageToken(token string) (after string, ok bool) {
 		return "", false
 	}
 	after = string(raw[1:])
-	return after, IsQueueName(after) && pageToken(after) == token // the decoder passes over line ends
+	return after, pageToken(after) == token // the decoder passes over line ends
 }

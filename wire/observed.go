@@ -9,7 +9,8 @@ type Observed struct {
 	Caller string
 	// Action is the operation. It is empty if the request names none, or if the caller could not prove who it is.
 	Action string
-	Queue  string
+	// At most one of Queue and Topic is set.
+	Queue, Topic string
 	// Changes are the names of the attributes that the call sets.
 	Changes []string
 	// Err is the request's error, or nil.
@@ -47,16 +48,28 @@ func (c *call) observed(requestID string, refused *Error) *Observed {
 	if c.req == nil {
 		return o
 	}
-	o.Queue = truncate(c.req.Resource().Name, maxObserved)
+	if resource := c.req.Resource(); resource.Kind == TopicKind {
+		o.Topic = truncate(resource.Name, MaxTopicNameLength)
+	} else {
+		o.Queue = truncate(resource.Name, maxObserved)
+	}
 	var set Pairs
 	switch req := c.req.(type) {
 	case *CreateQueueRequest:
 		set = req.Attributes
 	case *SetQueueAttributesRequest:
 		set = req.Attributes
+	case *CreateTopicRequest:
+		set = req.Attributes
+	case *SetTopicAttributesRequest:
+		set = Pairs{req.Attribute}
+	case *SubscribeRequest:
+		set = req.Attributes
+	case *SetSubscriptionAttributesRequest:
+		set = req.Attributes
 	}
 	for _, p := range set {
-		o.Changes = append(o.Changes, p.Name)
+		o.Changes = append(o.Changes, truncate(p.Name, maxObserved))
 	}
 	return o
 }

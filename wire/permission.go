@@ -80,7 +80,7 @@ func AddStatement(policyText, queueARN string, grant *AddPermissionRequest, inFo
 	if p.find(grant.Label) >= 0 {
 		return "", BadValue("Label", grant.Label, "Already exists.")
 	}
-	p.statements = append(p.statements, statement(queueARN, grant))
+	p.statements = append(p.statements, statement("SQS", queueARN, grant.Label, grant.AWSAccountIDs, grant.Actions))
 	text := p.text()
 	switch {
 	case inFormat1 && !isStoredPolicy(text):
@@ -186,19 +186,19 @@ func (p *policyParts) text() string {
 }
 
 // statement is the statement that AddPermission makes.
-func statement(queueARN string, grant *AddPermissionRequest) jsontext.Value {
+func statement(service, resource, label string, accountIDs, actions Names) jsontext.Value {
 	var accounts, names []string
-	for _, account := range grant.AWSAccountIDs {
+	for _, account := range accountIDs {
 		accounts = append(accounts, "arn:aws:iam::"+account+":root")
 	}
-	for _, action := range grant.Actions {
-		names = append(names, "SQS:"+action)
+	for _, action := range actions {
+		names = append(names, service+":"+action)
 	}
-	text := appendJSONMember([]byte{'{'}, "Sid", grant.Label)
+	text := appendJSONMember([]byte{'{'}, "Sid", label)
 	text = appendJSONMember(text, "Effect", "Allow")
 	text = appendOneOrList(append(appendJSONName(text, "Principal"), '{'), "AWS", accounts)
 	text = appendOneOrList(append(text, '}'), "Action", names)
-	return append(appendJSONMember(text, "Resource", queueARN), '}')
+	return append(appendJSONMember(text, "Resource", resource), '}')
 }
 
 // appendOneOrList appends a member that is a string for one value and a list for several.

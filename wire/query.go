@@ -11,6 +11,7 @@ type queryCodec struct {
 	handler *Handler
 	// noAction says that the request names no operation: the one error that has no error document.
 	noAction bool
+	sns      bool // the request is for SNS
 }
 
 // formContentType is that of parameters in a body.
@@ -36,6 +37,9 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *Error) {
 		c.noAction = true
 		return call{}, Errorf(UnknownOperation, "The request has no Action parameter, such as Action=ReceiveMessage. "+
 			"Queue URLs have this form: %s", c.handler.view(r).example(r.URL.Path))
+	}
+	if c.sns = isSNS(name, f.read("Version")); c.sns {
+		return decodeSNS(r, name, f)
 	}
 	row, known := actions[name]
 	if name == getCallerIdentity {
@@ -80,9 +84,16 @@ func queueAddress(path string) (address string, ok bool) {
 	return path, isAccount(owner[strings.LastIndexByte(owner, '/')+1:])
 }
 
-func (*queryCodec) appendAnswer(b []byte, name string, resp Response, requestID string) ([]byte, error) {
+func (c *queryCodec) namespace() string {
+	if c.sns {
+		return snsNamespace
+	}
+	return xmlNamespace
+}
+
+func (c *queryCodec) appendAnswer(b []byte, name string, resp Response, requestID string) ([]byte, error) {
 	x := xmlWriter{append(b, xmlHeader...)}
-	root := `Response xmlns="` + xmlNamespace + `">`
+	root := `Response xmlns="` + c.namespace() + `">`
 	if name == getCallerIdentity {
 		root = `Response xmlns="` + stsNamespace + `">`
 	}
@@ -106,10 +117,14 @@ func (c *queryCodec) appendError(b []byte, e *Error, requestID string, _ http.He
 		return append(b, "<UnknownOperationException/>\n<!-- "+text+" -->\n"...), http.StatusNotFound
 	}
 	x := xmlWriter{append(b, xmlHeader...)}
-	x.text = append(x.text, `<ErrorResponse xmlns="`+xmlNamespace+`">`...)
+	x.text = append(x.text, `<ErrorResponse xmlns="`+c.namespace()+`">`...)
+	code := e.Code.Query()
+	if c.sns {
+		code = e.Code.sns()
+	}
 	x.begin("Error")
 	x.element("Type", e.Code.fault())
-	x.element("Code", e.Code.Query())
+	x.element("Code", code)
 	x.element("Message", e.queryText())
 	x.element("Detail", "")
 	x.end("Error")

@@ -16,12 +16,21 @@ const queryJSONContentType = "application/json"
 // queryJSONContentTypes is shared by all responses; nobody changes it.
 var queryJSONContentTypes = []string{queryJSONContentType}
 
-func (*queryJSONCodec) contentType() []string { return queryJSONContentTypes }
+// contentType is XML for SNS, whose responses have no JSON form here.
+func (c *queryJSONCodec) contentType() []string {
+	if c.sns {
+		return xmlContentTypes
+	}
+	return queryJSONContentTypes
+}
 
 // object is a JSON object.
 type object = map[string]any
 
-func (*queryJSONCodec) appendAnswer(b []byte, name string, resp Response, requestID string) ([]byte, error) {
+func (c *queryJSONCodec) appendAnswer(b []byte, name string, resp Response, requestID string) ([]byte, error) {
+	if c.sns {
+		return c.queryCodec.appendAnswer(b, name, resp, requestID)
+	}
 	members := object{"ResponseMetadata": object{"RequestId": requestID}}
 	if !isEmpty(resp) {
 		members[name+"Result"] = earlierForm(resp)
@@ -30,7 +39,7 @@ func (*queryJSONCodec) appendAnswer(b []byte, name string, resp Response, reques
 }
 
 func (c *queryJSONCodec) appendError(b []byte, e *Error, requestID string, header http.Header) (body []byte, status int) {
-	if c.noAction { // SQS has no JSON for it
+	if c.noAction || c.sns { // neither has a JSON form
 		header["Content-Type"] = xmlContentTypes
 		return c.queryCodec.appendError(b, e, requestID, header)
 	}

@@ -20,7 +20,7 @@ func accepting(h http.Handler, accept string, r *http.Request) *httptest.Respons
 func TestQueryAnswersInJSONHaveTheirGoldenForm(t *testing.T) {
 	golden := goldenLines(t, "answers_query_json.txt", len(sampleAnswers())+1)
 	for i, resp := range append(sampleAnswers(), Empty{}) {
-		got, err := new(queryJSONCodec).appendAnswer(nil, "X", resp, "id")
+		got, err := (&queryJSONCodec{&queryCodec{}}).appendAnswer(nil, "X", resp, "id")
 		if err != nil || string(got) != golden[i] {
 			t.Errorf("got %s, %v, want %s", got, err, golden[i])
 		}

@@ -21,6 +21,8 @@ func isEmpty(resp Response) bool {
 // result writes what is inside the result element of an operation.
 func (x *xmlWriter) result(operation string, resp Response) {
 	switch resp := resp.(type) {
+	case xmlResult:
+		x.text = append(x.text, resp...)
 	case *CreateQueueResponse:
 		x.element("QueueUrl", resp.QueueURL)
 	case *GetQueueURLResponse:

@@ -16,6 +16,14 @@ func (h *Handler) regionOf(r *http.Request) string {
 	if h.config.Verifier != nil || h.config.Region == "" {
 		return ""
 	}
+	if region := signedRegion(r); region != h.config.Region {
+		return region
+	}
+	return ""
+}
+
+// signedRegion returns the region in a request's credential scope, without verifying the signature. It is empty if there is no valid one.
+func signedRegion(r *http.Request) string {
 	_, credential, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
 	credential, _, _ = strings.Cut(credential, ",")
 	if credential == "" && strings.Contains(r.URL.RawQuery, "X-Amz-Credential") {
@@ -26,7 +34,7 @@ func (h *Handler) regionOf(r *http.Request) string {
 		return ""
 	}
 	region := part[len(part)-3]
-	if region == h.config.Region || len(region) > maxRegion || !isWord(region) {
+	if len(region) > maxRegion || !isWord(region) {
 		return ""
 	}
 	return region

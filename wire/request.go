@@ -19,7 +19,7 @@ type Caller struct {
 	Identity string `json:"-"`
 	// Access is nil if no policy applies: for calls of the nodes and of the account's owner, and if anyone may call.
 	Access *Access `json:"-"`
-	// Attempt is known of sends only.
+	// Attempt is set only for sends and publishes.
 	Attempt Attempt `json:"-"`
 	// Retries is set if the SDK has attempts left, and LastAttempt if it has none. Neither is set if the client states no limit. These
 	// fields and Proxied stay on the node that received the request.
@@ -38,6 +38,8 @@ type Access struct {
 	Secure  bool
 	// Allowed says that the caller's own policies allow the request. The policy of the queue can still deny it, or else allow it.
 	Allowed bool
+	// SourceARN is set if the caller is a topic that delivers to a queue. It is the topic's ARN.
+	SourceARN string
 }
 
 // By returns c, so that embedding Caller makes it part of a request.

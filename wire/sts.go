@@ -47,6 +47,6 @@ func (h *Handler) identify(ctx context.Context, by *Caller) (Response, *Error) {
 }
 
 // otherServices names the services that SQS applications also tend to call, by the Version parameter of their Query API.
-var otherServices = map[string]string{"2010-03-31": "Amazon SNS", "2010-05-08": "AWS IAM", "2011-06-15": "AWS STS"}
+var otherServices = map[string]string{"2010-05-08": "AWS IAM", "2011-06-15": "AWS STS"}
 
-const implementedServices = "This server implements only Amazon SQS and the STS action " + getCallerIdentity + "."
+const implementedServices = "This server implements only Amazon SQS, Amazon SNS and the STS action " + getCallerIdentity + "."

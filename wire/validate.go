@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 )
@@ -28,8 +29,7 @@ func Validate(req Request) *Error {
 	return v.content()
 }
 
-// ValidateStored is [Validate] for what a backup has of a queue. A policy that version 0.1.0 took stays as it is, also if it would be refused
-// as a new one.
+// ValidateStored is [Validate] for the content of a backup. It accepts a message from a topic, and a policy that version 0.1.0 accepted.
 func ValidateStored(req Request) *Error {
 	var attributes *Pairs
 	switch req := req.(type) {
@@ -37,6 +37,9 @@ func ValidateStored(req Request) *Error {
 		attributes = &req.Attributes
 	case *SetQueueAttributesRequest:
 		attributes = &req.Attributes
+	case *SendMessageRequest:
+		send := *req
+		return cmp.Or(send.checkDelivered(), Validate(&send))
 	default:
 		return Validate(req)
 	}

@@ -148,7 +148,7 @@ func (v *Verifier) prove(r *http.Request, c claim, payload *[sha256.Size]byte) *
 // signedTexts are buffers for what signatures are made of.
 var signedTexts = sync.Pool{New: func() any { return new([]byte) }}
 
-// checkScope rejects a signature for another region, service or date. The handler restricts STS signatures to GetCallerIdentity.
+// checkScope rejects a signature for another region, service or date. Once the request is decoded, the handler also checks it with covers.
 func (v *Verifier) checkScope(s *signature) *Error {
 	wrong := func(what, want string) *Error {
 		return Errorf(InvalidSignature, "Credential should be scoped to a valid %s: %s.", what, want)
@@ -157,7 +157,7 @@ func (v *Verifier) checkScope(s *signature) *Error {
 	switch {
 	case v.config.Region != "" && s.scope.region != v.config.Region && !(isSTS && s.scope.region == stsGlobalRegion):
 		return wrong("region", v.config.Region)
-	case s.scope.service != v.config.service && !isSTS:
+	case s.scope.service != v.config.service && s.scope.service != snsService && !isSTS:
 		return v.wrongService()
 	case s.terminator != scopeTerminator:
 		return wrong("terminator", scopeTerminator)
@@ -167,8 +167,20 @@ func (v *Verifier) checkScope(s *signature) *Error {
 	return nil
 }
 
+// covers reports whether a signature for a service is valid for a request.
+func (v *Verifier) covers(service string, req Request) bool {
+	switch {
+	case req.Action() == getCallerIdentity:
+		return true
+	case req.Resource().Kind == TopicKind:
+		return service == snsService
+	}
+	return service == v.config.service
+}
+
 func (v *Verifier) wrongService() *Error {
-	return Errorf(InvalidSignature, "Credential should be scoped to a valid service: %s. %s", v.config.service, implementedServices)
+	return Errorf(InvalidSignature, "Credential should be scoped to a valid service: %s, or %s for topics. %s", v.config.service, snsService,
+		implementedServices)
 }
 
 // signingKey is the key for a signature's scope, and says whether it was kept.

@@ -4,13 +4,15 @@
 //
 //	{"archive": {"format": 2, "id": "9f…", "made": "2026-…", "account": "000000000000", "region": "us-east-1"}}
 //	{"queue":   {"name": "jobs", "attributes": {…}, "tags": {…}}}                   all queues come first
+//	{"topic":   {"name": "orders", "attributes": {…}, "tags": {…}}}                 among the queues
+//	{"subscription": {"topic": "orders", "id": "…", "endpoint": "arn:…", …}}        after its topic
 //	{"message": {"queue": "jobs", "id": "…", "sent": 1700000000123, "body": "…"}}   in the order they were sent
 //	{"send":    {"queue": "jobs.fifo", "deduplicationId": "…", "id": "…", …}}       before the messages of its queue
 //	{"missing": {"shard": 3, "queues": ["mail"]}}                                   a shard that a partial backup leaves out
 //	{"lost":    {"queue": "jobs", "messages": 3}}                                   messages that could not be read
 //	{"end":     {"queues": 1, "messages": 1, "sha256": "…"}}                        the checksum covers all earlier lines
 //
-// Format 1 has no send and missing records. It is written whenever it suffices, because release 0.2.0 reads no other.
+// Format 1 has no topic, subscription, send and missing records. It is written whenever it suffices, because release 0.2.0 reads no other.
 //
 // A backup without its end record is incomplete and is rejected. Package queue defines the fields of queues and messages.
 //

@@ -55,12 +55,14 @@ type Summary struct {
 
 // line is one record of a backup; exactly one field is set. Part occurs only between nodes.
 type line struct {
-	Archive *Header              `json:"archive,omitempty"`
-	Queue   *queue.BackupQueue   `json:"queue,omitempty"`
-	Message *queue.BackupMessage `json:"message,omitempty"`
-	Send    *queue.BackupSend    `json:"send,omitempty"`
-	Missing *MissingShard        `json:"missing,omitempty"`
-	Lost    *Lost                `json:"lost,omitempty"`
-	End     *Summary             `json:"end,omitempty"`
-	Part    *section             `json:"part,omitempty"`
+	Archive      *Header                   `json:"archive,omitempty"`
+	Queue        *queue.BackupQueue        `json:"queue,omitempty"`
+	Topic        *queue.BackupTopic        `json:"topic,omitempty"`
+	Subscription *queue.BackupSubscription `json:"subscription,omitempty"`
+	Message      *queue.BackupMessage      `json:"message,omitempty"`
+	Send         *queue.BackupSend         `json:"send,omitempty"`
+	Missing      *MissingShard             `json:"missing,omitempty"`
+	Lost         *Lost                     `json:"lost,omitempty"`
+	End          *Summary                  `json:"end,omitempty"`
+	Part         *section                  `json:"part,omitempty"`
 }

@@ -29,6 +29,9 @@ type Visitor struct {
 	Message func(*queue.BackupMessage) error
 	Send    func(*queue.BackupSend) error
 	Missing func(MissingShard)
+
+	Topic        func(*queue.BackupTopic) error
+	Subscription func(*queue.BackupSubscription) error
 }
 
 // Read passes all records of a backup to v and verifies the backup. The records are known to be intact only if Read returns nil.
@@ -114,7 +117,8 @@ func (l *line) kind() (kind int) {
 		kind  int
 	}{
 		{l.Archive != nil, isHeader}, {l.Queue != nil, isQueue}, {l.Message != nil, isMessage}, {l.Send != nil, isMessage},
-		{l.Missing != nil, isLost}, {l.Lost != nil, isLost}, {l.End != nil, isEnd},
+		{l.Missing != nil, isLost}, {l.Lost != nil, isLost}, {l.End != nil, isEnd}, {l.Topic != nil, isQueue},
+		{l.Subscription != nil, isQueue},
 	} {
 		if field.isSet && kind > 0 {
 			return 0
@@ -136,6 +140,10 @@ func (v *Visitor) visit(l *line, counted *Summary) error {
 		if v.Queue != nil {
 			return v.Queue(l.Queue)
 		}
+	case l.Topic != nil && v.Topic != nil:
+		return v.Topic(l.Topic)
+	case l.Subscription != nil && v.Subscription != nil:
+		return v.Subscription(l.Subscription)
 	case l.Message != nil:
 		counted.Messages++
 		if err := check(l.Message); err != nil || v.Message == nil {
@@ -166,7 +174,7 @@ func check(a *queue.BackupMessage) error {
 		}
 		send.MessageBody = "sealed" // the plaintext was validated when it was sent
 	}
-	if err := wire.Validate(send); err != nil {
+	if err := wire.ValidateStored(send); err != nil {
 		return fmt.Errorf("message %s: %s", a.ID, err.Text)
 	}
 	return nil

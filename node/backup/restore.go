@@ -56,6 +56,7 @@ type Restored struct {
 	Forgotten int `json:"forgottenSends,omitzero"`
 	// Unlinked lists the redrive policies that were not restored, with the reasons.
 	Unlinked []string `json:"unlinked,omitempty"`
+	Topics   int      `json:"topics,omitzero"`
 }
 
 // Restore imports the queues and messages of a backup into a cluster. Existing queues get the backup's attributes and tags. Restore is
@@ -68,9 +69,11 @@ func Restore(ctx context.Context, c Cluster, selection Selection, in io.Reader) 
 	defer cancel(nil)
 	r := &restorer{Cluster: c, selection: selection, ctx: ctx, abort: cancel}
 	visitor := Visitor{
-		Header: func(h Header) error { r.begin(h); return nil },
-		Queue:  r.collect,
-		Send:   r.remember,
+		Header:       func(h Header) error { r.begin(h); return nil },
+		Queue:        r.collect,
+		Send:         r.remember,
+		Topic:        r.restoreTopic,
+		Subscription: r.collectSubscription,
 		Message: func(a *queue.BackupMessage) error {
 			if !r.has(a.Queue) {
 				return nil
@@ -94,23 +97,24 @@ func Restore(ctx context.Context, c Cluster, selection Selection, in io.Reader) 
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
-	return Restored{r.queues, int(r.messages.Load()), int(r.skipped.Load()), int(r.orphaned.Load()), r.forgotten, r.unlinked}, err
+	return Restored{r.queues, int(r.messages.Load()), int(r.skipped.Load()), int(r.orphaned.Load()), r.forgotten, r.unlinked, r.topics}, err
 }
 
 type restorer struct {
 	Cluster
-	selection Selection
-	ctx       context.Context
-	abort     context.CancelCauseFunc
-	session   uint32                 // takes the place of a transfer's source shard
-	arns      *strings.Replacer      // from the backup's ARNs to the cluster's
-	undefined []queue.BackupQueue    // the next queues to create
-	links     []queue.BackupQueue    // policies that name other queues, to be set once all queues exist
-	batches   []*batch               // by shard
-	sends     *queue.RememberCommand // the next deduplication IDs of one queue, or nil
+	selection     Selection
+	ctx           context.Context
+	abort         context.CancelCauseFunc
+	session       uint32                 // takes the place of a transfer's source shard
+	arns          *strings.Replacer      // from the backup's ARNs to the cluster's
+	undefined     []queue.BackupQueue    // the next queues to create
+	links         []queue.BackupQueue    // policies that name other queues, to be set once all queues exist
+	subscriptions []wire.Request         // the next ones to create
+	batches       []*batch               // by shard
+	sends         *queue.RememberCommand // the next deduplication IDs of one queue, or nil
 
 	resumed                     bool
-	queues, forgotten           int
+	queues, topics, forgotten   int
 	unlinked                    []string
 	messages, skipped, orphaned atomic.Int64
 }
@@ -137,7 +141,8 @@ func (r *restorer) begin(h Header) {
 		fmt.Fprintf(id, " %d of %d", slices.Compact(slices.Sorted(slices.Values(shards))), r.AllShards)
 	}
 	r.session = id.Sum32() | 1<<31
-	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), wire.QueueARN(r.Region, r.Account, ""))
+	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), wire.QueueARN(r.Region, r.Account, ""),
+		wire.TopicARN(h.Region, h.Account, ""), wire.TopicARN(r.Region, r.Account, ""))
 	for shard := range uint32(r.Shards) {
 		b := &batch{next: &queue.AcceptCommand{From: r.session, To: shard, First: 1}, sending: task.NewGroup(r.Runtime)}
 		r.batches = append(r.batches, b)
@@ -211,7 +216,7 @@ func (r *restorer) define(q queue.BackupQueue) error {
 // link runs once all queues exist. It resumes the selected shards, and sets the policies that name other queues. It skips invalid ones: the
 // dead-letter queue may have been deleted before the backup, or may not be selected.
 func (r *restorer) link() error {
-	if err := r.defineCollected(); err != nil {
+	if err := cmp.Or(r.defineCollected(), r.subscribeCollected()); err != nil {
 		return err
 	}
 	if !r.resumed && len(r.selection.Shards) > 0 {

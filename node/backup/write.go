@@ -42,7 +42,7 @@ type Options struct {
 // Write writes a backup from parts that together cover all shards at one barrier, except the missing ones.
 func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 	w := &writer{sum: sha256.New(), sends: o.Sends && !o.QueuesOnly}
-	if w.sends || len(o.Missing) > 0 {
+	if o.Sends || len(o.Missing) > 0 { // a cluster that has topics also saves deduplication IDs
 		h.Format = newestFormat
 	}
 	w.out.Reset(io.MultiWriter(out, w.sum))
@@ -153,6 +153,12 @@ func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 			w.end.Queues++
 			*record.Queue = q
 			w.line(record)
+		})
+		m.BackupTopics(func(t *queue.BackupTopic) {
+			w.line(line{Topic: t})
+			for i := range t.Subscriptions {
+				w.line(line{Subscription: &t.Subscriptions[i]})
+			}
 		})
 		a := m.Summary()
 		p.names, arrivals = append(p.names, a.Queues), append(arrivals, a)

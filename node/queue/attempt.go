@@ -71,6 +71,7 @@ type recentSend struct {
 	first       uint32      // index of its first message ID
 	maximumSize int32       // the queue's limit at the time: larger batch entries were rejected
 	isBatch     bool
+	isPublish   bool
 	shared      bool // another send with the same Call was stored, so a retry could belong to either
 }
 
@@ -111,7 +112,7 @@ func (m *Machine) remember(q *queue, req wire.Request) {
 	}
 	_, isBatch := req.(*wire.SendMessageBatchRequest)
 	request := sendRequest{a.Via, a.Number}
-	s.newer.calls[a.Call] = recentSend{request, request, uint32(len(s.newer.ids)), int32(q.maximumSize), isBatch, shared}
+	s.newer.calls[a.Call] = recentSend{request, request, uint32(len(s.newer.ids)), int32(q.maximumSize), isBatch, q.isTopic(), shared}
 }
 
 func (m *Machine) rememberID(a wire.Attempt, id messageID) {
@@ -160,8 +161,16 @@ func (m *Machine) AcknowledgeRetry(a wire.Attempt) {
 // answer rebuilds the original response. It is nil if req is a different action with the same body.
 func (s *recentSend) answer(req wire.Request, ids []messageID) wire.Response {
 	batch, ok := req.(*wire.SendMessageBatchRequest)
-	if ok != s.isBatch {
+	publish, isPublish := req.(*wire.PublishRequest)
+	if ok != s.isBatch || isPublish != s.isPublish {
 		return nil
+	}
+	if isPublish {
+		answer := &wire.PublishResponse{}
+		for _, id := range ids[:len(publish.Entries)] {
+			answer.Messages = append(answer.Messages, wire.SendMessageResponse{MessageID: id.String()})
+		}
+		return answer
 	}
 	if !ok {
 		return &wire.SendMessageResponse{MessageID: ids[0].String()}

@@ -38,7 +38,8 @@ type BackupMessage struct {
 // BackupQueues calls f with every queue, in name order.
 func (m *Machine) BackupQueues(f func(BackupQueue)) {
 	var c catalog
-	for _, s := range m.storedQueues() {
+	queues, _ := m.storedCatalog()
+	for _, s := range queues {
 		m.check(m.coder.Read(s.catalog, &c))
 		f(BackupQueue{c.name, c.attributes, c.tags})
 	}
@@ -90,9 +91,10 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 // Backup lists the messages of some shards at a barrier. A message in transfer is listed by its source shard. It belongs to its target
 // queue, unless that queue is missing or has rejected it; then it appears at the position in the source queue to which it would return.
 type Backup struct {
-	back   map[*queue][]transferKey // those that will come back, by ordinal
-	moving []transferKey            // the others
-	others []ShardSummary           // of all shards
+	back       map[*queue][]transferKey // those that will come back, by ordinal
+	moving     []transferKey            // the others
+	deliveries []pendingDelivery
+	others     []ShardSummary // of all shards
 }
 
 // transferKey names an entry of an outbox.
@@ -129,7 +131,7 @@ type InboxSummary struct {
 func (m *Machine) Summary() ShardSummary {
 	a := ShardSummary{Shard: m.config.Shard, Ingested: m.split.came, Shards: m.split.shards, Recovered: m.recovery.epoch > 0}
 	a.AwaitsImport = m.recovery.awaitsImport
-	queues := m.storedQueues()
+	queues, _ := m.storedCatalog()
 	a.Queues = slices.Grow(a.Queues, len(queues))
 	for _, s := range queues {
 		a.Queues = append(a.Queues, s.name)
@@ -183,11 +185,14 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 	a.others = others
 	for _, m := range all {
 		for i := range others {
-			err = errors.Join(err, a.addTransfers(m, &others[i]))
+			for _, lane := range lanes {
+				err = errors.Join(err, a.addTransfers(m, &others[i], lane))
+			}
 		}
 		for _, b := range m.outboxes.boxes {
-			if !slices.ContainsFunc(others, func(a ShardSummary) bool { return a.Shard == b.to }) {
-				a.addTransfers(m, &ShardSummary{Shard: b.to, From: []InboxSummary{{m.config.Shard, m.recovery.base() + b.first, nil}}})
+			shard, lane := TargetShard(b.to), b.to&deliveryLane
+			if !slices.ContainsFunc(others, func(a ShardSummary) bool { return a.Shard == shard }) {
+				a.addTransfers(m, &ShardSummary{Shard: shard, From: []InboxSummary{{m.config.Shard | lane, m.recovery.base() + b.first, nil}}}, lane)
 			}
 		}
 	}
@@ -198,8 +203,8 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 }
 
 // addTransfers finds the messages that were on their way from a shard to another one.
-func (a *Backup) addTransfers(m *Machine, other *ShardSummary) error {
-	b, in := m.outboxTo(other.Shard), other.inboxFrom(m.config.Shard)
+func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) error {
+	b, in := m.outboxTo(other.Shard|lane), other.inboxFrom(m.config.Shard|lane)
 	if base := m.recovery.base(); in.first < base || other.Recovered && in.next() < base+b.first {
 		in = inbox{first: b.first} // none has arrived since the recovery of either shard
 	} else {
@@ -219,6 +224,10 @@ func (a *Backup) addTransfers(m *Machine, other *ShardSummary) error {
 			continue
 		}
 		key := transferKey{m, b.to, n, o.ordinal}
+		if o.Reason == Delivery {
+			a.addDelivery(key, &o, outcome)
+			continue
+		}
 		failing[o.task] = o.task != 0 && m.queues[o.origin] != nil && (outcome == Rejected || failing[o.task] || m.isWithdrawn(&o))
 		if a.has(o.Target) && outcome != Rejected && !failing[o.task] {
 			a.moving = append(a.moving, key)
@@ -239,6 +248,7 @@ func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool)
 	if ok = m.get(outboxEntryKey(m.key[:0], to, number), &o); !ok {
 		m.breach("transfer %d to shard %d is missing from the outbox", number, to)
 	}
+	m.loadRecord(&o, to, number)
 	return o, ok
 }
 
@@ -283,4 +293,5 @@ func (a *Backup) InTransfer(f func(*BackupMessage)) {
 		}
 		f(got)
 	}
+	a.pendingDeliveries(f)
 }

@@ -3,9 +3,11 @@ package queue
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/wire"
 )
 
 // A backup reads a snapshot of the store while the node's own machine stays in memory. Loading all queues a second time would double the
@@ -31,12 +33,12 @@ func (r *catalogName) Code(c *codec.Coder) {
 
 // onDemand is the state of a machine that loads queues on demand.
 type onDemand struct {
-	queues []storedQueue // by name
-	loaded queue         // the latest one; the next reuses its memory
+	queues, topics []storedQueue // by name
+	loaded         queue         // the latest one; the next reuses its memory
 }
 
-// OpenForBackup opens a machine that supports only [Machine.BackupQueues], [Machine.Summary] and [NewBackup]. Unlike [Open], it loads only
-// the queues that transfers and move tasks refer to.
+// OpenForBackup opens a machine that supports only [Machine.BackupQueues], [Machine.BackupTopics], [Machine.Summary] and [NewBackup].
+// Unlike [Open], it loads only the queues that transfers and move tasks refer to.
 func OpenForBackup(store Store, config Config) (*Machine, error) {
 	m := newMachine(store, config)
 	m.loadShard()
@@ -51,7 +53,8 @@ func OpenForBackup(store Store, config Config) (*Machine, error) {
 		referenced[o.origin] = true
 		return err
 	})
-	m.onDemand = &onDemand{queues: m.storedQueues()}
+	queues, topics := m.storedCatalog()
+	m.onDemand = &onDemand{queues: queues, topics: topics}
 	for _, s := range m.onDemand.queues {
 		if referenced[s.id] {
 			m.check(m.enterStored(s.id, s.catalog))
@@ -62,13 +65,13 @@ func OpenForBackup(store Store, config Config) (*Machine, error) {
 	return m, m.err
 }
 
-// storedQueues returns the records of all queues, by name.
-func (m *Machine) storedQueues() (all []storedQueue) {
+// storedCatalog returns the records of all queues and topics, by name.
+func (m *Machine) storedCatalog() (queues, topics []storedQueue) {
 	if m.onDemand != nil {
-		return m.onDemand.queues
+		return m.onDemand.queues, m.onDemand.topics
 	}
 	var c catalogName
-	all = slices.Grow(all, m.count(CatalogBounds())) // growing would allocate five times as much
+	all := make([]storedQueue, 0, m.count(CatalogBounds())) // growing would allocate five times as much
 	m.eachOwn(classQueue, func(key, value []byte) error {
 		record := string(value)
 		err := m.coder.Read(record, &c)
@@ -82,7 +85,8 @@ func (m *Machine) storedQueues() (all []storedQueue) {
 		return nil
 	})
 	slices.SortFunc(all, func(a, b storedQueue) int { return strings.Compare(a.name, b.name) })
-	return all
+	n := sort.Search(len(all), func(i int) bool { return wire.ResourceOf(all[i].name).Kind == wire.TopicKind })
+	return all[:n], all[n:]
 }
 
 // queueToBackUp returns the named queue, or nil if it does not exist or could not be loaded. The result is valid until the next call. It

@@ -55,7 +55,7 @@ func (m *Machine) newNumber() uint64 {
 
 func (m *Machine) enter(q *queue) {
 	m.queues[q.id] = q
-	m.names.Set(q.name, q)
+	m.directory(q.resource().Kind).Set(q.resource().Name, q)
 	m.timers.push(q)
 	m.index(q)
 }
@@ -88,7 +88,7 @@ func (m *Machine) removeQueue(q *queue) {
 	m.store.Delete(numberKey(m.key[:0], shardKeyspace, classQueue, uint64(q.id)))
 	m.store.Delete(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)))
 	delete(m.queues, q.id)
-	m.names.Delete(q.name)
+	m.directory(q.resource().Kind).Delete(q.resource().Name)
 	m.unindex(q)
 	q.deleted = true
 	m.report(q)

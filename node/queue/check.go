@@ -41,7 +41,7 @@ func (m *Machine) Check() error {
 	}
 	moves, err := m.checkOutboxes()
 	contents := map[uint64]bool{m.split.arriving.keyspace: true}
-	m.names.Scan(func(_ string, q *queue) bool {
+	m.scanAll(func(q *queue) bool {
 		if err == nil {
 			contents[q.keyspace] = true
 			err = m.checkQueue(q, rebuilt, moves)
@@ -136,6 +136,10 @@ func (c *queueCheck) checkCounts() error {
 		!slices.Equal(c.sizes, o.sizes) || c.queue.due != o.due || c.seen != o.seen || !reflect.DeepEqual(c.tasks, o.tasks) {
 		return fmt.Errorf("counters differ: memory has %+v %+v, due at %d, the store has %+v", c.catalog, c.counts, c.queue.due, o)
 	}
+	if !slices.EqualFunc(c.subscriptions, c.other.subscriptions, func(a, b *subscription) bool { return reflect.DeepEqual(a, b) }) {
+		return errors.New("the subscriptions differ between memory and the store")
+	}
+	c.keys += len(c.subscriptions)
 	return nil
 }
 

@@ -25,9 +25,9 @@ type command struct {
 
 	make    func() wire.Request
 	layout  func(*codec.Coder, wire.Request)
-	missing func() *wire.Error // the error if its queue does not exist
+	missing func() *wire.Error // the error if its queue or topic does not exist; nil if the command succeeds then
 
-	// One of these applies it: queue if it needs a queue, else shard.
+	// One of these applies it: queue if it needs a queue or a topic, else shard.
 	queue func(*Machine, *queue, wire.Request) Result
 	shard func(*Machine, wire.Request) Result
 }
@@ -78,6 +78,23 @@ var commands = [...]command{
 	onShard(42, 4, layoutRecover, (*Machine).recover),
 	onShard(43, 4, func(*codec.Coder, *ResumeCommand) {}, (*Machine).resume),
 	onQueue(44, 4, layoutDiscard, (*Machine).discard),
+	onShard(45, 4, layoutCreateTopic, (*Machine).createTopic),
+	onTopic(46, layoutTopic, (*Machine).deleteTopic, nil),
+	onShard(47, 4, layoutListTopics, (*Machine).listTopics).reading(),
+	onTopic(48, layoutTopic, (*Machine).getTopicAttributes, wire.NoSuchTopic).reading(),
+	onTopic(49, layoutSetTopicAttribute, (*Machine).setTopicAttributes, wire.NoSuchTopic),
+	onTopic(50, layoutAddTopicPermission, (*Machine).addTopicPermission, wire.NoSuchTopic),
+	onTopic(51, layoutRemoveTopicPermission, (*Machine).removeTopicPermission, wire.NoSuchTopic),
+	onTopic(52, layoutTagTopic, (*Machine).tagTopic, wire.NoSuchTaggedTopic),
+	onTopic(53, layoutUntagTopic, (*Machine).untagTopic, wire.NoSuchTaggedTopic),
+	onTopic(54, layoutTopic, (*Machine).listTopicTags, wire.NoSuchTaggedTopic).reading(),
+	onTopic(55, layoutSubscribe, (*Machine).subscribe, wire.NoSuchTopic),
+	onTopic(56, layoutUnsubscribe, (*Machine).unsubscribe, nil),
+	onShard(57, 4, layoutListSubscriptions, (*Machine).listSubscriptions).reading(),
+	onTopic(58, layoutListByTopic, (*Machine).listSubscriptionsByTopic, wire.NoSuchTopic).reading(),
+	onTopic(59, layoutGetSubscription, (*Machine).getSubscriptionAttributes, wire.NoSuchSubscription).reading(),
+	onTopic(60, layoutSetSubscription, (*Machine).setSubscriptionAttributes, wire.NoSuchSubscription),
+	onTopic(61, layoutPublish, (*Machine).publish, wire.NoSuchTopic).growing().pipelined(),
 }
 
 var (
@@ -111,6 +128,14 @@ type request[R any] interface {
 func onQueue[R any, P request[R]](code, since byte, layout func(*codec.Coder, P), run func(*Machine, *queue, P) Result) command {
 	c := newCommand(code, since, layout)
 	c.queue = func(m *Machine, q *queue, req wire.Request) Result { return run(m, q, req.(P)) }
+	return c
+}
+
+func onTopic[R any, P request[R]](
+	code byte, layout func(*codec.Coder, P), run func(*Machine, *queue, P) Result, missing func() *wire.Error,
+) command {
+	c := onQueue(code, fourthFormat, layout, run)
+	c.missing = missing
 	return c
 }
 
@@ -172,6 +197,9 @@ func Pipelines(req wire.Request) bool {
 // MinFormat returns the data format that introduced a request. Until a shard is upgraded to that format, some of its replicas may be unable
 // to apply the request.
 func MinFormat(req wire.Request) byte {
+	if accept, ok := req.(*AcceptCommand); ok && accept.HasDeliveries() {
+		return fourthFormat
+	}
 	if c := commandOf(req); c != nil {
 		return c.since
 	}

@@ -79,6 +79,11 @@
 // that pass the message through an outbox on the source shard and an inbox on the target shard (transfer.go). The source shard's leader
 // drives transfers with [Machine.TransferTargets] and [Machine.NextTransfers].
 //
+// # Topics
+//
+// A topic is stored like a queue without messages, and has subscriptions instead. A Publish appends one delivery per matching subscription
+// to the outboxes, from where it reaches the queue as a transfer (fanout.go).
+//
 // # Shard splits, backups and repair
 //
 // When a shard splits, its queues migrate to the new shard one at a time. A queue stays available while its keys are copied, and is frozen
@@ -106,6 +111,7 @@
 //	requests        catalog.go, attributes.go, send.go, receive.go, delivery.go, handle.go, read.go
 //	retries         attempt.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, outbox.go, inbox.go
+//	topics          topic.go, subscription.go, publish.go, fanout.go, topic_layouts.go, backup_topic.go
 //	shard splits    split.go, split_source.go, split_target.go
 //	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
 //	storage         store.go, set.go, heap.go, read_ahead.go, load.go, indexes.go

@@ -12,7 +12,8 @@ const (
 	// fewer grouped messages in one step.
 	thirdFormat byte = 3
 	// fourthFormat replicates the account and region (namespace.go), derives the tokens of receipt handles (handle.go), keeps a checksum
-	// (checksum.go), tracks the size of queues (size.go), and adds recovery (recovery.go) and deletion by position (discard.go).
+	// (checksum.go), tracks the size of queues (size.go), and adds recovery (recovery.go), deletion by position (discard.go) and
+	// topics (topic.go).
 	fourthFormat byte = 4
 )
 

@@ -71,6 +71,7 @@ func keySamples(*testing.T) []sample {
 		{"accepted send", (&dedupRecord{class: classSend, id: "id"}).valueKey(nil, content)},
 		{"accepted send of a lane", (&dedupRecord{class: classSend, group: "lane", id: "id"}).valueKey(nil, content)},
 		{"attempt", (&dedupRecord{class: classAttempt, id: "id"}).valueKey(nil, content)},
+		{"subscription", subscriptionKey(nil, content, "id")},
 	}
 }
 
@@ -113,7 +114,7 @@ func goldenRecords() []codec.Record {
 	delayedAgain.delayTo = 300
 	sized := newQueue(1, catalog{}, settings{})
 	sized.sizes = segments{{1, 7, 2, 300}, {9, 10, 1, 5}}
-	return []codec.Record{
+	return append([]codec.Record{
 		&shard{now: goldenSent, limits: goldenLimits, numbers: 5, deletions: 2, barrier: 3, past: Statistics{Sent: 300, Moved: 1}},
 		&catalog{
 			name: "orders", nonce: 0xfeed, keyspace: 2, attributes: wire.Pairs{{Name: "DelaySeconds", Value: "5"}},
@@ -135,14 +136,14 @@ func goldenRecords() []codec.Record {
 		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: usualLimits},
 		&Namespace{"123456789012", "eu-west-1"},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
-	}
+	}, goldenTopicRecords()...)
 }
 
 // blank is a record to read what another one wrote.
 func blank(r codec.Record) codec.Record {
-	switch r.(type) {
+	switch r := r.(type) {
 	case countsRecord:
-		return countsRecord{newQueue(1, catalog{}, settings{})}
+		return countsRecord{newQueue(1, r.catalog, settings{})}
 	case withGroup:
 		return withGroup{&state{}}
 	}
@@ -189,7 +190,7 @@ func goldenCommands() []wire.Request {
 		MessageBody: "hello", DelaySeconds: wire.Int(5), MessageAttributes: goldenAttributes(),
 		MessageSystemAttributes: goldenTrace(), MessageGroupID: "g", MessageDeduplicationID: "d",
 	}
-	return []wire.Request{
+	return append([]wire.Request{
 		&wire.CreateQueueRequest{
 			QueueName:  "orders",
 			Attributes: wire.Pairs{{Name: "DelaySeconds", Value: "1"}}, Tags: wire.Pairs{{Name: "k", Value: "v"}},
@@ -253,7 +254,7 @@ func goldenCommands() []wire.Request {
 		&RecoverCommand{Epoch: 300, Empty: true, Moved: []string{"orders"}},
 		&ResumeCommand{},
 		&wire.DiscardRequest{QueueRef: ref, Messages: []wire.MessageRef{{Position: 300, ID: messageID{1}.String()}}},
-	}
+	}, goldenTopicCommands()...)
 }
 
 func commandSamples(t *testing.T) (samples []sample) {
@@ -278,7 +279,7 @@ func goldenResults() []Result {
 		SequenceNumber: "1",
 	}
 	failed := []wire.BatchResultError{{ID: "2", SenderFault: true, Code: "InvalidParameterValue", Message: "why"}}
-	return []Result{
+	return append([]Result{
 		{Err: wire.NoSuchQueue()},
 		{Response: wire.Empty{}},
 		{Response: &wire.CreateQueueResponse{QueueURL: "orders"}},
@@ -314,7 +315,7 @@ func goldenResults() []Result {
 		{Response: &Listing{Names: []string{"a", "b"}, Next: "b", Shards: 300}},
 		{Response: &IngestResponse{Barrier: 5, Ingested: 300, After: "m1"}},
 		{Response: &Namespace{"123456789012", "eu-west-1"}},
-	}
+	}, goldenTopicResults()...)
 }
 
 func answerSamples(t *testing.T) (samples []sample) {

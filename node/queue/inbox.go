@@ -105,6 +105,8 @@ func (m *Machine) acceptTransfer(move *Transfer) Outcome {
 	}
 	r := move.record
 	switch move.Reason {
+	case Delivery:
+		return m.acceptDelivery(q, move)
 	case Redrive:
 		m.sendAsNew(q, &r)
 	case Restored:

@@ -10,10 +10,11 @@ import (
 
 // indexes answer questions about a shard without a scan of its queues. They exist only in memory, and [Open] rebuilds them.
 type indexes struct {
-	sources   btree.Set[string]         // sourceKey of every queue with a redrive policy
-	withTasks btree.Map[string, *queue] // queues that have had move tasks, by name
-	leaving   btree.Map[string, *queue] // queues that a split has yet to migrate, by name
-	sum       tally                     // of queue.tallied over all queues
+	sources       btree.Set[string]         // sourceKey of every queue with a redrive policy
+	withTasks     btree.Map[string, *queue] // queues that have had move tasks, by name
+	leaving       btree.Map[string, *queue] // queues that a split has yet to migrate, by name
+	subscriptions btree.Set[string]         // wire.SubscriptionKey of every subscription
+	sum           tally                     // of queue.tallied over all queues
 }
 
 // sourceKey sorts the source queues of a dead-letter queue together, by name. No queue name contains the separator.
@@ -48,6 +49,9 @@ func (m *Machine) unindex(q *queue) {
 	m.indexes.withTasks.Delete(q.name)
 	m.indexes.leaving.Delete(q.name)
 	m.indexes.sum.subtract(&q.tallied)
+	for _, s := range q.subscriptions {
+		m.indexes.subscriptions.Delete(q.listingKey(s))
+	}
 }
 
 // tally is the part of a queue's [Status] that adds up over a shard.
@@ -82,7 +86,7 @@ func (x *indexes) compare(rebuilt *indexes) error {
 		return fmt.Errorf("the sum over all queues differs: memory has %+v, the store has %+v", x.sum, rebuilt.sum)
 	}
 	if !slices.Equal(x.sources.Keys(), rebuilt.sources.Keys()) || !slices.Equal(x.withTasks.Keys(), rebuilt.withTasks.Keys()) ||
-		!slices.Equal(x.leaving.Keys(), rebuilt.leaving.Keys()) {
+		!slices.Equal(x.leaving.Keys(), rebuilt.leaving.Keys()) || !slices.Equal(x.subscriptions.Keys(), rebuilt.subscriptions.Keys()) {
 		return errors.New("an index of queues differs between memory and the store")
 	}
 	return nil

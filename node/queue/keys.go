@@ -11,7 +11,7 @@ import (
 // Keyspace 0 belongs to the shard:
 //
 //	's'                  shard: replicated time, limits, counters
-//	'q' queue(8)         queue: its name, attributes and tags
+//	'q' queue(8)         queue or topic: its name, attributes and tags
 //	'c' queue(8)         counters of a queue, and where its sets begin
 //	'k' queue(8) task(8) move task: what was asked for
 //	'j' queue(8) task(8) its progress
@@ -39,6 +39,7 @@ import (
 //	'd' length(1) group id  accepted send, by deduplication id
 //	'e' id                  receive that can be repeated, by attempt id
 //	'n' position            deduplication record, by age
+//	'S' id                  subscription, in the keyspace of a topic
 //	'z' number(8)           key that has changed while the queue is copied to another shard; these are the last
 //
 // No message group id has a zero byte in it.
@@ -70,10 +71,12 @@ const (
 	classAttempt     = 'e'
 	classDedupRecord = 'n'
 	classChange      = 'z'
+
+	classSubscription = 'S'
 )
 
 // rewritten are the classes whose keys are set again and again. All other keys are set once before they are deleted.
-const rewritten = "sqckjpiulhygb"
+const rewritten = "sqckjpiulhygbS"
 
 // shardKeyspace is the one that belongs to no queue.
 const shardKeyspace = 0

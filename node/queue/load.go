@@ -1,6 +1,10 @@
 package queue
 
-import "fmt"
+import (
+	"fmt"
+
+	"sqsd/wire"
+)
 
 func (m *Machine) load() {
 	m.loadOwn()
@@ -9,7 +13,7 @@ func (m *Machine) load() {
 
 // loadQueues reads the counters and message state of the queues in memory.
 func (m *Machine) loadQueues() {
-	m.names.Scan(func(_ string, q *queue) bool {
+	m.scanAll(func(q *queue) bool {
 		if !m.isFrozen(q) {
 			m.loadQueue(q)
 		} else if m.loadQueueAt(q, m.split.since); m.err == nil {
@@ -64,6 +68,9 @@ func (m *Machine) decodeCatalog(record string) (c catalog, s settings, err error
 	if err = m.coder.Read(record, &c); err != nil {
 		return c, s, err
 	}
+	if wire.ResourceOf(c.name).Kind == wire.TopicKind {
+		return c, topicSettings(c.attributes), nil
+	}
 	s, bad := parseSettings(c.attributes)
 	if bad != nil {
 		return c, s, bad
@@ -100,6 +107,9 @@ func (m *Machine) loadQueue(q *queue) {
 	if !m.get(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q}) {
 		m.breach("queue %s has no counters record", q.name)
 		return
+	}
+	if q.isTopic() {
+		m.loadSubscriptions(q)
 	}
 	if m.loadMessages(q); m.err != nil {
 		return

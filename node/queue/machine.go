@@ -53,7 +53,8 @@ type Machine struct {
 	shard
 	queues map[ID]*queue
 	names  btree.Map[string, *queue]
-	timers heap[*queue] // by queue.due
+	topics btree.Map[string, *queue] // see topic.go
+	timers heap[*queue]              // by queue.due
 
 	indexes  indexes
 	onDemand *onDemand // nil unless the machine was opened for a backup
@@ -197,11 +198,13 @@ func (m *Machine) run(req wire.Request) Result {
 	case c.shard != nil:
 		return c.shard(m, req)
 	}
-	if m.place(req.Resource().Name) != Here {
+	if m.place(req.Resource().Key()) != Here {
 		return Result{Response: m.Redirect()}
 	}
-	q, ok := m.names.Get(req.Resource().Name)
-	if !ok {
+	q, ok := m.find(req.Resource())
+	if !ok && c.missing == nil {
+		return done()
+	} else if !ok {
 		return rejected(c.missing())
 	}
 	result := c.queue(m, q, req)

@@ -158,9 +158,11 @@ func (m *Machine) writeMessage(q *queue, ordinal uint64, r *message) {
 // messageID is a random UUID (version 4).
 type messageID [16]byte
 
-func (m *Machine) newMessageID() (id messageID) {
-	binary.BigEndian.PutUint64(id[:], m.random.Uint64())
-	binary.BigEndian.PutUint64(id[8:], m.random.Uint64())
+func (m *Machine) newMessageID() messageID { return newUUID(m.random.Uint64(), m.random.Uint64()) }
+
+func newUUID(high, low uint64) (id messageID) {
+	binary.BigEndian.PutUint64(id[:], high)
+	binary.BigEndian.PutUint64(id[8:], low)
 	id[6] = id[6]&0x0f | 0x40
 	id[8] = id[8]&0x3f | 0x80
 	return id

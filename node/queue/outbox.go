@@ -11,17 +11,27 @@ import (
 type outboxes struct {
 	transfers uint64   // messages so far that have left for other shards
 	boxes     []outbox // by shard
+	fanOut    FanOut
 }
 
 // outbox has the unsettled transfers to one shard. Their numbers are in [first, next).
 type outbox struct {
-	to          uint32
+	to          uint32 // the shard, and perhaps deliveryLane
 	first, next uint64
 }
 
 // Code implements codec.Record.
 func (p *outboxes) Code(c *codec.Coder) {
-	c.Format(1)
+	layout := byte(1)
+	if p.fanOut != (FanOut{}) {
+		layout = fourthFormat
+	}
+	if c.FormatUpTo(&layout, fourthFormat); layout == fourthFormat {
+		p.fanOut.code(c)
+	}
+	if (layout != 1) != (p.fanOut != FanOut{}) {
+		c.Fail(codec.ErrNumber)
+	}
 	c.Uint(&p.transfers)
 	codec.List(c, &p.boxes, 3, math.MaxInt, func(c *codec.Coder, b *outbox) {
 		c.Uint32(&b.to)
@@ -30,10 +40,12 @@ func (p *outboxes) Code(c *codec.Coder) {
 	})
 }
 
-// pending is the number of moves that are not settled.
+// pending is the number of unsettled transfers between queues.
 func (p *outboxes) pending() (n uint64) {
 	for _, b := range p.boxes {
-		n += b.next - b.first
+		if !b.hasDeliveries() {
+			n += b.next - b.first
+		}
 	}
 	return n
 }
@@ -107,13 +119,18 @@ func (m *Machine) outbox(to uint32) *outbox {
 	return &m.outboxes.boxes[i]
 }
 
-// Transfers counts the unsettled transfers to all shards.
-func (m *Machine) Transfers() int { return int(m.outboxes.pending()) }
+// Transfers counts the unsettled transfers to all shards, including deliveries.
+func (m *Machine) Transfers() (n int) {
+	for _, b := range m.outboxes.boxes {
+		n += int(b.next - b.first)
+	}
+	return n
+}
 
-// TransferTargets returns the shards to which there are unsettled transfers, in ascending order.
+// TransferTargets returns the outboxes with unsettled transfers, in ascending order; see [TargetShard].
 func (m *Machine) TransferTargets() (shards []uint32) {
 	for _, b := range m.outboxes.boxes {
-		if b.first < b.next && !m.isCuttingOver(b.to) {
+		if b.first < b.next && !m.isCuttingOver(TargetShard(b.to)) {
 			shards = append(shards, b.to)
 		}
 	}
@@ -129,8 +146,22 @@ func (m *Machine) NextTransfers(to uint32, maxBytes int) *AcceptCommand {
 		return nil
 	}
 	cmd := &AcceptCommand{From: m.config.Shard, To: to, Barrier: m.barrier, First: m.recovery.base() + box.first}
+	if box.hasDeliveries() {
+		cmd.From |= deliveryLane
+		m.addDeliveries(cmd, box, maxBytes)
+	} else {
+		m.addMoves(cmd, box, maxBytes)
+	}
+	if m.err != nil {
+		return nil
+	}
+	return cmd
+}
+
+// addMoves fills a command with the oldest entries of an outbox between queues.
+func (m *Machine) addMoves(cmd *AcceptCommand, box outbox, maxBytes int) {
 	size := 0
-	m.each(outboxEntryKey(nil, to, box.first), outboxEntryKey(nil, to, box.next), func(_, value []byte) (bool, error) {
+	m.each(outboxEntryKey(nil, box.to, box.first), outboxEntryKey(nil, box.to, box.next), func(_, value []byte) (bool, error) {
 		size += len(value)
 		if len(cmd.Transfers) > 0 && size > maxBytes || len(cmd.Transfers) == maxTransfers {
 			return false, nil
@@ -144,10 +175,6 @@ func (m *Machine) NextTransfers(to uint32, maxBytes int) *AcceptCommand {
 		cmd.Transfers = append(cmd.Transfers, o.Transfer)
 		return true, err
 	})
-	if m.err != nil {
-		return nil
-	}
-	return cmd
 }
 
 // isWithdrawn says whether a message is to come back because one that its task sent before it was rejected. Their target may have been
@@ -185,6 +212,11 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 		m.store.Delete(outboxEntryKey(m.key[:0], box.to, box.first))
 		box.first++
 		m.changes.outboxes = true
+		if box.hasDeliveries() {
+			m.settleDelivery(&o, cmd.To, box.first-1, outcome)
+			box = m.outbox(cmd.To)
+			continue
+		}
 		if outcome == Forwarded {
 			outcome = m.forward(&o, cmd.To)
 			if box = m.outbox(cmd.To); outcome == Forwarded { // the boxes may have moved in memory

@@ -26,6 +26,8 @@ type queue struct {
 	inFlight     flight
 	sizes        segments
 	tasks        []*task // the latest move tasks from this queue, the newest at the end
+
+	subscriptions []*subscription // of a topic, by ID
 	// oldestFrom is an ordinal: there is no message before it.
 	oldestFrom uint64
 
@@ -130,6 +132,8 @@ type counts struct {
 	purgedTransfers uint64
 	// delayTo is an ordinal: the delay may have become longer for visible messages before it. It is 0 if there are none.
 	delayTo uint64
+	// subscribed counts a topic's subscriptions, so that a lost one is detected.
+	subscribed uint64
 	dedupCounts
 	Statistics
 }
@@ -166,6 +170,9 @@ func (q countsRecord) Code(c *codec.Coder) {
 	codeSet(c, &q.delayed)
 	codeSet(c, &q.ages)
 	codeSet(c, &q.dedupRecords)
+	if q.isTopic() {
+		c.Uint(&q.subscribed)
+	}
 	if format >= secondFormat {
 		c.Uint(&q.delayTo)
 	}

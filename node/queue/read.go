@@ -92,9 +92,9 @@ func (m *Machine) Lookup(name string) (ID, bool) {
 	return q.id, true
 }
 
-// Policy returns the access policy of a queue; empty if there is none.
-func (m *Machine) Policy(name string) string {
-	if q, ok := m.names.Get(name); ok {
+// Policy returns the access policy of a queue or topic; empty if there is none.
+func (m *Machine) Policy(r wire.Resource) string {
+	if q, ok := m.find(r); ok {
 		text, _ := q.attributes.Get(wire.AttrPolicy)
 		return text
 	}

@@ -101,16 +101,16 @@ func (m *Machine) NeedsImport(req wire.Request) bool {
 	if !m.recovery.awaitsImport {
 		return false
 	}
-	isMissing := func(name string) bool {
-		_, exists := m.names.Get(name)
-		return name != "" && !exists && m.place(name) == Here
+	isMissing := func(r wire.Resource) bool {
+		_, exists := m.find(r)
+		return r.Name != "" && !exists && m.place(r.Key()) == Here
 	}
 	switch req := req.(type) {
-	case *wire.ListQueuesRequest:
+	case *wire.ListQueuesRequest, *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest:
 		return true
 	case *AcceptCommand:
-		return slices.ContainsFunc(req.Transfers, func(t Transfer) bool { return isMissing(t.Target) })
+		return slices.ContainsFunc(req.Transfers, func(t Transfer) bool { return isMissing(wire.Queue(t.Target)) })
 	}
 	c := commandOf(req)
-	return c != nil && c.queue != nil && isMissing(req.Resource().Name)
+	return c != nil && c.queue != nil && isMissing(req.Resource())
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strings"
+
+	"sqsd/wire"
 )
 
 // Corruption describes what one queue lost to corruption.
@@ -16,6 +18,8 @@ type Corruption struct {
 	Lost int `json:"lost"`
 	// Found means that the queue was created to hold the messages of a queue whose name is lost.
 	Found bool `json:"found,omitzero"`
+	// Subscriptions is the number of lost subscriptions, if Queue is the key of a topic.
+	Subscriptions int `json:"subscriptions,omitzero"`
 	// shifted is the ordinal from which on messages may have had other ordinals; 0 if there is none. If a FIFO queue has forgotten
 	// deduplication ids, a duplicate in the log becomes a message. A queue that has lost its counters may reuse ordinals.
 	shifted uint64
@@ -46,6 +50,10 @@ func (d Corruption) String() string {
 		return "entire queues may have been lost"
 	case d.Queue == "":
 		return fmt.Sprintf("%d messages were lost in transfer to another queue", d.Lost)
+	case d.Subscriptions > 0:
+		return fmt.Sprintf("%d subscriptions of this topic were lost", d.Subscriptions)
+	case d.Lost == Unknown && wire.ResourceOf(d.Queue).Kind == wire.TopicKind:
+		return "subscriptions of this topic may have been lost"
 	case d.Lost == Unknown:
 		return "an unknown number of messages were lost"
 	case d.Lost == 0:
@@ -95,7 +103,7 @@ func Examine(store Store, config Config) ([]Corruption, error) {
 	for _, q := range corrupt {
 		old, expected := r.counted(q)
 		messages := r.count(classKey(nil, old.keyspace, classMessage), classKey(nil, old.keyspace, classMessage+1))
-		r.note(q, expected, messages)
+		r.note(q, old, expected, messages)
 	}
 	return r.hit, r.err
 }
@@ -108,7 +116,7 @@ func beginRepair(store Store, config Config) (r *repair, corrupt []*queue) {
 	r.loadOwn()
 	r.repairNumbers()
 	r.repairTasks()
-	r.names.Scan(func(_ string, q *queue) bool {
+	r.scanAll(func(q *queue) bool {
 		if r.problem(q) != nil {
 			corrupt = append(corrupt, q)
 		}
@@ -127,10 +135,13 @@ func (r *repair) counted(q *queue) (old *queue, messages int) {
 }
 
 // note adds a corrupt queue to the result.
-func (r *repair) note(q *queue, expected, found int) {
+func (r *repair) note(q, old *queue, expected, found int) {
 	hit := Corruption{Queue: q.name, Lost: expected - found}
 	if expected == Unknown {
 		hit.Lost = Unknown
+	}
+	if q.isTopic() {
+		hit.Subscriptions = max(0, int(old.subscribed)-len(r.storedSubscriptions(q.keyspace)))
 	}
 	r.hit = append(r.hit, hit)
 }
@@ -153,7 +164,11 @@ func (r *repair) repairOutboxes() {
 	missing := 0
 	for _, b := range r.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
-			if key := outboxEntryKey(nil, b.to, n); !r.get(key, &outboxEntry{}) {
+			key, o := outboxEntryKey(nil, b.to, n), outboxEntry{}
+			if exists := r.get(key, &o); !exists || !r.loadRecord(&o, b.to, n) {
+				if exists {
+					r.store.Delete(key)
+				}
 				r.put(key, fillerTransfer())
 				missing++
 			}
@@ -194,7 +209,7 @@ func (r *repair) repairNumbers() {
 	for _, n := range r.keyspaces() {
 		r.numbers = max(r.numbers, n)
 	}
-	r.names.Scan(func(_ string, q *queue) bool {
+	r.scanAll(func(q *queue) bool {
 		r.numbers = max(r.numbers, uint64(q.id), q.keyspace)
 		for _, t := range q.tasks {
 			r.numbers = max(r.numbers, t.number)

@@ -18,6 +18,10 @@ func (r *repair) rebuild(q *queue) {
 	r.newKeyspace(q)
 	q.purgedTransfers = old.purgedTransfers
 	r.recall(old, q)
+	for _, s := range r.storedSubscriptions(old.keyspace) {
+		r.put(subscriptionKey(nil, q.keyspace, s.id), s)
+		q.subscribed++
+	}
 	r.loadInFlight(old)
 	known := r.findStates(old)
 	r.eachPaged(numberKey(nil, old.keyspace, classMessage, 0), classKey(nil, old.keyspace, classMessage+1), func(key, value string) {
@@ -52,7 +56,7 @@ func (r *repair) rebuild(q *queue) {
 		r.saveSplit()
 	}
 	r.touchAgain(q)
-	r.note(q, expected, q.stored())
+	r.note(q, old, expected, q.stored())
 	if expected == Unknown || q.sendsByScope != old.sendsByScope {
 		r.hit[len(r.hit)-1].shifted = q.next
 	}
@@ -163,7 +167,7 @@ func (r *repair) pause(q *queue) {
 // findQueues makes new queues for messages whose queue has lost its record.
 func (r *repair) findQueues() {
 	taken := map[uint64]bool{r.split.arriving.keyspace: true}
-	r.names.Scan(func(_ string, q *queue) bool {
+	r.scanAll(func(q *queue) bool {
 		taken[q.keyspace] = true
 		return true
 	})

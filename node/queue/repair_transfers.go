@@ -51,15 +51,17 @@ func ReconcileTransfers(shards []Store) error {
 		sender.get(classKey(nil, shardKeyspace, classOutboxes), &sender.outboxes)
 		for to, store := range shards {
 			receiver := newMachine(store, Config{})
-			in := &inbox{from: uint32(from)}
-			receiver.get(shardKey(nil, classInbox, in.from), in)
-			out := sender.outbox(uint32(to))
-			if in.next() < out.first {
-				in.first, in.outcomes = out.first, nil
-				receiver.put(shardKey(nil, classInbox, in.from), in)
-			}
-			if in.next() > out.next {
-				sender.skipTo(out, in.next())
+			for _, lane := range lanes {
+				in := &inbox{from: uint32(from) | lane}
+				receiver.get(shardKey(nil, classInbox, in.from), in)
+				out := sender.outboxTo(uint32(to) | lane)
+				if in.next() < out.first {
+					in.first, in.outcomes = out.first, nil
+					receiver.put(shardKey(nil, classInbox, in.from), in)
+				}
+				if in.next() > out.next {
+					sender.skipTo(sender.outbox(out.to), in.next())
+				}
 			}
 			if receiver.err != nil {
 				return receiver.err

@@ -14,6 +14,8 @@ type Result struct {
 	Err      *wire.Error
 	// Transferred covers the dead letters that a receive sent to another shard. It is not part of the encoded response.
 	Transferred OutboxPosition
+	// Deliveries covers the copies that a Publish has made. It is not encoded either.
+	Deliveries []OutboxPosition
 }
 
 // responseType pairs a type of response with its encoding in frames. A code never changes its meaning.
@@ -82,6 +84,13 @@ var responseTypes = [...]responseType{
 		c.String(&r.After)
 	}),
 	newResponseType(23, layoutNamespace),
+	newResponseType(24, func(c *codec.Coder, r *wire.PairsResponse) { c.Pairs(&r.Pairs) }),
+	newResponseType(25, func(c *codec.Coder, r *wire.Page) { layoutPage(c, &r.Keys, &r.Next) }),
+	newResponseType(26, func(c *codec.Coder, r *wire.SubscribeResponse) { c.String(&r.ID) }),
+	newResponseType(27, func(c *codec.Coder, r *wire.PublishResponse) {
+		codec.List(c, &r.Messages, 2, wire.MaxBatchEntries, layoutSent)
+	}),
+	newResponseType(28, layoutFilters),
 }
 
 var (

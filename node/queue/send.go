@@ -165,7 +165,7 @@ func (m *Machine) keepAge(q *queue, r *message, s *state) {
 // Deliverable predicts how many messages a send will make receivable at once, and in which queue. It is 0 for any other request, and when
 // in doubt: a message in flight may block a FIFO group.
 func (m *Machine) Deliverable(req wire.Request) (id ID, n int) {
-	q, ok := m.names.Get(req.Resource().Name)
+	q, ok := m.find(req.Resource())
 	if !ok || q.isFIFO && q.inFlight.len() > 0 {
 		return 0, 0
 	}

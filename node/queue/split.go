@@ -124,7 +124,7 @@ func (m *Machine) Place(req wire.Request) Place {
 	if _, creates := req.(*wire.CreateQueueRequest); c == nil || c.queue == nil && !creates {
 		return Here
 	}
-	return m.place(req.Resource().Name)
+	return m.place(req.Resource().Key())
 }
 
 // place says where the queue of a name is. A name that is rejected because its queue was deleted stays here as long.

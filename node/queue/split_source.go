@@ -69,6 +69,9 @@ func (m *Machine) SplitDone() uint32 {
 // hasTransfers says whether messages of a queue are in transfer to other shards.
 func (m *Machine) hasTransfers(q *queue) (found bool) {
 	for _, b := range m.outboxes.boxes {
+		if b.hasDeliveries() {
+			continue
+		}
 		m.each(outboxEntryKey(nil, b.to, b.first), outboxEntryKey(nil, b.to, b.next), func(_, value []byte) (bool, error) {
 			var o outboxEntry
 			err := m.coder.Read(string(value), &o)

@@ -16,7 +16,7 @@ import (
 
 // Transfer is a message in transfer to a queue on another shard.
 type Transfer struct {
-	// Source and Target are the names of the queues.
+	// Source and Target are the names of the queues. The source of a delivery is a topic.
 	Source, Target string
 	// Reason is why the message moves.
 	Reason Reason
@@ -24,6 +24,7 @@ type Transfer struct {
 	first    wire.Time // first receipt
 	receives uint32
 	record   message // as it was in its old queue
+	delivery
 }
 
 func (v *Transfer) code(c *codec.Coder) {
@@ -34,7 +35,10 @@ func (v *Transfer) code(c *codec.Coder) {
 	c.Uint32(&v.receives)
 	v.record.fields(c)
 	c.String(&v.record.body)
-	if v.Reason < DeadLetter || v.Reason > Restored {
+	if v.Reason == Delivery {
+		v.delivery.code(c)
+	}
+	if v.Reason < DeadLetter || v.Reason > Delivery {
 		c.Fail(codec.ErrNumber)
 	}
 }
@@ -59,6 +63,8 @@ const (
 	Redrive Reason = 2
 	// Restored is a message from a backup. It comes from no queue.
 	Restored Reason = 3
+	// Delivery is a message from a topic, from format 4: it is a new message in its target.
+	Delivery Reason = 4
 )
 
 // Outcome is the target shard's decision about a transfer. The values are stored and must never change.
@@ -68,7 +74,7 @@ type Outcome byte
 const (
 	// Accepted means that the message is in its target, unless it was too old for it.
 	Accepted Outcome = 1
-	// Rejected means that the target queue does not exist, or does not allow dead letters from the source queue.
+	// Rejected means that the target queue does not exist, does not allow dead letters from the source queue, or refuses a delivery.
 	Rejected Outcome = 2
 	// Forwarded means that the target queue has migrated to a later shard, where the message must be sent next.
 	Forwarded Outcome = 3

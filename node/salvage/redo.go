@@ -47,7 +47,8 @@ func (r *redo) recreate(machine *queue.Machine, cmd wire.Request) {
 	name := cmd.Resource().Name
 	create, isCreate := cmd.(*wire.CreateQueueRequest)
 	_, exists := machine.Lookup(name)
-	if exists || !isCreate && !queue.Grows(cmd) || !slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
+	if exists || cmd.Resource().Kind != wire.QueueKind || !isCreate && !queue.Grows(cmd) ||
+		!slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
 		return
 	}
 	req := &wire.CreateQueueRequest{QueueName: name}

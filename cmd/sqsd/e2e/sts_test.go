@@ -74,5 +74,5 @@ func TestASignatureForSTSIsNotValidForSQS(t *testing.T) {
 
 func TestARequestForAnotherServiceIsRejectedWithItsName(t *testing.T) {
 	p := start(t, "--test")
-	wantAnswer(t, p.postForm(t, "/", "Action=Publish&Version=2010-03-31", ""), http.StatusBadRequest, "Publish belongs to Amazon SNS")
+	wantAnswer(t, p.postForm(t, "/", "Action=GetUser&Version=2010-05-08", ""), http.StatusBadRequest, "GetUser belongs to AWS IAM")
 }

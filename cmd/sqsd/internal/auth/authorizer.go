@@ -94,14 +94,14 @@ func (a *Authorizer) Do(ctx context.Context, req wire.Request) (wire.Response, *
 func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.User) *wire.Error {
 	by, need, needs := req.By(), iam.PermissionOf(req), iam.PrecheckedPermissions(req)
 	by.Access.Principal = user.ARN
-	if users.IsReplicatedKey(by.Identity) && need.Queue == "" {
+	if users.IsReplicatedKey(by.Identity) && need.Name == "" {
 		needs = append(needs, need)
 	}
 	if err := a.checkPermissions(ctx, req, needs); err != nil || users.IsReplicatedKey(by.Identity) {
 		return err
 	}
 	d := a.decide(user, by, need, "")
-	if d.Effect == iam.Deny || d.Effect == iam.ImplicitDeny && need.Queue == "" {
+	if d.Effect == iam.Deny || d.Effect == iam.ImplicitDeny && need.Name == "" {
 		return a.cfg.Policies.AccessDenied(by.Access.Principal, need, d)
 	}
 	by.Access.Allowed = d.Allowed()
@@ -119,7 +119,7 @@ func (a *Authorizer) checkPermissions(ctx context.Context, req wire.Request, nee
 	}
 	permit := func(needs []iam.Permission) *wire.Error {
 		for _, need := range needs {
-			policy, err := a.PolicyOf(ctx, need.Queue)
+			policy, err := a.resourcePolicy(ctx, need.Resource())
 			if err != nil {
 				return err
 			}
@@ -155,7 +155,7 @@ func (a *Authorizer) redrivePermissions(ctx context.Context, req wire.Request) (
 		}
 		page := resp.(*wire.ListDeadLetterSourceQueuesResponse)
 		for _, name := range page.QueueURLs {
-			needs = append(needs, iam.Permission{Action: "SendMessage", Queue: name})
+			needs = append(needs, iam.Permission{Action: "SendMessage", Name: name})
 		}
 		if after = page.NextToken; after == "" {
 			return needs, nil
@@ -184,6 +184,22 @@ func (a *Authorizer) PolicyOf(ctx context.Context, queue string) (string, *wire.
 		return "", err
 	}
 	text, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrPolicy)
+	return text, nil
+}
+
+// resourcePolicy is like PolicyOf, for a queue or a topic.
+func (a *Authorizer) resourcePolicy(ctx context.Context, r wire.Resource) (string, *wire.Error) {
+	if r.Kind == wire.QueueKind || r.Name == "" {
+		return a.PolicyOf(ctx, r.Name)
+	}
+	resp, err := a.cfg.Backend.Do(ctx, &wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: r.Name}})
+	switch {
+	case err != nil && err.Code == wire.NotFound:
+		return "", nil
+	case err != nil:
+		return "", err
+	}
+	text, _ := resp.(*wire.PairsResponse).Pairs.Get(wire.AttrPolicy)
 	return text, nil
 }
 
@@ -252,7 +268,7 @@ func (a *Authorizer) PolicyWarning(queue, policy string) string {
 	return warning.Error()
 }
 
-// checkPolicy rejects a new queue policy that sqsd cannot evaluate.
+// checkPolicy rejects a new policy of a queue or topic that sqsd cannot evaluate.
 func (a *Authorizer) checkPolicy(req wire.Request) *wire.Error {
 	var attributes wire.Pairs
 	switch req := req.(type) {
@@ -260,12 +276,18 @@ func (a *Authorizer) checkPolicy(req wire.Request) *wire.Error {
 		attributes = req.Attributes
 	case *wire.SetQueueAttributesRequest:
 		attributes = req.Attributes
+	case *wire.CreateTopicRequest:
+		attributes = req.Attributes
+	case *wire.SetTopicAttributesRequest:
+		attributes = wire.Pairs{req.Attribute}
 	}
 	text, _ := attributes.Get(wire.AttrPolicy)
 	if text == "" {
 		return nil
 	}
-	if _, err := a.cfg.Policies.QueuePolicy(text); err != nil {
+	if _, err := a.cfg.Policies.QueuePolicy(text); err != nil && req.Resource().Kind == wire.TopicKind {
+		return wire.Invalid(wire.AttrPolicy, "%v.", err)
+	} else if err != nil {
 		return wire.Errorf(wire.InvalidAttributeValue, "Invalid value for the parameter Policy. %v.", err)
 	}
 	return nil

@@ -220,6 +220,9 @@ func (s *session) restore(cmd *cobra.Command, name string, in io.Reader, choice 
 	}
 	w := cmd.OutOrStdout()
 	fmt.Fprintf(w, "restored %d queues and %d new messages from %s\n", got.Queues, got.Messages, name)
+	if got.Topics > 0 {
+		fmt.Fprintf(w, "restored %d topics with their subscriptions\n", got.Topics)
+	}
 	if got.Skipped > 0 {
 		fmt.Fprintf(w, "%d messages were skipped: an earlier import of this file restored them; use --again to restore them again\n", got.Skipped)
 	}

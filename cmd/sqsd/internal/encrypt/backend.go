@@ -33,8 +33,8 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	return resp, err
 }
 
-// Encrypt returns a copy of a send request with its messages encrypted, and any other request as it is. The original stays unchanged,
-// because the response carries digests of the plaintext.
+// Encrypt returns a copy of a send or publish request with its messages encrypted, and any other request as it is. The original stays
+// unchanged, because the response carries digests of the plaintext.
 func (k *Keys) Encrypt(req wire.Request) wire.Request {
 	r := k.ring.Load()
 	if r.off {
@@ -52,6 +52,13 @@ func (k *Keys) Encrypt(req wire.Request) wire.Request {
 			if e := &sealed.Entries[i]; e.Err == nil { // rejected entries never reach the replicas
 				r.encrypt(&e.NewMessage, wire.IsFIFO(req.Name))
 			}
+		}
+		return &sealed
+	case *wire.PublishRequest:
+		sealed := *req
+		sealed.Entries = slices.Clone(req.Entries)
+		for i := range sealed.Entries {
+			r.encrypt(&sealed.Entries[i].NewMessage, wire.IsFIFO(req.Name))
 		}
 		return &sealed
 	}

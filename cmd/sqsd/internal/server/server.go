@@ -31,6 +31,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/daemon"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/fanout"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
@@ -194,7 +195,7 @@ func (v *Server) openReplicas() error {
 	loops.Start()
 	v.authorizer = auth.New(auth.Config{
 		Mode: v.cfg.Access, Policies: v.policies, Users: v.users, Unsigned: !v.cfg.Signed(),
-		Backend: &encrypt.Backend{Backend: d.Host, Keys: v.keys}, Audit: v.audit,
+		Backend: &fanout.Backend{Next: &encrypt.Backend{Backend: d.Host, Keys: v.keys}}, Audit: v.audit,
 	})
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
@@ -236,6 +237,9 @@ func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
 	c.Format = v.cfg.MaxFormat
 	c.Authorize = auth.LeaderCheck(v.policies, v.users)
+	if v.cfg.Access == auth.Enforce && v.cfg.Signed() {
+		c.AuthorizeDelivery = v.policies.AllowsDelivery
+	}
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
 	c.MaxQueueBytes, c.SmallQueueBytes = v.cfg.MaxQueueBytes, v.space.Reserve()/smallQueuesPerReserve

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -34,7 +36,42 @@ func copyQueues(ctx context.Context, from, to *instance) error {
 	for _, set := range policies {
 		to.Do(ctx, set) // fails only if the dead-letter queue is gone or denies the queue, and then the policy had no effect
 	}
-	return nil
+	return copyTopics(ctx, from, to)
+}
+
+// copyTopics creates the topics and subscriptions of one instance in another.
+func copyTopics(ctx context.Context, from, to *instance) error {
+	var requests []wire.Request
+	var err error
+	from.engine.enter(func() {
+		var view *node.View
+		if view, err = from.engine.replica.View(); err != nil {
+			return
+		}
+		defer view.Close()
+		var m *queue.Machine
+		if m, err = view.Machine(); err == nil {
+			m.BackupTopics(func(t *queue.BackupTopic) { requests = append(requests, recreate(t)...) })
+		}
+	})
+	for _, req := range requests {
+		if _, failed := to.Do(ctx, req); failed != nil {
+			return failed
+		}
+	}
+	return err
+}
+
+// recreate returns the requests that create a copy of a topic.
+func recreate(t *queue.BackupTopic) []wire.Request {
+	requests := []wire.Request{&wire.CreateTopicRequest{Name: t.Name, Attributes: t.Attributes, Tags: t.Tags}}
+	for _, s := range t.Subscriptions {
+		subscribe := &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: t.Name}, ID: s.ID, Protocol: "sqs", Endpoint: s.Endpoint}
+		subscribe.Attributes = slices.Clone(s.Attributes)
+		wire.Validate(subscribe) // it was valid before; this finds a nested filter
+		requests = append(requests, subscribe)
+	}
+	return requests
 }
 
 // copyQueue returns all attributes of the original.

@@ -7,12 +7,14 @@ import (
 	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
 	"sqsd/node"
+	"sqsd/node/fanout"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
 // instance is all state of a server from one reset to the next. As a wire.Backend it injects no faults.
 type instance struct {
+	fanout.Backend
 	engine    *engine
 	timelines *timeline.Recorder
 	faults    *chaos.Injector
@@ -22,6 +24,7 @@ type instance struct {
 
 func startInstance(c Config) (_ *instance, err error) {
 	in := &instance{ending: make(chan struct{})}
+	in.Next = replicaBackend{in}
 	in.endPolls = sync.OnceFunc(func() { close(in.ending) })
 	in.timelines = timeline.NewRecorder(func() wire.Time { return in.engine.time() })
 	in.faults = chaos.New(in, in.timelines, c.Logger)
@@ -36,8 +39,11 @@ func (in *instance) stop() {
 	in.engine.stop()
 }
 
+// replicaBackend submits requests to the replica.
+type replicaBackend struct{ *instance }
+
 // Do implements wire.Backend.
-func (in *instance) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+func (in replicaBackend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	result := make(chan node.Result, 1)
 	call := &node.Call{Request: req, Done: func(r node.Result) { result <- r }}
 	in.engine.enter(func() { in.engine.replica.Submit(call) })

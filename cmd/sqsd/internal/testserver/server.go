@@ -50,7 +50,7 @@ func (s *Server) EndPolls() { s.current.Load().endPolls() }
 func (s *Server) Stop() { s.current.Load().stop() }
 
 // Reset returns the server to its initial state, including its clock. Waiting long polls return empty. With keepQueues, the existing
-// queues are created again with their attributes and tags.
+// queues are created again with their attributes and tags, and so are the topics with their subscriptions.
 func (s *Server) Reset(ctx context.Context, keepQueues bool) error {
 	fresh, err := startInstance(s.cfg)
 	if err != nil {

@@ -34,7 +34,7 @@ func (l *Log) Request(r *http.Request, a *wire.Observed) {
 		l.reject(rejection{why: a.Err.Code}, line)
 		return
 	}
-	line = append(line, "action", a.Action, "queue", a.Queue, "changes", a.Changes)
+	line = append(line, "action", a.Action, resource(a), "changes", a.Changes)
 	if a.Err != nil && a.Err.Code == wire.AccessDenied {
 		l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, append(line, "reason", a.Err.Text))
 		return
@@ -42,10 +42,17 @@ func (l *Log) Request(r *http.Request, a *wire.Observed) {
 	l.logger.Info("audit", line...)
 }
 
+func resource(a *wire.Observed) slog.Attr {
+	if a.Topic != "" {
+		return slog.String("topic", a.Topic)
+	}
+	return slog.String("queue", a.Queue)
+}
+
 // Unenforced records a request that policies deny but that was executed because they are not enforced.
 func (l *Log) Unenforced(remote netip.Addr, a *wire.Observed) {
 	l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, []any{"outcome", "WouldBeDenied", "caller", a.Caller, "remote", remote,
-		"action", a.Action, "queue", a.Queue, "reason", a.Err.Text})
+		"action", a.Action, resource(a), "reason", a.Err.Text})
 }
 
 // Operator records an operator action and its outcome.

@@ -9,12 +9,34 @@ import (
 // permissions are the actions that policies can speak of: those of the API, without batches.
 var permissions = wire.PermissionNames()
 
-// Permission is the permission to perform an action on a queue. Queue is empty if the action concerns no single queue.
-type Permission struct{ Action, Queue string }
+// sns prefixes the actions on topics, because some have the names of actions on queues.
+const sns = "sns:"
+
+// topicPermissions are the actions on topics, with that prefix.
+var topicPermissions = func() (all []string) {
+	for _, name := range wire.TopicPermissionNames() {
+		all = append(all, sns+name)
+	}
+	return all
+}()
+
+// Permission is the permission to perform an action on the queue or topic with a name. Name is empty for a listing.
+type Permission struct{ Action, Name string }
+
+// Resource returns the queue or topic.
+func (p Permission) Resource() wire.Resource {
+	if strings.HasPrefix(p.Action, sns) {
+		return wire.Topic(p.Name)
+	}
+	return wire.Queue(p.Name)
+}
 
 // PermissionOf returns the main permission of a request. A batch needs the permission of the single action, a peek needs
 // ReceiveMessage, and a discard DeleteMessage.
 func PermissionOf(req wire.Request) Permission {
+	if r := req.Resource(); r.Kind == wire.TopicKind {
+		return Permission{sns + strings.TrimSuffix(req.Action(), "Batch"), r.Name}
+	}
 	switch req.(type) {
 	case *wire.PeekRequest:
 		return Permission{"ReceiveMessage", req.Resource().Name}
@@ -45,6 +67,10 @@ func PrecheckedPermissions(req wire.Request) []Permission {
 		}
 		if redrives(req.Attributes) {
 			return permissionsOf(req)
+		}
+	case *wire.CreateTopicRequest:
+		if len(req.Tags) > 0 {
+			return []Permission{PermissionOf(req), {sns + "TagResource", req.Name}}
 		}
 	case *wire.SetQueueAttributesRequest:
 		if redrives(req.Attributes) {

@@ -2,7 +2,11 @@ package iam
 
 import (
 	"fmt"
+	"slices"
 	"sync"
+	"time"
+
+	"sqsd/wire"
 )
 
 // maxPolicies bounds the policies that a cache keeps: those of so many queues are in use at a time.
@@ -40,9 +44,16 @@ func (c *Cache) Policy(text string) *Policy {
 	return p
 }
 
+// AllowsDelivery reports whether a queue's policy lets a topic deliver to it.
+func (c *Cache) AllowsDelivery(topic, queue, policy string) bool {
+	by := &wire.Access{Secure: true, SourceARN: wire.TopicARN(c.Region, c.ID, topic)}
+	return c.Policy(policy).Evaluate(&Request{Permission{"SendMessage", queue}, by, time.Now()}).Effect == Allow
+}
+
 // denyAll replaces a policy that cannot be parsed, since any request could match one of its Deny statements.
 func denyAll(parseErr error) *Policy {
 	return &Policy{statements: []statement{{
-		name: "(none: the policy cannot be parsed: " + parseErr.Error() + ")", effect: Deny, actions: permissions, queues: queues{not: true},
+		name: "(none: the policy cannot be parsed: " + parseErr.Error() + ")", effect: Deny, actions: slices.Concat(permissions, topicPermissions),
+		resources: resources{not: true},
 	}}, Warning: fmt.Errorf("the policy cannot be parsed, so it denies every request except from admins: %w", parseErr)}
 }

@@ -51,8 +51,8 @@ type key struct {
 	of   func(Request) (v value, present bool)
 }
 
-// keys are those that are known, in small letters: their case does not matter. What only services of AWS have, which call for
-// others, is never present.
+// keys are those that are known, in small letters: their case does not matter. Only a topic's delivery has a source
+// account and ARN.
 var keys = map[string]key{
 	"aws:currenttime": {date, now},
 	"aws:epochtime":   {date, now},
@@ -62,8 +62,9 @@ var keys = map[string]key{
 	})},
 	"aws:principalarn":    {text, caller(func(arn string) string { return arn })},
 	"aws:securetransport": {flag, func(c Request) (value, bool) { return value{flag: c.By.Secure}, true }},
-	"aws:sourceaccount":   {text, never},
-	"aws:sourcearn":       {text, never},
+	"aws:sourceaccount":   {text, sourceAccount},
+	"aws:sourceowner":     {text, sourceAccount},
+	"aws:sourcearn":       {text, func(c Request) (value, bool) { return value{text: c.By.SourceARN}, c.By.SourceARN != "" }},
 	"aws:sourceip":        {address, func(c Request) (value, bool) { return value{address: c.By.Address}, c.By.Address.IsValid() }},
 	"aws:username": {text, caller(func(arn string) string {
 		_, name, _ := strings.Cut(arn, "/")
@@ -72,7 +73,12 @@ var keys = map[string]key{
 }
 
 func now(c Request) (value, bool) { return value{time: c.Time}, true }
-func never(Request) (value, bool) { return value{}, false }
+func sourceAccount(c Request) (value, bool) {
+	if c.By.SourceARN == "" {
+		return value{}, false
+	}
+	return value{text: strings.Split(c.By.SourceARN, ":")[4]}, true
+}
 
 // caller is something of the ARN of the caller. One who has not signed has none.
 func caller(part func(arn string) string) func(Request) (value, bool) {

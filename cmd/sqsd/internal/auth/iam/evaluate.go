@@ -65,7 +65,7 @@ type Policy struct {
 
 // Covers reports whether any statement covers the queue.
 func (p *Policy) Covers(queue string) bool {
-	return slices.ContainsFunc(p.statements, func(s statement) bool { return s.queues.cover(queue) })
+	return slices.ContainsFunc(p.statements, func(s statement) bool { return s.resources.cover(wire.Queue(queue)) })
 }
 
 // Evaluate returns the strongest effect among the statements that apply to a request.
@@ -84,24 +84,24 @@ type statement struct {
 	effect     Effect
 	principals *principals // nil in an identity-based policy: it is about whoever has it
 	actions    []string
-	queues     queues
+	resources  resources
 	conditions []condition
 }
 
 func (s *statement) appliesTo(c *Request) bool {
-	return slices.Contains(s.actions, c.Action) && s.queues.cover(c.Queue) &&
+	return slices.Contains(s.actions, c.Action) && s.resources.cover(c.Resource()) &&
 		(s.principals == nil || s.principals.cover(c, s.effect)) &&
 		!slices.ContainsFunc(s.conditions, func(k condition) bool { return !k.holds(c) })
 }
 
-// queues are those that Resource lists, or that NotResource leaves out.
-type queues struct {
+// resources are the queues and topics that Resource lists, or that NotResource leaves out.
+type resources struct {
 	not   bool
-	names []string // with * and ?
+	names [wire.TopicKind + 1][]string // by kind; with * and ?
 }
 
-func (q *queues) cover(name string) bool {
-	return slices.ContainsFunc(q.names, func(pattern string) bool { return like(pattern, name) }) != q.not
+func (q *resources) cover(r wire.Resource) bool {
+	return slices.ContainsFunc(q.names[r.Kind], func(pattern string) bool { return like(pattern, r.Name) }) != q.not
 }
 
 // principals are those whom Principal lists, or whom NotPrincipal leaves out.
@@ -109,6 +109,7 @@ type principals struct {
 	not      bool
 	everyone bool     // also those who have not signed
 	account  bool     // that of the queues and their users
+	topics   bool     // the service sns.amazonaws.com
 	users    []string // ARNs
 }
 
@@ -119,6 +120,9 @@ type principals struct {
 // Those who have not signed belong to no account. Some actions, such as DeleteQueue, can be allowed only to users of the queue's
 // own account ("Amazon SQS API reference", AddPermission).
 func (p *principals) cover(c *Request, effect Effect) bool {
+	if c.By.SourceARN != "" {
+		return (p.everyone || p.topics) != p.not
+	}
 	caller := c.By.Principal
 	if caller == "" && effect == Allow && !wire.IsGrantable(c.Action) {
 		return false

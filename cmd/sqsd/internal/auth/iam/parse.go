@@ -60,7 +60,7 @@ func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, 
 	if s.actions, err = actions(c); err != nil {
 		return s, err
 	}
-	if s.queues, err = a.queues(c, ofQueue); err != nil {
+	if s.resources, err = a.resources(c, ofQueue); err != nil {
 		return s, err
 	}
 	switch one := (c.Principal == nil) != (c.NotPrincipal == nil); {
@@ -134,13 +134,27 @@ func actions(c *wire.PolicyStatement) (all []string, err error) {
 			all = append(all, name)
 		}
 	}
-	return all, nil
+	return append(all, topicActions(patterns, not, c.Effect == "Deny")...), nil
 }
 
-// queues are those that a statement is about.
-func (a Account) queues(c *wire.PolicyStatement, ofQueue bool) (q queues, err error) {
+// topicActions are the permissions on topics that a statement is about. Only an action of the form sns:… allows one, so that a policy with
+// "*" or NotAction that was written for queues grants nothing new. An unknown action matches nothing: SNS has more than sqsd.
+func topicActions(patterns []string, not, denies bool) (all []string) {
+	for _, name := range topicPermissions {
+		listed := slices.ContainsFunc(patterns, func(p string) bool {
+			return (denies || p != "*") && like(strings.ToLower(p), strings.ToLower(name))
+		})
+		if listed != not && (denies || !not) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// resources are the queues and topics that a statement is about.
+func (a Account) resources(c *wire.PolicyStatement, ofQueue bool) (q resources, err error) {
 	if ofQueue && len(c.Resource)+len(c.NotResource) == 0 {
-		return queues{names: []string{"*"}}, nil
+		return resources{not: true}, nil
 	}
 	patterns, not, err := either("Resource", c.Resource, c.NotResource)
 	q.not = not
@@ -157,14 +171,16 @@ func (a Account) queues(c *wire.PolicyStatement, ofQueue bool) (q queues, err er
 			}
 			p += strings.Repeat(":*", missing) // "IAM identifiers": in identity-based policies all that is missing is *
 		}
-		if name, here := matchARNPrefix(p, "arn:aws:sqs:"+a.Region+":"+a.ID); here {
-			q.names = append(q.names, name)
+		for kind, service := range [...]string{wire.QueueKind: "sqs", wire.TopicKind: "sns"} {
+			if name, here := matchARNPrefix(p, "arn:aws:"+service+":"+a.Region+":"+a.ID); here {
+				q.names[kind] = append(q.names[kind], name)
+			}
 		}
 	}
 	return q, err
 }
 
-// principals are those that a statement is about. Services, roles, and users of other accounts are nobody here.
+// principals are those that a statement is about. Roles, other accounts and services other than SNS are nobody here.
 func (a Account) principals(c *wire.PolicyStatement) (*principals, error) {
 	p, listed := &principals{not: c.NotPrincipal != nil}, c.Principal
 	if p.not {
@@ -173,6 +189,7 @@ func (a Account) principals(c *wire.PolicyStatement) (*principals, error) {
 	if len(*listed) == 0 {
 		return nil, errors.New("the list of principals is empty")
 	}
+	p.topics = slices.Contains((*listed)["Service"], "sns.amazonaws.com")
 	for _, name := range (*listed)["AWS"] {
 		switch {
 		case name == "*":

@@ -72,7 +72,7 @@ func (a Account) Attach(u *User, name, text string) (err error) {
 		u.Admin = true
 		return nil
 	default:
-		p = &Policy{statements: []statement{{name: "1", effect: Allow, actions: actions, queues: queues{not: true}}}}
+		p = &Policy{statements: []statement{{name: "1", effect: Allow, actions: actions, resources: resources{not: true}}}}
 	}
 	if p.Warning != nil && u.Warning == nil {
 		u.Warning = fmt.Errorf("policy %s: %w", name, p.Warning)
@@ -102,15 +102,18 @@ func (u *User) Evaluate(c *Request) (found Finding) {
 
 // AccessDenied returns the AccessDenied error for a decision, in the wording of AWS ("Troubleshooting access denied error messages").
 func (a Account) AccessDenied(caller string, n Permission, d Decision) *wire.Error {
-	why := "because no identity-based policy allows the sqs:" + n.Action + " action"
+	action, arn := "sqs:"+n.Action, wire.QueueARN(a.Region, a.ID, n.Name)
+	if n.Resource().Kind == wire.TopicKind {
+		action, arn = n.Action, wire.TopicARN(a.Region, a.ID, n.Name)
+	}
+	why := "because no identity-based policy allows the " + action + " action"
 	switch {
 	case d.Effect == Deny && d.Kind == IdentityBased:
 		why = "with an explicit deny in an identity-based policy"
 	case d.Effect == Deny:
 		why = "with an explicit deny in a resource-based policy"
 	case caller == "":
-		caller, why = "anonymous", "because no resource-based policy allows the sqs:"+n.Action+" action"
+		caller, why = "anonymous", "because no resource-based policy allows the "+action+" action"
 	}
-	return wire.Errorf(wire.AccessDenied, "User: %s is not authorized to perform: sqs:%s on resource: %s %s",
-		caller, n.Action, wire.QueueARN(a.Region, a.ID, n.Queue), why)
+	return wire.Errorf(wire.AccessDenied, "User: %s is not authorized to perform: %s on resource: %s %s", caller, action, arn, why)
 }

@@ -95,10 +95,10 @@ func TestMoveTasksAndBatchesNeedWhatAWSAsks(t *testing.T) {
 	} {
 		var others []string
 		for _, n := range PrecheckedPermissions(c.req) {
-			others = append(others, n.Action+" "+n.Queue)
+			others = append(others, n.Action+" "+n.Name)
 		}
 		one := PermissionOf(c.req)
-		if got := strings.Join(others, ", "); one.Action+" "+one.Queue != c.one || got != c.others {
+		if got := strings.Join(others, ", "); one.Action+" "+one.Name != c.one || got != c.others {
 			t.Errorf("%s needs %v, and %s", c.req.Action(), one, got)
 		}
 		if !slices.Contains(permissions, one.Action) {

@@ -61,7 +61,7 @@ func TestPoliciesStandBesideTheKeys(t *testing.T) {
 	x := newFixture()
 	may := func(action string) bool {
 		u := x.User("A")
-		return u.Evaluate(&iam.Request{Permission: iam.Permission{Action: action, Queue: "jobs"}, By: &wire.Access{}}).Effect == iam.Allow
+		return u.Evaluate(&iam.Request{Permission: iam.Permission{Action: action, Name: "jobs"}, By: &wire.Access{}}).Effect == iam.Allow
 	}
 	allow := func(action string) string {
 		return `{"Statement":{"Effect":"Allow","Action":"sqs:` + action + `","Resource":"*"}}`

@@ -67,6 +67,9 @@ func (in *Injector) Stop() {
 
 // Do implements wire.Backend.
 func (in *Injector) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	if req.Resource().Kind == wire.TopicKind { // faults apply to the subscribed queues
+		return in.node.Do(ctx, req)
+	}
 	if err := in.failIfAimed(req); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,131 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// A Publish is durable once it is applied, but its response waits until its deliveries have arrived. A client can then receive at once, and
+// publishers cannot outrun delivery. The response does not wait for a stalled outbox, so a shard that is down delays only its own
+// subscribers.
+
+// publishTable is what a leader knows about the deliveries of its shard's topics.
+type publishTable struct {
+	held     []heldPublish
+	progress map[uint32]outboxProgress // by target shard, while it has a backlog
+	warnedAt time.Duration             // about a dropped delivery; 0 if never
+}
+
+// heldPublish is a response that waits for deliveries.
+type heldPublish struct {
+	q       *command
+	result  Result
+	pending []queue.OutboxPosition
+}
+
+// outboxProgress records since when a delivery has been the oldest one of its outbox.
+type outboxProgress struct {
+	first uint64
+	since time.Duration
+}
+
+// admitPublish returns the reason for rejecting a Publish, or "".
+func (s *service) admitPublish(topic string) string {
+	if shard, full := s.machine.FullOutbox(topic, s.cfg.MaxPendingDeliveries); full {
+		return fmt.Sprintf("%d deliveries are waiting for shard %d, so topic %s rejects messages until it catches up; run sqsd status",
+			s.cfg.MaxPendingDeliveries, shard, topic)
+	}
+	if id := s.nodeWithoutSpace(); id != 0 {
+		return fmt.Sprintf(noSpaceText, id)
+	}
+	return ""
+}
+
+// releasePublishes sends the held responses that need not wait any longer.
+func (s *service) releasePublishes() {
+	t := &s.publishes
+	if !s.lead.ready {
+		t.progress = nil
+	} else {
+		s.trackOutboxes()
+	}
+	held := t.held
+	t.held = nil
+	for _, h := range held {
+		// The node that forwarded the request must get the response before its own timeout.
+		isOver := !s.lead.ready || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.CallTimeout*3/5
+		if h.pending = s.stillAwaited(h.pending); isOver || len(h.pending) == 0 {
+			s.finish(&h.q.request, h.result)
+		} else {
+			t.held = append(t.held, h)
+		}
+	}
+}
+
+func (s *service) trackOutboxes() {
+	var progress map[uint32]outboxProgress
+	for b := range s.machine.Backlogs() {
+		p, known := s.publishes.progress[b.Shard]
+		if !known || p.first != b.First {
+			p = outboxProgress{b.First, s.elapsed()}
+		}
+		if progress == nil {
+			progress = map[uint32]outboxProgress{}
+		}
+		progress[b.Shard] = p
+	}
+	s.publishes.progress = progress
+}
+
+// stillAwaited drops the positions whose outboxes have stalled or settled them. Settled deliveries may have been forwarded, so the backlogs
+// of the shards that were split from their target take their place.
+func (s *service) stillAwaited(pending []queue.OutboxPosition) []queue.OutboxPosition {
+	for i := 0; i < len(pending); {
+		shard := queue.TargetShard(pending[i].To)
+		if s.machine.Settled(pending[i]) {
+			for b := range s.machine.Backlogs() {
+				if int(b.Shard) >= s.cfg.Shards && ParentOf(ShardID(b.Shard), s.cfg.Shards) == ShardID(shard) {
+					pending = append(pending, b.End())
+				}
+			}
+		} else if s.elapsed()-s.publishes.progress[shard].since < s.cfg.CallTimeout/5 {
+			i++
+			continue
+		}
+		pending = slices.Delete(pending, i, i+1)
+	}
+	return pending
+}
+
+// judgeDeliveries records in a command which of its deliveries this leader refuses. The encoding keeps its length.
+func (s *service) judgeDeliveries(c *pending) {
+	accept, ok := c.q.base().req.(*queue.AcceptCommand)
+	if !ok || !accept.HasDeliveries() {
+		return
+	}
+	accept.Judge(func(topic, queueName string) bool {
+		_, _, isFull := s.queueSize(queueName)
+		return !isFull && (s.cfg.AuthorizeDelivery == nil || s.cfg.AuthorizeDelivery(topic, queueName, s.machine.Policy(wire.Queue(queueName))))
+	})
+	c.raw = queue.AppendCommand(make([]byte, 0, len(c.raw)), accept)
+}
+
+// warnOfDrops logs a delivery that is about to be dropped, at most once a minute.
+func (s *service) warnOfDrops(cmd *queue.AcceptCommand, resp *queue.AcceptResponse) {
+	t := &s.publishes
+	if resp.First != cmd.First || t.warnedAt != 0 && s.elapsed() < t.warnedAt+time.Minute {
+		return
+	}
+	for i, outcome := range resp.Outcomes[:min(len(resp.Outcomes), len(cmd.Transfers))] {
+		if v := &cmd.Transfers[i]; outcome == queue.Rejected && v.Drops() {
+			t.warnedAt = s.elapsed()
+			s.env.Host.Warnf(s.cfg.Shard, "dropped a message from topic %s: queue %s does not exist, denies the topic in its policy, is at "+
+				"its size limit, or has a lower MaximumMessageSize", v.Source, v.Target)
+			return
+		}
+	}
+}

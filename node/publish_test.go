@@ -1,0 +1,97 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// newTopicWorld has the topic "news", to which the queue "q" subscribes.
+func newTopicWorld(t *testing.T, configure func(*Config)) *world {
+	w := newConfiguredWorld(t, 3, configure)
+	w.run(DefaultConfig().CallTimeout) // until the shard has format 4
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, &wire.CreateTopicRequest{Name: "news"})
+	w.do(w.leader(), &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "news"}, Endpoint: "arn:aws:sqs:us-east-1:000000000000:q"})
+	return w
+}
+
+func publishNews() *wire.PublishRequest {
+	return &wire.PublishRequest{TopicRef: wire.TopicRef{Name: "news"}, Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "x"}}}}
+}
+
+// isCrossShard selects the frames that carry deliveries, which a node sends to itself.
+func isCrossShard(f onTheWay) bool { return f.from == f.to }
+
+func TestPublishRespondsAfterItsDelivery(t *testing.T) {
+	w, visible := newTopicWorld(t, func(*Config) {}), 0
+	w.replicas[1].Submit(&Call{Request: publishNews(), Done: func(Result) { visible = w.leader().Queues("", 1)[0].Visible }})
+	if w.settle(); visible != 1 {
+		t.Errorf("the queue had %d messages at the response, want 1", visible)
+	}
+}
+
+func TestAStalledOutboxDelaysOnlyTheFirstPublish(t *testing.T) {
+	w := newTopicWorld(t, func(*Config) {})
+	w.lose = isCrossShard
+	first := submit(w.leader(), publishNews())
+	if w.settle(); first.ended {
+		t.Fatal("the response did not wait for the delivery")
+	}
+	if w.run(DefaultConfig().CallTimeout / 4); !first.ended || first.res.Err != nil {
+		t.Fatalf("ended %t with %v, want success", first.ended, first.res.Err)
+	}
+	w.do(w.leader(), publishNews())
+}
+
+func TestAFullOutboxRejectsPublishesUntilItDrains(t *testing.T) {
+	w := newTopicWorld(t, func(c *Config) { c.MaxPendingDeliveries = 1 })
+	w.lose = isCrossShard
+	submit(w.leader(), publishNews())
+	w.settle()
+	second := submit(w.leader(), publishNews())
+	if w.settle(); second.res.Err == nil || second.res.Err.Code != wire.ServiceUnavailable {
+		t.Fatalf("got %v, want ServiceUnavailable", second.res.Err)
+	}
+	w.lose = func(onTheWay) bool { return false }
+	w.run(3 * DefaultConfig().CallTimeout)
+	w.do(w.leader(), publishNews())
+	if got, want := w.leader().Status().FanOut, (queue.FanOut{Published: 2, Delivered: 2}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestARetriedPublishIsDeliveredOnce(t *testing.T) {
+	w := newTopicWorld(t, func(*Config) {})
+	for attempt := range uint8(2) {
+		req := publishNews()
+		req.Attempt = wire.Attempt{Call: 7, Number: attempt + 1, Via: uint32(attempt) + 1}
+		w.do(w.leader(), req)
+	}
+	if got := w.leader().Queues("", 1)[0].Visible; got != 1 {
+		t.Errorf("the queue has %d messages, want 1", got)
+	}
+}
+
+func TestARefusedDeliveryIsCountedAndLogged(t *testing.T) {
+	for name, configure := range map[string]func(*Config){
+		"policy":     func(c *Config) { c.AuthorizeDelivery = func(_, _, _ string) bool { return false } },
+		"size limit": func(c *Config) { c.MaxQueueBytes = 1 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTopicWorld(t, configure)
+			w.do(w.leader(), sendTo("q", "fills the queue"))
+			w.do(w.leader(), publishNews())
+			w.run(DefaultConfig().Tick)
+			for _, r := range w.replicas {
+				if got, want := r.Status().FanOut, (queue.FanOut{Published: 1, Dropped: 1}); got != want {
+					t.Errorf("node %d counts %+v, want %+v", r.cfg.Node, got, want)
+				}
+			}
+			if log := strings.Join(w.warnings, "\n"); !strings.Contains(log, "dropped a message from topic news: queue q") {
+				t.Errorf("the warnings are %q", log)
+			}
+		})
+	}
+}

@@ -1,0 +1,68 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/wire"
+)
+
+// BackupTopic is a topic in a backup.
+type BackupTopic struct {
+	Name          string               `json:"name"`
+	Attributes    wire.Pairs           `json:"attributes,omitempty"`
+	Tags          wire.Pairs           `json:"tags,omitempty"`
+	Subscriptions []BackupSubscription `json:"-"` // each is a record of its own, so that lines stay short
+}
+
+// BackupSubscription is a subscription in a backup.
+type BackupSubscription struct {
+	Topic      string     `json:"topic"`
+	ID         string     `json:"id"`
+	Endpoint   string     `json:"endpoint"`
+	Attributes wire.Pairs `json:"attributes,omitempty"`
+}
+
+// BackupTopics calls f with every topic, in name order.
+func (m *Machine) BackupTopics(f func(*BackupTopic)) {
+	_, topics := m.storedCatalog()
+	for _, stored := range topics {
+		var c catalog
+		m.check(m.coder.Read(stored.catalog, &c))
+		t := BackupTopic{Name: wire.ResourceOf(c.name).Name, Attributes: c.attributes, Tags: c.tags}
+		for _, s := range m.storedSubscriptions(c.keyspace) {
+			t.Subscriptions = append(t.Subscriptions, BackupSubscription{t.Name, s.id, s.endpoint, s.Attributes})
+		}
+		f(&t)
+	}
+}
+
+// pendingDelivery is a delivery that a backup lists as a message of a queue.
+type pendingDelivery struct {
+	transferKey
+	serial uint64
+	queue  string
+}
+
+// addDelivery assigns a delivery that has not arrived to its queue or, if that will not accept it, to its dead-letter queue.
+func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
+	target := o.Target
+	if outcome == Rejected || !a.has(target) {
+		target = o.deadLetterQueue
+	}
+	if a.has(target) {
+		a.deliveries = append(a.deliveries, pendingDelivery{key, o.serial, target})
+	}
+}
+
+// pendingDeliveries calls f with the deliveries in publishing order: those that were forwarded are in another outbox than later ones.
+func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
+	slices.SortStableFunc(a.deliveries, func(a, b pendingDelivery) int { return cmp.Compare(a.serial, b.serial) })
+	for _, d := range a.deliveries {
+		if o, ok := d.from.outboxEntry(d.to, d.number); ok {
+			r := o.deliveredTo(d.queue)
+			r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:])) // each copy has its own
+			f(r.archived(d.queue, 0, 0, d.from.now))
+		}
+	}
+}

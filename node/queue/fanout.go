@@ -1,0 +1,189 @@
+package queue
+
+import (
+	"iter"
+	"strings"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// A delivery is a transfer from a topic to a subscribed queue (transfer.go), so it arrives exactly once and in order.
+//
+// Every delivery goes to its queue's first shard, even if that is the topic's own, and is forwarded from there if the queue has migrated.
+// A shortcut would let a message overtake earlier ones during a split. A delivery names everything that it needs, so it outlives its topic
+// and its subscription.
+
+// deliveryLane marks the outboxes and inboxes of deliveries, in place of a plain shard number. A backlog of deliveries thus delays neither
+// dead letters, move tasks nor splits.
+const deliveryLane uint32 = 1 << 30
+
+// lanes are the two kinds of outboxes.
+var lanes = [...]uint32{0, deliveryLane}
+
+// TargetShard returns the shard of an outbox from [Machine.TransferTargets].
+func TargetShard(outbox uint32) uint32 { return outbox &^ deliveryLane }
+
+func (b *outbox) hasDeliveries() bool { return b.to&deliveryLane != 0 }
+
+// delivery is the part of a [Transfer] that only a delivery has.
+type delivery struct {
+	deadLetterQueue string // empty if there is none, or if it is the target already
+	notification    string // see wire.Notification; empty for a raw delivery
+	// recordAhead lets an outbox store a message once for all its recipients: unless it is 0, the record is that many entries ahead.
+	// Entries are settled in order, so that one is deleted last.
+	recordAhead uint32
+	refused     bool // by the target shard's leader
+}
+
+func (d *delivery) code(c *codec.Coder) {
+	c.String(&d.deadLetterQueue)
+	c.String(&d.notification)
+	c.Uint32(&d.recordAhead)
+	c.Bool(&d.refused)
+}
+
+// FanOut counts what has happened to the messages of a shard's topics.
+type FanOut struct {
+	// Published counts messages, without duplicates. The other fields count their copies.
+	Published uint64
+	Filtered  uint64 // rejected by a filter policy
+	Delivered uint64 // accepted by a subscribed queue or a dead-letter queue
+	// DeadLettered counts the refused copies that were sent on to a dead-letter queue, and Dropped the other refused ones.
+	DeadLettered, Dropped uint64
+}
+
+func (f *FanOut) code(c *codec.Coder) {
+	c.Uints(&f.Published, &f.Filtered, &f.Delivered, &f.DeadLettered, &f.Dropped)
+}
+
+// FanOut returns the counters of the shard's topics, including deleted ones.
+func (m *Machine) FanOut() FanOut { return m.outboxes.fanOut }
+
+// Backlog is the pending deliveries to one shard, numbered in [First, Next).
+type Backlog struct {
+	Shard       uint32
+	First, Next uint64
+}
+
+// End returns the position that covers the whole backlog.
+func (b Backlog) End() OutboxPosition { return OutboxPosition{b.Shard | deliveryLane, b.Next} }
+
+// Backlogs yields the outboxes that hold deliveries, by shard.
+func (m *Machine) Backlogs() iter.Seq[Backlog] {
+	return func(yield func(Backlog) bool) {
+		for _, b := range m.outboxes.boxes {
+			if b.hasDeliveries() && b.first < b.next && !yield(Backlog{TargetShard(b.to), b.first, b.next}) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Config) firstShard(queueName string) uint32 {
+	if c.ShardOf == nil {
+		return c.Shard
+	}
+	return c.ShardOf(queueName)
+}
+
+// mayHold reports whether a shard is in a queue's chain.
+func (c *Config) mayHold(shard uint32, queueName string) bool {
+	at := c.firstShard(queueName)
+	for at < shard && c.NextShard != nil {
+		at = c.NextShard(queueName, at)
+	}
+	return at == shard
+}
+
+// loadRecord completes an outbox entry that shares its record. If corruption has destroyed the record, the entry becomes a filler and the
+// result is false.
+func (m *Machine) loadRecord(o *outboxEntry, to uint32, number uint64) bool {
+	if o.recordAhead == 0 {
+		return true
+	}
+	var holder outboxEntry
+	if !m.get(outboxEntryKey(m.key[:0], to, number+uint64(o.recordAhead)), &holder) || holder.record.id != o.record.id {
+		*o = *fillerTransfer()
+		return false
+	}
+	o.record, o.recordAhead = holder.record, 0
+	return true
+}
+
+// addDeliveries fills a command with the oldest entries of an outbox. Each gets its own record, so maxBytes bounds the target's work.
+func (m *Machine) addDeliveries(cmd *AcceptCommand, box outbox, maxBytes int) {
+	for n, size := box.first, 0; n < box.next && len(cmd.Transfers) < maxTransfers; n++ {
+		o, ok := m.outboxEntry(box.to, n)
+		if size += o.Size() + attributeBytes(&o.record); !ok || n > box.first && size > maxBytes {
+			return
+		}
+		cmd.Transfers = append(cmd.Transfers, o.Transfer)
+	}
+}
+
+func attributeBytes(r *message) int {
+	return wire.MessageSize(&wire.NewMessage{MessageAttributes: r.attributes})
+}
+
+// HasDeliveries reports whether the command carries messages from topics.
+func (c *AcceptCommand) HasDeliveries() bool { return c.From>>30 == 1 } // the IDs of imports have the top bit set
+
+// Judge records which deliveries the target shard's leader refuses, because that depends on its settings.
+func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
+	for i := range c.Transfers {
+		if t := &c.Transfers[i]; t.Reason == Delivery {
+			t.refused = !allows(t.Source, t.Target)
+		}
+	}
+}
+
+// Drops reports whether a transfer is a delivery that is lost if it is rejected.
+func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.deadLetterQueue == "" }
+
+// deliveredTo returns the message that a queue gets.
+func (v *Transfer) deliveredTo(queueName string) message {
+	r := v.record
+	if v.notification != "" {
+		r.system = wire.WithNotification(r.system, v.notification)
+	}
+	if wire.IsFIFO(v.Source) && !wire.IsFIFO(queueName) {
+		r.group, r.dedup = "", ""
+	}
+	return r
+}
+
+// acceptDelivery stores a delivery as a new message. A FIFO queue does not deduplicate it again: after an outage, messages that were
+// published far apart arrive together.
+func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
+	r := v.deliveredTo(q.name)
+	size := wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})
+	if v.refused || size > q.maximumSize {
+		return Rejected
+	}
+	r.id, r.header = m.newMessageID(), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
+	if !q.isFIFO {
+		r.due += wire.Time(q.delay) * second
+	}
+	q.Sent++
+	q.SentBytes += uint64(size)
+	m.insert(q, &r, nil)
+	m.touch(q)
+	return Accepted
+}
+
+// settleDelivery sends a delivery that has left its outbox on to the queue's next shard or to the dead-letter queue, or ends it.
+func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outcome Outcome) {
+	switch counters := &m.outboxes.fanOut; {
+	case outcome == Accepted:
+		counters.Delivered++
+	case outcome == Rejected && o.deadLetterQueue == "", !m.loadRecord(o, to, number):
+		counters.Dropped++
+	case outcome == Forwarded:
+		m.appendToOutbox(o, m.config.NextShard(o.Target, TargetShard(to))|deliveryLane)
+	default:
+		counters.DeadLettered++
+		o.Target, o.deadLetterQueue = o.deadLetterQueue, ""
+		m.appendToOutbox(o, m.config.firstShard(o.Target)|deliveryLane)
+	}
+}

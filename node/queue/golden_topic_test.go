@@ -1,0 +1,60 @@
+package queue
+
+import (
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+var goldenChange = wire.SubscriptionChange{Attributes: wire.Pairs{{Name: "FilterPolicy", Value: "{}"}}, NestedFilter: true}
+
+func goldenDelivery() Transfer {
+	return Transfer{Source: "news", Target: "to", Reason: Delivery, record: goldenMessage(), delivery: delivery{"dead", "1 arn", 300, true}}
+}
+
+func goldenTopicRecords() []codec.Record {
+	topic := newQueue(1, catalog{name: "~news"}, settings{})
+	topic.subscribed = 300
+	return []codec.Record{
+		countsRecord{topic}, &subscription{id: "id", endpoint: "arn:orders", SubscriptionChange: goldenChange},
+		&outboxes{transfers: 9, boxes: []outbox{{3 | deliveryLane, 1, 5}}, fanOut: FanOut{1, 2, 3, 4, 300}},
+		&outboxEntry{serial: 1, Transfer: goldenDelivery()},
+	}
+}
+
+func goldenTopicCommands() []wire.Request {
+	topic, pairs := wire.TopicRef{Caller: wire.Caller{Identity: "AIDA"}, Name: "news"}, wire.Pairs{{Name: "k", Value: "v"}}
+	subscription, page := wire.SubscriptionRef{TopicRef: topic, ID: "id"}, wire.PageRequest{After: "n", Size: wire.Int(100)}
+	return []wire.Request{
+		&wire.CreateTopicRequest{Name: "news", Attributes: pairs, Tags: pairs},
+		&wire.DeleteTopicRequest{TopicRef: topic},
+		&wire.ListTopicsRequest{PageRequest: page},
+		&wire.GetTopicAttributesRequest{TopicRef: topic},
+		&wire.SetTopicAttributesRequest{TopicRef: topic, Attribute: pairs[0]},
+		&wire.AddTopicPermissionRequest{TopicRef: topic, Label: "l", AWSAccountIDs: wire.Names{"111111111111"}, Actions: wire.Names{"Publish"}},
+		&wire.RemoveTopicPermissionRequest{TopicRef: topic, Label: "l"},
+		&wire.TagTopicRequest{TopicRef: topic, Tags: pairs},
+		&wire.UntagTopicRequest{TopicRef: topic, TagKeys: wire.Names{"k"}},
+		&wire.ListTopicTagsRequest{TopicRef: topic},
+		&wire.SubscribeRequest{TopicRef: topic, ID: "id", Endpoint: "arn:orders", SubscriptionChange: goldenChange},
+		&wire.UnsubscribeRequest{SubscriptionRef: subscription},
+		&wire.ListSubscriptionsRequest{PageRequest: page},
+		&wire.ListSubscriptionsByTopicRequest{TopicRef: topic, PageRequest: page},
+		&wire.GetSubscriptionAttributesRequest{SubscriptionRef: subscription},
+		&wire.SetSubscriptionAttributesRequest{SubscriptionRef: subscription, SubscriptionChange: goldenChange},
+		&wire.PublishRequest{TopicRef: wire.TopicRef{TopicARN: "arn:news", Name: "news"}, Batch: true, Filters: 300, Entries: []wire.PublishEntry{{
+			NewMessage: wire.NewMessage{MessageBody: "hello", MessageAttributes: goldenAttributes(), MessageGroupID: "g"},
+			Size:       5, EnvelopeOnly: true, Excluded: []uint32{0, 199},
+		}}},
+		&AcceptCommand{From: 3 | deliveryLane, To: deliveryLane, Barrier: 5, First: 12, Transfers: []Transfer{goldenDelivery()}},
+	}
+}
+
+func goldenTopicResults() []Result {
+	return []Result{
+		{Response: &wire.PairsResponse{Pairs: wire.Pairs{{Name: "k", Value: "v"}}}},
+		{Response: &wire.Page{Keys: []string{"a", "b"}, Next: "b"}},
+		{Response: &wire.SubscribeResponse{ID: "id"}},
+		{Response: &wire.PublishResponse{Messages: []wire.SendMessageResponse{{MessageID: "id", SequenceNumber: "1"}}}},
+		{Response: &wire.FiltersResponse{Digest: 300, Filters: []wire.Filter{{Policy: "{}", OnBody: true}}}},
+	}
+}

@@ -1,0 +1,173 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"sqsd/wire"
+)
+
+// publish appends a delivery to an outbox for each message and each subscription that accepts it (fanout.go).
+//
+// The machine cannot evaluate filters, because messages may be encrypted. The request lists the filters that reject each message, and has
+// no effect unless those were the topic's current filters.
+func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
+	if err := t.validatePublish(req); err != nil {
+		return rejected(err)
+	}
+	if t.filterDigest() != req.Filters {
+		return Result{Response: t.filters()}
+	}
+	m.remember(t, req)
+	version, _ := t.attributes.Get(wire.AttrSignatureVersion)
+	resp, shards := &wire.PublishResponse{}, []uint32{}
+	for i := range req.Entries {
+		e := &req.Entries[i]
+		r := message{
+			header:     header{group: strings.Clone(e.MessageGroupID), enqueued: m.now, sent: m.now, due: m.now},
+			attributes: e.MessageAttributes, system: e.MessageSystemAttributes, body: e.MessageBody,
+		}
+		n, isNew := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: m.now}, true
+		if t.isFIFO {
+			n.SequenceNumber, isNew = m.publishOnce(t, &r, e)
+		} else {
+			r.id, n.SignatureVersion = m.newMessageID(), cmp.Or(version, "1")
+			m.rememberID(req.Attempt, r.id)
+		}
+		if n.MessageID = r.id.String(); isNew {
+			shards = m.fanOut(t, m.recipients(t, e), &r, n, shards)
+		}
+		resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: n.MessageID, SequenceNumber: n.SequenceNumber})
+	}
+	result := Result{Response: resp}
+	for _, shard := range shards {
+		result.Deliveries = append(result.Deliveries, OutboxPosition{shard | deliveryLane, m.outboxTo(shard | deliveryLane).next})
+	}
+	return result
+}
+
+func (t *queue) validatePublish(req *wire.PublishRequest) *wire.Error {
+	for i := range req.Entries {
+		if t.checkDedupID(&req.Entries[i].NewMessage) != nil {
+			return wire.Invalid("MessageDeduplicationId",
+				"The topic should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
+		}
+	}
+	return req.CheckSize(t.maximumSize)
+}
+
+// filterDigest identifies the topic's filters and their order. It needs no version counter, which a recreated topic would reuse.
+func (t *queue) filterDigest() (sum uint64) {
+	for _, s := range t.subscriptions {
+		sum += s.filterDigest
+	}
+	return sum
+}
+
+func (t *queue) filters() *wire.FiltersResponse {
+	resp := &wire.FiltersResponse{Digest: t.filterDigest()}
+	for _, s := range t.subscriptions {
+		if s.filter.Policy != "" {
+			resp.Filters = append(resp.Filters, s.filter)
+		}
+	}
+	return resp
+}
+
+// publishOnce assigns the ID and sequence number of a message to a FIFO topic. A duplicate gets those of its original.
+func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry) (sequence string, isNew bool) {
+	id, _ := wire.DeduplicationID(&e.NewMessage, true) // validatePublish has checked it
+	r.dedup = strings.Clone(id)
+	before := m.sendsBefore(t, r)
+	if first, ok := before.original(m.now); ok {
+		r.id = first.id
+		return sequenceNumber(first.ordinal), false
+	}
+	r.id = m.newMessageID()
+	ordinal := t.next
+	t.next++
+	m.rememberSend(t, r, ordinal, &before)
+	return sequenceNumber(ordinal), true
+}
+
+// recipients returns the subscriptions that get a message, and counts the others.
+func (m *Machine) recipients(t *queue, e *wire.PublishEntry) []*subscription {
+	counters, recipients, filters := &m.outboxes.fanOut, make([]*subscription, 0, len(t.subscriptions)), uint32(0)
+	counters.Published++
+	m.changes.outboxes = true
+	for _, s := range t.subscriptions {
+		excluded := false
+		if s.filter.Policy != "" {
+			_, excluded = slices.BinarySearch(e.Excluded, filters)
+			filters++
+		}
+		switch {
+		case excluded:
+			counters.Filtered++
+		case s.raw && e.EnvelopeOnly:
+			counters.Dropped++
+		default:
+			recipients = append(recipients, s)
+		}
+	}
+	return recipients
+}
+
+// fanOut appends the deliveries of one message, and adds the shards that get any to a list.
+func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wire.Notification, shards []uint32) []uint32 {
+	slices.SortStableFunc(recipients, func(a, b *subscription) int { return cmp.Compare(a.shard, b.shard) })
+	last := -1 // of the recipients in the current shard
+	for i, s := range recipients {
+		if i > last {
+			for last = i; last+1 < len(recipients) && recipients[last+1].shard == s.shard; last++ {
+			}
+			if !slices.Contains(shards, s.shard) {
+				shards = append(shards, s.shard)
+			}
+		}
+		o := outboxEntry{serial: m.outboxes.transfers, Transfer: Transfer{
+			Source: t.resource().Name, Target: s.queue, Reason: Delivery, record: message{id: r.id},
+			delivery: delivery{deadLetterQueue: s.deadLetterQueue, recordAhead: uint32(last - i)},
+		}}
+		if i == last {
+			o.record = *r
+		}
+		if n.SubscriptionID = s.id; !s.raw {
+			o.notification = n.Encode()
+		}
+		m.outboxes.transfers++
+		m.appendToOutbox(&o, s.shard|deliveryLane)
+	}
+	return shards
+}
+
+// FanOutBytes estimates how much a Publish writes in addition to its own size in the log. It is 0 for any other request.
+func (m *Machine) FanOutBytes(req wire.Request, size int) int {
+	const deliveryBytes = 256
+	publish, ok := req.(*wire.PublishRequest)
+	if !ok {
+		return 0
+	}
+	t, ok := m.topics.Get(publish.Name)
+	if !ok {
+		return 0
+	}
+	return len(publish.Entries)*len(t.subscriptions)*deliveryBytes + size*min(len(t.subscriptions), len(m.outboxes.boxes))
+}
+
+// FullOutbox reports whether a topic delivers through an outbox that holds at least limit deliveries, and returns that outbox's shard.
+func (m *Machine) FullOutbox(topic string, limit uint64) (shard uint32, found bool) {
+	t, ok := m.topics.Get(topic)
+	if !ok {
+		return 0, false
+	}
+	for b := range m.Backlogs() {
+		if b.Next-b.First >= limit && slices.ContainsFunc(t.subscriptions, func(s *subscription) bool {
+			return m.config.mayHold(b.Shard, s.queue) || s.deadLetterQueue != "" && m.config.mayHold(b.Shard, s.deadLetterQueue)
+		}) {
+			return b.Shard, true
+		}
+	}
+	return 0, false
+}

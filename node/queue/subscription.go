@@ -1,0 +1,201 @@
+package queue
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// subscription connects a topic to a queue, which need not exist. A topic has at most one for each queue.
+type subscription struct {
+	id       string
+	endpoint string // the queue's ARN, as the subscriber gave it
+	wire.SubscriptionChange
+
+	// Derived from the above.
+	queue, deadLetterQueue string
+	shard                  uint32 // the queue's first shard
+	raw                    bool
+	filter                 wire.Filter
+	filterDigest           uint64 // 0 without a filter
+}
+
+// Code implements codec.Record.
+func (s *subscription) Code(c *codec.Coder) {
+	c.Format(fourthFormat)
+	c.String(&s.id)
+	c.String(&s.endpoint)
+	layoutSubscriptionChange(c, &s.SubscriptionChange)
+}
+
+func subscriptionKey(dst []byte, keyspace uint64, id string) []byte {
+	return append(classKey(dst, keyspace, classSubscription), id...)
+}
+
+// derive fills in the fields that are not stored.
+func (m *Machine) derive(s *subscription) {
+	_, _, s.queue, _ = wire.ParseARN(s.endpoint)
+	_, _, s.deadLetterQueue, _ = wire.ParseARN(wire.DeadLetterARN(s.Attributes))
+	s.shard = m.config.firstShard(s.queue)
+	_, s.raw = s.Attributes.Get(wire.AttrRawDelivery)
+	policy, _ := s.Attributes.Get(wire.AttrFilterPolicy)
+	scope, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)
+	if s.filter, s.filterDigest = (wire.Filter{Policy: policy, OnBody: onBody}), 0; policy != "" {
+		sum := sha256.Sum256([]byte(s.id + scope + policy))
+		s.filterDigest = binary.BigEndian.Uint64(sum[:])
+	}
+}
+
+// storedSubscriptions reads the subscriptions in a keyspace, by ID.
+func (m *Machine) storedSubscriptions(keyspace uint64) (all []*subscription) {
+	m.each(classKey(nil, keyspace, classSubscription), classKey(nil, keyspace, classSubscription+1), func(_, value []byte) (bool, error) {
+		s := &subscription{}
+		err := m.coder.Read(string(value), s)
+		m.derive(s)
+		all = append(all, s)
+		return true, err
+	})
+	return all
+}
+
+func (m *Machine) loadSubscriptions(t *queue) {
+	if t.subscriptions = m.storedSubscriptions(t.keyspace); uint64(len(t.subscriptions)) != t.subscribed {
+		m.breach("%s counts %d subscriptions, but the store has %d", t.resource(), t.subscribed, len(t.subscriptions))
+	}
+	for _, s := range t.subscriptions {
+		m.indexes.subscriptions.Insert(t.listingKey(s))
+	}
+}
+
+func (t *queue) listingKey(s *subscription) string {
+	return wire.SubscriptionKey(t.resource().Name, s.id, s.endpoint)
+}
+
+func (t *queue) findSubscription(id string) (index int, found bool) {
+	return slices.BinarySearchFunc(t.subscriptions, id, func(s *subscription, id string) int { return strings.Compare(s.id, id) })
+}
+
+// subscriptionLimit bounds the copies of a Publish.
+func subscriptionLimit(fifo bool, s *settings) int {
+	if fifo || s.maximumSize > wire.DefaultTopicMessageSize {
+		return wire.MaxFIFOSubscriptions
+	}
+	return wire.MaxSubscriptions
+}
+
+func (m *Machine) subscribe(t *queue, req *wire.SubscribeRequest) Result {
+	s := &subscription{id: req.ID, endpoint: req.Endpoint, SubscriptionChange: req.SubscriptionChange}
+	if s.Attributes = wire.SetAttributes(nil, req.Attributes...); s.id == "" {
+		s.id = m.newSubscriptionID()
+	}
+	m.derive(s)
+	var old *subscription
+	if i := slices.IndexFunc(t.subscriptions, func(other *subscription) bool { return other.queue == s.queue }); i >= 0 {
+		old = t.subscriptions[i]
+	}
+	switch _, taken := t.findSubscription(s.id); {
+	case taken && (old == nil || old.id != s.id):
+		return rejected(wire.Invalid("SubscriptionArn", "The ID %s belongs to the subscription of another queue.", s.id))
+	case old == nil || req.ID != "":
+		if err := m.putSubscription(t, old, s); err != nil {
+			return rejected(err)
+		}
+	case wire.Agrees(old.Attributes, req.Attributes):
+		s = old
+	default:
+		return rejected(wire.Invalid("Attributes", "Subscription already exists with different attributes"))
+	}
+	return Result{Response: &wire.SubscribeResponse{ID: s.id}}
+}
+
+// newSubscriptionID depends only on the command's position, so a repair's replay assigns the IDs that later commands name.
+func (m *Machine) newSubscriptionID() string {
+	return newUUID(deriveToken(&m.seed, m.command, 0), deriveToken(&m.seed, m.command, 1)).String()
+}
+
+// putSubscription stores a subscription in place of old, which may be nil, unless that breaks a rule or a limit.
+func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
+	filters, bytes := 0, 0
+	for _, each := range append(slices.Clip(t.subscriptions), s) {
+		if each != old && each.filter.Policy != "" {
+			filters, bytes = filters+1, bytes+len(each.filter.Policy)
+		}
+	}
+	switch most := subscriptionLimit(t.isFIFO, &t.settings); {
+	case old == nil && len(t.subscriptions) >= most:
+		return wire.Errorf(wire.SubscriptionLimitExceeded, "This topic can have at most %d subscriptions.", most)
+	case filters > wire.MaxFilterPolicies || bytes > wire.MaxTopicFilterBytes:
+		return wire.Errorf(wire.FilterPolicyLimitExceeded, "A topic can have at most %d filter policies, with %d bytes in total.",
+			wire.MaxFilterPolicies, wire.MaxTopicFilterBytes)
+	}
+	if err := wire.CheckSubscription(t.resource().Name, s.endpoint, s.SubscriptionChange); err != nil {
+		return err
+	}
+	if old != nil {
+		m.removeSubscription(t, old.id)
+	}
+	i, _ := t.findSubscription(s.id)
+	t.subscriptions = slices.Insert(t.subscriptions, i, s)
+	t.subscribed++
+	m.indexes.subscriptions.Insert(t.listingKey(s))
+	m.put(subscriptionKey(m.key[:0], t.keyspace, s.id), s)
+	return nil
+}
+
+func (m *Machine) removeSubscription(t *queue, id string) {
+	if i, found := t.findSubscription(id); found {
+		m.indexes.subscriptions.Delete(t.listingKey(t.subscriptions[i]))
+		t.subscriptions = slices.Delete(t.subscriptions, i, i+1)
+		t.subscribed--
+		m.store.Delete(subscriptionKey(m.key[:0], t.keyspace, id))
+	}
+}
+
+func (m *Machine) unsubscribe(t *queue, req *wire.UnsubscribeRequest) Result {
+	m.removeSubscription(t, req.ID)
+	return done()
+}
+
+func (m *Machine) getSubscriptionAttributes(t *queue, req *wire.GetSubscriptionAttributesRequest) Result {
+	i, found := t.findSubscription(req.ID)
+	if !found {
+		return rejected(wire.NoSuchSubscription())
+	}
+	s := t.subscriptions[i]
+	return Result{Response: &wire.PairsResponse{Pairs: s.Attributes.With(wire.AttrEndpoint, s.endpoint)}}
+}
+
+func (m *Machine) setSubscriptionAttributes(t *queue, req *wire.SetSubscriptionAttributesRequest) Result {
+	i, found := t.findSubscription(req.ID)
+	if !found {
+		return rejected(wire.NoSuchSubscription())
+	}
+	s := *t.subscriptions[i]
+	s.Attributes = wire.SetAttributes(s.Attributes, req.Attributes...)
+	if _, changesFilter := req.Attributes.Get(wire.AttrFilterPolicy); changesFilter {
+		s.NestedFilter = req.NestedFilter
+	}
+	m.derive(&s)
+	if err := m.putSubscription(t, t.subscriptions[i], &s); err != nil {
+		return rejected(err)
+	}
+	return done()
+}
+
+func (m *Machine) listSubscriptions(req *wire.ListSubscriptionsRequest) Result {
+	return m.subscriptionPage("", &req.PageRequest)
+}
+
+func (m *Machine) listSubscriptionsByTopic(_ *queue, req *wire.ListSubscriptionsByTopicRequest) Result {
+	return m.subscriptionPage(req.Name+" ", &req.PageRequest)
+}
+
+func (m *Machine) subscriptionPage(prefix string, req *wire.PageRequest) Result {
+	p := page{prefix: prefix, after: req.After, size: req.Size}
+	m.indexes.subscriptions.Ascend(p.start(), p.add)
+	return Result{Response: &wire.Page{Keys: p.keys, Next: p.next}}
+}

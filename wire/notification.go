@@ -1,0 +1,119 @@
+package wire
+
+import (
+	"encoding/base64"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A queue stores a message from a topic as it was published, and the node that responds to a receive builds the envelope. Replicas thus
+// need not read a message, which may be encrypted. Two reserved names, which no client can use, carry what the envelope needs.
+const (
+	// subjectAttribute is a message attribute, so that it is encrypted with the message.
+	subjectAttribute = "AWS.Subject"
+	// notificationAttribute is a system attribute with an encoded [Notification]. A raw delivery lacks it.
+	notificationAttribute = "AWS.Notification"
+)
+
+// Notification is the part of an envelope that is not the publisher's content.
+type Notification struct {
+	TopicARN, SubscriptionID, MessageID string
+	Published                           Time
+	// SequenceNumber is set for a FIFO topic, and SignatureVersion for a standard one.
+	SequenceNumber, SignatureVersion string
+}
+
+// notificationVersion is the first field of an encoded notification. The others follow, separated by spaces.
+const notificationVersion = "1"
+
+// Encode returns the notification as queues and backups store it.
+func (n *Notification) Encode() string {
+	return strings.Join([]string{
+		notificationVersion, n.TopicARN, n.SubscriptionID, n.MessageID, strconv.FormatInt(int64(n.Published), 10), n.SequenceNumber,
+		n.SignatureVersion,
+	}, " ")
+}
+
+func parseNotification(text string) (n Notification, ok bool) {
+	part := strings.SplitN(text, " ", 8)
+	if len(part) != 7 || !isText(text) {
+		return n, false
+	}
+	published, _ := strconv.ParseInt(part[4], 10, 64)
+	n = Notification{part[1], part[2], part[3], Time(published), part[5], part[6]}
+	_, _, _, ok = parseTopicARN(n.TopicARN)
+	return n, ok && n.Encode() == text
+}
+
+// WithNotification returns system attributes that request an envelope, given the result of [Notification.Encode].
+func WithNotification(system MessageAttributes, notification string) MessageAttributes {
+	return system.with(notificationAttribute, notification)
+}
+
+// Unwrap turns a stored and decrypted message into what its consumer gets. It changes only messages from topics.
+func (m *Message) Unwrap() {
+	attributes, subject := m.MessageAttributes.cut(subjectAttribute)
+	m.MessageAttributes = attributes
+	if text, found := m.Attributes.Get(notificationAttribute); found {
+		n, _ := parseNotification(text)
+		m.Body, m.MessageAttributes = n.envelope(subject, m.Body, attributes), nil
+		m.Attributes = m.Attributes.Without(notificationAttribute)
+	}
+}
+
+// placeholderSignature is "unsigned" in base64. See docs/topics.md for why envelopes are not signed.
+const placeholderSignature = "dW5zaWduZWQ="
+
+func (n *Notification) envelope(subject, body string, attributes MessageAttributes) string {
+	region, _, _, _ := parseTopicARN(n.TopicARN)
+	host := "https://sns." + region + ".amazonaws.com/"
+	b := append(make([]byte, 0, len(body)+1024), '{')
+	member := func(name, value string) {
+		if value != "" {
+			b = appendJSONMember(b, name, value)
+		}
+	}
+	member("Type", "Notification")
+	member("MessageId", n.MessageID)
+	member("SequenceNumber", n.SequenceNumber)
+	member("TopicArn", n.TopicARN)
+	member("Subject", subject)
+	member("Message", body)
+	member("Timestamp", time.UnixMilli(int64(n.Published)).UTC().Format("2006-01-02T15:04:05.000Z"))
+	if n.SignatureVersion != "" {
+		member("SignatureVersion", n.SignatureVersion)
+		member("Signature", placeholderSignature)
+		member("SigningCertURL", host+"SimpleNotificationService-00000000000000000000000000000000.pem")
+	}
+	member("UnsubscribeURL", host+"?Action=Unsubscribe&SubscriptionArn="+n.TopicARN+":"+n.SubscriptionID)
+	if len(attributes) == 0 {
+		return string(append(b, '}'))
+	}
+	b = append(appendJSONName(b, "MessageAttributes"), '{')
+	for i := range attributes {
+		a := &attributes[i]
+		b = append(appendJSONName(b, a.Name), '{')
+		member("Type", a.DataType)
+		member("Value", a.StringValue+base64.StdEncoding.EncodeToString(a.BinaryValue)) // one of them is empty
+		b = append(b, '}')
+	}
+	return string(append(b, "}}"...))
+}
+
+// checkDelivered validates and removes what only a message from a topic may have, so that the rules of SendMessage apply to the rest.
+func (m *NewMessage) checkDelivered() *Error {
+	attributes, subject := m.MessageAttributes.cut(subjectAttribute)
+	system, notification := m.MessageSystemAttributes.cut(notificationAttribute)
+	if m.MessageAttributes, m.MessageSystemAttributes = attributes, system; !isSubject(subject) {
+		return badAttribute(subjectAttribute, "It is not a subject.")
+	}
+	if notification == "" {
+		return nil
+	}
+	if _, ok := parseNotification(notification); !ok {
+		return badAttribute(notificationAttribute, "It is malformed, or from a newer version.")
+	}
+	m.MessageAttributes = nil
+	return checkPublishedAttributes(attributes)
+}

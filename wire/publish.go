@@ -1,0 +1,227 @@
+package wire
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"sqsd/wire/filter"
+)
+
+// PublishRequest publishes one message or a batch, in order.
+type PublishRequest struct {
+	TopicRef
+	Batch   bool
+	Entries []PublishEntry
+	// Filters is the digest of the [FiltersResponse] to which the entries' Excluded refer, or 0 if the topic is assumed to have no
+	// filters. If the topic has other filters, the request has no effect and the response is a FiltersResponse.
+	Filters uint64
+}
+
+// PublishEntry is one message. After validation it is the text that queues get, with the subject among its attributes, so that encryption
+// treats it like any other message.
+type PublishEntry struct {
+	ID string // in a batch
+	NewMessage
+	// Size is what the topic's limit is compared with.
+	Size uint32
+	// EnvelopeOnly is set if the message has more attributes than a raw delivery can carry.
+	EnvelopeOnly bool
+	// Excluded lists the filters that reject the message, by their index in the [FiltersResponse], in ascending order.
+	Excluded []uint32
+
+	subject, structure string
+	emptySubject       bool
+}
+
+// PublishResponse acknowledges all entries, in order. It has no digests.
+type PublishResponse struct{ Messages []SendMessageResponse }
+
+// FiltersResponse has the filters of a topic's subscriptions.
+type FiltersResponse struct {
+	Digest  uint64 // 0 exactly if there are none
+	Filters []Filter
+}
+
+// Filter is a subscription's filter policy and its scope.
+type Filter struct {
+	Policy string
+	OnBody bool
+}
+
+// Action implements [Request].
+func (r *PublishRequest) Action() string {
+	if r.Batch {
+		return "PublishBatch"
+	}
+	return "Publish"
+}
+
+func (r *PublishRequest) readForm(f *form) {
+	parts := []*form{f}
+	if r.TopicARN = f.read("TopicArn"); r.Batch {
+		parts = f.at("PublishBatchRequestEntries").list("member", MaxBatchEntries+1)
+	} else if r.TopicARN == "" {
+		r.TopicARN = f.read("TargetArn")
+	}
+	if f.read("PhoneNumber") != "" {
+		f.refuse(Invalid("PhoneNumber", "sqsd does not support SMS."))
+	}
+	r.Entries = make([]PublishEntry, len(parts))
+	for i, part := range parts {
+		e, subject := &r.Entries[i], part.at("Subject")
+		e.ID, e.MessageBody, e.structure = part.read("Id"), part.read("Message"), part.read("MessageStructure")
+		e.subject, e.emptySubject = subject.text, subject.given && subject.text == ""
+		e.MessageGroupID, e.MessageDeduplicationID = part.read("MessageGroupId"), part.read("MessageDeduplicationId")
+		e.MessageAttributes = part.at("MessageAttributes").attributesUpTo("entry", MaxPublishAttributes+1)
+	}
+}
+
+func (r *PublishRequest) content() *Error {
+	if r.Batch {
+		if err := checkBatch(len(r.Entries), "PublishBatchRequestEntry", func(i int) string { return r.Entries[i].ID }); err != nil {
+			return err
+		}
+	}
+	for i := range r.Entries {
+		r.Entries[i].Size = uint32(plainSize(&r.Entries[i].NewMessage))
+	}
+	if err := r.CheckSize(MaxMessageBytes); err != nil {
+		return err
+	}
+	for i := range r.Entries { // unlike in SQS, one invalid entry rejects the whole batch
+		if err := r.Entries[i].check(IsFIFO(r.Name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckSize compares all messages together with a topic's MaximumMessageSize.
+func (r *PublishRequest) CheckSize(limit int) *Error {
+	size := 0
+	for i := range r.Entries {
+		size += int(r.Entries[i].Size)
+	}
+	switch {
+	case size <= limit:
+		return nil
+	case r.Batch:
+		return Errorf(BatchRequestTooLong, "The length of all the messages put together is more than the limit: %d bytes, not %d.", limit, size)
+	}
+	return Invalid("Message", "Message too long: it has %d bytes with its attributes, and the limit is %d.", size, limit)
+}
+
+func (e *PublishEntry) check(fifo bool) *Error {
+	if err := e.selectText(); err != nil {
+		return err
+	}
+	switch at := textEnd(e.MessageBody); {
+	case e.MessageBody == "":
+		return Invalid("Message", "Empty message")
+	case at < len(e.MessageBody):
+		return Invalid("Message", "A queue cannot deliver the character %s.", characterAt(e.MessageBody, at))
+	case e.emptySubject || !isSubject(e.subject):
+		return Invalid("Subject", "It can have 1 to %d characters, and no control characters.", MaxSubjectLength)
+	case fifo && e.MessageGroupID == "":
+		return Invalid("MessageGroupId", "The MessageGroupId parameter is required for FIFO topics")
+	case !fifo && e.MessageDeduplicationID != "":
+		return Invalid("MessageDeduplicationId", "The request includes MessageDeduplicationId parameter that is not valid for this topic type")
+	}
+	if err := e.checkIDs(fifo); err != nil {
+		return err
+	}
+	if err := checkPublishedAttributes(e.MessageAttributes); err != nil {
+		return err
+	}
+	if e.EnvelopeOnly = len(e.MessageAttributes) > MaxMessageAttributes; e.subject != "" {
+		e.MessageAttributes = e.MessageAttributes.with(subjectAttribute, e.subject)
+	}
+	e.subject, e.structure = "", ""
+	return nil
+}
+
+func isSubject(text string) bool {
+	return utf8.RuneCountInString(text) <= MaxSubjectLength && isText(text) && !strings.ContainsFunc(text, unicode.IsControl)
+}
+
+// selectText replaces a message with the structure json by its text for queues.
+func (e *PublishEntry) selectText() *Error {
+	if e.structure == "" {
+		return nil
+	}
+	if !strings.EqualFold(e.structure, "json") {
+		return Invalid("MessageStructure", "It must be json.")
+	}
+	texts, isObject := filter.Decode(e.MessageBody).(map[string]any)
+	text, hasDefault := texts["default"].(string)
+	switch {
+	case !isObject:
+		return Invalid("Message Structure", "JSON message body failed to parse")
+	case !hasDefault:
+		return Invalid("Message Structure", "No default entry in JSON message body")
+	}
+	if forQueues, _ := texts["sqs"].(string); forQueues != "" {
+		text = forQueues
+	}
+	e.MessageBody = text
+	return nil
+}
+
+func checkPublishedAttributes(attributes MessageAttributes) *Error {
+	if len(attributes) > MaxPublishAttributes {
+		return Errorf(InvalidAttributeValue, "A message can have at most %d attributes.", MaxPublishAttributes)
+	}
+	for i := range attributes {
+		a := &attributes[i]
+		if a.DataType == "" {
+			return Errorf(ValidationError, "The message attribute %s must have a DataType.", truncate(a.Name, maxObserved))
+		}
+		err := a.check()
+		if err == nil && utf8.RuneCountInString(a.Name) != len(a.Name) {
+			err = badAttribute(a.Name, "The name can have only ASCII characters.")
+		}
+		if err != nil {
+			return &Error{Code: InvalidAttributeValue, Text: err.Text}
+		}
+	}
+	return nil
+}
+
+// FilterInput returns what a filter policy is matched against: the body, or the attributes as an object.
+func (e *PublishEntry) FilterInput(onBody bool) any {
+	if onBody {
+		return filter.Decode(e.MessageBody)
+	}
+	object := map[string]any{}
+	for i := range e.MessageAttributes {
+		switch a := &e.MessageAttributes[i]; {
+		case a.IsBinary() || a.Name == subjectAttribute:
+		case baseType(a.DataType) == "Number":
+			object[a.Name], _ = strconv.ParseFloat(a.StringValue, 64)
+		case a.DataType == "String.Array":
+			object[a.Name], _ = filter.Decode(a.StringValue).([]any)
+		default:
+			object[a.Name] = a.StringValue
+		}
+	}
+	return object
+}
+
+// with returns a copy of the attributes with one more of type String.
+func (all MessageAttributes) with(name, value string) MessageAttributes {
+	a := MessageAttribute{Name: name, DataType: "String", StringValue: value}
+	i, _ := slices.BinarySearchFunc(all, a, compareAttributes)
+	return slices.Concat(all[:i], MessageAttributes{a}, all[i:])
+}
+
+// cut returns the attributes without the named one, and its value. It does not change all.
+func (all MessageAttributes) cut(name string) (rest MessageAttributes, value string) {
+	i := slices.IndexFunc(all, func(a MessageAttribute) bool { return a.Name == name })
+	if i < 0 {
+		return all, ""
+	}
+	return slices.Concat(all[:i], all[i+1:]), all[i].StringValue
+}

@@ -1,0 +1,239 @@
+package wire
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/wire/filter"
+)
+
+// The attributes of a subscription that affect messages, besides [AttrRedrivePolicy].
+const (
+	AttrRawDelivery       = "RawMessageDelivery"
+	AttrFilterPolicy      = "FilterPolicy"
+	AttrFilterPolicyScope = "FilterPolicyScope"
+)
+
+// SubscribeRequest subscribes a queue to a topic, or finds a subscription that agrees with the request.
+type SubscribeRequest struct {
+	TopicRef
+	Protocol, Endpoint string
+	SubscriptionChange
+	// ID is set only by an import. The subscription then gets this ID, and replaces any other one of the queue.
+	ID string
+}
+
+// SubscriptionChange holds the attributes that a request sets.
+type SubscriptionChange struct {
+	Attributes Pairs
+	// NestedFilter is set by validation if the attributes include a filter policy that needs the scope MessageBody.
+	NestedFilter bool
+}
+
+// SubscribeResponse carries the ID of a subscription, the last part of its ARN.
+type SubscribeResponse struct{ ID string }
+
+// SubscriptionRef names the subscription of a request.
+type SubscriptionRef struct {
+	TopicRef
+	ID string
+}
+
+// UnsubscribeRequest deletes a subscription. It succeeds if the subscription does not exist.
+type UnsubscribeRequest struct{ SubscriptionRef }
+
+// GetSubscriptionAttributesRequest reads a subscription's attributes and its [AttrEndpoint]. The response is a [PairsResponse].
+type GetSubscriptionAttributesRequest struct{ SubscriptionRef }
+
+// AttrEndpoint is the ARN of a subscription's queue.
+const AttrEndpoint = "Endpoint"
+
+// SetSubscriptionAttributesRequest sets one attribute.
+type SetSubscriptionAttributesRequest struct {
+	SubscriptionRef
+	SubscriptionChange
+}
+
+// ListSubscriptionsRequest lists the subscriptions of all topics. The response is a [Page] of [SubscriptionKey] values.
+type ListSubscriptionsRequest struct {
+	Caller
+	PageRequest
+}
+
+// ListSubscriptionsByTopicRequest is like [ListSubscriptionsRequest], for one topic.
+type ListSubscriptionsByTopicRequest struct {
+	TopicRef
+	PageRequest
+}
+
+// Action implements [Request], here and below.
+func (*SubscribeRequest) Action() string                 { return "Subscribe" }
+func (*UnsubscribeRequest) Action() string               { return "Unsubscribe" }
+func (*GetSubscriptionAttributesRequest) Action() string { return "GetSubscriptionAttributes" }
+func (*SetSubscriptionAttributesRequest) Action() string { return "SetSubscriptionAttributes" }
+func (*ListSubscriptionsRequest) Action() string         { return "ListSubscriptions" }
+func (*ListSubscriptionsByTopicRequest) Action() string  { return "ListSubscriptionsByTopic" }
+
+// Resource implements [Request].
+func (*ListSubscriptionsRequest) Resource() Resource { return Topic("") }
+
+// SubscriptionKey describes a subscription in a listing. The keys of a topic begin with its name and a space.
+func SubscriptionKey(topic, id, endpoint string) string { return topic + " " + id + " " + endpoint }
+
+// NoSuchSubscription reports that the subscription does not exist.
+func NoSuchSubscription() *Error { return Errorf(NotFound, "Subscription does not exist") }
+
+func (r *SubscribeRequest) readForm(f *form) {
+	r.TopicARN, r.Protocol, r.Endpoint, r.Attributes = f.read("TopicArn"), f.read("Protocol"), f.read("Endpoint"), f.entries("Attributes")
+}
+
+// otherProtocols are those that SNS has and sqsd lacks.
+var otherProtocols = []string{"application", "email", "email-json", "firehose", "http", "https", "lambda", "sms"}
+
+// maxQueueARN bounds an ARN that a subscription stores.
+const maxQueueARN = 256
+
+func (r *SubscribeRequest) content() *Error {
+	switch protocol := strings.ToLower(r.Protocol); {
+	case slices.Contains(otherProtocols, protocol):
+		return Invalid("Protocol", "sqsd does not support the protocol %s. It delivers only to queues, with the protocol sqs.", protocol)
+	case protocol != "sqs":
+		return Invalid("Protocol", "Amazon SNS does not support this protocol string: %s", truncate(r.Protocol, maxObserved))
+	case len(r.Endpoint) > maxQueueARN || !isQueueARN(r.Endpoint):
+		return Invalid("SQS endpoint ARN", "%q is not the ARN of a queue, such as %s.", truncate(r.Endpoint, maxQueueARN),
+			QueueARN("us-east-1", DefaultAccount, "jobs"))
+	case IsFIFO(r.Endpoint) && !IsFIFO(r.Name):
+		return Invalid("Endpoint", "FIFO SQS Queues can not be subscribed to standard SNS topics")
+	case r.ID != "" && !isUUID(r.ID):
+		return Invalid("SubscriptionArn", "%q is not a subscription ID.", truncate(r.ID, maxObserved))
+	}
+	return r.check()
+}
+
+// readForm splits the subscription's ARN into the topic's and the ID.
+func (r *SubscriptionRef) readForm(f *form) {
+	r.TopicARN = f.read("SubscriptionArn")
+	if i := strings.LastIndexByte(r.TopicARN, ':'); strings.Count(r.TopicARN, ":") == 6 {
+		r.TopicARN, r.ID = r.TopicARN[:i], r.TopicARN[i+1:]
+	}
+}
+
+func (r *SubscriptionRef) required() *Error {
+	if r.ID == "" || len(r.ID) > maxObserved {
+		return Invalid("SubscriptionArn", "It must be the ARN of a topic, followed by a colon and the subscription's ID.")
+	}
+	return nil
+}
+
+func (r *SetSubscriptionAttributesRequest) readForm(f *form) {
+	r.SubscriptionRef.readForm(f)
+	r.Attributes = Pairs{{f.read("AttributeName"), f.read("AttributeValue")}}
+}
+
+func (r *SetSubscriptionAttributesRequest) content() *Error { return r.check() }
+
+func (r *ListSubscriptionsRequest) readForm(f *form) { r.NextToken = f.read("NextToken") }
+func (r *ListSubscriptionsRequest) required() *Error { return nil }
+func (r *ListSubscriptionsRequest) content() *Error  { return r.check() }
+
+func (r *ListSubscriptionsByTopicRequest) readForm(f *form) {
+	r.TopicARN, r.NextToken = f.read("TopicArn"), f.read("NextToken")
+}
+
+func (r *ListSubscriptionsByTopicRequest) content() *Error { return r.check() }
+
+// subscriptionAttributes has the rules for all attributes but the filter policy.
+var subscriptionAttributes = map[string]attributeRule{
+	AttrRawDelivery:       optionalFlag,
+	AttrFilterPolicyScope: byDefault("MessageAttributes", enum("MessageAttributes", "MessageBody")),
+	AttrRedrivePolicy:     subscriptionRedrivePolicy,
+	"DeliveryPolicy":      jsonObject,
+	"ReplayPolicy":        unsupported,
+	"SubscriptionRoleArn": unsupported,
+}
+
+func (c *SubscriptionChange) check() (err *Error) {
+	for i := range c.Attributes {
+		switch a := &c.Attributes[i]; {
+		case a.Name == AttrFilterPolicy:
+			err = c.checkFilter(a)
+		case a.Name == AttrRawDelivery && a.Value == "":
+			err = Invalid("Attributes", "%s: Invalid value []. It must be true or false.", a.Name)
+		default:
+			err = canonicalize(subscriptionAttributes[a.Name], a)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *SubscriptionChange) checkFilter(a *Pair) *Error {
+	if a.Value == "" {
+		return nil
+	}
+	p, err := filter.Parse(a.Value)
+	if err != nil {
+		return Invalid("Attributes", "%s: %v.", a.Name, err)
+	}
+	if c.NestedFilter = p.IsNested(); p.IsEmpty() {
+		a.Value = ""
+	}
+	return nil
+}
+
+func subscriptionRedrivePolicy(value string) (canonical, why string) {
+	if _, why := jsonObject(value); why != "" {
+		return "", why
+	}
+	if sameJSON(value, "{}") {
+		return "", ""
+	}
+	if arn := DeadLetterARN(Pairs{{AttrRedrivePolicy, value}}); len(arn) > maxQueueARN || !isQueueARN(arn) {
+		return "", "Its deadLetterTargetArn must be the ARN of a queue."
+	}
+	return value, ""
+}
+
+// DeadLetterARN returns the ARN of the dead-letter queue in a subscription's attributes, or "".
+func DeadLetterARN(attributes Pairs) string {
+	var policy struct {
+		Target string `json:"deadLetterTargetArn"`
+	}
+	if text, found := attributes.Get(AttrRedrivePolicy); !found || json.Unmarshal([]byte(text), &policy) != nil {
+		return ""
+	}
+	return policy.Target
+}
+
+// CheckSubscription applies the rules that concern several of a subscription's settings.
+func CheckSubscription(topic, endpoint string, c SubscriptionChange) *Error {
+	_, onBody := c.Attributes.Get(AttrFilterPolicyScope)
+	switch dead := DeadLetterARN(c.Attributes); {
+	case c.NestedFilter && !onBody:
+		return Invalid("Attributes", "Filter policy scope MessageAttributes does not support nested filter policy")
+	case dead != "" && IsFIFO(endpoint) && !IsFIFO(dead):
+		return Invalid(AttrRedrivePolicy, "must use a FIFO queue as DLQ for a FIFO Subscription to a FIFO Topic.")
+	case IsFIFO(dead) && !IsFIFO(topic):
+		return Invalid(AttrRedrivePolicy, "A standard topic cannot deliver to a FIFO dead-letter queue.")
+	}
+	return nil
+}
+
+// describeSubscription adds the defaults and the derived attributes to those that a backend returns.
+func (v *view) describeSubscription(r *SubscriptionRef, stored Pairs) Pairs {
+	raw, _ := stored.Get(AttrRawDelivery)
+	scope := ""
+	if _, filtered := stored.Get(AttrFilterPolicy); filtered {
+		scope, _ = stored.Get(AttrFilterPolicyScope)
+		scope = cmp.Or(scope, "MessageAttributes")
+	}
+	topic := v.topicARN(r.Name)
+	return SetAttributes(stored, Pair{"SubscriptionArn", topic + ":" + r.ID}, Pair{"TopicArn", topic}, Pair{"Owner", v.account},
+		Pair{"Protocol", "sqs"}, Pair{"SubscriptionPrincipal", rootOf(v.account)}, Pair{"PendingConfirmation", "false"},
+		Pair{"ConfirmationWasAuthenticated", "true"}, Pair{AttrRawDelivery, cmp.Or(raw, "false")}, Pair{AttrFilterPolicyScope, scope})
+}

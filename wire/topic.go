@@ -1,0 +1,248 @@
+package wire
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// The limits of SNS. Those marked "sqsd" are this server's own.
+const (
+	MaxTopicNameLength      = 256
+	MaxSubscriptions        = 1000    // of a topic (sqsd)
+	MaxFIFOSubscriptions    = 100     // also of a topic that accepts more than DefaultTopicMessageSize
+	MaxFilterPolicies       = 200     // of a topic
+	MaxTopicFilterBytes     = 1 << 20 // of all filter policies of a topic together (sqsd)
+	MaxTopicPolicyBytes     = 30 << 10
+	DefaultTopicMessageSize = 256 << 10
+	MaxSubjectLength        = 99
+	// MaxPublishAttributes leaves room for the subject, which is stored as an attribute (sqsd).
+	MaxPublishAttributes = MaxPairs - 1
+	// TopicPageSize is the length of a page of topics or subscriptions.
+	TopicPageSize = 100
+)
+
+// TopicRequest is a request that addresses one topic by ARN.
+type TopicRequest interface {
+	Request
+	// Ref is the topic that the request addresses.
+	Ref() *TopicRef
+}
+
+// TopicRef names the topic of a request.
+type TopicRef struct {
+	Caller
+	// TopicARN is the ARN as the client sent it, and Name the topic name in it.
+	TopicARN, Name string
+}
+
+// Ref returns r, so that embedding TopicRef makes a request a [TopicRequest].
+func (r *TopicRef) Ref() *TopicRef { return r }
+
+// Resource implements [Request].
+func (r *TopicRef) Resource() Resource { return Topic(r.Name) }
+
+// The validation of a request that has only a topic.
+func (r *TopicRef) readForm(f *form) { r.TopicARN = f.read("TopicArn") }
+func (r *TopicRef) required() *Error { return nil }
+func (r *TopicRef) content() *Error  { return nil }
+
+// CreateTopicRequest creates a topic, or finds one that agrees with the request.
+type CreateTopicRequest struct {
+	Caller
+	Name             string
+	Attributes, Tags Pairs
+}
+
+// DeleteTopicRequest deletes a topic and its subscriptions. It succeeds if the topic does not exist.
+type DeleteTopicRequest struct{ TopicRef }
+
+// ListTopicsRequest lists topics. The response is a [Page] of names.
+type ListTopicsRequest struct {
+	Caller
+	PageRequest
+}
+
+// GetTopicAttributesRequest reads a topic's attributes. The response is a [PairsResponse].
+type GetTopicAttributesRequest struct{ TopicRef }
+
+// SetTopicAttributesRequest sets one attribute.
+type SetTopicAttributesRequest struct {
+	TopicRef
+	Attribute Pair
+}
+
+// AddTopicPermissionRequest adds a statement to a topic's policy.
+type AddTopicPermissionRequest struct {
+	TopicRef
+	Label                  string
+	AWSAccountIDs, Actions Names
+}
+
+// RemoveTopicPermissionRequest removes a statement from a topic's policy.
+type RemoveTopicPermissionRequest struct {
+	TopicRef
+	Label string
+}
+
+// TagTopicRequest adds tags, and overwrites those with the same key.
+type TagTopicRequest struct {
+	TopicRef
+	Tags Pairs
+}
+
+// UntagTopicRequest removes tags by key.
+type UntagTopicRequest struct {
+	TopicRef
+	TagKeys Names
+}
+
+// ListTopicTagsRequest reads a topic's tags. The response is a [PairsResponse].
+type ListTopicTagsRequest struct{ TopicRef }
+
+// PairsResponse carries attributes or tags.
+type PairsResponse struct{ Pairs Pairs }
+
+// PageRequest selects a page of an SNS listing.
+type PageRequest struct {
+	NextToken string
+	// After is the last key of the previous page, and Size the length of this one. Validation sets both.
+	After string
+	Size  OptInt
+}
+
+// Page is a page of an SNS listing, in key order. Next is the last key if more follow.
+type Page struct {
+	Keys []string
+	Next string
+}
+
+// Action implements [Request], here and below.
+func (*CreateTopicRequest) Action() string           { return "CreateTopic" }
+func (*DeleteTopicRequest) Action() string           { return "DeleteTopic" }
+func (*ListTopicsRequest) Action() string            { return "ListTopics" }
+func (*GetTopicAttributesRequest) Action() string    { return "GetTopicAttributes" }
+func (*SetTopicAttributesRequest) Action() string    { return "SetTopicAttributes" }
+func (*AddTopicPermissionRequest) Action() string    { return "AddPermission" }
+func (*RemoveTopicPermissionRequest) Action() string { return "RemovePermission" }
+func (*TagTopicRequest) Action() string              { return "TagResource" }
+func (*UntagTopicRequest) Action() string            { return "UntagResource" }
+func (*ListTopicTagsRequest) Action() string         { return "ListTagsForResource" }
+
+// Resource implements [Request], here and below.
+func (r *CreateTopicRequest) Resource() Resource { return Topic(r.Name) }
+func (*ListTopicsRequest) Resource() Resource    { return Topic("") }
+
+// IsTopicName reports whether a text has 1 to 256 letters, digits, hyphens and underscores, of which the last five may be ".fifo".
+func IsTopicName(name string) bool {
+	return len(name) <= MaxTopicNameLength && isWord(strings.TrimSuffix(name, fifoSuffix))
+}
+
+// TopicARN returns the Amazon Resource Name of a topic.
+func TopicARN(region, account, name string) string {
+	return "arn:aws:sns:" + region + ":" + account + ":" + name
+}
+
+// parseTopicARN splits a text of the form arn:partition:sns:region:account:name.
+func parseTopicARN(arn string) (region, account, name string, ok bool) {
+	part := strings.SplitN(arn, ":", 6)
+	if len(part) != 6 || part[0] != "arn" || part[2] != "sns" || !IsTopicName(part[5]) || !isWord(part[1]) || !isWord(part[3]) ||
+		max(len(part[1]), len(part[3]), len(part[4])) > maxRegion {
+		return "", "", "", false
+	}
+	return part[3], part[4], part[5], true
+}
+
+// Invalid returns the error that SNS calls InvalidParameter.
+func Invalid(parameter, format string, args ...any) *Error {
+	return Errorf(InvalidParameterValue, "Invalid parameter: "+parameter+" Reason: "+format, args...)
+}
+
+// NoSuchTopic reports that the topic does not exist.
+func NoSuchTopic() *Error { return Errorf(NotFound, "Topic does not exist") }
+
+// NoSuchTaggedTopic is [NoSuchTopic] for the actions on tags.
+func NoSuchTaggedTopic() *Error { return Errorf(ResourceNotFound, "Resource does not exist") }
+
+func (r *CreateTopicRequest) readForm(f *form) {
+	r.Name, r.Attributes, r.Tags = f.read("Name"), f.entries("Attributes"), f.topicTags()
+}
+
+func (r *CreateTopicRequest) required() *Error { return nil }
+
+func (r *CreateTopicRequest) content() *Error {
+	if !IsTopicName(r.Name) {
+		return Invalid("Topic Name", "It can have 1 to %d letters, digits, hyphens and underscores; the name of a FIFO topic ends in .fifo.",
+			MaxTopicNameLength)
+	}
+	flag, given := r.Attributes.Get(AttrFIFOTopic)
+	if fifo := strings.EqualFold(flag, "true"); fifo != IsFIFO(r.Name) || given && !fifo && !strings.EqualFold(flag, "false") {
+		return Invalid("Topic Name", "Fifo Topic names must end with .fifo, and FifoTopic must be true exactly for those.")
+	}
+	r.Attributes = r.Attributes.Without(AttrFIFOTopic) // the name tells the type
+	for i := range r.Attributes {
+		if err := canonicalTopicAttribute(r.Name, &r.Attributes[i]); err != nil {
+			return err
+		}
+	}
+	return checkTopicTags(r.Tags)
+}
+
+func (r *ListTopicsRequest) readForm(f *form) { r.NextToken = f.read("NextToken") }
+func (r *ListTopicsRequest) required() *Error { return nil }
+func (r *ListTopicsRequest) content() *Error  { return r.check() }
+
+// maxPageToken bounds a token, which holds a [SubscriptionKey] at most.
+const maxPageToken = 1024
+
+func (p *PageRequest) check() *Error {
+	p.Size = Int(TopicPageSize)
+	if p.NextToken == "" {
+		return nil
+	}
+	after, ok := decodePageToken(p.NextToken, maxPageToken)
+	if !ok || !utf8.ValidString(after) {
+		return Invalid("NextToken", "It is not a token that this operation returned.")
+	}
+	p.After = after
+	return nil
+}
+
+func (r *SetTopicAttributesRequest) readForm(f *form) {
+	r.TopicARN, r.Attribute = f.read("TopicArn"), Pair{f.read("AttributeName"), f.read("AttributeValue")}
+}
+
+func (r *SetTopicAttributesRequest) content() *Error {
+	return canonicalTopicAttribute(r.Name, &r.Attribute)
+}
+
+func (r *TagTopicRequest) readForm(f *form) {
+	r.TopicARN, r.Tags = f.read("ResourceArn"), f.topicTags()
+}
+func (r *TagTopicRequest) content() *Error { return checkTopicTags(r.Tags) }
+
+func (r *UntagTopicRequest) readForm(f *form) {
+	r.TopicARN, r.TagKeys = f.read("ResourceArn"), f.at("TagKeys").names("member")
+}
+
+func (r *UntagTopicRequest) content() *Error {
+	return (&UntagQueueRequest{TagKeys: r.TagKeys}).content()
+}
+
+func (r *ListTopicTagsRequest) readForm(f *form) { r.TopicARN = f.read("ResourceArn") }
+
+// entries reads a map as SNS encodes it.
+func (f *form) entries(name string) Pairs { return f.at(name).pairs("entry", "key", "value") }
+
+func (f *form) topicTags() Pairs { return f.at("Tags").pairs("member", "Key", "Value") }
+
+func checkTopicTags(tags Pairs) *Error {
+	if len(tags) > MaxTags {
+		return TooManyTopicTags()
+	}
+	return checkTags("Tags", tags)
+}
+
+// TooManyTopicTags reports that a topic would exceed [MaxTags].
+func TooManyTopicTags() *Error {
+	return Errorf(TagLimitExceeded, "Could not complete request: a topic can have at most %d tags.", MaxTags)
+}
