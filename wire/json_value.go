@@ -110,11 +110,12 @@ type attributeJSON struct {
 	BinaryListValues listJSON
 }
 
-// UnmarshalJSONFrom decodes an object of attributes; members that are null are absent.
+// UnmarshalJSONFrom decodes an object of attributes; members that are null are absent. It keeps more than a send may have, because
+// backups hold messages from topics.
 func (m *MessageAttributes) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	*m = nil
 	err := readMembers(dec, func(name string) error {
-		if len(*m) > MaxMessageAttributes || dec.PeekKind() == 'n' {
+		if len(*m) > MaxPairs || dec.PeekKind() == 'n' {
 			return dec.SkipValue()
 		}
 		var a attributeJSON

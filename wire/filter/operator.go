@@ -101,35 +101,51 @@ func matchesWildcard(value, pattern string) bool {
 
 // parseAnythingBut accepts a value, a list of values, or a string operator with one or several operands.
 func parseAnythingBut(operand any) (matcher, error) {
-	parse := func(value any) (matcher, error) {
+	if object, isObject := operand.(map[string]any); isObject {
+		return parseNegatedOperator(object)
+	}
+	excluded := map[any]bool{} // a set, because the list's length has no limit of its own
+	for _, value := range asList(operand) {
 		switch value.(type) {
 		case string, float64:
-			return parseMatcher(value)
-		}
-		return nil, errors.New("anything-but must be a string, a number, a list of them, or a string operator")
-	}
-	if object, isObject := operand.(map[string]any); isObject {
-		name, inner, err := onlyMember(object)
-		if err != nil {
-			return nil, err
-		}
-		operand, parse = inner, func(value any) (matcher, error) {
-			if value == "" {
-				return nil, fmt.Errorf("the %.100s of anything-but must not be empty", name)
-			}
-			return parseStringOperator(name, value)
+			excluded[asCompared(value)] = true
+		default:
+			return nil, errors.New("anything-but must be a string, a number, a list of them, or a string operator")
 		}
 	}
-	list, isList := operand.([]any)
-	if !isList {
-		list = []any{operand}
-	} else if len(list) == 0 {
-		return nil, errors.New("anything-but has an empty array")
+	return func(leaf any) bool { return !excluded[asCompared(leaf)] }, nil
+}
+
+// asList returns the elements of a non-empty list, and any other value as the only element.
+func asList(value any) []any {
+	if list, _ := value.([]any); len(list) > 0 {
+		return list
+	}
+	return []any{value}
+}
+
+func asCompared(leaf any) any {
+	if number, isNumber := leaf.(float64); isNumber {
+		return scaled(number)
+	}
+	return leaf
+}
+
+func parseNegatedOperator(object map[string]any) (matcher, error) {
+	name, operand, err := onlyMember(object)
+	if err != nil {
+		return nil, err
+	}
+	list := asList(operand)
+	if len(list) > maxCombinations {
+		return nil, errTooComplex
 	}
 	excluded := make([]matcher, len(list))
 	for i, value := range list {
-		var err error
-		if excluded[i], err = parse(value); err != nil {
+		if value == "" {
+			return nil, fmt.Errorf("the %.100s of anything-but must not be empty", name)
+		}
+		if excluded[i], err = parseStringOperator(name, value); err != nil {
 			return nil, err
 		}
 	}

@@ -1,0 +1,37 @@
+package backup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"reflect"
+	"testing"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+func TestAMessageFromATopicKeepsAllItsAttributes(t *testing.T) {
+	n := wire.Notification{TopicARN: "arn:aws:sns:r:000000000000:news", SubscriptionID: "s", MessageID: "m", SignatureVersion: "1"}
+	want := &queue.BackupMessage{Queue: "jobs", ID: "id", Body: "x", System: wire.WithNotification(nil, n.Encode())}
+	for i := range wire.MaxPublishAttributes {
+		want.Attributes = append(want.Attributes, wire.MessageAttribute{Name: fmt.Sprintf("a%02d", i), DataType: "String", StringValue: "v"})
+	}
+	var file bytes.Buffer
+	w := &writer{sum: sha256.New()}
+	w.out.Reset(io.MultiWriter(&file, w.sum))
+	w.line(line{Archive: &Header{Format: newestFormat}})
+	w.message(want)
+	w.flush()
+	w.end.SHA256 = hex.EncodeToString(w.sum.Sum(nil))
+	w.line(line{End: &w.end})
+	w.flush()
+
+	var got *queue.BackupMessage
+	_, err := Read(&file, Visitor{Message: func(m *queue.BackupMessage) error { got = m; return nil }})
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}
