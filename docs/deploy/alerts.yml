@@ -37,6 +37,15 @@ groups:
           summary: "Shard {{ $labels.shard }} was restarted empty; run sqsd import --shard {{ $labels.shard }} BACKUP"
           runbook: docs/operations.md#alerts
 
+      - alert: SqsdDeliveriesDropped
+        expr: |
+          max by (shard) (sqsd_shard_deliveries_total{outcome="dropped"})
+            > max by (shard) (max_over_time(sqsd_shard_deliveries_total{outcome="dropped"}[1m] offset 5m))
+        labels: {severity: warning}
+        annotations:
+          summary: "Topics in shard {{ $labels.shard }} dropped messages that a queue refused"
+          runbook: docs/operations.md#alerts
+
       - alert: SqsdVotesMissing
         expr: sqsd_shard_voters == 2
         for: 15m
