@@ -9,7 +9,7 @@ require (
 	github.com/aws/aws-sdk-go-v2 v1.49.1 // "sqsd queue" and the tests use the official client
 	github.com/aws/aws-sdk-go-v2/config v1.33.30 // resolves endpoints and credentials as the AWS CLI does
 	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.13 // disables the credential lookup at the metadata service
-	github.com/aws/aws-sdk-go-v2/service/sns v1.49.1 // the tests of topics
+	github.com/aws/aws-sdk-go-v2/service/sns v1.49.1 // "sqsd queue apply" creates topics
 	github.com/aws/aws-sdk-go-v2/service/sqs v1.52.11 // the SQS client
 	github.com/aws/aws-sdk-go-v2/service/sts v1.56.1 // the tests of GetCallerIdentity
 	github.com/aws/smithy-go v1.29.0 // error types of the SQS client

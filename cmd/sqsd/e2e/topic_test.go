@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsd/cmd/sqsd/internal/cli"
 )
 
 // topics returns an SNS client. It retries until a new server has format 4, and through a failover.
@@ -196,4 +198,33 @@ func TestAResetThatKeepsQueuesKeepsTheirSubscriptions(t *testing.T) {
 	if must(t, err); bodies(got.Messages) != "after" {
 		t.Errorf("received %q without waiting, want after", bodies(got.Messages))
 	}
+}
+
+func TestAQueueFileCreatesAndUpdatesTopics(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "queues.yaml")
+	write := func(filter string) {
+		const list = "- topic: news\n  subscriptions: [{queue: jobs, attributes: {RawMessageDelivery: true, %s}}]\n"
+		must(t, os.WriteFile(file, fmt.Appendf(nil, list, filter), 0o600))
+	}
+	write("FilterPolicy: {k: [v]}")
+	p := start(t, "--test", "--queues", file)
+	topic, queue := new("arn:aws:sns:us-east-1:000000000000:news"), new("jobs")
+	publish(t, p.topics("any"), topic, "rejected by the filter")
+
+	write("FilterPolicyScope: MessageBody, FilterPolicy: {a: {b: [1]}}}}, {queue: mail, attributes: {")
+	apply := func() string {
+		var out strings.Builder
+		if code := cli.Run(t.Context(), []string{"queue", "apply", file, "--endpoint", p.endpoint}, &out, &out); code != exitOK {
+			t.Fatal(out.String())
+		}
+		return out.String()
+	}
+	if first, second := apply(), apply(); !strings.Contains(first, "subscription of mail to news: new") || second != "" {
+		t.Errorf("the first apply printed %q, and the second %q", first, second)
+	}
+	publish(t, p.topics("any"), topic, `{"a":{"b":1}}`)
+	if got := bodies(receive(t, p.client(), queue, 10)); got != `{"a":{"b":1}}` {
+		t.Errorf("received %s", got)
+	}
+	wantCounters(t, p.client(), new("mail"), 1, 0)
 }

@@ -61,7 +61,7 @@ a CloudFormation, SAM or CDK template, a Serverless Framework file, or an Elasti
 					return fmt.Errorf("%s: %w", q.QueueName, s.explain(err))
 				}
 			}
-			return nil
+			return s.applyTopics(cmd, account, file.Topics, dryRun)
 		},
 	}
 	flags := cmd.Flags()

@@ -1,4 +1,4 @@
-// Package queuefile reads queue files, which declare the queues that a server should have, and compares them with existing queues.
+// Package queuefile reads queue files, which declare the queues and topics that a server should have, and compares them with existing ones.
 //
 // A reader for the file's syntax (YAML and JSON in package tree, package hocon) builds a value tree. An interpreter for the file's format
 // turns that tree into CreateQueue requests.
@@ -9,8 +9,9 @@
 //	queuefile.go  Read, its options, and the choice of a format
 //	foreign.go    recognizes files that declare queues in an unsupported format
 //	queues.go     collects, validates and orders the queues
+//	topics.go     collects and validates topics and subscriptions, and reads those of a list
 //	list.go       sqsd's own queue list
-//	template.go   the resources of a CloudFormation template
+//	template_*.go the resources of a CloudFormation template
 //	intrinsic.go  CloudFormation's intrinsic functions
 //	service.go    a Serverless Framework configuration
 //	elasticmq.go  an ElasticMQ configuration

@@ -321,7 +321,7 @@ func (t *template) ref(at tree.Pos, name string, l *loop) *tree.Value {
 	if t.parameters.Peek(name) != nil {
 		return t.parameter(at, name)
 	}
-	return t.getAtt(at, name+".QueueUrl")
+	return t.attributeOf(at, name, "")
 }
 
 // parameter returns the value of a declared parameter.
@@ -356,27 +356,38 @@ func (t *template) parameter(at tree.Pos, name string) *tree.Value {
 // getAtt evaluates Fn::GetAtt for "resource.attribute".
 func (t *template) getAtt(at tree.Pos, path string) *tree.Value {
 	id, attribute, _ := strings.Cut(path, ".")
+	if attribute == "" {
+		return at.Unresolvedf("GetAtt of %s names no attribute", id)
+	}
+	return t.attributeOf(at, id, attribute)
+}
+
+// attributeOf returns an attribute of a queue or topic, or with an empty name what Ref returns.
+func (t *template) attributeOf(at tree.Pos, id, attribute string) *tree.Value {
 	resource := t.resources.Get(id)
 	switch kind := resource.Get("Type"); {
 	case resource == nil:
 		return at.Unresolvedf("%s is neither a parameter nor a resource", id)
 	case kind.Err() != nil:
 		return kind
-	case kind.Text() != queueType:
+	case kind.Text() != queueType && kind.Text() != topicType:
 		return at.Unresolvedf("%s is not a queue, so it does not exist here", id)
 	}
 	if name := resource.Get("Condition"); name.IsSet() {
 		if holds := t.condition(at, name); holds.Err() != nil {
 			return holds
 		} else if holds.Text() != "true" {
-			return at.Unresolvedf("queue %s is not created, because the condition %s is false", id, name.Text())
+			return at.Unresolvedf("%s is not created, because the condition %s is false", id, name.Text())
 		}
+	}
+	if resource.Get("Type").Text() == topicType {
+		return t.topicAttribute(at, id, attribute, resource)
 	}
 	var prefix string
 	switch attribute {
 	case "Arn":
 		prefix = t.arn("")
-	case "QueueUrl":
+	case "QueueUrl", "":
 		prefix = wire.QueueURL("https://sqs."+t.account.Region+".amazonaws.com", t.account.ID, "")
 	case "QueueName":
 	default:

@@ -17,11 +17,27 @@ func (r *reader) readList(list *tree.Value) error {
 	if len(r.file.Duplicates) > 0 {
 		return r.file.Duplicates[0]
 	}
+	var subscribed []*queue
 	for _, item := range list.Items() {
 		if item.Kind() != tree.Map {
 			return cmp.Or(item.Err(), item.Errorf(`expected a queue, such as "name: jobs", with a space after the colon`))
 		}
-		if err := r.readListItem(item); err != nil {
+		var named []*queue
+		var err error
+		if item.Peek("topic") != nil {
+			named, err = r.readListTopic(item)
+		} else {
+			err = r.readListItem(item)
+		}
+		if subscribed = append(subscribed, named...); err != nil {
+			return err
+		}
+	}
+	for _, q := range subscribed {
+		if r.byName[q.name] != nil {
+			continue
+		}
+		if err := r.add(q); err != nil {
 			return err
 		}
 	}

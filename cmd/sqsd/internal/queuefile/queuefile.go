@@ -18,6 +18,7 @@ import (
 type File struct {
 	// Queues are validated. A dead-letter queue precedes its source queues.
 	Queues []*wire.CreateQueueRequest
+	Topics []*Topic
 	// Warnings describe what was skipped or assumed, with file names and line numbers.
 	Warnings []string
 	// UsesAccount reports that the account ID affects more than the ARNs of dead-letter queues.
@@ -73,10 +74,12 @@ type reader struct {
 	account   iam.Account
 	lookupEnv func(name string) (string, bool)
 
-	file        *tree.File
-	queues      []*queue
-	byName      map[string]*queue
-	usesAccount bool
+	file         *tree.File
+	queues       []*queue
+	byName       map[string]*queue
+	topics       []*Topic
+	topicsByName map[string]*Topic
+	usesAccount  bool
 }
 
 func (r *reader) read(name, content string) (_ *File, err error) {
@@ -85,7 +88,7 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 	if r.file, err = loader.Main(name, content); err != nil {
 		return nil, err
 	}
-	r.byName = map[string]*queue{}
+	r.byName, r.topicsByName = map[string]*queue{}, map[string]*Topic{}
 	if err := r.interpret(); err != nil {
 		return nil, err
 	}
@@ -93,10 +96,10 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(ordered) == 0 {
+	if len(ordered)+len(r.topics) == 0 {
 		r.file.At(1).Warnf("found no queue to create")
 	}
-	return &File{Queues: ordered, Warnings: loader.Warnings, UsesAccount: r.usesAccount}, nil
+	return &File{Queues: ordered, Topics: r.topics, Warnings: loader.Warnings, UsesAccount: r.usesAccount}, nil
 }
 
 // hoconStart matches lines that only an ElasticMQ configuration has. A container or a chart may mount one under any name.

@@ -40,6 +40,12 @@ func describe(file *File, err error) string {
 			fmt.Fprintf(&out, "  tag %q: %q\n", p.Name, p.Value)
 		}
 	}
+	for _, t := range file.Topics {
+		fmt.Fprintln(&out, "topic", t.Name, t.Attributes, t.Tags)
+		for _, s := range t.Subscriptions {
+			fmt.Fprintln(&out, " ", s.Endpoint, s.Attributes)
+		}
+	}
 	for _, warning := range file.Warnings {
 		fmt.Fprintln(&out, "warning:", warning)
 	}

@@ -87,7 +87,7 @@ func (t *template) checkParams(root *tree.Value) error {
 	return nil
 }
 
-// readResources reads the queues and their policies, and warns about other resources that would create or feed queues.
+// readResources reads queues, topics, subscriptions and policies, and warns about other resources that would create queues.
 func (t *template) readResources(root *tree.Value) error {
 	t.warnAboutSections(root)
 	if !t.resources.IsSet() {
@@ -96,16 +96,25 @@ func (t *template) readResources(root *tree.Value) error {
 	if err := t.resources.Expect(tree.Map, "Resources"); err != nil {
 		return tree.Skip(err, "all resources")
 	}
-	var policies []tree.Key
+	var links []func() error // of the resources that refer to queues and topics
 	for id, resource := range t.resources.Fields() {
 		var err error
+		link := func(what string, read func(tree.Key, *tree.Value) error) {
+			links = append(links, func() error { return tree.Skip(read(id, resource), what+" "+id.Name) })
+		}
 		switch kind := resource.Get("Type"); {
 		case kind.Err() != nil:
 			err = kind.Err()
 		case kind.Text() == queueType:
 			err = t.readQueue(id, resource)
 		case kind.Text() == queueType+"Policy", kind.Text() == "AWS::SQS::QueueInlinePolicy":
-			policies = append(policies, id)
+			link("policy", t.readPolicy)
+		case kind.Text() == topicType:
+			err = t.readTopic(id, resource)
+		case kind.Text() == topicType+"Policy", kind.Text() == topicType+"InlinePolicy":
+			link("policy", t.readTopicPolicy)
+		case kind.Text() == subscriptionType:
+			link("subscription", t.readSubscriptionResource)
 		default:
 			t.warnAboutResource(id, resource)
 		}
@@ -113,8 +122,8 @@ func (t *template) readResources(root *tree.Value) error {
 			return err
 		}
 	}
-	for _, id := range policies {
-		if err := tree.Skip(t.readPolicy(id, t.resources.Get(id.Name)), "policy "+id.Name); err != nil {
+	for _, link := range links {
+		if err := link(); err != nil {
 			return err
 		}
 	}
@@ -140,8 +149,6 @@ func (t *template) warnAboutSections(root *tree.Value) {
 func (t *template) warnAboutResource(id tree.Key, resource *tree.Value) {
 	var reason string
 	switch kind := resource.Get("Type").Text(); {
-	case kind == "AWS::SNS::Topic", kind == "AWS::SNS::Subscription":
-		reason = "SNS topics and subscriptions are not supported, so no messages are delivered through it"
 	case kind == "AWS::CloudFormation::Stack", kind == "AWS::Serverless::Application", kind == "AWS::CloudFormation::StackSet",
 		strings.HasSuffix(kind, "::MODULE"):
 		reason = "the queues of a nested stack or module are not created; run sqsd queue apply on its template"
@@ -184,12 +191,16 @@ func (t *template) isCreated(resource *tree.Value) (bool, error) {
 	return holds.Text() == "true", holds.Err()
 }
 
-// queueName returns the name of a queue resource. A queue without QueueName gets its logical ID, to which AWS would add a random suffix.
 func (t *template) queueName(at tree.Pos, id string, resource *tree.Value) *tree.Value {
-	if name := resource.Get("Properties", "QueueName"); name.IsSet() && (name.Kind() != tree.Scalar || name.Text() != "") {
+	return resourceName(at, id, resource, "QueueName", wire.AttrFIFOQueue)
+}
+
+// resourceName returns the name of a queue or topic. Without one it gets its logical ID, to which AWS would add a random suffix.
+func resourceName(at tree.Pos, id string, resource *tree.Value, nameProperty, fifoProperty string) *tree.Value {
+	if name := resource.Get("Properties", nameProperty); name.IsSet() && (name.Kind() != tree.Scalar || name.Text() != "") {
 		return name
 	}
-	fifo := resource.Get("Properties", wire.AttrFIFOQueue)
+	fifo := resource.Get("Properties", fifoProperty)
 	if fifo.Err() != nil {
 		return fifo
 	}

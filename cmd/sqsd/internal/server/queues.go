@@ -60,27 +60,54 @@ func (v *Server) makeQueues(ctx context.Context) {
 func (f *queueCreator) makeAll(ctx context.Context) {
 	missing := 0
 	for _, q := range f.file.Queues {
-		for ctx.Err() == nil {
+		f.retry(ctx, slog.String("queue", q.QueueName), func() *wire.Error {
 			isNew, err := f.ensure(ctx, q)
 			if isNew {
 				missing++
 			}
-			if err == nil {
-				break
-			}
-			if !f.waiting {
-				f.waiting = true
-				f.logger.Info("cannot create the queues from the queue file yet; retrying", "queue", q.QueueName, "reason", err)
-			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(againAfter):
-			}
-		}
+			return err
+		})
 	}
 	if missing > 0 {
 		f.logger.Info("created missing queues from the queue file", "queues", missing)
 	}
+	for _, t := range f.file.Topics {
+		f.declare(ctx, new(*t.CreateTopicRequest))
+		for _, s := range t.Subscriptions {
+			f.declare(ctx, new(*s))
+		}
+	}
+}
+
+// retry calls attempt until it succeeds or ctx ends.
+func (f *queueCreator) retry(ctx context.Context, what slog.Attr, attempt func() *wire.Error) {
+	for ctx.Err() == nil {
+		err := attempt()
+		if err == nil {
+			return
+		}
+		if !f.waiting {
+			f.waiting = true
+			f.logger.Info("cannot create the queues from the queue file yet; retrying", what, "reason", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(againAfter):
+		}
+	}
+}
+
+// declare creates a topic or subscription. The request is idempotent, and fails if an existing one differs.
+func (f *queueCreator) declare(ctx context.Context, req wire.Request) {
+	topic := slog.String("topic", req.Resource().Name)
+	f.retry(ctx, topic, func() *wire.Error {
+		_, err := f.backend.Do(ctx, req)
+		if err != nil && err.Code.SenderFault() {
+			f.logger.Warn("cannot apply a topic from the queue file: if it differs, run sqsd queue apply", topic, "error", err.Text)
+			return nil
+		}
+		return err
+	})
 }
 
 // ensure creates a queue, or compares an existing one with the file. It returns only transient errors.
