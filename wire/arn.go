@@ -11,8 +11,8 @@ func QueueARN(region, account, name string) string {
 // arn:partition:sqs:region:account:name.
 func ParseARN(arn string) (region, account, name string, ok bool) {
 	part := strings.Split(arn, ":")
-	if len(part) != 6 || part[0] != "arn" || !isWord(part[1]) || part[2] != "sqs" || !isWord(part[3]) ||
-		!isDigits(part[4]) || !IsQueueName(part[5]) {
+	if len(part) != 6 || part[0] != "arn" || !IsWord(part[1]) || part[2] != "sqs" || !IsWord(part[3]) ||
+		!IsDigits(part[4]) || !IsQueueName(part[5]) {
 		return "", "", "", false
 	}
 	return part[3], part[4], part[5], true
@@ -23,5 +23,11 @@ func isQueueARN(text string) bool {
 	return ok
 }
 
-// isAccount says that a text can be the id of an account: twelve digits.
-func isAccount(id string) bool { return len(id) == len(DefaultAccount) && isDigits(id) }
+// MaxRegionLength bounds the region of a caller or an ARN, in bytes.
+const MaxRegionLength = 64
+
+// IsAccount says that a text can be the id of an account: twelve digits.
+func IsAccount(id string) bool { return len(id) == len(DefaultAccount) && IsDigits(id) }
+
+// DefaultAccount is the account id in queue URLs if none is configured.
+const DefaultAccount = "000000000000"

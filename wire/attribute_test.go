@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"sqsd/wire/wiretest"
 )
 
 func TestQueueAttributeValues(t *testing.T) {
@@ -43,7 +45,7 @@ func TestQueueAttributeValues(t *testing.T) {
 		}, []string{
 			"x", `{"redrivePermission":"byQueue"}`,
 			`{"redrivePermission":"byQueue","sourceQueueArns":[]}`, `{"redrivePermission":"byQueue","sourceQueueArns":["s"]}`,
-			`{"redrivePermission":"byQueue","sourceQueueArns":[` + list(`"arn:aws:sqs:r:0:s"`, 11) + `]}`,
+			`{"redrivePermission":"byQueue","sourceQueueArns":[` + wiretest.List(`"arn:aws:sqs:r:0:s"`, 11) + `]}`,
 			`{"redrivePermission":"allowAll","sourceQueueArns":["arn:aws:sqs:r:0:s"]}`,
 			`{"redrivePermission":"denyAll","sourceQueueArns":["arn:aws:sqs:r:0:s"]}`,
 		}, InvalidParameterValue},
@@ -62,27 +64,6 @@ func TestQueueAttributeValues(t *testing.T) {
 			}
 		})
 	}
-}
-
-// policyOf is a policy of one statement. What the statement must have is added.
-func policyOf(members string) string {
-	if !strings.Contains(members, `rincipal"`) {
-		members += `,"Principal":"*"`
-	}
-	if !strings.Contains(members, `Action"`) {
-		members += `,"Action":"sqs:*"`
-	}
-	return `{"Statement":{"Effect":"Allow",` + members + `}}`
-}
-
-func list(element string, n int) string { return strings.Repeat(element+",", n-1) + element }
-
-func keys(n int) string {
-	var members []string
-	for i := range n {
-		members = append(members, `"`+strings.Repeat("k", i+1)+`":1`)
-	}
-	return strings.Join(members, ",")
 }
 
 func TestQueueAttributeNamesThatCannotBeSet(t *testing.T) {

@@ -74,7 +74,7 @@ func checkBatch(n int, entryType string, id func(i int) string) *Error {
 			MaxBatchEntries)
 	}
 	for i := range n {
-		if len(id(i)) > MaxBatchIDLength || !isWord(id(i)) {
+		if len(id(i)) > MaxBatchIDLength || !IsWord(id(i)) {
 			return Errorf(InvalidBatchEntryID, "A batch entry id can have 1 to %d letters, digits, "+
 				"hyphens and underscores.", MaxBatchIDLength)
 		}

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/binary"
@@ -70,4 +71,11 @@ func hexDigest(sum [md5.Size]byte) string {
 	var text [2 * md5.Size]byte
 	hex.Encode(text[:], sum[:])
 	return string(text[:])
+}
+
+// SetDigests computes the digests that clients compare with what they have sent.
+func (r *SendMessageResponse) SetDigests(sent *NewMessage) {
+	r.MD5OfMessageBody = BodyMD5(sent.MessageBody)
+	r.MD5OfMessageAttributes = cmp.Or(sent.attributesMD5, AttributesMD5(sent.MessageAttributes))
+	r.MD5OfMessageSystemAttributes = cmp.Or(sent.systemMD5, AttributesMD5(sent.MessageSystemAttributes))
 }

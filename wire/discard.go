@@ -18,7 +18,7 @@ type MessageRef struct {
 func (*DiscardRequest) Action() string { return "Discard" }
 
 func (r *DiscardRequest) required() *Error { return nil }
-func (r *DiscardRequest) readForm(*form)   {}
+func (r *DiscardRequest) readForm(*Form)   {}
 
 func (r *DiscardRequest) content() *Error {
 	for _, m := range r.Messages {

@@ -118,14 +118,6 @@ func (c Code) Status() int { return codes[c].status }
 // SenderFault says whether the caller made the error (4xx) or the server (5xx).
 func (c Code) SenderFault() bool { return codes[c].status < 500 }
 
-// fault says whose fault the error is, as the x-amzn-query-error header spells it.
-func (c Code) fault() string {
-	if c.SenderFault() {
-		return "Sender"
-	}
-	return "Receiver"
-}
-
 // Known says whether c is in the table; codes read from a peer are checked with it.
 func (c Code) Known() bool { return c > 0 && int(c) < len(codes) }
 
@@ -143,7 +135,7 @@ type Error struct {
 // Errorf makes an Error with a formatted text, of which at most 2 KiB are kept. Bytes that are no text, and characters
 // that one of the protocols cannot carry, become question marks.
 func Errorf(c Code, format string, args ...any) *Error {
-	return &Error{Code: c, Text: truncate(legible(fmt.Sprintf(format, args...)), maxErrorText)}
+	return &Error{Code: c, Text: Truncate(legible(fmt.Sprintf(format, args...)), maxErrorText)}
 }
 
 func (e *Error) Error() string { return e.Code.Query() + ": " + e.Text }
@@ -152,7 +144,7 @@ func (e *Error) Error() string { return e.Code.Query() + ": " + e.Text }
 
 // BadValue says that a parameter's value is invalid and why.
 func BadValue(parameter, value, why string) *Error {
-	return Errorf(InvalidParameterValue, "Value %s for parameter %s is invalid. Reason: %s", clip(value), parameter, why)
+	return Errorf(InvalidParameterValue, "Value %s for parameter %s is invalid. Reason: %s", Clip(value), parameter, why)
 }
 
 // Missing is the error for an absent required parameter.
@@ -162,7 +154,7 @@ func Missing(parameter string) *Error {
 
 // UnknownAttribute refuses an attribute name.
 func UnknownAttribute(name string) *Error {
-	return Errorf(InvalidAttributeName, "Unknown Attribute %s.", clip(name))
+	return Errorf(InvalidAttributeName, "Unknown Attribute %s.", Clip(name))
 }
 
 // BadAttribute refuses an attribute's value.
@@ -172,13 +164,14 @@ func BadAttribute(name string) *Error {
 
 // InvalidReceiptHandle rejects a value that no queue has issued as a receipt handle.
 func InvalidReceiptHandle(text string) *Error {
-	return Errorf(ReceiptHandleIsInvalid, `The input receipt handle "%s" is not a valid receipt handle.`, clip(text))
+	return Errorf(ReceiptHandleIsInvalid, `The input receipt handle "%s" is not a valid receipt handle.`, Clip(text))
 }
 
-const absentQueue = "The specified queue does not exist"
+// AbsentQueue begins the text of every QueueDoesNotExist error.
+const AbsentQueue = "The specified queue does not exist"
 
 // NoSuchQueue says that the queue does not exist.
-func NoSuchQueue() *Error { return Errorf(QueueDoesNotExist, absentQueue+".") }
+func NoSuchQueue() *Error { return Errorf(QueueDoesNotExist, AbsentQueue+".") }
 
 // MissingARN converts QueueDoesNotExist into the error for a queue that a parameter names by ARN. It returns other errors unchanged.
 func MissingARN(err *Error, parameter, arn string) *Error {
@@ -186,14 +179,6 @@ func MissingARN(err *Error, parameter, arn string) *Error {
 		return err
 	}
 	return Errorf(ResourceNotFound, "The queue %s that the parameter %s names does not exist.", arn, parameter)
-}
-
-// queryText is the text in the Query protocol, which has other words for an absent queue.
-func (e *Error) queryText() string {
-	if rest, ok := strings.CutPrefix(e.Text, absentQueue); ok {
-		return absentQueue + " for this wsdl version" + rest
-	}
-	return e.Text
 }
 
 // InvalidToken is the error for an unknown access key or a wrong session token.
@@ -207,11 +192,13 @@ func TokenExpired() *Error {
 }
 
 const (
-	// maxEcho bounds how much of a value an error repeats, in bytes. The text can still be longer where it quotes what it
+	// MaxEcho bounds how much of a value an error repeats, in bytes. The text can still be longer where it quotes what it
 	// repeats, or repeats several values.
-	maxEcho = 1024
+	MaxEcho = 1024
+	// maxEchoedName bounds how much of a name or an ID an error repeats, in bytes.
+	maxEchoedName = 128
 	// maxErrorText bounds the text of an error, in bytes.
-	maxErrorText = 2 * maxEcho
+	maxErrorText = 2 * MaxEcho
 )
 
 // legible replaces everything that no message body may have by question marks.
@@ -227,11 +214,11 @@ func legible(text string) string {
 	}, text)
 }
 
-// clip is what an error repeats of a value.
-func clip(value string) string { return truncate(value, maxEcho) }
+// Clip is what an error repeats of a value.
+func Clip(value string) string { return Truncate(value, MaxEcho) }
 
-// truncate shortens a text to at most limit bytes, ending in an ellipsis if anything was removed.
-func truncate(text string, limit int) string {
+// Truncate shortens a text to at most limit bytes, ending in an ellipsis if anything was removed.
+func Truncate(text string, limit int) string {
 	const ellipsis = "..."
 	if len(text) <= limit {
 		return text

@@ -1,47 +1,41 @@
 package wire
 
 import (
-	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
 )
 
-func TestTextsThatApplicationsLookFor(t *testing.T) {
-	for want, err := range map[string]*Error{
-		"One or more parameters are invalid. Reason: Message must be shorter than 1024 bytes.": CheckMessageSize(
-			&NewMessage{MessageBody: text(1025)}, 1024),
-		`The input receipt handle "h" is not a valid receipt handle.`: InvalidReceiptHandle("h"),
+func TestErrorTableIsCompleteAndDistinct(t *testing.T) {
+	seen := map[string]bool{}
+	for code := Code(1); code.Known(); code++ {
+		info := codes[code]
+		if info.shape == "" || info.query == "" || info.status < 400 || info.status > 599 || seen[info.query] || seen[info.shape] {
+			t.Errorf("code %d: %+v", code, info)
+		}
+		seen[info.query], seen[info.shape] = true, true
+	}
+}
+
+// TestErrorsThatAreNeverSent names, by query code, errors of the API model that no answer can have.
+func TestErrorsThatAreNeverSent(t *testing.T) {
+	for _, query := range []string{
+		"InvalidIdFormat", "AWS.SimpleQueueService.MessageNotInflight", "KMS.AccessDeniedException", "KMS.DisabledException",
+		"KMS.InvalidKeyUsageException", "KMS.InvalidStateException", "KMS.NotFoundException", "KMS.OptInRequired",
+		"KMS.ThrottlingException",
 	} {
-		if err == nil || err.Text != want {
-			t.Errorf("got %v, want %s", err, want)
-		}
+		t.Run(query, func(t *testing.T) {
+			for code := Code(1); code.Known(); code++ {
+				if code.Query() == query {
+					t.Errorf("code %d has it", code)
+				}
+			}
+		})
 	}
 }
 
-func TestAnAbsentQueueHasOtherWordsInTheQueryProtocol(t *testing.T) {
-	h := newTestHandler(t, new(fakeBackend), Config{})
-	answers := callBoth(t, h, "GetQueueUrl", `{"QueueName":"absent"}`)
-	r := httptest.NewRequest(http.MethodGet, "http://sqs.test/?Action=GetQueueUrl&QueueName=absent", nil)
-	answers["Query in JSON"] = accepting(h, "application/json", r)
-	for protocol, w := range answers {
-		want := "The specified queue does not exist for this wsdl version."
-		if protocol == "JSON" {
-			want = "The specified queue does not exist."
+func TestActionsAreListedByTheirNames(t *testing.T) {
+	for name, row := range actions {
+		if got := row.NewRequest().Action(); got != name {
+			t.Errorf("%s makes a request of %s", name, got)
 		}
-		if !strings.Contains(w.Body.String(), want) {
-			t.Errorf("%s: got %s", protocol, w.Body)
-		}
-	}
-}
-
-func TestAnEmptyBodyInABatchIsNamedByItsPlace(t *testing.T) {
-	full, empty := NewMessage{MessageBody: "b"}, NewMessage{}
-	req := &SendMessageBatchRequest{Entries: []SendMessageBatchEntry{{ID: "a", NewMessage: full}, {ID: "b", NewMessage: empty}}}
-	if err := Validate(req); err != nil {
-		t.Fatal(err)
-	}
-	if err := req.Entries[1].Err; err == nil || err.Text != "No Value Found for SendMessageBatchRequestEntry.2.MessageBody." {
-		t.Errorf("got %v", err)
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"unicode/utf8"
 )
 
-// form is the parameters of a Query request as a tree, or a part of it: the parameter a.1.b=v is the text v at b below 1
+// Form is the parameters of a Query request as a tree, or a part of it: the parameter a.1.b=v is the text v at b below 1
 // below a (sqs-semantics 1.4).
-type form struct {
+type Form struct {
 	text  string
 	given bool
-	below map[string]*form
+	below map[string]*Form
 	state *formState
 }
 
@@ -24,9 +24,9 @@ type formState struct {
 	err        *Error // the first fault that a reader found
 }
 
-// parseForm reads parameters in their URL-encoded form. Of a parameter that is given twice the first counts.
-func parseForm(texts ...string) (*form, *Error) {
-	f := &form{state: new(formState)}
+// ParseForm reads parameters in their URL-encoded form. Of a parameter that is given twice the first counts.
+func ParseForm(texts ...string) (*Form, *Error) {
+	f := &Form{state: new(formState)}
 	for _, text := range texts {
 		for text != "" {
 			var parameter string
@@ -38,7 +38,7 @@ func parseForm(texts ...string) (*form, *Error) {
 				return nil, Errorf(InvalidParameterValue, "A request can have at most %d parameters.", MaxFormParameters)
 			}
 			if !f.add(parameter) {
-				return nil, Errorf(Serialization, "The parameter %s is not URL-encoded UTF-8.", clip(parameter))
+				return nil, Errorf(Serialization, "The parameter %s is not URL-encoded UTF-8.", Clip(parameter))
 			}
 		}
 	}
@@ -46,7 +46,7 @@ func parseForm(texts ...string) (*form, *Error) {
 }
 
 // add puts a parameter into the tree. Names with more parts than any real one are dropped.
-func (f *form) add(parameter string) bool {
+func (f *Form) add(parameter string) bool {
 	name, text, _ := strings.Cut(parameter, "=")
 	name, err := url.QueryUnescape(name)
 	if err != nil || !utf8.ValidString(name) {
@@ -62,9 +62,9 @@ func (f *form) add(parameter string) bool {
 	for part := range strings.SplitSeq(name, ".") {
 		next := f.below[part]
 		if next == nil {
-			next = &form{state: f.state}
+			next = &Form{state: f.state}
 			if f.below == nil {
-				f.below = make(map[string]*form)
+				f.below = make(map[string]*Form)
 			}
 			f.below[part] = next
 		}
@@ -80,26 +80,26 @@ func (f *form) add(parameter string) bool {
 const maxFormDepth = 8
 
 // at is the part of the form below a name; it is empty if there is none.
-func (f *form) at(name string) *form {
+func (f *Form) at(name string) *Form {
 	if part := f.below[name]; part != nil {
 		return part
 	}
-	return &form{state: f.state}
+	return &Form{state: f.state}
 }
 
-// read is the text of a parameter, empty if it is absent.
-func (f *form) read(name string) string { return f.at(name).text }
+// Get returns the text of a parameter, empty if it is absent.
+func (f *Form) Get(name string) string { return f.at(name).text }
 
 // refuse keeps the first fault.
-func (f *form) refuse(err *Error) {
+func (f *Form) refuse(err *Error) {
 	if f.state.err == nil {
 		f.state.err = err
 	}
 }
 
 // integer is a parameter that is a decimal integer; empty is absent.
-func (f *form) integer(name string) OptInt {
-	text := f.read(name)
+func (f *Form) integer(name string) OptInt {
+	text := f.Get(name)
 	if text == "" {
 		return OptInt{}
 	}
@@ -111,8 +111,8 @@ func (f *form) integer(name string) OptInt {
 }
 
 // bytes is a parameter in base64; absent and empty are nil.
-func (f *form) bytes(name string) []byte {
-	text := f.read(name)
+func (f *Form) bytes(name string) []byte {
+	text := f.Get(name)
 	if text == "" {
 		return nil
 	}
@@ -125,11 +125,11 @@ func (f *form) bytes(name string) []byte {
 
 // list is the elements of a list in the order of their indexes, at most so many. Indexes may have gaps. Without an
 // index a single element is meant.
-func (f *form) list(name string, most int) []*form {
+func (f *Form) list(name string, most int) []*Form {
 	type element struct {
 		index int32
 		key   string
-		part  *form
+		part  *Form
 	}
 	list := f.at(name)
 	var elements []element
@@ -139,12 +139,12 @@ func (f *form) list(name string, most int) []*form {
 		}
 	}
 	if len(elements) == 0 && (list.given || len(list.below) > 0) {
-		return []*form{list}
+		return []*Form{list}
 	}
 	slices.SortFunc(elements, func(a, b element) int {
 		return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key))
 	})
-	var parts []*form
+	var parts []*Form
 	for _, e := range elements[:min(len(elements), most)] {
 		parts = append(parts, e.part)
 	}
@@ -152,7 +152,7 @@ func (f *form) list(name string, most int) []*form {
 }
 
 // names is a list of texts.
-func (f *form) names(name string) Names {
+func (f *Form) names(name string) Names {
 	var names Names
 	for _, part := range f.list(name, MaxNames+1) {
 		names = append(names, part.text)
@@ -161,10 +161,10 @@ func (f *form) names(name string) Names {
 }
 
 // pairs is a map, as a list of elements with a name and a value, whatever the two are called. An absent value is empty.
-func (f *form) pairs(list, name, value string) Pairs {
+func (f *Form) pairs(list, name, value string) Pairs {
 	var pairs Pairs
 	for _, part := range f.list(list, MaxPairs+1) {
-		pairs = append(pairs, Pair{part.read(name), part.read(value)})
+		pairs = append(pairs, Pair{part.Get(name), part.Get(value)})
 	}
 	slices.SortFunc(pairs, comparePairs)
 	for i := 1; i < len(pairs); i++ {
@@ -176,16 +176,16 @@ func (f *form) pairs(list, name, value string) Pairs {
 }
 
 // attributes is a map of message attributes.
-func (f *form) attributes(list string) MessageAttributes {
+func (f *Form) attributes(list string) MessageAttributes {
 	return f.attributesUpTo(list, MaxMessageAttributes+1)
 }
 
-func (f *form) attributesUpTo(list string, most int) MessageAttributes {
+func (f *Form) attributesUpTo(list string, most int) MessageAttributes {
 	var attributes MessageAttributes
 	for _, part := range f.list(list, most) {
 		value := part.at("Value")
 		attributes = append(attributes, MessageAttribute{
-			Name: part.read("Name"), DataType: value.read("DataType"), StringValue: value.read("StringValue"),
+			Name: part.Get("Name"), DataType: value.Get("DataType"), StringValue: value.Get("StringValue"),
 			BinaryValue: value.bytes("BinaryValue"),
 			lists:       value.below["StringListValue"] != nil || value.below["BinaryListValue"] != nil,
 		})
@@ -197,4 +197,10 @@ func (f *form) attributesUpTo(list string, most int) MessageAttributes {
 		}
 	}
 	return attributes
+}
+
+// Decode fills an empty request from the parameters. The caller sets a [QueueRef], because the request's path may name the queue.
+func (f *Form) Decode(req Request) *Error {
+	req.(validator).readForm(f)
+	return f.state.err
 }

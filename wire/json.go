@@ -3,8 +3,6 @@ package wire
 import (
 	"errors"
 	"fmt"
-	"net/http"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
@@ -12,42 +10,6 @@ import (
 )
 
 // The AWS JSON 1.0 protocol (sqs-semantics 1.2, 1.3): the operation is in a header, members are one JSON object.
-
-const (
-	jsonContentType  = "application/x-amz-json-1.0"
-	jsonTargetHeader = "X-Amz-Target"
-	jsonTargetPrefix = "AmazonSQS."
-)
-
-// jsonCodec is the JSON protocol.
-type jsonCodec struct{}
-
-// jsonContentTypes is shared by all responses; nobody changes it.
-var jsonContentTypes = []string{jsonContentType}
-
-func (jsonCodec) contentType() []string { return jsonContentTypes }
-
-func (jsonCodec) decode(r *http.Request, body []byte) (call, *Error) {
-	target := r.Header.Get(jsonTargetHeader)
-	name, ok := strings.CutPrefix(target, jsonTargetPrefix)
-	row, known := actions[name]
-	if !ok || !known || r.Method != http.MethodPost {
-		return call{}, Errorf(UnknownOperation, "The method %s with the target %q is not a known operation.",
-			clip(r.Method), clip(target))
-	}
-	req := row.request()
-	return call{name: name, action: row, req: req}, DecodeJSON(body, req)
-}
-
-func (jsonCodec) appendAnswer(b []byte, _ string, resp Response, _ string) ([]byte, error) {
-	return AppendJSON(b, resp)
-}
-
-func (jsonCodec) appendError(b []byte, e *Error, _ string, header http.Header) (body []byte, status int) {
-	header["X-Amzn-Query-Error"] = []string{e.Code.Query() + ";" + e.Code.fault()}
-	b = appendJSONMember(append(b, '{'), "__type", e.Code.Shape())
-	return append(appendJSONMember(b, "message", e.Text), '}'), e.Code.Status()
-}
 
 // DecodeJSON decodes a request body into one of the …Request structs. Names are case sensitive, unknown members are
 // ignored, null is absent. The error is [Serialization].
@@ -65,7 +27,7 @@ func DecodeJSON(body []byte, req Request) *Error {
 // describeJSONError says where the fault is, without the names of Go types.
 func describeJSONError(err error) string {
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
-		where := clip(string(wrong.JSONPointer))
+		where := Clip(string(wrong.JSONPointer))
 		if errors.Is(wrong, errNotText) {
 			return fmt.Sprintf("the member %s must be a string.", where)
 		}

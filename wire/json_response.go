@@ -30,6 +30,12 @@ func AppendJSON(b []byte, resp Response) ([]byte, error) {
 	return append(b, text...), err
 }
 
+// AppendJSON appends the error as the body of a response.
+func (e *Error) AppendJSON(b []byte) []byte {
+	b = appendJSONMember(append(b, '{'), "__type", e.Code.Shape())
+	return append(appendJSONMember(b, "message", e.Text), '}')
+}
+
 func appendJSONSent(b []byte, r *SendMessageResponse) []byte {
 	b = appendJSONMember(b, "MessageId", r.MessageID)
 	b = appendJSONMember(b, "MD5OfMessageBody", r.MD5OfMessageBody)

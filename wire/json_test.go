@@ -2,10 +2,11 @@ package wire
 
 import (
 	"encoding/base64"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
+
+	"sqsd/wire/wiretest"
 
 	"github.com/go-json-experiment/json"
 )
@@ -18,7 +19,7 @@ func sampleRequests() []Request {
 		MessageAttributes: MessageAttributes{
 			{Name: "a", DataType: "Binary", BinaryValue: []byte{0, 1, 255}}, {Name: "b", DataType: "Number", StringValue: "1"},
 		},
-		MessageSystemAttributes: MessageAttributes{{Name: traceHeader, DataType: "String", StringValue: "t"}},
+		MessageSystemAttributes: MessageAttributes{{Name: AttrTraceHeader, DataType: "String", StringValue: "t"}},
 	}
 	return []Request{
 		&CreateQueueRequest{QueueName: "q", Attributes: Pairs{{"A", "1"}, {"B", ""}}, Tags: Pairs{{"k", "v"}}},
@@ -48,14 +49,14 @@ func sampleRequests() []Request {
 }
 
 func TestRequestsRoundTripThroughJSON(t *testing.T) {
-	golden := goldenLines(t, "requests.txt", len(sampleRequests()))
+	golden := wiretest.GoldenLines(t, "requests.txt", len(sampleRequests()))
 	for i, req := range sampleRequests() {
 		t.Run(req.Action(), func(t *testing.T) {
 			text, err := json.Marshal(req)
 			if err != nil || string(text) != golden[i] {
 				t.Fatalf("%s, %v; want %s", text, err, golden[i])
 			}
-			again := actions[req.Action()].request()
+			again := actions[req.Action()].NewRequest()
 			if err := DecodeJSON(text, again); err != nil {
 				t.Fatalf("%s: %v", text, err)
 			}
@@ -63,78 +64,6 @@ func TestRequestsRoundTripThroughJSON(t *testing.T) {
 				t.Errorf("%s became\n%+v, was\n%+v", text, again, req)
 			}
 		})
-	}
-}
-
-func goldenLines(t *testing.T, name string, want int) []string {
-	t.Helper()
-	content, err := os.ReadFile("testdata/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := strings.Split(strings.TrimSuffix(string(content), "\n"), "\n")
-	if len(lines) != want {
-		t.Fatalf("%s has %d lines, want %d", name, len(lines), want)
-	}
-	return lines
-}
-
-// sampleAnswers has every member of every answer with output; testdata/answers.txt has their JSON, one a line.
-func sampleAnswers() []Response {
-	sent := SendMessageResponse{MessageID: "id", MD5OfMessageBody: "m", MD5OfMessageAttributes: "a",
-		MD5OfMessageSystemAttributes: "s", SequenceNumber: "1"}
-	failed := []BatchResultError{{ID: "f", SenderFault: true, Code: "C", Message: "why"}, {ID: "g", Code: "D"}}
-	return []Response{
-		&CreateQueueResponse{"u"},
-		&GetQueueURLResponse{"u"},
-		&ListQueuesResponse{[]string{"a", "b"}, "t"},
-		&ListQueuesResponse{},
-		&GetQueueAttributesResponse{Pairs{{"A", "1"}, {"B", "2"}}},
-		&GetQueueAttributesResponse{},
-		&sent,
-		&SendMessageBatchResponse{[]SendMessageBatchResult{{"1", sent}, {"2", SendMessageResponse{}}}, failed},
-		&SendMessageBatchResponse{},
-		&BatchResponse{[]BatchResultEntry{{"1"}, {"2"}}, failed},
-		&ReceiveMessageResponse{},
-		&ReceiveMessageResponse{[]Message{
-			{MessageID: "1", ReceiptHandle: "h", MD5OfBody: "m", Body: "\x7f\n\"é\u2028\U0001F600"},
-			{MessageID: "2", Attributes: Pairs{{"SenderId", "s"}}, MD5OfMessageAttributes: "x", MessageAttributes: MessageAttributes{
-				{Name: "a", DataType: "Binary", BinaryValue: []byte{0, 255}}, {Name: "b", DataType: "String", StringValue: "v"},
-			}},
-		}},
-		&ListDeadLetterSourceQueuesResponse{[]string{"a", "b"}, "t"},
-		&ListDeadLetterSourceQueuesResponse{},
-		&ListQueueTagsResponse{Pairs{{"a", ""}, {"k", "v"}}},
-		&ListQueueTagsResponse{},
-		&StartMessageMoveTaskResponse{"h"},
-		&CancelMessageMoveTaskResponse{0},
-		&ListMessageMoveTasksResponse{},
-		&ListMessageMoveTasksResponse{[]MoveTaskResult{
-			{TaskHandle: "h", Status: MoveTaskRunning, SourceARN: "s", DestinationARN: "d", MaxNumberOfMessagesPerSecond: Int(7),
-				ApproximateNumberOfMessagesMoved: 1, ApproximateNumberOfMessagesToMove: 1 << 40, StartedTimestamp: 1493147359900},
-			{Status: MoveTaskFailed, SourceARN: "s", FailureReason: "why"},
-		}},
-	}
-}
-
-func TestAnswersRoundTripThroughJSON(t *testing.T) {
-	golden := goldenLines(t, "answers.txt", len(sampleAnswers()))
-	for i, resp := range sampleAnswers() {
-		text, err := AppendJSON(nil, resp)
-		if err != nil || string(text) != golden[i] {
-			t.Fatalf("%s, %v; want %s", text, err, golden[i])
-		}
-		again := reflect.New(reflect.TypeOf(resp).Elem()).Interface()
-		if err := json.Unmarshal(text, again); err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		if !reflect.DeepEqual(again, resp) {
-			t.Errorf("%s became\n%+v, was\n%+v", text, again, resp)
-		}
-		library, err := json.Marshal(resp)
-		if err != nil || string(library) != string(text) {
-			t.Errorf("by hand %s, by the library %s, %v", text, library, err)
-		}
 	}
 }
 
@@ -200,11 +129,11 @@ func TestListValuedAttributesAreMarked(t *testing.T) {
 // dropped.
 func TestDecodersKeepABoundedNumberOfMembers(t *testing.T) {
 	var batch SendMessageBatchRequest
-	if err := DecodeJSON([]byte(`{"Entries":[`+list(`{}`, 100_000)+`]}`), &batch); err != nil || len(batch.Entries) != 11 {
+	if err := DecodeJSON([]byte(`{"Entries":[`+wiretest.List(`{}`, 100_000)+`]}`), &batch); err != nil || len(batch.Entries) != 11 {
 		t.Errorf("%d entries, %v", len(batch.Entries), err)
 	}
 	var attributes GetQueueAttributesRequest
-	if err := DecodeJSON([]byte(`{"AttributeNames":[`+list(`""`, 100_000)+`]}`), &attributes); err != nil ||
+	if err := DecodeJSON([]byte(`{"AttributeNames":[`+wiretest.List(`""`, 100_000)+`]}`), &attributes); err != nil ||
 		len(attributes.AttributeNames) != MaxNames+1 {
 		t.Errorf("%d names, %v", len(attributes.AttributeNames), err)
 	}
@@ -238,7 +167,7 @@ func FuzzJSONRoundTrip(f *testing.F) {
 	f.Add([]byte(`{"QueueName":"q","Attributes":{"b":"1","a":"2"},"tags":{"k":"v"}}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for name, action := range actions {
-			req := action.request()
+			req := action.NewRequest()
 			if DecodeJSON(text, req) != nil {
 				continue
 			}
@@ -246,7 +175,7 @@ func FuzzJSONRoundTrip(f *testing.F) {
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			again := action.request()
+			again := action.NewRequest()
 			if err := DecodeJSON(encoded, again); err != nil {
 				t.Fatalf("%s: %s: %v", name, encoded, err)
 			}
@@ -256,12 +185,4 @@ func FuzzJSONRoundTrip(f *testing.F) {
 			}
 		}
 	})
-}
-
-func TestANumberWhereAnAttributeMustBeTextIsNamed(t *testing.T) {
-	w := post(newTestHandler(t, new(fakeBackend), Config{}), "SetQueueAttributes", sendTo+`"Attributes":{"DelaySeconds":3}}`)
-	expectRefusal(t, w, Serialization)
-	if !strings.Contains(w.Body.String(), "/Attributes/DelaySeconds must be a string") {
-		t.Errorf("got %s", w.Body)
-	}
 }

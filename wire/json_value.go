@@ -53,7 +53,7 @@ func parseInt(text string) (value int32, ok bool) {
 	if len(digits) > 0 && digits[0] == '-' {
 		digits = digits[1:]
 	}
-	if !isDigits(digits) {
+	if !IsDigits(digits) {
 		return 0, false
 	}
 	wide, err := strconv.ParseInt(text, 10, 64)

@@ -12,8 +12,8 @@ import (
 
 // Rules for what one message may be (sqs-semantics 3.1, 3.3, 3.4 and 4.1).
 
-// traceHeader is the only system attribute that a sender may set.
-const traceHeader = "AWSTraceHeader"
+// AttrTraceHeader is the only system attribute that a sender may set.
+const AttrTraceHeader = "AWSTraceHeader"
 
 // MessageSize is the size that limits are compared with, in bytes: the body, and every attribute's name, data type and
 // value. System attributes do not count.
@@ -82,7 +82,7 @@ func (m *NewMessage) writeNumbersOut() {
 
 // dropBadTrace removes a trace header that is none, as SQS does (sqs-semantics 3.3).
 func (m *NewMessage) dropBadTrace() {
-	if all := m.MessageSystemAttributes; len(all) > 0 && (all[0].DataType != "String" || !isTraceHeader(all[0].StringValue)) {
+	if all := m.MessageSystemAttributes; len(all) > 0 && (all[0].DataType != "String" || !IsTraceHeader(all[0].StringValue)) {
 		m.systemMD5, m.MessageSystemAttributes = AttributesMD5(all), nil
 	}
 }
@@ -186,7 +186,7 @@ func (a *MessageAttribute) check() *Error {
 	}
 	if a.lists {
 		return Errorf(UnsupportedOperation, "Message attribute %s: StringListValues and BinaryListValues "+
-			"are not supported.", clip(a.Name))
+			"are not supported.", Clip(a.Name))
 	}
 	base, label, labelled := strings.Cut(a.DataType, ".")
 	if labelled && label == "" || utf8.RuneCountInString(a.DataType) > MaxAttributeNameLength || !isText(label) {
@@ -215,7 +215,7 @@ func (a *MessageAttribute) check() *Error {
 }
 
 func badAttribute(name, why string) *Error {
-	return Errorf(InvalidParameterValue, "Message attribute %s is invalid. Reason: %s", clip(name), why)
+	return Errorf(InvalidParameterValue, "Message attribute %s is invalid. Reason: %s", Clip(name), why)
 }
 
 func isAttributeName(name string) bool {
@@ -245,8 +245,8 @@ func checkSystemAttributes(attributes MessageAttributes) *Error {
 		switch {
 		case a.lists:
 			return a.check()
-		case a.Name != traceHeader:
-			return badAttribute(a.Name, "The only system attribute that can be sent is "+traceHeader+".")
+		case a.Name != AttrTraceHeader:
+			return badAttribute(a.Name, "The only system attribute that can be sent is "+AttrTraceHeader+".")
 		case a.StringValue == "" && len(a.BinaryValue) == 0:
 			return badAttribute(a.Name, "It must contain a non-empty value of type 'String'.")
 		}
@@ -254,8 +254,8 @@ func checkSystemAttributes(attributes MessageAttributes) *Error {
 	return nil
 }
 
-// isTraceHeader says that a text names a trace of X-Ray: Root=1-5759e988-bd862e3fe1be46a994272793;Sampled=1.
-func isTraceHeader(value string) bool {
+// IsTraceHeader says that a text names a trace of X-Ray: Root=1-5759e988-bd862e3fe1be46a994272793;Sampled=1.
+func IsTraceHeader(value string) bool {
 	if len(value) > MaxTraceHeaderBytes || !isText(value) {
 		return false
 	}
@@ -276,7 +276,7 @@ func isNumber(text string) bool {
 	mantissa, exponent := trimSign(text), 0
 	if i := strings.IndexAny(mantissa, "eE"); i >= 0 {
 		power := mantissa[i+1:]
-		if !isDigits(trimSign(power)) || len(power) > maxPowerLength {
+		if !IsDigits(trimSign(power)) || len(power) > maxPowerLength {
 			return false
 		}
 		exponent, _ = strconv.Atoi(power)
@@ -284,7 +284,7 @@ func isNumber(text string) bool {
 	}
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	digits := whole + fraction
-	if !isDigits(digits) {
+	if !IsDigits(digits) {
 		return false
 	}
 	significant := strings.TrimLeft(digits, "0")

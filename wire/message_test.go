@@ -36,7 +36,7 @@ func TestMessageSizeCountsBodyAndAttributes(t *testing.T) {
 			{Name: "ab", DataType: "Number.int", StringValue: "12"},       // 14
 			{Name: "c", DataType: "Binary", BinaryValue: []byte{1, 2, 3}}, // 10
 		},
-		MessageSystemAttributes: MessageAttributes{{Name: traceHeader, DataType: "String", StringValue: "x"}},
+		MessageSystemAttributes: MessageAttributes{{Name: AttrTraceHeader, DataType: "String", StringValue: "x"}},
 	}
 	if got := MessageSize(&m); got != 27 {
 		t.Errorf("got %d", got)
@@ -129,7 +129,7 @@ func TestNumbersAreStoredWithoutExponent(t *testing.T) {
 		if err := m.check(false); err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		answer.digest(&m)
+		answer.SetDigests(&m)
 		if got := m.MessageAttributes; got[0].StringValue != want || got[1].StringValue != "1e3" || sent[0].StringValue != text {
 			t.Errorf("%s: got %+v, want %s", text, got, want)
 		}
@@ -146,13 +146,13 @@ func TestOnlyTraceHeadersThatNameATraceAreKept(t *testing.T) {
 		"none": false, "Root=1": false, "Sampled=1": false, root + "0": false, "Root=1-5759e988-bd862e3fe1be46a99427279g": false,
 		root + ";" + strings.Repeat("x", MaxTraceHeaderBytes): false,
 	} {
-		sent := MessageAttributes{{Name: traceHeader, DataType: "String", StringValue: value}}
+		sent := MessageAttributes{{Name: AttrTraceHeader, DataType: "String", StringValue: value}}
 		m := NewMessage{MessageBody: "b", MessageSystemAttributes: sent}
 		var answer SendMessageResponse
 		if err := m.check(false); err != nil || len(m.MessageSystemAttributes) > 0 != want {
 			t.Errorf("%s: got %v, %+v", value, err, m.MessageSystemAttributes)
 		}
-		if answer.digest(&m); answer.MD5OfMessageSystemAttributes != AttributesMD5(sent) {
+		if answer.SetDigests(&m); answer.MD5OfMessageSystemAttributes != AttributesMD5(sent) {
 			t.Errorf("%s: the answer has another digest than what was sent", value)
 		}
 	}

@@ -105,18 +105,18 @@ func readARN(parameter, arn string, name *string) *Error {
 	return nil
 }
 
-// arnRequest is a request that names its queues by ARN.
-type arnRequest interface {
-	// arns are the valid ARNs in the request.
-	arns() []string
+// ARNRequest is a request that names its queues by ARN.
+type ARNRequest interface {
+	// ARNs returns the valid ARNs in the request.
+	ARNs() []string
 }
 
-func (r *StartMessageMoveTaskRequest) arns() []string {
+func (r *StartMessageMoveTaskRequest) ARNs() []string {
 	if r.DestinationARN == "" {
 		return []string{r.SourceARN}
 	}
 	return []string{r.SourceARN, r.DestinationARN}
 }
 
-func (r *CancelMessageMoveTaskRequest) arns() []string { return []string{r.Task.SourceARN} }
-func (r *ListMessageMoveTasksRequest) arns() []string  { return []string{r.SourceARN} }
+func (r *CancelMessageMoveTaskRequest) ARNs() []string { return []string{r.Task.SourceARN} }
+func (r *ListMessageMoveTasksRequest) ARNs() []string  { return []string{r.SourceARN} }

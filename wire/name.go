@@ -14,11 +14,11 @@ func IsFIFO(queueName string) bool { return strings.HasSuffix(queueName, fifoSuf
 // IsQueueName says whether a text can be a queue's name: 1 to 80 letters, digits, hyphens and underscores, of which the
 // last five may be ".fifo" instead.
 func IsQueueName(name string) bool {
-	return len(name) <= MaxQueueNameLength && isWord(strings.TrimSuffix(name, fifoSuffix))
+	return len(name) <= MaxQueueNameLength && IsWord(strings.TrimSuffix(name, fifoSuffix))
 }
 
-// isWord says that s is one or more ASCII letters, digits, hyphens and underscores.
-func isWord(s string) bool {
+// IsWord says that s is one or more ASCII letters, digits, hyphens and underscores.
+func IsWord(s string) bool {
 	for i := range len(s) {
 		if !isLetterOrDigit(s[i]) && s[i] != '-' && s[i] != '_' {
 			return false
@@ -31,7 +31,8 @@ func isLetterOrDigit(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
 }
 
-func isDigits(s string) bool {
+// IsDigits reports whether s is one or more ASCII digits.
+func IsDigits(s string) bool {
 	for i := range len(s) {
 		if s[i] < '0' || s[i] > '9' {
 			return false
@@ -57,28 +58,14 @@ func QueueNameOf(url, account string) (name string, ok bool) {
 	return name, IsQueueName(name)
 }
 
-// elasticMQName returns the name in a URL without an account ID, as ElasticMQ accepts it: the path is /NAME or /WORD/NAME, typically
-// /queue/NAME.
-func elasticMQName(url string) (name string, ok bool) {
-	path := url
-	if _, rest, hasHost := strings.Cut(url, "://"); hasHost {
-		_, path, _ = strings.Cut(rest, "/")
-	}
-	name = strings.TrimSuffix(strings.TrimPrefix(path, "/"), "/")
-	if prefix, rest, found := strings.Cut(name, "/"); found && isWord(prefix) && !isAccount(prefix) {
-		name = rest
-	}
-	return name, IsQueueName(name) && !isAccount(name)
-}
-
 // QueueURL is the URL of a queue below base, which has no slash at its end.
 func QueueURL(base, account, name string) string { return base + "/" + account + "/" + name }
 
 // tokenVersion is the first byte of a decoded page token; a queue name follows it.
 const tokenVersion = 1
 
-// pageToken is the token of the page that begins after a queue name.
-func pageToken(after string) string {
+// PageToken is the token of the page that begins after a queue name.
+func PageToken(after string) string {
 	return base64.RawURLEncoding.EncodeToString(append([]byte{tokenVersion}, after...))
 }
 
@@ -98,5 +85,5 @@ func decodePageToken(token string, maxLength int) (after string, ok bool) {
 		return "", false
 	}
 	after = string(raw[1:])
-	return after, pageToken(after) == token // the decoder passes over line ends
+	return after, PageToken(after) == token // the decoder passes over line ends
 }

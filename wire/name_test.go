@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -43,7 +42,7 @@ func TestQueueURLNamesAQueueByItsLastTwoSegments(t *testing.T) {
 // The token is a format that clients keep between calls: a change of this text needs a new version.
 func TestPageTokenFormat(t *testing.T) {
 	const version1 = "AW9yZGVycy5maWZv"
-	if got := pageToken("orders.fifo"); got != version1 {
+	if got := PageToken("orders.fifo"); got != version1 {
 		t.Errorf("pageToken = %s", got)
 	}
 	if after, ok := parsePageToken(version1); !ok || after != "orders.fifo" {
@@ -60,55 +59,8 @@ func FuzzPageToken(f *testing.F) {
 	f.Add("AW9yZGVycy5maWZv")
 	f.Add("AW9y\r\nZGVycw")
 	f.Fuzz(func(t *testing.T, token string) {
-		if after, ok := parsePageToken(token); ok && (!IsQueueName(after) || pageToken(after) != token) {
+		if after, ok := parsePageToken(token); ok && (!IsQueueName(after) || PageToken(after) != token) {
 			t.Errorf("%q became %q", token, after)
 		}
 	})
-}
-
-func TestAWrongQueueURLIsAnsweredWithTheRightOne(t *testing.T) {
-	h := newTestHandler(t, new(fakeBackend), Config{})
-	for wrong, right := range map[string]string{
-		"http://sqs.test/a/b/jobs":                "http://sqs.test/000000000000/jobs",
-		"http://sqs.test/111111111111/jobs":       "http://sqs.test/000000000000/jobs",
-		"http://sqs.test/111111111111/a--b.fifo/": "http://sqs.test/000000000000/a--b.fifo",
-		"http://sqs.test/000000000000":            "http://sqs.test/000000000000/NAME",
-		"http://sqs.test":                         "http://sqs.test/000000000000/NAME",
-		"":                                        "http://sqs.test/000000000000/NAME",
-		strings.Repeat("\x01", 4096):              "http://sqs.test/000000000000/NAME",
-	} {
-		body, err := json.Marshal(map[string]string{"QueueUrl": wrong})
-		if err != nil {
-			t.Fatal(err)
-		}
-		w := post(h, "PurgeQueue", string(body))
-		expectRefusal(t, w, QueueDoesNotExist)
-		if !strings.HasSuffix(w.Body.String(), ": "+right+`"}`) {
-			t.Errorf("%.100q: %s", wrong, w.Body)
-		}
-	}
-}
-
-func TestElasticMQURLsWorkOnlyWithoutAuthentication(t *testing.T) {
-	open := newTestHandler(t, new(fakeBackend), Config{})
-	authenticated := newTestHandler(t, new(fakeBackend), Config{Verifier: newTestVerifier(t, "", exampleTime)})
-	for url, want := range map[string]string{
-		"http://localhost:9324/queue/q":          "q",
-		"http://localhost:9324/queue/q.fifo/":    "q.fifo",
-		"http://localhost:9324/q":                "q",
-		"http://elasticmq/123/q":                 "q",
-		"/queue/q":                               "q",
-		"http://elasticmq":                       "",
-		"http://elasticmq/":                      "",
-		"http://localhost:9324/123456789012/q":   "",
-		"http://localhost:9324/000000000000/":    "",
-		"http://localhost:9324/000000000000/q/r": "",
-	} {
-		if name, ok := open.queueName(url); ok != (want != "") || ok && name != want {
-			t.Errorf("%s names %q (%v), want %q", url, name, ok, want)
-		}
-		if name, ok := authenticated.queueName(url); ok {
-			t.Errorf("with authentication, %s names %q", url, name)
-		}
-	}
 }

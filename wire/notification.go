@@ -42,7 +42,7 @@ func parseNotification(text string) (n Notification, ok bool) {
 	}
 	published, _ := strconv.ParseInt(part[4], 10, 64)
 	n = Notification{part[1], part[2], part[3], Time(published), part[5], part[6]}
-	_, _, _, ok = parseTopicARN(n.TopicARN)
+	_, _, _, ok = ParseTopicARN(n.TopicARN)
 	return n, ok && n.Encode() == text
 }
 
@@ -66,7 +66,7 @@ func (m *Message) Unwrap() {
 const placeholderSignature = "dW5zaWduZWQ="
 
 func (n *Notification) envelope(subject, body string, attributes MessageAttributes) string {
-	region, _, _, _ := parseTopicARN(n.TopicARN)
+	region, _, _, _ := ParseTopicARN(n.TopicARN)
 	host := "https://sns." + region + ".amazonaws.com/"
 	b := append(make([]byte, 0, len(body)+1024), '{')
 	member := func(name, value string) {

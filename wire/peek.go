@@ -56,7 +56,7 @@ func (r *PeekRequest) required() *Error { return nil }
 func (r *PeekRequest) content() *Error {
 	return checkRange("MaxResults", r.MaxResults, 1, MaxPeekResults)
 }
-func (r *PeekRequest) readForm(*form) {}
+func (r *PeekRequest) readForm(*Form) {}
 
 // MarshalText encodes the word for a state.
 func (s MessageState) MarshalText() ([]byte, error) { return []byte(s.String()), nil }

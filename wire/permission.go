@@ -49,7 +49,7 @@ func (r *AddPermissionRequest) content() *Error {
 		return Errorf(OverLimit, "A permission can have at most %d accounts, but this one has %d.", MaxPolicyPrincipals, len(r.AWSAccountIDs))
 	}
 	for _, account := range r.AWSAccountIDs {
-		if !isAccount(account) {
+		if !IsAccount(account) {
 			return BadValue("AWSAccountIds", account, "It is not an account ID.")
 		}
 	}
@@ -60,7 +60,7 @@ func (r *RemovePermissionRequest) required() *Error { return requireText("Label"
 func (r *RemovePermissionRequest) content() *Error  { return checkLabel(r.Label) }
 
 func checkLabel(label string) *Error {
-	if len(label) > MaxLabelLength || !isWord(label) {
+	if len(label) > MaxLabelLength || !IsWord(label) {
 		return BadValue("Label", label, "It can have 1 to 80 letters, digits, hyphens and underscores.")
 	}
 	return nil
@@ -83,7 +83,7 @@ func AddStatement(policyText, queueARN string, grant *AddPermissionRequest, inFo
 	p.statements = append(p.statements, statement("SQS", queueARN, grant.Label, grant.AWSAccountIDs, grant.Actions))
 	text := p.text()
 	switch {
-	case inFormat1 && !isStoredPolicy(text):
+	case inFormat1 && !IsStoredPolicy(text):
 		return "", Errorf(OverLimit, "A policy can have at most %d bytes, %d statements and %d principals.",
 			MaxPolicyBytes, MaxPolicyStatements, MaxPolicyPrincipals)
 	case len(text) > MaxPolicyBytes:

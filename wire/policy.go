@@ -84,7 +84,7 @@ func jsonFault(text string, err error) error {
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		if first := strings.TrimSpace(text); first != "" && !strings.ContainsAny(first[:1], "{[/#") {
 			line, _, _ := strings.Cut(first, "\n")
-			return fmt.Errorf("it must begin with {, not with %q", clip(line))
+			return fmt.Errorf("it must begin with {, not with %q", Clip(line))
 		}
 		before := text[:min(int(broken.ByteOffset), len(text))]
 		line := before[strings.LastIndexByte(before, '\n')+1:]
@@ -126,7 +126,7 @@ func policy(name, value string) (string, *Error) {
 	}
 	p, err := ReadPolicy(value)
 	switch n := len(p.Statement); {
-	case err != nil && isStoredPolicy(value): // it has an unknown element, or one of an unexpected type
+	case err != nil && IsStoredPolicy(value): // it has an unknown element, or one of an unexpected type
 		return value, nil
 	case err != nil:
 		return bad("%v", err)
@@ -147,7 +147,7 @@ func policy(name, value string) (string, *Error) {
 		principals := s.principals()
 		switch {
 		case s.Effect != "Allow" && s.Effect != "Deny":
-			return bad("%s: its Effect must be Allow or Deny, not %q", where, clip(s.Effect))
+			return bad("%s: its Effect must be Allow or Deny, not %q", where, Clip(s.Effect))
 		case s.Principal != nil && len(*s.Principal) == 0 || s.NotPrincipal != nil && len(*s.NotPrincipal) == 0:
 			return bad("%s names no principal", where)
 		case len(principals) > MaxPolicyPrincipals:
@@ -174,7 +174,7 @@ func (s *PolicyStatement) principals() (all []string) {
 		}
 		for kind, names := range *listed {
 			for _, name := range names {
-				all = append(all, kind+" "+rootOf(string(name)))
+				all = append(all, kind+" "+RootARN(string(name)))
 			}
 		}
 	}
@@ -182,9 +182,9 @@ func (s *PolicyStatement) principals() (all []string) {
 	return slices.Compact(all)
 }
 
-// rootOf is the ARN of an account that is named by its number.
-func rootOf(principal string) string {
-	if isAccount(principal) {
+// RootARN is the ARN of an account that is named by its number.
+func RootARN(principal string) string {
+	if IsAccount(principal) {
 		return "arn:aws:iam::" + principal + ":root"
 	}
 	return principal
@@ -211,8 +211,8 @@ func PermissionNames() []string {
 	return slices.DeleteFunc(Actions(), func(name string) bool { return strings.HasSuffix(name, "Batch") })
 }
 
-// withRoots is a policy as it is returned: accounts are named by the ARN of their root, and each principal once. All else is as it was given.
-func withRoots(text string) string {
+// WithRoots is a policy as it is returned: accounts are named by the ARN of their root, and each principal once. All else is as it was given.
+func WithRoots(text string) string {
 	if !strings.Contains(text, `"AWS"`) {
 		return text
 	}
@@ -247,7 +247,7 @@ func withRoots(text string) string {
 // distinctRoots are principals in the order in which they are named first.
 func distinctRoots(given []string) (names []string) {
 	for _, name := range given {
-		if name = rootOf(name); !slices.Contains(names, name) {
+		if name = RootARN(name); !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -46,17 +46,17 @@ func (s *PolicyStatement) Lint() error {
 	}
 	for _, resource := range slices.Concat(s.Resource, s.NotResource) {
 		if !isResource(string(resource)) {
-			return fmt.Errorf("invalid resource %q: it must be * or an ARN such as arn:aws:sqs:us-east-1:000000000000:jobs", clip(string(resource)))
+			return fmt.Errorf("invalid resource %q: it must be * or an ARN such as arn:aws:sqs:us-east-1:000000000000:jobs", Clip(string(resource)))
 		}
 	}
 	for _, operator := range slices.Sorted(maps.Keys(s.Condition)) {
 		if !operatorPattern.MatchString(operator) {
-			return fmt.Errorf("unknown condition operator %q; names are case sensitive, as in StringEquals", clip(operator))
+			return fmt.Errorf("unknown condition operator %q; names are case sensitive, as in StringEquals", Clip(operator))
 		}
 		for _, key := range slices.Sorted(maps.Keys(s.Condition[operator])) {
 			for _, value := range s.Condition[operator][key] {
 				if err := conditionFault(operator, key, string(value)); err != nil {
-					return fmt.Errorf("%s of %s: %w", operator, clip(key), err)
+					return fmt.Errorf("%s of %s: %w", operator, Clip(key), err)
 				}
 			}
 		}
@@ -74,12 +74,12 @@ func (s *PolicyStatement) checkPrincipals(isValid func(kind, name string) bool) 
 		}
 		for _, kind := range slices.Sorted(maps.Keys(*listed)) {
 			if !slices.Contains(principalKinds, kind) {
-				return fmt.Errorf("unknown principal type %q: it must be one of %s", clip(kind), strings.Join(principalKinds, ", "))
+				return fmt.Errorf("unknown principal type %q: it must be one of %s", Clip(kind), strings.Join(principalKinds, ", "))
 			}
 			for _, name := range (*listed)[kind] {
 				if !isValid(kind, string(name)) {
 					return fmt.Errorf("invalid principal %q: it must be *, an account ID, or an ARN such as arn:aws:iam::000000000000:user/shop",
-						clip(string(name)))
+						Clip(string(name)))
 				}
 			}
 		}
@@ -95,7 +95,7 @@ func isPossiblePrincipal(kind, name string) bool {
 
 // isPrincipalName says that a text is everybody, an account, or the ARN of somebody in one. Whether that one exists is not known here.
 func isPrincipalName(text string) bool {
-	if text == "*" || isAccount(text) {
+	if text == "*" || IsAccount(text) {
 		return true
 	}
 	part := strings.SplitN(text, ":", 6)
@@ -154,11 +154,11 @@ func conditionFault(operator, key, value string) error {
 		}
 		return err
 	case (strings.Contains(operator, "Arn") || strings.EqualFold(key, "aws:username")) && hasSpaceAround(value):
-		return fmt.Errorf("%q has an extra space", clip(value))
-	case accountKey.MatchString(key) && operator != "Null" && !strings.ContainsAny(value, "*?$") && !isAccount(value):
-		return fmt.Errorf("%q is not an account ID: it must have twelve digits, including leading zeros", clip(value))
+		return fmt.Errorf("%q has an extra space", Clip(value))
+	case accountKey.MatchString(key) && operator != "Null" && !strings.ContainsAny(value, "*?$") && !IsAccount(value):
+		return fmt.Errorf("%q is not an account ID: it must have twelve digits, including leading zeros", Clip(value))
 	case strings.EqualFold(key, "aws:PrincipalArn") && operator != "Null" && !strings.ContainsAny(value, "*?$") && !isPrincipalName(value):
-		return fmt.Errorf("%q is not a principal ARN such as arn:aws:iam::000000000000:user/shop", clip(value))
+		return fmt.Errorf("%q is not a principal ARN such as arn:aws:iam::000000000000:user/shop", Clip(value))
 	}
 	return nil
 }

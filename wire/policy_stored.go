@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"context"
 	"slices"
 	"strings"
 
@@ -9,9 +8,9 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// isStoredPolicy says whether version 0.1.0 took a text as a policy. Log entries of format 1 depend on it, and what was stored then stays
+// IsStoredPolicy says whether version 0.1.0 took a text as a policy. Log entries of format 1 depend on it, and what was stored then stays
 // in force.
-func isStoredPolicy(value string) bool {
+func IsStoredPolicy(value string) bool {
 	var document struct{ Statement jsontext.Value }
 	if len(value) > MaxPolicyBytes || json.Unmarshal([]byte(value), &document) != nil {
 		return false
@@ -80,8 +79,8 @@ func isPrincipal(part any) bool {
 // isAWSPrincipal says that a text is everybody, an account, or an ARN of IAM or STS. Whether it exists is not known here.
 func isAWSPrincipal(text string) bool {
 	part := strings.SplitN(text, ":", 6)
-	return text == "*" || isAccount(text) || len(part) == 6 && part[0] == "arn" && isWord(part[1]) &&
-		(part[2] == "iam" || part[2] == "sts") && part[3] == "" && isAccount(part[4]) && part[5] != ""
+	return text == "*" || IsAccount(text) || len(part) == 6 && part[0] == "arn" && IsWord(part[1]) &&
+		(part[2] == "iam" || part[2] == "sts") && part[3] == "" && IsAccount(part[4]) && part[5] != ""
 }
 
 // count is how many elements a part of a statement has: a scalar is one, a list as many as it has, a map the sum of
@@ -102,24 +101,5 @@ func count(part any) int {
 	return 1
 }
 
-// keepsPolicy says that a request has the policy that its queue has already. It is not a new one, so it may be one that is refused by now:
-// programs declare their queues again at each start.
-func (h *Handler) keepsPolicy(ctx context.Context, req Request) bool {
-	var attributes Pairs
-	switch req := req.(type) {
-	case *CreateQueueRequest:
-		attributes = req.Attributes
-	case *SetQueueAttributesRequest:
-		attributes = req.Attributes
-	}
-	text, _ := attributes.Get(AttrPolicy)
-	if !isStoredPolicy(text) {
-		return false
-	}
-	resp, err := h.backend.Do(ctx, &GetQueueAttributesRequest{QueueRef: QueueRef{Caller: *req.By(), Name: req.Resource().Name}})
-	if err != nil {
-		return false
-	}
-	current, _ := resp.(*GetQueueAttributesResponse).Attributes.Get(AttrPolicy)
-	return sameJSON(withRoots(current), withRoots(text))
-}
+// SamePolicyText reports whether two policies are the same JSON, once account IDs are written as ARNs.
+func SamePolicyText(a, b string) bool { return sameJSON(WithRoots(a), WithRoots(b)) }

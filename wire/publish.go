@@ -59,22 +59,22 @@ func (r *PublishRequest) Action() string {
 	return "Publish"
 }
 
-func (r *PublishRequest) readForm(f *form) {
-	parts := []*form{f}
-	if r.TopicARN = f.read("TopicArn"); r.Batch {
+func (r *PublishRequest) readForm(f *Form) {
+	parts := []*Form{f}
+	if r.TopicARN = f.Get("TopicArn"); r.Batch {
 		parts = f.at("PublishBatchRequestEntries").list("member", MaxBatchEntries+1)
 	} else if r.TopicARN == "" {
-		r.TopicARN = f.read("TargetArn")
+		r.TopicARN = f.Get("TargetArn")
 	}
-	if f.read("PhoneNumber") != "" {
+	if f.Get("PhoneNumber") != "" {
 		f.refuse(Invalid("PhoneNumber", "sqsd does not support SMS."))
 	}
 	r.Entries = make([]PublishEntry, len(parts))
 	for i, part := range parts {
 		e, subject := &r.Entries[i], part.at("Subject")
-		e.ID, e.MessageBody, e.structure = part.read("Id"), part.read("Message"), part.read("MessageStructure")
+		e.ID, e.MessageBody, e.structure = part.Get("Id"), part.Get("Message"), part.Get("MessageStructure")
 		e.subject, e.emptySubject = subject.text, subject.given && subject.text == ""
-		e.MessageGroupID, e.MessageDeduplicationID = part.read("MessageGroupId"), part.read("MessageDeduplicationId")
+		e.MessageGroupID, e.MessageDeduplicationID = part.Get("MessageGroupId"), part.Get("MessageDeduplicationId")
 		e.MessageAttributes = part.at("MessageAttributes").attributesUpTo("entry", MaxPublishAttributes+1)
 	}
 }
@@ -177,7 +177,7 @@ func checkPublishedAttributes(attributes MessageAttributes) *Error {
 	for i := range attributes {
 		a := &attributes[i]
 		if a.DataType == "" {
-			return Errorf(ValidationError, "The message attribute %s must have a DataType.", truncate(a.Name, maxObserved))
+			return Errorf(ValidationError, "The message attribute %s must have a DataType.", Truncate(a.Name, maxEchoedName))
 		}
 		err := a.check()
 		if err == nil && utf8.RuneCountInString(a.Name) != len(a.Name) {

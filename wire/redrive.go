@@ -105,7 +105,7 @@ func ParseRedriveAllowPolicy(text string) (RedriveAllowPolicy, *Error) {
 		}
 	default:
 		return RedriveAllowPolicy{}, Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. "+
-			"redrivePermission must be allowAll, denyAll or byQueue, not %q.", AttrRedriveAllowPolicy, clip(document.Permission))
+			"redrivePermission must be allowAll, denyAll or byQueue, not %q.", AttrRedriveAllowPolicy, Clip(document.Permission))
 	}
 	if slices.ContainsFunc(document.Sources, func(arn string) bool { return !isQueueARN(arn) }) {
 		return refused("sourceQueueArns has an element that is not a queue ARN.")

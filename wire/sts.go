@@ -1,52 +1,20 @@
 package wire
 
-import (
-	"context"
-	"strings"
-)
+// GetCallerIdentityRequest is the only request of AWS STS that sqsd implements. It never reaches a backend.
+type GetCallerIdentityRequest struct{ Caller }
 
-// The handler implements one action of AWS STS, because Terraform and several frameworks call it to learn the account ID
-// (sqs-semantics 1.9). The action never reaches the backend.
+func (*GetCallerIdentityRequest) Action() string { return GetCallerIdentity }
 
-const (
-	stsService        = "sts"
-	stsNamespace      = "https://sts.amazonaws.com/doc/2011-06-15/"
-	stsGlobalRegion   = "us-east-1" // SDKs that use the global STS endpoint sign for this region
-	getCallerIdentity = "GetCallerIdentity"
-)
+func (*GetCallerIdentityRequest) Resource() Resource { return Resource{} }
 
-type callerIdentityRequest struct{ Caller }
+func (*GetCallerIdentityRequest) readForm(*Form) {}
 
-func (*callerIdentityRequest) Action() string     { return getCallerIdentity }
-func (*callerIdentityRequest) Resource() Resource { return Resource{} }
-func (*callerIdentityRequest) readForm(*form)     {}
-func (*callerIdentityRequest) required() *Error   { return nil }
-func (*callerIdentityRequest) content() *Error    { return nil }
+func (*GetCallerIdentityRequest) required() *Error { return nil }
 
-type callerIdentityResponse struct {
-	ARN     string `json:"Arn"`
-	UserID  string `json:"UserId"`
-	Account string
-}
+func (*GetCallerIdentityRequest) content() *Error { return nil }
 
-// identify responds to GetCallerIdentity. As on AWS, the action needs no permission.
-func (h *Handler) identify(ctx context.Context, by *Caller) (Response, *Error) {
-	account := h.config.Account
-	switch {
-	case h.config.Verifier != nil && by.Identity == "":
-		return nil, Errorf(AccessDenied, "The action %s requires a signed request.", getCallerIdentity)
-	case h.config.Principal == nil:
-		return &callerIdentityResponse{ARN: rootOf(account), UserID: account, Account: account}, nil
-	}
-	arn, err := h.config.Principal(ctx, by.Identity)
-	if err != nil {
-		return nil, err
-	}
-	_, user, _ := strings.Cut(arn, ":user/")
-	return &callerIdentityResponse{ARN: arn, UserID: user, Account: account}, nil
-}
+// GetCallerIdentity is the action of a [GetCallerIdentityRequest].
+const GetCallerIdentity = "GetCallerIdentity"
 
-// otherServices names the services that SQS applications also tend to call, by the Version parameter of their Query API.
-var otherServices = map[string]string{"2010-05-08": "AWS IAM", "2011-06-15": "AWS STS"}
-
-const implementedServices = "This server implements only Amazon SQS, Amazon SNS and the STS action " + getCallerIdentity + "."
+// ImplementedServices explains errors for requests to other services.
+const ImplementedServices = "This server implements only Amazon SQS, Amazon SNS and the STS action " + GetCallerIdentity + "."

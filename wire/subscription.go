@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -83,11 +82,18 @@ func (*ListSubscriptionsRequest) Resource() Resource { return Topic("") }
 // SubscriptionKey describes a subscription in a listing. The keys of a topic begin with its name and a space.
 func SubscriptionKey(topic, id, endpoint string) string { return topic + " " + id + " " + endpoint }
 
+// ParseSubscriptionKey is the inverse of [SubscriptionKey].
+func ParseSubscriptionKey(key string) (topic, id, endpoint string) {
+	topic, rest, _ := strings.Cut(key, " ")
+	id, endpoint, _ = strings.Cut(rest, " ")
+	return topic, id, endpoint
+}
+
 // NoSuchSubscription reports that the subscription does not exist.
 func NoSuchSubscription() *Error { return Errorf(NotFound, "Subscription does not exist") }
 
-func (r *SubscribeRequest) readForm(f *form) {
-	r.TopicARN, r.Protocol, r.Endpoint, r.Attributes = f.read("TopicArn"), f.read("Protocol"), f.read("Endpoint"), f.entries("Attributes")
+func (r *SubscribeRequest) readForm(f *Form) {
+	r.TopicARN, r.Protocol, r.Endpoint, r.Attributes = f.Get("TopicArn"), f.Get("Protocol"), f.Get("Endpoint"), f.entries("Attributes")
 }
 
 // otherProtocols are those that SNS has and sqsd lacks.
@@ -101,46 +107,46 @@ func (r *SubscribeRequest) content() *Error {
 	case slices.Contains(otherProtocols, protocol):
 		return Invalid("Protocol", "sqsd does not support the protocol %s. It delivers only to queues, with the protocol sqs.", protocol)
 	case protocol != "sqs":
-		return Invalid("Protocol", "Amazon SNS does not support this protocol string: %s", truncate(r.Protocol, maxObserved))
+		return Invalid("Protocol", "Amazon SNS does not support this protocol string: %s", Truncate(r.Protocol, maxEchoedName))
 	case len(r.Endpoint) > maxQueueARN || !isQueueARN(r.Endpoint):
-		return Invalid("SQS endpoint ARN", "%q is not the ARN of a queue, such as %s.", truncate(r.Endpoint, maxQueueARN),
+		return Invalid("SQS endpoint ARN", "%q is not the ARN of a queue, such as %s.", Truncate(r.Endpoint, maxQueueARN),
 			QueueARN("us-east-1", DefaultAccount, "jobs"))
 	case IsFIFO(r.Endpoint) && !IsFIFO(r.Name):
 		return Invalid("Endpoint", "FIFO SQS Queues can not be subscribed to standard SNS topics")
 	case r.ID != "" && !isUUID(r.ID):
-		return Invalid("SubscriptionArn", "%q is not a subscription ID.", truncate(r.ID, maxObserved))
+		return Invalid("SubscriptionArn", "%q is not a subscription ID.", Truncate(r.ID, maxEchoedName))
 	}
 	return r.check()
 }
 
 // readForm splits the subscription's ARN into the topic's and the ID.
-func (r *SubscriptionRef) readForm(f *form) {
-	r.TopicARN = f.read("SubscriptionArn")
+func (r *SubscriptionRef) readForm(f *Form) {
+	r.TopicARN = f.Get("SubscriptionArn")
 	if i := strings.LastIndexByte(r.TopicARN, ':'); strings.Count(r.TopicARN, ":") == 6 {
 		r.TopicARN, r.ID = r.TopicARN[:i], r.TopicARN[i+1:]
 	}
 }
 
 func (r *SubscriptionRef) required() *Error {
-	if r.ID == "" || len(r.ID) > maxObserved {
+	if r.ID == "" || len(r.ID) > maxEchoedName {
 		return Invalid("SubscriptionArn", "It must be the ARN of a topic, followed by a colon and the subscription's ID.")
 	}
 	return nil
 }
 
-func (r *SetSubscriptionAttributesRequest) readForm(f *form) {
+func (r *SetSubscriptionAttributesRequest) readForm(f *Form) {
 	r.SubscriptionRef.readForm(f)
-	r.Attributes = Pairs{{f.read("AttributeName"), f.read("AttributeValue")}}
+	r.Attributes = Pairs{{f.Get("AttributeName"), f.Get("AttributeValue")}}
 }
 
 func (r *SetSubscriptionAttributesRequest) content() *Error { return r.check() }
 
-func (r *ListSubscriptionsRequest) readForm(f *form) { r.NextToken = f.read("NextToken") }
+func (r *ListSubscriptionsRequest) readForm(f *Form) { r.NextToken = f.Get("NextToken") }
 func (r *ListSubscriptionsRequest) required() *Error { return nil }
 func (r *ListSubscriptionsRequest) content() *Error  { return r.check() }
 
-func (r *ListSubscriptionsByTopicRequest) readForm(f *form) {
-	r.TopicARN, r.NextToken = f.read("TopicArn"), f.read("NextToken")
+func (r *ListSubscriptionsByTopicRequest) readForm(f *Form) {
+	r.TopicARN, r.NextToken = f.Get("TopicArn"), f.Get("NextToken")
 }
 
 func (r *ListSubscriptionsByTopicRequest) content() *Error { return r.check() }
@@ -222,18 +228,4 @@ func CheckSubscription(topic, endpoint string, c SubscriptionChange) *Error {
 		return Invalid(AttrRedrivePolicy, "A standard topic cannot deliver to a FIFO dead-letter queue.")
 	}
 	return nil
-}
-
-// describeSubscription adds the defaults and the derived attributes to those that a backend returns.
-func (v *view) describeSubscription(r *SubscriptionRef, stored Pairs) Pairs {
-	raw, _ := stored.Get(AttrRawDelivery)
-	scope := ""
-	if _, filtered := stored.Get(AttrFilterPolicy); filtered {
-		scope, _ = stored.Get(AttrFilterPolicyScope)
-		scope = cmp.Or(scope, "MessageAttributes")
-	}
-	topic := v.topicARN(r.Name)
-	return SetAttributes(stored, Pair{"SubscriptionArn", topic + ":" + r.ID}, Pair{"TopicArn", topic}, Pair{"Owner", v.account},
-		Pair{"Protocol", "sqs"}, Pair{"SubscriptionPrincipal", rootOf(v.account)}, Pair{"PendingConfirmation", "false"},
-		Pair{"ConfirmationWasAuthenticated", "true"}, Pair{AttrRawDelivery, cmp.Or(raw, "false")}, Pair{AttrFilterPolicyScope, scope})
 }

@@ -42,7 +42,7 @@ func (r *TopicRef) Ref() *TopicRef { return r }
 func (r *TopicRef) Resource() Resource { return Topic(r.Name) }
 
 // The validation of a request that has only a topic.
-func (r *TopicRef) readForm(f *form) { r.TopicARN = f.read("TopicArn") }
+func (r *TopicRef) readForm(f *Form) { r.TopicARN = f.Get("TopicArn") }
 func (r *TopicRef) required() *Error { return nil }
 func (r *TopicRef) content() *Error  { return nil }
 
@@ -134,7 +134,7 @@ func (*ListTopicsRequest) Resource() Resource    { return Topic("") }
 
 // IsTopicName reports whether a text has 1 to 256 letters, digits, hyphens and underscores, of which the last five may be ".fifo".
 func IsTopicName(name string) bool {
-	return len(name) <= MaxTopicNameLength && isWord(strings.TrimSuffix(name, fifoSuffix))
+	return len(name) <= MaxTopicNameLength && IsWord(strings.TrimSuffix(name, fifoSuffix))
 }
 
 // TopicARN returns the Amazon Resource Name of a topic.
@@ -142,11 +142,11 @@ func TopicARN(region, account, name string) string {
 	return "arn:aws:sns:" + region + ":" + account + ":" + name
 }
 
-// parseTopicARN splits a text of the form arn:partition:sns:region:account:name.
-func parseTopicARN(arn string) (region, account, name string, ok bool) {
+// ParseTopicARN splits a text of the form arn:partition:sns:region:account:name.
+func ParseTopicARN(arn string) (region, account, name string, ok bool) {
 	part := strings.SplitN(arn, ":", 6)
-	if len(part) != 6 || part[0] != "arn" || part[2] != "sns" || !IsTopicName(part[5]) || !isWord(part[1]) || !isWord(part[3]) ||
-		max(len(part[1]), len(part[3]), len(part[4])) > maxRegion {
+	if len(part) != 6 || part[0] != "arn" || part[2] != "sns" || !IsTopicName(part[5]) || !IsWord(part[1]) || !IsWord(part[3]) ||
+		max(len(part[1]), len(part[3]), len(part[4])) > MaxRegionLength {
 		return "", "", "", false
 	}
 	return part[3], part[4], part[5], true
@@ -163,8 +163,8 @@ func NoSuchTopic() *Error { return Errorf(NotFound, "Topic does not exist") }
 // NoSuchTaggedTopic is [NoSuchTopic] for the actions on tags.
 func NoSuchTaggedTopic() *Error { return Errorf(ResourceNotFound, "Resource does not exist") }
 
-func (r *CreateTopicRequest) readForm(f *form) {
-	r.Name, r.Attributes, r.Tags = f.read("Name"), f.entries("Attributes"), f.topicTags()
+func (r *CreateTopicRequest) readForm(f *Form) {
+	r.Name, r.Attributes, r.Tags = f.Get("Name"), f.entries("Attributes"), f.topicTags()
 }
 
 func (r *CreateTopicRequest) required() *Error { return nil }
@@ -187,7 +187,7 @@ func (r *CreateTopicRequest) content() *Error {
 	return checkTopicTags(r.Tags)
 }
 
-func (r *ListTopicsRequest) readForm(f *form) { r.NextToken = f.read("NextToken") }
+func (r *ListTopicsRequest) readForm(f *Form) { r.NextToken = f.Get("NextToken") }
 func (r *ListTopicsRequest) required() *Error { return nil }
 func (r *ListTopicsRequest) content() *Error  { return r.check() }
 
@@ -207,33 +207,33 @@ func (p *PageRequest) check() *Error {
 	return nil
 }
 
-func (r *SetTopicAttributesRequest) readForm(f *form) {
-	r.TopicARN, r.Attribute = f.read("TopicArn"), Pair{f.read("AttributeName"), f.read("AttributeValue")}
+func (r *SetTopicAttributesRequest) readForm(f *Form) {
+	r.TopicARN, r.Attribute = f.Get("TopicArn"), Pair{f.Get("AttributeName"), f.Get("AttributeValue")}
 }
 
 func (r *SetTopicAttributesRequest) content() *Error {
 	return canonicalTopicAttribute(r.Name, &r.Attribute)
 }
 
-func (r *TagTopicRequest) readForm(f *form) {
-	r.TopicARN, r.Tags = f.read("ResourceArn"), f.topicTags()
+func (r *TagTopicRequest) readForm(f *Form) {
+	r.TopicARN, r.Tags = f.Get("ResourceArn"), f.topicTags()
 }
 func (r *TagTopicRequest) content() *Error { return checkTopicTags(r.Tags) }
 
-func (r *UntagTopicRequest) readForm(f *form) {
-	r.TopicARN, r.TagKeys = f.read("ResourceArn"), f.at("TagKeys").names("member")
+func (r *UntagTopicRequest) readForm(f *Form) {
+	r.TopicARN, r.TagKeys = f.Get("ResourceArn"), f.at("TagKeys").names("member")
 }
 
 func (r *UntagTopicRequest) content() *Error {
 	return (&UntagQueueRequest{TagKeys: r.TagKeys}).content()
 }
 
-func (r *ListTopicTagsRequest) readForm(f *form) { r.TopicARN = f.read("ResourceArn") }
+func (r *ListTopicTagsRequest) readForm(f *Form) { r.TopicARN = f.Get("ResourceArn") }
 
 // entries reads a map as SNS encodes it.
-func (f *form) entries(name string) Pairs { return f.at(name).pairs("entry", "key", "value") }
+func (f *Form) entries(name string) Pairs { return f.at(name).pairs("entry", "key", "value") }
 
-func (f *form) topicTags() Pairs { return f.at("Tags").pairs("member", "Key", "Value") }
+func (f *Form) topicTags() Pairs { return f.at("Tags").pairs("member", "Key", "Value") }
 
 func checkTopicTags(tags Pairs) *Error {
 	if len(tags) > MaxTags {

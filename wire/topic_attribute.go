@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -117,14 +116,14 @@ func canonicalTopicAttribute(topic string, a *Pair) *Error {
 
 func canonicalize(rule attributeRule, a *Pair) *Error {
 	if rule == nil {
-		return Invalid("AttributeName", "The attribute %q is unknown or cannot be set.", truncate(a.Name, maxObserved))
+		return Invalid("AttributeName", "The attribute %q is unknown or cannot be set.", Truncate(a.Name, maxEchoedName))
 	}
 	if a.Value == "" {
 		return nil
 	}
 	value, why := rule(a.Value)
 	if why != "" {
-		return Invalid("Attributes", "%s: Invalid value [%s]. %s", a.Name, truncate(a.Value, maxObserved), why)
+		return Invalid("Attributes", "%s: Invalid value [%s]. %s", a.Name, Truncate(a.Value, maxEchoedName), why)
 	}
 	a.Value = value
 	return nil
@@ -148,27 +147,4 @@ func Agrees(current, given Pairs) bool {
 		value, _ := current.Get(a.Name)
 		return value != a.Value && !(strings.HasSuffix(a.Name, "Policy") && sameJSON(value, a.Value))
 	})
-}
-
-// effectiveDeliveryPolicy is what AWS reports for a topic without a delivery policy. It concerns only HTTP subscriptions.
-const effectiveDeliveryPolicy = `{"http":{"defaultHealthyRetryPolicy":{"minDelayTarget":20,"maxDelayTarget":20,"numRetries":3,` +
-	`"numMaxDelayRetries":0,"numNoDelayRetries":0,"numMinDelayRetries":0,"backoffFunction":"linear"},"disableSubscriptionOverrides":false,` +
-	`"defaultRequestPolicy":{"headerContentType":"text/plain; charset=UTF-8"}}}`
-
-// describeTopic adds the defaults and the derived attributes to those that a backend returns.
-func (v *view) describeTopic(name string, stored Pairs) Pairs {
-	get := func(name string) string {
-		value, _ := stored.Get(name)
-		return value
-	}
-	arn := v.topicARN(name)
-	all := SetAttributes(stored, Pair{"TopicArn", arn}, Pair{"Owner", v.account},
-		Pair{"SubscriptionsPending", "0"}, Pair{"SubscriptionsDeleted", "0"},
-		Pair{"EffectiveDeliveryPolicy", cmp.Or(get("DeliveryPolicy"), effectiveDeliveryPolicy)},
-		Pair{AttrPolicy, cmp.Or(v.handler.rewriteTopics(get(AttrPolicy), v.handler.config.Region, v.region()), DefaultTopicPolicy(arn))},
-	).With("DisplayName", get("DisplayName"))
-	if IsFIFO(name) {
-		all = SetAttributes(all, Pair{AttrFIFOTopic, "true"}, Pair{AttrContentBasedDedup, cmp.Or(get(AttrContentBasedDedup), "false")})
-	}
-	return all
 }

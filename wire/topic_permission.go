@@ -21,7 +21,7 @@ func TopicPermissionNames() []string {
 // DefaultTopicPolicy returns the policy that a topic shows until it gets another. It grants nothing, because no request from a client has
 // the key AWS:SourceOwner.
 func DefaultTopicPolicy(topicARN string) string {
-	_, account, _, _ := parseTopicARN(topicARN)
+	_, account, _, _ := ParseTopicARN(topicARN)
 	return `{"Version":"2008-10-17","Id":"__default_policy_ID","Statement":[{"Sid":"__default_statement_ID","Effect":"Allow",` +
 		`"Principal":{"AWS":"*"},"Action":["SNS:` + strings.Join(grantableOnTopics, `","SNS:`) + `"],"Resource":"` + topicARN +
 		`","Condition":{"StringEquals":{"AWS:SourceOwner":"` + account + `"}}}]}`
@@ -44,15 +44,15 @@ func topicPolicy(value string) (canonical, why string) {
 	return value, ""
 }
 
-func (r *AddTopicPermissionRequest) readForm(f *form) {
-	r.TopicARN, r.Label = f.read("TopicArn"), f.read("Label")
+func (r *AddTopicPermissionRequest) readForm(f *Form) {
+	r.TopicARN, r.Label = f.Get("TopicArn"), f.Get("Label")
 	r.AWSAccountIDs, r.Actions = f.at("AWSAccountId").names("member"), f.at("ActionName").names("member")
 }
 
 func (r *AddTopicPermissionRequest) content() *Error {
 	switch {
 	case len(r.AWSAccountIDs) == 0 || len(r.AWSAccountIDs) > MaxPolicyPrincipals ||
-		slices.ContainsFunc(r.AWSAccountIDs, func(id string) bool { return !isAccount(id) }):
+		slices.ContainsFunc(r.AWSAccountIDs, func(id string) bool { return !IsAccount(id) }):
 		return Invalid("AWSAccountId", "It must list 1 to %d account IDs.", MaxPolicyPrincipals)
 	case len(r.Actions) == 0 || len(r.Actions) > len(grantableOnTopics) ||
 		slices.ContainsFunc(r.Actions, func(action string) bool { return !slices.Contains(grantableOnTopics, action) }):
@@ -61,8 +61,8 @@ func (r *AddTopicPermissionRequest) content() *Error {
 	return checkLabel(r.Label)
 }
 
-func (r *RemoveTopicPermissionRequest) readForm(f *form) {
-	r.TopicARN, r.Label = f.read("TopicArn"), f.read("Label")
+func (r *RemoveTopicPermissionRequest) readForm(f *Form) {
+	r.TopicARN, r.Label = f.Get("TopicArn"), f.Get("Label")
 }
 
 func (r *RemoveTopicPermissionRequest) content() *Error { return checkLabel(r.Label) }

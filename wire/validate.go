@@ -11,7 +11,7 @@ import (
 type validator interface {
 	Request
 	// readForm fills the request from the parameters of the Query protocol; what is wrong with them the form keeps.
-	readForm(f *form)
+	readForm(f *Form)
 	// required refuses the absence of members other than the queue's URL.
 	required() *Error
 	// content refuses bad values and brings good ones into the form that backends expect. Of a batch it refuses only what
@@ -20,14 +20,19 @@ type validator interface {
 }
 
 // Validate applies every rule to a request whose queue name, if it has one, is already known. Backends take only
-// requests that passed; [Handler] makes sure of it for those from clients.
+// requests that passed; package httpapi makes sure of it for those from clients.
 func Validate(req Request) *Error {
-	v := req.(validator)
-	if err := v.required(); err != nil {
+	if err := ValidateRequired(req); err != nil {
 		return err
 	}
-	return v.content()
+	return ValidateContent(req)
 }
+
+// ValidateRequired is the first half of [Validate], which does not need the queue's name.
+func ValidateRequired(req Request) *Error { return req.(validator).required() }
+
+// ValidateContent is the second half of [Validate].
+func ValidateContent(req Request) *Error { return req.(validator).content() }
 
 // ValidateStored is [Validate] for the content of a backup. It accepts a message from a topic, and a policy that version 0.1.0 accepted.
 func ValidateStored(req Request) *Error {
@@ -44,7 +49,7 @@ func ValidateStored(req Request) *Error {
 		return Validate(req)
 	}
 	text, _ := attributes.Get(AttrPolicy)
-	if !isStoredPolicy(text) {
+	if !IsStoredPolicy(text) {
 		return Validate(req)
 	}
 	*attributes = attributes.With(AttrPolicy, "")
@@ -109,7 +114,7 @@ func (r *GetQueueURLRequest) required() *Error {
 
 func (r *GetQueueURLRequest) content() *Error {
 	if err := checkQueueName(r.QueueName); err != nil {
-		return Errorf(QueueDoesNotExist, absentQueue+". %s", err.Text)
+		return Errorf(QueueDoesNotExist, AbsentQueue+". %s", err.Text)
 	}
 	return nil
 }
@@ -149,7 +154,7 @@ func (r *GetQueueAttributesRequest) required() *Error { return nil }
 
 func (r *GetQueueAttributesRequest) content() *Error {
 	for _, name := range r.AttributeNames {
-		if _, known := queueAttributes[name]; !known && name != allNames {
+		if _, known := queueAttributes[name]; !known && name != AllNames {
 			return UnknownAttribute(name)
 		}
 	}

@@ -100,6 +100,9 @@ func baseType(dataType string) string {
 
 func compareAttributes(a, b MessageAttribute) int { return strings.Compare(a.Name, b.Name) }
 
+// AllNames stands for every name in a list of names.
+const AllNames = "All"
+
 // Names lists attribute names. Decoders keep at most one more than [MaxNames].
 type Names []string
 

@@ -1,6 +1,6 @@
 // Package retry retries requests on the server, on behalf of SDKs, and links an SDK's retry of a send to the request that failed.
 //
-// It wraps the backend that a [wire.Handler] calls, above authorization, and decides from the request's [wire.Caller] alone.
+// It wraps the backend that the HTTP handler calls, above authorization, and decides from the request's [wire.Caller] alone.
 package retry
 
 import (

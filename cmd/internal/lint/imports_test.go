@@ -10,6 +10,8 @@ import (
 var mayImport = map[string][]string{
 	"wire":                       {"wire/filter"},
 	"wire/filter":                {},
+	"wire/httpapi":               {"wire"},
+	"wire/sigv4":                 {"wire"},
 	"cmd/sqsd/internal/auth/iam": {"wire"},
 	"model":                      {"wire", "model"},
 	"node":                       {"wire", "node"},
@@ -45,6 +47,9 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 		for _, path := range p.Imports {
 			if i := all[path]; i != nil && i.own() && !i.inside(allowed...) {
 				t.Errorf("%s imports %s, but may only import %v", p.ImportPath, path, allowed)
+			}
+			if (path == "sqsd/wire/httpapi" || path == "sqsd/wire/sigv4") && !p.inside("cmd", "wire/httpapi") {
+				t.Errorf("%s imports %s: only commands serve HTTP", p.ImportPath, path)
 			}
 			if path == "sqsd/node/task/goroutine" && p.inside("node", "sim") {
 				t.Errorf("%s imports the production runtime: take a task.Runtime instead", p.ImportPath)

@@ -11,14 +11,14 @@ import (
 // errorTests provoke errors. Their cases are named by protocol, action and query code.
 var errorTests = []ref{
 	"cmd/sqsd/e2e TestErrors", "cmd/sqsd/e2e TestErrorsOfAbsentQueues", "cmd/sqsd/e2e TestErrorsAtTheInFlightLimit",
-	"wire TestRefusals", "wire TestQuotas", "wire TestRefusedEntriesAreMarkedAndTheBatchGoesOn",
-	"cmd/sqsd/e2e TestErrorsWithoutALeader", "wire TestRefusalsOfEveryAction",
+	"wire/httpapi TestRefusals", "wire/httpapi TestQuotas", "wire/httpapi TestRefusedEntriesAreMarkedAndTheBatchGoesOn",
+	"cmd/sqsd/e2e TestErrorsWithoutALeader", "wire/httpapi TestRefusalsOfEveryAction",
 }
 
 const (
 	// listed has a case for each error that the API lists for an action, named in the same way. A backend refuses the calls: that
 	// does not show how to come by the errors.
-	listed ref = "wire TestActionErrors"
+	listed ref = "wire/httpapi TestActionErrors"
 	// unlimited shows that no rates are limited.
 	unlimited ref = "node/queue TestQuotas/FIFO_rate"
 )
@@ -62,11 +62,11 @@ func unsent(protocol, action, code string) ref {
 	case code == "InternalFailure": // only a bug would be one
 		return of(listed, "/"+code)
 	case code == "InvalidAddress" && strings.Contains(wiretest.Calls[action], `"QueueUrl"`): // of a JSON call: the queue does not exist
-		return of("wire TestRefusalsOfEveryAction", "/AWS.SimpleQueueService.NonExistentQueue")
+		return of("wire/httpapi TestRefusalsOfEveryAction", "/AWS.SimpleQueueService.NonExistentQueue")
 	case code == "MissingParameter" && action == "GetQueueUrl":
-		return of("wire TestRefusals", "/InvalidParameterValue")
+		return of("wire/httpapi TestRefusals", "/InvalidParameterValue")
 	case code == "MissingParameter" && action == "SendMessageBatch":
-		return of("wire TestRefusedEntriesAreMarkedAndTheBatchGoesOn", "/EmptyValue")
+		return of("wire/httpapi TestRefusedEntriesAreMarkedAndTheBatchGoesOn", "/EmptyValue")
 	case code == "InvalidAddress", code == "MissingParameter", code == "AWS.SimpleQueueService.UnsupportedOperation":
 		return of(works, "") // the call needs no such parameter, and nothing of it is left out
 	}

@@ -4,22 +4,22 @@ import "testing"
 
 // quotas are the rows of the quotas in docs/compatibility.md, with the tests that show them.
 var quotas = map[string][]ref{
-	"queue name":         {"wire TestQuotas/queue_name"},
-	"message size":       {"wire TestQuotas/message_size", "node/queue TestScripts/batches"},
-	"batch":              {"wire TestQuotas/batch"},
-	"message attributes": {"wire TestQuotas/message_attributes"},
-	"message group id, dedup id, receive attempt id": {"wire TestQuotas/message_group_id,_dedup_id,_receive_attempt_id"},
+	"queue name":         {"wire/httpapi TestQuotas/queue_name"},
+	"message size":       {"wire/httpapi TestQuotas/message_size", "node/queue TestScripts/batches"},
+	"batch":              {"wire/httpapi TestQuotas/batch"},
+	"message attributes": {"wire/httpapi TestQuotas/message_attributes"},
+	"message group id, dedup id, receive attempt id": {"wire/httpapi TestQuotas/message_group_id,_dedup_id,_receive_attempt_id"},
 	"receipt handle, message id": {
-		"wire TestQuotas/receipt_handle", "cmd/sqsd/e2e TestMessageIDsAndReceiptHandlesAreWithinTheirQuotas",
+		"wire/httpapi TestQuotas/receipt_handle", "cmd/sqsd/e2e TestMessageIDsAndReceiptHandlesAreWithinTheirQuotas",
 	},
-	"delay": {"wire TestQuotas/delay"},
+	"delay": {"wire/httpapi TestQuotas/delay"},
 	"retention": {
-		"wire TestQuotas/retention", "wire TestDefaultAttributesOfAStandardQueue", "node/queue TestScripts/retention",
+		"wire/httpapi TestQuotas/retention", "wire TestDefaultAttributesOfAStandardQueue", "node/queue TestScripts/retention",
 	},
-	"visibility timeout": {"wire TestQuotas/visibility_timeout", "wire TestDefaultAttributesOfAStandardQueue",
+	"visibility timeout": {"wire/httpapi TestQuotas/visibility_timeout", "wire TestDefaultAttributesOfAStandardQueue",
 		"node/queue TestScripts/visibility", "node/queue TestScripts/fifo-visibility"},
-	"long poll":            {"wire TestQuotas/long_poll"},
-	"messages per receive": {"wire TestQuotas/messages_per_receive", "node/queue TestScripts/visibility"},
+	"long poll":            {"wire/httpapi TestQuotas/long_poll"},
+	"messages per receive": {"wire/httpapi TestQuotas/messages_per_receive", "node/queue TestScripts/visibility"},
 	"in flight, standard": {"node/queue TestQuotas/in_flight,_standard", "node/queue TestScripts/inflight",
 		"cmd/sqsd/e2e TestErrorsAtTheInFlightLimit"},
 	"in flight, FIFO": {
@@ -33,21 +33,21 @@ var quotas = map[string][]ref{
 	"FIFO rate, normal mode":                    {"node/queue TestQuotas/FIFO_rate"},
 	"high-throughput FIFO":                      {"node/queue TestQuotas/FIFO_rate", "wire TestFIFOAttributePairs"},
 	"ListQueues, ListDeadLetterSourceQueues page": {
-		"wire TestQuotas/ListQueues,_ListDeadLetterSourceQueues_page", "cmd/sqsd/e2e TestAPageOfAListingHasAtMost1000Queues",
+		"wire/httpapi TestQuotas/ListQueues,_ListDeadLetterSourceQueues_page", "cmd/sqsd/e2e TestAPageOfAListingHasAtMost1000Queues",
 	},
 	"purge interval, delete-recreate interval": {
 		"node/queue TestScripts/purge", "node/queue TestScripts/recreate", "cmd/sqsd/e2e TestWindowsAreOnByDefault",
 		"cmd/sqsd/e2e TestDeletedQueueAndPurgeWindowsCanBeSwitchedOff"},
-	"maxReceiveCount":    {"wire TestQuotas/maxReceiveCount"},
-	"sourceQueueArns":    {"wire TestQuotas/sourceQueueArns"},
-	"policy":             {"wire TestQuotas/policy", "wire TestAddPermissionKeepsThePolicyWithinItsLimits"},
-	"permission label":   {"wire TestQuotas/permission_label"},
-	"tags":               {"wire TestQuotas/tags", "node/queue TestScripts/tags", "node/queue TestQuotas/tagging_calls"},
-	"move task":          {"wire TestQuotas/move_task", "node/queue TestScripts/move-task", "node/queue TestQuotas/move_tasks"},
-	"KMS data key reuse": {"wire TestQuotas/KMS_data_key_reuse"},
+	"maxReceiveCount":    {"wire/httpapi TestQuotas/maxReceiveCount"},
+	"sourceQueueArns":    {"wire/httpapi TestQuotas/sourceQueueArns"},
+	"policy":             {"wire/httpapi TestQuotas/policy", "wire TestAddPermissionKeepsThePolicyWithinItsLimits"},
+	"permission label":   {"wire/httpapi TestQuotas/permission_label"},
+	"tags":               {"wire/httpapi TestQuotas/tags", "node/queue TestScripts/tags", "node/queue TestQuotas/tagging_calls"},
+	"move task":          {"wire/httpapi TestQuotas/move_task", "node/queue TestScripts/move-task", "node/queue TestQuotas/move_tasks"},
+	"KMS data key reuse": {"wire/httpapi TestQuotas/KMS_data_key_reuse"},
 	"clock skew": {
-		"wire TestClockSkewOfFifteenMinutesIsAccepted", "wire TestSignatureRefusals/JSON/SignatureDoesNotMatch/clock_skew,_old",
-		"wire TestSignatureRefusals/JSON/SignatureDoesNotMatch/clock_skew,_ahead",
+		"wire/sigv4 TestClockSkewOfFifteenMinutesIsAccepted", "wire/sigv4 TestSignatureRefusals/JSON/SignatureDoesNotMatch/clock_skew,_old",
+		"wire/sigv4 TestSignatureRefusals/JSON/SignatureDoesNotMatch/clock_skew,_ahead",
 		"cmd/sqsd/e2e TestSignaturesFarFromTheServersClockAreRefused"},
 }
 
@@ -56,7 +56,7 @@ func checkQuotas(t *testing.T, found evidence) {
 	checkRows(t, found, "", quotas, table(t, "compatibility.md", "| quota | AWS | sqsd |"))
 	for name, tests := range quotas {
 		for _, r := range tests {
-			if path, _ := r.split(); path == "wire" && r.function() == "TestQuotas" {
+			if path, _ := r.split(); path == "wire/httpapi" && r.function() == "TestQuotas" {
 				found.need(t, name, r+"/accepted/JSON", r+"/accepted/Query", r+"/refused/JSON", r+"/refused/Query")
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/host"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 	"sqsd/wire/wiretest"
 )
 
@@ -122,7 +123,7 @@ func startWithInFlightLimit(t *testing.T, limit int) *process {
 	})
 	must(t, err)
 	loops.Start()
-	handler, err := wire.NewHandler(h, wire.Config{Region: c.Region})
+	handler, err := httpapi.NewHandler(h, httpapi.Config{Region: c.Region})
 	must(t, err)
 	server := httptest.NewServer(handler)
 	t.Cleanup(func() {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
+	"sqsd/wire/sigv4"
 )
 
 // trouble is what clients must get over: at /busy and at /ahead is the front end of the server with a backend that
@@ -20,26 +22,26 @@ import (
 func trouble(t *testing.T, elsewhere http.HandlerFunc) http.Handler {
 	t.Helper()
 	ahead := func() time.Time { return time.Now().Add(time.Hour) }
-	verifier, err := wire.NewVerifier(wire.VerifierConfig{
-		Lookup: func(_ context.Context, key string) (wire.Credential, *wire.Error) {
+	verifier, err := sigv4.NewVerifier(sigv4.Config{
+		Lookup: func(_ context.Context, key string) (sigv4.Credential, *wire.Error) {
 			if key != accessKey {
-				return wire.Credential{}, nil
+				return sigv4.Credential{}, nil
 			}
-			return wire.Credential{Secret: secretKey}, nil
+			return sigv4.Credential{Secret: secretKey}, nil
 		},
 		Now: ahead, Region: region,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	front := func(config wire.Config) http.Handler {
-		h, err := wire.NewHandler(new(busyBackend), config)
+	front := func(config httpapi.Config) http.Handler {
+		h, err := httpapi.NewHandler(new(busyBackend), config)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return h
 	}
-	busy, late := front(wire.Config{}), front(wire.Config{Verifier: verifier})
+	busy, late := front(httpapi.Config{}), front(httpapi.Config{Verifier: verifier})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch strings.TrimSuffix(r.URL.Path, "/") {
 		case "/busy":

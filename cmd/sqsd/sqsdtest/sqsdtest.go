@@ -33,6 +33,7 @@ import (
 	"sqsd/cmd/sqsd/internal/testserver"
 	"sqsd/node/retry"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Server is a running test server. Its methods report errors with Fatal, so call them only from the test's goroutine. URL and Config are
@@ -67,7 +68,7 @@ func Start(t testing.TB, options ...Option) *Server {
 	queues, err := testserver.Start(config)
 	s.must(err)
 	s.queues, s.region = queues, config.Region
-	handler, err := wire.NewHandler(retry.New(queues), wire.Config{Account: config.Account, Region: config.Region})
+	handler, err := httpapi.NewHandler(retry.New(queues), httpapi.Config{Account: config.Account, Region: config.Region})
 	s.must(err)
 	disconnect := s.serve(handler)
 	t.Cleanup(func() {

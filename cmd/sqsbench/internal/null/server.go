@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Serve answers SQS requests on a listener until ctx ends. With a log, sends and deletes are in it before they are answered.
@@ -32,7 +33,7 @@ func Serve(ctx context.Context, listener net.Listener, log *Log) error {
 
 // NewHandler makes a server without queues. log may be nil.
 func NewHandler(log *Log) (http.Handler, error) {
-	return wire.NewHandler(&server{log: log, queues: make(map[string]*queue)}, wire.Config{})
+	return httpapi.NewHandler(&server{log: log, queues: make(map[string]*queue)}, httpapi.Config{})
 }
 
 // server is the [wire.Backend].

@@ -27,7 +27,7 @@ import (
 	"sqsd/node/daemon"
 	"sqsd/node/membership"
 	"sqsd/node/queue"
-	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Limits of the admin endpoint. Handlers that stream extend their own deadlines.
@@ -57,7 +57,7 @@ type Node struct {
 	MaxQueueBytes  uint64          // the default limit
 	Kept           func() []string // see Report.Kept
 	DataSize       func() uint64   // bytes that the state store and the log use on disk
-	SQS            wire.Config
+	SQS            httpapi.Config
 	Audit          *audit.Log
 	EncryptionKeys *encrypt.Keys
 	Certificates   []*certs.Pair // the certificates that this node presents

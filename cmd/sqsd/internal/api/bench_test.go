@@ -24,6 +24,8 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
+	"sqsd/wire/sigv4"
 )
 
 // replay is a connection whose client has sent calls ahead, and a listener that accepts it.
@@ -110,13 +112,13 @@ func BenchmarkSend(b *testing.B) {
 	if err := known.OpenFile(b.Context(), keys); err != nil {
 		b.Fatal(err)
 	}
-	verifier, err := wire.NewVerifier(wire.VerifierConfig{Lookup: known.Lookup, Now: time.Now, Region: account.Region})
+	verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: known.Lookup, Now: time.Now, Region: account.Region})
 	if err != nil {
 		b.Fatal(err)
 	}
 	for _, signed := range []bool{false, true} {
 		b.Run(fmt.Sprintf("signed=%t", signed), func(b *testing.B) {
-			cfg := Config{SQS: wire.Config{Region: account.Region}, MaxConnections: 10, Metrics: prometheus.NewRegistry(), Logger: logger}
+			cfg := Config{SQS: httpapi.Config{Region: account.Region}, MaxConnections: 10, Metrics: prometheus.NewRegistry(), Logger: logger}
 			mode := auth.Off
 			if signed {
 				mode, cfg.SQS.Verifier, cfg.SQS.Policies = auth.Enforce, verifier, true

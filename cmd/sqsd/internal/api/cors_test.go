@@ -6,9 +6,9 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
+	"sqsd/wire/sigv4"
 
-	"sqsd/wire"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 func TestWebPagesMayNotCallWhereNobodySigns(t *testing.T) {
@@ -33,7 +33,7 @@ func TestWebPagesMayNotCallWhereNobodySigns(t *testing.T) {
 				Trusts: func(*http.Request) bool { return c.trusted }, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 			}
 			if c.signed {
-				cfg.SQS.Verifier = &wire.Verifier{}
+				cfg.SQS.Verifier = &sigv4.Verifier{}
 			}
 			r := httptest.NewRequest(c.method, "/000000000000/jobs?Action=DeleteQueue", nil)
 			if c.header != "" {
@@ -68,7 +68,7 @@ func TestBrowsersShowAnswersToPagesThatMayCall(t *testing.T) {
 				Logger: slog.New(slog.DiscardHandler),
 			}
 			if c.signed {
-				cfg.SQS.Verifier = &wire.Verifier{}
+				cfg.SQS.Verifier = &sigv4.Verifier{}
 			}
 			served := 0
 			h := New(cfg).handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served++ }), nil, nil)

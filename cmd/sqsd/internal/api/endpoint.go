@@ -19,6 +19,7 @@ import (
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node/retry"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Time limits of the HTTP server. A request's body is at most a few megabytes, which a slow client gets half a minute
@@ -38,11 +39,11 @@ const (
 
 // Config configures an [Endpoint]. Audit, Trusts, Metrics and Logger are required, and MaxConnections must be positive.
 type Config struct {
-	SQS            wire.Config
-	Audit          func(*http.Request, *wire.Observed) // receives the requests that belong in the audit log
-	TrustForwarded bool                                // trust the X-Forwarded-* headers
-	Trusts         func(*http.Request) bool            // reports whether the client may peek without authentication
-	WebOrigins     []string                            // CORS origins that are allowed while authentication is off
+	SQS            httpapi.Config
+	Audit          func(*http.Request, *httpapi.Observed) // receives the requests that belong in the audit log
+	TrustForwarded bool                                   // trust the X-Forwarded-* headers
+	Trusts         func(*http.Request) bool               // reports whether the client may peek without authentication
+	WebOrigins     []string                               // CORS origins that are allowed while authentication is off
 	MaxConnections int
 	Certificate    *certs.Pair   // nil for plain HTTP
 	Gate           *startup.Gate // holds SQS requests and peeks until the backend is open; may be nil
@@ -88,7 +89,7 @@ func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.H
 	}
 	observing := e.cfg.SQS
 	observing.Observe = e.observe
-	sqs, err := wire.NewHandler(retry.New(clients), observing)
+	sqs, err := httpapi.NewHandler(retry.New(clients), observing)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
+	"sqsd/wire/sigv4"
 )
 
 func TestWhoFindsTheMemoryTakenHearsWhy(t *testing.T) {
@@ -47,8 +49,8 @@ func TestWhoFindsTheMemoryTakenHearsWhy(t *testing.T) {
 
 // A refused request is answered before its body has come. What comes then must not count for ever.
 func TestRefusedRequestsTakeNoMemoryAfterwards(t *testing.T) {
-	verifier, err := wire.NewVerifier(wire.VerifierConfig{
-		Lookup: func(context.Context, string) (wire.Credential, *wire.Error) { return wire.Credential{}, nil }, Now: time.Now,
+	verifier, err := sigv4.NewVerifier(sigv4.Config{
+		Lookup: func(context.Context, string) (sigv4.Credential, *wire.Error) { return sigv4.Credential{}, nil }, Now: time.Now,
 	})
 	must(t, err)
 	const wrongKey = "Authorization: AWS4-HMAC-SHA256 Credential=NOBODY/20260101/us-east-1/sqs/aws4_request, " +
@@ -56,7 +58,7 @@ func TestRefusedRequestsTakeNoMemoryAfterwards(t *testing.T) {
 	for name, path := range map[string]string{"plain requests": "/", "others": "/?x"} {
 		t.Run(name, func(t *testing.T) {
 			e := New(Config{
-				SQS: wire.Config{Verifier: verifier, Policies: true}, Audit: func(*http.Request, *wire.Observed) {},
+				SQS: httpapi.Config{Verifier: verifier, Policies: true}, Audit: func(*http.Request, *httpapi.Observed) {},
 				MaxConnections: 1000, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 			})
 			l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
-	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // metrics are what the endpoint counts.
@@ -33,7 +33,7 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 }
 
 // observe counts and times a call, and notes it in the logs that have it.
-func (e *Endpoint) observe(r *http.Request, c *wire.Observed) {
+func (e *Endpoint) observe(r *http.Request, c *httpapi.Observed) {
 	action, outcome := cmp.Or(c.Action, "unknown"), c.Outcome()
 	e.metrics.requests.WithLabelValues(action, outcome).Inc()
 	e.metrics.seconds.WithLabelValues(action).Observe(c.Duration.Seconds())

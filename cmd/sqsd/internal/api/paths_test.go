@@ -26,6 +26,8 @@ import (
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
+	"sqsd/wire/sigv4"
 )
 
 // witness is a backend that reveals, in the message ID of a send, what the front end knows about the caller.
@@ -44,16 +46,16 @@ func (witness) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 // net/http served it.
 func signedEndpoint(t *testing.T, secure bool) (dial func() net.Conn, byNetHTTP <-chan bool) {
 	served := make(chan bool, 1)
-	verifier, err := wire.NewVerifier(wire.VerifierConfig{Now: time.Now, Lookup: func(ctx context.Context, key string) (wire.Credential, *wire.Error) {
+	verifier, err := sigv4.NewVerifier(sigv4.Config{Now: time.Now, Lookup: func(ctx context.Context, key string) (sigv4.Credential, *wire.Error) {
 		served <- ctx.Value(http.ServerContextKey) != nil
 		if key != "WORKER" {
-			return wire.Credential{}, nil
+			return sigv4.Credential{}, nil
 		}
-		return wire.Credential{Secret: "secret"}, nil
+		return sigv4.Credential{Secret: "secret"}, nil
 	}})
 	must(t, err)
 	cfg := Config{
-		SQS: wire.Config{Verifier: verifier, Policies: true}, Audit: func(*http.Request, *wire.Observed) {}, TrustForwarded: true,
+		SQS: httpapi.Config{Verifier: verifier, Policies: true}, Audit: func(*http.Request, *httpapi.Observed) {}, TrustForwarded: true,
 		MaxConnections: 100, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 	}
 	var client *tls.Config

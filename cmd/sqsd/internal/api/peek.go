@@ -9,6 +9,7 @@ import (
 
 	"sqsd/node/retry"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // peekPath is LocalStack's endpoint for reading messages without receiving them. It responds like ReceiveMessage with the visible
@@ -33,7 +34,7 @@ func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
 		o := &peekBackend{backend: backend, hidden: isSet(query.Get("ShowInvisible")), delayed: isSet(query.Get("ShowDelayed"))}
 		config := e.cfg.SQS
 		config.AutoCreateQueues = false // a peek changes nothing
-		sqs, err := wire.NewHandler(retry.New(o), config)
+		sqs, err := httpapi.NewHandler(retry.New(o), config)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return

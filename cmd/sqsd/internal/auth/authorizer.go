@@ -10,6 +10,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Mode selects what happens to a request that a policy denies.
@@ -82,7 +83,7 @@ func (a *Authorizer) Do(ctx context.Context, req wire.Request) (wire.Response, *
 	default:
 		needs := append(iam.PrecheckedPermissions(req), iam.PermissionOf(req))
 		if err := a.checkPermissions(ctx, req, needs); err != nil && err.Code == wire.AccessDenied {
-			a.cfg.Audit.Unenforced(by.Access.Address, wire.ObserveRequest(req, err))
+			a.cfg.Audit.Unenforced(by.Access.Address, httpapi.ObserveRequest(req, err))
 		}
 		by.Access = nil
 	}

@@ -17,6 +17,7 @@ import (
 
 	"sqsd/cmd/internal/text"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // The defaults of a server.
@@ -69,8 +70,8 @@ func (s *session) open(ctx context.Context) error {
 		}
 		s.endpoint = withScheme(*o.BaseEndpoint)
 		o.BaseEndpoint = &s.endpoint
-		o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue(wire.NoAutoCreateHeader, "true")) // a typo must not create a queue
-		if s.ca != "" {                                                                                 // the SDK knows those of the system and the environment
+		o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue(httpapi.NoAutoCreateHeader, "true")) // a typo must not create a queue
+		if s.ca != "" {                                                                                    // the SDK knows those of the system and the environment
 			o.HTTPClient, err = s.reach(&s.endpoint)
 		}
 		if _, err := settings.Credentials.Retrieve(ctx); err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node/cluster"
-	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 var regionPattern = regexp.MustCompile(`^[a-z0-9-]{1,40}$`)
@@ -29,7 +29,7 @@ func (s *Settings) check() error {
 		return err
 	}
 	// The account and the public URL are checked where they are used.
-	if _, err := wire.NewHandler(nil, s.SQS); err != nil {
+	if _, err := httpapi.NewHandler(nil, s.SQS); err != nil {
 		return err
 	}
 	if !regionPattern.MatchString(s.SQS.Region) {

@@ -16,7 +16,7 @@ import (
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/encrypt"
 	"sqsd/cmd/sqsd/internal/server/systemd"
-	"sqsd/wire"
+	"sqsd/wire/sigv4"
 )
 
 // openCertificates loads the configured certificates.
@@ -51,7 +51,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	}
 	if v.cfg.Signed() {
 		sqs.Principal = v.users.Principal
-		sqs.Verifier, err = wire.NewVerifier(wire.VerifierConfig{Lookup: v.users.Lookup, Now: time.Now, Region: sqs.Region})
+		sqs.Verifier, err = sigv4.NewVerifier(sigv4.Config{Lookup: v.users.Lookup, Now: time.Now, Region: sqs.Region})
 		if err != nil {
 			return err
 		}

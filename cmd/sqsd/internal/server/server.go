@@ -33,7 +33,7 @@ import (
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/fanout"
 	"sqsd/node/task/goroutine"
-	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Config holds a server's settings. Package config fills in the defaults and validates them; Start does not check them again.
@@ -54,8 +54,8 @@ type Config struct {
 	EncryptionKeys string    // key file; empty disables encryption at rest
 	Queues         string    // queue file; optional
 	QueuesOptions  queuefile.Options
-	OpenAccess     bool        // serve remote clients without authentication; excludes Signed
-	SQS            wire.Config // account, region and public URL
+	OpenAccess     bool           // serve remote clients without authentication; excludes Signed
+	SQS            httpapi.Config // account, region and public URL
 	TrustForwarded bool
 	WebOrigins     []string // origins allowed to send requests when authentication is off
 	MaxConnections int

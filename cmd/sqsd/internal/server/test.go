@@ -26,6 +26,7 @@ import (
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/testserver"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // TestServer implements sqsd --test: the regular SQS endpoint in front of in-memory queues with a clock that tests can advance.
@@ -74,7 +75,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	v.endpoint = api.New(api.Config{
 		SQS: cfg.SQS, TrustForwarded: cfg.TrustForwarded, WebOrigins: cfg.WebOrigins, MaxConnections: cfg.MaxConnections, Certificate: tls,
 		Trusts: (&admin.Node{OpenAccess: cfg.OpenAccess}).Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
-		Audit:       func(*http.Request, *wire.Observed) {}, // who made a queue does not matter here
+		Audit:       func(*http.Request, *httpapi.Observed) {}, // who made a queue does not matter here
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,
 	})
 	if v.listener, err = listen("--listen", cfg.Listen); err != nil {

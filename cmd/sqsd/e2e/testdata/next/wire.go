@@ -5,4 +5,4 @@ type TouchQueueRequest struct{ PurgeQueueRequest }
 
 func (*TouchQueueRequest) Action() string { return "TouchQueue" }
 
-func init() { actions["TouchQueue"] = action{request: request[TouchQueueRequest]} }
+func init() { actions["TouchQueue"] = Action{new: request[TouchQueueRequest]} }

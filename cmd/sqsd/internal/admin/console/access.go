@@ -7,6 +7,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Rights is a level of access to the console. Policies may restrict a caller further.
@@ -45,7 +46,7 @@ func (c *Console) caller(r *http.Request) caller {
 		if !ok {
 			return caller{}
 		}
-		by = wire.Caller{Identity: key, Access: wire.NewAccess(r)}
+		by = wire.Caller{Identity: key, Access: httpapi.NewAccess(r)}
 	}
 	name := c.cfg.Users.User(by.Identity).Name()
 	if c.cfg.Rights == ReadWrite && c.cfg.Authorizer.IsAdmin(&by) {

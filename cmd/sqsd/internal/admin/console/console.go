@@ -13,6 +13,7 @@ import (
 	"sqsd/node/host"
 	"sqsd/node/queue"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Config configures a console. All fields are required.
@@ -163,7 +164,7 @@ func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
 	}
 	defer v.watch.changed()
 	resp, err := v.cfg.Authorizer.Do(v.Context(), req)
-	v.cfg.Audit.Request(v.Request, wire.ObserveRequest(req, err))
+	v.cfg.Audit.Request(v.Request, httpapi.ObserveRequest(req, err))
 	return resp, err
 }
 

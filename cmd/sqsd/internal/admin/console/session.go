@@ -15,6 +15,8 @@ import (
 
 	"sqsd/node"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
+	"sqsd/wire/sigv4"
 )
 
 // sessionTime is how long a login lasts.
@@ -28,8 +30,8 @@ type sessions struct {
 	signer [sha256.Size]byte
 }
 
-// keys finds the key pair of an access key, see wire.VerifierConfig.
-type keys func(ctx context.Context, accessKey string) (wire.Credential, *wire.Error)
+// keys finds the key pair of an access key, see sigv4.Config.
+type keys func(ctx context.Context, accessKey string) (sigv4.Credential, *wire.Error)
 
 func newSessions(id node.NodeID, keys keys) *sessions {
 	s := &sessions{keys: keys, cookie: fmt.Sprintf("sqsd-console-%d", id)}
@@ -38,7 +40,7 @@ func newSessions(id node.NodeID, keys keys) *sessions {
 }
 
 // lookup finds a key pair that can log in now. One with a session token cannot.
-func (s *sessions) lookup(ctx context.Context, accessKey string) (pair wire.Credential, ok bool) {
+func (s *sessions) lookup(ctx context.Context, accessKey string) (pair sigv4.Credential, ok bool) {
 	pair, err := s.keys(ctx, accessKey)
 	return pair, err == nil && pair.Secret != "" && pair.SessionToken == "" && !pair.Expired(time.Now())
 }
@@ -124,7 +126,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	}
 	denied := wire.Errorf(wire.UnrecognizedClient,
 		"Invalid access key ID or secret. Expired keys and keys with a session token cannot log in.")
-	c.cfg.Audit.Request(r, &wire.Observed{Caller: r.FormValue("key"), Err: denied})
+	c.cfg.Audit.Request(r, &httpapi.Observed{Caller: r.FormValue("key"), Err: denied})
 	c.askForKeys(w, r, r.FormValue("key"), denied.Text)
 }
 

@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"sqsd/wire"
+	"sqsd/wire/sigv4"
 )
 
 // FuzzCookie sends cookies of strangers: only one that the console has set is a login.
 func FuzzCookie(f *testing.F) {
-	s := newSessions(1, func(_ context.Context, accessKey string) (pair wire.Credential, _ *wire.Error) {
+	s := newSessions(1, func(_ context.Context, accessKey string) (pair sigv4.Credential, _ *wire.Error) {
 		if accessKey == "AKIA" {
 			pair.Secret = "secret"
 		}

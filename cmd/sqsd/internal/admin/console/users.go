@@ -11,6 +11,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/node"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // usersPage shows whom all nodes know, what each may do, and why.
@@ -61,7 +62,7 @@ func showUsers(v *visit) page {
 		u.Users = append(u.Users, userRow{user, policiesOf(user)})
 	}
 	if u.Action != "" && v.Method != http.MethodPost {
-		by := &wire.Caller{Identity: u.Key, Access: wire.NewAccess(v.Request)}
+		by := &wire.Caller{Identity: u.Key, Access: httpapi.NewAccess(v.Request)}
 		answer, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue)
 		if u.Decision = &answer; err != nil {
 			u.Decision = nil
@@ -83,7 +84,7 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	}
 	u.Made, u.Behind, err = v.cfg.Users.Change(v.Context(), v.caller.Identity, c)
 	u.For = c.User
-	v.cfg.Audit.Request(v.Request, &wire.Observed{Caller: v.caller.Identity, Action: c.String(), Err: err})
+	v.cfg.Audit.Request(v.Request, &httpapi.Observed{Caller: v.caller.Identity, Action: c.String(), Err: err})
 	return err
 }
 

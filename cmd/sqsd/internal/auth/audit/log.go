@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Log is the audit log. It is safe for concurrent use.
@@ -28,7 +29,7 @@ type rejection struct {
 func New(logger *slog.Logger) *Log { return &Log{logger: logger, rejected: map[rejection]int{}} }
 
 // Request records an API request.
-func (l *Log) Request(r *http.Request, a *wire.Observed) {
+func (l *Log) Request(r *http.Request, a *httpapi.Observed) {
 	line := []any{"outcome", a.Outcome(), "caller", cmp.Or(a.Caller, "anonymous"), "remote", r.RemoteAddr, "request", a.RequestID}
 	if a.Action == "" {
 		l.reject(rejection{why: a.Err.Code}, line)
@@ -42,7 +43,7 @@ func (l *Log) Request(r *http.Request, a *wire.Observed) {
 	l.logger.Info("audit", line...)
 }
 
-func resource(a *wire.Observed) slog.Attr {
+func resource(a *httpapi.Observed) slog.Attr {
 	if a.Topic != "" {
 		return slog.String("topic", a.Topic)
 	}
@@ -50,7 +51,7 @@ func resource(a *wire.Observed) slog.Attr {
 }
 
 // Unenforced records a request that policies deny but that was executed because they are not enforced.
-func (l *Log) Unenforced(remote netip.Addr, a *wire.Observed) {
+func (l *Log) Unenforced(remote netip.Addr, a *httpapi.Observed) {
 	l.reject(rejection{wire.AccessDenied, a.Caller, a.Action}, []any{"outcome", "WouldBeDenied", "caller", a.Caller, "remote", remote,
 		"action", a.Action, resource(a), "reason", a.Err.Text})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 func TestRefusedCallersDoNotFillTheAuditLog(t *testing.T) {
@@ -17,7 +18,7 @@ func TestRefusedCallersDoNotFillTheAuditLog(t *testing.T) {
 		l := New(slog.New(slog.NewTextHandler(&log, nil)))
 		refuse := func(code wire.Code, times int) {
 			for range times {
-				l.Request(httptest.NewRequest("POST", "/", nil), &wire.Observed{Caller: "AKIA", Err: wire.Errorf(code, "no")})
+				l.Request(httptest.NewRequest("POST", "/", nil), &httpapi.Observed{Caller: "AKIA", Err: wire.Errorf(code, "no")})
 			}
 		}
 		for range 2 {

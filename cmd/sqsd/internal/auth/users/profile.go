@@ -9,7 +9,7 @@ import (
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/config/value"
-	"sqsd/wire"
+	"sqsd/wire/sigv4"
 )
 
 // profile is one section of a credentials file.
@@ -17,7 +17,7 @@ type profile struct {
 	name      string // for logs; it means nothing to clients
 	accessKey string
 	policy    string // names of policies with commas between them; empty for all rights
-	wire.Credential
+	sigv4.Credential
 
 	line int // where it begins
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/wire"
+	"sqsd/wire/sigv4"
 )
 
 func TestProfilesAreKeyPairs(t *testing.T) {
@@ -27,8 +27,8 @@ policy = producer, ci.json
 		t.Fatal(err)
 	}
 	want := []profile{
-		{name: "web", accessKey: "AKIAWEB", Credential: wire.Credential{Secret: "wJalr/+=#x"}, line: 3},
-		{name: "build server", accessKey: "ASIABUILD", policy: "producer, ci.json", Credential: wire.Credential{
+		{name: "web", accessKey: "AKIAWEB", Credential: sigv4.Credential{Secret: "wJalr/+=#x"}, line: 3},
+		{name: "build server", accessKey: "ASIABUILD", policy: "producer, ci.json", Credential: sigv4.Credential{
 			Secret: "s", SessionToken: "token==", Expires: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC),
 		}, line: 7},
 	}

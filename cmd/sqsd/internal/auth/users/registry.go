@@ -12,6 +12,7 @@ import (
 	"sqsd/node/task/goroutine"
 	userdb "sqsd/node/users"
 	"sqsd/wire"
+	"sqsd/wire/sigv4"
 )
 
 // Registry is a node's view of all users. It is safe for concurrent use.
@@ -27,7 +28,7 @@ type Registry struct {
 
 // holder is an access key with its user.
 type holder struct {
-	wire.Credential
+	sigv4.Credential
 	iam.User
 }
 
@@ -68,7 +69,7 @@ func (r *Registry) read(u queue.Users, before map[string]holder) map[string]hold
 				if used == nil {
 					used = new(atomic.Bool)
 				}
-				holders[k.ID] = holder{wire.Credential{Secret: k.Secret, SessionToken: k.Token, Expires: k.Ends, Used: used}, user}
+				holders[k.ID] = holder{sigv4.Credential{Secret: k.Secret, SessionToken: k.Token, Expires: k.Ends, Used: used}, user}
 			}
 		}
 	}
@@ -121,11 +122,11 @@ func (r *Registry) Resolve(accessKey string) (iam.User, *wire.Error) {
 
 // Lookup returns the credential of an access key, or the zero Credential if there is none. An unknown replicated key may be new, so Lookup
 // then asks the leader.
-func (r *Registry) Lookup(ctx context.Context, accessKey string) (wire.Credential, *wire.Error) {
+func (r *Registry) Lookup(ctx context.Context, accessKey string) (sigv4.Credential, *wire.Error) {
 	h, known := r.holder(accessKey)
 	if !known && IsReplicatedKey(accessKey) {
 		if err := r.db.Refresh(ctx); err != nil {
-			return wire.Credential{}, err
+			return sigv4.Credential{}, err
 		}
 		h, _ = r.holder(accessKey)
 	}

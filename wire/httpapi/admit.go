@@ -1,0 +1,138 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"sqsd/wire"
+)
+
+// admit completes a decoded request and validates it. The order is that of SQS: required members, the queue, then content,
+// so that whoever addresses a queue that does not exist hears of that first.
+func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
+	if req.Resource().Kind == wire.TopicKind {
+		return h.admitSNS(r, req)
+	}
+	queue, _ := req.(wire.QueueRequest)
+	if queue != nil && queue.Ref().QueueURL == "" {
+		return h.noQueueURL(r, "")
+	}
+	if err := wire.ValidateRequired(req); err != nil {
+		return err
+	}
+	if queue != nil {
+		name, ok := h.queueName(queue.Ref().QueueURL)
+		if !ok {
+			return h.noQueueURL(r, queue.Ref().QueueURL)
+		}
+		queue.Ref().Name = name
+	}
+	switch req := req.(type) {
+	case *wire.GetQueueURLRequest:
+		if req.QueueOwnerAWSAccountID != "" && req.QueueOwnerAWSAccountID != h.config.Account {
+			return wire.NoSuchQueue()
+		}
+	case *wire.SendMessageRequest:
+		trace(r, &req.NewMessage)
+	case *wire.SendMessageBatchRequest:
+		for i := range req.Entries {
+			trace(r, &req.Entries[i].NewMessage)
+		}
+	}
+	err := wire.ValidateContent(req)
+	if err != nil && h.keepsPolicy(r.Context(), req) {
+		err = wire.ValidateStored(req)
+	}
+	if err != nil && queue != nil && !h.autoCreates(r, req) && !h.exists(r.Context(), queue) {
+		return wire.NoSuchQueue()
+	}
+	if err != nil {
+		return err
+	}
+	h.toServerRegion(r, req)
+	switch req := req.(type) {
+	case *wire.CreateQueueRequest:
+		return h.checkSources(req.Attributes)
+	case *wire.SetQueueAttributesRequest:
+		return h.checkSources(req.Attributes)
+	case wire.ARNRequest:
+		return h.admitARNs(req)
+	}
+	return nil
+}
+
+// queueName returns the name in a queue URL. Without authentication it also accepts ElasticMQ's forms.
+func (h *Handler) queueName(url string) (name string, ok bool) {
+	if name, ok = wire.QueueNameOf(url, h.config.Account); ok || h.config.Verifier != nil {
+		return name, ok
+	}
+	return elasticMQName(url)
+}
+
+// noQueueURL refuses a URL that no queue can have here.
+func (h *Handler) noQueueURL(r *http.Request, url string) *wire.Error {
+	return wire.Errorf(wire.QueueDoesNotExist, wire.AbsentQueue+": %q is not a queue URL of this server. "+
+		"Queue URLs have this form: %s", wire.Truncate(url, wire.MaxEcho/4), h.view(r).example(url))
+}
+
+// admitARNs refuses ARNs of queues that this server cannot have.
+func (h *Handler) admitARNs(req wire.ARNRequest) *wire.Error {
+	for _, arn := range req.ARNs() {
+		region, account, _, _ := wire.ParseARN(arn)
+		if account != h.config.Account || h.config.Region != "" && region != h.config.Region {
+			return wire.Errorf(wire.ResourceNotFound, "The queue %s does not exist.", wire.Clip(arn))
+		}
+	}
+	return nil
+}
+
+// trace adds the trace that a message belongs to, which SQS takes from the HTTP request if the message does not name one.
+func trace(r *http.Request, m *wire.NewMessage) {
+	id := r.Header.Get("X-Amzn-Trace-Id")
+	if len(m.MessageSystemAttributes) == 0 && wire.IsTraceHeader(id) {
+		m.MessageSystemAttributes = wire.MessageAttributes{{Name: wire.AttrTraceHeader, DataType: "String", StringValue: id}}
+	}
+}
+
+// exists says whether the queue of a request exists, or its caller cannot find out just now, or may not.
+func (h *Handler) exists(ctx context.Context, req wire.Request) bool {
+	_, err := h.backend.Do(ctx, &wire.GetQueueURLRequest{Caller: *req.By(), QueueName: req.Resource().Name})
+	return err == nil || err.Code != wire.QueueDoesNotExist
+}
+
+// keepsPolicy says that a request has the policy that its queue has already. It is not a new one, so it may be one that is refused by now:
+// programs declare their queues again at each start.
+func (h *Handler) keepsPolicy(ctx context.Context, req wire.Request) bool {
+	var attributes wire.Pairs
+	switch req := req.(type) {
+	case *wire.CreateQueueRequest:
+		attributes = req.Attributes
+	case *wire.SetQueueAttributesRequest:
+		attributes = req.Attributes
+	}
+	text, _ := attributes.Get(wire.AttrPolicy)
+	if !wire.IsStoredPolicy(text) {
+		return false
+	}
+	resp, err := h.backend.Do(ctx, &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Caller: *req.By(), Name: req.Resource().Name}})
+	if err != nil {
+		return false
+	}
+	current, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrPolicy)
+	return wire.SamePolicyText(current, text)
+}
+
+// elasticMQName returns the name in a URL without an account ID, as ElasticMQ accepts it: the path is /NAME or /WORD/NAME, typically
+// /queue/NAME.
+func elasticMQName(url string) (name string, ok bool) {
+	path := url
+	if _, rest, hasHost := strings.Cut(url, "://"); hasHost {
+		_, path, _ = strings.Cut(rest, "/")
+	}
+	name = strings.TrimSuffix(strings.TrimPrefix(path, "/"), "/")
+	if prefix, rest, found := strings.Cut(name, "/"); found && wire.IsWord(prefix) && !wire.IsAccount(prefix) {
+		name = rest
+	}
+	return name, wire.IsQueueName(name) && !wire.IsAccount(name)
+}

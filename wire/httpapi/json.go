@@ -1,0 +1,43 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+
+	"sqsd/wire"
+)
+
+const (
+	jsonContentType  = "application/x-amz-json-1.0"
+	jsonTargetHeader = "X-Amz-Target"
+	jsonTargetPrefix = "AmazonSQS."
+)
+
+// jsonCodec is the JSON protocol.
+type jsonCodec struct{}
+
+// jsonContentTypes is shared by all responses; nobody changes it.
+var jsonContentTypes = []string{jsonContentType}
+
+func (jsonCodec) contentType() []string { return jsonContentTypes }
+
+func (jsonCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
+	target := r.Header.Get(jsonTargetHeader)
+	name, ok := strings.CutPrefix(target, jsonTargetPrefix)
+	row, known := wire.LookUpAction(wire.QueueKind, name)
+	if !ok || !known || r.Method != http.MethodPost {
+		return call{}, wire.Errorf(wire.UnknownOperation, "The method %s with the target %q is not a known operation.",
+			wire.Clip(r.Method), wire.Clip(target))
+	}
+	req := row.NewRequest()
+	return call{name: name, action: row, req: req}, wire.DecodeJSON(body, req)
+}
+
+func (jsonCodec) appendAnswer(b []byte, _ string, resp wire.Response, _ string) ([]byte, error) {
+	return wire.AppendJSON(b, resp)
+}
+
+func (jsonCodec) appendError(b []byte, e *wire.Error, _ string, header http.Header) (body []byte, status int) {
+	header["X-Amzn-Query-Error"] = []string{e.Code.Query() + ";" + fault(e.Code)}
+	return e.AppendJSON(b), e.Code.Status()
+}

@@ -1,0 +1,92 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+
+	"sqsd/wire"
+	"sqsd/wire/sigv4"
+)
+
+// Where nobody has to sign, callers may sign for any region, and each sees the queues in its own one. Backends know only that of the
+// server. So ARNs are translated on their way in and out.
+
+// regionOf is the region that a caller has signed for, if that is another one than the server's and may be.
+func (h *Handler) regionOf(r *http.Request) string {
+	if h.config.Verifier != nil || h.config.Region == "" {
+		return ""
+	}
+	if region := sigv4.Region(r); region != h.config.Region {
+		return region
+	}
+	return ""
+}
+
+// toServerRegion rewrites the ARNs in a request from the caller's region to the server's.
+func (h *Handler) toServerRegion(r *http.Request, req wire.Request) {
+	var texts []*string
+	attributes := func(all wire.Pairs) {
+		for i := range all {
+			if namesQueues(all[i].Name) {
+				texts = append(texts, &all[i].Value)
+			}
+		}
+	}
+	switch req := req.(type) {
+	case *wire.CreateQueueRequest:
+		attributes(req.Attributes)
+	case *wire.SetQueueAttributesRequest:
+		attributes(req.Attributes)
+	case *wire.StartMessageMoveTaskRequest:
+		texts = []*string{&req.SourceARN, &req.DestinationARN}
+	case *wire.CancelMessageMoveTaskRequest:
+		texts = []*string{&req.Task.SourceARN}
+	case *wire.ListMessageMoveTasksRequest:
+		texts = []*string{&req.SourceARN}
+	}
+	if len(texts) == 0 {
+		return
+	}
+	if region := h.regionOf(r); region != "" {
+		for _, text := range texts {
+			*text = h.rewriteRegion(*text, region, h.config.Region)
+		}
+	}
+}
+
+// rewriteRegion rewrites the queue ARNs in a text from one region to another.
+func (h *Handler) rewriteRegion(text, from, to string) string {
+	return strings.ReplaceAll(text, wire.QueueARN(from, h.config.Account, ""), wire.QueueARN(to, h.config.Account, ""))
+}
+
+// namesQueues says that the values of a queue attribute have ARNs of queues.
+func namesQueues(attribute string) bool {
+	switch attribute {
+	case wire.AttrPolicy, wire.AttrRedrivePolicy, wire.AttrRedriveAllowPolicy, wire.AttrQueueARN:
+		return true
+	}
+	return false
+}
+
+// toCallerRegion rewrites the ARNs in a text from the server's region to the caller's.
+func (v *view) toCallerRegion(text string) string {
+	if region := v.handler.regionOf(v.request); region != "" {
+		return v.handler.rewriteRegion(text, v.handler.config.Region, region)
+	}
+	return text
+}
+
+// checkSources refuses a redrive allow policy with a queue of another region, which can have no dead letters here (sqs-semantics 2.12).
+func (h *Handler) checkSources(attributes wire.Pairs) *wire.Error {
+	text, _ := attributes.Get(wire.AttrRedriveAllowPolicy)
+	allow, err := wire.ParseRedriveAllowPolicy(text)
+	if err != nil || h.config.Region == "" {
+		return err
+	}
+	for _, arn := range allow.Sources {
+		if region, _, _, _ := wire.ParseARN(arn); region != h.config.Region {
+			return wire.BadValue(wire.AttrRedriveAllowPolicy, text, "The queue "+wire.Clip(arn)+" must be in the same region, which is "+h.config.Region+".")
+		}
+	}
+	return nil
+}

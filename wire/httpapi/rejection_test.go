@@ -1,0 +1,179 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"html"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/wire"
+	"sqsd/wire/wiretest"
+)
+
+// TestRefusals names each case by protocol, operation and query code.
+func TestRefusals(t *testing.T) {
+	refuse := func(protocol string, c refusal, call func(http.Handler, refusal) *httptest.ResponseRecorder) {
+		t.Run(protocol+"/"+c.operation+"/"+c.want.Query()+"/"+c.name, func(t *testing.T) {
+			backend := new(fakeBackend)
+			w := call(newTestHandler(t, backend, Config{}), c)
+			expectRefusalIn(t, protocol, w, c.want)
+			if len(backend.got) > 0 {
+				t.Errorf("the backend got %+v", backend.got)
+			}
+		})
+	}
+	for _, c := range slices.Concat(refusals, jsonRefusals) {
+		refuse("JSON", c, func(h http.Handler, c refusal) *httptest.ResponseRecorder { return post(h, c.operation, c.body) })
+	}
+	for _, c := range refusals {
+		refuse("Query", c, func(h http.Handler, c refusal) *httptest.ResponseRecorder {
+			return postForm(h, "/", wiretest.Form(t, c.operation, c.body))
+		})
+	}
+	for _, c := range queryRefusals {
+		refuse("Query", c, func(h http.Handler, c refusal) *httptest.ResponseRecorder { return postForm(h, "/", c.body) })
+	}
+}
+
+func expectRefusalIn(t *testing.T, protocol string, w *httptest.ResponseRecorder, want wire.Code) {
+	t.Helper()
+	if protocol == "JSON" {
+		expectRefusal(t, w, want)
+	} else {
+		expectXMLRefusal(t, w, want)
+	}
+}
+
+// expectRefusal checks the whole error shape (sqs-semantics 1.3).
+func expectRefusal(t *testing.T, w *httptest.ResponseRecorder, want wire.Code) {
+	t.Helper()
+	var body struct {
+		Type    string `json:"__type"`
+		Message string `json:"message"`
+	}
+	if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil {
+		t.Fatalf("body %q: %v", w.Body, err)
+	}
+	fault := "Sender"
+	if want.Status() >= 500 {
+		fault = "Receiver"
+	}
+	header := w.Header()
+	if w.Code != want.Status() || body.Type != want.Shape() || header.Get("x-amzn-query-error") != want.Query()+";"+fault {
+		t.Errorf("got %d %s %q: %s; want %d %s", w.Code, body.Type, header.Get("x-amzn-query-error"), body.Message,
+			want.Status(), want.Shape())
+	}
+	if body.Message == "" || len(body.Message) > 2*wire.MaxEcho {
+		t.Errorf("text of %d bytes", len(body.Message))
+	}
+	if header.Get("x-amzn-RequestId") == "" || header.Get("Content-Type") != "application/x-amz-json-1.0" {
+		t.Errorf("headers %v", header)
+	}
+}
+
+// TestRefusedEntriesAreMarkedAndTheBatchGoesOn names its cases by protocol, operation and query code.
+func TestRefusedEntriesAreMarkedAndTheBatchGoesOn(t *testing.T) {
+	for _, c := range []struct {
+		operation, entry string
+		want             wire.Code
+	}{
+		{"SendMessageBatch", `"MessageBody":""`, wire.EmptyValue},
+		{"SendMessageBatch", `"MessageBody":"\u0000"`, wire.InvalidMessageContents},
+		{"SendMessageBatch", `"MessageBody":"b","DelaySeconds":901`, wire.InvalidParameterValue},
+		{"SendMessageBatch", `"MessageBody":"b","MessageDeduplicationId":"d"`, wire.InvalidParameterValue},
+		{"SendMessageBatch", `"MessageBody":"b","MessageGroupId":""`, wire.InvalidParameterValue},
+		{"SendMessageBatch", `"MessageBody":"b","MessageAttributes":{"a":{"DataType":"x"}}`, wire.InvalidParameterValue},
+		{"SendMessageBatch", `"MessageBody":"b","MessageAttributes":{"a":{"DataType":"String","BinaryListValues":["YQ=="]}}`, wire.UnsupportedOperation},
+		{"DeleteMessageBatch", `"x":1`, wire.MissingParameter},
+		{"DeleteMessageBatch", `"ReceiptHandle":"` + text(1025) + `"`, wire.ReceiptHandleIsInvalid},
+		{"ChangeMessageVisibilityBatch", `"VisibilityTimeout":1`, wire.MissingParameter},
+		{"ChangeMessageVisibilityBatch", `"ReceiptHandle":"h"`, wire.MissingParameter},
+		{"ChangeMessageVisibilityBatch", `"ReceiptHandle":"h","VisibilityTimeout":43201`, wire.InvalidParameterValue},
+	} {
+		backend := new(fakeBackend)
+		good := `{"Id":"good","MessageBody":"b","MessageGroupId":"g","ReceiptHandle":"h","VisibilityTimeout":0}`
+		body := batch(`{"Id":"bad",`+c.entry+`}`, good)
+		for protocol, w := range callBoth(t, newTestHandler(t, backend, Config{}), c.operation, body) {
+			t.Run(protocol+"/"+c.operation+"/"+c.want.Query(), func(t *testing.T) {
+				if w.Code != http.StatusOK || len(backend.got) != 2 {
+					t.Fatalf("%d %s, the backend got %v", w.Code, w.Body, backend.got)
+				}
+				for _, req := range backend.got {
+					if bad, good := entryErrors(req); bad == nil || bad.Code != c.want || good != nil {
+						t.Errorf("bad entry: %v, good entry: %v", bad, good)
+					}
+				}
+			})
+		}
+	}
+}
+
+// TestOneBadEntryRefusesABatchToAFIFOQueue because the messages behind it would overtake it when it is sent again.
+func TestOneBadEntryRefusesABatchToAFIFOQueue(t *testing.T) {
+	for _, c := range []struct{ name, entry, says string }{
+		{"no body", `"MessageBody":""`, "No Value Found for SendMessageBatchRequestEntry.2.MessageBody."},
+		{"bad character", `"MessageBody":"\u001f"`, "'#x1F'"},
+		{"delay", `"MessageBody":"b","DelaySeconds":5`, "Value 5 for parameter DelaySeconds is invalid."},
+		{"bad deduplication id", `"MessageBody":"b","MessageDeduplicationId":"a b"`, "MessageDeduplicationId"},
+		{"attribute with lists", `"MessageBody":"b","MessageAttributes":{"a":{"DataType":"String","BinaryListValues":["YQ=="]}}`, "BinaryListValues"},
+	} {
+		backend := new(fakeBackend)
+		body := sendToFIFO + `"Entries":[{"Id":"1","MessageBody":"b","MessageGroupId":"g"},{"Id":"2","MessageGroupId":"g",` + c.entry + `}]}`
+		for protocol, w := range callBoth(t, newTestHandler(t, backend, Config{}), "SendMessageBatch", body) {
+			t.Run(protocol+"/"+c.name, func(t *testing.T) {
+				if text := html.UnescapeString(w.Body.String()); w.Code != http.StatusBadRequest || !strings.Contains(text, c.says) ||
+					!strings.Contains(text, wire.InvalidParameterValue.Query()) || len(backend.got) > 0 {
+					t.Errorf("%d %s, the backend got %v", w.Code, text, backend.got)
+				}
+			})
+		}
+	}
+}
+
+func entryErrors(req wire.Request) (first, second *wire.Error) {
+	switch req := req.(type) {
+	case *wire.SendMessageBatchRequest:
+		return req.Entries[0].Err, req.Entries[1].Err
+	case *wire.DeleteMessageBatchRequest:
+		return req.Entries[0].Err, req.Entries[1].Err
+	}
+	entries := req.(*wire.ChangeMessageVisibilityBatchRequest).Entries
+	return entries[0].Err, entries[1].Err
+}
+
+func FuzzJSON(f *testing.F) {
+	for i, c := range slices.Concat(refusals, jsonRefusals) {
+		if len(c.body) < 4096 {
+			f.Add(c.operation, []byte(c.body), i%2 == 0)
+		}
+	}
+	f.Add("SendMessage", []byte(sendBody+`"DelaySeconds":3}`), true)
+	f.Add("ReceiveMessage", []byte(sendTo+`"AttributeNames":["All"]}`), false)
+	f.Fuzz(func(t *testing.T, operation string, body []byte, traced bool) {
+		backend := new(fakeBackend)
+		var headers []string
+		if traced {
+			headers = []string{"X-Amzn-Trace-Id", string(body)}
+		}
+		w := post(newTestHandler(t, backend, Config{}), operation, string(body), headers...)
+		if w.Code == http.StatusOK {
+			if len(backend.got) != 1 && operation != "GetQueueUrl" {
+				t.Fatalf("200 and the backend got %v", backend.got)
+			}
+			return
+		}
+		if len(backend.got) > 0 {
+			t.Fatalf("%d and the backend got %v", w.Code, backend.got)
+		}
+		for code := wire.Code(1); code.Known(); code++ {
+			if strings.HasPrefix(w.Header().Get("x-amzn-query-error"), code.Query()+";") {
+				expectRefusal(t, w, code)
+				return
+			}
+		}
+		t.Fatalf("%d %q is no error of the table", w.Code, w.Body)
+	})
+}

@@ -1,0 +1,99 @@
+package httpapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"sqsd/wire"
+	"sqsd/wire/sigv4"
+	"sqsd/wire/wiretest"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+)
+
+var example = aws.Credentials{AccessKeyID: "AKIDEXAMPLE", SecretAccessKey: "secret"}
+
+// newTestVerifier knows the example's key, and an expired one with the same secret.
+func newTestVerifier(t testing.TB) *sigv4.Verifier {
+	t.Helper()
+	keys := map[string]sigv4.Credential{
+		example.AccessKeyID: {Secret: example.SecretAccessKey},
+		"AKIDEXPIRED":       {Secret: example.SecretAccessKey, Expires: time.Unix(1, 0)},
+	}
+	v, err := sigv4.NewVerifier(sigv4.Config{Region: "eu-west-1", Now: time.Now,
+		Lookup: func(_ context.Context, key string) (sigv4.Credential, *wire.Error) { return keys[key], nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+// signedCall returns a call with the example's signature, and then replaces a part of its Authorization header.
+func signedCall(t *testing.T, protocol, operation, body, old, new string) *http.Request {
+	r := jsonCall(operation, body)
+	if protocol == "Query" {
+		body = wiretest.Form(t, operation, body)
+		r = formCall("/", body)
+	}
+	sum := sha256.Sum256([]byte(body))
+	if err := v4.NewSigner().SignHTTP(t.Context(), example, r, hex.EncodeToString(sum[:]), "sqs", "eu-west-1", time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Authorization", regexp.MustCompile(old).ReplaceAllString(r.Header.Get("Authorization"), new))
+	return r
+}
+
+// unauthenticated has one case for each error code of package sigv4.
+func unauthenticated(t *testing.T) (all []everyRefusal) {
+	for _, c := range []struct {
+		name, old, new string
+		want           wire.Code
+	}{
+		{"unsigned", ".+", "", wire.AccessDenied},
+		{"signature version 3", "AWS4-HMAC-SHA256", "AWS3", wire.InvalidSecurity},
+		{"no signed headers", "SignedHeaders", "Other", wire.IncompleteSignature},
+		{"unknown key", example.AccessKeyID, "AKIDUNKNOWN", wire.UnrecognizedClient},
+		{"expired key", example.AccessKeyID, "AKIDEXPIRED", wire.ExpiredToken},
+		{"wrong signature", "Signature=.*", "Signature=00", wire.InvalidSignature},
+	} {
+		all = append(all, everyRefusal{name: c.name, want: c.want, config: Config{Verifier: newTestVerifier(t)},
+			make: func(t *testing.T, protocol, operation, body string) *http.Request {
+				return signedCall(t, protocol, operation, body, c.old, c.new)
+			}})
+	}
+	return all
+}
+
+func TestTheBodyOfAnUnknownCallerIsNotRead(t *testing.T) {
+	r, w := signedCall(t, "JSON", "PurgeQueue", `{"QueueUrl":"q"}`, example.AccessKeyID, "AKIDUNKNOWN"), httptest.NewRecorder()
+	r.Body = io.NopCloser(iotest.ErrReader(errors.New("the body was read")))
+	newTestHandler(t, new(fakeBackend), Config{Verifier: newTestVerifier(t)}).ServeHTTP(w, r)
+	expectRefusalIn(t, "JSON", w, wire.UnrecognizedClient)
+}
+
+func TestSDKClientIsAuthenticatedByAServer(t *testing.T) {
+	backend := &fakeBackend{answer: &wire.SendMessageResponse{MessageID: "1"}}
+	server := httptest.NewServer(newTestHandler(t, backend, Config{Verifier: newTestVerifier(t)}))
+	t.Cleanup(server.Close)
+	client := sqs.New(sqs.Options{
+		BaseEndpoint: aws.String(server.URL), Region: "eu-west-1", RetryMaxAttempts: 1,
+		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return example, nil }),
+	})
+	if _, err := client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: aws.String("q"), MessageBody: aws.String("b")}); err != nil {
+		t.Fatal(err)
+	}
+	if caller := backend.got[0].By().Identity; caller != example.AccessKeyID {
+		t.Errorf("the caller is %q", caller)
+	}
+}

@@ -1,0 +1,119 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	"sqsd/wire"
+	"sqsd/wire/sigv4"
+)
+
+// SNS has only the Query protocol, and shares the port with SQS. The parameter Version selects the service.
+const (
+	snsVersion   = "2010-03-31"
+	snsNamespace = "http://sns.amazonaws.com/doc/2010-03-31/"
+)
+
+// isSNS reports whether a Query request is for SNS. Without a version, an action that both services have is that of SQS.
+func isSNS(name, version string) bool {
+	_, inSNS := wire.LookUpAction(wire.TopicKind, name)
+	_, inSQS := wire.LookUpAction(wire.QueueKind, name)
+	return version == snsVersion || version == "" && inSNS && !inSQS
+}
+
+// decodeSNS decodes the parameters of an SNS request.
+func decodeSNS(r *http.Request, name string, f *wire.Form) (call, *wire.Error) {
+	row, known := wire.LookUpAction(wire.TopicKind, name)
+	switch {
+	case !known:
+		return call{}, wire.Errorf(wire.UnknownOperation, "sqsd does not support the Amazon SNS action %s. It has topics whose subscribers are "+
+			"queues, which need no confirmation.", wire.Clip(name))
+	case r.Method != http.MethodPost && r.Method != http.MethodGet:
+		return call{}, wire.Errorf(wire.UnknownOperation, "The action %s is not valid for the method %s.", name, wire.Clip(r.Method))
+	}
+	req := row.NewRequest()
+	return call{name: name, action: row, req: req}, f.Decode(req)
+}
+
+// admitSNS completes a decoded SNS request and validates it.
+func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
+	if err := wire.ValidateRequired(req); err != nil {
+		return err
+	}
+	if topic, ok := req.(wire.TopicRequest); ok {
+		if err := h.resolveTopic(r, topic.Ref()); err != nil {
+			return err
+		}
+	}
+	if err := wire.ValidateContent(req); err != nil {
+		return err
+	}
+	toServerRegion := func(a *wire.Pair) {
+		if a.Name == wire.AttrPolicy {
+			a.Value = h.rewriteTopics(a.Value, h.view(r).region(), h.config.Region)
+		}
+	}
+	switch req := req.(type) {
+	case *wire.PublishRequest:
+		for i := range req.Entries {
+			trace(r, &req.Entries[i].NewMessage)
+		}
+	case *wire.CreateTopicRequest:
+		for i := range req.Attributes {
+			toServerRegion(&req.Attributes[i])
+		}
+	case *wire.SetTopicAttributesRequest:
+		toServerRegion(&req.Attribute)
+	case *wire.SubscribeRequest:
+		return cmp.Or(h.checkTarget(req.Endpoint), h.checkTarget(wire.DeadLetterARN(req.Attributes)))
+	case *wire.SetSubscriptionAttributesRequest:
+		return h.checkTarget(wire.DeadLetterARN(req.Attributes))
+	}
+	return nil
+}
+
+// resolveTopic finds the name in a topic's ARN. As on AWS, the ARN must have the region that the request was signed for.
+func (h *Handler) resolveTopic(r *http.Request, ref *wire.TopicRef) *wire.Error {
+	region, account, name, ok := wire.ParseTopicARN(ref.TopicARN)
+	switch own := h.view(r).region(); {
+	case !ok:
+		return wire.Invalid("TopicArn", "%q is not the ARN of a topic, such as %s.", wire.Truncate(ref.TopicARN, wire.MaxEcho/2), h.view(r).topicARN("NAME"))
+	case region != own && (h.config.Verifier != nil || sigv4.Region(r) != ""):
+		return wire.Invalid("TopicArn", "The topic is in the region %s, but the request is for %s.", region, own)
+	case account != h.config.Account:
+		return wire.Errorf(wire.NotFound, "Topic does not exist: this server has only the account %s.", h.config.Account)
+	}
+	ref.Name = name
+	return nil
+}
+
+// checkTarget rejects the ARN of a queue that this server cannot have. Without authentication, every region has the same queues.
+func (h *Handler) checkTarget(arn string) *wire.Error {
+	region, account, name, ok := wire.ParseARN(arn)
+	if ok && (account != h.config.Account || h.config.Verifier != nil && h.config.Region != "" && region != h.config.Region) {
+		return wire.Invalid("SQS endpoint ARN", "sqsd delivers only to its own queues, such as %s.", wire.QueueARN(h.config.Region, h.config.Account, name))
+	}
+	return nil
+}
+
+// rewriteTopics rewrites the topic ARNs in a text from one region to another.
+func (h *Handler) rewriteTopics(text, from, to string) string {
+	return strings.ReplaceAll(text, wire.TopicARN(from, h.config.Account, ""), wire.TopicARN(to, h.config.Account, ""))
+}
+
+// region returns the region in which the caller sees the server.
+func (v *view) region() string { return cmp.Or(v.handler.regionOf(v.request), v.handler.config.Region) }
+
+func (v *view) topicARN(name string) string { return wire.TopicARN(v.region(), v.account, name) }
+
+// snsCodes has the errors that SNS names differently than SQS, apart from the prefix of its batch errors.
+var snsCodes = map[wire.Code]string{
+	wire.InvalidParameterValue: "InvalidParameter", wire.MissingParameter: "InvalidParameter", wire.InvalidAttributeValue: "ParameterValueInvalid",
+	wire.ResourceNotFound: "ResourceNotFound", wire.AccessDenied: "AuthorizationError", wire.InternalFailure: "InternalError",
+}
+
+// snsCode returns a code as SNS spells it.
+func snsCode(c wire.Code) string {
+	return cmp.Or(snsCodes[c], strings.TrimPrefix(c.Query(), "AWS.SimpleQueueService."))
+}

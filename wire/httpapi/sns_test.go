@@ -1,0 +1,70 @@
+package httpapi
+
+import (
+	"encoding/xml"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"sqsd/wire"
+)
+
+const (
+	newsTopic        = "&TopicArn=arn:aws:sns:us-east-1:000000000000:news"
+	newsSubscription = "&SubscriptionArn=arn:aws:sns:us-east-1:000000000000:news:id"
+	subscribeJobs    = "Subscribe" + newsTopic + "&Protocol=sqs&Endpoint=arn:aws:sqs:us-east-1:000000000000:jobs"
+	firstAttribute   = "&MessageAttributes.entry.1."
+)
+
+// callSNS posts a form that starts with the action's name. The backend has no topics.
+func callSNS(t testing.TB, form string) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader("Version=2010-03-31&Action="+form))
+	w, backend := httptest.NewRecorder(), backendFunc(func(wire.Request) (wire.Response, *wire.Error) { return nil, wire.NoSuchTopic() })
+	newTestHandler(t, backend, Config{Region: "us-east-1"}).ServeHTTP(w, r)
+	return w
+}
+
+var snsErrorCases = []struct{ form, code, text string }{
+	{"Publish" + newsTopic + "&Message=m", "NotFound", "Topic does not exist"},
+	{"ConfirmSubscription", "InvalidAction", "does not support the Amazon SNS action ConfirmSubscription"},
+	{"CreateTopic&Name=a+b", "InvalidParameter", "Topic Name"},
+	{"CreateTopic&Name=a.fifo", "InvalidParameter", "FifoTopic must be true"},
+	{"SetTopicAttributes" + newsTopic + "&AttributeName=FifoTopic&AttributeValue=false", "InvalidParameter", "cannot be set"},
+	{"SetTopicAttributes" + newsTopic + `&AttributeName=ArchivePolicy&AttributeValue={"a":1}`, "InvalidParameter", "does not support"},
+	{"GetTopicAttributes&TopicArn=news", "InvalidParameter", "not the ARN of a topic"},
+	{"GetTopicAttributes&TopicArn=arn:aws:sns:us-east-1:111111111111:news", "NotFound", "only the account 000000000000"},
+	{"ListTopics&NextToken=x", "InvalidParameter", "NextToken"},
+	{"Subscribe" + newsTopic + "&Protocol=https", "InvalidParameter", "does not support the protocol https"},
+	{subscribeJobs + ".fifo", "InvalidParameter", "FIFO SQS Queues"},
+	{strings.Replace(subscribeJobs, "000000000000:jobs", "111111111111:jobs", 1), "InvalidParameter", "only to its own queues"},
+	{"Unsubscribe&SubscriptionArn=arn:aws:sns:us-east-1:000000000000:news", "InvalidParameter", "SubscriptionArn"},
+	{"SetSubscriptionAttributes" + newsSubscription + "&AttributeName=RawMessageDelivery", "InvalidParameter", "true or false"},
+	{"SetSubscriptionAttributes" + newsSubscription + `&AttributeName=FilterPolicy&AttributeValue={"k":1}`, "InvalidParameter", "FilterPolicy"},
+	{"Publish" + newsTopic + "&Message=%01", "InvalidParameter", "#x1"},
+	{"Publish" + newsTopic + `&MessageStructure=json&Message={"default":"\u0001"}`, "InvalidParameter", "#x1"},
+	{"Publish" + newsTopic + "&Message=m&Subject=", "InvalidParameter", "Subject"},
+	{"Publish" + newsTopic + "&Message=m" + firstAttribute + "Name=a", "ValidationError", "DataType"},
+	{"Publish" + newsTopic + "&Message=m" + firstAttribute + "Name=AWS.Subject" + firstAttribute + "Value.DataType=String" + firstAttribute +
+		"Value.StringValue=s", "ParameterValueInvalid", "AWS."},
+	{"PublishBatch" + newsTopic + "&PublishBatchRequestEntries=", "EmptyBatchRequest", "at least one"},
+}
+
+func TestSNSErrorsNameTheirCause(t *testing.T) {
+	for _, c := range snsErrorCases {
+		if got := callSNS(t, c.form).Body.String(); !strings.Contains(got, "<Code>"+c.code+"</Code>") || !strings.Contains(got, c.text) {
+			t.Errorf("%s: got %s, want %s with %q", c.form, got, c.code, c.text)
+		}
+	}
+}
+
+func FuzzSNSRequest(f *testing.F) {
+	for _, c := range snsErrorCases {
+		f.Add(c.form)
+	}
+	f.Fuzz(func(t *testing.T, form string) {
+		if w := callSNS(t, form); w.Code/100 != 4 || xml.Unmarshal(w.Body.Bytes(), new(struct{})) != nil {
+			t.Errorf("got %d %s, want a client error in XML", w.Code, w.Body)
+		}
+	})
+}

@@ -1,0 +1,39 @@
+package httpapi
+
+import (
+	"context"
+	"strings"
+
+	"sqsd/wire"
+)
+
+// The handler implements one action of AWS STS, because Terraform and several frameworks call it to learn the account ID
+// (sqs-semantics 1.9). The action never reaches the backend.
+
+const stsNamespace = "https://sts.amazonaws.com/doc/2011-06-15/"
+
+type callerIdentityResponse struct {
+	ARN     string `json:"Arn"`
+	UserID  string `json:"UserId"`
+	Account string
+}
+
+// identify responds to GetCallerIdentity. As on AWS, the action needs no permission.
+func (h *Handler) identify(ctx context.Context, by *wire.Caller) (wire.Response, *wire.Error) {
+	account := h.config.Account
+	switch {
+	case h.config.Verifier != nil && by.Identity == "":
+		return nil, wire.Errorf(wire.AccessDenied, "The action %s requires a signed request.", wire.GetCallerIdentity)
+	case h.config.Principal == nil:
+		return &callerIdentityResponse{ARN: wire.RootARN(account), UserID: account, Account: account}, nil
+	}
+	arn, err := h.config.Principal(ctx, by.Identity)
+	if err != nil {
+		return nil, err
+	}
+	_, user, _ := strings.Cut(arn, ":user/")
+	return &callerIdentityResponse{ARN: arn, UserID: user, Account: account}, nil
+}
+
+// otherServices names the services that SQS applications also tend to call, by the Version parameter of their Query API.
+var otherServices = map[string]string{"2010-05-08": "AWS IAM", "2011-06-15": "AWS STS"}

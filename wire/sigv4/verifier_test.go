@@ -1,0 +1,230 @@
+package sigv4
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/wire"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+)
+
+// Names and secret of AWS's published examples.
+const (
+	exampleKey    = "AKIDEXAMPLE"
+	exampleSecret = "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"
+)
+
+var exampleTime = time.Date(2015, 8, 30, 12, 36, 0, 0, time.UTC)
+
+// lookupExample knows the example's key pair, one with a session token, one whose token has ended.
+func lookupExample(_ context.Context, accessKey string) (Credential, *wire.Error) {
+	switch accessKey {
+	case exampleKey:
+		return Credential{Secret: exampleSecret}, nil
+	case "ASIATEMPORARY":
+		return Credential{Secret: "temporary", SessionToken: "token/+=", Expires: exampleTime.Add(time.Hour)}, nil
+	case "ASIAEXPIRED":
+		return Credential{Secret: "expired", SessionToken: "token", Expires: exampleTime}, nil
+	}
+	return Credential{}, nil
+}
+
+func newTestVerifier(t testing.TB, region string, now time.Time) *Verifier {
+	t.Helper()
+	v, err := NewVerifier(Config{Lookup: lookupExample, Region: region, Now: func() time.Time { return now }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+// The worked example of AWS's user guide.
+func TestTheExampleOfTheUserGuideVerifies(t *testing.T) {
+	v, err := NewVerifier(Config{
+		Lookup: lookupExample, service: "iam", Region: "us-east-1", Now: func() time.Time { return exampleTime },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := httptest.NewRequest(http.MethodGet, "https://iam.amazonaws.com/?Action=ListUsers&Version=2010-05-08", nil)
+	r.Header.Set("X-Amz-Date", "20150830T123600Z")
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
+	r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+exampleKey+"/20150830/us-east-1/iam/aws4_request, "+
+		"SignedHeaders=content-type;host;x-amz-date, Signature=5d672d79c15b13162d9279b0855cfba6789a8edb4c82c400e06b5924a6f2b5d7")
+	if accessKey, err := v.authenticate(r, nil); err != nil || accessKey != exampleKey {
+		t.Errorf("got %s, %v", accessKey, err)
+	}
+}
+
+// authenticate does all that a handler does with a request to find out who sends it.
+func (v *Verifier) authenticate(r *http.Request, body []byte) (accessKey string, refused *wire.Error) {
+	c, accessKey, err := v.ReadClaim(r)
+	if err == nil {
+		payload := sha256.Sum256(body)
+		err = v.Verify(r, c, &payload)
+	}
+	return accessKey, err
+}
+
+// signed is a request that the SDK's signer signs; change, which may be nil, spoils or completes it before that.
+func signed(t testing.TB, method, url, body string, credentials aws.Credentials, change func(*http.Request)) *http.Request {
+	t.Helper()
+	r := httptest.NewRequest(method, url, strings.NewReader(body))
+	if change != nil {
+		change(r)
+	}
+	sum := sha256.Sum256([]byte(body))
+	err := v4.NewSigner().SignHTTP(t.Context(), credentials, r, hex.EncodeToString(sum[:]), "sqs", "eu-west-1", exampleTime)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+var (
+	example   = aws.Credentials{AccessKeyID: exampleKey, SecretAccessKey: exampleSecret}
+	temporary = aws.Credentials{AccessKeyID: "ASIATEMPORARY", SecretAccessKey: "temporary", SessionToken: "token/+="}
+)
+
+func TestHeadersSignedByTheSDKVerify(t *testing.T) {
+	v := newTestVerifier(t, "eu-west-1", exampleTime.Add(time.Minute))
+	for _, c := range []struct {
+		name, method, url, body string
+		credentials             aws.Credentials
+		headers                 []string
+	}{
+		{"JSON", "POST", "http://sqs.test/", `{"QueueUrl":"q"}`, example, []string{"X-Amz-Target", "AmazonSQS.PurgeQueue"}},
+		{"JSON with a session token", "POST", "http://sqs.test:9324/", "{}", temporary, nil},
+		{"form", "POST", "http://sqs.test/000000000000/q", "Action=PurgeQueue", example, nil},
+		{"parameters in the URL", "GET", "http://sqs.test/000000000000/q?Action=SendMessage&MessageBody=a%20b+c%2F%C3%A9~*'()&A=", "", example, nil},
+		{"same parameter twice", "GET", "http://sqs.test/?b=2&b=1&a=%20", "", example, nil},
+		{"path with escapes", "GET", "http://sqs.test/a%20b/%C3%A9/c+d/e%2Ff", "", example, nil},
+		{"spaces in a header", "POST", "http://sqs.test/", "{}", example, []string{"X-Custom", "  a   b  ", "X-Amz-Meta", "x"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := signed(t, c.method, c.url, c.body, c.credentials, func(r *http.Request) {
+				for i := 0; i < len(c.headers); i += 2 {
+					r.Header.Add(c.headers[i], c.headers[i+1])
+				}
+			})
+			for range 2 { // with a derived key and with a kept one
+				if accessKey, err := v.authenticate(r, []byte(c.body)); err != nil || accessKey != c.credentials.AccessKeyID {
+					t.Errorf("got %s, %v", accessKey, err)
+				}
+			}
+		})
+	}
+}
+
+func TestPresignedURLsOfTheSDKVerify(t *testing.T) {
+	for _, credentials := range []aws.Credentials{example, temporary} {
+		for life, want := range map[time.Duration]bool{0: true, time.Hour: true, time.Hour + time.Second: false, -15 * time.Minute: true} {
+			r := presigned(t, credentials, "3600")
+			// The credential of the temporary key lasts as long as the URL does.
+			if credentials.SessionToken != "" && life == time.Hour {
+				continue
+			}
+			accessKey, err := newTestVerifier(t, "eu-west-1", exampleTime.Add(life)).authenticate(r, nil)
+			if (err == nil) != want || want && accessKey != credentials.AccessKeyID {
+				t.Errorf("%s after %s: got %q, %v", credentials.AccessKeyID, life, accessKey, err)
+			}
+		}
+	}
+}
+
+// presigned is a request to a URL that the SDK's signer made.
+func presigned(t testing.TB, credentials aws.Credentials, expires string) *http.Request {
+	t.Helper()
+	const empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+	r := httptest.NewRequest("GET", "http://sqs.test/000000000000/q?Action=PurgeQueue&X-Amz-Expires="+expires, nil)
+	text, _, err := v4.NewSigner().PresignHTTP(t.Context(), credentials, r, empty, "sqs", "eu-west-1", exampleTime)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return httptest.NewRequest("GET", text, nil)
+}
+
+func TestChangedSecretIsUsedAtOnce(t *testing.T) {
+	secret := exampleSecret
+	v, err := NewVerifier(Config{
+		Lookup: func(context.Context, string) (Credential, *wire.Error) { return Credential{Secret: secret}, nil },
+		Now:    func() time.Time { return exampleTime },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := signed(t, "GET", "http://sqs.test/", "", example, nil)
+	if _, err := v.authenticate(old, nil); err != nil {
+		t.Fatal(err)
+	}
+	secret = "changed"
+	if _, err := v.authenticate(old, nil); err == nil || err.Code != wire.InvalidSignature {
+		t.Errorf("the old secret: %v", err)
+	}
+	changed := aws.Credentials{AccessKeyID: exampleKey, SecretAccessKey: secret}
+	if _, err := v.authenticate(signed(t, "GET", "http://sqs.test/", "", changed, nil), nil); err != nil {
+		t.Errorf("the new secret: %v", err)
+	}
+}
+
+func TestEmptySecretSignsNothing(t *testing.T) {
+	v, err := NewVerifier(Config{
+		Lookup: func(context.Context, string) (Credential, *wire.Error) { return Credential{}, nil }, Now: func() time.Time { return exampleTime },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := signed(t, "GET", "http://sqs.test/", "", aws.Credentials{AccessKeyID: exampleKey, SecretAccessKey: ""}, nil)
+	if _, err := v.authenticate(r, nil); err == nil || err.Code != wire.UnrecognizedClient {
+		t.Errorf("got %v", err)
+	}
+}
+
+func BenchmarkVerify(b *testing.B) {
+	body := strings.Repeat("x", 1024)
+	r := signed(b, "POST", "http://sqs.test/", body, example, nil)
+	v := newTestVerifier(b, "eu-west-1", exampleTime)
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := v.authenticate(r, []byte(body)); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+func TestSigningKeysAreKeptForVerifiedRequestsOnlyAndBounded(t *testing.T) {
+	v := newTestVerifier(t, "", exampleTime)
+	for i := range maxSigningKeys + 10 {
+		r := httptest.NewRequest("GET", "http://sqs.test/", nil)
+		region := "r" + strings.Repeat("x", i%64) + string(rune('a'+i/64))
+		err := v4.NewSigner().SignHTTP(t.Context(), example, r, hex.EncodeToString(sha256.New().Sum(nil)), "sqs", region, exampleTime)
+		if err != nil {
+			t.Fatal(err)
+		}
+		spoiled := r.Clone(t.Context())
+		spoiled.Header.Set("Authorization", r.Header.Get("Authorization")+"0")
+		before := len(v.keys)
+		if _, err := v.authenticate(spoiled, nil); err == nil || len(v.keys) != before {
+			t.Fatalf("a wrong signature: %v, %d keys", err, len(v.keys))
+		}
+		if _, err := v.authenticate(r, nil); err != nil || len(v.keys) > maxSigningKeys {
+			t.Fatalf("%v, %d keys", err, len(v.keys))
+		}
+	}
+}
+
+func TestNewVerifierNeedsKeysAndAClock(t *testing.T) {
+	for _, config := range []Config{{}, {Lookup: lookupExample}, {Now: time.Now}} {
+		if _, err := NewVerifier(config); err == nil {
+			t.Errorf("%+v was accepted", config)
+		}
+	}
+}

@@ -1,0 +1,21 @@
+package wiretest
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// GoldenLines reads a file in testdata that must have a given number of lines.
+func GoldenLines(t *testing.T, name string, want int) []string {
+	t.Helper()
+	content, err := os.ReadFile("testdata/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(strings.TrimSuffix(string(content), "\n"), "\n")
+	if len(lines) != want {
+		t.Fatalf("%s has %d lines, want %d", name, len(lines), want)
+	}
+	return lines
+}
