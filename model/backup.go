@@ -8,6 +8,7 @@ type Backup struct {
 	// Barrier is the position of each shard, by shard number. Nothing that a shard did after its position has affected another shard.
 	Barrier []Position
 	Queues  []BackupQueue
+	Topics  []BackupTopic
 	// Messages are in the order of the file: the stored ones of each queue in send order, and then those in transfer.
 	Messages []BackupMessage
 	// Sends are the deduplication IDs, if HasSends says that the backup includes them.
@@ -29,6 +30,19 @@ type BackupSend struct {
 type BackupQueue struct {
 	Name             string
 	Attributes, Tags wire.Pairs
+}
+
+// BackupTopic is a topic in a backup.
+type BackupTopic struct {
+	Name             string
+	Attributes, Tags wire.Pairs
+	Subscriptions    []BackupSubscription // by ID
+}
+
+// BackupSubscription is a subscription in a backup.
+type BackupSubscription struct {
+	ID, Endpoint string
+	Attributes   wire.Pairs
 }
 
 // BackupMessage is a message in a backup.

@@ -31,6 +31,8 @@ type Accept struct {
 	From      uint32     // shard
 	First     uint64     // number of the first transfer; transfers are counted from 0 for each pair of shards
 	Transfers []Transfer `json:"Moves"`
+	// Deliveries means that the transfers are copies of published messages, which are numbered separately.
+	Deliveries bool `json:",omitzero"`
 }
 
 func (*Accept) Action() string { return "Accept" }
@@ -42,9 +44,10 @@ func (a *Accept) IsImport() bool { return a.From >= 1<<31 }
 
 // Transfer is a message in transfer to a queue on another shard.
 type Transfer struct {
-	Source, Target string // queue names
+	Source, Target string // queue names; the source of a delivery is a topic
 	MessageID      string // in the source
 	Redriven       bool   // a move task sent it, so it becomes a new message in the target
+	Refused        bool   `json:",omitzero"` // the target's leader refuses a delivery, by its own settings
 	// Restored is the message as the imported backup has it, or nil if the message comes from a queue.
 	Restored *BackupMessage `json:"-"`
 }
@@ -59,9 +62,10 @@ type Outcomes struct {
 // idempotent.
 type Settle struct {
 	wire.Caller
-	To       uint32
-	First    uint64
-	Accepted []bool
+	To         uint32
+	First      uint64
+	Accepted   []bool
+	Deliveries bool `json:",omitzero"` // as in [Accept]
 }
 
 func (*Settle) Action() string { return "Settle" }

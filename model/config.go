@@ -12,6 +12,8 @@ type Config struct {
 	Sharding Sharding
 	// MaxInFlight limits the messages in flight per queue; 0 means no limit.
 	MaxInFlight int
+	// MaxQueueBytes is the size at which a queue refuses new messages; 0 means no limit.
+	MaxQueueBytes int
 	// DueBatch limits the messages that a queue expires or delays in one step. The default and the maximum are 256.
 	DueBatch int
 }

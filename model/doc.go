@@ -1,5 +1,5 @@
 // Package model defines histories, which record what a test run observed, and violations, which report a broken guarantee. Its
-// subpackages check a history against the semantics of SQS:
+// subpackages check a history against the semantics of SQS and SNS:
 //
 //   - [sqsd/model/spec] is an executable specification of a shard. It replays the raft log and compares every response at the log
 //     position where its request took effect, which proves linearizability without a search.
@@ -30,6 +30,6 @@
 //	sharding.go     the shard of each queue
 //	reading.go      statistics read through the admin API
 //	backup.go       the contents of backups and of repaired state
-//	guarantee.go    G1 to G12
+//	guarantee.go    G1 to G13
 //	violation_*.go  a violated guarantee, as fields and as text
 package model

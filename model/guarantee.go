@@ -17,6 +17,7 @@ const (
 	Live               Guarantee = "G10"
 	MonotonicTime      Guarantee = "G11"
 	NoSilentCorruption Guarantee = "G12"
+	FanOut             Guarantee = "G13"
 )
 
 // guarantees summarizes docs/guarantees.md for failure reports.
@@ -45,6 +46,8 @@ var guarantees = map[Guarantee]struct{ name, statement string }{
 		"Delays, timeouts and retention use replicated time, which never goes backwards."},
 	NoSilentCorruption: {"no silent corruption",
 		"Corrupt data is detected and never served."},
+	FanOut: {"exactly-once fan-out",
+		"An acknowledged Publish reaches the queue of every matching subscription exactly once, in publishing order."},
 }
 
 // Name returns the title of the guarantee, or "" if there is no such guarantee.

@@ -9,6 +9,13 @@ type Reading struct {
 	Sum    Status // over all queues, also those that were deleted
 	Queues []QueueReading
 	Tasks  []wire.MoveTaskResult // the latest of each queue, in order of the queues' names
+	FanOut FanOutCounts
+}
+
+// FanOutCounts counts the messages of a shard's topics, and what has happened to their copies.
+type FanOutCounts struct {
+	Published                                  uint64
+	Filtered, Delivered, DeadLettered, Dropped uint64
 }
 
 // QueueReading is the statistics of one queue.

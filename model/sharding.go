@@ -1,6 +1,10 @@
 package model
 
-import "math"
+import (
+	"math"
+
+	"sqsd/wire"
+)
 
 // NoShard is greater than every shard number.
 const NoShard = math.MaxUint32
@@ -14,6 +18,9 @@ type Sharding struct {
 
 // Owner returns the shard that holds a queue once the cluster has finished splitting to the given number of shards.
 func (s Sharding) Owner(queue string, shards int) uint32 {
+	if isTopic(queue) {
+		shards = s.Initial
+	}
 	hash, base := fnv1a(queue), s.base(uint64(shards))
 	if owner := hash % (2 * base); owner < uint64(shards) {
 		return uint32(owner)
@@ -28,7 +35,7 @@ func (s Sharding) First(queue string) uint32 { return s.Owner(queue, s.Initial) 
 // or never lives in it.
 func (s Sharding) Next(queue string, shard uint32) uint32 {
 	hash, base := fnv1a(queue), s.base(0)
-	for ; base < NoShard; base *= 2 {
+	for ; base < NoShard && !isTopic(queue); base *= 2 {
 		if before, after := hash%base, hash%(2*base); before == uint64(shard) && after != before {
 			return uint32(min(after, NoShard))
 		}
@@ -47,6 +54,9 @@ func (s Sharding) base(n uint64) uint64 {
 	}
 	return base
 }
+
+// isTopic reports whether a name is the key of a topic, which never leaves its first shard.
+func isTopic(name string) bool { return wire.ResourceOf(name).Kind == wire.TopicKind }
 
 func fnv1a(name string) uint64 {
 	hash := uint64(14695981039346656037)

@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sqsd/wire"
 )
 
 // Violation reports that a guarantee does not hold. [Violation.Error] formats it for the user.
 type Violation struct {
 	Guarantee Guarantee `json:"Promise"`
 	Check     Checker
-	// Queue and Message are the queue name and the message ID. Message is empty if the violation concerns the whole queue.
+	// Queue is a queue's name or a topic's key. Message is a message ID, or empty if the violation concerns the whole queue.
 	Queue, Message string
 	// Location is the shard and the log position, as far as they are known.
 	Location *Location
@@ -120,7 +122,7 @@ func (v *Violation) Show(as func(value any) (text string, ok bool)) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s violated", v.Guarantee)
 	if v.Queue != "" {
-		fmt.Fprintf(&b, ", queue %s", v.Queue)
+		fmt.Fprintf(&b, ", %v", wire.ResourceOf(v.Queue))
 	}
 	if v.Message != "" {
 		fmt.Fprintf(&b, ", message %s", v.Message)

@@ -29,16 +29,24 @@ func (w *World) checkAvailability(op *operation) {
 		return // the client chose a node that is down, did not wait, or has a bad connection
 	case op.Unknown:
 		what = "got no response"
-	case q.to-q.from > longestWait(op.Request)+w.plan.failover()+w.plan.cluster.callTimeout/5:
+	case q.to-q.from > longestWait(op.Request)+w.plan.failover()+w.plan.longestHold(op.Request):
 		what = fmt.Sprintf("took %v", q.to-q.from)
 	}
 	w.causes.update()
 	if w.causeOf(op, q) != "" {
 		w.excused++
-	} else if w.judged++; what != "" && !w.isOverloaded(op) && !w.isAtLimit(op) {
-		w.unavailable(op.Request.Resource().Name, nil, "%s, operation %d, %s, although %s", op.Request.Action(), model.OperationID(op.ID), what,
+	} else if w.judged++; what != "" && !w.isOverloaded(op) && !w.isAtLimit(op) && !w.fanOut.excuses(op) {
+		w.unavailable(op.Request.Resource().Key(), nil, "%s, operation %d, %s, although %s", op.Request.Action(), model.OperationID(op.ID), what,
 			w.healthOf(op, q))
 	}
+}
+
+// longestHold is how long a response may wait for dead letters or deliveries to arrive.
+func (p *Plan) longestHold(req wire.Request) time.Duration {
+	if _, publishes := req.(*wire.PublishRequest); publishes {
+		return p.cluster.callTimeout * 3 / 5
+	}
+	return p.cluster.callTimeout / 5
 }
 
 // unavailable records the first violation of availability.
@@ -70,7 +78,7 @@ func (op *operation) inquiry(from, to time.Duration) inquiry {
 // needsSpace reports whether the manual lets a request fail on full disks.
 func needsSpace(req wire.Request) bool {
 	switch req.(type) {
-	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.CreateQueueRequest:
+	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.PublishRequest, *wire.CreateQueueRequest:
 		return true
 	}
 	return false
@@ -83,7 +91,7 @@ func (w *World) causeOf(op *operation, q inquiry) string {
 			return what
 		}
 	}
-	return w.observer.cutovers.causeOf(op.Request.Resource().Name, q)
+	return w.observer.cutovers.causeOf(op.Request.Resource().Key(), q)
 }
 
 const (
@@ -96,8 +104,8 @@ const (
 // shardsOf returns the shards that an operation depends on: that of its queue, and the earlier ones of a recent split. Listings need
 // all shards, and so do requests that check other queues.
 func (w *World) shardsOf(op *operation, q inquiry) (shards []int) {
-	name, grace := op.Request.Resource().Name, settling
-	if name == "" || namesOtherQueues(op.Request) {
+	name, grace := op.Request.Resource().Key(), settling
+	if op.Request.Resource().Name == "" || namesOtherQueues(op.Request) {
 		return w.allShards(q.to)
 	}
 	if op.step.Attempt > 1 {
@@ -163,6 +171,7 @@ func (w *World) isOverloaded(op *operation) bool {
 	if c.shards > 1 { // a transfer or a part of a split may be pending, too
 		bytes = max(c.maxEntry, c.chunk)
 	}
+	bytes += len(w.fanOut.arrived) * 2 * c.maxEntry // a batch of deliveries may be pending, with its envelopes
 	bytes += w.importedBytes(time.Duration(op.Call))
 	for _, other := range slices.Backward(w.clients.history) {
 		if other.Call < op.Call-int64(time.Minute) {

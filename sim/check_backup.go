@@ -160,6 +160,15 @@ func readBackup(file []byte) (a model.Backup, err error) {
 			a.Queues = append(a.Queues, model.BackupQueue{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags})
 			return nil
 		},
+		Topic: func(t *queue.BackupTopic) error {
+			a.Topics = append(a.Topics, model.BackupTopic{Name: t.Name, Attributes: t.Attributes, Tags: t.Tags})
+			return nil
+		},
+		Subscription: func(s *queue.BackupSubscription) error {
+			t := &a.Topics[slices.IndexFunc(a.Topics, func(t model.BackupTopic) bool { return t.Name == s.Topic })]
+			t.Subscriptions = append(t.Subscriptions, model.BackupSubscription{ID: s.ID, Endpoint: s.Endpoint, Attributes: s.Attributes})
+			return nil
+		},
 		Message: func(m *queue.BackupMessage) error {
 			a.Messages = append(a.Messages, model.BackupMessage{BackupState: model.BackupState{
 				Queue: m.Queue, ID: m.ID, Sent: m.Sent, FirstSent: m.FirstSent, Due: m.Due, FirstReceived: m.FirstReceived,

@@ -84,6 +84,8 @@ func changed(cmd wire.Request, result queue.Result) int {
 	switch c := cmd.(type) {
 	case *wire.SendMessageBatchRequest:
 		return len(c.Entries)
+	case *wire.PublishRequest:
+		return len(c.Entries) * mostSubscribers
 	case *wire.DeleteMessageBatchRequest:
 		return len(c.Entries)
 	case *wire.ChangeMessageVisibilityBatchRequest:

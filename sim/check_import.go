@@ -60,7 +60,7 @@ func (w *World) importRequests() (ops []model.Operation) {
 		switch c.Request.(type) {
 		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.TagQueueRequest:
 			_, redirected := c.Response.(*model.Redirect)
-			if i := w.importOf(c.Request.Resource().Name); i != nil && c.Err == nil && !redirected {
+			if i := w.importOf(c.Request.Resource().Key()); i != nil && c.Err == nil && !redirected {
 				ops = append(ops, model.Operation{
 					Client: importClient, ID: importOperations + len(ops), Call: int64(i.began), Return: model.Never,
 					Request: c.Request, Unknown: true,

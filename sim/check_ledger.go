@@ -121,7 +121,7 @@ func (l *ledger) discard(shard node.ShardID, kept uint64, until wire.Time) {
 			continue
 		}
 		if e.discarded = true; e.at.Time < until {
-			w.violate(model.Durable, e.cmd.Resource().Name, "the recovery of %v undid %s at %d, although its plan keeps everything before %d",
+			w.violate(model.Durable, e.cmd.Resource().Key(), "the recovery of %v undid %s at %d, although its plan keeps everything before %d",
 				model.Shard(shard), e.cmd.Action(), e.at.Time, until)
 		}
 		if isSend(e.cmd) {

@@ -50,7 +50,7 @@ func (l *ledger) audit() {
 	l.checkMigrations()
 	a.findLinks()
 	a.findCosts()
-	var stored []auditedCopy
+	stored := a.auditCopies()
 	for i, e := range l.entries {
 		if got, ok := e.response.(*wire.ReceiveMessageResponse); ok {
 			a.deliver(i, got)
@@ -119,7 +119,7 @@ func (a *audit) findLinks() {
 		case *wire.StartMessageMoveTaskRequest:
 			target = r.Destination
 		}
-		if from, to := a.root(e.cmd.Resource().Name), a.root(target); target != "" && from != to {
+		if from, to := a.root(e.cmd.Resource().Key()), a.root(target); target != "" && from != to {
 			a.links[from] = to
 		}
 	}
@@ -143,12 +143,13 @@ func (a *audit) findCosts() {
 	for i, e := range a.entries {
 		switch cmd := e.cmd.(type) {
 		case *queue.AcceptCommand:
+			from := queue.TargetShard(cmd.From)
 			for n, t := range cmd.Transfers {
 				if e.discarded {
 					a.world.probe(lostArrival)
 					a.mayBeLost[t.Body()] = true
 				}
-				isUnsettled := isRecovered[cmd.From] && !since[cmd.From] && cmd.First+uint64(n) >= settled[[2]uint32{cmd.From, cmd.To}]
+				isUnsettled := isRecovered[from] && !since[from] && cmd.First+uint64(n) >= settled[[2]uint32{from, cmd.To}]
 				a.mayReturn[t.Body()] = a.mayReturn[t.Body()] || isUnsettled || t.Reason == queue.Restored
 			}
 		case *queue.IngestCommand:
@@ -170,7 +171,7 @@ func (a *audit) findCosts() {
 // deliver notes the deliveries of a receive.
 func (a *audit) deliver(i int, got *wire.ReceiveMessageResponse) {
 	e := a.entries[i]
-	name := e.cmd.Resource().Name
+	name := e.cmd.Resource().Key()
 	for _, m := range got.Messages {
 		a.deliveries[m.ReceiptHandle] = auditedCopy{name, m.MessageID, m.Body, i}
 		if e.discarded {
@@ -200,7 +201,7 @@ func (a *audit) delete(e ledgerEntry) {
 	}
 	for _, handle := range deletedHandles(e.cmd) {
 		m := a.deliveries[handle]
-		if m.queue != e.cmd.Resource().Name {
+		if m.queue != e.cmd.Resource().Key() {
 			continue
 		}
 		a.handled[m.body] = true
@@ -214,12 +215,12 @@ func (a *audit) delete(e ledgerEntry) {
 func storedBy(i int, e ledgerEntry) (all []auditedCopy) {
 	switch got := e.response.(type) {
 	case *wire.SendMessageResponse:
-		all = append(all, auditedCopy{e.cmd.Resource().Name, got.MessageID, e.cmd.(*wire.SendMessageRequest).MessageBody, i})
+		all = append(all, auditedCopy{e.cmd.Resource().Key(), got.MessageID, e.cmd.(*wire.SendMessageRequest).MessageBody, i})
 	case *wire.SendMessageBatchResponse:
 		for _, entry := range e.cmd.(*wire.SendMessageBatchRequest).Entries {
 			for _, ok := range got.Successful {
 				if ok.ID == entry.ID {
-					all = append(all, auditedCopy{e.cmd.Resource().Name, ok.MessageID, entry.MessageBody, i})
+					all = append(all, auditedCopy{e.cmd.Resource().Key(), ok.MessageID, entry.MessageBody, i})
 				}
 			}
 		}

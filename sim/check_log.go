@@ -108,6 +108,7 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 		return
 	}
 	w.observer.arrivals.note(at, cmd, result)
+	w.fanOut.noteApplied(o.process, &commit)
 	log := w.observer.shards[at.Shard]
 	if !o.started {
 		o.started = true
@@ -122,16 +123,17 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 		w.observer.cutovers.note(at.Shard, cmd, result)
 		w.noteActivityCommand(at.Shard, cmd, result)
 		w.observer.checkStoredOnce(&commit)
+		w.fanOut.note(&commit, cmd)
 		w.disaster.ledger.note(at, cmd, result)
 		w.observer.together.note(log, at, changed(cmd, result))
 		w.observer.extend(commit)
 	case comparePositions(log[o.next].At, commit.At) != 0:
 		missed := log[o.next]
-		w.violate(model.Durable, missed.Request.Resource().Name, "node %d applied %s at %v and skipped the command committed at %d.%d: %s",
+		w.violate(model.Durable, missed.Request.Resource().Key(), "node %d applied %s at %v and skipped the command committed at %d.%d: %s",
 			o.process.id, cmd.Action(), commit.At.Location(), missed.At.Index, missed.At.Sub, describe(missed.Request, missed.Response, missed.Err))
 	case log[o.next].At.Proposer != commit.At.Proposer && (log[o.next].At.Proposer == 0 || commit.At.Proposer == 0):
 		o.diverged = true
-		w.differ(model.Linearizable, commit.Request.Resource().Name,
+		w.differ(model.Linearizable, commit.Request.Resource().Key(),
 			"replicas diverged: queue time stopped within entry %d of %v on only one of them: node %d applied %s of %v, the first "+
 				"replica applied %s of %v", at.Index, model.Shard(at.Shard), o.process.id, cmd.Action(), commit.At,
 			log[o.next].Request.Action(), log[o.next].At)
@@ -179,18 +181,18 @@ func (o *observer) extend(c model.Commit) {
 	if n := len(log); n > 0 {
 		last := log[n-1].At
 		if comparePositions(last, c.At) >= 0 {
-			w.violate(model.Durable, c.Request.Resource().Name, "%s was applied at %v, after %d.%d, which has been lost",
+			w.violate(model.Durable, c.Request.Resource().Key(), "%s was applied at %v, after %d.%d, which has been lost",
 				c.Request.Action(), c.At.Location(), last.Index, last.Sub)
 		}
 		if c.At.Time < last.Time {
-			w.violate(model.MonotonicTime, c.Request.Resource().Name, "queue time went backwards from %d to %d at %v",
+			w.violate(model.MonotonicTime, c.Request.Resource().Key(), "queue time went backwards from %d to %d at %v",
 				last.Time, c.At.Time, c.At.Location())
 		}
 	}
 	if c.At.Proposer != 0 {
 		id := origin{node.ShardID(shard), node.NodeID(c.At.Proposer), c.At.Boot, c.At.Seq}
 		if first, twice := o.origins[id]; twice {
-			w.violate(model.AtMostOnce, c.Request.Resource().Name, "one proposal of %s was applied twice, at %d.%d and at %v",
+			w.violate(model.AtMostOnce, c.Request.Resource().Key(), "one proposal of %s was applied twice, at %d.%d and at %v",
 				c.Request.Action(), first.Index, first.Sub, c.At.Location())
 		}
 		o.origins[id] = c.At
@@ -210,7 +212,7 @@ func (o *observer) compare(who node.NodeID, want, got model.Commit) {
 	at := got.At
 	at.Time = want.At.Time
 	if want.At != at || !reflect.DeepEqual(want.Request, got.Request) {
-		w.violate(model.Durable, got.Request.Resource().Name,
+		w.violate(model.Durable, got.Request.Resource().Key(),
 			"node %d applied a different command at %v than the committed one:\n  committed %v %s\n  applied   %v %s", who,
 			got.At.Location(), want.At, describe(want.Request, want.Response, want.Err), got.At, describe(got.Request, got.Response, got.Err))
 	}
@@ -218,7 +220,7 @@ func (o *observer) compare(who node.NodeID, want, got model.Commit) {
 		if w.difference == nil {
 			w.otherResult = &got
 		}
-		w.differ(model.Linearizable, got.Request.Resource().Name,
+		w.differ(model.Linearizable, got.Request.Resource().Key(),
 			"replicas diverged: node %d returned a different result at %v:\n  first at %d: %s\n  now at %d: %s", who, at.Location(),
 			want.At.Time, describe(want.Request, want.Response, want.Err), got.At.Time, describe(got.Request, got.Response, got.Err))
 	}
@@ -242,6 +244,7 @@ func (o *observer) advanced(p *process, shard int) {
 	if status.Format == node.NewestFormat {
 		o.upgradedAt[shard] = min(o.upgradedAt[shard], o.world.now)
 	}
+	o.world.fanOut.noteStatus(p, &status)
 	o.world.watchChanges(p, &status)
 	o.world.splits.checkStill(p, shard)
 	if status.Leading != m.leading {
@@ -291,12 +294,15 @@ func (w *World) command(cmd wire.Request) wire.Request {
 	case *queue.ReleaseCommand:
 		return &model.Release{QueueName: c.QueueName, Handles: c.Handles}
 	case *queue.AcceptCommand:
-		accept := &model.Accept{From: c.From, First: c.First}
+		accept := &model.Accept{From: c.From, First: c.First, Deliveries: c.HasDeliveries()}
+		if accept.Deliveries {
+			accept.From = queue.TargetShard(c.From)
+		}
 		for i := range c.Transfers {
 			m := &c.Transfers[i]
 			accept.Transfers = append(accept.Transfers, model.Transfer{
 				Source: m.Source, Target: m.Target, MessageID: m.MessageID(), Redriven: m.Reason == queue.Redrive,
-				Restored: w.restoredMessage(m),
+				Restored: w.restoredMessage(m), Refused: m.IsRefused(),
 			})
 		}
 		return accept
@@ -314,7 +320,8 @@ func (w *World) command(cmd wire.Request) wire.Request {
 	case *queue.CutoverCommand:
 		return &model.Cutover{Number: c.Number}
 	case *queue.SettleCommand:
-		return &model.Settle{To: c.To, First: c.First, Accepted: accepted(c.Outcomes)}
+		to := queue.TargetShard(c.To)
+		return &model.Settle{To: to, First: c.First, Accepted: accepted(c.Outcomes), Deliveries: to != c.To}
 	}
 	return cmd
 }

@@ -48,7 +48,7 @@ func (w *World) checkMovesArrived(op *operation, result node.Result) {
 	most := w.plan.cluster.callTimeout / 5
 	if len(got.Messages) == 0 && a.reached[[2]uint32{uint32(result.At.Shard), sent.To}] < sent.Next &&
 		a.deposed[result.At.Shard] < time.Duration(op.Call) && w.now-time.Duration(op.Call) < most-most/50 {
-		w.violate(model.AtomicMoves, op.Request.Resource().Name,
+		w.violate(model.AtomicMoves, op.Request.Resource().Key(),
 			"operation %d got its response before the messages it moved reached the dead-letter queue", model.OperationID(op.ID))
 	}
 }

@@ -36,7 +36,7 @@ func (w *World) readFiguresAt(p *process, shard int) {
 	sum, queues := replica.Total()
 	r := model.Reading{
 		Node: uint64(p.id), At: model.Position{Shard: uint32(shard), Index: status.Applied, Read: true, Time: status.Time},
-		Sum: figures(&sum.Status), Tasks: replica.MoveTasks(),
+		Sum: figures(&sum.Status), Tasks: replica.MoveTasks(), FanOut: model.FanOutCounts(status.FanOut),
 	}
 	for _, q := range replica.Queues("", math.MaxInt) {
 		r.Queues = append(r.Queues, model.QueueReading{

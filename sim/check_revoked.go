@@ -162,10 +162,10 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, 
 	case r.Err == nil && key < valid && r.At.Read && isSend(req):
 		// An earlier attempt may have had its effect before. If this one has had any, checkApplied sees it.
 	case r.Err == nil && key < valid:
-		l.world.violate(model.Linearizable, req.Resource().Name,
+		l.world.violate(model.Linearizable, req.Resource().Key(),
 			"node %d served %s with access key %d, which was revoked before the request arrived", p.id, req.Action(), key)
 	case isBarred(r) && key == valid && key == l.latest:
-		l.world.violate(model.Linearizable, req.Resource().Name, "node %d denied %s with access key %d, which is valid", p.id, req.Action(), key)
+		l.world.violate(model.Linearizable, req.Resource().Key(), "node %d denied %s with access key %d, which is valid", p.id, req.Action(), key)
 	case isBarred(r) && key < valid:
 		l.world.probe(keyDenied)
 	case isBarred(r) && key == valid:

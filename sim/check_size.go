@@ -54,11 +54,11 @@ func (w *World) noteSizes(shard int, replica *node.Replica) {
 	}
 }
 
-// sizeRange returns the least and the most that a leader may have seen in an operation's queue.
-func (w *World) sizeRange(op *operation) (least, most int) {
+// sizeRange returns the least and the most that a leader may have seen in a queue since an instant.
+func (w *World) sizeRange(queue string, since time.Duration) (least, most int) {
 	least = math.MaxInt
-	for _, s := range slices.Backward(w.sizes[op.Request.Resource().Name]) {
-		if least, most = min(least, s.bytes), max(most, s.bytes); s.from < time.Duration(op.Call)-w.plan.failover() {
+	for _, s := range slices.Backward(w.sizes[queue]) {
+		if least, most = min(least, s.bytes), max(most, s.bytes); s.from < since-w.plan.failover() {
 			return least, most
 		}
 	}
@@ -67,15 +67,20 @@ func (w *World) sizeRange(op *operation) (least, most int) {
 
 // isAtLimit reports whether a send was rejected for a size limit that its queue had reached.
 func (w *World) isAtLimit(op *operation) bool {
-	_, most := w.sizeRange(op)
-	limit := w.plan.cluster.maxQueue
-	return op.unavailable != nil && strings.Contains(op.unavailable.Text, "reached its limit") && limit > 0 && most >= limit
+	return op.unavailable != nil && strings.Contains(op.unavailable.Text, "reached its limit") &&
+		w.wasAtLimit(op.Request.Resource().Key(), time.Duration(op.Call))
+}
+
+// wasAtLimit reports whether a leader may have seen a queue at its size limit since an instant.
+func (w *World) wasAtLimit(queue string, since time.Duration) bool {
+	_, most := w.sizeRange(queue, since)
+	return w.plan.cluster.maxQueue > 0 && most >= w.plan.cluster.maxQueue
 }
 
 // checkSize checks the outcome of a send. It reports whether the queue was small at some time.
 func (w *World) checkSize(op *operation, result node.Result) (wasSmall bool) {
-	c, name := &w.plan.cluster, op.Request.Resource().Name
-	least, most := w.sizeRange(op)
+	c, name := &w.plan.cluster, op.Request.Resource().Key()
+	least, most := w.sizeRange(name, time.Duration(op.Call))
 	if result.Err == nil && c.maxQueue > 0 && least >= c.maxQueue {
 		w.violate(model.NoSilentCorruption, name, "operation %d was accepted although the queue held at least %d bytes, and its limit is %d",
 			model.OperationID(op.ID), least, c.maxQueue)

@@ -19,7 +19,7 @@ func (w *World) checkEffectTimes() *model.Violation {
 		called, answered := time.Duration(cmp.Or(op.began, op.Call)), time.Duration(op.Return)
 		early := at < called-w.clockError(called) && !op.At.Read
 		if early || at > answered+w.clockError(answered) {
-			return model.NewViolation(model.ByFinalCheck, model.MonotonicTime, op.Request.Resource().Name, "",
+			return model.NewViolation(model.ByFinalCheck, model.MonotonicTime, op.Request.Resource().Key(), "",
 				"%s, operation %d, took effect at queue time %v, but started at %v and returned at %v", op.Request.Action(),
 				model.OperationID(op.ID), at, called, answered)
 		}

@@ -26,9 +26,10 @@ type clients struct {
 	sends            map[string][]*operation // by the body of their first message
 	open             int                     // operations whose client waits
 	deliveries       []knownDelivery
-	fifoSends        []wire.NewMessage // latest messages to FIFO queues
-	tasks            []string          // references to the latest move tasks
-	deadLetterQueues []string          // of the latest redrive policies
+	fifoSends        []wire.NewMessage      // latest messages to FIFO queues
+	tasks            []string               // references to the latest move tasks
+	deadLetterQueues []string               // of the latest redrive policies
+	subscriptions    []wire.SubscriptionRef // the latest ones, with references for IDs
 	urgent           []urgentRequest
 	stopped          bool // no new operations
 }
@@ -321,6 +322,11 @@ func (c *client) remember(op *operation) {
 		if op.Err == nil {
 			all.answers[op.ID] = op.Response
 			all.tasks = appendBounded(all.tasks, taskReference(op.ID), 10)
+		}
+	case *wire.SubscribeRequest:
+		if op.Err == nil {
+			all.answers[op.ID] = op.Response
+			all.subscriptions = appendBounded(all.subscriptions, wire.SubscriptionRef{TopicRef: r.TopicRef, ID: subscriptionReference(op.ID)}, 10)
 		}
 	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest:
 		// Most clients do not delete twice.

@@ -32,6 +32,10 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 		send := *r
 		send.Attempt = said
 		return &send
+	case *wire.PublishRequest:
+		send := *r
+		send.Attempt = said
+		return &send
 	}
 	return req
 }
@@ -52,13 +56,13 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 		next.Attempt++
 		return next, next.Attempt <= mostAttempts && c.random.chance(80)
 	}
-	return next, op.Err == nil && op.step.Attempt == 0 && !wire.IsFIFO(op.Request.Resource().Name) && c.random.chance(2)
+	return next, op.Err == nil && op.step.Attempt == 0 && !wire.IsFIFO(op.Request.Resource().Key()) && c.random.chance(2)
 }
 
 // sendAgain makes the next attempt after a backoff. While its queue is copied the backoff is long, so that the retry follows the split.
 func (c *client) sendAgain(next Step) {
 	longest := oneOf(c.random, time.Millisecond, time.Second)
-	if slices.Contains(c.world.observer.cutovers.copying, next.Request.Resource().Name) {
+	if slices.Contains(c.world.observer.cutovers.copying, next.Request.Resource().Key()) {
 		longest = retryWindow / 2
 	}
 	c.wait(c.random.duration(0, longest), func() {
@@ -97,7 +101,7 @@ type storedSend struct {
 // checkStoredOnce is called when the first replica applies a command. A retry of a send must not be stored again.
 func (o *observer) checkStoredOnce(c *model.Commit) {
 	w := o.world
-	if !isSend(c.Request) || c.Err != nil || wire.IsFIFO(c.Request.Resource().Name) || !storesAny(c.Response) {
+	if !isSend(c.Request) || c.Err != nil || wire.IsFIFO(c.Request.Resource().Key()) || !storesAny(c.Response) {
 		return
 	}
 	op := w.clients.senderOf(c.Request)
@@ -119,7 +123,7 @@ func (o *observer) checkStoredOnce(c *model.Commit) {
 	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot), o.upgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
 	case forgot(leader):
 	default:
-		w.violate(model.AtMostOnce, c.Request.Resource().Name, "operation %d retried a send that was stored at %v, and was stored again at %v",
+		w.violate(model.AtMostOnce, c.Request.Resource().Key(), "operation %d retried a send that was stored at %v, and was stored again at %v",
 			model.OperationID(op.ID), first.at.Location(), c.At.Location())
 	}
 }
@@ -132,7 +136,7 @@ func (o *observer) checkLabelled(c *model.Commit) {
 		return op.node == nil || op.node.startedAt <= o.upgradedAt[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
 	}
 	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
-		w.violate(model.AtMostOnce, c.Request.Resource().Name, "operation %d was stored at %v without its attempt, so a retry would be stored again",
+		w.violate(model.AtMostOnce, c.Request.Resource().Key(), "operation %d was stored at %v without its attempt, so a retry would be stored again",
 			model.OperationID(sends[0].ID), c.At.Location())
 	}
 }
@@ -140,7 +144,8 @@ func (o *observer) checkLabelled(c *model.Commit) {
 func storesAny(resp wire.Response) bool {
 	batch, ok := resp.(*wire.SendMessageBatchResponse)
 	_, single := resp.(*wire.SendMessageResponse)
-	return single || ok && len(batch.Successful) > 0
+	_, published := resp.(*wire.PublishResponse)
+	return single || published || ok && len(batch.Successful) > 0
 }
 
 // call identifies the send that an operation is an attempt of.
@@ -179,6 +184,8 @@ func firstBody(req wire.Request) string {
 	switch r := req.(type) {
 	case *wire.SendMessageRequest:
 		return r.MessageBody
+	case *wire.PublishRequest:
+		return r.Entries[0].MessageBody
 	case *wire.SendMessageBatchRequest:
 		for i := range r.Entries {
 			if r.Entries[i].Err == nil {

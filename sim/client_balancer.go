@@ -160,7 +160,7 @@ func (w *World) checkFirstReady(p *process) {
 func (w *World) checkPollsEnded(p *process) {
 	for _, op := range w.clients.inFlight[p.id-1] {
 		if w.plan.faultFree && longestWait(op.Request) > 0 && time.Duration(op.Call) < w.now-w.plan.failover()/2 {
-			w.unavailable(op.Request.Resource().Name, nil, "node %d is shutting down, but has not ended the long poll of operation %d", p.id,
+			w.unavailable(op.Request.Resource().Key(), nil, "node %d is shutting down, but has not ended the long poll of operation %d", p.id,
 				model.OperationID(op.ID))
 		}
 	}

@@ -117,12 +117,12 @@ func (c *client) followUp(op *operation) wire.Request {
 	case *wire.PeekRequest:
 		return c.afterPeek(op)
 	}
-	return nil
+	return c.afterTopicRequest(op)
 }
 
 // afterPeek starts a move task for some messages of a dead-letter queue.
 func (c *client) afterPeek(op *operation) wire.Request {
-	name := op.Request.Resource().Name
+	name := op.Request.Resource().Key()
 	seen, ok := op.Response.(*wire.PeekResponse)
 	if !ok || !slices.Contains(c.world.clients.deadLetterQueues, name) {
 		return nil

@@ -27,7 +27,7 @@ type operation struct {
 
 	neverArrived     bool          // the node was down
 	lost             bool          // the request or the response was lost between client and node
-	barred           bool          // it was rejected for its key or for lack of disk space, so that it had no effect
+	barred           bool          // it was rejected for its key or for lack of space, so that it had no effect
 	ended            bool          // the client has a response or has given up
 	settled          bool          // the node has responded, or has crashed
 	settledAt        time.Duration // when that was
@@ -78,7 +78,9 @@ func (op *operation) arrive() {
 	p.event(ofNode, func() {
 		p.tasks.begin(func() {
 			w.task.op = op
-			_, _ = p.api.Do(ctx, op.Request) // op.result has more
+			if _, err := p.api.Do(ctx, op.Request); err != nil && op.result.Err == nil { // otherwise op.result has more
+				op.result = node.Result{Err: err}
+			}
 			op.done()
 		})
 	})
@@ -87,13 +89,15 @@ func (op *operation) arrive() {
 	}
 }
 
-// backend lies between the node's retries and its host, where the server has authorization and encryption. It shows the history what the
-// node submits.
+// backend lies below the node's retries and filters and above its host, where the server has encryption. It shows the history what the
+// node submits, and messages as queues store them, without envelopes.
 type backend struct{ *process }
 
 func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	w, op := b.world, b.world.task.op
-	if op.submits++; op.submits > 1 {
+	if _, isStale := op.result.Response.(*wire.FiltersResponse); isStale {
+		w.probe(staleFilters)
+	} else if op.submits++; op.submits > 1 {
 		w.probe(serverRetry)
 		op.checkRetry(req)
 		first := *op // it may have taken effect, as if its client had given up
@@ -104,6 +108,9 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	if ctx.Err() == nil && op.result.Err != nil && op.result.Err.Code == wire.ServiceUnavailable {
 		op.abandoned = true
 	}
+	if op.Request.Resource().Kind == wire.QueueKind {
+		return nil, op.result.Err // package fanout would rewrite the messages of the history
+	}
 	return op.result.Response, op.result.Err
 }
 
@@ -112,10 +119,10 @@ func (op *operation) checkRetry(retry wire.Request) {
 	w, waited := op.client.world, op.client.world.now-time.Duration(op.Call)
 	switch {
 	case !op.client.isSDK() || op.step.Attempt >= mostAttempts:
-		w.violate(model.AtMostOnce, retry.Resource().Name, "node %d retried operation %d, although its client would not have", op.node.id,
+		w.violate(model.AtMostOnce, retry.Resource().Key(), "node %d retried operation %d, although its client would not have", op.node.id,
 			model.OperationID(op.ID))
 	case longestWait(retry) > max(0, longestWait(op.Request)-waited):
-		w.unavailable(retry.Resource().Name, nil, "node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
+		w.unavailable(retry.Resource().Key(), nil, "node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
 			model.OperationID(op.ID), longestWait(retry), waited, longestWait(op.Request))
 	}
 }
@@ -137,6 +144,7 @@ func (op *operation) done() {
 	w, result := op.client.world, op.result
 	op.forget()
 	w.checkMovesArrived(op, result)
+	w.fanOut.noteResponse(op, result)
 	w.checkSpace(op, result)
 	_, isReceive := result.Response.(*wire.ReceiveMessageResponse)
 	op.endedByShutdown = isReceive && op.node.stopping && result.At == (node.Position{})
@@ -171,7 +179,8 @@ func (op *operation) respond(result node.Result) {
 		op.lost = true
 	case result.Err != nil && result.Err.Code == wire.ServiceUnavailable:
 		op.unavailable = result.Err
-		op.barred = strings.Contains(result.Err.Text, "low on disk space") // the manual says that it was not stored
+		// The manual says that such a request had no effect.
+		op.barred = strings.Contains(result.Err.Text, "low on disk space") || strings.Contains(result.Err.Text, fullOutboxText)
 	default:
 		op.Unknown = false
 		op.Return = int64(w.now)

@@ -43,7 +43,7 @@ func (c *client) isSolo() bool { return c.world.isSolo() && c.id == c.world.plan
 // disturbsSolo says that a request would move time on in a shard that one client has to itself.
 func (w *World) disturbsSolo(req wire.Request) bool {
 	h, sharding := &w.plan.solo, w.plan.sharding()
-	return w.isSolo() && (h.allShards || req.Resource().Name == "" || sharding.First(req.Resource().Name) == sharding.First(h.queue))
+	return w.isSolo() && (h.allShards || req.Resource().Name == "" || sharding.First(req.Resource().Key()) == sharding.First(h.queue))
 }
 
 // waitBeforeSolo shortens a long poll so that it ends before the solo period.

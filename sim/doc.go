@@ -5,7 +5,7 @@
 //
 // [NewPlan] draws a [Plan] from the seed: the cluster size, deliberately small limits, the workload and the enabled fault kinds.
 // [Run] executes the plan and returns a [Report] with the client history, the trace hash and any [model.Violation] of the
-// guarantees G1 to G12. The report's plan includes a [Script] of every request, admin command and fault. It can be saved with
+// guarantees G1 to G13. The report's plan includes a [Script] of every request, admin command and fault. It can be saved with
 // [Plan.Text], edited, minimized with package shrink, and run again. Command sqssim does all this; see docs/simulation.md.
 //
 // Each node is the code that ships, package daemon: replicas, routing, retries, readiness, the controller, joins, splits and backups.
@@ -119,6 +119,7 @@
 //	client_requests.go   random requests
 //	client_message.go    random messages
 //	client_settings.go   random attributes, tags, permissions and move tasks
+//	client_topics.go     random requests for topics and subscriptions
 //	client_follow_up.go  requests that follow from a response or an idle period
 //	client_attempt.go    SDK retries of sends
 //	client_form.go       single requests as batches of one, and the reverse
@@ -167,6 +168,7 @@
 //	check_ledger_*.go      a recovery costs only the messages that the guarantees allow
 //	check_size.go          size limits hold, and small queues accept sends on low disks
 //	check_moves.go         a receive returns only after its dead letters have arrived
+//	check_fanout.go        a Publish returns only after its copies have arrived, and is rejected only for a cause
 //	check_backup.go        a backup contains each message in transfer exactly once
 //	check_import.go        an import restores each message exactly once, and reports what it did
 //	check_revoked.go       a revoked access key has no effect

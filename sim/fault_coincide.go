@@ -36,6 +36,7 @@ func (p *Plan) drawCoincidence(r random) {
 	for _, a := range []Activity{snapshot, bulkExpiry, purging, backingUp, importing, fullDisk, leaderTransfer, sleep} {
 		p.coinciding.set(a, r.chance(45))
 	}
+	p.coinciding.set(fanOut, len(p.work.topics.names) > 0 && r.chance(85))
 }
 
 // seeActivity is called when an activity begins in a shard.
@@ -74,7 +75,7 @@ func (f *faults) startActivity(a Activity, shard int) {
 		if anyNode != leader {
 			f.begin(FaultEvent{Kind: faultIsolate, Node: anyNode, Duration: lasts / 2})
 		}
-	case moveTask, purging:
+	case moveTask, purging, fanOut:
 		w.clients.urgent = append(w.clients.urgent, urgentRequest{a, shard})
 	case bulkExpiry:
 		f.begin(FaultEvent{Kind: faultImport, Node: anyNode, Count: 6 * manyExpired, Delay: w.plan.promptness()/2 + lasts/2})
@@ -113,7 +114,7 @@ func (f *faults) upgradeAll() {
 	}
 }
 
-// urgentRequest asks the next free client to start a purge or a move task in a shard.
+// urgentRequest asks the next free client to start a purge, a move task or a Publish.
 type urgentRequest struct {
 	activity Activity
 	shard    int
@@ -122,11 +123,17 @@ type urgentRequest struct {
 // nextRequest returns an urgent request if there is one, and otherwise draws one.
 func (c *client) nextRequest() wire.Request {
 	all := c.world.clients
+	if topics := &c.world.plan.work.topics; len(all.urgent) == 0 && len(topics.names) > 0 && c.random.chance(topics.share) && !c.readsCounters {
+		return c.topicRequest()
+	}
 	if len(all.urgent) == 0 {
 		return c.drawRequest(c.drawAction())
 	}
 	u := all.urgent[0]
 	all.urgent = all.urgent[1:]
+	if u.activity == fanOut {
+		return c.publish(topicRef(oneOf(c.random, c.world.plan.work.topics.names...)), c.world.plan.work.batch)
+	}
 	if u.activity == purging {
 		name := c.queueIn(u.shard, c.world.plan.work.queues)
 		return &wire.PurgeQueueRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}

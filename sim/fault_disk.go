@@ -102,13 +102,13 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 	if !isSend(op.Request) {
 		return
 	}
-	wasSmall := w.checkSize(op, result)
+	wasSmall := op.Request.Resource().Kind == wire.QueueKind && w.checkSize(op, result)
 	if result.Err != nil || result.At.Proposer == 0 {
 		return
 	}
 	leader := w.byNode(result.At.Proposer)
 	if d := &leader.device; d.space(w.now) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
-		w.violate(model.NoSilentCorruption, op.Request.Resource().Name, "operation %d was accepted although the disk of the leader, node %d, is full",
+		w.violate(model.NoSilentCorruption, op.Request.Resource().Key(), "operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
 	}
 	hadSpace := func(id node.NodeID) bool {
@@ -119,7 +119,7 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })
 	if !result.At.Read && !hadSpace(result.At.Proposer) && len(withSpace) <= len(voters)/2 &&
 		w.causes.votersSince(result.At.Shard) < time.Duration(op.Call) {
-		w.violate(model.NoSilentCorruption, op.Request.Resource().Name, "operation %d was accepted although only nodes %v of %v have disk space",
+		w.violate(model.NoSilentCorruption, op.Request.Resource().Key(), "operation %d was accepted although only nodes %v of %v have disk space",
 			model.OperationID(op.ID), withSpace, voters)
 	}
 }
@@ -127,7 +127,7 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 // isSend says that a request brings messages, so that it needs space.
 func isSend(req wire.Request) bool {
 	switch req.(type) {
-	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest:
+	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.PublishRequest:
 		return true
 	}
 	return false

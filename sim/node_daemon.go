@@ -13,6 +13,7 @@ import (
 	"sqsd/node/cluster"
 	"sqsd/node/daemon"
 	"sqsd/node/disk"
+	"sqsd/node/fanout"
 	"sqsd/node/identity"
 	"sqsd/node/queue"
 	"sqsd/node/retry"
@@ -67,7 +68,7 @@ func (p *process) openDaemon() error {
 	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
 		return err
 	}
-	p.open, p.api = true, retry.New(backend{p})
+	p.open, p.api = true, retry.New(&fanout.Backend{Next: backend{p}})
 	w.checkOpened(p)
 	p.reportSpace()
 	d.Members.ForgetRemoved()

@@ -49,6 +49,7 @@ type clusterPlan struct {
 	nodes, shards        int
 	later                int           // of the shards: they are added during the run
 	maxQueue, smallQueue int           // node.Config.MaxQueueBytes and SmallQueueBytes
+	maxDeliveries        int           // node.Config.MaxPendingDeliveries; 0 for the default
 	slowSplit            time.Duration // how long each chunk of a moving queue takes to reach the new shard
 	slowTransfer         time.Duration // of the messages that a parent shard transfers during a split; 0 if the split does not wait for one
 	spares               int           // nodes that may be added
@@ -112,6 +113,7 @@ type workPlan struct {
 	redriven  int // percent of settings with a redrive policy
 	foreign   int // percent of deletes and changes that may use another client's delivery
 	weights   []int
+	topics    topicPlan
 }
 
 // idlePlan is a pause of all clients in the middle of the chaos phase, long enough for messages to expire or for deduplication
@@ -188,7 +190,8 @@ func (p *Plan) config(machine node.NodeID) node.Config {
 		MaxEntryBytes: c.maxEntry, MaxPendingBytes: c.maxPending, CheckpointBytes: c.checkpoint, KeepEntries: c.keep, KeepBytes: 64 << 20,
 		LogCacheBytes: c.logCache, StateBatchKeys: c.batchKeys, SnapshotChunkBytes: c.chunk, PageKeys: page,
 		MaxQueueBytes: uint64(c.maxQueue), SmallQueueBytes: uint64(c.smallQueue),
-		Budget: &node.Budget{PendingBytes: 4 << 20, CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
+		MaxPendingDeliveries: cmp.Or(uint64(c.maxDeliveries), node.DefaultConfig().MaxPendingDeliveries),
+		Budget:               &node.Budget{PendingBytes: 4 << 20, CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
 	}
 }
 
@@ -208,7 +211,7 @@ func (p *Plan) modelConfig() model.Config {
 	l := p.cluster.limits
 	return model.Config{
 		Account: account, Region: region, DeletedQueueWindow: l.DeletedQueueWindow, PurgeWindow: l.PurgeWindow,
-		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch, Sharding: p.sharding(),
+		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch, Sharding: p.sharding(), MaxQueueBytes: p.cluster.maxQueue,
 	}
 }
 
@@ -228,6 +231,9 @@ func (p *Plan) String() string {
 		p.cluster.shards, p.work.clients, p.work.queues, p.Chaos)
 	if p.cluster.spares > 0 {
 		run += fmt.Sprintf(", %d spare nodes", p.cluster.spares)
+	}
+	if topics := p.work.topics.names; len(topics) > 0 {
+		run += fmt.Sprintf(", topics %v", topics)
 	}
 	if p.Script != nil {
 		return fmt.Sprintf("%s, %d operations and %d faults", run, len(p.Script.Steps), len(p.Script.Faults))

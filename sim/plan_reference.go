@@ -9,12 +9,14 @@ import (
 )
 
 // References stand for handles in the requests of a script. "#17/2" is the receipt handle of the second message in the answer to
-// step 17, and "#17/task" the handle of the task that step 17 started. A run may have another answer, or none: then they stand
-// for nothing.
+// step 17, "#17/task" the handle of the task that step 17 started, and "#17/subscription" the ID of its subscription. A run may have
+// another answer, or none: then they stand for nothing.
 
 func messageReference(step, message int) string { return fmt.Sprintf("#%d/%d", step, message) }
 
 func taskReference(step int) string { return fmt.Sprintf("#%d/task", step) }
+
+func subscriptionReference(step int) string { return fmt.Sprintf("#%d/subscription", step) }
 
 // parseReference returns the step that a text refers to; ok is false if it is no reference.
 func parseReference(text string) (step int, ok bool) {
@@ -23,7 +25,7 @@ func parseReference(text string) (step int, ok bool) {
 		return 0, false
 	}
 	step, err := strconv.Atoi(number)
-	if _, bad := strconv.Atoi(what); err != nil || bad != nil && what != "task" {
+	if _, bad := strconv.Atoi(what); err != nil || bad != nil && what != "task" && what != "subscription" {
 		return 0, false
 	}
 	return step, true
@@ -76,6 +78,18 @@ func mapHandles(req wire.Request, of func(text string) (handle string, ok bool))
 			completeTask(&mapped)
 		}
 		return &mapped, ok
+	case *wire.UnsubscribeRequest:
+		mapped := *r
+		mapped.ID, ok = of(r.ID)
+		return &mapped, ok
+	case *wire.GetSubscriptionAttributesRequest:
+		mapped := *r
+		mapped.ID, ok = of(r.ID)
+		return &mapped, ok
+	case *wire.SetSubscriptionAttributesRequest:
+		mapped := *r
+		mapped.ID, ok = of(r.ID)
+		return &mapped, ok
 	}
 	return req, true
 }
@@ -112,6 +126,8 @@ func (c *clients) handle(text string) (string, bool) {
 		}
 	case *wire.StartMessageMoveTaskResponse:
 		return answer.TaskHandle, what == "task"
+	case *wire.SubscribeResponse:
+		return answer.ID, what == "subscription"
 	}
 	return "", false
 }
@@ -126,7 +142,9 @@ func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
 	if !ok || c.isNeedlessRetry(s) {
 		return s, nil, false
 	}
-	req, _ = mapHandles(s.Request, c.handle)
+	if req, _ = mapHandles(s.Request, c.handle); req.Resource().Kind == wire.TopicKind {
+		req = validated(req)
+	}
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok && r.ReceiveRequestAttemptID == "" && (s.Number%2 == 0 || !wire.IsFIFO(r.Name)) {
 		tagged := *r
 		tagged.ReceiveRequestAttemptID = attemptID(s.Number)

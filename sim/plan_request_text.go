@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 
@@ -12,7 +13,7 @@ import (
 // parseRequest reads a request of a script and refuses what the front end would refuse. It is the JSON of the API, with the name
 // of a queue as its URL and as the token of a listing, and with references instead of handles.
 func parseRequest(action, text string) (wire.Request, error) {
-	req, ok := wire.NewRequest(action)
+	req, ok := newRequest(action, text)
 	if !ok {
 		return nil, fmt.Errorf("unknown action %q", action)
 	}
@@ -22,15 +23,37 @@ func parseRequest(action, text string) (wire.Request, error) {
 	if err := completeRequest(req); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", action, text, err)
 	}
-	// Validation may change a request, so it gets a second one.
-	validated, _ := wire.NewRequest(action)
-	if err := json.Unmarshal([]byte(text), withPositions(validated)); err != nil {
-		return nil, err
-	}
-	if err := validateRequest(validated); err != nil {
+	if _, err := parseValidated(action, text); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", action, text, err)
 	}
 	return req, nil
+}
+
+// newRequest returns an empty request for the text of one. An action that both services have is that of SNS if it names a topic.
+func newRequest(action, text string) (wire.Request, bool) {
+	req, inSQS := wire.NewRequest(action)
+	if a, inSNS := wire.LookUpAction(wire.TopicKind, action); inSNS && (!inSQS || strings.Contains(text, `"TopicArn"`)) {
+		return a.NewRequest(), true
+	}
+	return req, inSQS
+}
+
+// parseValidated returns a request as validation leaves it.
+func parseValidated(action, text string) (wire.Request, error) {
+	req, _ := newRequest(action, text)
+	if err := json.Unmarshal([]byte(text), withPositions(req)); err != nil {
+		return nil, err
+	}
+	return req, validateRequest(req)
+}
+
+// validated returns a copy of a valid SNS request in the form that backends expect. A script keeps the client's form.
+func validated(req wire.Request) wire.Request {
+	canonical, err := parseValidated(req.Action(), text(req))
+	if err != nil {
+		panic(fmt.Sprintf("invalid request %s: %v", describeRequest(req), err))
+	}
+	return canonical
 }
 
 // withPositions adds the positions of messages, which scripts have and clients of the API do not.
@@ -75,6 +98,11 @@ func completeRequest(req wire.Request) error {
 		ref.Name = ref.QueueURL
 	}
 	switch r := req.(type) {
+	case wire.TopicRequest:
+		ref, ok := r.Ref(), false
+		if _, _, ref.Name, ok = wire.ParseTopicARN(ref.TopicARN); !ok {
+			return fmt.Errorf("TopicArn is %q, want the ARN of a topic", ref.TopicARN)
+		}
 	case *wire.ListQueuesRequest:
 		r.After = r.NextToken
 	case *wire.ListDeadLetterSourceQueuesRequest:

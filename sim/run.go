@@ -69,6 +69,7 @@ type World struct {
 	faults          *faults
 	disturber       disturber
 	observer        *observer
+	fanOut          *fanOutRecord
 	formats         *formats
 	lastLeader      []node.NodeID // by shard: the newest leader; 0 if there was none
 	probes          map[string]int
@@ -151,7 +152,7 @@ func newWorld(plan Plan, options Options) *World {
 	nodes := plan.cluster.nodes + plan.cluster.spares
 	w.causes, w.balancer = newCauses(w), newBalancer(w)
 	w.network = newNetwork(w, plan.link, nodes)
-	w.observer = newObserver(w)
+	w.observer, w.fanOut = newObserver(w), newFanOutRecord(w)
 	w.formats, w.activities = newFormats(w), make([]shardActivities, groupIDs)
 	w.clients = newClients(w)
 	w.faults = newFaults(w)
@@ -299,7 +300,7 @@ func (w *World) finishCalls() {
 	if !w.until(w.now+longest+recoveryTime, done) {
 		for _, calls := range w.clients.inFlight {
 			for _, op := range calls {
-				w.violate(model.Live, op.Request.Resource().Name, "operation %d on node %d has no response %v after all faults ended: %s",
+				w.violate(model.Live, op.Request.Resource().Key(), "operation %d on node %d has no response %v after all faults ended: %s",
 					model.OperationID(op.ID), op.node.id, longest+recoveryTime, describeRequest(op.Request))
 			}
 		}

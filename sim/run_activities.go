@@ -28,6 +28,7 @@ const (
 	fullDisk                       // a member is low on disk space
 	leaderTransfer                 // the leader has begun one
 	sleep                          // the leader sends no heartbeats
+	fanOut                         // copies of messages from its topics are pending
 
 	// Activities is the number of activities, which are numbered from 0.
 	Activities
@@ -36,7 +37,7 @@ const (
 func (a Activity) String() string {
 	return [...]string{
 		"split copy", "rebalance", "snapshot", "move task", "bulk expiry", "purge", "backup", "import", "format upgrade", "full disk",
-		"leader transfer", "sleep",
+		"leader transfer", "sleep", "fan-out",
 	}[a]
 }
 
@@ -119,6 +120,7 @@ func (w *World) noteActivityStatus(p *process, status *node.Status) {
 	isRunning := func(t wire.MoveTaskResult) bool { return t.Status == wire.MoveTaskRunning }
 	s.mayMove = s.mayMove && slices.ContainsFunc(leader.MoveTasks(), isRunning)
 	s.reported.set(moveTask, s.mayMove)
+	s.reported.set(fanOut, status.PendingDeliveries > 0)
 	s.reported.set(rebalance, len(status.Members.Learners) > 0)
 	s.reported.set(snapshot, slices.ContainsFunc(status.Lags, func(l node.Lag) bool { return l.Copied > 0 && l.Copied < 1 }))
 	s.reported.set(sleep, status.Asleep && len(status.Members.Voters) > 1) // without followers, work does not wake it

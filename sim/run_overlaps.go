@@ -14,17 +14,18 @@ func (p Pair) Probe() string { return "overlap: " + p.String() }
 func (p Pair) Impossible() string { return impossiblePairs[p] }
 
 var impossiblePairs = map[Pair]string{
-	{rebalance, sleep}:     "a shard with a learner stays awake",
-	{snapshot, sleep}:      "a shard sleeps only while every member has the whole log",
-	{bulkExpiry, sleep}:    "replicating the entry that expires the messages wakes the shard",
-	{purging, sleep}:       "replicating the purge wakes the shard",
-	{formatUpgrade, sleep}: "a shard stays awake until it has the format of its leader",
+	{rebalance, sleep}:      "a shard with a learner stays awake",
+	{snapshot, sleep}:       "a shard sleeps only while every member has the whole log",
+	{bulkExpiry, sleep}:     "replicating the entry that expires the messages wakes the shard",
+	{purging, sleep}:        "replicating the purge wakes the shard",
+	{formatUpgrade, sleep}:  "a shard stays awake until it has the format of its leader",
+	{formatUpgrade, fanOut}: "topics need the newest format",
 }
 
 // overlapOdds says how hard each activity is to overlap with. At least one run in the product of two activities' odds has their overlap.
 var overlapOdds = [Activities]int{
 	splitCopy: 80, rebalance: 24, snapshot: 20, moveTask: 48, bulkExpiry: 64, purging: 16, backingUp: 9, importing: 10, formatUpgrade: 55,
-	fullDisk: 18, leaderTransfer: 16, sleep: 90,
+	fullDisk: 18, leaderTransfer: 16, sleep: 90, fanOut: 12,
 }
 
 // overlapRarity implements Rarity for the probe of a pair. The Corruption, Lite and Recovery profiles lack many activities.

@@ -13,7 +13,7 @@ import (
 // Probes lists the coverage probes: rare situations that node reports through its Host, injected faults, and unusual responses. A
 // sweep reports the probes that no seed reached.
 var Probes = slices.Concat(nodeProbes, queue.Probes[:], responseProbes, upgradeProbes, operatorProbes, dataLossProbes, faultProbes(),
-	importProbes, recoveryProbes, overlapProbes())
+	importProbes, fanOutProbes, recoveryProbes, overlapProbes())
 
 // snapshotSent says that a leader begins to send a snapshot, which triggers faults.
 const snapshotSent = "snapshot sent"

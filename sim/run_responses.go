@@ -23,6 +23,10 @@ func digestResponse(resp wire.Response, err *wire.Error) uint64 {
 		for i := range r.Successful {
 			d.WriteString(r.Successful[i].MessageID)
 		}
+	case *wire.PublishResponse:
+		for i := range r.Messages {
+			d.WriteString(r.Messages[i].MessageID)
+		}
 	case *wire.ReceiveMessageResponse:
 		for i := range r.Messages {
 			d.WriteString(r.Messages[i].ReceiptHandle)

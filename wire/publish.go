@@ -13,24 +13,24 @@ import (
 // PublishRequest publishes one message or a batch, in order.
 type PublishRequest struct {
 	TopicRef
-	Batch   bool
+	Batch   bool `json:"-"`
 	Entries []PublishEntry
 	// Filters is the digest of the [FiltersResponse] to which the entries' Excluded refer, or 0 if the topic is assumed to have no
 	// filters. If the topic has other filters, the request has no effect and the response is a FiltersResponse.
-	Filters uint64
+	Filters uint64 `json:"-"`
 }
 
 // PublishEntry is one message. After validation it is the text that queues get, with the subject among its attributes, so that encryption
 // treats it like any other message.
 type PublishEntry struct {
-	ID string // in a batch
+	ID string `json:"Id,omitempty"` // in a batch
 	NewMessage
 	// Size is what the topic's limit is compared with.
-	Size uint32
+	Size uint32 `json:"-"`
 	// EnvelopeOnly is set if the message has more attributes than a raw delivery can carry.
-	EnvelopeOnly bool
+	EnvelopeOnly bool `json:"-"`
 	// Excluded lists the filters that reject the message, by their index in the [FiltersResponse], in ascending order.
-	Excluded []uint32
+	Excluded []uint32 `json:",omitempty"`
 
 	subject, structure string
 	emptySubject       bool

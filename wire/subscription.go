@@ -22,14 +22,14 @@ type SubscribeRequest struct {
 	Protocol, Endpoint string
 	SubscriptionChange
 	// ID is set only by an import. The subscription then gets this ID, and replaces any other one of the queue.
-	ID string
+	ID string `json:",omitempty"`
 }
 
 // SubscriptionChange holds the attributes that a request sets.
 type SubscriptionChange struct {
-	Attributes Pairs
+	Attributes Pairs `json:",omitempty"`
 	// NestedFilter is set by validation if the attributes include a filter policy that needs the scope MessageBody.
-	NestedFilter bool
+	NestedFilter bool `json:"-"`
 }
 
 // SubscribeResponse carries the ID of a subscription, the last part of its ARN.

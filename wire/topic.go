@@ -32,7 +32,8 @@ type TopicRequest interface {
 type TopicRef struct {
 	Caller
 	// TopicARN is the ARN as the client sent it, and Name the topic name in it.
-	TopicARN, Name string
+	TopicARN string `json:"TopicArn"`
+	Name     string `json:"-"`
 }
 
 // Ref returns r, so that embedding TopicRef makes a request a [TopicRequest].
@@ -50,7 +51,7 @@ func (r *TopicRef) content() *Error  { return nil }
 type CreateTopicRequest struct {
 	Caller
 	Name             string
-	Attributes, Tags Pairs
+	Attributes, Tags Pairs `json:",omitempty"`
 }
 
 // DeleteTopicRequest deletes a topic and its subscriptions. It succeeds if the topic does not exist.
@@ -104,10 +105,10 @@ type PairsResponse struct{ Pairs Pairs }
 
 // PageRequest selects a page of an SNS listing.
 type PageRequest struct {
-	NextToken string
+	NextToken string `json:",omitempty"`
 	// After is the last key of the previous page, and Size the length of this one. Validation sets both.
-	After string
-	Size  OptInt
+	After string `json:"-"`
+	Size  OptInt `json:"-"`
 }
 
 // Page is a page of an SNS listing, in key order. Next is the last key if more follow.

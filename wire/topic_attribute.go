@@ -138,6 +138,9 @@ func SetAttributes(current Pairs, set ...Pair) Pairs {
 			current = current.With(a.Name, a.Value)
 		}
 	}
+	if len(current) == 0 {
+		return nil // as after decoding, so that a stored record equals the one in memory
+	}
 	return current
 }
 

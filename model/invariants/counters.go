@@ -33,6 +33,7 @@ func checkCounters(s *index) (vs []*model.Violation) {
 	}
 	for _, q := range s.queues {
 		c := counts[q.name]
+		c.addUnseenCopies(s, q)
 		c.sort()
 		for _, o := range q.reads {
 			if v := c.check(q, s.isTarget(q.name), o, c.lateExpiries(s, q, o)); v != nil {
@@ -63,6 +64,18 @@ func (c *counterBounds) add(s *index, m *seenMessage) {
 		}
 		if end > r.op.Return {
 			c.heldFrom, c.heldBefore = append(c.heldFrom, r.op.Return), append(c.heldBefore, end)
+		}
+	}
+}
+
+// addUnseenCopies adds the copies of published messages that may have reached a queue, but no client.
+func (c *counterBounds) addUnseenCopies(s *index, q *queueIndex) {
+	for _, p := range s.publishes {
+		for range s.ways(p, q.name)*p.times() - len(p.copiesIn(q.name)) {
+			c.sent = append(c.sent, p.publish.Call)
+			if q.delay.most > 0 {
+				c.delayedFrom = append(c.delayedFrom, p.publish.Call)
+			}
 		}
 	}
 }

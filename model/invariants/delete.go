@@ -67,8 +67,8 @@ func checkStale(s *index) (vs []*model.Violation) {
 			}
 			for _, u := range r.usesElsewhere {
 				if u.result == Succeeded {
-					vs = append(vs, violated(model.StaleHandles, u.op.Request.Resource().Name, m.id, "a receipt handle from queue %s was accepted",
-						r.op.Request.Resource().Name).By(r.op.ID, u.op.ID))
+					vs = append(vs, violated(model.StaleHandles, u.op.Request.Resource().Key(), m.id, "a receipt handle from queue %s was accepted",
+						r.op.Request.Resource().Key()).By(r.op.ID, u.op.ID))
 				}
 			}
 		}

@@ -12,13 +12,14 @@
 //
 //	invariants.go      the list of checks
 //	response_types.go  every response has the type that its request calls for
-//	index_*.go         the history, indexed by message, delivery and queue
+//	index_*.go         the history, indexed by message, delivery, queue and topic
 //	origin.go          every delivery stems from one send, and receive counts are plausible
 //	holder.go          a message in flight is not delivered again
 //	delete.go          deletes are final, and stale receipt handles have no effect
 //	time.go            delays, retention, purges and queue deletion
 //	steps.go           how late a queue may be with expiry and delays
 //	moves.go           dead-lettering and move tasks
+//	fanout.go          every subscribed queue gets a published message once, in order
 //	lost.go            no acknowledged message is lost
 //	empty.go           no receive misses a visible message, and long polls return promptly
 //	order.go           delivery order in standard queues

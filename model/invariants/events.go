@@ -64,13 +64,13 @@ func Messages(h *model.History) (all []Message) {
 		add := func(o *model.Operation, in Event) {
 			in.Op, in.Tolerance = o, s.h.Tolerance
 			in.MayReturn = returns
-			in.Unseen = m.movedFrom != nil || returns || q.unknownReceivesBefore(o.End()) > 0 // receive counts carry over between queues
+			in.Unseen = s.mayHaveMoved(m) || returns || q.unknownReceivesBefore(o.End()) > 0 // receive counts carry over between queues
 			in.MayMove = o.End() >= s.movableFrom(m)
 			in.MayExpire = o.End() >= m.send.Call+q.retention.least-s.h.Tolerance
 			out.Events = append(out.Events, in)
 		}
 		sent := Event{Kind: Send, Result: outcomeOf(m.send)}
-		if m.movedFrom == nil && m.redrivenFrom == nil {
+		if !s.mayHaveMoved(m) && m.redrivenFrom == nil {
 			sent.Timeout = q.delayOf(m.content).least
 		}
 		add(m.send, sent)

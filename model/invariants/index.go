@@ -28,6 +28,10 @@ type index struct {
 	queues   []*queueIndex // in the order of appearance
 	byQueue  map[string]*queueIndex
 	visible  map[string][]*visiblePeriod // by queue, when messages were certainly visible
+
+	publishes   []*published
+	published   map[string]*published // by body
+	subscribers []*subscriber
 }
 
 // idKey finds a message in a queue.
@@ -61,7 +65,8 @@ type seenMessage struct {
 	movedFrom *seenMessage
 	// redrivenFrom is the message that it was before a move task gave it a new id. Then send is made up too.
 	redrivenFrom *seenMessage
-	tooEarly     bool // it was received here before it may have been moved
+	copyOf       *published // if a topic delivered it. Then send is made up too
+	tooEarly     bool       // it was received here before it may have been moved
 	// sequence is the sequence number in a FIFO queue; empty if it is not known.
 	sequence string
 	// receipts are in the order of their receive counts, or of their calls where counts were not asked for.
@@ -114,10 +119,12 @@ const (
 func newIndex(h *model.History) *index {
 	s := &index{h: h, byID: map[idKey]*seenMessage{}, byBody: map[bodyKey][]*seenMessage{}, receipts: map[string]*receipt{},
 		byQueue: map[string]*queueIndex{}, byDedup: map[dedupName][]*seenMessage{},
-		attempts: map[attemptName][]*receipt{}, withID: map[string][]*seenMessage{}, withBody: map[string][]*seenMessage{}}
+		attempts: map[attemptName][]*receipt{}, withID: map[string][]*seenMessage{}, withBody: map[string][]*seenMessage{},
+		published: map[string]*published{}}
 	for i := range h.Operations {
 		s.addToQueue(&h.Operations[i])
 		s.addRoutes(&h.Operations[i])
+		s.addSubscribe(&h.Operations[i])
 		s.lastCall = max(s.lastCall, h.Operations[i].Call)
 	}
 	for _, q := range s.queues {
@@ -125,6 +132,8 @@ func newIndex(h *model.History) *index {
 	}
 	for i := range h.Operations {
 		s.addSends(&h.Operations[i])
+		s.addPublish(&h.Operations[i])
+		s.addSubscriptionChange(&h.Operations[i])
 	}
 	s.widenSends()
 	var receipts []*receipt
@@ -180,7 +189,7 @@ func (s *index) addUse(handle string, u *handleUse) {
 	r := s.receipts[handle]
 	switch {
 	case r == nil:
-	case u.op.Request.Resource().Name != r.op.Request.Resource().Name:
+	case u.op.Request.Resource().Key() != r.op.Request.Resource().Key():
 		r.usesElsewhere = append(r.usesElsewhere, u)
 	default:
 		r.uses = append(r.uses, u)
@@ -211,7 +220,7 @@ func entryOutcome(o *model.Operation, entry string) (Outcome, string) {
 		for _, f := range resp.Failed {
 			switch {
 			case f.ID != entry:
-			case f.Code == wire.ReceiptHandleIsInvalid.Query() && wire.IsFIFO(o.Request.Resource().Name):
+			case f.Code == wire.ReceiptHandleIsInvalid.Query() && wire.IsFIFO(o.Request.Resource().Key()):
 				return Rejected, wire.InvalidParameterValue.Query()
 			default:
 				return Rejected, f.Code

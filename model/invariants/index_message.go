@@ -195,6 +195,9 @@ func (s *index) seenMessageOf(queue string, got *wire.Message) *seenMessage {
 	if m := s.byID[idKey{queue, got.MessageID}]; m != nil {
 		return m
 	}
+	if m := s.copyOf(queue, got); m != nil {
+		return m
+	}
 	if len(s.withID[got.MessageID]) == 0 && s.redrivenFrom(queue, got) == nil {
 		for _, sent := range s.byBody[bodyKey{queue, got.Body}] {
 			if !sent.acked && sent.id == "" {

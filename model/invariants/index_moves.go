@@ -93,6 +93,11 @@ func (s *index) isTarget(queue string) bool {
 	return slices.ContainsFunc(s.routes, func(r route) bool { return slices.Contains(s.ends(r), queue) })
 }
 
+// mayHaveMoved reports whether a message may have been in another queue before. A copy from a topic may have moved before any client saw it.
+func (s *index) mayHaveMoved(m *seenMessage) bool {
+	return m.movedFrom != nil || m.copyOf != nil && s.isTarget(m.queue)
+}
+
 // mayReturn says that redrive policies may have moved a message in a circle.
 func (s *index) mayReturn(m *seenMessage) bool {
 	return s.movableFrom(m) < model.Never && s.mayMove(m.queue, m.queue, false)
@@ -115,7 +120,7 @@ func (s *index) movableFrom(m *seenMessage) int64 {
 	for _, r := range s.routes {
 		switch {
 		case r.from != m.queue || m.send == nil:
-		case r.receives == 0 || m.movedFrom != nil:
+		case r.receives == 0 || s.mayHaveMoved(m):
 			from = min(from, max(r.since, m.send.Call))
 		default:
 			from = min(from, max(r.since, s.receivedBy(m, r.receives)))
@@ -242,11 +247,14 @@ func (s *index) closeArrivals() {
 		if m.content != nil {
 			s.sameBody[m.content.MessageBody] = append(s.sameBody[m.content.MessageBody], m)
 		}
-		if m.movedFrom == nil && m.redrivenFrom == nil {
+		if m.movedFrom == nil && m.redrivenFrom == nil && m.copyOf == nil {
 			continue
 		}
 		for _, r := range m.receipts {
 			m.send.Return = min(m.send.Return, r.op.Return)
+		}
+		if m.copyOf != nil {
+			continue
 		}
 		from := s.movableFrom(m.root())
 		for _, other := range s.withBody[m.content.MessageBody] { // it may be that one too

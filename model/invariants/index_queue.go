@@ -58,8 +58,8 @@ func (s *index) queue(name string) *queueIndex {
 }
 
 func (s *index) addToQueue(o *model.Operation) {
-	name := o.Request.Resource().Name
-	if name == "" {
+	name := o.Request.Resource().Key()
+	if name == "" || o.Request.Resource().Kind == wire.TopicKind {
 		return
 	}
 	q := s.queue(name)

@@ -24,6 +24,7 @@ func Check(h *model.History) []*model.Violation {
 		checkTimes,       // delays and retention
 		checkClears,      // purges and deleted queues
 		checkMoves,       // dead-letter moves and tasks
+		checkFanOut,      // one copy for each subscription, in order
 		checkLost,        // no acknowledged send is lost
 		checkEmpty,       // no receive is falsely empty, long polls are prompt
 		checkOrder,       // send order among the visible

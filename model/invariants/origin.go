@@ -22,7 +22,7 @@ func checkOrigin(s *index) (vs []*model.Violation) {
 }
 
 func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
-	queue := r.op.Request.Resource().Name
+	queue := r.op.Request.Resource().Key()
 	got := r.message
 	switch {
 	case m.send == nil && len(s.byBody[bodyKey{queue, got.Body}]) > 0:
@@ -85,7 +85,7 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 	}
 	receipts := m.receipts
 	unseen := s.byQueue[m.queue].unknownReceivesBefore
-	if s.movableFrom(m) < model.Never {
+	if s.movableFrom(m) < model.Never || s.mayHaveMoved(m) {
 		receipts, unseen = s.wholeLife(s.withID[m.id])
 	}
 	var calls, returns []int64

@@ -86,9 +86,11 @@ func targetOf(text string) string {
 }
 
 // existsFor says that a queue certainly existed during a whole operation.
-func (q *queueIndex) existsFor(o *model.Operation) bool {
-	return slices.ContainsFunc(q.creates, func(c *model.Operation) bool {
-		return c.Return < o.Call && !slices.ContainsFunc(q.removals, func(r *model.Operation) bool {
+func (q *queueIndex) existsFor(o *model.Operation) bool { return existsFor(q.creates, q.removals, o) }
+
+func existsFor(creates, removals []*model.Operation, o *model.Operation) bool {
+	return slices.ContainsFunc(creates, func(c *model.Operation) bool {
+		return c.Return < o.Call && !slices.ContainsFunc(removals, func(r *model.Operation) bool {
 			return r.End() >= c.Call && r.Call <= o.Return
 		})
 	})

@@ -11,7 +11,7 @@ import (
 func CheckResponseTypes(h *model.History) (vs []*model.Violation) {
 	for i := range h.Operations {
 		if o := &h.Operations[i]; o.Response != nil && !fits(o.Request, o.Response) {
-			vs = append(vs, violated(model.AtMostOnce, o.Request.Resource().Name, "", "%s got the response to a different request: %s",
+			vs = append(vs, violated(model.AtMostOnce, o.Request.Resource().Key(), "", "%s got the response to a different request: %s",
 				describe.Request(o.Request), describe.Response(o.Response)).By(o.ID))
 		}
 	}
@@ -20,7 +20,7 @@ func CheckResponseTypes(h *model.History) (vs []*model.Violation) {
 
 // fits says whether a response is of the kind that a request asks for.
 func fits(req wire.Request, resp wire.Response) (ok bool) {
-	switch req.(type) {
+	switch r := req.(type) {
 	case *wire.CreateQueueRequest:
 		_, ok = resp.(*wire.CreateQueueResponse)
 	case *wire.GetQueueURLRequest:
@@ -49,6 +49,15 @@ func fits(req wire.Request, resp wire.Response) (ok bool) {
 		_, ok = resp.(*wire.CancelMessageMoveTaskResponse)
 	case *wire.ListMessageMoveTasksRequest:
 		_, ok = resp.(*wire.ListMessageMoveTasksResponse)
+	case *wire.PublishRequest:
+		got, isPublish := resp.(*wire.PublishResponse)
+		ok = isPublish && len(got.Messages) == len(r.Entries)
+	case *wire.SubscribeRequest:
+		_, ok = resp.(*wire.SubscribeResponse)
+	case *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest, *wire.ListSubscriptionsByTopicRequest:
+		_, ok = resp.(*wire.Page)
+	case *wire.GetTopicAttributesRequest, *wire.GetSubscriptionAttributesRequest, *wire.ListTopicTagsRequest:
+		_, ok = resp.(*wire.PairsResponse)
 	default:
 		ok = spec.IsEmpty(resp)
 	}

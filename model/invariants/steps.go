@@ -13,12 +13,12 @@ import (
 
 // mayFallBehind reports whether a queue may have held more messages than it handles in one step.
 func (s *index) mayFallBehind(q *queueIndex) bool {
-	return s.isTarget(q.name) || !spec.FitsOneStep(&s.h.Config, q.sent, q.sentBytes)
+	return s.isTarget(q.name) || s.isRecipient(q.name) || !spec.FitsOneStep(&s.h.Config, q.sent, q.sentBytes)
 }
 
 // catchUpTime bounds how long a queue stays behind without faults. The queues of a shard take turns, so the messages of all of them count.
 func (s *index) catchUpTime() int64 {
-	return spec.CatchUpTime(&s.h.Config, len(s.messages), s.h.MaxPollLatency) + s.h.Tolerance
+	return spec.CatchUpTime(&s.h.Config, len(s.messages)+len(s.publishes)*len(s.subscribers), s.h.MaxPollLatency) + s.h.Tolerance
 }
 
 // doneBy returns a time by which a message's queue has certainly done what was due at the given time, or Never if there is none.

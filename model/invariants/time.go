@@ -8,7 +8,7 @@ import (
 // checkTimes checks that nothing is received before its delay has ended, or after its retention.
 func checkTimes(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
-		if m.send == nil || len(m.receipts) == 0 || m.movedFrom != nil || m.redrivenFrom != nil {
+		if m.send == nil || len(m.receipts) == 0 || s.mayHaveMoved(m) || m.redrivenFrom != nil {
 			continue
 		}
 		q := s.byQueue[m.queue]
@@ -83,11 +83,11 @@ func checkDeletedName(s *index) (vs []*model.Violation) {
 	}
 	for i := range s.h.Operations {
 		o := &s.h.Operations[i]
-		if !o.Succeeded() || o.Request.Resource().Name == "" {
+		if !o.Succeeded() || s.byQueue[o.Request.Resource().Key()] == nil {
 			continue
 		}
-		if removal := s.byQueue[o.Request.Resource().Name].removedFor(o); removal != nil {
-			vs = append(vs, violated(model.AtomicPurge, o.Request.Resource().Name, "", "%s succeeded, but the queue had been deleted",
+		if removal := s.byQueue[o.Request.Resource().Key()].removedFor(o); removal != nil {
+			vs = append(vs, violated(model.AtomicPurge, o.Request.Resource().Key(), "", "%s succeeded, but the queue had been deleted",
 				o.Request.Action()).By(removal.ID, o.ID))
 		}
 	}

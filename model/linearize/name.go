@@ -240,7 +240,7 @@ func catalogPartitions(h *model.History) (all []*Partition) {
 		o := &h.Operations[i]
 		in := nameInput{op: o, window: h.Config.DeletedQueueWindow * 1e6, tolerance: h.Tolerance}
 		if h.Config.Account != "" {
-			in.arn = wire.QueueARN(h.Config.Region, h.Config.Account, o.Request.Resource().Name)
+			in.arn = wire.QueueARN(h.Config.Region, h.Config.Account, o.Request.Resource().Key())
 		}
 		if req, ok := o.Request.(*wire.ListQueuesRequest); ok {
 			for _, p := range all {
@@ -248,7 +248,7 @@ func catalogPartitions(h *model.History) (all []*Partition) {
 					p.add(o, in)
 				}
 			}
-		} else if p := byName[o.Request.Resource().Name]; p != nil && concernsCatalog(o) {
+		} else if p := byName[o.Request.Resource().Key()]; p != nil && concernsCatalog(o) {
 			p.add(o, in)
 		}
 	}

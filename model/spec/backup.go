@@ -33,6 +33,11 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 			}
 		}
 	}
+	for shard := range a.Barrier {
+		if !slices.Contains(a.Missing, uint32(shard)) {
+			stored.nextCopies(g.Spec(uint32(shard)))
+		}
+	}
 	stored.moving = true
 	for shard := range a.Barrier {
 		for to := range a.Barrier {
@@ -48,7 +53,7 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 	if slices.SortStableFunc(queues, byName); !slices.EqualFunc(slices.SortedStableFunc(slices.Values(a.Queues), byName), queues, same) {
 		return violated(model.AtomicMoves, "", "", "%s contains the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
 	}
-	return cmp.Or(stored.end(), checkSends(a, sends))
+	return cmp.Or(g.checkTopics(a), stored.end(), checkSends(a, sends))
 }
 
 // addSends adds the sends that a queue still deduplicates, without their message IDs, which no client may have seen.
@@ -120,7 +125,7 @@ func (h *outbox) arrives(number int, to *Spec, a *model.Backup) bool {
 		!slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == p.target })) {
 		return false
 	}
-	if number < len(h.accepted) && !p.passed || !to.shards.exists(p.target) || p.isToReturn() {
+	if number < len(h.accepted) && !p.passed || to.shards.queue(p.target) == nil || p.isToReturn() {
 		return false
 	}
 	for i := h.settled; i < min(number, len(h.accepted)); i++ {

@@ -32,9 +32,14 @@
 //	redrive.go     redrive policies and dead-letter queues
 //	task_*.go      move tasks
 //	transfer.go    transfers of messages between shards
+//	topic.go       topics
+//	subscription.go  their subscriptions
+//	filter.go      filter policies
+//	publish.go     publishing, and deduplication in FIFO topics
+//	delivery.go    the copies of published messages on their way to queues
 //	split.go       shard splits
 //	reading.go     statistics read through the admin API
-//	backup.go      the contents of a backup
+//	backup_*.go    the contents of a backup
 //	restore.go     messages that an import restores
 //	repair_*.go    the state after a repair
 //	replay_*.go    log replay: matching, overdue reads, unknown outcomes and stories

@@ -32,6 +32,11 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		return violated(model.Linearizable, queue, "", "node %d reports that %s is %s, want %s", r.Node, what,
 			fmt.Sprint(got), fmt.Sprint(want)).At(&r.At)
 	}
+	if what, got, want := firstOther(r.FanOut, s.fanOutCounts); what != "" {
+		v := wrong("", "the topics' counter "+what, got, want)
+		v.Guarantee = model.FanOut
+		return v
+	}
 	if len(r.Queues) != len(s.queues) {
 		return wrong("", "the number of queues", len(r.Queues), len(s.queues))
 	}

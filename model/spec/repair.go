@@ -71,6 +71,11 @@ func (g *cluster) eachAtBarrier(a *model.Backup, f func(*Spec, *message)) {
 				f(s, m)
 			}
 		}
+		for _, c := range s.pendingCopies(a) {
+			if q := g.queue(c.queue); q != nil {
+				f(s, &message{queue: q, id: c.MessageID, content: c.content, sentAt: c.Published})
+			}
+		}
 		for to := range a.Barrier {
 			s.eachMoving(g.Spec(uint32(to)), a, func(s *Spec, m *message, _ model.BackupMessage) { f(s, m) })
 		}

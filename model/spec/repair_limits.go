@@ -88,7 +88,7 @@ func emptiesTarget(log []model.Commit, links [][2]string) bool {
 	return slices.ContainsFunc(log, func(c model.Commit) bool {
 		switch c.Request.(type) {
 		case *wire.DeleteQueueRequest, *wire.PurgeQueueRequest:
-			return c.Err == nil && slices.ContainsFunc(links, func(link [2]string) bool { return link[1] == c.Request.Resource().Name })
+			return c.Err == nil && slices.ContainsFunc(links, func(link [2]string) bool { return link[1] == c.Request.Resource().Key() })
 		}
 		return false
 	})

@@ -215,10 +215,13 @@ func (r *shardReplay) unfinished() *model.Violation {
 		c := &r.h.Commits[r.commits[0]]
 		return r.spec.blockedBy(c.Request).At(&c.At)
 	}
-	if m := r.spec.unsettled(); m != nil && r.h.DrainedAt > 0 {
+	if r.h.DrainedAt == 0 {
+		return nil
+	}
+	if m := r.spec.unsettled(); m != nil {
 		return violated(model.Live, m.queue.name, m.id, "its transfer to another shard started at %d and was never settled", m.fateAt)
 	}
-	return nil
+	return r.spec.undelivered()
 }
 
 // commit takes one command. One that was rejected as ServiceUnavailable has no effect.
@@ -234,22 +237,22 @@ func (s *Spec) commit(c *model.Commit) *model.Violation {
 // is one.
 func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 	switch o.Request.(type) {
-	case *wire.ListQueuesRequest, *wire.ListDeadLetterSourceQueuesRequest:
+	case *wire.ListQueuesRequest, *wire.ListDeadLetterSourceQueuesRequest, *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest:
 		if shards > 1 {
 			return nil
 		}
 	}
 	if got, ok := o.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
-		return violated(model.ExclusiveDelivery, o.Request.Resource().Name, got.Messages[0].MessageID, "delivered without a command in the log").
+		return violated(model.ExclusiveDelivery, o.Request.Resource().Key(), got.Messages[0].MessageID, "delivered without a command in the log").
 			By(o.ID)
 	}
 	if _, receives := o.Request.(*wire.ReceiveMessageRequest); !receives && !isReadOnly(o.Request) && o.Err == nil {
-		return violated(model.Durable, o.Request.Resource().Name, "", "%s succeeded without a command in the log", o.Request.Action()).At(o.At).By(o.ID)
+		return violated(model.Durable, o.Request.Resource().Key(), "", "%s succeeded without a command in the log", o.Request.Action()).At(o.At).By(o.ID)
 	}
 	moves := s.moves
 	v := s.step(o.At.Time, o.Request, reply{response: o.Response, err: o.Err})
 	if v == nil && s.moves > moves {
-		v = violated(model.Linearizable, o.Request.Resource().Name, "",
+		v = violated(model.Linearizable, o.Request.Resource().Key(), "",
 			"a message had reached its maximum receive count, but was not moved to the dead-letter queue")
 	}
 	if v != nil {
@@ -281,7 +284,7 @@ func realTimeOrder(operations []model.Operation) []*model.Violation {
 			byReturn = byReturn[1:]
 		}
 		if l := last[o.At.Shard]; l != nil && comparePositions(o.At, l.At) < 0 {
-			vs = append(vs, violated(model.Linearizable, o.Request.Resource().Name, "",
+			vs = append(vs, violated(model.Linearizable, o.Request.Resource().Key(), "",
 				"%s started at %v, after %s had returned at %v, but took effect before it: at index %d, want %d or later",
 				o.Request.Action(), model.TrueTime(o.Call), l.Request.Action(), model.TrueTime(l.Return), o.At.Index, l.At.Index).By(l.ID, o.ID))
 		}

@@ -66,7 +66,7 @@ func (m *matching) gather(h *model.History) {
 		g := shard(h.Commits[i].At.Shard)
 		if n := len(g.commits); n > 0 && comparePositions(&h.Commits[g.commits[n-1]].At, &h.Commits[i].At) >= 0 {
 			at := h.Commits[i].At
-			m.violations = append(m.violations, violated(model.AtMostOnce, h.Commits[i].Request.Resource().Name, "",
+			m.violations = append(m.violations, violated(model.AtMostOnce, h.Commits[i].Request.Resource().Key(), "",
 				"%s was applied out of order, at %v", h.Commits[i].Request.Action(), at.Location()))
 			continue
 		}
@@ -102,7 +102,7 @@ func (m *matching) identify(h *model.History) map[identity]int {
 		}
 		id := identityOf(&c.At)
 		if first, twice := commits[id]; twice {
-			m.violations = append(m.violations, violated(model.AtMostOnce, c.Request.Resource().Name, sentID(c.Response),
+			m.violations = append(m.violations, violated(model.AtMostOnce, c.Request.Resource().Key(), sentID(c.Response),
 				"one %s was applied twice, at index %d and at %v", c.Request.Action(), h.Commits[first].At.Index, c.At.Location()))
 			continue
 		}
@@ -114,7 +114,7 @@ func (m *matching) identify(h *model.History) map[identity]int {
 // claim finds the commit of a completed operation.
 func (m *matching) claim(h *model.History, operation int, commits map[identity]int) {
 	o := &h.Operations[operation]
-	queue := o.Request.Resource().Name
+	queue := o.Request.Resource().Key()
 	i, ok := commits[identityOf(o.At)]
 	if !ok {
 		p := model.Linearizable
@@ -137,7 +137,7 @@ func (m *matching) claim(h *model.History, operation int, commits map[identity]i
 
 // compare compares a completed operation with its commit.
 func (m *matching) compare(o *model.Operation, c *model.Commit) {
-	switch queue := o.Request.Resource().Name; {
+	switch queue := o.Request.Resource().Key(); {
 	case *o.At != c.At:
 		m.report(violated(model.Linearizable, queue, "",
 			"%s was reported at %+v, but the log has it at %+v", o.Request.Action(), *o.At, c.At).By(o.ID).At(&c.At))
@@ -207,7 +207,11 @@ func sameRequest(asked, logged wire.Request) bool {
 
 // mayHaveChanged says that a command of a client may have changed the state.
 func mayHaveChanged(c *model.Commit) bool {
-	if _, elsewhere := c.Response.(*model.Redirect); elsewhere || c.Err != nil || !isFromClient(c.Request) {
+	switch c.Response.(type) {
+	case *model.Redirect, *wire.FiltersResponse: // the node submits the request again
+		return false
+	}
+	if c.Err != nil || !isFromClient(c.Request) {
 		return false
 	}
 	if _, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
@@ -221,7 +225,9 @@ func mayHaveChanged(c *model.Commit) bool {
 func isReadOnly(req wire.Request) bool {
 	switch req.(type) {
 	case *wire.GetQueueAttributesRequest, *wire.GetQueueURLRequest, *wire.ListQueuesRequest, *wire.ListQueueTagsRequest,
-		*wire.ListDeadLetterSourceQueuesRequest, *wire.ListMessageMoveTasksRequest, *wire.PeekRequest:
+		*wire.ListDeadLetterSourceQueuesRequest, *wire.ListMessageMoveTasksRequest, *wire.PeekRequest,
+		*wire.ListTopicsRequest, *wire.GetTopicAttributesRequest, *wire.ListTopicTagsRequest, *wire.ListSubscriptionsRequest,
+		*wire.ListSubscriptionsByTopicRequest, *wire.GetSubscriptionAttributesRequest:
 		return true
 	}
 	return false
@@ -244,13 +250,13 @@ func unexplained(h *model.History, c *model.Commit, key string) *model.Violation
 			continue
 		}
 		if o.Err != nil {
-			return violated(model.Linearizable, c.Request.Resource().Name, sentID(c.Response),
+			return violated(model.Linearizable, c.Request.Resource().Key(), sentID(c.Response),
 				"%s was rejected with %s, but took effect at %v", key, o.Err.Code.Query(), c.At.Location()).By(o.ID)
 		}
-		return violated(model.AtMostOnce, c.Request.Resource().Name, sentID(c.Response),
+		return violated(model.AtMostOnce, c.Request.Resource().Key(), sentID(c.Response),
 			"%s took effect a second time, at %v", key, c.At.Location()).By(o.ID)
 	}
-	return violated(model.Linearizable, c.Request.Resource().Name, sentID(c.Response),
+	return violated(model.Linearizable, c.Request.Resource().Key(), sentID(c.Response),
 		"%s took effect at %v, but no client requested it", key, c.At.Location())
 }
 

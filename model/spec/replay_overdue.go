@@ -11,7 +11,7 @@ import (
 // overdue checks that a read shows what was due when it was called. Its position is behind a command that may be old, and time
 // goes on without commands.
 func (s *Spec) overdue(o *model.Operation, leaderTime func(int64) (earliest, latest wire.Time)) *model.Violation {
-	q := s.queue(o.Request.Resource().Name)
+	q := s.queue(o.Request.Resource().Key())
 	if leaderTime == nil || q == nil || q.behind {
 		return nil
 	}

@@ -38,7 +38,7 @@ func (s *subject) learn(resp wire.Response) {
 // isAbout says that a call or a command is about the subject.
 func (s *subject) isAbout(req wire.Request, resp wire.Response) bool {
 	if s.message == "" {
-		return s.queue != "" && req.Resource().Name == s.queue
+		return s.queue != "" && req.Resource().Key() == s.queue
 	}
 	switch r := req.(type) {
 	case *wire.SendMessageRequest:

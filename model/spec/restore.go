@@ -21,7 +21,7 @@ func (s *Spec) acceptImport(req *model.Accept, a reply) *model.Violation {
 		}
 		h.accepted = append(h.accepted, t.Restored != nil && s.restore(t.Restored))
 	}
-	return h.checkOutcomes(a)
+	return h.checkOutcomes(a, model.AtomicMoves)
 }
 
 // restore adds a message of a backup to its queue, or transfers it to the shard that the queue has migrated to. It reports whether the

@@ -44,17 +44,26 @@ type Spec struct {
 	moves       int                  // messages so far that receives moved to other queues
 	past        model.Statistics     // in queues that were deleted
 	split       splitState
+
+	topics       map[string]*topicState
+	deliveries   map[uint32]*deliveryOutbox // by target shard
+	publishedIDs map[string]bool
+	copies       int // of published messages so far
+	fanOutCounts model.FanOutCounts
 }
 
 // New returns the specification of a single shard without queues.
 func New(config model.Config) *Spec {
 	s := &Spec{
-		config:      config,
-		outboxes:    map[uint32]*outbox{},
-		deleted:     map[string]wire.Time{},
-		ids:         map[string]*message{},
-		handles:     map[string]*delivery{},
-		taskHandles: map[string]bool{},
+		config:       config,
+		outboxes:     map[uint32]*outbox{},
+		deleted:      map[string]wire.Time{},
+		ids:          map[string]*message{},
+		handles:      map[string]*delivery{},
+		taskHandles:  map[string]bool{},
+		topics:       map[string]*topicState{},
+		deliveries:   map[uint32]*deliveryOutbox{},
+		publishedIDs: map[string]bool{},
 	}
 	s.shards = &cluster{config, map[uint32]*Spec{0: s}, s.handles}
 	return s
@@ -74,7 +83,7 @@ func (s *Spec) Step(at wire.Time, req wire.Request, resp wire.Response, err *wir
 
 func (s *Spec) step(at wire.Time, req wire.Request, a reply) *model.Violation {
 	if at < s.now {
-		return violated(model.MonotonicTime, req.Resource().Name, "", "time went backwards: %s was applied at %d, after the shard had reached %d",
+		return violated(model.MonotonicTime, req.Resource().Key(), "", "time went backwards: %s was applied at %d, after the shard had reached %d",
 			req.Action(), at, s.now)
 	}
 	s.advance(at)
@@ -88,6 +97,9 @@ func (s *Spec) step(at wire.Time, req wire.Request, a reply) *model.Violation {
 }
 
 func (s *Spec) do(req wire.Request, a reply) *model.Violation {
+	if req.Resource().Kind == wire.TopicKind {
+		return s.doTopic(req, a)
+	}
 	if is, v := s.doSplit(req, a); is {
 		return v
 	}

@@ -50,15 +50,15 @@ func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard 
 // checkRedirect checks whether a request must be made in another shard, and says whether it is.
 func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Violation) {
 	_, is = a.response.(*model.Redirect)
-	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Resource().Name == "" || listing || is == s.isRedirected(req.Resource().Name) {
+	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Resource().Name == "" || listing || is == s.isRedirected(req.Resource().Key()) {
 		return is, nil
 	}
 	if is {
-		return is, violated(model.AtomicMoves, req.Resource().Name, "", "%v redirected %s to another shard, although it owns the queue",
+		return is, violated(model.AtomicMoves, req.Resource().Key(), "", "%v redirected %s to another shard, although it owns the queue",
 			model.Shard(s.shard), req.Action())
 	}
-	return is, violated(model.AtomicMoves, req.Resource().Name, "", "%v responded to %s with %s, want a redirect: the queue has migrated to %v",
-		model.Shard(s.shard), req.Action(), describeReply(a), model.Shard(s.config.Sharding.Next(req.Resource().Name, s.shard)))
+	return is, violated(model.AtomicMoves, req.Resource().Key(), "", "%v responded to %s with %s, want a redirect: the queue has migrated to %v",
+		model.Shard(s.shard), req.Action(), describeReply(a), model.Shard(s.config.Sharding.Next(req.Resource().Key(), s.shard)))
 }
 
 // doSplit carries out a command about splits, and says whether it is one.
@@ -163,8 +163,11 @@ func (s *Spec) takenTooEarly() *model.Violation {
 
 // blockedBy returns the violation of a command that waits for a step which another shard never took.
 func (s *Spec) blockedBy(req wire.Request) *model.Violation {
-	switch req.(type) {
+	switch r := req.(type) {
 	case *model.Accept:
+		if r.Deliveries {
+			return violated(model.FanOut, "", "", "%s has more copies than the subscriptions and filters call for", describe.Request(req))
+		}
 		return violated(model.AtomicMoves, "", "", "%s refers to transfers that no shard started", describe.Request(req))
 	case *model.Settle:
 		return violated(model.AtomicMoves, "", "", "%s refers to transfers that no shard acknowledged", describe.Request(req))
@@ -175,7 +178,7 @@ func (s *Spec) blockedBy(req wire.Request) *model.Violation {
 		return violated(model.AtomicMoves, name, "", "%v dropped the queue in a split, although %v had not received all of it",
 			model.Shard(s.shard), model.Shard(s.config.Sharding.Next(name, s.shard)))
 	}
-	return violated(model.AtomicMoves, req.Resource().Name, "", "%v executed %s, although %v still owned the queue", model.Shard(s.shard),
+	return violated(model.AtomicMoves, req.Resource().Key(), "", "%v executed %s, although %v still owned the queue", model.Shard(s.shard),
 		req.Action(), model.Shard(s.parent().shard))
 }
 
@@ -234,12 +237,14 @@ func (s *Spec) hasArrived() bool {
 	return s.shards.Spec(s.config.Sharding.Next(s.split.leaving.name, s.shard)).split.came >= s.split.left
 }
 
-// exists says whether some shard has a queue of a name.
-func (g *cluster) exists(name string) bool {
-	for _, s := range g.specs { // order: any one will do
-		if s.queue(name) != nil || s.isFrozen(name) {
-			return true
+// queue returns the queue of a name in whichever shard has it, or nil.
+func (g *cluster) queue(name string) *queueState {
+	for _, s := range g.specs { // order: two shards that have it share its state
+		if s.isFrozen(name) {
+			return s.split.leaving
+		} else if q := s.queue(name); q != nil {
+			return q
 		}
 	}
-	return false
+	return nil
 }

@@ -32,10 +32,15 @@ func (g *cluster) Spec(shard uint32) *Spec {
 
 // outbox is the moves from one shard to another.
 type outbox struct {
-	entries  []*outboxEntry // by number
-	settled  int            // how many are settled
-	accepted []bool         // what became of those that have arrived
-	first    uint64         // the greatest First of an accept
+	entries []*outboxEntry // by number
+	handover
+}
+
+// handover is the progress of the transfers in an outbox.
+type handover struct {
+	settled  int    // how many are settled
+	accepted []bool // what became of those that have arrived
+	first    uint64 // the greatest First of an accept
 }
 
 // outboxEntry is a move.
@@ -77,6 +82,9 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 	if req.IsImport() {
 		return s.acceptImport(req, a)
 	}
+	if req.Deliveries {
+		return s.acceptDeliveries(req, a)
+	}
 	h := s.shards.Spec(req.From).outbox(s.shard)
 	if req.First > uint64(len(h.accepted)) {
 		return violated(model.AtomicMoves, "", "", "gap in transfers: got number %d from %v, want at most %d", req.First, model.Shard(req.From),
@@ -117,7 +125,7 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 		p.passed = want.Target != "" && p.restored == nil && s.isRedirected(want.Target)
 		h.accepted = append(h.accepted, !p.passed && s.acceptTransfer(p, want.Target))
 	}
-	return h.checkOutcomes(a)
+	return h.checkOutcomes(a, model.AtomicMoves)
 }
 
 // acceptTransfer adds a message to its queue if that takes it.
@@ -155,10 +163,10 @@ func (h *outbox) rejectedBefore(p *outboxEntry) *message {
 	return nil
 }
 
-func (h *outbox) checkOutcomes(a reply) *model.Violation {
-	got, v := accepted[*model.Outcomes](a, model.AtomicMoves, "", "Accept")
+func (h *handover) checkOutcomes(a reply, p model.Guarantee) *model.Violation {
+	got, v := accepted[*model.Outcomes](a, p, "", "Accept")
 	if v == nil && (got.First != h.first || !slices.Equal(got.Accepted, h.accepted[h.first:])) {
-		v = violated(model.AtomicMoves, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First,
+		v = violated(p, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First,
 			got.Accepted,
 			h.accepted[h.first:], h.first)
 	}
@@ -166,6 +174,9 @@ func (h *outbox) checkOutcomes(a reply) *model.Violation {
 }
 
 func (s *Spec) settle(req *model.Settle) *model.Violation {
+	if req.Deliveries {
+		return s.settleDeliveries(req)
+	}
 	h := s.outbox(req.To)
 	if req.First > uint64(h.settled) || req.First+uint64(len(req.Accepted)) > uint64(len(h.accepted)) {
 		return violated(model.AtomicMoves, "", "",
@@ -259,9 +270,16 @@ func (s *Spec) unsettled() *message {
 func (s *Spec) isReady(req wire.Request) bool {
 	switch r := req.(type) {
 	case *model.Accept:
+		if r.Deliveries {
+			h := s.shards.Spec(r.From).deliveriesTo(s.shard)
+			return int(r.First) <= h.settled && int(r.First)+len(r.Transfers) <= len(h.copies)
+		}
 		h := s.shards.Spec(r.From).outbox(s.shard)
 		return r.IsImport() || r.First <= uint64(h.settled) && r.First+uint64(len(r.Transfers)) <= uint64(len(h.entries))
 	case *model.Settle:
+		if r.Deliveries {
+			return int(r.First)+len(r.Accepted) <= len(s.deliveriesTo(r.To).accepted)
+		}
 		return r.First+uint64(len(r.Accepted)) <= uint64(len(s.outbox(r.To).accepted))
 	case *model.Ingest:
 		from := &s.parent().split
@@ -271,7 +289,7 @@ func (s *Spec) isReady(req wire.Request) bool {
 		return isStale || r.Number <= s.shards.Spec(s.config.Sharding.Next(s.split.leaving.name, s.shard)).split.came
 	}
 	// What is asked of a name that is new here comes behind all that happened to it in the shards before.
-	name := req.Resource().Name
-	isFirst := name == "" || s.config.Sharding.First(name) == s.shard
+	name := req.Resource().Key()
+	isFirst := req.Resource().Name == "" || s.config.Sharding.First(name) == s.shard
 	return isFirst || s.queue(name) != nil || s.parent().isRedirected(name)
 }

@@ -138,6 +138,9 @@ func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 	}
 }
 
+// IsRefused reports whether a transfer is a delivery that the target shard's leader has refused.
+func (v *Transfer) IsRefused() bool { return v.refused }
+
 // Drops reports whether a transfer is a delivery that is lost if it is rejected.
 func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.deadLetterQueue == "" }
 
@@ -180,8 +183,10 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 	case outcome == Rejected && o.deadLetterQueue == "", !m.loadRecord(o, to, number):
 		counters.Dropped++
 	case outcome == Forwarded:
+		m.probe(probeDeliveryForwarded)
 		m.appendToOutbox(o, m.config.NextShard(o.Target, TargetShard(to))|deliveryLane)
 	default:
+		m.probe(probeDeliveryDeadLettered)
 		counters.DeadLettered++
 		o.Target, o.deadLetterQueue = o.deadLetterQueue, ""
 		m.appendToOutbox(o, m.config.firstShard(o.Target)|deliveryLane)

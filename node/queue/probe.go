@@ -13,6 +13,7 @@ var Probes = [...]string{
 	probeReturned, probeReturnDeleted, probeReturnPurged, probeReturnExpired, probeTaskWaits, probeTaskWaitsForFlight, probeTaskFailed,
 	probeCancelling,
 	probeFreshPicked, probeWithdrawn, probeLeft, probeLeftNothing, probeArrived, probeForwarded,
+	probeDuplicatePublish, probeDeliveryForwarded, probeDeliveryDeadLettered,
 }
 
 const (
@@ -70,6 +71,10 @@ const (
 	probeArrived              = "queue: migrated from the parent shard"
 	probeForwarded            = "queue: transfer forwarded to a later shard"
 	probeExpiredMoved         = "queue: moved message expired by its original send time"
+
+	probeDuplicatePublish     = "topic: duplicate message"
+	probeDeliveryForwarded    = "topic: copy forwarded to a later shard"
+	probeDeliveryDeadLettered = "topic: copy sent to its dead-letter queue"
 )
 
 func (m *Machine) probe(name string) {

@@ -52,7 +52,7 @@ func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
 	for i := range p.Script.Steps {
 		step := &p.Script.Steps[i]
 		create, ok := step.Request.(*wire.CreateQueueRequest)
-		if _, known := creation[step.Request.Resource().Name]; ok && !known {
+		if _, known := creation[step.Request.Resource().Key()]; ok && !known {
 			creation[create.QueueName] = step.Number
 			needed[step.Number] = true
 		}
@@ -60,7 +60,7 @@ func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
 	latest := map[string]bool{} // whether it is still to be found
 	for i := len(p.Script.Steps) - 1; i >= 0; i-- {
 		step := &p.Script.Steps[i]
-		queue := step.Request.Resource().Name
+		queue := step.Request.Resource().Key()
 		if _, creates := step.Request.(*wire.CreateQueueRequest); creates && latest[queue] {
 			needed[step.Number] = true
 			delete(latest, queue)

@@ -154,7 +154,7 @@ var kinds = []func(it item) string{
 	},
 	func(it item) string {
 		if it.step != nil {
-			return it.step.Request.Resource().Name
+			return it.step.Request.Resource().Key()
 		}
 		return ""
 	},

@@ -61,7 +61,40 @@ func Request(req wire.Request) string {
 	case *wire.RemovePermissionRequest:
 		return fmt.Sprintf("RemovePermission(%s, %s)", r.Name, r.Label)
 	}
-	return fmt.Sprintf("%s(%s)", req.Action(), req.Resource().Name)
+	return fmt.Sprintf("%s(%s%s)", req.Action(), req.Resource().Name, topicParameters(req))
+}
+
+// topicParameters formats the rest of an SNS request. It omits the results of filters, which a node adds to a Publish.
+func topicParameters(req wire.Request) string {
+	switch r := req.(type) {
+	case *wire.CreateTopicRequest:
+		return Pairs(r.Attributes) + Pairs(r.Tags)
+	case *wire.SetTopicAttributesRequest:
+		return Pairs(wire.Pairs{r.Attribute})
+	case *wire.TagTopicRequest:
+		return Pairs(r.Tags)
+	case *wire.UntagTopicRequest:
+		return fmt.Sprintf(", %q", r.TagKeys)
+	case *wire.AddTopicPermissionRequest:
+		return fmt.Sprintf(", %s: %q %q", r.Label, r.AWSAccountIDs, r.Actions)
+	case *wire.RemoveTopicPermissionRequest:
+		return ", " + r.Label
+	case *wire.SubscribeRequest:
+		return ", " + r.Endpoint + text(" as", r.ID) + Pairs(r.Attributes)
+	case *wire.UnsubscribeRequest:
+		return ", " + r.ID
+	case *wire.GetSubscriptionAttributesRequest:
+		return ", " + r.ID
+	case *wire.SetSubscriptionAttributesRequest:
+		return ", " + r.ID + Pairs(r.Attributes)
+	case *wire.PublishRequest:
+		all := make([]string, len(r.Entries))
+		for i := range r.Entries {
+			all[i] = message(&r.Entries[i].NewMessage)
+		}
+		return ", " + strings.Join(all, "; ")
+	}
+	return ""
 }
 
 func entries[E any](req wire.QueueRequest, entries []E, describe func(*E) string) string {
@@ -134,6 +167,16 @@ func Response(resp wire.Response) string {
 			all[i] = fmt.Sprintf("%s %v", r.Messages[i].Message.MessageID, r.Messages[i].State)
 		}
 		return fmt.Sprintf("peeked [%s]", strings.Join(all, ", "))
+	case *wire.PublishResponse:
+		all := make([]string, len(r.Messages))
+		for i := range r.Messages {
+			all[i] = r.Messages[i].MessageID
+		}
+		return "published " + strings.Join(all, ", ")
+	case *wire.FiltersResponse:
+		return "the current filters"
+	case *wire.SubscribeResponse:
+		return "subscription " + r.ID
 	case *wire.CreateQueueResponse, *wire.GetQueueURLResponse:
 		return "the queue URL"
 	}

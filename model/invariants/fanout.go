@@ -1,0 +1,152 @@
+package invariants
+
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// checkFanOut checks G13: each queue that was subscribed throughout a Publish gets one copy, in publishing order, and no other queue gets
+// any. Copies are told apart by queue and body, so it skips the queues that redrive policies and move tasks make ambiguous.
+func checkFanOut(s *index) (vs []*model.Violation) {
+	for _, p := range s.publishes {
+		if v := cmp.Or(s.extraCopy(p), s.missingCopy(p)); v != nil {
+			vs = append(vs, v.By(p.publish.ID))
+		}
+	}
+	for _, b := range s.subscribers {
+		if v := s.copiesOutOfOrder(b); v != nil {
+			vs = append(vs, v)
+		}
+	}
+	return vs
+}
+
+// accepts reports whether some, and whether all, of the filters that the subscription may have had by an instant accept a message.
+func (b *subscriber) accepts(p *published, by int64) (some, all bool) {
+	all = true
+	for _, policy := range b.values(wire.AttrFilterPolicy, by) {
+		for _, scope := range b.values(wire.AttrFilterPolicyScope, by) {
+			matches := spec.Matches(wire.Filter{Policy: policy, OnBody: scope != ""}, p.content)
+			some, all = some || matches, all && matches
+		}
+	}
+	return some, all
+}
+
+// ways is how many subscriptions may have given a queue a copy of a message.
+func (s *index) ways(p *published, queue string) (n int) {
+	by := p.publish.End()
+	if p.times() > 1 {
+		by = model.Never
+	}
+	for _, b := range s.subscribers {
+		if b.topic == p.topic && (b.queue == queue || b.mayDeadLetter(queue)) {
+			if some, _ := b.accepts(p, by); some {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+func (p *published) copiesIn(queue string) []*seenMessage {
+	return slices.DeleteFunc(slices.Clone(p.copies), func(m *seenMessage) bool { return m.queue != queue })
+}
+
+func (s *index) extraCopy(p *published) *model.Violation {
+	for _, m := range p.copies {
+		if s.isTarget(m.queue) {
+			continue
+		}
+		switch n, most := len(p.copiesIn(m.queue)), s.ways(p, m.queue)*p.times(); {
+		case most == 0:
+			return violated(model.FanOut, m.queue, m.id, "delivered from topic %s, but no subscription accepted it", p.topic)
+		case n > most:
+			return violated(model.FanOut, m.queue, m.id, "the queue got %d copies of %.40q from topic %s, want at most %d", n,
+				p.content.MessageBody, p.topic, most)
+		}
+	}
+	return nil
+}
+
+func (s *index) missingCopy(p *published) *model.Violation {
+	if s.h.DrainedAt == 0 || p.publish.End() >= s.h.DrainedAt || s.mayBeDuplicate(p) || p.entry.EnvelopeOnly {
+		return nil
+	}
+	for _, b := range s.subscribers {
+		if b.topic != p.topic || len(p.copiesIn(b.queue)) > 0 || !existsFor(b.subscribes, b.removals, &p.publish) || !s.keepsCopy(b.queue, p) {
+			continue
+		}
+		if _, all := b.accepts(p, p.publish.Return); all {
+			return violated(model.FanOut, b.queue, p.ids[0], "lost: topic %s acknowledged %.40q at %v, but the subscribed queue never delivered it",
+				p.topic, p.content.MessageBody, model.TrueTime(p.publish.Return))
+		}
+	}
+	return nil
+}
+
+// mayBeDuplicate reports whether a FIFO topic may have taken a message for another one with its deduplication ID.
+func (s *index) mayBeDuplicate(p *published) bool {
+	id := p.content.MessageDeduplicationID
+	return id != "" && slices.ContainsFunc(s.publishes, func(other *published) bool {
+		return other != p && other.content.MessageDeduplicationID == id
+	})
+}
+
+// keepsCopy reports whether a queue certainly accepted a copy, and kept it until a client received it or the queue was drained.
+func (s *index) keepsCopy(queue string, p *published) bool {
+	q := s.byQueue[queue]
+	return q != nil && q.existsFor(&p.publish) && !q.mayForget(p.publish.Call, model.Never) &&
+		s.h.Config.MaxQueueBytes == 0 && wire.MessageSize(p.content) <= wire.MinMaximumMessageSize &&
+		p.publish.Call+q.retention.least-s.h.Tolerance > s.h.DrainedAt &&
+		!slices.ContainsFunc(s.routes, func(r route) bool { return r.from == queue })
+}
+
+// copiesOutOfOrder checks that a queue first delivers the copies in each message group in publishing order.
+func (s *index) copiesOutOfOrder(b *subscriber) *model.Violation {
+	q := s.byQueue[b.queue]
+	if q == nil || s.isTarget(q.name) || q.delay.least != q.delay.most {
+		return nil
+	}
+	var copies []*seenMessage
+	for _, p := range s.publishes {
+		if in := p.copiesIn(q.name); p.topic == b.topic && len(in) == 1 && p.times() == 1 && in[0].receipts[0].count == 1 && s.isDirect(p, b) {
+			copies = append(copies, in[0])
+		}
+	}
+	for _, later := range copies {
+		for _, earlier := range copies {
+			if earlier.group() == later.group() && earlier.copyOf.precedes(later.copyOf) && later.receipts[0].precedes(earlier.receipts[0]) {
+				return violated(model.FanOut, q.name, later.id, "delivered before message %s, which was published to topic %s earlier", earlier.id,
+					b.topic).By(earlier.send.ID, later.send.ID, later.receipts[0].op.ID)
+			}
+		}
+	}
+	return nil
+}
+
+// isDirect reports whether a queue's copy of a message cannot be a dead letter of any subscription.
+func (s *index) isDirect(p *published, b *subscriber) bool {
+	return !slices.ContainsFunc(s.subscribers, func(other *subscriber) bool { return other.topic == p.topic && other.mayDeadLetter(b.queue) })
+}
+
+// precedes reports whether a message was certainly published before another one.
+func (p *published) precedes(other *published) bool {
+	return p.publish.End() < other.publish.Call || p.publish.ID == other.publish.ID && p.order < other.order
+}
+
+// precedes reports whether a receipt was certainly made before one of another message.
+func (r *receipt) precedes(other *receipt) bool {
+	if r.op != other.op {
+		return r.op.Return < other.op.Call
+	}
+	got := r.op.Response.(*wire.ReceiveMessageResponse).Messages
+	place := func(r *receipt) int {
+		return slices.IndexFunc(got, func(m wire.Message) bool { return m.MessageID == r.message.MessageID })
+	}
+	return place(r) < place(other)
+}

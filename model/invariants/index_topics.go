@@ -1,0 +1,139 @@
+package invariants
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// published is a body that was published, and what clients saw of its copies.
+type published struct {
+	topic   string
+	content *wire.NewMessage
+	entry   *wire.PublishEntry
+	order   int // of its first request and its place in that
+	// publish spans the requests with this body, from the first call to the first acknowledgment.
+	publish model.Operation
+	ids     []string // that were acknowledged
+	unknown int      // requests without a response
+	copies  []*seenMessage
+}
+
+// times is how often the body may have been published.
+func (p *published) times() int { return len(p.ids) + p.unknown }
+
+// subscriber is the subscriptions of one queue to one topic, over the whole history.
+type subscriber struct {
+	topic, queue string
+	ids          []string
+	subscribes   []*model.Operation // that were not rejected, like the others
+	changes      []*model.Operation
+	removals     []*model.Operation // Unsubscribe and DeleteTopic
+}
+
+func (s *index) addPublish(o *model.Operation) {
+	req, ok := o.Request.(*wire.PublishRequest)
+	if !ok || outcomeOf(o) == Rejected {
+		return
+	}
+	for i := range req.Entries {
+		e := &req.Entries[i]
+		p := s.published[e.MessageBody]
+		if p == nil {
+			p = &published{topic: req.Name, content: &e.NewMessage, entry: e, order: len(s.publishes), publish: *o}
+			s.published[e.MessageBody], s.publishes = p, append(s.publishes, p)
+		}
+		p.publish.Call, p.publish.Return = min(p.publish.Call, o.Call), min(p.publish.End(), o.End())
+		p.publish.Unknown = p.publish.Unknown && o.Unknown
+		if resp, ok := o.Response.(*wire.PublishResponse); !ok {
+			p.unknown++
+		} else if id := resp.Messages[i].MessageID; !slices.Contains(p.ids, id) {
+			p.ids = append(p.ids, id)
+		}
+	}
+}
+
+func (s *index) addSubscribe(o *model.Operation) {
+	req, ok := o.Request.(*wire.SubscribeRequest)
+	if !ok || outcomeOf(o) == Rejected {
+		return
+	}
+	queue := spec.QueueOf(req.Endpoint)
+	i := slices.IndexFunc(s.subscribers, func(b *subscriber) bool { return b.topic == req.Name && b.queue == queue })
+	if i < 0 {
+		i, s.subscribers = len(s.subscribers), append(s.subscribers, &subscriber{topic: req.Name, queue: queue})
+	}
+	b := s.subscribers[i]
+	b.subscribes, b.changes = append(b.subscribes, o), append(b.changes, o)
+	if resp, ok := o.Response.(*wire.SubscribeResponse); ok {
+		b.ids = append(b.ids, resp.ID)
+	}
+}
+
+// addSubscriptionChange must follow addSubscribe for all operations.
+func (s *index) addSubscriptionChange(o *model.Operation) {
+	for _, b := range s.subscribers {
+		if o.Request.Resource() != wire.Topic(b.topic) || outcomeOf(o) == Rejected {
+			continue
+		}
+		switch req := o.Request.(type) {
+		case *wire.DeleteTopicRequest:
+			b.removals = append(b.removals, o)
+		case *wire.UnsubscribeRequest:
+			if slices.Contains(b.ids, req.ID) {
+				b.removals = append(b.removals, o)
+			}
+		case *wire.SetSubscriptionAttributesRequest:
+			if slices.Contains(b.ids, req.ID) {
+				b.changes = append(b.changes, o)
+			}
+		}
+	}
+}
+
+// values returns what an attribute of the subscription may have been before an instant. An absent attribute is "".
+func (b *subscriber) values(attribute string, by int64) (all []string) {
+	for _, o := range b.changes {
+		var value string
+		isSet := true
+		switch req := o.Request.(type) {
+		case *wire.SubscribeRequest:
+			value, _ = req.Attributes.Get(attribute)
+		case *wire.SetSubscriptionAttributesRequest:
+			value, isSet = req.Attributes.Get(attribute)
+		}
+		if isSet && o.Call <= by && !slices.Contains(all, value) {
+			all = append(all, value)
+		}
+	}
+	return all
+}
+
+// mayDeadLetter reports whether a queue may have been the subscription's dead-letter queue.
+func (b *subscriber) mayDeadLetter(queue string) bool {
+	return slices.ContainsFunc(b.values(wire.AttrRedrivePolicy, model.Never), func(policy string) bool {
+		return spec.QueueOf(wire.DeadLetterARN(wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy}})) == queue
+	})
+}
+
+// isRecipient reports whether a topic may have delivered to a queue.
+func (s *index) isRecipient(queue string) bool {
+	return slices.ContainsFunc(s.subscribers, func(b *subscriber) bool { return b.queue == queue || b.mayDeadLetter(queue) })
+}
+
+// copyOf returns a received message as a new copy of a published one, or nil if it is not. Its send spans the time in which it arrived.
+func (s *index) copyOf(queue string, got *wire.Message) *seenMessage {
+	p := s.published[got.Body]
+	if p == nil || len(s.withID[got.MessageID]) > 0 {
+		return nil
+	}
+	content := *p.content
+	content.MessageGroupID, _ = got.Attributes.Get("MessageGroupId")
+	m := &seenMessage{queue: queue, id: got.MessageID, content: &content, copyOf: p}
+	m.send = &model.Operation{ID: p.publish.ID, Call: p.publish.Call, Return: model.Never}
+	s.messages, p.copies = append(s.messages, m), append(p.copies, m)
+	s.addID(m)
+	return m
+}

@@ -1,0 +1,154 @@
+package spec
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// topicCopy is a published message on its way to one queue. It visits the shards that have held the queue, starting with the first.
+type topicCopy struct {
+	*publication
+	serial                 int // in publishing order
+	queue, deadLetterQueue string
+	subscriptionID         string // empty for a raw delivery
+	forwarded              bool   // the queue had left the shard
+}
+
+// deliveryOutbox is the copies from the topics of one shard to another shard, or to itself.
+type deliveryOutbox struct {
+	copies []*topicCopy // by number
+	handover
+}
+
+func (s *Spec) deliveriesTo(shard uint32) *deliveryOutbox {
+	if s.deliveries[shard] == nil {
+		s.deliveries[shard] = &deliveryOutbox{}
+	}
+	return s.deliveries[shard]
+}
+
+func (s *Spec) sendCopy(c topicCopy, shard uint32) {
+	h := s.deliveriesTo(shard)
+	c.forwarded, h.copies = false, append(h.copies, &c)
+}
+
+// acceptDeliveries checks that a command has exactly the next copies, and gives each to its queue.
+func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
+	h := s.shards.Spec(req.From).deliveriesTo(s.shard)
+	h.first = max(h.first, req.First)
+	for i, got := range req.Transfers {
+		number := int(req.First) + i
+		if number < len(h.accepted) {
+			continue
+		}
+		c := h.copies[number]
+		if got.Source != c.topic || got.Target != c.queue || got.MessageID != c.MessageID {
+			return violated(model.FanOut, got.Target, got.MessageID, "arrived from topic %s on %v, where message %s of topic %s for queue %s is next",
+				got.Source, model.Shard(s.shard), c.MessageID, c.topic, c.queue)
+		}
+		if s.isFrozen(c.queue) {
+			break // it waits for the cutover
+		}
+		c.forwarded = s.isRedirected(c.queue)
+		h.accepted = append(h.accepted, !c.forwarded && !got.Refused && s.storeCopy(c))
+	}
+	return h.checkOutcomes(a, model.FanOut)
+}
+
+// contentIn returns the message as a queue stores it, and its deduplication ID there.
+func (c *topicCopy) contentIn(queue string) (content wire.NewMessage, dedupID string) {
+	content, dedupID = *c.content, c.dedupID
+	if n := c.Notification; c.subscriptionID != "" {
+		n.SubscriptionID = c.subscriptionID
+		content.MessageSystemAttributes = wire.WithNotification(content.MessageSystemAttributes, n.Encode())
+	}
+	if wire.IsFIFO(c.topic) && !wire.IsFIFO(queue) {
+		content.MessageGroupID, dedupID = "", ""
+	}
+	return content, dedupID
+}
+
+// storeCopy adds a copy to its queue as a new message, and reports whether the queue accepts it. A FIFO queue does not deduplicate it.
+func (s *Spec) storeCopy(c *topicCopy) bool {
+	q, size := s.queue(c.queue), wire.MessageSize(c.content)
+	if q == nil || size > q.number(wire.AttrMaximumMessageSize) {
+		return false
+	}
+	content, dedupID := c.contentIn(q.name)
+	m := &message{
+		queue: q, id: s.unseenID(), content: &content, dedupID: dedupID, sender: s.config.Account, sentAt: s.now, visibleAt: s.now, fate: stored,
+	}
+	if q.fifo == nil {
+		m.visibleAt += q.seconds(wire.AttrDelaySeconds)
+	} else {
+		m.sequenceFloor = q.fifo.last
+	}
+	q.happened.Sent++
+	q.happened.SentBytes += uint64(size)
+	s.append(m)
+	return true
+}
+
+// settleDeliveries sends each copy that was not accepted on to its queue's next shard or to its dead-letter queue, or drops it.
+func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
+	h := s.deliveriesTo(req.To)
+	end := int(req.First) + len(req.Accepted)
+	if int(req.First) > h.settled || !slices.Equal(req.Accepted, h.accepted[req.First:end]) {
+		return violated(model.FanOut, "", "", "the deliveries to %v were settled from number %d as %v, but %d were settled and the outcomes are %v",
+			model.Shard(req.To), req.First, req.Accepted, h.settled, h.accepted[req.First:end])
+	}
+	for ; h.settled < end; h.settled++ {
+		switch c := *h.copies[h.settled]; {
+		case h.accepted[h.settled]:
+			s.fanOutCounts.Delivered++
+		case c.forwarded:
+			s.sendCopy(c, s.config.Sharding.Next(c.queue, req.To))
+		case c.deadLetterQueue == "":
+			s.fanOutCounts.Dropped++
+		default:
+			s.fanOutCounts.DeadLettered++
+			c.queue, c.deadLetterQueue = c.deadLetterQueue, ""
+			s.sendCopy(c, s.config.Sharding.First(c.queue))
+		}
+	}
+	if len(req.Accepted) > 0 {
+		s.resumeTasks()
+	}
+	return nil
+}
+
+// undelivered reports a copy that has not been settled.
+func (s *Spec) undelivered() *model.Violation {
+	for _, to := range slices.Sorted(maps.Keys(s.deliveries)) {
+		if h := s.deliveries[to]; h.settled < len(h.copies) {
+			c := h.copies[h.settled]
+			return violated(model.FanOut, c.queue, c.MessageID, "published to topic %s at %d, and never delivered", c.topic, c.Published)
+		}
+	}
+	return nil
+}
+
+// pendingCopies returns the copies that a backup lists although they have not arrived, in publishing order. A copy that its queue has refused,
+// or whose queue is not in the backup, belongs to its dead-letter queue.
+func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
+	has := func(name string) bool {
+		return slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name })
+	}
+	for to, h := range s.deliveries { // order: sorted below
+		for number := h.settled; number < len(h.copies); number++ {
+			c, hasOutcome := *h.copies[number], number < len(h.accepted) && !slices.Contains(a.Missing, to)
+			if hasOutcome && !c.forwarded || !has(c.queue) {
+				c.queue = c.deadLetterQueue
+			}
+			if has(c.queue) && !(hasOutcome && h.accepted[number]) {
+				all = append(all, c)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b topicCopy) int { return cmp.Compare(a.serial, b.serial) })
+	return all
+}

@@ -1,0 +1,97 @@
+package spec
+
+import (
+	"maps"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// subscription connects a topic to a queue name. The specification does not model the limits on their number.
+type subscription struct {
+	id, endpoint string
+	wire.SubscriptionChange
+}
+
+func (b *subscription) attribute(name string) string {
+	value, _ := b.Attributes.Get(name)
+	return value
+}
+
+// QueueOf returns the name in a queue's ARN, or "".
+func QueueOf(arn string) string {
+	_, _, name, _ := wire.ParseARN(arn)
+	return name
+}
+
+// sorted returns the subscriptions by ID, which is the order of a message's copies.
+func (t *topicState) sorted() (all []*subscription) {
+	for _, id := range slices.Sorted(maps.Keys(t.subscriptions)) {
+		all = append(all, t.subscriptions[id])
+	}
+	return all
+}
+
+func (t *topicState) subscriptionKeys() (keys []string) {
+	for _, b := range t.sorted() {
+		keys = append(keys, wire.SubscriptionKey(t.name, b.id, b.endpoint))
+	}
+	return keys
+}
+
+// subscribe adds a subscription, or finds the queue's. A request of an import names the ID, and replaces the queue's subscription.
+func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Violation {
+	var old *subscription
+	for _, b := range t.sorted() {
+		if QueueOf(b.endpoint) == QueueOf(req.Endpoint) {
+			old = b
+		}
+	}
+	b := &subscription{req.ID, req.Endpoint, req.SubscriptionChange}
+	b.Attributes = wire.SetAttributes(nil, req.Attributes...)
+	if old != nil && req.ID == "" {
+		if b = old; !wire.Agrees(old.Attributes, req.Attributes) {
+			return a.wantResult(req, wire.Invalid("Attributes", "the queue is subscribed with other attributes"))
+		}
+	}
+	if err := wire.CheckSubscription(t.name, b.endpoint, b.SubscriptionChange); err != nil {
+		return a.wantResult(req, err)
+	}
+	got, v := accepted[*wire.SubscribeResponse](a, model.Linearizable, t.key(), req.Action())
+	switch {
+	case v != nil:
+		return v
+	case b.id != "" && got.ID != b.id, got.ID == "", t.subscriptions[got.ID] != nil && t.subscriptions[got.ID] != old:
+		return violated(model.Linearizable, t.key(), "", "Subscribe returned the ID %q, which is not that of the subscription of %s", got.ID,
+			req.Endpoint)
+	case old != nil:
+		delete(t.subscriptions, old.id)
+	}
+	b.id, t.subscriptions[got.ID] = got.ID, b
+	return nil
+}
+
+func (t *topicState) getSubscription(req *wire.GetSubscriptionAttributesRequest, a reply) *model.Violation {
+	b := t.subscriptions[req.ID]
+	if b == nil {
+		return a.wantResult(req, wire.NoSuchSubscription())
+	}
+	return checkPairs(req, b.Attributes.With(wire.AttrEndpoint, b.endpoint), a)
+}
+
+func (t *topicState) setSubscription(req *wire.SetSubscriptionAttributesRequest) *wire.Error {
+	b := t.subscriptions[req.ID]
+	if b == nil {
+		return wire.NoSuchSubscription()
+	}
+	next := wire.SubscriptionChange{Attributes: wire.SetAttributes(b.Attributes, req.Attributes...), NestedFilter: b.NestedFilter}
+	if _, setsFilter := req.Attributes.Get(wire.AttrFilterPolicy); setsFilter {
+		next.NestedFilter = req.NestedFilter
+	}
+	err := wire.CheckSubscription(t.name, b.endpoint, next)
+	if err == nil {
+		b.SubscriptionChange = next
+	}
+	return err
+}

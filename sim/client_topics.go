@@ -1,0 +1,207 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"sqsd/wire"
+)
+
+// topicPlan is what clients do with topics. Their subscribers are the queues of the run, which keep all their other traffic.
+type topicPlan struct {
+	names   []string // empty if the run has no topics
+	share   int      // percent of the requests
+	weights []int    // by topicAction
+}
+
+// topicAction numbers what a client can do with a topic.
+type topicAction int
+
+const (
+	actPublish topicAction = iota
+	actPublishBatch
+	actSubscribe
+	actChangeSubscription
+	actUnsubscribe
+	actSetTopic
+	actDeleteTopic
+	actInspectTopic
+)
+
+// mostSubscribers bounds the subscriptions of a topic: one for each queue of a run, and a few for queues that never exist.
+const mostSubscribers = 10
+
+// drawTopics gives some runs topics. Deliveries move time on, so they would disturb the solo period and the end of an idle period.
+func (p *Plan) drawTopics(r random) {
+	if p.Profile == Lite || p.solo.until != 0 || p.idle.expiring || !r.chance(40) {
+		return
+	}
+	t := topicPlan{share: oneOf(r, 15, 30, 60)}
+	hasFIFO := slices.ContainsFunc(p.work.queues, wire.IsFIFO)
+	for i := range r.between(1, 3) {
+		name := fmt.Sprintf("t%d", i)
+		if r.chance(20) || hasFIFO && r.chance(70) {
+			name += ".fifo"
+		}
+		t.names = append(t.names, name)
+	}
+	t.weights = []int{
+		actPublish: 120, actPublishBatch: oneOf(r, 0, 10, 30), actSubscribe: 20, actChangeSubscription: oneOf(r, 0, 5, 20),
+		actUnsubscribe: oneOf(r, 0, 2, 6), actSetTopic: oneOf(r, 0, 5), actDeleteTopic: oneOf(r, 0, 0, 1), actInspectTopic: 10,
+	}
+	p.work.topics, p.cluster.maxDeliveries = t, oneOf(r, 0, 0, 20, 200)
+}
+
+func topicRef(name string) wire.TopicRef {
+	return wire.TopicRef{TopicARN: wire.TopicARN(region, account, name), Name: name}
+}
+
+// topicRequest draws an SNS request. It returns nil if that needs a subscription, and the client knows none.
+func (c *client) topicRequest() wire.Request {
+	plan := &c.world.plan.work.topics
+	ref := topicRef(oneOf(c.random, plan.names...))
+	switch a := topicAction(c.random.pick(plan.weights)); a {
+	case actPublish:
+		return c.publish(ref, 1)
+	case actPublishBatch:
+		return c.publish(ref, c.random.between(2, c.world.plan.work.batch))
+	case actSubscribe:
+		return c.subscribe(ref)
+	case actSetTopic:
+		return c.changeTopic(ref)
+	case actDeleteTopic:
+		return &wire.DeleteTopicRequest{TopicRef: ref}
+	case actInspectTopic:
+		return oneOf[wire.Request](c.random, &wire.ListTopicsRequest{}, &wire.ListSubscriptionsRequest{}, c.createTopic(ref.Name),
+			&wire.ListSubscriptionsByTopicRequest{TopicRef: ref}, &wire.GetTopicAttributesRequest{TopicRef: ref},
+			&wire.ListTopicTagsRequest{TopicRef: ref})
+	default:
+		return c.withSubscription(a)
+	}
+}
+
+// afterTopicRequest creates a topic that is missing, and subscribes a queue to one that is new.
+func (c *client) afterTopicRequest(op *operation) wire.Request {
+	switch r := op.Request.(type) {
+	case *wire.PublishRequest, *wire.SubscribeRequest:
+		if op.Err != nil && op.Err.Code == wire.NotFound {
+			return c.createTopic(r.Resource().Name)
+		}
+	case *wire.CreateTopicRequest:
+		return c.subscribe(topicRef(r.Name))
+	}
+	return nil
+}
+
+func (c *client) createTopic(name string) wire.Request {
+	r := &wire.CreateTopicRequest{Name: name}
+	if wire.IsFIFO(name) {
+		r.Attributes = wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}
+		if c.random.chance(70) {
+			r.Attributes = r.Attributes.With(wire.AttrContentBasedDedup, "true")
+		}
+	}
+	return r
+}
+
+func (c *client) changeTopic(ref wire.TopicRef) wire.Request {
+	attributes := wire.Pairs{
+		{Name: wire.AttrMaximumMessageSize, Value: oneOf(c.random, "1024", "262144")}, {Name: wire.AttrSignatureVersion, Value: "2"},
+	}
+	if wire.IsFIFO(ref.Name) {
+		attributes = attributes.With(wire.AttrContentBasedDedup, oneOf(c.random, "true", "true", "false")).
+			With(wire.AttrFIFOThroughputScope, oneOf(c.random, "Topic", "MessageGroup"))
+	}
+	set, key := &wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: oneOf(c.random, attributes...)}, oneOf(c.random, "a", "b")
+	return oneOf[wire.Request](c.random, set, set, set,
+		&wire.TagTopicRequest{TopicRef: ref, Tags: wire.Pairs{{Name: key, Value: fmt.Sprint(c.sent)}}},
+		&wire.UntagTopicRequest{TopicRef: ref, TagKeys: wire.Names{key}},
+		&wire.AddTopicPermissionRequest{TopicRef: ref, Label: key, AWSAccountIDs: wire.Names{"111122223333"}, Actions: wire.Names{"Publish"}},
+		&wire.RemoveTopicPermissionRequest{TopicRef: ref, Label: key})
+}
+
+func (c *client) publish(ref wire.TopicRef, messages int) wire.Request {
+	r := &wire.PublishRequest{TopicRef: ref, Batch: messages > 1}
+	for i := range messages {
+		e := wire.PublishEntry{NewMessage: c.publishedMessage(wire.IsFIFO(ref.Name))}
+		if r.Batch {
+			e.ID = fmt.Sprintf("e%d", i)
+		}
+		r.Entries = append(r.Entries, e)
+	}
+	return r
+}
+
+// publishedMessage draws a message with a unique body. One for a FIFO topic may have the deduplication ID of a recent one.
+func (c *client) publishedMessage(fifo bool) wire.NewMessage {
+	m, work := c.plainMessage(), &c.world.plan.work
+	if c.random.chance(70) {
+		color := wire.MessageAttribute{Name: "shade", DataType: "String", StringValue: oneOf(c.random, "red", "green", "grey")}
+		m.MessageAttributes = append(m.MessageAttributes, color)
+	}
+	if c.random.chance(2) { // too many for a raw delivery
+		for i := range wire.MaxMessageAttributes {
+			m.MessageAttributes = append(m.MessageAttributes, wire.MessageAttribute{Name: fmt.Sprint("x", i), DataType: "Number", StringValue: "1"})
+		}
+	}
+	if fifo || c.random.chance(work.grouped) {
+		m.MessageGroupID = fmt.Sprintf("g%d", c.random.IntN(work.groups))
+	}
+	if fifo && c.random.chance(work.repeated) {
+		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent-c.random.between(1, 5))
+	} else if fifo && c.random.chance(90) {
+		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
+	}
+	return m
+}
+
+// subscriber draws a queue to which a topic can deliver. It may not exist.
+func (c *client) subscriber(topic string) string {
+	if name := c.queueName(); !c.random.chance(10) && (wire.IsFIFO(topic) || !wire.IsFIFO(name)) {
+		return name
+	}
+	return c.neverCreated("")
+}
+
+func (c *client) subscribe(ref wire.TopicRef) wire.Request {
+	r := &wire.SubscribeRequest{TopicRef: ref, Protocol: "sqs", Endpoint: arnOf(c.subscriber(ref.Name))}
+	for range oneOf(c.random, 0, 0, 1, 2) {
+		a := c.subscriptionAttribute(ref.Name)
+		r.Attributes = r.Attributes.With(a.Name, a.Value)
+	}
+	return r
+}
+
+var filterPolicies = []string{
+	"", `{"shade":["red"]}`, `{"shade":["red","green"]}`, `{"shade":[{"prefix":"gre"}]}`, `{"shade":[{"anything-but":"grey"}]}`,
+	`{"count":[{"exists":false}],"shade":[{"exists":true}]}`,
+}
+
+func (c *client) subscriptionAttribute(topic string) wire.Pair {
+	switch n := c.random.IntN(100); {
+	case n < 50:
+		return wire.Pair{Name: wire.AttrFilterPolicy, Value: oneOf(c.random, filterPolicies...)}
+	case n < 55:
+		return wire.Pair{Name: wire.AttrFilterPolicyScope, Value: oneOf(c.random, "MessageAttributes", "MessageBody")}
+	case n < 80:
+		return wire.Pair{Name: wire.AttrRawDelivery, Value: oneOf(c.random, "true", "true", "false")}
+	}
+	return wire.Pair{Name: wire.AttrRedrivePolicy, Value: `{"deadLetterTargetArn":"` + arnOf(c.subscriber(topic)) + `"}`}
+}
+
+// withSubscription draws a request for a subscription that some client has made.
+func (c *client) withSubscription(a topicAction) wire.Request {
+	known := c.world.clients.subscriptions
+	if len(known) == 0 {
+		return nil
+	}
+	ref := oneOf(c.random, known...)
+	switch {
+	case a == actUnsubscribe:
+		return &wire.UnsubscribeRequest{SubscriptionRef: ref}
+	case c.random.chance(15):
+		return &wire.GetSubscriptionAttributesRequest{SubscriptionRef: ref}
+	}
+	change := wire.SubscriptionChange{Attributes: wire.Pairs{c.subscriptionAttribute(ref.Name)}}
+	return &wire.SetSubscriptionAttributesRequest{SubscriptionRef: ref, SubscriptionChange: change}
+}
