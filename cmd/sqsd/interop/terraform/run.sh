@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs Terraform's AWS provider against sqsd, with and without authentication: apply, a plan without changes, import and destroy.
+# Runs Terraform's AWS provider against sqsd, with and without authentication: apply, a plan without changes, update, import and
+# destroy. The argument "open" or "authenticated" selects one of the two sessions. It needs curl 7.75 or later.
 #
 #   SQSD        the server binary
 #   TERRAFORM   terraform (the default) or tofu
@@ -7,7 +8,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 SQSD=$(realpath "$SQSD") TERRAFORM=${TERRAFORM:-terraform}
-work=$(mktemp -d) server=
+work=$(mktemp -d) server= arn=arn:aws:sns:us-east-1:000000000000
 trap '[ -z "$server" ] || { kill "$server"; wait; }; rm -rf "$work"' EXIT
 
 # The provider must not find the user's own account.
@@ -26,6 +27,22 @@ expect() { # name, actual, expected
 	echo "ok      $1: $2"
 }
 
+call() { # service, form fields; prints the response
+	curl -sS --aws-sigv4 "aws:amz:$AWS_REGION:$1" --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -d "$2" "$AWS_ENDPOINT_URL/"
+}
+elements() { # names separated by |; prints the text of those XML elements
+	{ grep -Eo "<($1)>[^<]*" || true; } | sed 's/^[^>]*>//' | xargs -r
+}
+topics() { call sns 'Version=2010-03-31&Action=ListTopics' | elements 'TopicArn|Code'; }
+delivered() { # publishes an event of each kind, and prints the bodies that the queue mail receives
+	local kind attribute entry=MessageAttributes.entry.1
+	for kind in placed shipped; do
+		attribute="$entry.Name=kind&$entry.Value.DataType=String&$entry.Value.StringValue=$kind"
+		call sns "Version=2010-03-31&Action=Publish&TopicArn=$arn:events&Message=$kind&$attribute" | elements Code # of an error
+	done
+	call sqs "Action=ReceiveMessage&QueueUrl=mail&MaxNumberOfMessages=10&WaitTimeSeconds=10&VisibilityTimeout=3600" | elements Body
+}
+
 session() { # name, the caller's name in its ARN, server flags…
 	echo "== $1"
 	mkdir "$work/$1" && cd "$work/$1" && touch banner
@@ -38,22 +55,37 @@ session() { # name, the caller's name in its ARN, server flags…
 	export AWS_ENDPOINT_URL=$url # for all other services
 	queues() { "$SQSD" queue list | awk 'NR > 1 { print $1 }' | xargs; }
 	sed -n '/^```hcl$/,/^```$/p' "$here/../../../../docs/clients.md" | grep -v '^```' | sed "s|http://127.0.0.1:9324|$url|" >main.tf
-	cp "$here/queues.tf" .
+	cp "$here"/*.tf .
 
 	step init init ${PLUGIN_DIR:+-plugin-dir "$PLUGIN_DIR"}
 	step apply apply -auto-approve
-	expect queues "$(queues)" "failed.fifo jobs orders.fifo"
+	expect queues "$(queues)" "failed.fifo jobs mail orders.fifo"
+	expect topics "$(topics)" "$arn:events $arn:orders.fifo"
+	expect delivered "$(delivered)" placed
 	expect caller "$("$TERRAFORM" output -raw caller)" "arn:aws:iam::000000000000:$2"
 	step "plan without changes" plan -detailed-exitcode
-	step "forget a queue" state rm aws_sqs_queue.jobs
-	step import import aws_sqs_queue.jobs https://sqs.us-east-1.localhost/000000000000/jobs
+	echo 'kind = "shipped"' >terraform.tfvars
+	step update apply -auto-approve
+	expect delivered "$(delivered)" shipped
+	subscription=$("$TERRAFORM" output -raw subscription)
+	step "forget three resources" state rm aws_sqs_queue.jobs aws_sns_topic.events aws_sns_topic_subscription.mail
+	step "import a queue" import aws_sqs_queue.jobs https://sqs.us-east-1.localhost/000000000000/jobs
+	step "import a topic" import aws_sns_topic.events "$arn:events"
+	step "import a subscription" import aws_sns_topic_subscription.mail "$subscription"
 	step "plan without changes" plan -detailed-exitcode
 	step destroy destroy -auto-approve
 	expect queues "$(queues)" ""
+	expect topics "$(topics)" ""
 	kill "$server" && wait "$server"
 	server=
 }
 
-(umask 077 && printf '[deploy]\naws_access_key_id = deploy\naws_secret_access_key = secret\npolicy = operator\n' >"$work/keys.ini")
-session open root
-session authenticated user/deploy --credentials "$work/keys.ini"
+(umask 077 && printf '[deploy]\naws_access_key_id = deploy\naws_secret_access_key = secret\npolicy = operator, sns.json\n' >"$work/keys.ini")
+echo '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "sns:*", "Resource": "*"}]}' >"$work/sns.json"
+for name in ${1:-open authenticated}; do
+	case $name in
+	open) session open root ;;
+	authenticated) session authenticated user/deploy --credentials "$work/keys.ini" ;;
+	*) echo "usage: $0 [open|authenticated]" && exit 2 ;;
+	esac
+done
