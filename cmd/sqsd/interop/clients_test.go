@@ -49,6 +49,13 @@ var libraries = []program{
 	{"gocloud", "", install.Module("gocloud"), []string{"gocloud/round_trip.go"}, [][]string{{"go", "run", "."}}},
 }
 
+// publishers are libraries that use topics.
+var publishers = []program{
+	{"celery", "", install.Python("celery"), []string{"celery/fanout.py"}, [][]string{{"bin/python", "fanout.py"}}},
+	{"spring", "", install.Maven("spring"), []string{"spring/Topics.java"},
+		[][]string{{"java", "-XX:TieredStopAtLevel=1", "-cp", "target/dependency/*", "Topics.java"}}},
+}
+
 // TestClients takes every official client through a session with every action.
 func TestClients(t *testing.T) {
 	t.Parallel()
@@ -78,6 +85,18 @@ func TestLibraries(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, signed(t)...)
 	for _, p := range libraries {
+		t.Run(p.name, func(t *testing.T) {
+			t.Parallel()
+			p.run(t, server)
+		})
+	}
+}
+
+// TestTopics lets libraries publish to topics and consume from the subscribed queues, whose policies are enforced.
+func TestTopics(t *testing.T) {
+	t.Parallel()
+	server := startServer(t, signed(t)...)
+	for _, p := range publishers {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
 			p.run(t, server)
@@ -125,7 +144,7 @@ func queuePrefix(client string) string { return client + "_" }
 func environment(dir, endpoint string) []string {
 	return append(os.Environ(),
 		"PATH="+filepath.Join(dir, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"),
-		"AWS_ENDPOINT_URL_SQS="+endpoint, "AWS_REGION="+region, "AWS_DEFAULT_REGION="+region,
+		"AWS_ENDPOINT_URL_SQS="+endpoint, "AWS_ENDPOINT_URL_SNS="+endpoint, "AWS_REGION="+region, "AWS_DEFAULT_REGION="+region,
 		"AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY="+secretKey, "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_CONFIG_FILE="+os.DevNull, "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull)
 }
