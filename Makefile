@@ -17,7 +17,7 @@ JEPSEN_BUG    ?=
 # Property tests repeat exactly. RAPID_SEED=0 draws new cases.
 export RAPID_SEED ?= 1
 
-.PHONY: run help test test-all lint interop packages terraform chaos outage spread disaster tour sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long
+.PHONY: run help test test-all lint interop watermill packages terraform chaos outage spread disaster tour sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -45,10 +45,14 @@ interop: ## AWS SDKs, the AWS CLI and libraries against a real server; installs 
 	go vet -tags interop ./cmd/sqsd/e2e ./cmd/sqsd/interop/...
 	go test -tags interop -count=1 -v -parallel 3 -timeout 15m ./cmd/sqsd/interop/...
 
+watermill: ## Watermill's Pub/Sub test suite on topics
+	go vet -C cmd/sqsd/interop/watermill .
+	go test -tags interop -count=1 -v -run TestWatermillSuite ./cmd/sqsd/interop -watermill
+
 packages: ## lint, build, install and test the Python wheel and the npm package; needs git, Python and npm
 	cmd/sqsd/packages/check.sh
 
-terraform: ## Terraform's AWS provider against a real server, in about 20 minutes; needs terraform, or TERRAFORM=tofu
+terraform: ## Terraform's AWS provider against a real server, in about 20 minutes; needs curl and terraform, or TERRAFORM=tofu
 	go build -o bin/ ./cmd/sqsd
 	SQSD=bin/sqsd cmd/sqsd/interop/terraform/run.sh
 
