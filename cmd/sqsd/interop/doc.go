@@ -7,6 +7,9 @@
 // dead-letter queue; one runs while the server is killed. The examples of docs/clients.md and the JUnit section of docs/testing.md
 // are extracted and run too.
 //
+// Libraries also publish to topics and consume from the subscribed queues, and the test suites of Go Cloud and Watermill run from their
+// modules. Only "make watermill" runs Watermill's, to keep CI short.
+//
 // Clients find the server only through the standard SDK environment variables, and the server verifies their signatures. A client whose
 // language or packages are unavailable is skipped with the reason, and a final summary lists what ran.
 package interop

@@ -21,6 +21,18 @@ var watermill = flag.Bool("watermill", false, "run Watermill's test suite")
 // results matches the line with which each test ends.
 var results = regexp.MustCompile(`(?m)^ *--- (PASS|FAIL|SKIP): .*`)
 
+// TestGoCloudSuite runs the SNS tests of Go Cloud from its module: the conformance tests with envelopes and with raw delivery, and FIFO
+// topics. With -record they call a server instead of replaying AWS's responses. They name their own region and account.
+func TestGoCloudSuite(t *testing.T) {
+	t.Parallel()
+	suite{
+		module: "gocloud", pkg: "gocloud.dev/pubsub/awssnssqs",
+		server: []string{"--region", "us-east-2", "--account", "456752665576"},
+		flags:  []string{"-record", "-test.run", "^(TestConformanceSNSTopic|TestConformanceSNSTopicRaw|TestFIFO)$"},
+		passes: []string{"TestConformanceSNSTopic", "TestConformanceSNSTopicRaw", "TestFIFO/TestSNSTopic"},
+	}.run(t)
+}
+
 // TestWatermillSuite runs Watermill's generic tests on its SNS publisher and subscriber. It uses their short size, as watermill-aws does:
 // at full size one subscriber must delete 10,000 messages in turn within 45 seconds, which depends on the disk.
 func TestWatermillSuite(t *testing.T) {
