@@ -32,7 +32,8 @@ type Client struct {
 	nodes   []*Node
 	next    int // the node to ask
 	http    *http.Client
-	sdk     *sdk // nil: the client makes its requests itself
+	sdk     *sdk
+	usesSDK bool
 	history *History
 }
 
@@ -41,8 +42,10 @@ const DefaultTimeout = 5 * time.Second
 
 // NewClient makes a client that asks the node with that index first.
 func NewClient(id int, nodes []*Node, first int, history *History) *Client {
-	return &Client{Timeout: DefaultTimeout, id: id, nodes: nodes, next: first % len(nodes),
+	c := &Client{Timeout: DefaultTimeout, id: id, nodes: nodes, next: first % len(nodes),
 		http: &http.Client{Transport: &http.Transport{}}, history: history}
+	c.sdk = newSDK(c)
+	return c
 }
 
 // Close closes the client's connections.
@@ -86,7 +89,7 @@ func (c *Client) Attempt(ctx context.Context, req wire.Request) Attempt {
 	attempt := Attempt{Node: node.ID, Operation: model.Operation{Client: c.id, Request: req}}
 	attempt.Call = c.history.Now()
 	attempt.Unknown = true
-	if c.sdk != nil {
+	if c.usesSDK || req.Resource().Kind == wire.TopicKind {
 		c.sdk.exchange(ctx, node.Endpoint, &attempt)
 	} else {
 		c.exchange(ctx, node.Endpoint, &attempt)

@@ -28,6 +28,8 @@ type Load struct {
 	// MetadataQueues are empty queues that the metadata clients use instead of Queues, if there are any. They have no timers, so a deposed
 	// leader could serve a stale read of them without noticing.
 	MetadataQueues []string
+	// Topics are created after the queues.
+	Topics []Topic
 	// Producers, Consumers and MetadataClients are numbers of clients. Metadata clients tag queues and read tags and attributes.
 	Producers, Consumers, MetadataClients int
 	// Pause is how long a client rests between its calls.
@@ -61,6 +63,11 @@ func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*R
 			return nil, err
 		}
 	}
+	for _, topic := range l.Topics {
+		if err := setup.createTopic(ctx, topic); err != nil {
+			return nil, err
+		}
+	}
 	ctx, stop := context.WithCancel(ctx)
 	r := &Running{load: l, cluster: cluster, history: history, stop: stop}
 	for i := range l.Producers {
@@ -72,6 +79,9 @@ func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*R
 	for i := range l.MetadataClients {
 		r.start(1+l.Producers+l.Consumers+i, func(c *Client) error { return r.administer(ctx, c) })
 	}
+	for i, topic := range l.Topics {
+		r.start(l.clients()-i, func(c *Client) error { return r.publish(ctx, c, topic) })
+	}
 	return r, nil
 }
 
@@ -82,7 +92,7 @@ func (c *Client) createQueue(ctx context.Context, name, deadLetters string) erro
 		req.Attributes = wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}
 	}
 	if deadLetters != "" {
-		target := wire.QueueARN("us-east-1", "000000000000", deadLetters)
+		target := wire.QueueARN(region, wire.DefaultAccount, deadLetters)
 		req.Attributes = append(req.Attributes, wire.Pair{Name: wire.AttrRedrivePolicy,
 			Value: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, target, maxReceives)})
 	}
@@ -91,7 +101,7 @@ func (c *Client) createQueue(ctx context.Context, name, deadLetters string) erro
 }
 
 // clients is how many clients a load has. It numbers them from 1 to that.
-func (l Load) clients() int { return l.Producers + l.Consumers + l.MetadataClients }
+func (l Load) clients() int { return l.Producers + l.Consumers + l.MetadataClients + len(l.Topics) }
 
 // End stops the clients and returns what went wrong beyond unavailability.
 func (r *Running) End() error {

@@ -59,8 +59,11 @@ func TestLong(t *testing.T) {
 	go func() { check(l.cluster.died(ctx)) }()
 	var all sync.WaitGroup
 	all.Go(func() { check(l.nemesis.Run(ctx, *long)) })
+	hasTopics := false
 	for i := 0; ctx.Err() == nil && time.Since(l.page.start) < *long; i++ {
-		wave, err := BeginWave(ctx, fmt.Sprintf("wave%d", i), l.cluster, longLoad(fmt.Sprintf("wave%d", i)))
+		name := fmt.Sprintf("wave%d", i)
+		hasTopics = hasTopics || l.cluster.HasTopics(ctx)
+		wave, err := BeginWave(ctx, name, l.cluster, longLoad(name, hasTopics))
 		if check(err); err != nil {
 			break
 		}
@@ -150,8 +153,8 @@ func buildUnless(t *testing.T, program string, build func(dir string) (string, e
 // metadataShards are the first shards, which have only metadata queues.
 const metadataShards = 4
 
-// longLoad uses standard queues, FIFO queues, queues whose dead letters go to other shards, and metadata queues.
-func longLoad(wave string) Load {
+// longLoad uses standard queues, FIFO queues, queues whose dead letters go to other shards, metadata queues, and perhaps topics.
+func longLoad(wave string, hasTopics bool) Load {
 	load := Load{Pause: *rest, Visibility: 4, Timeout: 2 * time.Second, SDK: true, DeadLetters: map[string]string{}}
 	number := 0
 	name := func(kind, end string, fits func(node.ShardID) bool) string {
@@ -169,6 +172,9 @@ func longLoad(wave string) Load {
 		load.DeadLetters[source] = target
 		load.Queues = append(load.Queues, target, source, name("jobs", "", hasMessages), name("jobs", ".fifo", hasMessages))
 		load.MetadataQueues = append(load.MetadataQueues, name("metadata", "", func(shard node.ShardID) bool { return int(shard) == i%metadataShards }))
+	}
+	if q := load.Queues; hasTopics { // the queues come in fours, and the last two of each have no redrive policy
+		load.Topics = []Topic{{name("events", "", hasMessages), []string{q[2], q[6], q[10]}}, {name("events", ".fifo", hasMessages), []string{q[3], q[7], q[14]}}}
 	}
 	load.Producers, load.Consumers, load.MetadataClients = *busy*len(load.Queues), (*busy+1)*len(load.Queues), clientsPerMetadataQueue*len(load.MetadataQueues)
 	return load
@@ -189,7 +195,8 @@ func (l *longRun) end(ctx context.Context, w *Wave) error {
 		j.Failures = append(j.Failures, said[:min(maxFailures, len(said))]...)
 	}
 	attempts := w.History.Attempts()
-	l.Logf("%s: %d attempts, %d failures, %d of %d searches without a verdict", w.Name, len(attempts), len(j.Failures), j.Unknown, j.Partitions)
+	l.Logf("%s: %d topics, %d attempts, %d failures, %d of %d searches without a verdict", w.Name, len(w.Load.Topics), len(attempts),
+		len(j.Failures), j.Unknown, j.Partitions)
 	for _, wrong := range j.Failures {
 		l.Errorf("%s: %v", w.Name, wrong)
 	}

@@ -11,6 +11,7 @@ import (
 	"reflect"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/go-json-experiment/json"
 
@@ -21,26 +22,33 @@ import (
 // place, may take effect twice, and nobody outside can tell.
 type sdk struct {
 	client   *sqs.Client
+	topics   *sns.Client
 	by       *Client
 	endpoint string   // of the node to ask
 	attempt  *Attempt // that is under way
 }
 
-// UseSDK makes the client send its requests with the AWS SDK for Go.
-func (c *Client) UseSDK() {
-	c.sdk = &sdk{by: c}
-	c.sdk.client = sqs.New(sqs.Options{
-		Region: "us-east-1", BaseEndpoint: aws.String(c.nodes[0].Endpoint), HTTPClient: c.sdk, RetryMaxAttempts: 1,
+// UseSDK makes the client send its SQS requests with the AWS SDK for Go. It always sends SNS requests so.
+func (c *Client) UseSDK() { c.usesSDK = true }
+
+const region = "us-east-1"
+
+func newSDK(c *Client) *sdk {
+	s := &sdk{by: c}
+	config := aws.Config{
+		Region: region, BaseEndpoint: aws.String(c.nodes[0].Endpoint), HTTPClient: s, RetryMaxAttempts: 1,
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
 			return aws.Credentials{AccessKeyID: "x", SecretAccessKey: "x"}, nil
 		}),
-	})
+	}
+	s.client, s.topics = sqs.NewFromConfig(config), sns.NewFromConfig(config)
+	return s
 }
 
 // exchange makes one call and fills in the attempt's outcome.
 func (s *sdk) exchange(ctx context.Context, endpoint string, a *Attempt) {
 	s.endpoint, s.attempt = endpoint, a
-	err := s.ask(ctx, a.Request)
+	err := s.ask(ctx, a)
 	switch {
 	case err == nil:
 	case a.Outcome == 0 && ctx.Err() != nil:
@@ -66,7 +74,11 @@ func (s *sdk) Do(r *http.Request) (*http.Response, error) {
 }
 
 // ask has the SDK make the call of the same name, with the same members.
-func (s *sdk) ask(ctx context.Context, req wire.Request) error {
+func (s *sdk) ask(ctx context.Context, a *Attempt) error {
+	req := a.Request
+	if req.Resource().Kind == wire.TopicKind {
+		return s.askSNS(ctx, a)
+	}
 	text, err := json.Marshal(req)
 	if err != nil {
 		return err

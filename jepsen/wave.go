@@ -55,12 +55,14 @@ func (w *Wave) End(ctx context.Context, visibility int32, disturbed func(since t
 		}
 		j := Check(w.History, disturbed(w.History.start), drained)
 		if time.Since(ended) > settling || !slices.ContainsFunc(j.Violations, mayBeOnItsWay) {
-			return j, w.deleteQueues(ctx)
+			return j, w.deleteAll(ctx)
 		}
 	}
 }
 
-func mayBeOnItsWay(v *model.Violation) bool { return v.Guarantee == model.AtomicMoves }
+func mayBeOnItsWay(v *model.Violation) bool {
+	return v.Guarantee == model.AtomicMoves || v.Guarantee == model.FanOut
+}
 
 // drain empties each queue with a client of its own, and returns when all were empty. It waits a second for dead letters.
 func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error) {
@@ -86,9 +88,14 @@ func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error
 	return Drain(ctx, c, w.Load.Queues, visibility)
 }
 
-func (w *Wave) deleteQueues(ctx context.Context) error {
+func (w *Wave) deleteAll(ctx context.Context) error {
 	c := NewClient(0, w.cluster.Nodes, 0, NewHistory())
 	defer c.Close()
+	for _, topic := range w.Load.Topics {
+		if _, err := c.Call(ctx, &wire.DeleteTopicRequest{TopicRef: topic.ref()}); err != nil {
+			return err
+		}
+	}
 	for _, queue := range slices.Concat(w.Load.Queues, w.Load.MetadataQueues) {
 		if _, err := c.Call(ctx, &wire.DeleteQueueRequest{QueueRef: ref(queue)}); err != nil && !errors.Is(err, ErrRejected) { // it is gone already
 			return err
