@@ -63,12 +63,24 @@ func (c *Client) Close() {
 	}
 }
 
-// post sends the payload of an operation, such as "SendMessage". The answer's body is in c.in then.
-func (c *Client) post(operation string, timeout time.Duration) (*http.Response, error) {
+// protocol is how a request is labeled and signed.
+type protocol struct {
+	service, contentType string
+	target               string // the SQS operation; SNS has it in the body
+}
+
+var snsProtocol = protocol{service: "sns", contentType: "application/x-www-form-urlencoded"}
+
+func sqsProtocol(operation string) protocol {
+	return protocol{"sqs", "application/x-amz-json-1.0", operation}
+}
+
+// post sends the payload. The answer's body is in c.in then.
+func (c *Client) post(p protocol, timeout time.Duration) (*http.Response, error) {
 	if err := c.Connect(); err != nil {
 		return nil, err
 	}
-	answer, err := c.exchange(operation, timeout)
+	answer, err := c.exchange(p, timeout)
 	if err != nil || answer.Close {
 		c.Close()
 	}
@@ -98,11 +110,11 @@ func (c *Client) Connect() (err error) {
 	return nil
 }
 
-func (c *Client) exchange(operation string, timeout time.Duration) (*http.Response, error) {
+func (c *Client) exchange(p protocol, timeout time.Duration) (*http.Response, error) {
 	if err := c.conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
-	c.out = append(c.appendHead(c.out[:0], operation), c.payload.Bytes()...)
+	c.out = append(c.appendHead(c.out[:0], p), c.payload.Bytes()...)
 	if _, err := c.conn.Write(c.out); err != nil {
 		return nil, err
 	}
@@ -115,17 +127,19 @@ func (c *Client) exchange(operation string, timeout time.Duration) (*http.Respon
 	return answer, errors.Join(err, answer.Body.Close())
 }
 
-func (c *Client) appendHead(b []byte, operation string) []byte {
+func (c *Client) appendHead(b []byte, p protocol) []byte {
 	b = append(b, "POST / HTTP/1.1\r\nHost: "...)
 	b = append(b, c.endpoint.Host...)
-	b = append(b, "\r\nContent-Type: application/x-amz-json-1.0\r\nX-Amz-Target: AmazonSQS."...)
-	b = append(b, operation...)
+	b = append(append(b, "\r\nContent-Type: "...), p.contentType...)
+	if p.target != "" {
+		b = append(append(b, "\r\nX-Amz-Target: AmazonSQS."...), p.target...)
+	}
 	b = append(b, "\r\nContent-Length: "...)
 	b = strconv.AppendInt(b, int64(c.payload.Len()), 10)
 	b = append(b, "\r\nAmz-Sdk-Request: attempt=1; max=3\r\nAmz-Sdk-Invocation-Id: "...) // as an SDK does
 	b = strconv.AppendUint(b, rand.Uint64(), 16)
 	if c.signer != nil {
-		b = c.signer.appendHeaders(b, c.endpoint.Host, operation, c.payload.Bytes())
+		b = c.signer.appendHeaders(b, c.endpoint.Host, p, c.payload.Bytes())
 	}
 	return append(b, "\r\n\r\n"...)
 }

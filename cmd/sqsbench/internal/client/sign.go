@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// Signer signs requests with AWS Signature Version 4 for the service "sqs". It may be shared between connections.
+// Signer signs requests with AWS Signature Version 4. It may be shared between connections.
 //
 // It signs only what a [Client] sends, and so does less than the SDK's signer: a load often shares its cores with the server.
 type Signer struct {
@@ -25,9 +25,9 @@ type Signer struct {
 
 // second is what the signatures of one second have in common.
 type second struct {
-	unix        int64
-	date, scope string
-	key         []byte
+	unix                 int64
+	date, scope, service string
+	key                  []byte
 }
 
 // SignerFromEnv reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION (default us-east-1).
@@ -50,29 +50,31 @@ func NewSigner(credentials aws.Credentials, region string) *Signer {
 }
 
 // appendHeaders appends the headers that signing adds to the head of a request, each preceded by a line break.
-func (s *Signer) appendHeaders(b []byte, host, operation string, payload []byte) []byte {
-	now := s.second()
-	names, token := "content-length;content-type;host;x-amz-date;x-amz-target", ""
+func (s *Signer) appendHeaders(b []byte, host string, p protocol, payload []byte) []byte {
+	now := s.second(p.service)
+	names, more := "content-length;content-type;host;x-amz-date", ""
 	if t := s.credentials.SessionToken; t != "" {
-		names, token = "content-length;content-type;host;x-amz-date;x-amz-security-token;x-amz-target", "x-amz-security-token:"+t+"\n"
+		names, more = names+";x-amz-security-token", "x-amz-security-token:"+t+"\n"
 		b = append(append(b, "\r\nX-Amz-Security-Token: "...), t...)
 	}
+	if p.target != "" {
+		names, more = names+";x-amz-target", more+"x-amz-target:AmazonSQS."+p.target+"\n"
+	}
 	var room [512]byte
-	const canonical = "POST\n/\n\ncontent-length:%d\ncontent-type:application/x-amz-json-1.0\nhost:%s\nx-amz-date:%s\n%s" +
-		"x-amz-target:AmazonSQS.%s\n\n%s\n%x"
-	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, len(payload), host, now.date, token, operation, names, sha256.Sum256(payload)))
+	const canonical = "POST\n/\n\ncontent-length:%d\ncontent-type:%s\nhost:%s\nx-amz-date:%s\n%s\n%s\n%x"
+	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, len(payload), p.contentType, host, now.date, more, names, sha256.Sum256(payload)))
 	signature := mac(now.key, fmt.Appendf(room[:0], "AWS4-HMAC-SHA256\n%s\n%s\n%x", now.date, now.scope, request))
 	return fmt.Appendf(b, "\r\nX-Amz-Date: %s\r\nAuthorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",
 		now.date, s.credentials.AccessKeyID, now.scope, names, signature)
 }
 
-func (s *Signer) second() *second {
+func (s *Signer) second(service string) *second {
 	now := s.now().UTC()
-	if latest := s.latest.Load(); latest != nil && latest.unix == now.Unix() {
+	if latest := s.latest.Load(); latest != nil && latest.unix == now.Unix() && latest.service == service {
 		return latest
 	}
-	scope := []string{now.Format("20060102"), s.region, "sqs", "aws4_request"}
-	next := &second{now.Unix(), now.Format("20060102T150405Z"), strings.Join(scope, "/"), []byte("AWS4" + s.credentials.SecretAccessKey)}
+	scope := []string{now.Format("20060102"), s.region, service, "aws4_request"}
+	next := &second{now.Unix(), now.Format("20060102T150405Z"), strings.Join(scope, "/"), service, []byte("AWS4" + s.credentials.SecretAccessKey)}
 	for _, part := range scope {
 		next.key = mac(next.key, []byte(part))
 	}

@@ -136,7 +136,7 @@ func (c *Client) ask(operation string, request, out any, wait time.Duration) err
 	if err := json.MarshalWrite(&c.payload, request); err != nil {
 		return err
 	}
-	answer, err := c.post(operation, c.Timeout+wait)
+	answer, err := c.post(sqsProtocol(operation), c.Timeout+wait)
 	if err != nil {
 		return err
 	}

@@ -89,10 +89,12 @@ func (r *Report) speed(by Metric) float64 {
 func (r *Report) main() Latency {
 	op := opSend
 	switch {
-	case r.Rate > 0:
+	case r.Rate > 0 && r.Mode != "publish":
 		op = opDwell
 	case r.Mode == "loop":
 		op = opLoop
+	case r.Mode == "publish":
+		op = opPublish
 	}
 	return r.Latencies[op]
 }

@@ -16,16 +16,17 @@ type mode struct {
 }
 
 var modes = map[string]mode{
-	"send":  {"each connection sends", opSend, (*run).senders},
-	"loop":  {"each connection sends, receives and deletes in sequence", opDelete, (*run).loopers},
-	"cycle": {"producers send while consumers receive and delete", opDelete, (*run).cyclers},
+	"send":    {"each connection sends", opSend, (*run).senders},
+	"loop":    {"each connection sends, receives and deletes in sequence", opDelete, (*run).loopers},
+	"cycle":   {"producers send while consumers receive and delete", opDelete, (*run).cyclers},
+	"publish": {"each connection publishes to a topic that all queues subscribe to; counts the copies", opPublish, (*run).publishers},
 }
 
 // Modes describes the modes, one line each.
 func Modes() string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(modes)) {
-		fmt.Fprintf(&b, "  %-6s %s\n", name, modes[name].does)
+		fmt.Fprintf(&b, "  %-7s %s\n", name, modes[name].does)
 	}
 	return b.String()
 }

@@ -11,6 +11,7 @@ type operation string
 
 const (
 	opSend    operation = "send"
+	opPublish operation = "publish"
 	opReceive operation = "receive"
 	opDelete  operation = "delete"
 	opLoop    operation = "loop"  // send, receive and delete of one iteration together

@@ -18,6 +18,7 @@ type run struct {
 	cfg       Config
 	mode      mode
 	urls      []string // of the queues
+	topic     *topic   // nil unless the mode publishes
 	bodies    []string
 	tracker   *tracker         // nil if messages are not tracked
 	clients   []*client.Client // by the numbers of their connections, which last from the warm-up to the end
@@ -43,7 +44,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 		return Report{}, err
 	}
 	r := &run{cfg: cfg, mode: modes[cfg.Mode], start: time.Now(), bodies: makeBodies(cfg.Body)}
-	if cfg.Track && cfg.Mode != "send" && cfg.Queues == 1 {
+	if cfg.Track && r.mode.measures == opDelete && cfg.Queues == 1 {
 		r.tracker = newTracker(cfg.Visibility)
 	}
 	defer func() {
@@ -54,7 +55,15 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 	if err := r.createQueues(); err != nil {
 		return Report{}, err
 	}
+	if r.mode.measures == opPublish {
+		if err := r.createTopic(); err != nil {
+			return Report{}, err
+		}
+	}
 	report, err := r.measure(ctx)
+	if err == nil && r.topic != nil {
+		report.Tally, err = r.finishTopic()
+	}
 	if err != nil {
 		return Report{}, err
 	}

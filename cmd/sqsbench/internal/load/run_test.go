@@ -225,3 +225,21 @@ func TestNonsenseIsRefused(t *testing.T) {
 		})
 	}
 }
+
+func TestAPublishRunCountsCopiesThatTheQueuesLackAsLost(t *testing.T) {
+	cfg := config(serve(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if strings.HasSuffix(r.Header.Get("X-Amz-Target"), "GetQueueAttributes") {
+			fmt.Fprint(w, `{"Attributes":{"ApproximateNumberOfMessages":"0"}}`)
+			return true
+		}
+		isSNS := r.Header.Get("X-Amz-Target") == ""
+		if isSNS {
+			fmt.Fprint(w, "<TopicArn>arn:aws:sns:us-east-1:000000000000:t</TopicArn><MessageId>m</MessageId>")
+		}
+		return isSNS
+	}), "publish")
+	cfg.Queues = 3
+	if report := mustRun(t, cfg); report.Messages != 1200 || report.Tally.Lost != 1200 {
+		t.Errorf("%d copies, %+v, errors %v", report.Messages, report.Tally, report.Errors)
+	}
+}

@@ -119,15 +119,20 @@ func (w *worker) failed(err error, n int) {
 	w.run.errors.Add(int64(n))
 }
 
-// send sends n messages in one call and returns how many were acknowledged.
-func (w *worker) send(n int) int {
+// takeBodies returns the next n bodies, which are valid until the next call.
+func (w *worker) takeBodies(n int) []string {
 	w.bodies = w.bodies[:0]
 	for range n {
 		w.bodies = append(w.bodies, w.run.bodies[w.nextBody%len(w.run.bodies)])
 		w.nextBody++
 	}
-	start := time.Now()
-	ids, err := w.client.Send(w.queue, w.group, w.bodies)
+	return w.bodies
+}
+
+// send sends n messages in one call and returns how many were acknowledged.
+func (w *worker) send(n int) int {
+	bodies, start := w.takeBodies(n), time.Now()
+	ids, err := w.client.Send(w.queue, w.group, bodies)
 	w.end(opSend, start, len(ids), err)
 	if w.run.tracker != nil {
 		for _, id := range ids {

@@ -65,7 +65,7 @@ func allRows(base load.Config, smaller int) []row {
 	paced := with(base, func(c *load.Config) { c.Mode, c.Rate = "cycle", 10 }) // so low that receivers wait
 	return slices.Concat(
 		loopbackRows(1, base, paced), overheadRows(workload(base, "send", 64, 1)), scaleRows(workload(base, "loop", 64, 1), paced, smaller),
-		loopbackRows(3, base, paced),
+		topicRows(1, base, smaller), loopbackRows(3, base, paced), topicRows(3, base, smaller)[:1],
 		[]row{versus(3, "SendMessageBatch of ten, 200 clients", side{load: workload(base, "send", 200, 10)}, natsServer)},
 		zoneRows(base))
 }
@@ -91,6 +91,21 @@ func loopbackRows(nodes int, base, paced load.Config) []row {
 		versus(nodes, "loop, 64 clients", side{load: workload(base, "loop", 64, 1)}, nullServer, natsServer),
 		versus(nodes, "batches of ten sent, received and deleted, 16 clients each", side{load: workload(base, "cycle", 16, 10)}, nullServer),
 		versus(nodes, "delivery to a receiver that waits", side{load: paced}, nullServer),
+	}
+}
+
+// topicRows measure the copies that a topic stores per second. Ten times the subscriptions should cost ten times as much, and so leave that
+// rate unchanged.
+func topicRows(nodes int, base load.Config, smaller int) []row {
+	onQueues := func(queues int, mode string, clients, batch int) load.Config {
+		return with(workload(base, mode, clients, batch), func(c *load.Config) { c.Queues = queues })
+	}
+	many := max(20, 1000/smaller)
+	return []row{
+		compare(nodes, "PublishBatch of ten to 8 queues, 16 clients", side{load: onQueues(8, "publish", 16, 10)},
+			side{name: "batches sent to them", load: onQueues(8, "send", 16, 10)}),
+		compare(nodes, fmt.Sprintf("Publish to %s queues, 2 clients", load.Thousands(many)), side{load: onQueues(many, "publish", 2, 1)},
+			side{name: fmt.Sprintf("to %d queues", many/10), load: onQueues(many/10, "publish", 2, 1)}),
 	}
 }
 

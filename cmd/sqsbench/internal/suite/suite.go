@@ -132,7 +132,7 @@ func measure(ctx context.Context, running *servers, s side) (report load.Report,
 	}
 	cfg := s.load
 	cfg.Endpoints, cfg.TLS, cfg.Signer, cfg.ServerCPU = running.endpoints, running.tls, running.signer, running.cpu
-	cfg.Fresh = cfg.Mode == "send" // so that every round starts with an empty queue
+	cfg.Fresh = cfg.Mode == "send" || cfg.Mode == "publish" // so that every round starts with an empty queue
 	if s.atLeader {
 		leader, err := running.leader(ctx, cfg.Queue)
 		if err != nil {
