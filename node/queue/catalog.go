@@ -66,8 +66,6 @@ func (m *Machine) saveCatalog(q *queue) {
 
 // deleteQueue deletes a queue with everything in it. Its name is rejected for a while.
 func (m *Machine) deleteQueue(q *queue, _ *wire.DeleteQueueRequest) Result {
-	m.setBehind(q, false)
-	m.timers.remove(q)
 	m.past.add(&q.Statistics)
 	m.removeQueue(q)
 	m.forgetTombstones()
@@ -81,8 +79,11 @@ func (m *Machine) deleteQueue(q *queue, _ *wire.DeleteQueueRequest) Result {
 	return done()
 }
 
-// removeQueue forgets a queue that has no timers any more.
+// removeQueue deletes a queue or topic. A cutover removes a queue that is not frozen if a repair's replay has rejected the freeze.
 func (m *Machine) removeQueue(q *queue) {
+	if !m.isFrozen(q) {
+		m.freeze(q)
+	}
 	m.removeMessages(q)
 	m.removeTasks(q)
 	m.store.Delete(numberKey(m.key[:0], shardKeyspace, classQueue, uint64(q.id)))

@@ -40,6 +40,9 @@ func (r *recovery) base() uint64 { return uint64(r.epoch) << epochShift }
 
 func epochOf(number uint64) uint32 { return uint32(number >> epochShift) }
 
+// FollowsRecovery reports whether the source shard had been recovered when it sent the command.
+func (c *AcceptCommand) FollowsRecovery() bool { return epochOf(c.First) > 0 }
+
 // RecoverCommand is the first command of a recovered shard.
 type RecoverCommand struct {
 	wire.Caller
@@ -65,9 +68,6 @@ func (m *Machine) recover(cmd *RecoverCommand) Result {
 	m.saveRecovery()
 	for _, name := range cmd.Moved {
 		if q, exists := m.names.Get(name); exists {
-			if !m.isFrozen(q) {
-				m.freeze(q)
-			}
 			m.removeQueue(q)
 		}
 	}

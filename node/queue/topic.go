@@ -68,7 +68,6 @@ func (m *Machine) createTopic(req *wire.CreateTopicRequest) Result {
 
 // deleteTopic deletes a topic and its subscriptions. Its pending deliveries still arrive.
 func (m *Machine) deleteTopic(t *queue, _ *wire.DeleteTopicRequest) Result {
-	m.timers.remove(t)
 	m.removeQueue(t)
 	return done()
 }

@@ -13,7 +13,9 @@ type redo struct{ queue.Replay }
 func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	r.Note(machine, at, cmd)
 	machine.AlignTransfers(cmd)
-	r.recreate(machine, cmd)
+	for _, name := range neededQueues(cmd) {
+		r.recreate(machine, name, cmd)
+	}
 	isRemade := slices.Contains(r.Recreated, cmd.Resource().Name)
 	switch c := cmd.(type) {
 	case *wire.DeleteMessageRequest:
@@ -40,19 +42,29 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	machine.Apply(cmd, false)
 }
 
-// recreate creates a queue whose record may be lost, when the log creates it or sends to it. Its attributes are unknown, and so is which
-// commands it originally rejected. So it accepts anything that a queue with any attributes would have accepted, and its name is always
-// available.
-func (r *redo) recreate(machine *queue.Machine, cmd wire.Request) {
-	name := cmd.Resource().Name
-	create, isCreate := cmd.(*wire.CreateQueueRequest)
-	_, exists := machine.Lookup(name)
-	if exists || cmd.Resource().Kind != wire.QueueKind || !isCreate && !queue.Grows(cmd) ||
-		!slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
+// neededQueues returns the queues that a command creates, sends to, or delivers a topic's messages to.
+func neededQueues(cmd wire.Request) (names []string) {
+	_, isCreate := cmd.(*wire.CreateQueueRequest)
+	if accept, ok := cmd.(*queue.AcceptCommand); ok && accept.HasDeliveries() {
+		for i := range accept.Transfers {
+			if t := &accept.Transfers[i]; t.Target != "" && !t.IsRefused() {
+				names = append(names, t.Target)
+			}
+		}
+	} else if r := cmd.Resource(); r.Kind == wire.QueueKind && (isCreate || queue.Grows(cmd)) {
+		names = append(names, r.Name)
+	}
+	return names
+}
+
+// recreate creates a queue that a command needs, if its record may be lost. Its attributes are unknown, and so is which commands it
+// originally rejected. So it accepts anything that a queue with any attributes would have accepted, and its name is always available.
+func (r *redo) recreate(machine *queue.Machine, name string, cmd wire.Request) {
+	if _, exists := machine.Lookup(name); exists || !slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
 		return
 	}
 	req := &wire.CreateQueueRequest{QueueName: name}
-	if isCreate {
+	if create, ok := cmd.(*wire.CreateQueueRequest); ok {
 		req.Attributes, req.Tags = create.Attributes, create.Tags
 	}
 	req.Attributes = permissive(name, req.Attributes)
