@@ -95,10 +95,15 @@ func trace(r *http.Request, m *wire.NewMessage) {
 	}
 }
 
-// exists says whether the queue of a request exists, or its caller cannot find out just now, or may not.
+// exists reports whether the queue or topic of a request exists. It assumes so if the lookup is denied or fails.
 func (h *Handler) exists(ctx context.Context, req wire.Request) bool {
-	_, err := h.backend.Do(ctx, &wire.GetQueueURLRequest{Caller: *req.By(), QueueName: req.Resource().Name})
-	return err == nil || err.Code != wire.QueueDoesNotExist
+	r := req.Resource()
+	var lookup wire.Request = &wire.GetQueueURLRequest{Caller: *req.By(), QueueName: r.Name}
+	if r.Kind == wire.TopicKind {
+		lookup = &wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Caller: *req.By(), Name: r.Name}}
+	}
+	_, err := h.backend.Do(ctx, lookup)
+	return err == nil || err.Code != wire.QueueDoesNotExist && err.Code != wire.NotFound
 }
 
 // keepsPolicy says that a request has the policy that its queue has already. It is not a new one, so it may be one that is refused by now:

@@ -47,6 +47,9 @@ func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
 		}
 	}
 	if err := wire.ValidateContent(req); err != nil {
+		if _, isPublish := req.(*wire.PublishRequest); isPublish && !h.exists(r.Context(), req) { // AWS looks for the topic first
+			return wire.NoSuchTopic()
+		}
 		return err
 	}
 	toServerRegion := func(a *wire.Pair) {
@@ -111,9 +114,18 @@ func (v *view) topicARN(name string) string { return wire.TopicARN(v.region(), v
 var snsCodes = map[wire.Code]string{
 	wire.InvalidParameterValue: "InvalidParameter", wire.MissingParameter: "InvalidParameter", wire.InvalidAttributeValue: "ParameterValueInvalid",
 	wire.ResourceNotFound: "ResourceNotFound", wire.AccessDenied: "AuthorizationError", wire.InternalFailure: "InternalError",
+	wire.RequestThrottled: "ThrottlingException",
 }
 
 // snsCode returns a code as SNS spells it.
 func snsCode(c wire.Code) string {
 	return cmp.Or(snsCodes[c], strings.TrimPrefix(c.Query(), "AWS.SimpleQueueService."))
+}
+
+// snsStatus returns the HTTP status of an error in SNS.
+func snsStatus(c wire.Code) int {
+	if c == wire.RequestThrottled {
+		return http.StatusBadRequest
+	}
+	return c.Status()
 }

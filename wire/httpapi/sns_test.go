@@ -17,10 +17,15 @@ const (
 	firstAttribute   = "&MessageAttributes.entry.1."
 )
 
-// callSNS posts a form that starts with the action's name. The backend has no topics.
+// callSNS posts a form that starts with the action's name. The backend finds a topic only when it is asked whether that exists.
 func callSNS(t testing.TB, form string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader("Version=2010-03-31&Action="+form))
-	w, backend := httptest.NewRecorder(), backendFunc(func(wire.Request) (wire.Response, *wire.Error) { return nil, wire.NoSuchTopic() })
+	w, backend := httptest.NewRecorder(), backendFunc(func(req wire.Request) (wire.Response, *wire.Error) {
+		if _, isLookup := req.(*wire.GetTopicAttributesRequest); isLookup {
+			return &wire.PairsResponse{}, nil
+		}
+		return nil, wire.NoSuchTopic()
+	})
 	newTestHandler(t, backend, Config{Region: "us-east-1"}).ServeHTTP(w, r)
 	return w
 }
