@@ -139,7 +139,6 @@ func (a *audit) findCosts() {
 			}
 		}
 	}
-	since := map[uint32]bool{} // the shards that have been recovered by then
 	for i, e := range a.entries {
 		switch cmd := e.cmd.(type) {
 		case *queue.AcceptCommand:
@@ -149,7 +148,7 @@ func (a *audit) findCosts() {
 					a.world.probe(lostArrival)
 					a.mayBeLost[t.Body()] = true
 				}
-				isUnsettled := isRecovered[from] && !since[from] && cmd.First+uint64(n) >= settled[[2]uint32{from, cmd.To}]
+				isUnsettled := isRecovered[from] && !cmd.FollowsRecovery() && cmd.First+uint64(n) >= settled[[2]uint32{from, cmd.To}]
 				a.mayReturn[t.Body()] = a.mayReturn[t.Body()] || isUnsettled || t.Reason == queue.Restored
 			}
 		case *queue.IngestCommand:
@@ -158,7 +157,6 @@ func (a *audit) findCosts() {
 				a.lostBefore[a.root(cmd.QueueName())] = i
 			}
 		case *queue.RecoverCommand:
-			since[uint32(e.at.Shard)] = true
 			for _, name := range cmd.Moved {
 				if a.isLinked(name) {
 					a.lostBefore[a.root(name)], a.forked[a.root(name)] = i, true

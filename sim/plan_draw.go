@@ -73,14 +73,12 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos)) // healthy clocks must stay within their bound
 	if profile == Recovery {
 		p.drawDisaster(newRandom(seed, "disaster"))
-		p.drawTopics(newRandom(seed, "topics"))
-		return p
-	}
-	if r.chance(20) && profile != Corruption {
+	} else if r.chance(20) && profile != Corruption {
 		p.makeFaultFree(r)
 	}
-	p.drawTopics(newRandom(seed, "topics"))
-	p.drawChanges(seed)
+	if p.drawTopics(newRandom(seed, "topics")); profile != Recovery {
+		p.drawChanges(seed)
+	}
 	return p
 }
 
