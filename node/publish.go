@@ -81,6 +81,14 @@ func (s *service) trackOutboxes() {
 	s.publishes.progress = progress
 }
 
+// deliveryStall returns the longest time for which an outbox with a backlog has settled nothing.
+func (s *service) deliveryStall() (longest time.Duration) {
+	for _, p := range s.publishes.progress { // order: the maximum does not depend on it
+		longest = max(longest, s.elapsed()-p.since)
+	}
+	return longest
+}
+
 // stillAwaited drops the positions whose outboxes have stalled or settled them. Settled deliveries may have been forwarded, so the backlogs
 // of the shards that were split from their target take their place.
 func (s *service) stillAwaited(pending []queue.OutboxPosition) []queue.OutboxPosition {

@@ -38,7 +38,10 @@ type Status struct {
 	Diverged bool
 	// AwaitsImport means that the shard was restarted empty. It does not say that a queue is missing until it is resumed.
 	AwaitsImport bool
-	// FanOut counts the messages of the shard's topics, and PendingDeliveries their copies that have not arrived yet.
+	// FanOut counts the messages of the shard's Topics, and PendingDeliveries their copies that have not arrived yet. DeliveryStall is the
+	// longest time for which an outbox with such copies has delivered none; only the leader knows it.
+	Topics            int
+	DeliveryStall     time.Duration
 	FanOut            queue.FanOut
 	PendingDeliveries uint64
 	Failed            error
@@ -73,8 +76,9 @@ func (r *Replica) BasicStatus() Status {
 	for b := range r.machine.Backlogs() {
 		pending += b.Next - b.First
 	}
+	fanOut, topics := r.machine.FanOut()
 	return Status{
-		FanOut: r.machine.FanOut(), PendingDeliveries: pending,
+		Topics: topics, FanOut: fanOut, PendingDeliveries: pending, DeliveryStall: r.service.deliveryStall(),
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index,
 		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
@@ -154,6 +158,11 @@ func (r *Replica) Queues(after string, most int) (all []QueueStatus) {
 		return true
 	})
 	return all
+}
+
+// Topics returns the status of at most limit topics whose names sort after after.
+func (r *Replica) Topics(after string, limit int) []queue.TopicStatus {
+	return r.machine.TopicStatuses(after, limit)
 }
 
 // MoveTasks are the latest move tasks from queues of the shard.

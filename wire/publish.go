@@ -36,7 +36,8 @@ type PublishEntry struct {
 	emptySubject       bool
 }
 
-// PublishResponse acknowledges all entries, in order. It has no digests.
+// PublishResponse acknowledges all entries, in order. It has no digests. Only fault injection fails single entries, which then have no
+// MessageID.
 type PublishResponse struct{ Messages []SendMessageResponse }
 
 // FiltersResponse has the filters of a topic's subscriptions.

@@ -11,6 +11,9 @@ const (
 	TopicKind
 )
 
+// String returns "queue" or "topic".
+func (k Kind) String() string { return [...]string{QueueKind: "queue", TopicKind: "topic"}[k] }
+
 // Resource is the queue or topic that a request addresses. Its name is empty if the request concerns many, as a listing does.
 type Resource struct {
 	Kind Kind
@@ -43,9 +46,4 @@ func ResourceOf(key string) Resource {
 }
 
 // String returns a phrase such as "queue jobs".
-func (r Resource) String() string {
-	if r.Kind == TopicKind {
-		return "topic " + r.Name
-	}
-	return "queue " + r.Name
-}
+func (r Resource) String() string { return r.Kind.String() + " " + r.Name }

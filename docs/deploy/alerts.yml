@@ -46,6 +46,13 @@ groups:
           summary: "Topics in shard {{ $labels.shard }} dropped messages that a queue refused"
           runbook: docs/operations.md#alerts
 
+      - alert: SqsdDeliveriesStalled
+        expr: max by (shard) (sqsd_shard_deliveries_stalled_seconds) > 60
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages of the topics in shard {{ $labels.shard }} are not reaching their queues"
+          runbook: docs/operations.md#alerts
+
       - alert: SqsdVotesMissing
         expr: sqsd_shard_voters == 2
         for: 15m

@@ -12,6 +12,7 @@ tests:
       - {series: 'sqsd_shard_has_leader{job="sqsd", instance="a", shard="1"}', values: 1x119 stale}
       - {series: 'sqsd_shard_awaits_import{instance="b", shard="3"}', values: 0x119 1x600}
       - {series: 'sqsd_shard_deliveries_total{instance="b", shard="3", outcome="dropped"}', values: 2x119 3x600}
+      - {series: 'sqsd_shard_deliveries_stalled_seconds{instance="b", shard="3"}', values: 1x119 90x600}
       - {series: 'sqsd_shard_voters{instance="b", shard="3"}', values: 3x119 2x600}
       - {series: 'sqsd_clock_skew_seconds{instance="b"}', values: 0x119 -0.3x600}
       - {series: 'sqsd_log_sync_seconds_bucket{instance="b", le="0.1"}', values: 0+50x119 5950x600}
@@ -50,6 +51,7 @@ tests:
           - {labels: '{alertname="SqsdShardWithoutReplica"}', value: 1}
           - {labels: '{alertname="SqsdShardAwaitsImport"}', value: 1}
           - {labels: '{alertname="SqsdDeliveriesDropped"}', value: 1}
+          - {labels: '{alertname="SqsdDeliveriesStalled"}', value: 1}
           - {labels: '{alertname="SqsdClockWrong"}', value: 1}
           - {labels: '{alertname="SqsdDiskShort"}', value: 1}
           - {labels: '{alertname="SqsdConnectionsFull"}', value: 1}

@@ -7,6 +7,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/host"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -23,12 +24,16 @@ var (
 		return h.Oldest(shards, a.Names)
 	}}
 	moveTasks = query[tasks]{"/tasks", func(h *host.Host, shards []node.ShardID, _ *arguments) ([]tasks, error) { return h.MoveTasks(shards) }}
+	topics    = query[[]queue.TopicStatus]{"/topics", func(h *host.Host, shards []node.ShardID, _ *arguments) ([][]queue.TopicStatus, error) {
+		return h.Topics(shards)
+	}}
 )
 
-// leadersOfMoves prefers the leader of a shard that has learners or copies a queue, because only the leader knows the progress.
+// leadersOfMoves prefers the leader of a shard that has learners, copies a queue or delivers from topics, because only the leader knows the
+// progress.
 var leadersOfMoves = source{
 	func(s node.Status) bool {
-		return host.IsLeader(s) || host.IsActiveVoter(s) && len(s.Members.Learners) == 0 && !s.Copying
+		return host.IsLeader(s) || host.IsActiveVoter(s) && len(s.Members.Learners) == 0 && !s.Copying && s.PendingDeliveries == 0
 	}, anyMember.leaderWait,
 }
 
@@ -98,4 +103,14 @@ func (s *Gatherer) MoveTasks(ctx context.Context) (all []wire.MoveTaskResult, er
 		all = append(all, a.Is...)
 	}
 	return all, err
+}
+
+// Topics returns the cluster's topics, sorted by name.
+func (s *Gatherer) Topics(ctx context.Context) ([]queue.TopicStatus, error) {
+	results, err := topics.ask(ctx, s, arguments{}, anyMember)
+	var byShard [][]queue.TopicStatus
+	for _, a := range results {
+		byShard = append(byShard, a.Is)
+	}
+	return host.MergeTopics(byShard), err
 }

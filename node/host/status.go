@@ -179,6 +179,30 @@ func MergeQueues(byShard [][]node.QueueStatus, most int) []node.QueueStatus {
 	return all
 }
 
+// Topics returns the topics of some shards, by name.
+func (h *Host) Topics(shards []node.ShardID) ([][]queue.TopicStatus, error) {
+	all := make([][]queue.TopicStatus, len(shards))
+	for i, shard := range shards {
+		for after := ""; ; after = all[i][len(all[i])-1].Name {
+			pages, err := Inspect(h, []node.ShardID{shard}, func(r *node.Replica) []queue.TopicStatus { return r.Topics(after, queuesAtOnce) })
+			if err != nil {
+				return nil, err
+			}
+			if all[i] = append(all[i], pages[0]...); len(pages[0]) < queuesAtOnce {
+				break
+			}
+		}
+	}
+	return all, nil
+}
+
+// MergeTopics merges the topics of several shards, and sorts them by name.
+func MergeTopics(byShard [][]queue.TopicStatus) []queue.TopicStatus {
+	all := slices.Concat(byShard...)
+	slices.SortFunc(all, func(a, b queue.TopicStatus) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
 // Oldest returns the send time of the oldest message in each named queue. It omits queues that are empty or in other shards.
 func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.Time, error) {
 	all := make([]map[string]wire.Time, len(shards))

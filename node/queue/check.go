@@ -111,7 +111,7 @@ func (m *Machine) checkQueue(q *queue, rebuilt *Machine, moves []outboxEntry) er
 	findMoves := func() error { return c.holdForTransfers(moves) }
 	for _, run := range [...]func() error{c.checkCounts, findMoves, c.checkInFlight, c.checkSets, c.checkGroups, c.checkMessages} {
 		if err := errors.Join(run(), m.err, rebuilt.err); err != nil {
-			return fmt.Errorf("queue %s: %w", q.name, err)
+			return fmt.Errorf("%s: %w", q.resource(), err)
 		}
 	}
 	return nil

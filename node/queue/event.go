@@ -12,6 +12,7 @@ type Event struct {
 	ID, Body string    // for Stored
 	Handle   string    // for Received
 	Until    wire.Time // for Received and VisibilityChanged: the end of the visibility timeout
+	Topic    string    // for Published
 	Target   string    // for DeadLettered and Redriven: the queue in which the message is stored next
 }
 
@@ -30,7 +31,8 @@ const (
 	DeadLettered
 	Redriven
 	RetentionExpired
-	Cleared // the queue was purged or deleted
+	Cleared   // the queue was purged or deleted
+	Published // follows Stored if the message comes from a topic
 )
 
 // emit reports an event, by default at the current time.

@@ -43,23 +43,6 @@ func (d *delivery) code(c *codec.Coder) {
 	c.Bool(&d.refused)
 }
 
-// FanOut counts what has happened to the messages of a shard's topics.
-type FanOut struct {
-	// Published counts messages, without duplicates. The other fields count their copies.
-	Published uint64
-	Filtered  uint64 // rejected by a filter policy
-	Delivered uint64 // accepted by a subscribed queue or a dead-letter queue
-	// DeadLettered counts the refused copies that were sent on to a dead-letter queue, and Dropped the other refused ones.
-	DeadLettered, Dropped uint64
-}
-
-func (f *FanOut) code(c *codec.Coder) {
-	c.Uints(&f.Published, &f.Filtered, &f.Delivered, &f.DeadLettered, &f.Dropped)
-}
-
-// FanOut returns the counters of the shard's topics, including deleted ones.
-func (m *Machine) FanOut() FanOut { return m.outboxes.fanOut }
-
 // Backlog is the pending deliveries to one shard, numbered in [First, Next).
 type Backlog struct {
 	Shard       uint32
@@ -170,24 +153,27 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
 	}
 	q.Sent++
 	q.SentBytes += uint64(size)
+	ordinal := q.next
 	m.insert(q, &r, nil)
+	m.emit(q, ordinal, Event{Kind: Published, Topic: v.Source})
 	m.touch(q)
 	return Accepted
 }
 
 // settleDelivery sends a delivery that has left its outbox on to the queue's next shard or to the dead-letter queue, or ends it.
 func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outcome Outcome) {
-	switch counters := &m.outboxes.fanOut; {
+	t, _ := m.topics.Get(o.Source)
+	switch {
 	case outcome == Accepted:
-		counters.Delivered++
+		m.countFanOut(t, FanOut{Delivered: 1})
 	case outcome == Rejected && o.deadLetterQueue == "", !m.loadRecord(o, to, number):
-		counters.Dropped++
+		m.countFanOut(t, FanOut{Dropped: 1})
 	case outcome == Forwarded:
 		m.probe(probeDeliveryForwarded)
 		m.appendToOutbox(o, m.config.NextShard(o.Target, TargetShard(to))|deliveryLane)
 	default:
 		m.probe(probeDeliveryDeadLettered)
-		counters.DeadLettered++
+		m.countFanOut(t, FanOut{DeadLettered: 1})
 		o.Target, o.deadLetterQueue = o.deadLetterQueue, ""
 		m.appendToOutbox(o, m.config.firstShard(o.Target)|deliveryLane)
 	}

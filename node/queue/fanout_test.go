@@ -209,8 +209,8 @@ func TestPublishWithStaleFiltersHasNoEffect(t *testing.T) {
 	c.subscribe("other")
 	req := publishOf("rejected by the filter", "accepted")
 	filters, isStale := c.apply(0, req).(*wire.FiltersResponse)
-	if !isStale || len(filters.Filters) != 1 || c.shards[0].FanOut() != (FanOut{}) {
-		t.Fatalf("got %+v and %+v, want one filter and no effect", filters, c.shards[0].FanOut())
+	if counters, _ := c.shards[0].FanOut(); !isStale || len(filters.Filters) != 1 || counters != (FanOut{}) {
+		t.Fatalf("got %+v and %+v, want one filter and no effect", filters, counters)
 	}
 	req.Filters, req.Entries[0].Excluded = filters.Digest, []uint32{0}
 	c.apply(0, req)
@@ -262,4 +262,28 @@ func TestRepairReportsLostSubscriptionsAndDeliveries(t *testing.T) {
 	c.drain()
 	c.want = map[string][]string{"moves": {"later"}}
 	c.checkBackup()
+}
+
+func TestATopicCountsItsCopiesAcrossARestart(t *testing.T) {
+	c := newFanOutCluster(t)
+	c.subscribe("own")
+	c.subscribe("missing")
+	c.subscribe("also-missing", wire.Pair{Name: wire.AttrRedrivePolicy, Value: `{"deadLetterTargetArn":"arn:aws:sqs:r:000000000000:dead"}`})
+	c.apply(0, publishOf("a", "b"))
+	c.drain()
+	c.open(0)
+	if got, want := c.shards[0].TopicStatuses("", 1)[0].FanOut, (FanOut{Published: 2, Delivered: 4, DeadLettered: 2, Dropped: 2}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// A repair's replay can reject the freeze that precedes a cutover.
+func TestACutoverOfAQueueThatIsNotFrozenStopsItsTimers(t *testing.T) {
+	c := newFanOutCluster(t)
+	c.apply(0, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "moves"}, NewMessage: wire.NewMessage{MessageBody: "m"}})
+	c.splitStep()
+	c.apply(0, &CutoverCommand{Number: c.shards[0].split.left})
+	if due, found := c.shards[0].NextDue(); found {
+		t.Errorf("a timer is due at %d", due)
+	}
 }

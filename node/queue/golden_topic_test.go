@@ -13,7 +13,7 @@ func goldenDelivery() Transfer {
 
 func goldenTopicRecords() []codec.Record {
 	topic := newQueue(1, catalog{name: "~news"}, settings{})
-	topic.subscribed = 300
+	topic.subscribed, topic.fanOut = 300, FanOut{5, 4, 3, 2, 1}
 	return []codec.Record{
 		countsRecord{topic}, &subscription{id: "id", endpoint: "arn:orders", SubscriptionChange: goldenChange},
 		&outboxes{transfers: 9, boxes: []outbox{{3 | deliveryLane, 1, 5}}, fanOut: FanOut{1, 2, 3, 4, 300}},

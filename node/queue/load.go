@@ -105,7 +105,7 @@ func (m *Machine) eachOwn(class byte, f func(key, value []byte) error) {
 // loadQueue reads the counters and the message state of a queue, and starts its timers.
 func (m *Machine) loadQueue(q *queue) {
 	if !m.get(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q}) {
-		m.breach("queue %s has no counters record", q.name)
+		m.breach("%s has no counters record", q.resource())
 		return
 	}
 	if q.isTopic() {

@@ -94,9 +94,7 @@ func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry) (seque
 
 // recipients returns the subscriptions that get a message, and counts the others.
 func (m *Machine) recipients(t *queue, e *wire.PublishEntry) []*subscription {
-	counters, recipients, filters := &m.outboxes.fanOut, make([]*subscription, 0, len(t.subscriptions)), uint32(0)
-	counters.Published++
-	m.changes.outboxes = true
+	counters, recipients, filters := FanOut{Published: 1}, make([]*subscription, 0, len(t.subscriptions)), uint32(0)
 	for _, s := range t.subscriptions {
 		excluded := false
 		if s.filter.Policy != "" {
@@ -112,6 +110,7 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry) []*subscription {
 			recipients = append(recipients, s)
 		}
 	}
+	m.countFanOut(t, counters)
 	return recipients
 }
 

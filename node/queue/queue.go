@@ -134,6 +134,7 @@ type counts struct {
 	delayTo uint64
 	// subscribed counts a topic's subscriptions, so that a lost one is detected.
 	subscribed uint64
+	fanOut     FanOut // of a topic
 	dedupCounts
 	Statistics
 }
@@ -172,6 +173,7 @@ func (q countsRecord) Code(c *codec.Coder) {
 	codeSet(c, &q.dedupRecords)
 	if q.isTopic() {
 		c.Uint(&q.subscribed)
+		q.fanOut.code(c)
 	}
 	if format >= secondFormat {
 		c.Uint(&q.delayTo)

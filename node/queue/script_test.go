@@ -44,8 +44,8 @@ import (
 //	pack X from=GROUP [bytes=N]   accept X   settle X   the steps of a transfer X, each of which may be repeated
 //	split                       let the queues "later…" go to the shard of the queues "far…"; copy only begins with the first one
 //
-// Together the scripts reach every probe. A HANDLE is BODY#N, the N-th receipt of the message with that body; NAME:HANDLE is one of
-// another queue.
+// Together the scripts reach every probe except those of topics (fanout_test.go). A HANDLE is BODY#N, the N-th receipt of the message with
+// that body; NAME:HANDLE is one of another queue.
 //
 // Each script runs in every format, and prints the same. Where a format has changed a result, there is a "do-in-format N…" for the
 // old ones, and a "do-since-format N".
@@ -69,7 +69,7 @@ func TestScripts(t *testing.T) {
 	}
 	datadriven.RunTest(t, "testdata/states", func(t *testing.T, d *datadriven.TestData) string { return runAll(t, byte(wantNumber(t, d))) })
 	for _, name := range Probes {
-		if !probes[name] {
+		if !probes[name] && !strings.HasPrefix(name, "topic:") {
 			t.Errorf("no script reaches %q", name)
 		}
 	}

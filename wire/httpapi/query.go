@@ -121,9 +121,9 @@ func (c *queryCodec) appendError(b []byte, e *wire.Error, requestID string, _ ht
 	}
 	x := xmlWriter{append(b, xmlHeader...)}
 	x.text = append(x.text, `<ErrorResponse xmlns="`+c.namespace()+`">`...)
-	code := e.Code.Query()
+	code, status := e.Code.Query(), e.Code.Status()
 	if c.sns {
-		code = snsCode(e.Code)
+		code, status = snsCode(e.Code), snsStatus(e.Code)
 	}
 	x.begin("Error")
 	x.element("Type", fault(e.Code))
@@ -133,7 +133,7 @@ func (c *queryCodec) appendError(b []byte, e *wire.Error, requestID string, _ ht
 	x.end("Error")
 	x.element("RequestId", requestID)
 	x.end("ErrorResponse")
-	return x.text, e.Code.Status()
+	return x.text, status
 }
 
 const (

@@ -83,14 +83,28 @@ func (x *xmlWriter) published(publish *wire.PublishRequest, messages []wire.Send
 		return
 	}
 	x.begin("Successful")
+	var failed []string
 	for i := range messages {
+		if messages[i].MessageID == "" {
+			failed = append(failed, publish.Entries[i].ID)
+			continue
+		}
 		x.begin("member")
 		x.element("Id", publish.Entries[i].ID)
 		published(i)
 		x.end("member")
 	}
 	x.end("Successful")
-	x.element("Failed", "")
+	x.begin("Failed")
+	for _, id := range failed {
+		x.begin("member")
+		x.element("Id", id)
+		x.element("Code", snsCode(wire.InternalFailure))
+		x.element("Message", "The entry failed. Retry it.")
+		x.element("SenderFault", "false")
+		x.end("member")
+	}
+	x.end("Failed")
 }
 
 // effectiveDeliveryPolicy is what AWS reports for a topic without a delivery policy. It concerns only HTTP subscriptions.

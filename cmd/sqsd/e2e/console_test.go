@@ -43,14 +43,23 @@ var tour = []sight{
 	{"redrive?name=" + longName, "no move tasks yet"},
 	{"discard?name=jobs&find=bold", "Delete 1 message permanently"},
 	{"moves", "1 of 1"},
+	{"topics", "(1 failing)"},
+	{"topic?name=news", "does not exist"},
 	{"cluster", "Nodes, as seen by node 1"},
 	{"leave?node=3", "Remove node 3"},
 	{"users", "shop"},
 	{"queue?name=none", "The queue does not exist"},
 }
 
-// furnish makes some queues with messages in some states, in which they stay.
+// furnish prepares a server for the tour.
 func furnish(t *testing.T, p *process) {
+	t.Helper()
+	furnishQueues(t, p)
+	subscribe(t, p.topics("any"), createTopic(t, p.topics("any"), "news"), "missing", map[string]string{"FilterPolicy": `{"kind":["x"]}`})
+}
+
+// furnishQueues makes some queues with messages in some states, in which they stay.
+func furnishQueues(t *testing.T, p *process) {
 	t.Helper()
 	p.wantSaid(t, nil, "create", "failed")
 	p.wantSaid(t, nil, "create", "jobs", "--dead-letters", "failed", "--max-receives", "1", "--tag", "team=a")

@@ -47,6 +47,7 @@ func TestTheReferenceListsEveryFlagWithItsDefault(t *testing.T) {
 func TestTheReferenceListsEveryMetric(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
 	createQueue(t, p.client(), "q") // metrics by action show once there was one
+	createTopic(t, p.topics("any"), "t")
 	_, queues := p.admin(t).get(t, "/metrics/queues")
 	var shown, listed []string
 	for _, m := range p.metrics(t) {

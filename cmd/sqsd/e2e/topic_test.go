@@ -15,8 +15,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
-	"sqsd/cmd/sqsd/internal/cli"
 )
 
 // topics returns an SNS client. It retries until a new server has format 4, and through a failover.
@@ -212,13 +210,7 @@ func TestAQueueFileCreatesAndUpdatesTopics(t *testing.T) {
 	publish(t, p.topics("any"), topic, "rejected by the filter")
 
 	write("FilterPolicyScope: MessageBody, FilterPolicy: {a: {b: [1]}}}}, {queue: mail, attributes: {")
-	apply := func() string {
-		var out strings.Builder
-		if code := cli.Run(t.Context(), []string{"queue", "apply", file, "--endpoint", p.endpoint}, &out, &out); code != exitOK {
-			t.Fatal(out.String())
-		}
-		return out.String()
-	}
+	apply := func() string { return p.runClient(t, exitOK, "queue", "apply", file) }
 	if first, second := apply(), apply(); !strings.Contains(first, "subscription of mail to news: new") || second != "" {
 		t.Errorf("the first apply printed %q, and the second %q", first, second)
 	}
@@ -227,4 +219,10 @@ func TestAQueueFileCreatesAndUpdatesTopics(t *testing.T) {
 		t.Errorf("received %s", got)
 	}
 	wantCounters(t, p.client(), new("mail"), 1, 0)
+}
+
+func TestAMissingTopicIsReportedBeforeAnInvalidMessage(t *testing.T) {
+	c := start(t, "--test").topics("any")
+	_, err := c.Publish(t.Context(), &sns.PublishInput{TopicArn: new("arn:aws:sns:us-east-1:000000000000:none"), Message: new("")})
+	wantRefused(t, err, "NotFound")
 }

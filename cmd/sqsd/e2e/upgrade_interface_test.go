@@ -120,7 +120,7 @@ func startPair(t *testing.T, r *release) (before, now *child) {
 	before, now = startProgram(t, r.program(), args()...), startChild(t, args()...)
 	for _, c := range []*child{before, now} {
 		c.waitReady(t)
-		furnish(t, &c.process)
+		furnishQueues(t, &c.process)
 	}
 	return before, now
 }

@@ -9,9 +9,9 @@ import (
 
 // Calls selects the next calls that a fault hits.
 type Calls struct {
-	// Action is the name of an SQS action, such as "DeleteMessage".
+	// Action is the name of an SQS action, such as "DeleteMessage", or "Publish" or "PublishBatch".
 	Action string
-	// Queue is a queue's URL or name. If it is empty, calls to any queue match.
+	// Queue is a queue's URL or name, or a topic's name. If it is empty, calls to any of them match.
 	Queue string
 	// Count is the number of calls; 0 means 1. The SDK's retries count too, and by default it makes three attempts.
 	Count int

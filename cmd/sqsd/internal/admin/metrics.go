@@ -39,32 +39,12 @@ var (
 	peerDropped   = newDesc("sqsd_peer_frames_dropped_total", "Frames dropped because a peer was slow or unreachable.")
 )
 
-var (
-	topicPublished = prometheus.NewDesc("sqsd_shard_published_total", "Messages published to the shard's topics.", []string{"shard"}, nil)
-	topicCopies    = prometheus.NewDesc("sqsd_shard_deliveries_total", "Copies of published messages, by outcome.",
-		[]string{"shard", "outcome"}, nil)
-	topicPending = prometheus.NewDesc("sqsd_shard_deliveries_pending", "Copies of published messages that have not reached their queue.",
-		[]string{"shard"}, nil)
-)
-
-// collectFanOut reports the topics of a shard that this node leads.
-func collectFanOut(out chan<- prometheus.Metric, s *node.Status) {
-	shard, f := strconv.Itoa(int(s.Shard)), s.FanOut
-	out <- prometheus.MustNewConstMetric(topicPublished, prometheus.CounterValue, float64(f.Published), shard)
-	out <- prometheus.MustNewConstMetric(topicPending, prometheus.GaugeValue, float64(s.PendingDeliveries), shard)
-	for outcome, n := range map[string]uint64{
-		"filtered": f.Filtered, "delivered": f.Delivered, "dead_lettered": f.DeadLettered, "dropped": f.Dropped,
-	} {
-		out <- prometheus.MustNewConstMetric(topicCopies, prometheus.CounterValue, float64(n), shard, outcome)
-	}
-}
-
 func newDesc(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, nil, nil) }
 
 // Describe implements [prometheus.Collector].
 func (c *nodeCollector) Describe(out chan<- *prometheus.Desc) {
 	prometheus.DescribeByCollect(c, out)
-	for _, d := range []*prometheus.Desc{topicPublished, topicCopies, topicPending} { // the node may not lead a shard yet
+	for _, d := range []*prometheus.Desc{shardFanOut.published, shardFanOut.copies, deliveriesPending, deliveriesStalled} { // the node may not lead a shard yet
 		out <- d
 	}
 }

@@ -120,7 +120,7 @@ func (o *Server) Open(n Node) {
 	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host})
 	o.shared.Handle("GET /metrics", promhttp.HandlerFor(o.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
 	queues := prometheus.NewRegistry()
-	queues.MustRegister(queueCollector{n.Host, n.MaxQueues})
+	queues.MustRegister(queueCollector{n.Host, n.MaxQueues}, topicCollector{n.Host, n.MaxQueues})
 	all := o.all
 	n.HandleMessages(all)
 	all.Handle("GET /archive", n.trusted(serveBackup(n)))
@@ -144,6 +144,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("GET /corruption", corruption)
 	all.Handle("GET /damage", corruption) // its older name
 	all.Handle("GET /queues", jsonHandler(o.queues))
+	all.Handle("GET /topics", jsonHandler(n.listTopics))
 	all.Handle("GET /status", jsonHandler(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
 	all.Handle("GET /metrics/queues", promhttp.HandlerFor(queues, promhttp.HandlerOpts{}))
 }

@@ -42,6 +42,9 @@ type Status struct {
 	Visible     int    `json:"visible"` // messages, here and below
 	InFlight    int    `json:"inFlight"`
 	Delayed     int    `json:"delayed"`
+	Topics      int    `json:"topics,omitzero"`
+	// Backlogs lists the shards whose topics have messages that have not reached their queues yet.
+	Backlogs []Backlog `json:"deliveryBacklogs,omitempty"`
 	// Namespaces lists the accounts and regions that shards in format 4 use. There are several only during a change.
 	Namespaces []queue.Namespace `json:"namespaces,omitempty"`
 	// ShardList has every shard, by ID. Release 0.2.0 omits it and the next two fields.
@@ -124,6 +127,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		now.Queues, now.ToMove = now.Queues+t.Queues, now.ToMove+t.ToMove
 		now.BytesToMove, now.BytesCopied = now.BytesToMove+t.BytesToMove, now.BytesCopied+t.BytesCopied
 		now.Visible, now.InFlight, now.Delayed = now.Visible+t.Sum.Visible, now.InFlight+t.Sum.InFlight, now.Delayed+t.Sum.Delayed
+		now.addTopics(&t.Status)
 		leads[t.Leader]++
 		if t.Leader == 0 {
 			now.Leaderless = append(now.Leaderless, t.Shard)

@@ -59,7 +59,7 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 	return Users{NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned}, nil
 }
 
-// explain evaluates whether an access key may perform an action on a queue, and why.
+// explain evaluates whether an access key may perform an action on a queue or topic, and why.
 func (n *Node) explain(r *http.Request) (found auth.Explanation, err error) {
 	by := &wire.Caller{Identity: r.FormValue("key"), Access: &wire.Access{Secure: r.FormValue("tls") == "true"}}
 	if from := r.FormValue("from"); from != "" {
@@ -67,11 +67,17 @@ func (n *Node) explain(r *http.Request) (found auth.Explanation, err error) {
 			return found, wire.Errorf(wire.InvalidParameterValue, "invalid from %q: must be an IP address", from)
 		}
 	}
-	action := r.FormValue("action")
-	if _, known := wire.NewRequest(action); !known {
-		return found, wire.Errorf(wire.InvalidParameterValue, "unknown action %q: must be an SQS action, such as SendMessage", action)
+	action, resource := r.FormValue("action"), wire.Queue(r.FormValue("queue"))
+	_, known := wire.NewRequest(action)
+	if topic := r.FormValue("topic"); topic != "" || !known && resource.Name == "" { // a listing of topics names none
+		resource = wire.Topic(topic)
+		_, known = wire.LookUpAction(wire.TopicKind, action)
 	}
-	found, rejected := n.Authorizer.Explain(r.Context(), by, action, r.FormValue("queue"))
+	if !known {
+		return found, wire.Errorf(wire.InvalidParameterValue,
+			"unknown action %q: must be an SQS action for a queue, such as SendMessage, or an SNS action for a topic, such as Publish", action)
+	}
+	found, rejected := n.Authorizer.Explain(r.Context(), by, action, resource)
 	if rejected != nil {
 		return found, rejected
 	}

@@ -120,7 +120,7 @@ func (a *Authorizer) checkPermissions(ctx context.Context, req wire.Request, nee
 	}
 	permit := func(needs []iam.Permission) *wire.Error {
 		for _, need := range needs {
-			policy, err := a.resourcePolicy(ctx, need.Resource())
+			policy, err := a.PolicyOf(ctx, need.Resource())
 			if err != nil {
 				return err
 			}
@@ -172,39 +172,35 @@ func (a *Authorizer) Restricts(by *wire.Caller) bool {
 // IsAdmin reports whether the caller is an administrator, to whom no policy applies in any mode.
 func (a *Authorizer) IsAdmin(by *wire.Caller) bool { return a.user(by.Identity).Admin }
 
-// PolicyOf reads a queue's policy. The policy is empty if the queue has none or does not exist.
-func (a *Authorizer) PolicyOf(ctx context.Context, queue string) (string, *wire.Error) {
-	if queue == "" {
+// PolicyOf reads the policy of a queue or topic. It is empty if the resource has none or does not exist.
+func (a *Authorizer) PolicyOf(ctx context.Context, r wire.Resource) (string, *wire.Error) {
+	if r.Name == "" {
 		return "", nil
 	}
-	resp, err := a.cfg.Backend.Do(ctx, &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: queue}})
-	switch {
-	case err != nil && err.Code == wire.QueueDoesNotExist:
-		return "", nil
-	case err != nil:
+	var req wire.Request = &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: r.Name}}
+	if r.Kind == wire.TopicKind {
+		req = &wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: r.Name}}
+	}
+	resp, err := a.cfg.Backend.Do(ctx, req)
+	if err != nil && err.Code != wire.QueueDoesNotExist && err.Code != wire.NotFound {
 		return "", err
 	}
-	text, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrPolicy)
+	var text string
+	switch got := resp.(type) {
+	case *wire.GetQueueAttributesResponse:
+		text, _ = got.Attributes.Get(wire.AttrPolicy)
+	case *wire.PairsResponse:
+		text, _ = got.Pairs.Get(wire.AttrPolicy)
+	}
 	return text, nil
 }
 
-// resourcePolicy is like PolicyOf, for a queue or a topic.
-func (a *Authorizer) resourcePolicy(ctx context.Context, r wire.Resource) (string, *wire.Error) {
-	if r.Kind == wire.QueueKind || r.Name == "" {
-		return a.PolicyOf(ctx, r.Name)
-	}
-	resp, err := a.cfg.Backend.Do(ctx, &wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: r.Name}})
-	switch {
-	case err != nil && err.Code == wire.NotFound:
-		return "", nil
-	case err != nil:
-		return "", err
-	}
-	text, _ := resp.(*wire.PairsResponse).Pairs.Get(wire.AttrPolicy)
-	return text, nil
+// AllowsDelivery reports whether a queue with a policy accepts messages from a topic.
+func (a *Authorizer) AllowsDelivery(topic, queue, policy string) bool {
+	return a.cfg.Mode != Enforce || a.cfg.Unsigned || a.cfg.Policies.AllowsDelivery(topic, queue, policy)
 }
 
-// Decide evaluates one permission of a caller against the identity policies and the given queue policy.
+// Decide evaluates one permission of a caller against the identity policies and the policy of its queue or topic.
 func (a *Authorizer) Decide(by *wire.Caller, need iam.Permission, policy string) iam.Decision {
 	user := a.user(by.Identity)
 	return a.decide(&user, by, need, policy)

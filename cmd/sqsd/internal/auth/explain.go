@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// Explanation is the decision about one caller, action and queue, with its reason.
+// Explanation is the decision about one caller, action and resource, with its reason.
 type Explanation struct {
 	Allowed bool
 	Reason  string
@@ -16,7 +16,7 @@ type Explanation struct {
 }
 
 // Explain evaluates every permission that an action needs. It explains the first denied one, or else the action's own.
-func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue string) (Explanation, *wire.Error) {
+func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action string, on wire.Resource) (Explanation, *wire.Error) {
 	e := Explanation{Access: a.cfg.Mode}
 	user := a.user(by.Identity)
 	switch {
@@ -26,11 +26,11 @@ func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue
 	case user.ARN == "" && by.Identity != "":
 		return e, wire.Errorf(wire.UnrecognizedClient, "The access key %s is unknown, revoked or expired, or its user is disabled.", by.Identity)
 	}
-	policy, err := a.PolicyOf(ctx, queue)
+	policy, err := a.PolicyOf(ctx, on)
 	if err != nil {
 		return e, err
 	}
-	for i, need := range iam.PermissionsFor(action, queue) {
+	for i, need := range iam.PermissionsFor(action, on) {
 		d := a.Decide(by, need, policy)
 		if i == 0 || !d.Allowed() {
 			e.Allowed, e.Reason = d.Allowed(), reason(need, d)
@@ -46,9 +46,9 @@ func reason(need iam.Permission, d iam.Decision) string {
 	does := map[iam.Effect]string{iam.Allow: "allows", iam.Deny: "denies"}[d.Effect]
 	switch {
 	case d.Effect == iam.ImplicitDeny:
-		return "no policy allows sqs:" + need.Action
+		return "no policy allows " + need.QualifiedAction()
 	case d.Kind == iam.ResourceBased:
-		return "statement " + d.Statement + " of the queue policy " + does + " sqs:" + need.Action
+		return "statement " + d.Statement + " of the " + need.Resource().Kind.String() + " policy " + does + " " + need.QualifiedAction()
 	}
-	return "statement " + d.Statement + ", an identity policy of the caller, " + does + " sqs:" + need.Action
+	return "statement " + d.Statement + ", an identity policy of the caller, " + does + " " + need.QualifiedAction()
 }

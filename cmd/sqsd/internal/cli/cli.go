@@ -28,7 +28,7 @@ type session struct {
 	output       format
 
 	adminClient *http.Client // nil until the first admin request
-	sqs         *sqs.Client  // nil for all but "sqsd queue"
+	sqs         *sqs.Client  // nil for all but "sqsd queue" and "sqsd topic"
 	keyless     bool         // no credentials were found
 
 	// What peeks have learned from a server in test mode.
@@ -40,7 +40,7 @@ type session struct {
 func subcommands(admin string) []*cobra.Command {
 	s := &session{defaultAdmin: "http://" + admin}
 	return []*cobra.Command{
-		s.queue(), s.user(), s.key(), s.access(), s.members(), s.shards(),
+		s.queue(), s.topic(), s.user(), s.key(), s.access(), s.members(), s.shards(),
 		s.health(), s.status(), s.doctor(), s.trace(),
 		s.backup(), s.importFile(), s.recoverShards(), export(), s.check(), cert(),
 	}

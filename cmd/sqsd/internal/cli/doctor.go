@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -34,7 +35,7 @@ func (s *session) doctor() *cobra.Command {
 			f := s.clusterFacts(cmd)
 			if f.Err == nil {
 				// Release 0.2.0 lists no queues while shards are unreachable, which is a finding of its own.
-				if err := s.lookIntoQueues(cmd, f); len(f.Unknown) == 0 {
+				if err := errors.Join(s.lookIntoQueues(cmd, f), s.listAllTopics(cmd, f)); len(f.Unknown) == 0 {
 					f.Err = err
 				}
 			}
@@ -81,6 +82,14 @@ func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
 // listAllQueues fetches every queue of the reachable shards, allowing for some that were created since the status.
 func (s *session) listAllQueues(cmd *cobra.Command, f *doctor.Facts) error {
 	return s.getJSON(cmd, fmt.Sprintf("/queues?partial=true&limit=%d", f.Queues+admin.MaxQueues), &f.QueueList)
+}
+
+// listAllTopics fetches the topics of the reachable shards. A server that reports none may predate the route.
+func (s *session) listAllTopics(cmd *cobra.Command, f *doctor.Facts) error {
+	if f.Topics == 0 {
+		return nil
+	}
+	return s.getJSON(cmd, "/topics?partial=true", &f.TopicList)
 }
 
 // report prints what a command has looked at, and then what is wrong, which decides on the exit code.

@@ -29,22 +29,28 @@ const (
 
 // queue is the command "sqsd queue".
 func (s *session) queue() *cobra.Command {
-	root := group(&cobra.Command{
+	return s.clientGroup(&cobra.Command{
 		Use:   "queue",
 		Short: "List, inspect and manage queues",
-		Long: `Lists, inspects and manages queues.
+		Long:  "Lists, inspects and manages queues.",
+	}, s.list(), s.show(), s.create(), s.set(), s.delete(), s.purge(), s.send(), s.peek(), s.redrive(),
+		s.deleteMessages(), s.apply(), s.exportQueues())
+}
+
+// clientGroup makes a group of commands that are clients of the SQS endpoint.
+func (s *session) clientGroup(root *cobra.Command, commands ...*cobra.Command) *cobra.Command {
+	root.Long += `
 
 The server is --endpoint, or else AWS_ENDPOINT_URL_SQS, or else ` + defaultEndpoint + `. Credentials, profile and
 region come from the same environment variables and files as for the AWS CLI. A server without authentication needs
-no credentials.`,
-		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkText(cmd, args); err != nil {
-				return err
-			}
-			return s.open(cmd.Context())
-		},
-	}, s.list(), s.show(), s.create(), s.set(), s.delete(), s.purge(), s.send(), s.peek(), s.redrive(),
-		s.deleteMessages(), s.apply(), s.exportQueues())
+no credentials.`
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkText(cmd, args); err != nil {
+			return err
+		}
+		return s.open(cmd.Context())
+	}
+	group(root, commands...)
 	for _, c := range root.Commands() {
 		run := c.RunE
 		c.RunE = func(cmd *cobra.Command, args []string) error { return s.explain(run(cmd, args)) }
@@ -94,6 +100,8 @@ func (s *session) explain(err error) error {
 	switch {
 	case isMissing(err):
 		return errors.New("the queue does not exist; run sqsd queue list to see the existing queues")
+	case hasCode(err, wire.NotFound.Query()):
+		return errNoTopic
 	case errors.As(err, &rejected) && s.keyless && rejected.ErrorCode() == wire.UnrecognizedClient.Query():
 		return errors.New("the server requires signed requests, but no credentials were found: set AWS_PROFILE, or " +
 			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")

@@ -187,11 +187,11 @@ func mapOf(all wire.Pairs) map[string]string {
 
 func (s *session) exportQueues() *cobra.Command {
 	return &cobra.Command{
-		Use: "export [PREFIX]", Short: "Print queue definitions, without messages, for sqsd queue apply or sqsd --queues",
+		Use: "export [PREFIX]", Short: "Print queue and topic definitions, without messages, for sqsd queue apply or sqsd --queues",
 		Example: "  sqsd queue export > queues.yaml",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			list := []queuefile.Entry{}
+			list := []any{}
 			pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{QueueNamePrefix: aws.String(first(args)), MaxResults: aws.Int32(perPage)})
 			for pages.HasMorePages() {
 				page, err := pages.NextPage(cmd.Context())
@@ -209,8 +209,12 @@ func (s *session) exportQueues() *cobra.Command {
 					list = append(list, queuefile.NewEntry(name, attributes, tags))
 				}
 			}
+			topics, err := s.exportTopics(cmd, first(args))
+			if list = append(list, topics...); err != nil {
+				return err
+			}
 			var failed error
-			err := s.print(cmd, list, func(w io.Writer) { failed = queuefile.Write(w, list) })
+			err = s.print(cmd, list, func(w io.Writer) { failed = queuefile.Write(w, list) })
 			return errors.Join(failed, err)
 		},
 	}

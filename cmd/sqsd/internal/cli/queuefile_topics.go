@@ -3,17 +3,14 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
-	"github.com/aws/smithy-go"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
@@ -22,15 +19,25 @@ import (
 	"sqsd/wire"
 )
 
-// topics returns an SNS client with the endpoint and credentials of the SQS client.
-func (s *session) topics() *sns.Client {
-	o := s.sqs.Options()
-	return sns.New(sns.Options{BaseEndpoint: o.BaseEndpoint, Region: o.Region, Credentials: o.Credentials, HTTPClient: o.HTTPClient})
-}
-
-func hasCode(err error, codes ...string) bool {
-	rejected, ok := errors.AsType[smithy.APIError](err)
-	return ok && slices.Contains(codes, rejected.ErrorCode())
+// exportTopics returns the topics whose names have a prefix. It skips them if the server does not list topics: it may lack SNS or format 4,
+// or the caller the permission.
+func (s *session) exportTopics(cmd *cobra.Command, prefix string) (entries []any, _ error) {
+	arns, err := s.topicARNs(cmd.Context(), prefix)
+	if err != nil {
+		if !hasCode(err, "InvalidAction") {
+			fmt.Fprintf(cmd.ErrOrStderr(), "skipping topics: %v\n", s.explain(err))
+		}
+		return nil, cmd.Context().Err()
+	}
+	for i := 0; i < len(arns) && err == nil; i++ {
+		var t *queuefile.DescribedTopic
+		if t, err = s.describeTopic(cmd.Context(), &arns[i]); err == nil {
+			entries = append(entries, queuefile.NewTopicEntry(t))
+		} else if hasCode(err, wire.NotFound.Query()) { // it was deleted meanwhile
+			err = nil
+		}
+	}
+	return entries, err
 }
 
 // applyTopics creates or updates the topics of a queue file. It skips them if the server has no topics or the caller no permission, so
@@ -58,20 +65,14 @@ type topicApplier struct {
 }
 
 func (a *topicApplier) apply(ctx context.Context) error {
-	existing := map[string]*string{} // the ARNs of subscriptions, by queue name
+	var existing map[string]*string
 	current, err := a.client.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: &a.arn})
 	if hasCode(err, "NotFound") {
 		err = a.create(ctx)
 	} else if err == nil {
 		err = a.update(ctx, current.Attributes)
-		pages := sns.NewListSubscriptionsByTopicPaginator(a.client, &sns.ListSubscriptionsByTopicInput{TopicArn: &a.arn})
-		for err == nil && pages.HasMorePages() {
-			var page *sns.ListSubscriptionsByTopicOutput
-			if page, err = pages.NextPage(ctx); err == nil {
-				for _, s := range page.Subscriptions {
-					existing[lastPart(aws.ToString(s.Endpoint))] = s.SubscriptionArn
-				}
-			}
+		if err == nil {
+			existing, err = subscriptionARNs(ctx, a.client, &a.arn)
 		}
 	}
 	for _, s := range a.topic.Subscriptions {
@@ -137,13 +138,9 @@ func (a *topicApplier) update(ctx context.Context, current map[string]string) er
 	if err != nil || len(a.topic.Tags) == 0 {
 		return err
 	}
-	tagged, err := a.client.ListTagsForResource(ctx, &sns.ListTagsForResourceInput{ResourceArn: &a.arn})
+	tags, err := topicTags(ctx, a.client, &a.arn)
 	if err != nil {
 		return err
-	}
-	tags := map[string]string{}
-	for _, tag := range tagged.Tags {
-		tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
 	}
 	return a.reconcile("tags of "+what, tags, a.topic.Tags, func(key, value *string) error {
 		_, err := a.client.TagResource(ctx, &sns.TagResourceInput{ResourceArn: &a.arn, Tags: []snstypes.Tag{{Key: key, Value: value}}})

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -15,7 +13,6 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
-	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/wire"
 )
@@ -126,12 +123,8 @@ func (s *session) show() *cobra.Command {
 				Sources []string `json:"deadLetterSources"`
 			}{name, attributes, tags.Tags, namesOf(sources.QueueUrls)}
 			return s.print(cmd, queue, func(w io.Writer) {
-				for _, name := range slices.Sorted(maps.Keys(queue.Attributes)) {
-					fmt.Fprintf(w, "%s\t%s\n", name, text.Escape(queue.Attributes[name]))
-				}
-				for _, key := range slices.Sorted(maps.Keys(queue.Tags)) {
-					fmt.Fprintf(w, "tag %s\t%s\n", text.Escape(key), text.Escape(queue.Tags[key]))
-				}
+				printSorted(w, "", queue.Attributes)
+				printSorted(w, "tag ", queue.Tags)
 				for _, source := range queue.Sources {
 					fmt.Fprintf(w, "dead-letter queue for\t%s\n", source)
 				}

@@ -5,6 +5,8 @@ import (
 	"io"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/spf13/cobra"
@@ -13,45 +15,103 @@ import (
 	"sqsd/wire"
 )
 
+// messageFlags are the flags that describe a message to a queue or topic.
+type messageFlags struct {
+	group, dedup string
+	attributes   pairs
+}
+
+// addTo registers the flags. kind is "queues" or "topics".
+func (m *messageFlags) addTo(cmd *cobra.Command, kind string) {
+	m.attributes = pairs{}
+	cmd.Flags().StringVar(&m.group, "group", "", "message group `ID` (required for FIFO "+kind+")")
+	cmd.Flags().StringVar(&m.dedup, "deduplication-id", "", "message deduplication `ID` (FIFO "+kind+" only)")
+	cmd.Flags().Var(m.attributes, "attribute", "message attributes of type String")
+}
+
+// bodyOf returns the second argument, or else standard input.
+func bodyOf(cmd *cobra.Command, args []string) (*string, error) {
+	if len(args) == 2 {
+		return &args[1], nil
+	}
+	body, err := text.Read(cmd.InOrStdin(), wire.MaxMessageBytes)
+	if err != nil {
+		return nil, fmt.Errorf("the message %w", err)
+	}
+	return &body, nil
+}
+
+// optional returns nil for the empty text.
+func optional(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
+}
+
+func (s *session) printMessageID(cmd *cobra.Command, id *string) error {
+	return s.print(cmd, map[string]string{"messageId": *id}, func(w io.Writer) { fmt.Fprintln(w, *id) })
+}
+
 func (s *session) send() *cobra.Command {
-	var group, dedup string
+	var m messageFlags
 	var delay int32
-	attributes := pairs{}
 	cmd := &cobra.Command{
 		Use: "send QUEUE [BODY]", Short: "Send a message; without BODY, read it from standard input",
 		Example: "  sqsd queue send jobs '{\"id\": 7}'\n  sqsd queue send orders.fifo --group customer-3 < order.json",
 		Args:    cobra.RangeArgs(1, 2), ValidArgsFunction: s.names,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			in := &sqs.SendMessageInput{QueueUrl: &args[0], DelaySeconds: delay, MessageAttributes: map[string]types.MessageAttributeValue{}}
-			if len(args) == 2 {
-				in.MessageBody = &args[1]
-			} else {
-				body, err := text.Read(cmd.InOrStdin(), wire.MaxMessageBytes)
-				if err != nil {
-					return fmt.Errorf("the message %w", err)
-				}
-				in.MessageBody = &body
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			in := &sqs.SendMessageInput{
+				QueueUrl: &args[0], DelaySeconds: delay, MessageGroupId: optional(m.group), MessageDeduplicationId: optional(m.dedup),
+				MessageAttributes: map[string]types.MessageAttributeValue{},
 			}
-			if group != "" {
-				in.MessageGroupId = &group
+			if in.MessageBody, err = bodyOf(cmd, args); err != nil {
+				return err
 			}
-			if dedup != "" {
-				in.MessageDeduplicationId = &dedup
-			}
-			for name, value := range attributes {
+			for name, value := range m.attributes {
 				in.MessageAttributes[name] = types.MessageAttributeValue{DataType: aws.String("String"), StringValue: &value}
 			}
 			sent, err := s.sqs.SendMessage(cmd.Context(), in)
 			if err != nil {
 				return err
 			}
-			return s.print(cmd, map[string]string{"messageId": *sent.MessageId}, func(w io.Writer) { fmt.Fprintln(w, *sent.MessageId) })
+			return s.printMessageID(cmd, sent.MessageId)
 		},
 	}
-	flags := cmd.Flags()
-	flags.StringVar(&group, "group", "", "message group `ID` (required for FIFO queues)")
-	flags.StringVar(&dedup, "deduplication-id", "", "message deduplication `ID` (FIFO queues only)")
-	flags.Int32Var(&delay, "delay", 0, "delivery delay in `seconds`")
-	flags.Var(attributes, "attribute", "message attributes of type String")
+	m.addTo(cmd, "queues")
+	cmd.Flags().Int32Var(&delay, "delay", 0, "delivery delay in `seconds`")
+	return cmd
+}
+
+func (s *session) publish() *cobra.Command {
+	var m messageFlags
+	var subject string
+	cmd := &cobra.Command{
+		Use: "publish TOPIC [MESSAGE]", Short: "Publish a message; without MESSAGE, read it from standard input",
+		Example: "  sqsd topic publish orders '{\"id\": 7}' --attribute kind=created",
+		Args:    cobra.RangeArgs(1, 2),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			in := &sns.PublishInput{
+				Subject: optional(subject), MessageGroupId: optional(m.group), MessageDeduplicationId: optional(m.dedup),
+				MessageAttributes: map[string]snstypes.MessageAttributeValue{},
+			}
+			if in.TopicArn, err = s.topicARN(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			if in.Message, err = bodyOf(cmd, args); err != nil {
+				return err
+			}
+			for name, value := range m.attributes {
+				in.MessageAttributes[name] = snstypes.MessageAttributeValue{DataType: aws.String("String"), StringValue: &value}
+			}
+			published, err := s.topics().Publish(cmd.Context(), in)
+			if err != nil {
+				return err
+			}
+			return s.printMessageID(cmd, published.MessageId)
+		},
+	}
+	m.addTo(cmd, "topics")
+	cmd.Flags().StringVar(&subject, "subject", "", "subject `text` in the envelope")
 	return cmd
 }

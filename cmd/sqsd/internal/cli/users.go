@@ -223,15 +223,16 @@ func (s *session) access() *cobra.Command {
 }
 
 func (s *session) testAccess() *cobra.Command {
-	var key, action, queue, from string
+	var key, action, queue, topic, from string
 	var tls bool
 	cmd := &cobra.Command{
-		Use: "test --action ACTION --queue NAME [--key KEY]", Short: "Show which policy statement allows or denies an action",
-		Long: `Evaluates the user's policies and the queue's access policy for a request, without executing it.
+		Use:   "test --action ACTION (--queue NAME | --topic NAME) [--key KEY]",
+		Short: "Show which policy statement allows or denies an action",
+		Long: `Evaluates the user's policies and the queue's or topic's access policy for a request, without executing it.
 Without --key, the request is treated as unsigned.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			query := url.Values{"key": {key}, "action": {action}, "queue": {queue}, "from": {from}, "tls": {strconv.FormatBool(tls)}}
+			query := url.Values{"key": {key}, "action": {action}, "queue": {queue}, "topic": {topic}, "from": {from}, "tls": {strconv.FormatBool(tls)}}
 			var found auth.Explanation
 			if err := s.getJSON(cmd, "/access?"+query.Encode(), &found); err != nil {
 				return err
@@ -252,8 +253,10 @@ Without --key, the request is treated as unsigned.`,
 	flags.StringVar(&key, "key", "", "access key `ID` of the caller")
 	flags.StringVar(&action, "action", "", "`name` of the API action, such as SendMessage")
 	flags.StringVar(&queue, "queue", "", "`name` of the queue")
+	flags.StringVar(&topic, "topic", "", "`name` of the topic")
 	flags.StringVar(&from, "from", "", "source IP `address` of the request")
 	flags.BoolVar(&tls, "tls", false, "treat the request as sent over TLS")
 	cmd.MarkFlagRequired("action")
+	cmd.MarkFlagsMutuallyExclusive("queue", "topic")
 	return cmd
 }

@@ -2,6 +2,8 @@ package queuefile
 
 import (
 	"io"
+	"maps"
+	"slices"
 	"strconv"
 
 	"go.yaml.in/yaml/v3"
@@ -35,13 +37,7 @@ func NewEntry(name string, attributes, tags wire.Pairs) Entry {
 				continue
 			}
 		}
-		e.Attributes[p.Name] = p.Value
-		if p.Value == "true" || p.Value == "false" {
-			e.Attributes[p.Name] = p.Value == "true"
-		}
-		if number, err := strconv.Atoi(p.Value); err == nil && strconv.Itoa(number) == p.Value {
-			e.Attributes[p.Name] = number
-		}
+		e.Attributes[p.Name] = typed(p.Value)
 	}
 	for _, p := range tags {
 		e.Tags[p.Name] = p.Value
@@ -49,8 +45,74 @@ func NewEntry(name string, attributes, tags wire.Pairs) Entry {
 	return e
 }
 
-// Write writes a plain list, which Read reads.
-func Write(w io.Writer, list []Entry) error {
+// typed returns a value as a boolean or a number if it is one, so that it is written without quotes.
+func typed(value string) any {
+	if value == "true" || value == "false" {
+		return value == "true"
+	}
+	if number, err := strconv.Atoi(value); err == nil && strconv.Itoa(number) == value {
+		return number
+	}
+	return value
+}
+
+// DescribedTopic is a topic as SNS describes it.
+type DescribedTopic struct {
+	Name          string                       `json:"name"`
+	Attributes    map[string]string            `json:"attributes"`
+	Tags          map[string]string            `json:"tags"`
+	Subscriptions map[string]map[string]string `json:"subscriptions"` // their attributes, by queue name
+}
+
+// TopicEntry is a topic in a plain list.
+type TopicEntry struct {
+	Topic         string              `yaml:"topic" json:"topic"`
+	Attributes    map[string]any      `yaml:"attributes,omitempty" json:"attributes,omitempty"`
+	Tags          map[string]string   `yaml:"tags,omitempty" json:"tags,omitempty"`
+	Subscriptions []subscriptionEntry `yaml:"subscriptions,omitempty" json:"subscriptions,omitempty"`
+}
+
+type subscriptionEntry struct {
+	Queue       string         `yaml:"queue" json:"queue"`
+	Attributes  map[string]any `yaml:"attributes,omitempty" json:"attributes,omitempty"`
+	DeadLetters string         `yaml:"deadLetters,omitempty" json:"deadLetters,omitempty"`
+}
+
+// NewTopicEntry describes a topic by its tags, subscriptions and non-default attributes.
+func NewTopicEntry(t *DescribedTopic) TopicEntry {
+	e := TopicEntry{Topic: t.Name, Attributes: map[string]any{}, Tags: t.Tags}
+	for name, value := range t.Attributes {
+		set := &wire.SetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: t.Name}, Attribute: wire.Pair{Name: name, Value: value}}
+		if value != wire.DefaultTopicPolicy(t.Attributes["TopicArn"]) && wire.Validate(set) == nil && set.Attribute.Value != "" {
+			e.Attributes[name] = typed(value)
+		}
+	}
+	for _, queue := range slices.Sorted(maps.Keys(t.Subscriptions)) {
+		s, settings := subscriptionEntry{Queue: queue, Attributes: map[string]any{}}, SubscriptionSettings(t.Subscriptions[queue])
+		_, _, s.DeadLetters, _ = wire.ParseARN(wire.DeadLetterARN(pairsOf(settings)))
+		delete(settings, wire.AttrRedrivePolicy)
+		for name, value := range settings {
+			s.Attributes[name] = typed(value)
+		}
+		e.Subscriptions = append(e.Subscriptions, s)
+	}
+	return e
+}
+
+// SubscriptionSettings returns the attributes of a subscription that clients can set and that are not at their default.
+func SubscriptionSettings(attributes map[string]string) map[string]string {
+	settings := map[string]string{}
+	for name, value := range attributes {
+		set := &wire.SetSubscriptionAttributesRequest{}
+		if set.Attributes = (wire.Pairs{{Name: name, Value: value}}); wire.ValidateContent(set) == nil && set.Attributes[0].Value != "" {
+			settings[name] = value
+		}
+	}
+	return settings
+}
+
+// Write writes a plain list of [Entry] and [TopicEntry] values, which Read reads.
+func Write(w io.Writer, list []any) error {
 	out := yaml.NewEncoder(w)
 	out.SetIndent(2)
 	if err := out.Encode(list); err != nil {

@@ -12,7 +12,7 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 		With("ApproximateNumberOfMessages", "7").With("RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:r:1:b.fifo","maxReceiveCount":4}`)
 	tags := wire.Pairs{{Name: "a", Value: "007"}, {Name: "b", Value: "yes"}, {Name: "c", Value: "- x: \n\ty"}, {Name: "d", Value: "True"}}
 	var file strings.Builder
-	if err := Write(&file, []Entry{NewEntry("b.fifo", nil, nil), NewEntry("a.fifo", attributes, tags)}); err != nil {
+	if err := Write(&file, []any{NewEntry("b.fifo", nil, nil), NewEntry("a.fifo", attributes, tags)}); err != nil {
 		t.Fatal(err)
 	}
 	const want = `b.fifo

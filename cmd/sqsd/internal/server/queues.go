@@ -11,9 +11,9 @@ import (
 	"sqsd/wire"
 )
 
-// queueCreator creates the missing queues from the queue file. It leaves existing queues unchanged, because they may have been changed on
-// purpose. All nodes of a cluster may run it concurrently.
-type queueCreator struct {
+// queueFileLoader creates the missing queues and topics from the queue file. It leaves existing ones unchanged, because they may have been
+// changed on purpose. All nodes of a cluster may run it concurrently.
+type queueFileLoader struct {
 	file    *queuefile.File
 	backend wire.Backend
 	logger  *slog.Logger
@@ -57,7 +57,7 @@ func (v *Server) makeQueues(ctx context.Context) {
 }
 
 // makeAll returns when all queues are there, or ctx has ended.
-func (f *queueCreator) makeAll(ctx context.Context) {
+func (f *queueFileLoader) makeAll(ctx context.Context) {
 	missing := 0
 	for _, q := range f.file.Queues {
 		f.retry(ctx, slog.String("queue", q.QueueName), func() *wire.Error {
@@ -80,7 +80,7 @@ func (f *queueCreator) makeAll(ctx context.Context) {
 }
 
 // retry calls attempt until it succeeds or ctx ends.
-func (f *queueCreator) retry(ctx context.Context, what slog.Attr, attempt func() *wire.Error) {
+func (f *queueFileLoader) retry(ctx context.Context, what slog.Attr, attempt func() *wire.Error) {
 	for ctx.Err() == nil {
 		err := attempt()
 		if err == nil {
@@ -98,7 +98,7 @@ func (f *queueCreator) retry(ctx context.Context, what slog.Attr, attempt func()
 }
 
 // declare creates a topic or subscription. The request is idempotent, and fails if an existing one differs.
-func (f *queueCreator) declare(ctx context.Context, req wire.Request) {
+func (f *queueFileLoader) declare(ctx context.Context, req wire.Request) {
 	topic := slog.String("topic", req.Resource().Name)
 	f.retry(ctx, topic, func() *wire.Error {
 		_, err := f.backend.Do(ctx, req)
@@ -111,7 +111,7 @@ func (f *queueCreator) declare(ctx context.Context, req wire.Request) {
 }
 
 // ensure creates a queue, or compares an existing one with the file. It returns only transient errors.
-func (f *queueCreator) ensure(ctx context.Context, q *wire.CreateQueueRequest) (isNew bool, _ *wire.Error) {
+func (f *queueFileLoader) ensure(ctx context.Context, q *wire.CreateQueueRequest) (isNew bool, _ *wire.Error) {
 	ref := wire.QueueRef{QueueURL: q.QueueName, Name: q.QueueName}
 	resp, err := f.backend.Do(ctx, &wire.GetQueueAttributesRequest{QueueRef: ref})
 	if err != nil && err.Code == wire.QueueDoesNotExist {
@@ -135,7 +135,7 @@ func (f *queueCreator) ensure(ctx context.Context, q *wire.CreateQueueRequest) (
 	return false, nil
 }
 
-func (f *queueCreator) compare(q *wire.CreateQueueRequest, attributes, tags wire.Pairs) {
+func (f *queueFileLoader) compare(q *wire.CreateQueueRequest, attributes, tags wire.Pairs) {
 	for _, d := range queuefile.Compare(q, attributes, tags) {
 		f.logger.Warn("queue differs from the queue file and is left unchanged: run sqsd queue apply to update it",
 			"queue", d.Queue, "setting", d.What(), "actual", d.Is, "wanted", d.Wanted)

@@ -10,6 +10,7 @@ import (
 	"sqsd/cmd/sqsd/internal/datadir/repair"
 	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/wire"
 )
 
 // A single-node server has the only copy of its data. When part of its state store is unreadable, it restarts, drops that part and serves
@@ -74,7 +75,8 @@ func (v *Server) repairState() error {
 	}
 	v.admin.SetDropped(r.Queues)
 	for _, d := range r.Queues {
-		v.logger.Error("disk corruption affected a queue", "queue", d.Queue, "impact", d.String())
+		r := wire.ResourceOf(d.Queue)
+		v.logger.Error("disk corruption affected a "+r.Kind.String(), r.Kind.String(), r.Name, "impact", d.String())
 	}
 	v.logger.Warn("repaired the state store; the corrupt copy stays in state.damaged until you delete it", "affected_queues", len(r.Queues))
 	return nil

@@ -102,7 +102,7 @@ type Server struct {
 	loops      *eventloop.Loops
 	peers      *transport.Transport
 	started    time.Time
-	queues     queueCreator
+	queues     queueFileLoader
 	repaired   *repair.Result // result of the repair at this start, or nil
 	failed     chan error     // the first failure of disk or replica
 }

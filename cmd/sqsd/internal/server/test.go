@@ -63,7 +63,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	}
 	v.queues, err = testserver.Start(testserver.Config{
 		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Logger: logger, Chaos: cfg.Chaos,
-		CreateQueues: func(b wire.Backend) { (&queueCreator{file: file, backend: b, logger: logger}).makeAll(ctx) },
+		CreateQueues: func(b wire.Backend) { (&queueFileLoader{file: file, backend: b, logger: logger}).makeAll(ctx) },
 	})
 	if err != nil {
 		return nil, err

@@ -15,8 +15,8 @@ var notAtCreation = []string{
 	wire.AttrLastModifiedTimestamp, wire.AttrRedrivePolicy,
 }
 
-// copyQueues creates the queues of one instance in another, without their messages.
-func copyQueues(ctx context.Context, from, to *instance) error {
+// copyResources creates the queues and topics of one instance in another, without their messages.
+func copyResources(ctx context.Context, from, to *instance) error {
 	names, err := from.queueNames(ctx)
 	if err != nil {
 		return err

@@ -2,9 +2,11 @@ package testserver
 
 import (
 	"context"
+	"math"
 
 	"sqsd/node"
 	"sqsd/node/host"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -62,5 +64,11 @@ func (s *Server) Oldest(_ context.Context, names []string) ([]wire.Time, error) 
 // MoveTasks returns the latest move tasks of all queues.
 func (s *Server) MoveTasks(context.Context) (all []wire.MoveTaskResult, _ error) {
 	s.inspect(func(r *node.Replica) { all = r.MoveTasks() })
+	return all, nil
+}
+
+// Topics implements console.Catalog.
+func (s *Server) Topics(context.Context) (all []queue.TopicStatus, _ error) {
+	s.inspect(func(r *node.Replica) { all = r.Topics("", math.MaxInt) })
 	return all, nil
 }

@@ -57,7 +57,7 @@ func (s *Server) Reset(ctx context.Context, keepQueues bool) error {
 		return err
 	}
 	if keepQueues {
-		if err := copyQueues(ctx, s.current.Load(), fresh); err != nil {
+		if err := copyResources(ctx, s.current.Load(), fresh); err != nil {
 			fresh.stop()
 			return err
 		}

@@ -76,7 +76,7 @@ func (v *visit) rightsFor(queueName, policy string) rights {
 		if name == queueName {
 			text = policy
 		}
-		for _, need := range iam.PermissionsFor(action, name) {
+		for _, need := range iam.PermissionsFor(action, wire.Queue(name)) {
 			if !v.cfg.Authorizer.Decide(&v.caller.Caller, need, text).Allowed() {
 				return false
 			}
@@ -92,6 +92,6 @@ func (v *visit) rightsOn(queueName string) (rights, *wire.Error) {
 	}
 	ctx, cancel := context.WithTimeout(v.Context(), lookTime)
 	defer cancel()
-	policy, err := v.cfg.Authorizer.PolicyOf(ctx, queueName)
+	policy, err := v.cfg.Authorizer.PolicyOf(ctx, wire.Queue(queueName))
 	return v.rightsFor(queueName, policy), inTime(ctx, err)
 }

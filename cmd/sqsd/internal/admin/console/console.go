@@ -25,12 +25,13 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Catalog answers the questions that concern all queues. On a regular node it is a *gather.Gatherer.
+// Catalog answers the questions that concern all queues or topics. On a regular node it is a *gather.Gatherer.
 type Catalog interface {
 	Totals(ctx context.Context) ([]host.Total, error)
 	Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error)
 	Oldest(ctx context.Context, names []string) ([]wire.Time, error)
 	MoveTasks(ctx context.Context) ([]wire.MoveTaskResult, error)
+	Topics(ctx context.Context) ([]queue.TopicStatus, error)
 }
 
 // Console is the HTTP handler of the web console.
@@ -58,10 +59,11 @@ func New(cfg Config) *Console {
 	mux.HandleFunc("POST /console/logout", c.logout)
 	for path, render := range map[string]func(*visit) page{
 		"{$}": queues, "queue": showQueue, "message": showMessage, "settings": settings, "redrive": redrive, "moves": moves,
+		"topics": showTopics, "topic": showTopic,
 	} {
 		mux.Handle("/console/"+path, c.serve(ReadOnly, render))
 	}
-	for path, render := range map[string]func(*visit) page{"create": create, "send": send, "remove": remove, "discard": discard} {
+	for path, render := range map[string]func(*visit) page{"create": create, "send": send, "remove": remove, "discard": discard, "publish": publish} {
 		mux.Handle("/console/"+path, c.serve(ReadWrite, render))
 	}
 	c.http, c.templates = mux, parseTemplates(c.timeWords())

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node"
 	"sqsd/wire"
@@ -137,14 +138,10 @@ func (v *visit) maySee(q *node.QueueStatus) bool {
 
 // messagesIn is how many messages a queue has, in all states.
 func messagesIn(all []node.QueueStatus, queueName string) int {
-	if i, found := findQueue(all, queueName); found {
+	if i, found := admin.FindQueue(all, queueName); found {
 		return all[i].Visible + all[i].InFlight + all[i].Delayed
 	}
 	return 0
-}
-
-func findQueue(all []node.QueueStatus, name string) (int, bool) {
-	return slices.BinarySearchFunc(all, name, func(q node.QueueStatus, name string) int { return strings.Compare(q.Name, name) })
 }
 
 func (l *queueList) matching(all []node.QueueStatus) (found []*node.QueueStatus) {

@@ -59,6 +59,7 @@ var notices = map[string]string{
 	"purged":           "The queue was purged.",
 	"saved":            "The changes were saved.",
 	"sent":             "The message was sent.",
+	"published":        "The message was published.",
 	"released":         "The message is visible again.",
 	"dropped":          "The message was deleted.",
 	"discarded":        "The selected messages were deleted.",

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
 	"sqsd/wire"
 )
@@ -35,7 +36,7 @@ func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 		return nil, err
 	}
 	h := &queueHead{FIFO: wire.IsFIFO(name), Tab: tab, rights: rights}
-	if i, found := findQueue(all, name); found {
+	if i, found := admin.FindQueue(all, name); found {
 		h.QueueStatus = all[i]
 	} else if _, err := v.do(&wire.GetQueueURLRequest{QueueName: name}); err != nil {
 		return nil, err

@@ -91,7 +91,7 @@ func (v *visit) recoveryStep(s recovery.ShardPlan, all []node.QueueStatus) recov
 	step := recoveryStep{Source: doctor.Source(s)}
 	step.Kept, step.Risks = doctor.Cost(s)
 	for _, name := range s.Queues {
-		if i, found := findQueue(all, name); v.caller.Owns() || found && v.maySee(&all[i]) {
+		if i, found := admin.FindQueue(all, name); v.caller.Owns() || found && v.maySee(&all[i]) {
 			step.Queues = append(step.Queues, name)
 		}
 	}

@@ -13,9 +13,14 @@ import (
 	"sqsd/wire"
 )
 
-// sendPage is the form for a message, as it was filled in.
+// sendPage is the form for a message to a queue.
 type sendPage struct {
 	queueHead
+	messageForm
+}
+
+// messageForm is the fields of a message, as they were filled in.
+type messageForm struct {
 	Body, Delay, Group, Dedup string
 	CRLF                      bool   // lines of the body end as on Windows, which a browser cannot tell
 	Given                     []fact // attributes; binary ones as base64
@@ -25,7 +30,7 @@ type sendPage struct {
 const spareRows = 2
 
 // Rows are the attributes with empty ones to fill in.
-func (s *sendPage) Rows() []fact { return withSpare(s.Given, wire.MaxMessageAttributes) }
+func (s *messageForm) Rows() []fact { return withSpare(s.Given, wire.MaxMessageAttributes) }
 
 func withSpare(rows []fact, most int) []fact {
 	return append(rows[:len(rows):len(rows)], make([]fact, max(0, min(spareRows, most-len(rows))))...)
@@ -42,9 +47,9 @@ func send(v *visit) page {
 		return p.withError(v.sendAgain(s))
 	}
 	s.read(v.Request)
-	req, err := s.request()
+	m, err := s.message()
 	if err == nil {
-		_, err = v.do(req)
+		_, err = v.do(&wire.SendMessageRequest{QueueRef: ref(s.Name), NewMessage: *m})
 	}
 	p.next = fmt.Sprintf("queue?name=%s&done=sent&after=%d", h.Name, max(h.Next, 1)-1)
 	return p.withError(err)
@@ -81,7 +86,7 @@ func (v *visit) sendAgain(s *sendPage) *wire.Error {
 }
 
 // read takes what was filled in.
-func (s *sendPage) read(r *http.Request) {
+func (s *messageForm) read(r *http.Request) {
 	s.Delay, s.Group, s.Dedup = r.PostFormValue("delay"), r.PostFormValue("group"), r.PostFormValue("dedup")
 	s.Body, s.CRLF = r.PostFormValue("body"), r.PostFormValue("crlf") != ""
 	if !s.CRLF {
@@ -111,13 +116,11 @@ func rowsOf(r *http.Request, field string) (rows []fact) {
 	return rows
 }
 
-// request is the message that was filled in.
-func (s *sendPage) request() (*wire.SendMessageRequest, *wire.Error) {
-	req := &wire.SendMessageRequest{QueueRef: ref(s.Name), NewMessage: wire.NewMessage{
-		MessageBody: s.Body, MessageGroupID: s.Group, MessageDeduplicationID: s.Dedup,
-	}}
+// message is the message that was filled in.
+func (s *messageForm) message() (*wire.NewMessage, *wire.Error) {
+	m := &wire.NewMessage{MessageBody: s.Body, MessageGroupID: s.Group, MessageDeduplicationID: s.Dedup}
 	var err *wire.Error
-	if req.DelaySeconds, err = number("Delivery delay", s.Delay); err != nil {
+	if m.DelaySeconds, err = number("Delivery delay", s.Delay); err != nil {
 		return nil, err
 	}
 	for _, row := range s.Given {
@@ -129,9 +132,9 @@ func (s *sendPage) request() (*wire.SendMessageRequest, *wire.Error) {
 			}
 			a.StringValue, a.BinaryValue = "", bytes
 		}
-		req.MessageAttributes = append(req.MessageAttributes, a)
+		m.MessageAttributes = append(m.MessageAttributes, a)
 	}
-	return req, inOrder(req.MessageAttributes)
+	return m, inOrder(m.MessageAttributes)
 }
 
 // inOrder sorts attributes by name, and rejects duplicate names.

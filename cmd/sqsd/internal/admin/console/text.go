@@ -17,7 +17,7 @@ import (
 
 // words are the functions of the templates: how figures are written for people.
 var words = template.FuncMap{
-	"count": count[int], "places": count[uint64], "moved": count[int64], "plural": plural, "rate": rateText,
+	"count": count[int], "places": count[uint64], "total": count[uint64], "moved": count[int64], "plural": plural, "rate": rateText,
 	"span": span, "since": since, "until": until, "works": works,
 	"sentence": sentence, "size": size[int], "space": size[uint64], "moment": moment, "clock": clock, "percent": percent,
 	"shards": func(ids []node.ShardID) string { return doctor.Named("shard", ids) }, "importCommand": doctor.ImportCommand,

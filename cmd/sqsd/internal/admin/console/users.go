@@ -63,7 +63,7 @@ func showUsers(v *visit) page {
 	}
 	if u.Action != "" && v.Method != http.MethodPost {
 		by := &wire.Caller{Identity: u.Key, Access: httpapi.NewAccess(v.Request)}
-		answer, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue)
+		answer, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, wire.Queue(u.Queue))
 		if u.Decision = &answer; err != nil {
 			u.Decision = nil
 			p = p.withError(err)

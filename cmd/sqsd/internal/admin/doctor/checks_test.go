@@ -26,8 +26,10 @@ func well() *Facts {
 			{Name: "jobs", DeadLetterQueue: "dead", Visible: 5, Age: 60, Retention: 3600},
 			{Name: "dead", Retention: 3600},
 		},
-		Idle: map[string]bool{},
+		TopicList: []admin.Topic{{Name: "news", Subscriptions: make([]admin.Subscription, 1)}},
+		Idle:      map[string]bool{},
 	}
+	f.Backlogs = []admin.Backlog{{Shard: 1, Copies: 10, Stalled: 2}}
 	for id := range node.NodeID(3) {
 		f.Nodes = append(f.Nodes, admin.NodeStatus{ID: id + 1, Zone: fmt.Sprint("z", id), Votes: 8, Report: &admin.Report{
 			Version: "v1", Format: 1, EncryptionKeys: "k1 of [k1 k2]", Access: auth.Enforce, Signed: true, DiskFree: 100 << 30, DiskReserve: 2 << 30, SyncP99: 0.002, Connections: 10_000, Files: 1 << 20,
@@ -52,6 +54,10 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a certificate has expired, so peers and clients reject it": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			n := &f.Nodes[0]
 			n.UnreachableSince, n.CertificateExpired, n.Report = time.Now(), time.Now().Add(-time.Hour), nil
+		},
+		"messages from topics are not reaching their queues": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Backlogs[0].Stalled = 60 },
+		"a queue refuses every message of a topic": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.TopicList[0].Subscriptions[0].DeadLetterFault = "does not exist"
 		},
 		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].UnreachableSince = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },

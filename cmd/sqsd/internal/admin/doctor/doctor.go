@@ -8,7 +8,8 @@ import "sqsd/cmd/sqsd/internal/admin"
 type Facts struct {
 	Err error // why the status is unavailable
 	admin.Status
-	QueueList []admin.Queue   // if empty, only nodes and shards are checked
+	QueueList []admin.Queue // if empty, only nodes and shards are checked
+	TopicList []admin.Topic
 	Idle      map[string]bool // queues with a backlog and no receives while they were observed
 
 	exists, targets map[string]bool // all queues, and the dead-letter queues

@@ -31,26 +31,38 @@ func (p Permission) Resource() wire.Resource {
 	return wire.Queue(p.Name)
 }
 
+// QualifiedAction returns the action as policies write it, such as sqs:SendMessage.
+func (p Permission) QualifiedAction() string {
+	if p.Resource().Kind == wire.TopicKind {
+		return p.Action
+	}
+	return "sqs:" + p.Action
+}
+
 // PermissionOf returns the main permission of a request. A batch needs the permission of the single action, a peek needs
 // ReceiveMessage, and a discard DeleteMessage.
 func PermissionOf(req wire.Request) Permission {
-	if r := req.Resource(); r.Kind == wire.TopicKind {
-		return Permission{sns + strings.TrimSuffix(req.Action(), "Batch"), r.Name}
-	}
 	switch req.(type) {
 	case *wire.PeekRequest:
 		return Permission{"ReceiveMessage", req.Resource().Name}
 	case *wire.DiscardRequest:
 		return Permission{"DeleteMessage", req.Resource().Name}
 	}
-	return Permission{strings.TrimSuffix(req.Action(), "Batch"), req.Resource().Name}
+	return mainPermission(req.Action(), req.Resource())
 }
 
-// PermissionsFor returns all permissions that an action on a queue needs. A move task needs several on its source ("Amazon SQS API permissions:
+func mainPermission(action string, on wire.Resource) Permission {
+	if action = strings.TrimSuffix(action, "Batch"); on.Kind == wire.TopicKind {
+		action = sns + action
+	}
+	return Permission{action, on.Name}
+}
+
+// PermissionsFor returns all permissions that an action needs. A move task needs several on its source ("Amazon SQS API permissions:
 // Actions and resource reference").
-func PermissionsFor(action, queue string) []Permission {
-	all := []Permission{{strings.TrimSuffix(action, "Batch"), queue}}
-	if strings.Contains(action, "MessageMoveTask") {
+func PermissionsFor(action string, on wire.Resource) []Permission {
+	all := []Permission{mainPermission(action, on)}
+	if queue := on.Name; strings.Contains(action, "MessageMoveTask") {
 		all = append(all, Permission{"ReceiveMessage", queue}, Permission{"DeleteMessage", queue}, Permission{"GetQueueAttributes", queue})
 	}
 	return all
@@ -88,7 +100,7 @@ func PrecheckedPermissions(req wire.Request) []Permission {
 }
 
 func permissionsOf(req wire.Request) []Permission {
-	return PermissionsFor(req.Action(), req.Resource().Name)
+	return PermissionsFor(req.Action(), req.Resource())
 }
 
 func redrives(attributes wire.Pairs) bool {

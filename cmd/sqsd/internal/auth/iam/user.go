@@ -102,9 +102,9 @@ func (u *User) Evaluate(c *Request) (found Finding) {
 
 // AccessDenied returns the AccessDenied error for a decision, in the wording of AWS ("Troubleshooting access denied error messages").
 func (a Account) AccessDenied(caller string, n Permission, d Decision) *wire.Error {
-	action, arn := "sqs:"+n.Action, wire.QueueARN(a.Region, a.ID, n.Name)
+	action, arn := n.QualifiedAction(), wire.QueueARN(a.Region, a.ID, n.Name)
 	if n.Resource().Kind == wire.TopicKind {
-		action, arn = n.Action, wire.TopicARN(a.Region, a.ID, n.Name)
+		arn = wire.TopicARN(a.Region, a.ID, n.Name)
 	}
 	why := "because no identity-based policy allows the " + action + " action"
 	switch {

@@ -20,6 +20,7 @@ import (
 	"sqsd/node/salvage"
 	"sqsd/node/store"
 	"sqsd/node/task/goroutine"
+	"sqsd/wire"
 )
 
 // ExportResult describes an export and what it may lack.
@@ -111,7 +112,7 @@ func (e *ExportResult) read(cfg node.Config, nodes []stopped) (*queue.Machine, e
 		e.Corruption = append(e.Corruption, fmt.Sprintf("shard %d: changes after this point are missing: %v", cfg.Shard, corruption))
 	}
 	for _, d := range hit {
-		e.Corruption = append(e.Corruption, fmt.Sprintf("queue %s: %v", d.Queue, d))
+		e.Corruption = append(e.Corruption, fmt.Sprintf("%v: %v", wire.ResourceOf(d.Queue), d))
 		e.lost = append(e.lost, backup.Lost{Queue: d.Queue, Messages: max(0, d.Lost)})
 	}
 	if alone := nodes[0].Cluster == (cluster.ID{}); best.Now() > 0 && (corruption != nil || !alone) {

@@ -13,7 +13,7 @@ import (
 // Calls selects the next calls that an aimed fault hits.
 type Calls struct {
 	Action string
-	Queue  string // empty for any queue
+	Queue  string // or topic; empty for any
 	Count  int
 }
 
@@ -55,8 +55,8 @@ func (in *Injector) StoreTwice(queue string, count int) error {
 }
 
 func (in *Injector) addAim(a aim) error {
-	if a.effect != storeTwice && !slices.Contains(wire.Actions(), a.Action) {
-		return fmt.Errorf("unknown action %q: the actions are %s", a.Action, strings.Join(wire.Actions(), ", "))
+	if actions := append(wire.Actions(), "Publish", "PublishBatch"); a.effect != storeTwice && !slices.Contains(actions, a.Action) {
+		return fmt.Errorf("unknown action %q: the actions are %s", a.Action, strings.Join(actions, ", "))
 	}
 	if a.Count < 1 {
 		return fmt.Errorf("the count is %d: it must be at least 1", a.Count)

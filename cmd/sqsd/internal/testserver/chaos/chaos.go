@@ -67,7 +67,7 @@ func (in *Injector) Stop() {
 
 // Do implements wire.Backend.
 func (in *Injector) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
-	if req.Resource().Kind == wire.TopicKind { // faults apply to the subscribed queues
+	if _, isPublish := req.(*wire.PublishRequest); req.Resource().Kind == wire.TopicKind && !isPublish { // some share a name with an SQS action
 		return in.node.Do(ctx, req)
 	}
 	if err := in.failIfAimed(req); err != nil {
@@ -86,6 +86,8 @@ func (c call) do(ctx context.Context, req wire.Request) (wire.Response, *wire.Er
 		return c.send(ctx, r)
 	case *wire.SendMessageBatchRequest:
 		return c.sendBatch(ctx, r)
+	case *wire.PublishRequest:
+		return c.publish(ctx, r)
 	case *wire.ReceiveMessageRequest:
 		return c.receive(ctx, r)
 	case *wire.DeleteMessageRequest:

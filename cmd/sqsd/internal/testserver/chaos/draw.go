@@ -30,7 +30,7 @@ func (in *Injector) begin(req wire.Request) call {
 type target struct {
 	entry   int                      // the index in a batch
 	key     timeline.Key             // zero if message-based schemes spare the message
-	message func() *timeline.Message // nil for the whole call; returns nil if the message is unknown
+	message func() *timeline.Message // nil for the whole call and for an entry of a PublishBatch; returns nil if the message is unknown
 }
 
 var wholeCall = target{}
@@ -62,6 +62,8 @@ func (c call) draws(k kind, t target) bool {
 		return false
 	case c.plan.By == ByCall:
 		text = fmt.Appendf(nil, "%d %s %s %d %s %d", c.plan.Seed, c.queue, c.action, c.number, k.name, t.entry)
+	case t.message == nil && t.entry > 0:
+		text = fmt.Appendf(nil, "%d call %s %d %s %d", c.plan.Seed, c.action, c.number, k.name, t.entry)
 	case t.message == nil:
 		text = fmt.Appendf(nil, "%d call %s %d %s", c.plan.Seed, c.action, c.number, k.name)
 	case t.key == timeline.Key{}:

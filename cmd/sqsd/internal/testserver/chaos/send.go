@@ -76,3 +76,29 @@ func (c call) storeAgain(ctx context.Context, queue *wire.QueueRef, content *wir
 		c.record(resent, t, detail)
 	}
 }
+
+// publish injects faults into a Publish. They concern the call, because a message has a timeline only once a queue has it.
+func (c call) publish(ctx context.Context, req *wire.PublishRequest) (wire.Response, *wire.Error) {
+	if err := c.rejection(wholeCall); err != nil {
+		return nil, err
+	}
+	rest, failedGroups := *req, map[string]bool{}
+	rest.Entries = nil
+	var kept []int
+	for i, e := range req.Entries {
+		if req.Batch && c.inject(partial, target{entry: i}, "") || wire.IsFIFO(c.queue) && failedGroups[e.MessageGroupID] {
+			failedGroups[e.MessageGroupID] = true // as in sendBatch
+			continue
+		}
+		rest.Entries, kept = append(rest.Entries, e), append(kept, i)
+	}
+	resp, err := c.node.Do(ctx, &rest)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]wire.SendMessageResponse, len(req.Entries))
+	for i, m := range resp.(*wire.PublishResponse).Messages {
+		all[kept[i]] = m
+	}
+	return &wire.PublishResponse{Messages: all}, nil
+}

@@ -135,6 +135,8 @@ func (r *Recorder) store(q *queueLog, e *queue.Event, moved *Message) {
 
 func (r *Recorder) change(q *queueLog, m *Message, e *queue.Event) {
 	switch e.Kind {
+	case queue.Published:
+		m.Events[len(m.Events)-1].Detail = "by topic " + e.Topic
 	case queue.Received:
 		delete(r.byHandle, m.state.Handle)
 		r.byHandle[e.Handle] = m

@@ -1,0 +1,194 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/smithy-go"
+	"github.com/spf13/cobra"
+
+	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/wire"
+)
+
+// topic is the command "sqsd topic".
+func (s *session) topic() *cobra.Command {
+	return s.clientGroup(&cobra.Command{
+		Use:   "topic",
+		Short: "List and inspect topics, and publish to them",
+		Long:  "Lists and inspects topics, and publishes to them. To create or change topics, use sqsd queue apply.",
+	}, s.listTopics(), s.showTopic(), s.publish())
+}
+
+// topics returns an SNS client with the endpoint and credentials of the SQS client.
+func (s *session) topics() *sns.Client {
+	o := s.sqs.Options()
+	return sns.New(sns.Options{BaseEndpoint: o.BaseEndpoint, Region: o.Region, Credentials: o.Credentials, HTTPClient: o.HTTPClient})
+}
+
+func hasCode(err error, codes ...string) bool {
+	rejected, ok := errors.AsType[smithy.APIError](err)
+	return ok && slices.Contains(codes, rejected.ErrorCode())
+}
+
+// topicARNs lists the topics whose names have a prefix.
+func (s *session) topicARNs(ctx context.Context, prefix string) (arns []string, _ error) {
+	for pages := sns.NewListTopicsPaginator(s.topics(), &sns.ListTopicsInput{}); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range page.Topics {
+			if arn := aws.ToString(t.TopicArn); strings.HasPrefix(lastPart(arn), prefix) {
+				arns = append(arns, arn)
+			}
+		}
+	}
+	return arns, nil
+}
+
+// topicARN returns the ARN of a topic that is given by name or by ARN. A name needs the permission to list topics.
+func (s *session) topicARN(ctx context.Context, topic string) (*string, error) {
+	if _, _, _, isARN := wire.ParseTopicARN(topic); isARN {
+		return &topic, nil
+	}
+	page, err := s.topics().ListTopics(ctx, &sns.ListTopicsInput{})
+	switch {
+	case hasCode(err, "AuthorizationError"):
+		return nil, errors.New("you may not list topics, so give the topic's ARN in place of its name")
+	case err != nil:
+		return nil, err
+	case len(page.Topics) == 0:
+		return nil, errNoTopic
+	}
+	region, account, _, _ := wire.ParseTopicARN(aws.ToString(page.Topics[0].TopicArn))
+	return new(wire.TopicARN(region, account, topic)), nil
+}
+
+var errNoTopic = errors.New("the topic does not exist; run sqsd topic list to see the existing topics")
+
+// subscriptionARNs returns the ARNs of a topic's subscriptions, by queue name.
+func subscriptionARNs(ctx context.Context, client *sns.Client, topic *string) (map[string]*string, error) {
+	arns := map[string]*string{}
+	pages := sns.NewListSubscriptionsByTopicPaginator(client, &sns.ListSubscriptionsByTopicInput{TopicArn: topic})
+	for pages.HasMorePages() {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range page.Subscriptions {
+			arns[lastPart(aws.ToString(s.Endpoint))] = s.SubscriptionArn
+		}
+	}
+	return arns, nil
+}
+
+func topicTags(ctx context.Context, client *sns.Client, topic *string) (map[string]string, error) {
+	tagged, err := client.ListTagsForResource(ctx, &sns.ListTagsForResourceInput{ResourceArn: topic})
+	if err != nil {
+		return nil, err
+	}
+	tags := map[string]string{}
+	for _, tag := range tagged.Tags {
+		tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
+	}
+	return tags, nil
+}
+
+func (s *session) describeTopic(ctx context.Context, arn *string) (*queuefile.DescribedTopic, error) {
+	client := s.topics()
+	got, err := client.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: arn})
+	if err != nil {
+		return nil, err
+	}
+	t := &queuefile.DescribedTopic{Name: lastPart(*arn), Attributes: got.Attributes, Subscriptions: map[string]map[string]string{}}
+	if t.Tags, err = topicTags(ctx, client, arn); err != nil {
+		return nil, err
+	}
+	arns, err := subscriptionARNs(ctx, client, arn)
+	for queue, arn := range arns {
+		got, err := client.GetSubscriptionAttributes(ctx, &sns.GetSubscriptionAttributesInput{SubscriptionArn: arn})
+		if err == nil {
+			t.Subscriptions[queue] = got.Attributes
+		} else if !hasCode(err, wire.NotFound.Query()) { // otherwise it has ended meanwhile
+			return nil, err
+		}
+	}
+	return t, err
+}
+
+func (s *session) listTopics() *cobra.Command {
+	type row struct {
+		Name          string   `json:"name"`
+		ARN           string   `json:"arn"`
+		Subscriptions []string `json:"subscriptions"`
+	}
+	return &cobra.Command{
+		Use: "list [PREFIX]", Short: "List topics and their subscribed queues", Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			arns, err := s.topicARNs(cmd.Context(), first(args))
+			if err != nil {
+				return err
+			}
+			var rows []row
+			for _, arn := range arns {
+				queues, err := subscriptionARNs(cmd.Context(), s.topics(), &arn)
+				if err == nil {
+					rows = append(rows, row{lastPart(arn), arn, slices.Sorted(maps.Keys(queues))})
+				} else if !hasCode(err, wire.NotFound.Query()) { // otherwise it was deleted meanwhile
+					return err
+				}
+			}
+			return s.print(cmd, rows, func(w io.Writer) {
+				const shownQueues = 5
+				fmt.Fprintln(w, "TOPIC\tSUBSCRIPTIONS\tQUEUES")
+				for _, r := range rows {
+					queues := r.Subscriptions
+					if len(queues) > shownQueues {
+						queues = append(queues[:shownQueues:shownQueues], "…")
+					}
+					fmt.Fprintf(w, "%s\t%d\t%s\n", r.Name, len(r.Subscriptions), strings.Join(queues, ", "))
+				}
+			})
+		},
+	}
+}
+
+func (s *session) showTopic() *cobra.Command {
+	return &cobra.Command{
+		Use: "show TOPIC", Short: "Show a topic's attributes, tags and subscriptions", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			arn, err := s.topicARN(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			t, err := s.describeTopic(cmd.Context(), arn)
+			if err != nil {
+				return err
+			}
+			return s.print(cmd, t, func(w io.Writer) {
+				printSorted(w, "", t.Attributes)
+				printSorted(w, "tag ", t.Tags)
+				for _, queue := range slices.Sorted(maps.Keys(t.Subscriptions)) {
+					fmt.Fprintf(w, "subscription %s\t%s\n", queue, t.Subscriptions[queue]["SubscriptionArn"])
+					printSorted(w, "  ", queuefile.SubscriptionSettings(t.Subscriptions[queue]))
+				}
+			})
+		},
+	}
+}
+
+// printSorted prints a table row for each entry, with a prefix before its key.
+func printSorted(w io.Writer, prefix string, entries map[string]string) {
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
+		fmt.Fprintf(w, "%s%s\t%s\n", prefix, text.Escape(key), text.Escape(entries[key]))
+	}
+}

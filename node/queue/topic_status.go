@@ -1,0 +1,77 @@
+package queue
+
+import (
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
+
+// FanOut counts what has happened to the messages of a topic, or of all topics of a shard.
+type FanOut struct {
+	// Published counts messages, without duplicates. The other fields count their copies.
+	Published uint64 `json:"published"`
+	Filtered  uint64 `json:"filtered"`  // rejected by a filter policy
+	Delivered uint64 `json:"delivered"` // accepted by a subscribed queue or a dead-letter queue
+	// DeadLettered counts the refused copies that were sent on to a dead-letter queue, and Dropped the other refused ones.
+	DeadLettered uint64 `json:"deadLettered"`
+	Dropped      uint64 `json:"dropped"`
+}
+
+func (f *FanOut) code(c *codec.Coder) {
+	c.Uints(&f.Published, &f.Filtered, &f.Delivered, &f.DeadLettered, &f.Dropped)
+}
+
+func (f *FanOut) add(n FanOut) {
+	f.Published += n.Published
+	f.Filtered += n.Filtered
+	f.Delivered += n.Delivered
+	f.DeadLettered += n.DeadLettered
+	f.Dropped += n.Dropped
+}
+
+// countFanOut adds to the counters of the shard and of a topic, which is nil if it has been deleted.
+func (m *Machine) countFanOut(t *queue, n FanOut) {
+	m.outboxes.fanOut.add(n)
+	if m.changes.outboxes = true; t != nil {
+		t.fanOut.add(n)
+		m.touch(t)
+	}
+}
+
+// FanOut returns the counters of the shard's topics, including deleted ones, and the number of topics.
+func (m *Machine) FanOut() (sum FanOut, topics int) { return m.outboxes.fanOut, m.topics.Len() }
+
+// TopicStatus describes a topic to operators. Nodes exchange it with encoding/gob, so field names must not change.
+type TopicStatus struct {
+	Name, Policy  string
+	Subscriptions []SubscriptionStatus // by ID
+	FanOut
+}
+
+// SubscriptionStatus describes a subscription to operators.
+type SubscriptionStatus struct {
+	Queue           string `json:"queue"`
+	DeadLetterQueue string `json:"deadLetterQueue,omitempty"`
+	Raw             bool   `json:"rawMessageDelivery"`
+	// FilterPolicy is truncated to maxShownFilter bytes. It may quote messages, so the admin API, which needs no credentials, omits it.
+	FilterPolicy string `json:"-"`
+	FiltersBody  bool   `json:"-"`
+}
+
+const maxShownFilter = 1024
+
+// TopicStatuses returns at most limit topics whose names sort after the given one, in name order.
+func (m *Machine) TopicStatuses(after string, limit int) (all []TopicStatus) {
+	m.topics.Ascend(after, func(name string, t *queue) bool {
+		if name != after {
+			status := TopicStatus{Name: name, FanOut: t.fanOut}
+			status.Policy, _ = t.attributes.Get(wire.AttrPolicy)
+			for _, s := range t.subscriptions {
+				status.Subscriptions = append(status.Subscriptions,
+					SubscriptionStatus{s.queue, s.deadLetterQueue, s.raw, wire.Truncate(s.filter.Policy, maxShownFilter), s.filter.OnBody})
+			}
+			all = append(all, status)
+		}
+		return len(all) < limit
+	})
+	return all
+}
