@@ -89,7 +89,7 @@ func (s *service) open(c *Call) bool {
 	c.holder, c.emptyAt = nil, Position{}
 	c.deadline = c.arrived + s.cfg.CallTimeout + longestWait(c.Request)
 	s.calls.add(c)
-	if !s.isOutside() && !s.knows(c.Request) {
+	if s.isTooNew(c) && !s.awaitsUpgrade(c) {
 		c.respond(s, unavailable(tooNew))
 	}
 	return c.isOpen()
@@ -98,6 +98,14 @@ func (s *service) open(c *Call) bool {
 // knows reports whether the shard's format supports a request. A node outside the shard cannot tell, so the leader checks again.
 func (s *service) knows(req wire.Request) bool {
 	return Format(queue.MinFormat(req)) <= s.shardFormat()
+}
+
+func (s *service) isTooNew(c *Call) bool { return !s.isOutside() && !s.knows(c.Request) }
+
+// awaitsUpgrade reports whether a request for a topic still waits for the shard's format. A new cluster serves clients a few ticks before it
+// is upgraded.
+func (s *service) awaitsUpgrade(c *Call) bool {
+	return c.Request.Resource().Kind == wire.TopicKind && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.CallTimeout/5)
 }
 
 const tooNew = "this action is available once all nodes are upgraded"
@@ -114,6 +122,10 @@ func longestWait(req wire.Request) time.Duration {
 // route sends a call to the leader, local or remote, or parks it while there is none.
 func (s *service) route(c *Call) {
 	switch {
+	case s.isTooNew(c) && s.awaitsUpgrade(c):
+		s.park(c)
+	case s.isTooNew(c):
+		c.respond(s, unavailable(tooNew))
 	case s.hasLeft(c.Request):
 		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.lead.leading:

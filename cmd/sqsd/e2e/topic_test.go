@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// topics returns an SNS client. It retries until a new server has format 4, and through a failover.
+// topics returns an SNS client. It retries through a failover.
 func (p *process) topics(key string) *sns.Client {
 	return sns.New(sns.Options{BaseEndpoint: &p.endpoint, Region: "us-east-1", Credentials: keyPair(key, key, ""), RetryMaxAttempts: 10})
 }
@@ -225,4 +225,10 @@ func TestAMissingTopicIsReportedBeforeAnInvalidMessage(t *testing.T) {
 	c := start(t, "--test").topics("any")
 	_, err := c.Publish(t.Context(), &sns.PublishInput{TopicArn: new("arn:aws:sns:us-east-1:000000000000:none"), Message: new("")})
 	wantRefused(t, err, "NotFound")
+}
+
+func TestANewServerAcceptsATopicAtTheFirstAttempt(t *testing.T) {
+	c := start(t, "--data-dir", t.TempDir(), "--shards", "1").topics("any")
+	_, err := c.CreateTopic(t.Context(), &sns.CreateTopicInput{Name: new("news")}, func(o *sns.Options) { o.RetryMaxAttempts = 1 })
+	must(t, err)
 }
