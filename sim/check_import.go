@@ -20,14 +20,15 @@ const (
 	importVerified = "import: verified by a later backup"
 	importWaits    = "import: waits for a cutover"
 	importFollows  = "import: follows its queue to a later shard"
+	importedTopic  = "import: topic verified by a later backup"
 )
 
-var importProbes = []string{importResumed, importVerified, importWaits, importFollows}
+var importProbes = []string{importResumed, importVerified, importWaits, importFollows, importedTopic}
 
 // importClient is the client number of an import's requests in the history, and importOperations the first of their IDs.
 const importClient, importOperations = 99_999, 2 * serverRetries
 
-// importOf returns the import that a queue belongs to, or nil.
+// importOf returns the import that a queue or topic belongs to, or nil.
 func (w *World) importOf(queue string) *importJob {
 	for _, i := range w.imports {
 		if strings.HasPrefix(queue, i.prefix) {
@@ -54,13 +55,14 @@ func (w *World) restoredMessage(t *queue.Transfer) *model.BackupMessage {
 	return nil
 }
 
-// importRequests returns the requests with which imports have created and changed their queues. Their responses are taken from the log.
+// importRequests returns the requests with which imports have created and changed their queues and topics, as the log has them.
 func (w *World) importRequests() (ops []model.Operation) {
 	for _, c := range w.observer.all {
 		switch c.Request.(type) {
-		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.TagQueueRequest:
+		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.TagQueueRequest,
+			*wire.CreateTopicRequest, *wire.SetTopicAttributesRequest, *wire.TagTopicRequest, *wire.SubscribeRequest:
 			_, redirected := c.Response.(*model.Redirect)
-			if i := w.importOf(c.Request.Resource().Key()); i != nil && c.Err == nil && !redirected {
+			if i := w.importOf(c.Request.Resource().Name); i != nil && c.Err == nil && !redirected {
 				ops = append(ops, model.Operation{
 					Client: importClient, ID: importOperations + len(ops), Call: int64(i.began), Return: model.Never,
 					Request: c.Request, Unknown: true,
@@ -145,6 +147,7 @@ func (w *World) checkImported(a *model.Backup) {
 		for _, q := range i.content.Queues {
 			i.checkQueue(q, a, now)
 		}
+		i.checkTopics(a)
 		for _, s := range i.content.Sends {
 			has := func(got model.BackupSend) bool { got.Sent = s.Sent; return got == s } // a shard with an earlier time moves it
 			if a.HasSends && s.Sent+wire.Time((dedup-w.tolerance()).Milliseconds()) > now && !slices.ContainsFunc(a.Sends, has) {
@@ -154,6 +157,16 @@ func (w *World) checkImported(a *model.Backup) {
 		if i.isDone() && !i.verified {
 			i.verified = true
 			w.probe(importVerified)
+		}
+	}
+}
+
+// checkTopics checks that a backup has the imported topics with their settings and subscriptions.
+func (i *importJob) checkTopics(a *model.Backup) {
+	for _, want := range i.content.Topics {
+		i.world.probe(importedTopic)
+		if !slices.ContainsFunc(a.Topics, func(got model.BackupTopic) bool { return text(got) == text(want) }) {
+			i.world.violate(model.FanOut, "", "%s lacks the imported topic %s", a.Name, text(want))
 		}
 	}
 }

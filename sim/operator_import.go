@@ -16,6 +16,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
@@ -144,7 +145,7 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 	return sum, nil
 }
 
-// selections imports the first queue separately if no redrive policy links the queues.
+// selections imports the first queue separately if no redrive policy links the queues, and there are no topics, which a selection skips.
 func (i *importJob) selections() []backup.Selection {
 	var names []string
 	for _, q := range i.content.Queues {
@@ -152,7 +153,7 @@ func (i *importJob) selections() []backup.Selection {
 			return []backup.Selection{{}}
 		}
 	}
-	if len(names) < 2 {
+	if len(names) < 2 || len(i.content.Topics) > 0 {
 		return []backup.Selection{{}}
 	}
 	return []backup.Selection{{Queues: names[:1]}, {Queues: names[1:]}}
@@ -222,7 +223,7 @@ func (u *upload) Read(b []byte) (int, error) {
 	return n, task.Sleep(u.ctx, &u.at.tasks, u.pause)
 }
 
-// copyBackup writes the file to import: the clients' queues of a backup under new names, and as many messages as the step asks for.
+// copyBackup writes the file to import: the clients' queues and topics of a backup under new names, and as many messages as the step asks for.
 func (i *importJob) copyBackup(original []byte) {
 	w := i.world
 	var file bytes.Buffer
@@ -233,6 +234,9 @@ func (i *importJob) copyBackup(original []byte) {
 		return json.MarshalWrite(&file, map[string]any{key: record})
 	}
 	retentions := map[string]wire.Time{}
+	copiesTopic := func(name string) bool { // its copy may belong to any of the first shards, which need format 4
+		return !isImported(name) && !slices.Contains(w.observer.upgradedAt[:w.plan.cluster.first()], forever)
+	}
 	_, err := backup.Read(bytes.NewReader(original), backup.Visitor{
 		Header: func(h backup.Header) error {
 			h.ID += i.prefix
@@ -246,6 +250,20 @@ func (i *importJob) copyBackup(original []byte) {
 			retentions[q.Name] = wire.Time(seconds) * 1000
 			end.Queues++
 			return write("queue", i.copyQueue(*q))
+		},
+		Topic: func(t *queue.BackupTopic) error {
+			if !copiesTopic(t.Name) {
+				return nil
+			}
+			return write("topic", queue.BackupTopic{Name: i.prefix + t.Name, Attributes: t.Attributes, Tags: t.Tags})
+		},
+		Subscription: func(s *queue.BackupSubscription) error {
+			if !copiesTopic(s.Topic) {
+				return nil
+			}
+			return write("subscription", queue.BackupSubscription{
+				Topic: i.prefix + s.Topic, ID: s.ID, Endpoint: arnOf(i.rename(spec.QueueOf(s.Endpoint))), Attributes: s.Attributes,
+			})
 		},
 		Send: func(s *queue.BackupSend) error {
 			if isImported(s.Queue) {
@@ -263,10 +281,7 @@ func (i *importJob) copyBackup(original []byte) {
 	})
 	for ; len(messages) > 0 && end.Messages < i.step.Count; end.Messages++ {
 		m := *messages[end.Messages*len(messages)/i.step.Count]
-		if i.step.Delay > 0 {
-			m.Sent, m.FirstSent = w.processes[i.step.Node-1].hardware.wall()+wire.Time(i.step.Delay.Milliseconds())-retentions[m.Queue], 0
-		}
-		err = cmp.Or(err, write("message", i.copyMessage(m, end.Messages)))
+		err = cmp.Or(err, write("message", i.copyMessage(m, end.Messages, retentions[m.Queue])))
 	}
 	sum := sha256.Sum256(file.Bytes())
 	end.SHA256 = hex.EncodeToString(sum[:])
@@ -301,7 +316,10 @@ func (i *importJob) copyQueue(q queue.BackupQueue) queue.BackupQueue {
 }
 
 // copyMessage gives a message an identity of its own, because the checkers tell messages apart by ID and body.
-func (i *importJob) copyMessage(m queue.BackupMessage, number int) queue.BackupMessage {
+func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wire.Time) queue.BackupMessage {
+	if i.step.Delay > 0 {
+		m.Sent, m.FirstSent = i.world.processes[i.step.Node-1].hardware.wall()+wire.Time(i.step.Delay.Milliseconds())-retention, 0
+	}
 	number += slices.Index(i.world.imports, i) * mostImported
 	m.Queue, m.ID = i.rename(m.Queue), fmt.Sprintf("00000000-0000-4000-8000-%012d", number)
 	m.Body = fmt.Sprintf("m-%d-%d", importClient, number)

@@ -76,6 +76,7 @@ var rareProbes = map[string]map[Profile]int{
 	recoveredGroup:                                                                           {Recovery: 80},
 	importResumed:                                                                            {Default: 500, Moves: 500},
 	importFollows:                                                                            {Default: 250, Moves: 250, Placement: 100},
+	importedTopic:                                                                            {Default: 150, Moves: 150},
 	importWaits:                                                                              {Default: 2000, Moves: 2000},
 	"too many pending bytes":                                                                 {Default: 100, Moves: 100},
 	"upgrade: old binary stops at the format upgrade":                                        {Default: 150, Moves: 150},
