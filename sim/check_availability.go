@@ -171,7 +171,7 @@ func (w *World) isOverloaded(op *operation) bool {
 	if c.shards > 1 { // a transfer or a part of a split may be pending, too
 		bytes = max(c.maxEntry, c.chunk)
 	}
-	bytes += len(w.fanOut.arrived) * 2 * c.maxEntry // a batch of deliveries may be pending, with its envelopes
+	bytes += w.fanOut.pendingBytes(time.Duration(op.Call))
 	bytes += w.importedBytes(time.Duration(op.Call))
 	for _, other := range slices.Backward(w.clients.history) {
 		if other.Call < op.Call-int64(time.Minute) {

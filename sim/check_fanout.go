@@ -21,6 +21,7 @@ type fanOutRecord struct {
 	outboxes  map[replicaID]*outboxRecord
 	responded map[string]*operation // by message ID: publishes whose response should have waited for all copies
 	backlogAt map[int]time.Duration // by shard: when it last had as many pending deliveries as the plan allows
+	pendingAt map[int]time.Duration // by shard: when it last had any
 	changes   []time.Duration       // of subscriptions
 }
 
@@ -43,7 +44,7 @@ type outboxStep struct {
 func newFanOutRecord(w *World) *fanOutRecord {
 	return &fanOutRecord{
 		world: w, arrived: map[deliveryRoute]uint64{}, outboxes: map[replicaID]*outboxRecord{}, responded: map[string]*operation{},
-		backlogAt: map[int]time.Duration{},
+		backlogAt: map[int]time.Duration{}, pendingAt: map[int]time.Duration{},
 	}
 }
 
@@ -177,9 +178,24 @@ func (f *fanOutRecord) noteStatus(p *process, status *node.Status) {
 			r.steps = append(r.steps, outboxStep{f.world.now, model.NoShard})
 		}
 	}
+	if status.PendingDeliveries > 0 {
+		f.pendingAt[int(status.Shard)] = f.world.now
+	}
 	if limit := f.world.plan.cluster.maxDeliveries; limit > 0 && status.PendingDeliveries >= uint64(limit) {
 		f.backlogAt[int(status.Shard)] = f.world.now
 	}
+}
+
+// pendingBytes is how much deliveries may have had pending at a shard since an instant: a batch with its envelopes from each shard that was
+// delivering.
+func (f *fanOutRecord) pendingBytes(since time.Duration) (bytes int) {
+	c := &f.world.plan.cluster
+	for _, at := range f.pendingAt { // order: a sum
+		if at > since-c.callTimeout {
+			bytes += 2 * c.maxEntry
+		}
+	}
+	return bytes
 }
 
 // fullOutboxText is part of the error for a Publish that too many pending deliveries reject.

@@ -136,7 +136,8 @@ func (o *observer) checkLabelled(c *model.Commit) {
 		return op.node == nil || op.node.startedAt <= o.upgradedAt[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
 	}
 	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
-		w.violate(model.AtMostOnce, c.Request.Resource().Key(), "operation %d was stored at %v without its attempt, so a retry would be stored again",
+		w.violate(model.AtMostOnce, c.Request.Resource().Key(),
+			"operation %d was stored at %v without its attempt, so a retry would be stored again",
 			model.OperationID(sends[0].ID), c.At.Location())
 	}
 }

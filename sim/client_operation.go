@@ -122,7 +122,8 @@ func (op *operation) checkRetry(retry wire.Request) {
 		w.violate(model.AtMostOnce, retry.Resource().Key(), "node %d retried operation %d, although its client would not have", op.node.id,
 			model.OperationID(op.ID))
 	case longestWait(retry) > max(0, longestWait(op.Request)-waited):
-		w.unavailable(retry.Resource().Key(), nil, "node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
+		w.unavailable(retry.Resource().Key(), nil,
+			"node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
 			model.OperationID(op.ID), longestWait(retry), waited, longestWait(op.Request))
 	}
 }

@@ -108,7 +108,8 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 	}
 	leader := w.byNode(result.At.Proposer)
 	if d := &leader.device; d.space(w.now) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
-		w.violate(model.NoSilentCorruption, op.Request.Resource().Key(), "operation %d was accepted although the disk of the leader, node %d, is full",
+		w.violate(model.NoSilentCorruption, op.Request.Resource().Key(),
+			"operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
 	}
 	hadSpace := func(id node.NodeID) bool {

@@ -102,7 +102,8 @@ func (f *faults) seeCall(op *operation) {
 	default:
 		return
 	}
-	if !f.waiting[onRead] || w.lastLeader[w.plan.sharding().Owner(op.Request.Resource().Key(), w.shards())] != op.node.id || !w.isWhole() || !f.fires(onRead) {
+	if !f.waiting[onRead] || w.lastLeader[w.plan.sharding().Owner(op.Request.Resource().Key(), w.shards())] != op.node.id ||
+		!w.isWhole() || !f.fires(onRead) {
 		return
 	}
 	e := FaultEvent{Kind: faultSuspend, Node: op.node.id, Duration: f.drawTimeouts(3, 4)}
