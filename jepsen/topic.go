@@ -75,7 +75,8 @@ func (s *sdk) askSNS(ctx context.Context, a *Attempt) (err error) {
 	case *wire.SubscribeRequest:
 		var out *sns.SubscribeOutput
 		out, err = s.topics.Subscribe(ctx, &sns.SubscribeInput{
-			TopicArn: &req.TopicARN, Protocol: aws.String("sqs"), Endpoint: &req.Endpoint, Attributes: map[string]string{wire.AttrRawDelivery: "true"},
+			TopicArn: &req.TopicARN, Protocol: aws.String("sqs"), Endpoint: &req.Endpoint,
+			Attributes: map[string]string{wire.AttrRawDelivery: "true"},
 		})
 		if err == nil {
 			a.Response = &wire.SubscribeResponse{ID: (*out.SubscriptionArn)[len(req.TopicARN)+1:]}

@@ -47,7 +47,8 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 		}
 		c := h.copies[number]
 		if got.Source != c.topic || got.Target != c.queue || got.MessageID != c.MessageID {
-			return violated(model.FanOut, got.Target, got.MessageID, "arrived from topic %s on %v, where message %s of topic %s for queue %s is next",
+			return violated(model.FanOut, got.Target, got.MessageID,
+				"arrived from topic %s on %v, where message %s of topic %s for queue %s is next",
 				got.Source, model.Shard(s.shard), c.MessageID, c.topic, c.queue)
 		}
 		if s.isFrozen(c.queue) {

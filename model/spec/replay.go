@@ -247,7 +247,8 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 			By(o.ID)
 	}
 	if _, receives := o.Request.(*wire.ReceiveMessageRequest); !receives && !isReadOnly(o.Request) && o.Err == nil {
-		return violated(model.Durable, o.Request.Resource().Key(), "", "%s succeeded without a command in the log", o.Request.Action()).At(o.At).By(o.ID)
+		return violated(model.Durable, o.Request.Resource().Key(), "", "%s succeeded without a command in the log",
+			o.Request.Action()).At(o.At).By(o.ID)
 	}
 	moves := s.moves
 	v := s.step(o.At.Time, o.Request, reply{response: o.Response, err: o.Err})

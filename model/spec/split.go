@@ -50,7 +50,8 @@ func (s *Spec) isLocal(queue string) bool { return s.shardFor(queue) == s.shard 
 // checkRedirect checks whether a request must be made in another shard, and says whether it is.
 func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Violation) {
 	_, is = a.response.(*model.Redirect)
-	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Resource().Name == "" || listing || is == s.isRedirected(req.Resource().Key()) {
+	if _, listing := req.(*wire.ListDeadLetterSourceQueuesRequest); req.Resource().Name == "" || listing ||
+		is == s.isRedirected(req.Resource().Key()) {
 		return is, nil
 	}
 	if is {

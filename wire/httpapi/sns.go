@@ -81,7 +81,8 @@ func (h *Handler) resolveTopic(r *http.Request, ref *wire.TopicRef) *wire.Error 
 	region, account, name, ok := wire.ParseTopicARN(ref.TopicARN)
 	switch own := h.view(r).region(); {
 	case !ok:
-		return wire.Invalid("TopicArn", "%q is not the ARN of a topic, such as %s.", wire.Truncate(ref.TopicARN, wire.MaxEcho/2), h.view(r).topicARN("NAME"))
+		return wire.Invalid("TopicArn", "%q is not the ARN of a topic, such as %s.",
+			wire.Truncate(ref.TopicARN, wire.MaxEcho/2), h.view(r).topicARN("NAME"))
 	case region != own && (h.config.Verifier != nil || sigv4.Region(r) != ""):
 		return wire.Invalid("TopicArn", "The topic is in the region %s, but the request is for %s.", region, own)
 	case account != h.config.Account:
@@ -95,7 +96,8 @@ func (h *Handler) resolveTopic(r *http.Request, ref *wire.TopicRef) *wire.Error 
 func (h *Handler) checkTarget(arn string) *wire.Error {
 	region, account, name, ok := wire.ParseARN(arn)
 	if ok && (account != h.config.Account || h.config.Verifier != nil && h.config.Region != "" && region != h.config.Region) {
-		return wire.Invalid("SQS endpoint ARN", "sqsd delivers only to its own queues, such as %s.", wire.QueueARN(h.config.Region, h.config.Account, name))
+		return wire.Invalid("SQS endpoint ARN", "sqsd delivers only to its own queues, such as %s.",
+			wire.QueueARN(h.config.Region, h.config.Account, name))
 	}
 	return nil
 }

@@ -122,7 +122,8 @@ func (v *view) describeTopic(name string, stored wire.Pairs) wire.Pairs {
 	all := stored.With("TopicArn", arn).With("Owner", v.account).With("DisplayName", get("DisplayName")).
 		With("SubscriptionsPending", "0").With("SubscriptionsDeleted", "0").
 		With("EffectiveDeliveryPolicy", cmp.Or(get("DeliveryPolicy"), effectiveDeliveryPolicy)).
-		With(wire.AttrPolicy, cmp.Or(v.handler.rewriteTopics(get(wire.AttrPolicy), v.handler.config.Region, v.region()), wire.DefaultTopicPolicy(arn)))
+		With(wire.AttrPolicy, cmp.Or(v.handler.rewriteTopics(get(wire.AttrPolicy), v.handler.config.Region, v.region()),
+			wire.DefaultTopicPolicy(arn)))
 	if wire.IsFIFO(name) {
 		all = all.With(wire.AttrFIFOTopic, "true").With(wire.AttrContentBasedDedup, cmp.Or(get(wire.AttrContentBasedDedup), "false"))
 	}

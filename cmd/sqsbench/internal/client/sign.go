@@ -74,7 +74,8 @@ func (s *Signer) second(service string) *second {
 		return latest
 	}
 	scope := []string{now.Format("20060102"), s.region, service, "aws4_request"}
-	next := &second{now.Unix(), now.Format("20060102T150405Z"), strings.Join(scope, "/"), service, []byte("AWS4" + s.credentials.SecretAccessKey)}
+	next := &second{now.Unix(), now.Format("20060102T150405Z"), strings.Join(scope, "/"), service,
+		[]byte("AWS4" + s.credentials.SecretAccessKey)}
 	for _, part := range scope {
 		next.key = mac(next.key, []byte(part))
 	}

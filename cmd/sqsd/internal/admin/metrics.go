@@ -44,7 +44,8 @@ func newDesc(name, help string) *prometheus.Desc { return prometheus.NewDesc(nam
 // Describe implements [prometheus.Collector].
 func (c *nodeCollector) Describe(out chan<- *prometheus.Desc) {
 	prometheus.DescribeByCollect(c, out)
-	for _, d := range []*prometheus.Desc{shardFanOut.published, shardFanOut.copies, deliveriesPending, deliveriesStalled} { // the node may not lead a shard yet
+	// The node may not lead a shard yet.
+	for _, d := range []*prometheus.Desc{shardFanOut.published, shardFanOut.copies, deliveriesPending, deliveriesStalled} {
 		out <- d
 	}
 }

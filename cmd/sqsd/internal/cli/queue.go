@@ -77,7 +77,8 @@ func (s *session) open(ctx context.Context) error {
 		s.endpoint = withScheme(*o.BaseEndpoint)
 		o.BaseEndpoint = &s.endpoint
 		o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue(httpapi.NoAutoCreateHeader, "true")) // a typo must not create a queue
-		if s.ca != "" {                                                                                    // the SDK knows those of the system and the environment
+		// The SDK knows the CAs of the system and the environment.
+		if s.ca != "" {
 			o.HTTPClient, err = s.reach(&s.endpoint)
 		}
 		if _, err := settings.Credentials.Retrieve(ctx); err != nil {

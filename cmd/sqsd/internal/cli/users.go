@@ -232,7 +232,9 @@ func (s *session) testAccess() *cobra.Command {
 Without --key, the request is treated as unsigned.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			query := url.Values{"key": {key}, "action": {action}, "queue": {queue}, "topic": {topic}, "from": {from}, "tls": {strconv.FormatBool(tls)}}
+			query := url.Values{
+				"key": {key}, "action": {action}, "queue": {queue}, "topic": {topic}, "from": {from}, "tls": {strconv.FormatBool(tls)},
+			}
 			var found auth.Explanation
 			if err := s.getJSON(cmd, "/access?"+query.Encode(), &found); err != nil {
 				return err

@@ -63,7 +63,9 @@ func New(cfg Config) *Console {
 	} {
 		mux.Handle("/console/"+path, c.serve(ReadOnly, render))
 	}
-	for path, render := range map[string]func(*visit) page{"create": create, "send": send, "remove": remove, "discard": discard, "publish": publish} {
+	for path, render := range map[string]func(*visit) page{
+		"create": create, "send": send, "remove": remove, "discard": discard, "publish": publish,
+	} {
 		mux.Handle("/console/"+path, c.serve(ReadWrite, render))
 	}
 	c.http, c.templates = mux, parseTemplates(c.timeWords())

@@ -182,8 +182,8 @@ var checks = []check{
 		queues(func(_ *Facts, q *admin.Queue) string {
 			return when(q.MaxBytes > 0 && q.Bytes >= q.MaxBytes, "%s", Size(q.Bytes))
 		})},
-	{"messages from topics are not reaching their queues", "restore the shards that are unavailable or low on disk space: the messages then arrive",
-		true, stalledDeliveries},
+	{"messages from topics are not reaching their queues",
+		"restore the shards that are unavailable or low on disk space: the messages then arrive", true, stalledDeliveries},
 	{"a queue refuses every message of a topic", "create the queue, allow the topic in its policy, or unsubscribe it", false, refusingQueues},
 	{"a queue's size limit is invalid, and therefore ignored", "correct the queue's tag " + wire.SizeLimitTag, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.LimitFault })},
