@@ -26,6 +26,7 @@ type checksumTable struct {
 	recent   [checksumHistory]checksumFrame // by index modulo their number
 	settled  uint64                         // the applied index at the previous tick, which the peers have probably reached too
 	dueAt    uint64                         // the tick of the next comparison
+	replaced uint64                         // the index of the latest snapshot: earlier checksums describe a state that is gone
 	sent     checksumFrame
 	rounds   int       // in which it was sent
 	others   []dissent // the responses to it
@@ -102,7 +103,7 @@ func (r *Replica) receiveChecksum(from NodeID, f checksumFrame) {
 // receiveOtherChecksum counts a voter's dissent.
 func (r *Replica) receiveOtherChecksum(from NodeID, f checksumFrame) {
 	t := &r.checksums
-	if t.diverged || f.index != t.sent.index || f.sum == t.sent.sum || !r.members.IsVoter(from) {
+	if t.diverged || f.index != t.sent.index || f.index < t.replaced || f.sum == t.sent.sum || !r.members.IsVoter(from) {
 		return
 	}
 	t.others = slices.DeleteFunc(t.others, func(d dissent) bool { return d.voter == from || !r.members.IsVoter(d.voter) })

@@ -268,6 +268,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
 	}
+	r.checksums.replaced = r.applied.Index
 	r.dropViews()
 	r.service.hideEntries()
 	if r.env.Observer != nil {
