@@ -26,14 +26,19 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 		}
 		want[m.content.MessageBody] = same
 	})
-	// Bodies repeat, so messages that have kept their id and queue are matched first.
-	changed := slices.DeleteFunc(slices.Clone(r.Messages), func(got model.BackupMessage) bool {
-		i := slices.IndexFunc(want[got.Body], func(m expected) bool { return !m.mayBeGone && m.id == got.ID && m.queue.name == got.Queue })
-		if i >= 0 {
-			want[got.Body] = slices.Delete(want[got.Body], i, i+1)
-		}
-		return i >= 0
-	})
+	// Bodies repeat, so messages that have kept their ID and queue are matched first, and then those that have kept their queue.
+	changed := slices.Clone(r.Messages)
+	for _, needsID := range []bool{true, false} {
+		changed = slices.DeleteFunc(changed, func(got model.BackupMessage) bool {
+			i := slices.IndexFunc(want[got.Body], func(m expected) bool {
+				return !m.mayBeGone && (m.id == got.ID || !needsID) && m.queue.name == got.Queue
+			})
+			if i >= 0 {
+				want[got.Body] = slices.Delete(want[got.Body], i, i+1)
+			}
+			return i >= 0
+		})
+	}
 	for _, got := range changed { // the log may also have moved some for the first time
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
