@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"errors"
 	"math"
 	"net/http"
@@ -58,22 +57,17 @@ func (n *Node) listTopics(r *http.Request) ([]Topic, error) {
 	if _, some := errors.AsType[*gather.PartialError](err); err != nil && (!some || r.FormValue("partial") != "true") {
 		return nil, err
 	}
-	return n.DescribeTopics(r.Context(), n.Gather, all), nil
+	queues, err := n.Gather.Queues(r.Context(), math.MaxInt, false)
+	return n.DescribeTopics(all, queues, err == nil), nil
 }
 
-// QueueLister lists the queues of a cluster, as [gather.Gatherer] does.
-type QueueLister interface {
-	Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error)
-}
-
-// DescribeTopics compares the subscriptions of topics with the cluster's queues. It reports no queue as missing while a shard is
-// unreachable.
-func (n *Node) DescribeTopics(ctx context.Context, cluster QueueLister, topics []queue.TopicStatus) []Topic {
-	queues, unreachable := cluster.Queues(ctx, math.MaxInt, false)
+// DescribeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing only
+// if that list is complete.
+func (n *Node) DescribeTopics(topics []queue.TopicStatus, queues []node.QueueStatus, isComplete bool) []Topic {
 	fault := func(topic, name string) string {
 		i, exists := FindQueue(queues, name)
 		switch {
-		case !exists && name != "" && unreachable == nil:
+		case !exists && name != "" && isComplete:
 			return "does not exist"
 		case exists && !n.Authorizer.AllowsDelivery(topic, name, queues[i].Policy):
 			return "has no policy that allows the topic"

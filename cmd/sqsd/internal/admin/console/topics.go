@@ -36,10 +36,16 @@ func (v *visit) visibleTopics(matches func(name string) bool) []queue.TopicStatu
 	})
 }
 
+func (v *visit) describe(topics []queue.TopicStatus) []admin.Topic {
+	queues, err := v.watch.all(v.Context())
+	cluster, _ := v.checkup.look(v.Context())
+	return v.cfg.DescribeTopics(topics, queues, err == nil && len(queues) < maxQueues && len(cluster.Unknown) == 0)
+}
+
 func showTopics(v *visit) page {
 	find := strings.TrimSpace(v.FormValue("find"))
 	all := v.visibleTopics(func(name string) bool { return strings.Contains(strings.ToLower(name), strings.ToLower(find)) })
-	list := &topicList{find, len(all), v.cfg.DescribeTopics(v.Context(), v.cfg.Catalog, all[:min(len(all), maxTopicRows)])}
+	list := &topicList{find, len(all), v.describe(all[:min(len(all), maxTopicRows)])}
 	return page{template: "topics", title: "Topics", data: list}
 }
 
@@ -58,7 +64,7 @@ func (v *visit) findTopic() *topicPage {
 		return nil
 	}
 	t := &topicPage{
-		Topic: v.cfg.DescribeTopics(v.Context(), v.cfg.Catalog, found)[0], FIFO: wire.IsFIFO(found[0].Name),
+		Topic: v.describe(found)[0], FIFO: wire.IsFIFO(found[0].Name),
 		MayPublish:    v.caller.Rights >= ReadWrite && v.mayOnTopic("Publish", &found[0]),
 		MaySeeFilters: v.mayOnTopic("GetSubscriptionAttributes", &found[0]),
 	}
