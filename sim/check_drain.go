@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -35,12 +36,31 @@ func (w *World) drain() {
 	w.empty(drainers)
 	// By now messages have arrived that were on their way between queues.
 	w.until(w.now+recoveryTime, nil)
+	w.awaitDeliveries()
 	for _, d := range drainers {
 		d.empty = false
 		d.readCounters()
 	}
 	w.empty(drainers)
 	w.drainedAt = w.now
+}
+
+// awaitDeliveries waits while the backlog of the topics shrinks. With a small max-entry, each copy takes a round trip of its own.
+func (w *World) awaitDeliveries() {
+	for before := uint64(math.MaxUint64); ; w.until(w.now+recoveryTime, nil) {
+		pending := uint64(0)
+		for g := range w.shards() {
+			for _, p := range w.processes {
+				if w.leads(p, g) {
+					pending += p.status(g).PendingDeliveries
+				}
+			}
+		}
+		if pending == 0 || pending >= before {
+			return
+		}
+		before = pending
+	}
 }
 
 func (w *World) empty(drainers []*drainer) {

@@ -162,9 +162,13 @@ func abs[N int | time.Duration](n N) N { return max(n, -n) }
 const remeasured = 20
 
 // misset makes the clock of a node so wrong for a while that it must not lead. It returns false if another clock is, or was until
-// a moment ago, or if the nodes have not measured each other yet.
+// a moment ago, if the nodes have not measured each other yet, or if a node of a small cluster is still restarting after that clock.
 func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	w := f.world
+	isStarting := func(p *process) bool { return !p.open }
+	if f.hadWrongClock && w.plan.cluster.nodes < outvotesOneClock && slices.ContainsFunc(w.cluster(), isStarting) {
+		return false
+	}
 	if f.wrongClock != nil || w.formedAt == 0 || w.now < w.formedAt+remeasured*w.plan.cluster.tick {
 		return false
 	}
