@@ -305,9 +305,10 @@ func (w *World) checkElections() *model.Violation {
 	const first, perChange = 3, 8 // leaders of each shard: the first, the preferred one and one for luck; and while a node comes or goes
 	keepsLeaders := func(e FaultEvent) bool { return e.Kind == faultBackup || e.Kind == faultImport }
 	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
+	upgrades := 2 * len(w.plan.cluster.old) // the run ends with a graceful restart of each old node, which gives up and regains its shards
 	n, shards := len(w.observer.elections), len(w.plan.groups())
 	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind == slow })
-	if !w.plan.faultFree || skewed || n <= (first+perChange*changes)*shards {
+	if !w.plan.faultFree || skewed || n <= (first+perChange*changes+upgrades)*shards {
 		return nil
 	}
 	return model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%d leaders were elected in %d shards during a fault-free run", n, shards)
