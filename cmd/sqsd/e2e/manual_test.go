@@ -55,6 +55,7 @@ func followManual(t *testing.T, source string) {
 	createQueue(t, before.client(), "kept")
 	before.stop(t)
 	p := start(t, "--data-dir", shortDir(t), "--shards", "2")
+	createTopic(t, p.topics("any"), "orders") // the manual creates it with the AWS CLI
 	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile("reports.json", []byte(`{"Statement":{"Effect":"Allow","Action":"sqs:ReceiveMessage","Resource":"*"}}`), 0o600))
