@@ -9,7 +9,7 @@ import (
 )
 
 // admit completes a decoded request and validates it. The order is that of SQS: required members, the queue, then content,
-// so that whoever addresses a queue that does not exist hears of that first.
+// so that a missing queue is reported before invalid content.
 func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 	if req.Resource().Kind == wire.TopicKind {
 		return h.admitSNS(r, req)

@@ -20,7 +20,7 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) (*bytes.Buffe
 	if _, over := errors.AsType[*http.MaxBytesError](err); over {
 		return nil, bodyTooLong(limit)
 	}
-	if refused, ok := errors.AsType[*wire.Error](err); ok { // by whoever bounds what is read
+	if refused, ok := errors.AsType[*wire.Error](err); ok { // by the reader that limits the body
 		return nil, refused
 	}
 	if err != nil {

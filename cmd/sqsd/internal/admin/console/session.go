@@ -30,7 +30,7 @@ type sessions struct {
 	signer [sha256.Size]byte
 }
 
-// keys finds the key pair of an access key, see sigv4.Config.
+// keys looks up the credentials of an access key; see sigv4.Config.
 type keys func(ctx context.Context, accessKey string) (sigv4.Credential, *wire.Error)
 
 func newSessions(id node.NodeID, keys keys) *sessions {
