@@ -8,12 +8,12 @@ import (
 // Format is a version of the data format. Every record, log entry and frame starts with the format that introduced its layout.
 type Format uint8
 
-// The released formats never change. The newest one may still gain commands and records until it is released.
+// The released formats never change.
 const (
 	Format1 Format = 1 // release 0.1.0
 	Format2 Format = 2
 	Format3 Format = 3 // release 0.2.0
-	Format4 Format = 4 // not released yet
+	Format4 Format = 4 // release 0.3.0
 
 	// NextFormat is the format that no binary writes yet. Tests upgrade shards to it, to exercise the upgrade path before it is needed.
 	NextFormat = Format4 + 1

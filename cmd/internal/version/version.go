@@ -8,7 +8,7 @@ import (
 
 // number is the version of the source tree. Only a release commit omits the -dev suffix. It is a constant because neither a source archive
 // nor "go run" tells a build its tag.
-const number = "0.3.0-dev"
+const number = "0.4.0-dev"
 
 // Build describes what a binary was built from.
 type Build struct {
@@ -42,7 +42,7 @@ func Current() Build {
 // isRelease reports whether the build is an unmodified release.
 func (b Build) isRelease() bool { return !strings.HasSuffix(b.Number, "-dev") && !b.Modified }
 
-// Version returns a semantic version: 0.2.0 for a release, and otherwise one that names the commit, such as 0.3.0-dev+7eef093c.dirty.
+// Version returns a semantic version: 0.3.0 for a release, and otherwise one that names the commit, such as 0.4.0-dev+9d614253.dirty.
 func (b Build) Version() string {
 	if b.isRelease() || b.Commit == "" {
 		return b.Number
