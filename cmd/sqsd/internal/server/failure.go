@@ -110,7 +110,7 @@ func (v *Server) advise(err error) error {
 			`{"format":1,"node":1,"shards":%d,"founders":[1]}, with the --shards value of the first start`, err, datadir.DefaultShards)
 	case isUnusableData(err):
 		return fmt.Errorf("%w\nNo other node has this data. Restore a copy of the whole data directory, or save the readable data with "+
-			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/operations.md", err,
+			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/recovery.md", err,
 			text.ShellQuote(v.cfg.DataDir))
 	}
 	return err

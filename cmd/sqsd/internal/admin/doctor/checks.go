@@ -130,7 +130,7 @@ var checks = []check{
 		"restore them from a backup, if you have one: the node's log and GET /corruption list the affected queues", false,
 		nodes(func(r *admin.Report) string { return when(r.Dropped > 0, "%d", r.Dropped) })},
 	{"a node keeps corrupt or diverged data for inspection",
-		"see \"Data corruption\" in docs/operations.md, and then delete these files from the node's data directory", false,
+		"see \"Data corruption\" in docs/recovery.md, and then delete these files from the node's data directory", false,
 		keptData(false)},
 	{"a node has rejoined, and keeps its old data, which may hold messages that the cluster lacks",
 		"save them with sqsd export if you need them, and then delete this directory from the node's data directory", false, keptData(true)},
