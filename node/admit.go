@@ -14,10 +14,10 @@ import (
 // admit returns the reason for rejecting a command, or "".
 func (s *service) admit(req wire.Request) string {
 	switch req := req.(type) {
-	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest:
-		return s.admitSend(req.Resource().Name)
 	case *wire.PublishRequest:
 		return s.admitPublish(req.Name)
+	case wire.SendRequest:
+		return s.admitSend(req.Resource().Name)
 	case *queue.AcceptCommand:
 		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // they wait in their outbox
 			return fmt.Sprintf(noSpaceText, id)

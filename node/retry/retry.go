@@ -64,9 +64,5 @@ func retryOf(lost wire.Request) wire.Request {
 
 // isNumberedSend reports whether req is a send whose replay a leader can recognize, and therefore stores once.
 func isNumberedSend(req wire.Request) bool {
-	switch req.(type) {
-	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.PublishRequest:
-		return req.By().Attempt.Number != 0
-	}
-	return false
+	return wire.IsSend(req) && req.By().Attempt.Number != 0
 }

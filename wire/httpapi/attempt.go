@@ -27,8 +27,7 @@ func readAttempt(req wire.Request, r *http.Request, payload *[sha256.Size]byte) 
 	by := req.By()
 	number, limit := sdkAttempts(r.Header)
 	by.Retries, by.LastAttempt, by.Proxied = number < limit, limit > 0 && number == limit, r.Header.Get(proxyRequestID) != ""
-	switch req.(type) {
-	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.PublishRequest:
+	if wire.IsSend(req) {
 		by.Attempt = attemptOf(r, by, number, payload)
 	}
 }

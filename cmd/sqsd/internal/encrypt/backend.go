@@ -37,32 +37,12 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 // unchanged, because the response carries digests of the plaintext.
 func (k *Keys) Encrypt(req wire.Request) wire.Request {
 	r := k.ring.Load()
-	if r.off {
+	send, ok := req.(wire.SendRequest)
+	if r.off || !ok {
 		return req
 	}
-	switch req := req.(type) {
-	case *wire.SendMessageRequest:
-		sealed := *req
-		r.encrypt(&sealed.NewMessage, wire.IsFIFO(req.Name))
-		return &sealed
-	case *wire.SendMessageBatchRequest:
-		sealed := *req
-		sealed.Entries = slices.Clone(req.Entries)
-		for i := range sealed.Entries {
-			if e := &sealed.Entries[i]; e.Err == nil { // rejected entries never reach the replicas
-				r.encrypt(&e.NewMessage, wire.IsFIFO(req.Name))
-			}
-		}
-		return &sealed
-	case *wire.PublishRequest:
-		sealed := *req
-		sealed.Entries = slices.Clone(req.Entries)
-		for i := range sealed.Entries {
-			r.encrypt(&sealed.Entries[i].NewMessage, wire.IsFIFO(req.Name))
-		}
-		return &sealed
-	}
-	return req
+	fifo := wire.IsFIFO(req.Resource().Name)
+	return send.MapMessages(func(m *wire.NewMessage) { r.encrypt(m, fifo) })
 }
 
 // decrypt handles a receive response. It omits a message that cannot be decrypted, and in a FIFO queue the later messages of its group.
