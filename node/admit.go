@@ -36,7 +36,7 @@ func (s *service) queueSize(queueName string) (bytes, limit uint64, isFull bool)
 func (s *service) admitSend(queueName string) string {
 	bytes, limit, isFull := s.queueSize(queueName)
 	if isFull {
-		s.env.Host.Probe("send rejected by its queue's size limit")
+		s.probe(ProbeQueueSizeLimit)
 		return fmt.Sprintf("queue %s holds about %d bytes and has reached its limit of %d, so sends are rejected until messages are deleted; "+
 			"the tag %s changes the limit", queueName, bytes, limit, wire.SizeLimitTag)
 	}
@@ -45,9 +45,9 @@ func (s *service) admitSend(queueName string) string {
 	case id == 0:
 		return ""
 	case bytes < s.cfg.SmallQueueBytes && s.applied.Format >= codec.Format4 && !s.anyVoterIsFull(): // older voters do not report that
-		s.env.Host.Probe("send to a small queue accepted although disks are low")
+		s.probe(ProbeSmallQueueAdmitted)
 		return ""
 	}
-	s.env.Host.Probe("send rejected because a disk is nearly full")
+	s.probe(ProbeSendRejectedLowDisk)
 	return fmt.Sprintf(noSpaceText, id)
 }

@@ -132,7 +132,7 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 		r.env.Observer.Applied(at, header.Format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})
 	}
 	if !ran {
-		r.env.Host.Probe("entry skipped because too many timers were due")
+		r.probe(ProbeEntrySkipped)
 		r.service.proposeAgain(own)
 		return nil
 	}

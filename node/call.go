@@ -247,10 +247,10 @@ func (s *service) release(req wire.Request, res Result) {
 	}
 	receive := req.(*wire.ReceiveMessageRequest)
 	if wire.IsFIFO(receive.Name) && receive.ReceiveRequestAttemptID != "" {
-		s.env.Host.Probe("messages of a disconnected client kept for its retry")
+		s.probe(ProbeKeptForRetry)
 		return
 	}
-	s.env.Host.Probe("messages of a disconnected client released")
+	s.probe(ProbeMessagesReleased)
 	cmd := &queue.ReleaseCommand{QueueName: receive.Name}
 	for _, m := range got.Messages {
 		cmd.Handles = append(cmd.Handles, m.ReceiptHandle)

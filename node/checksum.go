@@ -116,7 +116,7 @@ func (r *Replica) receiveOtherChecksum(from NodeID, f checksumFrame) {
 	}
 	switch voters := len(r.members.Voters); {
 	case agreeing > voters/2:
-		r.env.Host.Probe("replica diverged")
+		r.probe(ProbeReplicaDiverged)
 		r.env.Host.Warnf(r.cfg.Shard, "this replica has diverged from the others by entry %d; it stops serving and will be rebuilt", f.index)
 		t.diverged = true
 		if r.cfg.OnDiverged != nil {

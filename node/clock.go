@@ -93,7 +93,7 @@ func (r *Replica) checkWallClock() {
 	moved := time.Duration(wall-c.wall)*time.Millisecond - (at - c.wallAt)
 	c.wall, c.wallAt = wall, at
 	if moved.Abs() > r.cfg.MaxSkew/2 {
-		r.env.Host.Probe("wall clock set")
+		r.probe(ProbeWallClockSet)
 		r.env.Host.Logf(r.cfg.Shard, "the wall clock jumped by %v", moved)
 		c.unverified = c.unverified || !r.lead.leading
 		r.pingPeers()

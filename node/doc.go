@@ -75,6 +75,7 @@
 //	tick.go           periodic work and timers
 //	checkpoint.go     syncing the state and truncating the log
 //	status.go         status for health checks and metrics
+//	probe.go          coverage probes
 //
 // Requests, on any replica:
 //

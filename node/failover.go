@@ -24,7 +24,7 @@ func (r *Replica) noteGone(id NodeID) {
 	if s := r.raft.BasicStatus(); MemberID(s.Lead).Node() != id || s.RaftState != raft.StateFollower {
 		return
 	}
-	r.env.Host.Probe("leader forgotten because its process has ended")
+	r.probe(ProbeExitedLeaderForgotten)
 	_ = r.raft.ForgetLeader()
 	r.observeLeader()
 	r.lead.gone, r.lead.goneAt = id, r.clock.ticks
@@ -42,7 +42,7 @@ const (
 // If none wins, raft's election timeout applies as usual.
 func (r *Replica) campaignInTurn() {
 	if r.lead.gone != 0 && r.clock.ticks == r.lead.goneAt+firstStands+nextStands*uint64(r.electionTurn(r.cfg.Node, r.lead.gone)) {
-		r.env.Host.Probe("election started because the leader exited")
+		r.probe(ProbeFastElection)
 		_ = r.raft.Campaign()
 	}
 }

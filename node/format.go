@@ -185,7 +185,7 @@ func (r *Replica) upgradeFormat() {
 	}
 	if to <= max(r.applied.Format, r.formats.proposed) {
 		if !r.formats.delayed {
-			r.env.Host.Probe("newer format waits for a member")
+			r.probe(ProbeFormatUpgradeBlocked)
 		}
 		r.formats.delayed = true
 		return
@@ -233,7 +233,7 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 		logf(r.cfg.Shard, "upgraded the data format from %d to %d; older binaries can no longer open this data",
 			r.applied.Format, h.Format)
 	}
-	r.env.Host.Probe("format upgraded")
+	r.probe(ProbeFormatUpgraded)
 	if _, queues := r.machine.Total(); queues > 0 && r.applied.Format < codec.Format4 && h.Format >= codec.Format4 {
 		r.checkpoints.due = true // else a restart would apply the earlier entries again, with the node's own account and region
 	}

@@ -97,7 +97,7 @@ func (s *service) showLeader(to MemberID) {
 		if next := s.members.ID(to.Node()); to < next && s.applied.Format > codec.Format2 && !s.changeInProgress() {
 			to = next
 		}
-		s.env.Host.Probe("leader announced to a non-member")
+		s.probe(ProbeLeaderAnnounced)
 		s.sendRaft(&raftpb.Message{
 			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.member)), To: new(uint64(to)), Term: &s.lead.term, Commit: new(uint64(0)),
 		})

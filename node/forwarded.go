@@ -97,12 +97,12 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	if sessions == nil {
 		// This replica no longer knows which calls it has seen in that term. It may have carried out another copy of this call,
 		// so it must not say that it has not. It says nothing.
-		s.env.Host.Probe("request forwarded to a forgotten term")
+		s.probe(ProbeForwardStaleTerm)
 		return nil
 	}
 	seen := sessions.of(from, f.boot)
 	if seen.has(f.id) {
-		s.env.Host.Probe("forwarded request duplicated by the network")
+		s.probe(ProbeForwardDuplicated)
 		return nil
 	}
 	q := newOperation(request{
@@ -112,7 +112,7 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	seen.calls[f.id] = q
 	seen.forget(f.low)
 	if !s.lead.leading || f.term != s.lead.term {
-		s.env.Host.Probe("forwarded to a node that does not lead")
+		s.probe(ProbeForwardToNonLeader)
 		s.giveBack(q)
 		return nil
 	}

@@ -197,9 +197,9 @@ func (r *Replica) receiveFrame(from NodeID, b []byte) {
 	r.peer(from).heard = r.elapsed()
 	if err := r.dispatch(from, b); err != nil {
 		if errors.Is(err, ErrNewerFormat) {
-			r.env.Host.Probe("frame of a newer format dropped")
+			r.probe(ProbeNewerFrameDropped)
 		} else {
-			r.env.Host.Probe("malformed frame dropped")
+			r.probe(ProbeMalformedFrameDropped)
 		}
 		r.env.Host.Logf(r.cfg.Shard, "dropped a frame of %d bytes from node %d: %v", len(b), from, err)
 	}

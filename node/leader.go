@@ -50,7 +50,7 @@ func (r *Replica) observeLeader() {
 		logf(r.cfg.Shard, "node %d is the leader for term %d", l.leader, l.term)
 	}
 	if old.asleep && !old.leading {
-		r.env.Host.Probe("sleeping shard has lost its leader")
+		r.probe(ProbeQuiescedLeaderLost)
 	}
 	r.lead = l
 	if old.leading {
@@ -70,13 +70,13 @@ func (r *Replica) observeLeader() {
 // so it would believe in that leader for ever, and vote for no other.
 func (r *Replica) forgetSilentLeader() {
 	if r.lead.leader != 0 && r.elapsed()-max(r.lead.since, r.lead.heard) > r.electionTimeout() {
-		r.env.Host.Probe("silent leader forgotten by a node that may not stand for election")
+		r.probe(ProbeSilentLeaderForgotten)
 		_ = r.raft.ForgetLeader()
 	}
 }
 
 func (r *Replica) loseLeadership() {
-	r.env.Host.Probe("leader deposed")
+	r.probe(ProbeLeaderDeposed)
 	r.snapshots.dropPrepared()
 	r.service.endLeadership()
 	r.abandonChange()
@@ -129,7 +129,7 @@ func (r *Replica) transferToPreferred() {
 		to = r.successor()
 	}
 	if to != r.cfg.Node && r.canLead(to) && !r.env.Clocks.Clock(to).drained {
-		r.env.Host.Probe("leadership transferred to the preferred node")
+		r.probe(ProbeLeadershipToPreferred)
 		r.lead.transfers++
 		r.lead.since = r.elapsed()
 		r.transferLeadershipTo(to)
@@ -218,7 +218,7 @@ func (r *Replica) continueLeaving() {
 	case !d.requested:
 	case r.lead.leading:
 		d.ledTerm = r.lead.term
-		r.env.Host.Probe("leadership transferred before shutdown")
+		r.probe(ProbeLeadershipBeforeShutdown)
 		r.transferLeadership()
 	case d.ledTerm == 0, d.ledTerm == r.lead.term, r.lead.leader != 0: // it has not led, or has stepped down, or another one leads
 		for _, done := range d.done {

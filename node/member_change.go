@@ -132,14 +132,14 @@ func (r *Replica) startChange(a requestedChange) error {
 	case m.IsOnly(id):
 		return ErrLastVoter
 	case id == r.cfg.Node:
-		r.env.Host.Probe("leader asked to remove itself")
+		r.probe(ProbeLeaderSelfRemoval)
 		r.transferLeadership()
 		return ErrIsLeader
 	case m.IsVoter(id) && len(m.Voters) <= a.Keep:
-		r.env.Host.Probe("removal rejected because too few voters would remain")
+		r.probe(ProbeRemovalTooFewVoters)
 		return ErrTooFewVoters
 	case m.IsVoter(id) && !r.quorumWithout(id):
-		r.env.Host.Probe("removal rejected because it would lose the quorum")
+		r.probe(ProbeRemovalLosesQuorum)
 		return ErrWouldLoseQuorum
 	}
 	return r.proposeChange(raftpb.ConfChangeRemoveNode, id, "", a.done)
@@ -237,10 +237,10 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 func (r *Replica) logChange(index uint64, change *raftpb.ConfChangeSingle) {
 	r.env.Host.Logf(r.cfg.Shard, "membership change: %v for node %d at entry %d", change.GetType(), MemberID(change.GetNodeId()).Node(), index)
 	if change.GetType() == raftpb.ConfChangeAddNode {
-		r.env.Host.Probe("learner promoted")
+		r.probe(ProbeLearnerPromoted)
 	}
 	if index <= r.foundLast {
-		r.env.Host.Probe("membership change applied again after a restart")
+		r.probe(ProbeMemberChangeReapplied)
 	}
 }
 
@@ -265,7 +265,7 @@ func (r *Replica) spreadChange() {
 // abandonChange ends the wait for a change when the leadership ends.
 func (r *Replica) abandonChange() {
 	if p := r.changes.pending; p != nil {
-		r.env.Host.Probe("membership change left undecided by its leader")
+		r.probe(ProbeMemberChangeUndecided)
 		r.changes.pending = nil
 		p.done(ErrOutcomeUnknown)
 	}
@@ -280,7 +280,7 @@ func (r *Replica) isOutside() bool { return r.members.IsEmpty() || r.isRemoved()
 // noteRemoved is called when a member says that this node was removed.
 func (r *Replica) noteRemoved() {
 	if !r.isRemoved() {
-		r.env.Host.Probe("removed node told so by a member")
+		r.probe(ProbeRemovalNoticeReceived)
 	}
 	r.changes.toldRemoved = true
 }
@@ -303,14 +303,14 @@ func (r *Replica) shareCommitted(m *raftpb.Message) {
 		committed := min(m.GetIndex(), r.applied.Index)
 		term, err := r.log.Term(committed)
 		if err == nil && m.GetIndex() < r.log.Last() { // it must refuse its vote, and never stands for election itself
-			r.env.Host.Probe("removed node tells a member what is committed")
+			r.probe(ProbeCommitSentByRemoved)
 			r.sendRaft(&raftpb.Message{
 				Type: raftpb.MsgApp.Enum(), From: m.To, To: m.From, Term: new(m.GetTerm() - 1),
 				Index: &committed, LogTerm: &term, Commit: &committed,
 			})
 		}
 	case own.Lead == raft.None && m.GetCommit() > own.GetCommit():
-		r.env.Host.Probe("member learns what is committed from one that asks for its vote")
+		r.probe(ProbeCommitLearnedFromVote)
 		r.step(&raftpb.Message{
 			Type: raftpb.MsgApp.Enum(), From: m.From, To: m.To, Term: new(own.GetTerm()),
 			Index: m.Index, LogTerm: m.LogTerm, Commit: m.Commit,

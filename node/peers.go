@@ -24,7 +24,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		return
 	}
 	if r.isDuplicateAppend(m) {
-		r.env.Host.Probe("entries not sent twice in a tick")
+		r.probe(ProbeDuplicateAppendSuppressed)
 		return
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && (r.stepsAside() || r.isRemoved()) {
@@ -110,7 +110,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	case sender.Node() != from || to.Node() != r.cfg.Node:
 		return fmt.Errorf("raft message from %d to %d", m.GetFrom(), m.GetTo())
 	case sender < r.members.ID(from):
-		r.env.Host.Probe("raft message of a removed member dropped")
+		r.probe(ProbeRemovedMemberMessage)
 		r.tellRemoved(sender)
 		return nil
 	case r.rejoining:
@@ -119,22 +119,22 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.rejoin(to, m)
 		return nil
 	case to != r.member, sender < r.peer(from).member:
-		r.env.Host.Probe("raft message of or for an earlier member dropped")
+		r.probe(ProbeEarlierMemberMessage)
 		return nil
 	case m.GetType() == raftpb.MsgSnap || m.GetType() == raftpb.MsgProp:
 		return fmt.Errorf("raft message of type %v", m.GetType())
 	case r.members.IsEmpty() && (m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote):
 		return fmt.Errorf("vote requested before this node has joined the shard")
 	case m.GetType() == raftpb.MsgTimeoutNow && !r.clock.mayCampaign(r):
-		r.env.Host.Probe("leadership declined because of the clock")
+		r.probe(ProbeLeadershipDeclinedClock)
 		return nil
 	case m.GetType() == raftpb.MsgTimeoutNow && r.leaving.requested:
-		r.env.Host.Probe("leadership declined before the node stops")
+		r.probe(ProbeLeadershipDeclinedShutdown)
 		return nil
 	case m.GetType() == raftpb.MsgTimeoutNow && r.checksums.diverged:
 		return nil
 	case !r.incarnationsMatch(from, l.from, l.to):
-		r.env.Host.Probe("raft message of a stale incarnation")
+		r.probe(ProbeStaleIncarnationMessage)
 		return nil
 	}
 	if isFromLeader(m) {
@@ -147,7 +147,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.peer(from).full = additional(m, fullField) != 0
 	}
 	if m.GetType() == raftpb.MsgApp && r.stepsAside() {
-		r.env.Host.Probe("entries dropped because the disk is full")
+		r.probe(ProbeEntriesDroppedDiskFull)
 		return nil
 	}
 	r.noteAck(sender, m)
@@ -267,7 +267,7 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 	}
 	p.become(sender)
 	if sender < p.member || !opened.keeps(p.acked, r.member) {
-		r.env.Host.Probe("peer rolled back")
+		r.probe(ProbePeerRolledBack)
 		r.env.Host.Logf(r.cfg.Shard, "rejecting node %d, whose disk was rolled back: it had acknowledged %+v, but restarted with %+v",
 			from, p.acked, opened)
 		r.send(from, newFrame(frameRolledBack, &rolledBackFrame{incarnation, p.acked.term, p.acked.last}))

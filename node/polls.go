@@ -165,7 +165,7 @@ func (s *service) serveWaiting(id queue.ID, expected int) {
 		s.stopWaiting(q)
 		if f, ok := q.from.(*forwardedCall); ok && !s.isActive(f.node) {
 			// Its client would hardly get the messages.
-			s.env.Host.Probe("poll of a silent node ended")
+			s.probe(ProbeOrphanedPollEnded)
 			s.giveBack(q)
 			continue
 		}
@@ -231,7 +231,7 @@ func (s *service) isQueue(name string, id queue.ID) bool {
 // serveAgain serves the receives of a deleted queue as if they had just arrived: a new queue may have the name.
 func (s *service) serveAgain(l *waitList) {
 	if _, again := s.machine.Lookup(l.waiting[0].req.Resource().Name); again {
-		s.env.Host.Probe("queue replaced under a waiting receive")
+		s.probe(ProbePolledQueueReplaced)
 	}
 	for len(l.waiting) > 0 {
 		q := l.waiting[0]

@@ -54,7 +54,7 @@ func (s *service) enqueue(c pending) {
 // mayEnqueue says whether a command can wait for the next log entry. If there are too many, the request is refused.
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
 	if s.proposer.bytes > 0 && s.proposer.bytes+len(raw) > s.cfg.pendingLimit() {
-		s.env.Host.Probe("too many pending bytes")
+		s.probe(ProbePendingBytesLimit)
 		s.finish(q, unavailable("too many requests are waiting to be written to the log"))
 		return false
 	}
@@ -157,7 +157,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	header := store.EntryHeader{Format: format, Proposer: s.cfg.Node, Boot: s.boot, Seq: p.seq + 1, Count: len(commands)}
 	header.Stamp = queue.Stamp{Time: s.now(), Limits: s.cfg.Limits, Barrier: max(s.barrier, s.machine.Barrier()), Namespace: namespace}
 	if n := len(p.inFlight); n > 0 {
-		s.env.Host.Probe("entry pipelined")
+		s.probe(ProbeEntryPipelined)
 		header.After = p.inFlight[n-1].time
 		header.Stamp.Time = max(header.Stamp.Time, header.After)
 	}
@@ -176,7 +176,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	if s.raft.Propose(data) != nil {
 		// Raft takes no proposals during a leadership transfer or when too much of the log is uncommitted. Nothing was
 		// written, so the commands go on waiting.
-		s.env.Host.Probe("proposal dropped by raft")
+		s.probe(ProbeProposalDropped)
 		return false
 	}
 	for _, c := range commands {
@@ -200,7 +200,7 @@ func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 		p.inFlight = slices.Delete(p.inFlight, 0, 1)
 		return own
 	case p.inFlight[0].term < term:
-		s.env.Host.Probe("proposal lost to another leader")
+		s.probe(ProbeProposalLost)
 		s.abandonInFlight(s.giveBack)
 	}
 	return nil
@@ -226,7 +226,7 @@ func (s *service) proposeAgain(commands []pending) {
 	}
 	p := &s.proposer
 	for i := range p.inFlight {
-		s.env.Host.Probe("entry skipped behind a skipped entry")
+		s.probe(ProbePipelinedEntrySkipped)
 		commands, p.inFlight[i].commands = append(commands, p.inFlight[i].commands...), nil
 	}
 	p.seq -= uint64(len(commands))
@@ -249,7 +249,7 @@ func (s *service) proposeAgain(commands []pending) {
 // hideEntries fails the commands in flight, because a snapshot that this replica has installed hides their outcome.
 func (s *service) hideEntries() {
 	s.abandonInFlight(func(q operation) {
-		s.env.Host.Probe("outcome of commands hidden in a snapshot")
+		s.probe(ProbeOutcomeInSnapshot)
 		s.finish(q.base(), unavailable("the outcome is unknown because the replica was restored from a snapshot"))
 	})
 }

@@ -109,7 +109,7 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 		s.respondToReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
 		return
 	}
-	s.env.Host.Probe("overtaken receive keeps waiting")
+	s.probe(ProbeReceiveOvertaken)
 	q.queueID, _ = s.machine.Lookup(q.req.Resource().Name)
 	q.emptyAt = at
 	s.startWaiting(q)
@@ -140,7 +140,7 @@ func (s *service) respondToReceive(q *receive, res Result) {
 		s.finish(&q.request, res)
 		return
 	}
-	s.env.Host.Probe("response delayed until dead letters have arrived")
+	s.probe(ProbeResponseHeld)
 	q.from.reached(s, "waits for dead letters to arrive")
 	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
 }

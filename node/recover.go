@@ -86,7 +86,7 @@ func (r *Replica) writeRecovery(rec *Recovery, members Members, then func()) err
 	if r.Save(); r.failed != nil { // reopen reads the state from its store
 		return r.failed
 	}
-	r.env.Host.Probe("shard recovered")
+	r.probe(ProbeShardRecovered)
 	r.env.Host.Warnf(r.cfg.Shard, "recovering the shard from this replica, whose log ends at entry %d", rec.From.Index)
 	if r.env.Observer != nil {
 		r.env.Observer.Recovering(r.cfg.Shard)

@@ -31,7 +31,7 @@ func (r *Replica) rejoin(id MemberID, said *raftpb.Message) {
 	case r.isWriting():
 		return
 	}
-	r.env.Host.Probe("removed node rejoins as a new member")
+	r.probe(ProbeRejoined)
 	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard; deleting its replica")
 	// The new beginning of the log says which generation is the state. The old one is dropped when that is durable.
 	var b disk.Batch

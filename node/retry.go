@@ -19,7 +19,7 @@ func (s *service) retryResponse(q *request) wire.Response {
 }
 
 func (s *service) finishRetry(q operation) {
-	s.env.Host.Probe("retried send recognized")
+	s.probe(ProbeSendDeduplicated)
 	answer := s.retryResponse(q.base())
 	s.machine.AcknowledgeRetry(q.base().req.By().Attempt)
 	s.finish(q.base(), Result{Response: answer, At: s.position()})

@@ -67,7 +67,7 @@ func (r *Replica) leaderSleeps() bool {
 	}
 	r.lead.asleep = r.clock.ticks-r.lead.worked >= drowsyTicks
 	if r.lead.asleep && !slept {
-		r.env.Host.Probe("shard falls asleep")
+		r.probe(ProbeQuiesced)
 	}
 	return r.lead.asleep && slept // the first tick sends the last heartbeats
 }
@@ -88,7 +88,7 @@ func (r *Replica) followLeader() {
 		said.Type = raftpb.MsgHeartbeat.Enum()
 		r.step(said)
 	case !l.asleep && r.elapsed()-max(l.since, l.heard) > missedTicks*r.cfg.Tick:
-		r.env.Host.Probe("sleeping leader notified by a follower")
+		r.probe(ProbeQuiescedLeaderNotified)
 		said.Type, said.From, said.To = raftpb.MsgHeartbeatResp.Enum(), said.To, said.From
 		r.sendRaft(said)
 	}
@@ -112,7 +112,7 @@ func (r *Replica) noteSleep(m *raftpb.Message) {
 	said := additional(m, sleepField) > 0
 	if r.lead.leading {
 		if r.lead.asleep {
-			r.env.Host.Probe("sleeping leader woken by a peer")
+			r.probe(ProbeQuiescedLeaderWoken)
 			r.wake()
 		}
 		return

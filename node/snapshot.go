@@ -89,13 +89,13 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 	ack := newFrame(frameChunkAck, &head)
 	switch {
 	case r.space == SpaceFull, r.elapsed() < r.snapshots.rejectUntil:
-		r.env.Host.Probe("snapshot rejected because the disk is full")
+		r.probe(ProbeSnapshotRejectedDiskFull)
 		return nil
 	case r.log.Restarting(), in != nil && in.syncing && in.index > r.applied.Index:
 		return nil // another snapshot is about to become the state; this chunk will be sent again
 	case head.index <= r.applied.Index:
 		// An earlier acknowledgement may have been lost, so the sender does not know that this replica has the snapshot.
-		r.env.Host.Probe("snapshot sent to a node that has it")
+		r.probe(ProbeSnapshotRedundant)
 		r.send(from, ack)
 		return nil
 	case in == nil || in.from != from || in.index != head.index || in.term != head.term:
@@ -161,7 +161,7 @@ func (r *Replica) dropUseless() {
 	}
 	switch refused := in.durable && r.raft.BasicStatus().GetCommit() < in.index; {
 	case refused:
-		r.env.Host.Probe("snapshot of an earlier leader rejected")
+		r.probe(ProbeSnapshotStaleTerm)
 	case in.index <= r.applied.Index:
 	case r.space == SpaceFull && !in.syncing:
 		r.snapshots.rejectUntil = r.elapsed() + snapshotBackoff
@@ -239,9 +239,9 @@ func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
 
 // install makes a received snapshot the replica's state.
 func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
-	r.env.Host.Probe("snapshot installed")
+	r.probe(ProbeSnapshotInstalled)
 	if r.members.IsEmpty() {
-		r.env.Host.Probe("snapshot installed by a node that joins")
+		r.probe(ProbeSnapshotInstalledOnJoin)
 	}
 	r.snapshots.incoming = nil
 	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, generation)

@@ -98,7 +98,7 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 		r.fail(fmt.Errorf("encode raft message: %w", err))
 		return
 	}
-	r.env.Host.Probe("snapshot sent")
+	r.probe(ProbeSnapshotSent)
 	s.prepared, s.outgoing = nil, o
 	o.member, o.message, o.ackTimeout = MemberID(m.GetTo()), message, chunkTicks*r.cfg.Tick
 	o.to = o.member.Node()
@@ -164,7 +164,7 @@ func (r *Replica) adaptAckTimeout(o *outgoingSnapshot) {
 // another one if that is still needed.
 func (r *Replica) restartSnapshot(to NodeID) {
 	if o := r.snapshots.outgoing; o != nil && o.to == to {
-		r.env.Host.Probe("snapshot forgotten by its receiver")
+		r.probe(ProbeSnapshotForgotten)
 		r.endOutgoing(raft.SnapshotFailure)
 	}
 }
@@ -175,7 +175,7 @@ func (r *Replica) resendChunk() {
 	switch {
 	case o == nil:
 	case !r.lead.leading || o.frame != nil && r.elapsed()-o.firstSent >= giveUpTicks*r.cfg.Tick || !r.members.IsMember(o.to):
-		r.env.Host.Probe("snapshot abandoned")
+		r.probe(ProbeSnapshotAbandoned)
 		r.endOutgoing(raft.SnapshotFailure)
 	case o.frame != nil && r.elapsed()-o.lastSent >= o.ackTimeout:
 		o.ackTimeout *= 2

@@ -76,7 +76,7 @@ func (s *service) divert(q operation) bool {
 	b := q.base()
 	switch {
 	case s.machine.Place(b.req) == queue.Frozen:
-		s.env.Host.Probe("request waits for a queue that changes its shard")
+		s.probe(ProbeCutoverWait)
 		b.from.reached(s, "waits while its queue changes its shard")
 		s.splits.waiting = append(s.splits.waiting, q)
 	case s.hasLeft(b.req):
@@ -164,11 +164,11 @@ func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
 		due += s.cfg.Throttle(s.cfg.SnapshotChunkBytes)
 	}
 	t.next = s.elapsed() + s.cfg.CallTimeout
-	s.env.Host.Probe("chunk of a queue sent to its new shard")
+	s.probe(ProbeSplitChunkSent)
 	s.callShard(&t.calls, to, part, func(res Result) {
 		switch has, ok := res.Response.(*queue.IngestResponse); {
 		case ok && has.Ingested >= part.Number:
-			s.env.Host.Probe("cutover submitted")
+			s.probe(ProbeCutoverSubmitted)
 			s.submitSplitStep(&queue.CutoverCommand{Barrier: has.Barrier, Number: part.Number})
 		case ok && has.After != t.after:
 			t.after, t.next = has.After, due

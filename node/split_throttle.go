@@ -48,7 +48,7 @@ func (s *service) throttle(q *command) bool {
 		s.finish(&q.request, unavailable("the queue is moving to a new shard, and sends outpace its copy: slow down, or raise --move-rate"))
 		return true
 	}
-	s.env.Host.Probe("send throttled while its queue is copied")
+	s.probe(ProbeSplitSendThrottled)
 	q.from.reached(s, "waits while its queue changes its shard")
 	s.splits.waiting = append(s.splits.waiting, q)
 	return true

@@ -56,7 +56,7 @@ func (r *Replica) onTick() {
 	case r.lead.leading && r.mustNotLead():
 		// Raft gets no ticks and is asked for no confirmations, so this leader sends no heartbeats. If the transfer fails, the others
 		// elect a new leader.
-		r.env.Host.Probe("leader steps down because of its clock or disk")
+		r.probe(ProbeLeaderSteppedDown)
 		r.transferLeadership()
 	case r.lead.leading && r.leaderSleeps():
 	case r.lead.leading || r.clock.mayCampaign(r) && !r.leaving.requested && !r.stepsAside() && !r.isOutside() && !r.checksums.diverged:

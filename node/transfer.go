@@ -48,13 +48,13 @@ func (s *service) startTransfers() {
 }
 
 func (s *service) startTransfer(to uint32, cmd *queue.AcceptCommand) {
-	s.env.Host.Probe("transfers sent to another shard")
+	s.probe(ProbeTransfersSent)
 	h := &transfer{deadline: s.elapsed() + 2*s.cfg.CallTimeout}
 	s.transfers[to] = h
 	s.callShard(&h.calls, ShardID(queue.TargetShard(to)), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
-			s.env.Host.Probe("transfers retried")
+			s.probe(ProbeTransfersRetried)
 			s.endTransfer(to, h)
 			return
 		}
