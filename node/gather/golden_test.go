@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// first holds the requests and responses of the first version that had these queries.
+// first holds the requests and responses in testdata, each as encoded by the first release that had the query.
 var first = map[string]any{
 	"asked": &arguments{Shards: []node.ShardID{1, 7}, Leading: true, Most: 100, Names: []string{"jobs"}, Aged: true},
 	"totals": &[]shardResult[host.Total]{{Shard: 7, Is: host.Total{
@@ -34,6 +34,12 @@ var first = map[string]any{
 	"tasks": &[]shardResult[tasks]{{Shard: 7, Is: tasks{{
 		TaskHandle: "h", Status: wire.MoveTaskRunning, SourceARN: "a", DestinationARN: "b", MaxNumberOfMessagesPerSecond: wire.Int(1),
 		ApproximateNumberOfMessagesMoved: 2, ApproximateNumberOfMessagesToMove: 3, FailureReason: "r", StartedTimestamp: 4,
+	}}}},
+	"topics": &[]shardResult[[]queue.TopicStatus]{{Shard: 7, Is: []queue.TopicStatus{{
+		Name: "events", Policy: "{}", FanOut: queue.FanOut{Published: 1, Filtered: 2, Delivered: 3, DeadLettered: 4, Dropped: 5},
+		Subscriptions: []queue.SubscriptionStatus{
+			{Queue: "jobs", DeadLetterQueue: "dead", Raw: true, FilterPolicy: `{"kind":["a"]}`, FiltersBody: true},
+		},
 	}}}},
 }
 
