@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/topology"
 )
 
 // Replicas compare the checksums of their state machines (queue.Machine.Checksum). Each replica sends the voters its checksum at a recent
@@ -115,14 +116,14 @@ func (r *Replica) receiveOtherChecksum(from NodeID, f checksumFrame) {
 		}
 	}
 	switch voters := len(r.members.Voters); {
-	case agreeing > voters/2:
+	case agreeing >= topology.Quorum(voters):
 		r.probe(ProbeReplicaDiverged)
 		r.env.Host.Warnf(r.cfg.Shard, "this replica has diverged from the others by entry %d; it stops serving and will be rebuilt", f.index)
 		t.diverged = true
 		if r.cfg.OnDiverged != nil {
 			r.cfg.OnDiverged()
 		}
-	case len(t.others) >= voters-voters/2 && !t.warned:
+	case len(t.others) > topology.FaultTolerance(voters) && !t.warned:
 		t.warned = true
 		r.env.Host.Warnf(r.cfg.Shard, "the replicas differ at entry %d, and no quorum agrees: make a backup and report this bug", f.index)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -129,7 +130,7 @@ func (c *replicaClock) skew(r *Replica) (ahead time.Duration, majority bool) {
 	if high.Abs() < low.Abs() {
 		ahead = high
 	}
-	return ahead, n > len(r.members.Voters)/2
+	return ahead, n >= topology.Quorum(len(r.members.Voters))
 }
 
 // agreesWithQuorum says whether a majority of the wall clocks says the same as this node's.
@@ -140,7 +141,7 @@ func (c *replicaClock) agreesWithQuorum(r *Replica) bool {
 			near++
 		}
 	}
-	return near > len(r.members.Voters)/2
+	return near >= topology.Quorum(len(r.members.Voters))
 }
 
 // mayLead says whether this node may go on leading: its clock is not known to be wrong.

@@ -11,6 +11,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/topology"
 )
 
 // MemberChange is a change to a shard's membership. It names a member rather than a node, so a delayed change cannot affect a node that has
@@ -153,13 +154,7 @@ func (r *Replica) changeInProgress() bool {
 // quorumWithout says whether the voters other than one still have a majority that answers.
 func (r *Replica) quorumWithout(id NodeID) bool {
 	left := slices.DeleteFunc(slices.Clone(r.members.Voters), func(v NodeID) bool { return v == id })
-	alive := 0
-	for _, v := range left {
-		if v == r.cfg.Node || r.respondsToPings(v) {
-			alive++
-		}
-	}
-	return alive > len(left)/2
+	return topology.HasQuorum(left, func(v NodeID) bool { return v == r.cfg.Node || r.respondsToPings(v) })
 }
 
 // promote notes that a learner is to vote.

@@ -1,6 +1,10 @@
 package node
 
-import "slices"
+import (
+	"slices"
+
+	"sqsd/node/topology"
+)
 
 // Space classifies a node's free disk space.
 type Space uint8
@@ -34,13 +38,7 @@ func (r *Replica) isLow(p NodeID) bool {
 
 // quorumHasSpace reports whether a quorum of voters is reachable and not low on disk space.
 func (r *Replica) quorumHasSpace() bool {
-	n := 0
-	for _, p := range r.members.Voters {
-		if !r.isLow(p) && (p == r.cfg.Node || r.respondsToPings(p)) {
-			n++
-		}
-	}
-	return n > len(r.members.Voters)/2
+	return topology.HasQuorum(r.members.Voters, func(p NodeID) bool { return !r.isLow(p) && (p == r.cfg.Node || r.respondsToPings(p)) })
 }
 
 // nodeWithoutSpace returns a node whose lack of disk space forces new messages to be rejected, or 0. A leader always needs space itself.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // ShardView is one node's knowledge of a shard that it holds.
@@ -102,8 +103,7 @@ func (s *ClusterView) Complete() bool {
 
 // IsLost reports whether a group lacks a quorum because its voters are down. Nobody reports a group whose voters are all down.
 func (v ShardView) IsLost(down []node.NodeID) bool {
-	up := slices.DeleteFunc(slices.Clone(v.Voters), func(id node.NodeID) bool { return slices.Contains(down, id) })
-	return !v.byLeader() && len(down) > 0 && len(up) <= len(v.Voters)/2
+	return !v.byLeader() && len(down) > 0 && topology.LosesQuorum(v.Voters, down)
 }
 
 // Covers reports whether the view shows all replicas of a node. A lost shard has no leader to list its members, but it cannot promote any

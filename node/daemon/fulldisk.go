@@ -11,6 +11,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/host"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 )
 
 // A node with a full disk stops appending to its log, so it does not even learn that its messages were deleted. By the time its peers hold
@@ -86,7 +87,7 @@ func (u DiskUsage) fitsOnlyInPlace(own Report, peers []Report) bool {
 		}
 	}
 	needed := u.Reserve*5/4 + u.State/uint64(*own.Messages)*uint64(most)*5/4
-	return withSpace > (len(peers)+1)/2 && u.Free < needed && needed <= u.Free+u.State
+	return withSpace >= topology.Quorum(len(peers)+1) && u.Free < needed && needed <= u.Free+u.State
 }
 
 // ReportRequest is the peer request for a node's report. Released versions send this exact text.

@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 )
 
 // The controller distributes the node registry, but its group may lack a quorum. A node that has just started, or cannot reach some peer,
@@ -76,7 +77,9 @@ func (r *Reconciler) ReachesLeader(shards []node.Status) bool {
 }
 
 // ReachesMajority reports whether this node and its reachable peers form a majority of the cluster.
-func (r *Reconciler) ReachesMajority() bool { return 2*len(r.reached()) > len(r.cfg.Network.Known()) }
+func (r *Reconciler) ReachesMajority() bool {
+	return len(r.reached()) >= topology.Quorum(len(r.cfg.Network.Known()))
+}
 
 // lostAfter is how long a quorum must be unreachable before its shard counts as lost rather than starting.
 const lostAfter = 5 * time.Second

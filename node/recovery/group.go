@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // group is the survivors' replicas of one shard or of the control group, in order of their nodes. It is never empty.
@@ -38,7 +39,7 @@ func (g group) canWin(candidate replica) bool {
 			votes++
 		}
 	}
-	return !candidate.Removed && !candidate.Diverged && m.IsVoter(candidate.node()) && votes > len(m.Voters)/2
+	return !candidate.Removed && !candidate.Diverged && m.IsVoter(candidate.node()) && votes >= topology.Quorum(len(m.Voters))
 }
 
 // latestMembers returns the latest member ID of every node that any replica knows, in order.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // Cluster is the observed state and the placement policy.
@@ -196,7 +197,7 @@ func count(nodes []*member, is func(*member) bool) (n int) {
 
 func (v *view) live(ids []node.NodeID) int { return count(v.all(ids), (*member).live) }
 
-func (v *view) majority(nodes []*member) bool { return count(nodes, (*member).live) > len(nodes)/2 }
+func (v *view) majority(nodes []*member) bool { return topology.HasQuorum(nodes, (*member).live) }
 
 // repair is the change that a shard needs, whatever others need.
 func (v *view) repair(s Shard) (Change, bool) {

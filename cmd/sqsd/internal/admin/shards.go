@@ -8,6 +8,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/host"
 	"sqsd/node/membership"
+	"sqsd/node/topology"
 )
 
 // ShardStatus is the placement and health of one shard. A shard without a reachable replica has only its ID and state.
@@ -92,7 +93,7 @@ func (s *Status) ShardsIn(state ShardState) []ShardStatus {
 // WithoutQuorum returns the unavailable shards that no election can bring back, because too few of their voters are reachable.
 func (s *Status) WithoutQuorum() []ShardStatus {
 	return slices.DeleteFunc(s.ShardsIn(Unavailable), func(shard ShardStatus) bool {
-		return len(shard.Voters)-len(s.Down(shard.Voters)) > len(shard.Voters)/2
+		return !topology.LosesQuorum(shard.Voters, s.Down(shard.Voters))
 	})
 }
 

@@ -18,6 +18,7 @@ import (
 	"sqsd/node/host"
 	"sqsd/node/membership"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -183,7 +184,7 @@ func isFull(voters []node.NodeID, reports map[node.NodeID]Report) bool {
 			ample++
 		}
 	}
-	return short > 0 && ample <= len(voters)/2
+	return short > 0 && ample < topology.Quorum(len(voters))
 }
 
 // explain records why a node did not respond.

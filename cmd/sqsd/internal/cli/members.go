@@ -17,6 +17,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/membership"
+	"sqsd/node/topology"
 )
 
 // members is the command "sqsd members".
@@ -98,7 +99,7 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 		return nil // the server rejects the removal
 	}
 	return confirm(cmd, fmt.Sprint(id), fmt.Sprintf("Node %d will be removed from the cluster permanently. Remaining nodes: %d. "+
-		"The cluster will then lose quorum if %d of them fail.", id, stay, (stay+1)/2))
+		"The cluster will then lose quorum if %d of them fail.", id, stay, topology.FaultTolerance(stay)+1))
 }
 
 // follow prints news until the change has ended.

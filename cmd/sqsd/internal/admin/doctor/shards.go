@@ -9,6 +9,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
 	"sqsd/node/membership"
+	"sqsd/node/topology"
 )
 
 // describeShards names shards, each with its number of queues and its voters that are down, if those are known.
@@ -77,9 +78,8 @@ func zonesWithQuorums(f *Facts) (found []string) {
 	for _, zone := range slices.Sorted(maps.Keys(nodes)) {
 		stopped := 0
 		for _, s := range f.ShardList {
-			left := slices.DeleteFunc(slices.Clone(s.Voters), func(id node.NodeID) bool { return slices.Contains(nodes[zone], id) })
 			settled := s.State == admin.Healthy && len(f.Down(s.Voters)) == 0 // else its placement is about to change
-			if settled && len(left) <= len(s.Voters)/2 {
+			if settled && topology.LosesQuorum(s.Voters, nodes[zone]) {
 				stopped++
 			}
 		}
