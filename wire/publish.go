@@ -2,10 +2,11 @@ package wire
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"sqsd/wire/filter"
 )
@@ -167,6 +168,9 @@ func (e *PublishEntry) selectText() *Error {
 	if forQueues, _ := texts["sqs"].(string); forQueues != "" {
 		text = forQueues
 	}
+	if strings.ContainsRune(text, utf8.RuneError) && !jsontext.Value(e.MessageBody).IsValid(jsontext.AllowDuplicateNames(true)) {
+		return Invalid("Message Structure", "JSON message body failed to parse: a queue cannot deliver a lone surrogate")
+	}
 	e.MessageBody = text
 	return nil
 }
@@ -201,14 +205,23 @@ func (e *PublishEntry) FilterInput(onBody bool) any {
 		switch a := &e.MessageAttributes[i]; {
 		case a.IsBinary() || a.Name == subjectAttribute:
 		case baseType(a.DataType) == "Number":
-			object[a.Name], _ = strconv.ParseFloat(a.StringValue, 64)
+			object[a.Name] = filter.Number(a.StringValue)
 		case a.DataType == "String.Array":
-			object[a.Name], _ = filter.Decode(a.StringValue).([]any)
+			object[a.Name] = decodeStringArray(a.StringValue)
 		default:
 			object[a.Name] = a.StringValue
 		}
 	}
 	return object
+}
+
+// decodeStringArray returns the value of a String.Array attribute, which need not be an array: some frameworks use the type for booleans
+// and null. Text that is not JSON counts as one string.
+func decodeStringArray(text string) any {
+	if value := filter.Decode(text); value != nil || strings.TrimSpace(text) == "null" {
+		return value
+	}
+	return text
 }
 
 // with returns a copy of the attributes with one more of type String.

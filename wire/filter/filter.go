@@ -48,16 +48,19 @@ func Parse(text string) (*Policy, error) {
 	if !isObject {
 		return nil, errors.New("failed to parse JSON: a filter policy must be an object")
 	}
+	if _, err := decodeStrictly(text); err != nil {
+		return nil, errors.New("failed to parse JSON: a filter policy cannot have a lone surrogate, a number beyond 1e308, " +
+			"a repeated key with another type, or more than 10,000 levels")
+	}
 	p := &Policy{combinations: 1}
 	return p, p.addObject(object, "", 1)
 }
 
-// Decode returns the value of a JSON text, or nil if the text is not JSON.
-func Decode(text string) (value any) {
-	if json.Unmarshal([]byte(text), &value, jsontext.AllowDuplicateNames(true)) != nil {
-		return nil
-	}
-	return value
+// decodeStrictly defines the JSON that a policy may have. Every node parses stored policies, and one of release 0.3.0 fails each Publish to
+// a topic whose policy it cannot decode in this way.
+func decodeStrictly(text string) (value any, err error) {
+	err = json.Unmarshal([]byte(text), &value, jsontext.AllowDuplicateNames(true))
+	return value, err
 }
 
 // IsEmpty reports whether the policy has no conditions.
@@ -156,6 +159,9 @@ func (p *Policy) count(keys, combinations int) error {
 }
 
 // Matches reports whether the policy accepts a value from [Decode]. Only a non-empty object can match.
+//
+// Conditions are independent, so two keys below an array may match in different elements. AWS's event-ruler library has both this mode and
+// one that requires a single element. Which one SNS uses is unknown, and the wrong guess must not discard messages.
 func (p *Policy) Matches(value any) bool {
 	if object, _ := value.(map[string]any); len(object) == 0 {
 		return false
@@ -182,7 +188,7 @@ func (c *condition) holds(root any) bool {
 	return matched || c.absent && !found
 }
 
-// anyAt reports whether f accepts a leaf at a path. It looks through arrays, and a key may contain dots.
+// anyAt reports whether f accepts a leaf at a path. It descends into arrays, and a key may contain dots.
 func anyAt(value any, path string, f matcher) bool {
 	switch value := value.(type) {
 	case []any:

@@ -7,7 +7,8 @@ import (
 )
 
 var matchCases = []struct{ policy, yes, no string }{
-	{`{"k":["a",5,true,null]}`, `{"k":"a"} {"k":5.0} {"k":true} {"k":null} {"k":["x","a"]}`, `{"k":"A"} {"k":"5"} {"k":false} {"j":1} {} ["a"] a`},
+	{`{"k":["a",5,true,null]}`, `{"k":"a"} {"k":5.0} {"k":true} {"k":null} {"k":["x","a"]}`,
+		`{"k":"A"} {"k":"5"} {"k":false} {"j":1} {} ["a"] a`},
 	{`{"a":["x"],"b":["y"]}`, `{"a":"x","b":"y"}`, `{"a":"x"} {"a":"x","b":"x"}`},
 	{`{"k":[{"prefix":"eu-"},{"suffix":".png"}]}`, `{"k":"eu-1"} {"k":"a.png"}`, `{"k":"1-eu-"} {"k":5}`},
 	{`{"k":[{"equals-ignore-case":"ab"}]}`, `{"k":"aB"}`, `{"k":"abc"}`},
@@ -19,20 +20,30 @@ var matchCases = []struct{ policy, yes, no string }{
 	{`{"k":[{"numeric":["<",0]}]}`, `{"k":-1e12}`, `{"k":0}`},
 	{`{"k":[{"exists":true}]}`, `{"k":0} {"k":false}`, `{"k":null} {"k":""} {"k":{"a":1}} {"j":1}`},
 	{`{"k":[{"exists":false},"a"]}`, `{"j":1} {"k":"a"} {"k":{"a":1}}`, `{"k":"b"} {}`},
-	{`{"k":[{"cidr":"10.0.0.0/24"},{"cidr":"2001:db8::/32"}]}`, `{"k":"10.0.0.255"} {"k":"2001:db8::1"}`, `{"k":"10.0.1.0"} {"k":"10.0.0"}`},
+	{`{"k":[{"cidr":"10.0.0.0/24"},{"cidr":"2001:db8::/32"}]}`,
+		`{"k":"10.0.0.255"} {"k":"2001:db8::1"}`, `{"k":"10.0.1.0"} {"k":"10.0.0"}`},
 	{`{"a":{"b":["x"]}}`, `{"a":{"b":"x"}} {"a.b":"x"} {"a":[[{"b":"y"}],{"b":["x"]}]}`, `{"b":"x"} {"a":"x"} {"ab":"x"}`},
+	{`{"a":{"b":[1],"c":[2]}}`, `{"a":[{"b":1,"c":2}]} {"a":[{"b":1},{"c":2}]} {"a":{"b":1},"a":{"c":2}}`, `{"a":[{"b":1},{"c":1}]}`},
+	{`{"k":[{"prefix":"a"}]}`, `{"k":"a\ud83d"} {"k":1,"k":"a"}`, `{"k":"a","k":"b"}`},
+	{`{"k":[{"numeric":[">=",1.000001,"<=",1.000002]}]}`, `{"k":1}`, `{"k":1.00001}`},
 	{`{"a.b":["x"]}`, `{"a":{"b":"x"}}`, `{"a":{"c":"x"}}`},
-	{`{"k":["v"],"$or":[{"a":[1]},{"b":[1],"$or":[{"c":[1]},{"d":[1]}]}]}`, `{"k":"v","a":1} {"k":"v","b":1,"d":1}`, `{"a":1} {"k":"v","b":1}`},
+	{`{"k":["v"],"$or":[{"a":[1]},{"b":[1],"$or":[{"c":[1]},{"d":[1]}]}]}`,
+		`{"k":"v","a":1} {"k":"v","b":1,"d":1}`, `{"a":1} {"k":"v","b":1}`},
 	{`{"$or":[{"prefix":"a"},{"suffix":"z"}]}`, `{"$or":"az"}`, `{"prefix":"a"}`},
+}
+
+func mustParse(t *testing.T, policy string) *Policy {
+	t.Helper()
+	p, err := Parse(policy)
+	if err != nil {
+		t.Fatalf("%s: %v", policy, err)
+	}
+	return p
 }
 
 func TestMatches(t *testing.T) {
 	for _, c := range matchCases {
-		p, err := Parse(c.policy)
-		if err != nil {
-			t.Errorf("%s: %v", c.policy, err)
-			continue
-		}
+		p := mustParse(t, c.policy)
 		for want, values := range map[bool]string{true: c.yes, false: c.no} {
 			for value := range strings.FieldsSeq(values) {
 				if got := p.Matches(Decode(value)); got != want {
@@ -45,9 +56,11 @@ func TestMatches(t *testing.T) {
 
 func list(n int) string { return "[" + strings.Repeat("1,", n-1) + "1]" }
 
-func TestInvalidPoliciesAreRejectedWithTheCause(t *testing.T) {
+func TestParseErrorsNameTheCause(t *testing.T) {
 	for policy, want := range map[string]string{
 		`no`:                                                "failed to parse JSON",
+		`{"k":[1e999]}`:                                     "beyond 1e308",
+		`{"k":["\ud83d"]}`:                                  "lone surrogate",
 		`{"k":"v"}`:                                         "must be an object or an array",
 		`{"k":[]}`:                                          "empty array",
 		`{"k":[["v"]]}`:                                     "a match value must be",
@@ -66,6 +79,7 @@ func TestInvalidPoliciesAreRejectedWithTheCause(t *testing.T) {
 		fmt.Sprintf(`{"a":%s,"b":%s}`, list(76), list(2)):   "too complex",
 		fmt.Sprintf(`{"a":{"b":%s}}`, list(76)):             "too complex",
 		fmt.Sprintf(`{"$or":[{"a":%s},{"b":%s}]}`, list(100), list(51)):   "too complex",
+		`{"k":[{"numeric":[">",1e18,"<",1000000000000000009]}]}`:          "first 15 digits",
 		`{"k":["` + strings.Repeat("v", MaxBytes) + `"]}`:                 "bytes",
 		strings.Repeat(`{"k":`, 5000) + "[1]" + strings.Repeat("}", 5000): "too complex",
 	} {

@@ -4,13 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"net/netip"
 	"slices"
 	"strings"
 )
 
-// matcher tests a leaf: a string, a float64, a bool or nil.
+// matcher tests a leaf: a string, a result of [Number], a bool or nil.
 type matcher func(leaf any) bool
 
 // stringOperators compare a string with their operand.
@@ -33,7 +32,7 @@ func parseMatcher(member any) (matcher, error) {
 			return nil, err
 		}
 		return parseOperator(name, operand)
-	case float64:
+	case float64, number:
 		return parseNumeric([]any{"=", member})
 	}
 	return func(leaf any) bool { return leaf == member }, nil
@@ -107,13 +106,13 @@ func parseAnythingBut(operand any) (matcher, error) {
 	excluded := map[any]bool{} // a set, because the list's length has no limit of its own
 	for _, value := range asList(operand) {
 		switch value.(type) {
-		case string, float64:
-			excluded[asCompared(value)] = true
+		case string, float64, number:
+			excluded[setKey(value)] = true
 		default:
 			return nil, errors.New("anything-but must be a string, a number, a list of them, or a string operator")
 		}
 	}
-	return func(leaf any) bool { return !excluded[asCompared(leaf)] }, nil
+	return func(leaf any) bool { return !excluded[setKey(leaf)] }, nil
 }
 
 // asList returns the elements of a non-empty list, and any other value as the only element.
@@ -124,9 +123,9 @@ func asList(value any) []any {
 	return []any{value}
 }
 
-func asCompared(leaf any) any {
-	if number, isNumber := leaf.(float64); isNumber {
-		return scaled(number)
+func setKey(leaf any) any {
+	if n, isNumber := asNumber(leaf); isNumber {
+		return n.decimal
 	}
 	return leaf
 }
@@ -154,42 +153,46 @@ func parseNegatedOperator(object map[string]any) (matcher, error) {
 	}, nil
 }
 
-// scaled returns a number in units of its fifth decimal, the precision of comparisons.
-func scaled(number float64) float64 { return math.Round(number * 1e5) }
+// numericOperators lists, for each operator, whether it accepts a value that is less than, equal to and greater than its operand.
+var numericOperators = map[string][3]bool{
+	"<": {true, false, false}, "<=": {true, true, false}, "=": {false, true, false}, ">=": {false, true, true}, ">": {false, false, true},
+}
+
+// comparison is a numeric operator and its operand.
+type comparison struct {
+	accepts [3]bool
+	operand number
+}
 
 // parseNumeric accepts one comparison, or a lower bound followed by an upper one.
 func parseNumeric(list []any) (matcher, error) {
 	if len(list) != 2 && len(list) != 4 {
 		return nil, errors.New(`numeric must have the form ["=", 5] or [">", 0, "<=", 5]`)
 	}
-	low, high := math.Inf(-1), math.Inf(1)
+	var all []comparison
 	for i := 0; i < len(list); i += 2 {
 		operator, _ := list[i].(string)
-		number, isNumber := list[i+1].(float64)
-		if !isNumber {
+		accepts, isKnown := numericOperators[operator]
+		operand, isNumber := asNumber(list[i+1])
+		isEmpty := i == 2 && operand.nearest <= all[0].operand.nearest // as float64, so that nodes of release 0.3.0 accept the same ranges
+		switch {
+		case !isNumber:
 			return nil, errors.New("each operator of numeric must be followed by a number")
-		}
-		if len(list) == 4 && !strings.HasPrefix(operator, "><"[i/2:i/2+1]) || i == 2 && number <= list[1].(float64) {
+		case isEmpty && operand.compare(all[0].operand.decimal) > 0:
+			return nil, errors.New("the bounds of a numeric range must differ within their first 15 digits")
+		case isEmpty || len(list) == 4 && !strings.HasPrefix(operator, "><"[i/2:i/2+1]):
 			return nil, errors.New("a numeric range must have its lower bound first, and that must be less than the upper bound")
-		}
-		switch bound := scaled(number); operator {
-		case "=":
-			low, high = bound, bound
-		case ">":
-			low = math.Nextafter(bound, math.Inf(1))
-		case ">=":
-			low = bound
-		case "<":
-			high = math.Nextafter(bound, math.Inf(-1))
-		case "<=":
-			high = bound
-		default:
+		case !isKnown:
 			return nil, fmt.Errorf("unrecognized numeric operator %.100q", fmt.Sprint(list[i]))
 		}
+		all = append(all, comparison{accepts, operand})
 	}
 	return func(leaf any) bool {
-		number, isNumber := leaf.(float64)
-		return isNumber && low <= scaled(number) && scaled(number) <= high
+		n, ok := asNumber(leaf)
+		for i := 0; ok && i < len(all); i++ {
+			ok = all[i].accepts[1+n.compare(all[i].operand.decimal)]
+		}
+		return ok
 	}, nil
 }
 

@@ -1,0 +1,47 @@
+package wire
+
+import (
+	"testing"
+
+	"sqsd/wire/filter"
+)
+
+func TestFilterInputOfAttributes(t *testing.T) {
+	for _, c := range []struct{ dataType, value, matching, other string }{
+		{"String", `true`, `"true"`, `true`},
+		{"String.Array", `[true]`, `true`, `"true"`},
+		{"String.Array", `true`, `true`, `"true"`},
+		{"String.Array", `false`, `false`, `{"exists":false}`},
+		{"String.Array", ` null`, `null`, `{"exists":true}`},
+		{"String.Array", `7`, `7`, `"7"`},
+		{"String.Array", `"red"`, `"red"`, `null`},
+		{"String.Array", `red`, `"red"`, `null`},
+		{"String.Array", `["\ud83d",1e999,"red"]`, `"red"`, `"blue"`},
+		{"String.Array", `[1234567890123456789]`, `1234567890123456789`, `1234567890123456790`},
+		{"Number", `1234567890123456789`, `1234567890123456789`, `1234567890123456790`},
+		{"Number.id", `+01234567890123456789.`, `1234567890123456789`, `1234567890123456790`},
+		{"Number", `.5`, `0.5`, `".5"`},
+	} {
+		e := PublishEntry{NewMessage: NewMessage{MessageAttributes: MessageAttributes{{Name: "k", DataType: c.dataType, StringValue: c.value}}}}
+		for member, want := range map[string]bool{c.matching: true, c.other: false} {
+			p, err := filter.Parse(`{"k":[` + member + `]}`)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := p.Matches(e.FilterInput(false)); got != want {
+				t.Errorf("[%s] on the %s %s = %t, want %t", member, c.dataType, c.value, got, want)
+			}
+		}
+	}
+}
+
+func TestMessageStructureRejectsLoneSurrogateOnlyInSelectedText(t *testing.T) {
+	for body, want := range map[string]string{
+		`{"default":"a","sms":"\ud83d"}`: "a", `{"default":"\ufffd"}`: "\ufffd", `{"default":"a","sqs":"\ud83d"}`: "",
+	} {
+		e := PublishEntry{NewMessage: NewMessage{MessageBody: body}, structure: "json"}
+		if err := e.selectText(); (err != nil) != (want == "") || err == nil && e.MessageBody != want {
+			t.Errorf("%s: got %q, %v; want %q", body, e.MessageBody, err, want)
+		}
+	}
+}
