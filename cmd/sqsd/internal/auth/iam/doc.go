@@ -10,8 +10,8 @@
 //
 // Policies do not apply to administrators, so an administrator can always correct a policy that locks everyone else out.
 //
-// The parser rejects every element that it does not support, so evaluation never ignores part of a policy. Other accounts, services and
-// resources may be named; they match nothing here.
+// The parser rejects every element that it does not support; [Account.StoredPolicy] handles a policy that was stored nevertheless. Other
+// accounts, services and resources may be named; they match nothing here.
 //
 // Quoted titles in comments and tests refer to pages of the AWS documentation. The package reads neither clocks nor files, and only
 // [Cache] has a lock.

@@ -35,7 +35,7 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 	if !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, d.Version) {
 		return nil, fmt.Errorf("the Version must be 2012-10-17, not %s", d.Version)
 	}
-	if len(d.Statement) == 0 {
+	if d.Statement == nil || len(d.Statement) == 0 && !ofQueue { // RemovePermission can leave a topic with an empty list
 		return nil, errors.New("the policy has no statement")
 	}
 	p := &Policy{Warning: d.Lint()}
