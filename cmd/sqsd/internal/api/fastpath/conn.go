@@ -48,10 +48,15 @@ func (c *conn) serve() {
 		return
 	}
 	server := c.l.server
+	headerDeadline := time.Now().Add(server.ReadHeaderTimeout)
 	for first := true; ; first = false {
 		c.busy.Store(false)
 		server.ConnState(c.Conn, http.StateIdle)
-		if c.l.isClosed() || c.SetReadDeadline(time.Now().Add(server.IdleTimeout)) != nil {
+		deadline := headerDeadline // as in net/http, the idle timeout applies only between requests
+		if !first {
+			deadline = time.Now().Add(server.IdleTimeout)
+		}
+		if c.l.isClosed() || c.SetReadDeadline(deadline) != nil {
 			break
 		}
 		if _, err := c.in.Peek(1); err != nil {
@@ -61,9 +66,10 @@ func (c *conn) serve() {
 		c.busy.Store(true)
 		if !first {
 			c.skipLines()
+			headerDeadline = time.Time{}
 		}
 		if !c.readHead() {
-			c.l.fallBack(c.withInput())
+			c.l.fallBack(c.withInput(headerDeadline))
 			return
 		}
 		if !c.respond() {
@@ -169,7 +175,10 @@ type body struct {
 func (b *body) Read(p []byte) (n int, err error) {
 	if b.left > 0 {
 		n, err = b.conn.in.Read(p[:min(int64(len(p)), b.left)])
-		if b.left -= int64(n); err == io.EOF {
+		if b.left -= int64(n); b.left == 0 {
+			return n, nil // TLS can return the last bytes together with the error of an alert that follows them, such as close_notify
+		}
+		if err == io.EOF {
 			b.left = 0
 			return n, io.ErrUnexpectedEOF
 		}

@@ -4,20 +4,32 @@ import (
 	"bufio"
 	"crypto/tls"
 	"net"
+	"time"
 )
 
 // withInput returns the connection for net/http, which first reads the input that the fast path has buffered.
-func (c *conn) withInput() net.Conn {
+func (c *conn) withInput(headerDeadline time.Time) net.Conn {
+	buffered := bufferedConn{c.Conn, c.in, headerDeadline}
 	if secure, ok := c.Conn.(*tls.Conn); ok {
-		return &bufferedTLSConn{bufferedConn{c.Conn, c.in}, secure}
+		return &bufferedTLSConn{buffered, secure}
 	}
-	return &bufferedConn{c.Conn, c.in}
+	return &buffered
 }
 
 // bufferedConn is a connection with buffered input.
 type bufferedConn struct {
 	net.Conn
 	in *bufio.Reader // nil once it is drained
+	// headerDeadline, unless it is zero, replaces the first read deadline, with which net/http would restart the header timeout.
+	headerDeadline time.Time
+}
+
+// SetReadDeadline implements net.Conn.
+func (b *bufferedConn) SetReadDeadline(t time.Time) error {
+	if !b.headerDeadline.IsZero() {
+		t, b.headerDeadline = b.headerDeadline, time.Time{}
+	}
+	return b.Conn.SetReadDeadline(t)
 }
 
 // NetConn returns the underlying connection.
