@@ -7,17 +7,25 @@ import (
 	"sqsd/sim/mutants"
 )
 
-// build makes a program with all mutants in it.
-func (h *mutationTest) build(all []mutants.Mutant) error {
-	changed, err := mutants.Apply(h.root, all)
+// unmutatedName is the name under which the binary activates no mutant.
+const unmutatedName = "sqssim"
+
+// build compiles one binary that contains all the mutants, and links it under the name of each.
+func (h *mutationTest) build(root string, all []mutants.Mutant) error {
+	changed, err := mutants.Apply(root, all)
 	if err != nil {
 		return err
 	}
-	return mutants.Build(h.root, "./cmd/sqssim", filepath.Join(h.dir, "sqssim"), changed)
+	if err := mutants.Build(root, "./cmd/sqssim", h.binary(unmutatedName), changed); err != nil {
+		return err
+	}
+	for _, m := range all {
+		if err := os.Link(h.binary(unmutatedName), h.binary(m.Name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// program is the built program under the name of a mutant: by that it knows which one it has.
-func (h *mutationTest) program(m *mutants.Mutant) (path string, err error) {
-	path = filepath.Join(h.dir, m.Name)
-	return path, os.Link(filepath.Join(h.dir, "sqssim"), path)
-}
+// binary returns the path of the binary that activates the named mutant.
+func (h *mutationTest) binary(name string) string { return filepath.Join(h.dir, name) }

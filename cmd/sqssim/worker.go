@@ -7,9 +7,10 @@ import (
 
 	"sqsd/model"
 	"sqsd/sim"
+	"sqsd/sim/mutants"
 )
 
-// workerCommand makes the program a worker: it reads jobs, one JSON object a line, and writes their results.
+// workerCommand starts a worker, which reads jobs as JSON lines and writes their results.
 const workerCommand = "worker"
 
 // job is one run.
@@ -17,23 +18,23 @@ type job struct {
 	Seed    uint64
 	Profile sim.Profile
 	Pebble  bool
-	// Plan is the text of a plan in the place of a seed.
+	// Plan is the text of a plan to run instead of a seed.
 	Plan string
 	// WantPlan asks for the plan of a run that fails.
 	WantPlan bool
 	// Limit is the wall time after which the run counts as hung; 0 is runLimit.
 	Limit time.Duration
-	// Other runs the job in a process with other GOMAXPROCS and GOGC than usual.
+	// Other runs the job in a process with different values of GOMAXPROCS and GOGC.
 	Other bool
 }
 
-// result is what a worker says of a run.
+// result is a worker's report of a run.
 type result struct {
 	Seed         uint64
 	Hash         uint64
 	Violation    *model.Violation // nil if it passes
 	Plan         string           // with a comment that says how it fails
-	BadPlan      string           // why the job's plan was refused
+	BadPlan      string           // why the job's plan was rejected
 	Searches     int
 	Inconclusive int
 	Judged       int
@@ -43,6 +44,7 @@ type result struct {
 	Events       int
 	Operations   int
 	Commands     int
+	Mutated      bool // whether the run executed mutated code
 }
 
 // work runs jobs until there are no more.
@@ -67,6 +69,7 @@ func work(in io.Reader, out io.Writer) error {
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,
 			Searches: report.Searches, Inconclusive: report.Inconclusive, Judged: report.Judged, Excused: report.Excused,
+			Mutated: mutants.Reached.Swap(false),
 		}
 		if report.Violation != nil && j.WantPlan {
 			r.Plan = report.Plan.Text(comment(report))

@@ -12,9 +12,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 )
 
-// addedFile is added to each package that mutants change. Its variable has the name that the program was started by.
+// Reached is set whenever a binary built from [Apply] executes a statement that its active mutant has changed.
+var Reached atomic.Bool
+
+// addedFile is added to each package that mutants change. The name under which the binary runs selects the active mutant.
 const addedFile = "active_mutant.go"
 
 const addedText = `package %s
@@ -22,9 +26,13 @@ const addedText = `package %s
 import (
 	"os"
 	"path/filepath"
+
+	"sqsd/sim/mutants"
 )
 
 var activeMutant = filepath.Base(os.Args[0])
+
+func mutantReached() { mutants.Reached.Store(true) }
 `
 
 // Apply applies mutants to the module in root, without writing files. It returns the new text of every changed or added file, by
@@ -41,7 +49,7 @@ func Apply(root string, all []Mutant) (changed map[string]string, err error) {
 	changed = map[string]string{}
 	for dir, functions := range packages {
 		changed[filepath.Join(root, dir, addedFile)] = fmt.Sprintf(addedText, functions[0].file.name)
-		for _, f := range slices.Backward(functions) { // the last one first, so that the others stay where they are
+		for _, f := range slices.Backward(functions) { // backwards, so that the remaining offsets stay valid
 			if f.mutants == "" {
 				continue
 			}
@@ -55,9 +63,10 @@ func Apply(root string, all []Mutant) (changed map[string]string, err error) {
 	return changed, nil
 }
 
-// apply adds the functions of a mutant to those that it changes.
+// apply prepends a mutated copy of its body to each function that the mutant edits.
 func (m *Mutant) apply(root string, packages map[string][]*function) error {
 	bodies := map[*function]string{}
+	firstEdit := map[*function]int{} // The mutated body equals the original up to this offset.
 	for _, e := range m.Edits {
 		if packages[e.Package] == nil {
 			functions, err := functionsIn(filepath.Join(root, e.Package))
@@ -72,7 +81,7 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 		}
 		body, ok := bodies[f]
 		if !ok {
-			body = f.body
+			body, firstEdit[f] = f.body, len(f.body)
 		}
 		found := places(body, e.Old)
 		if len(found) != 1 {
@@ -80,18 +89,20 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 				e.Package, len(found), e.Old, body)
 		}
 		bodies[f] = body[:found[0].begin] + strings.TrimSpace(e.New) + body[found[0].end:]
+		firstEdit[f] = min(firstEdit[f], found[0].begin)
 	}
 	for f, body := range bodies {
 		end := ""
 		if !f.hasResults {
 			end = "\nreturn\n"
 		}
-		f.mutants += fmt.Sprintf("\nif activeMutant == %q {%s%s}\n", m.Name, body, end)
+		at := f.statementAt(firstEdit[f])
+		f.mutants += fmt.Sprintf("\nif activeMutant == %q {%smutantReached(); %s%s}\n", m.Name, body[:at], body[at:], end)
 	}
 	return nil
 }
 
-// find finds the function of an edit. If it is gone, the error says where its code is now.
+// find returns the function of an edit. If it no longer exists, the error names the functions that contain the code.
 func (e *Edit) find(functions []*function) (*function, error) {
 	var others []string
 	for _, f := range functions {
@@ -109,16 +120,40 @@ func (e *Edit) find(functions []*function) (*function, error) {
 type function struct {
 	name       string // as in [Edit]
 	file       *file
-	begin      int    // of its body, in the file
+	begin      int    // offset of the body in the file
 	body       string // without the braces
+	syntax     *ast.BlockStmt
 	hasResults bool
-	mutants    string // what is to stand before its body
+	mutants    string // code to insert before the body
 }
 
-// file is a file of Go.
+// statementAt returns the start of the innermost statement that contains an offset of the body and that another statement can precede.
+func (f *function) statementAt(offset int) (start int) {
+	base := f.syntax.Lbrace + 1
+	ast.Inspect(f.syntax, func(n ast.Node) bool {
+		var list []ast.Stmt
+		switch n := n.(type) {
+		case *ast.BlockStmt:
+			list = n.List
+		case *ast.CaseClause:
+			list = n.Body
+		case *ast.SelectStmt:
+			return false
+		}
+		for _, s := range list {
+			if _, isCase := s.(*ast.CaseClause); !isCase && int(s.Pos()-base) <= offset && offset < int(s.End()-base) {
+				start = int(s.Pos() - base)
+			}
+		}
+		return true
+	})
+	return start
+}
+
+// file is a Go source file, with the name of its package.
 type file struct{ path, text, name string }
 
-// functionsIn returns the functions of a package without its tests, those of each file in order.
+// functionsIn returns the functions of a package in source order, excluding tests.
 func functionsIn(dir string) (all []*function, err error) {
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
@@ -142,7 +177,7 @@ func functionsIn(dir string) (all []*function, err error) {
 			if d, ok := d.(*ast.FuncDecl); ok && d.Body != nil {
 				begin, end := positions.Position(d.Body.Lbrace).Offset+1, positions.Position(d.Body.Rbrace).Offset
 				all = append(all, &function{
-					name: functionName(d), file: file, begin: begin, body: file.text[begin:end], hasResults: d.Type.Results != nil,
+					name: functionName(d), file: file, begin: begin, body: file.text[begin:end], syntax: d.Body, hasResults: d.Type.Results != nil,
 				})
 			}
 		}
@@ -150,7 +185,7 @@ func functionsIn(dir string) (all []*function, err error) {
 	return all, nil
 }
 
-// functionName has the receiver's type before the name of a method, without a star and type parameters.
+// functionName returns Name or Receiver.Name, without a star or type parameters.
 func functionName(d *ast.FuncDecl) string {
 	if d.Recv == nil {
 		return d.Name.Name
@@ -159,13 +194,13 @@ func functionName(d *ast.FuncDecl) string {
 	return strings.TrimPrefix(receiver, "*") + "." + d.Name.Name
 }
 
-// word is a token of Go, and where it stands.
+// word is a Go token and its offsets.
 type word struct {
 	text       string
 	begin, end int
 }
 
-// places returns where some code stands in a text, whatever the white space and comments are.
+// places returns the occurrences of code in text, ignoring white space and comments.
 func places(text, code string) (found []word) {
 	words, wanted := split(text), split(code)
 	same := func(a, b word) bool { return a.text == b.text }
@@ -177,7 +212,7 @@ func places(text, code string) (found []word) {
 	return found
 }
 
-// split splits code into words. The end of a line counts as the semicolon that Go takes it for, but not at the very end.
+// split tokenizes code. It keeps the semicolons that Go inserts at line ends, except a final one.
 func split(code string) (words []word) {
 	var s scanner.Scanner
 	f := token.NewFileSet().AddFile("", 1, len(code))

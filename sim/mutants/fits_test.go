@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-func TestMutantsFitTheCodeAsItIs(t *testing.T) {
+func TestMutantsCompile(t *testing.T) {
 	all, err := All()
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +32,7 @@ func TestMutantsFitTheCodeAsItIs(t *testing.T) {
 	}
 }
 
-// fits plants mutants and checks the types of the packages that they change.
+// fits applies mutants and type-checks the packages that they change.
 func fits(all []Mutant, compiled types.Importer) error {
 	changed, err := Apply("../..", all)
 	if err != nil {
@@ -50,9 +50,9 @@ func fits(all []Mutant, compiled types.Importer) error {
 	return nil
 }
 
-// compiledPackages imports what the packages under test import.
+// compiledPackages returns an importer for the dependencies of mutated packages.
 func compiledPackages(t *testing.T) types.Importer {
-	list := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "sqsd/node/...")
+	list := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "sqsd/node/...", "sqsd/sim/mutants")
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
@@ -66,7 +66,7 @@ func compiledPackages(t *testing.T) types.Importer {
 	return importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
 }
 
-// checkTypes checks a package with the changed files in it.
+// checkTypes type-checks a package with the changed files overlaid.
 func checkTypes(dir string, changed map[string]string, compiled types.Importer) error {
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
@@ -79,7 +79,7 @@ func checkTypes(dir string, changed map[string]string, compiled types.Importer) 
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
-		var text any // nil for the file as it is
+		var text any // nil reads the file from disk
 		if mutated, ok := changed[path]; ok {
 			text = mutated
 		}

@@ -1,6 +1,6 @@
 // Package mutants is the simulator's mutation test: a catalog of realistic bugs in node/... that the simulator must catch. No
 // mutant is ever part of a released binary. "sqssim mutants" builds one binary that contains them all, runs it under the name of
-// each mutant, and sweeps seeds until one fails.
+// each mutant, and sweeps seeds until one fails. It first tries the seed that is recorded in [SeedsFile].
 //
 // Mutants are defined in the text files of this directory, separated by empty lines:
 //
@@ -35,14 +35,14 @@ type Mutant struct {
 	Name string
 	// Class is a number or an area of the code.
 	Class string
-	// Profile is the profile of the runs that are to catch it; empty for the default one.
+	// Profile is the profile that must catch the mutant; empty for the default.
 	Profile string
 	// Description says what is wrong.
 	Description string
 	Edits       []Edit
 }
 
-// Edit replaces a piece of code that stands exactly once in a function.
+// Edit replaces a piece of code that occurs exactly once in a function.
 type Edit struct {
 	Package  string // its directory
 	Function string // with its receiver's type if it is a method: Machine.resolve
@@ -71,13 +71,13 @@ func All() ([]Mutant, error) {
 	return all, nil
 }
 
-// Numbered says whether the class is a number.
+// Numbered reports whether the class is a number.
 func (m *Mutant) Numbered() bool {
 	_, err := strconv.Atoi(m.Class)
 	return err == nil
 }
 
-// parse reads mutants.
+// parse parses one file of mutants.
 func parse(text string) (all []Mutant, err error) {
 	for part := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		head, rest, _ := strings.Cut(strings.TrimSpace(part), "\n")
@@ -100,7 +100,7 @@ func parse(text string) (all []Mutant, err error) {
 	return all, nil
 }
 
-// add takes a line below the name.
+// add parses a line that follows the mutant's name.
 func (m *Mutant) add(line string) error {
 	sign, text, _ := strings.Cut(line, " ")
 	if sign == "@" {

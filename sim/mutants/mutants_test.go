@@ -44,7 +44,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestPlant(t *testing.T) {
+func TestApply(t *testing.T) {
 	root := t.TempDir()
 	const code = `package code
 
@@ -55,6 +55,8 @@ func (m *Machine[T]) do() {
 }
 
 func do() { g(1, 2); g(3, 4); g(3, 4) }
+
+func nested() { if a { b() } else if c { switch { case d: e(); f(x) } } }
 `
 	path := filepath.Join(root, "code", "machine.go")
 	if err := os.Mkdir(filepath.Dir(path), 0o755); err != nil {
@@ -68,12 +70,17 @@ func do() { g(1, 2); g(3, 4); g(3, 4) }
 		edits []Edit
 		want  string // in the method, or in the error
 	}{
-		{"white space and comments do not count", []Edit{{"code", "Machine.do", "g(1, 2)", "h()"}}, "{\n\th()\n\tg(3, 4)\n\nreturn\n}"},
+		{"white space and comments are ignored", []Edit{{"code", "Machine.do", "g(1, 2)", "h()"}},
+			"{\n\tmutantReached(); h()\n\tg(3, 4)\n\nreturn\n}"},
 		{"several edits", []Edit{{"code", "Machine.do", "1", "5"}, {"code", "Machine.do", "(3, 4)", "()"}}, "g(5, // one\n\t\t2)\n\tg()\n"},
-		{"code that is gone", []Edit{{"code", "Machine.do", "g(5)", ""}},
+		{"probe in a branch", []Edit{{"code", "nested", "x", "y"}}, "e(); mutantReached(); f(y)"},
+		{"probe for a case", []Edit{{"code", "nested", "d", "y"}}, "mutantReached(); switch { case y:"},
+		{"probe for an else-if", []Edit{{"code", "nested", "c", "y"}}, "mutantReached(); if a { b() } else if y"},
+		{"probe at the earliest edit", []Edit{{"code", "nested", "x", "y"}, {"code", "nested", "b", "long"}}, "mutantReached(); long()"},
+		{"missing code", []Edit{{"code", "Machine.do", "g(5)", ""}},
 			"Machine.do in code must contain this code once, but contains it 0 times"},
-		{"code that stands twice", []Edit{{"code", "do", "g(3, 4)", ""}}, "contains it 2 times"},
-		{"function that is gone", []Edit{{"code", "done", "g(1, 2)", ""}}, "no function done; the code occurs in [Machine.do do]"},
+		{"ambiguous code", []Edit{{"code", "do", "g(3, 4)", ""}}, "contains it 2 times"},
+		{"missing function", []Edit{{"code", "done", "g(1, 2)", ""}}, "no function done; the code occurs in [Machine.do do]"},
 	} {
 		changed, err := Apply(root, []Mutant{{Name: "wrong", Edits: c.edits}})
 		if err == nil && !strings.Contains(changed[path], c.want) || err != nil && !strings.Contains(err.Error(), c.want) {

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"sqsd/model"
+	"sqsd/sim/mutants"
+)
+
+// fakeBinary scripts the runs of one binary, by seed.
+type fakeBinary struct {
+	fails, changes, dies []uint64
+	reachedEvery         uint64 // 0 means every seed
+}
+
+func (b fakeBinary) run(j job) outcome {
+	if slices.Contains(b.dies, j.Seed) {
+		return outcome{job: j, err: errDied}
+	}
+	r := result{Seed: j.Seed, Hash: j.Seed, Mutated: j.Seed%max(b.reachedEvery, 1) == 0}
+	if slices.Contains(b.changes, j.Seed) {
+		r.Hash++
+	}
+	if slices.Contains(b.fails, j.Seed) {
+		r.Violation = &model.Violation{}
+	}
+	return outcome{job: j, result: r}
+}
+
+// newMutationTest returns a test of fake binaries, and the number of runs of each by name.
+func newMutationTest(binaries map[string]fakeBinary) (*mutationTest, map[string]int) {
+	h := &mutationTest{seeds: 1000, median: 100, equivalentAfter: 10, workers: 2, recorded: mutants.Seeds{}, output: &strings.Builder{}}
+	var mu sync.Mutex
+	runs := map[string]int{}
+	h.runJobs = func(name string, _ int, jobs <-chan job, _ <-chan struct{}) <-chan outcome {
+		outcomes := make(chan outcome)
+		go func() {
+			defer close(outcomes)
+			for j := range jobs {
+				mu.Lock()
+				runs[name]++
+				mu.Unlock()
+				outcomes <- binaries[name].run(j)
+			}
+		}()
+		return outcomes
+	}
+	return h, runs
+}
+
+func TestMutantVerdicts(t *testing.T) {
+	failsAt := func(seeds ...uint64) fakeBinary { return fakeBinary{fails: seeds} }
+	for name, c := range map[string]struct {
+		mutant, unmutated fakeBinary
+		recorded          uint64
+		passes            bool
+		want              string
+	}{
+		"no effect":            {want: "ran in 10 of 10 seeds and changed no trace hash"},
+		"no effect any longer": {recorded: 2, want: "ran in 50 of 50 seeds and changed no trace hash"},
+		"never reached":        {mutant: fakeBinary{reachedEvery: 5000}, want: "ran in 0 of 1000 seeds."},
+		"rarely reached":       {mutant: fakeBinary{reachedEvery: 10, fails: []uint64{90}}, passes: true, want: "median 90,"},
+		"known to be rare":     {mutant: failsAt(90), recorded: 30, passes: true, want: "median 90,"},
+		"changes one hash":     {mutant: fakeBinary{changes: []uint64{10}}, want: "SURVIVED"},
+		"crashes a worker":     {mutant: fakeBinary{dies: []uint64{3}}, want: "SURVIVED"},
+		"fails unmutated":      {mutant: failsAt(3), unmutated: failsAt(3), want: "fails without the mutant"},
+		"crashes unmutated":    {mutant: failsAt(3), unmutated: fakeBinary{dies: []uint64{3}}, want: "fails without the mutant"},
+		"valid hint":           {mutant: failsAt(3, 7), recorded: 7, passes: true, want: "upper bounds"},
+		"stale hint":           {mutant: failsAt(3), recorded: 7, passes: true, want: "--record updates"},
+		"hint above --seeds":   {mutant: failsAt(1001), recorded: 1001, want: "SURVIVED"},
+		"hint above --median":  {mutant: failsAt(3, 200), recorded: 200, passes: true, want: "median 3,"},
+		"median missed":        {mutant: failsAt(200), recorded: 200, want: "median 200,"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, _ := newMutationTest(map[string]fakeBinary{"a": c.mutant, unmutatedName: c.unmutated})
+			var report strings.Builder
+			h.recorded["a"], h.output = c.recorded, &report
+			if passed := h.run([]mutants.Mutant{{Name: "a"}}); passed != c.passes || !strings.Contains(report.String(), c.want) {
+				t.Errorf("passed is %t, want %t and %q in:\n%s", passed, c.passes, c.want, &report)
+			}
+		})
+	}
+}
+
+func TestMutantEquivalenceEndsSearch(t *testing.T) {
+	for limit, caught := range map[uint64]bool{10: false, 0: true} {
+		h, _ := newMutationTest(map[string]fakeBinary{"a": {fails: []uint64{100}}})
+		h.equivalentAfter = limit
+		if got := h.run([]mutants.Mutant{{Name: "a"}}); got != caught {
+			t.Errorf("--equivalent-after %d: caught is %t", limit, got)
+		}
+	}
+}
+
+func TestMutantsWithRecordedSeedRunOnce(t *testing.T) {
+	h, runs := newMutationTest(map[string]fakeBinary{"a": {fails: []uint64{7}}, "b": {fails: []uint64{7}}})
+	h.recorded = mutants.Seeds{"a": 7, "b": 7}
+	if !h.run([]mutants.Mutant{{Name: "a"}, {Name: "b"}}) || runs["a"] != 1 || runs["b"] != 1 || runs[unmutatedName] != 1 {
+		t.Errorf("runs by binary: %v, want one of each:\n%s", runs, h.output)
+	}
+}
+
+func TestMutantsRecordFirstCatchingSeed(t *testing.T) {
+	h, _ := newMutationTest(map[string]fakeBinary{"a": {fails: []uint64{3, 7}}})
+	h.recorded, h.record = mutants.Seeds{"a": 7, "survivor": 5}, true
+	h.run([]mutants.Mutant{{Name: "a"}, {Name: "survivor"}})
+	if h.recorded["a"] != 3 || h.recorded["survivor"] != 5 {
+		t.Errorf("recorded %v, want 3 for a and the survivor's seed unchanged", h.recorded)
+	}
+}
