@@ -69,6 +69,12 @@ else
 	skip compose "docker-compose cannot be installed"
 fi
 
+if find actionlint actionlint; then
+	check sweep.yml "$program" sweep.yml
+else
+	skip sweep.yml "actionlint cannot be installed"
+fi
+
 if command -v haproxy >/dev/null; then
 	check haproxy.cfg haproxy -c -f haproxy.cfg
 else
