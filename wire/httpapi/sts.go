@@ -8,7 +8,7 @@ import (
 )
 
 // The handler implements one action of AWS STS, because Terraform and several frameworks call it to learn the account ID
-// (sqs-semantics 1.9). The action never reaches the backend.
+// (sqs-semantics 1.10). The action never reaches the backend.
 
 const stsNamespace = "https://sts.amazonaws.com/doc/2011-06-15/"
 

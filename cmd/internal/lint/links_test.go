@@ -11,20 +11,20 @@ import (
 var (
 	link    = regexp.MustCompile(`\]\(([^)\s#]*)(?:#([^)\s]*))?\)`)
 	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
-	// What looks like a link or a heading in code is none.
+	// Code can contain text that only looks like a link or a heading.
 	block = regexp.MustCompile("(?s)\n```.*?\n```")
 	code  = regexp.MustCompile("`[^`\n]*`")
-	// unspoken is what GitHub leaves out of a heading when it makes the anchor.
-	unspoken = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
+	// punctuation matches the characters that GitHub omits from a heading's anchor.
+	punctuation = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
 )
 
-func TestLinksLeadToFilesAndHeadingsThatExist(t *testing.T) {
+func TestLinkTargetsExist(t *testing.T) {
 	pages, err := filepath.Glob(root + "/docs/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	checked := 0
-	for _, page := range append(pages, root+"/README.md", root+"/CONTRIBUTING.md") {
+	for _, page := range append(pages, root+"/README.md", root+"/CONTRIBUTING.md", root+"/SECURITY.md", root+"/CHANGELOG.md") {
 		for _, found := range link.FindAllStringSubmatch(code.ReplaceAllString(prose(t, page), ""), -1) {
 			if strings.Contains(found[1], "://") {
 				continue
@@ -46,17 +46,17 @@ func TestLinksLeadToFilesAndHeadingsThatExist(t *testing.T) {
 	}
 }
 
-// anchors are those that GitHub gives to the headings of a page.
+// anchors returns the anchors that GitHub generates for the headings of a page.
 func anchors(t *testing.T, page string) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
 	for _, h := range heading.FindAllStringSubmatch(prose(t, page), -1) {
-		all[strings.ReplaceAll(unspoken.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true
+		all[strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true
 	}
 	return all
 }
 
-// prose is a page without its blocks of code.
+// prose returns a page without its code blocks.
 func prose(t *testing.T, page string) string {
 	t.Helper()
 	return block.ReplaceAllString(read(t, page), "")
