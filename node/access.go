@@ -38,6 +38,9 @@ func codeAccess(c *codec.Coder, by **wire.Access) {
 	c.String(&address)
 	c.Bool(&a.Secure)
 	c.Bool(&a.Allowed)
+	if !c.Reading() {
+		return
+	}
 	var valid bool
 	if a.Address, valid = netip.AddrFromSlice([]byte(address)); !valid && address != "" {
 		c.Fail(codec.ErrNumber)

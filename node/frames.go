@@ -133,8 +133,9 @@ func (f *replyFrame) Code(c *codec.Coder) {
 	c.Uints(&f.boot, &f.id)
 	f.result.At.code(c)
 	result := queue.Result{Response: f.result.Response, Err: f.result.Err}
-	result.Code(c)
-	f.result.Response, f.result.Err = result.Response, result.Err
+	if result.Code(c); c.Reading() {
+		f.result.Response, f.result.Err = result.Response, result.Err
+	}
 }
 
 // rejectFrame is the body of frameReject.

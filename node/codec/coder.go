@@ -20,7 +20,8 @@ var (
 
 // Record is a value with a binary layout.
 type Record interface {
-	// Code hands the fields to c in order.
+	// Code passes the fields to c in order. It may assign to them only if [Coder.Reading]: goroutines encode shared records
+	// concurrently, so even storing an unchanged value is a data race.
 	Code(c *Coder)
 }
 
@@ -62,7 +63,7 @@ func Borrow(data []byte, r Record) error {
 	return new(Coder).Read(unsafe.String(unsafe.SliceData(data), len(data)), r)
 }
 
-// Reading says whether fields are being read; it is for fields that are made of others.
+// Reading reports whether c decodes.
 func (c *Coder) Reading() bool { return c.reading }
 
 // Fail keeps the first error.
@@ -120,7 +121,9 @@ func (c *Coder) Bool(v *bool) {
 	if c.Byte(&b); b > 1 {
 		c.Fail(ErrNumber)
 	}
-	*v = b == 1
+	if c.reading {
+		*v = b == 1
+	}
 }
 
 // Fixed is as many bytes as v has.
@@ -176,14 +179,17 @@ func (c *Coder) Uint32(v *uint32) {
 		c.Fail(ErrNumber)
 		n = 0
 	}
-	*v = uint32(n)
+	if c.reading {
+		*v = uint32(n)
+	}
 }
 
 // Int is a number that may be negative, in its shortest form.
 func (c *Coder) Int(v *int64) {
 	n := uint64(*v)<<1 ^ uint64(*v>>63)
-	c.Uint(&n)
-	*v = int64(n>>1) ^ -int64(n&1)
+	if c.Uint(&n); c.reading {
+		*v = int64(n>>1) ^ -int64(n&1)
+	}
 }
 
 // Time is a point in time.
@@ -244,6 +250,7 @@ func (c *Coder) Uints(numbers ...*uint64) {
 // ID codes an identifier like [Coder.Uint].
 func ID[T ~uint64](c *Coder, id *T) {
 	raw := uint64(*id)
-	c.Uint(&raw)
-	*id = T(raw)
+	if c.Uint(&raw); c.reading {
+		*id = T(raw)
+	}
 }

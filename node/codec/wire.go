@@ -14,9 +14,10 @@ func (c *Coder) OptInt(o *wire.OptInt) {
 	if o.Set {
 		v = uint64(uint32(o.Value)<<1^uint32(o.Value>>31)) + 1
 	}
-	c.Uint(&v)
+	if c.Uint(&v); !c.reading {
+		return
+	}
 	switch {
-	case !c.reading:
 	case v == 0:
 		*o = wire.OptInt{}
 	case v > 1<<32:

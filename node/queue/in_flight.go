@@ -30,8 +30,9 @@ func (f *flight) find(ordinal uint64) *state { return f.byOrdinal[ordinal] }
 // codeCount is the number of messages in flight, in the record of the queue's counters.
 func (f *flight) codeCount(c *codec.Coder) {
 	n := uint64(f.len())
-	c.Uint(&n)
-	f.expected = n
+	if c.Uint(&n); c.Reading() {
+		f.expected = n
+	}
 }
 
 func (f *flight) add(s *state) {

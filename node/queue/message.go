@@ -54,8 +54,9 @@ func (h *header) fields(c *codec.Coder) {
 // timeNear is a time that is mostly equal to another one, and then takes one byte.
 func timeNear(c *codec.Coder, other wire.Time, t *wire.Time) {
 	d := *t - other
-	c.Time(&d)
-	*t = other + d
+	if c.Time(&d); c.Reading() {
+		*t = other + d
+	}
 }
 
 // fields are all fields but the body.

@@ -121,7 +121,9 @@ func (r *Result) Code(c *codec.Coder) {
 	case code == codeError:
 		c.Error(&r.Err)
 	case code == codeEmpty:
-		r.Response = wire.Empty{}
+		if c.Reading() {
+			r.Response = wire.Empty{}
+		}
 	case a == nil:
 		c.Fail(fmt.Errorf("unknown response code %d", code))
 	default:
@@ -175,7 +177,7 @@ func layoutMessage(c *codec.Coder, v *wire.Message) {
 
 func layoutPeeked(c *codec.Coder, v *wire.PeekedMessage) {
 	c.Uint(&v.Position)
-	if c.Byte((*byte)(&v.State)); v.State < wire.Visible || v.State > wire.Delayed {
+	if c.Byte((*byte)(&v.State)); c.Reading() && (v.State < wire.Visible || v.State > wire.Delayed) {
 		c.Fail(codec.ErrNumber)
 		v.State = wire.Visible
 	}

@@ -34,8 +34,9 @@ func (s *state) Code(c *codec.Coder) {
 	if s.changed {
 		layout = 2
 	}
-	c.FormatUpTo(&layout, 2)
-	s.changed = layout == 2
+	if c.FormatUpTo(&layout, 2); c.Reading() {
+		s.changed = layout == 2
+	}
 	known := s.isKnown()
 	if c.Bool(&known); !known {
 		return

@@ -124,7 +124,7 @@ func (p *taskProgress) Code(c *codec.Coder) {
 		}
 		c.Uint(&p.inFlight)
 	}
-	if p.status == 0 || int(p.status) >= len(taskStatusNames) || int(p.failure) >= len(taskFailureNames) {
+	if c.Reading() && (p.status == 0 || int(p.status) >= len(taskStatusNames) || int(p.failure) >= len(taskFailureNames)) {
 		c.Fail(codec.ErrNumber)
 		p.status, p.failure = taskFailed, failedNot
 	}

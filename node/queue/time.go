@@ -59,7 +59,9 @@ func (s *Stamp) Code(c *codec.Coder) {
 	c.Uint(&s.Barrier)
 	usual := s.Limits == usualLimits
 	if c.Bool(&usual); usual {
-		s.Limits = usualLimits
+		if c.Reading() {
+			s.Limits = usualLimits
+		}
 		return
 	}
 	if s.Limits.code(c); s.Limits == usualLimits {
@@ -72,8 +74,9 @@ func (l *Limits) code(c *codec.Coder) {
 	c.Int(&l.PurgeWindow)
 	for _, n := range [...]*int{&l.MaxInFlight, &l.DueBatch} {
 		v := int64(*n)
-		c.Int(&v)
-		*n = int(v)
+		if c.Int(&v); c.Reading() {
+			*n = int(v)
+		}
 	}
 }
 

@@ -42,8 +42,9 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 		}
 	}
 	count := uint32(h.Count)
-	c.Uint32(&count)
-	h.Count = int(count)
+	if c.Uint32(&count); c.Reading() {
+		h.Count = int(count)
+	}
 	if h.Format < codec.Format4 {
 		return
 	}

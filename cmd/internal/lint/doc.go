@@ -3,6 +3,7 @@
 //   - determinism: simulated code has no goroutine, channel, lock, wall clock, file, socket or global randomness, and no map iteration
 //     whose order could matter;
 //   - imports: packages depend only on lower layers;
+//   - encoders: a function that encodes a record does not write to it;
 //   - size: files have at most 500 lines, and functions at most 70;
 //   - contents: a package comment that lists files lists all of them;
 //   - citations: the SQS rules that comments cite exist in docs/sqs-semantics.md;
