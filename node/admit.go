@@ -44,7 +44,7 @@ func (s *service) admitSend(queueName string) string {
 	switch {
 	case id == 0:
 		return ""
-	case bytes < s.cfg.SmallQueueBytes && s.applied.Format >= codec.Format4 && !s.anyVoterIsFull(): // older voters do not report that
+	case bytes < s.cfg.SmallQueueBytes && s.applied.Format >= codec.FormatFullDiskReports && !s.anyVoterIsFull():
 		s.probe(ProbeSmallQueueAdmitted)
 		return ""
 	}

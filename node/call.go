@@ -142,7 +142,7 @@ func (s *service) route(c *Call) {
 // encode encodes a request for the shard's leader. Format 1 cannot carry an SDK's attempt, so the caller must know the leader, and with it
 // the shard's format.
 func (s *service) encode(req wire.Request) []byte {
-	if s.shardFormat() < codec.Format2 && s.upgradeTerm != s.lead.term {
+	if s.shardFormat() < codec.FormatSendAttempts && s.upgradeTerm != s.lead.term {
 		req.By().Attempt = wire.Attempt{}
 	}
 	s.encoding = queue.AppendCommand(s.encoding[:0], req)

@@ -68,7 +68,7 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 	case m.GetType() == raftpb.MsgHeartbeatResp && r.cfg.Format > r.applied.Format:
 		frame = appendVarintField(frame, formatField, uint64(r.cfg.Format))
 	}
-	if isFromLeader(m) && r.applied.Format == codec.Format1 && r.upgradeTerm == m.GetTerm() {
+	if isFromLeader(m) && r.applied.Format < codec.FormatSendAttempts && r.upgradeTerm == m.GetTerm() {
 		frame = appendVarintField(frame, upgradeField, 1)
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.namespaceDiffers() {
@@ -96,7 +96,7 @@ func isFromLeader(m *raftpb.Message) bool {
 
 // announcedFormat reads formatField. A member that does not send it may know only the first format.
 func announcedFormat(m *raftpb.Message) Format {
-	return max(codec.Format1, Format(min(additional(m, formatField), uint64(NextFormat))))
+	return max(codec.OldestFormat, Format(min(additional(m, formatField), uint64(NextFormat))))
 }
 
 // additional returns the value of an additional integer field, or 0 if the message lacks it.
@@ -125,7 +125,7 @@ func rawField(m *raftpb.Message, field protowire.Number, kind protowire.Type) (v
 func (r *Replica) noteFormat(from NodeID, m *raftpb.Message) {
 	if isFromLeader(m) {
 		r.shown = max(r.shown, announcedFormat(m))
-		if r.shown == codec.Format1 && additional(m, upgradeField) != 0 {
+		if r.shown < codec.FormatSendAttempts && additional(m, upgradeField) != 0 {
 			r.upgradeTerm = max(r.upgradeTerm, m.GetTerm())
 		}
 	}
@@ -156,7 +156,7 @@ func (r *Replica) formatOfOthers() Format {
 	if all == 0 && r.cfg.isAdded() {
 		return r.applied.Format // an added shard must not accept queues in an older format than its parent's
 	}
-	return max(all, codec.Format3) // which introduces the node registry
+	return max(all, codec.FormatRegistry)
 }
 
 // commonFormat is the newest format that all members have recently announced, and that the other nodes support.
@@ -169,7 +169,7 @@ func (r *Replica) commonFormat() Format {
 		known = min(known, r.recentAnnouncement(p).format)
 	}
 	if r.cfg.Shard == ControlShard { // it must accept the registry even if an initial voter is lost; the cluster is past this format
-		return max(known, min(r.cfg.Format, codec.Format3))
+		return max(known, min(r.cfg.Format, codec.FormatRegistry))
 	}
 	return known
 }
@@ -180,7 +180,7 @@ func (r *Replica) upgradeFormat() {
 		return
 	}
 	to, namespace := r.commonFormat(), queue.Namespace{}
-	if to >= codec.Format4 && r.applied.Format < codec.Format4 {
+	if to >= codec.FormatNamespace && r.applied.Format < codec.FormatNamespace {
 		to, namespace = r.firstNamespace(to)
 	}
 	if to <= max(r.applied.Format, r.formats.proposed) {
@@ -201,7 +201,7 @@ func (r *Replica) shardFormat() Format { return max(r.applied.Format, r.shown) }
 // hasUnappliedUpgrade reports whether the state is in format 1 and the log in a newer one, as after a crash that followed the upgrade. A new
 // leader applies its whole log before it serves, so sends can already keep their attempts.
 func (r *Replica) hasUnappliedUpgrade() bool {
-	if r.applied.Format != codec.Format1 || len(r.writing.writes) > 0 { // a write may be replacing the end of the log
+	if r.applied.Format >= codec.FormatSendAttempts || len(r.writing.writes) > 0 { // a write may be replacing the end of the log
 		return false
 	}
 	for i := r.log.Last(); i > r.applied.Index; i-- {
@@ -210,7 +210,7 @@ func (r *Replica) hasUnappliedUpgrade() bool {
 			return false
 		}
 		if format := store.EntryFormat(entries[0]); format != 0 {
-			return format > codec.Format1
+			return format >= codec.FormatSendAttempts
 		}
 	}
 	return false
@@ -234,7 +234,7 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 			r.applied.Format, h.Format)
 	}
 	r.probe(ProbeFormatUpgraded)
-	if _, queues := r.machine.Total(); queues > 0 && r.applied.Format < codec.Format4 && h.Format >= codec.Format4 {
+	if _, queues := r.machine.Total(); queues > 0 && r.applied.Format < codec.FormatNamespace && h.Format >= codec.FormatNamespace {
 		r.checkpoints.due = true // else a restart would apply the earlier entries again, with the node's own account and region
 	}
 	r.applied.Format = h.Format

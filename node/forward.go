@@ -94,7 +94,7 @@ func (s *service) seekLeader() {
 // the node was removed, the heartbeat addresses the node's next member id, which makes it delete its replica and free the disk space.
 func (s *service) showLeader(to MemberID) {
 	if s.lead.leading && !s.members.Has(to) {
-		if next := s.members.ID(to.Node()); to < next && s.applied.Format > codec.Format2 && !s.changeInProgress() {
+		if next := s.members.ID(to.Node()); to < next && s.applied.Format >= codec.FormatReplicaCleanup && !s.changeInProgress() {
 			to = next
 		}
 		s.probe(ProbeLeaderAnnounced)

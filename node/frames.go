@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sqsd/node/codec"
@@ -44,6 +45,9 @@ const (
 	frameOtherChecksum
 )
 
+// frameLayouts are the formats that introduced a frame layout. Every frame starts with one of them.
+var frameLayouts = []Format{codec.Format1, codec.FormatRejoin}
+
 // startFrame begins a frame; its body follows. size is about that of the body.
 func startFrame(kind frameKind, size int) []byte {
 	return append(make([]byte, 0, size+2), byte(codec.Format1), byte(kind))
@@ -54,7 +58,7 @@ func startFrame(kind frameKind, size int) []byte {
 func startFrameOf(member MemberID, kind frameKind, size int) []byte {
 	b := startFrame(kind, size)
 	if !member.IsFirst() {
-		b[0] = byte(codec.Format2)
+		b[0] = byte(codec.FormatRejoin)
 		b = binary.AppendUvarint(b, uint64(member))
 	}
 	return b
@@ -81,14 +85,14 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 	if err := codec.CheckFormat(b, newest); err != nil {
 		return h, nil, fmt.Errorf("frame: %w", err)
 	}
-	if len(b) < 2 || Format(b[0]) != codec.Format1 && Format(b[0]) != codec.Format2 {
+	if len(b) < 2 || !slices.Contains(frameLayouts, Format(b[0])) {
 		return h, nil, errors.New("frame is too short or has an unknown format")
 	}
 	h.kind, body = frameKind(b[1]), b[2:]
 	if h.kind < frameRaft || h.kind > frameOtherChecksum {
 		return h, nil, fmt.Errorf("frame of unknown kind %d", h.kind)
 	}
-	if Format(b[0]) == codec.Format2 {
+	if Format(b[0]) >= codec.FormatRejoin {
 		id, n := binary.Uvarint(body)
 		if n <= 0 {
 			return h, nil, fmt.Errorf("frame: %w", codec.ErrShort)

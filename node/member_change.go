@@ -122,7 +122,7 @@ func (r *Replica) startChange(a requestedChange) error {
 		return ErrWasRemoved
 	case a.Member > m.ID(id):
 		return ErrNotMember
-	case !a.Member.IsFirst() && r.applied.Format < codec.Format2:
+	case !a.Member.IsFirst() && r.applied.Format < codec.FormatRejoin:
 		return ErrOldFormat
 	case a.Kind == AddMember && id != 0 && !m.IsMember(id):
 		return r.proposeChange(raftpb.ConfChangeAddLearnerNode, id, a.By, a.done)

@@ -34,7 +34,7 @@ func (c *Config) namespace() queue.Namespace {
 
 // namespaceDiffers reports whether the shard lacks a namespace, or has another one than this node is configured with.
 func (r *Replica) namespaceDiffers() bool {
-	return r.cfg.Format >= codec.Format4 && r.machine.Namespace() != r.cfg.namespace()
+	return r.cfg.Format >= codec.FormatNamespace && r.machine.Namespace() != r.cfg.namespace()
 }
 
 func appendNamespaceField(frame []byte, n queue.Namespace) []byte {
@@ -74,7 +74,7 @@ func (r *Replica) firstNamespace(wanted Format) (Format, queue.Namespace) {
 			own.Flags(other), p, other.Flags(own))
 	}
 	if !r.cfg.isAdded() {
-		return codec.Format3, queue.Namespace{}
+		return codec.FormatNamespace - 1, queue.Namespace{}
 	}
 	r.askParent()
 	return r.applied.Format, queue.Namespace{} // format 3 would let queues move in, and the replicas diverge
@@ -99,7 +99,7 @@ func (r *Replica) askParent() {
 // changeNamespace proposes this node's namespace if all members are configured with it and the shard has another one. It reports whether it
 // did.
 func (r *Replica) changeNamespace() bool {
-	if !r.lead.leading || r.applied.Term != r.lead.term || r.applied.Format < codec.Format4 || !r.namespaceDiffers() ||
+	if !r.lead.leading || r.applied.Term != r.lead.term || r.applied.Format < codec.FormatNamespace || !r.namespaceDiffers() ||
 		r.changeInProgress() || r.dissenter() != 0 || !r.service.mayAppend() {
 		return false
 	}
@@ -140,7 +140,7 @@ func (s *service) withNamespace(c *Call, attributes wire.Pairs, then func(queue.
 	case found:
 		region, account, _, _ := wire.ParseARN(arn)
 		then(queue.Namespace{Account: account, Region: region})
-	case s.shardFormat() < codec.Format4:
+	case s.shardFormat() < codec.FormatNamespace:
 		then(s.cfg.namespace())
 	default:
 		s.ask(c, s.cfg.Shard, &queue.GetNamespaceCommand{}, func(res Result) {

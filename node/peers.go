@@ -115,7 +115,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		return nil
 	case r.rejoining:
 		return nil
-	case to > r.member && r.cfg.Format >= codec.Format2 && isFromLeader(m):
+	case to > r.member && r.cfg.Format >= codec.FormatRejoin && isFromLeader(m):
 		r.rejoin(to, m)
 		return nil
 	case to != r.member, sender < r.peer(from).member:

@@ -22,7 +22,7 @@ func (s *service) pipelineHasRoom() bool {
 	switch n := len(p.inFlight); {
 	case n == 0:
 		return true
-	case n == maxEntriesInFlight, s.applied.Format < codec.Format4, !p.inFlight[n-1].mayBeFollowed():
+	case n == maxEntriesInFlight, s.applied.Format < codec.FormatPipelining, !p.inFlight[n-1].mayBeFollowed():
 		return false
 	case len(s.writing.writes) > 0: // the disk would delay the entry just as long, and more commands may arrive (group commit)
 		return false

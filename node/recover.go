@@ -101,7 +101,7 @@ func (r *Replica) writeRecovery(rec *Recovery, members Members, then func()) err
 // recoveryEntries returns the three entries, without their indexes and terms. They carry no time, so that due timers cannot postpone their
 // commands.
 func (r *Replica) recoveryEntries(rec *Recovery, members Members) ([]*raftpb.Entry, error) {
-	header := store.EntryHeader{Format: codec.Format4, Proposer: r.cfg.Node, Stamp: queue.Stamp{Limits: r.cfg.Limits}}
+	header := store.EntryHeader{Format: codec.FormatRecovery, Proposer: r.cfg.Node, Stamp: queue.Stamp{Limits: r.cfg.Limits}}
 	header.Stamp.Namespace = cmp.Or(r.machine.Namespace(), rec.Namespace, r.cfg.namespace())
 	if _, err := io.ReadFull(r.env.Random, header.Stamp.Seed[:]); err != nil {
 		return nil, fmt.Errorf("read random bytes: %w", err)

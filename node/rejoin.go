@@ -17,7 +17,9 @@ import (
 
 // mayForget reports whether this replica was removed and is waiting for a leader to confirm that its data is no longer needed. Leaders
 // confirm that from format 3 on, which the shard may have reached since the removal.
-func (r *Replica) mayForget() bool { return r.isRemoved() && r.cfg.Format > codec.Format2 }
+func (r *Replica) mayForget() bool {
+	return r.isRemoved() && r.cfg.Format >= codec.FormatReplicaCleanup
+}
 
 // rejoin resets this replica to the member id that a leader has addressed. It does nothing while disk writes are in flight; the leader
 // will send again.

@@ -134,8 +134,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("node %d is not in the peer list %v", c.Node, c.Peers)
 	case c.Incarnation == 0:
 		return errors.New("Config.Incarnation must not be 0")
-	case c.Format < codec.Format1 || c.Format > NextFormat:
-		return fmt.Errorf("Config.Format is %d; it must be between %d and %d", c.Format, codec.Format1, NextFormat)
+	case c.Format < codec.OldestFormat || c.Format > NextFormat:
+		return fmt.Errorf("Config.Format is %d; it must be between %d and %d", c.Format, codec.OldestFormat, NextFormat)
 	case len(c.Account)+len(c.Region) > maxNamespaceBytes:
 		return fmt.Errorf("Config.Account and Region must not exceed %d bytes together", maxNamespaceBytes)
 	case c.Shards < 1:

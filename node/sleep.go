@@ -39,7 +39,7 @@ func (r *Replica) mayNap() bool {
 
 // isDrowsy says whether the leader may let the shard sleep, as far as it can see.
 func (r *Replica) isDrowsy() bool {
-	if !r.lead.ready || r.applied.Format < codec.Format3 || r.applied.Format < r.cfg.Format || r.namespaceDiffers() ||
+	if !r.lead.ready || r.applied.Format < codec.FormatQuiescence || r.applied.Format < r.cfg.Format || r.namespaceDiffers() ||
 		r.preferred() != r.cfg.Node || r.wantsOthersToLead() || r.leaving.requested || r.changeInProgress() || len(r.members.Learners) > 0 {
 		return false
 	}
@@ -78,7 +78,7 @@ func (r *Replica) wake() { r.lead.asleep, r.lead.worked = false, r.clock.ticks }
 // followLeader is called at every tick of a follower.
 func (r *Replica) followLeader() {
 	l := &r.lead
-	if l.leading || l.leader == 0 || r.isOutside() || r.applied.Format < codec.Format3 {
+	if l.leading || l.leader == 0 || r.isOutside() || r.applied.Format < codec.FormatQuiescence {
 		return
 	}
 	said := &raftpb.Message{From: new(uint64(r.members.ID(l.leader))), To: new(uint64(r.member)), Term: new(l.term)}

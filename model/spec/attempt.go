@@ -40,7 +40,7 @@ func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *att
 	if a == nil || s.now >= a.at+AttemptWindow {
 		return nil, false
 	}
-	if s.format >= secondFormat && slices.ContainsFunc(a.deliveries, (*delivery).wasChanged) {
+	if s.format >= formatStrictReceiveRetries && slices.ContainsFunc(a.deliveries, (*delivery).wasChanged) {
 		return a, true
 	}
 	if slices.ContainsFunc(a.deliveries, func(d *delivery) bool { return !d.intact(s.now) }) {
@@ -53,7 +53,7 @@ func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *att
 // entry
 // of the first format does not count.
 func (d *delivery) wasChanged() bool {
-	return d.message.fate != stored || d.message.current == d && d.changed >= secondFormat
+	return d.message.fate != stored || d.message.current == d && d.changed >= formatStrictReceiveRetries
 }
 
 // intact says that a delivery still hides its message, and that its visibility was never changed.

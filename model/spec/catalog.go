@@ -14,7 +14,7 @@ const MaxListed = 1000
 func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violation {
 	name := req.QueueName
 	if q := s.queue(name); q != nil {
-		if difference := req.Difference(q.attributes, q.tags, s.format < secondFormat); difference != "" {
+		if difference := req.Difference(q.attributes, q.tags, s.format < formatCreateQueueComparison); difference != "" {
 			return a.wantError(wire.QueueNameExists, model.Linearizable, name, req.Action(), "the existing queue has a different value for %s",
 				difference)
 		}
@@ -27,7 +27,7 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violati
 	tags, _ := wire.MergeTags(nil, req.Tags)
 	s.numbered++
 	q := &queueState{name: name, serial: s.numbered, attributes: attributes, tags: tags, createdAt: s.now, modifiedAt: s.now,
-		fifo: newFIFO(name), lastTurn: map[turnGroup]int{}, handlesName: s.format >= secondFormat}
+		fifo: newFIFO(name), lastTurn: map[turnGroup]int{}, handlesName: s.format >= formatNamedHandles}
 	i, _ := s.index(name)
 	s.queues = slices.Insert(s.queues, i, q)
 	return s.created(q, a)

@@ -56,11 +56,11 @@ func TestCreateQueueComparesTagsAndTheMeaningOfPolicies(t *testing.T) {
 	}
 	first := tagged(Created("q", policy("a", "sqs:SendMessage")...), "a")
 	runScenarios(t, []scenario{
-		{"other tags are accepted", at(0, since(secondFormat, first, tagged(Created("q"), "b"))...), model.Linearizable},
-		{"another name of a statement is refused", at(0, since(secondFormat, first,
+		{"other tags are accepted", at(0, since(formatCreateQueueComparison, first, tagged(Created("q"), "b"))...), model.Linearizable},
+		{"another name of a statement is refused", at(0, since(formatCreateQueueComparison, first,
 			Create("q", policy("b", "sqs:SendMessage")...).Rejected(wire.QueueNameExists))...), model.Linearizable},
 
-		{"only a difference is refused", at(0, since(secondFormat, first, Created("q"), tagged(Created("q"), "a"),
+		{"only a difference is refused", at(0, since(formatCreateQueueComparison, first, Created("q"), tagged(Created("q"), "a"),
 			tagged(Create("q"), "b").Rejected(wire.QueueNameExists), Created("q", policy("b", "SQS:sendmessage")...),
 			Create("q", policy("a", "sqs:PurgeQueue")...).Rejected(wire.QueueNameExists))...), ""},
 		{"format 1 compares no tags, and policies as JSON", at(0, first, tagged(Created("q"), "b"),

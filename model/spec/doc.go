@@ -14,6 +14,7 @@
 //
 //	spec.go        the Spec type, request dispatch and response comparison
 //	state.go       queues, messages and deliveries
+//	format.go      the behaviors that depend on the data format
 //	time.go        advancing replicated time
 //	step.go        retention and FIFO delays, applied in bounded steps
 //	catalog.go     creating, listing, purging and deleting queues

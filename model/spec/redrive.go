@@ -43,7 +43,7 @@ func (s *Spec) isDead(m *message) bool {
 // since it became the dead-letter queue. In entries of the first format nobody asked that.
 func (s *Spec) takesLetters(target string, source *queueState) bool {
 	q := s.queue(target)
-	if q == nil || s.format < secondFormat {
+	if q == nil || s.format < formatRedriveAllowCheck {
 		return q != nil
 	}
 	allow, err := wire.ParseRedriveAllowPolicy(q.attribute(wire.AttrRedriveAllowPolicy))
@@ -70,8 +70,8 @@ func (s *Spec) addMoved(q *queueState, from *message) {
 		receives: from.receives,
 		firstAt:  from.firstAt, fate: stored, moved: true, source: s.arn(from.queue.name)}
 	if q.fifo != nil {
-		m.firstSent = from.firstSent                                          // from an upgraded shard it also reaches older ones
-		if s.format >= secondFormat && m.firstSent == 0 && m.sentAt < s.now { // it may have come in this millisecond
+		m.firstSent = from.firstSent                                                    // from an upgraded shard it also reaches older ones
+		if s.format >= formatOriginalSentTime && m.firstSent == 0 && m.sentAt < s.now { // it may have come in this millisecond
 			m.firstSent = m.sentAt
 		}
 		m.sentAt, m.sequenceFloor = s.now, q.fifo.last

@@ -121,7 +121,7 @@ func TestFIFODeadLetterMoves(t *testing.T) {
 			m.Attributes = m.Attributes.With("SentTimestamp", "0")
 		}))), model.Linearizable},
 		{"the move frees the group, and counts as a send", story(moved, at(1001, Receive(d).GotWith("a1#2", arrived))), ""},
-		{"the time of the first send stays when a message moves twice at once", since(secondFormat, story(
+		{"the time of the first send stays when a message moves twice at once", since(formatOriginalSentTime, story(
 			at(500, Created(d, Redrive(FIFOQueue, "1")...), Created(FIFOQueue, Redrive(d, "1")...), SendTo("a", "a1").Sent("a1"),
 				receiveFor(FIFOQueue, 0).Got("a1#1")),
 			at(1000, Receive(FIFOQueue).Got(), Receive(d).Got(), SetAttributes(FIFOQueue, "RedrivePolicy", "").OK(),

@@ -158,7 +158,7 @@ func (s *server) create(r *wire.CreateQueueRequest) (wire.Response, *wire.Error)
 	q := s.spec.queue(r.QueueName)
 	gone, was := s.spec.deleted[r.QueueName]
 	switch {
-	case q != nil && r.Difference(q.attributes, q.tags, s.spec.format < secondFormat) != "":
+	case q != nil && r.Difference(q.attributes, q.tags, s.spec.format < formatCreateQueueComparison) != "":
 		return nil, wire.Errorf(wire.QueueNameExists, "different")
 	case q == nil && was && s.spec.now < gone+wire.Time(s.spec.config.DeletedQueueWindow):
 		return nil, wire.Errorf(wire.QueueDeletedRecently, "wait")

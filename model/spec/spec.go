@@ -15,13 +15,6 @@ type reply struct {
 	err      *wire.Error
 }
 
-// secondFormat is the format since which a queue applies other attributes in steps, and a move task may have several messages of a group on
-// their way to another shard.
-const secondFormat = 2
-
-// thirdFormat is the format since which a step expires fewer messages that have a message group.
-const thirdFormat = 3
-
 // Spec is the state that a shard must have after the commands applied so far. The server chooses message IDs, receipt handles and
 // sequence numbers: IDs and handles must be unique, and sequence numbers must increase. Everything else is determined.
 //
@@ -219,7 +212,7 @@ func (s *Spec) append(m *message) {
 	m.cameAt = s.now
 	if s.now >= m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod) {
 		m.fate, m.fateAt, m.position = expired, s.now, m.queue.positions
-		if s.format >= secondFormat {
+		if s.format >= formatExpiredDeadLetters {
 			m.queue.happened.Expired++
 		}
 		return

@@ -29,7 +29,7 @@ type stepping struct {
 }
 
 func (s *Spec) stepSize() int {
-	if s.format < secondFormat {
+	if s.format < formatBoundedSteps {
 		return math.MaxInt
 	}
 	return maxStepOf(&s.config)
@@ -167,7 +167,7 @@ func (s *Spec) expire(q *queueState) {
 	})
 	size, grouped := 0, 0
 	for _, m := range over[:min(len(over), s.stepSize())] {
-		if size >= maxStepBytes && s.format >= secondFormat || grouped == maxStepGrouped && s.format >= thirdFormat {
+		if size >= maxStepBytes && s.format >= formatBoundedSteps || grouped == maxStepGrouped && s.format >= formatGroupedExpiryLimit {
 			return
 		}
 		if m.content.MessageGroupID != "" {

@@ -36,7 +36,7 @@ func (s *Spec) listTags(q *queueState, a reply) *model.Violation {
 }
 
 func (s *Spec) addPermission(q *queueState, req *wire.AddPermissionRequest, a reply) *model.Violation {
-	text, err := wire.AddStatement(q.attribute(wire.AttrPolicy), s.arn(q.name), req, s.format < secondFormat)
+	text, err := wire.AddStatement(q.attribute(wire.AttrPolicy), s.arn(q.name), req, s.format < formatPolicyConditions)
 	return s.setPolicy(q, text, err, req, a)
 }
 

@@ -107,7 +107,8 @@ func (s *Spec) taskNext(q *queueState, t *moveTask) *message {
 	switch {
 	case t.pending > 0:
 		t.waits = true
-	case s.format >= secondFormat && slices.ContainsFunc(q.messages, func(m *message) bool { return t.mayMove(m) && m.isInFlight(s.now) }):
+	case s.format >= formatTaskAwaitsInFlight &&
+		slices.ContainsFunc(q.messages, func(m *message) bool { return t.mayMove(m) && m.isInFlight(s.now) }):
 		t.held = s.count(q).InFlight
 	default:
 		t.status = wire.MoveTaskCompleted
@@ -183,7 +184,7 @@ func (s *Spec) settleTask(p *outboxEntry, accepted bool) {
 	switch {
 	case accepted:
 		t.moved++
-	case t.status == wire.MoveTaskRunning || t.status == wire.MoveTaskCancelling && s.format >= secondFormat:
+	case t.status == wire.MoveTaskRunning || t.status == wire.MoveTaskCancelling && s.format >= formatTaskGroupTransfers:
 		s.failTask(t, noDestination)
 	}
 	if t.pending > 0 {
@@ -200,7 +201,7 @@ func (s *Spec) settleTask(p *outboxEntry, accepted bool) {
 // failTask lets a task fail: at once in entries of the first format, and else when nothing of it is in transfer any more.
 func (s *Spec) failTask(t *moveTask, why string) {
 	t.failure = why
-	if t.status == wire.MoveTaskRunning && (t.pending == 0 || s.format < secondFormat) {
+	if t.status == wire.MoveTaskRunning && (t.pending == 0 || s.format < formatTaskGroupTransfers) {
 		t.status = wire.MoveTaskFailed
 	}
 }

@@ -26,7 +26,7 @@ func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a reply) *model.
 	switch {
 	case len(req.Positions) > 0:
 		t.toMove = len(req.Positions)
-	case s.format >= secondFormat:
+	case s.format >= formatTaskAwaitsInFlight:
 		t.toMove += s.count(q).InFlight
 	}
 	t.later(s.now)

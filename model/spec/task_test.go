@@ -173,11 +173,11 @@ func TestMoveTasksOfGroups(t *testing.T) {
 		{"a command that comes again brings more", story(all, in1(move(0, to, "a1").Result(outcomes(0, false)), Created(to),
 			move(0, to, "a1", "a2").Result(outcomes(0, false, true)))), model.AtomicMoves},
 	} {
-		since(secondFormat, sc.steps...)
+		since(formatTaskGroupTransfers, sc.steps...)
 		runShardScenarios(t, shardsConfig, []scenario{sc})
 	}
 	shards, b := newCluster(shardsConfig), NewLedger()
-	for _, st := range since(secondFormat, refused...) {
+	for _, st := range since(formatTaskGroupTransfers, refused...) {
 		if err := runStep(&st, shards.Spec(st.Shard), b); err != nil {
 			t.Fatal(err)
 		}

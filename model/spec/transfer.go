@@ -69,7 +69,7 @@ func (s *Spec) startTransfer(p *outboxEntry) {
 	h := s.outbox(s.shardFor(p.target))
 	h.entries = append(h.entries, p)
 	if f := p.message.queue.fifo; f != nil {
-		if p.task != nil && s.format >= secondFormat {
+		if p.task != nil && s.format >= formatTaskGroupTransfers {
 			f.leaving = append(f.leaving, p.message)
 		} else {
 			f.inTransit = append(f.inTransit, p.message)
@@ -102,7 +102,7 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 			return violated(model.AtomicMoves, move.Target, move.MessageID, "arrived from queue %s as transfer %d of %v, which started only %d",
 				move.Source, number, model.Shard(req.From), len(h.entries))
 		}
-		if repeats && move.Redriven && s.format >= secondFormat {
+		if repeats && move.Redriven && s.format >= formatTaskGroupTransfers {
 			break // the sender did not know yet whether it has to withdraw this one
 		}
 		p := h.entries[number]

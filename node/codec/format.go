@@ -15,8 +15,85 @@ const (
 	Format3 Format = 3 // release 0.2.0
 	Format4 Format = 4 // release 0.3.0
 
+	// OldestFormat is the oldest format that this binary reads.
+	OldestFormat = Format1
 	// NextFormat is the format that no binary writes yet. Tests upgrade shards to it, to exercise the upgrade path before it is needed.
 	NextFormat = Format4 + 1
+)
+
+// Feature gates. Each constant is the first format that has a feature. Code tests for a feature with f >= FormatX or f < FormatX and never
+// compares with a numbered format, so a search for the name finds every branch of the feature.
+//
+// The state machine applies each log entry by the rules of the entry's own format, so that all replicas and all later replays compute the
+// same state. The branches for older formats must therefore stay.
+const (
+	// FormatRejoin lets a removed node rejoin a shard under a new member ID, which frames and the log's metadata then carry.
+	FormatRejoin = Format2
+	// FormatSendAttempts adds the SDK's invocation ID and attempt number to commands, so that a leader can deduplicate retried sends.
+	FormatSendAttempts = Format2
+	// FormatBoundedSteps expires messages and applies a FIFO queue's new delay in steps of bounded size, instead of all at once.
+	FormatBoundedSteps = Format2
+	// FormatCreateQueueComparison makes CreateQueue compare the tags of an existing queue, and compare its policy by meaning.
+	FormatCreateQueueComparison = Format2
+	// FormatPolicyConditions lets AddPermission extend a policy with conditions that format 1 did not support.
+	FormatPolicyConditions = Format2
+	// FormatAtomicFIFOBatches rejects a whole batch if a FIFO queue rejects any of its messages.
+	FormatAtomicFIFOBatches = Format2
+	// FormatStrictReceiveRetries rejects a retried receive if one of its messages was deleted or had its visibility changed.
+	FormatStrictReceiveRetries = Format2
+	// FormatNamedHandles puts a hash of the queue name into receipt handles, so that the handles of a deleted queue are recognized.
+	FormatNamedHandles = Format2
+	// FormatRedriveAllowCheck checks the RedriveAllowPolicy of a dead-letter queue for every dead letter.
+	FormatRedriveAllowCheck = Format2
+	// FormatOriginalSentTime preserves the SentTimestamp of a message that moves to a FIFO dead-letter queue.
+	FormatOriginalSentTime = Format2
+	// FormatExpiredDeadLetters counts a dead letter as expired if it arrives past the retention period of the dead-letter queue.
+	FormatExpiredDeadLetters = Format2
+	// FormatTaskCursor bounds the messages that one step of a move task scans, and stores where the next step resumes.
+	FormatTaskCursor = Format2
+	// FormatTaskAwaitsInFlight makes a move task count in-flight messages and wait for them, instead of leaving them behind.
+	FormatTaskAwaitsInFlight = Format2
+	// FormatTaskGroupTransfers lets a move task have several messages of one FIFO group in transfer. To preserve their order after a
+	// rejection, the target accepts none behind an unsettled one, and a failing task ends only when all of them are settled.
+	FormatTaskGroupTransfers = Format2
+
+	// FormatRegistry adds the node registry.
+	FormatRegistry = Format3
+	// FormatSplits adds shard splits. A shard accepts queues from its parent only from this format on.
+	FormatSplits = Format3
+	// FormatQuiescence lets an idle shard stop its heartbeats.
+	FormatQuiescence = Format3
+	// FormatReplicaCleanup makes the leader tell a removed member when it may delete its replica.
+	FormatReplicaCleanup = Format3
+	// FormatIncrementalDedupSweep deletes one expired deduplication record for each new one, and rate-limits the sweeps of the rest.
+	FormatIncrementalDedupSweep = Format3
+	// FormatGroupedExpiryLimit sets a lower limit per expiry step for messages that have a message group.
+	FormatGroupedExpiryLimit = Format3
+
+	// FormatNamespace makes the account and region replicated state, which an entry's header can set.
+	FormatNamespace = Format4
+	// FormatPipelining lets a leader propose an entry before the previous one is applied.
+	FormatPipelining = Format4
+	// FormatControlGroup lets the node registry move from shard 0 to a raft group of its own.
+	FormatControlGroup = Format4
+	// FormatRecovery adds recovery from a lost quorum, and the fencing of nodes that were declared lost.
+	FormatRecovery = Format4
+	// FormatFullDiskReports guarantees that every voter reports a full disk to the leader.
+	FormatFullDiskReports = Format4
+	// FormatSplitProgress guarantees that a shard's totals report the progress of its splits.
+	FormatSplitProgress = Format4
+	// FormatChecksums adds the running checksum by which replicas detect divergence.
+	FormatChecksums = Format4
+	// FormatDerivedTokens derives the token of a receipt handle independently of the entry's other commands.
+	FormatDerivedTokens = Format4
+	// FormatQueueSizes tracks the size of each queue in bytes.
+	FormatQueueSizes = Format4
+	// FormatDedupImport lets an import restore deduplication IDs.
+	FormatDedupImport = Format4
+	// FormatDiscard adds the deletion of messages by position.
+	FormatDiscard = Format4
+	// FormatTopics adds topics, subscriptions and deliveries.
+	FormatTopics = Format4
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.
@@ -32,9 +109,22 @@ func (f Format) Check(newest Format) error {
 
 // Code implements [Record], for records whose layout is the same in every known format.
 func (f *Format) Code(c *Coder) {
-	if c.Byte((*byte)(f)); *f < Format1 || *f > NextFormat {
+	if c.Byte((*byte)(f)); *f < OldestFormat || *f > NextFormat {
 		c.Fail(fmt.Errorf("unknown format version %d", *f))
 	}
+}
+
+// Extension codes the first byte of a record that gained fields in format f, and reports whether the record has them. An encoder writes f
+// if present is true, and otherwise format 1, which older binaries can read. A decoder ignores present and rejects all other formats.
+func (c *Coder) Extension(f Format, present bool) bool {
+	layout := OldestFormat
+	if present {
+		layout = f
+	}
+	if c.FormatUpTo((*byte)(&layout), byte(f)); layout != OldestFormat && layout != f {
+		c.Fail(ErrNumber)
+	}
+	return layout == f
 }
 
 // CheckFormat applies [Format.Check] to the first byte of a record, log entry or frame.

@@ -224,7 +224,7 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 }
 
 // ClusterFormat returns the newest format to which shards may upgrade.
-func (r *Registry) ClusterFormat() node.Format { return max(r.Format, codec.Format3) }
+func (r *Registry) ClusterFormat() node.Format { return max(r.Format, codec.FormatRegistry) }
 
 // commonFormat returns the newest format that all nodes support now. A node that is down may return with an older binary.
 func (r *Registry) commonFormat(now *ClusterView) node.Format {

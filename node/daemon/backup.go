@@ -36,8 +36,8 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 		return 0, fmt.Errorf("shard %d was restarted empty and waits for an import, so this backup would lack its queues: run sqsd recover",
 			emptied[0].Shard)
 	}
-	ns, isFormat4 := d.namespace(totals)
-	r.Sends = r.Sends && isFormat4
+	ns, takesSends := d.namespace(totals)
+	r.Sends = r.Sends && takesSends
 	err = d.Gather.AtBarrier(ctx, r.Scope, func(at gather.Snapshot) error {
 		barrier = at.Barrier
 		o := backup.Options{QueuesOnly: r.QueuesOnly, Sends: r.Sends, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true}
@@ -64,24 +64,24 @@ func (d *Daemon) addMissing(ctx context.Context, all []backup.MissingShard, shar
 // Import restores a backup into the cluster; see [backup.Restore]. encrypt encrypts a send if encryption at rest is on.
 func (d *Daemon) Import(ctx context.Context, in io.Reader, s backup.Selection, encrypt func(wire.Request) wire.Request) (backup.Restored, error) {
 	totals, _ := d.Gather.Totals(ctx) // any reachable shard will do
-	ns, isFormat4 := d.namespace(totals)
+	ns, takesSends := d.namespace(totals)
 	resume := func(ctx context.Context, shards []node.ShardID) error {
 		return d.Recovery.Resume(ctx, slices.DeleteFunc(slices.Clone(shards), func(shard node.ShardID) bool {
 			// Such a shard was never recovered, and does not know the command.
-			return slices.ContainsFunc(totals, func(t host.Total) bool { return t.Shard == shard && t.Format < codec.Format4 })
+			return slices.ContainsFunc(totals, func(t host.Total) bool { return t.Shard == shard && t.Format < codec.FormatRecovery })
 		}))
 	}
 	return backup.Restore(ctx, backup.Cluster{
-		Runtime: d.rt, Shards: d.Host.InitialShards(), Account: ns.Account, Region: ns.Region, TakesSends: isFormat4,
+		Runtime: d.rt, Shards: d.Host.InitialShards(), Account: ns.Account, Region: ns.Region, TakesSends: takesSends,
 		Do: d.Host.Do, DoWithRetry: d.Host.DoWithRetry, Encrypt: encrypt, Resume: resume, AllShards: d.Host.Shards(),
 	}, s, in)
 }
 
 // namespace returns the account and region that the shards use, or this node's settings before format 4. It also reports whether all
-// reachable shards have that format.
-func (d *Daemon) namespace(totals []host.Total) (ns queue.Namespace, isFormat4 bool) {
+// reachable shards have that format, and with it codec.FormatDedupImport.
+func (d *Daemon) namespace(totals []host.Total) (ns queue.Namespace, takesSends bool) {
 	// A shard that a split has just added begins in an older format, but upgrades before it accepts queues.
 	isOlder := func(t host.Total) bool { return t.Namespace.IsZero() && int(t.Shard) < d.Host.InitialShards() }
-	isFormat4 = len(host.Namespaces(totals)) > 0 && !slices.ContainsFunc(totals, isOlder)
-	return append(host.Namespaces(totals), queue.Namespace{Account: d.cfg.Account, Region: d.cfg.Region})[0], isFormat4
+	takesSends = len(host.Namespaces(totals)) > 0 && !slices.ContainsFunc(totals, isOlder)
+	return append(host.Namespaces(totals), queue.Namespace{Account: d.cfg.Account, Region: d.cfg.Region})[0], takesSends
 }

@@ -18,13 +18,7 @@ type record struct{ *Identity }
 // Code implements codec.Record.
 func (r record) Code(c *codec.Coder) {
 	i := r.Identity
-	layout := codec.Format1
-	if errors.Is(i.fenced, ErrDeclaredLost) {
-		layout = codec.Format4
-	}
-	if c.FormatUpTo((*byte)(&layout), byte(codec.Format4)); layout != codec.Format1 && layout != codec.Format4 {
-		c.Fail(codec.ErrNumber)
-	}
+	declaredLost := c.Extension(codec.FormatRecovery, errors.Is(i.fenced, ErrDeclaredLost))
 	c.Fixed(i.self.Data[:])
 	c.Bool(&i.admitted)
 	codec.List(c, &i.incarnations, 9, codec.Unbounded, func(c *codec.Coder, l *Incarnation) {
@@ -36,7 +30,7 @@ func (r record) Code(c *codec.Coder) {
 	})
 	r.codePeers(c)
 	i.addresses.Code(c)
-	if r.codeFence(c); errors.Is(i.fenced, ErrDeclaredLost) != (layout == codec.Format4) {
+	if r.codeFence(c); errors.Is(i.fenced, ErrDeclaredLost) != declaredLost {
 		c.Fail(codec.ErrNumber)
 	}
 }

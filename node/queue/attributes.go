@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -102,7 +103,7 @@ func (m *Machine) untagQueue(q *queue, req *wire.UntagQueueRequest) Result {
 // addPermission adds a statement to the queue's policy.
 func (m *Machine) addPermission(q *queue, req *wire.AddPermissionRequest) Result {
 	current, _ := q.attributes.Get(wire.AttrPolicy)
-	text, err := wire.AddStatement(current, m.arn(q.name), req, !m.isSince(secondFormat))
+	text, err := wire.AddStatement(current, m.arn(q.name), req, m.format < codec.FormatPolicyConditions)
 	if err != nil {
 		return rejected(err)
 	}

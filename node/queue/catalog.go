@@ -11,7 +11,7 @@ var defaultAttributes = map[bool]wire.Pairs{false: wire.DefaultAttributes(false)
 // createQueue makes a queue, or finds one that does not differ from the request.
 func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 	if q, ok := m.names.Get(req.QueueName); ok && !m.isFrozen(q) {
-		if difference := req.Difference(q.attributes, q.tags, !m.isSince(secondFormat)); difference != "" {
+		if difference := req.Difference(q.attributes, q.tags, m.format < codec.FormatCreateQueueComparison); difference != "" {
 			return rejected(wire.Errorf(wire.QueueNameExists, "A queue already exists with the same name and a different value for %s.",
 				difference))
 		}

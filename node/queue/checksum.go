@@ -3,6 +3,8 @@ package queue
 import (
 	"hash/crc32"
 	"math/bits"
+
+	"sqsd/node/codec"
 )
 
 // From format 4 the machine keeps a running checksum of its writes, and of the counters of each queue that it touches. The checksum is
@@ -20,7 +22,7 @@ func (m *Machine) Checksum() uint64 { return m.checksum }
 // mix adds numbers to the checksum. Their order matters.
 func (m *Machine) mix(numbers ...uint64) {
 	const prime = 0x9e3779b185ebca87
-	if m.isSince(fourthFormat) && !m.flushing {
+	if m.format >= codec.FormatChecksums && !m.flushing {
 		for _, n := range numbers {
 			m.checksum = bits.RotateLeft64(m.checksum^n, 31) * prime
 		}

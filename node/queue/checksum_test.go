@@ -3,6 +3,7 @@ package queue
 import (
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -11,7 +12,7 @@ func TestTheChecksumKeepsADifferenceThatTheStateHasLost(t *testing.T) {
 		m := openMachine(t)
 		ref := wire.QueueRef{Name: "q"}
 		send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: body}}
-		m.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: fourthFormat})
+		m.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.FormatChecksums)})
 		for _, cmd := range []wire.Request{&wire.CreateQueueRequest{QueueName: "q"}, send, &wire.PurgeQueueRequest{QueueRef: ref}} {
 			m.Apply(cmd, false)
 		}

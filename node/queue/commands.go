@@ -15,7 +15,7 @@ type command struct {
 	code byte
 	// since is the data format that introduced the command. Until its shard writes that format, calls of clients are rejected. A replica
 	// must not propose it by itself before that either: one of an older version would stop at it.
-	since byte
+	since codec.Format
 	// reads says that it changes nothing, so it is never in the log.
 	reads bool
 	// grows says that it adds something to the store that only clients remove.
@@ -34,53 +34,53 @@ type command struct {
 
 // commands are all actions. To add one, add a row.
 var commands = [...]command{
-	onShard(1, 1, layoutCreateQueue, (*Machine).createQueue),
-	onQueue(2, 1, layoutRef, (*Machine).deleteQueue),
-	onQueue(3, 1, layoutGetQueueURL, (*Machine).getQueueURL).reading(),
-	onShard(4, 1, layoutListQueues, (*Machine).listQueues).reading(),
-	onQueue(5, 1, layoutRef, (*Machine).getQueueAttributes).reading(),
-	onQueue(6, 1, layoutSetAttributes, (*Machine).setQueueAttributes),
-	onQueue(7, 1, layoutRef, (*Machine).purgeQueue),
-	onQueue(8, 1, layoutSend, (*Machine).sendMessage).growing().pipelined(),
-	onQueue(9, 1, layoutSendBatch, (*Machine).sendMessageBatch).growing().pipelined(),
-	onQueue(10, 1, layoutReceive, (*Machine).receiveMessage).pipelined(),
-	onQueue(11, 1, layoutDelete, (*Machine).deleteMessage).pipelined(),
-	onQueue(12, 1, layoutDeleteBatch, (*Machine).deleteMessageBatch).pipelined(),
-	onQueue(13, 1, layoutChange, (*Machine).changeVisibility).pipelined(),
-	onQueue(14, 1, layoutChangeBatch, (*Machine).changeVisibilityBatch).pipelined(),
-	onShard(15, 1, layoutTick, (*Machine).tick).pipelined(),
-	onQueue(16, 1, layoutRelease, (*Machine).release).pipelined(),
-	onQueue(17, 1, layoutTag, (*Machine).tagQueue),
-	onQueue(18, 1, layoutUntag, (*Machine).untagQueue),
-	onQueue(19, 1, layoutRef, (*Machine).listQueueTags).reading(),
-	onQueue(20, 1, layoutAddPermission, (*Machine).addPermission),
-	onQueue(21, 1, layoutRemovePermission, (*Machine).removePermission),
-	onShard(22, 1, layoutListSources, (*Machine).listSources).reading(),
-	onShard(23, 1, layoutAccept, (*Machine).accept).pipelined(),
-	onShard(24, 1, layoutSettle, (*Machine).settle).pipelined(),
-	onQueue(25, 1, layoutStartTask, (*Machine).startMoveTask).ofTask(),
-	onQueue(26, 1, layoutCancelTask, (*Machine).cancelMoveTask).ofTask(),
-	onQueue(27, 1, layoutListTasks, (*Machine).listMoveTasks).ofTask().reading(),
-	onQueue(28, 1, layoutPeek, (*Machine).peek).reading(),
-	onShard(29, 1, layoutBarrier, (*Machine).passBarrier),
-	onShard(30, 1, layoutPutUsers, (*Machine).putUsers),
-	onShard(31, 1, layoutGetUsers, (*Machine).getUsers).reading(),
+	onShard(1, codec.Format1, layoutCreateQueue, (*Machine).createQueue),
+	onQueue(2, codec.Format1, layoutRef, (*Machine).deleteQueue),
+	onQueue(3, codec.Format1, layoutGetQueueURL, (*Machine).getQueueURL).reading(),
+	onShard(4, codec.Format1, layoutListQueues, (*Machine).listQueues).reading(),
+	onQueue(5, codec.Format1, layoutRef, (*Machine).getQueueAttributes).reading(),
+	onQueue(6, codec.Format1, layoutSetAttributes, (*Machine).setQueueAttributes),
+	onQueue(7, codec.Format1, layoutRef, (*Machine).purgeQueue),
+	onQueue(8, codec.Format1, layoutSend, (*Machine).sendMessage).growing().pipelined(),
+	onQueue(9, codec.Format1, layoutSendBatch, (*Machine).sendMessageBatch).growing().pipelined(),
+	onQueue(10, codec.Format1, layoutReceive, (*Machine).receiveMessage).pipelined(),
+	onQueue(11, codec.Format1, layoutDelete, (*Machine).deleteMessage).pipelined(),
+	onQueue(12, codec.Format1, layoutDeleteBatch, (*Machine).deleteMessageBatch).pipelined(),
+	onQueue(13, codec.Format1, layoutChange, (*Machine).changeVisibility).pipelined(),
+	onQueue(14, codec.Format1, layoutChangeBatch, (*Machine).changeVisibilityBatch).pipelined(),
+	onShard(15, codec.Format1, layoutTick, (*Machine).tick).pipelined(),
+	onQueue(16, codec.Format1, layoutRelease, (*Machine).release).pipelined(),
+	onQueue(17, codec.Format1, layoutTag, (*Machine).tagQueue),
+	onQueue(18, codec.Format1, layoutUntag, (*Machine).untagQueue),
+	onQueue(19, codec.Format1, layoutRef, (*Machine).listQueueTags).reading(),
+	onQueue(20, codec.Format1, layoutAddPermission, (*Machine).addPermission),
+	onQueue(21, codec.Format1, layoutRemovePermission, (*Machine).removePermission),
+	onShard(22, codec.Format1, layoutListSources, (*Machine).listSources).reading(),
+	onShard(23, codec.Format1, layoutAccept, (*Machine).accept).pipelined(),
+	onShard(24, codec.Format1, layoutSettle, (*Machine).settle).pipelined(),
+	onQueue(25, codec.Format1, layoutStartTask, (*Machine).startMoveTask).ofTask(),
+	onQueue(26, codec.Format1, layoutCancelTask, (*Machine).cancelMoveTask).ofTask(),
+	onQueue(27, codec.Format1, layoutListTasks, (*Machine).listMoveTasks).ofTask().reading(),
+	onQueue(28, codec.Format1, layoutPeek, (*Machine).peek).reading(),
+	onShard(29, codec.Format1, layoutBarrier, (*Machine).passBarrier),
+	onShard(30, codec.Format1, layoutPutUsers, (*Machine).putUsers),
+	onShard(31, codec.Format1, layoutGetUsers, (*Machine).getUsers).reading(),
 	// 32 is attemptCode.
-	onShard(33, 3, func(c *codec.Coder, r *PutNodesCommand) { layoutNodes(c, &r.Nodes) }, (*Machine).putNodes),
-	onShard(34, 3, func(*codec.Coder, *GetNodesCommand) {}, (*Machine).getNodes).reading(),
-	onShard(35, 3, layoutSplit, (*Machine).learnShards),
-	onShard(36, 3, func(c *codec.Coder, r *CopyCommand) { c.String(&r.QueueName) }, (*Machine).beginCopy),
-	onShard(37, 3, layoutIngest, (*Machine).ingest),
-	onShard(38, 3, func(*codec.Coder, *FreezeCommand) {}, (*Machine).freezeMigrating),
-	onShard(39, 3, layoutCutover, (*Machine).cutover),
-	onShard(40, 4, func(*codec.Coder, *GetNamespaceCommand) {}, (*Machine).getNamespace).reading(),
-	onQueue(41, 4, layoutRemember, (*Machine).rememberSends),
-	onShard(42, 4, layoutRecover, (*Machine).recover),
-	onShard(43, 4, func(*codec.Coder, *ResumeCommand) {}, (*Machine).resume),
-	onQueue(44, 4, layoutDiscard, (*Machine).discard),
-	onShard(45, 4, layoutCreateTopic, (*Machine).createTopic),
+	onShard(33, codec.FormatRegistry, func(c *codec.Coder, r *PutNodesCommand) { layoutNodes(c, &r.Nodes) }, (*Machine).putNodes),
+	onShard(34, codec.FormatRegistry, func(*codec.Coder, *GetNodesCommand) {}, (*Machine).getNodes).reading(),
+	onShard(35, codec.FormatSplits, layoutSplit, (*Machine).learnShards),
+	onShard(36, codec.FormatSplits, func(c *codec.Coder, r *CopyCommand) { c.String(&r.QueueName) }, (*Machine).beginCopy),
+	onShard(37, codec.FormatSplits, layoutIngest, (*Machine).ingest),
+	onShard(38, codec.FormatSplits, func(*codec.Coder, *FreezeCommand) {}, (*Machine).freezeMigrating),
+	onShard(39, codec.FormatSplits, layoutCutover, (*Machine).cutover),
+	onShard(40, codec.FormatNamespace, func(*codec.Coder, *GetNamespaceCommand) {}, (*Machine).getNamespace).reading(),
+	onQueue(41, codec.FormatDedupImport, layoutRemember, (*Machine).rememberSends),
+	onShard(42, codec.FormatRecovery, layoutRecover, (*Machine).recover),
+	onShard(43, codec.FormatRecovery, func(*codec.Coder, *ResumeCommand) {}, (*Machine).resume),
+	onQueue(44, codec.FormatDiscard, layoutDiscard, (*Machine).discard),
+	onShard(45, codec.FormatTopics, layoutCreateTopic, (*Machine).createTopic),
 	onTopic(46, layoutTopic, (*Machine).deleteTopic, nil),
-	onShard(47, 4, layoutListTopics, (*Machine).listTopics).reading(),
+	onShard(47, codec.FormatTopics, layoutListTopics, (*Machine).listTopics).reading(),
 	onTopic(48, layoutTopic, (*Machine).getTopicAttributes, wire.NoSuchTopic).reading(),
 	onTopic(49, layoutSetTopicAttribute, (*Machine).setTopicAttributes, wire.NoSuchTopic),
 	onTopic(50, layoutAddTopicPermission, (*Machine).addTopicPermission, wire.NoSuchTopic),
@@ -90,7 +90,7 @@ var commands = [...]command{
 	onTopic(54, layoutTopic, (*Machine).listTopicTags, wire.NoSuchTaggedTopic).reading(),
 	onTopic(55, layoutSubscribe, (*Machine).subscribe, wire.NoSuchTopic),
 	onTopic(56, layoutUnsubscribe, (*Machine).unsubscribe, nil),
-	onShard(57, 4, layoutListSubscriptions, (*Machine).listSubscriptions).reading(),
+	onShard(57, codec.FormatTopics, layoutListSubscriptions, (*Machine).listSubscriptions).reading(),
 	onTopic(58, layoutListByTopic, (*Machine).listSubscriptionsByTopic, wire.NoSuchTopic).reading(),
 	onTopic(59, layoutGetSubscription, (*Machine).getSubscriptionAttributes, wire.NoSuchSubscription).reading(),
 	onTopic(60, layoutSetSubscription, (*Machine).setSubscriptionAttributes, wire.NoSuchSubscription),
@@ -125,7 +125,9 @@ type request[R any] interface {
 	wire.Request
 }
 
-func onQueue[R any, P request[R]](code, since byte, layout func(*codec.Coder, P), run func(*Machine, *queue, P) Result) command {
+func onQueue[R any, P request[R]](
+	code byte, since codec.Format, layout func(*codec.Coder, P), run func(*Machine, *queue, P) Result,
+) command {
 	c := newCommand(code, since, layout)
 	c.queue = func(m *Machine, q *queue, req wire.Request) Result { return run(m, q, req.(P)) }
 	return c
@@ -134,18 +136,18 @@ func onQueue[R any, P request[R]](code, since byte, layout func(*codec.Coder, P)
 func onTopic[R any, P request[R]](
 	code byte, layout func(*codec.Coder, P), run func(*Machine, *queue, P) Result, missing func() *wire.Error,
 ) command {
-	c := onQueue(code, fourthFormat, layout, run)
+	c := onQueue(code, codec.FormatTopics, layout, run)
 	c.missing = missing
 	return c
 }
 
-func onShard[R any, P request[R]](code, since byte, layout func(*codec.Coder, P), run func(*Machine, P) Result) command {
+func onShard[R any, P request[R]](code byte, since codec.Format, layout func(*codec.Coder, P), run func(*Machine, P) Result) command {
 	c := newCommand(code, since, layout)
 	c.shard = func(m *Machine, req wire.Request) Result { return run(m, req.(P)) }
 	return c
 }
 
-func newCommand[R any, P request[R]](code, since byte, layout func(*codec.Coder, P)) command {
+func newCommand[R any, P request[R]](code byte, since codec.Format, layout func(*codec.Coder, P)) command {
 	return command{
 		code: code, since: since, missing: wire.NoSuchQueue,
 		make:   func() wire.Request { return P(new(R)) },
@@ -198,10 +200,10 @@ func Pipelines(req wire.Request) bool {
 // to apply the request.
 func MinFormat(req wire.Request) byte {
 	if accept, ok := req.(*AcceptCommand); ok && accept.HasDeliveries() {
-		return fourthFormat
+		return byte(codec.FormatTopics)
 	}
 	if c := commandOf(req); c != nil {
-		return c.since
+		return byte(c.since)
 	}
 	return 0
 }

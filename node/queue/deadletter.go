@@ -1,6 +1,9 @@
 package queue
 
-import "sqsd/wire"
+import (
+	"sqsd/node/codec"
+	"sqsd/wire"
+)
 
 // redrive is a queue's redrive policy; the zero value is a queue without one.
 type redrive struct {
@@ -93,7 +96,7 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 // not ask it.
 func (m *Machine) allows(q *queue, source string) bool {
 	text, found := q.attributes.Get(wire.AttrRedriveAllowPolicy)
-	if !found || !m.isSince(secondFormat) {
+	if !found || m.format < codec.FormatRedriveAllowCheck {
 		return true
 	}
 	policy, err := wire.ParseRedriveAllowPolicy(text)
@@ -107,14 +110,14 @@ func (m *Machine) allows(q *queue, source string) bool {
 func (m *Machine) takeIn(q *queue, r *message, first wire.Time, receives uint32) {
 	r.sent, r.due = min(r.sent, m.now), m.now
 	if q.isFIFO {
-		if r.sent < m.now && r.firstSent == 0 && m.isSince(secondFormat) {
+		if r.sent < m.now && r.firstSent == 0 && m.format >= codec.FormatOriginalSentTime {
 			r.firstSent = r.sent
 		}
 		r.sent, r.dedup = m.now, r.id.String()
 	} else if r.sent <= m.now-q.retention {
 		m.probe(probeDeadLetterExpired)
 		m.emit(q, 0, Event{Kind: RetentionExpired})
-		if m.isSince(secondFormat) {
+		if m.format >= codec.FormatExpiredDeadLetters {
 			q.Expired++
 			m.touch(q)
 		}

@@ -66,7 +66,7 @@ func (e *dedupRecord) valueKey(dst []byte, keyspace uint64) []byte {
 
 // addDedupRecord remembers a send or a receive. value makes what is stored under valueKey, from the number of the new record.
 func (m *Machine) addDedupRecord(q *queue, at wire.Time, class byte, group, id string, value func(number uint64) codec.Record) {
-	if m.isSince(thirdFormat) && m.hasOldDedupRecord(q) {
+	if m.format >= codec.FormatIncrementalDedupSweep && m.hasOldDedupRecord(q) {
 		m.removeDedupRecord(q, *q.dedupRecords.at(0))
 	}
 	q.recorded++
@@ -113,7 +113,7 @@ func (m *Machine) sweepDedupRecords(q *queue, target wire.Time) (n int) {
 	}
 	if n == most {
 		m.probe(probeSweepEnded)
-		if m.isSince(thirdFormat) {
+		if m.format >= codec.FormatIncrementalDedupSweep {
 			q.swept = max(m.now, target) + stepInterval
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -28,21 +29,21 @@ func afterBurst(t *testing.T, format byte) (*Machine, *queue, wire.Time) {
 }
 
 func TestNoCommandWaitsUntilOldDeduplicationIDsAreDeleted(t *testing.T) {
-	m, q, at := afterBurst(t, thirdFormat)
+	m, q, at := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
 	if deleted := burst - int(q.dedupRecords.count); m.Now() != at || deleted != maxSwept {
 		t.Errorf("an entry of %d has come to %d, and deleted %d ids", at, m.Now(), deleted)
 	}
 }
 
 func TestOlderEntriesDeleteDeduplicationIDsUntilTheirTimeStops(t *testing.T) {
-	m, q, at := afterBurst(t, secondFormat)
+	m, q, at := afterBurst(t, byte(codec.FormatIncrementalDedupSweep-1))
 	if deleted := burst - int(q.dedupRecords.count); m.Now() == at || deleted != DefaultLimits().DueBatch {
 		t.Errorf("an entry of %d has come to %d, and deleted %d ids", at, m.Now(), deleted)
 	}
 }
 
 func TestSendsDoNotOutrunTheDeletionOfOldDeduplicationIDs(t *testing.T) {
-	m, q, _ := afterBurst(t, thirdFormat)
+	m, q, _ := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
 	before := q.dedupRecords.count
 	for i := range 4 * maxSwept {
 		m.Apply(sendToGroup("a", fmt.Sprint(burst+i)), false)
@@ -53,10 +54,10 @@ func TestSendsDoNotOutrunTheDeletionOfOldDeduplicationIDs(t *testing.T) {
 }
 
 func TestAQueueWithoutSendsDeletesAllItsDeduplicationIDs(t *testing.T) {
-	m, q, _ := afterBurst(t, thirdFormat)
+	m, q, _ := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
 	for range burst/maxSwept - 1 {
 		due, _ := m.NextDue()
-		m.Begin(Stamp{Time: due, Limits: DefaultLimits(), Format: thirdFormat})
+		m.Begin(Stamp{Time: due, Limits: DefaultLimits(), Format: byte(codec.FormatIncrementalDedupSweep)})
 	}
 	if q.dedupRecords.count != 0 {
 		t.Errorf("%d ids are left", q.dedupRecords.count)

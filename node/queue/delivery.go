@@ -3,6 +3,7 @@ package queue
 import (
 	"strconv"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -110,7 +111,7 @@ func (m *Machine) hideAgain(q *queue, s *state, until wire.Time) {
 	}
 	g := m.takeOut(q, s)
 	s.until = until
-	if s.changed = s.attempt != 0 && m.isSince(secondFormat); !s.changed {
+	if s.changed = s.attempt != 0 && m.format >= codec.FormatStrictReceiveRetries; !s.changed {
 		s.attempt = 0
 	}
 	m.hide(q, s)

@@ -19,7 +19,7 @@
 // permanently; see [Machine.Err].
 //
 // A new data format may change what a command does. Each entry is applied by the rules of the format that it was written in, so a
-// newer binary replays an older log with the original results (format.go).
+// newer binary replays an older log with the original results (see the feature gates in package codec).
 //
 // # Messages
 //

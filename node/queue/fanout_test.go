@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -61,7 +62,7 @@ func (c *fanOutCluster) open(shard uint32) {
 
 // try applies a command as a replica does, after a round trip through its encoding.
 func (c *fanOutCluster) try(shard uint32, cmd wire.Request) Result {
-	m, stamp := c.shards[shard], Stamp{Time: 1000, Limits: DefaultLimits(), Format: fourthFormat}
+	m, stamp := c.shards[shard], Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.FormatTopics)}
 	c.entries++
 	binary.BigEndian.PutUint64(stamp.Seed[:], c.entries)
 	decoded, err := DecodeCommand(AppendCommand(nil, cmd))

@@ -48,17 +48,14 @@ const (
 
 // Code implements codec.Record: what cannot be derived.
 func (g *group) Code(c *codec.Coder) {
-	count, first, layout := g.visible.count, g.visible.first().first, byte(1)
-	if g.leaving > 0 {
-		layout = 2
-	}
-	c.FormatUpTo(&layout, 2)
+	count, first := g.visible.count, g.visible.first().first
+	hasLeaving := c.Extension(codec.FormatTaskGroupTransfers, g.leaving > 0)
 	if c.Uint(&count); count > 0 {
 		c.Uint(&first)
 		c.Uint(&g.turn.number)
 	}
 	codec.List(c, &g.held, 1, maxHeld, (*codec.Coder).Uint)
-	if layout == 2 {
+	if hasLeaving {
 		if c.Uint(&g.leaving); g.leaving == 0 {
 			c.Fail(codec.ErrNumber)
 		}

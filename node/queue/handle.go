@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"math/bits"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -58,7 +59,7 @@ func parseHandle(text string) (handle, bool) {
 // name can be told from those of others. Entries of the first format made it all random.
 func (m *Machine) newNonce(queueName string) uint64 {
 	n := m.random.Uint64()
-	if m.isSince(secondFormat) {
+	if m.format >= codec.FormatNamedHandles {
 		n = n<<32 | uint64(nameSum(queueName))
 	}
 	return n
@@ -86,7 +87,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 	}
 	if h.nonce != q.nonce {
 		m.probe(probeForeignHandle)
-		if m.isSince(secondFormat) && isNonceOf(h.nonce, q.name) { // the queue that it was of does not exist
+		if m.format >= codec.FormatNamedHandles && isNonceOf(h.nonce, q.name) { // the queue that it was of does not exist
 			return nil, foreign, wire.NoSuchQueue()
 		}
 		return nil, foreign, wire.Errorf(wire.ReceiptHandleIsInvalid, "The receipt handle belongs to a different queue.")
@@ -127,7 +128,7 @@ func rejectEntry(_, reason string) *wire.Error {
 // newToken returns the token for a delivery by the current command. From format 4 it does not depend on the entry's other commands, so the
 // replay of a repair issues the original tokens in intact queues, whatever happens in corrupt ones.
 func (m *Machine) newToken(ordinal uint64) uint64 {
-	if !m.isSince(fourthFormat) {
+	if m.format < codec.FormatDerivedTokens {
 		return m.random.Uint64()
 	}
 	return deriveToken(&m.seed, m.command, ordinal)

@@ -47,7 +47,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 			m.probe(probeAcceptedBefore)
 			continue
 		}
-		if repeats && cmd.Transfers[i].Reason == Redrive && m.isSince(secondFormat) {
+		if repeats && cmd.Transfers[i].Reason == Redrive && m.format >= codec.FormatTaskGroupTransfers {
 			break
 		}
 		place := m.place(cmd.Transfers[i].Target)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -72,7 +73,7 @@ func TestASplitHashesEachQueueNameAFewTimes(t *testing.T) {
 		return 1 + uint32(name[len(name)-1]%2)
 	}})
 	apply := func(cmd wire.Request) {
-		m.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: thirdFormat})
+		m.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.Format3)})
 		m.Apply(cmd, false)
 		m.Flush()
 	}

@@ -46,9 +46,9 @@ type Machine struct {
 	config  Config
 	err     error
 	random  *rand.ChaCha8
-	format  byte     // of the latest entry, see format.go
-	seed    [32]byte // of that entry
-	command int      // number of its current command, from 1
+	format  codec.Format // the format of the current entry
+	seed    [32]byte     // of that entry
+	command int          // number of its current command, from 1
 
 	shard
 	queues map[ID]*queue
@@ -104,20 +104,14 @@ type shard struct {
 
 // Code implements codec.Record.
 func (s *shard) Code(c *codec.Coder) {
-	layout := byte(1)
-	if s.checksum != 0 {
-		layout = fourthFormat
-	}
-	if c.FormatUpTo(&layout, fourthFormat); layout != 1 && layout != fourthFormat {
-		c.Fail(codec.ErrNumber)
-	}
+	hasChecksum := c.Extension(codec.FormatChecksums, s.checksum != 0)
 	c.Time(&s.now)
 	s.limits.code(c)
 	c.Uint(&s.numbers)
 	c.Uint(&s.deletions)
 	c.Uint(&s.barrier)
 	s.past.code(c)
-	if layout == fourthFormat {
+	if hasChecksum {
 		if c.Word(&s.checksum); s.checksum == 0 {
 			c.Fail(codec.ErrNumber)
 		}
@@ -155,7 +149,7 @@ func (m *Machine) Begin(s Stamp) {
 	}
 	m.seed, m.command = s.key(), 0
 	m.random.Seed(m.seed)
-	m.format = s.Format
+	m.format = codec.Format(s.Format)
 	m.changes.shard = true
 	m.barrier = max(m.barrier, s.Barrier)
 	if !s.Namespace.IsZero() {

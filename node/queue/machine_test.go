@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/wire"
 )
@@ -275,11 +276,11 @@ func TestMessagesWhoseDelayAwaitsAStepMayBecomeVisible(t *testing.T) {
 	limits.DueBatch = 1
 	create := createFIFO()
 	create.Attributes = append(create.Attributes, wire.Pair{Name: wire.AttrDelaySeconds, Value: "1"})
-	m.Begin(Stamp{Time: 1000, Limits: limits, Format: secondFormat})
+	m.Begin(Stamp{Time: 1000, Limits: limits, Format: byte(codec.Format2)})
 	for _, cmd := range []wire.Request{create, sendToGroup("a", "1"), sendToGroup("b", "2"), sendToGroup("c", "3")} {
 		m.Apply(cmd, false)
 	}
-	m.Begin(Stamp{Time: 2000, Limits: limits, Format: secondFormat})
+	m.Begin(Stamp{Time: 2000, Limits: limits, Format: byte(codec.Format2)})
 	id, _ := m.Lookup(create.QueueName)
 	if at, ok := m.NextVisible(id); m.Visible(id) == 3 || !ok || at > 2000 {
 		t.Errorf("%d messages are visible, the next one is at %d, %t", m.Visible(id), at, ok)

@@ -35,16 +35,12 @@ type header struct {
 const maxHeader = 1 + 4*binary.MaxVarintLen64 + 2 + wire.MaxGroupIDLength
 
 func (h *header) fields(c *codec.Coder) {
-	layout := byte(1)
-	if h.firstSent != 0 {
-		layout = 2
-	}
-	c.FormatUpTo(&layout, 2)
+	hasFirstSent := c.Extension(codec.FormatOriginalSentTime, h.firstSent != 0)
 	c.Time(&h.enqueued)
 	timeNear(c, h.enqueued, &h.sent)
 	timeNear(c, h.enqueued, &h.due)
 	c.String(&h.group)
-	if layout == 2 {
+	if hasFirstSent {
 		if c.Time(&h.firstSent); h.firstSent == 0 {
 			c.Fail(codec.ErrNumber)
 		}

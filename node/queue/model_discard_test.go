@@ -3,6 +3,7 @@ package queue
 import (
 	"pgregory.net/rapid"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -12,7 +13,7 @@ func (p *pair) discard(t *rapid.T) {
 	req := &wire.PeekRequest{QueueRef: p.queueRef(t), MaxResults: wire.Int(wire.MaxPeekResults)}
 	result := p.both[0].Read(req)
 	page, ok := result.Response.(*wire.PeekResponse)
-	if p.format < fourthFormat || !ok || len(page.Messages) == 0 {
+	if p.format < byte(codec.FormatDiscard) || !ok || len(page.Messages) == 0 {
 		return
 	}
 	p.step(t, req, result)

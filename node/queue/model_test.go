@@ -13,6 +13,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/spec"
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -99,7 +100,7 @@ func newPair(t *rapid.T, queues ...string) *pair {
 		MaxInFlight:        rapid.SampledFrom([]int{1, 2, 3, 5, 8, 1000}).Draw(t, "in flight"),
 		DueBatch:           rapid.SampledFrom([]int{1, 3, 1000}).Draw(t, "due"),
 	}
-	p.format = rapid.ByteRange(1, fourthFormat).Draw(t, "format")
+	p.format = rapid.ByteRange(1, byte(codec.NextFormat-1)).Draw(t, "format")
 	p.specify()
 	for i := range p.both {
 		p.stores[i] = newMemoryStore()
@@ -234,7 +235,7 @@ func (p *pair) advance(t *rapid.T) {
 // raise lets the next entries have the next format.
 func (p *pair) raise(t *rapid.T) {
 	if rapid.IntRange(0, 9).Draw(t, "really") == 0 {
-		p.format, p.begun = min(p.format+1, fourthFormat), false
+		p.format, p.begun = min(p.format+1, byte(codec.NextFormat-1)), false
 		p.spec.SetFormat(p.format)
 	}
 }

@@ -18,7 +18,7 @@ type Namespace struct {
 
 // Code implements codec.Record.
 func (n *Namespace) Code(c *codec.Coder) {
-	c.Format(fourthFormat)
+	c.Format(byte(codec.FormatNamespace))
 	layoutNamespace(c, n)
 }
 

@@ -14,7 +14,7 @@ type Nodes struct {
 
 // Code implements codec.Record.
 func (n *Nodes) Code(c *codec.Coder) {
-	c.Format(thirdFormat)
+	c.Format(byte(codec.FormatRegistry))
 	layoutNodes(c, n)
 }
 

@@ -22,15 +22,10 @@ type outbox struct {
 
 // Code implements codec.Record.
 func (p *outboxes) Code(c *codec.Coder) {
-	layout := byte(1)
-	if p.fanOut != (FanOut{}) {
-		layout = fourthFormat
-	}
-	if c.FormatUpTo(&layout, fourthFormat); layout == fourthFormat {
-		p.fanOut.code(c)
-	}
-	if (layout != 1) != (p.fanOut != FanOut{}) {
-		c.Fail(codec.ErrNumber)
+	if c.Extension(codec.FormatTopics, p.fanOut != FanOut{}) {
+		if p.fanOut.code(c); p.fanOut == (FanOut{}) {
+			c.Fail(codec.ErrNumber)
+		}
 	}
 	c.Uint(&p.transfers)
 	codec.List(c, &p.boxes, 3, math.MaxInt, func(c *codec.Coder, b *outbox) {
@@ -82,7 +77,7 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	m.erase(q, s)
 	switch {
 	case !q.isFIFO:
-	case o.task != 0 && m.isSince(secondFormat):
+	case o.task != 0 && m.format >= codec.FormatTaskGroupTransfers:
 		g.leaving++
 	default:
 		g.hold(s.ordinal)

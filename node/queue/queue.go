@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"slices"
+
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -142,16 +144,19 @@ type counts struct {
 // countsRecord is the record of a queue's counters, with the first element of each of its sets.
 type countsRecord struct{ *queue }
 
+// countsLayouts are the formats that introduced a layout of countsRecord.
+var countsLayouts = []codec.Format{codec.Format1, codec.FormatBoundedSteps, codec.FormatQueueSizes}
+
 // Code implements codec.Record.
 func (q countsRecord) Code(c *codec.Coder) {
-	format := byte(1)
+	format := codec.Format1
 	if q.delayTo != 0 {
-		format = secondFormat
+		format = codec.FormatBoundedSteps
 	}
 	if len(q.sizes) > 0 {
-		format = fourthFormat
+		format = codec.FormatQueueSizes
 	}
-	if c.FormatUpTo(&format, fourthFormat); format == thirdFormat {
+	if c.FormatUpTo((*byte)(&format), byte(codec.FormatQueueSizes)); !slices.Contains(countsLayouts, format) {
 		c.Fail(codec.ErrNumber)
 	}
 	for _, n := range [...]*uint64{
@@ -175,10 +180,10 @@ func (q countsRecord) Code(c *codec.Coder) {
 		c.Uint(&q.subscribed)
 		q.fanOut.code(c)
 	}
-	if format >= secondFormat {
+	if format >= codec.FormatBoundedSteps {
 		c.Uint(&q.delayTo)
 	}
-	if format == fourthFormat {
+	if format >= codec.FormatQueueSizes {
 		if q.sizes.code(c); len(q.sizes) == 0 {
 			c.Fail(codec.ErrNumber)
 		}

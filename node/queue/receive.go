@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -12,7 +13,7 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 	var before *attempt
 	if q.isFIFO {
 		before = m.attemptBefore(q, req.ReceiveRequestAttemptID)
-		switch m.classifyRetry(q, before, m.isSince(secondFormat)) {
+		switch m.classifyRetry(q, before, m.format >= codec.FormatStrictReceiveRetries) {
 		case sameReceive:
 			return m.receiveResult(q, m.retryReceive(q, before, until))
 		case notRetryable:

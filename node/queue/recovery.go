@@ -23,7 +23,7 @@ type recovery struct {
 
 // Code implements codec.Record.
 func (r *recovery) Code(c *codec.Coder) {
-	c.Format(fourthFormat)
+	c.Format(byte(codec.FormatRecovery))
 	c.Uint32(&r.epoch)
 	c.Bool(&r.awaitsImport)
 }

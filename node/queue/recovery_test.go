@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -26,7 +27,7 @@ func newTestShard(t *testing.T, shard uint32, commands ...wire.Request) testShar
 
 func (s testShard) do(commands ...wire.Request) (last Result) {
 	s.t.Helper()
-	s.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: fourthFormat})
+	s.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.FormatRecovery)})
 	for _, cmd := range commands {
 		last = s.Apply(cmd, true)
 	}

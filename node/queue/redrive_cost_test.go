@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -52,7 +53,7 @@ func newCosts(t *testing.T) *costs {
 // apply returns how many records an entry with a command reads.
 func (c *costs) apply(cmd wire.Request) int {
 	before := c.store.read
-	c.Begin(Stamp{Time: c.at, Limits: DefaultLimits(), Format: secondFormat})
+	c.Begin(Stamp{Time: c.at, Limits: DefaultLimits(), Format: byte(codec.Format2)})
 	c.Apply(cmd, false)
 	c.Flush()
 	return c.store.read - before

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -37,7 +38,7 @@ type replayedDelete struct {
 func (r *Replay) Note(m *Machine, at Stamp, cmd wire.Request) {
 	m.replay = r
 	if n := len(r.entries); n == 0 || r.entries[n-1].seed != at.key() {
-		r.entries = append(r.entries, replayedEntry{seed: at.key(), time: m.now, derives: m.isSince(fourthFormat)})
+		r.entries = append(r.entries, replayedEntry{seed: at.key(), time: m.now, derives: m.format >= codec.FormatDerivedTokens})
 	}
 	e := &r.entries[len(r.entries)-1]
 	e.commands++

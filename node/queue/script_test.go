@@ -364,7 +364,7 @@ func (s *script) keys() int {
 func (s *script) begin() {
 	s.entry++
 	stamp := Stamp{Time: s.clock, Limits: s.limits, Format: s.format}
-	if c := &s.machine.config; s.format >= fourthFormat { // the results must not depend on the node's settings
+	if c := &s.machine.config; s.format >= byte(codec.FormatNamespace) { // the results must not depend on the node's settings
 		stamp.Namespace, c.Account, c.Region = s.machine.currentNamespace(), "999999999999", "elsewhere"
 	}
 	binary.BigEndian.PutUint64(stamp.Seed[:], s.entry)

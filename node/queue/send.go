@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -48,7 +49,7 @@ func (m *Machine) validateBatch(q *queue, entries []wire.SendMessageBatchEntry) 
 	for i := range entries {
 		e := &entries[i]
 		if err := q.validateEntry(e); err != nil && q.isFIFO &&
-			(m.isSince(secondFormat) || e.Err == nil && q.checkDedupID(&e.NewMessage) != nil) {
+			(m.format >= codec.FormatAtomicFIFOBatches || e.Err == nil && q.checkDedupID(&e.NewMessage) != nil) {
 			return err
 		}
 	}

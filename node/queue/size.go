@@ -88,7 +88,7 @@ func (all *segments) remove(ordinal uint64) {
 
 // countBytes adds a message to its queue's size.
 func (m *Machine) countBytes(q *queue, ordinal uint64, r *message) {
-	if m.isSince(fourthFormat) {
+	if m.format >= codec.FormatQueueSizes {
 		q.sizes.add(ordinal, uint64(wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})))
 	}
 }

@@ -33,7 +33,7 @@ type split struct {
 
 // Code implements codec.Record.
 func (s *split) Code(c *codec.Coder) {
-	c.Format(thirdFormat)
+	c.Format(byte(codec.FormatSplits))
 	c.Uint32(&s.shards)
 	c.Uint32(&s.gives)
 	c.Uint(&s.left)

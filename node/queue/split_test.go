@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -180,7 +181,7 @@ func TestAMovedMessageFollowsItsQueue(t *testing.T) {
 			w.names = []string{"a.fifo", "far-a.fifo", "far-b.fifo", "far-c.fifo"}
 		}
 		for shard := range w.machines {
-			w.stores[shard], w.formats[shard] = newMemoryStore(), thirdFormat
+			w.stores[shard], w.formats[shard] = newMemoryStore(), byte(codec.FormatSplits)
 			w.open(t, uint32(shard))
 		}
 		for _, name := range w.names {

@@ -30,12 +30,8 @@ func (s *state) isKnown() bool { return s.receives > 0 || s.token != 0 || s.sent
 
 // Code implements codec.Record.
 func (s *state) Code(c *codec.Coder) {
-	layout := byte(1)
-	if s.changed {
-		layout = 2
-	}
-	if c.FormatUpTo(&layout, 2); c.Reading() {
-		s.changed = layout == 2
+	if changed := c.Extension(codec.FormatStrictReceiveRetries, s.changed); c.Reading() {
+		s.changed = changed
 	}
 	known := s.isKnown()
 	if c.Bool(&known); !known {

@@ -3,6 +3,7 @@ package queue
 import (
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -47,7 +48,7 @@ func TestADeadLetterThatIsTooOldCountsAsExpired(t *testing.T) {
 	m := openMachine(t)
 	receive := &wire.ReceiveMessageRequest{QueueRef: testRef, VisibilityTimeout: wire.Int(0)}
 	apply := func(at wire.Time, commands ...wire.Request) {
-		m.Begin(Stamp{Time: at, Limits: DefaultLimits(), Format: secondFormat})
+		m.Begin(Stamp{Time: at, Limits: DefaultLimits(), Format: byte(codec.Format2)})
 		for _, cmd := range commands {
 			m.Apply(cmd, false)
 		}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -38,10 +39,10 @@ func (b *budget) spend(group string, size int) {
 // stepBudget is the budget for the messages that a step expires. Their records are read, so their bodies count; the last one may go beyond.
 func (m *Machine) stepBudget() budget {
 	b := budget{m.stepSize(), math.MaxInt, math.MaxInt}
-	if m.isSince(secondFormat) {
+	if m.format >= codec.FormatBoundedSteps {
 		b.bytes = maxStepBytes
 	}
-	if m.isSince(thirdFormat) {
+	if m.format >= codec.FormatGroupedExpiryLimit {
 		b.grouped = maxStepGrouped
 	}
 	return b
@@ -49,7 +50,7 @@ func (m *Machine) stepBudget() budget {
 
 // stepSize is how many messages a step may do. Entries of the first format did all at once.
 func (m *Machine) stepSize() int {
-	if !m.isSince(secondFormat) {
+	if m.format < codec.FormatBoundedSteps {
 		return math.MaxInt
 	}
 	return min(maxStep, max(1, m.limits.DueBatch))

@@ -26,7 +26,7 @@ type subscription struct {
 
 // Code implements codec.Record.
 func (s *subscription) Code(c *codec.Coder) {
-	c.Format(fourthFormat)
+	c.Format(byte(codec.FormatTopics))
 	c.String(&s.id)
 	c.String(&s.endpoint)
 	layoutSubscriptionChange(c, &s.SubscriptionChange)

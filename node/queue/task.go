@@ -107,18 +107,14 @@ func (t *task) Code(c *codec.Coder) {
 
 // Code implements codec.Record.
 func (p *taskProgress) Code(c *codec.Coder) {
-	layout := byte(1)
-	if p.from > 0 {
-		layout = 2
-	}
-	c.FormatUpTo(&layout, 2)
+	hasCursor := c.Extension(codec.FormatTaskCursor, p.from > 0)
 	c.Byte((*byte)(&p.status))
 	c.Byte((*byte)(&p.failure))
 	c.Time(&p.step)
 	c.Bool(&p.waits)
 	c.Uint(&p.moved)
 	c.Uint(&p.pending)
-	if layout == 2 {
+	if hasCursor {
 		if c.Uint(&p.from); p.from == 0 {
 			c.Fail(codec.ErrNumber)
 		}
@@ -222,7 +218,7 @@ func (m *Machine) startMoveTask(q *queue, req *wire.StartMessageMoveTaskRequest)
 	switch {
 	case len(t.positions) > 0:
 		t.toMove = uint64(len(t.positions))
-	case m.isSince(secondFormat):
+	case m.format >= codec.FormatTaskAwaitsInFlight:
 		t.toMove += uint64(q.inFlight.len())
 	}
 	_, interval := t.rateLimit()

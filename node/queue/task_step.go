@@ -3,6 +3,7 @@ package queue
 import (
 	"slices"
 
+	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -34,7 +35,7 @@ func (m *Machine) runTask(q *queue) (n int) {
 			n++
 			more = t.due() == never // it fails or waits, and has not moved the message
 		} else {
-			more = canBeMoved || looked > maxStepLooks && m.isSince(secondFormat)
+			more = canBeMoved || looked > maxStepLooks && m.format >= codec.FormatTaskCursor
 		}
 		if more {
 			from = s.ordinal
@@ -44,14 +45,14 @@ func (m *Machine) runTask(q *queue) (n int) {
 	if q.ready > 0 || t.pending > 0 {
 		m.eachOfTask(q, t, max(t.from, q.oldest.first), visit)
 	}
-	if m.isSince(secondFormat) {
+	if m.format >= codec.FormatTaskCursor {
 		t.from = from
 	}
 	switch {
 	case more || m.err != nil:
 	case t.pending > 0:
 		t.waits = true
-	case m.isSince(secondFormat) && q.hasInFlight(t):
+	case m.format >= codec.FormatTaskAwaitsInFlight && q.hasInFlight(t):
 		m.probe(probeTaskWaitsForFlight)
 		t.inFlight = uint64(q.inFlight.len())
 	default:
@@ -169,7 +170,7 @@ func (m *Machine) failTask(q *queue, t *task, why taskFailure) {
 func (m *Machine) endSettled(q *queue, t *task) {
 	fails := t.status == taskRunning && t.failure != failedNot
 	switch {
-	case t.pending > 0 && (!fails || m.isSince(secondFormat)):
+	case t.pending > 0 && (!fails || m.format >= codec.FormatTaskGroupTransfers):
 	case fails:
 		m.probe(probeTaskFailed)
 		m.endTask(q, t, taskFailed)
@@ -203,7 +204,7 @@ func (m *Machine) settleTask(q *queue, o *outboxEntry, outcome Outcome) {
 		switch {
 		case outcome == Accepted:
 			t.moved++
-		case t.status == taskRunning || t.status == taskCancelling && m.isSince(secondFormat):
+		case t.status == taskRunning || t.status == taskCancelling && m.format >= codec.FormatTaskGroupTransfers:
 			t.failure = failedNoDestination
 		}
 		m.endSettled(q, t)

@@ -197,7 +197,7 @@ func (c *Coordinator) moveRegistry(ctx context.Context, s *survey, control group
 func (c *Coordinator) heirs(s *survey, from node.ShardID) (heirs []group) {
 	ids := []node.ShardID{from}
 	for _, g := range s.shards() {
-		accepts := g.isLost() || slices.ContainsFunc(g, func(r replica) bool { return r.Format >= codec.Format3 })
+		accepts := g.isLost() || slices.ContainsFunc(g, func(r replica) bool { return r.Format >= codec.FormatSplits })
 		if c.isAdded(g.id()) && accepts && slices.Contains(ids, node.ParentOf(g.id(), c.cfg.Host.InitialShards())) {
 			heirs, ids = append(heirs, g), append(ids, g.id())
 		}

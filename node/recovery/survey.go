@@ -110,7 +110,7 @@ func (c *Coordinator) combine(registry *controller.Registry, ids []node.NodeID, 
 		if slices.Contains(s.fenced, ids[i]) {
 			continue
 		}
-		if r.Format < codec.Format4 {
+		if r.Format < codec.FormatRecovery {
 			return nil, fmt.Errorf("a recovery needs format 4: restart node %d without --max-format", ids[i])
 		}
 		s.add(ids[i], r)

@@ -45,7 +45,7 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 	if c.Uint32(&count); c.Reading() {
 		h.Count = int(count)
 	}
-	if h.Format < codec.Format4 {
+	if h.Format < codec.FormatNamespace {
 		return
 	}
 	setsNamespace := !h.Stamp.Namespace.IsZero()

@@ -78,14 +78,10 @@ type LogMeta struct {
 
 // Code implements codec.Record.
 func (m *LogMeta) Code(c *codec.Coder) {
-	layout := codec.Format1
-	if !m.Member.IsFirst() {
-		layout = codec.Format2
-	}
-	c.FormatUpTo((*byte)(&layout), byte(codec.Format2))
+	rejoined := c.Extension(codec.FormatRejoin, !m.Member.IsFirst())
 	c.Uints(&m.Generation, &m.Index, &m.Term)
 	codec.List(c, &m.Voters, 1, codec.Unbounded, (*codec.Coder).Uint)
-	if layout == codec.Format2 {
+	if rejoined {
 		codec.ID(c, &m.Member)
 	}
 }

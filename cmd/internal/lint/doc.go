@@ -1,10 +1,11 @@
 // Package lint enforces the repository's rules as tests:
 //
-//   - determinism: simulated code has no goroutine, channel, lock, wall clock, file, socket or global randomness, and no map iteration
-//     whose order could matter;
+//   - determinism: simulated code has no goroutine, channel, wall clock, file, socket or global randomness, and no map iteration
+//     whose order could matter (locks are allowed);
 //   - imports: packages depend only on lower layers;
 //   - encoders: a function that encodes a record does not write to it;
 //   - size: files have at most 500 lines, and functions at most 70;
+//   - formats: production code compares a data format only with a named feature gate, using >= or <;
 //   - contents: a package comment that lists files lists all of them;
 //   - citations: the SQS rules that comments cite exist in docs/sqs-semantics.md;
 //   - links: links in the documentation lead to existing files and headings;

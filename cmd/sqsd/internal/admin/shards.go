@@ -125,7 +125,7 @@ func (s *Status) ShardOf(queue string) ShardStatus {
 func isSplitting(totals []host.Total, initial, shards int) bool {
 	for added := initial; added < shards; added++ {
 		if slices.ContainsFunc(totals, func(t host.Total) bool {
-			return t.Shard == node.ParentOf(node.ShardID(added), initial) && t.Format >= codec.Format4 && t.Split <= added
+			return t.Shard == node.ParentOf(node.ShardID(added), initial) && t.Format >= codec.FormatSplitProgress && t.Split <= added
 		}) {
 			return true
 		}

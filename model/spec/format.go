@@ -1,0 +1,19 @@
+package spec
+
+// Feature gates: the first data format in which a log entry has each behavior. The specification does not import the server's table, so
+// that a wrong gate in the server causes a violation.
+const (
+	formatBoundedSteps          = 2 // retention and a new FIFO delay take effect in bounded steps
+	formatCreateQueueComparison = 2 // CreateQueue compares tags, and compares policies by meaning
+	formatPolicyConditions      = 2 // AddPermission accepts a policy with conditions that format 1 did not support
+	formatAtomicFIFOBatches     = 2 // a FIFO queue accepts all messages of a batch or none
+	formatStrictReceiveRetries  = 2 // a retried receive is rejected after a delete or a visibility change
+	formatNamedHandles          = 2 // the receipt handles of a deleted queue are recognized
+	formatRedriveAllowCheck     = 2 // the RedriveAllowPolicy is checked for every dead letter
+	formatOriginalSentTime      = 2 // a FIFO dead letter keeps its SentTimestamp
+	formatExpiredDeadLetters    = 2 // a dead letter that arrives past its retention period counts as expired
+	formatTaskAwaitsInFlight    = 2 // a move task counts in-flight messages and waits for them
+	formatTaskGroupTransfers    = 2 // a move task may have several messages of one FIFO group in transfer
+
+	formatGroupedExpiryLimit = 3 // a step expires fewer messages if they have a message group
+)
