@@ -23,7 +23,8 @@ func (s *service) authorize(q *request) *wire.Error {
 	return s.cfg.Authorize(q.req, s.machine.Policy(q.req.Resource()))
 }
 
-// codeAccess codes the caller of a forwarded call. The log omits it, because a command is authorized before it is proposed.
+// codeAccess encodes or decodes the caller of a forwarded call. The log omits the caller, because a command is authorized before it is
+// proposed.
 func codeAccess(c *codec.Coder, by **wire.Access) {
 	known := *by != nil
 	if c.Bool(&known); !known {

@@ -12,7 +12,7 @@ import (
 // guest is a caller whose requests are authorized against queue policies.
 var guest = wire.Access{Principal: "arn:aws:iam::000000000000:user/guest", Address: netip.MustParseAddr("203.0.113.7"), Secure: true}
 
-// asGuest makes a request one of the guest.
+// asGuest sets guest as the caller of a request.
 func asGuest[R wire.Request](req R) R {
 	by := guest
 	req.By().Access = &by
@@ -26,24 +26,24 @@ func (w *world) setAuthorizer(by func(req wire.Request, policy string) *wire.Err
 	}
 }
 
-// byPolicy lets the guest do what queues allow whose policy is empty.
-func byPolicy(_ wire.Request, policy string) *wire.Error {
+// denyIfPolicySet is an authorizer that denies access to every queue that has a policy.
+func denyIfPolicySet(_ wire.Request, policy string) *wire.Error {
 	if policy == "" {
 		return nil
 	}
 	return wire.Errorf(wire.AccessDenied, "%s", policy)
 }
 
-func policyOf(queue, text string) *wire.SetQueueAttributesRequest {
+func setPolicy(queue, text string) *wire.SetQueueAttributesRequest {
 	return &wire.SetQueueAttributesRequest{QueueRef: refTo(queue), Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: text}}}
 }
 
-// requestOf is a request of an action on the queue "dead".
+// requestOf returns a request for the given action on the queue "dead".
 func requestOf(t *testing.T, action string) wire.Request {
 	t.Helper()
 	req, known := wire.NewRequest(action)
 	if !known {
-		t.Fatalf("there is no action %s", action)
+		t.Fatalf("unknown action %s", action)
 	}
 	const arn = "arn:aws:sqs:us-east-1:000000000000:dead"
 	switch req := req.(type) {
@@ -63,16 +63,16 @@ func requestOf(t *testing.T, action string) wire.Request {
 	return req
 }
 
-func TestPoliciesAreAskedAboutEveryCallOfAClient(t *testing.T) {
+func TestAuthorizeEveryAction(t *testing.T) {
 	w := newWorld(t, 3)
 	redrive := `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":1}`
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "dead"})
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "jobs", Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: redrive}}},
-		sendTo("dead", "a"), policyOf("dead", "no"))
+		sendTo("dead", "a"), setPolicy("dead", "no"))
 	var asked []wire.Request
 	w.setAuthorizer(func(req wire.Request, policy string) *wire.Error {
 		asked = append(asked, req)
-		return byPolicy(req, policy)
+		return denyIfPolicySet(req, policy)
 	})
 	before, err := w.leader().StateHash()
 	if err != nil {
@@ -90,7 +90,7 @@ func TestPoliciesAreAskedAboutEveryCallOfAClient(t *testing.T) {
 				t.Errorf("%s at node %d: ended %t with %v", action, r.cfg.Node, c.ended, c.res.Err)
 			}
 			if len(asked) == 0 || asked[0].Action() != action || !reflect.DeepEqual(asked[0].By().Access, &guest) {
-				t.Errorf("%s at node %d: asked about %+v", action, r.cfg.Node, asked)
+				t.Errorf("%s at node %d: the authorizer saw %+v, want this action by the guest", action, r.cfg.Node, asked)
 			}
 		}
 	}
@@ -99,16 +99,16 @@ func TestPoliciesAreAskedAboutEveryCallOfAClient(t *testing.T) {
 	}
 }
 
-func TestAPolicyCountsForReceivesThatWaitSinceBefore(t *testing.T) {
+func TestPolicyAppliesToWaitingPolls(t *testing.T) {
 	w := newWorld(t, 3)
-	w.setAuthorizer(byPolicy)
+	w.setAuthorizer(denyIfPolicySet)
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
 	poll := submit(w.replicas[1], asGuest(longPoll("q")))
 	w.run(time.Second)
-	w.do(w.replicas[0], policyOf("q", "no"), sendTo("q", "secret"))
+	w.do(w.replicas[0], setPolicy("q", "no"), sendTo("q", "secret"))
 	w.settle()
 	if !poll.ended || poll.res.Err == nil || poll.res.Err.Code != wire.AccessDenied {
-		t.Errorf("the receive has ended: %t, with %+v", poll.ended, poll.res)
+		t.Errorf("long poll: ended %t with %+v, want AccessDenied", poll.ended, poll.res)
 	}
 	other := submit(w.replicas[0], longPoll("q"))
 	w.settle()
@@ -117,31 +117,31 @@ func TestAPolicyCountsForReceivesThatWaitSinceBefore(t *testing.T) {
 	}
 }
 
-func TestAPolicyCountsForCallsThatComeBeforeItIsAnswered(t *testing.T) {
+func TestPolicyInFlightAppliesToLaterCalls(t *testing.T) {
 	w := newWorld(t, 3)
-	w.setAuthorizer(byPolicy)
+	w.setAuthorizer(denyIfPolicySet)
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
-	policy := submit(w.replicas[0], policyOf("q", "no"))
-	w.replicas[0].Advance() // it is in the log, and not applied
+	policy := submit(w.replicas[0], setPolicy("q", "no"))
+	w.replicas[0].Advance() // the policy is proposed but not yet applied
 	call := submit(w.replicas[0], asGuest(sendTo("q", "a")))
 	w.settle()
 	if !policy.ended || policy.res.Err != nil || !call.ended || call.res.Err == nil || call.res.Err.Code != wire.AccessDenied {
-		t.Errorf("the policy has ended with %+v, the call with %+v", policy.res, call.res)
+		t.Errorf("the policy change returned %+v and the send %+v, want success and AccessDenied", policy.res, call.res)
 	}
 }
 
-func TestADeposedLeaderDoesNotRefuseByItsOldPolicy(t *testing.T) {
+func TestPolicyOfDeposedLeaderIsIgnored(t *testing.T) {
 	w := newWorld(t, 3)
-	w.setAuthorizer(byPolicy)
+	w.setAuthorizer(denyIfPolicySet)
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
-	w.do(w.replicas[0], policyOf("q", "no"))
-	w.lose = func(f onTheWay) bool { return f.from == 1 || f.to == 1 }
+	w.do(w.replicas[0], setPolicy("q", "no"))
+	w.lose = func(f packet) bool { return f.from == 1 || f.to == 1 }
 	call := submit(w.replicas[0], asGuest(sendTo("q", "a")))
 	w.elect(w.replicas[1])
-	w.do(w.replicas[1], policyOf("q", ""))
-	w.lose = func(onTheWay) bool { return false }
+	w.do(w.replicas[1], setPolicy("q", ""))
+	w.lose = func(packet) bool { return false }
 	w.run(time.Second)
 	if !call.ended || call.res.Err != nil {
-		t.Errorf("the call has ended: %t, with %v", call.ended, call.res.Err)
+		t.Errorf("send: ended %t with %v, want success", call.ended, call.res.Err)
 	}
 }

@@ -19,14 +19,14 @@ func (s *service) admit(req wire.Request) string {
 	case wire.SendRequest:
 		return s.admitSend(req.Resource().Name)
 	case *queue.AcceptCommand:
-		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // they wait in their outbox
+		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() { // rejected deliveries stay in their outbox
 			return fmt.Sprintf(noSpaceText, id)
 		}
 	}
 	return ""
 }
 
-// queueSize returns a queue's bytes and its limit, and whether it has reached that.
+// queueSize returns a queue's size and size limit, and reports whether it has reached the limit.
 func (s *service) queueSize(queueName string) (bytes, limit uint64, isFull bool) {
 	bytes, tag := s.machine.Size(queueName)
 	limit, _ = wire.SizeLimit(tag, s.cfg.MaxQueueBytes)

@@ -11,14 +11,14 @@ import (
 	"sqsd/node/disk"
 )
 
-// Submit takes a client's call. A later Advance calls its Done.
+// Submit enqueues a client's call. A later Advance invokes c.Done.
 func (r *Replica) Submit(c *Call) { r.submitted = append(r.submitted, c) }
 
-// Cancel says that a call's client has disconnected. The call ends with ServiceUnavailable. If it still receives messages,
-// they are made visible again. Canceling a call that has ended does nothing.
+// Cancel reports that a call's client has disconnected. The call fails with ServiceUnavailable, and any messages that it still receives
+// are made visible again. Canceling a completed call is a no-op.
 func (r *Replica) Cancel(c *Call) { r.canceled = append(r.canceled, c) }
 
-// Deliver takes a frame that another replica has sent. The frame belongs to this replica from then on.
+// Deliver enqueues a frame from another replica, and takes ownership of it.
 func (r *Replica) Deliver(from NodeID, frame []byte) {
 	r.frames = append(r.frames, inFrame{from, frame})
 }
@@ -26,7 +26,7 @@ func (r *Replica) Deliver(from NodeID, frame []byte) {
 // Fail stops the replica because a reader of its [View] has found corruption.
 func (r *Replica) Fail(err error) { r.fail(err) }
 
-// fail stops the replica for good.
+// fail stops the replica permanently. Only the first error is reported to the host.
 func (r *Replica) fail(err error) {
 	if r.failed == nil {
 		r.failed = err
@@ -34,13 +34,13 @@ func (r *Replica) fail(err error) {
 	}
 }
 
-// Advance does the work of all events since the last Advance.
+// Advance processes all events recorded since the previous Advance.
 func (r *Replica) Advance() {
 	if r.failed != nil {
 		return
 	}
 	defer func() {
-		// Raft panics when the log store cannot read. The store has reported that error by fail before.
+		// Raft panics when a log read fails. The store has already reported that error through fail.
 		if r.failed != nil {
 			_ = recover()
 		}
@@ -57,7 +57,7 @@ func (r *Replica) Advance() {
 			break
 		}
 	}
-	// The state is written last: meanwhile the disk syncs the next entry.
+	// Write the state last, so that the write overlaps with the sync of the next log entry.
 	if r.failed != nil || !r.machineOK() || !r.saveIfFull() {
 		return
 	}
@@ -72,10 +72,11 @@ func (r *Replica) takeEvents() {
 	}
 	clear(r.frames)
 	r.frames = r.frames[:0]
-	for _, id := range r.gone { // after what they have sent
-		r.noteGone(id)
+	// Handle exits after frames, so that a peer's last responses still complete their calls.
+	for _, id := range r.exited {
+		r.noteExited(id)
 	}
-	r.gone = r.gone[:0]
+	r.exited = r.exited[:0]
 	for _, c := range r.submitted {
 		r.service.start(c)
 	}
@@ -99,7 +100,7 @@ func (r *Replica) takeCompletions() bool {
 	return true
 }
 
-// runAll runs functions in order, as long as the replica has not failed.
+// runAll runs the callbacks in order, and stops if the replica fails.
 func (r *Replica) runAll(all []func()) {
 	for _, f := range all {
 		if r.failed == nil {
@@ -108,7 +109,7 @@ func (r *Replica) runAll(all []func()) {
 	}
 }
 
-// handleReady does what raft's next Ready asks for, and says whether there was one.
+// handleReady processes raft's next Ready, and reports whether there was one.
 func (r *Replica) handleReady() bool {
 	if r.rejoining || !r.raft.HasReady() {
 		return false
@@ -134,18 +135,19 @@ func (r *Replica) handleReady() bool {
 	return true
 }
 
-// persist writes what raft wants to be durable. When it is, the responses are delivered.
+// persist handles a MsgStorageAppend: it writes the hard state, entries and snapshot, and steps or sends the attached responses once the
+// write is durable.
 func (r *Replica) persist(m *raftpb.Message) {
 	if m.GetTerm() != 0 {
 		r.unsaved = &raftpb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}
 	}
 	if len(m.Responses) == 0 {
-		// Nobody waits for this, for example for a new commit index alone. It goes with the next write.
+		// No response depends on this update (a new commit index, for example), so it is deferred to the next write.
 		return
 	}
 	entries, responses := m.Entries, m.Responses
 	if len(entries) == 0 && raft.IsEmptySnap(m.Snapshot) && !r.hasUnsavedVote() {
-		// A follower answers each new commit index. That acknowledges only what was given to the disk before.
+		// A follower responds to every new commit index. The response acknowledges only earlier writes, so it needs no sync of its own.
 		r.afterWrites(func() { r.stepAll(responses) })
 		return
 	}
@@ -171,14 +173,14 @@ func (r *Replica) persist(m *raftpb.Message) {
 	})
 }
 
-// hasUnsavedVote says that the disk was not given the term yet, or the vote in it.
+// hasUnsavedVote reports whether the term or vote has changed since the hard state was last written.
 func (r *Replica) hasUnsavedVote() bool {
 	return r.unsaved != nil && (r.unsaved.GetTerm() != r.log.HardState().GetTerm() || r.unsaved.GetVote() != r.log.HardState().GetVote())
 }
 
-// writeLog writes a batch to the log store and syncs it. After the sync, an Advance runs then.
+// writeLog writes and syncs a batch to the log store. The callback runs in an Advance, once the batch is durable.
 func (r *Replica) writeLog(b *disk.Batch, then func()) {
-	w := &r.writing
+	w := &r.unsynced
 	if len(w.writes) == 0 {
 		w.since = r.elapsed()
 	}
@@ -196,41 +198,42 @@ func (r *Replica) writeLog(b *disk.Batch, then func()) {
 	})
 }
 
-// afterWrites runs then as soon as all that was given to the log store is durable.
+// afterWrites runs the callback once all log writes issued so far are durable.
 func (r *Replica) afterWrites(then func()) {
-	if all := r.writing.writes; len(all) > 0 {
+	if all := r.unsynced.writes; len(all) > 0 {
 		all[len(all)-1] = append(all[len(all)-1], then)
 	} else {
 		then()
 	}
 }
 
-// writing is what the disk has to do for the log.
-type writing struct {
-	writes [][]func()    // that are not synced yet, oldest first: what waits for each
-	since  time.Duration // when the disk got the first of them, or was done with the one before
+// logWrites tracks the log writes in flight. The disk completes them in order.
+type logWrites struct {
+	writes [][]func()    // the callbacks of each unsynced write, oldest write first
+	since  time.Duration // when the oldest write was issued or its predecessor completed, whichever is later
 }
 
-// diskHangs says that a write to the log takes so long that another node should lead. Heartbeats need no disk, so the others would go on
-// believing in this leader, and no call would complete.
-func (r *Replica) diskHangs() bool {
-	return len(r.writing.writes) > 0 && r.elapsed()-r.writing.since > 2*r.electionTimeout()
+// diskStalled reports whether a log write has been pending for so long that another node should lead. Heartbeats do not touch the disk, so
+// followers would otherwise keep a leader that cannot complete any call.
+func (r *Replica) diskStalled() bool {
+	return len(r.unsynced.writes) > 0 && r.elapsed()-r.unsynced.since > 2*r.electionTimeout()
 }
 
-// tellHang is called at every tick. The replica that answers a ping has perhaps nothing to write, and does not know that the disk hangs.
-func (r *Replica) tellHang() {
-	if r.diskHangs() {
+// reportDiskStall shares a disk stall with the node's other replicas, through the node's own entry in Clocks. The replica that responds to
+// a ping may be idle, and would not notice the stall itself. It is called at every tick.
+func (r *Replica) reportDiskStall() {
+	if r.diskStalled() {
 		r.env.Clocks.SetClock(r.cfg.Node, PeerClock{at: r.elapsed(), drained: true})
 	}
 }
 
-// nodeHangs says that the disk of the node hangs for one of its replicas.
-func (r *Replica) nodeHangs() bool {
+// nodeStalled reports whether any replica on this node has reported a disk stall in the last two ticks.
+func (r *Replica) nodeStalled() bool {
 	own := r.env.Clocks.Clock(r.cfg.Node)
 	return own.drained && r.elapsed()-own.at <= 2*r.cfg.Tick
 }
 
-// stepAll delivers messages that have waited for a write or for applied entries, to this node's raft or to peers.
+// stepAll dispatches the responses that raft attached to an append or apply message, each to the local raft node or to a peer.
 func (r *Replica) stepAll(messages []*raftpb.Message) {
 	for _, m := range messages {
 		if m.GetTo() == uint64(r.member) {
@@ -241,5 +244,5 @@ func (r *Replica) stepAll(messages []*raftpb.Message) {
 	}
 }
 
-// step gives raft a message. Raft may refuse it, for example because its sender is not a member; that does no harm.
+// step passes a message to raft. An error, such as an unknown sender, is equivalent to a dropped message and safe to ignore.
 func (r *Replica) step(m *raftpb.Message) { _ = r.raft.Step(m) }

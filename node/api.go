@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// The identifiers and the membership of package topology, under the names that users of a replica need.
+// Aliases of the types in package topology that appear in a replica's API.
 type (
 	NodeID   = topology.NodeID
 	ShardID  = topology.ShardID
@@ -97,8 +97,8 @@ type Config struct {
 	Peers []NodeID
 	// Join is set if the node joins an existing shard. Until the leader has sent it a snapshot, the replica only forwards calls.
 	Join bool
-	// KnownNodes lists the nodes of the cluster, to ask for the leader when the shard has left every node that this replica knows. It may be
-	// nil.
+	// KnownNodes lists all nodes of the cluster. The replica uses it to find the leader after every member that it knows has left the shard.
+	// It may be nil.
 	KnownNodes func() []NodeID
 	// Account and Region appear in queue ARNs. From format 4 a shard adopts them only if all its members are configured alike.
 	Account, Region string
@@ -120,13 +120,13 @@ type Config struct {
 
 	// Tick is raft's tick. A leader sends a heartbeat every tick.
 	Tick time.Duration
-	// ElectionTicks is how many ticks without a leader start an election; the actual wait is 1 to 2 times that.
+	// ElectionTicks is the election timeout in ticks. Raft randomizes the actual timeout between 1 and 2 times this value.
 	ElectionTicks int
 	// CallTimeout is how long a call may wait beyond its WaitTimeSeconds before it fails with ServiceUnavailable.
 	CallTimeout time.Duration
-	// MaxSkew is how far a node's clock may be from its peers' for it to lead.
+	// MaxSkew is the maximum offset between a leader's clock and the median of the voters' clocks.
 	MaxSkew time.Duration
-	// MaxEntryBytes bounds the commands of one log entry together (a single larger command still goes alone).
+	// MaxEntryBytes bounds the total size of the commands in a log entry. A larger command gets an entry of its own.
 	MaxEntryBytes int
 	// MaxPendingBytes bounds the commands that wait to be proposed or applied; further calls are rejected. A single larger command is still
 	// accepted when nothing else is pending.
@@ -139,7 +139,7 @@ type Config struct {
 	SmallQueueBytes uint64
 	// Budget is shared by all replicas of the node. It may be nil.
 	Budget *Budget
-	// LogCacheBytes is how many bytes of the shard's newest log entries stay in memory, at least one entry. For followers
+	// LogCacheBytes is the size of the in-memory cache of recent log entries, which always holds at least one. For followers
 	// that are further behind, entries are read from the disk.
 	LogCacheBytes int
 	// CheckpointBytes is the log volume after which the replica syncs the state store and truncates the log.
@@ -153,10 +153,10 @@ type Config struct {
 	StateBatchKeys int
 	// SnapshotChunkBytes is the chunk size for snapshots and for queues that a shard split copies.
 	SnapshotChunkBytes int
-	// Throttle rate-limits snapshots and shard splits: given the bytes just sent, it returns the delay before the next chunk. All replicas of a
-	// node share it. It may be nil.
+	// Throttle rate-limits snapshots and shard splits: given the bytes just sent, it returns the delay before the next chunk. All replicas of
+	// a node share it. It may be nil.
 	Throttle func(bytes int) time.Duration
-	// PageKeys is how many elements of an ordered set of a queue are read at a time: see queue.Config.
+	// PageKeys is the page size for reads of a queue's ordered sets; see queue.Config.
 	PageKeys int
 }
 
@@ -174,21 +174,20 @@ type Call struct {
 // Result is the outcome of a call.
 type Result struct {
 	Response wire.Response
-	// Err is nil exactly if Response is not. With ServiceUnavailable the outcome may be unknown.
+	// Exactly one of Response and Err is set. With ServiceUnavailable the outcome may be unknown.
 	Err *wire.Error
-	// At is the place in the shard's history where the call took effect: its linearization point.
-	// It is zero when Err is ServiceUnavailable.
+	// At is the call's linearization point in the shard's history. It is zero when Err is ServiceUnavailable.
 	At Position
 }
 
-// Position is a place in a shard's history.
+// Position is a point in a shard's history.
 type Position struct {
 	Shard ShardID
-	Index uint64 // of the log entry
-	Sub   uint32 // of the command in the entry
-	// Read says that the call took effect after the entry's last command, without being in the log.
+	Index uint64 // index of the log entry
+	Sub   uint32 // index of the command within the entry
+	// Read is true if the call was not logged, and is ordered after the entry's last command.
 	Read bool
-	// Time is the replicated time there.
+	// Time is the queue time at this position.
 	Time wire.Time
 	// Proposer, Boot and Seq uniquely identify the proposed command. They are zero for reads.
 	Proposer NodeID

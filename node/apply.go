@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// apply applies committed entries and answers the calls whose commands are in them.
+// apply applies committed entries, responds to their calls, and resumes the work that was waiting for them.
 func (r *Replica) apply(entries []*raftpb.Entry) {
 	for _, e := range entries {
 		if !r.saveIfFull() || !r.takeViews(e) {
@@ -34,7 +34,7 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 	if !r.lead.ready && r.lead.leading && r.applied.Term == r.lead.term && !r.changeNamespace() {
 		r.becomeReady()
 	}
-	r.spreadChange()
+	r.confirmChange()
 	r.service.runConfirmed()
 	if r.lead.ready {
 		r.service.wakePolls()
@@ -47,7 +47,7 @@ func (r *Replica) apply(entries []*raftpb.Entry) {
 	r.service.sendHeldResponses()
 }
 
-// saveIfFull is saveState if there is enough to write.
+// saveIfFull calls saveState if the write buffer is full. It returns false if the replica has failed as a result.
 func (r *Replica) saveIfFull() bool { return !r.state.IsFull(r.cfg.StateBatchKeys) || r.saveState() }
 
 // Close saves the state, so that it is complete without the log, and releases the replica's store snapshots. A host calls it after the last
@@ -60,14 +60,14 @@ func (r *Replica) Close() {
 	}
 }
 
-// Save writes all that the replica has applied to the state store. Every tick does that.
+// Save writes all applied changes to the state store, without syncing it. The replica also does this at every tick.
 func (r *Replica) Save() {
 	if r.failed == nil && r.state.Dirty() {
 		r.saveState()
 	}
 }
 
-// saveState writes the changes of the entries that were applied since the last time. It returns false if that has failed.
+// saveState writes the buffered changes and the applied index to the state store. On error it fails the replica and returns false.
 func (r *Replica) saveState() bool {
 	r.machine.Flush()
 	if !r.machineOK() {
@@ -80,8 +80,8 @@ func (r *Replica) saveState() bool {
 	return true
 }
 
-// machineOK says whether the queue machine has had no error, such as a failed read. After an error the replica stops, and the
-// machine's latest results must not be used.
+// machineOK reports whether the state machine is free of errors, such as a failed read. Otherwise it fails the replica, and the caller must
+// discard the machine's latest results.
 func (r *Replica) machineOK() bool {
 	err := r.machine.Err()
 	if err != nil {
@@ -127,7 +127,7 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	if err != nil {
 		return err
 	}
-	if r.env.Observer != nil && (!ran || header.Count == 0) { // what was due has happened, or a part of it, as in a tick
+	if r.env.Observer != nil && (!ran || header.Count == 0) { // the entry only fired timers, so report it as a tick
 		at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Time: r.machine.Now()}
 		r.env.Observer.Applied(at, header.Format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})
 	}
@@ -142,7 +142,7 @@ func (r *Replica) applyEntry(e *raftpb.Entry) error {
 	return nil
 }
 
-// applyCommand applies the command at a position of an entry, of which own are the operations if this replica has proposed it.
+// applyCommand applies one command of an entry. own holds the entry's pending commands if this replica proposed it, and is nil otherwise.
 func (r *Replica) applyCommand(cmd wire.Request, own []pending, at Position, format Format) {
 	res := r.machine.Apply(cmd, own != nil || r.env.Observer != nil)
 	if r.machine.Err() != nil {
@@ -153,19 +153,19 @@ func (r *Replica) applyCommand(cmd wire.Request, own []pending, at Position, for
 	}
 	if own != nil {
 		c := own[at.Sub]
-		r.service.leave(c)
+		r.service.retire(c)
 		c.q.applied(&r.service, res, at)
 	}
 }
 
-// applying is the entry that is being applied, and the command of it.
+// applying identifies the entry and command being applied, for error reports.
 type applying struct {
-	entry   uint64       // 0 for none
-	command wire.Request // nil before the first one
+	entry   uint64       // 0 between entries
+	command wire.Request // nil before the entry's first command
 }
 
-// Applying names the entry, command and queue that the replica is applying, or is empty. After a panic of Advance it tells
-// where the replica was.
+// Applying describes the entry, command and queue being applied, or returns "" if there is none. If Advance panics, it identifies the
+// offending command.
 func (r *Replica) Applying() string {
 	a := &r.applying
 	if a.entry == 0 {

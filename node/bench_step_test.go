@@ -14,8 +14,8 @@ import (
 	"sqsd/wire"
 )
 
-// BenchmarkStep measures how long entries take that make steps (node/queue/step.go), on real Pebble: after the retention of a FIFO queue
-// has become shorter than the age of its messages, and after its delay has become longer and shorter.
+// BenchmarkStep measures the apply time of incremental attribute changes (node/queue/step.go) on a FIFO queue, with Pebble on disk. It
+// lowers the retention period below the age of the messages, and raises and lowers the delay.
 func BenchmarkStep(b *testing.B) {
 	const messages = 50_000
 	for _, groups := range []int{20, messages} {
@@ -56,7 +56,7 @@ func newStepper(b *testing.B) *stepper {
 	return s
 }
 
-// entry applies an entry with commands, and returns how long that takes.
+// entry applies the commands as one entry, and returns the time taken.
 func (s *stepper) entry(b *testing.B, commands ...wire.Request) time.Duration {
 	begin := time.Now()
 	s.machine.Begin(queue.Stamp{Time: s.now, Limits: queue.DefaultLimits(), Format: byte(NewestFormat)})
@@ -84,13 +84,13 @@ func (s *stepper) fill(b *testing.B, messages, groups int) {
 		s.now++
 		s.entry(b, sends...)
 	}
-	s.now += 400_000 // the deduplication records are forgotten
+	s.now += 400_000 // expire the deduplication records
 	for range 100 {
 		s.entry(b)
 	}
 }
 
-// change changes an attribute and lets the queue make its steps.
+// change sets an attribute, applies entries until the change has taken full effect, and reports their durations.
 func (s *stepper) change(b *testing.B, attribute string) {
 	name, value, _ := strings.Cut(attribute, "=")
 	var all, longest time.Duration

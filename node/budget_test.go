@@ -10,7 +10,7 @@ import (
 
 // flood submits sends of 1 KiB to a leader whose followers do not respond, and returns how many it has accepted.
 func flood(w *world, sends int) (accepted int) {
-	w.lose = func(onTheWay) bool { return true }
+	w.lose = func(packet) bool { return true }
 	var calls []*clientCall
 	for range sends {
 		calls = append(calls, submit(w.leader(), sendTo("q", strings.Repeat("x", 1<<10))))
@@ -36,7 +36,7 @@ func shardsOn(t *testing.T, b *Budget, shards int) (all []*world) {
 	return all
 }
 
-func TestStalledShardsShareOneBoundAndStarveNoOther(t *testing.T) {
+func TestBudgetIsSharedByStalledShards(t *testing.T) {
 	const limit = 64
 	total := 0
 	for i, w := range shardsOn(t, &Budget{PendingBytes: limit << 10}, 4) {
@@ -48,25 +48,25 @@ func TestStalledShardsShareOneBoundAndStarveNoOther(t *testing.T) {
 	}
 }
 
-func TestAnIdleShardAcceptsOneCommandWhenTheBudgetIsSpent(t *testing.T) {
+func TestBudgetAlwaysAdmitsOneCommand(t *testing.T) {
 	if accepted := flood(shardsOn(t, &Budget{PendingBytes: 1}, 1)[0], 3); accepted != 1 {
 		t.Errorf("%d sends were accepted, want 1", accepted)
 	}
 }
 
-func TestCommandsReturnTheirBudget(t *testing.T) {
+func TestBudgetIsReleasedOnApply(t *testing.T) {
 	b := &Budget{PendingBytes: 64 << 10}
 	w := shardsOn(t, b, 1)[0]
 	flood(w, 10)
-	w.lose = func(onTheWay) bool { return false }
+	w.lose = func(packet) bool { return false }
 	w.run(3 * w.leader().cfg.Tick)
 	if got, used := w.stored("q"), b.pending.Load(); got != "10" || used != 0 {
 		t.Errorf("%s messages are stored and %d bytes are pending, want 10 and 0", got, used)
 	}
 }
 
-func TestLogLimitsShrinkAsShardsAreAdded(t *testing.T) {
-	c := lone()
+func TestLogLimitsShrinkWithShardCount(t *testing.T) {
+	c := singleNodeConfig()
 	c.CheckpointBytes, c.KeepBytes = 3<<20, 3<<20
 	c.Budget = &Budget{CheckpointBytes: 6 << 20, KeepBytes: 600 << 10}
 	for i, want := range [][2]int{{3 << 20, 600 << 10}, {3 << 20, 300 << 10}, {2 << 20, minLogShare}} {

@@ -10,26 +10,26 @@ import (
 	"sqsd/wire"
 )
 
-// callState is what the replica keeps of a call that was submitted to it, until the call is answered.
+// callState is the replica's bookkeeping for a call, from submission to response.
 type callState struct {
-	arrived    time.Duration // on the monotonic clock
-	deadline   time.Duration // for the answer
-	holder     holder        // who has the call now; nil while it waits for a leader
-	emptyAt    Position      // where the latest leader found nothing to receive; zero if none has said so
+	arrived    time.Duration // arrival time, on the monotonic clock
+	deadline   time.Duration // when the call times out
+	holder     holder        // the call's current owner; nil while it waits for a leader
+	emptyAt    Position      // where a leader last found the queue empty for this receive; zero if none has
 	barrier    uint64        // the highest barrier of the shards that have redirected the call
-	prev, next *Call         // in the list of open calls; nil once the call is answered
+	prev, next *Call         // links in callTable; non-nil exactly while the call is open
 }
 
-// holder has a client's call. It answers the call or gives it back.
+// holder is the current owner of a call: a local operation, a sentCall or shardCalls. It either completes the call or reroutes it.
 type holder interface {
-	// drop says that the client does not wait any more. The request may still be carried out.
+	// drop notifies the holder that the client has stopped waiting. The request may still execute.
 	drop(*service)
 }
 
 // callTable holds the open calls in order of arrival. Deadlines are checked in this order.
 type callTable struct {
-	head    Call    // of a ring list
-	parked  []*Call // that wait for a leader
+	head    Call    // sentinel of a circular list
+	parked  []*Call // calls waiting for a leader
 	barrier uint64  // the highest barrier passed on behalf of a call; a non-member cannot read it from its state
 }
 
@@ -47,7 +47,7 @@ func (t *callTable) remove(c *Call) {
 
 func (t *callTable) isEmpty() bool { return t.head.next == &t.head }
 
-// each calls f for every open call in order of arrival. f may answer the call that it is given.
+// each calls f for every open call in order of arrival. f may complete the call that it is given.
 func (t *callTable) each(f func(*Call)) {
 	for c := t.head.next; c != &t.head; {
 		next := c.next
@@ -58,19 +58,19 @@ func (t *callTable) each(f func(*Call)) {
 
 func (c *Call) isOpen() bool { return c.next != nil }
 
-// start begins the work on a client's call.
+// start opens and dispatches a call. A redirected call may first have to wait for a backup barrier.
 func (s *service) start(c *Call) {
 	switch {
 	case !s.open(c):
 	case c.barrier > max(s.calls.barrier, s.machine.Barrier()):
 		s.passBarrier(c)
 	default:
-		s.begin(c)
+		s.dispatchCall(c)
 	}
 }
 
-// begin goes on with a call that is open.
-func (s *service) begin(c *Call) {
+// dispatchCall routes an open call, after querying other shards if the request involves them.
+func (s *service) dispatchCall(c *Call) {
 	switch {
 	case listsAllShards(c.Request):
 		s.listAllShards(c)
@@ -81,9 +81,9 @@ func (s *service) begin(c *Call) {
 	}
 }
 
-// open takes a call into the table, and says whether anything can be done for it. If not, it has answered the call.
+// open adds a call to the table and sets its deadline. It rejects the call and returns false if the shard's format does not support it.
 func (s *service) open(c *Call) bool {
-	if c.arrived == 0 { // else it was submitted to another shard before, and is as old as it is
+	if c.arrived == 0 { // a call redirected from another shard keeps its arrival time
 		c.arrived = s.elapsed()
 	}
 	c.holder, c.emptyAt = nil, Position{}
@@ -95,23 +95,22 @@ func (s *service) open(c *Call) bool {
 	return c.isOpen()
 }
 
-// knows reports whether the shard's format supports a request. A node outside the shard cannot tell, so the leader checks again.
-func (s *service) knows(req wire.Request) bool {
+// supports reports whether the shard's format supports a request. A node outside the shard cannot tell, so the leader checks again.
+func (s *service) supports(req wire.Request) bool {
 	return Format(queue.MinFormat(req)) <= s.shardFormat()
 }
 
-func (s *service) isTooNew(c *Call) bool { return !s.isOutside() && !s.knows(c.Request) }
+func (s *service) isTooNew(c *Call) bool { return !s.isOutside() && !s.supports(c.Request) }
 
-// awaitsUpgrade reports whether a request for a topic still waits for the shard's format. A new cluster serves clients a few ticks before it
-// is upgraded.
+// awaitsUpgrade reports whether a request for a topic should wait for a format upgrade instead of failing. A new cluster serves clients a
+// few ticks before it is upgraded.
 func (s *service) awaitsUpgrade(c *Call) bool {
 	return c.Request.Resource().Kind == wire.TopicKind && (s.lead.leader == 0 || s.elapsed()-c.arrived < s.cfg.CallTimeout/5)
 }
 
 const tooNew = "this action is available once all nodes are upgraded"
 
-// longestWait is how long a receive may wait at most. The queue's own wait time is not known here, so the maximum stands for
-// it.
+// longestWait returns an upper bound on a request's long-poll time. The queue's default is not known here, so the maximum is assumed.
 func longestWait(req wire.Request) time.Duration {
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		return time.Duration(r.WaitTimeSeconds.Or(wire.MaxWaitTimeSeconds)) * time.Second
@@ -126,7 +125,7 @@ func (s *service) route(c *Call) {
 		s.park(c)
 	case s.isTooNew(c):
 		c.respond(s, unavailable(tooNew))
-	case s.hasLeft(c.Request):
+	case s.hasMoved(c.Request):
 		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.lead.leading:
 		q := newOperation(request{req: c.Request, raw: s.encode(c.Request), from: c, arrived: c.arrived})
@@ -145,8 +144,8 @@ func (s *service) encode(req wire.Request) []byte {
 	if s.shardFormat() < codec.FormatSendAttempts && s.upgradeTerm != s.lead.term {
 		req.By().Attempt = wire.Attempt{}
 	}
-	s.encoding = queue.AppendCommand(s.encoding[:0], req)
-	return bytes.Clone(s.encoding)
+	s.encodeBuf = queue.AppendCommand(s.encodeBuf[:0], req)
+	return bytes.Clone(s.encodeBuf)
 }
 
 func (s *service) park(c *Call) {
@@ -173,14 +172,14 @@ func (s *service) retryParked() {
 func (c *Call) respond(s *service, res Result) {
 	c.reached(s, "is answered")
 	s.calls.remove(c)
-	if sentOn, is := res.Response.(*queue.Redirect); is {
-		c.barrier = max(c.barrier, sentOn.Barrier)
+	if redirect, is := res.Response.(*queue.Redirect); is {
+		c.barrier = max(c.barrier, redirect.Barrier)
 	}
 	c.Done(res)
 }
 
-// takeBack implements requester: the call goes to the next leader.
-func (c *Call) takeBack(s *service, emptyAt Position) {
+// reroute implements requester: the call goes to the next leader.
+func (c *Call) reroute(s *service, emptyAt Position) {
 	if !c.isOpen() {
 		return
 	}
@@ -208,10 +207,10 @@ func (s *service) cancel(c *Call) {
 	}
 }
 
-// abandon answers a call although its request may still be carried out.
+// abandon completes a call whose request may still execute.
 func (s *service) abandon(c *Call, res Result) {
 	s.calls.remove(c)
-	c.Trace = nil // it is the caller's after Done
+	c.Trace = nil // the caller owns the trace after Done
 	if c.holder != nil {
 		c.holder.drop(s)
 	}
@@ -226,7 +225,7 @@ func (s *service) expireCalls() {
 		switch {
 		case now < c.deadline && !(isSent && sent.isOverdue(now)):
 		case c.holder == nil && c.emptyAt != (Position{}):
-			// The last leader found nothing to receive, and there is no new leader yet. So the receive ends empty.
+			// The previous leader found the queue empty and no new leader has the call, so an empty response is still linearizable.
 			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})
 		default:
 			res := unavailable(fmt.Sprintf("timed out waiting for the leader of shard %d; the request may have been executed. "+
@@ -238,8 +237,8 @@ func (s *service) expireCalls() {
 	s.forwards.forget(now)
 }
 
-// release makes messages visible again that were received for a client which has gone. It leaves those of a receive with a
-// ReceiveRequestAttemptId: the client may have repeated the receive, and have got them that way.
+// release makes the messages that were received for a disconnected client visible again. It skips a FIFO receive with a
+// ReceiveRequestAttemptId, because the client may have obtained the same messages by retrying.
 func (s *service) release(req wire.Request, res Result) {
 	got, ok := res.Response.(*wire.ReceiveMessageResponse)
 	if !ok || len(got.Messages) == 0 {

@@ -15,23 +15,23 @@ import (
 // estimated from the average entry since the last checkpoint.
 const catchUpBytes = 4 << 30
 
-// checkpointer makes the state durable from time to time, and then trims the log: entries in the durable state are not needed
-// for a restart.
+// checkpointer schedules checkpoints. A checkpoint syncs the state store and then truncates the log, because a restart does not replay
+// entries that the durable state covers.
 type checkpointer struct {
-	logBytes int  // of the entries applied since the last checkpoint
-	entries  int  // their number
-	due      bool // the next checkpoint must not wait for more entries
-	running  bool // a sync of the state store is under way
+	logBytes int  // total size of the entries applied since the last checkpoint
+	entries  int  // number of those entries
+	due      bool // a checkpoint is needed regardless of logBytes
+	running  bool // a sync of the state store is in flight
 }
 
-// count adds an entry that was applied.
+// count records an applied entry.
 func (c *checkpointer) count(e *raftpb.Entry) {
 	c.logBytes += store.EntrySize(e)
 	c.entries++
 }
 
-// resume counts the applied entries of a log that was just opened; their bytes are estimated from the average entry. If each
-// start began at zero, a node that is started often would never trim its log.
+// resume initializes the counters from a newly opened log, estimating bytes from the average entry size. If they started at zero, a node
+// that restarts often would never truncate its log.
 func (c *checkpointer) resume(l *store.Log, applied uint64) {
 	if all := int(l.Last() - l.Meta().Index); all > 0 {
 		c.entries = int(applied - l.Meta().Index)
@@ -39,8 +39,8 @@ func (c *checkpointer) resume(l *store.Log, applied uint64) {
 	}
 }
 
-// checkpoint syncs the state store once enough entries have been applied. When the sync is done, the log is trimmed up to the
-// entry that it covers. Before that the log is the only durable copy.
+// checkpoint syncs the state store once enough entries have been applied, and then truncates the log up to the index that the sync covers.
+// Until the sync completes, the log is the only durable copy of those entries.
 func (r *Replica) checkpoint() {
 	c := &r.checkpoints
 	checkpointBytes, keepBytes := r.cfg.logLimits()
@@ -48,7 +48,7 @@ func (r *Replica) checkpoint() {
 		return
 	}
 	size := uint64(c.logBytes / c.entries)
-	keep, most := min(r.cfg.KeepEntries, uint64(keepBytes)/size), catchUpBytes/size
+	keep, maxKeep := min(r.cfg.KeepEntries, uint64(keepBytes)/size), catchUpBytes/size
 	// A single-node server repairs its state from the log, so an early checkpoint leaves the log whole.
 	trims := c.logBytes >= checkpointBytes || !r.members.IsOnly(r.cfg.Node)
 	c.running, c.due, c.logBytes, c.entries = true, false, 0, 0
@@ -61,28 +61,29 @@ func (r *Replica) checkpoint() {
 		r.completions = append(r.completions, func() {
 			c.running = false
 			if trims && generation == r.state.Generation() {
-				r.trim(covered, keep, most)
+				r.trim(covered, keep, maxKeep)
 			}
 		})
 	})
 }
 
-// trim removes log entries that are in the durable state, except the latest ones, which followers may still need.
-func (r *Replica) trim(covered, keep, most uint64) {
+// trim truncates the log, given that the state is durable up to index covered. It retains keep of those entries for slow followers, and up
+// to maxKeep for a follower that is catching up after a snapshot.
+func (r *Replica) trim(covered, keep, maxKeep uint64) {
 	if r.members.IsOnly(r.cfg.Node) && len(r.members.Learners) == 0 {
 		keep = 0
 	}
 	if covered <= keep {
 		return
 	}
-	if err := r.log.TrimTo(max(r.trimLimit(covered-keep), covered-min(covered, most))); err != nil {
+	if err := r.log.TrimTo(max(r.trimLimit(covered-keep), covered-min(covered, maxKeep))); err != nil {
 		r.fail(fmt.Errorf("trim the log: %w", err))
 	}
 }
 
-// trimLimit lowers the entry up to which the log is trimmed, if a node that was sent a snapshot still needs the entries behind
-// it. Otherwise that node would need another snapshot, and in a busy shard one after the other for ever. This ends when the
-// node has caught up, is silent or is low on space.
+// trimLimit lowers the truncation index so that a follower that was sent a snapshot can catch up from the log. Otherwise, in a busy shard,
+// it could need one snapshot after another indefinitely. A follower stops holding back the log once it has caught up, is unresponsive or is
+// low on disk space.
 func (r *Replica) trimLimit(trim uint64) uint64 {
 	if !r.lead.leading {
 		return trim

@@ -9,28 +9,28 @@ import (
 
 // Replicas compare the checksums of their state machines (queue.Machine.Checksum). Each replica sends the voters its checksum at a recent
 // entry, and a voter responds only if its own differs there. A replica has diverged if a quorum of the voters agrees on another checksum.
-// It then stops leading, but continues to store the log, which is not in doubt. Its node has it replaced (package daemon).
+// It then stops leading, but continues to store the log, which is not in doubt. Package daemon then replaces the replica.
 //
 // Without such a quorum no replica stops: a bug that makes all of them differ must not take the shard down.
 
 const (
 	// checksumTicks is how often a replica of a busy shard compares its checksum.
-	checksumTicks = 2 * napTicks
-	// checksumRounds is how often it compares the same one, because frames may be lost.
+	checksumTicks = 2 * idleTickInterval
+	// checksumRounds is how many times a replica sends the same checksum, since frames may be lost.
 	checksumRounds = 3
-	// checksumHistory is how many entries a replica remembers the checksum of.
+	// checksumHistory is the number of recent entries whose checksums a replica retains.
 	checksumHistory = 256
 )
 
 // checksumTable holds a replica's recent checksums and its current comparison.
 type checksumTable struct {
-	recent   [checksumHistory]checksumFrame // by index modulo their number
+	recent   [checksumHistory]checksumFrame // ring buffer, keyed by log index
 	settled  uint64                         // the applied index at the previous tick, which the peers have probably reached too
 	dueAt    uint64                         // the tick of the next comparison
 	replaced uint64                         // the index of the latest snapshot: earlier checksums describe a state that is gone
 	sent     checksumFrame
-	rounds   int       // in which it was sent
-	others   []dissent // the responses to it
+	rounds   int       // how many times the current checksum has been sent
+	others   []dissent // the voters that reported a different checksum, at most once each
 	diverged bool
 	warned   bool
 }
@@ -49,21 +49,21 @@ func (f *checksumFrame) Code(c *codec.Coder) {
 	c.Word(&f.sum)
 }
 
-// recordChecksum is called whenever the applied index has changed.
+// recordChecksum records the state's checksum at the applied index.
 func (r *Replica) recordChecksum() {
 	r.checksums.recent[r.applied.Index%checksumHistory] = checksumFrame{r.applied.Index, r.machine.Checksum()}
 }
 
 // checksumAt returns the checksum after an entry, if it is known.
 func (r *Replica) checksumAt(index uint64) (f checksumFrame, ok bool) {
-	if index == r.applied.Index { // which may come from the disk or from a snapshot
+	if index == r.applied.Index { // the state may have come from disk or a snapshot, bypassing apply
 		r.recordChecksum()
 	}
 	f = r.checksums.recent[index%checksumHistory]
 	return f, f.index == index && f.sum != 0
 }
 
-// compareChecksum is called at every tick.
+// compareChecksum sends a recent checksum to the voters if a comparison is due. It is called at every tick.
 func (r *Replica) compareChecksum() {
 	t := &r.checksums
 	index := max(t.settled, r.applied.Index-min(r.applied.Index, checksumHistory/2))
@@ -101,7 +101,7 @@ func (r *Replica) receiveChecksum(from NodeID, f checksumFrame) {
 	}
 }
 
-// receiveOtherChecksum counts a voter's dissent.
+// receiveOtherChecksum records a voter's differing checksum, and marks this replica as diverged if a quorum agrees on it.
 func (r *Replica) receiveOtherChecksum(from NodeID, f checksumFrame) {
 	t := &r.checksums
 	if t.diverged || f.index != t.sent.index || f.index < t.replaced || f.sum == t.sent.sum || !r.members.IsVoter(from) {

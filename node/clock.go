@@ -8,86 +8,89 @@ import (
 	"sqsd/wire"
 )
 
-// replicaClock counts raft's ticks and makes the time that a leader stamps on entries.
+// replicaClock counts raft ticks and generates the timestamps that a leader puts on entries.
 //
-// A leader's time starts from its wall clock; see startLeadership. From there it runs on the monotonic clock. It also follows the wall
-// clock, so that small corrections arrive; see follows. A node whose wall clock is further than MaxSkew from the median of a majority's
-// clocks does not lead.
+// A leader's time starts from its wall clock (see startLeadership) and then advances with the monotonic clock. It picks up small
+// corrections of the wall clock, but only some jumps (see followsWallClock). A node does not lead if it knows the clocks of a quorum and
+// its own is more than MaxSkew from their median.
 type replicaClock struct {
 	ticks    uint64
 	nextTick time.Duration
-	opened   time.Duration // when the replica was
+	opened   time.Duration // when the replica was opened
 
-	base wire.Time     // the leader's time
-	at   time.Duration // at this reading of the monotonic clock
+	// base and at anchor the leader's time, which is base + (elapsed - at).
+	base wire.Time
+	at   time.Duration
 
-	// wall and wallAt are the readings of both clocks at the last tick. If the two have moved differently since, the wall
-	// clock has been set.
+	// wall and wallAt are the wall and monotonic readings at the last tick. If the two clocks have since advanced by different amounts, the
+	// wall clock has jumped.
 	wall   wire.Time
 	wallAt time.Duration
-	// lastRight and lastRightAt are the readings at the last tick at which the clock was not wrong.
-	lastRight   wire.Time
-	lastRightAt time.Duration
-	// wrong says that the clock was found further than MaxSkew from the others' at the last tick.
-	wrong bool
-	// unverified says that the wall clock was set while this node did not lead. Then the node must not lead before a majority
-	// has shown that its clock is right.
+	// lastGood and lastGoodAt are the readings at the last tick at which skewed was false.
+	lastGood   wire.Time
+	lastGoodAt time.Duration
+	// skewed is true if, at the last tick, the wall clock was unverified or more than MaxSkew from the median.
+	skewed bool
+	// unverified is true if the wall clock jumped while this node was not the leader. The node must not lead until it has checked its clock
+	// against a quorum.
 	unverified bool
 
-	buffer []time.Duration // of offsets
+	buffer []time.Duration // scratch space for offsets
 }
 
 func (r *Replica) startClock() {
 	c := &r.clock
 	c.wall, c.wallAt = r.env.Clock.Now(), r.elapsed()
-	c.lastRight, c.lastRightAt = c.wall, c.wallAt
+	c.lastGood, c.lastGoodAt = c.wall, c.wallAt
 	c.nextTick, c.opened = c.wallAt, c.wallAt
 	r.env.Clock.WakeAt(c.nextTick)
 }
 
-// startLeadership makes the leader's time start from the wall clock if a majority agrees with it, and else from its last reading that was
-// right: the clock may have been set since, even during the election.
+// startLeadership initializes the leader's time from the wall clock if a quorum agrees with it. Otherwise it uses the last good reading,
+// because the clock may have jumped since, even during the election.
 func (c *replicaClock) startLeadership(r *Replica) {
-	c.base, c.at = c.lastRight, c.lastRightAt
+	c.base, c.at = c.lastGood, c.lastGoodAt
 	if c.agreesWithQuorum(r) {
 		c.base, c.at = r.env.Clock.Now(), r.elapsed()
 	}
 }
 
-// now is the leader's time, for the stamp of the next entry.
+// now returns the leader's time, which is the timestamp of the next entry. It is never behind queue time.
 func (r *Replica) now() wire.Time {
 	c := &r.clock
 	elapsed, wall := r.elapsed(), r.env.Clock.Now()
 	t := c.base + wire.Time((elapsed-c.at)/time.Millisecond)
-	if r.follows(time.Duration(wall-t) * time.Millisecond) {
+	if r.followsWallClock(time.Duration(wall-t) * time.Millisecond) {
 		t = wall
 		c.base, c.at = wall, elapsed
 	}
 	latest := r.machine.Now()
-	if time.Duration(latest-t)*time.Millisecond > 2*r.cfg.MaxSkew { // so long nobody shall wait for the clock to catch up
+	// If queue time is far ahead, continue from there: waiting for the clock to catch up would stall every timer.
+	if time.Duration(latest-t)*time.Millisecond > 2*r.cfg.MaxSkew {
 		c.base, c.at = latest, elapsed
 	}
 	return max(t, latest)
 }
 
 const (
-	// justStarted is how long after their start nodes may find out what time it is.
-	justStarted = 10 * time.Minute
-	// longSleep is how long machines sleep at most. Messages are kept for longer, unless their queue says otherwise.
-	longSleep = 3 * 24 * time.Hour
+	// startupGrace is the period after a start in which any forward jump is plausible, because clocks may still be synchronizing.
+	startupGrace = 10 * time.Minute
+	// maxSuspend is the longest forward jump that is attributed to a machine suspend. It is shorter than the default retention period.
+	maxSuspend = 3 * 24 * time.Hour
 )
 
-// follows says whether a leader's time follows its wall clock, which is ahead of it by so much. Small corrections arrive. If a majority of
-// the wall clocks has gone ahead by more, the machines have slept, where that stops the monotonic clock, or their clocks were set right
-// after the start. Anything else is taken for a mistake: messages whose time would be over could not be brought back.
-func (r *Replica) follows(ahead time.Duration) bool {
+// followsWallClock reports whether the leader's time should adopt the wall clock, which is ahead of it by the given amount. Corrections
+// within MaxSkew are adopted. A larger forward jump is adopted only if a quorum shares it and it has a plausible cause: a suspend, which
+// can stop the monotonic clock, or clock synchronization after a start. Any other jump is ignored, because it could expire messages
+// irreversibly.
+func (r *Replica) followsWallClock(ahead time.Duration) bool {
 	if ahead.Abs() <= r.cfg.MaxSkew {
-		return !r.clock.wrong
+		return !r.clock.skewed
 	}
-	return ahead > 0 && (ahead <= longSleep || r.elapsed()-r.clock.opened <= justStarted) && r.clock.agreesWithQuorum(r)
+	return ahead > 0 && (ahead <= maxSuspend || r.elapsed()-r.clock.opened <= startupGrace) && r.clock.agreesWithQuorum(r)
 }
 
-// checkWallClock notices that this node's wall clock has been set. The measurements of the peers' clocks stay valid.
+// checkWallClock detects a jump of this node's wall clock. Peer offsets are relative to the monotonic clock, so they remain valid.
 func (r *Replica) checkWallClock() {
 	c := &r.clock
 	wall, at := r.env.Clock.Now(), r.elapsed()
@@ -101,8 +104,8 @@ func (r *Replica) checkWallClock() {
 	}
 }
 
-// offsets returns how far the voters' clocks are ahead of this node's, in rising order, as far as there are fresh
-// measurements. If this node is a voter its own offset, 0, is among them. They are valid until the next call.
+// offsets returns how far each recently measured voter's clock is ahead of this node's, in ascending order. If this node is a voter, its
+// own offset of 0 is included. The slice is valid until the next call.
 func (c *replicaClock) offsets(r *Replica) []time.Duration {
 	offsets, now, own := c.buffer[:0], r.elapsed(), r.ownOffset()
 	for _, id := range r.members.Voters {
@@ -117,8 +120,8 @@ func (c *replicaClock) offsets(r *Replica) []time.Duration {
 	return offsets
 }
 
-// skew is how far this node's clock is ahead of the median of the known clocks. An even number of clocks has two medians; the
-// one nearer to this node's clock counts. majority says whether a majority of the voters' clocks is known.
+// skew returns how far this node's clock is ahead of the median of the known clocks, and whether those form a majority of the voters. With
+// an even number of clocks, it uses the median nearer to this node's clock.
 func (c *replicaClock) skew(r *Replica) (ahead time.Duration, majority bool) {
 	offsets := c.offsets(r)
 	n := len(offsets)
@@ -133,7 +136,7 @@ func (c *replicaClock) skew(r *Replica) (ahead time.Duration, majority bool) {
 	return ahead, n >= topology.Quorum(len(r.members.Voters))
 }
 
-// agreesWithQuorum says whether a majority of the wall clocks says the same as this node's.
+// agreesWithQuorum reports whether a quorum of the voters' clocks is within MaxSkew of this node's.
 func (c *replicaClock) agreesWithQuorum(r *Replica) bool {
 	near := 0
 	for _, offset := range c.offsets(r) {
@@ -144,7 +147,8 @@ func (c *replicaClock) agreesWithQuorum(r *Replica) bool {
 	return near >= topology.Quorum(len(r.members.Voters))
 }
 
-// mayLead says whether this node may go on leading: its clock is not known to be wrong.
+// mayLead reports whether this node's clock allows it to remain leader. Unlike mayCampaign, it tolerates missing measurements, unless the
+// clock is unverified.
 func (c *replicaClock) mayLead(r *Replica) bool {
 	if c.unverified {
 		c.unverified = !c.mayCampaign(r)
@@ -154,7 +158,8 @@ func (c *replicaClock) mayLead(r *Replica) bool {
 	return !majority || ahead.Abs() <= r.cfg.MaxSkew
 }
 
-// mayCampaign says whether this node may become leader: a majority of clocks is known, and its own is near their median.
+// mayCampaign reports whether this node's clock allows it to become leader: it must know a quorum's clocks, and be within MaxSkew of their
+// median.
 func (c *replicaClock) mayCampaign(r *Replica) bool {
 	ahead, majority := c.skew(r)
 	return majority && ahead.Abs() <= r.cfg.MaxSkew

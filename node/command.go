@@ -4,7 +4,7 @@ import (
 	"sqsd/node/queue"
 )
 
-// command is an operation that changes the state, by an entry in the log.
+// command is an operation that modifies the state through a log entry.
 type command struct{ request }
 
 func (q *command) serve(s *service) {
@@ -21,7 +21,7 @@ func (q *command) serve(s *service) {
 	}
 }
 
-// confirmed goes on with a command whose refusal was to be confirmed. It is not refused any more.
+// confirmed implements operation. A command gets here only if it was denied, and became authorized while the denial was being confirmed.
 func (q *command) confirmed(s *service) { q.serve(s) }
 
 func (q *command) applied(s *service, res queue.Result, at Position) {
@@ -35,12 +35,12 @@ func (q *command) applied(s *service, res queue.Result, at Position) {
 	}
 }
 
-// tick is a command that only advances the replicated time.
+// tick is a command that only advances queue time.
 type tick struct{ command }
 
 var tickCommand = queue.AppendCommand(nil, &queue.TickCommand{})
 
-// enqueueTick puts a tick in line if there is none.
+// enqueueTick enqueues a tick command, unless one is already pending.
 func (s *service) enqueueTick() {
 	if !s.proposer.ticking {
 		s.proposer.ticking = true

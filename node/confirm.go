@@ -7,18 +7,18 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// confirmationTable holds operations until a majority has confirmed that this replica still leads (raft's ReadIndex). All that wait
-// share one confirmation. Those that arrive while it is under way share the next one.
+// confirmationTable holds operations until a quorum has confirmed that this replica is still the leader (raft's ReadIndex). At most one
+// round is in flight. Operations that arrive during a round share the next one, because the current read index may predate them.
 type confirmationTable struct {
 	waiting    []operation
-	confirming []operation // share the confirmation under way
-	context    []byte      // of the confirmation under way; nil if there is none
-	index      uint64      // the read index: they may go on once it is applied; 0 while unconfirmed
-	count      uint64      // of confirmations; it makes contexts unique
-	timed      []*read     // confirmed, and waiting until a tick has advanced the replicated time
+	confirming []operation // the operations of the round in flight
+	context    []byte      // identifies the round in flight; nil if there is none
+	index      uint64      // the round's read index; 0 until a quorum has responded
+	count      uint64      // number of rounds started, which makes contexts unique
+	timed      []*read     // confirmed reads waiting for a tick command to advance queue time
 }
 
-// takeAll empties the table.
+// takeAll removes and returns all operations.
 func (t *confirmationTable) takeAll() []operation {
 	all := append(t.confirming, t.waiting...)
 	for _, q := range t.timed {
@@ -34,7 +34,7 @@ func (s *service) confirm(q operation) {
 	s.confirmations.waiting = append(s.confirmations.waiting, q)
 }
 
-// startConfirmation starts a confirmation if somebody waits for one, and says whether it did.
+// startConfirmation starts a ReadIndex round if operations are waiting and none is in flight. It reports whether it did.
 func (s *service) startConfirmation() bool {
 	t := &s.confirmations
 	if len(t.waiting) == 0 || t.context != nil || !s.lead.ready || s.mustNotLead() {
@@ -47,14 +47,14 @@ func (s *service) startConfirmation() bool {
 	return true
 }
 
-// restart makes what is under confirmation wait for a new one. It is needed after a change of members: raft goes on waiting for
-// the members as they were, and if only one voter is left it would wait for ever.
+// restart moves the operations of the round in flight to the next round. A membership change requires this: raft does not re-evaluate a
+// pending round, which would never complete if only one voter remains.
 func (t *confirmationTable) restart() {
 	t.waiting = append(t.confirming, t.waiting...)
 	t.confirming, t.context = nil, nil
 }
 
-// readConfirmed takes raft's confirmation.
+// readConfirmed records the read index of the round in flight. It ignores the results of abandoned rounds.
 func (s *service) readConfirmed(c raft.ReadState) {
 	if t := &s.confirmations; t.context != nil && bytes.Equal(c.RequestCtx, t.context) {
 		t.index = c.Index
@@ -62,7 +62,7 @@ func (s *service) readConfirmed(c raft.ReadState) {
 	}
 }
 
-// runConfirmed goes on with what was confirmed, once the read index is applied.
+// runConfirmed resumes the operations of a confirmed round, once its read index is applied.
 func (s *service) runConfirmed() {
 	t := &s.confirmations
 	if t.context == nil || t.index == 0 || s.applied.Index < t.index {
@@ -72,12 +72,12 @@ func (s *service) runConfirmed() {
 	t.confirming, t.context = nil, nil
 	for _, q := range confirmed {
 		b := q.base()
-		refused := s.authorize(b)
+		denied := s.authorize(b)
 		switch {
 		case b.canceled:
-			s.giveBack(q)
-		case refused != nil:
-			s.finish(b, Result{Err: refused, At: s.position()})
+			s.decline(q)
+		case denied != nil:
+			s.finish(b, Result{Err: denied, At: s.position()})
 		default:
 			q.confirmed(s)
 		}

@@ -47,6 +47,7 @@
 //   - A barrier is a numbered position in every shard's log. The states at one barrier form a consistent backup.
 //   - A transfer moves messages to a queue in another shard. A leadership transfer is always called that in full.
 //   - A reservation is a claim on visible messages by a receive that is proposed but not yet applied.
+//   - A delivery is a copy of a topic's message on its way to a subscribed queue. Handing a message to a consumer is a receive.
 //   - A probe is a named rare path. The simulator counts probes to show that its seeds reach them.
 //
 // # Related packages
@@ -97,7 +98,7 @@
 //	admit.go          rejecting sends for a queue's size or for lack of disk space
 //	propose.go        batching commands into log entries
 //	pipeline.go       when an entry may follow those in flight
-//	retry.go          deduplication of sends that an SDK retries
+//	dedup.go          deduplication of sends that an SDK retries
 //	receive.go        ReceiveMessage
 //	publish.go        publishing to topics: admission, and waiting for deliveries
 //	polls.go          long polls
@@ -114,7 +115,7 @@
 //
 //	leader.go         leader changes and leadership transfer
 //	failover.go       fast election after the leader's process exits
-//	sleep.go          quiescing idle shards
+//	quiesce.go        quiescing idle shards
 //	clock.go          the leader's time, and clock skew
 //	ping.go           peer liveness and clock offsets
 //	space.go          behavior when disk space is low

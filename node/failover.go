@@ -11,14 +11,15 @@ import (
 // follower that sees this forgets the leader and campaigns. This is only a hint, and safety does not depend on it: followers that still
 // hear the leader reject the pre-vote.
 
-// PeerExited reports that a peer's process seems to have exited, because it refuses connections. At worst, a wrong or late report makes calls
-// that were forwarded to that peer fail with ServiceUnavailable.
-func (r *Replica) PeerExited(id NodeID) { r.gone = append(r.gone, id) }
+// PeerExited reports that a peer's process seems to have exited, because it refuses connections. At worst, a wrong or late report makes
+// calls that were forwarded to that peer fail with ServiceUnavailable.
+func (r *Replica) PeerExited(id NodeID) { r.exited = append(r.exited, id) }
 
-// noteGone gives up waiting for the answers of a node whose process has ended, and forgets it if it led.
-func (r *Replica) noteGone(id NodeID) {
+// noteExited stops waiting for responses from a peer whose process has exited. If the peer was the leader, the replica forgets it, so that
+// it can vote immediately.
+func (r *Replica) noteExited(id NodeID) {
 	clock := r.env.Clocks.Clock(id)
-	clock.gone = true // until it answers again
+	clock.exited = true // cleared by the peer's next pong
 	r.env.Clocks.SetClock(id, clock)
 	r.service.recallForwarded(0, func(f *sentCall) bool { return f.to == id })
 	if s := r.raft.BasicStatus(); MemberID(s.Lead).Node() != id || s.RaftState != raft.StateFollower {
@@ -27,31 +28,32 @@ func (r *Replica) noteGone(id NodeID) {
 	r.probe(ProbeExitedLeaderForgotten)
 	_ = r.raft.ForgetLeader()
 	r.observeLeader()
-	r.lead.gone, r.lead.goneAt = id, r.clock.ticks
+	r.lead.exited, r.lead.exitedAt = id, r.clock.ticks
 }
 
 const (
-	// firstStands is after how many ticks the first voter stands for election when the leader has gone. The others must have
-	// noticed by then, or they do not vote for it.
-	firstStands = 2
-	// nextStands is how many ticks each further voter leaves to the one before. An election takes a few round trips and syncs.
-	nextStands = 4
+	// firstCampaignTicks is the delay between the leader's exit and the first voter's campaign. The other voters must have noticed the exit by
+	// then, or they ignore the pre-vote.
+	firstCampaignTicks = 2
+	// campaignStaggerTicks is the delay between the campaigns of successive voters. It allows for an election's round trips and syncs.
+	campaignStaggerTicks = 4
 )
 
 // campaignInTurn campaigns after the leader's process has exited, once it is this replica's turn. Voters take turns to avoid split votes.
 // If none wins, raft's election timeout applies as usual.
 func (r *Replica) campaignInTurn() {
-	if r.lead.gone != 0 && r.clock.ticks == r.lead.goneAt+firstStands+nextStands*uint64(r.electionTurn(r.cfg.Node, r.lead.gone)) {
+	if r.lead.exited != 0 &&
+		r.clock.ticks == r.lead.exitedAt+firstCampaignTicks+campaignStaggerTicks*uint64(r.electionTurn(r.cfg.Node, r.lead.exited)) {
 		r.probe(ProbeFastElection)
 		_ = r.raft.Campaign()
 	}
 }
 
-// electionTurn returns how many voters other than gone campaign before a node. The preferred leader is first.
-func (r *Replica) electionTurn(of, gone NodeID) int {
+// electionTurn returns how many voters campaign before a node, not counting the exited one. The preferred leader is first.
+func (r *Replica) electionTurn(of, exited NodeID) int {
 	first := int(r.cfg.Shard) % len(r.members.Voters)
 	order := slices.Concat(r.members.Voters[first:], r.members.Voters[:first])
-	return slices.Index(slices.DeleteFunc(order, func(id NodeID) bool { return id == gone }), of)
+	return slices.Index(slices.DeleteFunc(order, func(id NodeID) bool { return id == exited }), of)
 }
 
 // tieTicks is how long after its own pre-vote a replica treats a rival's as simultaneous.

@@ -29,29 +29,29 @@ const NewestFormat = NextFormat - 1
 // ErrNewerFormat reports intact data that needs a newer binary.
 var ErrNewerFormat = codec.ErrNewerFormat
 
-// formatTable holds what a leader knows of the members' formats.
+// formatTable tracks the formats that the members have announced to this leader.
 type formatTable struct {
-	announced map[NodeID]announcement // in this leadership
-	proposed  Format                  // the newest one that this leader has proposed to raise the shard to; 0 if none
+	announced map[NodeID]announcement // each member's latest announcement in this term
+	proposed  Format                  // the newest format that this leader has proposed; 0 if none
 	delayed   bool                    // a member has not announced the newer format yet
 }
 
 // announcement is a member's latest statement of the newest format that it supports, and of its namespace.
 type announcement struct {
 	format    Format
-	namespace queue.Namespace // zero if it is that of the shard
-	at        time.Duration   // on the monotonic clock
+	namespace queue.Namespace // zero if it matches the shard's
+	at        time.Duration   // time of receipt, on the monotonic clock
 }
 
 // Numbers of additional protobuf fields in raft's messages. Older binaries ignore them, like every unknown field.
 const (
 	// formatField is the newest format that the sender supports in a heartbeat response, and the shard's format in a leader's message.
 	formatField protowire.Number = 1000
-	// sleepField is 1 in the last heartbeats before a shard sleeps.
-	sleepField protowire.Number = 1001
-	// namespaceField is in heartbeat responses: the sender's configured queue.Namespace, unless the shard has that one.
+	// quiesceField is 1 in the final heartbeats before a shard quiesces.
+	quiesceField protowire.Number = 1001
+	// namespaceField is in heartbeat responses: the sender's configured queue.Namespace, if it differs from the shard's.
 	namespaceField protowire.Number = 1002
-	// neededField is 1 in the heartbeats of a leader that reaches no quorum with disk space.
+	// neededField is 1 in the heartbeats of a leader that cannot reach a quorum with free disk space.
 	neededField protowire.Number = 1003
 	// fullField is 1 in the heartbeat responses of a node whose disk is full.
 	fullField protowire.Number = 1004
@@ -74,8 +74,8 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.namespaceDiffers() {
 		frame = appendNamespaceField(frame, r.cfg.namespace())
 	}
-	if m.GetType() == raftpb.MsgHeartbeat && r.lead.asleep && r.members.Has(MemberID(m.GetTo())) {
-		frame = appendVarintField(frame, sleepField, 1)
+	if m.GetType() == raftpb.MsgHeartbeat && r.lead.quiesced && r.members.Has(MemberID(m.GetTo())) {
+		frame = appendVarintField(frame, quiesceField, 1)
 	}
 	if m.GetType() == raftpb.MsgHeartbeat && !r.quorumHasSpace() {
 		frame = appendVarintField(frame, neededField, 1)
@@ -94,13 +94,13 @@ func isFromLeader(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat || m.GetType() == raftpb.MsgSnap
 }
 
-// announcedFormat reads formatField. A member that does not send it may know only the first format.
+// announcedFormat reads formatField. A member that does not send it is assumed to support only format 1.
 func announcedFormat(m *raftpb.Message) Format {
-	return max(codec.OldestFormat, Format(min(additional(m, formatField), uint64(NextFormat))))
+	return max(codec.OldestFormat, Format(min(varintField(m, formatField), uint64(NextFormat))))
 }
 
-// additional returns the value of an additional integer field, or 0 if the message lacks it.
-func additional(m *raftpb.Message, field protowire.Number) uint64 {
+// varintField returns the value of an additional integer field, or 0 if the message lacks it.
+func varintField(m *raftpb.Message, field protowire.Number) uint64 {
 	value, _ := protowire.ConsumeVarint(rawField(m, field, protowire.VarintType))
 	return value
 }
@@ -124,8 +124,8 @@ func rawField(m *raftpb.Message, field protowire.Number, kind protowire.Type) (v
 // noteFormat records the shard's format from a leader's message, or a member's announcement from its heartbeat response.
 func (r *Replica) noteFormat(from NodeID, m *raftpb.Message) {
 	if isFromLeader(m) {
-		r.shown = max(r.shown, announcedFormat(m))
-		if r.shown < codec.FormatSendAttempts && additional(m, upgradeField) != 0 {
+		r.leaderFormat = max(r.leaderFormat, announcedFormat(m))
+		if r.leaderFormat < codec.FormatSendAttempts && varintField(m, upgradeField) != 0 {
 			r.upgradeTerm = max(r.upgradeTerm, m.GetTerm())
 		}
 	}
@@ -137,8 +137,8 @@ func (r *Replica) noteFormat(from NodeID, m *raftpb.Message) {
 // allMembers lists the nodes that have a replica of the shard.
 func (r *Replica) allMembers() []NodeID { return slices.Concat(r.members.Voters, r.members.Learners) }
 
-// recentAnnouncement returns a member's announcement, or zero if that is old: a node that is down may come back with an older binary or
-// other settings.
+// recentAnnouncement returns a member's announcement, or zero if it is stale: a node that is down may restart with an older binary or
+// different settings.
 func (r *Replica) recentAnnouncement(p NodeID) announcement {
 	if a := r.formats.announced[p]; r.elapsed()-a.at <= 2*r.electionTimeout() {
 		return a
@@ -146,8 +146,8 @@ func (r *Replica) recentAnnouncement(p NodeID) announcement {
 	return announcement{}
 }
 
-// formatOfOthers bounds the format for the sake of the nodes outside the shard, which may get a replica at any time.
-func (r *Replica) formatOfOthers() Format {
+// nonMemberFormat returns the newest format that is safe for the nodes outside the shard, which may be assigned a replica at any time.
+func (r *Replica) nonMemberFormat() Format {
 	isOutside := func(id NodeID) bool { return !r.members.IsMember(id) }
 	if r.cfg.ClusterFormat == nil || r.cfg.KnownNodes == nil || !slices.ContainsFunc(r.cfg.KnownNodes(), isOutside) {
 		return r.cfg.Format
@@ -156,19 +156,22 @@ func (r *Replica) formatOfOthers() Format {
 	if all == 0 && r.cfg.isAdded() {
 		return r.applied.Format // an added shard must not accept queues in an older format than its parent's
 	}
+	// ClusterFormat comes from the node registry, so the upgrade that introduces the registry cannot wait for it.
 	return max(all, codec.FormatRegistry)
 }
 
-// commonFormat is the newest format that all members have recently announced, and that the other nodes support.
+// commonFormat returns the newest format that all members have recently announced, and that the other nodes support.
 func (r *Replica) commonFormat() Format {
-	known := min(r.cfg.Format, r.formatOfOthers())
+	known := min(r.cfg.Format, r.nonMemberFormat())
 	for _, p := range r.allMembers() {
 		if p == r.cfg.Node {
 			continue
 		}
 		known = min(known, r.recentAnnouncement(p).format)
 	}
-	if r.cfg.Shard == ControlShard { // it must accept the registry even if an initial voter is lost; the cluster is past this format
+	// The control group must accept the registry even if an initial voter is lost. This is safe: the group is created only after the cluster
+	// has a registry.
+	if r.cfg.Shard == ControlShard {
 		return max(known, min(r.cfg.Format, codec.FormatRegistry))
 	}
 	return known
@@ -195,13 +198,13 @@ func (r *Replica) upgradeFormat() {
 	}
 }
 
-// shardFormat is the format that the shard writes, as far as this node knows.
-func (r *Replica) shardFormat() Format { return max(r.applied.Format, r.shown) }
+// shardFormat returns the format that the shard writes, as far as this node knows.
+func (r *Replica) shardFormat() Format { return max(r.applied.Format, r.leaderFormat) }
 
-// hasUnappliedUpgrade reports whether the state is in format 1 and the log in a newer one, as after a crash that followed the upgrade. A new
-// leader applies its whole log before it serves, so sends can already keep their attempts.
+// hasUnappliedUpgrade reports whether the state is in format 1 and the log in a newer one, as after a crash that followed the upgrade. A
+// new leader applies its whole log before it serves, so sends can already keep their attempts.
 func (r *Replica) hasUnappliedUpgrade() bool {
-	if r.applied.Format >= codec.FormatSendAttempts || len(r.writing.writes) > 0 { // a write may be replacing the end of the log
+	if r.applied.Format >= codec.FormatSendAttempts || len(r.unsynced.writes) > 0 { // a write may be replacing the end of the log
 		return false
 	}
 	for i := r.log.Last(); i > r.applied.Index; i-- {
@@ -225,9 +228,9 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 		return fmt.Errorf("an entry has commands in format %d, but the shard is still in format %d",
 			h.Format, r.applied.Format)
 	}
-	if r.foundLast > 1 { // else the shard is new on this node, and no older binary has had its data
+	if r.lastAtOpen > 1 { // a newly created replica has no data from an older binary
 		logf := r.env.Host.Debugf
-		if r.cfg.Shard == 0 { // there is no way back for any, and the others follow
+		if r.cfg.Shard == 0 { // log once per node, since the other shards follow
 			logf = r.env.Host.Logf
 		}
 		logf(r.cfg.Shard, "upgraded the data format from %d to %d; older binaries can no longer open this data",
@@ -235,7 +238,8 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 	}
 	r.probe(ProbeFormatUpgraded)
 	if _, queues := r.machine.Total(); queues > 0 && r.applied.Format < codec.FormatNamespace && h.Format >= codec.FormatNamespace {
-		r.checkpoints.due = true // else a restart would apply the earlier entries again, with the node's own account and region
+		// Without a checkpoint, a restart would replay the earlier entries with the node's own account and region.
+		r.checkpoints.due = true
 	}
 	r.applied.Format = h.Format
 	return nil

@@ -12,9 +12,9 @@ import (
 
 // forwardTable holds the calls that this replica has forwarded to the leader.
 type forwardTable struct {
-	id    uint64               // of the last one
-	sent  map[uint64]*sentCall // by id
-	order []uint64             // the ids in sent, in rising order; some may have left it
+	id    uint64               // the most recently assigned id
+	sent  map[uint64]*sentCall // calls awaiting a response, by id
+	order []uint64             // every id in sent, ascending; may also hold ids that were since removed
 }
 
 // sentCall is a call that was forwarded to the leader of a term.
@@ -23,16 +23,15 @@ type sentCall struct {
 	id   uint64
 	to   NodeID
 	term uint64
-	// until is how long the answer is waited for, if that is not the call's deadline: the leader may lead no more, or the client may
-	// have gone. Then a late answer can have messages, which are released.
+	// until is when to stop waiting for the response, or 0 if only the call's deadline applies. It is set when the leader changes or exits,
+	// and when the call is abandoned. An abandoned call is retained so that the messages in a late response can be released.
 	until time.Duration
 }
 
 func (f *sentCall) isOverdue(now time.Duration) bool { return f.until != 0 && f.until <= now }
 
-// forget drops the oldest calls if they were answered, or abandoned so long ago that a late answer is not expected any more. The
-// next forwarded call tells the leader the lowest id that is left. A late copy of a dropped call has a lower id, and so the
-// leader ignores it.
+// forget drops the oldest calls that have completed, or were abandoned so long ago that no response is expected. The lowest remaining id is
+// a low-water mark, which each forwarded call carries: the leader may discard its records below it, and then ignores those ids.
 func (t *forwardTable) forget(now time.Duration) {
 	for len(t.order) > 0 {
 		f, ok := t.sent[t.order[0]]
@@ -44,7 +43,7 @@ func (t *forwardTable) forget(now time.Duration) {
 	}
 }
 
-// take removes and returns a call that an answer of the leader is for. It is nil if nobody waits for that.
+// take removes and returns the call with the given id, or nil if there is none.
 func (t *forwardTable) take(id uint64) *sentCall {
 	f := t.sent[id]
 	delete(t.sent, id)
@@ -67,13 +66,13 @@ func (s *service) forward(c *Call) {
 	}, s.encode(c.Request)))
 }
 
-// seekLeader is called at every tick. A node outside the shard gets no heartbeats, so it pings the nodes that it knows while it has open
-// calls or still holds a former member's data. A member without a leader occasionally does the same: while it was down, all members that it
-// knows may have left the shard.
+// seekLeader discovers the leader, and is called at every tick. A node outside the shard gets no heartbeats, so it pings the nodes that it
+// knows while it has open calls or still holds a former member's data. A member without a leader occasionally does the same: while it was
+// down, all members that it knows may have left the shard.
 func (s *service) seekLeader() {
 	seeks := s.lead.leader == 0 && s.clock.ticks%ownPingTicks == 1
 	if s.isOutside() {
-		seeks = !s.calls.isEmpty() || s.mayForget()
+		seeks = !s.calls.isEmpty() || s.awaitsDeletion()
 	}
 	if !seeks {
 		return
@@ -90,9 +89,9 @@ func (s *service) seekLeader() {
 	}
 }
 
-// showLeader is called for every ping. The leader identifies itself to a node outside the shard with a heartbeat. Once a quorum knows that
+// announceLeader sends a heartbeat in response to a ping from outside the shard, to identify the leader. Once a quorum knows that
 // the node was removed, the heartbeat addresses the node's next member id, which makes it delete its replica and free the disk space.
-func (s *service) showLeader(to MemberID) {
+func (s *service) announceLeader(to MemberID) {
 	if s.lead.leading && !s.members.Has(to) {
 		if next := s.members.ID(to.Node()); to < next && s.applied.Format >= codec.FormatReplicaCleanup && !s.changeInProgress() {
 			to = next
@@ -110,16 +109,17 @@ func (f *sentCall) drop(s *service) {
 	s.send(f.to, newFrame(frameCancel, &cancelFrame{s.boot, f.id}))
 }
 
-// recheckForwarded is called after a change of leader. The old leader may have carried out the calls forwarded to it. So these
-// calls are not sent to the new leader: they wait a little longer for the old one's answer. Reads are sent to the new leader.
+// recheckForwarded handles a leader change; before is the previous term. The old leader may have executed the writes that were forwarded to
+// it, so they are not resent, and instead wait briefly for its response. Reads go to the new leader.
 func (s *service) recheckForwarded(before uint64) {
 	if before != s.lead.term {
 		s.recallForwarded(s.electionTimeout()/2, func(f *sentCall) bool { return f.term != s.lead.term })
 	}
 }
 
-// recallForwarded gives up some of the forwarded calls after a while. Reads among them go to the next leader at once.
-func (s *service) recallForwarded(after time.Duration, which func(*sentCall) bool) {
+// recallForwarded makes the matching forwarded writes time out after the given delay. Matching reads are safe to retry, and are parked for
+// the next leader immediately.
+func (s *service) recallForwarded(after time.Duration, match func(*sentCall) bool) {
 	if len(s.forwards.sent) == 0 {
 		return
 	}
@@ -127,7 +127,7 @@ func (s *service) recallForwarded(after time.Duration, which func(*sentCall) boo
 	s.calls.each(func(c *Call) {
 		f, ok := c.holder.(*sentCall)
 		switch {
-		case !ok || !which(f):
+		case !ok || !match(f):
 		case queue.IsRead(c.Request):
 			s.forwards.take(f.id)
 			s.park(c)
@@ -137,7 +137,7 @@ func (s *service) recallForwarded(after time.Duration, which func(*sentCall) boo
 	})
 }
 
-// receiveReply takes the leader's answer to a forwarded call.
+// receiveReply handles the leader's response to a forwarded call.
 func (s *service) receiveReply(a replyFrame) {
 	if a.boot != s.boot {
 		return
@@ -152,12 +152,12 @@ func (s *service) receiveReply(a replyFrame) {
 	}
 }
 
-// receiveReject takes back a forwarded call: the other node has not carried it out and will not.
+// receiveReject reroutes a forwarded call. A rejection guarantees that its sender has not executed the call and never will.
 func (s *service) receiveReject(a rejectFrame) {
 	if a.boot != s.boot {
 		return
 	}
 	if f := s.forwards.take(a.id); f != nil {
-		f.call.takeBack(s, a.emptyAt)
+		f.call.reroute(s, a.emptyAt)
 	}
 }

@@ -7,11 +7,12 @@ import (
 	"sqsd/node/queue"
 )
 
-// sessionTable has the calls that other replicas have forwarded to this one in its latest leaderships. The network may repeat a frame.
-// Thanks to the table a repeated call is not executed twice, and is not rejected as not executed if another copy of its frame was.
-type sessionTable struct{ terms []termSessions } // the latest one last
+// sessionTable deduplicates the calls that were forwarded to this replica in its most recent terms as leader. The network may duplicate
+// frames. The table ensures that a call executes at most once, and is never rejected as unexecuted if a duplicate of it has executed.
+type sessionTable struct{ terms []termSessions } // oldest term first
 
-// rememberedTerms allows for a node outside the shard, which learns of leadership transfers late.
+// rememberedTerms is the number of terms that a sessionTable retains. A node outside the shard learns of leader changes late, and may still
+// forward to an earlier term.
 const rememberedTerms = 4
 
 type termSessions struct {
@@ -19,7 +20,7 @@ type termSessions struct {
 	seen map[session]*seenCalls
 }
 
-// session is the time from one start of another replica to the next.
+// session identifies one boot of a forwarding replica. Call ids are unique within a session.
 type session struct {
 	node NodeID
 	boot uint64
@@ -27,7 +28,7 @@ type session struct {
 
 type seenCalls struct {
 	low   uint64               // the sender no longer waits for ids below this one
-	calls map[uint64]operation // nil for those that have ended, or were canceled before they came
+	calls map[uint64]operation // the value is nil if the call has completed, or was canceled before it arrived
 }
 
 func (t *sessionTable) start(term uint64) {
@@ -36,7 +37,7 @@ func (t *sessionTable) start(term uint64) {
 
 func (t *sessionTable) latest() *termSessions { return &t.terms[len(t.terms)-1] }
 
-// in returns the sessions of a term, or nil if it is forgotten.
+// in returns the sessions of a term, or nil if that term is not retained.
 func (t *sessionTable) in(term uint64) *termSessions {
 	if i := slices.IndexFunc(t.terms, func(s termSessions) bool { return s.term == term }); i >= 0 {
 		return &t.terms[i]
@@ -52,18 +53,18 @@ func (t *termSessions) of(from NodeID, boot uint64) *seenCalls {
 	return t.seen[key]
 }
 
-// has says whether a call was seen before, or canceled before it came.
+// has reports whether a call must be ignored, because it is a duplicate, was canceled or is below the low-water mark.
 func (c *seenCalls) has(id uint64) bool {
 	_, ok := c.calls[id]
 	return ok || id < c.low
 }
 
-// forget drops the calls below an id, now and then.
+// forget drops the calls with ids below low. To amortize the scan, it waits until the mark has advanced far enough.
 func (c *seenCalls) forget(low uint64) {
 	if low <= c.low+256 {
 		return
 	}
-	for id := range c.calls { // order: the calls below low go, in whatever order
+	for id := range c.calls { // order: deletions commute
 		if id < low {
 			delete(c.calls, id)
 		}
@@ -71,7 +72,7 @@ func (c *seenCalls) forget(low uint64) {
 	c.low = low
 }
 
-// end remembers of a call only that it was seen.
+// end replaces a call's operation with a tombstone, which frees its request.
 func (c *seenCalls) end(id uint64) {
 	if id >= c.low {
 		c.calls[id] = nil
@@ -82,11 +83,11 @@ func (c *seenCalls) end(id uint64) {
 type forwardedCall struct {
 	node NodeID
 	boot uint64
-	id   uint64 // of the call there
+	id   uint64 // assigned by the forwarding replica
 	seen *seenCalls
 }
 
-// receiveForward takes a call that another replica forwarded to this one, as the leader of the term in the frame.
+// receiveForward handles a forwarded call. It executes the call only if this replica leads the term that the frame names.
 func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	req, err := queue.DecodeCommand(f.raw)
 	if err != nil {
@@ -95,8 +96,8 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	req.By().Access = f.by
 	sessions := s.sessions.in(f.term)
 	if sessions == nil {
-		// This replica no longer knows which calls it has seen in that term. It may have carried out another copy of this call,
-		// so it must not say that it has not. It says nothing.
+		// The records of that term are gone. This replica may have executed a duplicate of the call, so a rejection would be unsafe. Drop the
+		// frame and let the call time out.
 		s.probe(ProbeForwardStaleTerm)
 		return nil
 	}
@@ -113,15 +114,15 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	seen.forget(f.low)
 	if !s.lead.leading || f.term != s.lead.term {
 		s.probe(ProbeForwardToNonLeader)
-		s.giveBack(q)
+		s.decline(q)
 		return nil
 	}
 	s.accept(q)
 	return nil
 }
 
-// receiveCancel says that the client of a forwarded call has disconnected. The network may bring the call later: then it is not
-// carried out.
+// receiveCancel cancels a forwarded call. If the cancellation has overtaken the call, it leaves a tombstone so that the call never
+// executes.
 func (s *service) receiveCancel(from NodeID, f cancelFrame) {
 	seen := s.sessions.latest().of(from, f.boot)
 	if q := seen.calls[f.id]; q != nil {
@@ -137,8 +138,8 @@ func (f *forwardedCall) respond(s *service, res Result) {
 	f.seen.end(f.id)
 }
 
-// takeBack implements requester: the other replica is told that it will get no other answer.
-func (f *forwardedCall) takeBack(s *service, emptyAt Position) {
+// reroute implements requester: it sends a rejection, after which the forwarding replica may safely retry the call.
+func (f *forwardedCall) reroute(s *service, emptyAt Position) {
 	s.send(f.node, newFrame(frameReject, &rejectFrame{boot: f.boot, id: f.id, emptyAt: emptyAt}))
 	f.seen.end(f.id)
 }

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// frameKind is the kind of a frame between replicas.
+// frameKind is the type tag of a frame. The values are part of the wire format.
 type frameKind byte
 
 const (
@@ -21,24 +21,24 @@ const (
 	frameRaft frameKind = iota + 1
 	// frameForward forwards a call to the leader.
 	frameForward
-	// frameReply is the leader's answer to a forwarded call.
+	// frameReply is the leader's response to a forwarded call.
 	frameReply
-	// frameReject says that the receiver of a forwarded call has not executed it and will not.
+	// frameReject guarantees that the receiver of a forwarded call has not executed it and never will.
 	frameReject
-	// frameCancel says that the client of a forwarded call has disconnected.
+	// frameCancel reports that the client of a forwarded call has stopped waiting.
 	frameCancel
-	// frameCrossCall is a call to another shard, frameCrossReply the answer.
+	// frameCrossCall is a call to another shard, and frameCrossReply is its response.
 	frameCrossCall
 	frameCrossReply
-	// framePing and framePong measure how far the clocks of two nodes are apart.
+	// framePing and framePong measure the clock offset between two nodes.
 	framePing
 	framePong
-	// frameChunk carries a part of a snapshot, frameChunkAck acknowledges it.
+	// frameChunk carries a snapshot chunk, and frameChunkAck acknowledges it.
 	frameChunk
 	frameChunkAck
 	// frameRemoved tells a member that it was removed from the shard. It has no body.
 	frameRemoved
-	// frameRolledBack tells a replica that its disk is an older copy of what it was.
+	// frameRolledBack tells a replica that its disk has lost writes that it acknowledged.
 	frameRolledBack
 	// frameChecksum carries a replica's checksum, and frameOtherChecksum is the response if the receiver's differs. Both need format 4.
 	frameChecksum
@@ -48,13 +48,13 @@ const (
 // frameLayouts are the formats that introduced a frame layout. Every frame starts with one of them.
 var frameLayouts = []Format{codec.Format1, codec.FormatRejoin}
 
-// startFrame begins a frame; its body follows. size is about that of the body.
+// startFrame returns a frame header, with capacity for a body of the given size.
 func startFrame(kind frameKind, size int) []byte {
 	return append(make([]byte, 0, size+2), byte(codec.Format1), byte(kind))
 }
 
-// startFrameOf begins a frame that says which member it is about: the sender of a ping or pong, the receiver of a chunk or of frameRemoved.
-// Format 1 does not say it: there it is the first member of its node.
+// startFrameOf is like startFrame, but the header also names a member: the sender of a ping or pong, or the receiver of a chunk or
+// frameRemoved. A format 1 header has no such field, and implies the node's first member id.
 func startFrameOf(member MemberID, kind frameKind, size int) []byte {
 	b := startFrame(kind, size)
 	if !member.IsFirst() {
@@ -64,23 +64,23 @@ func startFrameOf(member MemberID, kind frameKind, size int) []byte {
 	return b
 }
 
-// newFrame is a frame whose body is a record.
+// newFrame encodes a frame whose body is a record.
 func newFrame(kind frameKind, body codec.Record) []byte {
 	return codec.Append(startFrame(kind, 62), body)
 }
 
-// newFrameWith is a frame whose body is a record and the data behind it.
+// newFrameWith encodes a frame whose body is a record followed by raw data.
 func newFrameWith(kind frameKind, head codec.Record, data []byte) []byte {
 	return append(codec.Append(startFrame(kind, 62+len(data)), head), data...)
 }
 
-// frameHead is what a frame says before its body.
+// frameHead is a decoded frame header.
 type frameHead struct {
 	kind   frameKind
 	member MemberID // see startFrameOf; 0 for the first member of its node
 }
 
-// openFrame returns what a frame begins with, and its body.
+// openFrame splits a frame into its header and body. It rejects formats newer than newest.
 func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 	if err := codec.CheckFormat(b, newest); err != nil {
 		return h, nil, fmt.Errorf("frame: %w", err)
@@ -112,12 +112,12 @@ func IsRequestFrame(frame []byte) bool {
 // forwardFrame is the body of frameForward. The request follows the other fields.
 type forwardFrame struct {
 	term uint64 // the leader's term as the sender knows it; only the leader of that term may execute the call
-	boot uint64 // of the sender
-	id   uint64 // of the call; ids rise within a boot
+	boot uint64 // the sender's boot nonce
+	id   uint64 // the call's id, which increases within a boot
 	low  uint64 // the lowest id that the sender still waits for
 	age  uint64 // ms since the call arrived
 	by   *wire.Access
-	raw  []byte // the request, encoded
+	raw  []byte // the encoded request
 }
 
 // Code implements codec.Record.
@@ -145,7 +145,7 @@ func (f *replyFrame) Code(c *codec.Coder) {
 // rejectFrame is the body of frameReject.
 type rejectFrame struct {
 	boot, id uint64
-	emptyAt  Position // where the leader found nothing to receive; zero if that is not so
+	emptyAt  Position // where the leader found the queue empty for this receive; zero if it did not
 }
 
 // Code implements codec.Record.
@@ -164,13 +164,13 @@ func (f *cancelFrame) Code(c *codec.Coder) { c.Uints(&f.boot, &f.id) }
 
 // clockFrame is the body of framePing and framePong.
 type clockFrame struct {
-	pong        bool          // not in the frame: its kind says that
-	sent        time.Duration // when the ping was sent, on the monotonic clock of the node that sent it
+	pong        bool          // not encoded; derived from the frame kind
+	sent        time.Duration // when the ping was sent, on its sender's monotonic clock; a pong echoes it
 	wall        wire.Time     // the sender's wall clock; only in a pong
-	incarnation uint64        // of the sender
-	startState  startState    // of the sender
-	lowOnDisk   bool          // the sender is short of disk space; only in a pong
-	drained     bool          // others are to lead in its place; only in a pong
+	incarnation uint64        // the sender's incarnation
+	startState  startState    // what the sender's disk held when its replica was opened
+	lowOnDisk   bool          // the sender is low on disk space; only in a pong
+	drained     bool          // the sender is avoiding leadership; only in a pong
 }
 
 // Code implements codec.Record.
@@ -195,9 +195,9 @@ func (p *Position) code(c *codec.Coder) {
 	c.Uints(&p.Boot, &p.Seq)
 }
 
-// receiveFrame takes a frame from a replica of another node, or from one of this node's other shards. It drops malformed
-// frames, as the network may lose frames anyway. It takes frames of nodes that are not known as members: such a node may have become a
-// member, or even the leader, by entries that this replica does not have yet. And nodes outside of the shard pass on calls.
+// receiveFrame handles a frame from a peer, or from another shard on this node. Malformed frames are dropped, which is equivalent to
+// network loss. Frames from non-members are accepted: the sender may have become a member, or even the leader, in entries that this replica
+// lacks, and nodes outside the shard forward calls.
 func (r *Replica) receiveFrame(from NodeID, b []byte) {
 	r.peer(from).heard = r.elapsed()
 	if err := r.dispatch(from, b); err != nil {
@@ -215,7 +215,7 @@ func (r *Replica) dispatch(from NodeID, b []byte) error {
 	if err != nil {
 		return err
 	}
-	self := cmp.Or(head.member, MemberID(r.cfg.Node)) == r.member && !r.rejoining // in frames about the receiver
+	self := cmp.Or(head.member, MemberID(r.cfg.Node)) == r.member && !r.rejoining // meaningful only if the header names the receiver
 	switch head.kind {
 	case frameRaft:
 		err = r.receiveRaft(from, body)

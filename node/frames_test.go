@@ -10,7 +10,7 @@ import (
 
 var position = Position{Shard: 3, Index: 70, Sub: 2, Time: 1_700_000_000_123, Proposer: 1, Boot: 99, Seq: 12}
 
-// examples returns examples of the frames between replicas.
+// examples returns the frames whose encodings the golden files pin.
 func examples() []codectest.Example {
 	example := func(name string, data []byte, decode codectest.Decoder) codectest.Example {
 		return codectest.Example{Name: "frame-" + name, Data: data, Decode: decode}
@@ -26,16 +26,16 @@ func examples() []codectest.Example {
 		example("cross-call", newFrameWith(frameCrossCall, &crossCallFrame{boot: 99, id: 5, shard: 3}, raw), decodeFrame[crossCallFrame]),
 		example("rolled-back", newFrame(frameRolledBack, &rolledBackFrame{incarnation: 4, term: 7, last: 41}), decodeFrame[rolledBackFrame]),
 		example("removed", startFrame(frameRemoved, 0), decodeFrame[noBody]),
-		example("removed-again", startFrameOf(second(3), frameRemoved, 0), decodeFrame[noBody]),
+		example("removed-again", startFrameOf(rejoinedID(3), frameRemoved, 0), decodeFrame[noBody]),
 		example("ping", ping(3), decodeFrame[clockFrame]),
-		example("ping-returned", ping(second(3)), decodeFrame[clockFrame]),
+		example("ping-returned", ping(rejoinedID(3)), decodeFrame[clockFrame]),
 		{Name: "announcement", Data: announcementFields()},
 		example("chunk-ack", newFrame(frameChunkAck, &chunkHead{index: 41, term: 7, number: 3}), decodeFrame[chunkHead]),
 	}
 }
 
-// second is the id of a node that has come back to a shard.
-func second(node NodeID) MemberID { return Members{Removed: []MemberID{MemberID(node)}}.ID(node) }
+// rejoinedID returns the member id of a node that has rejoined a shard once.
+func rejoinedID(node NodeID) MemberID { return Members{Removed: []MemberID{MemberID(node)}}.ID(node) }
 
 func ping(sender MemberID) []byte {
 	return codec.Append(startFrameOf(sender, framePing, 0), &clockFrame{sent: 5, incarnation: 4, startState: startState{7, 2, 6, 41}})

@@ -9,34 +9,36 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// leadership is what the replica knows of its shard's leader.
+// leadership is the replica's view of its shard's leader. It is reset whenever the term or the leader changes.
 type leadership struct {
 	term    uint64
 	leader  NodeID // 0 if unknown
-	leading bool   // this replica is raft's leader of the term
-	// ready says that this replica leads and has applied an entry of its own term. Then its state has everything that earlier
-	// leaders acknowledged, and it serves requests.
+	leading bool   // this replica is the raft leader
+	// ready is true once this replica has applied an entry of its own term as leader. Its state then includes every write that earlier leaders
+	// acknowledged, so it can serve requests.
+	//
+	// Invariant: ready implies leading.
 	ready bool
-	// since is when this leadership was noticed, or the latest transfer to the preferred node was started.
+	// since is when the leader change was observed, or when transferToPreferred last started a leadership transfer.
 	since        time.Duration
-	needed       bool          // the leader's last heartbeat said that it reaches no quorum with disk space; at a follower only
-	heard        time.Duration // when the leader's last message came; at a follower only
-	first        uint64        // index of the first entry of the term; set at the leader only
-	transfers    int           // to the preferred node that this leader has started
-	asked        []NodeID      // those to which it wanted to transfer, the last one last
-	gone         NodeID        // the leader that was forgotten because its process has ended; 0 if none was
-	goneAt       uint64        // the tick of that
+	needed       bool          // follower only: the last heartbeat reported that no quorum has disk space
+	heard        time.Duration // follower only: when the leader's last message arrived
+	first        uint64        // leader only: index of the term's first entry
+	transfers    int           // leader only: number of attempts by transferToPreferred
+	transferees  []NodeID      // leader only: targets of leadership transfers, most recent last
+	exited       NodeID        // the previous leader, if it was forgotten because its process exited; otherwise 0
+	exitedAt     uint64        // the tick at which it was forgotten
 	campaignedAt uint64        // the tick of this replica's latest pre-vote
-	asleep       bool          // the shard sleeps, as far as this replica knows
-	worked       uint64        // the tick at which raft had something to do last
+	quiesced     bool          // this replica is quiesced; see quiesce.go
+	lastActive   uint64        // the tick of the latest raft activity
 }
 
-// observeLeader notices changes of term and leader.
+// observeLeader updates r.lead from raft's status, and handles a change of term or leader.
 func (r *Replica) observeLeader() {
 	s := r.raft.BasicStatus()
 	l := leadership{
 		term: s.HardState.GetTerm(), leader: MemberID(s.Lead).Node(), leading: s.RaftState == raft.StateLeader,
-		since: r.elapsed(), worked: r.clock.ticks,
+		since: r.elapsed(), lastActive: r.clock.ticks,
 	}
 	old := r.lead
 	if l.term == old.term && l.leader == old.leader && l.leading == old.leading {
@@ -44,12 +46,12 @@ func (r *Replica) observeLeader() {
 	}
 	if l.leader != old.leader && l.leader != 0 {
 		logf := r.env.Host.Logf
-		if l.leading && len(r.members.Voters) == 1 { // nobody else could
+		if l.leading && len(r.members.Voters) == 1 { // a sole voter's election is routine
 			logf = r.env.Host.Debugf
 		}
 		logf(r.cfg.Shard, "node %d is the leader for term %d", l.leader, l.term)
 	}
-	if old.asleep && !old.leading {
+	if old.quiesced && !old.leading {
 		r.probe(ProbeQuiescedLeaderLost)
 	}
 	r.lead = l
@@ -66,8 +68,8 @@ func (r *Replica) observeLeader() {
 	}
 }
 
-// forgetSilentLeader gives up a leader that is silent, at a follower that must not stand for election. Raft gets no ticks there,
-// so it would believe in that leader for ever, and vote for no other.
+// forgetSilentLeader forgets an unresponsive leader on a follower that may not campaign. Such a follower does not tick raft, so its
+// leader's lease would never expire and it would never grant a vote.
 func (r *Replica) forgetSilentLeader() {
 	if r.lead.leader != 0 && r.elapsed()-max(r.lead.since, r.lead.heard) > r.electionTimeout() {
 		r.probe(ProbeSilentLeaderForgotten)
@@ -88,12 +90,12 @@ func (r *Replica) startLeadership() {
 		r.upgradeTerm = r.lead.term
 	}
 	clear(r.snapshots.catchingUp)
-	r.changes.spread = r.lead.first
+	r.changes.confirmIndex = r.lead.first
 	r.clock.startLeadership(r)
 	r.service.startLeadership()
 }
 
-// becomeReady begins to serve requests: an entry of the leader's own term has been applied.
+// becomeReady starts serving requests. The leader must have applied an entry of its own term.
 func (r *Replica) becomeReady() {
 	r.lead.ready = true
 	r.service.becomeReady()
@@ -105,27 +107,26 @@ func (r *Replica) preferred() NodeID { return PreferredLeader(r.cfg.Shard, r.mem
 // spreads leaders across the nodes.
 func PreferredLeader(shard ShardID, voters []NodeID) NodeID { return voters[int(shard)%len(voters)] }
 
-// maxTransferDoublings bounds how often a leader doubles the pause between its transfers to the preferred node.
+// maxTransferDoublings caps the exponential backoff between leadership transfers to the preferred node.
 const maxTransferDoublings = 3
 
 // transferToPreferred transfers leadership to the preferred node once that node has nearly the whole log, unless it is drained. If this
 // node is avoiding leadership, it transfers immediately to any voter. The target may decline, for example because of its clock. A leader
-// cannot propose during a transfer, so it backs off once it has tried every voter. The check runs at every tick, because raft resets its
-// record of active peers once per election timeout, and a check in step with that reset would find none.
+// cannot propose during a transfer, so it backs off once it has tried every voter.
 func (r *Replica) transferToPreferred() {
 	rounds := r.lead.transfers
-	if r.wantsOthersToLead() {
+	if r.avoidsLeadership() {
 		rounds /= max(1, len(r.members.Voters)-1)
 	}
 	pause := 3 * r.electionTimeout() << min(rounds, maxTransferDoublings)
-	if r.wantsOthersToLead() && r.lead.transfers == 0 {
+	if r.avoidsLeadership() && r.lead.transfers == 0 {
 		pause = 0
 	}
-	if !r.lead.ready || r.leaving.requested || r.elapsed()-r.lead.since < pause {
+	if !r.lead.ready || r.shutdown.requested || r.elapsed()-r.lead.since < pause {
 		return
 	}
 	to := r.preferred()
-	if r.wantsOthersToLead() {
+	if r.avoidsLeadership() {
 		to = r.successor()
 	}
 	if to != r.cfg.Node && r.canLead(to) && !r.env.Clocks.Clock(to).drained {
@@ -137,7 +138,7 @@ func (r *Replica) transferToPreferred() {
 }
 
 func (r *Replica) transferLeadershipTo(to NodeID) {
-	r.lead.asked = append(slices.DeleteFunc(r.lead.asked, func(p NodeID) bool { return p == to }), to)
+	r.lead.transferees = append(slices.DeleteFunc(r.lead.transferees, func(p NodeID) bool { return p == to }), to)
 	r.raft.TransferLeader(uint64(r.members.ID(to)))
 }
 
@@ -154,15 +155,15 @@ func (r *Replica) transferLeadership() {
 	}
 }
 
-// successor is another voter that can lead, 0 if there is none. Of several it is the one that was heard last: a node that has just
-// gone down still seems to be able to lead. Those that were asked and did not take over may be hard to reach, so others come first, then
-// the one that was asked longest ago. A drained one is the last choice.
+// successor picks the target of a leadership transfer, or returns 0 if no other voter can lead. It prefers the voter heard from most
+// recently, because a node that has just failed still appears eligible. Targets of failed transfers may be unreachable, so they rank lower,
+// least recently tried first. Drained voters rank last.
 func (r *Replica) successor() (found NodeID) {
 	heard := func(p NodeID) time.Duration {
 		if r.env.Clocks.Clock(p).drained {
 			return math.MinInt64
 		}
-		if i := slices.Index(r.lead.asked, p); i >= 0 {
+		if i := slices.Index(r.lead.transferees, p); i >= 0 {
 			return time.Duration(-1 - i)
 		}
 		return r.heard(p)
@@ -175,12 +176,13 @@ func (r *Replica) successor() (found NodeID) {
 	return found
 }
 
-// canLead says whether a voter is there, and has nearly the whole log and a clock that is not known to be wrong.
+// canLead reports whether a voter is live, has nearly caught up, and has a clock within MaxSkew of the median.
 func (r *Replica) canLead(p NodeID) bool {
-	return r.caughtUp(p) && r.clockNear(p) && !r.env.Clocks.Clock(p).gone
+	return r.caughtUp(p) && r.clockNear(p) && !r.env.Clocks.Clock(p).exited
 }
 
-// caughtUp says whether a member is active and has nearly the whole log. Raft does not know who is active in a shard that sleeps.
+// caughtUp reports whether a member is live and has nearly the whole log. It does not use raft's RecentActive, which is not maintained
+// while the shard is quiesced.
 func (r *Replica) caughtUp(p NodeID) bool {
 	caught, heard := false, r.heard(p)
 	r.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
@@ -195,32 +197,32 @@ func (r *Replica) electionTimeout() time.Duration {
 	return time.Duration(r.cfg.ElectionTicks) * r.cfg.Tick
 }
 
-// leaving is the state of a graceful stop: before its node stops, a replica that leads transfers leadership.
-type leaving struct {
+// shutdown is the state of a graceful shutdown, in which a leader transfers leadership before its node stops.
+type shutdown struct {
 	requested bool
-	ledTerm   uint64   // the latest term in which it has led since the request; 0 if it has not
-	done      []func() // called when this replica does not lead any more
+	ledTerm   uint64   // the latest term that this replica has led since the request; 0 if none
+	done      []func() // callbacks to run once this replica is no longer the leader
 }
 
-// PrepareStop starts a graceful shutdown. From then on the replica does not campaign, and if it leads, it transfers leadership as soon as another
-// voter can take it. A later Advance calls done: the next one if this replica is not the leader, otherwise once another replica leads or
-// this one has stepped down for lack of a quorum.
+// PrepareStop starts a graceful shutdown. From then on the replica does not campaign, and if it leads, it transfers leadership as soon as
+// another voter can take it. A later Advance calls done: the next one if this replica is not the leader, otherwise once another replica
+// leads or this one has stepped down for lack of a quorum.
 func (r *Replica) PrepareStop(done func()) {
-	r.leaving.requested = true
+	r.shutdown.requested = true
 	r.wake()
-	r.leaving.done = append(r.leaving.done, done)
+	r.shutdown.done = append(r.shutdown.done, done)
 }
 
-// continueLeaving transfers leadership if this replica is about to stop and leads, and reports when it leads no more.
-func (r *Replica) continueLeaving() {
-	d := &r.leaving
+// continueShutdown advances a graceful shutdown: it transfers leadership, and runs the callbacks once this replica no longer leads.
+func (r *Replica) continueShutdown() {
+	d := &r.shutdown
 	switch {
 	case !d.requested:
 	case r.lead.leading:
 		d.ledTerm = r.lead.term
 		r.probe(ProbeLeadershipBeforeShutdown)
 		r.transferLeadership()
-	case d.ledTerm == 0, d.ledTerm == r.lead.term, r.lead.leader != 0: // it has not led, or has stepped down, or another one leads
+	case d.ledTerm == 0, d.ledTerm == r.lead.term, r.lead.leader != 0: // never led, stepped down, or has a successor
 		for _, done := range d.done {
 			done()
 		}

@@ -19,13 +19,13 @@ import (
 type MemberChange struct {
 	Kind   MemberChangeKind
 	Member MemberID // see [Members.ID]
-	By     string   // of AddMember, see Claim; may be empty
+	By     string   // identifies the joining node in an AddMember (see [Claim]); may be empty
 	// Keep is the minimum number of voters after a removal. It guards against a decision that is stale because another voter has left
 	// since.
 	Keep int
 }
 
-// MemberChangeKind is what a change does.
+// MemberChangeKind selects what a [MemberChange] does.
 type MemberChangeKind uint8
 
 const (
@@ -56,7 +56,7 @@ var (
 )
 
 // NotLeaderError rejects a membership change on a replica that is not the leader.
-type NotLeaderError struct{ Leader NodeID } // 0 if unknown
+type NotLeaderError struct{ Leader NodeID } // Leader is 0 if unknown
 
 func (e NotLeaderError) Error() string {
 	if e.Leader == 0 {
@@ -65,15 +65,15 @@ func (e NotLeaderError) Error() string {
 	return fmt.Sprintf("this node is not the shard's leader; node %d is", e.Leader)
 }
 
-// changeTable holds the changes of members that were requested at this replica.
+// changeTable tracks the membership changes requested on this replica.
 type changeTable struct {
-	requested []requestedChange // since the last Advance
-	pending   *pendingChange    // the one under way, proposed in this leadership
-	promoted  []MemberID        // learners that are to vote
-	// spread is the first entry that this leader has appended after the latest change. When it is committed, a majority of the new
-	// members has the change on disk as a committed one.
-	spread uint64
-	// toldRemoved says that a member has said that this node was removed. The replica may never get the entry that removes it.
+	requested []requestedChange // requests since the last Advance
+	pending   *pendingChange    // the change in progress, proposed in this term; nil if none
+	toPromote []MemberID        // learners to promote once they have caught up
+	// confirmIndex is the index of the first entry that this leader appends after its election or after applying a change. Followers persist
+	// the commit index along with entries, so once this entry commits, a quorum of the new voters durably knows that the change is committed.
+	confirmIndex uint64
+	// toldRemoved is true once a member has reported this node's removal. The replica may never receive the removal entry itself.
 	toldRemoved bool
 }
 
@@ -82,7 +82,7 @@ type requestedChange struct {
 	done func(error)
 }
 
-// pendingChange is a change that this leader has proposed and not answered yet.
+// pendingChange is a change that this leader has proposed but not yet acknowledged.
 type pendingChange struct {
 	done    func(error)
 	applied bool
@@ -98,7 +98,7 @@ func (r *Replica) ChangeMembers(change MemberChange, done func(error)) {
 	r.changes.requested = append(r.changes.requested, requestedChange{change, done})
 }
 
-// startChanges starts or refuses the requested changes.
+// startChanges proposes or rejects the changes requested since the last Advance.
 func (r *Replica) startChanges() {
 	requested := r.changes.requested
 	r.changes.requested = nil
@@ -148,34 +148,34 @@ func (r *Replica) startChange(a requestedChange) error {
 
 // changeInProgress reports whether there may be a membership change that a quorum does not yet know to be committed.
 func (r *Replica) changeInProgress() bool {
-	return r.changes.pending != nil || r.applied.Index < r.changes.spread
+	return r.changes.pending != nil || r.applied.Index < r.changes.confirmIndex
 }
 
-// quorumWithout says whether the voters other than one still have a majority that answers.
+// quorumWithout reports whether the shard would still have a reachable quorum after removing a voter.
 func (r *Replica) quorumWithout(id NodeID) bool {
 	left := slices.DeleteFunc(slices.Clone(r.members.Voters), func(v NodeID) bool { return v == id })
 	return topology.HasQuorum(left, func(v NodeID) bool { return v == r.cfg.Node || r.respondsToPings(v) })
 }
 
-// promote notes that a learner is to vote.
+// promote marks a learner for promotion by promoteLearners, and acknowledges the request.
 func (r *Replica) promote(a requestedChange) error {
 	if !r.members.Has(a.Member) {
 		return ErrNotMember
 	}
-	others := slices.DeleteFunc(r.changes.promoted, func(m MemberID) bool { return m.Node() == a.Member.Node() })
-	r.changes.promoted = append(others, a.Member)
+	others := slices.DeleteFunc(r.changes.toPromote, func(m MemberID) bool { return m.Node() == a.Member.Node() })
+	r.changes.toPromote = append(others, a.Member)
 	a.done(nil)
 	return nil
 }
 
-// promoteLearners proposes to make a learner a voter, if one is to vote and has nearly the whole log.
+// promoteLearners proposes the promotion of at most one marked learner that has nearly caught up.
 func (r *Replica) promoteLearners() {
 	if !r.lead.ready || r.changeInProgress() {
 		return
 	}
 	for _, id := range r.members.Learners {
-		if slices.Contains(r.changes.promoted, r.members.ID(id)) && r.caughtUp(id) {
-			_ = r.proposeChange(raftpb.ConfChangeAddNode, id, "", func(error) {}) // if raft refuses, a later tick tries again
+		if slices.Contains(r.changes.toPromote, r.members.ID(id)) && r.caughtUp(id) {
+			_ = r.proposeChange(raftpb.ConfChangeAddNode, id, "", func(error) {}) // on error, a later tick retries
 			return
 		}
 	}
@@ -183,7 +183,7 @@ func (r *Replica) promoteLearners() {
 
 func (r *Replica) proposeChange(kind raftpb.ConfChangeType, id NodeID, by string, done func(error)) error {
 	if r.raft.ProposeConfChange(singleChange(kind, r.members.ID(id), by)) != nil {
-		return ErrBusy // a leadership transfer is under way, or too much of the log is uncommitted
+		return ErrBusy // a leadership transfer is in progress, or too much of the log is uncommitted
 	}
 	r.changes.pending = &pendingChange{done: done}
 	return nil
@@ -193,8 +193,8 @@ func singleChange(kind raftpb.ConfChangeType, id MemberID, by string) *raftpb.Co
 	return &raftpb.ConfChangeV2{Changes: []*raftpb.ConfChangeSingle{{Type: kind.Enum(), NodeId: new(uint64(id))}}, Context: []byte(by)}
 }
 
-// setMembers saves a new membership and reports whether it could. That must precede the change in raft, which may ask for a snapshot at
-// once.
+// setMembers saves a new membership and reports whether it succeeded. It must precede ApplyConfChange, which may request a snapshot
+// immediately.
 func (r *Replica) setMembers(members Members) bool {
 	r.members = members
 	r.state.SetMembers(members)
@@ -220,10 +220,10 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 	if conf := r.raft.ApplyConfChange(change); !members.Matches(conf) {
 		return fmt.Errorf("broken invariant: raft's membership is %v, but the state's is %v", conf, members)
 	}
-	r.changes.spread = r.log.Written() + 1
+	r.changes.confirmIndex = r.log.Written() + 1
 	r.service.confirmations.restart()
 	r.logChange(e.GetIndex(), change.GetChanges()[0])
-	if p := r.changes.pending; p != nil { // there is one at a time
+	if p := r.changes.pending; p != nil { // changes are serialized, so this entry is the pending one
 		p.applied = true
 	}
 	return nil
@@ -234,19 +234,19 @@ func (r *Replica) logChange(index uint64, change *raftpb.ConfChangeSingle) {
 	if change.GetType() == raftpb.ConfChangeAddNode {
 		r.probe(ProbeLearnerPromoted)
 	}
-	if index <= r.foundLast {
+	if index <= r.lastAtOpen {
 		r.probe(ProbeMemberChangeReapplied)
 	}
 }
 
-// spreadChange answers the change under way when a majority of the members knows it, and makes sure that they get to know it.
-// The caller must not stop a removed node before: if this leader is lost, the others may need that node's vote.
-func (r *Replica) spreadChange() {
+// confirmChange acknowledges the pending change once a quorum knows that it is committed, and proposes a tick if no other entry would tell
+// them. A removed node must keep running until then: if this leader fails, the remaining voters may need its vote.
+func (r *Replica) confirmChange() {
 	if !r.lead.ready || !r.changeInProgress() {
 		return
 	}
-	if r.applied.Index < r.changes.spread {
-		if r.log.Written() < r.changes.spread {
+	if r.applied.Index < r.changes.confirmIndex {
+		if r.log.Written() < r.changes.confirmIndex {
 			r.service.enqueueTick()
 		}
 		return
@@ -257,7 +257,7 @@ func (r *Replica) spreadChange() {
 	}
 }
 
-// abandonChange ends the wait for a change when the leadership ends.
+// abandonChange fails the pending change with ErrOutcomeUnknown when this replica loses leadership.
 func (r *Replica) abandonChange() {
 	if p := r.changes.pending; p != nil {
 		r.probe(ProbeMemberChangeUndecided)
@@ -266,13 +266,13 @@ func (r *Replica) abandonChange() {
 	}
 }
 
-// isRemoved says whether this node has been removed from the shard, as far as the replica knows.
+// isRemoved reports whether this node is known to have been removed from the shard.
 func (r *Replica) isRemoved() bool { return r.changes.toldRemoved || r.members.WasRemoved(r.cfg.Node) }
 
-// isOutside says that this node has no part in the shard: it was not added yet, or was removed. It only passes on calls.
+// isOutside reports whether this node has not yet joined the shard, or was removed from it. Such a replica only forwards calls.
 func (r *Replica) isOutside() bool { return r.members.IsEmpty() || r.isRemoved() }
 
-// noteRemoved is called when a member says that this node was removed.
+// noteRemoved handles a member's notice that this node was removed.
 func (r *Replica) noteRemoved() {
 	if !r.isRemoved() {
 		r.probe(ProbeRemovalNoticeReceived)
@@ -280,24 +280,24 @@ func (r *Replica) noteRemoved() {
 	r.changes.toldRemoved = true
 }
 
-// shareCommitted tells a member that asks for a vote what is committed, or learns it from that member. Raft leaves this to leaders. But a
-// node with a removal in its log that does not know that it is committed waits for votes of nodes that are gone. If its log is the
-// longest, nobody else can be elected either. (raft-rs sends commit indexes with votes for the same reason.)
+// shareCommitted exchanges commit indexes with the sender of a pre-vote. In raft only leaders propagate the commit index, which can
+// deadlock an election: a node that does not know that a removal in its log is committed waits for the votes of departed nodes, and if its
+// log is the longest, no other node can win either. (raft-rs attaches commit indexes to votes for the same reason.)
 //
-// The message is an append without entries, as if from a leader. Raft believes it only if its log has the last entry that the append
-// names, and so all entries before. After it the node stands for election.
+// The index travels in a synthetic, empty MsgApp. This is safe by log matching: raft accepts the message only if its log contains the entry
+// that the message names, and hence all earlier ones. The recipient then campaigns with the updated membership.
 func (r *Replica) shareCommitted(m *raftpb.Message) {
 	if m.GetType() != raftpb.MsgPreVote || m.GetIndex() > r.log.Last() {
 		return
 	}
 	if term, err := r.log.Term(m.GetIndex()); err != nil || term != m.GetLogTerm() {
-		return // raft would not believe it, and yet put off an election of its own
+		return // raft would reject the append, but still reset its election timer
 	}
 	switch own := r.raft.BasicStatus(); {
 	case r.members.WasRemoved(r.cfg.Node):
 		committed := min(m.GetIndex(), r.applied.Index)
 		term, err := r.log.Term(committed)
-		if err == nil && m.GetIndex() < r.log.Last() { // it must refuse its vote, and never stands for election itself
+		if err == nil && m.GetIndex() < r.log.Last() { // this node must deny its vote, yet never campaigns itself
 			r.probe(ProbeCommitSentByRemoved)
 			r.sendRaft(&raftpb.Message{
 				Type: raftpb.MsgApp.Enum(), From: m.To, To: m.From, Term: new(m.GetTerm() - 1),
@@ -310,6 +310,6 @@ func (r *Replica) shareCommitted(m *raftpb.Message) {
 			Type: raftpb.MsgApp.Enum(), From: m.From, To: m.To, Term: new(own.GetTerm()),
 			Index: m.Index, LogTerm: m.LogTerm, Commit: m.Commit,
 		})
-		_ = r.raft.ForgetLeader() // raft takes the sender for one
+		_ = r.raft.ForgetLeader() // the MsgApp made raft treat its sender as the leader
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// listingShard is the shard that serves requests about all queues. It gets their parts from the other shards.
+// listingShard coordinates the requests that span all queues, and gathers their results from the other shards.
 const listingShard ShardID = 0
 
 // Route returns the shard at which a request starts: the last one in its queue's chain that is among the settled shards, whose splits are
@@ -21,7 +21,7 @@ func Route(req wire.Request, initial, settled int) ShardID {
 	return OwnerOf(resource.Key(), initial, settled)
 }
 
-// route is [Route] with what the node knows.
+// route calls [Route] with this node's current shard counts.
 func (c *Config) route(req wire.Request) ShardID {
 	if c.Settled == nil {
 		return Route(req, c.Shards, c.Shards)
@@ -56,7 +56,7 @@ func (s *service) listAllShards(c *Call) {
 			return &part
 		}
 		exists := &wire.GetQueueURLRequest{QueueName: req.Name}
-		s.ask(c, s.cfg.route(exists), exists, func(res Result) {
+		s.queryShard(c, s.cfg.route(exists), exists, func(res Result) {
 			if res.Err != nil {
 				c.respond(s, res)
 				return
@@ -76,16 +76,16 @@ func (s *service) listTopicPage(c *Call, page wire.PageRequest, request func(wir
 	s.listPage(c, page.Size, part, func(keys []string, next string) { c.respond(s, Result{Response: &wire.Page{Keys: keys, Next: next}}) })
 }
 
-// listPage passes one page of a listing to then; part returns the request for up to size names of one shard. Names are hashed, so each
-// shard is asked only for its likely share of the page. If that leaves a gap, all are asked again for a whole page.
+// listPage passes one page of a listing to the callback. part returns the request for up to size names of one shard. Names are hashed, so
+// each shard is asked only for its likely share of the page. If that leaves a gap, all are asked again for a whole page.
 func (s *service) listPage(c *Call, maxResults wire.OptInt, part func(size int32) wire.Request, then func(names []string, next string)) {
 	limit := pageLimit(maxResults)
-	s.askAll(c, part(s.cfg.shareOfPage(limit)), func(responses []wire.Response) {
+	s.gather(c, part(s.cfg.shareOfPage(limit)), func(responses []wire.Response) {
 		if names, next, complete := mergePages(responses, maxResults); complete {
 			then(names, next)
 			return
 		}
-		s.askAll(c, part(limit), func(responses []wire.Response) {
+		s.gather(c, part(limit), func(responses []wire.Response) {
 			names, next, _ := mergePages(responses, maxResults)
 			then(names, next)
 		})
@@ -102,7 +102,7 @@ func (c *Config) shareOfPage(limit int32) int32 {
 	return min(limit, int32(mean+int(4*math.Sqrt(float64(mean)))))
 }
 
-// listsAllShards says whether a request lists queues of all shards.
+// listsAllShards reports whether a request is a listing that spans all shards.
 func listsAllShards(req wire.Request) bool {
 	switch req.(type) {
 	case *wire.ListQueuesRequest, *wire.ListDeadLetterSourceQueuesRequest, *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest:
@@ -111,13 +111,13 @@ func listsAllShards(req wire.Request) bool {
 	return false
 }
 
-// pageLimit is how many names a page holds at most.
+// pageLimit returns the maximum number of names in a page.
 func pageLimit(maxResults wire.OptInt) int32 { return maxResults.Or(wire.MaxListResults) }
 
 // mergePages merges the shards' pages. The result is incomplete if a shard may have left out a name that belongs in it. A listing without
 // MaxResults never has a next page (API reference, ListQueues).
 func mergePages(responses []wire.Response, maxResults wire.OptInt) (names []string, next string, complete bool) {
-	horizon := "" // the earliest name at which a shard has stopped, if any has
+	horizon := "" // the smallest name at which a shard truncated its page; "" if none did
 	for _, r := range responses {
 		some, last := pageOf(r)
 		if names = append(names, some...); last != "" && (horizon == "" || last < horizon) {
@@ -125,7 +125,7 @@ func mergePages(responses []wire.Response, maxResults wire.OptInt) (names []stri
 		}
 	}
 	slices.Sort(names)
-	names = slices.Compact(names) // a queue may have changed its shard meanwhile
+	names = slices.Compact(names) // a queue that moves during the listing may appear in two shards
 	limit := int(pageLimit(maxResults))
 	complete = horizon == "" || len(names) >= limit && names[limit-1] <= horizon
 	more := horizon != "" || len(names) > limit
@@ -150,11 +150,11 @@ func pageOf(response wire.Response) (names []string, next string) {
 	return nil, ""
 }
 
-// Some requests name further queues, which may live in other shards. Those queues are read and checked before the request
-// goes to its own shard. So the check was true at some moment between the call and its answer, and may be false right after.
-// AWS promises no more.
+// Some requests refer to other queues, which may be in other shards. Those queues are read and validated before the request is routed to
+// its own shard. The check is not atomic with the request: it held at some point during the call, but may no longer hold when the request
+// executes. AWS guarantees no more.
 
-// namesOtherQueues says whether a request names queues that must be checked first.
+// namesOtherQueues reports whether a request refers to other queues, which must be validated first.
 func namesOtherQueues(req wire.Request) bool {
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:
@@ -172,13 +172,13 @@ func redrivePolicy(attributes wire.Pairs) string {
 	return policy
 }
 
-// checkOtherQueues checks the other queues that a request names. If they are as they must be, the request goes on its way.
+// checkOtherQueues validates the other queues that a request refers to, and then routes or rejects the request.
 func (s *service) checkOtherQueues(c *Call) {
 	switch req := c.Request.(type) {
 	case *wire.CreateQueueRequest:
 		s.checkRedrive(c, req.QueueName, redrivePolicy(req.Attributes))
 	case *wire.SetQueueAttributesRequest:
-		// That the queue exists counts before what its attributes are to be.
+		// A missing queue takes precedence over an invalid attribute.
 		s.readAttributes(c, req.Name, func(_ wire.Pairs, err *wire.Error) {
 			if err != nil {
 				c.respond(s, Result{Err: err})
@@ -191,10 +191,10 @@ func (s *service) checkOtherQueues(c *Call) {
 	}
 }
 
-// readAttributes reads a queue's attributes in whatever shard it lives, and passes them or the error to then.
+// readAttributes reads a queue's attributes from the shard that owns it, and passes the result to the callback.
 func (s *service) readAttributes(c *Call, name string, then func(wire.Pairs, *wire.Error)) {
 	read := &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: name}}
-	s.ask(c, s.cfg.route(read), read, func(res Result) {
+	s.queryShard(c, s.cfg.route(read), read, func(res Result) {
 		if res.Err != nil {
 			then(nil, res.Err)
 			return
@@ -237,8 +237,8 @@ func (s *service) checkMoveTask(c *Call, req *wire.StartMessageMoveTaskRequest) 
 		sources := &wire.ListDeadLetterSourceQueuesRequest{
 			QueueRef: wire.QueueRef{Name: req.Source}, MaxResults: wire.Int(1),
 		}
-		s.askAll(c, sources, func(answers []wire.Response) {
-			if names, _, _ := mergePages(answers, sources.MaxResults); len(names) == 0 {
+		s.gather(c, sources, func(responses []wire.Response) {
+			if names, _, _ := mergePages(responses, sources.MaxResults); len(names) == 0 {
 				c.respond(s, Result{Err: wire.BadValue("SourceArn", req.SourceARN,
 					"It is not the dead-letter queue of any queue.")})
 				return

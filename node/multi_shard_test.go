@@ -26,7 +26,7 @@ func shardPages(names []string, shards int, size int32) (responses []wire.Respon
 	return responses, listed
 }
 
-func TestACompletePageHasNoGaps(t *testing.T) {
+func TestListPageHasNoGaps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.SliceOfDistinct(rapid.Custom(drawName), rapid.ID).Draw(t, "names")
 		slices.Sort(names)
@@ -43,7 +43,7 @@ func TestACompletePageHasNoGaps(t *testing.T) {
 	})
 }
 
-func TestAPageCostsTheShardsLittleMoreThanItsNames(t *testing.T) {
+func TestListPageOverfetchIsBounded(t *testing.T) {
 	var names []string
 	for i := range 20_000 {
 		names = append(names, fmt.Sprintf("tenant-%06d", i))
@@ -56,7 +56,7 @@ func TestAPageCostsTheShardsLittleMoreThanItsNames(t *testing.T) {
 	}
 }
 
-func TestAPageIsFullIfOneShardHasAllItsNames(t *testing.T) {
+func TestListPageFromOneShardIsFull(t *testing.T) {
 	w := newConfiguredWorld(t, 1, func(c *Config) { c.Shards = 4 }) // the one replica responds for all shards
 	var names []string
 	var creates []wire.Request
@@ -68,7 +68,8 @@ func TestAPageIsFullIfOneShardHasAllItsNames(t *testing.T) {
 	w.do(w.leader(), creates...)
 	call := submit(w.leader(), &wire.ListQueuesRequest{MaxResults: wire.Int(100)})
 	w.settle()
-	if got, _ := call.res.Response.(*wire.ListQueuesResponse); got == nil || !slices.Equal(got.QueueURLs, names[:100]) || got.NextToken != names[99] {
-		t.Errorf("%+v, %v", got, call.res.Err)
+	got, _ := call.res.Response.(*wire.ListQueuesResponse)
+	if got == nil || !slices.Equal(got.QueueURLs, names[:100]) || got.NextToken != names[99] {
+		t.Errorf("got %+v, %v; want the first 100 names and a token", got, call.res.Err)
 	}
 }

@@ -20,10 +20,10 @@ const maxNamespaceBytes = 100
 
 // namespaceTable holds a replica's unreplicated state about namespaces.
 type namespaceTable struct {
-	warned queue.Namespace // the latest one that was logged as differing from this node's
+	warned queue.Namespace // the mismatched namespace that was logged last
 
-	// At the leader of a shard that a split has added.
-	inherited queue.Namespace // from the parent shard; zero until that has responded
+	// The remaining fields are used by the leader of a shard that a split added.
+	inherited queue.Namespace // the parent shard's namespace; zero until the parent responds
 	calls     shardCalls
 	askAt     time.Duration // when to ask the parent again
 }
@@ -32,7 +32,7 @@ func (c *Config) namespace() queue.Namespace {
 	return queue.Namespace{Account: c.Account, Region: c.Region}
 }
 
-// namespaceDiffers reports whether the shard lacks a namespace, or has another one than this node is configured with.
+// namespaceDiffers reports whether the shard's namespace is unset or differs from this node's configuration.
 func (r *Replica) namespaceDiffers() bool {
 	return r.cfg.Format >= codec.FormatNamespace && r.machine.Namespace() != r.cfg.namespace()
 }
@@ -107,14 +107,15 @@ func (r *Replica) changeNamespace() bool {
 	if own.IsZero() || !r.service.proposeEntry(r.applied.Format, own, nil) {
 		return false
 	}
-	if !old.IsZero() { // else a repair has dropped it
+	if !old.IsZero() { // zero means that a repair dropped the namespace
 		r.env.Host.Warnf(r.cfg.Shard, "changing from %s to %s, which all replicas now run with: update the policies that contain ARNs",
 			old.Flags(own), own.Flags(old))
 	}
 	return true
 }
 
-// checkNamespace is called at every tick. It changes the shard's namespace or warns, if this node is configured with another one.
+// checkNamespace handles a mismatch between this node's configuration and the shard's namespace: it proposes a change if all members agree,
+// and warns otherwise. It is called at every tick.
 func (r *Replica) checkNamespace() {
 	own, used := r.cfg.namespace(), r.machine.Namespace()
 	isCurrent := !r.isOutside() && r.lead.leader != 0 && r.applied.Term == r.lead.term
@@ -133,8 +134,8 @@ func (r *Replica) isNewMismatch(n queue.Namespace) bool {
 	return true
 }
 
-// withNamespace passes the namespace for a call's checks to then. attributes are those of a queue that the call has read, or nil if that
-// queue does not exist. This node's settings are the last resort, for a shard that is not known to have a namespace.
+// withNamespace passes the namespace for a call's checks to the callback. attributes belong to a queue that the call has read, or nil if
+// that queue does not exist. This node's settings are the last resort, for a shard that is not known to have a namespace.
 func (s *service) withNamespace(c *Call, attributes wire.Pairs, then func(queue.Namespace)) {
 	switch arn, found := attributes.Get(wire.AttrQueueARN); {
 	case found:
@@ -143,7 +144,7 @@ func (s *service) withNamespace(c *Call, attributes wire.Pairs, then func(queue.
 	case s.shardFormat() < codec.FormatNamespace:
 		then(s.cfg.namespace())
 	default:
-		s.ask(c, s.cfg.Shard, &queue.GetNamespaceCommand{}, func(res Result) {
+		s.queryShard(c, s.cfg.Shard, &queue.GetNamespaceCommand{}, func(res Result) {
 			if res.Err != nil {
 				c.respond(s, Result{Err: res.Err})
 				return

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	usual = queue.Namespace{Account: "000000000000", Region: "us-east-1"} // of newWorld
+	usual = queue.Namespace{Account: "000000000000", Region: "us-east-1"} // the namespace that newWorld configures
 	other = queue.Namespace{Account: "111111111111", Region: "eu-west-1"}
 )
 
@@ -43,9 +43,9 @@ func (w *world) wantWarnings(want ...string) {
 func withMisconfiguredNode(t *testing.T) (*world, *Replica) {
 	w := newWorld(t, 3)
 	w.run(agreeTime)
-	odd := w.reconfigure(1, inOther)
+	misconfigured := w.reconfigure(1, inOther)
 	w.run(agreeTime)
-	return w, odd
+	return w, misconfigured
 }
 
 func createWithDeadLetters(name, targetARN string) *wire.CreateQueueRequest {
@@ -53,9 +53,9 @@ func createWithDeadLetters(name, targetARN string) *wire.CreateQueueRequest {
 	return &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy}}}
 }
 
-func TestAMisconfiguredNodeChangesNoResultAndNoState(t *testing.T) {
+func TestNamespaceMismatchHasNoEffect(t *testing.T) {
 	for _, leader := range []NodeID{1, 2} {
-		w, odd := withMisconfiguredNode(t)
+		w, misconfigured := withMisconfiguredNode(t)
 		if w.leader().cfg.Node != leader {
 			w.leader().transferLeadershipTo(leader)
 			w.settle()
@@ -70,9 +70,9 @@ func TestAMisconfiguredNodeChangesNoResultAndNoState(t *testing.T) {
 			&wire.AddPermissionRequest{QueueRef: refTo("jobs"), Label: "l", AWSAccountIDs: wire.Names{"222222222222"}, Actions: wire.Names{"*"}},
 			sendTo("jobs", "poison"), receive("jobs"), receive("jobs"),
 		} {
-			w.do(odd, req)
+			w.do(misconfigured, req)
 		}
-		got := submit(odd, receive("dead"))
+		got := submit(misconfigured, receive("dead"))
 		if w.settle(); len(got.bodies(t)) != 1 || w.leader().cfg.Node != leader {
 			t.Fatalf("node %d leads, want %d; the dead-letter queue has %q", w.leader().cfg.Node, leader, got.bodies(t))
 		}
@@ -83,21 +83,21 @@ func TestAMisconfiguredNodeChangesNoResultAndNoState(t *testing.T) {
 		}
 		w.run(agreeTime)
 		want, _ := w.replicas[1].StateHash()
-		if hash, err := odd.StateHash(); hash != want || err != nil {
+		if hash, err := misconfigured.StateHash(); hash != want || err != nil {
 			t.Errorf("leader %d: the replicas have diverged: %x and %x, %v", leader, hash, want, err)
 		}
 		w.wantNamespace(NewestFormat, usual)
 	}
 }
 
-func TestAMisconfiguredNodeWarnsOnce(t *testing.T) {
+func TestNamespaceMismatchWarnsOnce(t *testing.T) {
 	w, _ := withMisconfiguredNode(t)
 	w.wantWarnings("node 1: this node runs with --account 111111111111 --region eu-west-1, " +
 		"but the shard uses --account 000000000000 --region us-east-1: use the same settings on all nodes")
 }
 
 // A queue that names itself is the one valid redrive policy whose target does not exist yet.
-func TestAMisconfiguredNonMemberChecksRedrivePoliciesInTheShardsNamespace(t *testing.T) {
+func TestNamespaceMismatchOnNonMember(t *testing.T) {
 	w := newWorld(t, 3)
 	w.run(agreeTime)
 	c := w.replicas[0].cfg
@@ -111,9 +111,9 @@ func TestAMisconfiguredNonMemberChecksRedrivePoliciesInTheShardsNamespace(t *tes
 	}
 }
 
-func TestTheNamespaceChangesOnceAllMembersAreReconfigured(t *testing.T) {
+func TestNamespaceChangesWhenAllAgree(t *testing.T) {
 	w := newWorld(t, 3)
-	w.run(10 * time.Second) // the shard falls asleep
+	w.run(10 * time.Second) // the shard quiesces
 	for id := range NodeID(3) {
 		w.wantNamespace(NewestFormat, usual)
 		w.reconfigure(id+1, inOther)
@@ -122,10 +122,10 @@ func TestTheNamespaceChangesOnceAllMembersAreReconfigured(t *testing.T) {
 	w.wantNamespace(NewestFormat, other)
 }
 
-func TestAMemberThatIsDownPreventsAChangeOfNamespace(t *testing.T) {
+func TestNamespaceChangeWaitsForDownMember(t *testing.T) {
 	w := newWorld(t, 3)
 	w.run(agreeTime)
-	w.lose = func(f onTheWay) bool { return f.from == 3 || f.to == 3 }
+	w.lose = func(f packet) bool { return f.from == 3 || f.to == 3 }
 	w.reconfigure(1, inOther)
 	w.reconfigure(2, inOther)
 	w.run(2 * agreeTime)
@@ -133,7 +133,7 @@ func TestAMemberThatIsDownPreventsAChangeOfNamespace(t *testing.T) {
 	w.wantNamespace(NewestFormat, usual)
 }
 
-func TestASingleNodeAdoptsANewNamespaceBeforeItsFirstRequest(t *testing.T) {
+func TestNamespaceChangeOnSingleNode(t *testing.T) {
 	w := newWorld(t, 1)
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	w.wantNamespace(NewestFormat, usual)
@@ -146,7 +146,7 @@ func TestASingleNodeAdoptsANewNamespaceBeforeItsFirstRequest(t *testing.T) {
 		"which all replicas now run with: update the policies that contain ARNs")
 }
 
-func TestTheUpgradeToFormat4WaitsUntilAllMembersAgree(t *testing.T) {
+func TestNamespaceMismatchBlocksUpgrade(t *testing.T) {
 	w := newConfiguredWorld(t, 3, func(c *Config) {
 		if c.Node == 1 {
 			c.Region = other.Region
@@ -160,15 +160,15 @@ func TestTheUpgradeToFormat4WaitsUntilAllMembersAgree(t *testing.T) {
 	w.wantNamespace(NewestFormat, usual)
 }
 
-func TestANewShardWithAMisconfiguredLeaderInheritsItsNamespace(t *testing.T) {
+func TestNamespaceIsInheritedFromParent(t *testing.T) {
 	parent, _ := withMisconfiguredNode(t)
 	child := newConfiguredWorld(t, 3, func(c *Config) {
 		if c.Shard = 3; c.Node == 1 { // node 1 is the preferred leader
 			inOther(c)
 		}
 	})
-	divert := func(kind frameKind, to *world) func(onTheWay) bool {
-		return func(f onTheWay) bool {
+	divert := func(kind frameKind, to *world) func(packet) bool {
+		return func(f packet) bool {
 			is := frameKind(f.frame[1]) == kind
 			if is && to != nil {
 				to.replicas[f.to-1].Deliver(f.from, f.frame)
@@ -178,7 +178,7 @@ func TestANewShardWithAMisconfiguredLeaderInheritsItsNamespace(t *testing.T) {
 	}
 	child.lose = divert(frameCrossCall, nil)
 	child.run(agreeTime)
-	child.wantNamespace(codec.Format1, queue.Namespace{}) // so it accepts no queue
+	child.wantNamespace(codec.Format1, queue.Namespace{}) // in format 1, no queue can move in
 
 	child.lose, parent.lose = divert(frameCrossCall, parent), divert(frameCrossReply, child)
 	c := DefaultConfig()
@@ -189,7 +189,7 @@ func TestANewShardWithAMisconfiguredLeaderInheritsItsNamespace(t *testing.T) {
 	child.wantNamespace(NewestFormat, usual)
 }
 
-// FuzzAnnouncement checks that the additional fields of a raft message may hold anything.
+// FuzzAnnouncement checks that arbitrary additional fields in a raft message decode to a valid format and a namespace that round-trips.
 func FuzzAnnouncement(f *testing.F) {
 	f.Add(announcementFields())
 	f.Fuzz(func(t *testing.T, fields []byte) {
@@ -200,7 +200,7 @@ func FuzzAnnouncement(f *testing.F) {
 		}
 		format, n := read(fields)
 		if _, again := read(appendNamespaceField(nil, n)); again != n || format < codec.Format1 || format > NextFormat {
-			t.Errorf("%x is read as format %d and %+v, and that as %+v", fields, format, n, again)
+			t.Errorf("%x decodes to format %d and %+v, which round-trips to %+v", fields, format, n, again)
 		}
 	})
 }

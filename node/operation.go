@@ -7,45 +7,45 @@ import (
 	"sqsd/wire"
 )
 
-// operation is what the leader does for a request. There are three kinds, each with a file of its own: [read], [command] and [receive].
-// An operation is in one place at a time, and calls of its methods bring it to the next one.
+// operation is a request being executed by the leader: a [read], a [command] or a [receive]. An operation waits in one place at a time,
+// such as the proposer or a wait list, and its methods move it to the next stage.
 type operation interface {
 	holder
-	// base is what all kinds have in common.
+	// base returns the state that all operations share.
 	base() *request
-	// serve begins, and begins again after something has come between.
+	// serve starts the operation, or restarts it after an attempt that had no effect.
 	serve(*service)
-	// confirmed goes on after a majority has confirmed that this replica leads.
+	// confirmed resumes the operation after a quorum has confirmed this replica's leadership.
 	confirmed(*service)
-	// applied goes on with the result of the operation's command, which was in the log.
+	// applied resumes the operation with the result of its command.
 	applied(*service, queue.Result, Position)
 }
 
-// request is what somebody wants of the leader.
+// request is the state that all operations share.
 type request struct {
 	req      wire.Request
-	raw      []byte // req, encoded
+	raw      []byte // the encoding of req
 	from     requester
-	arrived  time.Duration // at the first replica, on this replica's monotonic clock
-	canceled bool          // nobody can take the answer
-	emptyAt  Position      // where there was nothing to receive; zero if that is not known
+	arrived  time.Duration // when the call reached its first replica, on this replica's monotonic clock
+	canceled bool          // the requester has stopped waiting
+	emptyAt  Position      // where a receive last found its queue empty; zero if it has not
 }
 
 // requester waits for the response to a request: a client's [Call], another replica's [forwardedCall], or [internal].
 type requester interface {
 	respond(*service, Result)
-	// takeBack says that the request has had no effect here and will have none. emptyAt is that of the request.
-	takeBack(s *service, emptyAt Position)
-	// reached says what the request does now, for traces.
+	// reroute reports that the request has had no effect on this replica and never will, so it is safe to retry. See request.emptyAt.
+	reroute(s *service, emptyAt Position)
+	// reached records a stage in the request's trace.
 	reached(s *service, stage string)
 }
 
 // internal is the requester of the leader's own commands. It discards the response.
 type internal struct{}
 
-func (internal) respond(*service, Result)    {}
-func (internal) takeBack(*service, Position) {}
-func (internal) reached(*service, string)    {}
+func (internal) respond(*service, Result)   {}
+func (internal) reroute(*service, Position) {}
+func (internal) reached(*service, string)   {}
 
 func newOperation(q request) operation {
 	if queue.IsRead(q.req) {
@@ -62,10 +62,10 @@ func (s *service) accept(q operation) {
 	switch {
 	case !s.lead.ready:
 		q.base().from.reached(s, "waits for a leader")
-		s.early = append(s.early, q)
+		s.awaitingReady = append(s.awaitingReady, q)
 	case q.base().canceled:
-		s.giveBack(q)
-	case !s.knows(q.base().req):
+		s.decline(q)
+	case !s.supports(q.base().req):
 		s.finish(q.base(), unavailable(tooNew))
 	case s.divert(q):
 	default:
@@ -73,20 +73,20 @@ func (s *service) accept(q operation) {
 	}
 }
 
-// giveBack ends an operation that has had no effect and will have none here.
-func (s *service) giveBack(q operation) {
+// decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
+func (s *service) decline(q operation) {
 	b := q.base()
-	b.from.takeBack(s, b.emptyAt)
+	b.from.reroute(s, b.emptyAt)
 }
 
-// finish answers a request.
+// finish responds to a request. If the request was canceled, it releases any received messages instead.
 func (s *service) finish(q *request, res Result) {
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) == 0 && s.lead.ready {
 		s.machine.CountEmptyReceive(q.req.Resource().Name)
 	}
 	if q.canceled {
 		s.release(q.req, res)
-		q.from.takeBack(s, q.emptyAt)
+		q.from.reroute(s, q.emptyAt)
 		return
 	}
 	q.from.respond(s, res)
@@ -94,5 +94,5 @@ func (s *service) finish(q *request, res Result) {
 
 func (q *request) base() *request { return q }
 
-// drop implements holder: the operation ends at the next place where nothing has come of it yet.
+// drop implements holder. Cancellation is lazy: the next stage declines the operation if it has had no effect yet.
 func (q *request) drop(*service) { q.canceled = true }

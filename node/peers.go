@@ -14,7 +14,7 @@ import (
 	"sqsd/node/store"
 )
 
-// sendRaft sends a message of raft to a peer. A snapshot is sent in chunks instead.
+// sendRaft sends a raft message to a peer, unless it is redundant or suppressed. A MsgSnap starts a chunked snapshot instead.
 func (r *Replica) sendRaft(m *raftpb.Message) {
 	if m.GetType() == raftpb.MsgSnap {
 		r.sendSnapshot(m)
@@ -27,14 +27,14 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		r.probe(ProbeDuplicateAppendSuppressed)
 		return
 	}
-	if m.GetType() == raftpb.MsgHeartbeatResp && (r.stepsAside() || r.isRemoved()) {
-		return // else the leader would go on sending entries, or tell this node again that it was removed
+	if m.GetType() == raftpb.MsgHeartbeatResp && (r.ignoresLeader() || r.isRemoved()) {
+		return // a response would make the leader resend entries or the removal notice
 	}
 	if m.GetType() == raftpb.MsgPreVote {
 		m.Commit = new(r.raft.BasicStatus().GetCommit()) // see shareCommitted
 		r.lead.campaignedAt = r.clock.ticks
 	}
-	if !r.noteWork(m) {
+	if !r.noteOutgoing(m) {
 		return
 	}
 	to := MemberID(m.GetTo()).Node()
@@ -63,14 +63,14 @@ func (r *Replica) isDuplicateAppend(m *raftpb.Message) bool {
 // send sends a frame to this shard's replica on another node.
 func (r *Replica) send(to NodeID, frame []byte) { r.env.Network.Send(to, r.cfg.Shard, frame) }
 
-// incarnations are those of the sender and the receiver of a raft message, as the sender knows them.
+// incarnations holds the incarnations of a raft message's sender and receiver, as known to the sender.
 type incarnations struct{ from, to uint64 }
 
 // Code implements codec.Record.
 func (l *incarnations) Code(c *codec.Coder) { c.Uints(&l.from, &l.to) }
 
-// cutIncarnations reads the incarnations at the beginning of body. Unlike [codec.ReadHead] it does not allocate, because every raft
-// message passes here.
+// cutIncarnations decodes the incarnations at the start of body. It runs for every raft message, so unlike [codec.ReadHead] it does not
+// allocate.
 func cutIncarnations(body []byte) (l incarnations, rest []byte, err error) {
 	if l.from, rest, err = codec.CutUint(body); err == nil {
 		l.to, rest, err = codec.CutUint(rest)
@@ -98,8 +98,8 @@ func decodeRaft(body []byte) (l incarnations, m *raftpb.Message, err error) {
 	return l, m, proto.Unmarshal(rest, m)
 }
 
-// receiveRaft gives raft a message from a peer, after some checks. A snapshot never comes this way, but in chunks. A
-// leadership transfer to this node is declined if its clock is not known to be right or the node is about to stop.
+// receiveRaft validates a peer's raft message and steps it. Snapshots arrive through receiveChunk instead. The replica declines a
+// leadership transfer if its clock is unverified or skewed, its node is shutting down, or it has diverged.
 func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	l, m, err := decodeRaft(body)
 	if err != nil {
@@ -128,7 +128,7 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	case m.GetType() == raftpb.MsgTimeoutNow && !r.clock.mayCampaign(r):
 		r.probe(ProbeLeadershipDeclinedClock)
 		return nil
-	case m.GetType() == raftpb.MsgTimeoutNow && r.leaving.requested:
+	case m.GetType() == raftpb.MsgTimeoutNow && r.shutdown.requested:
 		r.probe(ProbeLeadershipDeclinedShutdown)
 		return nil
 	case m.GetType() == raftpb.MsgTimeoutNow && r.checksums.diverged:
@@ -141,12 +141,12 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		r.lead.heard = r.elapsed()
 	}
 	if m.GetType() == raftpb.MsgHeartbeat {
-		r.lead.needed = additional(m, neededField) != 0
+		r.lead.needed = varintField(m, neededField) != 0
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp {
-		r.peer(from).full = additional(m, fullField) != 0
+		r.peer(from).full = varintField(m, fullField) != 0
 	}
-	if m.GetType() == raftpb.MsgApp && r.stepsAside() {
+	if m.GetType() == raftpb.MsgApp && r.ignoresLeader() {
 		r.probe(ProbeEntriesDroppedDiskFull)
 		return nil
 	}
@@ -158,11 +158,12 @@ func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 		return nil
 	}
 	r.step(m)
-	r.noteSleep(m)
+	r.noteIncoming(m)
 	return nil
 }
 
-// tellRemoved tells a member that it was removed. While only the leader knows it, the others may need that member's vote.
+// tellRemoved notifies a member of its removal. A leader waits until a quorum knows of the change, because the remaining voters may need
+// that member's vote until then.
 func (r *Replica) tellRemoved(id MemberID) {
 	if !r.lead.leading || !r.changeInProgress() {
 		r.send(id.Node(), startFrameOf(id, frameRemoved, 0))
@@ -186,36 +187,36 @@ func appendProto(dst []byte, m *raftpb.Message) ([]byte, error) {
 //   - only entries of earlier terms are lost, and the log has as many others instead. Terms are compared only once the replica has
 //     acknowledged an entry of the leader's own term.
 
-// peerState is what a replica knows of a peer's replica of the same shard.
+// peerState is this replica's view of another replica of the same shard.
 type peerState struct {
-	heard       time.Duration // when it last sent a frame; 0 if never
-	answered    bool          // a ping, since this replica was opened: so each knows the startState of the other
-	incarnation uint64        // the latest accepted one; 0 if there was none since this replica was opened
-	member      MemberID      // the latest that it was seen to be
-	acked       peerAck       // by that member
-	pinged      uint64        // tick at which it was last asked for its startState
+	heard       time.Duration // when the peer's last frame arrived; 0 if never
+	responded   bool          // the peer has responded to a ping since Open, so both sides have exchanged startStates
+	incarnation uint64        // the latest incarnation accepted since Open; 0 if none
+	member      MemberID      // the peer's highest known member id
+	acked       peerAck       // what the peer has acknowledged under that member id
+	pinged      uint64        // the tick of the last ping that requested the peer's startState
 	lastAppend  sentAppend
-	full        bool // its latest heartbeat response said that its disk is full
+	full        bool // the peer's latest heartbeat response reported a full disk
 }
 
 // sentAppend identifies the latest entries that were sent to a peer.
 type sentAppend struct {
-	tick uint64 // when they were sent, plus 1; 0 if there are none
-	prev uint64 // index of the entry before them
+	tick uint64 // the tick of the send plus 1, so that the zero value matches nothing
+	prev uint64 // index of the entry that precedes the sent ones
 }
 
 // peerAck is the most that a peer has acknowledged to this replica. A peer acknowledges only what is durable on its disk.
 type peerAck struct {
 	term  uint64
-	voted bool   // for this replica in that term
-	last  uint64 // last entry that it has acknowledged to this replica as leader of that term; 0 if there is none
-	own   bool   // that entry is of that term, not of an earlier one
+	voted bool   // the peer voted for this replica in this term
+	last  uint64 // the highest index acknowledged to this replica as leader of this term; 0 if none
+	own   bool   // the last acknowledged entry is from this term, not an earlier one
 }
 
 // startState is the vote and the end of the log that a replica had on its disk when it was opened.
 type startState struct {
 	term, vote     uint64
-	lastTerm, last uint64 // of the log's last entry
+	lastTerm, last uint64 // term and index of the last log entry
 }
 
 func (s *startState) code(c *codec.Coder) { c.Uints(&s.term, &s.vote, &s.lastTerm, &s.last) }
@@ -226,21 +227,20 @@ func startStateOf(l *store.Log) (startState, error) {
 	return startState{term: l.HardState().GetTerm(), vote: l.HardState().GetVote(), lastTerm: term, last: l.Last()}, err
 }
 
-// keeps reports whether a peer's disk still held what the peer had acknowledged to a replica. In a later term its log may be shorter,
-// because a new leader may have replaced entries; in the same term it may not. If the peer acknowledged an entry of that term, its log must
-// also end in that term. Until then it may end with old entries that the leader has yet to replace.
-func (s startState) keeps(made peerAck, to MemberID) bool {
+// covers reports whether a peer's disk still held everything that the peer had acknowledged to a replica. In a later term its log may be
+// shorter, because a new leader may have replaced entries; in the same term it may not. If the peer acknowledged an entry of that term, its
+// log must also end in that term. Until then it may end with old entries that the leader has yet to replace.
+func (s startState) covers(acked peerAck, to MemberID) bool {
 	switch {
-	case s.term != made.term:
-		return s.term > made.term
-	case made.voted && s.vote != uint64(to):
+	case s.term != acked.term:
+		return s.term > acked.term
+	case acked.voted && s.vote != uint64(to):
 		return false
 	}
-	return s.last >= made.last && (!made.own || s.lastTerm == s.term)
+	return s.last >= acked.last && (!acked.own || s.lastTerm == s.term)
 }
 
-// peer returns what is known of a peer. Any node may be one, because it may be a member by entries that this replica does not
-// have yet.
+// peer returns a peer's state, creating it if necessary. Any node qualifies, because it may have joined in entries that this replica lacks.
 func (r *Replica) peer(id NodeID) *peerState {
 	p := r.peers[id]
 	if p == nil {
@@ -250,8 +250,8 @@ func (r *Replica) peer(id NodeID) *peerState {
 	return p
 }
 
-// become records a peer's member id. Acknowledgements made under an earlier id no longer bind it.
-func (p *peerState) become(id MemberID) {
+// setMember records a peer's member id. Acknowledgements made under an earlier id no longer bind it.
+func (p *peerState) setMember(id MemberID) {
 	if id > p.member {
 		p.member, p.acked = id, peerAck{}
 	}
@@ -265,8 +265,8 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 	if incarnation <= p.incarnation {
 		return
 	}
-	p.become(sender)
-	if sender < p.member || !opened.keeps(p.acked, r.member) {
+	p.setMember(sender)
+	if sender < p.member || !opened.covers(p.acked, r.member) {
 		r.probe(ProbePeerRolledBack)
 		r.env.Host.Logf(r.cfg.Shard, "rejecting node %d, whose disk was rolled back: it had acknowledged %+v, but restarted with %+v",
 			from, p.acked, opened)
@@ -275,12 +275,12 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 	}
 	p.incarnation = incarnation
 	r.restartSnapshot(from)
-	r.wake() // the peer knows nobody who leads, and may have led
+	r.wake() // the restarted peer knows no leader, and may have been the leader
 }
 
-// incarnationsMatch says whether a raft message counts: it must come from the accepted incarnation of the peer, for the
-// present one of this node. If not, one of the two nodes has not accepted the other's incarnation yet. Then a ping brings the
-// peer this node's startState, and its pong brings that of the peer.
+// incarnationsMatch reports whether a raft message is from the peer's accepted incarnation, and addressed to this node's current one. If
+// either side has yet to accept the other's incarnation, it pings the peer, at most once per tick: the ping and its pong exchange the two
+// startStates.
 func (r *Replica) incarnationsMatch(from NodeID, incarnation, own uint64) bool {
 	p := r.peer(from)
 	if (incarnation > p.incarnation || own != r.cfg.Incarnation) && p.pinged != r.clock.ticks {
@@ -294,7 +294,7 @@ func (r *Replica) incarnationsMatch(from NodeID, incarnation, own uint64) bool {
 func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
 	vote, entries := m.GetType() == raftpb.MsgVoteResp, m.GetType() == raftpb.MsgAppResp
 	p := r.peer(sender.Node())
-	p.become(sender)
+	p.setMember(sender)
 	if !vote && !entries || m.GetTerm() < p.acked.term {
 		return
 	}
@@ -310,7 +310,7 @@ func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
 	}
 }
 
-// firstOfTerm is the index of the first entry of this replica's term, right after it has become leader.
+// firstOfTerm returns the index of the first entry of this replica's term. It is valid only immediately after winning the election.
 func (r *Replica) firstOfTerm() (first uint64) {
 	r.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 		if MemberID(id) == r.member {
@@ -326,7 +326,7 @@ type rolledBackFrame struct{ incarnation, term, last uint64 }
 // Code implements codec.Record.
 func (f *rolledBackFrame) Code(c *codec.Coder) { c.Uints(&f.incarnation, &f.term, &f.last) }
 
-// receiveRolledBack stops this replica, because its disk lacks what a peer relies on.
+// receiveRolledBack stops this replica, because its disk has lost a vote or entries that it acknowledged to a peer.
 func (r *Replica) receiveRolledBack(from NodeID, f rolledBackFrame) {
 	if f.incarnation == r.cfg.Incarnation {
 		r.fail(fmt.Errorf("%w: it had acknowledged term %d and entry %d to node %d, but has term %d and ends at entry %d of term %d",

@@ -11,44 +11,44 @@ import (
 	"sqsd/wire"
 )
 
-func TestAPromiseIsKeptByWhatTheDiskHas(t *testing.T) {
-	const self = 2 // who the promises were made to
+func TestStartStateCoversAck(t *testing.T) {
+	const self = 2 // the recipient of the acknowledgements
 	for _, c := range []struct {
-		name  string
-		made  peerAck
-		disk  startState
-		keeps bool
+		name   string
+		acked  peerAck
+		disk   startState
+		covers bool
 	}{
-		{"nothing was promised", peerAck{}, startState{}, true},
-		{"a later term, a shorter log", peerAck{term: 3, last: 9, own: true}, startState{term: 4, last: 5}, true},
-		{"an earlier term", peerAck{term: 3}, startState{term: 2, last: 9}, false},
-		{"the vote", peerAck{term: 3, voted: true}, startState{term: 3, vote: self}, true},
-		{"a vote for nobody", peerAck{term: 3, voted: true}, startState{term: 3}, false},
-		{"a vote for another", peerAck{term: 3, voted: true}, startState{term: 3, vote: 1}, false},
-		{"the entries", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 3, last: 9}, true},
-		{"one entry less", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 3, last: 8}, false},
-		{"as many entries, of an earlier term", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 2, last: 9}, false},
-		{"as many, promised before the first of the term", peerAck{term: 3, last: 9}, startState{term: 3, lastTerm: 2, last: 9}, true},
+		{"nothing acknowledged", peerAck{}, startState{}, true},
+		{"later term, shorter log", peerAck{term: 3, last: 9, own: true}, startState{term: 4, last: 5}, true},
+		{"earlier term", peerAck{term: 3}, startState{term: 2, last: 9}, false},
+		{"vote kept", peerAck{term: 3, voted: true}, startState{term: 3, vote: self}, true},
+		{"vote lost", peerAck{term: 3, voted: true}, startState{term: 3}, false},
+		{"vote changed", peerAck{term: 3, voted: true}, startState{term: 3, vote: 1}, false},
+		{"entries kept", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 3, last: 9}, true},
+		{"last entry lost", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 3, last: 8}, false},
+		{"same length, earlier last term", peerAck{term: 3, last: 9, own: true}, startState{term: 3, lastTerm: 2, last: 9}, false},
+		{"only inherited entries acknowledged", peerAck{term: 3, last: 9}, startState{term: 3, lastTerm: 2, last: 9}, true},
 	} {
-		if got := c.disk.keeps(c.made, self); got != c.keeps {
-			t.Errorf("%s: %+v keeps %+v: %t", c.name, c.disk, c.made, got)
+		if got := c.disk.covers(c.acked, self); got != c.covers {
+			t.Errorf("%s: %+v covers %+v = %t", c.name, c.disk, c.acked, got)
 		}
 	}
 }
 
-// Node 2 has been a member twice.
-func TestWhatANodeHasPromisedBindsTheSameMember(t *testing.T) {
-	first, again := MemberID(2), second(2)
+// Node 2 acknowledges a vote under one member id, and restarts with an empty disk under the same or another one.
+func TestRollbackCheckIsPerMember(t *testing.T) {
+	first, again := MemberID(2), rejoinedID(2)
 	for _, c := range []struct {
 		name          string
 		before, after MemberID
 		accepted      bool
 	}{
-		{"the same member has forgotten it", first, first, false},
-		{"the next member knows nothing of it", first, again, true},
-		{"a copy of the first one is older", again, first, false},
+		{"same member id", first, first, false},
+		{"later member id", first, again, true},
+		{"earlier member id", again, first, false},
 	} {
-		r := openLone(t, openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State))
+		r := openSingleNode(t, openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State))
 		r.noteAck(c.before, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), Term: new(uint64(5))})
 		r.checkStartState(c.after, 1, startState{})
 		if accepted := r.peer(2).incarnation == 1; accepted != c.accepted {
@@ -57,13 +57,13 @@ func TestWhatANodeHasPromisedBindsTheSameMember(t *testing.T) {
 	}
 }
 
-// The pong with this node's startState may have been lost, while that of the peer has arrived here.
-func TestAPeerThatDoesNotKnowThisLifeIsPinged(t *testing.T) {
-	c := lone()
+// The exchange of startStates may succeed in one direction only, if a pong is lost.
+func TestStaleIncarnationTriggersPing(t *testing.T) {
+	c := singleNodeConfig()
 	c.Node, c.Peers, c.Join = 4, nil, true
 	var sent [][]byte
 	r := openNode(t, c, openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State))
-	r.env.Network = outbox{still{t}, &sent}
+	r.env.Network = frameRecorder{stubEnv{t}, &sent}
 	r.Deliver(1, newFrame(framePong, &clockFrame{pong: true, incarnation: 1})) // the first incarnation of node 1 is accepted
 	r.Advance()
 	sent = nil
@@ -75,19 +75,19 @@ func TestAPeerThatDoesNotKnowThisLifeIsPinged(t *testing.T) {
 	r.Deliver(1, frame)
 	r.Advance()
 	if len(sent) != 1 || frameKind(sent[0][1]) != framePing || r.Status().Term != 0 {
-		t.Errorf("sent %x, in term %d", sent, r.Status().Term)
+		t.Errorf("sent %x in term %d, want one ping in term 0", sent, r.Status().Term)
 	}
 }
 
-// Each rejection has raft begin anew, and each acknowledgement lets it send all that the follower lacks.
-func TestAnswersThatComeTogetherGetTheEntriesOnce(t *testing.T) {
+// Each rejection makes raft probe again, and each acknowledgement makes it resend everything that the follower lacks.
+func TestDuplicateAppendsAreSuppressed(t *testing.T) {
 	w := newWorld(t, 3)
-	answers, copies := map[bool][]byte{}, 0 // the latest ones of node 3, by whether they reject
+	responses, copies := map[bool][]byte{}, 0 // node 3's latest responses, keyed by Reject
 	missing := false
-	w.lose = func(f onTheWay) bool {
+	w.lose = func(f packet) bool {
 		m := raftMessage(f.frame)
 		if f.from == 3 && m.GetType() == raftpb.MsgAppResp {
-			answers[m.GetReject()] = slices.Clone(f.frame)
+			responses[m.GetReject()] = slices.Clone(f.frame)
 		}
 		if missing && f.to == 3 && len(m.GetEntries()) > 0 {
 			copies++
@@ -99,21 +99,21 @@ func TestAnswersThatComeTogetherGetTheEntriesOnce(t *testing.T) {
 	missing = true
 	w.do(w.leader(), sendTo("q", "a"), sendTo("q", "b"))
 	w.run(w.leader().cfg.Tick)
-	if len(answers) < 2 {
+	if len(responses) < 2 {
 		t.Fatal("want an acknowledgement and a rejection")
 	}
 	copies = 0
 	for range 20 {
-		w.leader().Deliver(3, slices.Clone(answers[false]))
-		w.leader().Deliver(3, slices.Clone(answers[true]))
+		w.leader().Deliver(3, slices.Clone(responses[false]))
+		w.leader().Deliver(3, slices.Clone(responses[true]))
 		w.settle()
 	}
 	if copies > 1 {
-		t.Errorf("the entries are sent %d times", copies)
+		t.Errorf("the entries were sent %d times, want at most once", copies)
 	}
 }
 
-func TestAFollowerSyncsOnceForAnEntry(t *testing.T) {
+func TestFollowerSyncsOncePerEntry(t *testing.T) {
 	w := newWorld(t, 3)
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	follower := w.replicas[slices.IndexFunc(w.replicas, func(r *Replica) bool { return r != w.leader() })]
@@ -122,7 +122,7 @@ func TestAFollowerSyncsOnceForAnEntry(t *testing.T) {
 	w.do(w.leader(), sendTo("q", "a"))
 	w.settle()
 	if applied := follower.Status().Applied; log.syncs != 1 || applied != w.leader().Status().Applied {
-		t.Errorf("%d syncs, and it has applied entry %d", log.syncs, applied)
+		t.Errorf("%d syncs and applied index %d, want 1 sync and the leader's index", log.syncs, applied)
 	}
 }
 

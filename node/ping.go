@@ -6,31 +6,31 @@ import (
 )
 
 const (
-	// pingTicks is how often a node asks another one for its clock, in ticks.
+	// pingTicks is the interval at which a node measures each peer's clock.
 	pingTicks = 4
-	// freshTicks is how long a measurement counts.
+	// freshTicks is how long a clock measurement remains valid.
 	freshTicks = 20
-	// ownPingTicks is how often each replica asks for itself: the answer may be that its node was removed from the shard.
+	// ownPingTicks is the interval at which each replica pings regardless of the node's other replicas, to find out whether it was removed
+	// from its shard.
 	ownPingTicks = 64
 )
 
-// PeerClock is what was measured of another node's clock, and what that node said with it.
+// PeerClock is the latest measurement of a peer's clock, along with the status that the peer reported in the same pong.
 type PeerClock struct {
-	// offset is the difference between its wall clock and this node's monotonic clock. It stays right when this node's wall
-	// clock jumps or stands still.
+	// offset is the peer's wall clock minus this node's monotonic clock, so it remains valid if this node's wall clock jumps or stops.
 	offset    time.Duration
-	at        time.Duration // on the monotonic clock; 0 if it was never measured
-	lowOnDisk bool          // it said then that it is short of disk space
-	drained   bool          // and that others are to lead
-	gone      bool          // its process seems to have ended since
-	asked     uint64        // the node's tick at which a replica asked last
+	at        time.Duration // time of the measurement, on the monotonic clock; 0 if there is none
+	lowOnDisk bool          // the peer is low on disk space
+	drained   bool          // the peer is avoiding leadership
+	exited    bool          // the peer's process appears to have exited since the measurement
+	asked     uint64        // the node-wide tick at which Ask last returned true
 }
 
-// Clocks has the clocks of other nodes. All replicas of a node share it, so that one of them asks for all.
+// Clocks stores the measurements of peers' clocks. All replicas of a node share it, so that one ping per peer serves every shard.
 type Clocks interface {
-	Clock(NodeID) PeerClock // zero if nothing is known
+	Clock(NodeID) PeerClock // returns zero for an unknown node
 	SetClock(NodeID, PeerClock)
-	// Ask says whether a node is to be asked in a tick of this one. If so, the caller does it.
+	// Ask reports whether a ping to a peer is due at the given node-wide tick. If so, the caller must send it.
 	Ask(id NodeID, tick uint64) bool
 }
 
@@ -57,18 +57,18 @@ func (t ClockTable) Ask(id NodeID, tick uint64) bool {
 	return true
 }
 
-// pingPeers asks the voters for their clocks. A node that does not know that it was removed hears it then.
-func (r *Replica) pingPeers() { r.pingThose(func(NodeID) bool { return true }) }
+// pingPeers pings all other voters. If this node was removed without learning of it, they respond with a removal notice.
+func (r *Replica) pingPeers() { r.pingVoters(func(NodeID) bool { return true }) }
 
-// keepClocksFresh is called at every tick. It asks those voters for their clocks whom no replica of this node has asked lately, or who do
-// not answer the others. A replica that was just opened asks all, because its startState goes with the question.
+// keepClocksFresh pings the voters that no replica on this node has pinged recently, or whose measurement is overdue. A newly opened
+// replica pings every voter, because pings carry its startState. It is called at every tick.
 func (r *Replica) keepClocksFresh() {
 	tick := uint64(r.elapsed() / r.cfg.Tick)
-	r.pingThose(func(p NodeID) bool {
-		answers := r.peer(p).answered && r.elapsed()-r.env.Clocks.Clock(p).at <= 2*pingTicks*r.cfg.Tick
-		return r.env.Clocks.Ask(p, tick) || !answers && r.clock.ticks%pingTicks == 1 || r.clock.ticks%ownPingTicks == 1
+	r.pingVoters(func(p NodeID) bool {
+		responsive := r.peer(p).responded && r.elapsed()-r.env.Clocks.Clock(p).at <= 2*pingTicks*r.cfg.Tick
+		return r.env.Clocks.Ask(p, tick) || !responsive && r.clock.ticks%pingTicks == 1 || r.clock.ticks%ownPingTicks == 1
 	})
-	if r.lead.leading && slices.ContainsFunc(r.members.Voters, r.isLow) {
+	if r.lead.leading && slices.ContainsFunc(r.members.Voters, r.isLowOnDisk) {
 		r.pingOverdue()
 	}
 }
@@ -83,12 +83,12 @@ func (r *Replica) pingOverdue() {
 	}
 }
 
-func (r *Replica) pingThose(which func(NodeID) bool) {
+func (r *Replica) pingVoters(match func(NodeID) bool) {
 	if r.changes.toldRemoved {
 		return
 	}
 	for _, p := range r.members.Voters {
-		if p != r.cfg.Node && which(p) {
+		if p != r.cfg.Node && match(p) {
 			r.ping(p)
 		}
 	}
@@ -100,28 +100,28 @@ func (r *Replica) ping(peer NodeID) {
 	}))
 }
 
-// receiveClock answers a ping, or measures the sender's clock by a pong.
+// receiveClock responds to a ping, or measures the sender's clock from a pong.
 func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	from := sender.Node()
 	r.checkStartState(sender, f.incarnation, f.startState)
 	if sender < r.members.ID(from) {
 		r.tellRemoved(sender)
 	}
-	if !f.pong && r.stepsAside() && r.lead.leader != 0 { // without a leader, a candidate may need this clock to campaign
+	if !f.pong && r.ignoresLeader() && r.lead.leader != 0 { // without a leader, a candidate may need this clock to campaign
 		return // a leader of release 0.1.0 rejects sends while a node with a full disk responds
 	}
 	if !f.pong {
 		r.send(from, r.coder.Append(startFrameOf(r.member, framePong, 62), &clockFrame{
 			pong: true, sent: f.sent, wall: r.env.Clock.Now(), incarnation: r.cfg.Incarnation, startState: r.startState,
-			lowOnDisk: r.space != SpaceOK, drained: r.wantsOthersToLead() || r.leaving.requested || r.nodeHangs() || r.clock.wrong,
+			lowOnDisk: r.space != SpaceOK, drained: r.avoidsLeadership() || r.shutdown.requested || r.nodeStalled() || r.clock.skewed,
 		}))
-		r.service.showLeader(sender)
+		r.service.announceLeader(sender)
 		return
 	}
-	r.peer(from).answered = true
+	r.peer(from).responded = true
 	trip := r.elapsed() - f.sent
 	if trip < 0 || trip > r.cfg.MaxSkew {
-		return // too slow for a measurement, or an answer to an earlier process
+		return // the round trip is too slow to be accurate, or an earlier incarnation sent the ping
 	}
 	offset := time.Duration(f.wall)*time.Millisecond + trip/2 - r.elapsed()
 	r.env.Clocks.SetClock(from, PeerClock{
@@ -129,34 +129,34 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	})
 }
 
-// respondsToPings says whether a node has answered a ping within two election timeouts. So frames get through in both
-// directions. Any other frame from it would prove less: it may receive nothing itself, and the frame may have been on its way
-// for long.
+// respondsToPings reports whether a node has responded to a ping within two election timeouts, which proves recent connectivity in both
+// directions. Any other frame proves less: the link may be one-way, or the frame may have been delayed.
 func (r *Replica) respondsToPings(p NodeID) bool {
 	c := r.env.Clocks.Clock(p)
-	return c.at != 0 && !c.gone && r.elapsed()-c.at < 2*r.electionTimeout()
+	return c.at != 0 && !c.exited && r.elapsed()-c.at < 2*r.electionTimeout()
 }
 
-// heard is when a peer last showed that it is there; 0 if never.
+// heard returns the time of the last contact with a peer: a frame to this replica, or a pong to any replica on this node. It is 0 if there
+// was none.
 func (r *Replica) heard(p NodeID) time.Duration {
 	return max(r.peer(p).heard, r.env.Clocks.Clock(p).at)
 }
 
-// isActive says whether a node has shown itself within two election timeouts. This replica's own node always has.
+// isActive reports whether a node was heard from within two election timeouts. The local node is always active.
 func (r *Replica) isActive(id NodeID) bool {
 	heard := r.heard(id)
 	return id == r.cfg.Node || heard != 0 && r.elapsed()-heard < 2*r.electionTimeout()
 }
 
-// clockNear says whether a peer's clock was last measured within Config.MaxSkew of the median of the known clocks.
+// clockNear reports whether a peer's clock was last measured within Config.MaxSkew of the median of the known clocks.
 func (r *Replica) clockNear(p NodeID) bool {
 	c := r.env.Clocks.Clock(p)
 	ahead, _ := r.clock.skew(r)
 	return c.at != 0 && (c.offset-r.ownOffset()+ahead).Abs() <= r.cfg.MaxSkew
 }
 
-// ownOffset is for this node's wall clock what PeerClock.offset is for a peer's. Their difference is how far the peer is ahead now, if its
-// clock has run evenly since it was measured.
+// ownOffset returns the local equivalent of PeerClock.offset. Subtracting it from a peer's offset gives how far the peer is ahead now,
+// assuming that the peer's clock has not jumped since it was measured.
 func (r *Replica) ownOffset() time.Duration {
 	return time.Duration(r.env.Clock.Now())*time.Millisecond - r.elapsed()
 }

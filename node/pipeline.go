@@ -10,9 +10,9 @@ import (
 	"sqsd/node/queue"
 )
 
-// A leader may propose an entry while earlier ones are in flight, so that a command does not wait for their round trip. But every entry
-// costs each replica a write and a round of messages. If the nodes rather than the network are the bottleneck, commands had better wait
-// and share an entry.
+// A leader may propose an entry while earlier ones are in flight, so that a command does not wait for their round trip. However, every
+// entry costs each replica a write and a round of messages. When the nodes rather than the network are the bottleneck, batching commands
+// into one entry is faster.
 
 const maxEntriesInFlight = 3
 
@@ -24,7 +24,7 @@ func (s *service) pipelineHasRoom() bool {
 		return true
 	case n == maxEntriesInFlight, s.applied.Format < codec.FormatPipelining, !p.inFlight[n-1].mayBeFollowed():
 		return false
-	case len(s.writing.writes) > 0: // the disk would delay the entry just as long, and more commands may arrive (group commit)
+	case len(s.unsynced.writes) > 0: // the disk would delay the entry just as long, and more commands may arrive (group commit)
 		return false
 	default:
 		return len(p.inFlight[n-1].commands) == 1 || !p.latency.isCongested()
@@ -49,7 +49,7 @@ type commitLatency struct {
 
 func (l *commitLatency) sample(took, now time.Duration) {
 	l.mean += (took - l.mean) / 8
-	l.least = min(took, l.least+(now-l.sampledAt)/1000) // it rises by 1 ms per second, in case the quorum has become more distant
+	l.least = min(took, l.least+(now-l.sampledAt)/1000) // the minimum rises by 1 ms per second, to adapt to a slower network
 	l.sampledAt = now
 }
 

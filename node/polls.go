@@ -10,12 +10,14 @@ import (
 	"sqsd/wire"
 )
 
-// pollTable holds the receives that wait for messages (long polls), at the leader.
+// pollTable holds the leader's long polls: the receives that are waiting for messages.
+//
+// Invariant: a receive is in ends if and only if it is in its queue's wait list.
 type pollTable struct {
 	lists map[queue.ID]*waitList
-	ends  pollHeap // all of them, by the end of their wait
-	order uint64   // of the latest arrival
-	// recheck are the queues whose waiting receives may be served now: a reservation has ended, or a receive waits on.
+	ends  pollHeap // all waiting receives, by deadline
+	order uint64   // the most recently assigned receive.order
+	// recheck lists the queues whose waiting receives may have become servable, because a reservation ended or a receive resumed waiting.
 	recheck []queue.ID
 }
 
@@ -23,17 +25,17 @@ type pollTable struct {
 type waitList struct {
 	queueID queue.ID
 	waiting []*receive
-	// reserved counts the messages that receives in the log may take. Meanwhile no other receive is proposed for them.
+	// reserved is the number of messages that pending receives may take. No waiting receive is proposed for those messages.
 	reserved int
 }
 
-// reservation is of n messages of a queue, for a receive that is in the log or will be.
+// reservation is a pending receive's claim on n messages of a queue.
 type reservation struct {
 	list *waitList
 	n    int
 }
 
-// takeAll empties the table, in order of arrival.
+// takeAll removes and returns all waiting receives, in order of arrival.
 func (t *pollTable) takeAll() []operation {
 	byArrival := slices.SortedFunc(slices.Values(t.ends), compareArrival)
 	all := make([]operation, len(byArrival))
@@ -56,7 +58,7 @@ func (t *pollTable) list(id queue.ID) *waitList {
 	return l
 }
 
-// reservedOf is how many messages of a queue are reserved.
+// reservedOf returns the number of reserved messages in a queue.
 func (t *pollTable) reservedOf(id queue.ID) int {
 	if l := t.lists[id]; l != nil {
 		return l.reserved
@@ -71,7 +73,7 @@ func (t *pollTable) reserve(id queue.ID, n int) reservation {
 }
 
 func (t *pollTable) unreserve(v reservation) {
-	if v.n == 0 || t.lists[v.list.queueID] != v.list { // the list is of an earlier leadership
+	if v.n == 0 || t.lists[v.list.queueID] != v.list { // nothing is reserved, or the list is from an earlier term
 		return
 	}
 	v.list.reserved -= v.n
@@ -81,14 +83,14 @@ func (t *pollTable) unreserve(v reservation) {
 	t.drop(v.list)
 }
 
-// drop forgets a wait list if it is empty.
+// drop deletes a wait list if it has neither receives nor reservations.
 func (t *pollTable) drop(l *waitList) {
 	if len(l.waiting) == 0 && l.reserved == 0 {
 		delete(t.lists, l.queueID)
 	}
 }
 
-// startWaiting puts a receive into its queue's wait list, by its order of arrival.
+// startWaiting inserts a receive into its queue's wait list. A receive that has waited before regains its position.
 func (s *service) startWaiting(q *receive) {
 	q.from.reached(s, "waits for messages")
 	l := s.polls.list(q.queueID)
@@ -97,11 +99,11 @@ func (s *service) startWaiting(q *receive) {
 	heap.Push(&s.polls.ends, q)
 }
 
-// stopWaiting takes a receive out of its wait list.
+// stopWaiting removes a receive from its wait list.
 func (s *service) stopWaiting(q *receive) {
 	l := s.polls.list(q.queueID)
 	switch at, found := slices.BinarySearchFunc(l.waiting, q, compareArrival); {
-	case found && at == 0: // the usual case must not move all the others
+	case found && at == 0: // the common case is O(1)
 		l.waiting[0], l.waiting = nil, l.waiting[1:]
 	case found:
 		l.waiting = slices.Delete(l.waiting, at, at+1)
@@ -124,8 +126,8 @@ func (s *service) recheckWaitLists() {
 	}
 }
 
-// anticipate proposes waiting receives for the messages that the sends in line will add. They share the sends' entry, so a
-// delivery takes one round trip instead of two. A receive that finds nothing after all goes on waiting.
+// anticipate proposes waiting receives for the messages that the enqueued sends will add. The receives share the sends' entry, so a message
+// reaches its consumer in one round trip instead of two. A receive that finds nothing resumes waiting.
 func (s *service) anticipate() {
 	commands := s.proposer.waiting
 	if len(s.polls.ends) == 0 || slices.ContainsFunc(commands, pending.stallsPipeline) {
@@ -164,23 +166,23 @@ func (s *service) serveWaiting(id queue.ID, expected int) {
 		n := min(int(q.message().MaxNumberOfMessages.Or(1)), max(1, free/len(l.waiting)))
 		s.stopWaiting(q)
 		if f, ok := q.from.(*forwardedCall); ok && !s.isActive(f.node) {
-			// Its client would hardly get the messages.
+			// The forwarding node is unresponsive, so the messages would probably not reach the client.
 			s.probe(ProbeOrphanedPollEnded)
-			s.giveBack(q)
+			s.decline(q)
 			continue
 		}
-		if s.authorize(&q.request) != nil { // by a policy that was set since it waits
+		if s.authorize(&q.request) != nil { // permissions changed while the receive was waiting
 			s.confirm(q)
 			continue
 		}
-		if s.take(q, n) {
+		if s.enqueueReceive(q, n) {
 			free -= n
 		}
 		l = s.polls.lists[id]
 	}
 }
 
-// expirePolls answers the receives whose wait time is over.
+// expirePolls completes the receives whose wait time has elapsed.
 func (s *service) expirePolls() {
 	now := s.elapsed()
 	for len(s.polls.ends) > 0 && s.polls.ends[0].end <= now {
@@ -189,12 +191,12 @@ func (s *service) expirePolls() {
 		if q.emptyAt != (Position{}) {
 			s.respondToReceive(q, Result{Response: &wire.ReceiveMessageResponse{}, At: q.emptyAt})
 		} else {
-			s.confirm(q) // nobody has confirmed to it yet that its queue is empty
+			s.confirm(q) // an empty response requires a leadership confirmation, and this receive has had none
 		}
 	}
 }
 
-// pollHeap orders waiting receives by the end of their wait.
+// pollHeap is a min-heap of waiting receives, ordered by deadline and then by arrival.
 type pollHeap []*receive
 
 func (h pollHeap) Len() int { return len(h) }
@@ -219,16 +221,13 @@ func (h *pollHeap) Pop() any {
 	return q
 }
 
-// A receive waits for the queue that has the name at that time. When this queue is deleted, its waiting receives are served
-// as if they had just arrived.
-
-// isQueue says whether a name still belongs to the queue with an id.
+// isQueue reports whether name still refers to the queue with the given id.
 func (s *service) isQueue(name string, id queue.ID) bool {
 	now, ok := s.machine.Lookup(name)
 	return ok && now == id
 }
 
-// serveAgain serves the receives of a deleted queue as if they had just arrived: a new queue may have the name.
+// serveAgain restarts the waiting receives of a deleted queue. A receive addresses its queue by name, and a new queue may have that name.
 func (s *service) serveAgain(l *waitList) {
 	if _, again := s.machine.Lookup(l.waiting[0].req.Resource().Name); again {
 		s.probe(ProbePolledQueueReplaced)
@@ -241,11 +240,11 @@ func (s *service) serveAgain(l *waitList) {
 	}
 }
 
-// CheckPolls looks for a receive that waits although it should not. It returns its queue and the reason, or empty texts. It
-// may be called between Advances.
+// CheckPolls checks that no receive is waiting on a deleted queue, or while unreserved messages are visible. It returns the queue and a
+// description of a violation, or empty strings. It may be called between Advances.
 func (r *Replica) CheckPolls() (queue, why string) {
 	t := &r.service.polls
-	for id, l := range t.lists { // order: of several, the first by name
+	for id, l := range t.lists { // order: the smallest queue name wins
 		for _, q := range l.waiting {
 			name := q.req.Resource().Name
 			if why != "" && name >= queue {
@@ -253,7 +252,7 @@ func (r *Replica) CheckPolls() (queue, why string) {
 			}
 			if !r.service.isQueue(name, id) {
 				queue, why = name, "its queue no longer exists"
-			} else if n := r.machine.Visible(id) - l.reserved; n > 0 && !slices.Contains(t.recheck, id) { // else it is next
+			} else if n := r.machine.Visible(id) - l.reserved; n > 0 && !slices.Contains(t.recheck, id) { // served soon if in recheck
 				queue, why = name, fmt.Sprintf("%d messages are available to it", n)
 			}
 		}

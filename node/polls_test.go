@@ -10,8 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// outgoingTo is a message in a group of its own, where the queue has groups.
-func outgoingTo(queue, body string) wire.NewMessage {
+// messageFor returns a message that is valid for a queue. In a FIFO queue, each body gets its own group.
+func messageFor(queue, body string) wire.NewMessage {
 	o := wire.NewMessage{MessageBody: body}
 	if wire.IsFIFO(queue) {
 		o.MessageGroupID, o.MessageDeduplicationID = body, body
@@ -19,8 +19,8 @@ func outgoingTo(queue, body string) wire.NewMessage {
 	return o
 }
 
-// A receive moves so many dead letters at most. Nobody wakes the poll again for what is behind them.
-func TestALongPollGoesOnBehindManyDeadLetters(t *testing.T) {
+// One receive moves a bounded number of dead letters. No event wakes the poll for the messages after them, so it must continue by itself.
+func TestLongPollContinuesPastDeadLetters(t *testing.T) {
 	for _, suffix := range []string{"", ".fifo"} {
 		t.Run("q"+suffix, func(t *testing.T) {
 			w := newWorld(t, 1)
@@ -34,25 +34,25 @@ func TestALongPollGoesOnBehindManyDeadLetters(t *testing.T) {
 			w.do(r, &wire.CreateQueueRequest{QueueName: name,
 				Attributes: append(kind, wire.Pair{Name: wire.AttrRedrivePolicy, Value: policy.String()})})
 			for i := range 2 * wire.MaxReceiveMessages {
-				w.do(r, &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: outgoingTo(name, fmt.Sprint("bad-", i))})
+				w.do(r, &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: messageFor(name, fmt.Sprint("bad-", i))})
 			}
 			for range 2 {
 				w.do(r, &wire.ReceiveMessageRequest{QueueRef: refTo(name), MaxNumberOfMessages: wire.Int(wire.MaxReceiveMessages),
 					VisibilityTimeout: wire.Int(1)})
 			}
 			w.run(2 * time.Second)
-			w.do(r, &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: outgoingTo(name, "good")})
+			w.do(r, &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: messageFor(name, "good")})
 			poll := submit(r, longPoll(name))
 			w.settle()
 			if got := poll.bodies(t); !slices.Equal(got, []string{"good"}) {
-				t.Errorf("received %q", got)
+				t.Errorf("received %q, want [good]", got)
 			}
 		})
 	}
 }
 
-// The client of the first waiting receive disconnects when the message is its own already, but nothing has been proposed.
-func TestAPollBehindOneWhoseClientHasGoneIsServedAtOnce(t *testing.T) {
+// The first poll's client disconnects after the message is reserved for it, but before the receive is proposed.
+func TestLongPollTakesCanceledReservation(t *testing.T) {
 	w := newWorld(t, 1)
 	r := w.replicas[0]
 	w.do(r, &wire.CreateQueueRequest{QueueName: "q"})
@@ -61,12 +61,12 @@ func TestAPollBehindOneWhoseClientHasGoneIsServedAtOnce(t *testing.T) {
 	r.Cancel(&first.Call)
 	w.settle()
 	if got := second.bodies(t); !slices.Equal(got, []string{"m"}) {
-		t.Errorf("received %q", got)
+		t.Errorf("received %q, want [m]", got)
 	}
 }
 
-// What was forwarded to the old leader gets a last moment for its answer; what that one gives back has all its time again.
-func TestALongPollSurvivesALeadershipTransfer(t *testing.T) {
+// A call forwarded to the old leader gets a short deadline, but regains its original one when the old leader declines it.
+func TestLongPollSurvivesLeadershipTransfer(t *testing.T) {
 	w := newWorld(t, 3)
 	old := w.leader()
 	w.do(old, &wire.CreateQueueRequest{QueueName: "q"})
@@ -76,7 +76,7 @@ func TestALongPollSurvivesALeadershipTransfer(t *testing.T) {
 	w.run(time.Second)
 	next := w.leader()
 	if next == old || next.Status().Polls != len(polls) {
-		t.Fatalf("node %d leads, with %d polls in line", next.cfg.Node, next.Status().Polls)
+		t.Fatalf("node %d leads with %d waiting polls, want a new leader with both", next.cfg.Node, next.Status().Polls)
 	}
 	w.do(next, sendTo("q", "m"), sendTo("q", "m"))
 	for i, poll := range polls {
@@ -86,8 +86,8 @@ func TestALongPollSurvivesALeadershipTransfer(t *testing.T) {
 	}
 }
 
-// An empty receive is in no log: only the leader knows of it, wherever the client asked.
-func TestTheLeaderCountsEmptyReceives(t *testing.T) {
+// Empty receives are not logged, so only the leader counts them, whichever node the client used.
+func TestLeaderCountsEmptyReceives(t *testing.T) {
 	w := newWorld(t, 3)
 	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
 	for _, r := range w.replicas {
@@ -96,7 +96,7 @@ func TestTheLeaderCountsEmptyReceives(t *testing.T) {
 	for i, want := range []uint64{3, 0, 0} {
 		w.replicas[i].machine.Statuses("", func(s queue.Status) bool {
 			if s.EmptyReceives != want {
-				t.Errorf("node %d has counted %d, want %d", i+1, s.EmptyReceives, want)
+				t.Errorf("node %d counted %d empty receives, want %d", i+1, s.EmptyReceives, want)
 			}
 			return true
 		})

@@ -13,21 +13,21 @@ import (
 	"sqsd/wire"
 )
 
-// proposer turns waiting commands into log entries. It remembers what it has proposed until that is applied or lost.
+// proposer batches commands into log entries, and tracks each proposed entry until it is applied or overwritten.
 type proposer struct {
-	waiting  []pending  // in order of arrival
-	inFlight []ownEntry // in log order; all are of one term
-	bytes    int        // of all these commands
-	seq      uint64     // of the last command proposed
-	ticking  bool       // a tick is among them
+	waiting  []pending  // commands not yet proposed, in order of arrival
+	inFlight []ownEntry // proposed entries in log order, all from the same term
+	bytes    int        // total size of the commands in waiting and inFlight
+	seq      uint64     // sequence number of the last proposed command
+	ticking  bool       // waiting or inFlight contains a tick command
 	latency  commitLatency
 }
 
-// pending is the command of an operation until it is applied or will not be. What it holds meanwhile is given back by leave.
+// pending is an operation's command, from enqueue until it is applied or abandoned. Each one must be passed to retire exactly once.
 type pending struct {
 	q           operation
 	raw         []byte
-	reserved    reservation // of a receive
+	reserved    reservation // zero unless the command is a receive
 	anticipated bool        // waiting receives have been proposed for its messages
 }
 
@@ -39,8 +39,8 @@ func (c pending) isTick() bool {
 // ownEntry is an entry that this replica has proposed, as leader of a term.
 type ownEntry struct {
 	term     uint64
-	time     wire.Time     // its stamp
-	proposed time.Duration // on the monotonic clock
+	time     wire.Time     // the entry's timestamp
+	proposed time.Duration // time of the proposal, on the monotonic clock
 	commands []pending
 }
 
@@ -51,7 +51,7 @@ func (s *service) enqueue(c pending) {
 	s.proposer.waiting = append(s.proposer.waiting, c)
 }
 
-// mayEnqueue says whether a command can wait for the next log entry. If there are too many, the request is refused.
+// mayEnqueue reports whether a command fits within the limit on pending bytes. If not, it rejects the request.
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
 	if s.proposer.bytes > 0 && s.proposer.bytes+len(raw) > s.cfg.pendingLimit() {
 		s.probe(ProbePendingBytesLimit)
@@ -62,8 +62,8 @@ func (s *service) mayEnqueue(q *request, raw []byte) bool {
 	return true
 }
 
-// leave gives back what a command holds while it is pending.
-func (s *service) leave(c pending) {
+// retire frees a pending command's share of the byte budget, and its reservation.
+func (s *service) retire(c pending) {
 	s.proposer.bytes -= len(c.raw)
 	s.cfg.Budget.addPending(-len(c.raw))
 	if c.isTick() {
@@ -72,20 +72,20 @@ func (s *service) leave(c pending) {
 	s.polls.unreserve(c.reserved)
 }
 
-// takeWaiting removes and returns what waits.
+// takeWaiting removes and returns the operations that have not been proposed.
 func (s *service) takeWaiting() (all []operation) {
 	for _, c := range s.proposer.waiting {
-		s.leave(c)
+		s.retire(c)
 		all = append(all, c.q)
 	}
 	s.proposer.waiting = nil
 	return all
 }
 
-// propose proposes one entry with waiting commands, and says whether it did.
+// propose batches waiting commands into at most one entry. It reports whether it made progress, in which case it should be called again.
 func (s *service) propose() bool {
 	p := &s.proposer
-	s.dropWaiting(func(q operation) bool { return q.base().canceled }, s.giveBack) // they have had no effect yet
+	s.dropWaiting(func(q operation) bool { return q.base().canceled }, s.decline) // not proposed yet, so safe to drop
 	s.recheckWaitLists()
 	if len(p.waiting) == 0 && len(p.inFlight) == 0 && p.bytes != 0 {
 		s.fail(fmt.Errorf("broken invariant: %d bytes of commands are pending, but there are no commands", p.bytes))
@@ -95,7 +95,7 @@ func (s *service) propose() bool {
 	}
 	// A denial is confirmed like a read, because a deposed leader may have authorized against stale state.
 	if s.dropWaiting(func(q operation) bool { return s.authorize(q.base()) != nil }, s.confirm) {
-		return true // what they had reserved may be for others
+		return true // their reservations are now free for other receives
 	}
 	if s.dropWaiting(func(q operation) bool { return s.retryResponse(q.base()) != nil }, s.finishRetry) {
 		return true
@@ -104,10 +104,10 @@ func (s *service) propose() bool {
 	n, size := 0, 0
 	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.cfg.MaxEntryBytes) {
 		size += s.weight(&p.waiting[n])
-		s.judgeDeliveries(&p.waiting[n])
+		s.admitDeliveries(&p.waiting[n])
 		n++
 	}
-	n = otherCalls(p.inFlight, p.waiting[:n])
+	n = proposablePrefix(p.inFlight, p.waiting[:n])
 	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
 		return false
 	}
@@ -115,22 +115,22 @@ func (s *service) propose() bool {
 	return true
 }
 
-// weight is what a command counts toward Config.MaxEntryBytes.
+// weight returns the number of bytes that a command counts toward Config.MaxEntryBytes.
 func (s *service) weight(c *pending) int {
 	return len(c.raw) + s.machine.FanOutBytes(c.q.base().req, len(c.raw))
 }
 
-// dropWaiting takes some operations out of the line and passes them to then. It says whether there were any.
-func (s *service) dropWaiting(which func(operation) bool, then func(operation)) bool {
+// dropWaiting removes the matching operations from the waiting commands and passes each to the callback. It reports whether any matched.
+func (s *service) dropWaiting(match func(operation) bool, then func(operation)) bool {
 	p := &s.proposer
 	var keep []pending
 	for i, c := range p.waiting {
 		switch {
-		case which(c.q):
+		case match(c.q):
 			if keep == nil {
 				keep = append(make([]pending, 0, len(p.waiting)), p.waiting[:i]...)
 			}
-			s.leave(c)
+			s.retire(c)
 			then(c.q)
 		case keep != nil:
 			keep = append(keep, c)
@@ -146,7 +146,7 @@ func (s *service) dropWaiting(which func(operation) bool, then func(operation)) 
 // mayPropose reports whether this replica serves as leader and can propose an entry now.
 func (s *service) mayPropose() bool { return s.lead.ready && s.mayAppend() }
 
-// mayAppend reports whether the leader's clock and state are right and its pipeline has room.
+// mayAppend reports whether the pipeline has room, and the leader has neither a skewed clock nor a diverged state.
 func (s *service) mayAppend() bool {
 	return s.pipelineHasRoom() && s.clock.mayLead(s.Replica) && !s.checksums.diverged
 }
@@ -174,8 +174,8 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		data = codec.AppendBytes(data, c.raw)
 	}
 	if s.raft.Propose(data) != nil {
-		// Raft takes no proposals during a leadership transfer or when too much of the log is uncommitted. Nothing was
-		// written, so the commands go on waiting.
+		// Raft drops proposals during a leadership transfer, or when too much of the log is uncommitted. Nothing was appended, so the commands
+		// keep waiting.
 		s.probe(ProbeProposalDropped)
 		return false
 	}
@@ -187,9 +187,9 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	return true
 }
 
-// resolveEntry is called when an entry of a term is applied. It returns the commands of this entry, or nil if this replica did not
-// propose it since it was started. Entries that this replica proposed in an earlier term are lost for good then: others have taken
-// their places in the log. Their commands have had no effect.
+// resolveEntry matches an entry being applied against the entries in flight. It returns the entry's pending commands, or nil if this
+// replica did not propose it in this boot. An entry from a later term proves that the entries in flight were overwritten and can never
+// commit, so their operations are declined.
 func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 	p := &s.proposer
 	switch {
@@ -201,25 +201,25 @@ func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 		return own
 	case p.inFlight[0].term < term:
 		s.probe(ProbeProposalLost)
-		s.abandonInFlight(s.giveBack)
+		s.abandonInFlight(s.decline)
 	}
 	return nil
 }
 
-// abandonInFlight forgets the entries in flight, and passes their operations to then, in order.
+// abandonInFlight forgets the entries in flight, and passes their operations to the callback, in order.
 func (s *service) abandonInFlight(then func(operation)) {
 	entries := s.proposer.inFlight
 	s.proposer.inFlight = nil
 	for _, e := range entries {
 		for _, c := range e.commands {
-			s.leave(c)
+			s.retire(c)
 			then(c.q)
 		}
 	}
 }
 
-// proposeAgain returns the commands of a skipped entry to the front of the line, with those of the entries behind it, which will be
-// skipped too. The next entry reuses their numbers, so the log records that they had no effect.
+// proposeAgain re-enqueues the commands of a skipped entry ahead of the waiting ones, along with those of the entries pipelined after it,
+// which will be skipped too. The next entry reuses their sequence numbers, so the log records that they had no effect.
 func (s *service) proposeAgain(commands []pending) {
 	if len(commands) == 0 {
 		return
@@ -233,10 +233,10 @@ func (s *service) proposeAgain(commands []pending) {
 	later := p.waiting
 	p.waiting = nil
 	for _, c := range commands {
-		s.leave(c)
+		s.retire(c)
 		switch {
 		case !s.lead.ready:
-			s.giveBack(c.q)
+			s.decline(c.q)
 		case c.isTick():
 			s.enqueueTick()
 		default:
@@ -246,8 +246,8 @@ func (s *service) proposeAgain(commands []pending) {
 	p.waiting = append(p.waiting, later...)
 }
 
-// hideEntries fails the commands in flight, because a snapshot that this replica has installed hides their outcome.
-func (s *service) hideEntries() {
+// failInFlight fails the commands in flight after a snapshot is installed, because the snapshot does not reveal whether they were applied.
+func (s *service) failInFlight() {
 	s.abandonInFlight(func(q operation) {
 		s.probe(ProbeOutcomeInSnapshot)
 		s.finish(q.base(), unavailable("the outcome is unknown because the replica was restored from a snapshot"))

@@ -22,7 +22,7 @@ func pipeline(r *Replica, requests ...wire.Request) (calls []*clientCall, entrie
 func newQueueWorld(t *testing.T, configure func(*Config)) (*world, *Replica) {
 	t.Helper()
 	w := newConfiguredWorld(t, 3, configure)
-	w.run(time.Second) // for the format upgrade
+	w.run(time.Second) // wait for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	return w, w.leader()
 }
@@ -31,7 +31,7 @@ func receiveAll(queue string) *wire.ReceiveMessageRequest {
 	return &wire.ReceiveMessageRequest{QueueRef: refTo(queue), MaxNumberOfMessages: wire.Int(10)}
 }
 
-func TestCommandsBeyondThePipelineShareAnEntry(t *testing.T) {
+func TestPipelineBatchesWhenFull(t *testing.T) {
 	w, r := newQueueWorld(t, func(*Config) {})
 	var sends []wire.Request
 	for i := range maxEntriesInFlight + 2 {
@@ -44,7 +44,7 @@ func TestCommandsBeyondThePipelineShareAnEntry(t *testing.T) {
 	}
 }
 
-func TestNoEntryIsPipelinedBehindAChangeOfSettings(t *testing.T) {
+func TestPipelineStallsOnAttributeChange(t *testing.T) {
 	_, r := newQueueWorld(t, func(*Config) {})
 	change := &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: "{}"}}}
 	if _, entries := pipeline(r, sendTo("q", "before"), change, sendTo("q", "after")); entries != 2 {
@@ -52,7 +52,7 @@ func TestNoEntryIsPipelinedBehindAChangeOfSettings(t *testing.T) {
 	}
 }
 
-func TestARetryOfASendInFlightIsStoredOnce(t *testing.T) {
+func TestPipelineDeduplicatesRetry(t *testing.T) {
 	w, r := newQueueWorld(t, func(*Config) {})
 	first, retry := sendTo("q", "m"), sendTo("q", "m")
 	first.Attempt, retry.Attempt = wire.Attempt{Call: 7, Number: 1}, wire.Attempt{Call: 7, Number: 2}
@@ -65,14 +65,14 @@ func TestARetryOfASendInFlightIsStoredOnce(t *testing.T) {
 	}
 }
 
-func TestCommandsKeepTheirOrderBehindASkippedEntry(t *testing.T) {
+func TestPipelineKeepsOrderAfterSkippedEntry(t *testing.T) {
 	w, r := newQueueWorld(t, func(c *Config) { c.Limits.DueBatch = 1 })
 	w.do(r, &wire.CreateQueueRequest{QueueName: "timers", Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: "1"}}})
 	for range 2 {
 		w.do(r, sendTo("timers", "m"))
 		w.now += time.Millisecond
 	}
-	w.now += time.Second // both delays have ended, and an entry may end only one
+	w.now += time.Second // both delays are due, but an entry fires only one timer
 	before := r.log.Last()
 	pipeline(r, sendTo("q", "1"), sendTo("q", "2"), sendTo("q", "3"), sendTo("q", "4"))
 	w.settle()
@@ -82,11 +82,11 @@ func TestCommandsKeepTheirOrderBehindASkippedEntry(t *testing.T) {
 	got := submit(r, receiveAll("q"))
 	w.settle()
 	if bodies := got.bodies(t); !slices.Equal(bodies, []string{"1", "2", "3", "4"}) {
-		t.Errorf("the queue holds %v", bodies)
+		t.Errorf("the queue holds %v, want [1 2 3 4]", bodies)
 	}
 }
 
-func TestQueueingStopsThePipelineButADistantQuorumDoesNot(t *testing.T) {
+func TestPipelineCongestionDetection(t *testing.T) {
 	var l commitLatency
 	now := time.Hour
 	run := func(d time.Duration, latencies ...time.Duration) bool {
@@ -99,7 +99,7 @@ func TestQueueingStopsThePipelineButADistantQuorumDoesNot(t *testing.T) {
 	}
 	const ms = time.Millisecond
 	if run(time.Second, 3*ms, 4*ms) {
-		t.Error("an even latency counts as congestion")
+		t.Error("a steady latency counts as congestion")
 	}
 	if !run(time.Minute, 3*ms, 8*ms, 9*ms, 10*ms) {
 		t.Error("queueing does not count as congestion")

@@ -13,11 +13,11 @@ import (
 // publishers cannot outrun delivery. The response does not wait for a stalled outbox, so a shard that is down delays only its own
 // subscribers.
 
-// publishTable is what a leader knows about the deliveries of its shard's topics.
+// publishTable tracks the pending deliveries of the shard's topics on the leader.
 type publishTable struct {
 	held     []heldPublish
-	progress map[uint32]outboxProgress // by target shard, while it has a backlog
-	warnedAt time.Duration             // about a dropped delivery; 0 if never
+	progress map[uint32]outboxProgress // one entry per target shard with a backlog
+	warnedAt time.Duration             // when a dropped delivery was last logged; 0 if never
 }
 
 // heldPublish is a response that waits for deliveries.
@@ -27,7 +27,7 @@ type heldPublish struct {
 	pending []queue.OutboxPosition
 }
 
-// outboxProgress records since when a delivery has been the oldest one of its outbox.
+// outboxProgress records an outbox's oldest delivery, and when it became the oldest.
 type outboxProgress struct {
 	first uint64
 	since time.Duration
@@ -109,8 +109,9 @@ func (s *service) stillAwaited(pending []queue.OutboxPosition) []queue.OutboxPos
 	return pending
 }
 
-// judgeDeliveries records in a command which of its deliveries this leader refuses. The encoding keeps its length.
-func (s *service) judgeDeliveries(c *pending) {
+// admitDeliveries marks the deliveries in an AcceptCommand that a queue's policy or size limit rejects, so that all replicas apply the
+// leader's decision. The encoded length does not change, which keeps proposer.bytes correct.
+func (s *service) admitDeliveries(c *pending) {
 	accept, ok := c.q.base().req.(*queue.AcceptCommand)
 	if !ok || !accept.HasDeliveries() {
 		return

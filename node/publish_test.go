@@ -8,23 +8,25 @@ import (
 	"sqsd/wire"
 )
 
-// newTopicWorld has the topic "news", to which the queue "q" subscribes.
+// newTopicWorld returns a world in which the queue "q" subscribes to the topic "news".
 func newTopicWorld(t *testing.T, configure func(*Config)) *world {
 	w := newConfiguredWorld(t, 3, configure)
-	w.run(DefaultConfig().CallTimeout) // until the shard has format 4
+	w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, &wire.CreateTopicRequest{Name: "news"})
 	w.do(w.leader(), &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "news"}, Endpoint: "arn:aws:sqs:us-east-1:000000000000:q"})
 	return w
 }
 
 func publishNews() *wire.PublishRequest {
-	return &wire.PublishRequest{TopicRef: wire.TopicRef{Name: "news"}, Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "x"}}}}
+	return &wire.PublishRequest{
+		TopicRef: wire.TopicRef{Name: "news"}, Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "x"}}},
+	}
 }
 
 // isCrossShard selects the frames that carry deliveries, which a node sends to itself.
-func isCrossShard(f onTheWay) bool { return f.from == f.to }
+func isCrossShard(f packet) bool { return f.from == f.to }
 
-func TestPublishRespondsAfterItsDelivery(t *testing.T) {
+func TestPublishWaitsForDelivery(t *testing.T) {
 	w, visible := newTopicWorld(t, func(*Config) {}), 0
 	w.replicas[1].Submit(&Call{Request: publishNews(), Done: func(Result) { visible = w.leader().Queues("", 1)[0].Visible }})
 	if w.settle(); visible != 1 {
@@ -32,7 +34,7 @@ func TestPublishRespondsAfterItsDelivery(t *testing.T) {
 	}
 }
 
-func TestAStalledOutboxDelaysOnlyTheFirstPublish(t *testing.T) {
+func TestPublishWaitsOnceForStalledOutbox(t *testing.T) {
 	w := newTopicWorld(t, func(*Config) {})
 	w.lose = isCrossShard
 	first := submit(w.leader(), publishNews())
@@ -45,7 +47,7 @@ func TestAStalledOutboxDelaysOnlyTheFirstPublish(t *testing.T) {
 	w.do(w.leader(), publishNews())
 }
 
-func TestAFullOutboxRejectsPublishesUntilItDrains(t *testing.T) {
+func TestPublishRejectedWhileOutboxIsFull(t *testing.T) {
 	w := newTopicWorld(t, func(c *Config) { c.MaxPendingDeliveries = 1 })
 	w.lose = isCrossShard
 	submit(w.leader(), publishNews())
@@ -54,7 +56,7 @@ func TestAFullOutboxRejectsPublishesUntilItDrains(t *testing.T) {
 	if w.settle(); second.res.Err == nil || second.res.Err.Code != wire.ServiceUnavailable {
 		t.Fatalf("got %v, want ServiceUnavailable", second.res.Err)
 	}
-	w.lose = func(onTheWay) bool { return false }
+	w.lose = func(packet) bool { return false }
 	w.run(3 * DefaultConfig().CallTimeout)
 	w.do(w.leader(), publishNews())
 	if got, want := w.leader().Status().FanOut, (queue.FanOut{Published: 2, Delivered: 2}); got != want {
@@ -62,7 +64,7 @@ func TestAFullOutboxRejectsPublishesUntilItDrains(t *testing.T) {
 	}
 }
 
-func TestARetriedPublishIsDeliveredOnce(t *testing.T) {
+func TestPublishRetryIsDeliveredOnce(t *testing.T) {
 	w := newTopicWorld(t, func(*Config) {})
 	for attempt := range uint8(2) {
 		req := publishNews()
@@ -74,7 +76,7 @@ func TestARetriedPublishIsDeliveredOnce(t *testing.T) {
 	}
 }
 
-func TestARefusedDeliveryIsCountedAndLogged(t *testing.T) {
+func TestRejectedDeliveryIsCountedAndLogged(t *testing.T) {
 	for name, configure := range map[string]func(*Config){
 		"policy":     func(c *Config) { c.AuthorizeDelivery = func(_, _, _ string) bool { return false } },
 		"size limit": func(c *Config) { c.MaxQueueBytes = 1 },

@@ -5,16 +5,16 @@ import (
 	"sqsd/wire"
 )
 
-// read is an operation that changes nothing. It needs no entry in the log, only the confirmation that this replica still leads: the
-// state of a deposed leader may be old.
+// read is a linearizable read-only operation. It needs no log entry, only a leadership confirmation, because a deposed leader's state may
+// be stale.
 type read struct {
 	request
-	asOf wire.Time // what the replicated time must have reached
+	asOf wire.Time // the queue time that the state must reach before the read executes
 }
 
 func (q *read) serve(s *service) { s.confirm(q) }
 
-// confirmed answers from the current state. If the answer depends on time and something is due, a tick makes that happen first.
+// confirmed responds from the applied state. If the response depends on time and a timer is due, it first waits for a tick command.
 func (q *read) confirmed(s *service) {
 	if s.divert(q) {
 		return
@@ -28,7 +28,7 @@ func (q *read) confirmed(s *service) {
 	s.respondFromState(&q.request)
 }
 
-// readsTime says whether the answer to a read depends on time.
+// readsTime reports whether a read's response depends on queue time.
 func readsTime(req wire.Request) bool {
 	switch req.(type) {
 	case *wire.GetQueueAttributesRequest, *wire.ListMessageMoveTasksRequest, *wire.PeekRequest:
@@ -44,15 +44,15 @@ func (s *service) respondFromState(q *request) {
 	}
 }
 
-// runTimed answers the reads that have waited for a tick, after one was applied. If the tick was proposed before a read
-// arrived, it was too early for this read, which waits for another one.
+// runTimed resumes the reads that were waiting for a tick command. A tick proposed before a read arrived may not advance queue time far
+// enough, in which case the read waits for another.
 func (s *service) runTimed() {
 	timed := s.confirmations.timed
 	s.confirmations.timed = nil
 	for _, q := range timed {
 		switch {
 		case q.canceled:
-			s.giveBack(q)
+			s.decline(q)
 		case s.machine.Now() < q.asOf:
 			s.confirmations.timed = append(s.confirmations.timed, q)
 			s.enqueueTick()

@@ -7,15 +7,15 @@ import (
 	"sqsd/wire"
 )
 
-// receive is a ReceiveMessage at the leader. If there is something to receive it becomes a command. If not it needs no entry in the log:
-// its emptiness is confirmed like a read, and then it is answered, or waits for messages (polls.go).
+// receive is a ReceiveMessage operation. If messages are visible, it is proposed like a command. Otherwise it needs no log entry: it is
+// confirmed like a read, and then returns empty or waits for messages (polls.go).
 type receive struct {
 	request
-	order     uint64               // of arrival among the leader's receives
-	queueID   queue.ID             // of the queue that has its name now
-	end       time.Duration        // of its wait
-	heapIndex int                  // in the heap of ends; -1 if it does not wait
-	departed  queue.OutboxPosition // messages that it has moved to a dead-letter queue of another shard
+	order       uint64               // arrival sequence number on this leader, starting at 1
+	queueID     queue.ID             // the queue that the request's name last resolved to
+	end         time.Duration        // when the long poll expires
+	heapIndex   int                  // index in pollTable.ends; -1 if the receive is not waiting
+	deadLetters queue.OutboxPosition // covers the dead letters that this receive sent to another shard
 }
 
 func (q *receive) message() *wire.ReceiveMessageRequest { return q.req.(*wire.ReceiveMessageRequest) }
@@ -30,8 +30,8 @@ func (q *receive) serve(s *service) {
 	}
 }
 
-// tryReceive goes on with a receive if its queue has visible messages, and says whether it did. If all of them are reserved, the
-// receive waits; else it is to be proposed.
+// tryReceive enqueues a receive if its queue has visible messages, or if it retries an earlier attempt. If all visible messages are
+// reserved, a long poll waits instead. It returns false, without doing either, if the queue is missing or empty.
 func (s *service) tryReceive(q *receive) bool {
 	req := q.message()
 	id, ok := s.machine.Lookup(req.Name)
@@ -43,26 +43,26 @@ func (s *service) tryReceive(q *receive) bool {
 	visible := s.machine.Visible(id)
 	switch {
 	case s.machine.IsRetry(req):
-		s.take(q, int(req.MaxNumberOfMessages.Or(1)))
+		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)))
 	case visible == 0 && !s.visibleByNow(id):
 		return false
 	case visible > 0 && visible <= s.polls.reservedOf(id) && s.elapsed() < q.end:
 		q.emptyAt = Position{}
 		s.startWaiting(q)
 	default:
-		s.take(q, int(req.MaxNumberOfMessages.Or(1)))
+		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)))
 	}
 	return true
 }
 
-// visibleByNow says whether a message of the queue becomes visible as soon as the replicated time advances to now.
+// visibleByNow reports whether advancing queue time to the leader's time would make a message in the queue visible.
 func (s *service) visibleByNow(id queue.ID) bool {
 	due, ok := s.machine.NextVisible(id)
 	return ok && due <= s.now()
 }
 
-// take puts a receive in line for the log, to take at most n messages, which are reserved for it. It says whether there was room.
-func (s *service) take(q *receive, n int) bool {
+// enqueueReceive enqueues a receive for at most n messages, and reserves them. It returns false if mayEnqueue rejected the request.
+func (s *service) enqueueReceive(q *receive, n int) bool {
 	raw := q.raw
 	if int32(n) != q.message().MaxNumberOfMessages.Or(1) {
 		limited := *q.message()
@@ -76,7 +76,7 @@ func (s *service) take(q *receive, n int) bool {
 	return true
 }
 
-// confirmed goes on with a receive that found nothing. It waits if its client wants a long poll.
+// confirmed resumes a receive that found no messages. If the queue is still empty, a long poll starts waiting and a short poll returns.
 func (q *receive) confirmed(s *service) {
 	if s.divert(q) || s.tryReceive(q) {
 		return
@@ -89,20 +89,20 @@ func (q *receive) confirmed(s *service) {
 	s.startWaiting(q)
 }
 
-// mayWait says whether a receive has its queue and time to wait for messages.
+// mayWait reports whether a receive's queue exists and its wait time has not elapsed.
 func (s *service) mayWait(q *receive) bool {
 	_, ok := s.machine.Lookup(q.req.Resource().Name)
 	return ok && s.elapsed() < q.end
 }
 
-// applied answers a receive that has found messages. Another one waits on, for the queue that has the name now: the queue that it was
-// proposed for may have been deleted.
+// applied responds to a receive, unless it is a long poll that got no messages. Such a poll resumes waiting, and resolves the queue name
+// again because the queue may have been deleted and recreated.
 func (q *receive) applied(s *service, got queue.Result, at Position) {
 	if s.divertApplied(q, got) {
 		return
 	}
 	if got.Transferred != (queue.OutboxPosition{}) {
-		q.departed = got.Transferred
+		q.deadLetters = got.Transferred
 	}
 	messages, ok := got.Response.(*wire.ReceiveMessageResponse)
 	if !ok || len(messages.Messages) > 0 || q.canceled || !s.lead.ready || !s.mayWait(q) {
@@ -113,7 +113,7 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 	q.queueID, _ = s.machine.Lookup(q.req.Resource().Name)
 	q.emptyAt = at
 	s.startWaiting(q)
-	s.polls.recheck = append(s.polls.recheck, q.queueID) // there may be more behind those that it moved to a dead-letter queue
+	s.polls.recheck = append(s.polls.recheck, q.queueID) // more messages may follow those that it dead-lettered
 }
 
 // drop implements holder.
@@ -121,7 +121,7 @@ func (q *receive) drop(s *service) {
 	q.canceled = true
 	if q.heapIndex >= 0 {
 		s.stopWaiting(q)
-		s.giveBack(q)
+		s.decline(q)
 	}
 }
 
@@ -136,7 +136,7 @@ type heldResponse struct {
 
 // respondToReceive responds to a receive, immediately or once its dead letters have arrived.
 func (s *service) respondToReceive(q *receive, res Result) {
-	if s.machine.Settled(q.departed) {
+	if s.machine.Settled(q.deadLetters) {
 		s.finish(&q.request, res)
 		return
 	}
@@ -145,9 +145,8 @@ func (s *service) respondToReceive(q *receive, res Result) {
 	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
 }
 
-// holdUntil is how long an answer may be held back: a fifth of Config.CallTimeout after the receive's wait time. The
-// visibility timeouts of the messages in the answer run meanwhile, and their consumer needs that time. So at most a tenth of
-// it is used.
+// holdUntil returns the deadline of a held response: a fifth of Config.CallTimeout from now, or from the end of the receive's wait time if
+// that is earlier. The visibility timeout of the received messages is already running, so the delay is also capped at a tenth of it.
 func (s *service) holdUntil(q *receive, res Result) time.Duration {
 	until := min(s.elapsed(), q.end) + s.cfg.CallTimeout/5
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
@@ -166,7 +165,7 @@ func (s *service) sendHeldResponses() {
 	for _, h := range held {
 		isOver := !s.lead.ready || h.q.canceled || s.elapsed() >= h.until
 		switch {
-		case !isOver && !s.machine.Settled(h.q.departed):
+		case !isOver && !s.machine.Settled(h.q.deadLetters):
 			s.held = append(s.held, h)
 		case isOver || !h.isEmpty() || !s.tryReceive(h.q):
 			s.finish(&h.q.request, h.result)

@@ -39,12 +39,12 @@ func (r *Replica) LogEnd() LogEnd {
 	return LogEnd{term, r.log.Last()}
 }
 
-// Recovery describes how a replica continues its shard.
+// Recovery describes how a replica restores a shard that has lost its quorum.
 type Recovery struct {
 	From    LogEnd     // the log for which the replica was chosen
 	Term    uint64     // greater than any term of the shard so far
 	Members []MemberID // the latest member ID of every node, including this one
-	// Namespace is that of the cluster, or zero if no shard has one yet.
+	// Namespace is the cluster's namespace, or zero if no shard has one yet.
 	Namespace queue.Namespace
 	Users     queue.Users // the newest version that any node knows
 	Nodes     queue.Nodes // the first version of the node registry, if shard 0 has none yet
@@ -60,14 +60,16 @@ type Recovery struct {
 var ErrReplicaChanged = errors.New("the replica has changed since the recovery was planned")
 
 // Recover makes this replica the only voter of its shard. Acknowledged entries that it lacks are lost. The caller must have fenced enough
-// voters that the shard can never elect a leader again. done is called once the recovery is durable, or with the reason why it did not begin.
+// voters that the shard can never elect a leader again. done is called once the recovery is durable, or with the reason why it did not
+// begin.
 func (r *Replica) Recover(rec Recovery, done func(error)) {
 	members := Members{Voters: []NodeID{r.cfg.Node}, Removed: rec.Members}
 	self := members.ID(r.cfg.Node)
 	switch {
 	case r.failed != nil:
 		done(r.failed)
-	case r.lead.leading, r.members.IsOnly(r.cfg.Node) && r.members.Has(r.member), r.LogEnd() != rec.From, self <= r.member, rec.Term <= r.lead.term:
+	case r.lead.leading, r.members.IsOnly(r.cfg.Node) && r.members.Has(r.member),
+		r.LogEnd() != rec.From, self <= r.member, rec.Term <= r.lead.term:
 		done(ErrReplicaChanged)
 	case r.rejoining, r.isWriting(), r.applied.Index < r.raft.BasicStatus().GetCommit(): // it may be applying an earlier recovery
 		done(ErrBusy)
@@ -125,7 +127,7 @@ func (r *Replica) recoveryEntries(rec *Recovery, members Members) ([]*raftpb.Ent
 	return []*raftpb.Entry{{Data: upgrade}, {Type: raftpb.EntryConfChangeV2.Enum(), Data: change}, {Data: reconcile}}, nil
 }
 
-// isRecovery reports whether a membership change is that of a recovery.
+// isRecovery reports whether a membership change was written by Recover.
 func isRecovery(change *raftpb.ConfChangeV2) bool { return len(change.GetChanges()) == 0 }
 
 // applyRecovery replaces the membership. Raft changes one member at a time, so the new voter is added before the others are removed.
@@ -144,11 +146,11 @@ func (r *Replica) applyRecovery(change *raftpb.ConfChangeV2) error {
 			r.raft.ApplyConfChange(singleChange(raftpb.ConfChangeRemoveNode, MemberID(id), ""))
 		}
 	}
-	r.completions = append(r.completions, func() { _ = r.raft.Campaign() }) // there is nobody to wait for
+	r.completions = append(r.completions, func() { _ = r.raft.Campaign() }) // a sole voter need not wait for an election timeout
 	return nil
 }
 
-// awaitingImport is the response while a shard that was restarted empty may lack the requested queue.
+// awaitingImport returns the error for a request whose queue may be missing because the shard was restarted empty.
 func (r *Replica) awaitingImport() Result {
 	return unavailable(fmt.Sprintf("shard %d has lost all its replicas and waits for the import of a backup. Run sqsd recover", r.cfg.Shard))
 }

@@ -15,19 +15,19 @@ import (
 // The reset happens only when a leader addresses the new member id, which a leader does only after a quorum has learned of the removal.
 // Until then the remaining members may need the old member's vote or commit index.
 
-// mayForget reports whether this replica was removed and is waiting for a leader to confirm that its data is no longer needed. Leaders
+// awaitsDeletion reports whether this replica was removed and is waiting for a leader to confirm that its data is no longer needed. Leaders
 // confirm that from format 3 on, which the shard may have reached since the removal.
-func (r *Replica) mayForget() bool {
+func (r *Replica) awaitsDeletion() bool {
 	return r.isRemoved() && r.cfg.Format >= codec.FormatReplicaCleanup
 }
 
 // rejoin resets this replica to the member id that a leader has addressed. It does nothing while disk writes are in flight; the leader
 // will send again.
-func (r *Replica) rejoin(id MemberID, said *raftpb.Message) {
+func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 	switch {
-	case r.lead.leading: // of an earlier term, and nobody has told it
+	case r.lead.leading: // this replica is a stale leader, and must step down first
 		r.step(&raftpb.Message{
-			Type: raftpb.MsgHeartbeat.Enum(), From: said.From, To: new(uint64(r.member)), Term: said.Term, Commit: new(uint64(0)),
+			Type: raftpb.MsgHeartbeat.Enum(), From: m.From, To: new(uint64(r.member)), Term: m.Term, Commit: new(uint64(0)),
 		})
 		return
 	case r.isWriting():
@@ -35,7 +35,7 @@ func (r *Replica) rejoin(id MemberID, said *raftpb.Message) {
 	}
 	r.probe(ProbeRejoined)
 	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard; deleting its replica")
-	// The new beginning of the log says which generation is the state. The old one is dropped when that is durable.
+	// The reset log points to a new, empty generation. The old generation is deleted only once the reset is durable.
 	var b disk.Batch
 	r.log.Reset(&b, r.unusedGeneration(), id)
 	r.rejoining = true
@@ -45,10 +45,10 @@ func (r *Replica) rejoin(id MemberID, said *raftpb.Message) {
 // isWriting reports whether a log write or a snapshot is in progress, so that the replica cannot be reopened yet.
 func (r *Replica) isWriting() bool {
 	s := &r.snapshots
-	return len(r.writing.writes) > 0 || len(r.completions) > 0 || s.outgoing != nil || s.incoming != nil && s.incoming.syncing
+	return len(r.unsynced.writes) > 0 || len(r.completions) > 0 || s.outgoing != nil || s.incoming != nil && s.incoming.syncing
 }
 
-// unusedGeneration returns a generation that no incarnation of the node has used: a crash may bring back what was deleted.
+// unusedGeneration returns a generation that no incarnation of the node has used, because a crash may resurrect deleted keys.
 func (r *Replica) unusedGeneration() uint64 {
 	return max(r.snapshots.lastGeneration, r.state.Generation(), r.cfg.Incarnation<<16) + 1
 }
@@ -60,10 +60,10 @@ func (r *Replica) reopen() {
 	r.snapshots.init()
 	r.checksums = checksumTable{}
 	r.changes.toldRemoved = false
-	r.lead.leader = 0 // raft does not say so, as it begins without one
+	r.lead.leader = 0 // the new raft node starts without a leader, so it reports no change
 
-	for _, p := range r.peers { // order: each by itself
-		p.acked = peerAck{} // to the member before
+	for _, p := range r.peers { // order: the peers are independent
+		p.acked = peerAck{} // the acknowledgements were made to the previous member id
 	}
 	if err := r.openMember(); err != nil {
 		r.fail(fmt.Errorf("reopen the replica: %w", err))

@@ -11,10 +11,10 @@ import (
 	"sqsd/wire"
 )
 
-// changeMembers has the leader make a change, and lets time go on until it is made.
+// changeMembers requests a membership change on the leader, and fails the test unless it succeeds within three ticks.
 func (w *world) changeMembers(kind MemberChangeKind, id MemberID) {
 	w.t.Helper()
-	err := errors.New("no answer")
+	err := errors.New("no response")
 	w.leader().ChangeMembers(MemberChange{Kind: kind, Member: id}, func(e error) { err = e })
 	w.run(3 * w.replicas[0].cfg.Tick)
 	if err != nil {
@@ -22,38 +22,38 @@ func (w *world) changeMembers(kind MemberChangeKind, id MemberID) {
 	}
 }
 
-func TestANodeComesBackToAShardAgainAndAgain(t *testing.T) {
+func TestRejoinRepeatedly(t *testing.T) {
 	w := newWorld(t, 3)
-	w.run(w.replicas[0].electionTimeout()) // the format is raised
+	w.run(w.replicas[0].electionTimeout()) // wait for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
-	back := w.replicas[2]
+	rejoiner := w.replicas[2]
 	for id, body := MemberID(3), 'a'; id.Node() == 3 && body < 'd'; body++ {
 		w.changeMembers(RemoveMember, id)
 		w.do(w.leader(), sendTo("q", string(body)))
-		if back.Status().Applied == w.leader().Status().Applied {
-			t.Fatal("a removed node gets the log")
+		if rejoiner.Status().Applied == w.leader().Status().Applied {
+			t.Fatal("the removed node still receives entries")
 		}
 		id = w.leader().members.ID(3)
 		w.changeMembers(AddMember, id)
 		w.changeMembers(PromoteMember, id)
-		w.run(3 * back.cfg.Tick)
-		got, want := back.Status(), w.leader().Status()
+		w.run(3 * rejoiner.cfg.Tick)
+		got, want := rejoiner.Status(), w.leader().Status()
 		if got.Member != id || got.Removed || got.Applied != want.Applied || !slices.Equal(got.Members.Voters, []NodeID{1, 2, 3}) {
-			t.Fatalf("it came back as %x: %+v, want what the leader has: %+v", id, got, want)
+			t.Fatalf("rejoined as %x with status %+v, want it to match the leader's %+v", id, got, want)
 		}
 	}
-	w.leader().raft.TransferLeader(uint64(back.member))
-	w.run(back.cfg.Tick)
-	if w.leader() != back {
-		t.Error("it cannot lead")
+	w.leader().raft.TransferLeader(uint64(rejoiner.member))
+	w.run(rejoiner.cfg.Tick)
+	if w.leader() != rejoiner {
+		t.Error("the rejoined node did not become the leader")
 	}
 }
 
-// The request to add it may have come late, when its operator was told that no shard needs it.
-func TestALearnerVotesOnlyIfItIsPromoted(t *testing.T) {
+// A delayed AddMember may arrive after the operator was told that no shard needs the node, so it must not create a voter.
+func TestLearnerNeedsExplicitPromotion(t *testing.T) {
 	w := newWorld(t, 3)
-	w.run(w.replicas[0].electionTimeout()) // the format is raised
-	w.changeMembers(PromoteMember, 3)      // which counts for this member, not for the next
+	w.run(w.replicas[0].electionTimeout()) // wait for the format upgrade
+	w.changeMembers(PromoteMember, 3)      // applies only to the current member id
 	w.changeMembers(RemoveMember, 3)
 	w.changeMembers(AddMember, MemberID(3).Next())
 	w.run(w.replicas[0].electionTimeout())
@@ -62,25 +62,25 @@ func TestALearnerVotesOnlyIfItIsPromoted(t *testing.T) {
 	}
 }
 
-func TestACheckpointMayEndWhileANodeBeginsAnew(t *testing.T) {
+func TestRejoinDuringCheckpoint(t *testing.T) {
 	w := newWorld(t, 3)
-	w.run(w.replicas[0].electionTimeout()) // the format is raised
+	w.run(w.replicas[0].electionTimeout()) // wait for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	w.do(w.leader(), sendTo("q", "a"))
-	back := w.replicas[2]
-	back.cfg.LogCacheBytes = 0 // older entries are read from the disk
-	back.Save()
-	if err := back.openMember(); err != nil {
+	rejoiner := w.replicas[2]
+	rejoiner.cfg.LogCacheBytes = 0 // older entries are read from the disk
+	rejoiner.Save()
+	if err := rejoiner.openMember(); err != nil {
 		t.Fatal(err)
 	}
-	back.rejoin(MemberID(3).Next(), &raftpb.Message{})
-	back.trim(back.applied.Index-1, 0, 1<<60)
-	if back.failed != nil {
-		t.Error(back.failed)
+	rejoiner.rejoin(MemberID(3).Next(), &raftpb.Message{})
+	rejoiner.trim(rejoiner.applied.Index-1, 0, 1<<60)
+	if rejoiner.failed != nil {
+		t.Error(rejoiner.failed)
 	}
 }
 
-func TestANodeThatWasRemovedBeforeTheRaiseForgetsTheShardAfterIt(t *testing.T) {
+func TestRemovedReplicaDeletedAfterUpgrade(t *testing.T) {
 	w := newWorld(t, 3)
 	for _, r := range w.replicas {
 		r.cfg.Format = codec.Format2
@@ -88,42 +88,42 @@ func TestANodeThatWasRemovedBeforeTheRaiseForgetsTheShardAfterIt(t *testing.T) {
 	w.changeMembers(RemoveMember, 3)
 	removed := w.replicas[2]
 	if removed.Status().Applied == 0 {
-		t.Fatal("it has forgotten the shard already")
+		t.Fatal("the replica was deleted before the upgrade")
 	}
 	for _, r := range w.replicas {
 		r.cfg.Format = codec.Format3
 	}
 	w.run(2 * removed.electionTimeout())
 	if got := removed.Status().Applied; got != 0 {
-		t.Errorf("it still has the shard up to entry %d", got)
+		t.Errorf("the replica was not deleted: applied index %d", got)
 	}
 }
 
-// It was away when it was removed, and then all others that it knew as members were.
-func TestANodeWhoseShardHasMovedAwayForgetsIt(t *testing.T) {
+// Node 3 is removed while it is partitioned, and then so is every other member that it knows.
+func TestRemovedReplicaDeletedAfterShardMoves(t *testing.T) {
 	w := newWorld(t, 3)
-	w.run(w.replicas[0].electionTimeout()) // the format is raised
-	away, next := w.replicas[2], w.replicas[0].cfg
+	w.run(w.replicas[0].electionTimeout()) // wait for the format upgrade
+	partitioned, next := w.replicas[2], w.replicas[0].cfg
 	next.Node, next.Join = 4, true
 	w.open(next)
 	for _, r := range w.replicas {
 		r.cfg.KnownNodes = func() []NodeID { return []NodeID{1, 2, 3, 4} }
 	}
-	w.lose = func(f onTheWay) bool { return f.from == 3 || f.to == 3 }
+	w.lose = func(f packet) bool { return f.from == 3 || f.to == 3 }
 	w.changeMembers(AddMember, 4)
 	w.changeMembers(PromoteMember, 4)
 	w.changeMembers(RemoveMember, 3)
 	w.changeMembers(RemoveMember, 2)
 	w.leader().raft.TransferLeader(4)
-	w.run(away.cfg.Tick)
+	w.run(partitioned.cfg.Tick)
 	w.changeMembers(RemoveMember, 1)
-	w.run(away.electionTimeout())
-	if w.replicas[0].Status().Applied+w.replicas[1].Status().Applied > 0 || away.Status().Applied == 0 {
-		t.Fatal("want that the others have forgotten the shard, and that this node has it")
+	w.run(partitioned.electionTimeout())
+	if w.replicas[0].Status().Applied+w.replicas[1].Status().Applied > 0 || partitioned.Status().Applied == 0 {
+		t.Fatal("want the replicas on nodes 1 and 2 deleted, and the one on node 3 intact")
 	}
-	w.lose = func(onTheWay) bool { return false }
-	w.run((ownPingTicks + 4) * away.cfg.Tick)
-	if got := away.Status().Applied; got != 0 {
-		t.Errorf("it still has the shard up to entry %d", got)
+	w.lose = func(packet) bool { return false }
+	w.run((ownPingTicks + 4) * partitioned.cfg.Tick)
+	if got := partitioned.Status().Applied; got != 0 {
+		t.Errorf("the replica was not deleted: applied index %d", got)
 	}
 }

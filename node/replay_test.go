@@ -16,19 +16,19 @@ import (
 	"sqsd/wire"
 )
 
-// still is a world in which nothing happens but what the test does.
-type still struct{ t *testing.T }
+// stubEnv provides a frozen clock, a network that drops all frames, constant randomness, and a Host that fails the test on Fail.
+type stubEnv struct{ t *testing.T }
 
-func (still) Now() wire.Time                  { return 1_000_000 }
-func (still) Elapsed() time.Duration          { return time.Hour }
-func (still) WakeAt(time.Duration)            {}
-func (still) Send(NodeID, ShardID, []byte)    {}
-func (still) Warnf(ShardID, string, ...any)   {}
-func (still) Logf(ShardID, string, ...any)    {}
-func (still) Debugf(ShardID, string, ...any)  {}
-func (still) Probe(string)                    {}
-func (s still) Fail(shard ShardID, err error) { s.t.Errorf("shard %d failed: %v", shard, err) }
-func (still) Read(random []byte) (n int, _ error) {
+func (stubEnv) Now() wire.Time                  { return 1_000_000 }
+func (stubEnv) Elapsed() time.Duration          { return time.Hour }
+func (stubEnv) WakeAt(time.Duration)            {}
+func (stubEnv) Send(NodeID, ShardID, []byte)    {}
+func (stubEnv) Warnf(ShardID, string, ...any)   {}
+func (stubEnv) Logf(ShardID, string, ...any)    {}
+func (stubEnv) Debugf(ShardID, string, ...any)  {}
+func (stubEnv) Probe(string)                    {}
+func (s stubEnv) Fail(shard ShardID, err error) { s.t.Errorf("shard %d failed: %v", shard, err) }
+func (stubEnv) Read(random []byte) (n int, _ error) {
 	return copy(random, bytes.Repeat([]byte{7}, len(random))), nil
 }
 
@@ -46,7 +46,7 @@ func openTestStore(t testing.TB, role pebbledisk.Role) testStore {
 	return testStore{db}
 }
 
-// measuredStore remembers how large its largest batch was, and counts writes and syncs.
+// measuredStore counts writes and syncs, and records the size of the largest batch.
 type measuredStore struct {
 	testStore
 	largest, sum, syncs int
@@ -62,8 +62,8 @@ func (s *measuredStore) Sync(b *disk.Batch, done func(error)) {
 	s.testStore.Sync(b, done)
 }
 
-// lone configures a node alone.
-func lone() Config {
+// singleNodeConfig returns the configuration of a single-node shard.
+func singleNodeConfig() Config {
 	return Config{
 		Node: 1, Incarnation: 1, Shards: 1, Peers: []NodeID{1}, Account: "000000000000", Region: "us-east-1", Limits: queue.DefaultLimits(),
 		Tick: time.Second, ElectionTicks: 10, CallTimeout: time.Minute, MaxSkew: time.Minute, MaxEntryBytes: 1 << 20,
@@ -72,14 +72,14 @@ func lone() Config {
 	}
 }
 
-func openLone(t *testing.T, log testStore, state disk.Store) *Replica {
+func openSingleNode(t *testing.T, log testStore, state disk.Store) *Replica {
 	t.Helper()
-	return openNode(t, lone(), log, state)
+	return openNode(t, singleNodeConfig(), log, state)
 }
 
 func openNode(t *testing.T, c Config, log testStore, state disk.Store) *Replica {
 	t.Helper()
-	world := still{t}
+	world := stubEnv{t}
 	r, err := Open(c, Env{Clock: world, Network: world, Random: world, Host: world, Disk: disk.Disk{Log: log, State: state}})
 	if err != nil {
 		t.Fatal(err)
@@ -88,26 +88,26 @@ func openNode(t *testing.T, c Config, log testStore, state disk.Store) *Replica 
 	return r
 }
 
-// do has the replica carry out a request.
+// do executes a request, and fails the test unless it succeeds within one Advance.
 func do(t *testing.T, r *Replica, req wire.Request) {
 	t.Helper()
-	answered := false
+	responded := false
 	r.Submit(&Call{Request: req, Done: func(res Result) {
-		answered = true
+		responded = true
 		if res.Err != nil {
 			t.Errorf("%s: %v", req.Action(), res.Err)
 		}
 	}})
 	r.Advance()
-	if !answered {
-		t.Fatalf("no answer to %s", req.Action())
+	if !responded {
+		t.Fatalf("no response to %s", req.Action())
 	}
 }
 
-// A replica that starts again has all of its log to apply at once.
-func TestLongLogIsAppliedInBatchesOfBoundedSize(t *testing.T) {
+// A replica that restarts with an empty state store replays its whole log in one Advance.
+func TestReplayUsesBoundedBatches(t *testing.T) {
 	log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
-	r := openLone(t, log, state)
+	r := openSingleNode(t, log, state)
 	do(t, r, &wire.CreateQueueRequest{QueueName: "q"})
 	const sends, each = 500, wire.MaxBatchEntries
 	for i := range sends {
@@ -123,46 +123,46 @@ func TestLongLogIsAppliedInBatchesOfBoundedSize(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := &measuredStore{testStore: openTestStore(t, pebbledisk.State)}
-	after, err := openLone(t, log, again).state.Hash()
+	after, err := openSingleNode(t, log, again).state.Hash()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if after != before {
-		t.Error("the state is not what it was")
+		t.Error("the state hash differs after the replay")
 	}
 	if again.sum < sends*each || again.largest > 2*r.cfg.StateBatchKeys {
 		t.Errorf("%d writes, up to %d of them in one batch", again.sum, again.largest)
 	}
 }
 
-func TestAStoreIsNotOpenedWithoutTheOther(t *testing.T) {
+func TestOpenRejectsMissingStore(t *testing.T) {
 	log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
-	c := lone()
+	c := singleNodeConfig()
 	c.CheckpointBytes, c.KeepEntries = 1, 0
 	r := openNode(t, c, log, state)
 	do(t, r, &wire.CreateQueueRequest{QueueName: "q"})
 	do(t, r, &wire.PurgeQueueRequest{QueueRef: wire.QueueRef{Name: "q"}})
 	for _, test := range []struct {
-		name  string
-		disk  disk.Disk
-		words string
+		name    string
+		disk    disk.Disk
+		wantErr string
 	}{
 		{"state", disk.Disk{Log: openTestStore(t, pebbledisk.Log), State: state}, "the log ends at entry 1"},
 		{"log", disk.Disk{Log: log, State: openTestStore(t, pebbledisk.State)}, "the log begins after entry"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			world := still{t}
+			world := stubEnv{t}
 			_, err := Open(c, Env{Clock: world, Network: world, Random: world, Host: world, Disk: test.disk})
-			if !errors.Is(err, disk.ErrCorrupt) || !strings.Contains(err.Error(), test.words) {
-				t.Errorf("got %v, want %q", err, test.words)
+			if !errors.Is(err, disk.ErrCorrupt) || !strings.Contains(err.Error(), test.wantErr) {
+				t.Errorf("got %v, want %q", err, test.wantErr)
 			}
 		})
 	}
 }
 
-func TestANodeThatIsStartedOftenTrimsItsLog(t *testing.T) {
+func TestLogIsTruncatedDespiteRestarts(t *testing.T) {
 	log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
-	c := lone()
+	c := singleNodeConfig()
 	c.CheckpointBytes, c.KeepEntries = 1000, 0
 	for range 100 {
 		r := openNode(t, c, log, state)

@@ -22,50 +22,50 @@ import (
 type Replica struct {
 	cfg  Config
 	env  Env
-	boot uint64 // random number of this replica since it was opened
+	boot uint64 // random nonce, drawn in Open
 
-	coder      codec.Coder // of the most frequent frames, to save an allocation each
+	coder      codec.Coder // reused for the most frequent frames, to avoid allocations
 	startState startState
-	peers      map[NodeID]*peerState // never ranged over
+	peers      map[NodeID]*peerState // never iterated in a way that depends on map order
 
-	member    MemberID // that this replica is
-	rejoining bool     // the log is being rewritten for a new member id; raft is paused
-	raft      *raft.RawNode
-	log       *store.Log
-	state     *store.State
-	machine   *queue.Machine
-	applied   store.Applied
-	applying  applying
-	members   Members           // as of applied
-	foundLast uint64            // the log's last entry when Open read it
-	unsaved   *raftpb.HardState // raft's hard state, if the disk has an older one
-	appending disk.Batch        // scratch for writes to the log
-	failed    error
+	member     MemberID // this replica's raft id
+	rejoining  bool     // the log is being rewritten for a new member id; raft is paused
+	raft       *raft.RawNode
+	log        *store.Log
+	state      *store.State
+	machine    *queue.Machine
+	applied    store.Applied
+	applying   applying
+	members    Members           // the membership as of the applied index
+	lastAtOpen uint64            // the log's last index when it was opened
+	unsaved    *raftpb.HardState // a hard state that has not been written yet; nil if there is none
+	appending  disk.Batch        // scratch space for log writes
+	failed     error
 
 	// Events since the last Advance.
 	submitted   []*Call
 	canceled    []*Call
 	frames      []inFrame
-	gone        []NodeID
+	exited      []NodeID
 	completions []func()
 
-	lead        leadership
-	formats     formatTable
-	shown       Format // the shard's format according to its leaders; 0 before the first message from one
-	upgradeTerm uint64 // the latest term whose leader was elected with an unapplied upgrade from format 1 in its log
-	namespaces  namespaceTable
-	clock       replicaClock
-	snapshots   snapshotTable
-	checkpoints checkpointer
-	checksums   checksumTable
-	changes     changeTable
-	writing     writing
-	views       []awaitedView
-	barrier     uint64 // the highest backup barrier that this replica has seen
+	lead         leadership
+	formats      formatTable
+	leaderFormat Format // the shard's format according to its leaders; 0 before the first message from one
+	upgradeTerm  uint64 // the latest term whose leader was elected with an unapplied upgrade from format 1 in its log
+	namespaces   namespaceTable
+	clock        replicaClock
+	snapshots    snapshotTable
+	checkpoints  checkpointer
+	checksums    checksumTable
+	changes      changeTable
+	unsynced     logWrites
+	views        []awaitedView
+	barrier      uint64 // the highest backup barrier that this replica has seen
 
-	leaving leaving
-	space   Space
-	drained bool // others are to lead
+	shutdown shutdown
+	space    Space
+	drained  bool // see Drain
 
 	service service
 }
@@ -99,12 +99,12 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	r.startTables()
 	cfg.Budget.addReplica()
 	if r.members.IsOnly(cfg.Node) {
-		return r, r.raft.Campaign() // there is nobody to wait for
+		return r, r.raft.Campaign() // a sole voter need not wait for an election timeout
 	}
 	return r, nil
 }
 
-// openMember opens log and state, and starts raft on them.
+// openMember opens the log and the state, and creates the raft node.
 func (r *Replica) openMember() error {
 	err := r.openStores()
 	if err == nil {
@@ -119,9 +119,9 @@ func (r *Replica) openMember() error {
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxInflightBytes: 64 << 20,
 		MaxCommittedSizePerReady: 8 << 20, MaxUncommittedEntriesSize: uint64(r.cfg.MaxPendingBytes),
 		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
-		// The replica checks changes of members itself, one at a time (member_change.go). Raft would put an empty entry in the place of
-		// one that it refuses, and say nothing. And it refuses one because of another that it never took into the log, when too much
-		// of that was uncommitted.
+		// The replica validates and serializes membership changes itself (member_change.go). Raft's validation silently replaces a rejected
+		// change with an empty entry. It also treats a change as pending even if it was dropped for exceeding MaxUncommittedEntriesSize, and then
+		// rejects the next one.
 		DisableConfChangeValidation: true,
 		Logger:                      raftLogger{r},
 	})
@@ -151,13 +151,13 @@ func (c Config) validate() error {
 	return nil
 }
 
-// openStores loads log, state and queue machine, or creates them.
+// openStores loads the log, the state and the state machine, creating them for a new replica.
 func (r *Replica) openStores() error {
 	log, found, err := store.OpenLog(r.cfg.Shard, r.env.Disk.Log, r.cfg.LogCacheBytes, r.cfg.Format)
 	if err != nil {
 		return err
 	}
-	r.log, r.foundLast = log, log.Last()
+	r.log, r.lastAtOpen = log, log.Last()
 	r.member = cmp.Or(log.Meta().Member, MemberID(r.cfg.Node))
 	if !found {
 		r.createShard()
@@ -200,8 +200,7 @@ func (c *Config) Machine(probe func(string)) queue.Config {
 	}
 }
 
-// createShard writes the first records of a new replica. Nothing waits for this write, because every later one is durable
-// only after it.
+// createShard writes the initial records of a new replica. It need not wait for the sync, because log writes become durable in order.
 func (r *Replica) createShard() {
 	var voters []uint64
 	if !r.cfg.Join {
@@ -212,30 +211,30 @@ func (r *Replica) createShard() {
 	r.writeLog(&b, func() {})
 }
 
-// startTables initialises the parts that are in memory only.
+// startTables initializes the replica's volatile state.
 func (r *Replica) startTables() {
 	r.service.init(r)
 	r.snapshots.init()
 	r.startClock()
 }
 
-// elapsed is the monotonic clock.
+// elapsed reads the monotonic clock.
 func (r *Replica) elapsed() time.Duration { return r.env.Clock.Elapsed() }
 
-// position is the place in the shard's history right behind everything applied.
+// position returns the linearization point of a read: immediately after the last applied entry.
 func (r *Replica) position() Position {
 	return Position{
 		Shard: r.cfg.Shard, Index: r.applied.Index, Sub: ^uint32(0), Read: true, Time: r.machine.Now(),
 	}
 }
 
-// StateHash is a hash of the queue state. It is the same on all replicas that have applied the same entries.
+// StateHash returns a hash of the queue state. It is the same on all replicas that have applied the same entries.
 func (r *Replica) StateHash() (uint64, error) { return r.state.Hash() }
 
-// Check compares the state in memory with the one in its store.
+// Check verifies that the in-memory state is consistent with the state store.
 func (r *Replica) Check() error { return r.machine.Check() }
 
-// raftLogger passes on raft's errors only. On a broken invariant raft panics.
+// raftLogger logs raft's errors and discards lower levels. Fatal and Panic, which signal a broken invariant, both panic.
 type raftLogger struct{ r *Replica }
 
 func (l raftLogger) Debug(...any)                   {}

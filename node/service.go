@@ -5,23 +5,23 @@ import (
 	"sqsd/wire"
 )
 
-// service carries out what is asked of a shard. It stands on the replica: it reads its state, and asks raft for two things, an entry in
-// the log and the confirmation that this replica still leads.
+// service is the request layer on top of a replica's raft loop. It reads the applied state, and uses raft only to propose entries and to
+// confirm leadership.
 //
-// At every node it has the calls of clients (call.go). It passes them to the leader (forward.go), wherever that is. There a request of any
-// origin becomes an operation (operation.go), and whatever the operation holds on its way belongs to where it is: its place in the next
-// entry to the proposer, a wait for messages to a wait list, and so on.
+// On every replica, it tracks client calls (call.go) and forwards them to the leader (forward.go). On the leader, each local or forwarded
+// request becomes an operation (operation.go). The stage in which an operation waits owns the resources that it holds there: the proposer
+// owns its slot in the next entry, a wait list owns its long poll, and so on.
 type service struct {
 	*Replica
 
-	// Of clients' calls, at every node.
+	// State used on every replica.
 	calls      callTable
 	forwards   forwardTable
 	shardCalls shardCallTable
-	encoding   []byte // memory in which calls are encoded
+	encodeBuf  []byte // scratch space for encode
 
-	// At the leader.
-	early         []operation // that came before it was ready
+	// State used on the leader.
+	awaitingReady []operation // operations that arrived before the leader was ready; empty once it is
 	proposer      proposer
 	confirmations confirmationTable
 	polls         pollTable
@@ -43,32 +43,32 @@ func (s *service) init(r *Replica) {
 	s.sessions.start(0)
 }
 
-// startLeadership begins to take requests. They wait until the leader is ready.
+// startLeadership starts accepting forwarded calls for the new term. They are queued until becomeReady.
 func (s *service) startLeadership() { s.sessions.start(s.lead.term) }
 
-// becomeReady begins to serve: the state has everything that earlier leaders acknowledged.
+// becomeReady serves the queued operations. The state must include every write that earlier leaders acknowledged.
 func (s *service) becomeReady() {
-	// No receive has waited here for messages that became visible under earlier leaders.
+	// Discard the change notifications from earlier terms: no receive is waiting on this replica yet.
 	s.machine.Changed(func(queue.ID) {})
-	early := s.early
-	s.early = nil
-	for _, q := range early {
+	queued := s.awaitingReady
+	s.awaitingReady = nil
+	for _, q := range queued {
 		s.accept(q)
 	}
 }
 
-// endLeadership gives back everything that was not proposed: it can go to the next leader. For what was proposed the log will show
-// whether it is applied or lost.
+// endLeadership declines all operations that were not proposed, so that they can be retried on the next leader. Proposed commands stay in
+// flight until the log shows whether they were committed or overwritten.
 func (s *service) endLeadership() {
 	s.dropTransfers()
 	s.sendHeldResponses()
 	all := append(s.takeWaiting(), s.dropSplit()...)
 	all = append(all, s.confirmations.takeAll()...)
 	all = append(all, s.polls.takeAll()...)
-	all = append(all, s.early...)
-	s.early = nil
+	all = append(all, s.awaitingReady...)
+	s.awaitingReady = nil
 	for _, q := range all {
-		s.giveBack(q)
+		s.decline(q)
 	}
 }
 

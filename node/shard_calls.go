@@ -6,19 +6,19 @@ import (
 	"sqsd/wire"
 )
 
-// A request sometimes needs something from another shard, so the replica calls that shard. Shards exchange frames, also within a node. The
-// call goes to the node's own replica of the other shard, which treats it like a client's call and forwards it to its leader if need be.
+// Some requests need a result from another shard. Shards communicate only through frames, even within a node. A cross-shard call goes to
+// the local replica of the target shard, which treats it like a client's call and forwards it to its leader if necessary.
 
-// shardCallTable holds what goes on with the answers of other shards that have not come yet.
+// shardCallTable holds the callbacks of outstanding cross-shard calls, by id.
 type shardCallTable struct {
-	id   uint64 // of the latest call
+	id   uint64 // the most recently assigned id
 	open map[uint64]func(Result)
 }
 
-// shardCalls are the calls to other shards that somebody waits for, by their ids.
+// shardCalls is a set of cross-shard call ids that have one owner and are dropped together.
 type shardCalls []uint64
 
-// drop forgets the calls: nobody needs their answers any more.
+// drop unregisters the callbacks, so that late responses are ignored. The requests may still execute.
 func (c *shardCalls) drop(s *service) {
 	for _, id := range *c {
 		delete(s.shardCalls.open, id)
@@ -29,8 +29,8 @@ func (c *shardCalls) drop(s *service) {
 // crossCallFrame is the body of frameCrossCall.
 type crossCallFrame struct {
 	boot, id uint64
-	shard    ShardID // of the caller
-	raw      []byte  // the request, encoded
+	shard    ShardID // the calling shard
+	raw      []byte  // the encoded request
 }
 
 // Code implements codec.Record.
@@ -39,7 +39,8 @@ func (f *crossCallFrame) Code(c *codec.Coder) {
 	c.Uint32((*uint32)(&f.shard))
 }
 
-// callShard sends a request to a shard. The result is passed to then, unless calls is dropped before.
+// callShard sends a request to a shard, follows any redirects, and passes the result to the callback unless calls is dropped first. Frames
+// may be lost, so the owner of calls needs its own timeout.
 func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, then func(Result)) {
 	s.shardCalls.id++
 	id := s.shardCalls.id
@@ -55,8 +56,8 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 	s.env.Network.Send(s.cfg.Node, shard, newFrameWith(frameCrossCall, &f, f.raw))
 }
 
-// ask calls a shard because a client's call needs the result.
-func (s *service) ask(c *Call, shard ShardID, req wire.Request, then func(Result)) {
+// queryShard calls a shard on behalf of a client's call. The callback does not run if c is abandoned first.
+func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func(Result)) {
 	calls, ok := c.holder.(*shardCalls)
 	if !ok {
 		calls = &shardCalls{}
@@ -66,41 +67,42 @@ func (s *service) ask(c *Call, shard ShardID, req wire.Request, then func(Result
 	s.callShard(calls, shard, req, then)
 }
 
-// askAll sends a request to every shard and passes all responses to then, in order of the shards. The first error answers the call.
-func (s *service) askAll(c *Call, req wire.Request, then func([]wire.Response)) {
-	s.askMore(c, req, nil, s.cfg.Shards, then)
+// gather sends a request to every shard and passes the responses to the callback, in shard order. The first error completes c instead.
+func (s *service) gather(c *Call, req wire.Request, then func([]wire.Response)) {
+	s.gatherRest(c, req, nil, s.cfg.Shards, then)
 }
 
-// askMore is askAll when some shards have answered, and so many are known. If queues have gone to later ones by then, a shard says so.
-func (s *service) askMore(c *Call, req wire.Request, answers []wire.Response, shards int, then func([]wire.Response)) {
-	missing, from := shards-len(answers), ShardID(len(answers))
-	answers = append(answers, make([]wire.Response, missing)...)
+// gatherRest queries the shards in [len(responses), shards). If a response reports that a split has moved queues to further shards, it
+// queries those too.
+func (s *service) gatherRest(c *Call, req wire.Request, responses []wire.Response, shards int, then func([]wire.Response)) {
+	missing, from := shards-len(responses), ShardID(len(responses))
+	responses = append(responses, make([]wire.Response, missing)...)
 	for shard := from; shard < ShardID(shards); shard++ {
-		s.ask(c, shard, req, func(res Result) {
+		s.queryShard(c, shard, req, func(res Result) {
 			if res.Err != nil {
 				c.holder.drop(s)
 				c.respond(s, Result{Err: res.Err})
 				return
 			}
-			answers[shard] = res.Response
+			responses[shard] = res.Response
 			if missing--; missing > 0 {
 				return
 			}
-			for _, a := range answers {
+			for _, a := range responses {
 				if l, ok := a.(*queue.Listing); ok {
 					shards = max(shards, int(l.Shards))
 				}
 			}
-			if shards > len(answers) {
-				s.askMore(c, req, answers, shards, then)
+			if shards > len(responses) {
+				s.gatherRest(c, req, responses, shards, then)
 				return
 			}
-			then(answers)
+			then(responses)
 		})
 	}
 }
 
-// receiveCrossCall carries out a call of another shard as if a client had submitted it here, but without asking further shards.
+// receiveCrossCall executes a call from another shard like a client's call, except that it never fans out to further shards.
 func (s *service) receiveCrossCall(from NodeID, f crossCallFrame) error {
 	req, err := queue.DecodeCommand(f.raw)
 	if err != nil {
@@ -115,7 +117,7 @@ func (s *service) receiveCrossCall(from NodeID, f crossCallFrame) error {
 	return nil
 }
 
-// receiveCrossReply takes the answer of another shard.
+// receiveCrossReply runs the callback of a cross-shard call. It ignores duplicates, and responses to dropped calls or to an earlier boot.
 func (s *service) receiveCrossReply(f replyFrame) {
 	then := s.shardCalls.open[f.id]
 	if then == nil || f.boot != s.boot {

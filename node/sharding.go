@@ -11,7 +11,7 @@ import (
 // chosen by the hash of their names (linear hashing). So the shards that a name can ever live in form a chain that depends only on the name
 // and the initial shard count. A lookup starts at [ShardOf] and follows [NextShard] whenever a shard reports that the name has moved.
 
-// noShard is behind all shards.
+// noShard is greater than every real shard id.
 const noShard = ShardID(math.MaxUint32)
 
 // ShardOf returns the first shard in a name's chain, given the initial shard count. The hash is part of the data format and must never

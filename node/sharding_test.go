@@ -6,8 +6,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// shardAmong is where a name lives when a cluster that began with first shards has now shards, all of them filled: linear hashing as the
-// books have it.
+// shardAmong is the textbook definition of linear hashing. It returns a name's shard in a cluster that has grown from first to now shards,
+// with all splits complete.
 func shardAmong(name string, first, now int) ShardID {
 	base := first
 	for 2*base <= now {
@@ -21,7 +21,7 @@ func shardAmong(name string, first, now int) ShardID {
 
 func drawName(t *rapid.T) string { return rapid.StringMatching(`[a-z0-9_-]{1,20}`).Draw(t, "name") }
 
-func TestANameIsInTheLastShardOfItsChainThatExists(t *testing.T) {
+func TestShardChainMatchesLinearHashing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first, more, name := rapid.IntRange(1, 64).Draw(t, "first"), rapid.IntRange(0, 300).Draw(t, "more"), drawName(t)
 		at := ShardOf(name, first)
@@ -34,18 +34,18 @@ func TestANameIsInTheLastShardOfItsChainThatExists(t *testing.T) {
 	})
 }
 
-func TestALaterShardTakesNamesFromItsParentOnly(t *testing.T) {
+func TestNewShardTakesOnlyFromParent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first, more, name := rapid.IntRange(1, 64).Draw(t, "first"), rapid.IntRange(0, 300).Draw(t, "more"), drawName(t)
 		added := ShardID(first + more)
 		before, after := shardAmong(name, first, int(added)), shardAmong(name, first, int(added)+1)
 		if after != before && (after != added || before != ParentOf(added, first)) {
-			t.Fatalf("%q goes from %d to %d when shard %d is added", name, before, after, added)
+			t.Fatalf("%q moves from shard %d to %d when shard %d is added", name, before, after, added)
 		}
 	})
 }
 
-func TestANameThatNeverComesToAShardNeverLeavesIt(t *testing.T) {
+func TestNextShardOutsideChain(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first, other, name := rapid.IntRange(1, 64).Draw(t, "first"), ShardID(rapid.IntRange(0, 300).Draw(t, "other")), drawName(t)
 		at := ShardOf(name, first)
@@ -53,7 +53,7 @@ func TestANameThatNeverComesToAShardNeverLeavesIt(t *testing.T) {
 			at = NextShard(name, first, at)
 		}
 		if next := NextShard(name, first, other); (next == noShard) != (at != other) && at != other {
-			t.Fatalf("%q goes from %d to %d, and comes to %d", name, other, next, at)
+			t.Fatalf("NextShard(%q, %d) = %d, want noShard because the chain skips to %d", name, other, next, at)
 		}
 	})
 }

@@ -22,14 +22,14 @@ import (
 // keys into a new generation of its state. When all are durable, it gives raft the leader's MsgSnap, which came with the last chunk. Raft
 // then restarts the log after the snapshot, and the same write makes the new generation current.
 type snapshotTable struct {
-	prepared       *outgoingSnapshot // made for raft, which has not said yet who gets it
-	outgoing       *outgoingSnapshot // being sent
+	prepared       *outgoingSnapshot // created by makeSnapshot, and waiting for the MsgSnap that names its receiver
+	outgoing       *outgoingSnapshot // the snapshot being sent; at most one at a time
 	incoming       *incomingSnapshot
 	lastGeneration uint64 // the latest generation that a snapshot was written into
 	// rejectUntil is when snapshots are accepted again after one did not fit on the disk.
 	rejectUntil time.Duration
-	// catchingUp are the nodes that were sent a snapshot in this leadership and may not have caught up since. The log keeps
-	// what they need, see trimLimit. Never ranged over.
+	// catchingUp is the set of nodes that were sent a snapshot in this term and may still be behind. The log retains the entries that they
+	// need; see trimLimit. The map is never iterated.
 	catchingUp map[NodeID]bool
 }
 
@@ -48,14 +48,14 @@ type incomingSnapshot struct {
 	durable     bool   // the sync is done
 }
 
-// chunkHead identifies a chunk by its snapshot's index and term, and its number. It is the whole body of an acknowledgement.
+// chunkHead identifies a chunk by its snapshot's index and term, and its number. It is also the body of frameChunkAck.
 type chunkHead struct{ index, term, number uint64 }
 
 // Code implements codec.Record.
 func (h *chunkHead) Code(c *codec.Coder) { c.Uints(&h.index, &h.term, &h.number) }
 
-// chunkFrame is the body of frameChunk. The data follows the other fields: in the last chunk raft's MsgSnap, and then keys
-// and values.
+// chunkFrame is the body of frameChunk. data follows the other fields and holds key-value pairs, preceded in the last chunk by raft's
+// MsgSnap.
 type chunkFrame struct {
 	chunkHead
 	last bool
@@ -68,7 +68,7 @@ func (f *chunkFrame) Code(c *codec.Coder) {
 	c.Bool(&f.last)
 }
 
-// receiveChunkAck sends the next chunk, or ends the snapshot if the last one was acknowledged.
+// receiveChunkAck advances to the next chunk, or completes the snapshot if the last chunk was acknowledged.
 func (r *Replica) receiveChunkAck(from NodeID, head chunkHead) {
 	o := r.snapshots.outgoing
 	if o == nil || o.frame == nil || from != o.to || head != (chunkHead{o.meta.GetIndex(), o.meta.GetTerm(), o.number}) {
@@ -92,7 +92,7 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 		r.probe(ProbeSnapshotRejectedDiskFull)
 		return nil
 	case r.log.Restarting(), in != nil && in.syncing && in.index > r.applied.Index:
-		return nil // another snapshot is about to become the state; this chunk will be sent again
+		return nil // a snapshot is about to be installed; the sender will retransmit this chunk
 	case head.index <= r.applied.Index:
 		// An earlier acknowledgement may have been lost, so the sender does not know that this replica has the snapshot.
 		r.probe(ProbeSnapshotRedundant)
@@ -137,14 +137,14 @@ func (r *Replica) receiveChunk(from NodeID, f chunkFrame) error {
 			r.send(from, ack)
 			r.noteFormat(from, message)
 			r.step(message)
-			r.dropUseless()
+			r.dropObsoleteSnapshot()
 		})
 	})
 	return nil
 }
 
-// replaces says whether a new snapshot replaces one that has not arrived completely. One from the current leader replaces any
-// other, even a newer one, whose rest may never come. Otherwise the newer one wins.
+// replaces reports whether a new snapshot supersedes a partially received one. A snapshot from the current leader supersedes any other
+// sender's, even a newer one, which may never complete. Otherwise the newer snapshot wins.
 func (r *Replica) replaces(from NodeID, head chunkHead, in *incomingSnapshot) bool {
 	if leader := r.lead.leader; (from == leader) != (in.from == leader) {
 		return from == leader
@@ -152,15 +152,15 @@ func (r *Replica) replaces(from NodeID, head chunkHead, in *incomingSnapshot) bo
 	return head.term > in.term || head.term == in.term && head.index >= in.index
 }
 
-// dropUseless drops a snapshot that will not become the state, because the disk has become full, raft has refused it after the term of
-// its leader, or the log has caught up with it. The next leader may have to send the same one again.
-func (r *Replica) dropUseless() {
+// dropObsoleteSnapshot deletes an incoming snapshot that will never be installed: raft rejected it because its sender's term is over, the
+// log has overtaken it, or the disk is full. This also allows the next leader to send the same snapshot again.
+func (r *Replica) dropObsoleteSnapshot() {
 	in := r.snapshots.incoming
 	if in == nil || r.log.Restarting() || in.syncing && !in.durable {
 		return
 	}
-	switch refused := in.durable && r.raft.BasicStatus().GetCommit() < in.index; {
-	case refused:
+	switch rejected := in.durable && r.raft.BasicStatus().GetCommit() < in.index; {
+	case rejected:
 		r.probe(ProbeSnapshotStaleTerm)
 	case in.index <= r.applied.Index:
 	case r.space == SpaceFull && !in.syncing:
@@ -201,7 +201,7 @@ func (f *chunkFrame) read(prefix []byte) (message *raftpb.Message, batch *disk.B
 	return message, batch, nil
 }
 
-// beginIncoming prepares a new generation for a snapshot, and deletes one that has not arrived completely.
+// beginIncoming allocates a generation for a new snapshot, and deletes any partially received one.
 func (r *Replica) beginIncoming(from NodeID, head chunkHead) error {
 	s := &r.snapshots
 	s.lastGeneration = max(s.lastGeneration, r.state.Generation()) + 1
@@ -213,8 +213,8 @@ func (r *Replica) beginIncoming(from NodeID, head chunkHead) error {
 	return nil
 }
 
-// persistSnapshot restarts the log behind a received snapshot. The same write has everything else that raft wants to be
-// durable.
+// persistSnapshot restarts the log after a received snapshot, atomically with the hard state and entries in m, and then installs the
+// snapshot. The snapshot's keys must already be durable.
 func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
 	meta, in := m.GetSnapshot().GetMetadata(), r.snapshots.incoming
 	if in == nil || !in.durable || in.index != meta.GetIndex() || in.term != meta.GetTerm() {
@@ -270,7 +270,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 	}
 	r.checksums.replaced = r.applied.Index
 	r.dropViews()
-	r.service.hideEntries()
+	r.service.failInFlight()
 	if r.env.Observer != nil {
 		r.env.Observer.Restored(r.cfg.Shard, r.applied.Index)
 	}

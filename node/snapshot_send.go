@@ -16,36 +16,35 @@ import (
 const (
 	// chunkTicks is the initial and the shortest ackTimeout, in ticks.
 	chunkTicks = 3
-	// giveUpTicks is how long a chunk is sent again and again before the snapshot is given up.
+	// giveUpTicks is how long a chunk is retransmitted before the snapshot is aborted.
 	giveUpTicks = 90
 )
 
 // outgoingSnapshot is a snapshot being sent.
 type outgoingSnapshot struct {
-	to        NodeID
-	member    MemberID // that it is for
-	message   []byte   // raft's MsgSnap, encoded
-	meta      *raftpb.SnapshotMetadata
-	view      disk.Snapshot
-	prefix    []byte        // of all keys of the generation in the view
-	end       []byte        // behind the last of these keys
-	next      []byte        // the first key of the next chunk
-	number    uint64        // of the chunk that waits for its acknowledgement, or that is to be sent next
-	last      bool          // it is the last one
-	frame     []byte        // with the chunk; nil while that is still to be read and sent
-	due       time.Duration // when the next chunk may be, by Config.Throttle
-	sent, of  int           // messages
-	firstSent time.Duration // when this chunk was sent for the first time
-	lastSent  time.Duration // and for the last time
-	// ackTimeout is how long an acknowledgement may take before the chunk is sent again. It doubles each time a chunk is sent
-	// again, and is adapted when a chunk was sent only once. With a fixed timeout a slow link would carry mostly copies of
-	// chunks.
+	to          NodeID
+	member      MemberID // the receiver's member id
+	message     []byte   // raft's MsgSnap, encoded
+	meta        *raftpb.SnapshotMetadata
+	view        disk.Snapshot
+	prefix      []byte        // common prefix of the generation's keys
+	end         []byte        // exclusive upper bound of the generation's keys
+	next        []byte        // the first key of the next chunk
+	number      uint64        // number of the current chunk, which is unacknowledged or not yet sent
+	last        bool          // the current chunk is the final one
+	frame       []byte        // the current chunk, encoded; nil until it is first sent
+	due         time.Duration // the earliest time at which Config.Throttle allows the next chunk
+	sent, total int           // numbers of queue messages, for progress reports
+	firstSent   time.Duration // when the current chunk was first sent
+	lastSent    time.Duration // when the current chunk was last sent
+	// ackTimeout is the retransmission timeout. It doubles with each retransmission, and adapts to the measured round trip otherwise. With a
+	// fixed timeout, a slow link would carry mostly duplicates.
 	ackTimeout time.Duration
 }
 
-// copied is which part of the messages was sent.
+// copied returns the fraction of the messages that have been sent.
 func (o *outgoingSnapshot) copied() float64 {
-	return float64(min(o.sent, o.of)) / float64(max(o.of, 1))
+	return float64(min(o.sent, o.total)) / float64(max(o.total, 1))
 }
 
 // makeSnapshot implements raft.Storage's Snapshot.
@@ -62,7 +61,8 @@ func (r *Replica) makeSnapshot() (*raftpb.Snapshot, error) {
 	prefix, end := r.state.Bounds()
 	total, _ := r.machine.Total()
 	s.prepared = &outgoingSnapshot{
-		meta: meta, view: r.env.Disk.State.Snapshot(), prefix: prefix, end: end, next: prefix, of: total.Visible + total.InFlight + total.Delayed,
+		meta: meta, view: r.env.Disk.State.Snapshot(), prefix: prefix, end: end, next: prefix,
+		total: total.Visible + total.InFlight + total.Delayed,
 	}
 	return &raftpb.Snapshot{Metadata: meta}, nil
 }
@@ -74,7 +74,7 @@ func (s *snapshotTable) dropPrepared() {
 	}
 }
 
-// endOutgoing ends the snapshot that is being sent and tells raft whether it has arrived.
+// endOutgoing releases the outgoing snapshot and reports its outcome to raft.
 func (r *Replica) endOutgoing(status raft.SnapshotStatus) {
 	o := r.snapshots.outgoing
 	r.snapshots.outgoing = nil
@@ -106,7 +106,7 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	r.sendChunk()
 }
 
-// sendChunk sends the next chunk: its head, whether it is the last, in the last one raft's MsgSnap, then keys and values.
+// sendChunk reads and sends the next chunk. See chunkFrame for the layout.
 func (r *Replica) sendChunk() {
 	o := r.snapshots.outgoing
 	var pairs, next []byte
@@ -140,7 +140,7 @@ func (r *Replica) sendChunk() {
 	r.sendFrame(o)
 }
 
-// continueSnapshot sends the next chunk if the one before was acknowledged, and it may be sent already.
+// continueSnapshot sends the next chunk, once the previous one is acknowledged and the rate limit allows.
 func (r *Replica) continueSnapshot() {
 	if o := r.snapshots.outgoing; o != nil && o.frame == nil && r.elapsed() >= o.due {
 		r.sendChunk()
@@ -152,16 +152,15 @@ func (r *Replica) sendFrame(o *outgoingSnapshot) {
 	r.send(o.to, slices.Clone(o.frame))
 }
 
-// adaptAckTimeout adapts the timeout to how long an acknowledgement has taken. If the chunk was sent more than once, nobody
-// knows which copy was acknowledged; then the timeout stays.
+// adaptAckTimeout sets the retransmission timeout from the current chunk's round trip. It ignores retransmitted chunks, whose
+// acknowledgements are ambiguous (Karn's algorithm).
 func (r *Replica) adaptAckTimeout(o *outgoingSnapshot) {
 	if o.lastSent == o.firstSent {
 		o.ackTimeout = max(chunkTicks*r.cfg.Tick, 2*(r.elapsed()-o.lastSent))
 	}
 }
 
-// restartSnapshot ends a snapshot whose receiver was restarted, because it has forgotten the chunks that it had. Raft starts
-// another one if that is still needed.
+// restartSnapshot aborts a snapshot whose receiver has restarted and so lost its chunks. Raft starts another if it is still needed.
 func (r *Replica) restartSnapshot(to NodeID) {
 	if o := r.snapshots.outgoing; o != nil && o.to == to {
 		r.probe(ProbeSnapshotForgotten)
@@ -169,7 +168,8 @@ func (r *Replica) restartSnapshot(to NodeID) {
 	}
 }
 
-// resendChunk sends a chunk again whose acknowledgement is late, or gives the snapshot up.
+// resendChunk retransmits a chunk whose acknowledgement is overdue. It aborts the snapshot after giveUpTicks, on loss of leadership, or if
+// the receiver was removed.
 func (r *Replica) resendChunk() {
 	o := r.snapshots.outgoing
 	switch {

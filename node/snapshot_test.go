@@ -16,7 +16,7 @@ import (
 	"sqsd/wire"
 )
 
-// raftFrame is a frame with a raft message, from and for the first incarnations of two nodes.
+// raftFrame encodes a raft message between two nodes that are both in their first incarnation.
 func raftFrame(t *testing.T, m *raftpb.Message) []byte {
 	t.Helper()
 	b, err := appendProto(newFrame(frameRaft, &incarnations{1, 1}), m)
@@ -26,7 +26,7 @@ func raftFrame(t *testing.T, m *raftpb.Message) []byte {
 	return b
 }
 
-// snapshotFrame is the only chunk of a snapshot at entry 10, which the leader of a term sends to node 4.
+// snapshotFrame returns a single-chunk snapshot at index 10, from the leader of the given term to node 4.
 func snapshotFrame(t *testing.T, from, term uint64) []byte {
 	t.Helper()
 	members := Members{Voters: []NodeID{1}, Learners: []NodeID{4}}
@@ -46,44 +46,44 @@ func snapshotFrame(t *testing.T, from, term uint64) []byte {
 	return newFrameWith(frameChunk, &chunkFrame{chunkHead: chunkHead{10, 2, 0}, last: true}, data)
 }
 
-// openJoining is a replica of node 4, which waits to join.
+// openJoining opens a replica on node 4 that is waiting to join its shard.
 func openJoining(t *testing.T) *Replica {
 	t.Helper()
-	c := lone()
+	c := singleNodeConfig()
 	c.Node, c.Peers, c.Join = 4, nil, true
 	return openNode(t, c, openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State))
 }
 
-// hear has the replica take a frame from node 1, with all that follows.
-func (r *Replica) hear(frame []byte) {
+// process delivers a frame from node 1 and advances the replica until it is idle.
+func (r *Replica) process(frame []byte) {
 	r.Deliver(1, frame)
 	r.Advance()
-	r.Advance() // what was synced is complete
+	r.Advance() // process the completed syncs
 }
 
-// hearTerm5 has the replica accept the first incarnation of node 1, which leads in term 5.
-func hearTerm5(t *testing.T, r *Replica) {
+// followTerm5 makes the replica accept node 1's first incarnation, and follow it in term 5.
+func followTerm5(t *testing.T, r *Replica) {
 	t.Helper()
-	r.hear(newFrame(framePing, &clockFrame{incarnation: 1}))
-	r.hear(raftFrame(t, &raftpb.Message{
+	r.process(newFrame(framePing, &clockFrame{incarnation: 1}))
+	r.process(raftFrame(t, &raftpb.Message{
 		Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(1)), To: new(uint64(4)), Term: new(uint64(5))}))
 }
 
-// A snapshot may come to its end when its leader's term is over. The next leader may send the same one.
-func TestASnapshotThatCameTooLateIsTakenFromTheNextLeader(t *testing.T) {
+// A snapshot may complete after its sender's term has ended. The next leader must be able to send the same snapshot.
+func TestSnapshotResentAfterStaleTerm(t *testing.T) {
 	r := openJoining(t)
-	hearTerm5(t, r)
-	r.hear(snapshotFrame(t, 1, 3))
+	followTerm5(t, r)
+	r.process(snapshotFrame(t, 1, 3))
 	if got := r.Status(); got.Term != 5 || got.Applied != 0 {
-		t.Fatalf("behind the snapshot of a leader of term 3: %+v", got)
+		t.Fatalf("status after a stale snapshot = %+v, want term 5 and nothing applied", got)
 	}
-	r.hear(snapshotFrame(t, 1, 5))
+	r.process(snapshotFrame(t, 1, 5))
 	if got := r.Status(); got.Applied != 10 || !slices.Contains(got.Members.Learners, 4) {
-		t.Errorf("behind the snapshot of the leader: %+v", got)
+		t.Errorf("status after the leader's snapshot = %+v, want a learner at index 10", got)
 	}
 }
 
-func TestARefusedSnapshotLeavesNoKeys(t *testing.T) {
+func TestSnapshotRejectionDeletesKeys(t *testing.T) {
 	r := openJoining(t)
 	keys := func() (n int) {
 		_, others := r.state.Bounds()
@@ -92,34 +92,34 @@ func TestARefusedSnapshotLeavesNoKeys(t *testing.T) {
 		}
 		return n
 	}
-	hearTerm5(t, r)
+	followTerm5(t, r)
 	r.Deliver(1, snapshotFrame(t, 1, 3))
 	r.takeEvents()
 	if keys() == 0 {
-		t.Fatal("the snapshot has not come")
+		t.Fatal("the snapshot's keys were not written")
 	}
 	r.Advance()
 	if got := r.Status(); got.Applied != 0 || keys() > 0 {
-		t.Errorf("behind the snapshot of a leader of term 3: %d keys of it, %+v", keys(), got)
+		t.Errorf("%d keys remain after a stale snapshot, want none and nothing applied: %+v", keys(), got)
 	}
 }
 
-// The acknowledgement of a snapshot's end may be lost. In an idle shard no newer one follows.
-func TestASnapshotThatIsThereIsAcknowledgedAgain(t *testing.T) {
+// The acknowledgement of the last chunk may be lost, and in an idle shard no newer snapshot follows.
+func TestSnapshotDuplicateIsAcknowledged(t *testing.T) {
 	r := openJoining(t)
 	var sent [][]byte
-	r.env.Network = outbox{still{t}, &sent}
+	r.env.Network = frameRecorder{stubEnv{t}, &sent}
 	ack := newFrame(frameChunkAck, &chunkHead{10, 2, 0})
 	for time := range 2 {
 		sent = nil
-		r.hear(snapshotFrame(t, 1, 5))
+		r.process(snapshotFrame(t, 1, 5))
 		if !slices.ContainsFunc(sent, func(frame []byte) bool { return bytes.Equal(frame, ack) }) {
-			t.Errorf("time %d: the end of the snapshot is not acknowledged, applied %d", time+1, r.Status().Applied)
+			t.Errorf("attempt %d: the last chunk was not acknowledged; applied index %d", time+1, r.Status().Applied)
 		}
 	}
 }
 
-// heldSyncs is a store whose syncs are complete when the test says so.
+// heldSyncs is a store that collects its sync callbacks for the test to run.
 type heldSyncs struct {
 	testStore
 	done *[]func()
@@ -130,8 +130,8 @@ func (h heldSyncs) Sync(b *disk.Batch, done func(error)) {
 }
 
 // The next leader may send a snapshot while the same one from its predecessor is being synced.
-func TestASnapshotThatIsBeingSyncedIsNotReplaced(t *testing.T) {
-	c := lone()
+func TestSnapshotNotReplacedDuringSync(t *testing.T) {
+	c := singleNodeConfig()
 	c.Node, c.Peers, c.Join = 4, nil, true
 	var syncs []func()
 	r := openNode(t, c, openTestStore(t, pebbledisk.Log), heldSyncs{openTestStore(t, pebbledisk.State), &syncs})
@@ -143,44 +143,44 @@ func TestASnapshotThatIsBeingSyncedIsNotReplaced(t *testing.T) {
 	r.Advance()
 	r.Advance() // the log has been synced
 	if got := r.Status(); got.Applied != 10 {
-		t.Errorf("behind a snapshot that two leaders sent: %+v", got)
+		t.Errorf("status after snapshots from two leaders = %+v, want index 10 applied", got)
 	}
 }
 
-// A leader that dies leaves a snapshot of which the rest never comes. That of the next leader may be of an earlier entry.
-func TestTheLeadersSnapshotReplacesThatOfADeadOne(t *testing.T) {
+// A failed leader leaves a partial snapshot behind. The next leader's snapshot must replace it, even if its index is lower.
+func TestSnapshotFromLeaderReplacesPartial(t *testing.T) {
 	r := openJoining(t)
 	deliver := func(from NodeID, frames ...[]byte) {
 		for _, frame := range frames {
 			r.Deliver(from, frame)
 		}
 		r.Advance()
-		r.Advance() // what was synced is complete
+		r.Advance() // process the completed syncs
 	}
 	deliver(1, newFrame(frameChunk, &chunkFrame{chunkHead: chunkHead{12, 2, 0}}))
 	deliver(2, snapshotFrame(t, 2, 6))
 	if got := r.Status(); got.Applied != 0 {
-		t.Errorf("an older snapshot of a node that is not known to lead was installed: %+v", got)
+		t.Errorf("an older snapshot from a non-leader was installed: %+v", got)
 	}
 	deliver(2, newFrame(framePing, &clockFrame{incarnation: 1}), raftFrame(t, &raftpb.Message{
 		Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(4)), Term: new(uint64(6))}))
 	deliver(2, snapshotFrame(t, 2, 6))
 	if got := r.Status(); got.Applied != 10 {
-		t.Errorf("behind the snapshot of the leader: %+v", got)
+		t.Errorf("status after the leader's snapshot = %+v, want index 10 applied", got)
 	}
 	deliver(1, newFrame(frameChunk, &chunkFrame{chunkHead: chunkHead{12, 2, 1}}))
 }
 
-// handClock is a monotonic clock that the test moves.
-type handClock struct {
-	still
+// manualClock is a monotonic clock that the test advances.
+type manualClock struct {
+	stubEnv
 	now *time.Duration
 }
 
-func (h handClock) Elapsed() time.Duration { return *h.now }
+func (h manualClock) Elapsed() time.Duration { return *h.now }
 
-// sender is a leader that begins to send a snapshot of four chunks to node 4.
-func sender(t *testing.T, now *time.Duration, sent *[][]byte) *Replica {
+// newSnapshotSender returns a leader that is about to send a four-chunk snapshot to node 4.
+func newSnapshotSender(t *testing.T, now *time.Duration, sent *[][]byte) *Replica {
 	t.Helper()
 	state := openTestStore(t, pebbledisk.State)
 	meta := &raftpb.SnapshotMetadata{Index: new(uint64(10)), Term: new(uint64(2))}
@@ -195,7 +195,7 @@ func sender(t *testing.T, now *time.Duration, sent *[][]byte) *Replica {
 	t.Cleanup(func() { _ = view.Close() })
 	r := &Replica{
 		cfg:  Config{Tick: time.Second, SnapshotChunkBytes: 1, Format: NewestFormat},
-		env:  Env{Clock: handClock{still{t}, now}, Network: outbox{still{t}, sent}, Host: still{t}},
+		env:  Env{Clock: manualClock{stubEnv{t}, now}, Network: frameRecorder{stubEnv{t}, sent}, Host: stubEnv{t}},
 		lead: leadership{leading: true}, members: Members{Voters: []NodeID{1, 4}},
 	}
 	r.snapshots.outgoing = &outgoingSnapshot{
@@ -204,39 +204,39 @@ func sender(t *testing.T, now *time.Duration, sent *[][]byte) *Replica {
 	return r
 }
 
-// acknowledge has node 4 say that it has the latest chunk.
+// acknowledge simulates node 4's acknowledgement of the current chunk.
 func (r *Replica) acknowledge() {
 	r.receiveChunkAck(4, chunkHead{10, 2, r.snapshots.outgoing.number})
 	r.continueSnapshot()
 }
 
-func TestTheNextChunkWaitsForItsTime(t *testing.T) {
+func TestSnapshotRateLimit(t *testing.T) {
 	var now time.Duration
 	var sent [][]byte
-	r := sender(t, &now, &sent)
+	r := newSnapshotSender(t, &now, &sent)
 	r.cfg.Throttle = func(bytes int) time.Duration { return time.Duration(bytes) * time.Second }
 	r.sendChunk()
 	due := time.Duration(len(sent[0])) * time.Second
 	r.acknowledge()
-	r.acknowledge() // a copy
+	r.acknowledge() // a duplicate
 	now = due - 1
 	r.continueSnapshot()
 	r.resendChunk()
 	if len(sent) != 1 {
-		t.Errorf("%d chunks were sent within %v", len(sent), now)
+		t.Errorf("%d chunks were sent by %v, want 1", len(sent), now)
 	}
 	now = due
 	r.continueSnapshot()
 	if len(sent) != 2 {
-		t.Errorf("%d chunks were sent at %v", len(sent), now)
+		t.Errorf("%d chunks were sent by %v, want 2", len(sent), now)
 	}
 }
 
-func TestAChunkIsNotSentAgainAndAgainOverASlowLink(t *testing.T) {
+func TestSnapshotRetransmitBackoff(t *testing.T) {
 	var now time.Duration
 	var sent [][]byte
 	var ticks []int
-	r := sender(t, &now, &sent)
+	r := newSnapshotSender(t, &now, &sent)
 	run := func(seconds int) {
 		for range seconds {
 			now += time.Second
@@ -249,17 +249,17 @@ func TestAChunkIsNotSentAgainAndAgainOverASlowLink(t *testing.T) {
 	}
 	r.sendChunk()
 	run(20)
-	r.acknowledge() // at 20, after two copies: the timeout stays
+	r.acknowledge() // at 20 s, after two retransmissions: the timeout is unchanged
 	run(10)
-	r.acknowledge() // at 30, of a chunk sent once: the timeout is 20
+	r.acknowledge() // at 30 s, after a round trip of 10 s: the timeout becomes 20 s
 	run(25)
 	if want := []int{3, 9, 50}; !slices.Equal(ticks, want) || len(sent) != 3+len(want) {
-		t.Errorf("sent again at %v, want %v", ticks, want)
+		t.Errorf("retransmitted at %v, want %v", ticks, want)
 	}
 }
 
-// The leader goes in the midst of a snapshot, and the next one still has the log that the follower needs.
-func TestHalfASnapshotGoesWhenTheLogHasOvertakenIt(t *testing.T) {
+// A leader may fail during a snapshot, and its successor may still have the entries that the follower needs.
+func TestSnapshotDroppedWhenLogOvertakes(t *testing.T) {
 	w := newWorld(t, 3)
 	follower := w.replicas[2]
 	pairs := codec.AppendBytes(codec.AppendBytes(nil, []byte("key")), []byte("value"))
@@ -273,11 +273,11 @@ func TestHalfASnapshotGoesWhenTheLogHasOvertakenIt(t *testing.T) {
 		return n
 	}
 	if keys() == 0 {
-		t.Fatal("nothing of the snapshot has come")
+		t.Fatal("the chunk's keys were not written")
 	}
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	w.run(2 * follower.cfg.Tick)
 	if n := keys(); n > 0 {
-		t.Errorf("%d keys of it are still there", n)
+		t.Errorf("%d keys of the partial snapshot remain, want 0", n)
 	}
 }

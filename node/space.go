@@ -9,7 +9,7 @@ import (
 // Space classifies a node's free disk space.
 type Space uint8
 
-// The kinds of Space.
+// The levels of free disk space.
 const (
 	// SpaceOK means that there is space for new messages.
 	SpaceOK Space = iota
@@ -28,8 +28,8 @@ const (
 // SetSpace updates this node's free disk space. It may be called between Advances.
 func (r *Replica) SetSpace(s Space) { r.space = s }
 
-// isLow says whether a voter is known to be low on space.
-func (r *Replica) isLow(p NodeID) bool {
+// isLowOnDisk reports whether a voter is known to be low on space.
+func (r *Replica) isLowOnDisk(p NodeID) bool {
 	if p == r.cfg.Node {
 		return r.space != SpaceOK
 	}
@@ -38,7 +38,7 @@ func (r *Replica) isLow(p NodeID) bool {
 
 // quorumHasSpace reports whether a quorum of voters is reachable and not low on disk space.
 func (r *Replica) quorumHasSpace() bool {
-	return topology.HasQuorum(r.members.Voters, func(p NodeID) bool { return !r.isLow(p) && (p == r.cfg.Node || r.respondsToPings(p)) })
+	return topology.HasQuorum(r.members.Voters, func(p NodeID) bool { return !r.isLowOnDisk(p) && (p == r.cfg.Node || r.respondsToPings(p)) })
 }
 
 // nodeWithoutSpace returns a node whose lack of disk space forces new messages to be rejected, or 0. A leader always needs space itself.
@@ -46,7 +46,7 @@ func (r *Replica) nodeWithoutSpace() NodeID {
 	if r.space == SpaceFull {
 		return r.cfg.Node
 	}
-	if i := slices.IndexFunc(r.members.Voters, r.isLow); i >= 0 && !r.quorumHasSpace() {
+	if i := slices.IndexFunc(r.members.Voters, r.isLowOnDisk); i >= 0 && !r.quorumHasSpace() {
 		return r.members.Voters[i]
 	}
 	return 0
@@ -54,17 +54,17 @@ func (r *Replica) nodeWithoutSpace() NodeID {
 
 // anyVoterIsFull reports whether this node or a reachable voter has a full disk. Only the leader knows.
 func (r *Replica) anyVoterIsFull() bool {
-	return r.space == SpaceFull || slices.ContainsFunc(r.members.Voters, func(p NodeID) bool { return r.isLow(p) && r.peer(p).full })
+	return r.space == SpaceFull || slices.ContainsFunc(r.members.Voters, func(p NodeID) bool { return r.isLowOnDisk(p) && r.peer(p).full })
 }
 
-// stepsAside reports whether this node ignores its leader, because its disk is full and the others can do without it. The leader must
-// agree: this node may reach two voters that cannot reach each other.
-func (r *Replica) stepsAside() bool {
+// ignoresLeader reports whether this node ignores its leader, because its disk is full and the other voters form a quorum without it. The
+// leader must agree: this node may reach two voters that cannot reach each other.
+func (r *Replica) ignoresLeader() bool {
 	return r.space == SpaceFull && !r.lead.leading && !r.lead.needed && r.quorumHasSpace()
 }
 
-// wantsOthersToLead says that this node leads only if no other can.
-func (r *Replica) wantsOthersToLead() bool {
+// avoidsLeadership reports whether this node should lead only if no other voter can.
+func (r *Replica) avoidsLeadership() bool {
 	return r.drained || r.space != SpaceOK || r.checksums.diverged
 }
 

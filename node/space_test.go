@@ -8,30 +8,30 @@ import (
 	"sqsd/wire"
 )
 
-func refusedForSpace(res Result) bool {
+func rejectedForSpace(res Result) bool {
 	return res.Err != nil && strings.Contains(res.Err.Text, "low on disk space")
 }
 
-func TestWithoutRoomOnAMajorityOfDisksSendsAreRefusedAndConsumersGoOn(t *testing.T) {
+func TestLowDiskQuorumRejectsOnlySends(t *testing.T) {
 	for _, space := range []Space{SpaceLow, SpaceFull} {
-		for roomy := range 3 { // the leader, or another one
+		for withSpace := range 3 { // covers the leader and both followers
 			w := newWorld(t, 3)
 			w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "m"))
 			for i, r := range w.replicas {
-				if i != roomy {
+				if i != withSpace {
 					r.SetSpace(space)
 				}
 			}
 			w.run(5 * time.Second)
 			send := submit(w.replicas[1], sendTo("q", "n"))
 			w.settle()
-			if !send.ended || !refusedForSpace(send.res) {
-				t.Fatalf("only node %d has room: a send ended with %+v", roomy+1, send.res)
+			if !send.ended || !rejectedForSpace(send.res) {
+				t.Fatalf("only node %d has disk space: the send returned %+v, want a rejection", withSpace+1, send.res)
 			}
 			receive := submit(w.leader(), longPoll("q"))
 			w.settle()
 			if got := receive.bodies(t); len(got) != 1 {
-				t.Fatalf("only node %d has room: received %q", roomy+1, got)
+				t.Fatalf("only node %d has disk space: received %q, want one message", withSpace+1, got)
 			}
 			handle := receive.res.Response.(*wire.ReceiveMessageResponse).Messages[0].ReceiptHandle
 			w.do(w.leader(), &wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: handle})
@@ -44,8 +44,8 @@ func TestWithoutRoomOnAMajorityOfDisksSendsAreRefusedAndConsumersGoOn(t *testing
 	}
 }
 
-func TestAFullNodeStepsAsideAndComesBackWhenItHasRoom(t *testing.T) {
-	for full := range 3 { // the leader, or another one
+func TestFullDiskPausesReplication(t *testing.T) {
+	for full := range 3 { // covers the leader and both followers
 		w := newWorld(t, 3)
 		w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 		r := w.replicas[full]
@@ -67,7 +67,7 @@ func TestAFullNodeStepsAsideAndComesBackWhenItHasRoom(t *testing.T) {
 		r.SetSpace(SpaceOK)
 		w.run(5 * time.Second)
 		if leader := w.leader(); r.applied.Index != leader.applied.Index {
-			t.Errorf("node %d has applied %d entries of %d after there was room again", full+1, r.applied.Index, leader.applied.Index)
+			t.Errorf("node %d applied %d of %d entries after space was freed", full+1, r.applied.Index, leader.applied.Index)
 		}
 	}
 }

@@ -11,25 +11,25 @@ import (
 // In a shard split, the parent's leader moves queues to the new shard one at a time (see package queue). Every step is idempotent, so the
 // next leader resumes the work. During a queue's cutover its requests wait at the leader; afterwards they are redirected to the new shard.
 
-// splitTable is what a leader does for the queues that leave.
+// splitTable is the parent leader's volatile state for moving queues to a new shard.
 type splitTable struct {
 	calls    shardCalls
-	next     time.Duration // when the next step begins; while one is in progress, when it is repeated
-	after    string        // the last key of the leaving queue that the new shard has
-	behind   uint64        // the fewest changes that the new shard had still to get
-	nearer   time.Duration // when it was that near
+	next     time.Duration // when to start the next step, or to retry the one in progress
+	after    string        // the last key of the moving queue that the new shard has stored
+	minLag   uint64        // the lowest number of uncopied changes seen so far
+	minLagAt time.Duration // when minLag was reached
 	progress copyProgress
-	waiting  []operation // for the queue that is leaving
+	waiting  []operation // operations waiting for the cutover, or throttled during the copy
 }
 
-// IsRedirect reports that a request had no effect because a shard split has moved its queue. The call can be submitted unchanged to the
+// IsRedirect reports whether a request had no effect because a shard split has moved its queue. The call can be submitted unchanged to the
 // shard that [NextShard] returns.
 func IsRedirect(res Result) bool {
 	_, is := res.Response.(*queue.Redirect)
 	return is
 }
 
-// next is the shard to which a request goes that has found its queue elsewhere.
+// next returns the shard to try after the given one has redirected a request.
 func (c *Config) next(req wire.Request, shard ShardID) ShardID {
 	return NextShard(req.Resource().Key(), c.Shards, shard)
 }
@@ -47,7 +47,7 @@ func (s *service) passBarrier(c *Call) {
 		case res.Err != nil:
 			c.respond(s, res)
 		default:
-			s.begin(c)
+			s.dispatchCall(c)
 		}
 	}})
 }
@@ -61,14 +61,14 @@ func (r *Replica) QueuesToMove() int {
 // SplitDone returns the shard count up to which this shard has moved all its queues to added shards. It is 0 while a split is in progress.
 func (r *Replica) SplitDone() int { return int(r.machine.SplitDone()) }
 
-// hasLeft says whether the queue of a request is in a later shard. No leader needs to say that, as it never comes back. But a send that was
-// applied here is answered from here.
-func (s *service) hasLeft(req wire.Request) bool {
+// hasMoved reports whether a request must be redirected to a later shard. A queue never moves back, so any replica can decide this. The
+// retry of a send that this shard applied is not redirected, because only this shard can deduplicate it.
+func (s *service) hasMoved(req wire.Request) bool {
 	if s.machine.Place(req) != queue.Migrated {
 		return false
 	}
-	answer, _ := s.machine.OriginalResponse(req)
-	return answer == nil
+	response, _ := s.machine.OriginalResponse(req)
+	return response == nil
 }
 
 // divert parks or redirects an operation whose queue is in its cutover, has moved or awaits an import, and reports whether it did.
@@ -79,7 +79,7 @@ func (s *service) divert(q operation) bool {
 		s.probe(ProbeCutoverWait)
 		b.from.reached(s, "waits while its queue changes its shard")
 		s.splits.waiting = append(s.splits.waiting, q)
-	case s.hasLeft(b.req):
+	case s.hasMoved(b.req):
 		s.finish(b, Result{Response: s.machine.Redirect(), At: s.position()})
 	case s.machine.NeedsImport(b.req):
 		s.finish(b, s.awaitingImport())
@@ -89,13 +89,13 @@ func (s *service) divert(q operation) bool {
 	return true
 }
 
-// divertApplied is divert for an operation whose command was in the log.
+// divertApplied restarts an operation whose command was applied with a redirect as its result, and reports whether it did.
 func (s *service) divertApplied(q operation, res queue.Result) bool {
 	switch _, is := res.Response.(*queue.Redirect); {
 	case !is:
 		return false
 	case !s.lead.ready:
-		s.giveBack(q)
+		s.decline(q)
 	default:
 		s.accept(q)
 	}
@@ -131,7 +131,7 @@ func (s *service) continueSplit() {
 	case part.IsPrecopy() && s.nodeWithoutSpace() != 0: // the disks would have to hold both copies
 	case part.IsPrecopy() && (part.Last || s.copyStalled()) && s.machine.CanFreeze():
 		s.submitSplitStep(&queue.FreezeCommand{})
-	case !part.IsPrecopy() || !part.Last: // else it waits for messages that may come back
+	case !part.IsPrecopy() || !part.Last: // otherwise the cutover waits for transfers, whose messages may return
 		s.sendPart(part, ShardID(to))
 	}
 	s.machineOK()
@@ -139,11 +139,11 @@ func (s *service) continueSplit() {
 
 // copyStalled reports whether writes outpace the copy, so that delaying the cutover would not shorten it.
 func (s *service) copyStalled() bool {
-	t, behind := &s.splits, s.machine.CopyLag(s.splits.after)
-	if behind < t.behind || behind == math.MaxUint64 {
-		t.behind, t.nearer = behind, s.elapsed()
+	t, lag := &s.splits, s.machine.CopyLag(s.splits.after)
+	if lag < t.minLag || lag == math.MaxUint64 {
+		t.minLag, t.minLagAt = lag, s.elapsed()
 	}
-	return s.elapsed()-t.nearer > s.cfg.CallTimeout
+	return s.elapsed()-t.minLagAt > s.cfg.CallTimeout
 }
 
 // submitSplitStep submits a command of the split to this shard. The next step starts once its entry is applied.
@@ -179,7 +179,7 @@ func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
 	})
 }
 
-// dropSplit gives back what waits. The next leader goes on.
+// dropSplit resets the split's volatile state and returns the waiting operations. The next leader resumes the split.
 func (s *service) dropSplit() []operation {
 	waiting := s.splits.waiting
 	s.splits.calls.drop(s)

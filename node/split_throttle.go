@@ -16,22 +16,22 @@ const (
 	maxCredit = 8
 )
 
-// copyProgress is what a leader has copied of the moving queue.
+// copyProgress tracks this leader's progress in copying the moving queue.
 type copyProgress struct {
-	number       uint64        // of the migration
-	bytes        uint64        // that the new shard has stored
-	began, moved time.Duration // when it stored the first chunk, and the latest
-	credit       float64       // in chunks
+	number          uint64        // the migration's number; 0 before its first chunk
+	bytes           uint64        // bytes that the new shard has stored
+	firstAt, lastAt time.Duration // when the new shard stored the first and the latest chunk
+	credit          float64       // the volume of sends that may be admitted, in chunks
 }
 
-// noteChunk is called when the new shard has stored a chunk.
+// noteChunk grants credit for a chunk that the new shard has stored, and retries the throttled sends.
 func (s *service) noteChunk(part *queue.IngestCommand) {
 	p := &s.splits.progress
 	if p.number != part.Number {
-		*p = copyProgress{number: part.Number, began: s.elapsed()}
+		*p = copyProgress{number: part.Number, firstAt: s.elapsed()}
 	}
 	size, share := part.Size(s.cfg.SnapshotChunkBytes)
-	p.bytes, p.moved, p.credit = p.bytes+uint64(size), s.elapsed(), min(p.credit+share*creditPerChunk, maxCredit)
+	p.bytes, p.lastAt, p.credit = p.bytes+uint64(size), s.elapsed(), min(p.credit+share*creditPerChunk, maxCredit)
 	s.retryDiverted()
 }
 
@@ -39,7 +39,7 @@ func (s *service) noteChunk(part *queue.IngestCommand) {
 func (s *service) throttle(q *command) bool {
 	p, now, timeout := &s.splits.progress, s.elapsed(), s.cfg.CallTimeout
 	switch {
-	case p.number == 0 || q.req.Resource().Key() != s.machine.Copying() || now-p.began < timeout || now-p.moved > timeout/4:
+	case p.number == 0 || q.req.Resource().Key() != s.machine.Copying() || now-p.firstAt < timeout || now-p.lastAt > timeout/4:
 		return false
 	case p.credit > 0:
 		p.credit -= queue.ChunkShare(q.req, len(q.raw), s.cfg.SnapshotChunkBytes)

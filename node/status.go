@@ -14,51 +14,50 @@ import (
 // Status describes a replica for health checks and metrics. Nodes exchange it with encoding/gob, so field names must not change.
 type Status struct {
 	Shard   ShardID
-	Member  MemberID // that this replica is
+	Member  MemberID // this replica's member id
 	Term    uint64
 	Leader  NodeID // 0 if unknown
-	Leading bool   // this replica leads and serves
-	Last    uint64 // entry in its log
+	Leading bool   // this replica is the leader and is serving requests
+	Last    uint64 // index of the last durable log entry
 	Applied uint64
-	Time    wire.Time // the replicated time there
-	Format  Format    // that the shard has been upgraded to
+	Time    wire.Time // queue time as of Applied
+	Format  Format    // the shard's format as of Applied
 	// Namespace is the replicated account and region. It is zero before format 4.
 	Namespace queue.Namespace
-	Polls     int // receives that wait for messages
-	// Forwarded counts the calls that were forwarded and may still be answered.
+	Polls     int // number of waiting long polls
+	// Forwarded is the number of forwarded calls awaiting a response.
 	Forwarded int
 	// Skew is this node's clock offset from the median of the cluster's clocks; positive if ahead.
 	Skew    time.Duration
 	Drained bool // see Replica.Drain
-	Asleep  bool // nothing happens in the shard, and its leader sends no heartbeats
+	Asleep  bool // the shard is quiesced: it is idle, and its leader sends no heartbeats
 	// Crowded is set while the replica rejects snapshots, because one did not fit on the disk beside the current state.
 	Crowded bool
 	Copying bool // a split is copying one of the queues
-	// Diverged means that a quorum of the voters agrees on another state. The replica does not lead or serve backups.
+	// Diverged means that a quorum of the voters agrees on a different state checksum. The replica does not lead or serve backups.
 	Diverged bool
-	// AwaitsImport means that the shard was restarted empty. It does not say that a queue is missing until it is resumed.
+	// AwaitsImport means that the shard was restarted empty. Until it is resumed, it does not report any queue as nonexistent.
 	AwaitsImport bool
-	// FanOut counts the messages of the shard's Topics, and PendingDeliveries their copies that have not arrived yet. DeliveryStall is the
-	// longest time for which an outbox with such copies has delivered none; only the leader knows it.
+	// Topics is the number of topics in the shard, and FanOut counts their messages. PendingDeliveries is the number of unsettled deliveries.
+	// DeliveryStall is the longest time for which an outbox with a backlog has made no progress; only the leader knows it.
 	Topics            int
 	DeliveryStall     time.Duration
 	FanOut            queue.FanOut
 	PendingDeliveries uint64
 	Failed            error
-	// Members are the members as of Applied; there are none while the node waits to join.
+	// Members is the membership as of Applied. It is empty while the node waits to join.
 	Members Members
-	// Removed says that a member has told this node that it was removed from the shard. The replica has nothing more to do, and can be
-	// stopped for good.
+	// Removed is true once a member has reported this node's removal from the shard. The replica can then be stopped permanently.
 	Removed bool
-	// Lags are those of the other members. Only the leader knows them.
+	// Lags holds the replication lag of each other member. It is set only on the leader.
 	Lags []Lag
 }
 
-// Lag is how many entries a member has not stored yet, as far as its leader knows.
+// Lag is a member's replication lag, as seen by the leader.
 type Lag struct {
 	Node    NodeID
 	Entries uint64
-	// Copied is which part of the messages a member has that gets a snapshot, or is to get one: from 0 to 1. It is 1 for all others.
+	// Copied is the progress of the member's snapshot, as a fraction of the messages from 0 to 1. It is 1 if no snapshot is needed.
 	Copied float64
 }
 
@@ -70,7 +69,7 @@ func (r *Replica) Status() Status {
 	return s
 }
 
-// BasicStatus is Status without Skew and Lags, which take most of its time.
+// BasicStatus is like Status but omits Skew and Lags, which are the expensive fields.
 func (r *Replica) BasicStatus() Status {
 	pending := uint64(0)
 	for b := range r.machine.Backlogs() {
@@ -83,7 +82,7 @@ func (r *Replica) BasicStatus() Status {
 		Applied: r.applied.Index,
 		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
 		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
-		Asleep: r.lead.asleep, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,
+		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,
 		Crowded: r.elapsed() < r.snapshots.rejectUntil, AwaitsImport: r.machine.AwaitsImport(),
 		Members: r.members, Removed: r.changes.toldRemoved,
 	}
@@ -127,27 +126,28 @@ func (r *Replica) lags() (all []Lag) {
 	return all
 }
 
-// QueueStatus is what a queue holds now, and what happened in it.
+// QueueStatus holds a queue's current message counts and its cumulative statistics.
 type QueueStatus struct {
 	queue.Status
 	// Shard is the shard that has the queue. Package gather sets it, because older nodes do not.
 	Shard ShardID
-	// Polls are the receives that wait for messages. Only the leader has them, and only it answers receives that come back
-	// empty.
+	// Polls is the number of waiting long polls. Like the count of empty receives, it is tracked only by the leader.
 	Polls int
-	// Oldest is when the oldest message was sent; 0 if there is none, in a sum, and where nobody has asked for it by [Replica.Oldest].
+	// Oldest is the send time of the oldest message. It is 0 for an empty queue, in totals, and unless the caller fills it in from
+	// [Replica.Oldest].
 	Oldest wire.Time
 }
 
-// Oldest is when the oldest message of a queue was sent; 0 if there is none.
+// Oldest returns the send time of a queue's oldest message, or 0 if the queue is empty.
 func (r *Replica) Oldest(queueName string) wire.Time { return r.machine.Oldest(queueName) }
 
-// Queues returns the status of at most most queues whose names sort after after. Like the methods below, it may be called between Advances.
-func (r *Replica) Queues(after string, most int) (all []QueueStatus) {
+// Queues returns the status of up to limit queues whose names sort after the given one. Like the methods below, it may be called between
+// Advances.
+func (r *Replica) Queues(after string, limit int) (all []QueueStatus) {
 	_, queues := r.machine.Total()
-	all = slices.Grow(all, min(most, queues))
+	all = slices.Grow(all, min(limit, queues))
 	r.machine.Statuses(after, func(s queue.Status) bool {
-		if len(all) == most {
+		if len(all) == limit {
 			return false
 		}
 		polls := 0
@@ -160,12 +160,12 @@ func (r *Replica) Queues(after string, most int) (all []QueueStatus) {
 	return all
 }
 
-// Topics returns the status of at most limit topics whose names sort after after.
+// Topics returns the status of up to limit topics whose names sort after the given one.
 func (r *Replica) Topics(after string, limit int) []queue.TopicStatus {
 	return r.machine.TopicStatuses(after, limit)
 }
 
-// MoveTasks are the latest move tasks from queues of the shard.
+// MoveTasks returns the most recent move tasks whose source queue is in this shard.
 func (r *Replica) MoveTasks() []wire.MoveTaskResult { return r.machine.MoveTasks() }
 
 // Nodes returns the node registry as of the applied index. Only shard 0 and the control group have one.
@@ -173,7 +173,7 @@ func (r *Replica) Nodes() *queue.Nodes {
 	return r.machine.Read(&queue.GetNodesCommand{}).Response.(*queue.Nodes)
 }
 
-// Total is the sum over all queues of the shard, and their number.
+// Total returns the summed status of the shard's queues, and the number of queues.
 func (r *Replica) Total() (sum QueueStatus, queues int) {
 	sum.Polls = len(r.service.polls.ends)
 	sum.Status, queues = r.machine.Total()

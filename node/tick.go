@@ -7,23 +7,22 @@ import (
 	"sqsd/wire"
 )
 
-// lazyTick is how long the replicated time may lag when something is due that nobody waits for.
+// lazyTick is how long a due timer may be deferred while no long poll is waiting.
 const lazyTick = time.Second
 
-// runClock does everything that is due.
+// runClock runs all time-driven work that is due.
 func (r *Replica) runClock() {
 	r.service.expirePolls()
 	c := &r.clock
 	now := r.elapsed()
 	if now >= r.tickAt() {
-		// After a pause of the process there is one tick for all that were missed. Otherwise raft would take the pause for a
-		// silent leader.
-		// All replicas of a node tick together, so that an idle node wakes up once and peers get their frames in one piece.
+		// Ticks missed during a process pause are coalesced into one, or raft would mistake the pause for a leader failure. Ticks are aligned
+		// across the node's replicas, so that an idle node wakes once and its frames to each peer are batched.
 		c.nextTick = now - now%r.cfg.Tick + r.cfg.Tick
 		c.ticks++
 		r.checkWallClock()
-		if c.wrong = !c.mayLead(r); !c.wrong {
-			c.lastRight, c.lastRightAt = c.wall, c.wallAt
+		if c.skewed = !c.mayLead(r); !c.skewed {
+			c.lastGood, c.lastGoodAt = c.wall, c.wallAt
 		}
 		r.onTick()
 	}
@@ -32,10 +31,10 @@ func (r *Replica) runClock() {
 	r.tickIfDue()
 }
 
-// tickAt is when the next tick is. Replicas with nothing to do leave out the same ones.
+// tickAt returns the time of the next tick. Idle replicas all skip the same ticks, so they stay aligned.
 func (r *Replica) tickAt() time.Duration {
-	at, pause := r.clock.nextTick, napTicks*r.cfg.Tick
-	if r.mayNap() {
+	at, pause := r.clock.nextTick, idleTickInterval*r.cfg.Tick
+	if r.canSkipTicks() {
 		at += (pause - at%pause) % pause
 	}
 	return at
@@ -45,27 +44,27 @@ func (r *Replica) onTick() {
 	if r.Save(); r.failed != nil {
 		return
 	}
-	if r.mayNap() { // it needs no room for writes
+	if r.canSkipTicks() { // an idle replica frees its write buffers
 		r.state.ReleaseBuffer()
 		r.appending = disk.Batch{}
 	}
 	r.keepClocksFresh()
-	r.tellHang()
-	r.followLeader()
+	r.reportDiskStall()
+	r.tickFollower()
 	switch {
 	case r.lead.leading && r.mustNotLead():
-		// Raft gets no ticks and is asked for no confirmations, so this leader sends no heartbeats. If the transfer fails, the others
-		// elect a new leader.
+		// Without raft ticks or ReadIndex rounds this leader sends no heartbeats, so the followers elect a new one even if the leadership
+		// transfer fails.
 		r.probe(ProbeLeaderSteppedDown)
 		r.transferLeadership()
-	case r.lead.leading && r.leaderSleeps():
-	case r.lead.leading || r.clock.mayCampaign(r) && !r.leaving.requested && !r.stepsAside() && !r.isOutside() && !r.checksums.diverged:
+	case r.lead.leading && r.maybeQuiesce():
+	case r.lead.leading || r.clock.mayCampaign(r) && !r.shutdown.requested && !r.ignoresLeader() && !r.isOutside() && !r.checksums.diverged:
 		r.raft.Tick()
 		r.campaignInTurn()
 	default:
 		r.forgetSilentLeader()
 	}
-	r.continueLeaving()
+	r.continueShutdown()
 	r.upgradeFormat()
 	r.checkNamespace()
 	r.compareChecksum()
@@ -73,7 +72,7 @@ func (r *Replica) onTick() {
 	r.service.seekLeader()
 	r.service.retryParked()
 	r.resendChunk()
-	r.dropUseless()
+	r.dropObsoleteSnapshot()
 	r.failViewsIfRemoved()
 	r.promoteLearners()
 	r.service.startTransfers()
@@ -82,17 +81,19 @@ func (r *Replica) onTick() {
 	r.transferToPreferred()
 }
 
-// mustNotLead says that another node should lead, because of this one's clock, disk or state.
-func (r *Replica) mustNotLead() bool { return r.clock.wrong || r.diskHangs() || r.checksums.diverged }
+// mustNotLead reports whether this replica must give up leadership, because of clock skew, a disk stall or divergence.
+func (r *Replica) mustNotLead() bool {
+	return r.clock.skewed || r.diskStalled() || r.checksums.diverged
+}
 
-// tickIfDue advances the replicated time when something is due that somebody may wait for, or that has been due for lazyTick.
+// tickIfDue enqueues a tick command once the time from nextDue is reached.
 func (r *Replica) tickIfDue() {
 	if due, ok := r.nextDue(); ok && due <= r.now() {
 		r.service.enqueueTick()
 	}
 }
 
-// nextDue is when the leader must propose a tick, if no command advances the replicated time before.
+// nextDue returns when the leader must propose a tick command, unless another entry advances queue time first.
 func (r *Replica) nextDue() (wire.Time, bool) {
 	if !r.lead.ready {
 		return 0, false
@@ -107,7 +108,7 @@ func (r *Replica) nextDue() (wire.Time, bool) {
 	return due, ok
 }
 
-// nextWake is when the replica must be woken next.
+// nextWake returns when the replica next needs an Advance, if no event arrives before then.
 func (r *Replica) nextWake() time.Duration {
 	wake := r.tickAt()
 	if ends := r.service.polls.ends; len(ends) > 0 {

@@ -10,21 +10,21 @@ import (
 //
 // A message that moves to a queue in another shard waits in this shard's outbox. The leader sends the oldest messages to the target shard,
 // which accepts them, and then proposes a command that settles them here and removes them from the outbox. Every step is idempotent, so a
-// new leader starts again with whatever is not settled.
+// new leader resends all unsettled messages.
 type transferTable map[uint32]*transfer
 
 // transfer is one batch of messages in flight to another shard.
 type transfer struct {
 	calls    shardCalls
-	deadline time.Duration // after it the batch is sent again
+	deadline time.Duration // when to resend the batch
 }
 
-// Transfers counts the messages that have left this shard, and are not known to have arrived.
+// Transfers returns the number of messages that have left this shard and are not yet known to have arrived.
 func (r *Replica) Transfers() int { return r.machine.Transfers() }
 
 // dropTransfers forgets the transfers in flight. The next leader restarts them.
 func (s *service) dropTransfers() {
-	for _, h := range s.transfers { // order: all are forgotten
+	for _, h := range s.transfers { // order: every transfer is dropped
 		h.calls.drop(s)
 	}
 	clear(s.transfers)

@@ -17,33 +17,33 @@ import (
 	"sqsd/wire"
 )
 
-// ticking is a still world whose clock goes on and whose failures are kept.
-type ticking struct {
-	still
+// manualEnv is a stubEnv whose monotonic clock the test advances, and which records a failure instead of failing the test.
+type manualEnv struct {
+	stubEnv
 	elapsed *time.Duration
 	failed  *error
 }
 
-func (w ticking) Elapsed() time.Duration        { return *w.elapsed }
-func (w ticking) Fail(shard ShardID, err error) { *w.failed = err }
+func (w manualEnv) Elapsed() time.Duration        { return *w.elapsed }
+func (w manualEnv) Fail(shard ShardID, err error) { *w.failed = err }
 
-// upgraded is a node alone on two stores, started with one binary after another.
-type upgraded struct {
+// upgradeHarness reopens a single node on the same stores with different values of Config.Format, to simulate different binaries.
+type upgradeHarness struct {
 	t          *testing.T
-	world      ticking
+	world      manualEnv
 	log, state testStore
 	replica    *Replica
 }
 
-func newUpgraded(t *testing.T) *upgraded {
-	return &upgraded{
-		t: t, world: ticking{still: still{t}, elapsed: new(time.Hour), failed: new(error)},
+func newUpgradeHarness(t *testing.T) *upgradeHarness {
+	return &upgradeHarness{
+		t: t, world: manualEnv{stubEnv: stubEnv{t}, elapsed: new(time.Hour), failed: new(error)},
 		log: openTestStore(t, pebbledisk.Log), state: openTestStore(t, pebbledisk.State),
 	}
 }
 
-func (u *upgraded) open(format Format) error {
-	c := lone()
+func (u *upgradeHarness) open(format Format) error {
+	c := singleNodeConfig()
 	c.Format = format
 	w := u.world
 	r, err := Open(c, Env{Clock: w, Network: w, Random: w, Host: w, Disk: disk.Disk{Log: u.log, State: u.state}})
@@ -54,33 +54,33 @@ func (u *upgraded) open(format Format) error {
 	return err
 }
 
-func (u *upgraded) tick() {
-	*u.world.elapsed += lone().Tick
+func (u *upgradeHarness) tick() {
+	*u.world.elapsed += singleNodeConfig().Tick
 	u.replica.Advance()
 }
 
-func (u *upgraded) do(req wire.Request) {
+func (u *upgradeHarness) do(req wire.Request) {
 	u.t.Helper()
-	answered := false
+	responded := false
 	u.replica.Submit(&Call{Request: req, Done: func(res Result) {
-		answered = true
+		responded = true
 		if res.Err != nil {
 			u.t.Errorf("%s: %v", req.Action(), res.Err)
 		}
 	}})
 	u.replica.Advance()
-	if !answered {
-		u.t.Fatalf("no answer to %s", req.Action())
+	if !responded {
+		u.t.Fatalf("no response to %s", req.Action())
 	}
 }
 
-func (u *upgraded) send(body string) {
+func (u *upgradeHarness) send(body string) {
 	u.t.Helper()
 	u.do(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: body}})
 }
 
-// formats are those of the log's entries, in order.
-func (u *upgraded) formats() (list []Format) {
+// formats returns the formats of the log's entries, in order.
+func (u *upgradeHarness) formats() (list []Format) {
 	u.t.Helper()
 	log := u.replica.log
 	entries, err := log.Entries(log.Meta().Index+1, log.Last()+1, ^uint64(0))
@@ -95,7 +95,7 @@ func (u *upgraded) formats() (list []Format) {
 	return list
 }
 
-func (u *upgraded) want(format Format, entries ...Format) {
+func (u *upgradeHarness) want(format Format, entries ...Format) {
 	u.t.Helper()
 	if got := u.replica.Status().Format; got != format {
 		u.t.Errorf("the shard has format %d, want %d", got, format)
@@ -105,8 +105,8 @@ func (u *upgraded) want(format Format, entries ...Format) {
 	}
 }
 
-func TestAShardIsRaisedOnceAndStays(t *testing.T) {
-	u := newUpgraded(t)
+func TestUpgradeIsPermanent(t *testing.T) {
+	u := newUpgradeHarness(t)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -121,7 +121,7 @@ func TestAShardIsRaisedOnceAndStays(t *testing.T) {
 	must(u.open(NextFormat))
 	u.send("by a new binary in the old format")
 	u.want(codec.Format1, 1, 1)
-	must(u.open(codec.Format1)) // nothing has happened yet that it could not read
+	must(u.open(codec.Format1)) // a downgrade is still possible before the upgrade entry
 	must(u.open(NextFormat))
 	u.tick()
 	u.send("in the new format")
@@ -133,12 +133,12 @@ func TestAShardIsRaisedOnceAndStays(t *testing.T) {
 	for range 2 {
 		err := u.open(codec.Format1)
 		if !errors.Is(err, ErrNewerFormat) || errors.Is(err, disk.ErrCorrupt) {
-			t.Errorf("an old binary starts with error %v, want one that says that the data is newer", err)
+			t.Errorf("Open with an old binary returned %v, want ErrNewerFormat", err)
 		}
 	}
 	must(u.open(NextFormat))
 	if after, err := u.replica.StateHash(); err != nil || after != before {
-		t.Errorf("the state is %x, %v; it was %x", after, err, before)
+		t.Errorf("state hash = %x, %v; want %x", after, err, before)
 	}
 	u.want(NextFormat, 1, 1, NextFormat, NextFormat)
 	if *u.world.failed != nil {
@@ -146,9 +146,9 @@ func TestAShardIsRaisedOnceAndStays(t *testing.T) {
 	}
 }
 
-// A state that was lost in a crash is behind the raise, but the log is not.
-func TestAnOldBinaryRefusesALogWhoseRaiseIsNotAppliedYet(t *testing.T) {
-	u := newUpgraded(t)
+// After a crash, the state may predate an upgrade that is already in the log.
+func TestUpgradeInLogRejectsOldBinary(t *testing.T) {
+	u := newUpgradeHarness(t)
 	if err := u.open(NextFormat); err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func TestAnOldBinaryRefusesALogWhoseRaiseIsNotAppliedYet(t *testing.T) {
 	u.want(NextFormat, NextFormat)
 	u.state = openTestStore(t, pebbledisk.State)
 	if err := u.open(codec.Format1); !errors.Is(err, ErrNewerFormat) || errors.Is(err, disk.ErrCorrupt) {
-		t.Errorf("an old binary starts with error %v, want one that says that the data is newer", err)
+		t.Errorf("Open with an old binary returned %v, want ErrNewerFormat", err)
 	}
 	if err := u.open(NextFormat); err != nil {
 		t.Fatal(err)
@@ -164,9 +164,9 @@ func TestAnOldBinaryRefusesALogWhoseRaiseIsNotAppliedYet(t *testing.T) {
 	u.want(NextFormat, NextFormat)
 }
 
-// A replica that has not heard of an action would stop at its command.
-func TestANewActionWaitsForTheShardsFormat(t *testing.T) {
-	u := newUpgraded(t)
+// A replica with an older binary would fail on a command that it cannot decode.
+func TestUpgradeGatesNewActions(t *testing.T) {
+	u := newUpgradeHarness(t)
 	if err := u.open(codec.Format1); err != nil {
 		t.Fatal(err)
 	}
@@ -175,14 +175,14 @@ func TestANewActionWaitsForTheShardsFormat(t *testing.T) {
 	u.replica.Submit(&Call{Request: &wire.CreateQueueRequest{QueueName: "q"}, Done: func(res Result) { got = res }})
 	u.replica.Advance()
 	if got.Err == nil || got.Err.Code != wire.ServiceUnavailable || !strings.Contains(got.Err.Text, "all nodes are upgraded") {
-		t.Errorf("answered with %v, want that the action is not available yet", got)
+		t.Errorf("got %v, want ServiceUnavailable until the upgrade", got)
 	}
-	u.tick() // raises the format
+	u.tick() // upgrades the format
 	u.do(&wire.CreateQueueRequest{QueueName: "q"})
 }
 
-// apply gives a replica one entry behind what it has applied.
-func (u *upgraded) apply(h store.EntryHeader, commands ...wire.Request) {
+// apply applies a synthetic entry at the replica's next index.
+func (u *upgradeHarness) apply(h store.EntryHeader, commands ...wire.Request) {
 	h.Proposer, h.Boot, h.Seq, h.Count = 2, 1, 1, len(commands)
 	h.Stamp = queue.Stamp{Time: 1, Limits: queue.DefaultLimits()}
 	data := codec.Append(nil, &h)
@@ -195,19 +195,19 @@ func (u *upgraded) apply(h store.EntryHeader, commands ...wire.Request) {
 	}})
 }
 
-func TestAnEntryThatIsTooNewStopsTheReplica(t *testing.T) {
+func TestNewerEntryStopsReplica(t *testing.T) {
 	for _, test := range []struct {
-		name     string
-		knows    Format
-		commands []wire.Request
-		newer    bool
+		name      string
+		supported Format
+		commands  []wire.Request
+		newer     bool
 	}{
-		{"raise beyond what the node knows", codec.Format1, nil, true},
-		{"commands in a format that the node does not know", codec.Format1, []wire.Request{&queue.TickCommand{}}, true},
-		{"commands before the raise", NextFormat, []wire.Request{&queue.TickCommand{}}, false},
+		{"upgrade to an unsupported format", codec.Format1, nil, true},
+		{"commands in an unsupported format", codec.Format1, []wire.Request{&queue.TickCommand{}}, true},
+		{"commands before the upgrade", NextFormat, []wire.Request{&queue.TickCommand{}}, false},
 	} {
-		u := newUpgraded(t)
-		if err := u.open(test.knows); err != nil {
+		u := newUpgradeHarness(t)
+		if err := u.open(test.supported); err != nil {
 			t.Fatal(err)
 		}
 		u.apply(store.EntryHeader{Format: NextFormat}, test.commands...)
@@ -218,7 +218,7 @@ func TestAnEntryThatIsTooNewStopsTheReplica(t *testing.T) {
 	}
 }
 
-func TestOnlyEntriesOfTheShardsOwnHaveAFormat(t *testing.T) {
+func TestEntryFormat(t *testing.T) {
 	for _, test := range []struct {
 		kind raftpb.EntryType
 		data string
@@ -234,7 +234,7 @@ func TestOnlyEntriesOfTheShardsOwnHaveAFormat(t *testing.T) {
 	}
 }
 
-func TestTheControlGroupAcceptsTheRegistryAlthoughInitialVotersAreLost(t *testing.T) {
+func TestControlGroupUpgradesWithQuorum(t *testing.T) {
 	w := newConfiguredWorld(t, 3, func(c *Config) { c.Shard, c.Peers = ControlShard, []NodeID{1, 2, 3, 4, 5} })
 	w.run(time.Second)
 	w.do(w.leader(), &queue.PutNodesCommand{Nodes: queue.Nodes{Version: 1, Document: "{}"}})

@@ -24,7 +24,7 @@ func (v *View) Machine() (*queue.Machine, error) {
 	return queue.OpenForBackup(store.NewReadOnlyState(v.snapshot, v.shard, v.generation), v.config)
 }
 
-// Close lets the disk delete what only the view needs.
+// Close releases the view's store snapshot, so that the store can reclaim obsolete data.
 func (v *View) Close() error { return v.snapshot.Close() }
 
 // ErrBarrierPassed reports that the replica is already past the barrier, or has skipped it by installing a snapshot.
@@ -75,7 +75,7 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 
 var errDiverged = errors.New("the replica has diverged from the others")
 
-// view returns the state on the disk.
+// view returns a view of the state store. The caller must have saved the buffered changes.
 func (r *Replica) view() *View {
 	return &View{r.env.Disk.State.Snapshot(), r.cfg.Shard, r.state.Generation(), r.cfg.Machine(nil)}
 }
@@ -96,7 +96,7 @@ func (r *Replica) dropViews() {
 // errNoReplica reports that the node was removed from the shard, so its replica will never reach the barrier.
 var errNoReplica = errors.New("the shard's replica has moved to another node")
 
-// failViewsIfRemoved lets a backup try another replica.
+// failViewsIfRemoved fails all awaited views if this node is outside the shard, so that the backup can try another replica.
 func (r *Replica) failViewsIfRemoved() {
 	if len(r.views) > 0 && (r.isRemoved() || r.isOutside()) {
 		r.eachView(math.MaxUint64, func(v awaitedView) { v.done(nil, errNoReplica) })

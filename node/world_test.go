@@ -12,39 +12,39 @@ import (
 	"sqsd/wire"
 )
 
-// world is the replicas of one shard, of nodes 1, 2 and so on, of which node 1 leads first. Their network loses only what the
-// test says, and time stands still but where the test lets it go on.
+// world is a deterministic test cluster with one shard. Nodes are numbered from 1, and node 1 is the first leader. The network drops only
+// the frames that lose selects, and time advances only when the test advances it.
 type world struct {
-	t        *testing.T
-	now      time.Duration
-	replicas []*Replica
-	line     []onTheWay
-	lose     func(onTheWay) bool
-	warnings []string
-	set      time.Duration // by which the wall clocks of all were set ahead
+	t         *testing.T
+	now       time.Duration
+	replicas  []*Replica
+	inFlight  []packet
+	lose      func(packet) bool
+	warnings  []string
+	clockJump time.Duration // offset added to every node's wall clock
 }
 
-type onTheWay struct {
+type packet struct {
 	from, to NodeID
 	frame    []byte
 }
 
-// side is a node's clock and network.
-type side struct {
-	still
+// nodeEnv is one node's clock, network and host in a world.
+type nodeEnv struct {
+	stubEnv
 	world *world
 	node  NodeID
 }
 
-func (s side) Now() wire.Time {
-	return wire.Time(1_000_000 + (s.world.now + s.world.set).Milliseconds())
+func (s nodeEnv) Now() wire.Time {
+	return wire.Time(1_000_000 + (s.world.now + s.world.clockJump).Milliseconds())
 }
-func (s side) Elapsed() time.Duration { return time.Hour + s.world.now }
-func (s side) Send(to NodeID, _ ShardID, frame []byte) {
-	s.world.line = append(s.world.line, onTheWay{s.node, to, frame})
+func (s nodeEnv) Elapsed() time.Duration { return time.Hour + s.world.now }
+func (s nodeEnv) Send(to NodeID, _ ShardID, frame []byte) {
+	s.world.inFlight = append(s.world.inFlight, packet{s.node, to, frame})
 }
 
-func (s side) Warnf(_ ShardID, format string, args ...any) {
+func (s nodeEnv) Warnf(_ ShardID, format string, args ...any) {
 	s.world.warnings = append(s.world.warnings, fmt.Sprintf("node %d: ", s.node)+fmt.Sprintf(format, args...))
 }
 
@@ -53,11 +53,11 @@ func newWorld(t *testing.T, nodes int) *world {
 	return newConfiguredWorld(t, nodes, func(*Config) {})
 }
 
-// newConfiguredWorld lets configure change the configuration of each node.
+// newConfiguredWorld is like newWorld, but applies configure to each node's configuration.
 func newConfiguredWorld(t *testing.T, nodes int, configure func(*Config)) *world {
 	t.Helper()
 	cryptotest.SetGlobalRandom(t, 1) // raft draws its election timeouts from crypto/rand
-	w := &world{t: t, lose: func(onTheWay) bool { return false }}
+	w := &world{t: t, lose: func(packet) bool { return false }}
 	c := DefaultConfig()
 	c.Incarnation, c.Shards, c.Account, c.Region = 1, 1, "000000000000", "us-east-1"
 	for i := range nodes {
@@ -68,7 +68,7 @@ func newConfiguredWorld(t *testing.T, nodes int, configure func(*Config)) *world
 		configure(&own)
 		w.open(own)
 	}
-	w.run(3 * c.Tick) // they get to know each other, and nobody stands for election yet
+	w.run(3 * c.Tick) // long enough to exchange pings, but shorter than an election timeout
 	w.elect(w.replicas[0])
 	return w
 }
@@ -76,7 +76,7 @@ func newConfiguredWorld(t *testing.T, nodes int, configure func(*Config)) *world
 // open adds the next node.
 func (w *world) open(c Config) *Replica {
 	w.t.Helper()
-	s := side{still{w.t}, w, c.Node}
+	s := nodeEnv{stubEnv{w.t}, w, c.Node}
 	r, err := Open(c, Env{
 		Clock: s, Network: s, Random: rand.NewChaCha8([32]byte{byte(c.Node)}), Host: s,
 		Disk: disk.Disk{Log: openTestStore(w.t, pebbledisk.Log), State: openTestStore(w.t, pebbledisk.State)},
@@ -104,11 +104,11 @@ func (w *world) reconfigure(id NodeID, configure func(*Config)) *Replica {
 	return r
 }
 
-// elect makes a replica the leader. The others must be able to hear it.
+// elect makes a replica the leader. It must be able to reach a quorum.
 func (w *world) elect(next *Replica) {
 	w.t.Helper()
 	for _, r := range w.replicas {
-		if err := r.raft.ForgetLeader(); err != nil { // or they would not vote yet
+		if err := r.raft.ForgetLeader(); err != nil { // a follower with a live leader ignores vote requests
 			w.t.Fatal(err)
 		}
 	}
@@ -117,26 +117,26 @@ func (w *world) elect(next *Replica) {
 	}
 	w.run(2 * next.cfg.Tick)
 	if !next.Status().Leading {
-		w.t.Fatalf("node %d does not lead", next.cfg.Node)
+		w.t.Fatalf("node %d was not elected", next.cfg.Node)
 	}
 }
 
-// round has every replica do its work, and then delivers what was sent. It says whether there was something.
+// round advances every replica and then delivers the frames in flight. It reports whether there were any.
 func (w *world) round() bool {
 	for _, r := range w.replicas {
 		r.Advance()
 	}
-	line := w.line
-	w.line = nil
-	for _, f := range line {
+	packets := w.inFlight
+	w.inFlight = nil
+	for _, f := range packets {
 		if int(f.to) <= len(w.replicas) && !w.lose(f) {
 			w.replicas[f.to-1].Deliver(f.from, f.frame)
 		}
 	}
-	return len(line) > 0
+	return len(packets) > 0
 }
 
-// settle lets everything happen that happens at this time.
+// settle runs rounds until no frames are in flight, without advancing time.
 func (w *world) settle() {
 	w.t.Helper()
 	for range 200 {
@@ -144,10 +144,10 @@ func (w *world) settle() {
 			return
 		}
 	}
-	w.t.Fatal("the replicas do not come to rest")
+	w.t.Fatal("the replicas are still sending frames after 200 rounds")
 }
 
-// run lets time go on, tick by tick.
+// run advances time by d, rounded up to whole ticks, and settles after each tick.
 func (w *world) run(d time.Duration) {
 	w.t.Helper()
 	tick := DefaultConfig().Tick
@@ -157,7 +157,7 @@ func (w *world) run(d time.Duration) {
 	}
 }
 
-// leader is the replica that leads.
+// leader returns the first replica that is serving as leader, and fails the test if there is none.
 func (w *world) leader() *Replica {
 	w.t.Helper()
 	for _, r := range w.replicas {
@@ -165,11 +165,11 @@ func (w *world) leader() *Replica {
 			return r
 		}
 	}
-	w.t.Fatal("nobody leads")
+	w.t.Fatal("no leader")
 	return nil
 }
 
-// clientCall is a call and what became of it.
+// clientCall is a call and its outcome.
 type clientCall struct {
 	Call
 	res   Result
@@ -183,7 +183,7 @@ func submit(r *Replica, req wire.Request) *clientCall {
 	return c
 }
 
-// bodies are those of the messages that a receive got, or nil if it has not come to its end.
+// bodies returns the message bodies of a receive, or nil if it has not completed.
 func (c *clientCall) bodies(t *testing.T) []string {
 	t.Helper()
 	if !c.ended {
@@ -199,7 +199,7 @@ func (c *clientCall) bodies(t *testing.T) []string {
 	return got
 }
 
-// do has a replica carry out requests, all at the same time.
+// do submits requests to a replica concurrently, and fails the test unless all succeed without time advancing.
 func (w *world) do(r *Replica, requests ...wire.Request) {
 	w.t.Helper()
 	var calls []*clientCall

@@ -8,8 +8,9 @@ import (
 	"sqsd/wire"
 )
 
-// newApart is a node whose queue q has the dead letter "bad", to be moved to another shard that never answers.
-func newApart(t *testing.T) (*world, *Replica) {
+// newCrossShardDLQ returns a single node whose queue "q" holds the message "bad". The next receive moves it toward a dead-letter queue in a
+// shard that never responds.
+func newCrossShardDLQ(t *testing.T) (*world, *Replica) {
 	t.Helper()
 	const shards = 2
 	dead := "dead"
@@ -24,8 +25,8 @@ func newApart(t *testing.T) (*world, *Replica) {
 	w.do(r, sendTo("q", "bad"))
 	w.do(r, receiveFor(0))
 	w.do(r, &wire.DeleteQueueRequest{QueueRef: refTo(dead)})
-	r.cfg.Shards = shards // from here on they live apart
-	w.lose = func(f onTheWay) bool { return frameKind(f.frame[1]) == frameCrossCall }
+	r.cfg.Shards = shards // the dead-letter queue's name now maps to another shard
+	w.lose = func(f packet) bool { return frameKind(f.frame[1]) == frameCrossCall }
 	return w, r
 }
 
@@ -33,9 +34,8 @@ func receiveFor(timeout int32) *wire.ReceiveMessageRequest {
 	return &wire.ReceiveMessageRequest{QueueRef: refTo("q"), MaxNumberOfMessages: wire.Int(2), VisibilityTimeout: wire.Int(timeout)}
 }
 
-// The other shard may have no leader. Then the answer comes all the same, and leaves messages that are in it most of their
-// time.
-func TestAnAnswerIsNotHeldBackForLong(t *testing.T) {
+// The dead-letter queue's shard may have no leader. The response must still arrive, with most of its messages' visibility timeout left.
+func TestHeldResponseDeadline(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		send    string
@@ -43,20 +43,20 @@ func TestAnAnswerIsNotHeldBackForLong(t *testing.T) {
 		want    []string
 		held    time.Duration
 	}{
-		{"nothing but dead letters", "", 30, []string{}, time.Second},
-		{"a message with a long timeout", "good", 30, []string{"good"}, time.Second},
-		{"a message with a short timeout", "good", 2, []string{"good"}, 200 * time.Millisecond},
-		{"a message that stays visible", "good", 0, []string{"good"}, 50 * time.Millisecond},
+		{"only dead letters", "", 30, []string{}, time.Second},
+		{"long visibility timeout", "good", 30, []string{"good"}, time.Second},
+		{"short visibility timeout", "good", 2, []string{"good"}, 200 * time.Millisecond},
+		{"zero visibility timeout", "good", 0, []string{"good"}, 50 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w, r := newApart(t)
+			w, r := newCrossShardDLQ(t)
 			if c.send != "" {
 				w.do(r, sendTo("q", c.send))
 			}
 			call := submit(r, receiveFor(c.timeout))
 			w.run(c.held - r.cfg.Tick)
 			if call.ended && c.held > r.cfg.Tick {
-				t.Errorf("answered before %v", c.held)
+				t.Errorf("responded before %v", c.held)
 			}
 			w.run(2 * r.cfg.Tick)
 			if got := call.bodies(t); !call.ended || !slices.Equal(got, c.want) {
@@ -66,8 +66,8 @@ func TestAnAnswerIsNotHeldBackForLong(t *testing.T) {
 	}
 }
 
-func TestWhatAHeldAnswerHasIsReleasedWhenItsClientGoes(t *testing.T) {
-	w, r := newApart(t)
+func TestHeldResponseReleasedOnCancel(t *testing.T) {
+	w, r := newCrossShardDLQ(t)
 	w.do(r, sendTo("q", "good"))
 	call := submit(r, receiveFor(30))
 	w.settle()
@@ -75,18 +75,18 @@ func TestWhatAHeldAnswerHasIsReleasedWhenItsClientGoes(t *testing.T) {
 	w.run(2 * r.cfg.Tick)
 	id, _ := r.machine.Lookup("q")
 	if n := r.machine.Visible(id); n != 1 {
-		t.Errorf("%d messages are visible, want the one of the answer", n)
+		t.Errorf("%d messages are visible, want 1", n)
 	}
 }
 
-func TestAReceiveThatTheLogHasNoRoomForLeavesNobodyWaitingForItsMessage(t *testing.T) {
+func TestRejectedReceiveWakesNextPoll(t *testing.T) {
 	w := newWorld(t, 1)
 	r := w.replicas[0]
 	w.do(r, &wire.CreateQueueRequest{QueueName: "q"})
-	answered := 0
+	responded := 0
 	for range 2 {
 		r.Submit(&Call{Request: longPoll("q"), Done: func(Result) {
-			if answered++; answered == 2 {
+			if responded++; responded == 2 {
 				r.service.proposer.bytes = 0
 			}
 		}})
@@ -98,7 +98,7 @@ func TestAReceiveThatTheLogHasNoRoomForLeavesNobodyWaitingForItsMessage(t *testi
 	w.now += time.Second
 	r.Submit(&Call{Request: sendTo("other", "m"), Done: func(Result) { r.service.proposer.bytes = r.cfg.MaxPendingBytes }})
 	w.settle()
-	if _, why := r.CheckPolls(); why != "" || answered != 2 {
-		t.Errorf("%d of 2 receives are answered; one waits though %s", answered, why)
+	if _, why := r.CheckPolls(); why != "" || responded != 2 {
+		t.Errorf("%d of 2 receives completed; CheckPolls reports %q", responded, why)
 	}
 }

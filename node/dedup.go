@@ -11,22 +11,23 @@ import (
 
 // retryResponse returns the response to a recently applied attempt of the same call, or nil.
 func (s *service) retryResponse(q *request) wire.Response {
-	answer, until := s.machine.OriginalResponse(q.req)
-	if answer == nil || until < s.now() {
+	response, until := s.machine.OriginalResponse(q.req)
+	if response == nil || until < s.now() {
 		return nil
 	}
-	return answer
+	return response
 }
 
 func (s *service) finishRetry(q operation) {
 	s.probe(ProbeSendDeduplicated)
-	answer := s.retryResponse(q.base())
+	response := s.retryResponse(q.base())
 	s.machine.AcknowledgeRetry(q.base().req.By().Attempt)
-	s.finish(q.base(), Result{Response: answer, At: s.position()})
+	s.finish(q.base(), Result{Response: response, At: s.position()})
 }
 
-// otherCalls returns how many leading commands can be proposed now. A possible retry waits until the send before it has been applied.
-func otherCalls(inFlight []ownEntry, commands []pending) int {
+// proposablePrefix returns how many leading commands can be proposed now. A possible retry must wait until the earlier attempt is applied,
+// because only applied sends are deduplicated.
+func proposablePrefix(inFlight []ownEntry, commands []pending) int {
 	seen := map[uint64]bool{}
 	for _, e := range inFlight {
 		for _, c := range e.commands {

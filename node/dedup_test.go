@@ -14,14 +14,14 @@ import (
 	"sqsd/wire"
 )
 
-// attempt is a send as an SDK makes it.
+// attempt labels a send with a fixed invocation id and an attempt number, as an SDK does.
 func attempt(number uint8, req wire.Request) wire.Request {
 	req.By().Attempt = wire.Attempt{Call: 7, Number: number}
 	return req
 }
 
-// newSends is a world that writes format 2 or a newer one, with a queue.
-func newSends(t *testing.T, queueName string) *world {
+// newDedupWorld returns a world with one queue, in a format that supports the deduplication of retries.
+func newDedupWorld(t *testing.T, queueName string) *world {
 	w := newWorld(t, 3)
 	w.run(10 * w.leader().cfg.Tick)
 	if f := w.leader().applied.Format; f < codec.Format2 {
@@ -32,7 +32,7 @@ func newSends(t *testing.T, queueName string) *world {
 	return w
 }
 
-// stored is how many messages a queue has.
+// stored returns a queue's ApproximateNumberOfMessages.
 func (w *world) stored(queueName string) string {
 	w.t.Helper()
 	c := submit(w.replicas[len(w.replicas)-1], &wire.GetQueueAttributesRequest{QueueRef: refTo(queueName)})
@@ -41,7 +41,7 @@ func (w *world) stored(queueName string) string {
 	return n
 }
 
-func TestTheNextLeaderAnswersARepeatedSendLikeTheFirstAttempt(t *testing.T) {
+func TestDedupAcrossLeaderChange(t *testing.T) {
 	big := string(make([]byte, 1025))
 	batch := func() wire.Request {
 		return &wire.SendMessageBatchRequest{QueueRef: refTo("q"), Entries: wire.Batch[wire.SendMessageBatchEntry]{
@@ -57,20 +57,20 @@ func TestTheNextLeaderAnswersARepeatedSendLikeTheFirstAttempt(t *testing.T) {
 		want string
 	}{
 		{"one message", func() wire.Request { return sendTo("q", "1") }, "1"},
-		{"a batch of which two are refused", batch, "2"},
+		{"batch with two rejected entries", batch, "2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newSends(t, "q")
+			w := newDedupWorld(t, "q")
 			first := submit(w.replicas[1], attempt(1, c.send()))
 			w.settle()
-			w.lose = func(f onTheWay) bool { return f.from == 1 || f.to == 1 }
+			w.lose = func(f packet) bool { return f.from == 1 || f.to == 1 }
 			w.elect(w.replicas[1])
-			larger := wire.Pairs{{Name: wire.AttrMaximumMessageSize, Value: "2048"}} // what was refused would not be refused any more
+			larger := wire.Pairs{{Name: wire.AttrMaximumMessageSize, Value: "2048"}} // the oversized entry would now be accepted
 			w.do(w.replicas[1], &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: larger})
 			second := submit(w.replicas[2], attempt(2, c.send()))
 			w.settle()
 			if !second.ended || second.res.Err != nil || !reflect.DeepEqual(second.res.Response, first.res.Response) {
-				t.Errorf("the second attempt is answered %+v, the first was %+v", second.res, first.res)
+				t.Errorf("the retry returned %+v, want the original response %+v", second.res, first.res)
 			}
 			if got := w.stored("q"); got != c.want {
 				t.Errorf("%s messages are stored, want %s", got, c.want)
@@ -81,7 +81,7 @@ func TestTheNextLeaderAnswersARepeatedSendLikeTheFirstAttempt(t *testing.T) {
 
 // All requests of a case have the same invocation ID and content. Each is an attempt number, the ID of its HTTP request (0 from a 0.2.0
 // node without a proxy), and the index of the request whose message it must be acknowledged with: its own if it must be stored.
-func TestASendIsDroppedOnlyIfItIsCertainlyARetry(t *testing.T) {
+func TestDedupOnlyCertainRetries(t *testing.T) {
 	for name, requests := range map[string][][3]int{
 		"retries":                              {{1, 1, 0}, {2, 2, 0}, {3, 3, 0}},
 		"retries after a lost first attempt":   {{2, 1, 0}, {3, 2, 0}},
@@ -96,7 +96,7 @@ func TestASendIsDroppedOnlyIfItIsCertainlyARetry(t *testing.T) {
 		"replays of sends that share their ID": {{1, 1, 0}, {1, 2, 1}, {1, 3, 2}, {1, 1, 0}, {1, 2, 1}, {1, 3, 2}},
 	} {
 		for _, concurrent := range []bool{false, true} {
-			w := newSends(t, "q")
+			w := newDedupWorld(t, "q")
 			var calls []*clientCall
 			for _, r := range requests {
 				send := attempt(uint8(r[0]), sendTo("q", "1"))
@@ -123,8 +123,8 @@ func TestASendIsDroppedOnlyIfItIsCertainlyARetry(t *testing.T) {
 	}
 }
 
-func TestASharedInvocationIDIsRememberedAcrossGenerations(t *testing.T) {
-	w := newSends(t, "q")
+func TestDedupSharedIDAcrossGenerations(t *testing.T) {
+	w := newDedupWorld(t, "q")
 	w.do(w.leader(), attempt(1, sendTo("q", "1")))
 	w.run(21 * time.Second)
 	w.do(w.leader(), attempt(1, sendTo("q", "1")))
@@ -134,7 +134,7 @@ func TestASharedInvocationIDIsRememberedAcrossGenerations(t *testing.T) {
 	}
 }
 
-func TestSendsThatRepeatNoAttemptAreStored(t *testing.T) {
+func TestDedupIgnoresDistinctSends(t *testing.T) {
 	viaProxy := attempt(1, sendTo("q", "1"))
 	viaProxy.By().Attempt.Via = 9
 	other := attempt(2, sendTo("q", "1"))
@@ -143,29 +143,29 @@ func TestSendsThatRepeatNoAttemptAreStored(t *testing.T) {
 		name string
 		next wire.Request
 	}{
-		{"a recorded request is sent again", attempt(1, sendTo("q", "1"))},
-		{"a recorded request is sent again by a proxy", viaProxy},
+		{"recorded request resent", attempt(1, sendTo("q", "1"))},
+		{"recorded request resent through a proxy", viaProxy},
 		{"another call", other},
 		{"another action with the same body", attempt(2, &wire.SendMessageBatchRequest{
 			QueueRef: refTo("q"), Entries: wire.Batch[wire.SendMessageBatchEntry]{{ID: "a", NewMessage: wire.NewMessage{MessageBody: "1"}}},
 		})},
-		{"a client that says nothing", sendTo("q", "1")},
+		{"no attempt headers", sendTo("q", "1")},
 	} {
-		w := newSends(t, "q")
+		w := newDedupWorld(t, "q")
 		w.do(w.leader(), attempt(1, sendTo("q", "1")))
 		w.do(w.leader(), c.next)
 		if got := w.stored("q"); got != "2" {
-			t.Errorf("%s: %s messages are stored", c.name, got)
+			t.Errorf("%s: %s messages are stored, want 2", c.name, got)
 		}
 	}
 }
 
-func TestARepeatedSendIsForgottenAfterAWhile(t *testing.T) {
+func TestDedupWindowExpires(t *testing.T) {
 	for _, c := range []struct {
 		later time.Duration
 		want  string
 	}{{19 * time.Second, "1"}, {41 * time.Second, "2"}} {
-		w := newSends(t, "q")
+		w := newDedupWorld(t, "q")
 		w.do(w.leader(), attempt(1, sendTo("q", "1")))
 		w.run(c.later)
 		w.do(w.leader(), attempt(2, sendTo("q", "1")))
@@ -175,9 +175,9 @@ func TestARepeatedSendIsForgottenAfterAWhile(t *testing.T) {
 	}
 }
 
-// Nodes of version 0.1.0 cannot read what attempt a command is.
-func TestInFormat1NothingSaysWhatAttemptASendIs(t *testing.T) {
-	u := newUpgraded(t)
+// Release 0.1.0 cannot decode a command that carries an attempt.
+func TestFormat1OmitsAttempts(t *testing.T) {
+	u := newUpgradeHarness(t)
 	if err := u.open(codec.Format1); err != nil {
 		t.Fatal(err)
 	}
@@ -194,16 +194,16 @@ func TestInFormat1NothingSaysWhatAttemptASendIs(t *testing.T) {
 	}
 }
 
-func TestARetryIsRecognizedAtANodeThatHasNotHeardOfTheShardYet(t *testing.T) {
+func TestDedupThroughJoiningNode(t *testing.T) {
 	for name, isLearner := range map[string]bool{"a non-member": false, "a learner that waits for its snapshot": true} {
 		t.Run(name, func(t *testing.T) {
-			w := newSends(t, "q")
+			w := newDedupWorld(t, "q")
 			first := submit(w.leader(), attempt(1, sendTo("q", "1")))
 			w.settle()
 			c := w.replicas[0].cfg
 			c.Node, c.Join = 4, true
 			cold := w.open(c)
-			w.lose = func(f onTheWay) bool { return frameKind(f.frame[1]) == frameChunk }
+			w.lose = func(f packet) bool { return frameKind(f.frame[1]) == frameChunk }
 			if isLearner {
 				w.leader().ChangeMembers(MemberChange{Kind: AddMember, Member: 4}, func(error) {})
 				w.run(3 * c.Tick)
@@ -220,7 +220,7 @@ func TestARetryIsRecognizedAtANodeThatHasNotHeardOfTheShardYet(t *testing.T) {
 	}
 }
 
-func TestSendsKeepTheirAttemptsWhileANewLeaderAppliesTheUpgrade(t *testing.T) {
+func TestDedupDuringUnappliedUpgrade(t *testing.T) {
 	for name, at := range map[string]int{"at the leader": 0, "at a follower": 1} {
 		t.Run(name, func(t *testing.T) {
 			w := newConfiguredWorld(t, 3, func(c *Config) { c.Format = codec.Format1 })
@@ -228,8 +228,8 @@ func TestSendsKeepTheirAttemptsWhileANewLeaderAppliesTheUpgrade(t *testing.T) {
 			if !w.leader().service.proposeEntry(codec.Format2, queue.Namespace{}, nil) {
 				t.Fatal("the upgrade was not proposed")
 			}
-			w.leader().Advance() // it logs the upgrade, and all nodes crash before that is committed
-			w.line = nil
+			w.leader().Advance() // the leader logs the upgrade, and all nodes crash before it commits
+			w.inFlight = nil
 			for id := range NodeID(3) {
 				w.reconfigure(id+1, func(c *Config) { c.Format = codec.Format2 })
 			}
