@@ -17,6 +17,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/wire"
+	"sqsd/wire/filter"
 )
 
 // exportTopics returns the topics whose names have a prefix. It skips them if the server does not list topics: it may lack SNS or format 4,
@@ -115,7 +116,7 @@ func (a *topicApplier) reconcile(what string, current map[string]string, wanted 
 	for _, p := range slices.Backward(wanted) {
 		is := cmp.Or(current[p.Name], snsDefaults[p.Name])
 		p.Value = cmp.Or(p.Value, snsDefaults[p.Name])
-		if wire.Agrees(wire.Pairs{{Name: p.Name, Value: is}}, wire.Pairs{p}) {
+		if wire.Agrees(wire.Pairs{{Name: p.Name, Value: is}}, wire.Pairs{p}) && (p.Name != wire.AttrFilterPolicy || filter.Equal(is, p.Value)) {
 			continue
 		}
 		fmt.Fprintln(a.out, text.Escape(queuefile.Difference{Queue: what, Name: p.Name, Is: is, Wanted: p.Value}.String()))
