@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/wire"
@@ -32,14 +33,33 @@ func readQueues(cfg *Config, logger *slog.Logger) (*queuefile.File, error) {
 	if cfg.Queues == "" {
 		return &queuefile.File{}, nil
 	}
-	file, err := queuefile.Read(cfg.Queues, iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}, cfg.QueuesOptions)
+	account := iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}
+	file, err := queuefile.Read(cfg.Queues, account, cfg.QueuesOptions)
 	if err != nil {
 		return nil, fmt.Errorf("--queues: %w", err)
 	}
 	for _, note := range file.Warnings {
 		logger.Warn("queue file warning", "reason", note)
 	}
+	if cfg.Access != auth.Off {
+		for _, q := range file.Queues {
+			warnOfPolicy(logger, account, q.Resource(), q.Attributes)
+		}
+		for _, t := range file.Topics {
+			warnOfPolicy(logger, account, t.Resource(), t.Attributes)
+		}
+	}
 	return file, nil
+}
+
+// warnOfPolicy logs an element of a policy that sqsd cannot evaluate. The API rejects such a policy, but a queue file that an earlier
+// release accepted must still start the node.
+func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, attributes wire.Pairs) {
+	if text, _ := attributes.Get(wire.AttrPolicy); text != "" {
+		if warning := account.StoredPolicy(text).Warning; warning != nil {
+			logger.Warn("a policy in the queue file does not work as written", r.Kind.String(), r.Name, "reason", warning)
+		}
+	}
 }
 
 // makeQueues makes the queues of --queues before clients are served, unless that takes long. It goes on until ctx ends.
