@@ -104,7 +104,8 @@ func (stored) Do(context.Context, wire.Request) (wire.Response, *wire.Error) {
 // BenchmarkSend is what the front end spends on a SendMessage, without the system's calls.
 func BenchmarkSend(b *testing.B) {
 	keys := filepath.Join(b.TempDir(), "keys")
-	if err := os.WriteFile(keys, []byte("[worker]\naws_access_key_id = WORKER\naws_secret_access_key = secret\npolicy = producer\n"), 0o600); err != nil {
+	const profile = "[worker]\naws_access_key_id = WORKER\naws_secret_access_key = secret\npolicy = producer\n"
+	if err := os.WriteFile(keys, []byte(profile), 0o600); err != nil {
 		b.Fatal(err)
 	}
 	account, logger := iam.Account{ID: wire.DefaultAccount, Region: "us-east-1"}, slog.New(slog.DiscardHandler)

@@ -22,7 +22,8 @@ func (poll) Do(ctx context.Context, _ wire.Request) (wire.Response, *wire.Error)
 func TestOneClientLeavesPlacesToOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(strings.Builder)
-		f := &fair{requests: limit.NewShares(12), backend: poll{}, refused: limit.NewLoggedCounter(slog.New(slog.NewTextHandler(log, nil)), "refused")}
+		counter := limit.NewLoggedCounter(slog.New(slog.NewTextHandler(log, nil)), "refused")
+		f := &fair{requests: limit.NewShares(12), backend: poll{}, refused: counter}
 		refused := map[string]int{}
 		ctx, stop := context.WithCancel(t.Context())
 		for _, client := range []string{"greedy", "greedy as well", "modest"} {

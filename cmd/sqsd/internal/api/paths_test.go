@@ -46,13 +46,14 @@ func (witness) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 // net/http served it.
 func signedEndpoint(t *testing.T, secure bool) (dial func() net.Conn, byNetHTTP <-chan bool) {
 	served := make(chan bool, 1)
-	verifier, err := sigv4.NewVerifier(sigv4.Config{Now: time.Now, Lookup: func(ctx context.Context, key string) (sigv4.Credential, *wire.Error) {
+	lookup := func(ctx context.Context, key string) (sigv4.Credential, *wire.Error) {
 		served <- ctx.Value(http.ServerContextKey) != nil
 		if key != "WORKER" {
 			return sigv4.Credential{}, nil
 		}
 		return sigv4.Credential{Secret: "secret"}, nil
-	}})
+	}
+	verifier, err := sigv4.NewVerifier(sigv4.Config{Now: time.Now, Lookup: lookup})
 	must(t, err)
 	cfg := Config{
 		SQS: httpapi.Config{Verifier: verifier, Policies: true}, Audit: func(*http.Request, *httpapi.Observed) {}, TrustForwarded: true,
@@ -108,7 +109,8 @@ func (c signedCall) request(t *testing.T) *http.Request {
 		r.Header.Set("Content-Type", "application/x-amz-json-1.0")
 		r.Header.Set("X-Amz-Target", "AmazonSQS."+c.action)
 	}
-	sum, key := sha256.Sum256([]byte(c.body)), aws.Credentials{AccessKeyID: cmp.Or(c.key, "WORKER"), SecretAccessKey: cmp.Or(c.secret, "secret")}
+	sum := sha256.Sum256([]byte(c.body))
+	key := aws.Credentials{AccessKeyID: cmp.Or(c.key, "WORKER"), SecretAccessKey: cmp.Or(c.secret, "secret")}
 	must(t, v4.NewSigner().SignHTTP(t.Context(), key, r, hex.EncodeToString(sum[:]), "sqs", "us-east-1", time.Now()))
 	return r
 }

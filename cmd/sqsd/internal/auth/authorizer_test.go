@@ -28,7 +28,8 @@ func TestWhoMayNotStartAMoveMakesNobodySearchAllShards(t *testing.T) {
 	})
 	req := &wire.StartMessageMoveTaskRequest{Source: "dead"}
 	req.By().Access = &wire.Access{}
-	if _, err := g.Do(t.Context(), req); err == nil || err.Code != wire.AccessDenied || !slices.Equal(shards.asked, []string{"GetQueueAttributes"}) {
+	_, err := g.Do(t.Context(), req)
+	if err == nil || err.Code != wire.AccessDenied || !slices.Equal(shards.asked, []string{"GetQueueAttributes"}) {
 		t.Errorf("%v, after %q", err, shards.asked)
 	}
 }

@@ -163,8 +163,12 @@ func TestAMessageThatIsLookedAtSaysWhyItStaysSealed(t *testing.T) {
 }
 
 func TestOfABatchWhatIsRefusedStaysAsItIs(t *testing.T) {
-	refused := wire.SendMessageBatchEntry{ID: "b", NewMessage: wire.NewMessage{MessageBody: "\x01\xff\xff\xff\xff\x00"}, Err: wire.Missing("x")}
-	sent := &wire.SendMessageBatchRequest{Entries: []wire.SendMessageBatchEntry{{ID: "a", NewMessage: wire.NewMessage{MessageBody: "body"}}, refused}}
+	refused := wire.SendMessageBatchEntry{
+		ID: "b", NewMessage: wire.NewMessage{MessageBody: "\x01\xff\xff\xff\xff\x00"}, Err: wire.Missing("x"),
+	}
+	sent := &wire.SendMessageBatchRequest{Entries: []wire.SendMessageBatchEntry{
+		{ID: "a", NewMessage: wire.NewMessage{MessageBody: "body"}}, refused,
+	}}
 	got := keysOf(t, "a").Encrypt(sent).(*wire.SendMessageBatchRequest).Entries
 	if !reflect.DeepEqual(got[1], refused) || got[0].MessageBody == "body" || sent.Entries[0].MessageBody != "body" {
 		t.Errorf("%+v became %+v", sent.Entries, got)
@@ -179,7 +183,8 @@ func TestAFileWithTheLineOffOpensOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	k.ring.Store(r)
-	if got, err := k.receive("q", in("", o.MessageBody)); err != nil || got[0].Body != "body" || k.send("q", "body", "").MessageBody != "body" {
+	if got, err := k.receive("q", in("", o.MessageBody)); err != nil || got[0].Body != "body" ||
+		k.send("q", "body", "").MessageBody != "body" {
 		t.Errorf("got %v, %v", got, err)
 	}
 }

@@ -13,17 +13,17 @@ import (
 	"time"
 )
 
-// bufferBytes has room for the head of any plain request, and for a small body.
+// bufferBytes is the size of the read buffer, and thus the limit of a simple request's header.
 const bufferBytes = 8 << 10
 
-// conn is a connection whose requests have all been plain so far.
+// conn is a connection whose requests have all been simple so far.
 type conn struct {
 	net.Conn
 	l    *Listener
 	in   *bufio.Reader
-	busy atomic.Bool // there is a request
+	busy atomic.Bool // a request is in progress, so Shutdown waits for it
 	head head
-	req  *http.Request // the latest, whose memory the next one uses again
+	req  *http.Request // reused for every request
 	body body
 	out  response
 }
@@ -40,7 +40,7 @@ func newConn(accepted net.Conn, l *Listener) *conn {
 	return c
 }
 
-// serve handles requests until the connection ends or a request is not plain.
+// serve handles requests until the connection ends or a request is not simple.
 func (c *conn) serve() {
 	if !c.handshake() {
 		// A tls.Conn returns the same error again, so net/http logs it and responds to a client that speaks plain HTTP.
@@ -65,7 +65,7 @@ func (c *conn) serve() {
 		c.SetWriteDeadline(time.Now().Add(server.WriteTimeout))
 		c.busy.Store(true)
 		if !first {
-			c.skipLines()
+			c.skipEmptyLines()
 			headerDeadline = time.Time{}
 		}
 		if !c.readHead() {
@@ -76,7 +76,7 @@ func (c *conn) serve() {
 			break
 		}
 	}
-	if c.body.left > 0 {
+	if c.body.remaining > 0 {
 		time.Sleep(linger)
 	}
 	c.Close()
@@ -96,12 +96,12 @@ func (c *conn) handshake() bool {
 	return c.SetDeadline(time.Time{}) == nil
 }
 
-// linger is how long a client has to read an answer that came before it had sent all of its request. Closing the connection then may
-// take the answer with it.
+// linger delays the close after a response to an incompletely read request. Closing a socket with unread input sends a TCP reset, which
+// can discard the response before the client reads it.
 const linger = 500 * time.Millisecond
 
-// skipLines passes over up to two empty lines behind a body, which some old clients send.
-func (c *conn) skipLines() {
+// skipEmptyLines skips up to two empty lines after a body, which some old clients send.
+func (c *conn) skipEmptyLines() {
 	text, _ := c.in.Peek(4)
 	c.in.Discard(len(text) - len(bytes.TrimLeft(text, "\r\n")))
 }
@@ -109,16 +109,16 @@ func (c *conn) skipLines() {
 var endOfHead = []byte("\r\n\r\n")
 
 // headWait is how long the rest of a header may take to arrive. TCP segments and TLS records often split the long header of a signed
-// request. A slower or malformed header is left to net/http.
+// request. A slower or malformed header goes to net/http.
 const headWait = 100 * time.Millisecond
 
-// readHead reads the header of a request that has begun. If it returns false, it has consumed no input.
-func (c *conn) readHead() (plain bool) {
+// readHead reads the header of a request whose first byte has arrived. If it returns false, it has consumed no input.
+func (c *conn) readHead() (simple bool) {
 	for searched := 0; ; {
 		text, _ := c.in.Peek(c.in.Buffered())
 		from := max(0, searched-len(endOfHead))
 		if end := bytes.Index(text[from:], endOfHead); end >= 0 {
-			if !c.head.read(text[:from+end]) {
+			if !c.head.parse(text[:from+end]) {
 				return false
 			}
 			_, err := c.in.Discard(from + end + len(endOfHead))
@@ -137,16 +137,16 @@ func (c *conn) readHead() (plain bool) {
 	}
 }
 
-// respond lets the handler answer a request. It returns false if the connection is to end.
-func (c *conn) respond() (more bool) {
-	defer func() { _ = recover() }()
+// respond runs the handler and writes its response. It reports whether the connection can be reused.
+func (c *conn) respond() (keepAlive bool) {
+	defer func() { _ = recover() }() // the handler logs its own panics; the connection closes
 	r := c.req
 	r.URL.Path, r.RequestURI, r.Host, r.ContentLength = c.head.path, c.head.path, c.head.host, c.head.length
-	c.body.left, c.body.failed, c.body.gone = c.head.length, false, nil
-	if c.l.waits(r) {
+	c.body.remaining, c.body.failed, c.body.cancel = c.head.length, false, nil
+	if c.l.mayBlock(r) {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		r, c.body.gone = r.WithContext(ctx), cancel
+		r, c.body.cancel = r.WithContext(ctx), cancel
 	}
 	if int64(c.in.Buffered()) < r.ContentLength {
 		c.SetReadDeadline(time.Now().Add(c.l.server.ReadTimeout))
@@ -154,38 +154,38 @@ func (c *conn) respond() (more bool) {
 	c.out.reset()
 	c.l.server.Handler.ServeHTTP(&c.out, r)
 	c.body.stopWatching()
-	if c.out.end() != nil {
+	if c.out.finish() != nil {
 		return false
 	}
-	if c.out.unwanted {
+	if c.out.drainBody {
 		c.body.skip()
 	}
-	return !c.out.last
+	return !c.out.closeAfter
 }
 
-// body is that of the request.
+// body is the current request's body. Invariant: while watchDone is not nil, remaining is 0 and only the watcher reads the connection.
 type body struct {
-	conn    *conn
-	left    int64
-	failed  bool          // a read failed, so the next request cannot be found
-	gone    func()        // called when the client has gone; nil if nobody wants to know
-	watched chan struct{} // closed when nobody looks for that any more; nil if nobody does
+	conn      *conn
+	remaining int64         // unread bytes
+	failed    bool          // a read failed, so the next request cannot be found
+	cancel    func()        // cancels the request's context; nil unless the request may block
+	watchDone chan struct{} // closed when the watcher exits; nil if none was started
 }
 
 func (b *body) Read(p []byte) (n int, err error) {
-	if b.left > 0 {
-		n, err = b.conn.in.Read(p[:min(int64(len(p)), b.left)])
-		if b.left -= int64(n); b.left == 0 {
+	if b.remaining > 0 {
+		n, err = b.conn.in.Read(p[:min(int64(len(p)), b.remaining)])
+		if b.remaining -= int64(n); b.remaining == 0 {
 			return n, nil // TLS can return the last bytes together with the error of an alert that follows them, such as close_notify
 		}
 		if err == io.EOF {
-			b.left = 0
+			b.remaining = 0
 			return n, io.ErrUnexpectedEOF
 		}
 		b.failed = err != nil
 		return n, err
 	}
-	if b.gone != nil && b.watched == nil {
+	if b.cancel != nil && b.watchDone == nil {
 		b.watch()
 	}
 	return 0, io.EOF
@@ -194,39 +194,39 @@ func (b *body) Read(p []byte) (n int, err error) {
 // Close implements io.Closer.
 func (b *body) Close() error { return nil }
 
-// watch waits for the next request or the end of the connection, while the handler is busy.
+// watch starts a goroutine that cancels the request if the client disconnects. It exits, without consuming input, if more input arrives.
 func (b *body) watch() {
 	b.conn.SetReadDeadline(time.Time{})
-	b.watched = make(chan struct{})
+	b.watchDone = make(chan struct{})
 	go func() {
-		defer close(b.watched)
+		defer close(b.watchDone)
 		if _, err := b.conn.in.Peek(1); err != nil {
-			b.gone()
+			b.cancel()
 		}
 	}()
 }
 
-// longAgo ends whatever waits.
-var longAgo = time.Unix(1, 0)
+// expiredDeadline interrupts a blocked read.
+var expiredDeadline = time.Unix(1, 0)
 
 func (b *body) stopWatching() {
-	if b.watched == nil {
+	if b.watchDone == nil {
 		return
 	}
-	b.conn.SetReadDeadline(longAgo)
-	<-b.watched
-	b.watched = nil
+	b.conn.SetReadDeadline(expiredDeadline)
+	<-b.watchDone
+	b.watchDone = nil
 }
 
 // skip discards what the handler has not read. Many clients read no response, such as a rejected signature, until they have sent the body.
 func (b *body) skip() bool {
-	if b.left == 0 {
+	if b.remaining == 0 {
 		return true
 	}
 	if b.conn.SetReadDeadline(time.Now().Add(b.conn.l.server.ReadTimeout)) != nil {
 		return false
 	}
-	n, err := b.conn.in.Discard(int(b.left))
-	b.left -= int64(n)
+	n, err := b.conn.in.Discard(int(b.remaining))
+	b.remaining -= int64(n)
 	return err == nil
 }

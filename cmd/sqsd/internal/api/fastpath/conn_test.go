@@ -60,7 +60,7 @@ func TestBodyReadWithEOFFailsOnlyIfTruncated(t *testing.T) {
 	const sent = 100
 	for length, want := range map[int64]error{sent: nil, sent + 1: io.ErrUnexpectedEOF} {
 		in := bufio.NewReaderSize(iotest.DataErrReader(strings.NewReader(strings.Repeat("a", sent))), sent/2) // large reads bypass it
-		if got, err := io.ReadAll(&body{conn: &conn{in: in}, left: length}); len(got) != sent || err != want {
+		if got, err := io.ReadAll(&body{conn: &conn{in: in}, remaining: length}); len(got) != sent || err != want {
 			t.Errorf("Content-Length %d: got %d bytes and %v, want %d and %v", length, len(got), err, sent, want)
 		}
 	}

@@ -1,7 +1,7 @@
 // Package fastpath serves common SQS requests with less overhead than net/http, with or without TLS.
 //
 // A [Listener] sits between a net.Listener and an http.Server, whose handler, hooks and timeouts it uses. It serves a connection itself as
-// long as the requests are plain: an HTTP/1.1 POST with a Content-Length and a short header that uses no special features. At the first
+// long as the requests are simple: an HTTP/1.1 POST with a Content-Length and a short header that uses no special features. At the first
 // other request it passes the connection to the http.Server permanently. Malformed, legacy and advanced HTTP, and failed TLS handshakes,
 // are therefore always handled by net/http.
 //

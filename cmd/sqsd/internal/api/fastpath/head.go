@@ -7,96 +7,97 @@ import (
 	"strings"
 )
 
-// maxFields bounds the header of a plain request.
+// maxFields limits the header fields of a simple request.
 const maxFields = 40
 
-// maxPlainBody is the largest message with some room. Longer bodies are for the http.Server, which knows how to refuse one.
-const maxPlainBody = 2 << 20
+// maxBodyBytes is twice the largest message. Requests with longer bodies go to net/http.
+const maxBodyBytes = 2 << 20
 
-// head is that of a connection's latest request. Clients send nearly the same one again and again.
+// head caches the parsed request line and header of a connection's latest request, because consecutive requests differ in few lines.
+// Invariant: header[f.name] aliases f.value for every field f except Host, so a changed value needs no map update.
 type head struct {
-	first  string // line
-	path   string
-	host   string
-	length int64
-	fields []field
-	header http.Header // has the fields but for Host
+	requestLine string
+	path        string
+	host        string
+	length      int64
+	fields      []field
+	header      http.Header
 }
 
-// field is a line of a header.
+// field is a parsed header line.
 type field struct {
 	line  string
-	colon int // behind the name in the line
+	colon int // index in line
 	name  string
-	value []string // always one; it is the same slice as long as the name is
+	value []string // has one element, and is reallocated only when the name changes
 }
 
-// read reads a head without its last line. It returns false if that is not plain, and is of no more use then.
-func (h *head) read(text []byte) bool {
-	first, text, _ := bytes.Cut(text, newLine)
-	if (h.first != string(first) || h.first == "") && !h.readFirst(string(first)) {
+// parse parses a head without its final empty line, and reports whether the request is simple. If it is not, h must not be used again.
+func (h *head) parse(text []byte) bool {
+	first, text, _ := bytes.Cut(text, crlf)
+	if (h.requestLine != string(first) || h.requestLine == "") && !h.parseRequestLine(string(first)) {
 		return false
 	}
-	n, same := 0, true // names
+	n, sameNames := 0, true
 	for more := true; more; n++ {
 		var line []byte
-		if line, text, more = bytes.Cut(text, newLine); n == maxFields || len(line) == 0 {
+		if line, text, more = bytes.Cut(text, crlf); n == maxFields || len(line) == 0 {
 			return false
 		}
 		if n == len(h.fields) {
-			h.fields, same = append(h.fields, field{}), false
+			h.fields, sameNames = append(h.fields, field{}), false
 		}
 		f := &h.fields[n]
 		if f.line == string(line) {
 			continue
 		}
 		before := f.name
-		if !f.read(string(line)) {
+		if !f.parse(string(line)) {
 			return false
 		}
-		same = same && f.name == before
+		sameNames = sameNames && f.name == before
 	}
-	if same = same && n == len(h.fields); !same {
+	if sameNames = sameNames && n == len(h.fields); !sameNames {
 		h.fields = h.fields[:n]
 	}
-	return h.use(same)
+	return h.applyFields(sameNames)
 }
 
-var newLine = []byte("\r\n")
+var crlf = []byte("\r\n")
 
-// readFirst reads the first line. Its path has nothing that would have to be cleaned or decoded.
-func (h *head) readFirst(line string) bool {
+// parseRequestLine accepts only an HTTP/1.1 POST whose path needs no cleaning or decoding.
+func (h *head) parseRequestLine(line string) bool {
 	path, ok := strings.CutPrefix(line, "POST ")
-	path, isCurrent := strings.CutSuffix(path, " HTTP/1.1")
-	if !ok || !isCurrent || path == "" || path[0] != '/' || strings.Contains(path, "//") || strings.Contains(path, "/.") {
+	path, isHTTP11 := strings.CutSuffix(path, " HTTP/1.1")
+	if !ok || !isHTTP11 || path == "" || path[0] != '/' || strings.Contains(path, "//") || strings.Contains(path, "/.") {
 		return false
 	}
 	for i := range len(path) {
-		if !isPlain[path[i]] {
+		if !isPathByte[path[i]] {
 			return false
 		}
 	}
-	h.first, h.path = line, path
+	h.requestLine, h.path = line, path
 	return true
 }
 
-// isPlain has the bytes that names of fields and, with a few more, paths consist of.
-var isPlain = func() (all [256]bool) {
+// isPathByte is the set of bytes in a simple path. Field names use the same set without "_./".
+var isPathByte = func() (all [256]bool) {
 	for _, c := range []byte("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_./") {
 		all[c] = true
 	}
 	return all
 }()
 
-// read reads another line. Most of the time only the value is another one.
-func (f *field) read(line string) bool {
+// parse replaces the field by a changed line. Usually only the value differs, and the name is not parsed again.
+func (f *field) parse(line string) bool {
 	if f.value == nil || !strings.HasPrefix(line, f.line[:f.colon+1]) {
 		colon := strings.IndexByte(line, ':')
 		if colon < 1 || strings.ContainsAny(line[:colon], "_./") {
 			return false
 		}
 		for i := range colon {
-			if !isPlain[line[i]] {
+			if !isPathByte[line[i]] {
 				return false
 			}
 		}
@@ -115,8 +116,8 @@ func (f *field) read(line string) bool {
 	return true
 }
 
-// use takes over what the fields say.
-func (h *head) use(sameNames bool) bool {
+// applyFields derives host, length and header from the fields, and reports whether they are those of a simple request.
+func (h *head) applyFields(sameNames bool) bool {
 	if !sameNames {
 		clear(h.header)
 	}
@@ -126,7 +127,7 @@ func (h *head) use(sameNames bool) bool {
 		f := &h.fields[i]
 		switch value := f.value[0]; f.name {
 		case "Host":
-			if hosts++; hosts > 1 || value != h.host && strings.Trim(value, plainHost) != "" || value == "" {
+			if hosts++; hosts > 1 || value != h.host && strings.Trim(value, hostChars) != "" || value == "" {
 				return false
 			}
 			h.host = value
@@ -143,9 +144,9 @@ func (h *head) use(sameNames bool) bool {
 			return false
 		}
 		if sameNames {
-			continue // it has the value already
+			continue // h.header already aliases the value
 		}
-		if _, twice := h.header[f.name]; twice {
+		if _, duplicate := h.header[f.name]; duplicate {
 			return false
 		}
 		h.header[f.name] = f.value
@@ -153,10 +154,10 @@ func (h *head) use(sameNames bool) bool {
 	return hosts == 1 && h.length >= 0
 }
 
-// plainHost is what names, addresses and ports are made of.
-const plainHost = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-._:[]"
+// hostChars are the characters of host names, IP addresses and ports.
+const hostChars = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-._:[]"
 
-// parseLength reads the length of a plain body. It is negative for another one.
+// parseLength parses a Content-Length. It returns -1 if the value is malformed or exceeds maxBodyBytes.
 func parseLength(text string) (n int64) {
 	if text == "" || len(text) > len("2097152") {
 		return -1
@@ -167,7 +168,7 @@ func parseLength(text string) (n int64) {
 		}
 		n = 10*n + int64(text[i]-'0')
 	}
-	if n > maxPlainBody {
+	if n > maxBodyBytes {
 		return -1
 	}
 	return n

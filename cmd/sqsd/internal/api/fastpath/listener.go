@@ -7,91 +7,91 @@ import (
 	"sync"
 )
 
-// Listener serves plain requests itself. Accept returns only the connections that need net/http.
+// Listener serves simple requests itself. Accept returns only the connections that need net/http.
 type Listener struct {
 	net.Listener
-	server  *http.Server
-	waits   func(*http.Request) bool
-	unusual chan net.Conn
-	failed  chan error
-	closed  chan struct{}
-	once    sync.Once
+	server     *http.Server
+	mayBlock   func(*http.Request) bool
+	fallbacks  chan net.Conn
+	acceptErrs chan error
+	closed     chan struct{}
+	once       sync.Once
 
-	mu    sync.Mutex
-	conns map[*conn]struct{}
-	ended sync.WaitGroup // connections
+	mu      sync.Mutex
+	conns   map[*conn]struct{}
+	serving sync.WaitGroup // counts the goroutines of conns
 }
 
 // Listen starts serving the connections of l, which may be a TLS listener that does not offer HTTP/2. The caller passes the result to
 // server.Serve.
 //
 // The server needs a Handler, which must log its own panics, ConnContext, all four timeouts, and ConnState, which the fast path calls only
-// with StateIdle. waits reports whether a request may block for long: its context is canceled when the client disconnects.
-func Listen(l net.Listener, server *http.Server, waits func(*http.Request) bool) *Listener {
-	all := &Listener{
-		Listener: l, server: server, waits: waits,
-		unusual: make(chan net.Conn), failed: make(chan error), closed: make(chan struct{}), conns: map[*conn]struct{}{},
+// with StateIdle. mayBlock reports whether a request may block for long: its context is canceled when the client disconnects.
+func Listen(l net.Listener, server *http.Server, mayBlock func(*http.Request) bool) *Listener {
+	fast := &Listener{
+		Listener: l, server: server, mayBlock: mayBlock,
+		fallbacks: make(chan net.Conn), acceptErrs: make(chan error), closed: make(chan struct{}), conns: map[*conn]struct{}{},
 	}
-	go all.run()
-	return all
+	go fast.acceptLoop()
+	return fast
 }
 
-func (l *Listener) run() {
+func (l *Listener) acceptLoop() {
 	for {
 		accepted, err := l.Listener.Accept()
 		if err == nil {
-			l.begin(newConn(accepted, l))
+			l.startConn(newConn(accepted, l))
 			continue
 		}
 		select {
-		case l.failed <- err: // who accepts decides whether to go on
+		case l.acceptErrs <- err: // the caller of Accept decides whether to retry
 		case <-l.closed:
 			return
 		}
 	}
 }
 
-// Accept waits for a connection that has a request which is not plain.
+// Accept returns the next connection that needs net/http.
 func (l *Listener) Accept() (net.Conn, error) {
 	select {
-	case c := <-l.unusual:
+	case c := <-l.fallbacks:
 		return c, nil
-	case err := <-l.failed:
+	case err := <-l.acceptErrs:
 		return nil, err
 	case <-l.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-// Close ends Accept. Connections go on.
+// Close stops accepting connections and unblocks Accept. It does not close established connections.
 func (l *Listener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return l.Listener.Close()
 }
 
-// Shutdown ends the connections: at once where there is no request, and else after the answer, or when ctx ends. The listener must
-// be closed.
+// Shutdown closes idle connections immediately, and active ones after their response or when ctx is done. The caller must call Close
+// first.
 func (l *Listener) Shutdown(ctx context.Context) error {
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		l.ended.Wait()
-		close(ended)
+		l.serving.Wait()
+		close(done)
 	}()
-	l.each(func(c *conn) {
+	l.forEachConn(func(c *conn) {
 		if !c.busy.Load() {
 			c.Close()
 		}
 	})
 	select {
-	case <-ended:
+	case <-done:
 		return nil
 	case <-ctx.Done():
-		l.each(func(c *conn) { c.Close() })
+		l.forEachConn(func(c *conn) { c.Close() })
 		return ctx.Err()
 	}
 }
 
-func (l *Listener) each(f func(*conn)) {
+func (l *Listener) forEachConn(f func(*conn)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.conns {
@@ -108,17 +108,17 @@ func (l *Listener) isClosed() bool {
 	}
 }
 
-func (l *Listener) begin(c *conn) {
+func (l *Listener) startConn(c *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.conns[c] = struct{}{}
-	l.ended.Go(func() {
-		defer l.end(c)
+	l.serving.Go(func() {
+		defer l.removeConn(c)
 		c.serve()
 	})
 }
 
-func (l *Listener) end(c *conn) {
+func (l *Listener) removeConn(c *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.conns, c)
@@ -127,7 +127,7 @@ func (l *Listener) end(c *conn) {
 // fallBack passes a connection to Accept.
 func (l *Listener) fallBack(c net.Conn) {
 	select {
-	case l.unusual <- c:
+	case l.fallbacks <- c:
 	case <-l.closed:
 		c.Close()
 	}

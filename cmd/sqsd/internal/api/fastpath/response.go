@@ -10,132 +10,132 @@ import (
 )
 
 const (
-	// maxGather is how much of a response is buffered for one write.
-	maxGather = 64 << 10
+	// maxBuffered is how much of a response is buffered for one write.
+	maxBuffered = 64 << 10
 	// maxUnread is the size of an unread request body at which net/http closes the connection after the response.
 	maxUnread = 256 << 10
 )
 
 // response implements http.ResponseWriter.
 type response struct {
-	conn     *conn
-	header   http.Header
-	status   int
-	text     []byte // not written yet
-	held     bool   // text is an incomplete header, which lacks the length or type of the body
-	body     []byte // gathered while held
-	last     bool   // the connection closes after this response
-	unwanted bool   // it closes only because too much of the request is unread
-	err      error
+	conn          *conn
+	header        http.Header
+	status        int
+	buf           []byte // output that is not written yet
+	headerPending bool   // buf has an incomplete header: finish derives Content-Length or Content-Type from the body
+	body          []byte // buffered while headerPending is set
+	closeAfter    bool   // the connection closes after this response
+	drainBody     bool   // the only reason for closeAfter is a large unread request body, which is drained first
+	err           error
 }
 
-func (a *response) reset() {
-	if a.header == nil || cap(a.text) > maxGather {
-		a.header, a.text = http.Header{}, nil
+func (w *response) reset() {
+	if w.header == nil || cap(w.buf) > maxBuffered {
+		w.header, w.buf = http.Header{}, nil
 	}
-	clear(a.header)
-	*a = response{conn: a.conn, header: a.header, text: a.text[:0]}
+	clear(w.header)
+	*w = response{conn: w.conn, header: w.header, buf: w.buf[:0]}
 }
 
 // Header implements http.ResponseWriter.
-func (a *response) Header() http.Header { return a.header }
+func (w *response) Header() http.Header { return w.header }
 
 // WriteHeader implements http.ResponseWriter. It discards the rest of a small request body, so a handler must read before it writes.
-func (a *response) WriteHeader(status int) {
-	if a.status != 0 {
+func (w *response) WriteHeader(status int) {
+	if w.status != 0 {
 		return
 	}
-	a.status = status
-	request := &a.conn.body
-	closes := a.header.Get("Connection") == "close" || request.failed
-	a.unwanted = !closes && request.left >= maxUnread
-	if a.last = closes || a.unwanted || !request.skip(); a.last {
-		a.header["Connection"] = []string{"close"}
+	w.status = status
+	request := &w.conn.body
+	closes := w.header.Get("Connection") == "close" || request.failed
+	w.drainBody = !closes && request.remaining >= maxUnread
+	if w.closeAfter = closes || w.drainBody || !request.skip(); w.closeAfter {
+		w.header["Connection"] = []string{"close"}
 	}
-	a.text = append(a.text, "HTTP/1.1 "...)
-	a.text = strconv.AppendInt(a.text, int64(status), 10)
-	a.text = append(append(append(a.text, ' '), http.StatusText(status)...), "\r\nDate: "...)
-	a.text = append(append(a.text, date()...), "\r\n"...)
-	for name, values := range a.header {
+	w.buf = append(w.buf, "HTTP/1.1 "...)
+	w.buf = strconv.AppendInt(w.buf, int64(status), 10)
+	w.buf = append(append(append(w.buf, ' '), http.StatusText(status)...), "\r\nDate: "...)
+	w.buf = append(append(w.buf, date()...), "\r\n"...)
+	for name, values := range w.header {
 		for _, value := range values {
-			a.appendField(name, value)
+			w.appendField(name, value)
 		}
 	}
-	if a.held = !a.has("Content-Length") || !a.has("Content-Type"); !a.held {
-		a.text = append(a.text, "\r\n"...)
+	if w.headerPending = !w.has("Content-Length") || !w.has("Content-Type"); !w.headerPending {
+		w.buf = append(w.buf, "\r\n"...)
 	}
 }
 
-func (a *response) has(name string) bool {
-	_, ok := a.header[name]
+func (w *response) has(name string) bool {
+	_, ok := w.header[name]
 	return ok
 }
 
-func (a *response) appendField(name, value string) {
+func (w *response) appendField(name, value string) {
 	if strings.IndexByte(value, '\r') >= 0 || strings.IndexByte(value, '\n') >= 0 {
 		value = strings.NewReplacer("\r", " ", "\n", " ").Replace(value)
 	}
-	a.text = append(append(append(append(a.text, name...), ": "...), value...), "\r\n"...)
+	w.buf = append(append(append(append(w.buf, name...), ": "...), value...), "\r\n"...)
 }
 
 // Write implements http.ResponseWriter.
-func (a *response) Write(p []byte) (int, error) {
-	a.WriteHeader(http.StatusOK)
+func (w *response) Write(p []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
 	switch {
-	case !a.mayHaveBody():
+	case !w.mayHaveBody():
 		return 0, http.ErrBodyNotAllowed
-	case a.held:
-		a.body = append(a.body, p...)
+	case w.headerPending:
+		w.body = append(w.body, p...)
 	default:
-		if a.text = append(a.text, p...); len(a.text) > maxGather {
-			a.flush()
+		if w.buf = append(w.buf, p...); len(w.buf) > maxBuffered {
+			w.flush()
 		}
 	}
-	return len(p), a.err
+	return len(p), w.err
 }
 
-func (a *response) mayHaveBody() bool {
-	return a.status != http.StatusNoContent && a.status != http.StatusNotModified
+func (w *response) mayHaveBody() bool {
+	return w.status != http.StatusNoContent && w.status != http.StatusNotModified
 }
 
-func (a *response) flush() {
-	if a.err == nil && len(a.text) > 0 {
-		_, a.err = a.conn.Write(a.text)
+func (w *response) flush() {
+	if w.err == nil && len(w.buf) > 0 {
+		_, w.err = w.conn.Write(w.buf)
 	}
-	a.text = a.text[:0]
+	w.buf = w.buf[:0]
 }
 
-// end completes the header as net/http does, and writes the rest of the response.
-func (a *response) end() error {
-	a.WriteHeader(http.StatusOK)
-	if a.held {
-		if !a.has("Content-Length") && a.mayHaveBody() {
-			a.appendField("Content-Length", strconv.Itoa(len(a.body)))
+// finish completes the header as net/http does, and writes the rest of the response.
+func (w *response) finish() error {
+	w.WriteHeader(http.StatusOK)
+	if w.headerPending {
+		if !w.has("Content-Length") && w.mayHaveBody() {
+			w.appendField("Content-Length", strconv.Itoa(len(w.body)))
 		}
-		if !a.has("Content-Type") && len(a.body) > 0 {
-			a.appendField("Content-Type", http.DetectContentType(a.body))
+		if !w.has("Content-Type") && len(w.body) > 0 {
+			w.appendField("Content-Type", http.DetectContentType(w.body))
 		}
-		a.text, a.body = append(append(a.text, "\r\n"...), a.body...), nil
+		w.buf, w.body = append(append(w.buf, "\r\n"...), w.body...), nil
 	}
-	a.flush()
-	return a.err
+	w.flush()
+	return w.err
 }
 
-// now is the latest date that an answer had.
-var now atomic.Pointer[stampedDate]
+// cachedDate holds the formatted Date header of the current second.
+var cachedDate atomic.Pointer[formattedDate]
 
-type stampedDate struct {
+type formattedDate struct {
 	second int64
 	text   []byte
 }
 
-// date is the time as answers have it, by which clients correct their clocks.
+// date returns the value of the Date header, which SDKs use to correct clock skew.
 func date() []byte {
 	t := time.Now()
-	if d := now.Load(); d != nil && d.second == t.Unix() {
+	if d := cachedDate.Load(); d != nil && d.second == t.Unix() {
 		return d.text
 	}
-	d := &stampedDate{t.Unix(), bytes.Clone(t.UTC().AppendFormat(nil, http.TimeFormat))}
-	now.Store(d)
+	d := &formattedDate{t.Unix(), bytes.Clone(t.UTC().AppendFormat(nil, http.TimeFormat))}
+	cachedDate.Store(d)
 	return d.text
 }
