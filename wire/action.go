@@ -8,7 +8,7 @@ import (
 // Action describes an API operation.
 type Action struct {
 	new func() validator
-	// Audited is set if the audit log records the operation: it changes a resource, or takes messages away from consumers.
+	// Audited is set if the audit log records the operation, because it modifies a resource or removes messages in bulk.
 	Audited bool
 }
 
@@ -25,11 +25,11 @@ func LookUpAction(kind Kind, name string) (a Action, found bool) {
 	return a, found
 }
 
-// Actions are the names of the operations of SQS.
+// Actions returns the sorted names of all SQS operations.
 func Actions() []string { return slices.Sorted(maps.Keys(actions)) }
 
-// NewRequest returns an empty request of an operation, such as "SendMessage", or of the operators' [PeekRequest]. It reports
-// false if there is no such operation.
+// NewRequest returns an empty request for an SQS operation, such as "SendMessage", or for the admin-only [PeekRequest]. It reports false
+// if the name is unknown.
 func NewRequest(name string) (req Request, ok bool) {
 	if name == "Peek" {
 		return &PeekRequest{}, true
@@ -41,7 +41,7 @@ func NewRequest(name string) (req Request, ok bool) {
 	return row.new(), true
 }
 
-// actions are the operations of SQS, by name.
+// actions lists the SQS operations by name.
 var actions = map[string]Action{
 	"CreateQueue":                  {new: request[CreateQueueRequest], Audited: true},
 	"DeleteQueue":                  {new: request[DeleteQueueRequest], Audited: true},
@@ -76,7 +76,7 @@ type validatorOf[R any] interface {
 	validator
 }
 
-// topicActions are the operations of SNS, by name.
+// topicActions lists the SNS operations by name.
 var topicActions = map[string]Action{
 	"CreateTopic":               {new: request[CreateTopicRequest], Audited: true},
 	"DeleteTopic":               {new: request[DeleteTopicRequest], Audited: true},

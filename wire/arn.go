@@ -2,13 +2,12 @@ package wire
 
 import "strings"
 
-// QueueARN is the Amazon Resource Name of a queue.
+// QueueARN returns the Amazon Resource Name of a queue.
 func QueueARN(region, account, name string) string {
 	return "arn:aws:sqs:" + region + ":" + account + ":" + name
 }
 
-// ParseARN takes a queue's Amazon Resource Name apart. It reports false if the text does not have the form
-// arn:partition:sqs:region:account:name.
+// ParseARN splits a queue ARN of the form arn:partition:sqs:region:account:name. It reports false if arn is malformed.
 func ParseARN(arn string) (region, account, name string, ok bool) {
 	part := strings.Split(arn, ":")
 	if len(part) != 6 || part[0] != "arn" || !IsWord(part[1]) || part[2] != "sqs" || !IsWord(part[3]) ||
@@ -26,8 +25,8 @@ func isQueueARN(text string) bool {
 // MaxRegionLength bounds the region of a caller or an ARN, in bytes.
 const MaxRegionLength = 64
 
-// IsAccount says that a text can be the id of an account: twelve digits.
+// IsAccount reports whether id is a well-formed AWS account ID, which has twelve digits.
 func IsAccount(id string) bool { return len(id) == len(DefaultAccount) && IsDigits(id) }
 
-// DefaultAccount is the account id in queue URLs if none is configured.
+// DefaultAccount is the account ID used when none is configured.
 const DefaultAccount = "000000000000"

@@ -12,11 +12,11 @@ func TestQueueARNsRoundTrip(t *testing.T) {
 		t.Errorf("got %s %s %s %v", region, account, name, ok)
 	}
 	if _, _, _, ok := ParseARN("arn:aws-cn:sqs:cn-north-1:1:q"); !ok {
-		t.Error("another partition is refused")
+		t.Error("an ARN in another partition was rejected")
 	}
 }
 
-func TestTextsThatAreNoQueueARN(t *testing.T) {
+func TestParseARNRejectsMalformed(t *testing.T) {
 	for _, text := range []string{
 		"", "q", "arn:aws:sqs:r:1", "arn:aws:sqs:r:1:q:x", "urn:aws:sqs:r:1:q", "arn:aws:sns:r:1:q", "arn:aws:sqs::1:q",
 		"arn:aws:sqs:r::q", "arn:aws:sqs:r:x:q", "arn:aws:sqs:r:1:", "arn:aws:sqs:r:1:a.b", "arn::sqs:r:1:q", " arn:aws:sqs:r:1:q",

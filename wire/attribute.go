@@ -31,19 +31,19 @@ const (
 	AttrQueueARN               = "QueueArn"
 )
 
-// queueAttribute is what SQS says of one queue attribute.
+// queueAttribute describes the default and the validation of one queue attribute.
 type queueAttribute struct {
-	// initial is a new queue's value; it is empty if a new queue does not have the attribute.
+	// initial is the value on a new queue. It is empty if a new queue does not have the attribute.
 	initial string
-	// absent is what a queue without the attribute behaves like, if setting that value removes the attribute.
+	// absent is the effective value when the attribute is not stored. Setting the attribute to this value removes it.
 	absent string
-	fifo   bool // only FIFO queues have it
+	fifo   bool // the attribute exists only on FIFO queues
 	json   bool // values are compared as JSON
-	// canonical checks a value and gives the form in which it is stored; nil for read-only attributes.
+	// canonical validates a value and returns its stored form. It is nil for read-only attributes.
 	canonical func(name, value string) (string, *Error)
 }
 
-// queueAttributes is the table of sqs-semantics 2.4.
+// queueAttributes implements the table in sqs-semantics 2.4.
 var queueAttributes = map[string]queueAttribute{
 	AttrDelaySeconds:           {initial: "0", canonical: integer(0, MaxDelaySeconds)},
 	AttrMaximumMessageSize:     {initial: "1048576", canonical: integer(MinMaximumMessageSize, MaxMessageBytes)},
@@ -68,7 +68,7 @@ var queueAttributes = map[string]queueAttribute{
 	AttrQueueARN:               {},
 }
 
-// DefaultAttributes are the settable attributes of a queue that was created without any.
+// DefaultAttributes returns the settable attributes of a queue created without any.
 func DefaultAttributes(fifo bool) Pairs {
 	var all Pairs
 	for name, a := range queueAttributes {
@@ -80,8 +80,7 @@ func DefaultAttributes(fifo bool) Pairs {
 	return all
 }
 
-// MergeAttributes is what becomes of a queue's settable attributes when validated ones are set. Neither argument is
-// changed.
+// MergeAttributes returns a queue's settable attributes after applying the validated changes in set. It modifies neither argument.
 func MergeAttributes(current, set Pairs) Pairs {
 	merged := current
 	for _, p := range set {
@@ -97,7 +96,7 @@ func MergeAttributes(current, set Pairs) Pairs {
 	return withReusePeriod(merged)
 }
 
-// withReusePeriod lists the default period of a queue that has a key, and of no other.
+// withReusePeriod ensures that the default KMS reuse period is listed only on a queue that has a KMS key.
 func withReusePeriod(merged Pairs) Pairs {
 	initial := queueAttributes[AttrKMSReusePeriod].absent
 	_, keyed := merged.Get(AttrKMSMasterKeyID)
@@ -111,8 +110,8 @@ func withReusePeriod(merged Pairs) Pairs {
 	return merged
 }
 
-// CheckAttributes validates all settable attributes of a queue together, after [MergeAttributes] or at its creation:
-// throughput limits per message group need deduplication per message group (sqs-semantics 4.7).
+// CheckAttributes validates constraints between a queue's attributes, and so takes the result of [MergeAttributes]. A per-group
+// throughput limit requires per-group deduplication (sqs-semantics 4.7).
 func CheckAttributes(merged Pairs) *Error {
 	limit, _ := merged.Get(AttrFIFOThroughputLimit)
 	scope, _ := merged.Get(AttrDedupScope)
@@ -128,8 +127,8 @@ const (
 	scopeMessageGroup = "messageGroup"
 )
 
-// DifferingAttribute is the first of the given validated attributes whose value is not the current one, or empty: the
-// comparison of CreateQueue, which leaves out what was not given.
+// DifferingAttribute returns the name of the first attribute in given whose value differs from the current one, or "" if all match. given
+// must be validated. As in CreateQueue, attributes that are not in given are ignored.
 func DifferingAttribute(current, given Pairs) string {
 	for _, p := range given {
 		a := queueAttributes[p.Name]
@@ -144,8 +143,8 @@ func DifferingAttribute(current, given Pairs) string {
 	return ""
 }
 
-// canonicalAttributes checks the attributes that CreateQueue or SetQueueAttributes sets on a queue and brings their
-// values into the form in which they are stored.
+// canonicalAttributes validates the attributes of a CreateQueue or SetQueueAttributes request and rewrites their values in place to the
+// stored form.
 func canonicalAttributes(attributes Pairs, fifo bool) *Error {
 	for i := range attributes {
 		p := &attributes[i]
@@ -171,12 +170,12 @@ func canonicalAttributes(attributes Pairs, fifo bool) *Error {
 	return nil
 }
 
-func integer(least, most int) func(name, value string) (string, *Error) {
+func integer(lo, hi int) func(name, value string) (string, *Error) {
 	return func(name, value string) (string, *Error) {
 		n, ok := parseInt(value)
-		if !ok || int(n) < least || int(n) > most {
+		if !ok || int(n) < lo || int(n) > hi {
 			return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. "+
-				"It must be an integer from %d to %d.", name, least, most)
+				"It must be an integer from %d to %d.", name, lo, hi)
 		}
 		return strconv.Itoa(int(n)), nil
 	}
@@ -186,7 +185,7 @@ func boolean(name, value string) (string, *Error) {
 	return oneOf("true", "false")(name, strings.ToLower(value))
 }
 
-// onlyTrue is the rule for what a queue is from the beginning or never.
+// onlyTrue validates a flag that is set at creation and can never be turned off.
 func onlyTrue(name, value string) (string, *Error) {
 	return oneOf("true")(name, strings.ToLower(value))
 }
@@ -201,7 +200,7 @@ func oneOf(values ...string) func(name, value string) (string, *Error) {
 	}
 }
 
-// removable lets an empty value through: it removes the attribute.
+// removable wraps a validator so that it also accepts the empty value, which removes the attribute.
 func removable(canonical func(name, value string) (string, *Error)) func(name, value string) (string, *Error) {
 	return func(name, value string) (string, *Error) {
 		if value == "" {
@@ -211,7 +210,7 @@ func removable(canonical func(name, value string) (string, *Error)) func(name, v
 	}
 }
 
-// kmsKeyID takes any id, ARN or alias: keys are not looked up.
+// kmsKeyID accepts any key ID, ARN or alias, because sqsd never resolves KMS keys.
 func kmsKeyID(name, value string) (string, *Error) {
 	if len(value) > MaxKMSKeyIDLength || !isText(value) {
 		return "", BadAttribute(name)

@@ -9,28 +9,34 @@ import (
 )
 
 func TestQueueAttributeValues(t *testing.T) {
-	type values = map[string]string // given value to stored value
+	type values = map[string]string // maps an input to its stored form
 	for name, c := range map[string]struct {
 		good values
 		bad  []string
 		code Code
 	}{
-		AttrDelaySeconds:           {values{"0": "0", "900": "900", "007": "7"}, []string{"901", "-1", "", "1.0", " 1", "x"}, InvalidAttributeValue},
-		AttrMaximumMessageSize:     {values{"1024": "1024", "1048576": "1048576"}, []string{"1023", "1048577"}, InvalidAttributeValue},
-		AttrMessageRetentionPeriod: {values{"60": "60", "1209600": "1209600"}, []string{"59", "1209601", "99999999999999999999"}, InvalidAttributeValue},
+		AttrDelaySeconds: {values{"0": "0", "900": "900", "007": "7"}, []string{"901", "-1", "", "1.0", " 1", "x"},
+			InvalidAttributeValue},
+		AttrMaximumMessageSize: {values{"1024": "1024", "1048576": "1048576"}, []string{"1023", "1048577"}, InvalidAttributeValue},
+		AttrMessageRetentionPeriod: {values{"60": "60", "1209600": "1209600"}, []string{"59", "1209601", "99999999999999999999"},
+			InvalidAttributeValue},
 		AttrReceiveMessageWaitTime: {values{"0": "0", "20": "20"}, []string{"21"}, InvalidAttributeValue},
 		AttrVisibilityTimeout:      {values{"0": "0", "43200": "43200"}, []string{"43201"}, InvalidAttributeValue},
 		AttrManagedSSE:             {values{"true": "true", "False": "false"}, []string{"", "1", "yes"}, InvalidAttributeValue},
-		AttrKMSMasterKeyID:         {values{"alias/aws/sqs": "alias/aws/sqs", "": ""}, []string{"\x00", strings.Repeat("k", 2049)}, InvalidAttributeValue},
-		AttrKMSReusePeriod:         {values{"60": "60", "86400": "86400"}, []string{"59", "86401", ""}, InvalidAttributeValue},
-		AttrFIFOQueue:              {values{"true": "true"}, []string{"false", ""}, InvalidAttributeValue},
-		AttrContentBasedDedup:      {values{"TRUE": "true", "false": "false"}, []string{"0"}, InvalidAttributeValue},
-		AttrDedupScope:             {values{"queue": "queue", "messageGroup": "messageGroup"}, []string{"Queue"}, InvalidAttributeValue},
-		AttrFIFOThroughputLimit:    {values{"perQueue": "perQueue", "perMessageGroupId": "perMessageGroupId"}, []string{"x"}, InvalidAttributeValue},
+		AttrKMSMasterKeyID: {values{"alias/aws/sqs": "alias/aws/sqs", "": ""}, []string{"\x00", strings.Repeat("k", 2049)},
+			InvalidAttributeValue},
+		AttrKMSReusePeriod:    {values{"60": "60", "86400": "86400"}, []string{"59", "86401", ""}, InvalidAttributeValue},
+		AttrFIFOQueue:         {values{"true": "true"}, []string{"false", ""}, InvalidAttributeValue},
+		AttrContentBasedDedup: {values{"TRUE": "true", "false": "false"}, []string{"0"}, InvalidAttributeValue},
+		AttrDedupScope:        {values{"queue": "queue", "messageGroup": "messageGroup"}, []string{"Queue"}, InvalidAttributeValue},
+		AttrFIFOThroughputLimit: {values{"perQueue": "perQueue", "perMessageGroupId": "perMessageGroupId"}, []string{"x"},
+			InvalidAttributeValue},
 		AttrRedrivePolicy: {values{
 			"": "",
-			` {"maxReceiveCount":"3", "x":1, "deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:d"}`: `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:d","maxReceiveCount":3}`,
-			`{"deadLetterTargetArn":"arn:aws:sqs:r:0:d","maxReceiveCount":1000}`:                            `{"deadLetterTargetArn":"arn:aws:sqs:r:0:d","maxReceiveCount":1000}`,
+			` {"maxReceiveCount":"3", "x":1, "deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:d"}`: `{` +
+				`"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:d","maxReceiveCount":3}`,
+			`{"deadLetterTargetArn":"arn:aws:sqs:r:0:d","maxReceiveCount":1000}`: `{"deadLetterTargetArn":` +
+				`"arn:aws:sqs:r:0:d","maxReceiveCount":1000}`,
 		}, []string{
 			"x", "[]", "{}", `{"maxReceiveCount":3}`, `{"deadLetterTargetArn":"arn:aws:sqs:r:0:d"}`,
 			`{"deadLetterTargetArn":"d","maxReceiveCount":3}`, `{"deadLetterTargetArn":"arn:aws:sns:r:0:d","maxReceiveCount":3}`,
@@ -41,7 +47,8 @@ func TestQueueAttributeValues(t *testing.T) {
 		AttrRedriveAllowPolicy: {values{
 			"":                                    "",
 			`{ "redrivePermission": "allowAll" }`: `{"redrivePermission":"allowAll"}`,
-			`{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:r:0:s"]}`: `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:r:0:s"]}`,
+			`{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:r:0:s"]}`: `{"redrivePermission":"byQueue",` +
+				`"sourceQueueArns":["arn:aws:sqs:r:0:s"]}`,
 		}, []string{
 			"x", `{"redrivePermission":"byQueue"}`,
 			`{"redrivePermission":"byQueue","sourceQueueArns":[]}`, `{"redrivePermission":"byQueue","sourceQueueArns":["s"]}`,
@@ -66,7 +73,7 @@ func TestQueueAttributeValues(t *testing.T) {
 	}
 }
 
-func TestQueueAttributeNamesThatCannotBeSet(t *testing.T) {
+func TestUnsettableAttributes(t *testing.T) {
 	names := []string{"", "NoSuch", "All", "delayseconds"}
 	names = append(names, AttrQueueARN, AttrCreatedTimestamp, AttrLastModifiedTimestamp)
 	names = append(names, AttrMessages, AttrMessagesDelayed, AttrMessagesNotVisible)
@@ -78,7 +85,7 @@ func TestQueueAttributeNamesThatCannotBeSet(t *testing.T) {
 	}
 }
 
-func TestKMSKeyExcludesManagedEncryptionInOneCall(t *testing.T) {
+func TestKMSKeyConflictsWithManagedSSE(t *testing.T) {
 	both := Pairs{{AttrKMSMasterKeyID, "key"}, {AttrManagedSSE, "true"}}
 	if err := canonicalAttributes(both, false); err == nil || err.Code != InvalidAttributeName {
 		t.Errorf("got %v", err)
@@ -89,7 +96,7 @@ func TestKMSKeyExcludesManagedEncryptionInOneCall(t *testing.T) {
 	}
 }
 
-func TestDefaultAttributesOfAStandardQueue(t *testing.T) {
+func TestDefaultAttributesStandard(t *testing.T) {
 	want := Pairs{
 		{"DelaySeconds", "0"}, {"MaximumMessageSize", "1048576"}, {"MessageRetentionPeriod", "345600"},
 		{"ReceiveMessageWaitTimeSeconds", "0"}, {"SqsManagedSseEnabled", "true"}, {"VisibilityTimeout", "30"},
@@ -99,7 +106,7 @@ func TestDefaultAttributesOfAStandardQueue(t *testing.T) {
 	}
 }
 
-func TestDefaultAttributesOfAFIFOQueue(t *testing.T) {
+func TestDefaultAttributesFIFO(t *testing.T) {
 	got := DefaultAttributes(true)
 	for name, want := range map[string]string{
 		"FifoQueue": "true", "ContentBasedDeduplication": "false", "DeduplicationScope": "queue",
@@ -133,17 +140,17 @@ func TestMergeAttributes(t *testing.T) {
 	}
 }
 
-func TestTheDefaultReusePeriodIsListedWithAKeyOnly(t *testing.T) {
+func TestReusePeriodDefaultNeedsKey(t *testing.T) {
 	keyed := MergeAttributes(DefaultAttributes(false), Pairs{{AttrKMSMasterKeyID, "key"}})
 	if period, _ := keyed.Get(AttrKMSReusePeriod); period != "300" {
-		t.Errorf("with a key it is %q", period)
+		t.Errorf("reuse period with a key is %q, want 300", period)
 	}
 	if period, listed := MergeAttributes(keyed, Pairs{{AttrKMSMasterKeyID, ""}}).Get(AttrKMSReusePeriod); listed {
-		t.Errorf("without the key it is %q", period)
+		t.Errorf("reuse period without a key is %q, want none", period)
 	}
 }
 
-func TestCreateQueueComparesOnlyGivenAttributes(t *testing.T) {
+func TestDifferingAttribute(t *testing.T) {
 	current := MergeAttributes(DefaultAttributes(false), Pairs{{AttrPolicy, `{"a":1,"b":[2]}`}, {AttrVisibilityTimeout, "5"}})
 	for _, c := range []struct {
 		name  string
@@ -154,12 +161,12 @@ func TestCreateQueueComparesOnlyGivenAttributes(t *testing.T) {
 		{"equal to the default", Pairs{{AttrDelaySeconds, "0"}}, ""},
 		{"equal to what was set", Pairs{{AttrVisibilityTimeout, "5"}}, ""},
 		{"the old default after a change", Pairs{{AttrVisibilityTimeout, "30"}}, AttrVisibilityTimeout},
-		{"the same JSON in another form", Pairs{{AttrPolicy, `{ "b": [2.0], "a": 1 }`}}, ""},
-		{"other JSON", Pairs{{AttrPolicy, `{"a":1,"b":[3]}`}}, AttrPolicy},
-		{"no policy against one", Pairs{{AttrPolicy, ""}}, AttrPolicy},
-		{"no key against none", Pairs{{AttrKMSMasterKeyID, ""}}, ""},
-		{"the value that absence means", Pairs{{AttrKMSReusePeriod, "300"}}, ""},
-		{"the first of two", Pairs{{AttrDelaySeconds, "1"}, {AttrVisibilityTimeout, "1"}}, AttrDelaySeconds},
+		{"equivalent JSON", Pairs{{AttrPolicy, `{ "b": [2.0], "a": 1 }`}}, ""},
+		{"different JSON", Pairs{{AttrPolicy, `{"a":1,"b":[3]}`}}, AttrPolicy},
+		{"empty policy, queue has one", Pairs{{AttrPolicy, ""}}, AttrPolicy},
+		{"empty key, queue has none", Pairs{{AttrKMSMasterKeyID, ""}}, ""},
+		{"implicit default", Pairs{{AttrKMSReusePeriod, "300"}}, ""},
+		{"two differences", Pairs{{AttrDelaySeconds, "1"}, {AttrVisibilityTimeout, "1"}}, AttrDelaySeconds},
 	} {
 		if got := DifferingAttribute(current, c.given); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
@@ -167,7 +174,7 @@ func TestCreateQueueComparesOnlyGivenAttributes(t *testing.T) {
 	}
 }
 
-func TestOtherEncryptionRemovesBothAttributesOfKMS(t *testing.T) {
+func TestDisablingKMSClearsAttributes(t *testing.T) {
 	keyed := MergeAttributes(DefaultAttributes(false), Pairs{{AttrKMSReusePeriod, "60"}, {AttrKMSMasterKeyID, "key"}})
 	for _, c := range []struct {
 		set  Pair

@@ -4,8 +4,8 @@ import "context"
 
 // Backend executes requests that the front end has decoded and validated.
 //
-// Do returns exactly one of a response and an error. When ctx ends early the outcome may be unknown; the backend then
-// returns [ServiceUnavailable]. Do may be called from many goroutines.
+// Do returns either a response or an error, never both. If ctx is done before the outcome is known, Do returns [ServiceUnavailable] and
+// the request may still take effect. Do must be safe for concurrent use.
 type Backend interface {
 	Do(ctx context.Context, req Request) (Response, *Error)
 }

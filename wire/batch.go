@@ -1,8 +1,8 @@
 package wire
 
-// Batches fail as a whole for what concerns all entries, checked in the order of sqs-semantics 9, row 12: empty, count,
-// syntax of ids, distinct ids, total size, FIFO requirements. What is left concerns single entries, but a FIFO queue takes all messages
-// of a batch or none: if one were left out and sent again, it would stand behind those that were sent after it.
+// Batch-level errors fail the whole request. They are checked in the order of sqs-semantics 9, row 12: empty batch, entry count, ID
+// syntax, duplicate IDs, total size, FIFO requirements. Any other error fails only its entry, except in a send to a FIFO queue, which is
+// all or nothing: a rejected entry that the client resent would be ordered after its successors.
 
 func (r *SendMessageBatchRequest) required() *Error { return nil }
 
@@ -37,7 +37,7 @@ func (r *SendMessageBatchRequest) content() *Error {
 	return nil
 }
 
-// RejectBatch rejects a whole batch to a FIFO queue with the error of one of its entries.
+// RejectBatch converts the error of one entry into the error that fails a whole FIFO batch.
 func RejectBatch(entry *Error) *Error { return &Error{Code: InvalidParameterValue, Text: entry.Text} }
 
 func (r *DeleteMessageBatchRequest) required() *Error { return nil }
@@ -57,14 +57,14 @@ func (r *ChangeMessageVisibilityBatchRequest) required() *Error { return nil }
 func (r *ChangeMessageVisibilityBatchRequest) content() *Error {
 	for i := range r.Entries {
 		e := &r.Entries[i]
-		alone := ChangeMessageVisibilityRequest{ReceiptHandle: e.ReceiptHandle, VisibilityTimeout: e.VisibilityTimeout}
-		e.Err = Validate(&alone)
+		single := ChangeMessageVisibilityRequest{ReceiptHandle: e.ReceiptHandle, VisibilityTimeout: e.VisibilityTimeout}
+		e.Err = Validate(&single)
 	}
 	return checkBatch(len(r.Entries), "ChangeMessageVisibilityBatchRequestEntry",
 		func(i int) string { return r.Entries[i].ID })
 }
 
-// checkBatch applies the rules for any batch of n entries.
+// checkBatch validates the entry count and the entry IDs of a batch of n entries.
 func checkBatch(n int, entryType string, id func(i int) string) *Error {
 	if n == 0 {
 		return Errorf(EmptyBatchRequest, "There should be at least one %s in the request.", entryType)

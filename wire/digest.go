@@ -8,7 +8,7 @@ import (
 	"encoding/hex"
 )
 
-// BodyMD5 is MD5OfMessageBody and MD5OfBody: the lower-case hex MD5 of the body's UTF-8 bytes.
+// BodyMD5 computes MD5OfMessageBody and MD5OfBody: the MD5 of the body's UTF-8 bytes, in lower-case hex.
 func BodyMD5(body string) string {
 	var chunk [1024]byte
 	h := md5.New()
@@ -20,9 +20,10 @@ func BodyMD5(body string) string {
 	return hexDigest([md5.Size]byte(h.Sum(chunk[:0])))
 }
 
-// AttributesMD5 is MD5OfMessageAttributes, or MD5OfMessageSystemAttributes for system attributes. It is empty for no
-// attributes. Each attribute, in name order, adds its name, data type, transport type and value; each but the transport
-// type is preceded by its length in four big-endian bytes (developer guide, "calculating the MD5 message digest").
+// AttributesMD5 computes MD5OfMessageAttributes or MD5OfMessageSystemAttributes. It returns "" if there are no attributes.
+//
+// The digest covers each attribute's name, data type, transport type and value, in name order. Every field except the transport type has
+// a 4-byte big-endian length prefix (SQS developer guide, "calculating the MD5 message digest").
 func AttributesMD5(attributes MessageAttributes) string {
 	if len(attributes) == 0 {
 		return ""
@@ -44,9 +45,9 @@ func AttributesMD5(attributes MessageAttributes) string {
 	return hexDigest(md5.Sum(buf))
 }
 
-// DeduplicationID is the deduplication id of a message to a FIFO queue: the one that it was sent with, or, if the queue
-// has ContentBasedDeduplication, the SHA-256 of its body in lower-case hex. It refuses a message that has neither as
-// InvalidParameterValue; a batch with such an entry is refused as a whole (sqs-semantics 3.9, 4.1, 4.2).
+// DeduplicationID returns the deduplication ID of a FIFO message. An explicit ID takes precedence. Otherwise, if contentBased is set, the
+// ID is the body's SHA-256 in lower-case hex, or the ContentID of an encrypted body. A message with neither is rejected with
+// InvalidParameterValue, and so is its whole batch (sqs-semantics 3.9, 4.1, 4.2).
 func DeduplicationID(m *NewMessage, contentBased bool) (string, *Error) {
 	if m.MessageDeduplicationID != "" {
 		return m.MessageDeduplicationID, nil
@@ -55,7 +56,7 @@ func DeduplicationID(m *NewMessage, contentBased bool) (string, *Error) {
 		return "", Errorf(InvalidParameterValue, "The queue should either have ContentBasedDeduplication enabled or "+
 			"MessageDeduplicationId provided explicitly.")
 	}
-	if head, _, sealed := ParseEncryptedHeader(m.MessageBody); sealed {
+	if head, _, encrypted := ParseEncryptedHeader(m.MessageBody); encrypted {
 		return head.ContentID, nil
 	}
 	sum := sha256.Sum256([]byte(m.MessageBody))
@@ -73,7 +74,7 @@ func hexDigest(sum [md5.Size]byte) string {
 	return string(text[:])
 }
 
-// SetDigests computes the digests that clients compare with what they have sent.
+// SetDigests fills in the digests that SDKs verify. They cover the message as the client sent it, before validation normalized it.
 func (r *SendMessageResponse) SetDigests(sent *NewMessage) {
 	r.MD5OfMessageBody = BodyMD5(sent.MessageBody)
 	r.MD5OfMessageAttributes = cmp.Or(sent.attributesMD5, AttributesMD5(sent.MessageAttributes))

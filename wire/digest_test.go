@@ -2,7 +2,7 @@ package wire
 
 import "testing"
 
-// The digests are recorded answers of SQS (sqs-semantics 3.2).
+// The expected digests were recorded from SQS (sqs-semantics 3.2).
 func TestAttributesMD5(t *testing.T) {
 	help := MessageAttribute{Name: "Help.Me", DataType: "String", StringValue: "Me"}
 	hello := MessageAttribute{Name: "Hello", DataType: "String", StringValue: "There"}
@@ -22,7 +22,7 @@ func TestAttributesMD5(t *testing.T) {
 			{Name: "count", DataType: "Number", StringValue: "3"},
 		}, "d838729972a4b70e2d2acd9d59ac847c"},
 		{"names sort by bytes", MessageAttributes{general, hello, help}, "4c360f3fdafd970e05fae2f149d997f5"},
-		{"only what is returned", MessageAttributes{hello}, "a311262e065454b75da111d535b8dacd"},
+		{"subset", MessageAttributes{hello}, "a311262e065454b75da111d535b8dacd"},
 		{"system", MessageAttributes{{Name: "AWSTraceHeader", DataType: "String",
 			StringValue: "Root=1-5759e988-bd862e3fe1be46a994272793;Parent=53995c3f42cd8ad8;Sampled=1"}},
 			"5ae4d5d7636402d80f4eb6d213245a88"},
@@ -41,10 +41,10 @@ func TestBodyMD5(t *testing.T) {
 	}
 }
 
-func TestLabelIsPartOfTheDigest(t *testing.T) {
+func TestAttributesMD5CoversLabel(t *testing.T) {
 	plain := AttributesMD5(MessageAttributes{{Name: "n", DataType: "Number", StringValue: "1"}})
 	labelled := AttributesMD5(MessageAttributes{{Name: "n", DataType: "Number.int", StringValue: "1"}})
 	if plain == labelled {
-		t.Error("the label makes no difference")
+		t.Error("the type label does not affect the digest")
 	}
 }

@@ -1,20 +1,20 @@
 package wire
 
-// DiscardRequest deletes messages that a peek has returned, in any state and without receipt handles. It is for operators: SQS has no such
-// action. The response is a [BatchResponse] that lists the IDs of the deleted messages; the others were not in the queue.
+// DiscardRequest deletes messages found by a peek, in any state and without receipt handles. It is an admin operation with no SQS
+// equivalent. The response is a [BatchResponse] that lists the IDs of the deleted messages; any others were no longer in the queue.
 type DiscardRequest struct {
 	QueueRef
-	Messages []MessageRef // 1 to [MaxBatchEntries]
+	Messages []MessageRef // between 1 and [MaxBatchEntries] messages
 }
 
-// MessageRef identifies a message in a queue. The position locates it. The ID tells it from a message at the same position in an earlier
-// queue of the same name.
+// MessageRef identifies a message in a queue. Position locates it, and ID guards against the queue having been recreated with a different
+// message at that position.
 type MessageRef struct {
 	Position uint64 `json:"position"`
 	ID       string `json:"id"`
 }
 
-// Action names the action.
+// Action implements [Request].
 func (*DiscardRequest) Action() string { return "Discard" }
 
 func (r *DiscardRequest) required() *Error { return nil }
@@ -29,5 +29,5 @@ func (r *DiscardRequest) content() *Error {
 	return checkRange("Messages", Int(int32(len(r.Messages))), 1, MaxBatchEntries)
 }
 
-// IsMessageID reports whether a text has the form of a message ID: a UUID in lower case.
+// IsMessageID reports whether text is a well-formed message ID, which is a lower-case UUID.
 func IsMessageID(text string) bool { return isUUID(text) }

@@ -2,10 +2,10 @@ package wire
 
 import "encoding/binary"
 
-// EncryptedHeader is the plaintext prefix of an encrypted body. It holds what a queue must know about the message.
+// EncryptedHeader is the plaintext prefix of an encrypted body. It carries the metadata that the state machine needs without decrypting.
 type EncryptedHeader struct {
-	Size      int    // of the message: see [MessageSize]
-	ContentID string // the deduplication id that is made from the content; empty if none can be needed
+	Size      int    // [MessageSize] of the plaintext message
+	ContentID string // content-based deduplication ID; empty if the message cannot need one
 }
 
 // encryptedVersion is the first byte of an encrypted body. Message text cannot contain this character, so a client cannot forge the header.

@@ -6,10 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// Code is a kind of error. The table below maps it to what each protocol calls it.
+// Code identifies an error type independently of the protocol.
 type Code uint8
 
-// The errors that sqsd answers. Names follow the shapes of the API model and of its framework.
+// These are the error codes that sqsd returns. They are named after the shapes in the AWS API model and service framework.
 const (
 	BatchEntryIdsNotDistinct Code = iota + 1
 	BatchRequestTooLong
@@ -41,9 +41,9 @@ const (
 	ServiceUnavailable
 	ExpiredToken
 	InvalidSecurity
-	EmptyValue // of entries of batches only
+	EmptyValue // used only for batch entries
 
-	// Only SNS has these.
+	// The remaining codes are specific to SNS.
 	NotFound
 	ValidationError
 	TagLimitExceeded
@@ -52,20 +52,20 @@ const (
 )
 
 const (
-	modelled  = "com.amazonaws.sqs#"
-	ofSNS     = "com.amazonaws.sns#"
-	framework = "com.amazon.coral.service#"
-	legacy    = "AWS.SimpleQueueService."
+	modelled    = "com.amazonaws.sqs#"
+	snsModelled = "com.amazonaws.sns#"
+	framework   = "com.amazon.coral.service#"
+	legacy      = "AWS.SimpleQueueService."
 )
 
-// codeInfo says how the protocols spell a code.
+// codeInfo holds a code's representation in each protocol.
 type codeInfo struct {
-	shape  string // __type, with its namespace
-	query  string // the code of the Query protocol, of batch entries and of the x-amzn-query-error header
+	shape  string // namespaced __type value in the JSON protocol
+	query  string // code in the Query protocol, in batch results and in the x-amzn-query-error header
 	status int    // HTTP status
 }
 
-// codes is the one place where errors get their names and statuses, which are those of SQS (sqs-semantics 7).
+// codes maps each Code to the names and HTTP status that SQS uses for it (sqs-semantics 7).
 var codes = [...]codeInfo{
 	BatchEntryIdsNotDistinct:     {modelled + "BatchEntryIdsNotDistinct", legacy + "BatchEntryIdsNotDistinct", 400},
 	BatchRequestTooLong:          {modelled + "BatchRequestTooLong", legacy + "BatchRequestTooLong", 400},
@@ -99,26 +99,27 @@ var codes = [...]codeInfo{
 	InvalidSecurity:              {modelled + "InvalidSecurity", "InvalidSecurity", 403},
 	EmptyValue:                   {framework + "EmptyValueException", "EmptyValue", 400},
 
-	NotFound:                  {ofSNS + "NotFound", "NotFound", 404},
-	ValidationError:           {ofSNS + "ValidationError", "ValidationError", 400},
-	TagLimitExceeded:          {ofSNS + "TagLimitExceeded", "TagLimitExceeded", 400},
-	SubscriptionLimitExceeded: {ofSNS + "SubscriptionLimitExceeded", "SubscriptionLimitExceeded", 403},
-	FilterPolicyLimitExceeded: {ofSNS + "FilterPolicyLimitExceeded", "FilterPolicyLimitExceeded", 403},
+	NotFound:                  {snsModelled + "NotFound", "NotFound", 404},
+	ValidationError:           {snsModelled + "ValidationError", "ValidationError", 400},
+	TagLimitExceeded:          {snsModelled + "TagLimitExceeded", "TagLimitExceeded", 400},
+	SubscriptionLimitExceeded: {snsModelled + "SubscriptionLimitExceeded", "SubscriptionLimitExceeded", 403},
+	FilterPolicyLimitExceeded: {snsModelled + "FilterPolicyLimitExceeded", "FilterPolicyLimitExceeded", 403},
 }
 
-// Shape is the value of __type in the JSON protocol.
+// Shape returns the value of __type in the JSON protocol.
 func (c Code) Shape() string { return codes[c].shape }
 
-// Query is the code as the Query protocol and batch entries spell it. It is unique among codes.
+// Query returns the code's name in the Query protocol and in batch results. No two codes share a name.
 func (c Code) Query() string { return codes[c].query }
 
-// Status is the HTTP status.
+// Status returns the HTTP status code.
 func (c Code) Status() int { return codes[c].status }
 
-// SenderFault says whether the caller made the error (4xx) or the server (5xx).
+// SenderFault reports whether c is a client error (4xx) rather than a server error (5xx).
 func (c Code) SenderFault() bool { return codes[c].status < 500 }
 
-// Known says whether c is in the table; codes read from a peer are checked with it.
+// Known reports whether c is a defined code. A code decoded from a peer must pass this check, because the other methods index a table
+// with it.
 func (c Code) Known() bool { return c > 0 && int(c) < len(codes) }
 
 // Error is the rejection of a request or of a batch entry.
@@ -132,45 +133,45 @@ type Error struct {
 	RetryImmediately bool
 }
 
-// Errorf makes an Error with a formatted text, of which at most 2 KiB are kept. Bytes that are no text, and characters
-// that one of the protocols cannot carry, become question marks.
+// Errorf returns an Error with a formatted message, truncated to 2 KiB. Invalid UTF-8 and characters that either protocol cannot carry
+// are replaced with question marks.
 func Errorf(c Code, format string, args ...any) *Error {
-	return &Error{Code: c, Text: Truncate(legible(fmt.Sprintf(format, args...)), maxErrorText)}
+	return &Error{Code: c, Text: Truncate(sanitize(fmt.Sprintf(format, args...)), maxErrorText)}
 }
 
 func (e *Error) Error() string { return e.Code.Query() + ": " + e.Text }
 
-// The texts that SQS uses over and over. Some applications look for them.
+// The following constructors reproduce common SQS error messages. Some applications match on their wording.
 
-// BadValue says that a parameter's value is invalid and why.
+// BadValue returns the error for an invalid parameter value, with the reason.
 func BadValue(parameter, value, why string) *Error {
 	return Errorf(InvalidParameterValue, "Value %s for parameter %s is invalid. Reason: %s", Clip(value), parameter, why)
 }
 
-// Missing is the error for an absent required parameter.
+// Missing returns the error for an absent required parameter.
 func Missing(parameter string) *Error {
 	return Errorf(MissingParameter, "The request must contain the parameter %s.", parameter)
 }
 
-// UnknownAttribute refuses an attribute name.
+// UnknownAttribute returns the error for an unknown attribute name.
 func UnknownAttribute(name string) *Error {
 	return Errorf(InvalidAttributeName, "Unknown Attribute %s.", Clip(name))
 }
 
-// BadAttribute refuses an attribute's value.
+// BadAttribute returns the error for an invalid value of the named attribute.
 func BadAttribute(name string) *Error {
 	return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", name)
 }
 
-// InvalidReceiptHandle rejects a value that no queue has issued as a receipt handle.
+// InvalidReceiptHandle returns the error for a receipt handle that no queue issued.
 func InvalidReceiptHandle(text string) *Error {
 	return Errorf(ReceiptHandleIsInvalid, `The input receipt handle "%s" is not a valid receipt handle.`, Clip(text))
 }
 
-// AbsentQueue begins the text of every QueueDoesNotExist error.
+// AbsentQueue is the prefix of every QueueDoesNotExist message.
 const AbsentQueue = "The specified queue does not exist"
 
-// NoSuchQueue says that the queue does not exist.
+// NoSuchQueue returns the error for a missing queue.
 func NoSuchQueue() *Error { return Errorf(QueueDoesNotExist, AbsentQueue+".") }
 
 // MissingARN converts QueueDoesNotExist into the error for a queue that a parameter names by ARN. It returns other errors unchanged.
@@ -181,28 +182,27 @@ func MissingARN(err *Error, parameter, arn string) *Error {
 	return Errorf(ResourceNotFound, "The queue %s that the parameter %s names does not exist.", arn, parameter)
 }
 
-// InvalidToken is the error for an unknown access key or a wrong session token.
+// InvalidToken returns the error for an unknown access key or a wrong session token.
 func InvalidToken() *Error {
 	return Errorf(UnrecognizedClient, "The security token included in the request is invalid.")
 }
 
-// TokenExpired is the error for an expired access key.
+// TokenExpired returns the error for an expired access key.
 func TokenExpired() *Error {
 	return Errorf(ExpiredToken, "The security token included in the request is expired.")
 }
 
 const (
-	// MaxEcho bounds how much of a value an error repeats, in bytes. The text can still be longer where it quotes what it
-	// repeats, or repeats several values.
+	// MaxEcho limits how many bytes of a client's value an error echoes. Quoting, or echoing several values, can make the message longer.
 	MaxEcho = 1024
-	// maxEchoedName bounds how much of a name or an ID an error repeats, in bytes.
+	// maxEchoedName limits how many bytes of a name or an ID an error echoes.
 	maxEchoedName = 128
 	// maxErrorText bounds the text of an error, in bytes.
 	maxErrorText = 2 * MaxEcho
 )
 
-// legible replaces everything that no message body may have by question marks.
-func legible(text string) string {
+// sanitize replaces each character that is not allowed in a message body with a question mark.
+func sanitize(text string) string {
 	if isText(text) {
 		return text
 	}
@@ -214,10 +214,10 @@ func legible(text string) string {
 	}, text)
 }
 
-// Clip is what an error repeats of a value.
+// Clip truncates a client's value to [MaxEcho] bytes for use in an error message.
 func Clip(value string) string { return Truncate(value, MaxEcho) }
 
-// Truncate shortens a text to at most limit bytes, ending in an ellipsis if anything was removed.
+// Truncate shortens text to at most limit bytes without splitting a rune. A shortened result ends in an ellipsis.
 func Truncate(text string, limit int) string {
 	const ellipsis = "..."
 	if len(text) <= limit {

@@ -15,8 +15,8 @@ func TestErrorTableIsCompleteAndDistinct(t *testing.T) {
 	}
 }
 
-// TestErrorsThatAreNeverSent names, by query code, errors of the API model that no answer can have.
-func TestErrorsThatAreNeverSent(t *testing.T) {
+// TestUnusedErrorCodes lists the errors in the API model that sqsd never returns. Subtests are named by Query code.
+func TestUnusedErrorCodes(t *testing.T) {
 	for _, query := range []string{
 		"InvalidIdFormat", "AWS.SimpleQueueService.MessageNotInflight", "KMS.AccessDeniedException", "KMS.DisabledException",
 		"KMS.InvalidKeyUsageException", "KMS.InvalidStateException", "KMS.NotFoundException", "KMS.OptInRequired",
@@ -25,17 +25,17 @@ func TestErrorsThatAreNeverSent(t *testing.T) {
 		t.Run(query, func(t *testing.T) {
 			for code := Code(1); code.Known(); code++ {
 				if code.Query() == query {
-					t.Errorf("code %d has it", code)
+					t.Errorf("code %d uses this name", code)
 				}
 			}
 		})
 	}
 }
 
-func TestActionsAreListedByTheirNames(t *testing.T) {
+func TestActionTableNames(t *testing.T) {
 	for name, row := range actions {
 		if got := row.NewRequest().Action(); got != name {
-			t.Errorf("%s makes a request of %s", name, got)
+			t.Errorf("the table entry %s creates a %s request", name, got)
 		}
 	}
 }

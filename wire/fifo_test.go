@@ -24,7 +24,7 @@ func TestFIFOAttributePairs(t *testing.T) {
 	}
 }
 
-func TestCreateQueueValidatesFIFOAttributesTogether(t *testing.T) {
+func TestCreateQueueFIFOConstraints(t *testing.T) {
 	for _, c := range []struct {
 		attributes Pairs
 		want       Code
@@ -57,11 +57,11 @@ func TestDeduplicationIDs(t *testing.T) {
 	}
 }
 
-// An id that is given as an empty text is not an absent one, but for the deduplication id of a standard queue.
+// An empty ID differs from an absent one, except for the deduplication ID on a standard queue.
 func TestEmptyIDsAreNotAbsent(t *testing.T) {
 	for _, c := range []struct {
 		queue, ids string
-		want       Code // 0 for none
+		want       Code // 0 if the request is valid
 	}{
 		{"q.fifo", `"MessageGroupId":"g"`, 0},
 		{"q.fifo", `"MessageGroupId":"g","MessageDeduplicationId":null`, 0},
@@ -88,14 +88,14 @@ func TestEmptyIDsAreNotAbsent(t *testing.T) {
 		if err == nil {
 			err = batch.Entries[0].Err
 		}
-		// A batch without a group id is refused as a whole, with another code than a single message (sqs-semantics 3.9).
+		// A missing group ID fails the whole batch, with a different code than for a single send (sqs-semantics 3.9).
 		if c.want == 0 && err != nil || c.want != 0 && (err == nil || err.Code != InvalidParameterValue) {
 			t.Errorf("batch, %s, %s: got %v", c.queue, c.ids, err)
 		}
 	}
 }
 
-func TestReceiveAttemptIDsOfFIFOQueues(t *testing.T) {
+func TestFIFOReceiveAttemptIDs(t *testing.T) {
 	for id, want := range map[string]bool{
 		"attempt-1": true, strings.Repeat("x", 128): true, strings.Repeat("x", 129): false, "a b": false, "é": false,
 	} {

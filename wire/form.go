@@ -9,22 +9,22 @@ import (
 	"unicode/utf8"
 )
 
-// Form is the parameters of a Query request as a tree, or a part of it: the parameter a.1.b=v is the text v at b below 1
-// below a (sqs-semantics 1.4).
+// Form is a node in the parameter tree of a Query request (sqs-semantics 1.4). A dotted name is a path from the root, so a.1.b=v stores v
+// three levels down.
 type Form struct {
-	text  string
-	given bool
-	below map[string]*Form
-	state *formState
+	text     string
+	given    bool
+	children map[string]*Form
+	state    *formState
 }
 
-// formState is what all parts of a form share.
+// formState is shared by all nodes of a Form.
 type formState struct {
 	parameters int
-	err        *Error // the first fault that a reader found
+	err        *Error // first decoding error, returned by Decode
 }
 
-// ParseForm reads parameters in their URL-encoded form. Of a parameter that is given twice the first counts.
+// ParseForm parses URL-encoded parameters. If a parameter occurs more than once, the first value wins.
 func ParseForm(texts ...string) (*Form, *Error) {
 	f := &Form{state: new(formState)}
 	for _, text := range texts {
@@ -45,7 +45,8 @@ func ParseForm(texts ...string) (*Form, *Error) {
 	return f, nil
 }
 
-// add puts a parameter into the tree. Names with more parts than any real one are dropped.
+// add inserts a name=value parameter into the tree, and reports false if it is not URL-encoded UTF-8. It ignores names nested deeper than
+// maxFormDepth.
 func (f *Form) add(parameter string) bool {
 	name, text, _ := strings.Cut(parameter, "=")
 	name, err := url.QueryUnescape(name)
@@ -60,13 +61,13 @@ func (f *Form) add(parameter string) bool {
 		return true
 	}
 	for part := range strings.SplitSeq(name, ".") {
-		next := f.below[part]
+		next := f.children[part]
 		if next == nil {
 			next = &Form{state: f.state}
-			if f.below == nil {
-				f.below = make(map[string]*Form)
+			if f.children == nil {
+				f.children = make(map[string]*Form)
 			}
-			f.below[part] = next
+			f.children[part] = next
 		}
 		f = next
 	}
@@ -76,28 +77,28 @@ func (f *Form) add(parameter string) bool {
 	return true
 }
 
-// maxFormDepth bounds the parts of a parameter's name; the longest name, in PublishBatch, has 8.
+// maxFormDepth limits the components of a parameter name. The deepest name in the API, in PublishBatch, has 8.
 const maxFormDepth = 8
 
-// at is the part of the form below a name; it is empty if there is none.
+// at returns the named child, or an empty node if there is none. It never returns nil.
 func (f *Form) at(name string) *Form {
-	if part := f.below[name]; part != nil {
+	if part := f.children[name]; part != nil {
 		return part
 	}
 	return &Form{state: f.state}
 }
 
-// Get returns the text of a parameter, empty if it is absent.
+// Get returns the value of a parameter, or "" if it is absent.
 func (f *Form) Get(name string) string { return f.at(name).text }
 
-// refuse keeps the first fault.
-func (f *Form) refuse(err *Error) {
+// fail records a decoding error, unless one is already recorded.
+func (f *Form) fail(err *Error) {
 	if f.state.err == nil {
 		f.state.err = err
 	}
 }
 
-// integer is a parameter that is a decimal integer; empty is absent.
+// integer decodes a decimal parameter. An empty value counts as absent.
 func (f *Form) integer(name string) OptInt {
 	text := f.Get(name)
 	if text == "" {
@@ -105,12 +106,12 @@ func (f *Form) integer(name string) OptInt {
 	}
 	value, ok := parseInt(text)
 	if !ok {
-		f.refuse(BadValue(name, text, "Must be an integer."))
+		f.fail(BadValue(name, text, "Must be an integer."))
 	}
 	return Int(value)
 }
 
-// bytes is a parameter in base64; absent and empty are nil.
+// bytes decodes a base64 parameter. It returns nil if the parameter is absent or empty.
 func (f *Form) bytes(name string) []byte {
 	text := f.Get(name)
 	if text == "" {
@@ -118,14 +119,14 @@ func (f *Form) bytes(name string) []byte {
 	}
 	value, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		f.refuse(Errorf(Serialization, "The parameter %s is not valid base64.", name))
+		f.fail(Errorf(Serialization, "The parameter %s is not valid base64.", name))
 	}
 	return value
 }
 
-// list is the elements of a list in the order of their indexes, at most so many. Indexes may have gaps. Without an
-// index a single element is meant.
-func (f *Form) list(name string, most int) []*Form {
+// list returns the first limit elements of a list in index order. Indexes may have gaps. A parameter without an index is treated as a
+// list of one element.
+func (f *Form) list(name string, limit int) []*Form {
 	type element struct {
 		index int32
 		key   string
@@ -133,25 +134,25 @@ func (f *Form) list(name string, most int) []*Form {
 	}
 	list := f.at(name)
 	var elements []element
-	for key, part := range list.below {
+	for key, part := range list.children {
 		if index, ok := parseInt(key); ok && index >= 0 {
 			elements = append(elements, element{index, key, part})
 		}
 	}
-	if len(elements) == 0 && (list.given || len(list.below) > 0) {
+	if len(elements) == 0 && (list.given || len(list.children) > 0) {
 		return []*Form{list}
 	}
 	slices.SortFunc(elements, func(a, b element) int {
 		return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key))
 	})
 	var parts []*Form
-	for _, e := range elements[:min(len(elements), most)] {
+	for _, e := range elements[:min(len(elements), limit)] {
 		parts = append(parts, e.part)
 	}
 	return parts
 }
 
-// names is a list of texts.
+// names decodes a list of strings.
 func (f *Form) names(name string) Names {
 	var names Names
 	for _, part := range f.list(name, MaxNames+1) {
@@ -160,7 +161,7 @@ func (f *Form) names(name string) Names {
 	return names
 }
 
-// pairs is a map, as a list of elements with a name and a value, whatever the two are called. An absent value is empty.
+// pairs decodes a map encoded as a list. name and value are the member names within each element. A missing value decodes as "".
 func (f *Form) pairs(list, name, value string) Pairs {
 	var pairs Pairs
 	for _, part := range f.list(list, MaxPairs+1) {
@@ -169,31 +170,31 @@ func (f *Form) pairs(list, name, value string) Pairs {
 	slices.SortFunc(pairs, comparePairs)
 	for i := 1; i < len(pairs); i++ {
 		if pairs[i].Name == pairs[i-1].Name {
-			f.refuse(BadValue(list, pairs[i].Name, "It is specified twice."))
+			f.fail(BadValue(list, pairs[i].Name, "It is specified twice."))
 		}
 	}
 	return pairs
 }
 
-// attributes is a map of message attributes.
+// attributes decodes a map of message attributes.
 func (f *Form) attributes(list string) MessageAttributes {
 	return f.attributesUpTo(list, MaxMessageAttributes+1)
 }
 
-func (f *Form) attributesUpTo(list string, most int) MessageAttributes {
+func (f *Form) attributesUpTo(list string, limit int) MessageAttributes {
 	var attributes MessageAttributes
-	for _, part := range f.list(list, most) {
+	for _, part := range f.list(list, limit) {
 		value := part.at("Value")
 		attributes = append(attributes, MessageAttribute{
 			Name: part.Get("Name"), DataType: value.Get("DataType"), StringValue: value.Get("StringValue"),
 			BinaryValue: value.bytes("BinaryValue"),
-			lists:       value.below["StringListValue"] != nil || value.below["BinaryListValue"] != nil,
+			lists:       value.children["StringListValue"] != nil || value.children["BinaryListValue"] != nil,
 		})
 	}
 	slices.SortFunc(attributes, compareAttributes)
 	for i := 1; i < len(attributes); i++ {
 		if attributes[i].Name == attributes[i-1].Name {
-			f.refuse(badAttribute(attributes[i].Name, "It is specified twice."))
+			f.fail(badAttribute(attributes[i].Name, "It is specified twice."))
 		}
 	}
 	return attributes

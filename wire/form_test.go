@@ -7,7 +7,7 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-func TestRequestsAreReadFromTheirGoldenForms(t *testing.T) {
+func TestQueryRequestsGolden(t *testing.T) {
 	golden := wiretest.GoldenLines(t, "requests_query.txt", len(sampleRequests()))
 	jsonForms := wiretest.GoldenLines(t, "requests.txt", len(golden))
 	for i, want := range sampleRequests() {

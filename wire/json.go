@@ -9,10 +9,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// The AWS JSON 1.0 protocol (sqs-semantics 1.2, 1.3): the operation is in a header, members are one JSON object.
+// This file decodes requests in the AWS JSON 1.0 protocol (sqs-semantics 1.2, 1.3). A header names the operation, and the body is one
+// JSON object.
 
-// DecodeJSON decodes a request body into one of the …Request structs. Names are case sensitive, unknown members are
-// ignored, null is absent. The error is [Serialization].
+// DecodeJSON decodes a request body into req. Member names are case sensitive, unknown members are ignored, and null counts as absent. It
+// may modify body. Errors have the code [Serialization].
 func DecodeJSON(body []byte, req Request) *Error {
 	err := unmarshalObject(body, req)
 	if err != nil && utf8.Valid(body) && replaceLoneSurrogates(body) {
@@ -24,17 +25,17 @@ func DecodeJSON(body []byte, req Request) *Error {
 	return nil
 }
 
-// describeJSONError says where the fault is, without the names of Go types.
+// describeJSONError describes the location of a decoding error without exposing Go type names.
 func describeJSONError(err error) string {
-	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
-		where := Clip(string(wrong.JSONPointer))
-		if errors.Is(wrong, errNotText) {
+	if semanticErr, ok := errors.AsType[*json.SemanticError](err); ok {
+		where := Clip(string(semanticErr.JSONPointer))
+		if errors.Is(semanticErr, errNotText) {
 			return fmt.Sprintf("the member %s must be a string.", where)
 		}
 		return fmt.Sprintf("the member %s has the wrong type or format.", where)
 	}
-	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return fmt.Sprintf("invalid JSON at byte %d.", broken.ByteOffset)
+	if syntaxErr, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Sprintf("invalid JSON at byte %d.", syntaxErr.ByteOffset)
 	}
 	return err.Error() + "."
 }
@@ -48,9 +49,8 @@ func unmarshalObject(body []byte, req Request) error {
 	return json.Unmarshal(body, req)
 }
 
-// replaceLoneSurrogates turns escapes of half a surrogate pair into escapes of U+FFFE and says whether it found any.
-// Such an escape is well-formed JSON but no character, so the decoder refuses the body as a whole, whereas SQS validates
-// it as it validates U+FFFE: by the rules of the member that it is in.
+// replaceLoneSurrogates rewrites each escaped unpaired surrogate to \uFFFE in place, and reports whether it found any. The JSON decoder
+// would reject the whole body, whereas SQS treats such an escape like U+FFFE and returns the error of the member that contains it.
 func replaceLoneSurrogates(body []byte) bool {
 	found := false
 	for i := 0; i < len(body); i++ {
@@ -59,7 +59,7 @@ func replaceLoneSurrogates(body []byte) bool {
 		}
 		switch unit := escapedUnit(body[i:]); {
 		case unit < 0:
-			i++ // an escape of one character
+			i++ // skip a single-character escape such as \n
 		case unit < 0xD800 || unit > 0xDFFF:
 			i += 5
 		case unit < 0xDC00 && escapedUnit(body[i+6:])&^0x3FF == 0xDC00:
@@ -73,7 +73,7 @@ func replaceLoneSurrogates(body []byte) bool {
 	return found
 }
 
-// escapedUnit is the UTF-16 unit of the \uXXXX escape that text begins with, or -1.
+// escapedUnit returns the UTF-16 code unit of the \uXXXX escape at the start of text, or -1 if there is none.
 func escapedUnit(text []byte) int {
 	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
 		return -1

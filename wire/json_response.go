@@ -7,8 +7,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// AppendJSON appends the body of a successful answer. The answers of the frequent calls are written out by hand, which
-// takes a fifth of the library's time; both forms are the same JSON.
+// AppendJSON appends the JSON body of a successful response. Responses on the hot path have hand-written encoders, which are five times
+// as fast as json.Marshal and must produce identical output.
 func AppendJSON(b []byte, resp Response) ([]byte, error) {
 	switch resp := resp.(type) {
 	case Empty, *Empty:
@@ -103,7 +103,7 @@ func appendJSONAttributes(b []byte, attributes MessageAttributes) []byte {
 	return append(b, '}')
 }
 
-// appendJSONList appends a list member of objects; an empty list is left out.
+// appendJSONList appends a member whose value is an array of objects. It omits an empty list.
 func appendJSONList[E any](b []byte, name string, list []E, members func([]byte, *E) []byte) []byte {
 	if len(list) == 0 {
 		return b
@@ -129,7 +129,7 @@ func appendJSONMember(b []byte, name, value string) []byte {
 	return appendJSONString(appendJSONName(b, name), value)
 }
 
-// appendJSONName begins a member of the object whose text so far is at the end of b.
+// appendJSONName appends a member name and a colon, preceded by a comma if needed. b must end inside an open object.
 func appendJSONName(b []byte, name string) []byte {
 	if b[len(b)-1] != '{' {
 		b = append(b, ',')
@@ -137,8 +137,8 @@ func appendJSONName(b []byte, name string) []byte {
 	return append(appendJSONString(b, name), ':')
 }
 
-// appendJSONString appends a JSON string. Texts in answers come from decoded requests and are valid UTF-8; bytes that
-// are not would become U+FFFD.
+// appendJSONString appends s as a JSON string. Invalid UTF-8 would become U+FFFD, but response strings come from decoded requests and are
+// valid.
 func appendJSONString(b []byte, s string) []byte {
 	b, _ = jsontext.AppendQuote(b, s)
 	return b

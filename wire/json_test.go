@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// sampleRequests has every member of every request; testdata/requests.txt has their JSON, one a line.
+// sampleRequests covers every member of every SQS request. testdata/requests.txt holds their JSON encodings, one per line.
 func sampleRequests() []Request {
 	ref := QueueRef{QueueURL: "http://h/000000000000/q"}
 	outgoing := NewMessage{
@@ -48,7 +48,7 @@ func sampleRequests() []Request {
 	}
 }
 
-func TestRequestsRoundTripThroughJSON(t *testing.T) {
+func TestJSONRequestsRoundTrip(t *testing.T) {
 	golden := wiretest.GoldenLines(t, "requests.txt", len(sampleRequests()))
 	for i, req := range sampleRequests() {
 		t.Run(req.Action(), func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestRequestsRoundTripThroughJSON(t *testing.T) {
 	}
 }
 
-func TestOperationsWithoutOutputHaveAnEmptyBody(t *testing.T) {
+func TestEmptyResponseHasNoBody(t *testing.T) {
 	for _, resp := range []Response{Empty{}, &Empty{}} {
 		if text, err := AppendJSON(nil, resp); len(text) != 0 || err != nil {
 			t.Errorf("got %q, %v", text, err)
@@ -96,7 +96,7 @@ func TestIntegersInJSON(t *testing.T) {
 	}
 }
 
-func TestNullMembersAreAbsentAndUnknownOnesIgnored(t *testing.T) {
+func TestJSONIgnoresNullAndUnknown(t *testing.T) {
 	text := `{"QueueUrl":null,"MessageBody":"b","DelaySeconds":null,"MessageGroupId":null,"MessageSystemAttributes":null,
 		"MessageAttributes":{"z":null,"a":{"DataType":"String","StringValue":"v","BinaryValue":null,"StringListValues":[ ],"New":1}},
 		"messagebody":"other case","Unknown":{"deep":[1,{"x":null}]}}`
@@ -112,7 +112,7 @@ func TestNullMembersAreAbsentAndUnknownOnesIgnored(t *testing.T) {
 	}
 }
 
-func TestListValuedAttributesAreMarked(t *testing.T) {
+func TestListAttributesAreUnsupported(t *testing.T) {
 	for _, member := range []string{`"StringListValues":["a"]`, `"BinaryListValues":["YQ=="]`} {
 		text := `{"MessageAttributes":{"a":{"DataType":"String","StringValue":"v",` + member + `}}}`
 		var req SendMessageRequest
@@ -125,9 +125,9 @@ func TestListValuedAttributesAreMarked(t *testing.T) {
 	}
 }
 
-// A short body must not make a large request: members beyond what validation looks at are counted as too many and
-// dropped.
-func TestDecodersKeepABoundedNumberOfMembers(t *testing.T) {
+// A small body must not decode into a large request. Decoders retain one element beyond the limit, so that validation fails, and drop the
+// rest.
+func TestJSONDecoderBoundsLists(t *testing.T) {
 	var batch SendMessageBatchRequest
 	if err := DecodeJSON([]byte(`{"Entries":[`+wiretest.List(`{}`, 100_000)+`]}`), &batch); err != nil || len(batch.Entries) != 11 {
 		t.Errorf("%d entries, %v", len(batch.Entries), err)
@@ -147,8 +147,8 @@ func TestDecodersKeepABoundedNumberOfMembers(t *testing.T) {
 	}
 }
 
-// Half a surrogate pair is no character: it is validated like U+FFFE, by the rule of the member that has it.
-func TestLoneSurrogatesAreForbiddenCharacters(t *testing.T) {
+// An unpaired surrogate decodes as U+FFFE, so that the member containing it determines the validation error.
+func TestLoneSurrogates(t *testing.T) {
 	for text, want := range map[string]string{
 		`\ud800`: "\ufffe", `\udc00x`: "\ufffex", `\ud800\ud800\udc00`: "\ufffe\U00010000", `\uD83D\uDE00`: "\U0001F600",
 		`\\ud800`: `\ud800`, `\\\udfff`: "\\\ufffe", `\u0041\udbff`: "A\ufffe", `\ud83d\n`: "\ufffe\n",

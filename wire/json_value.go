@@ -11,15 +11,16 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// JSON forms of the value types. Decoders bound what they keep, so that a body costs memory in proportion to its size.
+// This file defines the JSON encoding of the value types. Decoders cap the number of elements that they retain, so that a small body
+// cannot cause a large allocation.
 
-// errWrongType refuses a value; the library adds where it is.
+// errWrongType reports a JSON value of the wrong type. The json package adds its location.
 var errWrongType = errors.New("wrong type")
 
-// errNotText refuses the value of a queue attribute or tag.
+// errNotText reports a queue attribute or tag whose value is not a string.
 var errNotText = errors.New("no text")
 
-// UnmarshalJSONFrom decodes a whole JSON number, in whatever form, a decimal string or null.
+// UnmarshalJSONFrom accepts an integral JSON number in any notation (5, 5.0, 5e0), a decimal string or null.
 func (o *OptInt) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	token, err := dec.ReadToken()
 	if err != nil {
@@ -30,7 +31,7 @@ func (o *OptInt) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		*o = OptInt{}
 		return nil
 	case '0':
-		value, _ := token.Float() // which is infinite if it is too large
+		value, _ := token.Float() // an overflowing value is clamped below
 		if value != math.Trunc(value) {
 			return errWrongType
 		}
@@ -47,7 +48,7 @@ func (o *OptInt) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return errWrongType
 }
 
-// parseInt reads a decimal integer; one beyond int32 becomes the nearest int32.
+// parseInt parses a decimal integer and clamps it to the int32 range.
 func parseInt(text string) (value int32, ok bool) {
 	digits := text
 	if len(digits) > 0 && digits[0] == '-' {
@@ -65,7 +66,7 @@ func parseInt(text string) (value int32, ok bool) {
 	return int32(min(max(wide, math.MinInt32), math.MaxInt32)), true
 }
 
-// MarshalJSONTo encodes a JSON number; absence, where it is not left out, is null.
+// MarshalJSONTo encodes the value as a JSON number, or as null if it is absent.
 func (o OptInt) MarshalJSONTo(enc *jsontext.Encoder) error {
 	if !o.Set {
 		return enc.WriteToken(jsontext.Null)
@@ -73,7 +74,7 @@ func (o OptInt) MarshalJSONTo(enc *jsontext.Encoder) error {
 	return enc.WriteToken(jsontext.Int(int64(o.Value)))
 }
 
-// UnmarshalJSONFrom decodes an object of strings; members that are null are absent.
+// UnmarshalJSONFrom decodes an object of strings, skipping null members.
 func (p *Pairs) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	*p = nil
 	err := readMembers(dec, func(name string) error {
@@ -110,8 +111,8 @@ type attributeJSON struct {
 	BinaryListValues listJSON
 }
 
-// UnmarshalJSONFrom decodes an object of attributes; members that are null are absent. It keeps more than a send may have, because
-// backups hold messages from topics.
+// UnmarshalJSONFrom decodes an object of attributes, skipping null members. It retains more attributes than a send allows, because
+// backups also hold messages from topics, which have a higher limit.
 func (m *MessageAttributes) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	*m = nil
 	err := readMembers(dec, func(name string) error {
@@ -135,7 +136,7 @@ func (m MessageAttributes) MarshalJSONTo(enc *jsontext.Encoder) error {
 	return enc.WriteValue(appendJSONAttributes(nil, m))
 }
 
-// listJSON says that a list has elements, whatever they are.
+// listJSON records whether a JSON array is non-empty, and discards its elements.
 type listJSON bool
 
 // UnmarshalJSONFrom decodes a list or null.
@@ -167,7 +168,7 @@ func (b *Batch[E]) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return err
 }
 
-// UnmarshalJSONFrom decodes a message and tells an empty id from an absent one.
+// UnmarshalJSONFrom decodes the request, distinguishing an empty group or deduplication ID from an absent one.
 func (r *SendMessageRequest) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	type Plain SendMessageRequest
 	message := struct {
@@ -175,11 +176,11 @@ func (r *SendMessageRequest) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		idsJSON
 	}{Plain: (*Plain)(r)}
 	err := json.UnmarshalDecode(dec, &message)
-	message.idsJSON.give(&r.NewMessage)
+	message.idsJSON.copyTo(&r.NewMessage)
 	return err
 }
 
-// UnmarshalJSONFrom decodes an entry and tells an empty id from an absent one.
+// UnmarshalJSONFrom decodes the entry, distinguishing an empty group or deduplication ID from an absent one.
 func (e *SendMessageBatchEntry) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	type Plain SendMessageBatchEntry
 	message := struct {
@@ -187,17 +188,17 @@ func (e *SendMessageBatchEntry) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		idsJSON
 	}{Plain: (*Plain)(e)}
 	err := json.UnmarshalDecode(dec, &message)
-	message.idsJSON.give(&e.NewMessage)
+	message.idsJSON.copyTo(&e.NewMessage)
 	return err
 }
 
-// idsJSON takes the place of the members of the same names in what it is embedded next to.
+// idsJSON shadows the two ID fields of NewMessage with pointers, so that the decoder can tell "" from an absent member.
 type idsJSON struct {
 	Group *string `json:"MessageGroupId"`
 	Dedup *string `json:"MessageDeduplicationId"`
 }
 
-func (ids idsJSON) give(m *NewMessage) {
+func (ids idsJSON) copyTo(m *NewMessage) {
 	if ids.Group != nil {
 		m.MessageGroupID, m.emptyGroupID = *ids.Group, *ids.Group == ""
 	}
@@ -206,7 +207,7 @@ func (ids idsJSON) give(m *NewMessage) {
 	}
 }
 
-// readMembers calls read for each member of the object that comes next; read consumes the member's value.
+// readMembers calls read for each member of the next JSON object. read must consume the member's value.
 func readMembers(dec *jsontext.Decoder, read func(name string) error) error {
 	begin, err := dec.ReadToken()
 	if err != nil || begin.Kind() == 'n' {
@@ -228,7 +229,7 @@ func readMembers(dec *jsontext.Decoder, read func(name string) error) error {
 	return err
 }
 
-// readList decodes the list that comes next and keeps the first elements of it.
+// readList decodes the first keep elements of the next JSON array and skips the rest.
 func readList[E any](dec *jsontext.Decoder, keep int) ([]E, error) {
 	begin, err := dec.ReadToken()
 	if err != nil || begin.Kind() == 'n' {

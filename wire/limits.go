@@ -1,7 +1,7 @@
 package wire
 
-// The quotas of SQS that one request alone can break (sqs-semantics 8). Lengths of ids and names are in characters, sizes
-// in bytes, times in seconds.
+// These are the SQS quotas that a single request can exceed (sqs-semantics 8). Lengths of IDs and names are in characters, sizes in bytes
+// and durations in seconds.
 const (
 	MaxQueueNameLength   = 80
 	MaxListResults       = 1000
@@ -14,9 +14,9 @@ const (
 	MaxMessageAttributes = 10
 	// MaxAttributeNameLength bounds a message attribute's name and, separately, its data type.
 	MaxAttributeNameLength = 256
-	// MaxMessageBytes bounds body and attributes of one message, and of all messages of one batch together.
+	// MaxMessageBytes limits the size of one message, including its attributes, and the total size of a batch.
 	MaxMessageBytes = 1048576
-	// MinMaximumMessageSize is the least value of the queue attribute MaximumMessageSize.
+	// MinMaximumMessageSize is the lowest valid value of the queue attribute MaximumMessageSize.
 	MinMaximumMessageSize  = 1024
 	MaxDelaySeconds        = 900
 	MaxVisibilityTimeout   = 43200
@@ -27,34 +27,34 @@ const (
 	MaxKMSReuseSeconds     = 86400
 	MaxGroupIDLength       = 128
 	MaxReceiptHandleLength = 1024
-	MaxReceiveCount        = 1000 // of a RedrivePolicy
-	MaxSourceQueueARNs     = 10   // of a RedriveAllowPolicy
-	MaxKMSKeyIDLength      = 2048 // as the KMS API has it
+	MaxReceiveCount        = 1000 // highest maxReceiveCount in a RedrivePolicy
+	MaxSourceQueueARNs     = 10   // source queues per RedriveAllowPolicy
+	MaxKMSKeyIDLength      = 2048 // same limit as in the KMS API
 	MaxPolicyBytes         = 8192
 	MaxPolicyStatements    = 20
 	MaxPolicyPrincipals    = 50
 	MaxPolicyConditions    = 10
 	MaxStatementActions    = 7
-	MaxLabelLength         = 80 // of a permission
+	MaxLabelLength         = 80 // length of an AddPermission label
 	MaxMoveTaskResults     = 10
 	MaxMoveRate            = 500 // messages per second of a move task
 	MaxNumberDigits        = 38  // significant digits of a Number attribute
-	MaxNumberExponent      = 126 // its magnitude is at most 10 to this power
+	MaxNumberExponent      = 126 // a Number's magnitude is at most 10^126
 	MinNumberExponent      = -128
 )
 
-// Bounds of sqsd's own, where SQS documents none.
+// sqsd sets these limits where SQS documents none.
 const (
-	// MaxNames bounds the attribute names that one request lists.
+	// MaxNames limits the length of a list of names in a request.
 	MaxNames = 256
 	// MaxFormParameters bounds the parameters of a Query request; a full batch with all attributes has about 400.
 	MaxFormParameters = 4096
-	// MaxPairs bounds how many members of an attribute or tag map are kept; it is beyond every limit above, so that
-	// validation refuses a truncated map.
+	// MaxPairs limits how many members of an attribute or tag map the decoders retain. It must exceed every SQS quota on such maps, so that
+	// a truncated map always fails validation.
 	MaxPairs = 100
-	// MaxTaskHandleLength bounds a move task's handle; the longest that [TaskHandle.Encode] makes is about 400.
+	// MaxTaskHandleLength limits a move task's handle. [TaskHandle.Encode] produces at most about 400 bytes.
 	MaxTaskHandleLength = 1024
-	// MaxMovePositions is how many messages a move task may be told to move.
+	// MaxMovePositions limits the number of messages that a move task can select by position.
 	MaxMovePositions = 10_000
 	// MaxTraceHeaderBytes bounds the value of the system attribute AWSTraceHeader.
 	MaxTraceHeaderBytes = 8192

@@ -10,21 +10,22 @@ import (
 	"unicode/utf8"
 )
 
-// Rules for what one message may be (sqs-semantics 3.1, 3.3, 3.4 and 4.1).
+// This file validates individual messages (sqs-semantics 3.1, 3.3, 3.4 and 4.1).
 
 // AttrTraceHeader is the only system attribute that a sender may set.
 const AttrTraceHeader = "AWSTraceHeader"
 
-// MessageSize is the size that limits are compared with, in bytes: the body, and every attribute's name, data type and
-// value. System attributes do not count.
+// MessageSize returns the number of bytes that count toward size limits: the body plus each attribute's name, data type and value. System
+// attributes do not count. For an encrypted message it returns the plaintext size.
 func MessageSize(m *NewMessage) int {
-	if head, _, sealed := ParseEncryptedHeader(m.MessageBody); sealed {
+	if head, _, encrypted := ParseEncryptedHeader(m.MessageBody); encrypted {
 		return head.Size
 	}
 	return plainSize(m)
 }
 
-// plainSize is that of a message as a client has sent it. It believes nothing that an unchecked body says of itself.
+// plainSize is like MessageSize but ignores any encryption header. Use it before the body is validated, when a client could have forged
+// the header.
 func plainSize(m *NewMessage) int {
 	size := len(m.MessageBody)
 	for i := range m.MessageAttributes {
@@ -34,7 +35,7 @@ func plainSize(m *NewMessage) int {
 	return size
 }
 
-// CheckMessageSize compares a message with a queue's MaximumMessageSize.
+// CheckMessageSize rejects a message larger than limit, the queue's MaximumMessageSize.
 func CheckMessageSize(m *NewMessage, limit int) *Error {
 	if MessageSize(m) > limit {
 		return Errorf(InvalidParameterValue, "One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", limit)
@@ -42,7 +43,7 @@ func CheckMessageSize(m *NewMessage, limit int) *Error {
 	return nil
 }
 
-// check validates a message with a body for a queue of a type, all but its size.
+// check validates and normalizes a message for a standard or FIFO queue. The caller checks the size and that the body is not empty.
 func (m *NewMessage) check(fifo bool) *Error {
 	if at := textEnd(m.MessageBody); at < len(m.MessageBody) {
 		return Errorf(InvalidMessageContents, "Invalid binary character '%s' was found in the message body, the set of allowed characters "+
@@ -61,13 +62,13 @@ func (m *NewMessage) check(fifo bool) *Error {
 	if err := checkSystemAttributes(m.MessageSystemAttributes); err != nil {
 		return err
 	}
-	m.writeNumbersOut()
+	m.expandExponents()
 	m.dropBadTrace()
 	return m.checkIDs(fifo)
 }
 
-// writeNumbersOut replaces numbers with an exponent by those without, as SQS does (sqs-semantics 3.3).
-func (m *NewMessage) writeNumbersOut() {
+// expandExponents rewrites Number attributes from scientific to plain notation, as SQS does (sqs-semantics 3.3).
+func (m *NewMessage) expandExponents() {
 	for i := range m.MessageAttributes {
 		a := &m.MessageAttributes[i]
 		if baseType(a.DataType) != "Number" || !strings.ContainsAny(a.StringValue, "eE") {
@@ -80,14 +81,14 @@ func (m *NewMessage) writeNumbersOut() {
 	}
 }
 
-// dropBadTrace removes a trace header that is none, as SQS does (sqs-semantics 3.3).
+// dropBadTrace silently removes a malformed trace header, as SQS does (sqs-semantics 3.3).
 func (m *NewMessage) dropBadTrace() {
 	if all := m.MessageSystemAttributes; len(all) > 0 && (all[0].DataType != "String" || !IsTraceHeader(all[0].StringValue)) {
 		m.systemMD5, m.MessageSystemAttributes = AttributesMD5(all), nil
 	}
 }
 
-// checkIDs validates the group id and the deduplication id. A standard queue takes an empty deduplication id for an absent one.
+// checkIDs validates the group ID and the deduplication ID. A standard queue treats an empty deduplication ID as absent.
 func (m *NewMessage) checkIDs(fifo bool) *Error {
 	emptyGroup, emptyDedup := m.emptyGroupID, fifo && m.emptyDedupID
 	m.emptyGroupID, m.emptyDedupID = false, false
@@ -109,7 +110,7 @@ func (m *NewMessage) checkIDs(fifo bool) *Error {
 
 const groupIDRule = "It can have 1 to 128 letters, digits and ASCII punctuation characters."
 
-// isGroupID says that a text can be a message group id, deduplication id or receive attempt id.
+// isGroupID reports whether s is a valid message group ID, deduplication ID or receive attempt ID.
 func isGroupID(s string) bool {
 	for i := range len(s) {
 		if s[i] <= ' ' || s[i] > '~' {
@@ -119,14 +120,14 @@ func isGroupID(s string) bool {
 	return s != "" && len(s) <= MaxGroupIDLength
 }
 
-// isText says that a text has only the characters that bodies and string values may have.
+// isText reports whether s contains only characters that SQS allows in message bodies and string values.
 func isText(s string) bool { return textEnd(s) == len(s) }
 
-// textEnd is where the first character stands that bodies and string values may not have; the length of the text if there is none.
+// textEnd returns the byte offset of the first character that SQS forbids in bodies and string values, or len(s) if there is none.
 func textEnd(s string) int {
 	for i := plainEnd(s); i < len(s); {
 		c := s[i]
-		if c-' ' < utf8.RuneSelf-' ' { // neither a control character nor beyond ASCII, in one comparison
+		if c-' ' < utf8.RuneSelf-' ' { // tests ' ' <= c < 0x80 with one unsigned comparison
 			i++
 			continue
 		}
@@ -146,7 +147,8 @@ func textEnd(s string) int {
 	return len(s)
 }
 
-// plainEnd is how far s has neither control characters nor any beyond ASCII, in steps of eight bytes.
+// plainEnd returns the length of the longest prefix of s whose bytes are all in [0x20, 0x7F], rounded down to a multiple of 8. It tests
+// one word at a time.
 func plainEnd(s string) (i int) {
 	const ones = 0x0101010101010101
 	for ; i+8 <= len(s); i += 8 {
@@ -157,7 +159,8 @@ func plainEnd(s string) (i int) {
 	return i
 }
 
-// characterAt is the number of a character as XML writes it. Half surrogate pairs, which UTF-8 does not have, are told by their first byte.
+// characterAt formats the character at a byte offset in XML notation, such as #x1F. For invalid UTF-8, including encoded surrogates, it
+// formats the first byte.
 func characterAt(s string, at int) string {
 	r, size := utf8.DecodeRuneInString(s[at:])
 	if size == 1 {
@@ -254,7 +257,7 @@ func checkSystemAttributes(attributes MessageAttributes) *Error {
 	return nil
 }
 
-// IsTraceHeader says that a text names a trace of X-Ray: Root=1-5759e988-bd862e3fe1be46a994272793;Sampled=1.
+// IsTraceHeader reports whether value is an X-Ray trace header, such as Root=1-5759e988-bd862e3fe1be46a994272793;Sampled=1.
 func IsTraceHeader(value string) bool {
 	if len(value) > MaxTraceHeaderBytes || !isText(value) {
 		return false
@@ -270,8 +273,8 @@ func IsTraceHeader(value string) bool {
 
 func isHex(s string) bool { return strings.Trim(s, "0123456789abcdefABCDEF") == "" }
 
-// isNumber says that a text is a decimal number, with or without exponent, within the precision and magnitude that SQS
-// allows. Zeros at either end are not significant digits.
+// isNumber reports whether text is a decimal number, with an optional exponent, within the precision and magnitude that SQS allows.
+// Leading and trailing zeros are not significant.
 func isNumber(text string) bool {
 	mantissa, exponent := trimSign(text), 0
 	if i := strings.IndexAny(mantissa, "eE"); i >= 0 {
@@ -297,7 +300,7 @@ func isNumber(text string) bool {
 		(leading < MaxNumberExponent || leading == MaxNumberExponent && significant == "1")
 }
 
-// plainNumber is a number of isNumber's form without an exponent. It keeps zeros at the end.
+// plainNumber converts a number to plain notation, preserving trailing zeros. text must satisfy isNumber and have an exponent.
 func plainNumber(text string) string {
 	sign, mantissa := "", trimSign(text)
 	if text[0] == '-' {
@@ -322,7 +325,7 @@ func plainNumber(text string) string {
 	return sign + whole + fraction
 }
 
-// maxPowerLength bounds the text of an exponent with its sign; it leaves room for every useful one.
+// maxPowerLength limits the length of an exponent, including its sign. It is ample for the range that SQS allows.
 const maxPowerLength = 5
 
 func trimSign(text string) string {

@@ -18,7 +18,7 @@ func TestBodyCharacters(t *testing.T) {
 	}
 }
 
-func TestABadCharacterIsNamed(t *testing.T) {
+func TestBodyErrorNamesCharacter(t *testing.T) {
 	for body, want := range map[string]string{
 		"a\x00": "#x0", "a\x1f\x00": "#x1F", "\ufffe": "#xFFFE", "\uffff": "#xFFFF", "\xed\xa0\x80": "#xED",
 	} {
@@ -29,12 +29,12 @@ func TestABadCharacterIsNamed(t *testing.T) {
 	}
 }
 
-func TestMessageSizeCountsBodyAndAttributes(t *testing.T) {
+func TestMessageSize(t *testing.T) {
 	m := NewMessage{
 		MessageBody: "é1", // three bytes
 		MessageAttributes: MessageAttributes{
-			{Name: "ab", DataType: "Number.int", StringValue: "12"},       // 14
-			{Name: "c", DataType: "Binary", BinaryValue: []byte{1, 2, 3}}, // 10
+			{Name: "ab", DataType: "Number.int", StringValue: "12"},       // 14 bytes
+			{Name: "c", DataType: "Binary", BinaryValue: []byte{1, 2, 3}}, // 10 bytes
 		},
 		MessageSystemAttributes: MessageAttributes{{Name: AttrTraceHeader, DataType: "String", StringValue: "x"}},
 	}
@@ -42,7 +42,7 @@ func TestMessageSizeCountsBodyAndAttributes(t *testing.T) {
 		t.Errorf("got %d", got)
 	}
 	if err := CheckMessageSize(&m, 27); err != nil {
-		t.Errorf("the limit itself: %v", err)
+		t.Errorf("at the limit: %v", err)
 	}
 	if err := CheckMessageSize(&m, 26); err == nil || err.Code != InvalidParameterValue {
 		t.Errorf("over the limit: %v", err)
@@ -53,15 +53,16 @@ func TestMessageAttributeNames(t *testing.T) {
 	for name, want := range map[string]bool{
 		"a": true, "A_b-c.9": true, "é": true, "ÿ": true, "AWS": true, "awsome": true, "amazonas": true, strings.Repeat("n", 256): true,
 		strings.Repeat("é", 256): true,
-		"":                       false, ".a": false, "a.": false, "a..b": false, "AWS.x": false, "aWs.x": false, "Amazon.x": false, "aMAZON.x": false,
-		"a!": false, `a"`: false, "§": false, "a(": false, "a?": false, "a b": false, "日": false, strings.Repeat("n", 257): false,
+		"":                       false, ".a": false, "a.": false, "a..b": false, "AWS.x": false, "aWs.x": false, "Amazon.x": false,
+		"aMAZON.x": false,
+		"a!":       false, `a"`: false, "§": false, "a(": false, "a?": false, "a b": false, "日": false, strings.Repeat("n", 257): false,
 	} {
 		expectAttribute(t, MessageAttribute{Name: name, DataType: "String", StringValue: "v"}, want)
 	}
 }
 
 func TestMessageAttributeTypesAndValues(t *testing.T) {
-	label := strings.Repeat("l", 249) // with "String." 256 characters
+	label := strings.Repeat("l", 249) // 256 characters including "String."
 	for _, c := range []struct {
 		a    MessageAttribute
 		want bool
@@ -115,7 +116,7 @@ func TestNumberValues(t *testing.T) {
 	}
 }
 
-func TestNumbersAreStoredWithoutExponent(t *testing.T) {
+func TestNumberExponentsAreExpanded(t *testing.T) {
 	for text, want := range map[string]string{
 		"1e3": "1000", "+1E3": "1000", "-1.5e+3": "-1500", "1.20e1": "12.0", "12e-1": "1.2", "1e-3": "0.001", "-.5e0": "-0.5", "5.e0": "5",
 		"001e2": "100", "0.01e1": "0.1", "0e9999": "0", "-0.0e-9999": "0", "1e126": "1" + strings.Repeat("0", 126),
@@ -125,21 +126,21 @@ func TestNumbersAreStoredWithoutExponent(t *testing.T) {
 			{Name: "n", DataType: "Number.x", StringValue: text}, {Name: "s", DataType: "String", StringValue: "1e3"},
 		}}
 		sent := m.MessageAttributes
-		var answer SendMessageResponse
+		var resp SendMessageResponse
 		if err := m.check(false); err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		answer.SetDigests(&m)
+		resp.SetDigests(&m)
 		if got := m.MessageAttributes; got[0].StringValue != want || got[1].StringValue != "1e3" || sent[0].StringValue != text {
 			t.Errorf("%s: got %+v, want %s", text, got, want)
 		}
-		if answer.MD5OfMessageAttributes != AttributesMD5(sent) {
-			t.Errorf("%s: the answer has another digest than what was sent", text)
+		if resp.MD5OfMessageAttributes != AttributesMD5(sent) {
+			t.Errorf("%s: the response digest does not match the attributes as sent", text)
 		}
 	}
 }
 
-func TestOnlyTraceHeadersThatNameATraceAreKept(t *testing.T) {
+func TestMalformedTraceHeaderIsDropped(t *testing.T) {
 	const root = "Root=1-5759e988-bd862e3fe1be46a994272793"
 	for value, want := range map[string]bool{
 		root: true, root + ";Parent=53995c3f42cd8ad8;Sampled=1": true, "Self=1-67891234-12456789abcdef012345678; " + root: true,
@@ -148,12 +149,12 @@ func TestOnlyTraceHeadersThatNameATraceAreKept(t *testing.T) {
 	} {
 		sent := MessageAttributes{{Name: AttrTraceHeader, DataType: "String", StringValue: value}}
 		m := NewMessage{MessageBody: "b", MessageSystemAttributes: sent}
-		var answer SendMessageResponse
+		var resp SendMessageResponse
 		if err := m.check(false); err != nil || len(m.MessageSystemAttributes) > 0 != want {
 			t.Errorf("%s: got %v, %+v", value, err, m.MessageSystemAttributes)
 		}
-		if answer.SetDigests(&m); answer.MD5OfMessageSystemAttributes != AttributesMD5(sent) {
-			t.Errorf("%s: the answer has another digest than what was sent", value)
+		if resp.SetDigests(&m); resp.MD5OfMessageSystemAttributes != AttributesMD5(sent) {
+			t.Errorf("%s: the response digest does not match the attributes as sent", value)
 		}
 	}
 }
@@ -180,7 +181,7 @@ func TestGroupAndDeduplicationIDs(t *testing.T) {
 	}
 }
 
-func TestFIFOMessageHasNoDelayOfItsOwn(t *testing.T) {
+func TestFIFORejectsPerMessageDelay(t *testing.T) {
 	for _, c := range []struct {
 		delay      OptInt
 		fifo, want bool
@@ -192,7 +193,7 @@ func TestFIFOMessageHasNoDelayOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestACharacterIsValidatedWhereverItStands(t *testing.T) {
+func TestTextEndAtEveryOffset(t *testing.T) {
 	for c := range 256 {
 		allowed := c == '\t' || c == '\n' || c == '\r' || c >= ' ' && c < 0x80
 		for at := range 40 {
@@ -203,7 +204,7 @@ func TestACharacterIsValidatedWhereverItStands(t *testing.T) {
 				want = len(text)
 			}
 			if got := textEnd(string(text)); got != want {
-				t.Fatalf("%q is text up to %d, want %d", text, got, want)
+				t.Fatalf("textEnd(%q) = %d, want %d", text, got, want)
 			}
 		}
 	}

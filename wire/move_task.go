@@ -7,21 +7,21 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// TaskHandle names a message move task to clients.
+// TaskHandle is the client-visible identifier of a message move task.
 type TaskHandle struct {
 	TaskID    string `json:"taskId"`    // UUID in lower case
-	SourceARN string `json:"sourceArn"` // of the dead-letter queue
+	SourceARN string `json:"sourceArn"` // ARN of the dead-letter queue
 }
 
-// Encode is the handle's text: base64 of a JSON object with exactly these two members, in this order and without
-// spaces (sqs-semantics 5.3). A later version would have other members.
+// Encode returns the handle as a base64-encoded, compact JSON object with exactly these two members in this order (sqs-semantics 5.3).
+// There is no version field: a future version would use different members.
 func (h TaskHandle) Encode() string {
 	text := appendJSONMember([]byte{'{'}, "taskId", h.TaskID)
 	text = append(appendJSONMember(text, "sourceArn", h.SourceARN), '}')
 	return base64.StdEncoding.EncodeToString(text)
 }
 
-// ParseTaskHandle reads a handle, however its JSON is written. It reports false for what names no task.
+// ParseTaskHandle decodes a handle, regardless of member order and white space. It reports false if the handle is malformed.
 func ParseTaskHandle(text string) (h TaskHandle, ok bool) {
 	if len(text) > MaxTaskHandleLength {
 		return TaskHandle{}, false
@@ -36,7 +36,7 @@ func ParseTaskHandle(text string) (h TaskHandle, ok bool) {
 	return h, true
 }
 
-// isUUID says that a text has the form of a UUID in lower case.
+// isUUID reports whether s is a lower-case UUID.
 func isUUID(s string) bool {
 	for i := range len(s) {
 		c := s[i]
@@ -47,8 +47,6 @@ func isUUID(s string) bool {
 	}
 	return len(s) == 36
 }
-
-// Rules for the requests that concern move tasks.
 
 func (r *StartMessageMoveTaskRequest) required() *Error { return requireText("SourceArn", r.SourceARN) }
 
@@ -95,7 +93,7 @@ func (r *ListMessageMoveTasksRequest) content() *Error {
 	return checkRange("MaxResults", r.MaxResults, 1, MaxMoveTaskResults)
 }
 
-// readARN finds the name of the queue that a parameter names by ARN.
+// readARN validates a queue ARN parameter and stores the queue's name in *name.
 func readARN(parameter, arn string, name *string) *Error {
 	_, _, queue, ok := ParseARN(arn)
 	if !ok {

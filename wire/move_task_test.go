@@ -10,7 +10,7 @@ import (
 
 const goldenTask, goldenHandle = wiretest.TaskID, wiretest.TaskHandle
 
-func TestTaskHandleHasItsGoldenForm(t *testing.T) {
+func TestTaskHandleGolden(t *testing.T) {
 	h := TaskHandle{goldenTask, "arn:aws:sqs:us-east-1:000000000000:dead"}
 	if got := h.Encode(); got != goldenHandle {
 		t.Errorf("got %s", got)
@@ -20,7 +20,7 @@ func TestTaskHandleHasItsGoldenForm(t *testing.T) {
 	}
 }
 
-func TestTextsThatAreNoTaskHandle(t *testing.T) {
+func TestTaskHandleRejectsMalformed(t *testing.T) {
 	const task, source = `"taskId":"` + goldenTask + `"`, `"sourceArn":"arn:aws:sqs:r:0:d"`
 	for _, text := range []string{
 		``, `{}`, `[]`, `null`, `{` + task + `}`, `{` + source + `}`, `{` + task + `,"sourceArn":"d"}`, `{"taskId":"1",` + source + `}`,
@@ -37,7 +37,7 @@ func TestTextsThatAreNoTaskHandle(t *testing.T) {
 	}
 }
 
-func TestATaskHandlesJSONMayBeWrittenInAnyWay(t *testing.T) {
+func TestTaskHandleIgnoresFormatting(t *testing.T) {
 	const task, source = `"taskId": "` + goldenTask + `"`, `"sourceArn": "arn:aws:sqs:r:0:d"`
 	for _, text := range []string{`{` + task + `, ` + source + `}`, `{ ` + source + `,` + "\n" + task + ` }`} {
 		h, ok := ParseTaskHandle(base64.StdEncoding.EncodeToString([]byte(text)))
@@ -62,7 +62,7 @@ func FuzzTaskHandle(f *testing.F) {
 	})
 }
 
-func TestMoveTaskRequestsNameTheirQueues(t *testing.T) {
+func TestMoveTaskResolvesQueueNames(t *testing.T) {
 	start := &StartMessageMoveTaskRequest{SourceARN: "arn:aws:sqs:r:0:a", DestinationARN: "arn:aws:sqs:r:0:b"}
 	if err := start.content(); err != nil || start.Source != "a" || start.Destination != "b" {
 		t.Errorf("got %+v, %v", start, err)

@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// fifoSuffix ends the name of every FIFO queue and of no other queue, so that a name tells its queue's type.
+// fifoSuffix ends a queue's name if and only if it is a FIFO queue, so the name alone determines the type.
 const fifoSuffix = ".fifo"
 
-// IsFIFO says whether a queue of this name is a FIFO queue.
+// IsFIFO reports whether queueName names a FIFO queue.
 func IsFIFO(queueName string) bool { return strings.HasSuffix(queueName, fifoSuffix) }
 
-// IsQueueName says whether a text can be a queue's name: 1 to 80 letters, digits, hyphens and underscores, of which the
-// last five may be ".fifo" instead.
+// IsQueueName reports whether name is a valid queue name: letters, digits, hyphens and underscores with an optional ".fifo" suffix, at
+// most 80 characters in total.
 func IsQueueName(name string) bool {
 	return len(name) <= MaxQueueNameLength && IsWord(strings.TrimSuffix(name, fifoSuffix))
 }
 
-// IsWord says that s is one or more ASCII letters, digits, hyphens and underscores.
+// IsWord reports whether s consists of one or more ASCII letters, digits, hyphens and underscores.
 func IsWord(s string) bool {
 	for i := range len(s) {
 		if !isLetterOrDigit(s[i]) && s[i] != '-' && s[i] != '_' {
@@ -41,9 +41,8 @@ func IsDigits(s string) bool {
 	return s != ""
 }
 
-// QueueNameOf finds the name of a queue of the account in a queue URL: the last two path segments are account and name.
-// Scheme and host are not looked at, nor is a slash at the end. A text without a slash is the name itself. It reports false if
-// the URL names no queue that the account could have.
+// QueueNameOf extracts the queue name from a URL that ends in ACCOUNT/NAME, ignoring the scheme, the host and a trailing slash. It also
+// accepts a bare name. It reports false if the account differs or the name is invalid.
 func QueueNameOf(url, account string) (name string, ok bool) {
 	url = strings.TrimSuffix(url, "/")
 	name = url
@@ -58,18 +57,18 @@ func QueueNameOf(url, account string) (name string, ok bool) {
 	return name, IsQueueName(name)
 }
 
-// QueueURL is the URL of a queue below base, which has no slash at its end.
+// QueueURL returns the URL of a queue. base must not end in a slash.
 func QueueURL(base, account, name string) string { return base + "/" + account + "/" + name }
 
 // tokenVersion is the first byte of a decoded page token; a queue name follows it.
 const tokenVersion = 1
 
-// PageToken is the token of the page that begins after a queue name.
+// PageToken returns a pagination token that resumes a listing after the given key.
 func PageToken(after string) string {
 	return base64.RawURLEncoding.EncodeToString(append([]byte{tokenVersion}, after...))
 }
 
-// parsePageToken is the queue name in a page token.
+// parsePageToken returns the queue name in a page token.
 func parsePageToken(token string) (after string, ok bool) {
 	after, ok = decodePageToken(token, 2*MaxQueueNameLength)
 	return after, ok && IsQueueName(after)
@@ -85,5 +84,5 @@ func decodePageToken(token string, maxLength int) (after string, ok bool) {
 		return "", false
 	}
 	after = string(raw[1:])
-	return after, PageToken(after) == token // the decoder passes over line ends
+	return after, PageToken(after) == token // reject non-canonical tokens: the base64 decoder skips newlines
 }

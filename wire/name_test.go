@@ -17,7 +17,7 @@ func TestQueueNames(t *testing.T) {
 	}
 }
 
-func TestQueueURLNamesAQueueByItsLastTwoSegments(t *testing.T) {
+func TestQueueNameOf(t *testing.T) {
 	for _, c := range []struct{ url, want string }{
 		{"http://localhost:9324/000000000000/q", "q"},
 		{"https://proxy.example.org/deep/path/000000000000/q.fifo", "q.fifo"},
@@ -39,7 +39,7 @@ func TestQueueURLNamesAQueueByItsLastTwoSegments(t *testing.T) {
 	}
 }
 
-// The token is a format that clients keep between calls: a change of this text needs a new version.
+// Clients hold tokens between calls, so changing the encoding requires a new token version.
 func TestPageTokenFormat(t *testing.T) {
 	const version1 = "AW9yZGVycy5maWZv"
 	if got := PageToken("orders.fifo"); got != version1 {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A queue stores a message from a topic as it was published, and the node that responds to a receive builds the envelope. Replicas thus
-// need not read a message, which may be encrypted. Two reserved names, which no client can use, carry what the envelope needs.
+// A queue stores a message from a topic as it was published, and the node that responds to a receive builds the envelope. Replicas
+// therefore never need to read the message, which may be encrypted. Two reserved attributes, which clients cannot set, carry the
+// envelope's metadata.
 const (
 	// subjectAttribute is a message attribute, so that it is encrypted with the message.
 	subjectAttribute = "AWS.Subject"
@@ -51,7 +52,8 @@ func WithNotification(system MessageAttributes, notification string) MessageAttr
 	return system.with(notificationAttribute, notification)
 }
 
-// Unwrap turns a stored and decrypted message into what its consumer gets. It changes only messages from topics.
+// Unwrap converts a stored, decrypted message into the form that consumers receive. It changes only messages from topics: it strips the
+// reserved attributes and, unless the delivery was raw, wraps the body in an SNS envelope.
 func (m *Message) Unwrap() {
 	attributes, subject := m.MessageAttributes.cut(subjectAttribute)
 	m.MessageAttributes = attributes
@@ -101,7 +103,8 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 	return string(append(b, "}}"...))
 }
 
-// checkDelivered validates and removes what only a message from a topic may have, so that the rules of SendMessage apply to the rest.
+// checkDelivered validates and removes the attributes that only a topic delivery may have, so that the rest of the message can be
+// validated as a SendMessage.
 func (m *NewMessage) checkDelivered() *Error {
 	attributes, subject := m.MessageAttributes.cut(subjectAttribute)
 	system, notification := m.MessageSystemAttributes.cut(notificationAttribute)

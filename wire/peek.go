@@ -2,54 +2,54 @@ package wire
 
 import "fmt"
 
-// PeekRequest reads messages in every state and changes nothing. It is for operators: SQS has no such action.
+// PeekRequest reads messages in any state without modifying them. It is an admin operation with no SQS equivalent.
 type PeekRequest struct {
 	QueueRef
-	// After is the position of the last message that is known; 0 begins with the oldest one.
+	// After is the exclusive start position. If it is 0, the peek starts at the oldest message.
 	After uint64 `json:",omitzero"`
-	// MaxResults is 1 to [MaxPeekResults], default 10.
+	// MaxResults must be between 1 and [MaxPeekResults]. It defaults to 10.
 	MaxResults OptInt `json:",omitzero"`
 }
 
-// MaxPeekResults is the most messages that one peek returns.
+// MaxPeekResults is the maximum number of messages that one peek returns.
 const MaxPeekResults = 100
 
-// PeekResponse has messages in the order in which they were sent.
+// PeekResponse lists messages in send order.
 type PeekResponse struct {
 	Messages []PeekedMessage
-	// More says that there are messages behind these.
+	// More is true if the queue has messages after the last one returned.
 	More bool
 }
 
-// PeekedMessage is a message as it is now.
+// PeekedMessage is a message and its state at the time of the peek.
 type PeekedMessage struct {
-	// Position is its number in the send order of the queue.
+	// Position is the message's position in the queue's send order.
 	Position uint64 `json:"Place"`
 	State    MessageState
-	// Until is when it can be received again, if it cannot now.
+	// Until is the time at which an in-flight or delayed message becomes visible.
 	Until Time
-	// Message is what its receiver would get. It has a receipt handle only if that can be used.
+	// Message is the message as a consumer would receive it. Its receipt handle is set only if one is currently valid.
 	Message Message
 	// Undecryptable is set if this node cannot decrypt the message. The body then holds the reason.
 	Undecryptable bool `json:"Sealed,omitzero"`
 }
 
-// MessageState says whether a message can be received, and if not, why. The numbers are for ever.
+// MessageState is the visibility state of a message. The numeric values are part of the data format and must not change.
 type MessageState byte
 
-// The states of messages.
+// Only a Visible message can be received.
 const (
 	Visible MessageState = iota + 1
 	InFlight
 	Delayed
 )
 
-// String is the word for a state.
+// String returns the name of the state.
 func (s MessageState) String() string {
 	return [...]string{Visible: "visible", InFlight: "in flight", Delayed: "delayed"}[s]
 }
 
-// Action names the action.
+// Action implements [Request].
 func (*PeekRequest) Action() string { return "Peek" }
 
 func (r *PeekRequest) required() *Error { return nil }
@@ -58,10 +58,10 @@ func (r *PeekRequest) content() *Error {
 }
 func (r *PeekRequest) readForm(*Form) {}
 
-// MarshalText encodes the word for a state.
+// MarshalText encodes the state as its name.
 func (s MessageState) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText decodes it.
+// UnmarshalText is the inverse of MarshalText.
 func (s *MessageState) UnmarshalText(text []byte) error {
 	for *s = Visible; *s <= Delayed; *s++ {
 		if s.String() == string(text) {

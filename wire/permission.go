@@ -10,14 +10,14 @@ import (
 
 // AddPermission and RemovePermission edit the attribute Policy (sqs-semantics 2.9).
 
-// grantable are the actions that AddPermission can allow others. The remaining ones are the owner's; a batch action is
-// covered by its single form.
+// grantable lists the actions that AddPermission can grant. Granting an action covers its batch variant. All other actions are reserved
+// for the queue's owner.
 var grantable = []string{
 	"*", "ChangeMessageVisibility", "DeleteMessage", "GetQueueAttributes", "GetQueueUrl", "ListDeadLetterSourceQueues",
 	"PurgeQueue", "ReceiveMessage", "SendMessage",
 }
 
-// IsGrantable says whether an action can be permitted to those who do not belong to the account of a queue.
+// IsGrantable reports whether an action can be granted to principals outside the queue's account.
 func IsGrantable(action string) bool { return slices.Contains(grantable, action) }
 
 func (r *AddPermissionRequest) required() *Error {
@@ -66,9 +66,9 @@ func checkLabel(label string) *Error {
 	return nil
 }
 
-// AddStatement is a queue's policy, empty if it has none, with the statement that a validated request adds. The error is
-// [InvalidParameterValue] if the label is in use and [OverLimit] if the policy would exceed a limit. In format 1 of the log there are more
-// limits for the policy as a whole.
+// AddStatement returns a queue's policy with the statement for a validated AddPermission request appended. policyText is empty if the
+// queue has no policy. The error is [InvalidParameterValue] if the label is in use, and [OverLimit] if the result would exceed a limit.
+// Log entries in format 1 are also subject to the policy-wide limits of [IsStoredPolicy].
 func AddStatement(policyText, queueARN string, grant *AddPermissionRequest, inFormat1 bool) (string, *Error) {
 	if policyText == "" {
 		policyText = `{"Version":"2008-10-17","Id":"` + queueARN + `/SQSDefaultPolicy","Statement":[]}`
@@ -94,8 +94,8 @@ func AddStatement(policyText, queueARN string, grant *AddPermissionRequest, inFo
 	return text, nil
 }
 
-// RemoveStatement is a queue's policy without the statement that has the label; it is empty, which removes the
-// attribute, if no other is left. The error is [InvalidParameterValue] if there is no such statement.
+// RemoveStatement returns a queue's policy without the labeled statement. If that was the last statement it returns "", which removes the
+// attribute. The error is [InvalidParameterValue] if no statement has the label.
 func RemoveStatement(policyText, label string) (string, *Error) {
 	unknown := BadValue("Label", label, "It does not exist in the queue's policy.")
 	if policyText == "" {
@@ -116,15 +116,15 @@ func RemoveStatement(policyText, label string) (string, *Error) {
 	return p.text(), nil
 }
 
-// policyParts is a policy taken apart so that its statements can be edited; all other members stay as they are.
+// policyParts is a partially parsed policy. It allows editing the statement list while preserving all other members.
 type policyParts struct {
-	members    []policyMember // in the order of the text
+	members    []policyMember // top-level members in document order
 	statements []jsontext.Value
 }
 
 type policyMember struct {
 	name  string
-	value jsontext.Value // unused for the member that has the statements
+	value jsontext.Value // raw value; ignored for the Statement member
 }
 
 const statementMember = "Statement"
@@ -154,7 +154,7 @@ func parsePolicy(text string) (*policyParts, *Error) {
 	return p, nil
 }
 
-// find is the index of the statement with an id, or -1.
+// find returns the index of the statement with the given Sid, or -1.
 func (p *policyParts) find(id string) int {
 	return slices.IndexFunc(p.statements, func(s jsontext.Value) bool {
 		var named struct{ Sid string }
@@ -162,7 +162,7 @@ func (p *policyParts) find(id string) int {
 	})
 }
 
-// text is the policy without spaces.
+// text encodes the policy as compact JSON.
 func (p *policyParts) text() string {
 	text := []byte{'{'}
 	for _, m := range p.members {
@@ -185,7 +185,7 @@ func (p *policyParts) text() string {
 	return string(whole)
 }
 
-// statement is the statement that AddPermission makes.
+// statement builds the Allow statement for an AddPermission request.
 func statement(service, resource, label string, accountIDs, actions Names) jsontext.Value {
 	var accounts, names []string
 	for _, account := range accountIDs {

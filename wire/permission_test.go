@@ -21,22 +21,22 @@ func grant(label string, accounts, actions Names) *AddPermissionRequest {
 	return &AddPermissionRequest{Label: label, AWSAccountIDs: accounts, Actions: actions}
 }
 
-func TestAddPermissionMakesAPolicy(t *testing.T) {
+func TestAddPermissionCreatesPolicy(t *testing.T) {
 	got, err := AddStatement("", queueARN, grant("one", Names{"111111111111"}, Names{"SendMessage"}), false)
 	if err != nil || got != onePermission {
 		t.Errorf("got %s, %v", got, err)
 	}
 	if _, err := policy(AttrPolicy, got); err != nil {
-		t.Errorf("it could not be set: %v", err)
+		t.Errorf("the resulting policy is invalid: %v", err)
 	}
 }
 
-func TestAddPermissionAppendsToAPolicy(t *testing.T) {
+func TestAddPermissionAppends(t *testing.T) {
 	second := grant("two", Names{"111111111111", "222222222222"}, Names{"*", "GetQueueUrl"})
 	own := `{"Effect":"Deny","Sid":"own"}`
 	for given, want := range map[string]string{
 		onePermission: strings.TrimSuffix(onePermission, "]}") + "," + secondStatement + "]}",
-		// what else the policy has stays where it is
+		// Other members keep their order.
 		`{ "Statement": ` + own + `, "Version": "2012-10-17", "x\"": [ 1 ] }`: `{"Statement":[` + own + `,` + secondStatement +
 			`],"Version":"2012-10-17","x\"":[1]}`,
 	} {
@@ -46,7 +46,7 @@ func TestAddPermissionAppendsToAPolicy(t *testing.T) {
 	}
 }
 
-func TestAddPermissionRefusesALabelInUse(t *testing.T) {
+func TestAddPermissionDuplicateLabel(t *testing.T) {
 	for _, given := range []string{onePermission, `{"Statement":{"Sid":"one","Effect":"Deny"}}`} {
 		_, err := AddStatement(given, queueARN, grant("one", Names{"222222222222"}, Names{"*"}), false)
 		if err == nil || err.Code != InvalidParameterValue {
@@ -55,7 +55,7 @@ func TestAddPermissionRefusesALabelInUse(t *testing.T) {
 	}
 }
 
-func TestAddPermissionKeepsThePolicyWithinItsLimits(t *testing.T) {
+func TestAddPermissionLimits(t *testing.T) {
 	text := ""
 	for i := range MaxPolicyStatements {
 		var err *Error
@@ -87,7 +87,7 @@ func TestRemovePermission(t *testing.T) {
 	}
 }
 
-// What AddStatement adds RemoveStatement takes away, and both leave a policy that could be set.
+// FuzzPolicy checks that AddStatement keeps a valid policy valid, and that RemoveStatement undoes it.
 func FuzzPolicy(f *testing.F) {
 	f.Add(onePermission)
 	f.Add(`{ "Statement" : { "Effect" : "Deny" }, "Version" : "2012-10-17" }`)
@@ -95,7 +95,7 @@ func FuzzPolicy(f *testing.F) {
 		_, bad := policy(AttrPolicy, text)
 		added, err := AddStatement(text, queueARN, grant("new", Names{"222222222222"}, Names{"*"}), false)
 		if err != nil || bad != nil && text != "" {
-			return // a text that no queue has need only be survived
+			return // for an invalid policy, the only requirement is not to panic
 		}
 		if _, err := policy(AttrPolicy, added); err != nil {
 			t.Fatalf("%q became %q: %v", text, added, err)
@@ -106,7 +106,7 @@ func FuzzPolicy(f *testing.F) {
 	})
 }
 
-// sameStatements says that two policies are the same but for a single statement being in a list or not.
+// sameStatements reports whether two policies are equal, treating a single statement like a list of one.
 func sameStatements(a, b string) bool {
 	x, errX := parsePolicy(a)
 	y, errY := parsePolicy(b)

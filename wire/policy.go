@@ -12,23 +12,23 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Policy is an access policy as it is written ("Grammar of the IAM JSON policy language").
+// Policy is a parsed access policy document (see "Grammar of the IAM JSON policy language").
 type Policy struct {
 	Version   string
 	ID        string `json:"Id"`
 	Statement OneOrMore[PolicyStatement]
 }
 
-// PolicyStatement is a statement of a policy.
+// PolicyStatement is one Allow or Deny rule of a [Policy].
 type PolicyStatement struct {
 	Sid, Effect             string
 	Principal, NotPrincipal *PolicyPrincipals
 	Action, NotAction       OneOrMore[PolicyWord]
 	Resource, NotResource   OneOrMore[PolicyWord]
-	Condition               map[string]map[string]OneOrMore[PolicyWord] // by operator and key
+	Condition               map[string]map[string]OneOrMore[PolicyWord] // values, indexed by operator and then by condition key
 }
 
-// OneOrMore is a list that may be written as its only element.
+// OneOrMore is a list whose JSON form may be a single element instead of an array.
 type OneOrMore[T any] []T
 
 // UnmarshalJSONFrom reads one element or a list of them.
@@ -40,10 +40,10 @@ func (l *OneOrMore[T]) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return json.UnmarshalDecode(dec, &(*l)[0], json.RejectUnknownMembers(true))
 }
 
-// PolicyWord may be written as a text, a number, true or false.
+// PolicyWord is a scalar in a policy. Its JSON form may be a string, a number or a boolean.
 type PolicyWord string
 
-// UnmarshalJSONFrom reads any single value.
+// UnmarshalJSONFrom accepts any JSON scalar except null.
 func (w *PolicyWord) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	if k := dec.PeekKind(); k == '{' || k == '[' || k == 'n' {
 		return errors.New("expected a string")
@@ -53,10 +53,10 @@ func (w *PolicyWord) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return err
 }
 
-// PolicyPrincipals are principals by kind: "AWS" and others. The single word * stands for everyone.
+// PolicyPrincipals maps a principal type, such as "AWS", to principals. The JSON string "*" is shorthand for {"AWS": "*"}.
 type PolicyPrincipals map[string]OneOrMore[PolicyWord]
 
-// UnmarshalJSONFrom reads either form.
+// UnmarshalJSONFrom accepts an object or the string "*".
 func (p *PolicyPrincipals) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	if dec.PeekKind() == '{' {
 		return json.UnmarshalDecode(dec, (*map[string]OneOrMore[PolicyWord])(p))
@@ -69,54 +69,55 @@ func (p *PolicyPrincipals) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return err
 }
 
-// ReadPolicy reads a policy. The error says where it is wrong.
+// ReadPolicy parses a policy and rejects unknown elements. The error includes the location of the problem.
 func ReadPolicy(text string) (*Policy, error) {
 	p := new(Policy)
 	err := json.Unmarshal([]byte(text), p, json.RejectUnknownMembers(true))
 	if err != nil {
-		err = jsonFault(text, err)
+		err = explainJSONError(text, err)
 	}
 	return p, err
 }
 
-// jsonFault says where a text is wrong that had to be a JSON object, and what would be right.
-func jsonFault(text string, err error) error {
-	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+// explainJSONError rewrites an error from decoding a user-written JSON object, adding its location and a hint where possible.
+func explainJSONError(text string, err error) error {
+	if syntaxErr, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		if first := strings.TrimSpace(text); first != "" && !strings.ContainsAny(first[:1], "{[/#") {
 			line, _, _ := strings.Cut(first, "\n")
 			return fmt.Errorf("it must begin with {, not with %q", Clip(line))
 		}
-		before := text[:min(int(broken.ByteOffset), len(text))]
+		before := text[:min(int(syntaxErr.ByteOffset), len(text))]
 		line := before[strings.LastIndexByte(before, '\n')+1:]
-		return fmt.Errorf("line %d, character %d: %w%s", strings.Count(before, "\n")+1, len([]rune(line))+1, broken.Err, adviceOn(text[len(before):]))
+		return fmt.Errorf("line %d, character %d: %w%s",
+			strings.Count(before, "\n")+1, len([]rune(line))+1, syntaxErr.Err, syntaxHint(text[len(before):]))
 	}
-	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
+	if semanticErr, ok := errors.AsType[*json.SemanticError](err); ok {
 		switch {
 		case errors.Is(err, json.ErrUnknownName):
-			return fmt.Errorf("%s: unknown element; names are case sensitive", wrong.JSONPointer)
-		case wrong.Err != nil:
-			return fmt.Errorf("%s: %w", wrong.JSONPointer, wrong.Err)
+			return fmt.Errorf("%s: unknown element; names are case sensitive", semanticErr.JSONPointer)
+		case semanticErr.Err != nil:
+			return fmt.Errorf("%s: %w", semanticErr.JSONPointer, semanticErr.Err)
 		}
-		return fmt.Errorf("%s has the wrong type", cmp.Or(string(wrong.JSONPointer), "it"))
+		return fmt.Errorf("%s has the wrong type", cmp.Or(string(semanticErr.JSONPointer), "it"))
 	}
 	return err
 }
 
-// adviceOn says what is right in the place of what people write into JSON by mistake.
-func adviceOn(rest string) string {
-	for mistake, right := range map[string]string{
+// syntaxHint suggests a fix if rest, the input from a syntax error onward, starts with a common mistake.
+func syntaxHint(rest string) string {
+	for mistake, hint := range map[string]string{
 		"'": `; strings need double quotes`, "“": `; strings need straight quotes`,
 		"/": "; JSON has no comments", "#": "; JSON has no comments", ",": "; remove the extra comma",
 	} {
 		if strings.HasPrefix(rest, mistake) {
-			return right
+			return hint
 		}
 	}
 	return ""
 }
 
-// policy validates a new value of the attribute Policy (sqs-semantics 2.10). The text is kept as it is. It rejects only what AWS is
-// known to reject; [LintQueuePolicy] reports other mistakes.
+// policy validates a new value of the Policy attribute and returns it unchanged (sqs-semantics 2.10). It rejects only what AWS is known
+// to reject; [LintQueuePolicy] reports other mistakes.
 func policy(name, value string) (string, *Error) {
 	bad := func(format string, args ...any) (string, *Error) {
 		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: "+format+".", append([]any{name}, args...)...)
@@ -126,7 +127,7 @@ func policy(name, value string) (string, *Error) {
 	}
 	p, err := ReadPolicy(value)
 	switch n := len(p.Statement); {
-	case err != nil && IsStoredPolicy(value): // it has an unknown element, or one of an unexpected type
+	case err != nil && IsStoredPolicy(value): // tolerate unknown elements and unexpected types
 		return value, nil
 	case err != nil:
 		return bad("%v", err)
@@ -162,11 +163,12 @@ func policy(name, value string) (string, *Error) {
 	return value, nil
 }
 
-func tooMany(what string, n, most int, things string) *Error {
-	return Errorf(OverLimit, "Invalid value for the parameter %s. Reason: %s has %d %s, and can have at most %d.", AttrPolicy, what, n, things, most)
+func tooMany(what string, n, limit int, things string) *Error {
+	return Errorf(OverLimit, "Invalid value for the parameter %s. Reason: %s has %d %s, and can have at most %d.",
+		AttrPolicy, what, n, things, limit)
 }
 
-// principals are the distinct ones.
+// principals returns the statement's Principal and NotPrincipal entries, normalized, sorted and deduplicated.
 func (s *PolicyStatement) principals() (all []string) {
 	for _, listed := range []*PolicyPrincipals{s.Principal, s.NotPrincipal} {
 		if listed == nil {
@@ -182,7 +184,7 @@ func (s *PolicyStatement) principals() (all []string) {
 	return slices.Compact(all)
 }
 
-// RootARN is the ARN of an account that is named by its number.
+// RootARN expands an account ID to the ARN of the account's root user. It returns any other principal unchanged.
 func RootARN(principal string) string {
 	if IsAccount(principal) {
 		return "arn:aws:iam::" + principal + ":root"
@@ -190,7 +192,7 @@ func RootARN(principal string) string {
 	return principal
 }
 
-// checkActions refuses what is no action of SQS. Other than in policies of users, sqs:* is the only pattern.
+// checkActions rejects actions that do not belong to SQS. Unlike a user policy, a queue policy allows no wildcard other than sqs:*.
 func (s *PolicyStatement) checkActions(where string) *Error {
 	all := slices.Concat(s.Action, s.NotAction)
 	if len(all) > MaxStatementActions {
@@ -206,12 +208,13 @@ func (s *PolicyStatement) checkActions(where string) *Error {
 	return nil
 }
 
-// PermissionNames are the actions that policies can speak of: those of the API, without batches.
+// PermissionNames returns the SQS actions that policies can name, which excludes the batch variants.
 func PermissionNames() []string {
 	return slices.DeleteFunc(Actions(), func(name string) bool { return strings.HasSuffix(name, "Batch") })
 }
 
-// WithRoots is a policy as it is returned: accounts are named by the ARN of their root, and each principal once. All else is as it was given.
+// WithRoots returns a policy as GetQueueAttributes reports it: account IDs are expanded to root ARNs and duplicate principals are
+// removed. The rest of the text is preserved byte for byte.
 func WithRoots(text string) string {
 	if !strings.Contains(text, `"AWS"`) {
 		return text
@@ -234,7 +237,7 @@ func WithRoots(text string) string {
 		if names := distinctRoots(given); !slices.Equal(names, given) {
 			end := int(dec.InputOffset())
 			b.WriteString(text[written : end-len(value)])
-			changed, _ := json.Marshal(names) // which cannot fail: they were read as texts
+			changed, _ := json.Marshal(names) // cannot fail: the names were decoded from JSON strings
 			if len(names) == 1 && (value.Kind() == '"' || len(given) > 1) {
 				changed = changed[1 : len(changed)-1]
 			}
@@ -244,7 +247,7 @@ func WithRoots(text string) string {
 	}
 }
 
-// distinctRoots are principals in the order in which they are named first.
+// distinctRoots applies RootARN to each principal and removes duplicates, preserving order.
 func distinctRoots(given []string) (names []string) {
 	for _, name := range given {
 		if name = RootARN(name); !slices.Contains(names, name) {
@@ -254,16 +257,16 @@ func distinctRoots(given []string) (names []string) {
 	return names
 }
 
-// samePolicy says that two policies mean the same. What their statements are called does not matter, nor the order of what they list
-// (sqs-semantics 2.2). Log entries since format 2 depend on the answer.
+// samePolicy reports whether two policies are equivalent, ignoring statement IDs and the order of lists (sqs-semantics 2.2). Log entries
+// from format 2 onward depend on the result, so it must not change.
 func samePolicy(a, b string) bool {
 	x, errX := ReadPolicy(a)
 	y, errY := ReadPolicy(b)
-	return errX == nil && errY == nil && slices.Equal(x.meaning(), y.meaning())
+	return errX == nil && errY == nil && slices.Equal(x.normalized(), y.normalized())
 }
 
-// meaning is the version, and what each statement means, sorted.
-func (p *Policy) meaning() []string {
+// normalized returns the policy's version and a canonical string for each statement, sorted.
+func (p *Policy) normalized() []string {
 	all := []string{"version " + p.Version}
 	for i := range p.Statement {
 		s := &p.Statement[i]
@@ -281,7 +284,7 @@ func (p *Policy) meaning() []string {
 	return all
 }
 
-// lower are actions without the difference that their case makes, which is none.
+// lower converts action names to lower case, since IAM compares them case-insensitively.
 func lower(actions []PolicyWord) (all []PolicyWord) {
 	for _, a := range actions {
 		all = append(all, PolicyWord(strings.ToLower(string(a))))
@@ -297,7 +300,7 @@ func sorted(words []PolicyWord) (texts []string) {
 	return slices.Compact(texts)
 }
 
-// sameJSON says that two texts are the same JSON value.
+// sameJSON reports whether a and b encode the same JSON value.
 func sameJSON(a, b string) bool {
 	x, y := jsontext.Value(a), jsontext.Value(b)
 	return x.Canonicalize() == nil && y.Canonicalize() == nil && bytes.Equal(x, y)

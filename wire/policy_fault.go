@@ -55,7 +55,7 @@ func (s *PolicyStatement) Lint() error {
 		}
 		for _, key := range slices.Sorted(maps.Keys(s.Condition[operator])) {
 			for _, value := range s.Condition[operator][key] {
-				if err := conditionFault(operator, key, string(value)); err != nil {
+				if err := lintCondition(operator, key, string(value)); err != nil {
 					return fmt.Errorf("%s of %s: %w", operator, Clip(key), err)
 				}
 			}
@@ -93,7 +93,8 @@ func isPossiblePrincipal(kind, name string) bool {
 	return name != "" && !hasSpaceAround(name) && (kind != "AWS" || isPrincipalName(name))
 }
 
-// isPrincipalName says that a text is everybody, an account, or the ARN of somebody in one. Whether that one exists is not known here.
+// isPrincipalName reports whether text is "*", an account ID, or the ARN of a root, user, role or session. It does not check that the
+// principal exists.
 func isPrincipalName(text string) bool {
 	if text == "*" || IsAccount(text) {
 		return true
@@ -109,14 +110,14 @@ func isPrincipalName(text string) bool {
 	return (kind == "assumed-role" || kind == "federated-user") && name != ""
 }
 
-// arnParts are what the second to the fifth part of a resource's ARN consist of, also with patterns and policy variables.
+// arnParts match the partition, service, region and account of a resource ARN, allowing wildcards and policy variables.
 var arnParts = [...]*regexp.Regexp{
 	regexp.MustCompile(`^[a-z*?-]+$`), regexp.MustCompile(`^[a-z0-9*?-]+$`), regexp.MustCompile(`^([a-z0-9*?-]+|\$\{.*\})$`),
 	regexp.MustCompile(`^([0-9]{12}|[0-9]*[*?][0-9*?]*|\$\{.*\})$`),
 }
 
-// isResource says that a text can be a resource. Other services have their own rules for regions, accounts and names. Whether it has as many
-// parts as an ARN is for others to say.
+// isResource reports whether text is a plausible Resource element. It checks the region, account and name only for SQS, because other
+// services have their own rules. It does not check the number of ARN fields.
 func isResource(text string) bool {
 	part := strings.SplitN(text, ":", 6)
 	if text == "*" {
@@ -133,24 +134,24 @@ func isResource(text string) bool {
 	return len(part) < 6 || part[2] != "sqs" || queuePattern.MatchString(part[5])
 }
 
-// queuePattern is what the name of a queue can be in a policy.
+// queuePattern matches a queue name in a policy, where it may contain wildcards and variables.
 var queuePattern = regexp.MustCompile(`^([A-Za-z0-9_.*?-]|\$\{[^}]*\})+$`)
 
-// operatorPattern has the names of the page "IAM JSON policy elements: Condition operators".
+// operatorPattern matches the operators listed in "IAM JSON policy elements: Condition operators".
 var operatorPattern = regexp.MustCompile(`^(Null|(ForAllValues:|ForAnyValue:)?(String(Not)?(Equals|EqualsIgnoreCase|Like)|` +
 	`(Numeric|Date)((Not)?Equals|(Less|Greater)Than(Equals)?)|Bool|BinaryEquals|(Not)?IpAddress|Arn(Not)?(Equals|Like))(IfExists)?)$`)
 
-// accountKey matches the keys whose values are accounts.
+// accountKey matches the condition keys whose values are account IDs.
 var accountKey = regexp.MustCompile(`(?i)^aws:(principal|source|resource)account$`)
 
-func conditionFault(operator, key, value string) error {
+func lintCondition(operator, key, value string) error {
 	switch {
 	case hasSpaceAround(key):
 		return errors.New("the key has an extra space")
 	case strings.Contains(operator, "Date") && !strings.Contains(value, "${"):
 		at, err := PolicyTime(value)
 		if err == nil && (at.Year() < 2000 || at.Year() > 9999) {
-			err = fmt.Errorf("%s would be %s; %w", value, at.UTC().Format("January 2006"), errNoTime)
+			err = fmt.Errorf("%s would be %s; %w", value, at.UTC().Format("January 2006"), errInvalidTime)
 		}
 		return err
 	case (strings.Contains(operator, "Arn") || strings.EqualFold(key, "aws:username")) && hasSpaceAround(value):
@@ -163,9 +164,9 @@ func conditionFault(operator, key, value string) error {
 	return nil
 }
 
-var errNoTime = errors.New("a time must have the form 2030-12-31T23:59:59Z")
+var errInvalidTime = errors.New("a time must have the form 2030-12-31T23:59:59Z")
 
-// PolicyTime reads a time as ISO 8601 has it, or in seconds since 1970.
+// PolicyTime parses an ISO 8601 date or timestamp, or a Unix time in seconds.
 func PolicyTime(text string) (time.Time, error) {
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly} {
 		if at, err := time.Parse(layout, text); err == nil {
@@ -175,7 +176,7 @@ func PolicyTime(text string) (time.Time, error) {
 	if seconds, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return time.Unix(seconds, 0), nil
 	}
-	return time.Time{}, errNoTime
+	return time.Time{}, errInvalidTime
 }
 
 func hasSpaceAround(text string) bool { return strings.TrimSpace(text) != text }

@@ -8,8 +8,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// IsStoredPolicy says whether version 0.1.0 took a text as a policy. Log entries of format 1 depend on it, and what was stored then stays
-// in force.
+// IsStoredPolicy reports whether release 0.1.0 accepted value as a policy. Its result must not change: log entries in format 1 depend on
+// it, and policies stored by that release remain in force.
 func IsStoredPolicy(value string) bool {
 	var document struct{ Statement jsontext.Value }
 	if len(value) > MaxPolicyBytes || json.Unmarshal([]byte(value), &document) != nil {
@@ -45,14 +45,14 @@ func IsStoredPolicy(value string) bool {
 	return principals <= MaxPolicyPrincipals && conditions <= MaxPolicyConditions
 }
 
-// policyStatement is the part of a policy's statement that has limits.
+// policyStatement holds the statement elements that IsStoredPolicy checks.
 type policyStatement struct {
 	Effect                                     string
 	Action, NotAction, Principal, NotPrincipal any
-	Condition                                  map[string]map[string]any // by operator and key
+	Condition                                  map[string]map[string]any // values, indexed by operator and then by condition key
 }
 
-// isPrincipal says that a part of a statement is absent, everybody, or names principals by kind.
+// isPrincipal reports whether a Principal or NotPrincipal element is absent, "*", or a valid map from type to principals.
 func isPrincipal(part any) bool {
 	kinds, ok := part.(map[string]any)
 	if !ok {
@@ -76,15 +76,14 @@ func isPrincipal(part any) bool {
 	return len(kinds) > 0
 }
 
-// isAWSPrincipal says that a text is everybody, an account, or an ARN of IAM or STS. Whether it exists is not known here.
+// isAWSPrincipal reports whether text is "*", an account ID, or an IAM or STS ARN. It does not check that the principal exists.
 func isAWSPrincipal(text string) bool {
 	part := strings.SplitN(text, ":", 6)
 	return text == "*" || IsAccount(text) || len(part) == 6 && part[0] == "arn" && IsWord(part[1]) &&
 		(part[2] == "iam" || part[2] == "sts") && part[3] == "" && IsAccount(part[4]) && part[5] != ""
 }
 
-// count is how many elements a part of a statement has: a scalar is one, a list as many as it has, a map the sum of
-// its members'.
+// count returns the number of values in a statement element: 1 for a scalar, the length of a list, or the sum over a map's members.
 func count(part any) int {
 	switch part := part.(type) {
 	case nil:

@@ -7,15 +7,20 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-func TestPoliciesOfQueuesAreKeptAsTheyAre(t *testing.T) {
+func TestPolicyIsStoredVerbatim(t *testing.T) {
 	for _, text := range []string{
 		"",
 		wiretest.Policy(`"Principal":"*"`),
 		wiretest.Policy(`"Action":["sqs:*","SQS:sendmessage","sqs:SetQueueAttributes"]`),
-		wiretest.Policy(`"Principal":{"AWS":["arn:aws:iam::111111111111:user/dept/Jörg K","arn:aws-cn:sts::111111111111:assumed-role/r/s"],"Service":"sns.amazonaws.com"}`),
-		wiretest.Policy(`"Resource":["*","arn:aws:sqs:*:*:jobs-*","arn:aws:sqs:us-east-1:000000000000:${aws:username}","arn:aws:iam::aws:policy/Any","arn:aws:s3:::b/ c"]`),
-		wiretest.Policy(`"Condition":{"ArnEquals":{"k":[` + wiretest.List("1", 20) + `]},"StringLike":{"aws:SourceAccount":["111111111111","1*"]},"DateLessThan":{"aws:CurrentTime":["2030-12-31T23:59:59Z","1924991999"]}}`),
-		`{ "Version":"2012-10-17", "Id":"x", "Statement":[ {"Sid":"","Effect":"Deny","NotPrincipal":{"AWS":"*"},"NotAction":"sqs:PurgeQueue"} ] }`,
+		wiretest.Policy(`"Principal":{"AWS":["arn:aws:iam::111111111111:user/dept/Jörg K",` +
+			`"arn:aws-cn:sts::111111111111:assumed-role/r/s"],"Service":"sns.amazonaws.com"}`),
+		wiretest.Policy(`"Resource":["*","arn:aws:sqs:*:*:jobs-*","arn:aws:sqs:us-east-1:000000000000:${aws:username}",` +
+			`"arn:aws:iam::aws:policy/Any","arn:aws:s3:::b/ c"]`),
+		wiretest.Policy(`"Condition":{"ArnEquals":{"k":[` + wiretest.List("1", 20) + `]},` +
+			`"StringLike":{"aws:SourceAccount":["111111111111","1*"]},` +
+			`"DateLessThan":{"aws:CurrentTime":["2030-12-31T23:59:59Z","1924991999"]}}`),
+		`{ "Version":"2012-10-17", "Id":"x", ` +
+			`"Statement":[ {"Sid":"","Effect":"Deny","NotPrincipal":{"AWS":"*"},"NotAction":"sqs:PurgeQueue"} ] }`,
 	} {
 		attributes := Pairs{{AttrPolicy, text}}
 		if err := canonicalAttributes(attributes, false); err != nil || attributes[0].Value != text {
@@ -24,38 +29,40 @@ func TestPoliciesOfQueuesAreKeptAsTheyAre(t *testing.T) {
 	}
 }
 
-func TestAnIncompletePolicyIsAcceptedWithAWarning(t *testing.T) {
-	for text, says := range map[string]string{
+func TestLintIncompletePolicy(t *testing.T) {
+	for text, wantText := range map[string]string{
 		wiretest.Policy(`"Conditions":{}`):                  "/Statement/Conditions: unknown element",
 		`{"Statement":{"Effect":"Allow","Action":"sqs:*"}}`: "either Principal or NotPrincipal",
 		`{"Statement":{"Effect":"Allow","Principal":"*"}}`:  "either Action or NotAction",
 	} {
-		wantAcceptedWithWarning(t, text, says)
+		wantAcceptedWithWarning(t, text, wantText)
 	}
 }
 
-func wantAcceptedWithWarning(t *testing.T, text, says string) {
+func wantAcceptedWithWarning(t *testing.T, text, wantText string) {
 	t.Helper()
 	if _, err := policy(AttrPolicy, text); err != nil {
 		t.Errorf("%s is rejected: %v", text, err)
 	}
-	if err := LintQueuePolicy(text); err == nil || !strings.Contains(err.Error(), says) {
-		t.Errorf("%s: the warning is %v, want %s", text, err, says)
+	if err := LintQueuePolicy(text); err == nil || !strings.Contains(err.Error(), wantText) {
+		t.Errorf("%s: the warning is %v, want %s", text, err, wantText)
 	}
 }
 
 // AWS stores such policies. The warning matters because a Deny that never matches does not deny.
-func TestAPolicyThatCanNeverMatchIsAcceptedWithAWarning(t *testing.T) {
+func TestLintUnmatchablePolicy(t *testing.T) {
 	const shop, jobs = "arn:aws:iam::000000000000:user/shop", "arn:aws:sqs:us-east-1:000000000000:jobs"
 	for _, members := range []string{
 		`"Principal":{"AWS":"` + shop + ` "}`, `"Principal":{"AWS":["*","arn:aws:iam::000000000000:users/shop"]}`,
 		`"Principal":{"AWS":"arn:aws:iam::000000000000:User/shop"}`,
 		`"Principal":{"Service":"sns.amazonaws.com "}`, `"Resource":"$QUEUE_ARN"`, `"Principal":{"AWS":"` + shop + `,` + shop + `2"}`,
-		`"Resource":"` + jobs + ` "`, `"Resource":"jobs"`, `"Resource":"arn:aws:sqs:US-East-1:000000000000:jobs"`, `"Resource":"arn:aws:SQS:*:*:jobs"`,
+		`"Resource":"` + jobs + ` "`, `"Resource":"jobs"`, `"Resource":"arn:aws:sqs:US-East-1:000000000000:jobs"`,
+		`"Resource":"arn:aws:SQS:*:*:jobs"`,
 		`"Resource":"arn:aws:sqs:us-east-1:0000:jobs"`, `"Resource":"` + jobs + `/x"`,
 		`"Resource":"arn:aws:sqs::000000000000:jobs"`, `"Resource":"arn:aws:sqs:us-east-1::jobs"`,
 		`"Condition":{"stringEquals":{"aws:username":"shop"}}`, `"Condition":{"ArnLike":{"aws:SourceArn":"` + jobs + ` "}}`,
-		`"Condition":{"StringEquals":{"aws:username ":"shop"}}`, `"Condition":{"StringEquals":{"aws:PrincipalArn":"arn:aws:iam::000000000000:users/shop"}}`,
+		`"Condition":{"StringEquals":{"aws:username ":"shop"}}`,
+		`"Condition":{"StringEquals":{"aws:PrincipalArn":"arn:aws:iam::000000000000:users/shop"}}`,
 		`"Condition":{"StringEquals":{"aws:username":"shop "}}`, `"Condition":{"StringEquals":{"aws:SourceAccount":12345678901}}`,
 		`"Condition":{"DateLessThan":{"aws:CurrentTime":"20301231"}}`, `"Condition":{"DateLessThan":{"aws:EpochTime":1924991999000}}`,
 		`"Condition":{"DateLessThan":{"aws:CurrentTime":"31.12.2030"}}`,
@@ -64,7 +71,7 @@ func TestAPolicyThatCanNeverMatchIsAcceptedWithAWarning(t *testing.T) {
 	}
 }
 
-func TestPoliciesAreComparedByMeaning(t *testing.T) {
+func TestSamePolicy(t *testing.T) {
 	const one = `"Sid":"a","Principal":{"AWS":["000000000000","arn:aws:iam::000000000000:user/u"]},"Action":"sqs:SendMessage"`
 	for members, want := range map[string]bool{
 		`"Sid":"b","Principal":{"AWS":["arn:aws:iam::000000000000:user/u","arn:aws:iam::000000000000:root"]},"Action":["SQS:sendmessage"]`: true,
@@ -81,20 +88,20 @@ func TestPoliciesAreComparedByMeaning(t *testing.T) {
 	}
 }
 
-func TestABackupsPolicyStaysAsItIs(t *testing.T) {
+func TestValidateStoredLegacyPolicy(t *testing.T) {
 	const old = `{"Statement":{"Effect":"Deny","Principal":"*","Action":"*","Resource":"jobs "}}`
 	for _, req := range []Request{
 		&CreateQueueRequest{QueueName: "q", Attributes: Pairs{{AttrPolicy, old}}},
 		&SetQueueAttributesRequest{Attributes: Pairs{{AttrPolicy, old}}},
 	} {
 		if err := Validate(req); err == nil {
-			t.Errorf("%s: it is taken as a new policy", req.Action())
+			t.Errorf("%s: Validate accepted a legacy policy", req.Action())
 		}
 		if err := ValidateStored(req); err != nil {
 			t.Errorf("%s: %v", req.Action(), err)
 		}
 	}
 	if err := ValidateStored(&CreateQueueRequest{QueueName: "q", Attributes: Pairs{{AttrPolicy, "{}"}}}); err == nil {
-		t.Error("a policy is taken that no version has taken")
+		t.Error("ValidateStored accepted a policy that no release accepts")
 	}
 }

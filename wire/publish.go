@@ -16,17 +16,17 @@ type PublishRequest struct {
 	TopicRef
 	Batch   bool `json:"-"`
 	Entries []PublishEntry
-	// Filters is the digest of the [FiltersResponse] to which the entries' Excluded refer, or 0 if the topic is assumed to have no
-	// filters. If the topic has other filters, the request has no effect and the response is a FiltersResponse.
+	// Filters is the digest of the [FiltersResponse] against which each entry's Excluded was computed, or 0 if the topic is assumed to have
+	// no filters. If the digest is stale, the request has no effect and the response is the current FiltersResponse.
 	Filters uint64 `json:"-"`
 }
 
-// PublishEntry is one message. After validation it is the text that queues get, with the subject among its attributes, so that encryption
-// treats it like any other message.
+// PublishEntry is one published message. After validation its body is the text for SQS subscribers and its subject is stored as an
+// attribute, so that encryption treats it like any other message.
 type PublishEntry struct {
-	ID string `json:"Id,omitempty"` // in a batch
+	ID string `json:"Id,omitempty"` // entry ID, used only in a batch
 	NewMessage
-	// Size is what the topic's limit is compared with.
+	// Size is the size of the message as published, which counts toward the topic's MaximumMessageSize.
 	Size uint32 `json:"-"`
 	// EnvelopeOnly is set if the message has more attributes than a raw delivery can carry.
 	EnvelopeOnly bool `json:"-"`
@@ -41,9 +41,9 @@ type PublishEntry struct {
 // MessageID.
 type PublishResponse struct{ Messages []SendMessageResponse }
 
-// FiltersResponse has the filters of a topic's subscriptions.
+// FiltersResponse lists the filters of a topic's subscriptions.
 type FiltersResponse struct {
-	Digest  uint64 // 0 exactly if there are none
+	Digest  uint64 // hash of Filters; 0 if and only if there are none
 	Filters []Filter
 }
 
@@ -69,7 +69,7 @@ func (r *PublishRequest) readForm(f *Form) {
 		r.TopicARN = f.Get("TargetArn")
 	}
 	if f.Get("PhoneNumber") != "" {
-		f.refuse(Invalid("PhoneNumber", "sqsd does not support SMS."))
+		f.fail(Invalid("PhoneNumber", "sqsd does not support SMS."))
 	}
 	r.Entries = make([]PublishEntry, len(parts))
 	for i, part := range parts {
@@ -101,7 +101,7 @@ func (r *PublishRequest) content() *Error {
 	return nil
 }
 
-// CheckSize compares all messages together with a topic's MaximumMessageSize.
+// CheckSize rejects a request whose messages total more than limit, the topic's MaximumMessageSize.
 func (r *PublishRequest) CheckSize(limit int) *Error {
 	size := 0
 	for i := range r.Entries {
@@ -149,7 +149,7 @@ func isSubject(text string) bool {
 	return utf8.RuneCountInString(text) <= MaxSubjectLength && isText(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
-// selectText replaces a message with the structure json by its text for queues.
+// selectText implements MessageStructure=json: it replaces the body with its "sqs" member, or else its "default" member.
 func (e *PublishEntry) selectText() *Error {
 	if e.structure == "" {
 		return nil
@@ -224,14 +224,14 @@ func decodeStringArray(text string) any {
 	return text
 }
 
-// with returns a copy of the attributes with one more of type String.
+// with returns a copy of the attributes with a String attribute inserted in name order. The name must not be present already.
 func (all MessageAttributes) with(name, value string) MessageAttributes {
 	a := MessageAttribute{Name: name, DataType: "String", StringValue: value}
 	i, _ := slices.BinarySearchFunc(all, a, compareAttributes)
 	return slices.Concat(all[:i], MessageAttributes{a}, all[i:])
 }
 
-// cut returns the attributes without the named one, and its value. It does not change all.
+// cut returns the attributes without the named one, and that attribute's value. It does not modify the receiver.
 func (all MessageAttributes) cut(name string) (rest MessageAttributes, value string) {
 	i := slices.IndexFunc(all, func(a MessageAttribute) bool { return a.Name == name })
 	if i < 0 {

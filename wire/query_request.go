@@ -1,6 +1,6 @@
 package wire
 
-// How each request is spelled in the Query protocol (sqs-semantics 1.4). QueueUrl is read by the codec, for all alike.
+// This file decodes SQS requests from the Query protocol (sqs-semantics 1.4). Package httpapi reads QueueUrl for all of them.
 
 func (r *CreateQueueRequest) readForm(f *Form) {
 	r.QueueName = f.Get("QueueName")
@@ -8,7 +8,7 @@ func (r *CreateQueueRequest) readForm(f *Form) {
 	r.Tags = f.tags()
 }
 
-// tags reads tags in the model's spelling, or in one that is common by mistake.
+// tags decodes Tag.N parameters, as the API model specifies, and falls back to the common misspelling Tags.N.
 func (f *Form) tags() Pairs {
 	if tags := f.pairs("Tag", "Key", "Value"); tags != nil {
 		return tags

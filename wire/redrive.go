@@ -8,18 +8,18 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// RedrivePolicy is a value of the attribute RedrivePolicy: where a queue's messages go after too many deliveries
+// RedrivePolicy is the parsed RedrivePolicy attribute. It names the dead-letter queue for messages that are received too often
 // (sqs-semantics 2.11).
 type RedrivePolicy struct {
 	TargetARN string
-	// MaxReceiveCount is how often a message is delivered before it moves, 1 to [MaxReceiveCount].
+	// MaxReceiveCount is the number of receives allowed before a message is dead-lettered, from 1 to [MaxReceiveCount].
 	MaxReceiveCount int
 }
 
-// ParseRedrivePolicy reads a redrive policy. Whether the target exists, is of the same type and allows the source is
-// the backend's to find out. The error is [InvalidParameterValue].
+// ParseRedrivePolicy parses a redrive policy. Errors have the code [InvalidParameterValue]. The backend must still check that the target
+// exists, has the same type and allows the source.
 func ParseRedrivePolicy(text string) (RedrivePolicy, *Error) {
-	refused := func(why string) (RedrivePolicy, *Error) {
+	reject := func(why string) (RedrivePolicy, *Error) {
 		return RedrivePolicy{}, BadValue(AttrRedrivePolicy, text, why)
 	}
 	var document struct {
@@ -27,19 +27,19 @@ func ParseRedrivePolicy(text string) (RedrivePolicy, *Error) {
 		Count  OptInt `json:"maxReceiveCount"`
 	}
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
-		return refused("It is not a JSON object with deadLetterTargetArn and maxReceiveCount: " + jsonFault(text, err).Error() + ".")
+		return reject("It is not a JSON object with deadLetterTargetArn and maxReceiveCount: " + explainJSONError(text, err).Error() + ".")
 	}
 	if !isQueueARN(document.Target) {
-		return refused("deadLetterTargetArn is not a queue ARN.")
+		return reject("deadLetterTargetArn is not a queue ARN.")
 	}
 	receives := document.Count.Value
 	if receives < 1 || receives > MaxReceiveCount {
-		return refused("maxReceiveCount must be 1 to " + strconv.Itoa(MaxReceiveCount) + ".")
+		return reject("maxReceiveCount must be 1 to " + strconv.Itoa(MaxReceiveCount) + ".")
 	}
 	return RedrivePolicy{document.Target, int(receives)}, nil
 }
 
-// String is the form in which the policy is stored and returned.
+// String returns the canonical JSON that is stored and returned to clients.
 func (p RedrivePolicy) String() string {
 	return `{"deadLetterTargetArn":"` + p.TargetARN + `","maxReceiveCount":` + strconv.Itoa(p.MaxReceiveCount) + `}`
 }
@@ -52,8 +52,8 @@ func canonicalRedrive(_, value string) (string, *Error) {
 	return p.String(), nil
 }
 
-// RedriveAllowPolicy is a value of the attribute RedriveAllowPolicy: which queues may use a queue as their dead-letter
-// queue (sqs-semantics 2.12). The zero value is a queue without the attribute.
+// RedriveAllowPolicy is the parsed RedriveAllowPolicy attribute. It controls which queues may use this queue as their dead-letter queue
+// (sqs-semantics 2.12). The zero value allows all, like an absent attribute.
 type RedriveAllowPolicy struct {
 	// Permission is allowAll, denyAll, byQueue, or empty for allowAll.
 	Permission string
@@ -61,7 +61,7 @@ type RedriveAllowPolicy struct {
 	Sources []string
 }
 
-// Allows says whether the queue with an ARN may use this one as its dead-letter queue.
+// Allows reports whether the given source queue may use this queue as its dead-letter queue.
 func (p RedriveAllowPolicy) Allows(sourceARN string) bool {
 	switch p.Permission {
 	case denyAll:
@@ -78,10 +78,10 @@ const (
 	byQueue  = "byQueue"
 )
 
-// ParseRedriveAllowPolicy reads a redrive allow policy; an empty text, for no attribute, is the zero value. The error is
-// [InvalidParameterValue], or [InvalidAttributeValue] for an unknown permission.
+// ParseRedriveAllowPolicy parses a redrive allow policy. An empty string yields the zero value. The error is [InvalidAttributeValue] for
+// an unknown permission, and [InvalidParameterValue] otherwise.
 func ParseRedriveAllowPolicy(text string) (RedriveAllowPolicy, *Error) {
-	refused := func(why string) (RedriveAllowPolicy, *Error) {
+	reject := func(why string) (RedriveAllowPolicy, *Error) {
 		return RedriveAllowPolicy{}, BadValue(AttrRedriveAllowPolicy, text, why)
 	}
 	if text == "" {
@@ -92,28 +92,28 @@ func ParseRedriveAllowPolicy(text string) (RedriveAllowPolicy, *Error) {
 		Sources    []string `json:"sourceQueueArns"`
 	}
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
-		return refused("It is not a JSON object with redrivePermission and sourceQueueArns: " + jsonFault(text, err).Error() + ".")
+		return reject("It is not a JSON object with redrivePermission and sourceQueueArns: " + explainJSONError(text, err).Error() + ".")
 	}
 	switch document.Permission {
 	case allowAll, denyAll:
 		if document.Sources != nil {
-			return refused("sourceQueueArns is valid only with byQueue.")
+			return reject("sourceQueueArns is valid only with byQueue.")
 		}
 	case byQueue:
 		if n := len(document.Sources); n == 0 || n > MaxSourceQueueARNs {
-			return refused("byQueue requires 1 to " + strconv.Itoa(MaxSourceQueueARNs) + " sourceQueueArns.")
+			return reject("byQueue requires 1 to " + strconv.Itoa(MaxSourceQueueARNs) + " sourceQueueArns.")
 		}
 	default:
 		return RedriveAllowPolicy{}, Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. "+
 			"redrivePermission must be allowAll, denyAll or byQueue, not %q.", AttrRedriveAllowPolicy, Clip(document.Permission))
 	}
 	if slices.ContainsFunc(document.Sources, func(arn string) bool { return !isQueueARN(arn) }) {
-		return refused("sourceQueueArns has an element that is not a queue ARN.")
+		return reject("sourceQueueArns has an element that is not a queue ARN.")
 	}
 	return RedriveAllowPolicy{document.Permission, document.Sources}, nil
 }
 
-// canonicalRedriveAllow keeps the text as it is but for its spaces, as SQS does.
+// canonicalRedriveAllow validates a policy and strips its white space. Like SQS, it normalizes nothing else.
 func canonicalRedriveAllow(name, value string) (string, *Error) {
 	if _, err := ParseRedriveAllowPolicy(value); err != nil {
 		return "", err

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestRedrivePolicyIsReadAndWrittenInOneForm(t *testing.T) {
+func TestRedrivePolicyCanonicalForm(t *testing.T) {
 	p, err := ParseRedrivePolicy(`{ "maxReceiveCount": "05", "deadLetterTargetArn": "arn:aws:sqs:r:0:d", "other": [] }`)
 	if err != nil || p != (RedrivePolicy{"arn:aws:sqs:r:0:d", 5}) {
 		t.Fatalf("got %+v, %v", p, err)
@@ -17,8 +17,8 @@ func TestRedrivePolicyIsReadAndWrittenInOneForm(t *testing.T) {
 	}
 }
 
-func TestAMistakeInARedrivePolicyIsFound(t *testing.T) {
-	for text, says := range map[string]string{
+func TestRedrivePolicyErrorTexts(t *testing.T) {
+	for text, wantText := range map[string]string{
 		`{'maxReceiveCount': 5}`:        "character 2: invalid character '\\'' at start of value; strings need double quotes",
 		`{"maxReceiveCount": "five"}`:   "/maxReceiveCount: wrong type",
 		`denyAll`:                       "it must begin with {",
@@ -26,13 +26,13 @@ func TestAMistakeInARedrivePolicyIsFound(t *testing.T) {
 	} {
 		_, err := ParseRedrivePolicy(text)
 		_, errAllow := ParseRedriveAllowPolicy(text)
-		if both := fmt.Sprint(err, errAllow); !strings.Contains(both, says) {
-			t.Errorf("%s: %s, want %s", text, both, says)
+		if both := fmt.Sprint(err, errAllow); !strings.Contains(both, wantText) {
+			t.Errorf("%s: %s, want %s", text, both, wantText)
 		}
 	}
 }
 
-func TestRedriveAllowPolicyDecidesBySource(t *testing.T) {
+func TestRedriveAllowPolicyAllows(t *testing.T) {
 	for text, want := range map[string]bool{
 		"":                                 true,
 		`{"redrivePermission":"allowAll"}`: true,
@@ -47,7 +47,7 @@ func TestRedriveAllowPolicyDecidesBySource(t *testing.T) {
 	}
 }
 
-func TestCreateQueueComparesRedrivePoliciesAsJSON(t *testing.T) {
+func TestRedrivePoliciesCompareAsJSON(t *testing.T) {
 	set := func(policy, allow string) Pairs {
 		attributes := Pairs{{AttrRedriveAllowPolicy, allow}, {AttrRedrivePolicy, policy}}
 		if err := canonicalAttributes(attributes, false); err != nil {

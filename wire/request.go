@@ -2,22 +2,22 @@ package wire
 
 import "net/netip"
 
-// Request is one API call, decoded and validated. The concrete types are the …Request structs of this package; they
-// are always passed by pointer and are not changed after validation.
+// Request is a decoded and validated API call. It is implemented by pointers to the …Request structs of this package, which must not be
+// modified after validation.
 type Request interface {
-	// Action is the name of the API operation, for example "SendMessage".
+	// Action returns the name of the API operation, for example "SendMessage".
 	Action() string
-	// Resource is the queue or topic that the request addresses.
+	// Resource returns the queue or topic that the request addresses.
 	Resource() Resource
-	// By is who makes the request.
+	// By returns the request's caller.
 	By() *Caller
 }
 
-// Caller is who makes a request. The front end fills it in, and it stays with the request, also in the log.
+// Caller describes the client that made a request. The front end fills it in, and it travels with the request into the raft log.
 type Caller struct {
-	// Identity is the access key that the request was signed with. It is empty if anyone may call.
+	// Identity is the access key that signed the request. It is empty when authentication is off.
 	Identity string `json:"-"`
-	// Access is nil if no policy applies: for calls of the nodes and of the account's owner, and if anyone may call.
+	// Access is nil if the request bypasses authorization: it comes from a node or the account's owner, or authentication is off.
 	Access *Access `json:"-"`
 	// Attempt is set only for sends and publishes.
 	Attempt Attempt `json:"-"`
@@ -29,16 +29,17 @@ type Caller struct {
 	Proxied bool `json:"-"`
 }
 
-// Access is what policies need to know of a caller.
+// Access is the request context against which policies are evaluated.
 type Access struct {
 	// Principal is the ARN of the caller. It is empty if the request was not signed.
 	Principal string
-	// Address is where the request came from, and Secure says that it came encrypted.
+	// Address is the client's IP address, and Secure is true if the client used TLS.
 	Address netip.Addr
 	Secure  bool
-	// Allowed says that the caller's own policies allow the request. The policy of the queue can still deny it, or else allow it.
+	// Allowed is true if the caller's identity policies allow the request. The resource policy can still deny an allowed request, or allow
+	// one that they do not cover.
 	Allowed bool
-	// SourceARN is set if the caller is a topic that delivers to a queue. It is the topic's ARN.
+	// SourceARN is the topic's ARN if the request is a delivery from a topic, and empty otherwise.
 	SourceARN string
 }
 
@@ -48,7 +49,7 @@ func (c *Caller) By() *Caller { return c }
 // QueueRequest is a request that addresses one existing queue by URL.
 type QueueRequest interface {
 	Request
-	// Ref is the queue that the request addresses.
+	// Ref returns the queue that the request addresses.
 	Ref() *QueueRef
 }
 
@@ -67,7 +68,7 @@ func (r *QueueRef) Ref() *QueueRef { return r }
 // Resource implements [Request].
 func (r *QueueRef) Resource() Resource { return Queue(r.Name) }
 
-// CreateQueueRequest asks for a queue; see the API reference, CreateQueue.
+// CreateQueueRequest creates a queue. It also succeeds if the queue exists with matching attributes.
 type CreateQueueRequest struct {
 	Caller
 	QueueName  string
@@ -75,7 +76,7 @@ type CreateQueueRequest struct {
 	Tags       Pairs `json:"tags,omitempty"`
 }
 
-// DeleteQueueRequest deletes a queue with everything in it.
+// DeleteQueueRequest deletes a queue and its messages.
 type DeleteQueueRequest struct {
 	QueueRef
 }
@@ -103,7 +104,7 @@ type GetQueueAttributesRequest struct {
 	AttributeNames Names `json:",omitempty"`
 }
 
-// SetQueueAttributesRequest changes attributes, all or none.
+// SetQueueAttributesRequest changes attributes atomically.
 type SetQueueAttributesRequest struct {
 	QueueRef
 	Attributes Pairs
@@ -128,11 +129,11 @@ type NewMessage struct {
 	MessageSystemAttributes MessageAttributes `json:",omitempty"`
 	MessageGroupID          string            `json:"MessageGroupId,omitempty"`
 	MessageDeduplicationID  string            `json:"MessageDeduplicationId,omitempty"`
-	// emptyGroupID and emptyDedupID say that the id was given as an empty text. That has other errors than an absent id. Validation
-	// clears them.
+	// emptyGroupID and emptyDedupID are true if the client sent the ID as an empty string, which causes a different error than omitting it.
+	// Validation clears both.
 	emptyGroupID, emptyDedupID bool
-	// attributesMD5 and systemMD5 are the digests of the attributes as they were sent, where validation has changed them. Clients compare
-	// the answer with these.
+	// attributesMD5 and systemMD5 hold the digests of the original attributes if validation modified them, and are empty otherwise. The
+	// response must carry the original digests, because SDKs verify them.
 	attributesMD5, systemMD5 string
 }
 
@@ -146,11 +147,11 @@ type SendMessageBatchRequest struct {
 type SendMessageBatchEntry struct {
 	ID string `json:"Id"`
 	NewMessage
-	// Err is set by validation if this entry alone is refused; the backend answers it in Failed.
+	// Err is set by validation if this entry is invalid. The backend then reports the entry in Failed.
 	Err *Error `json:"-"`
 }
 
-// ReceiveMessageRequest takes up to ten messages, waiting for the first one if asked to.
+// ReceiveMessageRequest receives up to ten messages, optionally long polling for the first.
 type ReceiveMessageRequest struct {
 	QueueRef
 	AttributeNames              Names  `json:",omitempty"`
@@ -162,7 +163,7 @@ type ReceiveMessageRequest struct {
 	ReceiveRequestAttemptID     string `json:"ReceiveRequestAttemptId,omitempty"`
 }
 
-// DeleteMessageRequest deletes the message that a receipt handle stands for.
+// DeleteMessageRequest deletes the message identified by a receipt handle.
 type DeleteMessageRequest struct {
 	QueueRef
 	ReceiptHandle string
@@ -181,20 +182,20 @@ type DeleteMessageBatchEntry struct {
 	Err           *Error `json:"-"`
 }
 
-// ChangeMessageVisibilityRequest sets how long a delivery stays hidden from now on.
+// ChangeMessageVisibilityRequest sets the visibility timeout of an in-flight message, counted from now.
 type ChangeMessageVisibilityRequest struct {
 	QueueRef
 	ReceiptHandle     string
 	VisibilityTimeout OptInt `json:",omitzero"`
 }
 
-// ChangeMessageVisibilityBatchRequest changes up to ten deliveries.
+// ChangeMessageVisibilityBatchRequest sets the visibility timeouts of up to ten in-flight messages.
 type ChangeMessageVisibilityBatchRequest struct {
 	QueueRef
 	Entries Batch[ChangeMessageVisibilityBatchEntry]
 }
 
-// ChangeMessageVisibilityBatchEntry is one delivery of a batch.
+// ChangeMessageVisibilityBatchEntry is one visibility change in a batch.
 type ChangeMessageVisibilityBatchEntry struct {
 	ID                string `json:"Id"`
 	ReceiptHandle     string
@@ -242,23 +243,22 @@ type RemovePermissionRequest struct {
 	Label string
 }
 
-// StartMessageMoveTaskRequest moves the messages of a dead-letter queue to another queue or back to where they came
-// from.
+// StartMessageMoveTaskRequest redrives the messages of a dead-letter queue, either to a given queue or to their original queues.
 type StartMessageMoveTaskRequest struct {
 	Caller
 	SourceARN string `json:"SourceArn"`
 	// DestinationARN is empty if each message returns to the queue that it came from.
 	DestinationARN               string `json:"DestinationArn,omitempty"`
 	MaxNumberOfMessagesPerSecond OptInt `json:",omitzero"`
-	// Positions are those of the messages to move, in ascending order and at most [MaxMovePositions]. If there are none, all move.
-	// Only operators can set them: SQS has nothing like it.
+	// Positions selects the messages to move. It must be sorted and have at most [MaxMovePositions] elements. If it is empty, all messages
+	// move. SQS has no equivalent, so only the admin API sets it.
 	Positions []uint64 `json:"-"`
 	// Source and Destination are the queue names in the ARNs, filled in by validation.
 	Source      string `json:"-"`
 	Destination string `json:"-"`
 }
 
-// CancelMessageMoveTaskRequest stops a task; what it has moved stays moved.
+// CancelMessageMoveTaskRequest stops a move task. Messages that it has already moved are not moved back.
 type CancelMessageMoveTaskRequest struct {
 	Caller
 	TaskHandle string
@@ -271,7 +271,7 @@ type CancelMessageMoveTaskRequest struct {
 type ListMessageMoveTasksRequest struct {
 	Caller
 	SourceARN  string `json:"SourceArn"`
-	MaxResults OptInt `json:",omitzero"` // 1 to 10, default 1
+	MaxResults OptInt `json:",omitzero"` // between 1 and 10; defaults to 1
 	// Source is the queue name in SourceARN, filled in by validation.
 	Source string `json:"-"`
 }

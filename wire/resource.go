@@ -14,22 +14,22 @@ const (
 // String returns "queue" or "topic".
 func (k Kind) String() string { return [...]string{QueueKind: "queue", TopicKind: "topic"}[k] }
 
-// Resource is the queue or topic that a request addresses. Its name is empty if the request concerns many, as a listing does.
+// Resource is the queue or topic that a request addresses. Name is empty for a request that spans resources, such as a listing.
 type Resource struct {
 	Kind Kind
 	Name string
 }
 
-// Queue returns the queue with a name.
+// Queue returns the Resource for the named queue.
 func Queue(name string) Resource { return Resource{QueueKind, name} }
 
-// Topic returns the topic with a name.
+// Topic returns the Resource for the named topic.
 func Topic(name string) Resource { return Resource{TopicKind, name} }
 
 // topicPrefix sorts after every character of a queue name. It is part of the data format.
 const topicPrefix = "~"
 
-// Key identifies the resource among those of all kinds, for routing and storage. A queue's key is its name.
+// Key returns the resource's routing and storage key, which is unique across kinds. A queue's key is its name.
 func (r Resource) Key() string {
 	if r.Kind == TopicKind {
 		return topicPrefix + r.Name

@@ -1,9 +1,9 @@
 package wire
 
-// Response is the result of a successful call: one of the …Response structs, by pointer, or [Empty].
-// A backend that speaks names puts the queue's name where the API has a URL; the front end makes the URL. The response
-// belongs to the front end then, which replaces members of it; what its slices of attributes hold is not changed, so
-// backends may share those.
+// Response is the result of a successful call: a pointer to one of the …Response structs, or [Empty].
+//
+// A backend puts queue names in URL fields, and the front end expands them. The front end takes ownership of the response and may
+// overwrite its fields. It never modifies the elements of attribute slices, so a backend may share those.
 type Response interface{}
 
 // Empty is the result of the operations without output members; its body is empty.
@@ -31,7 +31,7 @@ type GetQueueAttributesResponse struct {
 	Attributes Pairs `json:",omitempty"`
 }
 
-// SendMessageResponse acknowledges a message. A backend leaves the digests to the front end, which has the message.
+// SendMessageResponse acknowledges a send. The backend leaves the digests empty, and the front end computes them from the request.
 type SendMessageResponse struct {
 	MessageID                    string `json:"MessageId"`
 	MD5OfMessageBody             string
@@ -40,7 +40,7 @@ type SendMessageResponse struct {
 	SequenceNumber               string `json:",omitempty"`
 }
 
-// SendMessageBatchResponse acknowledges entries one by one, in request order.
+// SendMessageBatchResponse reports the outcome of each entry. Both lists are in request order.
 type SendMessageBatchResponse struct {
 	Successful []SendMessageBatchResult `json:",omitempty"`
 	Failed     []BatchResultError       `json:",omitempty"`
@@ -52,7 +52,7 @@ type SendMessageBatchResult struct {
 	SendMessageResponse
 }
 
-// BatchResultError refuses one entry of a batch.
+// BatchResultError reports the failure of one batch entry.
 type BatchResultError struct {
 	ID          string `json:"Id"`
 	SenderFault bool
@@ -60,13 +60,13 @@ type BatchResultError struct {
 	Message     string `json:",omitempty"`
 }
 
-// ReceiveMessageResponse carries the messages that were taken.
+// ReceiveMessageResponse carries the received messages.
 type ReceiveMessageResponse struct {
 	Messages []Message `json:",omitempty"`
 }
 
-// Message is one delivery. A backend fills in all but the digests; the front end keeps the attributes that the caller
-// asked for, and computes the digests of what remains.
+// Message is a received message. The backend fills in everything except the digests. The front end selects the requested attributes and
+// computes the digests over those.
 type Message struct {
 	MessageID              string `json:"MessageId"`
 	ReceiptHandle          string
@@ -77,7 +77,7 @@ type Message struct {
 	MessageAttributes      MessageAttributes `json:",omitempty"`
 }
 
-// BatchResponse answers DeleteMessageBatch and ChangeMessageVisibilityBatch, in request order.
+// BatchResponse is the response to DeleteMessageBatch and ChangeMessageVisibilityBatch. Both lists are in request order.
 type BatchResponse struct {
 	Successful []BatchResultEntry `json:",omitempty"`
 	Failed     []BatchResultError `json:",omitempty"`
@@ -88,7 +88,7 @@ type BatchResultEntry struct {
 	ID string `json:"Id"`
 }
 
-// ListDeadLetterSourceQueuesResponse is one page of queue URLs in name order, as of [ListQueuesResponse].
+// ListDeadLetterSourceQueuesResponse is one page of queue URLs in name order, like [ListQueuesResponse].
 type ListDeadLetterSourceQueuesResponse struct {
 	QueueURLs []string `json:"queueUrls,omitempty"`
 	// NextToken is opaque to clients. A backend sets it to the last name returned if more remain.
@@ -105,7 +105,7 @@ type StartMessageMoveTaskResponse struct {
 	TaskHandle string
 }
 
-// CancelMessageMoveTaskResponse says how far the task had come.
+// CancelMessageMoveTaskResponse reports the task's progress at the time of cancellation.
 type CancelMessageMoveTaskResponse struct {
 	ApproximateNumberOfMessagesMoved int64
 }
@@ -115,25 +115,25 @@ type ListMessageMoveTasksResponse struct {
 	Results []MoveTaskResult `json:",omitempty"`
 }
 
-// MoveTaskResult is what SQS tells of one move task.
+// MoveTaskResult describes the status and progress of one move task.
 type MoveTaskResult struct {
-	// TaskHandle is given only while the task is running.
+	// TaskHandle is set only while the task is running.
 	TaskHandle string `json:",omitempty"`
 	// Status is one of the MoveTask… constants.
 	Status    string
 	SourceARN string `json:"SourceArn"`
-	// DestinationARN and MaxNumberOfMessagesPerSecond are given only if the task was started with them.
+	// DestinationARN and MaxNumberOfMessagesPerSecond are set only if the task was started with them.
 	DestinationARN                   string `json:"DestinationArn,omitempty"`
 	MaxNumberOfMessagesPerSecond     OptInt `json:",omitzero"`
 	ApproximateNumberOfMessagesMoved int64
 	// ApproximateNumberOfMessagesToMove is the source's backlog when the task began.
 	ApproximateNumberOfMessagesToMove int64
-	// FailureReason is given only if the task failed.
+	// FailureReason is set only if the task failed.
 	FailureReason    string `json:",omitempty"`
 	StartedTimestamp Time
 }
 
-// What can be said of a move task.
+// These are the values of [MoveTaskResult.Status].
 const (
 	MoveTaskRunning    = "RUNNING"
 	MoveTaskCompleted  = "COMPLETED"

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// SizeLimitTag is the queue tag that limits the bytes of the queue's messages. It is a tag, because SDKs and provisioning tools reject
-// attributes that SQS lacks.
+// SizeLimitTag is the queue tag that limits the total size of a queue's messages. It is a tag because SDKs and provisioning tools reject
+// attributes that SQS does not define.
 const SizeLimitTag = "sqsd:max-bytes"
 
 var sizePattern = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) ?([A-Za-z]+)$`)
@@ -37,8 +37,8 @@ func ParseSize(text string) (int64, error) {
 	return 0, errors.New("must be a number of bytes, such as 262144 or 256KiB")
 }
 
-// SizeLimit returns the limit of a queue with a value of [SizeLimitTag], or 0 if there is none. Without a valid value it is the server's
-// default, and fault explains an invalid one.
+// SizeLimit returns a queue's size limit in bytes, given the value of its [SizeLimitTag]. A limit of 0 means unlimited. If the tag is
+// empty or invalid, the limit is byDefault; for an invalid tag, fault describes the problem.
 func SizeLimit(tag string, byDefault uint64) (limit uint64, fault string) {
 	if tag == "" {
 		return byDefault, ""

@@ -16,5 +16,5 @@ func (*GetCallerIdentityRequest) content() *Error { return nil }
 // GetCallerIdentity is the action of a [GetCallerIdentityRequest].
 const GetCallerIdentity = "GetCallerIdentity"
 
-// ImplementedServices explains errors for requests to other services.
+// ImplementedServices is appended to the errors for requests meant for other AWS services.
 const ImplementedServices = "This server implements only Amazon SQS, Amazon SNS and the STS action " + GetCallerIdentity + "."

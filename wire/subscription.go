@@ -16,12 +16,12 @@ const (
 	AttrFilterPolicyScope = "FilterPolicyScope"
 )
 
-// SubscribeRequest subscribes a queue to a topic, or finds a subscription that agrees with the request.
+// SubscribeRequest subscribes a queue to a topic. If a matching subscription exists, the response names it instead.
 type SubscribeRequest struct {
 	TopicRef
 	Protocol, Endpoint string
 	SubscriptionChange
-	// ID is set only by an import. The subscription then gets this ID, and replaces any other one of the queue.
+	// ID is set only by an import. The subscription then gets this ID and replaces the queue's existing subscription, if any.
 	ID string `json:",omitempty"`
 }
 
@@ -79,7 +79,7 @@ func (*ListSubscriptionsByTopicRequest) Action() string  { return "ListSubscript
 // Resource implements [Request].
 func (*ListSubscriptionsRequest) Resource() Resource { return Topic("") }
 
-// SubscriptionKey describes a subscription in a listing. The keys of a topic begin with its name and a space.
+// SubscriptionKey encodes a subscription as a listing key. All keys of one topic start with the topic's name and a space.
 func SubscriptionKey(topic, id, endpoint string) string { return topic + " " + id + " " + endpoint }
 
 // ParseSubscriptionKey is the inverse of [SubscriptionKey].
@@ -89,14 +89,14 @@ func ParseSubscriptionKey(key string) (topic, id, endpoint string) {
 	return topic, id, endpoint
 }
 
-// NoSuchSubscription reports that the subscription does not exist.
+// NoSuchSubscription returns the error for a missing subscription.
 func NoSuchSubscription() *Error { return Errorf(NotFound, "Subscription does not exist") }
 
 func (r *SubscribeRequest) readForm(f *Form) {
 	r.TopicARN, r.Protocol, r.Endpoint, r.Attributes = f.Get("TopicArn"), f.Get("Protocol"), f.Get("Endpoint"), f.entries("Attributes")
 }
 
-// otherProtocols are those that SNS has and sqsd lacks.
+// otherProtocols lists the SNS protocols that sqsd does not support.
 var otherProtocols = []string{"application", "email", "email-json", "firehose", "http", "https", "lambda", "sms"}
 
 // maxQueueARN bounds an ARN that a subscription stores.
@@ -119,7 +119,7 @@ func (r *SubscribeRequest) content() *Error {
 	return r.check()
 }
 
-// readForm splits the subscription's ARN into the topic's and the ID.
+// readForm splits the subscription ARN into the topic ARN and the subscription ID.
 func (r *SubscriptionRef) readForm(f *Form) {
 	r.TopicARN = f.Get("SubscriptionArn")
 	if i := strings.LastIndexByte(r.TopicARN, ':'); strings.Count(r.TopicARN, ":") == 6 {
@@ -151,7 +151,7 @@ func (r *ListSubscriptionsByTopicRequest) readForm(f *Form) {
 
 func (r *ListSubscriptionsByTopicRequest) content() *Error { return r.check() }
 
-// subscriptionAttributes has the rules for all attributes but the filter policy.
+// subscriptionAttributes holds the validation rule of every attribute except the filter policy.
 var subscriptionAttributes = map[string]attributeRule{
 	AttrRawDelivery:       optionalFlag,
 	AttrFilterPolicyScope: byDefault("MessageAttributes", enum("MessageAttributes", "MessageBody")),
@@ -216,7 +216,7 @@ func DeadLetterARN(attributes Pairs) string {
 	return policy.Target
 }
 
-// CheckSubscription applies the rules that concern several of a subscription's settings.
+// CheckSubscription validates constraints between a subscription's topic, endpoint and attributes.
 func CheckSubscription(topic, endpoint string, c SubscriptionChange) *Error {
 	_, onBody := c.Attributes.Get(AttrFilterPolicyScope)
 	switch dead := DeadLetterARN(c.Attributes); {

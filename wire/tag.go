@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Rules for a queue's tags (sqs-semantics 2.8).
+// This file validates and merges queue tags (sqs-semantics 2.8).
 
 func (r *TagQueueRequest) required() *Error {
 	if len(r.Tags) == 0 {
@@ -38,8 +38,8 @@ func (r *UntagQueueRequest) content() *Error {
 func (r *ListQueueTagsRequest) required() *Error { return nil }
 func (r *ListQueueTagsRequest) content() *Error  { return nil }
 
-// MergeTags is what becomes of a queue's tags when validated ones are set, unless they become more than [MaxTags].
-// Neither argument is changed.
+// MergeTags returns a queue's tags after applying the validated tags in set, and an error if the result exceeds [MaxTags]. It modifies
+// neither argument.
 func MergeTags(current, set Pairs) (Pairs, *Error) {
 	merged := current
 	for _, tag := range set {
@@ -48,7 +48,7 @@ func MergeTags(current, set Pairs) (Pairs, *Error) {
 	return merged, checkTagCount(merged)
 }
 
-// RemoveTags is what becomes of a queue's tags when some are removed. Neither argument is changed.
+// RemoveTags returns the tags whose keys are not listed. It modifies neither argument.
 func RemoveTags(current Pairs, keys Names) Pairs {
 	var kept Pairs
 	for _, tag := range current {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTagsMerge(t *testing.T) {
+func TestMergeTags(t *testing.T) {
 	current := Pairs{{"a", "1"}, {"b", "2"}}
 	got, err := MergeTags(current, Pairs{{"B", "3"}, {"b", ""}, {"c", "4"}})
 	if want := (Pairs{{"B", "3"}, {"a", "1"}, {"b", ""}, {"c", "4"}}); err != nil || !reflect.DeepEqual(got, want) {
@@ -17,7 +17,7 @@ func TestTagsMerge(t *testing.T) {
 	}
 }
 
-func TestMergedTagsAreLimited(t *testing.T) {
+func TestMergeTagsLimit(t *testing.T) {
 	var full Pairs
 	for i := range MaxTags {
 		full = full.With(fmt.Sprint("k", i), "v")
@@ -30,7 +30,7 @@ func TestMergedTagsAreLimited(t *testing.T) {
 	}
 }
 
-func TestTagsAreRemovedByKey(t *testing.T) {
+func TestRemoveTags(t *testing.T) {
 	current := Pairs{{"a", "1"}, {"b", "2"}}
 	if got := RemoveTags(current, Names{"b", "B", "b"}); !reflect.DeepEqual(got, Pairs{{"a", "1"}}) {
 		t.Errorf("got %v", got)

@@ -5,13 +5,13 @@ import (
 	"unicode/utf8"
 )
 
-// The limits of SNS. Those marked "sqsd" are this server's own.
+// These are the SNS quotas. Those marked "sqsd" are specific to this server.
 const (
 	MaxTopicNameLength      = 256
-	MaxSubscriptions        = 1000    // of a topic (sqsd)
-	MaxFIFOSubscriptions    = 100     // also of a topic that accepts more than DefaultTopicMessageSize
-	MaxFilterPolicies       = 200     // of a topic
-	MaxTopicFilterBytes     = 1 << 20 // of all filter policies of a topic together (sqsd)
+	MaxSubscriptions        = 1000    // subscriptions per topic (sqsd)
+	MaxFIFOSubscriptions    = 100     // subscriptions per FIFO topic, or per topic with a size limit above the default
+	MaxFilterPolicies       = 200     // filter policies per topic
+	MaxTopicFilterBytes     = 1 << 20 // total size of a topic's filter policies (sqsd)
 	MaxTopicPolicyBytes     = 30 << 10
 	DefaultTopicMessageSize = 256 << 10
 	MaxSubjectLength        = 99
@@ -24,7 +24,7 @@ const (
 // TopicRequest is a request that addresses one topic by ARN.
 type TopicRequest interface {
 	Request
-	// Ref is the topic that the request addresses.
+	// Ref returns the topic that the request addresses.
 	Ref() *TopicRef
 }
 
@@ -42,12 +42,12 @@ func (r *TopicRef) Ref() *TopicRef { return r }
 // Resource implements [Request].
 func (r *TopicRef) Resource() Resource { return Topic(r.Name) }
 
-// The validation of a request that has only a topic.
+// These methods implement validator for requests whose only parameter is the topic.
 func (r *TopicRef) readForm(f *Form) { r.TopicARN = f.Get("TopicArn") }
 func (r *TopicRef) required() *Error { return nil }
 func (r *TopicRef) content() *Error  { return nil }
 
-// CreateTopicRequest creates a topic, or finds one that agrees with the request.
+// CreateTopicRequest creates a topic. It also succeeds if the topic exists with matching settings.
 type CreateTopicRequest struct {
 	Caller
 	Name             string
@@ -133,7 +133,8 @@ func (*ListTopicTagsRequest) Action() string         { return "ListTagsForResour
 func (r *CreateTopicRequest) Resource() Resource { return Topic(r.Name) }
 func (*ListTopicsRequest) Resource() Resource    { return Topic("") }
 
-// IsTopicName reports whether a text has 1 to 256 letters, digits, hyphens and underscores, of which the last five may be ".fifo".
+// IsTopicName reports whether name is a valid topic name: letters, digits, hyphens and underscores with an optional ".fifo" suffix, at
+// most 256 characters in total.
 func IsTopicName(name string) bool {
 	return len(name) <= MaxTopicNameLength && IsWord(strings.TrimSuffix(name, fifoSuffix))
 }
@@ -143,7 +144,7 @@ func TopicARN(region, account, name string) string {
 	return "arn:aws:sns:" + region + ":" + account + ":" + name
 }
 
-// ParseTopicARN splits a text of the form arn:partition:sns:region:account:name.
+// ParseTopicARN splits an ARN of the form arn:partition:sns:region:account:name.
 func ParseTopicARN(arn string) (region, account, name string, ok bool) {
 	part := strings.SplitN(arn, ":", 6)
 	if len(part) != 6 || part[0] != "arn" || part[2] != "sns" || !IsTopicName(part[5]) || !IsWord(part[1]) || !IsWord(part[3]) ||
@@ -158,10 +159,10 @@ func Invalid(parameter, format string, args ...any) *Error {
 	return Errorf(InvalidParameterValue, "Invalid parameter: "+parameter+" Reason: "+format, args...)
 }
 
-// NoSuchTopic reports that the topic does not exist.
+// NoSuchTopic returns the error for a missing topic.
 func NoSuchTopic() *Error { return Errorf(NotFound, "Topic does not exist") }
 
-// NoSuchTaggedTopic is [NoSuchTopic] for the actions on tags.
+// NoSuchTaggedTopic is the variant of [NoSuchTopic] that the tagging actions return.
 func NoSuchTaggedTopic() *Error { return Errorf(ResourceNotFound, "Resource does not exist") }
 
 func (r *CreateTopicRequest) readForm(f *Form) {
@@ -179,7 +180,7 @@ func (r *CreateTopicRequest) content() *Error {
 	if fifo := strings.EqualFold(flag, "true"); fifo != IsFIFO(r.Name) || given && !fifo && !strings.EqualFold(flag, "false") {
 		return Invalid("Topic Name", "Fifo Topic names must end with .fifo, and FifoTopic must be true exactly for those.")
 	}
-	r.Attributes = r.Attributes.Without(AttrFIFOTopic) // the name tells the type
+	r.Attributes = r.Attributes.Without(AttrFIFOTopic) // not stored: the name determines the type
 	for i := range r.Attributes {
 		if err := canonicalTopicAttribute(r.Name, &r.Attributes[i]); err != nil {
 			return err
@@ -192,7 +193,7 @@ func (r *ListTopicsRequest) readForm(f *Form) { r.NextToken = f.Get("NextToken")
 func (r *ListTopicsRequest) required() *Error { return nil }
 func (r *ListTopicsRequest) content() *Error  { return r.check() }
 
-// maxPageToken bounds a token, which holds a [SubscriptionKey] at most.
+// maxPageToken limits the length of a page token. The longest tokens hold a [SubscriptionKey].
 const maxPageToken = 1024
 
 func (p *PageRequest) check() *Error {
@@ -243,7 +244,7 @@ func checkTopicTags(tags Pairs) *Error {
 	return checkTags("Tags", tags)
 }
 
-// TooManyTopicTags reports that a topic would exceed [MaxTags].
+// TooManyTopicTags returns the error for a topic that would exceed [MaxTags].
 func TooManyTopicTags() *Error {
 	return Errorf(TagLimitExceeded, "Could not complete request: a topic can have at most %d tags.", MaxTags)
 }

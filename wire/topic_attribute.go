@@ -9,8 +9,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// The attributes that only topics have, and that affect messages. [AttrPolicy], [AttrContentBasedDedup] and [AttrMaximumMessageSize] are
-// those of queues.
+// These topic-only attributes affect messages. Topics also share [AttrPolicy], [AttrContentBasedDedup] and [AttrMaximumMessageSize] with
+// queues.
 const (
 	AttrFIFOTopic           = "FifoTopic"
 	AttrFIFOThroughputScope = "FifoThroughputScope"
@@ -23,7 +23,7 @@ const (
 // attributeRule returns the canonical form of a non-empty value, or the reason why it is invalid.
 type attributeRule func(value string) (canonical, why string)
 
-// enum accepts the given values in any case.
+// enum returns a rule that accepts the given values, ignoring case.
 func enum(values ...string) attributeRule {
 	return func(value string) (string, string) {
 		if i := slices.IndexFunc(values, func(v string) bool { return strings.EqualFold(v, value) }); i >= 0 {
@@ -33,7 +33,7 @@ func enum(values ...string) attributeRule {
 	}
 }
 
-// byDefault makes a rule remove its attribute if the value is the default.
+// byDefault wraps a rule so that the default value canonicalizes to "", which removes the attribute.
 func byDefault(standard string, rule attributeRule) attributeRule {
 	return func(value string) (string, string) {
 		if canonical, why := rule(value); canonical != standard {
@@ -52,11 +52,11 @@ func textUpTo(bytes int) attributeRule {
 	}
 }
 
-func integerIn(least, most int) attributeRule {
+func integerIn(lo, hi int) attributeRule {
 	return func(value string) (string, string) {
 		n, err := strconv.Atoi(value)
-		if err != nil || n < least || n > most {
-			return "", "It must be an integer from " + strconv.Itoa(least) + " to " + strconv.Itoa(most) + "."
+		if err != nil || n < lo || n > hi {
+			return "", "It must be an integer from " + strconv.Itoa(lo) + " to " + strconv.Itoa(hi) + "."
 		}
 		return strconv.Itoa(n), ""
 	}
@@ -129,7 +129,7 @@ func canonicalize(rule attributeRule, a *Pair) *Error {
 	return nil
 }
 
-// SetAttributes returns the attributes of a topic or subscription after validated ones are set. Neither argument is changed.
+// SetAttributes returns the attributes of a topic or subscription after applying validated changes. It modifies neither argument.
 func SetAttributes(current Pairs, set ...Pair) Pairs {
 	for _, a := range set {
 		if a.Value == "" {
@@ -139,7 +139,7 @@ func SetAttributes(current Pairs, set ...Pair) Pairs {
 		}
 	}
 	if len(current) == 0 {
-		return nil // as after decoding, so that a stored record equals the one in memory
+		return nil // decoding yields nil too, so a stored record equals the one in memory
 	}
 	return current
 }

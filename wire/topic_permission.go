@@ -18,8 +18,8 @@ func TopicPermissionNames() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(topicActions)), func(name string) bool { return name == "PublishBatch" })
 }
 
-// DefaultTopicPolicy returns the policy that a topic shows until it gets another. It grants nothing, because no request from a client has
-// the key AWS:SourceOwner.
+// DefaultTopicPolicy returns the policy reported for a topic that has none set. It grants nothing, because no client request has the
+// condition key AWS:SourceOwner.
 func DefaultTopicPolicy(topicARN string) string {
 	_, account, _, _ := ParseTopicARN(topicARN)
 	return `{"Version":"2008-10-17","Id":"__default_policy_ID","Statement":[{"Sid":"__default_statement_ID","Effect":"Allow",` +

@@ -6,21 +6,21 @@ import (
 	"strconv"
 )
 
-// validator is a request with the rules that it must keep. They are in two parts because SQS looks the queue up between
-// them: an absent member is reported for any queue, bad content only for one that exists.
+// validator is a request that can decode and validate itself. Validation has two phases because SQS looks up the queue between them: a
+// missing parameter is reported for any queue, but invalid content only for a queue that exists.
 type validator interface {
 	Request
-	// readForm fills the request from the parameters of the Query protocol; what is wrong with them the form keeps.
+	// readForm fills the request from Query parameters, recording any error in f.
 	readForm(f *Form)
-	// required refuses the absence of members other than the queue's URL.
+	// required checks that all required parameters, other than the queue URL, are present.
 	required() *Error
-	// content refuses bad values and brings good ones into the form that backends expect. Of a batch it refuses only what
-	// concerns all entries; an entry that is refused alone gets its Err.
+	// content validates values and normalizes them for the backend. For a batch it returns only batch-level errors, and stores the error of
+	// an individual entry in its Err field.
 	content() *Error
 }
 
-// Validate applies every rule to a request whose queue name, if it has one, is already known. Backends take only
-// requests that passed; package httpapi makes sure of it for those from clients.
+// Validate checks and normalizes a request whose queue name, if it has one, is already resolved. Every request must pass it before
+// reaching a [Backend]; package httpapi ensures that for client requests.
 func Validate(req Request) *Error {
 	if err := ValidateRequired(req); err != nil {
 		return err
@@ -73,7 +73,7 @@ func (r *CreateQueueRequest) content() *Error {
 		return BadValue("QueueName", r.QueueName, "The name of a FIFO queue must end in .fifo.")
 	}
 	if err := canonicalAttributes(r.Attributes, IsFIFO(r.QueueName)); err != nil {
-		if err.Code == OverLimit { // which CreateQueue does not have
+		if err.Code == OverLimit { // the API model does not list OverLimit for CreateQueue
 			err.Code = InvalidParameterValue
 		}
 		return err
@@ -84,8 +84,9 @@ func (r *CreateQueueRequest) content() *Error {
 	return checkTags("tags", r.Tags)
 }
 
-// Difference is the first thing in which the request differs from the queue that exists, such as "attribute DelaySeconds", or empty. What
-// the request leaves out does not count (sqs-semantics 2.2). In format 1 of the log no tags are compared, and policies not by meaning.
+// Difference describes the first mismatch between the request and an existing queue, such as "attribute DelaySeconds", or returns "" if
+// there is none. Settings that the request omits are ignored (sqs-semantics 2.2). Log entries in format 1 ignore tags, and compare
+// policies as JSON rather than semantically.
 func (r *CreateQueueRequest) Difference(attributes, tags Pairs, inFormat1 bool) string {
 	given := r.Attributes
 	current, _ := attributes.Get(AttrPolicy)
@@ -104,7 +105,7 @@ func (r *CreateQueueRequest) Difference(attributes, tags Pairs, inFormat1 bool) 
 func (r *DeleteQueueRequest) required() *Error { return nil }
 func (r *DeleteQueueRequest) content() *Error  { return nil }
 
-// required refuses an absent QueueName as SQS does, as an invalid value and not as a missing parameter.
+// required reports an absent QueueName as an invalid value rather than a missing parameter, as SQS does.
 func (r *GetQueueURLRequest) required() *Error {
 	if r.QueueName == "" {
 		return checkQueueName(r.QueueName)
@@ -134,7 +135,7 @@ func (r *ListDeadLetterSourceQueuesRequest) content() *Error {
 	return readPage(r.MaxResults, r.NextToken, &r.After)
 }
 
-// readPage validates the members that ask for a page of a list and finds the name after which it begins.
+// readPage validates the pagination parameters and stores the token's queue name in *after.
 func readPage(maxResults OptInt, token string, after *string) *Error {
 	if err := checkRange("MaxResults", maxResults, 1, MaxListResults); err != nil {
 		return err
@@ -163,7 +164,7 @@ func (r *GetQueueAttributesRequest) content() *Error {
 
 func (r *SetQueueAttributesRequest) required() *Error {
 	if len(r.Attributes) == 0 {
-		return Missing("Attribute.Name") // as SQS calls it in both protocols
+		return Missing("Attribute.Name") // SQS uses the Query name in both protocols
 	}
 	return nil
 }
@@ -174,7 +175,8 @@ func (r *SetQueueAttributesRequest) content() *Error {
 	return err
 }
 
-// withoutKMS removes both attributes of KMS when a queue gets keys that SQS manages, or loses that of KMS (sqs-semantics 2.4).
+// withoutKMS extends an update to clear both KMS attributes if it enables SQS-managed encryption or removes the KMS key (sqs-semantics
+// 2.4). A reuse period that the update sets explicitly is kept.
 func withoutKMS(set Pairs) Pairs {
 	managed, _ := set.Get(AttrManagedSSE)
 	if key, given := set.Get(AttrKMSMasterKeyID); managed != "true" && (!given || key != "") {
@@ -214,7 +216,7 @@ func (r *ReceiveMessageRequest) content() *Error {
 		return err
 	}
 	if !IsFIFO(r.Name) {
-		r.ReceiveRequestAttemptID = "" // accepted and ignored
+		r.ReceiveRequestAttemptID = "" // standard queues accept and ignore it
 	} else if r.ReceiveRequestAttemptID != "" && !isGroupID(r.ReceiveRequestAttemptID) {
 		return BadValue("ReceiveRequestAttemptId", r.ReceiveRequestAttemptID, groupIDRule)
 	}
@@ -268,11 +270,11 @@ func checkQueueName(name string) *Error {
 	return nil
 }
 
-// checkRange refuses a number that is present and outside a closed range.
-func checkRange(parameter string, value OptInt, least, most int32) *Error {
-	if value.Set && (value.Value < least || value.Value > most) {
+// checkRange rejects a value outside [lo, hi]. An absent value is valid.
+func checkRange(parameter string, value OptInt, lo, hi int32) *Error {
+	if value.Set && (value.Value < lo || value.Value > hi) {
 		return BadValue(parameter, strconv.Itoa(int(value.Value)),
-			"Must be between "+strconv.Itoa(int(least))+" and "+strconv.Itoa(int(most))+", if provided.")
+			"Must be between "+strconv.Itoa(int(lo))+" and "+strconv.Itoa(int(hi))+", if provided.")
 	}
 	return nil
 }
@@ -284,7 +286,7 @@ func checkNames(parameter string, names Names) *Error {
 	return nil
 }
 
-// checkHandle refuses what is too long to be a receipt handle; backends validate the rest.
+// checkHandle checks only the length of a receipt handle. The backend validates its content.
 func checkHandle(handle string) *Error {
 	if len(handle) > MaxReceiptHandleLength {
 		return InvalidReceiptHandle(handle)

@@ -8,15 +8,14 @@ import (
 // Time is an instant in milliseconds since the Unix epoch: the resolution of every SQS timestamp.
 type Time int64
 
-// OptInt is an optional integer parameter. In JSON it is a number or a decimal string and null is absent; in a Query form
-// it is a decimal and the empty text is absent. A number beyond int32 becomes the nearest int32, which is outside every
-// parameter's range.
+// OptInt is an optional integer parameter. JSON encodes it as a number or a decimal string, with null meaning absent. Query encodes it as
+// a decimal, with the empty string meaning absent. Decoders clamp to int32, whose extremes are out of range for every parameter.
 type OptInt struct {
 	Value int32
 	Set   bool
 }
 
-// Int is a present OptInt.
+// Int returns an OptInt set to v.
 func Int(v int32) OptInt { return OptInt{Value: v, Set: true} }
 
 // Or returns the value, or def if it is absent.
@@ -27,17 +26,19 @@ func (o OptInt) Or(def int32) int32 {
 	return def
 }
 
-// IsZero says that the parameter is absent, so that encoders leave it out.
+// IsZero reports whether the value is absent, so that omitzero omits it.
 func (o OptInt) IsZero() bool { return !o.Set }
 
-// Pairs is a map from names to strings (queue attributes, tags, system attributes of a received message), kept sorted
-// by name with distinct names, so that its order never depends on a hash. In JSON it is an object.
+// Pairs is a string map for queue attributes, tags and the system attributes of a received message. It is a slice so that iteration is
+// deterministic, and is encoded in JSON as an object.
+//
+// Invariant: names are unique and sorted.
 type Pairs []Pair
 
 // Pair is one member of Pairs.
 type Pair struct{ Name, Value string }
 
-// Get returns the value of a name and whether there is one.
+// Get returns the value for name and reports whether it is present.
 func (p Pairs) Get(name string) (string, bool) {
 	i, found := p.find(name)
 	if !found {
@@ -46,7 +47,7 @@ func (p Pairs) Get(name string) (string, bool) {
 	return p[i].Value, true
 }
 
-// With returns a copy of p in which name has the value.
+// With returns a copy of p with name set to value.
 func (p Pairs) With(name, value string) Pairs {
 	i, found := p.find(name)
 	if found {
@@ -57,7 +58,7 @@ func (p Pairs) With(name, value string) Pairs {
 	return slices.Insert(slices.Clone(p), i, Pair{name, value})
 }
 
-// Without returns p, or a copy of p that lacks name.
+// Without returns a copy of p with name removed, or p itself if name is absent.
 func (p Pairs) Without(name string) Pairs {
 	i, found := p.find(name)
 	if !found {
@@ -72,8 +73,9 @@ func (p Pairs) find(name string) (int, bool) {
 
 func comparePairs(a, b Pair) int { return strings.Compare(a.Name, b.Name) }
 
-// MessageAttributes are the typed attributes of a message, sorted by name with distinct names. In JSON they are an
-// object.
+// MessageAttributes holds the typed attributes of a message. It is encoded in JSON as an object.
+//
+// Invariant: names are unique and sorted.
 type MessageAttributes []MessageAttribute
 
 // MessageAttribute is one typed attribute of a message.
@@ -85,14 +87,14 @@ type MessageAttribute struct {
 	StringValue string
 	// BinaryValue is the value of a Binary; base64 on the wire.
 	BinaryValue []byte
-	// lists says that the request carried StringListValues or BinaryListValues, which SQS refuses.
+	// lists is true if the request carried StringListValues or BinaryListValues, which SQS rejects.
 	lists bool
 }
 
-// IsBinary says that the attribute's value is BinaryValue: its data type is Binary or Binary with a label.
+// IsBinary reports whether the attribute's base type is Binary, in which case its value is in BinaryValue.
 func (a *MessageAttribute) IsBinary() bool { return baseType(a.DataType) == "Binary" }
 
-// baseType is a data type without its label.
+// baseType strips the custom label from a data type: "Number.int" becomes "Number".
 func baseType(dataType string) string {
 	base, _, _ := strings.Cut(dataType, ".")
 	return base
@@ -100,11 +102,12 @@ func baseType(dataType string) string {
 
 func compareAttributes(a, b MessageAttribute) int { return strings.Compare(a.Name, b.Name) }
 
-// AllNames stands for every name in a list of names.
+// AllNames is the wildcard that selects every attribute.
 const AllNames = "All"
 
-// Names lists attribute names. Decoders keep at most one more than [MaxNames].
+// Names is a list of names in a request. Decoders retain at most [MaxNames]+1, enough for validation to detect an overlong list.
 type Names []string
 
-// Batch is the entries of a batch request. Decoders keep at most one more than [MaxBatchEntries].
+// Batch holds the entries of a batch request. Decoders retain at most [MaxBatchEntries]+1, enough for validation to detect an oversized
+// batch.
 type Batch[E any] []E

@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// admit completes a decoded request and validates it. The order is that of SQS: required members, the queue, then content,
-// so that a missing queue is reported before invalid content.
+// admit resolves and validates a decoded request. It checks in the same order as SQS (required members, the queue, then content), so that
+// a missing queue is reported before invalid content.
 func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 	if req.Resource().Kind == wire.TopicKind {
 		return h.admitSNS(r, req)
@@ -34,10 +34,10 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 			return wire.NoSuchQueue()
 		}
 	case *wire.SendMessageRequest:
-		trace(r, &req.NewMessage)
+		inheritTraceHeader(r, &req.NewMessage)
 	case *wire.SendMessageBatchRequest:
 		for i := range req.Entries {
-			trace(r, &req.Entries[i].NewMessage)
+			inheritTraceHeader(r, &req.Entries[i].NewMessage)
 		}
 	}
 	err := wire.ValidateContent(req)
@@ -70,13 +70,13 @@ func (h *Handler) queueName(url string) (name string, ok bool) {
 	return elasticMQName(url)
 }
 
-// noQueueURL refuses a URL that no queue can have here.
+// noQueueURL returns the error for a URL that cannot name a queue on this server. The text shows the correct form.
 func (h *Handler) noQueueURL(r *http.Request, url string) *wire.Error {
 	return wire.Errorf(wire.QueueDoesNotExist, wire.AbsentQueue+": %q is not a queue URL of this server. "+
 		"Queue URLs have this form: %s", wire.Truncate(url, wire.MaxEcho/4), h.view(r).example(url))
 }
 
-// admitARNs refuses ARNs of queues that this server cannot have.
+// admitARNs rejects queue ARNs of another account or region.
 func (h *Handler) admitARNs(req wire.ARNRequest) *wire.Error {
 	for _, arn := range req.ARNs() {
 		region, account, _, _ := wire.ParseARN(arn)
@@ -87,8 +87,8 @@ func (h *Handler) admitARNs(req wire.ARNRequest) *wire.Error {
 	return nil
 }
 
-// trace adds the trace that a message belongs to, which SQS takes from the HTTP request if the message does not name one.
-func trace(r *http.Request, m *wire.NewMessage) {
+// inheritTraceHeader copies X-Amzn-Trace-Id into a message that has no AWSTraceHeader attribute of its own, as SQS does.
+func inheritTraceHeader(r *http.Request, m *wire.NewMessage) {
 	id := r.Header.Get("X-Amzn-Trace-Id")
 	if len(m.MessageSystemAttributes) == 0 && wire.IsTraceHeader(id) {
 		m.MessageSystemAttributes = wire.MessageAttributes{{Name: wire.AttrTraceHeader, DataType: "String", StringValue: id}}
@@ -106,8 +106,8 @@ func (h *Handler) exists(ctx context.Context, req wire.Request) bool {
 	return err == nil || err.Code != wire.QueueDoesNotExist && err.Code != wire.NotFound
 }
 
-// keepsPolicy says that a request has the policy that its queue has already. It is not a new one, so it may be one that is refused by now:
-// programs declare their queues again at each start.
+// keepsPolicy reports whether a request sets the policy that its queue already has. Applications redeclare their queues at every startup,
+// so an unchanged policy must be accepted even if current validation would reject it.
 func (h *Handler) keepsPolicy(ctx context.Context, req wire.Request) bool {
 	var attributes wire.Pairs
 	switch req := req.(type) {

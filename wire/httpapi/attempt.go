@@ -22,7 +22,7 @@ var (
 	retryCountHeaders   = [...]string{"Amz-Sdk-Retry", "Aws-Sdk-Retry"}
 )
 
-// readAttempt fills in what the headers of r say about retries of req. payload is the hash of the body.
+// readAttempt copies the retry information in r's headers into req's Caller. payload is the hash of the body.
 func readAttempt(req wire.Request, r *http.Request, payload *[sha256.Size]byte) {
 	by := req.By()
 	number, limit := sdkAttempts(r.Header)
@@ -32,7 +32,7 @@ func readAttempt(req wire.Request, r *http.Request, payload *[sha256.Size]byte) 
 	}
 }
 
-// attemptOf identifies a send request. number is that of the header Amz-Sdk-Request, or 0.
+// attemptOf identifies one attempt of a send. number is the attempt number from the Amz-Sdk-Request header, or 0 if there is none.
 func attemptOf(r *http.Request, by *wire.Caller, number int, payload *[sha256.Size]byte) wire.Attempt {
 	if number < 1 {
 		count, _, _ := strings.Cut(firstHeader(r.Header, retryCountHeaders), "/")

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// attemptAt is what the backend hears of the attempt when a handler gets a request.
+// attemptAt serves a request and returns the Attempt that reaches the backend.
 func attemptAt(t *testing.T, path, target, body string, headers ...string) wire.Attempt {
 	t.Helper()
 	backend := &fakeBackend{}
@@ -28,7 +28,7 @@ func attemptAt(t *testing.T, path, target, body string, headers ...string) wire.
 	return backend.got[0].By().Attempt
 }
 
-func TestAttemptsOfACallCanBeTold(t *testing.T) {
+func TestAttemptIdentity(t *testing.T) {
 	const id, number = "Amz-Sdk-Invocation-Id", "Amz-Sdk-Request"
 	const json, form = `{"QueueUrl":"q","MessageBody":"a"}`, "Action=SendMessage&MessageBody=a"
 	first := attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=1; max=3")
@@ -46,33 +46,33 @@ func TestAttemptsOfACallCanBeTold(t *testing.T) {
 		return attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=1; max=3", "X-Request-Id", request)
 	}
 	if a := proxied("a"); a != proxied("a") || a == proxied("b") || a.Call != first.Call {
-		t.Error("a proxy's replay cannot be told from a new request")
+		t.Error("a proxy's replay is indistinguishable from a new request")
 	}
 	if first == attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=1; max=3") {
 		t.Error("two first attempts look like one HTTP request")
 	}
 	for name, other := range map[string]wire.Attempt{
-		"another id":      attemptAt(t, "/", "SendMessage", json, id, "2", number, "attempt=1; max=3"),
-		"another message": attemptAt(t, "/", "SendMessage", `{"QueueUrl":"q","MessageBody":"b"}`, id, "1", number, "attempt=1; max=3"),
+		"different ID":      attemptAt(t, "/", "SendMessage", json, id, "2", number, "attempt=1; max=3"),
+		"different message": attemptAt(t, "/", "SendMessage", `{"QueueUrl":"q","MessageBody":"b"}`, id, "1", number, "attempt=1; max=3"),
 	} {
 		if other.Number != 1 || other.Call == first.Call {
-			t.Errorf("%s is %+v, as before", name, other)
+			t.Errorf("%s: got %+v, want attempt 1 of a new call", name, other)
 		}
 	}
 	const grouped = form + "&MessageGroupId=g"
 	if a, b := attemptAt(t, "/000000000000/q", "", grouped, id, "1", number, "attempt=1"),
 		attemptAt(t, "/000000000000/q.fifo", "", grouped, id, "1", number, "attempt=1"); a.Call == b.Call {
-		t.Error("calls about two queues are one")
+		t.Error("requests for different queues have the same call ID")
 	}
 	for name, none := range map[string]wire.Attempt{
-		"a client that says nothing": attemptAt(t, "/", "SendMessage", json),
-		"one that has no id":         attemptAt(t, "/", "SendMessage", json, number, "attempt=1"),
-		"one that does not count":    attemptAt(t, "/", "SendMessage", json, id, "1"),
-		"a number that is no number": attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=two"),
-		"a number out of range":      attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=99999999999999999999"),
-		"a negative number":          attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=-2"),
-		"two numbers":                attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=1; attempt=2"),
-		"a receive":                  attemptAt(t, "/", "ReceiveMessage", `{"QueueUrl":"q"}`, id, "1", number, "attempt=1"),
+		"no headers":           attemptAt(t, "/", "SendMessage", json),
+		"no invocation ID":     attemptAt(t, "/", "SendMessage", json, number, "attempt=1"),
+		"no attempt number":    attemptAt(t, "/", "SendMessage", json, id, "1"),
+		"non-numeric attempt":  attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=two"),
+		"attempt out of range": attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=99999999999999999999"),
+		"negative attempt":     attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=-2"),
+		"duplicate attempt":    attemptAt(t, "/", "SendMessage", json, id, "1", number, "attempt=1; attempt=2"),
+		"not a send":           attemptAt(t, "/", "ReceiveMessage", `{"QueueUrl":"q"}`, id, "1", number, "attempt=1"),
 	} {
 		if none != (wire.Attempt{}) {
 			t.Errorf("%s: %+v", name, none)
@@ -80,7 +80,7 @@ func TestAttemptsOfACallCanBeTold(t *testing.T) {
 	}
 }
 
-func TestTheCallerSaysWhetherTheClientMayRetry(t *testing.T) {
+func TestCallerRetryFlags(t *testing.T) {
 	for _, c := range []struct {
 		header, value string
 		want          wire.Caller
@@ -101,7 +101,7 @@ func TestTheCallerSaysWhetherTheClientMayRetry(t *testing.T) {
 	}
 }
 
-func TestRetriesAreRecognizedInEverySDKsHeaders(t *testing.T) {
+func TestRetryHeadersOfEachSDK(t *testing.T) {
 	const body = `{"QueueUrl":"q","MessageBody":"a"}`
 	for sdk, c := range map[string]struct{ id, counter, first, retry string }{
 		"most SDKs":    {"amz-sdk-invocation-id", "amz-sdk-request", "attempt=1; max=3", "attempt=2; max=3"},
@@ -118,7 +118,7 @@ func TestRetriesAreRecognizedInEverySDKsHeaders(t *testing.T) {
 }
 
 // haproxy.cfg replays every send that has an invocation ID.
-func TestAProxysReplayIsRecognizedWithoutAnAttemptNumber(t *testing.T) {
+func TestProxyReplayWithoutAttemptNumber(t *testing.T) {
 	for _, counter := range []string{"", "attempt=0; max=3", "attempt=two"} {
 		send := func(request string) wire.Attempt {
 			return attemptAt(t, "/", "SendMessage", `{"QueueUrl":"q","MessageBody":"a"}`,

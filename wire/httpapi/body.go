@@ -9,19 +9,19 @@ import (
 	"sqsd/wire"
 )
 
-// readBody reads a request's body into a buffer that the caller gives back.
+// readBody reads at most limit bytes of a request body into a pooled buffer. The caller releases it with putBuffer.
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) (*bytes.Buffer, *wire.Error) {
 	if r.ContentLength > limit {
 		return nil, bodyTooLong(limit)
 	}
-	body := takeBuffer()
+	body := getBuffer()
 	body.Grow(int(min(max(r.ContentLength, 0), maxPooledBuffer)) + bytes.MinRead)
 	_, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, limit))
 	if _, over := errors.AsType[*http.MaxBytesError](err); over {
 		return nil, bodyTooLong(limit)
 	}
-	if refused, ok := errors.AsType[*wire.Error](err); ok { // by the reader that limits the body
-		return nil, refused
+	if apiErr, ok := errors.AsType[*wire.Error](err); ok { // the server's body-limiting reader rejected the request
+		return nil, apiErr
 	}
 	if err != nil {
 		return nil, wire.Errorf(wire.Serialization, "The request body could not be read completely.")
@@ -33,19 +33,19 @@ func bodyTooLong(limit int64) *wire.Error {
 	return wire.Errorf(wire.InvalidParameterValue, "The request body must not exceed %d bytes.", limit)
 }
 
-// maxPooledBuffer is the size above which a buffer is not kept for reuse, in bytes.
+// maxPooledBuffer is the capacity, in bytes, of the largest buffer that is returned to the pool.
 const maxPooledBuffer = 64 << 10
 
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-func takeBuffer() *bytes.Buffer {
+func getBuffer() *bytes.Buffer {
 	b := buffers.Get().(*bytes.Buffer)
 	b.Reset()
 	return b
 }
 
-// giveBuffer returns a buffer, with the memory that its content has grown into.
-func giveBuffer(b *bytes.Buffer, content []byte) {
+// putBuffer returns b to the pool. b adopts content's backing array, which appends may have reallocated.
+func putBuffer(b *bytes.Buffer, content []byte) {
 	if cap(content) > maxPooledBuffer {
 		return
 	}

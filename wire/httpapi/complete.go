@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// view is what a caller's way of reaching the server decides.
+// view renders queue URLs and ARNs for one caller. They depend on the scheme, host and signing region of its request.
 type view struct {
 	account string
 	handler *Handler
@@ -25,7 +25,7 @@ func (v *view) url(queueName string) string {
 	return wire.QueueURL(base, v.account, queueName)
 }
 
-// example is what a wrong address of a queue should be: the URL of the name at its end, if it has one.
+// example suggests a correction for a malformed queue URL. It keeps the last path segment if that is a valid queue name.
 func (v *view) example(wrong string) string {
 	if u, err := url.Parse(wrong); err == nil {
 		if name := path.Base(u.Path); wire.IsQueueName(name) && !wire.IsAccount(name) {
@@ -35,7 +35,8 @@ func (v *view) example(wrong string) string {
 	return v.url("NAME")
 }
 
-// complete turns a backend's response into what the caller gets.
+// complete converts a backend response into the client's response: it expands names to URLs, selects the requested attributes and adds
+// digests. It may modify resp.
 func (v *view) complete(req wire.Request, resp wire.Response) wire.Response {
 	if req.Resource().Kind == wire.TopicKind {
 		return v.snsResult(req, resp)
@@ -66,8 +67,8 @@ func (v *view) complete(req wire.Request, resp wire.Response) wire.Response {
 	return resp
 }
 
-// completePage turns names into URLs and the name after which a page ended into a token. A token goes only to callers
-// that asked for pages, as with SQS.
+// completePage replaces queue names with URLs in place, and returns the token for the page after last. As in SQS, only a request that
+// sets MaxResults gets a token.
 func (v *view) completePage(names []string, last string, maxResults wire.OptInt) (token string) {
 	for i, name := range names {
 		names[i] = v.url(name)
@@ -79,7 +80,7 @@ func (v *view) completePage(names []string, last string, maxResults wire.OptInt)
 }
 
 func (v *view) completeAttributes(req *wire.GetQueueAttributesRequest, r *wire.GetQueueAttributesResponse) {
-	r.Attributes = keepPairs(r.Attributes, req.AttributeNames)
+	r.Attributes = selectPairs(r.Attributes, req.AttributeNames)
 	for _, p := range r.Attributes {
 		value := p.Value
 		if p.Name == wire.AttrPolicy {
@@ -95,7 +96,7 @@ func (v *view) completeAttributes(req *wire.GetQueueAttributesRequest, r *wire.G
 }
 
 func completeSendBatch(entries []wire.SendMessageBatchEntry, sent []wire.SendMessageBatchResult) {
-	for i := range entries { // those that were sent are in the order of the request
+	for i := range entries { // sent is a subsequence of entries
 		if len(sent) > 0 && sent[0].ID == entries[i].ID {
 			sent[0].SetDigests(&entries[i].NewMessage)
 			sent = sent[1:]
@@ -103,15 +104,15 @@ func completeSendBatch(entries []wire.SendMessageBatchEntry, sent []wire.SendMes
 	}
 }
 
-// completeReceive keeps the attributes that were asked for; the digest covers only those.
-func (v *view) completeReceive(asked *wire.ReceiveMessageRequest, messages []wire.Message) {
+// completeReceive drops the attributes that were not requested, and then computes the digests, which cover only what is returned.
+func (v *view) completeReceive(requested *wire.ReceiveMessageRequest, messages []wire.Message) {
 	for i := range messages {
 		m := &messages[i]
-		m.Attributes = keepPairs(m.Attributes, asked.AttributeNames, asked.MessageSystemAttributeNames)
+		m.Attributes = selectPairs(m.Attributes, requested.AttributeNames, requested.MessageSystemAttributeNames)
 		if source, found := m.Attributes.Get("DeadLetterQueueSourceArn"); found {
 			m.Attributes = m.Attributes.With("DeadLetterQueueSourceArn", v.toCallerRegion(source))
 		}
-		m.MessageAttributes = keepAttributes(m.MessageAttributes, asked.MessageAttributeNames)
+		m.MessageAttributes = selectAttributes(m.MessageAttributes, requested.MessageAttributeNames)
 		m.MD5OfBody, m.MD5OfMessageAttributes = wire.BodyMD5(m.Body), wire.AttributesMD5(m.MessageAttributes)
 	}
 }

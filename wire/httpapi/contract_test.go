@@ -11,8 +11,8 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// contract has the errors that the API model lists for every operation but for those that sqsd never answers. Errors of
-// every operation and of every operation on a queue are added by allErrors.
+// contract lists each action's errors according to the API model, except those that sqsd never returns. allErrors adds the errors common
+// to all actions and to all queue actions.
 var contract = map[string][]wire.Code{
 	"CreateQueue":                  {wire.QueueDeletedRecently, wire.QueueNameExists, wire.InvalidAttributeName, wire.InvalidAttributeValue},
 	"DeleteQueue":                  nil,
@@ -39,9 +39,11 @@ var contract = map[string][]wire.Code{
 	"ListMessageMoveTasks":         {wire.ResourceNotFound},
 }
 
-var batchErrors = []wire.Code{wire.BatchEntryIdsNotDistinct, wire.EmptyBatchRequest, wire.InvalidBatchEntryID, wire.TooManyEntriesInBatchRequest}
+var batchErrors = []wire.Code{
+	wire.BatchEntryIdsNotDistinct, wire.EmptyBatchRequest, wire.InvalidBatchEntryID, wire.TooManyEntriesInBatchRequest,
+}
 
-// allErrors is every error that a backend may answer an operation with.
+// allErrors returns every error that a backend may return for an action.
 func allErrors(operation string) []wire.Code {
 	all := slices.Clone(contract[operation])
 	if _, ok := newRequest(operation).(wire.QueueRequest); ok {
@@ -51,7 +53,7 @@ func allErrors(operation string) []wire.Code {
 		wire.MissingParameter, wire.InternalFailure, wire.ServiceUnavailable)
 }
 
-// callBoth makes a call, given as JSON, in both protocols.
+// callBoth sends a request, given as JSON, in both protocols and returns the responses by protocol.
 func callBoth(t *testing.T, h http.Handler, operation, body string) map[string]*httptest.ResponseRecorder {
 	return map[string]*httptest.ResponseRecorder{
 		"JSON": post(h, operation, body), "Query": postForm(h, "/", wiretest.Form(t, operation, body)),
@@ -68,24 +70,23 @@ func TestContractListsAll23Actions(t *testing.T) {
 	}
 }
 
-// TestActionErrors lets the backend refuse each operation in each way that the model lists. Cases are named by
-// protocol, operation and query code.
+// TestActionErrors makes the backend fail each action with each error in the API model. Subtests are named protocol/action/code.
 func TestActionErrors(t *testing.T) {
 	for operation, body := range wiretest.Calls {
 		for _, code := range allErrors(operation) {
-			refusing := backendFunc(func(wire.Request) (wire.Response, *wire.Error) {
+			failing := backendFunc(func(wire.Request) (wire.Response, *wire.Error) {
 				return nil, wire.Errorf(code, "because \"so\" & so\r\n")
 			})
-			for protocol, w := range callBoth(t, newTestHandler(t, refusing, Config{}), operation, body) {
+			for protocol, w := range callBoth(t, newTestHandler(t, failing, Config{}), operation, body) {
 				t.Run(protocol+"/"+operation+"/"+code.Query(), func(t *testing.T) {
-					expectRefusalIn(t, protocol, w, code)
+					expectRejectionIn(t, protocol, w, code)
 				})
 			}
 		}
 	}
 }
 
-// TestActionSuccess calls each operation. Cases are named by protocol and operation.
+// TestActionSuccess sends a valid request for each action. Subtests are named protocol/action.
 func TestActionSuccess(t *testing.T) {
 	for operation, body := range wiretest.Calls {
 		backend := new(fakeBackend)
@@ -99,29 +100,31 @@ func TestActionSuccess(t *testing.T) {
 	}
 }
 
-func TestARNsOfOtherAccountsAndRegionsNameNoQueueHere(t *testing.T) {
+func TestForeignARNsAreNotFound(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{Region: "us-east-1"})
 	own, foreign := "arn:aws:sqs:us-east-1:000000000000:a", "arn:aws:sqs:us-east-1:111111111111:b"
-	distant := "arn:aws:sqs:eu-west-1:000000000000:b"
-	for _, c := range []refusal{
+	otherRegion := "arn:aws:sqs:eu-west-1:000000000000:b"
+	for _, c := range []requestCase{
 		{operation: "StartMessageMoveTask", body: `{"SourceArn":"` + foreign + `"}`},
-		{operation: "StartMessageMoveTask", body: `{"SourceArn":"` + own + `","DestinationArn":"` + distant + `"}`},
-		{operation: "CancelMessageMoveTask", body: `{"TaskHandle":"` + wire.TaskHandle{TaskID: wiretest.TaskID, SourceARN: distant}.Encode() + `"}`},
+		{operation: "StartMessageMoveTask", body: `{"SourceArn":"` + own + `","DestinationArn":"` + otherRegion + `"}`},
+		{operation: "CancelMessageMoveTask",
+			body: `{"TaskHandle":"` + wire.TaskHandle{TaskID: wiretest.TaskID, SourceARN: otherRegion}.Encode() + `"}`},
 		{operation: "ListMessageMoveTasks", body: `{"SourceArn":"` + foreign + `"}`},
 	} {
-		expectRefusal(t, post(h, c.operation, c.body), wire.ResourceNotFound)
+		expectRejection(t, post(h, c.operation, c.body), wire.ResourceNotFound)
 	}
 	if w := post(h, "StartMessageMoveTask", `{"SourceArn":"`+own+`"}`); w.Code != http.StatusOK {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
-	if w := post(newTestHandler(t, new(fakeBackend), Config{}), "ListMessageMoveTasks", `{"SourceArn":"`+distant+`"}`); w.Code != http.StatusOK {
+	anyRegion := newTestHandler(t, new(fakeBackend), Config{})
+	if w := post(anyRegion, "ListMessageMoveTasks", `{"SourceArn":"`+otherRegion+`"}`); w.Code != http.StatusOK {
 		t.Errorf("any region: %d %s", w.Code, w.Body)
 	}
 }
 
-func TestListDeadLetterSourceQueuesGivesPages(t *testing.T) {
+func TestDeadLetterSourcesPagination(t *testing.T) {
 	page := func() *fakeBackend {
-		return &fakeBackend{answer: &wire.ListDeadLetterSourceQueuesResponse{QueueURLs: []string{"a"}, NextToken: "a"}}
+		return &fakeBackend{response: &wire.ListDeadLetterSourceQueuesResponse{QueueURLs: []string{"a"}, NextToken: "a"}}
 	}
 	const urls = `{"queueUrls":["http://sqs.test/000000000000/a"]`
 	for members, want := range map[string]string{

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestTextsThatApplicationsLookFor(t *testing.T) {
+func TestErrorTextsThatClientsMatch(t *testing.T) {
 	for want, err := range map[string]*wire.Error{
 		"One or more parameters are invalid. Reason: Message must be shorter than 1024 bytes.": wire.CheckMessageSize(
 			&wire.NewMessage{MessageBody: text(1025)}, 1024),
@@ -21,12 +21,12 @@ func TestTextsThatApplicationsLookFor(t *testing.T) {
 	}
 }
 
-func TestAnAbsentQueueHasOtherWordsInTheQueryProtocol(t *testing.T) {
+func TestMissingQueueTextByProtocol(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{})
-	answers := callBoth(t, h, "GetQueueUrl", `{"QueueName":"absent"}`)
+	responses := callBoth(t, h, "GetQueueUrl", `{"QueueName":"absent"}`)
 	r := httptest.NewRequest(http.MethodGet, "http://sqs.test/?Action=GetQueueUrl&QueueName=absent", nil)
-	answers["Query in JSON"] = accepting(h, "application/json", r)
-	for protocol, w := range answers {
+	responses["Query in JSON"] = accepting(h, "application/json", r)
+	for protocol, w := range responses {
 		want := "The specified queue does not exist for this wsdl version."
 		if protocol == "JSON" {
 			want = "The specified queue does not exist."
@@ -37,7 +37,7 @@ func TestAnAbsentQueueHasOtherWordsInTheQueryProtocol(t *testing.T) {
 	}
 }
 
-func TestAnEmptyBodyInABatchIsNamedByItsPlace(t *testing.T) {
+func TestEmptyBodyErrorNamesEntry(t *testing.T) {
 	full, empty := wire.NewMessage{MessageBody: "b"}, wire.NewMessage{}
 	req := &wire.SendMessageBatchRequest{Entries: []wire.SendMessageBatchEntry{{ID: "a", NewMessage: full}, {ID: "b", NewMessage: empty}}}
 	if err := wire.Validate(req); err != nil {
@@ -48,9 +48,9 @@ func TestAnEmptyBodyInABatchIsNamedByItsPlace(t *testing.T) {
 	}
 }
 
-func TestANumberWhereAnAttributeMustBeTextIsNamed(t *testing.T) {
+func TestTypeErrorNamesAttribute(t *testing.T) {
 	w := post(newTestHandler(t, new(fakeBackend), Config{}), "SetQueueAttributes", sendTo+`"Attributes":{"DelaySeconds":3}}`)
-	expectRefusal(t, w, wire.Serialization)
+	expectRejection(t, w, wire.Serialization)
 	if !strings.Contains(w.Body.String(), "/Attributes/DelaySeconds must be a string") {
 		t.Errorf("got %s", w.Body)
 	}

@@ -10,21 +10,21 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// everyRefusal is a way to spoil a call so that it is refused whatever its action.
-type everyRefusal struct {
+// commonRejection describes a defect that causes a request to be rejected regardless of its action.
+type commonRejection struct {
 	name string
 	want wire.Code
-	// only is the protocol in which it can be said; both if empty.
+	// only restricts the case to one protocol. If it is empty, the case runs in both.
 	only   string
 	config Config
 	make   func(t *testing.T, protocol, operation, body string) *http.Request
-	// needsQueue says that it concerns only actions on a queue.
+	// needsQueue restricts the case to actions that take a queue URL.
 	needsQueue bool
 }
 
-// TestRefusalsOfEveryAction spoils a valid call of each action. Cases are named by protocol, operation and query code.
-func TestRefusalsOfEveryAction(t *testing.T) {
-	for _, c := range everyRefusals(t) {
+// TestCommonRejections applies each defect to a valid request for each action. Subtests are named protocol/action/code/case.
+func TestCommonRejections(t *testing.T) {
+	for _, c := range commonRejections(t) {
 		for operation, body := range wiretest.Calls {
 			if _, onQueue := newRequest(operation).(wire.QueueRequest); c.needsQueue && !onQueue {
 				continue
@@ -37,7 +37,7 @@ func TestRefusalsOfEveryAction(t *testing.T) {
 					backend := new(fakeBackend)
 					w := httptest.NewRecorder()
 					newTestHandler(t, backend, c.config).ServeHTTP(w, c.make(t, protocol, operation, body))
-					expectRefusalIn(t, protocol, w, c.want)
+					expectRejectionIn(t, protocol, w, c.want)
 					if len(backend.got) > 0 {
 						t.Errorf("the backend got %+v", backend.got)
 					}
@@ -47,8 +47,8 @@ func TestRefusalsOfEveryAction(t *testing.T) {
 	}
 }
 
-func everyRefusals(t *testing.T) []everyRefusal {
-	all := []everyRefusal{
+func commonRejections(t *testing.T) []commonRejection {
+	all := []commonRejection{
 		{name: "method PUT", want: wire.UnknownOperation, make: func(_ *testing.T, protocol, operation, body string) *http.Request {
 			r := httptest.NewRequest(http.MethodPut, "http://sqs.test/?Action="+operation, strings.NewReader(body))
 			if protocol == "JSON" {

@@ -11,12 +11,12 @@ import (
 	"sqsd/wire"
 )
 
-// fakeBackend has the queues "q" and "q.fifo", records what reaches it and answers as told.
+// fakeBackend records requests and returns a canned response or error. Only the queues "q" and "q.fifo" exist.
 type fakeBackend struct {
-	mu     sync.Mutex
-	got    []wire.Request // without GetQueueUrl, with which the front end asks whether a queue exists
-	answer wire.Response
-	err    *wire.Error
+	mu       sync.Mutex
+	got      []wire.Request // all requests except GetQueueUrl, which the handler uses as an existence check
+	response wire.Response
+	err      *wire.Error
 }
 
 func (b *fakeBackend) Do(_ context.Context, req wire.Request) (wire.Response, *wire.Error) {
@@ -32,14 +32,14 @@ func (b *fakeBackend) Do(_ context.Context, req wire.Request) (wire.Response, *w
 	if b.err != nil {
 		return nil, b.err
 	}
-	if b.answer != nil {
-		return b.answer, nil
+	if b.response != nil {
+		return b.response, nil
 	}
-	return emptyAnswer(req), nil
+	return emptyResponse(req), nil
 }
 
-// emptyAnswer is a successful response of the right type.
-func emptyAnswer(req wire.Request) wire.Response {
+// emptyResponse returns an empty response of the type that req expects.
+func emptyResponse(req wire.Request) wire.Response {
 	switch req.(type) {
 	case *wire.CreateQueueRequest:
 		return &wire.CreateQueueResponse{}
@@ -69,7 +69,7 @@ func emptyAnswer(req wire.Request) wire.Response {
 	return wire.Empty{}
 }
 
-// newTestHandler makes a handler that gives every response the id "request-1".
+// newTestHandler returns a handler whose request ID is always "request-1".
 func newTestHandler(t testing.TB, backend wire.Backend, config Config) *Handler {
 	t.Helper()
 	config.requestID = func() string { return "request-1" }
@@ -80,7 +80,7 @@ func newTestHandler(t testing.TB, backend wire.Backend, config Config) *Handler 
 	return h
 }
 
-// post calls an operation with a JSON body and with more headers, given as name and value in turn.
+// post serves a JSON protocol request. headers holds alternating names and values.
 func post(h http.Handler, operation, body string, headers ...string) *httptest.ResponseRecorder {
 	r := jsonCall(operation, body)
 	for i := 0; i < len(headers); i += 2 {
@@ -91,7 +91,7 @@ func post(h http.Handler, operation, body string, headers ...string) *httptest.R
 	return w
 }
 
-// jsonCall is a call in the JSON protocol.
+// jsonCall returns a JSON protocol request.
 func jsonCall(operation, body string) *http.Request {
 	r := httptest.NewRequest(http.MethodPost, "http://sqs.test/", strings.NewReader(body))
 	asJSON(operation)(r)
@@ -105,7 +105,7 @@ func asJSON(operation string) func(*http.Request) {
 	}
 }
 
-// formCall is a call in the Query protocol with parameters in the body.
+// formCall returns a Query protocol request with its parameters in the body.
 func formCall(address, parameters string) *http.Request {
 	r := httptest.NewRequest(http.MethodPost, "http://sqs.test"+address, strings.NewReader(parameters))
 	asForm(r)

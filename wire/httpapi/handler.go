@@ -15,39 +15,38 @@ import (
 	"sqsd/wire/sigv4"
 )
 
-// Config has the settings of a [Handler]. The zero value is usable.
+// Config configures a [Handler]. The zero value is usable.
 type Config struct {
-	// Account is the account id of every queue: twelve digits, [wire.DefaultAccount] if empty.
+	// Account is the twelve-digit ID of the account that owns every queue. It defaults to [wire.DefaultAccount].
 	Account string
-	// Region is the region of every queue. ARNs of other regions name no queue here; if it is empty, any region will do.
+	// Region is the region of every queue. ARNs in other regions do not resolve. If it is empty, any region is accepted.
 	Region string
-	// PublicURL is where clients reach the server, for example "https://queues.example.org"; queue URLs begin with it.
-	// If it is empty they begin with the scheme and host of the request that asks. Whoever knows of a proxy that a request
-	// was addressed to by another name puts that into the request's URL.Scheme and Host.
+	// PublicURL is the base of queue URLs, for example "https://queues.example.org". If it is empty, the base is the scheme and host of each
+	// request. Behind a proxy, middleware must then set the request's URL.Scheme and Host to the values that the client used.
 	PublicURL string
 	// Verifier authenticates callers, whose access keys become their identities. If it is nil, authentication is off.
 	Verifier *sigv4.Verifier
 	// Principal returns the ARN of the user who holds a verified access key. If it is nil, every caller is the account's root user.
 	Principal func(ctx context.Context, accessKey string) (arn string, err *wire.Error)
-	// Policies is set if the backend evaluates access policies. Requests then carry an [wire.Access], and unsigned requests also reach the
+	// Policies is set if the backend evaluates access policies. Requests then carry a [wire.Access], and unsigned requests also reach the
 	// backend.
 	Policies bool
 	// AutoCreateQueues creates a missing queue, with default attributes, when a request names it.
 	AutoCreateQueues bool
 	// maxBodyBytes limits a request body; 0 means [wire.DefaultMaxBodyBytes]. Tests lower it.
 	maxBodyBytes int64
-	// requestID generates response IDs concurrently. The default is random UUIDs; tests replace it.
+	// requestID generates request IDs and must be safe for concurrent use. It defaults to randomUUID; tests replace it.
 	requestID func() string
-	// Observe is called for each call before it is answered, from many goroutines. It may be nil.
+	// Observe, if not nil, is called for each request before the response is written. It must be safe for concurrent use.
 	Observe func(*http.Request, *Observed)
 }
 
-// Handler serves the SQS and SNS APIs over HTTP. Limits on time and on headers are the HTTP server's. A panic of the backend
-// goes through it.
+// Handler serves the SQS and SNS APIs over HTTP. It leaves timeouts and header limits to the HTTP server, and does not recover panics in
+// the backend.
 type Handler struct {
 	backend wire.Backend
 	config  Config
-	// unauthenticated admits one unauthenticated request to decoding at a time, so that such requests use at most one core.
+	// unauthenticated is a semaphore that serializes the decoding of unsigned requests, so that they use at most one core.
 	unauthenticated chan struct{}
 }
 
@@ -79,64 +78,65 @@ func NewHandler(backend wire.Backend, config Config) (*Handler, error) {
 	return &Handler{backend: backend, config: config, unauthenticated: make(chan struct{}, 1)}, nil
 }
 
-// codec is a protocol: how calls and answers are written.
+// codec decodes requests and encodes responses for one protocol.
 type codec interface {
-	// contentType is the value of that header of every answer.
+	// contentType returns the value of the Content-Type response header.
 	contentType() []string
-	// decode finds the operation and its parameters in a request with a body.
+	// decode extracts the action and its parameters from r and its body.
 	decode(r *http.Request, body []byte) (call, *wire.Error)
-	// appendAnswer appends the body of a successful answer to the operation with a name.
-	appendAnswer(b []byte, name string, resp wire.Response, requestID string) ([]byte, error)
-	// appendError appends the body that refuses a call. It may add to the header of the answer.
+	// appendResponse appends the body of a successful response to the named action.
+	appendResponse(b []byte, name string, resp wire.Response, requestID string) ([]byte, error)
+	// appendError appends the body of an error response. It may set response headers.
 	appendError(b []byte, e *wire.Error, requestID string, header http.Header) (body []byte, status int)
 }
 
-// call is a client's call of an operation, as far as it could be read.
+// call is a decoded API request. After an error, only the fields that were read before it are set.
 type call struct {
-	name   string // of the operation
+	name   string // action name
 	action wire.Action
 	req    wire.Request
 	caller wire.Caller
-	// unproven says that the caller has not proved who it is.
-	unproven bool
-	began    time.Time // when the request had been read; zero if it could not be
+	// authFailed is true if the request was rejected during authentication.
+	authFailed bool
+	began      time.Time // time at which decoding finished; zero if it failed
 }
 
-// retryAfter is how many milliseconds SDKs are to wait before they repeat a call that was answered ServiceUnavailable. By themselves they
-// give up after three attempts within some 0.2 s, and a new leader may take half a second.
+// retryAfter is the delay, in milliseconds, that SDKs are asked to observe after ServiceUnavailable. By default they exhaust their three
+// attempts in about 0.2 s, whereas a failover may take 0.5 s.
 var retryAfter = []string{"1000"}
 
-// ServeHTTP answers one call.
+// ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id, protocol, header := h.config.requestID(), h.codecOf(r), w.Header()
 	header["X-Amzn-Requestid"] = []string{id}
-	c, resp, refused := h.do(w, r, protocol, id)
+	c, resp, apiErr := h.do(w, r, protocol, id)
 	header["Content-Type"] = protocol.contentType()
 	if h.config.Observe != nil {
-		h.config.Observe(r, c.observed(id, refused))
+		h.config.Observe(r, c.observed(id, apiErr))
 	}
-	answer := takeBuffer()
-	body, status := answer.AvailableBuffer(), http.StatusOK
-	if refused == nil {
+	buf := getBuffer()
+	body, status := buf.AvailableBuffer(), http.StatusOK
+	if apiErr == nil {
 		var err error
-		if body, err = protocol.appendAnswer(body, c.name, resp, id); err != nil {
-			refused = wire.Errorf(wire.InternalFailure, "The response could not be encoded.")
+		if body, err = protocol.appendResponse(body, c.name, resp, id); err != nil {
+			apiErr = wire.Errorf(wire.InternalFailure, "The response could not be encoded.")
 		}
 	}
-	if refused != nil {
-		body, status = protocol.appendError(body[:0], refused, id, header)
-		if refused.Code == wire.ServiceUnavailable && !refused.RetryImmediately {
+	if apiErr != nil {
+		body, status = protocol.appendError(body[:0], apiErr, id, header)
+		if apiErr.Code == wire.ServiceUnavailable && !apiErr.RetryImmediately {
 			header["X-Amz-Retry-After"] = retryAfter
 		}
 	}
 	header["Content-Length"] = []string{strconv.Itoa(len(body))}
 	w.WriteHeader(status)
 	w.Write(body)
-	giveBuffer(answer, body)
+	putBuffer(buf, body)
 }
 
-// codecOf tells the protocol of a request: JSON if a header says so, else Query (sqs-semantics 1.1), whose answers are
-// in JSON if the caller accepts that. A form is Query, unless its target is that of the JSON protocol: curl calls all data a form.
+// codecOf detects a request's protocol (sqs-semantics 1.1). It is JSON if the target or content type indicates so, and Query otherwise. A
+// Query client that accepts JSON gets JSON responses. An "AmazonSQS." target overrides a form content type, because curl sends that type
+// by default.
 func (h *Handler) codecOf(r *http.Request) codec {
 	contentType, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
 	contentType, target := strings.TrimSpace(contentType), r.Header.Get(jsonTargetHeader)
@@ -151,8 +151,10 @@ func (h *Handler) codecOf(r *http.Request) codec {
 	return query
 }
 
-// do takes one call from its bytes to the backend and back.
-func (h *Handler) do(w http.ResponseWriter, r *http.Request, protocol codec, requestID string) (c call, resp wire.Response, err *wire.Error) {
+// do reads and validates a request, executes it on the backend and completes the response.
+func (h *Handler) do(
+	w http.ResponseWriter, r *http.Request, protocol codec, requestID string,
+) (c call, resp wire.Response, err *wire.Error) {
 	if c, err = h.read(w, r, protocol); err != nil {
 		return c, nil, err
 	}
@@ -174,14 +176,14 @@ func (h *Handler) do(w http.ResponseWriter, r *http.Request, protocol codec, req
 	return c, h.view(r).complete(c.req, resp), nil
 }
 
-// read finds out who sends a request, reads its body, and decodes it.
+// read authenticates and decodes a request. It rejects an unknown access key before reading the body.
 func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (c call, err *wire.Error) {
 	verifier := h.config.Verifier
 	var claim *sigv4.Claim
 	if verifier != nil {
 		claim, c.caller.Identity, err = verifier.ReadClaim(r)
-		if err != nil && !(h.config.Policies && err.Code == wire.AccessDenied) { // which says that it is not signed
-			c.unproven = true
+		if err != nil && !(h.config.Policies && err.Code == wire.AccessDenied) { // AccessDenied means unsigned, which a policy may allow
+			c.authFailed = true
 			return c, err
 		}
 	}
@@ -189,11 +191,11 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (
 	if err != nil {
 		return call{}, err
 	}
-	defer func() { giveBuffer(body, body.Bytes()) }()
+	defer func() { putBuffer(body, body.Bytes()) }()
 	payload := sha256.Sum256(body.Bytes())
 	if claim != nil {
 		if err := verifier.Verify(r, claim, &payload); err != nil {
-			c.unproven = true
+			c.authFailed = true
 			return c, err
 		}
 	} else if verifier != nil {
@@ -208,7 +210,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (
 	c.caller = caller
 	if err == nil && claim != nil {
 		if err := verifier.CheckService(claim, c.req); err != nil {
-			return call{caller: caller, unproven: true}, err
+			return call{caller: caller, authFailed: true}, err
 		}
 	}
 	if err == nil {
@@ -220,14 +222,14 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (
 
 func (h *Handler) view(r *http.Request) *view { return &view{h.config.Account, h, r} }
 
-// isSecure says whether a client's request was encrypted, perhaps only as far as a proxy.
+// isSecure reports whether the client connected over TLS, either to this server or to a proxy in front of it.
 func isSecure(r *http.Request) bool { return r.TLS != nil || r.URL.Scheme == "https" }
 
 // NewAccess returns the client address and transport security of a request. It leaves the principal empty.
 func NewAccess(r *http.Request) *wire.Access {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	address := from.Addr()
-	if err != nil { // whoever knows of a proxy puts the client's address there, without port
+	if err != nil { // proxy middleware stores the client address without a port
 		address, _ = netip.ParseAddr(r.RemoteAddr)
 	}
 	return &wire.Access{Address: address.Unmap().WithZone(""), Secure: isSecure(r)}

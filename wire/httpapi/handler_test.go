@@ -14,7 +14,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAnswersCarryTheirHeaders(t *testing.T) {
+func TestJSONResponseHeaders(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{})
 	for _, c := range []struct{ operation, body, want string }{
 		{"PurgeQueue", `{"QueueUrl":"q"}`, ""},
@@ -30,7 +30,7 @@ func TestAnswersCarryTheirHeaders(t *testing.T) {
 	}
 }
 
-func TestJSONIsChosenByTargetOrContentType(t *testing.T) {
+func TestProtocolDetection(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{})
 	for _, c := range []struct {
 		method, contentType, target string
@@ -49,7 +49,7 @@ func TestJSONIsChosenByTargetOrContentType(t *testing.T) {
 			t.Errorf("%+v: got %d", c, w.Code)
 		}
 		if c.want != 200 {
-			expectRefusal(t, w, wire.UnknownOperation)
+			expectRejection(t, w, wire.UnknownOperation)
 		}
 	}
 	for _, contentType := range []string{"", "application/x-www-form-urlencoded", "application/json"} {
@@ -63,7 +63,7 @@ func TestJSONIsChosenByTargetOrContentType(t *testing.T) {
 }
 
 // Amazon::SQS::Simple for Perl sends such requests.
-func TestAFormWithATargetOfAnotherKindIsQuery(t *testing.T) {
+func TestFormWithLegacyTargetIsQuery(t *testing.T) {
 	r := formCall("/000000000000/q", "Action=PurgeQueue&Version=2012-11-05")
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded;charset=utf-8")
 	r.Header.Set("X-Amz-Target", "AmazonSQSv20121105.PurgeQueue")
@@ -85,7 +85,7 @@ func serve(h http.Handler, method, contentType, target string) *httptest.Respons
 	return w
 }
 
-func TestBackendGetsTheDecodedRequest(t *testing.T) {
+func TestBackendGetsDecodedRequest(t *testing.T) {
 	backend := new(fakeBackend)
 	h := newTestHandler(t, backend, Config{})
 	post(h, "SendMessage", `{"QueueUrl":"http://elsewhere/000000000000/q","MessageBody":"b","DelaySeconds":"7"}`)
@@ -98,18 +98,18 @@ func TestBackendGetsTheDecodedRequest(t *testing.T) {
 	}
 }
 
-func TestTraceHeaderOfTheRequestBecomesASystemAttribute(t *testing.T) {
-	const theirs, mine = "Root=1-5759e988-bd862e3fe1be46a994272793", "Root=1-5759e988-000000000000000000000000;Sampled=1"
+func TestTraceHeaderBecomesAttribute(t *testing.T) {
+	const inHeader, inAttribute = "Root=1-5759e988-bd862e3fe1be46a994272793", "Root=1-5759e988-000000000000000000000000;Sampled=1"
 	own := func(kind, value string) string {
 		return `,"MessageSystemAttributes":{"AWSTraceHeader":{"DataType":"` + kind + `","StringValue":"` + value + `"}}`
 	}
 	for _, c := range []struct{ name, header, members, want string }{
-		{"from the header", theirs, ``, theirs},
-		{"own attribute wins", theirs, own("String", mine), mine},
-		{"own attribute that names no trace is dropped", theirs, own("String", "none"), ""},
-		{"own attribute that is a Number is dropped", "", own("Number", "1"), ""},
+		{"from the header", inHeader, ``, inHeader},
+		{"attribute overrides header", inHeader, own("String", inAttribute), inAttribute},
+		{"malformed attribute is dropped", inHeader, own("String", "none"), ""},
+		{"Number attribute is dropped", "", own("Number", "1"), ""},
 		{"no header", "", ``, ""},
-		{"a header that names no trace is ignored", "Root=1", ``, ""},
+		{"malformed header is ignored", "Root=1", ``, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			backend := new(fakeBackend)
@@ -136,25 +136,25 @@ func TestTraceHeaderOfTheRequestBecomesASystemAttribute(t *testing.T) {
 func TestBackendErrorsKeepTheirCode(t *testing.T) {
 	for code := wire.Code(1); code.Known(); code++ {
 		backend := &fakeBackend{err: wire.Errorf(code, "because \"so\"\n")}
-		expectRefusal(t, post(newTestHandler(t, backend, Config{}), "PurgeQueue", `{"QueueUrl":"q"}`), code)
+		expectRejection(t, post(newTestHandler(t, backend, Config{}), "PurgeQueue", `{"QueueUrl":"q"}`), code)
 	}
 }
 
-func TestSDKsAreToldToWaitWhileNobodyCanServe(t *testing.T) {
+func TestRetryAfterWhenUnavailable(t *testing.T) {
 	for code, want := range map[wire.Code]string{wire.ServiceUnavailable: "1000", wire.QueueDoesNotExist: ""} {
 		w := post(newTestHandler(t, &fakeBackend{err: wire.Errorf(code, "no")}, Config{}), "PurgeQueue", `{"QueueUrl":"q"}`)
 		if got := w.Header().Get("x-amz-retry-after"); got != want {
-			t.Errorf("%s tells SDKs to wait for %q ms, want %q", code.Query(), got, want)
+			t.Errorf("%s: x-amz-retry-after is %q, want %q", code.Query(), got, want)
 		}
 	}
 }
 
-func TestContentErrorStandsWhenTheLookupFails(t *testing.T) {
+func TestContentErrorAfterFailedLookup(t *testing.T) {
 	unavailable := backendFunc(func(wire.Request) (wire.Response, *wire.Error) {
 		return nil, wire.Errorf(wire.ServiceUnavailable, "no leader")
 	})
 	w := post(newTestHandler(t, unavailable, Config{}), "ReceiveMessage", `{"QueueUrl":"q","WaitTimeSeconds":21}`)
-	expectRefusal(t, w, wire.InvalidParameterValue)
+	expectRejection(t, w, wire.InvalidParameterValue)
 }
 
 type backendFunc func(wire.Request) (wire.Response, *wire.Error)
@@ -163,20 +163,20 @@ func (f backendFunc) Do(_ context.Context, req wire.Request) (wire.Response, *wi
 	return f(req)
 }
 
-func TestPanicOfTheBackendIsNotSwallowed(t *testing.T) {
+func TestBackendPanicPropagates(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("the panic is gone")
+			t.Error("the handler swallowed the panic")
 		}
 	}()
 	broken := backendFunc(func(wire.Request) (wire.Response, *wire.Error) { panic("broken invariant") })
 	post(newTestHandler(t, broken, Config{}), "PurgeQueue", `{"QueueUrl":"q"}`)
 }
 
-func TestQueueURLsBeginWhereTheCallerSeesTheServer(t *testing.T) {
+func TestQueueURLBase(t *testing.T) {
 	call := func(config Config, secure bool) string {
 		t.Helper()
-		h := newTestHandler(t, &fakeBackend{answer: &wire.CreateQueueResponse{QueueURL: "q"}}, config)
+		h := newTestHandler(t, &fakeBackend{response: &wire.CreateQueueResponse{QueueURL: "q"}}, config)
 		r := httptest.NewRequest("POST", "http://queues.test:99/", strings.NewReader(`{"QueueName":"q"}`))
 		r.Header.Set("X-Amz-Target", "AmazonSQS.CreateQueue")
 		if secure {
@@ -202,7 +202,7 @@ func TestQueueURLsBeginWhereTheCallerSeesTheServer(t *testing.T) {
 	}
 }
 
-func TestGetQueueURLAcceptsItsOwnAccount(t *testing.T) {
+func TestGetQueueURLWithOwnAccount(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{})
 	w := post(h, "GetQueueUrl", `{"QueueName":"q","QueueOwnerAWSAccountId":"000000000000"}`)
 	if w.Body.String() != `{"QueueUrl":"http://sqs.test/000000000000/q"}` {
@@ -210,9 +210,9 @@ func TestGetQueueURLAcceptsItsOwnAccount(t *testing.T) {
 	}
 }
 
-func TestListQueuesGivesATokenOnlyForPages(t *testing.T) {
+func TestListQueuesPagination(t *testing.T) {
 	page := func() *fakeBackend {
-		return &fakeBackend{answer: &wire.ListQueuesResponse{QueueURLs: []string{"a", "b"}, NextToken: "b"}}
+		return &fakeBackend{response: &wire.ListQueuesResponse{QueueURLs: []string{"a", "b"}, NextToken: "b"}}
 	}
 	urls := `{"QueueUrls":["http://sqs.test/000000000000/a","http://sqs.test/000000000000/b"]`
 	if got := post(newTestHandler(t, page(), Config{}), "ListQueues", `{}`).Body.String(); got != urls+"}" {
@@ -229,7 +229,7 @@ func TestListQueuesGivesATokenOnlyForPages(t *testing.T) {
 	}
 }
 
-func TestReceiveAnswersWithWhatWasAskedFor(t *testing.T) {
+func TestReceiveSelectsAttributes(t *testing.T) {
 	stored := wire.MessageAttributes{
 		{Name: "General", DataType: "String", StringValue: "Kenobi"}, {Name: "Hello", DataType: "String", StringValue: "There"},
 	}
@@ -237,13 +237,13 @@ func TestReceiveAnswersWithWhatWasAskedFor(t *testing.T) {
 	const message = `{"Messages":[{"MessageId":"1","ReceiptHandle":"h","MD5OfBody":"78e731027d8fd50ed642340b7c9a63b3","Body":"message"`
 	for _, c := range []struct{ name, members, want string }{
 		{"nothing", ``, `}]}`},
-		{"a system attribute", `,"AttributeNames":["SenderId"]`, `,"Attributes":{"SenderId":"s"}}]}`},
-		{"an attribute", `,"MessageAttributeNames":["Hel.*"]`,
+		{"system attribute", `,"AttributeNames":["SenderId"]`, `,"Attributes":{"SenderId":"s"}}]}`},
+		{"message attribute", `,"MessageAttributeNames":["Hel.*"]`,
 			`,"MD5OfMessageAttributes":"a311262e065454b75da111d535b8dacd",` +
 				`"MessageAttributes":{"Hello":{"StringValue":"There","DataType":"String"}}}]}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := newTestHandler(t, &fakeBackend{answer: &wire.ReceiveMessageResponse{Messages: []wire.Message{{
+			h := newTestHandler(t, &fakeBackend{response: &wire.ReceiveMessageResponse{Messages: []wire.Message{{
 				MessageID: "1", ReceiptHandle: "h", Body: "message", Attributes: system, MessageAttributes: stored,
 			}}}}, Config{})
 			if got := post(h, "ReceiveMessage", `{"QueueUrl":"q"`+c.members+`}`).Body.String(); got != message+c.want {
@@ -256,21 +256,21 @@ func TestReceiveAnswersWithWhatWasAskedFor(t *testing.T) {
 	}
 }
 
-func TestGetQueueAttributesAnswersWithWhatWasAskedFor(t *testing.T) {
+func TestGetQueueAttributesSelection(t *testing.T) {
 	for names, want := range map[string]string{
 		`["All"]`:               `{"Attributes":{"DelaySeconds":"0","QueueArn":"arn"}}`,
 		`["QueueArn","Policy"]`: `{"Attributes":{"QueueArn":"arn"}}`,
 		`[]`:                    `{}`,
 	} {
 		stored := wire.Pairs{{Name: "DelaySeconds", Value: "0"}, {Name: "QueueArn", Value: "arn"}}
-		h := newTestHandler(t, &fakeBackend{answer: &wire.GetQueueAttributesResponse{Attributes: stored}}, Config{})
+		h := newTestHandler(t, &fakeBackend{response: &wire.GetQueueAttributesResponse{Attributes: stored}}, Config{})
 		if got := post(h, "GetQueueAttributes", `{"QueueUrl":"q","AttributeNames":`+names+`}`).Body.String(); got != want {
 			t.Errorf("%s: got %s", names, got)
 		}
 	}
 }
 
-func TestCanonicalAttributeValuesReachTheBackend(t *testing.T) {
+func TestAttributesAreCanonicalized(t *testing.T) {
 	backend := new(fakeBackend)
 	h := newTestHandler(t, backend, Config{})
 	post(h, "CreateQueue", `{"QueueName":"q","Attributes":{"VisibilityTimeout":"007","SqsManagedSseEnabled":"False","Policy":""}}`)
@@ -280,7 +280,7 @@ func TestCanonicalAttributeValuesReachTheBackend(t *testing.T) {
 	}
 }
 
-func TestReceiveAttemptIDIsIgnoredOnAStandardQueue(t *testing.T) {
+func TestStandardQueueIgnoresAttemptID(t *testing.T) {
 	backend := new(fakeBackend)
 	w := post(newTestHandler(t, backend, Config{}), "ReceiveMessage", `{"QueueUrl":"q","ReceiveRequestAttemptId":"not valid"}`)
 	if w.Code != http.StatusOK || backend.got[0].(*wire.ReceiveMessageRequest).ReceiveRequestAttemptID != "" {
@@ -306,19 +306,19 @@ func TestBodyLimit(t *testing.T) {
 	}
 }
 
-func TestTruncatedBodyIsRefused(t *testing.T) {
+func TestTruncatedBodyIsRejected(t *testing.T) {
 	r := httptest.NewRequest("POST", "http://sqs.test/", failingReader{})
 	r.Header.Set("X-Amz-Target", "AmazonSQS.ListQueues")
 	w := httptest.NewRecorder()
 	newTestHandler(t, new(fakeBackend), Config{}).ServeHTTP(w, r)
-	expectRefusal(t, w, wire.Serialization)
+	expectRejection(t, w, wire.Serialization)
 }
 
 type failingReader struct{}
 
 func (failingReader) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 
-func TestNewHandlerRefusesABadConfiguration(t *testing.T) {
+func TestNewHandlerRejectsBadConfig(t *testing.T) {
 	for _, config := range []Config{
 		{Account: "1"}, {Account: "00000000000x"}, {maxBodyBytes: -1},
 		{PublicURL: "queues.test"}, {PublicURL: "ftp://queues.test"}, {PublicURL: "http://"}, {PublicURL: "http://h/?q"},

@@ -13,10 +13,10 @@ const (
 	jsonTargetPrefix = "AmazonSQS."
 )
 
-// jsonCodec is the JSON protocol.
+// jsonCodec implements the AWS JSON 1.0 protocol.
 type jsonCodec struct{}
 
-// jsonContentTypes is shared by all responses; nobody changes it.
+// jsonContentTypes is shared by all responses and must not be modified.
 var jsonContentTypes = []string{jsonContentType}
 
 func (jsonCodec) contentType() []string { return jsonContentTypes }
@@ -33,7 +33,7 @@ func (jsonCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 	return call{name: name, action: row, req: req}, wire.DecodeJSON(body, req)
 }
 
-func (jsonCodec) appendAnswer(b []byte, _ string, resp wire.Response, _ string) ([]byte, error) {
+func (jsonCodec) appendResponse(b []byte, _ string, resp wire.Response, _ string) ([]byte, error) {
 	return wire.AppendJSON(b, resp)
 }
 

@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-// BenchmarkSend is what one SendMessage of 1 KiB costs beyond net/http and the backend.
+// BenchmarkSend measures the handler's cost for a 1 KiB SendMessage, excluding net/http and the backend.
 func BenchmarkSend(b *testing.B) {
 	h := newTestHandler(b, sentBackend{}, Config{})
 	body := `{"QueueUrl":"http://127.0.0.1:9324/000000000000/q","MessageBody":"` + strings.Repeat("x", 1024) + `"}`

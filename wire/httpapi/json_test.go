@@ -10,8 +10,8 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// sampleAnswers has every member of every answer with output; testdata/answers.txt has their JSON, one a line.
-func sampleAnswers() []wire.Response {
+// sampleResponses covers every member of every response type. testdata/answers.txt holds their JSON encodings, one per line.
+func sampleResponses() []wire.Response {
 	sent := wire.SendMessageResponse{MessageID: "id", MD5OfMessageBody: "m", MD5OfMessageAttributes: "a",
 		MD5OfMessageSystemAttributes: "s", SequenceNumber: "1"}
 	failed := []wire.BatchResultError{{ID: "f", SenderFault: true, Code: "C", Message: "why"}, {ID: "g", Code: "D"}}
@@ -23,15 +23,18 @@ func sampleAnswers() []wire.Response {
 		&wire.GetQueueAttributesResponse{Attributes: wire.Pairs{{Name: "A", Value: "1"}, {Name: "B", Value: "2"}}},
 		&wire.GetQueueAttributesResponse{},
 		&sent,
-		&wire.SendMessageBatchResponse{Successful: []wire.SendMessageBatchResult{{ID: "1", SendMessageResponse: sent}, {ID: "2"}}, Failed: failed},
+		&wire.SendMessageBatchResponse{
+			Successful: []wire.SendMessageBatchResult{{ID: "1", SendMessageResponse: sent}, {ID: "2"}}, Failed: failed,
+		},
 		&wire.SendMessageBatchResponse{},
 		&wire.BatchResponse{Successful: []wire.BatchResultEntry{{ID: "1"}, {ID: "2"}}, Failed: failed},
 		&wire.ReceiveMessageResponse{},
 		&wire.ReceiveMessageResponse{Messages: []wire.Message{
 			{MessageID: "1", ReceiptHandle: "h", MD5OfBody: "m", Body: "\x7f\n\"é\u2028\U0001F600"},
-			{MessageID: "2", Attributes: wire.Pairs{{Name: "SenderId", Value: "s"}}, MD5OfMessageAttributes: "x", MessageAttributes: wire.MessageAttributes{
-				{Name: "a", DataType: "Binary", BinaryValue: []byte{0, 255}}, {Name: "b", DataType: "String", StringValue: "v"},
-			}},
+			{MessageID: "2", Attributes: wire.Pairs{{Name: "SenderId", Value: "s"}}, MD5OfMessageAttributes: "x",
+				MessageAttributes: wire.MessageAttributes{
+					{Name: "a", DataType: "Binary", BinaryValue: []byte{0, 255}}, {Name: "b", DataType: "String", StringValue: "v"},
+				}},
 		}},
 		&wire.ListDeadLetterSourceQueuesResponse{QueueURLs: []string{"a", "b"}, NextToken: "t"},
 		&wire.ListDeadLetterSourceQueuesResponse{},
@@ -48,9 +51,9 @@ func sampleAnswers() []wire.Response {
 	}
 }
 
-func TestAnswersRoundTripThroughJSON(t *testing.T) {
-	golden := wiretest.GoldenLines(t, "answers.txt", len(sampleAnswers()))
-	for i, resp := range sampleAnswers() {
+func TestJSONResponsesRoundTrip(t *testing.T) {
+	golden := wiretest.GoldenLines(t, "answers.txt", len(sampleResponses()))
+	for i, resp := range sampleResponses() {
 		text, err := wire.AppendJSON(nil, resp)
 		if err != nil || string(text) != golden[i] {
 			t.Fatalf("%s, %v; want %s", text, err, golden[i])
@@ -64,7 +67,7 @@ func TestAnswersRoundTripThroughJSON(t *testing.T) {
 		}
 		library, err := json.Marshal(resp)
 		if err != nil || string(library) != string(text) {
-			t.Errorf("by hand %s, by the library %s, %v", text, library, err)
+			t.Errorf("AppendJSON returned %s, json.Marshal returned %s, %v", text, library, err)
 		}
 	}
 }

@@ -9,23 +9,24 @@ import (
 // Observed describes a request for logs and metrics. It omits attribute and tag values, which may be confidential.
 type Observed struct {
 	RequestID string
-	// Caller is the access key that the request names. If the request is refused, it may be forged. It is empty if anyone may call.
+	// Caller is the access key that the request names. It may be forged if the request was rejected, and is empty when authentication is
+	// off.
 	Caller string
-	// Action is the operation. It is empty if the request names none, or if the caller could not prove who it is.
+	// Action is the action name. It is empty if the request names none or failed authentication.
 	Action string
 	// At most one of Queue and Topic is set.
 	Queue, Topic string
-	// Changes are the names of the attributes that the call sets.
+	// Changes lists the names of the attributes that the request sets.
 	Changes []string
 	// Err is the request's error, or nil.
 	Err *wire.Error
 	// Duration is the time from the end of the request body to the response. It is 0 if the request was rejected earlier.
 	Duration time.Duration
-	// Audited says that the call belongs in an audit log.
+	// Audited is true if the request belongs in the audit log.
 	Audited bool
 }
 
-// Outcome is "OK", or the code of the error.
+// Outcome returns the error code, or "OK" if the request succeeded.
 func (o *Observed) Outcome() string {
 	if o.Err == nil {
 		return "OK"
@@ -33,18 +34,18 @@ func (o *Observed) Outcome() string {
 	return o.Err.Code.Query()
 }
 
-// ObserveRequest makes the entry in an audit log for a request that did not come through a [Handler].
-func ObserveRequest(req wire.Request, refused *wire.Error) *Observed {
-	return (&call{name: req.Action(), req: req, caller: *req.By()}).observed("", refused)
+// ObserveRequest builds the audit record for a request that did not pass through a [Handler].
+func ObserveRequest(req wire.Request, apiErr *wire.Error) *Observed {
+	return (&call{name: req.Action(), req: req, caller: *req.By()}).observed("", apiErr)
 }
 
-// maxObserved bounds what logs repeat of a name that may not be valid.
+// maxObserved limits the logged length of client-supplied names, which may not have been validated.
 const maxObserved = 128
 
-func (c *call) observed(requestID string, refused *wire.Error) *Observed {
+func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	o := &Observed{
-		RequestID: requestID, Caller: wire.Truncate(c.caller.Identity, maxObserved), Action: c.name, Err: refused,
-		Audited: c.action.Audited || c.unproven || refused != nil && refused.Code == wire.AccessDenied,
+		RequestID: requestID, Caller: wire.Truncate(c.caller.Identity, maxObserved), Action: c.name, Err: apiErr,
+		Audited: c.action.Audited || c.authFailed || apiErr != nil && apiErr.Code == wire.AccessDenied,
 	}
 	if !c.began.IsZero() {
 		o.Duration = time.Since(c.began)

@@ -9,11 +9,11 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-func TestAWrongPolicyIsRefusedWithThePlaceAndWhatWouldBeRight(t *testing.T) {
+func TestPolicyErrorTexts(t *testing.T) {
 	for _, c := range []struct {
-		text string
-		code wire.Code
-		says string
+		text     string
+		code     wire.Code
+		wantText string
 	}{
 		{"{\n  'Version': '2012-10-17'}", wire.InvalidAttributeValue,
 			`line 2, character 3: invalid character '\'' at start of value; strings need double quotes`},
@@ -42,16 +42,18 @@ func TestAWrongPolicyIsRefusedWithThePlaceAndWhatWouldBeRight(t *testing.T) {
 		{principals(51), wire.InvalidAttributeValue, "51 principals, and can have at most 50"},
 	} {
 		err := wire.Validate(&wire.SetQueueAttributesRequest{Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: c.text}}})
-		if err == nil || err.Code != c.code || !strings.Contains(err.Text, c.says) {
-			t.Errorf("%.200s: got %v, want %s: %s", c.text, err, c.code.Query(), c.says)
+		if err == nil || err.Code != c.code || !strings.Contains(err.Text, c.wantText) {
+			t.Errorf("%.200s: got %v, want %s: %s", c.text, err, c.code.Query(), c.wantText)
 		}
 	}
 }
 
-func TestAnAccountComesBackAsTheARNOfItsRoot(t *testing.T) {
-	const given = `{ "Statement": [ {"Sid":"111111111111","Principal":{"AWS":["111111111111","*"],"Service":"111111111111"}}, {"NotPrincipal":{"AWS": "222222222222"}} ] }`
-	want := strings.Replace(strings.Replace(given, `["111111111111"`, `["arn:aws:iam::111111111111:root"`, 1), "222222222222", "arn:aws:iam::222222222222:root", 1)
-	backend := &fakeBackend{answer: &wire.GetQueueAttributesResponse{Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: given}}}}
+func TestPolicyAccountBecomesRootARN(t *testing.T) {
+	const given = `{ "Statement": [ {"Sid":"111111111111","Principal":{"AWS":["111111111111","*"],"Service":"111111111111"}}, ` +
+		`{"NotPrincipal":{"AWS": "222222222222"}} ] }`
+	want := strings.Replace(given, `["111111111111"`, `["arn:aws:iam::111111111111:root"`, 1)
+	want = strings.Replace(want, "222222222222", "arn:aws:iam::222222222222:root", 1)
+	backend := &fakeBackend{response: &wire.GetQueueAttributesResponse{Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: given}}}}
 	for protocol, w := range callBoth(t, newTestHandler(t, backend, Config{}), "GetQueueAttributes", sendTo+`"AttributeNames":["Policy"]}`) {
 		for _, part := range []string{`["111111111111"`, `"222222222222"`} {
 			if strings.Contains(strings.NewReplacer(`\"`, `"`, "&quot;", `"`).Replace(w.Body.String()), part) {
@@ -64,11 +66,11 @@ func TestAnAccountComesBackAsTheARNOfItsRoot(t *testing.T) {
 	}
 	twice := wiretest.Policy(`"Principal":{"AWS":["arn:aws:iam::111111111111:root","111111111111"]}`)
 	if got, want := wire.WithRoots(twice), wiretest.Policy(`"Principal":{"AWS":"arn:aws:iam::111111111111:root"}`); got != want {
-		t.Errorf("a principal that is named twice: got %s, want %s", got, want)
+		t.Errorf("duplicate principal: got %s, want %s", got, want)
 	}
 }
 
-func TestAQueuesOwnPolicyMayBeSetAgain(t *testing.T) {
+func TestStoredPolicyCanBeSetAgain(t *testing.T) {
 	const old = `{"Statement":{"Effect":"Deny","Principal":{"AWS":"111111111111"},"Action":"*"}}`
 	declare := create(`"Attributes":{"Policy":` + strconv.Quote(old) + `}`)
 	for stored, want := range map[string]int{old: 200, wire.WithRoots(old): 200, "": 400, wiretest.Policy(`"Sid":"other"`): 400} {
@@ -76,7 +78,7 @@ func TestAQueuesOwnPolicyMayBeSetAgain(t *testing.T) {
 			if _, reads := req.(*wire.GetQueueAttributesRequest); reads {
 				return &wire.GetQueueAttributesResponse{Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: stored}}}, nil
 			}
-			return emptyAnswer(req), nil
+			return emptyResponse(req), nil
 		})
 		for protocol, w := range callBoth(t, newTestHandler(t, backend, Config{}), "CreateQueue", declare) {
 			if w.Code != want {

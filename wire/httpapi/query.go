@@ -7,24 +7,23 @@ import (
 	"sqsd/wire"
 )
 
-// queryCodec is the AWS Query protocol (sqs-semantics 1.4 to 1.6): parameters in the URL or in a form, answers in XML,
-// and a queue's own address in place of its URL. It serves one request.
+// queryCodec implements the AWS Query protocol (sqs-semantics 1.4 to 1.6). Parameters arrive in the URL or a form body, the request path
+// may replace QueueUrl, and responses are XML. A queryCodec holds per-request state and must not be reused.
 type queryCodec struct {
 	handler *Handler
-	// noAction says that the request names no operation: the one error that has no error document.
+	// noAction is true if the request has no Action parameter. That is the only error without an ErrorResponse document.
 	noAction bool
 	sns      bool // the request is for SNS
 }
 
-// formContentType is that of parameters in a body.
 const formContentType = "application/x-www-form-urlencoded"
 
-// xmlContentTypes is shared by all responses; nobody changes it.
+// xmlContentTypes is shared by all responses and must not be modified.
 var xmlContentTypes = []string{"text/xml"}
 
 func (*queryCodec) contentType() []string { return xmlContentTypes }
 
-// decode finds the operation in the parameters. Those of a body count before those of the URL.
+// decode implements codec. Body parameters take precedence over URL parameters.
 func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 	texts := []string{r.URL.RawQuery}
 	if r.Method == http.MethodPost {
@@ -76,7 +75,7 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 	return call{name: name, action: row, req: req}, f.Decode(req)
 }
 
-// queueAddress is the path of a request if its last two segments are an account and a name, as in a queue's URL.
+// queueAddress strips a trailing slash from path and reports whether it ends in /ACCOUNT/NAME, as a queue URL does.
 func queueAddress(path string) (address string, ok bool) {
 	path = strings.TrimSuffix(path, "/")
 	slash := strings.LastIndexByte(path, '/')
@@ -94,7 +93,7 @@ func (c *queryCodec) namespace() string {
 	return xmlNamespace
 }
 
-func (c *queryCodec) appendAnswer(b []byte, name string, resp wire.Response, requestID string) ([]byte, error) {
+func (c *queryCodec) appendResponse(b []byte, name string, resp wire.Response, requestID string) ([]byte, error) {
 	x := xmlWriter{append(b, xmlHeader...)}
 	root := `Response xmlns="` + c.namespace() + `">`
 	if name == wire.GetCallerIdentity {
@@ -115,7 +114,7 @@ func (c *queryCodec) appendAnswer(b []byte, name string, resp wire.Response, req
 
 func (c *queryCodec) appendError(b []byte, e *wire.Error, requestID string, _ http.Header) (body []byte, status int) {
 	if c.noAction {
-		// Clients look for this element and nothing else, so the text for people is in a comment, which can have no "--".
+		// Clients expect exactly this element, so the explanation goes into an XML comment, which must not contain "--".
 		text := strings.ReplaceAll(e.Text, "--", "-%2D")
 		return append(b, "<UnknownOperationException/>\n<!-- "+text+" -->\n"...), http.StatusNotFound
 	}
@@ -141,7 +140,7 @@ const (
 	xmlNamespace = "http://queue.amazonaws.com/doc/2012-11-05/"
 )
 
-// fault says whose fault the error is, as the x-amzn-query-error header spells it.
+// fault returns the party responsible for an error, as spelled in the x-amzn-query-error header.
 func fault(c wire.Code) string {
 	if c.SenderFault() {
 		return "Sender"
@@ -149,7 +148,7 @@ func fault(c wire.Code) string {
 	return "Receiver"
 }
 
-// queryText is the text in the Query protocol, which has other words for an absent queue.
+// queryText returns an error's message for the Query protocol, in which AWS words the missing-queue error differently.
 func queryText(e *wire.Error) string {
 	if rest, ok := strings.CutPrefix(e.Text, wire.AbsentQueue); ok {
 		return wire.AbsentQueue + " for this wsdl version" + rest

@@ -15,7 +15,7 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-func TestQueryCallsComeByPostAndByGet(t *testing.T) {
+func TestQueryAcceptsPostAndGet(t *testing.T) {
 	parameters := "Action=SendMessage&QueueUrl=http://elsewhere/000000000000/q&MessageBody=a+b%2Bc&DelaySeconds=7"
 	want := &wire.SendMessageRequest{
 		QueueRef:   wire.QueueRef{QueueURL: "http://elsewhere/000000000000/q", Name: "q"},
@@ -30,7 +30,7 @@ func TestQueryCallsComeByPostAndByGet(t *testing.T) {
 	}
 }
 
-func TestQueryParametersOfABodyCountBeforeThoseOfTheURL(t *testing.T) {
+func TestQueryBodyOverridesURL(t *testing.T) {
 	backend := new(fakeBackend)
 	postForm(newTestHandler(t, backend, Config{}), "/?Action=PurgeQueue&QueueUrl=other", "QueueUrl=q&QueueUrl=third")
 	if len(backend.got) != 1 || backend.got[0].(*wire.PurgeQueueRequest).Name != "q" {
@@ -38,21 +38,25 @@ func TestQueryParametersOfABodyCountBeforeThoseOfTheURL(t *testing.T) {
 	}
 }
 
-func TestQueryListsAreReadLeniently(t *testing.T) {
+func TestQueryListsAreLenient(t *testing.T) {
 	for _, c := range []struct {
 		name, parameters string
 		want             wire.Request
 	}{
-		{"any order and gaps", "Action=UntagQueue&TagKey.10=c&TagKey.2=b&TagKey.1=a", &wire.UntagQueueRequest{TagKeys: wire.Names{"a", "b", "c"}}},
+		{"any order and gaps", "Action=UntagQueue&TagKey.10=c&TagKey.2=b&TagKey.1=a",
+			&wire.UntagQueueRequest{TagKeys: wire.Names{"a", "b", "c"}}},
 		{"no index", "Action=CreateQueue&QueueName=q&Attribute.Name=A&Attribute.Value=1",
 			&wire.CreateQueueRequest{QueueName: "q", Attributes: wire.Pairs{{Name: "A", Value: "1"}}}},
 		{"no index in a list of names", "Action=UntagQueue&TagKey=a", &wire.UntagQueueRequest{TagKeys: wire.Names{"a"}}},
-		{"indexes count before none", "Action=UntagQueue&TagKey=a&TagKey.5=b", &wire.UntagQueueRequest{TagKeys: wire.Names{"b"}}},
-		{"Tags for Tag", "Action=TagQueue&Tags.1.Key=k&Tags.1.Value=v", &wire.TagQueueRequest{Tags: wire.Pairs{{Name: "k", Value: "v"}}}},
-		{"Tags for Tag", "Action=CreateQueue&Tags.2.Key=k&Tags.2.Value=v", &wire.CreateQueueRequest{Tags: wire.Pairs{{Name: "k", Value: "v"}}}},
+		{"indexed overrides unindexed", "Action=UntagQueue&TagKey=a&TagKey.5=b", &wire.UntagQueueRequest{TagKeys: wire.Names{"b"}}},
+		{"Tags as an alias in TagQueue", "Action=TagQueue&Tags.1.Key=k&Tags.1.Value=v",
+			&wire.TagQueueRequest{Tags: wire.Pairs{{Name: "k", Value: "v"}}}},
+		{"Tags as an alias in CreateQueue", "Action=CreateQueue&Tags.2.Key=k&Tags.2.Value=v",
+			&wire.CreateQueueRequest{Tags: wire.Pairs{{Name: "k", Value: "v"}}}},
 		{"no value", "Action=TagQueue&Tag.1.Key=k", &wire.TagQueueRequest{Tags: wire.Pairs{{Name: "k", Value: ""}}}},
 		{"empty integer", "Action=ReceiveMessage&WaitTimeSeconds=", &wire.ReceiveMessageRequest{}},
-		{"unknown and too deep parameters", "Action=PurgeQueue&&a.b.c.d.e.f.g.h.i=1&=x&.=y&Version=2009-02-01&AWSAccessKeyId", &wire.PurgeQueueRequest{}},
+		{"unknown and too deep parameters", "Action=PurgeQueue&&a.b.c.d.e.f.g.h.i=1&=x&.=y&Version=2009-02-01&AWSAccessKeyId",
+			&wire.PurgeQueueRequest{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if queue, ok := c.want.(wire.QueueRequest); ok {
@@ -66,7 +70,7 @@ func TestQueryListsAreReadLeniently(t *testing.T) {
 	}
 }
 
-func TestQueryDecoderKeepsABoundedNumberOfMembers(t *testing.T) {
+func TestQueryDecoderBoundsLists(t *testing.T) {
 	many := func(action, element string, n int) wire.Request {
 		parameters := "QueueUrl=q&Action=" + action
 		for i := range n {
@@ -78,10 +82,12 @@ func TestQueryDecoderKeepsABoundedNumberOfMembers(t *testing.T) {
 		}
 		return req
 	}
-	if got := many("DeleteMessageBatch", "DeleteMessageBatchRequestEntry.#.Id=x", 100).(*wire.DeleteMessageBatchRequest); len(got.Entries) != 11 {
+	deletes := many("DeleteMessageBatch", "DeleteMessageBatchRequestEntry.#.Id=x", 100)
+	if got := deletes.(*wire.DeleteMessageBatchRequest); len(got.Entries) != 11 {
 		t.Errorf("%d entries", len(got.Entries))
 	}
-	if got := many("GetQueueAttributes", "AttributeName.#=x", 400).(*wire.GetQueueAttributesRequest); len(got.AttributeNames) != wire.MaxNames+1 {
+	names := many("GetQueueAttributes", "AttributeName.#=x", 400)
+	if got := names.(*wire.GetQueueAttributesRequest); len(got.AttributeNames) != wire.MaxNames+1 {
 		t.Errorf("%d names", len(got.AttributeNames))
 	}
 	if got := many("SendMessage", "MessageAttribute.#.Name=x#", 100).(*wire.SendMessageRequest); len(got.MessageAttributes) != 11 {
@@ -92,11 +98,11 @@ func TestQueryDecoderKeepsABoundedNumberOfMembers(t *testing.T) {
 	}
 }
 
-// The path stands in for QueueUrl, and queues can be asked for their own address (sqs-semantics 1.6).
-func TestQueryCallsToAQueuesAddress(t *testing.T) {
+// The request path replaces a missing QueueUrl parameter (sqs-semantics 1.6).
+func TestQueryQueueFromPath(t *testing.T) {
 	for _, c := range []struct {
 		address, parameters string
-		want                string // name of the queue, or the code of the refusal
+		want                string // queue name or error code
 	}{
 		{"/000000000000/q", "Action=PurgeQueue", "q"},
 		{"/behind/a/proxy/000000000000/q", "Action=PurgeQueue", "q"},
@@ -129,14 +135,14 @@ func TestQueryCallsToAQueuesAddress(t *testing.T) {
 	}
 }
 
-func TestGetQueueURLOnAQueuesAddressFindsAnyQueue(t *testing.T) {
+func TestGetQueueURLIgnoresPath(t *testing.T) {
 	w := get(newTestHandler(t, new(fakeBackend), Config{}), "/000000000000/absent", "Action=GetQueueUrl&QueueName=q")
 	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "<QueueUrl>http://sqs.test/000000000000/q</QueueUrl>") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
 
-func TestJSONCallsToAQueuesAddressWork(t *testing.T) {
+func TestJSONIgnoresPath(t *testing.T) {
 	r := httptest.NewRequest("POST", "http://sqs.test/000000000000/absent", strings.NewReader(`{"QueueUrl":"q"}`))
 	r.Header.Set("X-Amz-Target", "AmazonSQS.PurgeQueue")
 	w := httptest.NewRecorder()
@@ -147,7 +153,7 @@ func TestJSONCallsToAQueuesAddressWork(t *testing.T) {
 	}
 }
 
-func TestQueryCallWithoutAnActionIsNotFound(t *testing.T) {
+func TestQueryWithoutActionIsNotFound(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{})
 	for _, w := range []*httptest.ResponseRecorder{
 		get(h, "/", ""), get(h, "/000000000000/q", "QueueUrl=q"), postForm(h, "/", "Action="), postForm(h, "/", `{"Action":"ListQueues"}`),
@@ -159,7 +165,7 @@ func TestQueryCallWithoutAnActionIsNotFound(t *testing.T) {
 	}
 }
 
-func TestAnAddressWithoutAccountIsAnsweredWithTheRightOne(t *testing.T) {
+func TestBadPathErrorSuggestsURL(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{})
 	for _, parameters := range []string{"", "Action=PurgeQueue"} {
 		for address, right := range map[string]string{"/x/y/jobs": "jobs", "/x/y/a--b": "a--b", "/": "NAME"} {
@@ -178,16 +184,16 @@ func TestAnAddressWithoutAccountIsAnsweredWithTheRightOne(t *testing.T) {
 	}
 }
 
-func TestQueryKnowsNoOtherMethods(t *testing.T) {
+func TestQueryRejectsOtherMethods(t *testing.T) {
 	for _, method := range []string{"PUT", "DELETE", "HEAD", "OPTIONS"} {
 		w := httptest.NewRecorder()
 		r := httptest.NewRequest(method, "http://sqs.test/?Action=ListQueues", nil)
 		newTestHandler(t, new(fakeBackend), Config{}).ServeHTTP(w, r)
-		expectXMLRefusal(t, w, wire.UnknownOperation)
+		expectXMLRejection(t, w, wire.UnknownOperation)
 	}
 }
 
-func TestQueryAnswersCarryTheirHeaders(t *testing.T) {
+func TestQueryResponseHeaders(t *testing.T) {
 	const begin, end = xmlHeader + `<%Response xmlns="` + xmlNamespace + `">`,
 		`<ResponseMetadata><RequestId>request-1</RequestId></ResponseMetadata></%Response>`
 	h := newTestHandler(t, new(fakeBackend), Config{})
@@ -203,13 +209,14 @@ func TestQueryAnswersCarryTheirHeaders(t *testing.T) {
 	}
 }
 
-func TestQueryReceiveAnswersWithWhatWasAskedFor(t *testing.T) {
-	backend := &fakeBackend{answer: &wire.ReceiveMessageResponse{Messages: []wire.Message{{
+func TestQueryReceiveSelectsAttributes(t *testing.T) {
+	backend := &fakeBackend{response: &wire.ReceiveMessageResponse{Messages: []wire.Message{{
 		MessageID: "1", ReceiptHandle: "h", MD5OfBody: "m", Body: "a\r\n",
 		Attributes:        wire.Pairs{{Name: "SenderId", Value: "s"}, {Name: "SentTimestamp", Value: "1"}},
 		MessageAttributes: wire.MessageAttributes{{Name: "Hello", DataType: "String", StringValue: "There"}},
 	}}}}
-	w := get(newTestHandler(t, backend, Config{}), "/000000000000/q", "Action=ReceiveMessage&AttributeName.1=SenderId&MessageAttributeName.1=All")
+	w := get(newTestHandler(t, backend, Config{}), "/000000000000/q",
+		"Action=ReceiveMessage&AttributeName.1=SenderId&MessageAttributeName.1=All")
 	const want = `<Body>a&#xD;` + "\n" + `</Body><Attribute><Name>SenderId</Name><Value>s</Value></Attribute>` +
 		`<MD5OfMessageAttributes>a311262e065454b75da111d535b8dacd</MD5OfMessageAttributes><MessageAttribute><Name>Hello</Name>`
 	if !strings.Contains(w.Body.String(), want) {
@@ -218,12 +225,12 @@ func TestQueryReceiveAnswersWithWhatWasAskedFor(t *testing.T) {
 }
 
 func FuzzQuery(f *testing.F) {
-	for i, c := range refusals {
+	for i, c := range rejections {
 		if len(c.body) < 1024 {
 			f.Add("/", wiretest.Form(f, c.operation, c.body), i%2 == 0)
 		}
 	}
-	for _, c := range queryRefusals {
+	for _, c := range queryRejections {
 		if len(c.body) < 1024 {
 			f.Add("/000000000000/q", c.body, true)
 		}
@@ -245,15 +252,15 @@ func FuzzQuery(f *testing.F) {
 		}
 		for code := wire.Code(1); code.Known(); code++ {
 			if strings.Contains(w.Body.String(), "<Code>"+code.Query()+"</Code>") {
-				expectXMLRefusal(t, w, code)
+				expectXMLRejection(t, w, code)
 				return
 			}
 		}
-		t.Fatalf("%d %q is no error of the table", w.Code, w.Body)
+		t.Fatalf("unknown error code in response %d %q", w.Code, w.Body)
 	})
 }
 
-func TestAWrongQueueURLIsAnsweredWithTheRightOne(t *testing.T) {
+func TestBadQueueURLErrorSuggestsURL(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{})
 	for wrong, right := range map[string]string{
 		"http://sqs.test/a/b/jobs":                "http://sqs.test/000000000000/jobs",
@@ -269,14 +276,14 @@ func TestAWrongQueueURLIsAnsweredWithTheRightOne(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := post(h, "PurgeQueue", string(body))
-		expectRefusal(t, w, wire.QueueDoesNotExist)
+		expectRejection(t, w, wire.QueueDoesNotExist)
 		if !strings.HasSuffix(w.Body.String(), ": "+right+`"}`) {
 			t.Errorf("%.100q: %s", wrong, w.Body)
 		}
 	}
 }
 
-func TestElasticMQURLsWorkOnlyWithoutAuthentication(t *testing.T) {
+func TestElasticMQURLsRequireAuthOff(t *testing.T) {
 	open := newTestHandler(t, new(fakeBackend), Config{})
 	authenticated := newTestHandler(t, new(fakeBackend), Config{Verifier: newTestVerifier(t)})
 	for url, want := range map[string]string{

@@ -24,7 +24,7 @@ func BenchmarkQuery(b *testing.B) {
 	b.Run("EncodeReceive", func(b *testing.B) {
 		buf := make([]byte, 0, 4096)
 		for b.Loop() {
-			buf, _ = new(queryCodec).appendAnswer(buf[:0], "ReceiveMessage", received, "id")
+			buf, _ = new(queryCodec).appendResponse(buf[:0], "ReceiveMessage", received, "id")
 		}
 	})
 }

@@ -8,17 +8,17 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// queryJSONCodec is the Query protocol for callers that accept JSON, as HTTP libraries and API Gateway say by default.
-// The answer is built like the XML document, but of objects in an earlier form than that of the JSON protocol: a member
-// without a value is null, a map is a list of names and values, and some names begin with a small letter.
+// queryJSONCodec implements the Query protocol for clients that accept JSON, as API Gateway and some HTTP libraries do by default.
+// Responses mirror the XML structure in a legacy encoding that predates the JSON protocol: absent members are null, maps are lists of
+// name-value pairs, and some member names start in lower case.
 type queryJSONCodec struct{ *queryCodec }
 
 const queryJSONContentType = "application/json"
 
-// queryJSONContentTypes is shared by all responses; nobody changes it.
+// queryJSONContentTypes is shared by all responses and must not be modified.
 var queryJSONContentTypes = []string{queryJSONContentType}
 
-// contentType is XML for SNS, whose responses have no JSON form here.
+// contentType implements codec. SNS responses are always XML.
 func (c *queryJSONCodec) contentType() []string {
 	if c.sns {
 		return xmlContentTypes
@@ -29,13 +29,13 @@ func (c *queryJSONCodec) contentType() []string {
 // object is a JSON object.
 type object = map[string]any
 
-func (c *queryJSONCodec) appendAnswer(b []byte, name string, resp wire.Response, requestID string) ([]byte, error) {
+func (c *queryJSONCodec) appendResponse(b []byte, name string, resp wire.Response, requestID string) ([]byte, error) {
 	if c.sns {
-		return c.queryCodec.appendAnswer(b, name, resp, requestID)
+		return c.queryCodec.appendResponse(b, name, resp, requestID)
 	}
 	members := object{"ResponseMetadata": object{"RequestId": requestID}}
 	if !isEmpty(resp) {
-		members[name+"Result"] = earlierForm(resp)
+		members[name+"Result"] = legacyForm(resp)
 	}
 	return appendObject(b, object{name + "Response": members})
 }
@@ -45,7 +45,7 @@ func (c *queryJSONCodec) appendError(b []byte, e *wire.Error, requestID string, 
 		header["Content-Type"] = xmlContentTypes
 		return c.queryCodec.appendError(b, e, requestID, header)
 	}
-	b, _ = appendObject(b, object{ // which cannot fail: the texts of errors are legible
+	b, _ = appendObject(b, object{ // cannot fail: error texts are valid UTF-8
 		"Error":     object{"Code": e.Code.Query(), "Message": queryText(e), "Type": fault(e.Code)},
 		"RequestId": requestID,
 	})
@@ -57,8 +57,8 @@ func appendObject(b []byte, o object) ([]byte, error) {
 	return append(b, text...), err
 }
 
-// earlierForm is a result in the earlier form. Those of move tasks are younger than it.
-func earlierForm(resp wire.Response) any {
+// legacyForm converts a result to the legacy JSON encoding. Move task results postdate that encoding and are returned unchanged.
+func legacyForm(resp wire.Response) any {
 	switch resp := resp.(type) {
 	case *wire.ListQueuesResponse:
 		return object{"queueUrls": resp.QueueURLs, "NextToken": orNull(resp.NextToken)}
@@ -117,7 +117,7 @@ func objects[E any](list []E, of func(*E) object) []object {
 	return all
 }
 
-// orNull is a text, or null if it is empty.
+// orNull maps the empty string to JSON null.
 func orNull(text string) any {
 	if text == "" {
 		return nil

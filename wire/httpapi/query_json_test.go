@@ -11,7 +11,7 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// accepting serves a request whose sender accepts what an Accept header says.
+// accepting serves r with the given Accept header.
 func accepting(h http.Handler, accept string, r *http.Request) *httptest.ResponseRecorder {
 	r.Header.Set("Accept", accept)
 	w := httptest.NewRecorder()
@@ -19,18 +19,18 @@ func accepting(h http.Handler, accept string, r *http.Request) *httptest.Respons
 	return w
 }
 
-// Line by line the answers of testdata/answers.txt, in the form that AWS gives them to a Query call that accepts JSON.
-func TestQueryAnswersInJSONHaveTheirGoldenForm(t *testing.T) {
-	golden := wiretest.GoldenLines(t, "answers_query_json.txt", len(sampleAnswers())+1)
-	for i, resp := range append(sampleAnswers(), wire.Empty{}) {
-		got, err := (&queryJSONCodec{&queryCodec{}}).appendAnswer(nil, "X", resp, "id")
+// The golden file holds the responses of testdata/answers.txt, line by line, as AWS encodes them for a Query client that accepts JSON.
+func TestQueryJSONResponsesGolden(t *testing.T) {
+	golden := wiretest.GoldenLines(t, "answers_query_json.txt", len(sampleResponses())+1)
+	for i, resp := range append(sampleResponses(), wire.Empty{}) {
+		got, err := (&queryJSONCodec{&queryCodec{}}).appendResponse(nil, "X", resp, "id")
 		if err != nil || string(got) != golden[i] {
 			t.Errorf("got %s, %v, want %s", got, err, golden[i])
 		}
 	}
 }
 
-func TestQueryCallersThatAcceptJSONGetIt(t *testing.T) {
+func TestQueryContentNegotiation(t *testing.T) {
 	h := newTestHandler(t, new(fakeBackend), Config{})
 	const parameters = "Action=GetQueueUrl&QueueName=q"
 	for accept, want := range map[string]string{

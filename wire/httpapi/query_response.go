@@ -8,10 +8,10 @@ import (
 	"sqsd/wire"
 )
 
-// xmlWriter writes the results of the Query protocol (sqs-semantics 1.5): no attributes, lists as repeated elements.
+// xmlWriter encodes Query protocol results (sqs-semantics 1.5). It uses no XML attributes, and flattens lists into repeated elements.
 type xmlWriter struct{ text []byte }
 
-// isEmpty says that an operation has no output members.
+// isEmpty reports whether resp belongs to an action without output members.
 func isEmpty(resp wire.Response) bool {
 	switch resp.(type) {
 	case wire.Empty, *wire.Empty:
@@ -20,7 +20,7 @@ func isEmpty(resp wire.Response) bool {
 	return false
 }
 
-// result writes what is inside the result element of an operation.
+// result writes the content of an action's result element.
 func (x *xmlWriter) result(operation string, resp wire.Response) {
 	switch resp := resp.(type) {
 	case xmlResult:
@@ -151,7 +151,7 @@ func (x *xmlWriter) task(t *wire.MoveTaskResult) {
 
 func (x *xmlWriter) begin(name string) { x.text = append(append(append(x.text, '<'), name...), '>') }
 
-// end ends an element. One without content is a single tag, as SQS writes it: some clients look for the text.
+// end closes an element. An empty element becomes a self-closing tag, as in SQS, because some clients match the literal text.
 func (x *xmlWriter) end(name string) {
 	begin := len(x.text) - len(name) - len("<>")
 	if begin >= 0 && x.text[begin] == '<' && string(x.text[begin+1:len(x.text)-1]) == name {
@@ -175,9 +175,8 @@ func (x *xmlWriter) optional(name, value string) {
 
 func (x *xmlWriter) number(name string, value int64) { x.element(name, strconv.FormatInt(value, 10)) }
 
-// appendXMLText appends the content of an element. A carriage return must be written as a reference, or parsers make it
-// a line feed and the digest of a body is wrong. What is no character of XML becomes U+FFFD; of all answers only errors
-// that repeat a bad request can have such.
+// appendXMLText appends s as escaped character data. A carriage return must be escaped, or parsers normalize it to a line feed and the
+// body digest no longer matches. Characters that XML forbids become U+FFFD; they occur only in errors that echo an invalid request.
 func appendXMLText(b []byte, s string) []byte {
 	done := 0
 	for i := 0; i < len(s); {
@@ -191,7 +190,7 @@ func appendXMLText(b []byte, s string) []byte {
 	return append(b, s[done:]...)
 }
 
-// xmlEscape is what stands for a character in XML, or empty if it stands for itself.
+// xmlEscape returns the replacement for r in XML text, or "" if r needs none.
 func xmlEscape(r rune, size int) string {
 	switch {
 	case r == '&':

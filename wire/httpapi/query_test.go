@@ -11,21 +11,21 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// postForm calls with parameters in a body.
+// postForm serves a Query request with its parameters in the body.
 func postForm(h http.Handler, address, parameters string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, formCall(address, parameters))
 	return w
 }
 
-// get calls with parameters in the URL.
+// get serves a Query request with its parameters in the URL.
 func get(h http.Handler, address, parameters string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://sqs.test"+address+"?"+parameters, nil))
 	return w
 }
 
-// decodeForm decodes parameters as a request to the root.
+// decodeForm decodes parameters as the body of a POST to "/".
 func decodeForm(t testing.TB, parameters string) (wire.Request, *wire.Error) {
 	t.Helper()
 	r := httptest.NewRequest(http.MethodPost, "http://sqs.test/", nil)
@@ -34,14 +34,14 @@ func decodeForm(t testing.TB, parameters string) (wire.Request, *wire.Error) {
 }
 
 // In testdata/answers_query.txt a line feed is written as \n.
-func TestAnswersHaveTheirGoldenXML(t *testing.T) {
-	golden := wiretest.GoldenLines(t, "answers_query.txt", len(sampleAnswers())+1)
-	for i, resp := range append(sampleAnswers(), wire.Empty{}) {
+func TestXMLResponsesGolden(t *testing.T) {
+	golden := wiretest.GoldenLines(t, "answers_query.txt", len(sampleResponses())+1)
+	for i, resp := range append(sampleResponses(), wire.Empty{}) {
 		action := "X"
 		if _, ok := resp.(*wire.BatchResponse); ok {
 			action = "DeleteMessageBatch"
 		}
-		text, err := new(queryCodec).appendAnswer(nil, action, resp, "id")
+		text, err := new(queryCodec).appendResponse(nil, action, resp, "id")
 		got, ok := strings.CutPrefix(string(text), xmlHeader)
 		if err != nil || !ok || strings.ReplaceAll(got, "\n", `\n`) != golden[i] {
 			t.Errorf("got %s, want %s", text, golden[i])
@@ -52,7 +52,7 @@ func TestAnswersHaveTheirGoldenXML(t *testing.T) {
 	}
 }
 
-func TestXMLTextSurvivesAParser(t *testing.T) {
+func TestXMLTextRoundTrip(t *testing.T) {
 	for _, text := range []string{"a\r\nb\rc\td", `<&>"'`, "]]>", "\u0085\u2028\u007f", "\U0001F600é", " x ", ""} {
 		var back struct{ Body string }
 		x := new(xmlWriter)
@@ -68,32 +68,32 @@ func TestXMLTextSurvivesAParser(t *testing.T) {
 	}
 }
 
-// queryRefusals can only be said, or are only answered so, in the Query protocol (sqs-semantics 1.4, 1.6). Their
-// parameters are as sent.
-var queryRefusals = []refusal{
+// queryRejections are specific to the Query protocol (sqs-semantics 1.4, 1.6). Their bodies are raw forms rather than JSON.
+var queryRejections = []requestCase{
 	{"protocol: bad escape in a value", "ListQueues", "Action=ListQueues&QueueNamePrefix=%zz", wire.Serialization},
 	{"protocol: bad escape in a name", "ListQueues", "Action=ListQueues&%zz=1", wire.Serialization},
 	{"protocol: invalid UTF-8", "SendMessage", "Action=SendMessage&QueueUrl=q&MessageBody=%FF", wire.Serialization},
 	{"protocol: bad base64", "SendMessage", "Action=SendMessage&QueueUrl=q&MessageBody=b&MessageAttribute.1.Name=a&" +
 		"MessageAttribute.1.Value.DataType=Binary&MessageAttribute.1.Value.BinaryValue=*", wire.Serialization},
 	{"protocol: unknown action", "StealMessage", "Action=StealMessage", wire.UnknownOperation},
-	{"protocol: action in another case", "listqueues", "Action=listqueues", wire.UnknownOperation},
-	{"protocol: too many parameters", "ListQueues", "Action=ListQueues" + strings.Repeat("&a=", wire.MaxFormParameters), wire.InvalidParameterValue},
+	{"protocol: action in the wrong case", "listqueues", "Action=listqueues", wire.UnknownOperation},
+	{"protocol: too many parameters", "ListQueues", "Action=ListQueues" + strings.Repeat("&a=", wire.MaxFormParameters),
+		wire.InvalidParameterValue},
 	{"protocol: body over the limit", "ListQueues", "Action=ListQueues&a=" + text(wire.DefaultMaxBodyBytes), wire.InvalidParameterValue},
 	{"protocol: control characters for an integer", "ReceiveMessage", "Action=ReceiveMessage&QueueUrl=q&WaitTimeSeconds=" +
 		strings.Repeat("%01", 2000), wire.InvalidParameterValue},
 	{"protocol: text for an integer", "ReceiveMessage", "Action=ReceiveMessage&QueueUrl=q&WaitTimeSeconds=soon", wire.InvalidParameterValue},
-	{"protocol: name given twice", "CreateQueue", "Action=CreateQueue&QueueName=n&Attribute.1.Name=DelaySeconds&Attribute.1.Value=1&" +
+	{"protocol: duplicate name", "CreateQueue", "Action=CreateQueue&QueueName=n&Attribute.1.Name=DelaySeconds&Attribute.1.Value=1&" +
 		"Attribute.2.Name=DelaySeconds&Attribute.2.Value=2", wire.InvalidParameterValue},
-	{"protocol: name given twice", "SendMessage", "Action=SendMessage&QueueUrl=q&MessageBody=b&MessageAttribute.1.Name=a&" +
+	{"protocol: duplicate name", "SendMessage", "Action=SendMessage&QueueUrl=q&MessageBody=b&MessageAttribute.1.Name=a&" +
 		"MessageAttribute.2.Name=a", wire.InvalidParameterValue},
 	{"queue: no URL", "SendMessage", "Action=SendMessage&MessageBody=b", wire.InvalidAddress},
 	{"queue: empty URL", "TagQueue", "Action=TagQueue&QueueUrl=&Tag.1.Key=k&Tag.1.Value=v", wire.InvalidAddress},
-	{"queue: absent by its bare name", "DeleteMessage", "Action=DeleteMessage&QueueUrl=absent&ReceiptHandle=" + text(1025), wire.QueueDoesNotExist},
+	{"queue: unknown bare name", "DeleteMessage", "Action=DeleteMessage&QueueUrl=absent&ReceiptHandle=" + text(1025), wire.QueueDoesNotExist},
 }
 
-// expectXMLRefusal checks the whole error document (sqs-semantics 1.5).
-func expectXMLRefusal(t *testing.T, w *httptest.ResponseRecorder, want wire.Code) {
+// expectXMLRejection checks the whole error document (sqs-semantics 1.5).
+func expectXMLRejection(t *testing.T, w *httptest.ResponseRecorder, want wire.Code) {
 	t.Helper()
 	var document struct {
 		XMLName xml.Name
@@ -112,7 +112,7 @@ func expectXMLRefusal(t *testing.T, w *httptest.ResponseRecorder, want wire.Code
 		t.Errorf("got %d %s, want %d %s", w.Code, w.Body, want.Status(), want.Query())
 	}
 	if e.Message == "" || len(e.Message) > 2*wire.MaxEcho {
-		t.Errorf("text of %d bytes", len(e.Message))
+		t.Errorf("the error message is empty or too long: %d bytes", len(e.Message))
 	}
 	header := w.Header()
 	if document.RequestID != header.Get("x-amzn-RequestId") || header.Get("Content-Type") != "text/xml" ||

@@ -10,15 +10,16 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// quota is a row of the quotas in docs/compatibility.md, as far as one request alone can keep or break it.
+// quota holds the boundary cases for one row of the quota table in docs/compatibility.md. It covers only limits that a single request can
+// exceed.
 type quota struct {
-	name     string // of the row
-	accepted []refusal
-	refused  []refusal
+	name     string // row title
+	accepted []requestCase
+	rejected []requestCase
 }
 
-// TestQuotas calls with the largest and least values that are accepted, and with the next ones, which are refused. Cases
-// are named by row, what becomes of them, protocol, operation and, if refused, query code.
+// TestQuotas checks that the values at each limit are accepted and those just beyond it are rejected. Subtests are named by quota,
+// outcome, protocol, action and, for a rejection, error code.
 func TestQuotas(t *testing.T) {
 	for _, q := range quotas {
 		for _, c := range q.accepted {
@@ -30,11 +31,11 @@ func TestQuotas(t *testing.T) {
 				})
 			}
 		}
-		for _, c := range q.refused {
+		for _, c := range q.rejected {
 			backend := new(fakeBackend)
 			for protocol, w := range callBoth(t, newTestHandler(t, backend, Config{}), c.operation, c.body) {
-				t.Run(q.name+"/refused/"+protocol+"/"+c.operation+"/"+c.want.Query()+"/"+c.name, func(t *testing.T) {
-					expectRefusalIn(t, protocol, w, c.want)
+				t.Run(q.name+"/rejected/"+protocol+"/"+c.operation+"/"+c.want.Query()+"/"+c.name, func(t *testing.T) {
+					expectRejectionIn(t, protocol, w, c.want)
 					if len(backend.got) > 0 {
 						t.Errorf("the backend got %+v", backend.got)
 					}
@@ -44,16 +45,16 @@ func TestQuotas(t *testing.T) {
 	}
 }
 
-func good(name, operation, body string) refusal { return refusal{name, operation, body, 0} }
+func good(name, operation, body string) requestCase { return requestCase{name, operation, body, 0} }
 
 func setting(name, value string) string {
 	return sendTo + `"Attributes":{"` + name + `":"` + strings.ReplaceAll(value, `"`, `\"`) + `"}}`
 }
 
-// valued are edges of a number that a queue attribute has.
-func valued(attribute string, code wire.Code, numbers ...string) (cases []refusal) {
+// attributeCases returns one SetQueueAttributes case for each value of a numeric attribute.
+func attributeCases(attribute string, code wire.Code, numbers ...string) (cases []requestCase) {
 	for _, n := range numbers {
-		cases = append(cases, refusal{attribute + " " + n, "SetQueueAttributes", setting(attribute, n), code})
+		cases = append(cases, requestCase{attribute + " " + n, "SetQueueAttributes", setting(attribute, n), code})
 	}
 	return cases
 }
@@ -66,7 +67,7 @@ func allowed(n int) string {
 	return setting("RedriveAllowPolicy", `{"redrivePermission":"byQueue","sourceQueueArns":[`+wiretest.List(`"arn:aws:sqs:r:0:s"`, n)+`]}`)
 }
 
-// sized is a message whose body and attribute have n bytes together.
+// sized returns a send request whose body and attribute total n bytes.
 func sized(n int) string {
 	const attribute = 1 + 6 + 3 // name, type, value
 	return sendTo + `"MessageBody":"` + text(n-attribute) + `","MessageAttributes":{"a":{"DataType":"String","StringValue":"abc"}}}`
@@ -76,7 +77,7 @@ func inGroup(group, dedup string) string {
 	return sendToFIFO + `"MessageBody":"b","MessageGroupId":"` + group + `","MessageDeduplicationId":"` + dedup + `"}`
 }
 
-// policySized is a policy of n bytes.
+// policySized returns a policy of exactly n bytes.
 func policySized(n int) string {
 	return wiretest.Policy(`"Sid":"` + text(n-len(wiretest.Policy(`"Sid":""`))) + `"`)
 }
@@ -85,7 +86,7 @@ func statements(n int) string {
 	return `{"Statement":[` + wiretest.List(`{"Effect":"Allow","Principal":"*","Action":"sqs:*"}`, n) + `]}`
 }
 
-// principals are n, each named twice.
+// principals returns a policy with n distinct principals, each listed both as an account ID and as a root ARN.
 func principals(n int) string {
 	var all []string
 	for i := range n {

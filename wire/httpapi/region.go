@@ -8,10 +8,10 @@ import (
 	"sqsd/wire/sigv4"
 )
 
-// Where nobody has to sign, callers may sign for any region, and each sees the queues in its own one. Backends know only that of the
-// server. So ARNs are translated on their way in and out.
+// When authentication is off, a client may sign for any region and sees the queues in that region. The backend knows only the server's
+// region, so the handler rewrites the ARNs in requests and responses.
 
-// regionOf is the region that a caller has signed for, if that is another one than the server's and may be.
+// regionOf returns the caller's signing region if ARNs must be rewritten for it, and "" otherwise.
 func (h *Handler) regionOf(r *http.Request) string {
 	if h.config.Verifier != nil || h.config.Region == "" {
 		return ""
@@ -59,7 +59,7 @@ func (h *Handler) rewriteRegion(text, from, to string) string {
 	return strings.ReplaceAll(text, wire.QueueARN(from, h.config.Account, ""), wire.QueueARN(to, h.config.Account, ""))
 }
 
-// namesQueues says that the values of a queue attribute have ARNs of queues.
+// namesQueues reports whether the value of a queue attribute can contain queue ARNs.
 func namesQueues(attribute string) bool {
 	switch attribute {
 	case wire.AttrPolicy, wire.AttrRedrivePolicy, wire.AttrRedriveAllowPolicy, wire.AttrQueueARN:
@@ -76,7 +76,8 @@ func (v *view) toCallerRegion(text string) string {
 	return text
 }
 
-// checkSources refuses a redrive allow policy with a queue of another region, which can have no dead letters here (sqs-semantics 2.12).
+// checkSources rejects a redrive allow policy that lists a queue in another region, because dead letters cannot cross regions
+// (sqs-semantics 2.12).
 func (h *Handler) checkSources(attributes wire.Pairs) *wire.Error {
 	text, _ := attributes.Get(wire.AttrRedriveAllowPolicy)
 	allow, err := wire.ParseRedriveAllowPolicy(text)
@@ -85,7 +86,8 @@ func (h *Handler) checkSources(attributes wire.Pairs) *wire.Error {
 	}
 	for _, arn := range allow.Sources {
 		if region, _, _, _ := wire.ParseARN(arn); region != h.config.Region {
-			return wire.BadValue(wire.AttrRedriveAllowPolicy, text, "The queue "+wire.Clip(arn)+" must be in the same region, which is "+h.config.Region+".")
+			return wire.BadValue(wire.AttrRedriveAllowPolicy, text,
+				"The queue "+wire.Clip(arn)+" must be in the same region, which is "+h.config.Region+".")
 		}
 	}
 	return nil

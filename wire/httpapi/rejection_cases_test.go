@@ -8,8 +8,8 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// refusal is a bad call, with its parameters as JSON, and the code that it must be answered with.
-type refusal struct {
+// requestCase is a request, with its parameters as JSON, and the expected error code. The code is 0 for a valid request.
+type requestCase struct {
 	name, operation, body string
 	want                  wire.Code
 }
@@ -63,8 +63,8 @@ func permit(label, accounts, actions string) string {
 	return sendTo + `"Label":"` + label + `","AWSAccountIds":[` + accounts + `],"Actions":[` + actions + `]}`
 }
 
-// refusals are the same in both protocols; they follow sqs-semantics 2 to 5 and 9.
-var refusals = []refusal{
+// rejections apply to both protocols (sqs-semantics 2 to 5 and 9).
+var rejections = []requestCase{
 	{"queue: URL without a queue", "PurgeQueue", `{"QueueUrl":"http://sqs.test/"}`, wire.QueueDoesNotExist},
 	{"queue: URL of another account", "PurgeQueue", `{"QueueUrl":"http://sqs.test/123456789012/q"}`, wire.QueueDoesNotExist},
 	{"queue: URL with a bad name", "DeleteQueue", `{"QueueUrl":"http://sqs.test/000000000000/a.b"}`, wire.QueueDoesNotExist},
@@ -76,11 +76,12 @@ var refusals = []refusal{
 	{"name: missing", "CreateQueue", `{}`, wire.MissingParameter},
 	{"name: bad character", "CreateQueue", `{"QueueName":"a.b"}`, wire.InvalidParameterValue},
 	{"name: .fifo without FifoQueue", "CreateQueue", `{"QueueName":"q.fifo"}`, wire.InvalidParameterValue},
-	{"name: .fifo with FifoQueue false", "CreateQueue", `{"QueueName":"q.fifo","Attributes":{"FifoQueue":"false"}}`, wire.InvalidParameterValue},
+	{"name: .fifo with FifoQueue false", "CreateQueue", `{"QueueName":"q.fifo","Attributes":{"FifoQueue":"false"}}`,
+		wire.InvalidParameterValue},
 	{"name: FifoQueue without .fifo", "CreateQueue", create(`"Attributes":{"FifoQueue":"true"}`), wire.InvalidParameterValue},
 	{"name: missing in GetQueueUrl", "GetQueueUrl", `{}`, wire.InvalidParameterValue},
-	{"name: impossible in GetQueueUrl", "GetQueueUrl", `{"QueueName":"a b"}`, wire.QueueDoesNotExist},
-	{"name: of another account", "GetQueueUrl", `{"QueueName":"q","QueueOwnerAWSAccountId":"123456789012"}`, wire.QueueDoesNotExist},
+	{"name: invalid in GetQueueUrl", "GetQueueUrl", `{"QueueName":"a b"}`, wire.QueueDoesNotExist},
+	{"name: other account", "GetQueueUrl", `{"QueueName":"q","QueueOwnerAWSAccountId":"123456789012"}`, wire.QueueDoesNotExist},
 	{"name: unknown in GetQueueUrl", "GetQueueUrl", `{"QueueName":"absent"}`, wire.QueueDoesNotExist},
 
 	{"attribute: unknown name", "CreateQueue", create(`"Attributes":{"Colour":"red"}`), wire.InvalidAttributeName},
@@ -97,7 +98,8 @@ var refusals = []refusal{
 		create(`"Attributes":{"KmsMasterKeyId":"k","SqsManagedSseEnabled":"true"}`), wire.InvalidAttributeName},
 	{"attribute: none to set", "SetQueueAttributes", sendTo + `"Attributes":{}}`, wire.MissingParameter},
 	{"attribute: unknown name to get", "GetQueueAttributes", sendTo + `"AttributeNames":["All","Colour"]}`, wire.InvalidAttributeName},
-	{"attribute: too many names to get", "GetQueueAttributes", sendTo + `"AttributeNames":[` + wiretest.List(`"All"`, 257) + `]}`, wire.InvalidParameterValue},
+	{"attribute: too many names to get", "GetQueueAttributes", sendTo + `"AttributeNames":[` + wiretest.List(`"All"`, 257) + `]}`,
+		wire.InvalidParameterValue},
 
 	{"tags: empty key", "CreateQueue", create(`"tags":{"":"v"}`), wire.InvalidParameterValue},
 	{"tags: bad character", "CreateQueue", create(`"tags":{"k!":"v"}`), wire.InvalidParameterValue},
@@ -121,7 +123,8 @@ var refusals = []refusal{
 	{"message attributes: unknown type", "SendMessage", attribute("a", `"DataType":"Float","StringValue":"1"`), wire.InvalidParameterValue},
 	{"message attributes: no value", "SendMessage", attribute("a", `"DataType":"String"`), wire.InvalidParameterValue},
 	{"message attributes: empty value", "SendMessage", attribute("a", `"DataType":"String","StringValue":""`), wire.InvalidParameterValue},
-	{"message attributes: bad character", "SendMessage", attribute("a", `"DataType":"String","StringValue":"\u0001"`), wire.InvalidParameterValue},
+	{"message attributes: bad character", "SendMessage", attribute("a", `"DataType":"String","StringValue":"\u0001"`),
+		wire.InvalidParameterValue},
 	{"message attributes: not a number", "SendMessage", attribute("a", `"DataType":"Number","StringValue":"x"`), wire.InvalidParameterValue},
 	{"message attributes: list", "SendMessage", attribute("a", `"DataType":"String","StringListValues":["v"]`), wire.UnsupportedOperation},
 	{"system attributes: unknown", "SendMessage",
@@ -136,16 +139,18 @@ var refusals = []refusal{
 	{"batch: no entries", "ChangeMessageVisibilityBatch", batch(), wire.EmptyBatchRequest},
 	{"batch: no id", "DeleteMessageBatch", batch(`{"ReceiptHandle":"h"}`), wire.InvalidBatchEntryID},
 	{"batch: bad character in id", "ChangeMessageVisibilityBatch", batch(`{"Id":"a.b"}`), wire.InvalidBatchEntryID},
-	{"batch: bad id before same ids", "SendMessageBatch", batch(`{"Id":"a"}`, `{"Id":"a"}`, `{"Id":"!"}`), wire.InvalidBatchEntryID},
-	{"batch: same ids", "SendMessageBatch", batch(`{"Id":"a"}`, `{"Id":"b"}`, `{"Id":"a"}`), wire.BatchEntryIdsNotDistinct},
-	{"batch: same ids", "DeleteMessageBatch", batch(`{"Id":"a"}`, `{"Id":"a"}`), wire.BatchEntryIdsNotDistinct},
-	{"batch: same ids", "ChangeMessageVisibilityBatch", batch(`{"Id":"a"}`, `{"Id":"a"}`), wire.BatchEntryIdsNotDistinct},
+	{"batch: bad id before duplicate ids", "SendMessageBatch", batch(`{"Id":"a"}`, `{"Id":"a"}`, `{"Id":"!"}`), wire.InvalidBatchEntryID},
+	{"batch: duplicate ids", "SendMessageBatch", batch(`{"Id":"a"}`, `{"Id":"b"}`, `{"Id":"a"}`), wire.BatchEntryIdsNotDistinct},
+	{"batch: duplicate ids", "DeleteMessageBatch", batch(`{"Id":"a"}`, `{"Id":"a"}`), wire.BatchEntryIdsNotDistinct},
+	{"batch: duplicate ids", "ChangeMessageVisibilityBatch", batch(`{"Id":"a"}`, `{"Id":"a"}`), wire.BatchEntryIdsNotDistinct},
 	{"batch: count before size", "SendMessageBatch", entries(11, wire.MaxMessageBytes/10), wire.TooManyEntriesInBatchRequest},
-	{"batch: count before bad id", "DeleteMessageBatch", batch(strings.Split(wiretest.List(`{"Id":"!"}`, 11), ",")...), wire.TooManyEntriesInBatchRequest},
-	{"batch: same ids before size", "SendMessageBatch",
+	{"batch: count before bad id", "DeleteMessageBatch", batch(strings.Split(wiretest.List(`{"Id":"!"}`, 11), ",")...),
+		wire.TooManyEntriesInBatchRequest},
+	{"batch: duplicate ids before size", "SendMessageBatch",
 		batch(`{"Id":"a","MessageBody":"`+text(wire.MaxMessageBytes)+`"}`, `{"Id":"a","MessageBody":"b"}`), wire.BatchEntryIdsNotDistinct},
 
-	{"receive: too many names", "ReceiveMessage", sendTo + `"MessageAttributeNames":[` + wiretest.List(`"a"`, 257) + `]}`, wire.InvalidParameterValue},
+	{"receive: too many names", "ReceiveMessage", sendTo + `"MessageAttributeNames":[` + wiretest.List(`"a"`, 257) + `]}`,
+		wire.InvalidParameterValue},
 
 	{"delete: no handle", "DeleteMessage", sendTo + `"x":1}`, wire.MissingParameter},
 	{"visibility: no handle", "ChangeMessageVisibility", sendTo + `"VisibilityTimeout":1}`, wire.MissingParameter},
@@ -187,7 +192,7 @@ var refusals = []refusal{
 	{"permission: bad label", "AddPermission", permit("a.b", `"111111111111"`, `"*"`), wire.InvalidParameterValue},
 	{"permission: no actions", "AddPermission", permit("l", `"111111111111"`, ``), wire.MissingParameter},
 	{"permission: unknown action", "AddPermission", permit("l", `"111111111111"`, `"StealMessage"`), wire.InvalidParameterValue},
-	{"permission: the owner's action", "AddPermission", permit("l", `"111111111111"`, `"SetQueueAttributes"`), wire.InvalidParameterValue},
+	{"permission: owner-only action", "AddPermission", permit("l", `"111111111111"`, `"SetQueueAttributes"`), wire.InvalidParameterValue},
 	{"permission: batch action", "AddPermission", permit("l", `"111111111111"`, `"SendMessageBatch"`), wire.InvalidParameterValue},
 	{"permission: no accounts", "AddPermission", permit("l", ``, `"*"`), wire.InvalidParameterValue},
 	{"permission: bad account", "AddPermission", permit("l", `"11111111111"`, `"*"`), wire.InvalidParameterValue},
@@ -207,16 +212,16 @@ var refusals = []refusal{
 	{"move: bad source", "ListMessageMoveTasks", `{"SourceArn":"arn:aws:sns:r:000000000000:q"}`, wire.InvalidParameterValue},
 }
 
-// jsonRefusals can only be said, or are only answered so, in the JSON protocol (sqs-semantics 1.2, 3.1, 9).
-var jsonRefusals = []refusal{
+// jsonRejections are specific to the JSON protocol (sqs-semantics 1.2, 3.1, 9).
+var jsonRejections = []requestCase{
 	{"protocol: empty body", "ListQueues", ``, wire.Serialization},
 	{"protocol: not JSON", "ListQueues", `{`, wire.Serialization},
-	{"protocol: more after the object", "ListQueues", `{} {}`, wire.Serialization},
+	{"protocol: trailing data", "ListQueues", `{} {}`, wire.Serialization},
 	{"protocol: list", "ListQueues", `[]`, wire.Serialization},
 	{"protocol: null", "ListQueues", `null`, wire.Serialization},
 	{"protocol: string", "ListQueues", `"{}"`, wire.Serialization},
 	{"protocol: invalid UTF-8", "SendMessage", sendTo + "\"MessageBody\":\"\xff\"}", wire.Serialization},
-	{"protocol: member twice", "SendMessage", sendBody + `"MessageBody":"c"}`, wire.Serialization},
+	{"protocol: duplicate member", "SendMessage", sendBody + `"MessageBody":"c"}`, wire.Serialization},
 	{"protocol: number for a string", "SendMessage", sendTo + `"MessageBody":1}`, wire.Serialization},
 	{"protocol: number for a map value", "CreateQueue", create(`"Attributes":{"DelaySeconds":1}`), wire.Serialization},
 	{"protocol: list for a map", "CreateQueue", create(`"Attributes":[]`), wire.Serialization},
@@ -225,12 +230,13 @@ var jsonRefusals = []refusal{
 	{"protocol: map for a list", "SendMessageBatch", sendTo + `"Entries":{}}`, wire.Serialization},
 	{"protocol: bad base64", "SendMessage", attribute("a", `"DataType":"Binary","BinaryValue":"*"`), wire.Serialization},
 	{"protocol: unknown operation", "StealMessage", `{}`, wire.UnknownOperation},
-	{"protocol: operation in another case", "listqueues", `{}`, wire.UnknownOperation},
+	{"protocol: operation in the wrong case", "listqueues", `{}`, wire.UnknownOperation},
 	{"protocol: no operation", "", `{}`, wire.UnknownOperation},
 	{"protocol: body over the limit", "ListQueues", `{"x":"` + text(wire.DefaultMaxBodyBytes) + `"}`, wire.InvalidParameterValue},
 	{"queue: no URL", "SendMessage", `{"MessageBody":"b"}`, wire.QueueDoesNotExist},
 	{"queue: URL is null", "PurgeQueue", `{"QueueUrl":null}`, wire.QueueDoesNotExist},
 	{"body: lone surrogate", "SendMessage", sendTo + `"MessageBody":"\ud800"}`, wire.InvalidMessageContents},
-	{"message attributes: lone surrogate", "SendMessage", attribute("a", `"DataType":"String","StringValue":"\udfff"`), wire.InvalidParameterValue},
+	{"message attributes: lone surrogate", "SendMessage", attribute("a", `"DataType":"String","StringValue":"\udfff"`),
+		wire.InvalidParameterValue},
 	{"batch: null entry", "DeleteMessageBatch", batch(`null`), wire.InvalidBatchEntryID},
 }

@@ -13,42 +13,42 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// TestRefusals names each case by protocol, operation and query code.
-func TestRefusals(t *testing.T) {
-	refuse := func(protocol string, c refusal, call func(http.Handler, refusal) *httptest.ResponseRecorder) {
+// TestRejections checks that invalid requests fail without reaching the backend. Subtests are named protocol/action/code/case.
+func TestRejections(t *testing.T) {
+	run := func(protocol string, c requestCase, call func(http.Handler, requestCase) *httptest.ResponseRecorder) {
 		t.Run(protocol+"/"+c.operation+"/"+c.want.Query()+"/"+c.name, func(t *testing.T) {
 			backend := new(fakeBackend)
 			w := call(newTestHandler(t, backend, Config{}), c)
-			expectRefusalIn(t, protocol, w, c.want)
+			expectRejectionIn(t, protocol, w, c.want)
 			if len(backend.got) > 0 {
 				t.Errorf("the backend got %+v", backend.got)
 			}
 		})
 	}
-	for _, c := range slices.Concat(refusals, jsonRefusals) {
-		refuse("JSON", c, func(h http.Handler, c refusal) *httptest.ResponseRecorder { return post(h, c.operation, c.body) })
+	for _, c := range slices.Concat(rejections, jsonRejections) {
+		run("JSON", c, func(h http.Handler, c requestCase) *httptest.ResponseRecorder { return post(h, c.operation, c.body) })
 	}
-	for _, c := range refusals {
-		refuse("Query", c, func(h http.Handler, c refusal) *httptest.ResponseRecorder {
+	for _, c := range rejections {
+		run("Query", c, func(h http.Handler, c requestCase) *httptest.ResponseRecorder {
 			return postForm(h, "/", wiretest.Form(t, c.operation, c.body))
 		})
 	}
-	for _, c := range queryRefusals {
-		refuse("Query", c, func(h http.Handler, c refusal) *httptest.ResponseRecorder { return postForm(h, "/", c.body) })
+	for _, c := range queryRejections {
+		run("Query", c, func(h http.Handler, c requestCase) *httptest.ResponseRecorder { return postForm(h, "/", c.body) })
 	}
 }
 
-func expectRefusalIn(t *testing.T, protocol string, w *httptest.ResponseRecorder, want wire.Code) {
+func expectRejectionIn(t *testing.T, protocol string, w *httptest.ResponseRecorder, want wire.Code) {
 	t.Helper()
 	if protocol == "JSON" {
-		expectRefusal(t, w, want)
+		expectRejection(t, w, want)
 	} else {
-		expectXMLRefusal(t, w, want)
+		expectXMLRejection(t, w, want)
 	}
 }
 
-// expectRefusal checks the whole error shape (sqs-semantics 1.3).
-func expectRefusal(t *testing.T, w *httptest.ResponseRecorder, want wire.Code) {
+// expectRejection checks the whole error shape (sqs-semantics 1.3).
+func expectRejection(t *testing.T, w *httptest.ResponseRecorder, want wire.Code) {
 	t.Helper()
 	var body struct {
 		Type    string `json:"__type"`
@@ -67,15 +67,15 @@ func expectRefusal(t *testing.T, w *httptest.ResponseRecorder, want wire.Code) {
 			want.Status(), want.Shape())
 	}
 	if body.Message == "" || len(body.Message) > 2*wire.MaxEcho {
-		t.Errorf("text of %d bytes", len(body.Message))
+		t.Errorf("the error message is empty or too long: %d bytes", len(body.Message))
 	}
 	if header.Get("x-amzn-RequestId") == "" || header.Get("Content-Type") != "application/x-amz-json-1.0" {
 		t.Errorf("headers %v", header)
 	}
 }
 
-// TestRefusedEntriesAreMarkedAndTheBatchGoesOn names its cases by protocol, operation and query code.
-func TestRefusedEntriesAreMarkedAndTheBatchGoesOn(t *testing.T) {
+// An invalid entry is marked with its error, and the batch still reaches the backend. Subtests are named protocol/action/code.
+func TestBatchMarksInvalidEntries(t *testing.T) {
 	for _, c := range []struct {
 		operation, entry string
 		want             wire.Code
@@ -86,7 +86,8 @@ func TestRefusedEntriesAreMarkedAndTheBatchGoesOn(t *testing.T) {
 		{"SendMessageBatch", `"MessageBody":"b","MessageDeduplicationId":"d"`, wire.InvalidParameterValue},
 		{"SendMessageBatch", `"MessageBody":"b","MessageGroupId":""`, wire.InvalidParameterValue},
 		{"SendMessageBatch", `"MessageBody":"b","MessageAttributes":{"a":{"DataType":"x"}}`, wire.InvalidParameterValue},
-		{"SendMessageBatch", `"MessageBody":"b","MessageAttributes":{"a":{"DataType":"String","BinaryListValues":["YQ=="]}}`, wire.UnsupportedOperation},
+		{"SendMessageBatch", `"MessageBody":"b","MessageAttributes":{"a":{"DataType":"String","BinaryListValues":["YQ=="]}}`,
+			wire.UnsupportedOperation},
 		{"DeleteMessageBatch", `"x":1`, wire.MissingParameter},
 		{"DeleteMessageBatch", `"ReceiptHandle":"` + text(1025) + `"`, wire.ReceiptHandleIsInvalid},
 		{"ChangeMessageVisibilityBatch", `"VisibilityTimeout":1`, wire.MissingParameter},
@@ -111,20 +112,21 @@ func TestRefusedEntriesAreMarkedAndTheBatchGoesOn(t *testing.T) {
 	}
 }
 
-// TestOneBadEntryRefusesABatchToAFIFOQueue because the messages behind it would overtake it when it is sent again.
-func TestOneBadEntryRefusesABatchToAFIFOQueue(t *testing.T) {
-	for _, c := range []struct{ name, entry, says string }{
+// One invalid entry fails a whole FIFO batch. Otherwise the later entries would overtake it before the client could resend it.
+func TestFIFOBatchFailsOnInvalidEntry(t *testing.T) {
+	for _, c := range []struct{ name, entry, wantText string }{
 		{"no body", `"MessageBody":""`, "No Value Found for SendMessageBatchRequestEntry.2.MessageBody."},
 		{"bad character", `"MessageBody":"\u001f"`, "'#x1F'"},
 		{"delay", `"MessageBody":"b","DelaySeconds":5`, "Value 5 for parameter DelaySeconds is invalid."},
 		{"bad deduplication id", `"MessageBody":"b","MessageDeduplicationId":"a b"`, "MessageDeduplicationId"},
-		{"attribute with lists", `"MessageBody":"b","MessageAttributes":{"a":{"DataType":"String","BinaryListValues":["YQ=="]}}`, "BinaryListValues"},
+		{"attribute with lists", `"MessageBody":"b","MessageAttributes":{"a":{"DataType":"String","BinaryListValues":["YQ=="]}}`,
+			"BinaryListValues"},
 	} {
 		backend := new(fakeBackend)
 		body := sendToFIFO + `"Entries":[{"Id":"1","MessageBody":"b","MessageGroupId":"g"},{"Id":"2","MessageGroupId":"g",` + c.entry + `}]}`
 		for protocol, w := range callBoth(t, newTestHandler(t, backend, Config{}), "SendMessageBatch", body) {
 			t.Run(protocol+"/"+c.name, func(t *testing.T) {
-				if text := html.UnescapeString(w.Body.String()); w.Code != http.StatusBadRequest || !strings.Contains(text, c.says) ||
+				if text := html.UnescapeString(w.Body.String()); w.Code != http.StatusBadRequest || !strings.Contains(text, c.wantText) ||
 					!strings.Contains(text, wire.InvalidParameterValue.Query()) || len(backend.got) > 0 {
 					t.Errorf("%d %s, the backend got %v", w.Code, text, backend.got)
 				}
@@ -145,7 +147,7 @@ func entryErrors(req wire.Request) (first, second *wire.Error) {
 }
 
 func FuzzJSON(f *testing.F) {
-	for i, c := range slices.Concat(refusals, jsonRefusals) {
+	for i, c := range slices.Concat(rejections, jsonRejections) {
 		if len(c.body) < 4096 {
 			f.Add(c.operation, []byte(c.body), i%2 == 0)
 		}
@@ -170,10 +172,10 @@ func FuzzJSON(f *testing.F) {
 		}
 		for code := wire.Code(1); code.Known(); code++ {
 			if strings.HasPrefix(w.Header().Get("x-amzn-query-error"), code.Query()+";") {
-				expectRefusal(t, w, code)
+				expectRejection(t, w, code)
 				return
 			}
 		}
-		t.Fatalf("%d %q is no error of the table", w.Code, w.Body)
+		t.Fatalf("unknown error code in response %d %q", w.Code, w.Body)
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 )
 
-// randomUUID is a random (version 4) UUID. It names a response in logs and guards nothing, so a fast generator will do.
+// randomUUID returns a version 4 UUID. Request IDs only correlate responses with logs, so they need no cryptographic randomness.
 func randomUUID() string {
 	var raw [16]byte
 	for i, half := 0, [2]uint64{rand.Uint64(), rand.Uint64()}; i < len(raw); i++ {
@@ -23,5 +23,5 @@ func randomUUID() string {
 	return string(text[:])
 }
 
-// randomVia returns an [Attempt.Via] for a request that no proxy has identified.
+// randomVia returns a [wire.Attempt.Via] for a request that no proxy has identified.
 func randomVia() uint32 { return rand.Uint32() }

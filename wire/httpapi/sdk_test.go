@@ -27,7 +27,7 @@ func newSDKClient(t *testing.T, backend wire.Backend) *sqs.Client {
 	})
 }
 
-func TestSDKSeesTypedErrorsWithQueryCodes(t *testing.T) {
+func TestSDKDecodesTypedErrors(t *testing.T) {
 	client := newSDKClient(t, new(fakeBackend))
 	_, err := client.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: aws.String("absent")})
 	var typed *types.QueueDoesNotExist
@@ -42,7 +42,7 @@ func TestSDKSeesTypedErrorsWithQueryCodes(t *testing.T) {
 }
 
 func TestSDKSendsAndReceives(t *testing.T) {
-	backend := &fakeBackend{answer: &wire.SendMessageResponse{MessageID: "1"}}
+	backend := &fakeBackend{response: &wire.SendMessageResponse{MessageID: "1"}}
 	client := newSDKClient(t, backend)
 	attributes := map[string]types.MessageAttributeValue{
 		"n": {DataType: aws.String("Number.int"), StringValue: aws.String("5")},
@@ -54,7 +54,7 @@ func TestSDKSendsAndReceives(t *testing.T) {
 		t.Fatal(err)
 	}
 	sent := backend.got[0].(*wire.SendMessageRequest)
-	backend.answer = &wire.ReceiveMessageResponse{Messages: []wire.Message{{
+	backend.response = &wire.ReceiveMessageResponse{Messages: []wire.Message{{
 		MessageID: "1", ReceiptHandle: "h", Body: sent.MessageBody,
 		Attributes: wire.Pairs{{Name: "SenderId", Value: wire.DefaultAccount}}, MessageAttributes: sent.MessageAttributes,
 	}}}

@@ -7,11 +7,10 @@ import (
 	"sqsd/wire"
 )
 
-// What callers ask for by name. Backends answer with everything; these keep the part that was asked for and leave what
-// they were given as it is.
+// The backend returns all attributes. The functions in this file select those that the client requested, without modifying their input.
 
-// keepPairs is the part of all whose names are listed.
-func keepPairs(all wire.Pairs, names ...wire.Names) wire.Pairs {
+// selectPairs returns the pairs that are named in any of the lists. "All" selects every pair.
+func selectPairs(all wire.Pairs, names ...wire.Names) wire.Pairs {
 	var kept wire.Pairs
 	for _, list := range names {
 		if slices.Contains(list, wire.AllNames) {
@@ -26,8 +25,8 @@ func keepPairs(all wire.Pairs, names ...wire.Names) wire.Pairs {
 	return kept
 }
 
-// keepAttributes is the part of a message's attributes that match a list of names and patterns.
-func keepAttributes(all wire.MessageAttributes, names wire.Names) wire.MessageAttributes {
+// selectAttributes returns the message attributes that match any of the given names or patterns.
+func selectAttributes(all wire.MessageAttributes, names wire.Names) wire.MessageAttributes {
 	var kept wire.MessageAttributes
 	for i := range all {
 		if slices.ContainsFunc(names, func(name string) bool { return matchesAttribute(all[i].Name, name) }) {
@@ -37,8 +36,8 @@ func keepAttributes(all wire.MessageAttributes, names wire.Names) wire.MessageAt
 	return kept
 }
 
-// matchesAttribute says whether a requested name stands for an attribute: All, * and .* stand for any, a name with .* at
-// its end for those that start with the text before the dot, others for themselves (sqs-semantics 3.5).
+// matchesAttribute reports whether a requested name selects an attribute (sqs-semantics 3.5). "All", "*" and ".*" match every attribute,
+// "PREFIX.*" matches names that start with PREFIX, and anything else must match exactly.
 func matchesAttribute(have, requested string) bool {
 	if prefix, ok := strings.CutSuffix(requested, ".*"); ok {
 		return strings.HasPrefix(have, prefix)

@@ -7,9 +7,9 @@ import (
 	"sqsd/wire"
 )
 
-func TestReceiveKeepsMatchingMessageAttributes(t *testing.T) {
+func TestSelectAttributes(t *testing.T) {
 	all := wire.MessageAttributes{{Name: "All2"}, {Name: "col"}, {Name: "col.r"}, {Name: "color"}, {Name: "size"}}
-	for _, c := range []struct{ asked, want string }{
+	for _, c := range []struct{ requested, want string }{
 		{"", ""},
 		{"All", "All2 col col.r color size"},
 		{".*", "All2 col col.r color size"},
@@ -22,16 +22,16 @@ func TestReceiveKeepsMatchingMessageAttributes(t *testing.T) {
 		{"no!such$name size", "size"},
 	} {
 		var got []string
-		for _, a := range keepAttributes(all, strings.Fields(c.asked)) {
+		for _, a := range selectAttributes(all, strings.Fields(c.requested)) {
 			got = append(got, a.Name)
 		}
 		if strings.Join(got, " ") != c.want {
-			t.Errorf("asked for %q: got %q, want %q", c.asked, got, c.want)
+			t.Errorf("asked for %q: got %q, want %q", c.requested, got, c.want)
 		}
 	}
 }
 
-func TestReceiveKeepsTheUnionOfBothSystemAttributeLists(t *testing.T) {
+func TestSelectPairsUnion(t *testing.T) {
 	all := wire.Pairs{{Name: "SenderId", Value: "s"}, {Name: "SentTimestamp", Value: "1"}, {Name: "X", Value: "y"}}
 	for _, c := range []struct {
 		old, new wire.Names
@@ -45,7 +45,7 @@ func TestReceiveKeepsTheUnionOfBothSystemAttributeLists(t *testing.T) {
 		{wire.Names{"All"}, wire.Names{"X"}, "SenderId SentTimestamp X"},
 	} {
 		var got []string
-		for _, p := range keepPairs(all, c.old, c.new) {
+		for _, p := range selectPairs(all, c.old, c.new) {
 			got = append(got, p.Name)
 		}
 		if strings.Join(got, " ") != c.want {

@@ -24,7 +24,7 @@ import (
 
 var example = aws.Credentials{AccessKeyID: "AKIDEXAMPLE", SecretAccessKey: "secret"}
 
-// newTestVerifier knows the example's key, and an expired one with the same secret.
+// newTestVerifier returns a verifier that knows the example key and an expired key with the same secret.
 func newTestVerifier(t testing.TB) *sigv4.Verifier {
 	t.Helper()
 	keys := map[string]sigv4.Credential{
@@ -39,7 +39,7 @@ func newTestVerifier(t testing.TB) *sigv4.Verifier {
 	return v
 }
 
-// signedCall returns a call with the example's signature, and then replaces a part of its Authorization header.
+// signedCall signs a request with the example key, and then replaces matches of the regexp old in its Authorization header.
 func signedCall(t *testing.T, protocol, operation, body, old, new string) *http.Request {
 	r := jsonCall(operation, body)
 	if protocol == "Query" {
@@ -54,8 +54,8 @@ func signedCall(t *testing.T, protocol, operation, body, old, new string) *http.
 	return r
 }
 
-// unauthenticated has one case for each error code of package sigv4.
-func unauthenticated(t *testing.T) (all []everyRefusal) {
+// unauthenticated returns one case for each error code of package sigv4.
+func unauthenticated(t *testing.T) (all []commonRejection) {
 	for _, c := range []struct {
 		name, old, new string
 		want           wire.Code
@@ -67,7 +67,7 @@ func unauthenticated(t *testing.T) (all []everyRefusal) {
 		{"expired key", example.AccessKeyID, "AKIDEXPIRED", wire.ExpiredToken},
 		{"wrong signature", "Signature=.*", "Signature=00", wire.InvalidSignature},
 	} {
-		all = append(all, everyRefusal{name: c.name, want: c.want, config: Config{Verifier: newTestVerifier(t)},
+		all = append(all, commonRejection{name: c.name, want: c.want, config: Config{Verifier: newTestVerifier(t)},
 			make: func(t *testing.T, protocol, operation, body string) *http.Request {
 				return signedCall(t, protocol, operation, body, c.old, c.new)
 			}})
@@ -75,15 +75,15 @@ func unauthenticated(t *testing.T) (all []everyRefusal) {
 	return all
 }
 
-func TestTheBodyOfAnUnknownCallerIsNotRead(t *testing.T) {
+func TestUnknownCallerBodyIsNotRead(t *testing.T) {
 	r, w := signedCall(t, "JSON", "PurgeQueue", `{"QueueUrl":"q"}`, example.AccessKeyID, "AKIDUNKNOWN"), httptest.NewRecorder()
 	r.Body = io.NopCloser(iotest.ErrReader(errors.New("the body was read")))
 	newTestHandler(t, new(fakeBackend), Config{Verifier: newTestVerifier(t)}).ServeHTTP(w, r)
-	expectRefusalIn(t, "JSON", w, wire.UnrecognizedClient)
+	expectRejectionIn(t, "JSON", w, wire.UnrecognizedClient)
 }
 
-func TestSDKClientIsAuthenticatedByAServer(t *testing.T) {
-	backend := &fakeBackend{answer: &wire.SendMessageResponse{MessageID: "1"}}
+func TestSDKAuthenticates(t *testing.T) {
+	backend := &fakeBackend{response: &wire.SendMessageResponse{MessageID: "1"}}
 	server := httptest.NewServer(newTestHandler(t, backend, Config{Verifier: newTestVerifier(t)}))
 	t.Cleanup(server.Close)
 	client := sqs.New(sqs.Options{

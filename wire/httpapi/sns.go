@@ -15,7 +15,7 @@ const (
 	snsNamespace = "http://sns.amazonaws.com/doc/2010-03-31/"
 )
 
-// isSNS reports whether a Query request is for SNS. Without a version, an action that both services have is that of SQS.
+// isSNS reports whether a Query request is for SNS. Without a version, an action that exists in both services goes to SQS.
 func isSNS(name, version string) bool {
 	_, inSNS := wire.LookUpAction(wire.TopicKind, name)
 	_, inSQS := wire.LookUpAction(wire.QueueKind, name)
@@ -36,7 +36,7 @@ func decodeSNS(r *http.Request, name string, f *wire.Form) (call, *wire.Error) {
 	return call{name: name, action: row, req: req}, f.Decode(req)
 }
 
-// admitSNS completes a decoded SNS request and validates it.
+// admitSNS resolves and validates a decoded SNS request.
 func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
 	if err := wire.ValidateRequired(req); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
 		}
 	}
 	if err := wire.ValidateContent(req); err != nil {
-		if _, isPublish := req.(*wire.PublishRequest); isPublish && !h.exists(r.Context(), req) { // AWS looks for the topic first
+		if _, isPublish := req.(*wire.PublishRequest); isPublish && !h.exists(r.Context(), req) { // AWS reports a missing topic first
 			return wire.NoSuchTopic()
 		}
 		return err
@@ -60,7 +60,7 @@ func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
 	switch req := req.(type) {
 	case *wire.PublishRequest:
 		for i := range req.Entries {
-			trace(r, &req.Entries[i].NewMessage)
+			inheritTraceHeader(r, &req.Entries[i].NewMessage)
 		}
 	case *wire.CreateTopicRequest:
 		for i := range req.Attributes {
@@ -76,7 +76,7 @@ func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
 	return nil
 }
 
-// resolveTopic finds the name in a topic's ARN. As on AWS, the ARN must have the region that the request was signed for.
+// resolveTopic sets ref.Name from the topic's ARN. As on AWS, the ARN's region must match the request's signing region.
 func (h *Handler) resolveTopic(r *http.Request, ref *wire.TopicRef) *wire.Error {
 	region, account, name, ok := wire.ParseTopicARN(ref.TopicARN)
 	switch own := h.view(r).region(); {
@@ -92,7 +92,7 @@ func (h *Handler) resolveTopic(r *http.Request, ref *wire.TopicRef) *wire.Error 
 	return nil
 }
 
-// checkTarget rejects the ARN of a queue that this server cannot have. Without authentication, every region has the same queues.
+// checkTarget rejects a queue ARN of another account or region. Without authentication, every region has the same queues.
 func (h *Handler) checkTarget(arn string) *wire.Error {
 	region, account, name, ok := wire.ParseARN(arn)
 	if ok && (account != h.config.Account || h.config.Verifier != nil && h.config.Region != "" && region != h.config.Region) {
@@ -112,10 +112,11 @@ func (v *view) region() string { return cmp.Or(v.handler.regionOf(v.request), v.
 
 func (v *view) topicARN(name string) string { return wire.TopicARN(v.region(), v.account, name) }
 
-// snsCodes has the errors that SNS names differently than SQS, apart from the prefix of its batch errors.
+// snsCodes maps the error codes whose SNS name differs from their SQS name by more than the service prefix.
 var snsCodes = map[wire.Code]string{
-	wire.InvalidParameterValue: "InvalidParameter", wire.MissingParameter: "InvalidParameter", wire.InvalidAttributeValue: "ParameterValueInvalid",
-	wire.ResourceNotFound: "ResourceNotFound", wire.AccessDenied: "AuthorizationError", wire.InternalFailure: "InternalError",
+	wire.InvalidParameterValue: "InvalidParameter", wire.MissingParameter: "InvalidParameter",
+	wire.InvalidAttributeValue: "ParameterValueInvalid",
+	wire.ResourceNotFound:      "ResourceNotFound", wire.AccessDenied: "AuthorizationError", wire.InternalFailure: "InternalError",
 	wire.RequestThrottled: "ThrottlingException",
 }
 

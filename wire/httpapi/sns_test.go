@@ -17,7 +17,8 @@ const (
 	firstAttribute   = "&MessageAttributes.entry.1."
 )
 
-// callSNS posts a form that starts with the action's name. The backend finds a topic only when it is asked whether that exists.
+// callSNS posts a form that starts with the action name. The backend passes the handler's existence check and fails every other request
+// with NotFound.
 func callSNS(t testing.TB, form string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader("Version=2010-03-31&Action="+form))
 	w, backend := httptest.NewRecorder(), backendFunc(func(req wire.Request) (wire.Response, *wire.Error) {
@@ -45,7 +46,8 @@ var snsErrorCases = []struct{ form, code, text string }{
 	{strings.Replace(subscribeJobs, "000000000000:jobs", "111111111111:jobs", 1), "InvalidParameter", "only to its own queues"},
 	{"Unsubscribe&SubscriptionArn=arn:aws:sns:us-east-1:000000000000:news", "InvalidParameter", "SubscriptionArn"},
 	{"SetSubscriptionAttributes" + newsSubscription + "&AttributeName=RawMessageDelivery", "InvalidParameter", "true or false"},
-	{"SetSubscriptionAttributes" + newsSubscription + `&AttributeName=FilterPolicy&AttributeValue={"k":1}`, "InvalidParameter", "FilterPolicy"},
+	{"SetSubscriptionAttributes" + newsSubscription + `&AttributeName=FilterPolicy&AttributeValue={"k":1}`, "InvalidParameter",
+		"FilterPolicy"},
 	{"Publish" + newsTopic + "&Message=%01", "InvalidParameter", "#x1"},
 	{"Publish" + newsTopic + `&MessageStructure=json&Message={"default":"\u0001"}`, "InvalidParameter", "#x1"},
 	{"Publish" + newsTopic + "&Message=m&Subject=", "InvalidParameter", "Subject"},

@@ -14,12 +14,12 @@ import (
 	"sqsd/wire"
 )
 
-// The canonical form of a request: what its signature is computed over (sqs-semantics 1.7).
+// This file builds the canonical request, over which a signature is computed (sqs-semantics 1.7).
 
-// queryParameter is a decoded parameter of a URL.
+// queryParameter is a decoded query string parameter.
 type queryParameter struct{ name, value string }
 
-// parseQuery decodes the parameters of a URL in their order.
+// parseQuery decodes a query string, preserving the order of its parameters.
 func parseQuery(text string) ([]queryParameter, *wire.Error) {
 	var query []queryParameter
 	for parameter := range strings.SplitSeq(text, "&") {
@@ -52,7 +52,7 @@ func appendCanonicalRequest(b []byte, r *http.Request, query []queryParameter, s
 	return hex.AppendEncode(b, payload[:])
 }
 
-// appendStringToSign appends the text that is signed for a canonical request.
+// appendStringToSign appends the SigV4 string to sign for a canonical request.
 func (s *signature) appendStringToSign(b, canonical []byte) []byte {
 	sum := sha256.Sum256(canonical)
 	for _, line := range [...]string{signatureAlgorithm, s.timestamp} {
@@ -64,9 +64,9 @@ func (s *signature) appendStringToSign(b, canonical []byte) []byte {
 	return hex.AppendEncode(append(append(b, scopeTerminator...), '\n'), sum[:])
 }
 
-// canonicalPath normalizes a path as it was sent and encodes it, which makes it encoded twice.
+// canonicalPath normalizes and URI-encodes a path. The input is already escaped, so the result is double-encoded, as SigV4 requires.
 func canonicalPath(sent string) string {
-	if sent == "/" { // that of most requests
+	if sent == "/" { // fast path for the common case
 		return sent
 	}
 	clean := path.Clean("/" + sent)
@@ -80,7 +80,7 @@ func canonicalPath(sent string) string {
 	return strings.Join(segments, "/")
 }
 
-// canonicalQuery is the parameters, but for the signature itself, in the order of their encoded names and values.
+// canonicalQuery returns the canonical query string: every parameter except the signature, sorted by encoded name and value.
 func canonicalQuery(query []queryParameter) string {
 	var encoded []queryParameter
 	for _, p := range query {
@@ -103,7 +103,8 @@ func canonicalQuery(query []queryParameter) string {
 	return b.String()
 }
 
-// appendCanonicalHeader appends the value of a header, trimmed and with single spaces. The HTTP server keeps two headers elsewhere.
+// appendCanonicalHeader appends a header's values, trimmed and with runs of spaces collapsed. Host and Content-Length are special cases
+// because the HTTP server stores them in fields of the request.
 func appendCanonicalHeader(b []byte, r *http.Request, name string) []byte {
 	if name == "host" {
 		return append(b, r.Host...)
@@ -124,10 +125,10 @@ func appendCanonicalHeader(b []byte, r *http.Request, name string) []byte {
 	return b
 }
 
-// headerValues is Header.Values. It makes no text for the usual form of a name.
+// headerValues is like [http.Header.Values], but canonicalizes the name without allocating.
 func headerValues(header http.Header, name string) []string {
-	var usual [64]byte
-	if len(name) > len(usual) {
+	var canonical [64]byte
+	if len(name) > len(canonical) {
 		return header.Values(name)
 	}
 	for i := range len(name) {
@@ -135,12 +136,12 @@ func headerValues(header http.Header, name string) []string {
 		if first := i == 0 || name[i-1] == '-'; first && 'a' <= c && c <= 'z' || !first && 'A' <= c && c <= 'Z' {
 			c ^= 'a' ^ 'A'
 		}
-		usual[i] = c
+		canonical[i] = c
 	}
-	return header[string(usual[:len(name)])]
+	return header[string(canonical[:len(name)])]
 }
 
-// uriEncode encodes every byte but letters, digits and - . _ ~, as RFC 3986 has it.
+// uriEncode percent-encodes every byte except the unreserved characters of RFC 3986: letters, digits and - . _ ~.
 func uriEncode(text string) string {
 	const hexDigits = "0123456789ABCDEF"
 	b := make([]byte, 0, len(text))

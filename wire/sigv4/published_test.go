@@ -13,11 +13,11 @@ import (
 	"sqsd/wire"
 )
 
-// unreserved are the characters that are signed as they are.
+// unreserved lists the characters that URI encoding leaves unchanged.
 const unreserved = "-._~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
-// published are requests with the signatures that AWS has published for them, in the test suite for Signature Version 4 of aws-c-auth:
-// those with a normalized path that HTTP can carry. All have a host and a date besides their headers.
+// published holds the cases of the aws-c-auth SigV4 test suite that use path normalization and are valid HTTP. The test adds the Host and
+// X-Amz-Date headers to each.
 var published = []struct{ name, request, headers, body, signature string }{
 	{"get-header-key-duplicate", "GET /", "My-Header1:value2\nMy-Header1:value2\nMy-Header1:value1", "",
 		"c9d5ea9f3f72853aea855b47ea873832890dbdd183b4468f858259531a5138ea"},
@@ -81,8 +81,8 @@ var published = []struct{ name, request, headers, body, signature string }{
 		"Param1=value1", "d3875051da38690788ef43de4db0d8f280229d82040bfac253562e56c3f20e0b"},
 }
 
-// receive is the request as a server gets it, with a signature of all its headers.
-func receive(t *testing.T, line, headers, body, signature string) *http.Request {
+// parseSigned parses a raw request as a server would, after adding an Authorization header that lists every header as signed.
+func parseSigned(t *testing.T, line, headers, body, signature string) *http.Request {
 	t.Helper()
 	var names []string
 	for line := range strings.SplitSeq(headers, "\n") {
@@ -100,11 +100,11 @@ func receive(t *testing.T, line, headers, body, signature string) *http.Request 
 	return r
 }
 
-func TestPublishedRequestsVerify(t *testing.T) {
+func TestVerifyPublishedVectors(t *testing.T) {
 	for _, c := range published {
 		t.Run(c.name, func(t *testing.T) {
 			headers := strings.TrimSpace("Host:example.amazonaws.com\nX-Amz-Date:20150830T123600Z\n" + c.headers)
-			r := receive(t, c.request, headers, c.body, c.signature)
+			r := parseSigned(t, c.request, headers, c.body, c.signature)
 			v, err := NewVerifier(Config{
 				Lookup: func(context.Context, string) (Credential, *wire.Error) {
 					return Credential{Secret: exampleSecret, SessionToken: r.Header.Get("X-Amz-Security-Token")}, nil

@@ -10,29 +10,29 @@ import (
 	"sqsd/wire"
 )
 
-// signature is what a request says of its Signature Version 4.
+// signature holds the SigV4 parameters of a request. They are parsed but not yet verified.
 type signature struct {
 	accessKey     string
 	scope         signingScope
-	terminator    string // of the scope as given
-	signedHeaders string // with semicolons between
-	value         string // hex
+	terminator    string // last element of the credential scope, as sent
+	signedHeaders string // semicolon-separated header names
+	value         string // hex-encoded HMAC
 	token         string // session token, may be empty
-	timestamp     string // in the form of signatureTime
+	timestamp     string // signing time in the signatureTime layout
 	time          time.Time
-	// expires is how long a presigned URL is good for; 0 if the signature is in a header.
+	// expires is the lifetime of a presigned URL. It is 0 if the signature came in the Authorization header.
 	expires time.Duration
 }
 
 const (
-	signatureAlgorithm = "AWS4-HMAC-SHA256"
-	signatureTime      = "20060102T150405Z"
-	scopeDate          = "20060102"
-	scopeTerminator    = "aws4_request"
-	maxPresignedLife   = 7 * 24 * time.Hour
+	signatureAlgorithm   = "AWS4-HMAC-SHA256"
+	signatureTime        = "20060102T150405Z"
+	scopeDate            = "20060102"
+	scopeTerminator      = "aws4_request"
+	maxPresignedLifetime = 7 * 24 * time.Hour
 )
 
-// readSignature finds the signature in a request's headers or in its URL.
+// readSignature parses the signature from the Authorization header or the query string. It returns AccessDenied for an unsigned request.
 func readSignature(r *http.Request, query []queryParameter) (*signature, *wire.Error) {
 	if authorization := r.Header.Get("Authorization"); authorization != "" {
 		return readAuthorization(r, authorization)
@@ -57,8 +57,9 @@ func incomplete(format string, args ...any) *wire.Error {
 	return wire.Errorf(wire.IncompleteSignature, format, args...)
 }
 
-// readAuthorization reads the form in headers:
-// AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=….
+// readAuthorization parses an Authorization header of the form
+//
+//	AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…
 func readAuthorization(r *http.Request, authorization string) (*signature, *wire.Error) {
 	algorithm, rest, _ := strings.Cut(authorization, " ")
 	switch {
@@ -98,11 +99,11 @@ func readAuthorization(r *http.Request, authorization string) (*signature, *wire
 	return s, s.readTime(date.UTC().Format(signatureTime))
 }
 
-// readPresigned reads the form in the URL.
+// readPresigned parses the signature parameters of a presigned URL.
 func readPresigned(query []queryParameter) (*signature, *wire.Error) {
 	parts := map[string]string{}
 	for _, p := range query {
-		if _, twice := parts[p.name]; twice && strings.HasPrefix(p.name, "X-Amz-") {
+		if _, duplicate := parts[p.name]; duplicate && strings.HasPrefix(p.name, "X-Amz-") {
 			return nil, incomplete("The parameter %s is specified twice.", wire.Clip(p.name))
 		}
 		parts[p.name] = p.value
@@ -121,8 +122,8 @@ func readPresigned(query []queryParameter) (*signature, *wire.Error) {
 		signedHeaders: parts["X-Amz-SignedHeaders"], value: parts["X-Amz-Signature"], token: parts["X-Amz-Security-Token"],
 	}
 	seconds, err := strconv.Atoi(parts["X-Amz-Expires"])
-	if err != nil || seconds < 1 || seconds > int(maxPresignedLife/time.Second) {
-		return nil, incomplete("X-Amz-Expires must be a number from 1 to %d.", maxPresignedLife/time.Second)
+	if err != nil || seconds < 1 || seconds > int(maxPresignedLifetime/time.Second) {
+		return nil, incomplete("X-Amz-Expires must be a number from 1 to %d.", maxPresignedLifetime/time.Second)
 	}
 	s.expires = time.Duration(seconds) * time.Second
 	if err := s.readCredential(parts["X-Amz-Credential"]); err != nil {
@@ -131,7 +132,8 @@ func readPresigned(query []queryParameter) (*signature, *wire.Error) {
 	return s, s.readTime(parts["X-Amz-Date"])
 }
 
-// readCredential reads {access key}/{date}/{region}/{service}/aws4_request. The access key may have slashes.
+// readCredential parses {access key}/{date}/{region}/{service}/aws4_request. It scans from the right because the access key may contain
+// slashes.
 func (s *signature) readCredential(text string) *wire.Error {
 	rest := text
 	for _, part := range [...]*string{&s.terminator, &s.scope.service, &s.scope.region, &s.scope.date} {
@@ -147,7 +149,7 @@ func (s *signature) readCredential(text string) *wire.Error {
 
 func (s *signature) readTime(text string) *wire.Error {
 	if len(text) == len(signatureTime) {
-		// The time package reads the form of RFC 3339 much faster than others.
+		// Convert to RFC 3339, for which time.Parse has a fast path.
 		at, err := time.Parse(time.RFC3339, text[:4]+"-"+text[4:6]+"-"+text[6:11]+":"+text[11:13]+":"+text[13:])
 		if err == nil {
 			s.time, s.timestamp = at, text
@@ -157,16 +159,16 @@ func (s *signature) readTime(text string) *wire.Error {
 	return incomplete("The date %s is not of the form %s.", wire.Clip(text), signatureTime)
 }
 
-// checkTime refuses signatures that are too old or from the future.
+// checkTime rejects a signature that has expired or is dated more than MaxClockSkew in the future.
 func (s *signature) checkTime(now time.Time) *wire.Error {
-	life := s.expires
-	if life == 0 {
-		life = MaxClockSkew
+	lifetime := s.expires
+	if lifetime == 0 {
+		lifetime = MaxClockSkew
 	}
 	clock := func(at time.Time) string { return at.UTC().Format(signatureTime) }
-	if now.After(s.time.Add(life)) {
+	if now.After(s.time.Add(lifetime)) {
 		return wire.Errorf(wire.InvalidSignature, "Signature expired: %s is now earlier than %s (%s - %s).", s.timestamp,
-			clock(now.Add(-life)), clock(now), life)
+			clock(now.Add(-lifetime)), clock(now), lifetime)
 	}
 	if s.time.After(now.Add(MaxClockSkew)) {
 		return wire.Errorf(wire.InvalidSignature, "Signature not yet current: %s is still later than %s (%s + %s).", s.timestamp,
@@ -175,14 +177,14 @@ func (s *signature) checkTime(now time.Time) *wire.Error {
 	return nil
 }
 
-// checkHeaders refuses signatures that leave out a header that decides what the request means: host, and all of AWS's.
+// checkHeaders rejects a signature that does not cover Host and every X-Amz-* header, since those determine the request's meaning.
 func (s *signature) checkHeaders(header http.Header) *wire.Error {
 	if !s.signs(func(name string) bool { return name == "host" }) {
 		return wire.Errorf(wire.InvalidSignature, "Host must be a signed header.")
 	}
-	const ours = "x-amz-"
+	const amzPrefix = "x-amz-"
 	for name := range header {
-		if len(name) > len(ours) && strings.EqualFold(name[:len(ours)], ours) &&
+		if len(name) > len(amzPrefix) && strings.EqualFold(name[:len(amzPrefix)], amzPrefix) &&
 			!s.signs(func(signed string) bool { return strings.EqualFold(signed, name) }) {
 			return wire.Errorf(wire.InvalidSignature, "%s must be a signed header.", wire.Clip(name))
 		}
@@ -190,10 +192,10 @@ func (s *signature) checkHeaders(header http.Header) *wire.Error {
 	return nil
 }
 
-// signs says whether a header is signed whose name is right.
-func (s *signature) signs(isRight func(name string) bool) bool {
+// signs reports whether the name of any signed header satisfies match.
+func (s *signature) signs(match func(name string) bool) bool {
 	for name := range strings.SplitSeq(s.signedHeaders, ";") {
-		if isRight(name) {
+		if match(name) {
 			return true
 		}
 	}

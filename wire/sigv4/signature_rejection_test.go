@@ -13,24 +13,24 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// signatureRefusals follow sqs-semantics 1.8: how a well-signed call of either protocol is spoiled, and the answer.
-var signatureRefusals = []struct {
-	name  string
-	want  wire.Code
-	spoil func(r *http.Request)
+// signatureRejections lists ways to tamper with a correctly signed request, and the expected errors (sqs-semantics 1.8).
+var signatureRejections = []struct {
+	name   string
+	want   wire.Code
+	tamper func(r *http.Request)
 }{
 	{"no signature", wire.AccessDenied, func(r *http.Request) { r.Header.Del("Authorization") }},
 	{"unknown access key", wire.UnrecognizedClient, replaceAuthorization(exampleKey, "AKIDUNKNOWN")},
-	{"session token for a key without", wire.UnrecognizedClient, set("X-Amz-Security-Token", "token")},
+	{"unexpected session token", wire.UnrecognizedClient, set("X-Amz-Security-Token", "token")},
 	{"signature changed", wire.InvalidSignature, replaceAuthorization("Signature=", "Signature=0")},
 	{"path changed", wire.InvalidSignature, func(r *http.Request) { r.URL.Path = "/000000000000/other" }},
 	{"parameter added", wire.InvalidSignature, func(r *http.Request) { r.URL.RawQuery = "Action=PurgeQueue" }},
 	{"signed header changed", wire.InvalidSignature, set("Content-Type", "text/plain")},
 	{"host changed", wire.InvalidSignature, func(r *http.Request) { r.Host = "other.test" }},
 	{"method changed", wire.InvalidSignature, func(r *http.Request) { r.Method = "PUT" }},
-	{"header of AWS added", wire.InvalidSignature, set("X-Amz-Other", "x")},
+	{"unsigned X-Amz header", wire.InvalidSignature, set("X-Amz-Other", "x")},
 	{"host not signed", wire.InvalidSignature, replaceAuthorization("host;", "")},
-	{"header left out", wire.InvalidSignature, replaceAuthorization("content-type;", "")},
+	{"header dropped from SignedHeaders", wire.InvalidSignature, replaceAuthorization("content-type;", "")},
 	{"clock skew, old", wire.InvalidSignature, set("X-Amz-Date", "20150830T122059Z")},
 	{"clock skew, ahead", wire.InvalidSignature, set("X-Amz-Date", "20150830T125101Z")},
 	{"scope: region", wire.InvalidSignature, replaceAuthorization("/eu-west-1/", "/us-east-1/")},
@@ -43,14 +43,14 @@ var signatureRefusals = []struct {
 	{"header: no credential", wire.IncompleteSignature, replaceAuthorization("Credential=", "Cred=")},
 	{"header: no signed headers", wire.IncompleteSignature, replaceAuthorization("SignedHeaders=", "SH=")},
 	{"header: no signature", wire.IncompleteSignature, replaceAuthorization("Signature=", "S=")},
-	{"header: signature twice", wire.IncompleteSignature, replaceAuthorization("Signature=", "Signature=1, Signature=")},
+	{"header: duplicate signature", wire.IncompleteSignature, replaceAuthorization("Signature=", "Signature=1, Signature=")},
 	{"header: part without a value", wire.IncompleteSignature, replaceAuthorization("Signature=", "x, Signature=")},
 	{"header: short scope", wire.IncompleteSignature, replaceAuthorization("/eu-west-1", "")},
 	{"header: empty access key", wire.IncompleteSignature, replaceAuthorization("Credential="+exampleKey, "Credential=")},
 	{"no date", wire.IncompleteSignature, func(r *http.Request) { r.Header.Del("X-Amz-Date") }},
 	{"bad date", wire.IncompleteSignature, set("X-Amz-Date", "2015-08-30T12:36:00Z")},
-	{"signature of version 2", wire.InvalidSecurity, set("Authorization", "AWS "+exampleKey+":c2lnbmF0dXJl")},
-	{"signature of version 2 in the URL", wire.InvalidSecurity, func(r *http.Request) {
+	{"signature version 2", wire.InvalidSecurity, set("Authorization", "AWS "+exampleKey+":c2lnbmF0dXJl")},
+	{"signature version 2 in the URL", wire.InvalidSecurity, func(r *http.Request) {
 		r.Header.Del("Authorization")
 		r.URL.RawQuery = "AWSAccessKeyId=" + exampleKey + "&SignatureVersion=2&Signature=c2lnbmF0dXJl"
 	}},
@@ -66,8 +66,8 @@ func set(name, value string) func(*http.Request) {
 	return func(r *http.Request) { r.Header.Set(name, value) }
 }
 
-// credentialRefusals are calls that are signed with credentials that will not do.
-var credentialRefusals = []struct {
+// credentialRejections lists invalid credentials and the expected errors.
+var credentialRejections = []struct {
 	name        string
 	want        wire.Code
 	credentials aws.Credentials
@@ -82,16 +82,16 @@ var credentialRefusals = []struct {
 		aws.Credentials{AccessKeyID: exampleKey, SecretAccessKey: "other"}},
 }
 
-func TestSignatureRefusals(t *testing.T) {
+func TestSignatureRejections(t *testing.T) {
 	for _, protocol := range []string{"JSON", "Query"} {
-		for _, c := range signatureRefusals {
+		for _, c := range signatureRejections {
 			t.Run(protocol+"/"+c.want.Query()+"/"+c.name, func(t *testing.T) {
 				r := signedCall(t, protocol, example)
-				c.spoil(r)
+				c.tamper(r)
 				expectUnauthenticated(t, r, c.want)
 			})
 		}
-		for _, c := range credentialRefusals {
+		for _, c := range credentialRejections {
 			t.Run(protocol+"/"+c.want.Query()+"/"+c.name, func(t *testing.T) {
 				expectUnauthenticated(t, signedCall(t, protocol, c.credentials), c.want)
 			})
@@ -99,38 +99,39 @@ func TestSignatureRefusals(t *testing.T) {
 	}
 }
 
-func TestBodyThatWasNotSignedIsRefused(t *testing.T) {
+func TestVerifyRejectsChangedBody(t *testing.T) {
 	r := signedCall(t, "Query", example)
 	r.Body = http.NoBody
 	expectUnauthenticated(t, r, wire.InvalidSignature)
 }
 
-func TestDateHeaderServesWithoutAmzDate(t *testing.T) {
+func TestDateHeaderFallback(t *testing.T) {
 	v := newTestVerifier(t, "eu-west-1", exampleTime)
 	r := signed(t, "GET", "http://sqs.test/", "", example, set("Date", exampleTime.Format(http.TimeFormat)))
 	r.Header.Del("X-Amz-Date")
 	if _, err := v.authenticate(r, nil); err == nil || err.Code != wire.InvalidSignature {
-		t.Errorf("a header that was signed is gone: %v", err)
+		t.Errorf("signed header removed: got %v, want InvalidSignature", err)
 	}
-	const authorization = "AWS4-HMAC-SHA256 Credential=" + exampleKey + "/20150830/eu-west-1/sqs/aws4_request,SignedHeaders=date;host,Signature="
+	const authorization = "AWS4-HMAC-SHA256 Credential=" + exampleKey +
+		"/20150830/eu-west-1/sqs/aws4_request,SignedHeaders=date;host,Signature="
 	r.Header.Set("Authorization", authorization+"d5e09b6f0293c467355948fa45dc8f9ffe77d0aa6cb80c1280e9820869a9418b")
 	if _, err := v.authenticate(r, nil); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestPresignedRefusals(t *testing.T) {
+func TestPresignedRejections(t *testing.T) {
 	for _, c := range []struct {
 		name, old, new string
 		want           wire.Code
 	}{
-		{"past its expiry", "X-Amz-Date=20150830T123600Z", "X-Amz-Date=20150830T113559Z", wire.InvalidSignature},
+		{"expired", "X-Amz-Date=20150830T123600Z", "X-Amz-Date=20150830T113559Z", wire.InvalidSignature},
 		{"from the future", "X-Amz-Date=20150830T123600Z", "X-Amz-Date=20150830T125101Z", wire.InvalidSignature},
 		{"parameter changed", "Action=PurgeQueue", "Action=DeleteQueue", wire.InvalidSignature},
 		{"expiry changed", "X-Amz-Expires=3600", "X-Amz-Expires=3601", wire.InvalidSignature},
 		{"expiry 0", "X-Amz-Expires=3600", "X-Amz-Expires=0", wire.IncompleteSignature},
 		{"expiry over a week", "X-Amz-Expires=3600", "X-Amz-Expires=604801", wire.IncompleteSignature},
-		{"expiry no number", "X-Amz-Expires=3600", "X-Amz-Expires=soon", wire.IncompleteSignature},
+		{"non-numeric expiry", "X-Amz-Expires=3600", "X-Amz-Expires=soon", wire.IncompleteSignature},
 		{"no expiry", "X-Amz-Expires=3600", "", wire.IncompleteSignature},
 		{"no algorithm", "X-Amz-Algorithm=", "x=", wire.IncompleteSignature},
 		{"other algorithm", "AWS4-HMAC-SHA256", "AWS4-HMAC-SHA1", wire.IncompleteSignature},
@@ -139,7 +140,7 @@ func TestPresignedRefusals(t *testing.T) {
 		{"bad date", "X-Amz-Date=2", "X-Amz-Date=x", wire.IncompleteSignature},
 		{"no signed headers", "X-Amz-SignedHeaders=", "x=", wire.IncompleteSignature},
 		{"no signature", "X-Amz-Signature=", "x=", wire.IncompleteSignature},
-		{"date twice", "X-Amz-Date=", "X-Amz-Date=20150830T123600Z&X-Amz-Date=", wire.IncompleteSignature},
+		{"duplicate date", "X-Amz-Date=", "X-Amz-Date=20150830T123600Z&X-Amz-Date=", wire.IncompleteSignature},
 		{"unknown access key", exampleKey, "AKIDUNKNOWN", wire.UnrecognizedClient},
 	} {
 		t.Run("Query/"+c.want.Query()+"/"+c.name, func(t *testing.T) {
@@ -153,15 +154,17 @@ func TestPresignedRefusals(t *testing.T) {
 	}
 }
 
-func TestClockSkewOfFifteenMinutesIsAccepted(t *testing.T) {
+func TestClockSkewAtLimit(t *testing.T) {
 	for _, skew := range []time.Duration{-MaxClockSkew, MaxClockSkew} {
-		if _, err := newTestVerifier(t, "eu-west-1", exampleTime.Add(skew)).authenticate(signed(t, "GET", "http://sqs.test/", "", example, nil), nil); err != nil {
+		v := newTestVerifier(t, "eu-west-1", exampleTime.Add(skew))
+		if _, err := v.authenticate(signed(t, "GET", "http://sqs.test/", "", example, nil), nil); err != nil {
 			t.Errorf("%s: %v", skew, err)
 		}
 	}
 }
 
-// FuzzSignature changes what a caller can choose freely; a signature that is still accepted must be the right one.
+// FuzzSignature mutates the client-controlled parts of a request. The verifier must either authenticate the example key or return a
+// well-formed error.
 func FuzzSignature(f *testing.F) {
 	good := signed(f, "GET", "http://sqs.test/?Action=ListQueues", "", example, nil)
 	f.Add(good.Header.Get("Authorization"), "Action=ListQueues", "20150830T123600Z", "/")
@@ -178,7 +181,7 @@ func FuzzSignature(f *testing.F) {
 		case err == nil && accessKey != exampleKey:
 			t.Errorf("accepted as %q", accessKey)
 		case err != nil && (!err.Code.Known() || err.Text == "" || len(err.Text) > 2*wire.MaxEcho):
-			t.Errorf("refused with %v", err)
+			t.Errorf("malformed error: %v", err)
 		}
 	})
 }

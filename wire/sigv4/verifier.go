@@ -19,13 +19,13 @@ import (
 
 // Credential is the server-side record of an access key.
 type Credential struct {
-	// Secret signs requests; with an empty one none is accepted.
+	// Secret is the secret access key. If it is empty, every request is rejected.
 	Secret string
-	// SessionToken must come with every request if it is not empty.
+	// SessionToken, if not empty, must accompany every request.
 	SessionToken string
-	// Expires is when the access key ends; never if zero.
+	// Expires is the expiry time of the access key. The zero value means that it never expires.
 	Expires time.Time
-	// Used is set when somebody has shown to know the secret. It may be nil.
+	// Used, if not nil, is set once a client has authenticated with the secret.
 	Used *atomic.Bool
 }
 
@@ -36,44 +36,45 @@ func (c *Credential) MarkUsed() {
 	}
 }
 
-// Expired says whether the access key has ended.
+// Expired reports whether the access key has expired at the given time.
 func (c *Credential) Expired(now time.Time) bool {
 	return !c.Expires.IsZero() && !now.Before(c.Expires)
 }
 
 // Config configures a [Verifier]. Lookup and Now are required.
 type Config struct {
-	// Lookup finds an access key, and returns the zero Credential if nobody has it, or an error if that cannot be found out. It is called
-	// for every request, from many goroutines.
+	// Lookup returns the credential for an access key, or the zero Credential if the key is unknown. An error means that the lookup itself
+	// failed. Lookup is called for every request and must be safe for concurrent use.
 	Lookup func(ctx context.Context, accessKey string) (Credential, *wire.Error)
 	// Now is the server's clock.
 	Now func() time.Time
-	// Region is the region that requests must be signed for; any if empty.
+	// Region is the region that requests must be signed for. If it is empty, any region is accepted.
 	Region string
 	// service is the service name in the credential scope. It is "sqs" except in tests with the published AWS examples.
 	service string
 }
 
-// Verifier checks that requests are signed by a known access key with Signature Version 4, in headers or in the URL
-// (sqs-semantics 1.7, 1.8). It may be used from many goroutines.
+// Verifier checks that a request carries a valid SigV4 signature of a known access key, in its headers or its URL (sqs-semantics 1.7,
+// 1.8). It is safe for concurrent use.
 type Verifier struct {
 	config Config
 
-	mu   sync.Mutex
-	keys map[signingScope]*signingKey // of verified requests, at most maxSigningKeys
+	mu sync.Mutex
+	// keys caches the signing keys of verified requests. Invariant: len(keys) <= maxSigningKeys.
+	keys map[signingScope]*signingKey
 }
 
-// signingScope is what a signing key depends on besides the secret.
+// signingScope holds the inputs, other than the secret, that identify a signing key.
 type signingScope struct{ accessKey, date, region, service string }
 
 type signingKey struct {
-	secret string // from which the key was derived: an access key can get another
+	secret string // the secret that key was derived from, kept to detect rotation
 	key    []byte
-	hashes sync.Pool // with the key
+	hashes sync.Pool // reusable HMAC states initialized with key
 }
 
 const (
-	// MaxClockSkew is how far the date of a signature may be from the server's clock.
+	// MaxClockSkew is the largest accepted difference between a signature's timestamp and the server's clock.
 	MaxClockSkew   = 15 * time.Minute
 	maxSigningKeys = 1024
 
@@ -93,16 +94,17 @@ func NewVerifier(config Config) (*Verifier, error) {
 	return &Verifier{config: config, keys: make(map[signingScope]*signingKey)}, nil
 }
 
-// Claim is what the headers of a request state about its caller. The signature, which also covers the body, proves it.
+// Claim is the identity that a request asserts. It must not be trusted until [Verifier.Verify] has checked the signature, which also
+// covers the body.
 type Claim struct {
 	*signature
 	query []queryParameter
 	Credential
 }
 
-// ReadClaim rejects a request that is invalid whatever its body is, so that the body of an unknown caller need not be read. Even then
-// it returns the access key that the request names, if any.
-func (v *Verifier) ReadClaim(r *http.Request) (c *Claim, accessKey string, refused *wire.Error) {
+// ReadClaim runs the checks that do not need the body, so that the server can reject an unknown caller without reading it. The access key
+// that the request names, if any, is returned even on error.
+func (v *Verifier) ReadClaim(r *http.Request) (c *Claim, accessKey string, rejection *wire.Error) {
 	query, err := parseQuery(r.URL.RawQuery)
 	if err != nil {
 		return nil, "", err
@@ -136,27 +138,27 @@ func (v *Verifier) ReadClaim(r *http.Request) (c *Claim, accessKey string, refus
 
 // Verify checks the signature of a request. payload is the hash of its whole body.
 func (v *Verifier) Verify(r *http.Request, c *Claim, payload *[sha256.Size]byte) *wire.Error {
-	key, kept := v.signingKey(c.signature, c.Secret)
-	texts := signedTexts.Get().(*[]byte)
-	defer signedTexts.Put(texts)
-	canonical := appendCanonicalRequest((*texts)[:0], r, c.query, c.signature, payload)
+	key, hit := v.signingKey(c.signature, c.Secret)
+	buf := canonicalBuffers.Get().(*[]byte)
+	defer canonicalBuffers.Put(buf)
+	canonical := appendCanonicalRequest((*buf)[:0], r, c.query, c.signature, payload)
 	all := c.appendStringToSign(canonical, canonical)
-	*texts = all
+	*buf = all
 	var want [2 * sha256.Size]byte
 	hex.Encode(want[:], key.sign(all[len(canonical):]))
 	if subtle.ConstantTimeCompare(want[:], []byte(c.value)) != 1 {
 		return wire.Errorf(wire.InvalidSignature, "The request signature we calculated does not match the signature you provided. "+
 			"Check your secret access key and signing method.")
 	}
-	if !kept {
-		v.keep(c.signature, key)
+	if !hit {
+		v.cacheKey(c.signature, key)
 	}
 	c.MarkUsed()
 	return nil
 }
 
-// signedTexts are buffers for what signatures are made of.
-var signedTexts = sync.Pool{New: func() any { return new([]byte) }}
+// canonicalBuffers pools the buffers that hold a canonical request and its string to sign.
+var canonicalBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // checkScope rejects a signature for another region, service or date. Once the request is decoded, CheckService narrows this.
 func (v *Verifier) checkScope(s *signature) *wire.Error {
@@ -177,7 +179,7 @@ func (v *Verifier) checkScope(s *signature) *wire.Error {
 	return nil
 }
 
-// CheckService rejects a request that is signed for another service than its own.
+// CheckService rejects a request whose credential scope does not match the service of its action.
 func (v *Verifier) CheckService(c *Claim, req wire.Request) *wire.Error {
 	want := v.config.service
 	if req.Resource().Kind == wire.TopicKind {
@@ -190,12 +192,12 @@ func (v *Verifier) CheckService(c *Claim, req wire.Request) *wire.Error {
 }
 
 func (v *Verifier) wrongService() *wire.Error {
-	return wire.Errorf(wire.InvalidSignature, "Credential should be scoped to a valid service: %s, or %s for topics. %s", v.config.service, snsService,
-		wire.ImplementedServices)
+	return wire.Errorf(wire.InvalidSignature, "Credential should be scoped to a valid service: %s, or %s for topics. %s",
+		v.config.service, snsService, wire.ImplementedServices)
 }
 
-// signingKey is the key for a signature's scope, and says whether it was kept.
-func (v *Verifier) signingKey(s *signature, secret string) (k *signingKey, kept bool) {
+// signingKey returns the key for a signature's scope, and reports whether it came from the cache.
+func (v *Verifier) signingKey(s *signature, secret string) (k *signingKey, hit bool) {
 	v.mu.Lock()
 	cached := v.keys[s.scope]
 	v.mu.Unlock()
@@ -209,8 +211,9 @@ func (v *Verifier) signingKey(s *signature, secret string) (k *signingKey, kept 
 	return k, false
 }
 
-// keep remembers the key of a signature that was right; others could fill the memory with keys of their choice.
-func (v *Verifier) keep(s *signature, key *signingKey) {
+// cacheKey adds a signing key to the cache. The signature must have been verified; otherwise unauthenticated clients could fill the cache
+// with scopes of their choice.
+func (v *Verifier) cacheKey(s *signature, key *signingKey) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.keys) >= maxSigningKeys {
@@ -219,7 +222,7 @@ func (v *Verifier) keep(s *signature, key *signingKey) {
 	v.keys[s.scope] = key
 }
 
-// sign is HMAC-SHA256.
+// sign returns the HMAC-SHA256 of text.
 func (k *signingKey) sign(text []byte) []byte {
 	h, found := k.hashes.Get().(hash.Hash)
 	if !found {

@@ -16,7 +16,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 )
 
-// Names and secret of AWS's published examples.
+// These are the credentials of AWS's published examples.
 const (
 	exampleKey    = "AKIDEXAMPLE"
 	exampleSecret = "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"
@@ -24,7 +24,7 @@ const (
 
 var exampleTime = time.Date(2015, 8, 30, 12, 36, 0, 0, time.UTC)
 
-// lookupExample knows the example's key pair, one with a session token, one whose token has ended.
+// lookupExample knows three access keys: the example key, a temporary key with a session token, and an expired one.
 func lookupExample(_ context.Context, accessKey string) (Credential, *wire.Error) {
 	switch accessKey {
 	case exampleKey:
@@ -46,8 +46,8 @@ func newTestVerifier(t testing.TB, region string, now time.Time) *Verifier {
 	return v
 }
 
-// The worked example of AWS's user guide.
-func TestTheExampleOfTheUserGuideVerifies(t *testing.T) {
+// The request is the worked example in AWS's user guide.
+func TestVerifyUserGuideExample(t *testing.T) {
 	v, err := NewVerifier(Config{
 		Lookup: lookupExample, service: "iam", Region: "us-east-1", Now: func() time.Time { return exampleTime },
 	})
@@ -64,8 +64,8 @@ func TestTheExampleOfTheUserGuideVerifies(t *testing.T) {
 	}
 }
 
-// authenticate does all that a handler does with a request to find out who sends it.
-func (v *Verifier) authenticate(r *http.Request, body []byte) (accessKey string, refused *wire.Error) {
+// authenticate runs ReadClaim and then Verify, as the HTTP handler does.
+func (v *Verifier) authenticate(r *http.Request, body []byte) (accessKey string, rejection *wire.Error) {
 	c, accessKey, err := v.ReadClaim(r)
 	if err == nil {
 		payload := sha256.Sum256(body)
@@ -74,7 +74,7 @@ func (v *Verifier) authenticate(r *http.Request, body []byte) (accessKey string,
 	return accessKey, err
 }
 
-// signed is a request that the SDK's signer signs; change, which may be nil, spoils or completes it before that.
+// signed returns a request signed by the AWS SDK. If change is not nil, it modifies the request before signing.
 func signed(t testing.TB, method, url, body string, credentials aws.Credentials, change func(*http.Request)) *http.Request {
 	t.Helper()
 	r := httptest.NewRequest(method, url, strings.NewReader(body))
@@ -94,7 +94,7 @@ var (
 	temporary = aws.Credentials{AccessKeyID: "ASIATEMPORARY", SecretAccessKey: "temporary", SessionToken: "token/+="}
 )
 
-func TestHeadersSignedByTheSDKVerify(t *testing.T) {
+func TestVerifySDKHeaders(t *testing.T) {
 	v := newTestVerifier(t, "eu-west-1", exampleTime.Add(time.Minute))
 	for _, c := range []struct {
 		name, method, url, body string
@@ -104,8 +104,9 @@ func TestHeadersSignedByTheSDKVerify(t *testing.T) {
 		{"JSON", "POST", "http://sqs.test/", `{"QueueUrl":"q"}`, example, []string{"X-Amz-Target", "AmazonSQS.PurgeQueue"}},
 		{"JSON with a session token", "POST", "http://sqs.test:9324/", "{}", temporary, nil},
 		{"form", "POST", "http://sqs.test/000000000000/q", "Action=PurgeQueue", example, nil},
-		{"parameters in the URL", "GET", "http://sqs.test/000000000000/q?Action=SendMessage&MessageBody=a%20b+c%2F%C3%A9~*'()&A=", "", example, nil},
-		{"same parameter twice", "GET", "http://sqs.test/?b=2&b=1&a=%20", "", example, nil},
+		{"parameters in the URL", "GET", "http://sqs.test/000000000000/q?Action=SendMessage&MessageBody=a%20b+c%2F%C3%A9~*'()&A=", "", example,
+			nil},
+		{"duplicate parameter", "GET", "http://sqs.test/?b=2&b=1&a=%20", "", example, nil},
 		{"path with escapes", "GET", "http://sqs.test/a%20b/%C3%A9/c+d/e%2Ff", "", example, nil},
 		{"spaces in a header", "POST", "http://sqs.test/", "{}", example, []string{"X-Custom", "  a   b  ", "X-Amz-Meta", "x"}},
 	} {
@@ -115,7 +116,7 @@ func TestHeadersSignedByTheSDKVerify(t *testing.T) {
 					r.Header.Add(c.headers[i], c.headers[i+1])
 				}
 			})
-			for range 2 { // with a derived key and with a kept one
+			for range 2 { // the second pass uses the cached signing key
 				if accessKey, err := v.authenticate(r, []byte(c.body)); err != nil || accessKey != c.credentials.AccessKeyID {
 					t.Errorf("got %s, %v", accessKey, err)
 				}
@@ -124,23 +125,23 @@ func TestHeadersSignedByTheSDKVerify(t *testing.T) {
 	}
 }
 
-func TestPresignedURLsOfTheSDKVerify(t *testing.T) {
+func TestVerifySDKPresignedURLs(t *testing.T) {
 	for _, credentials := range []aws.Credentials{example, temporary} {
-		for life, want := range map[time.Duration]bool{0: true, time.Hour: true, time.Hour + time.Second: false, -15 * time.Minute: true} {
+		for lifetime, want := range map[time.Duration]bool{0: true, time.Hour: true, time.Hour + time.Second: false, -15 * time.Minute: true} {
 			r := presigned(t, credentials, "3600")
-			// The credential of the temporary key lasts as long as the URL does.
-			if credentials.SessionToken != "" && life == time.Hour {
+			// The temporary credential expires at the same instant as the URL.
+			if credentials.SessionToken != "" && lifetime == time.Hour {
 				continue
 			}
-			accessKey, err := newTestVerifier(t, "eu-west-1", exampleTime.Add(life)).authenticate(r, nil)
+			accessKey, err := newTestVerifier(t, "eu-west-1", exampleTime.Add(lifetime)).authenticate(r, nil)
 			if (err == nil) != want || want && accessKey != credentials.AccessKeyID {
-				t.Errorf("%s after %s: got %q, %v", credentials.AccessKeyID, life, accessKey, err)
+				t.Errorf("%s after %s: got %q, %v", credentials.AccessKeyID, lifetime, accessKey, err)
 			}
 		}
 	}
 }
 
-// presigned is a request to a URL that the SDK's signer made.
+// presigned returns a request for a URL presigned by the AWS SDK.
 func presigned(t testing.TB, credentials aws.Credentials, expires string) *http.Request {
 	t.Helper()
 	const empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -152,7 +153,7 @@ func presigned(t testing.TB, credentials aws.Credentials, expires string) *http.
 	return httptest.NewRequest("GET", text, nil)
 }
 
-func TestChangedSecretIsUsedAtOnce(t *testing.T) {
+func TestSecretRotation(t *testing.T) {
 	secret := exampleSecret
 	v, err := NewVerifier(Config{
 		Lookup: func(context.Context, string) (Credential, *wire.Error) { return Credential{Secret: secret}, nil },
@@ -167,17 +168,18 @@ func TestChangedSecretIsUsedAtOnce(t *testing.T) {
 	}
 	secret = "changed"
 	if _, err := v.authenticate(old, nil); err == nil || err.Code != wire.InvalidSignature {
-		t.Errorf("the old secret: %v", err)
+		t.Errorf("old secret: got %v, want InvalidSignature", err)
 	}
 	changed := aws.Credentials{AccessKeyID: exampleKey, SecretAccessKey: secret}
 	if _, err := v.authenticate(signed(t, "GET", "http://sqs.test/", "", changed, nil), nil); err != nil {
-		t.Errorf("the new secret: %v", err)
+		t.Errorf("new secret was rejected: %v", err)
 	}
 }
 
-func TestEmptySecretSignsNothing(t *testing.T) {
+func TestVerifyRejectsEmptySecret(t *testing.T) {
 	v, err := NewVerifier(Config{
-		Lookup: func(context.Context, string) (Credential, *wire.Error) { return Credential{}, nil }, Now: func() time.Time { return exampleTime },
+		Lookup: func(context.Context, string) (Credential, *wire.Error) { return Credential{}, nil },
+		Now:    func() time.Time { return exampleTime },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -200,7 +202,7 @@ func BenchmarkVerify(b *testing.B) {
 	}
 }
 
-func TestSigningKeysAreKeptForVerifiedRequestsOnlyAndBounded(t *testing.T) {
+func TestSigningKeyCacheIsBounded(t *testing.T) {
 	v := newTestVerifier(t, "", exampleTime)
 	for i := range maxSigningKeys + 10 {
 		r := httptest.NewRequest("GET", "http://sqs.test/", nil)
@@ -209,11 +211,11 @@ func TestSigningKeysAreKeptForVerifiedRequestsOnlyAndBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		spoiled := r.Clone(t.Context())
-		spoiled.Header.Set("Authorization", r.Header.Get("Authorization")+"0")
+		tampered := r.Clone(t.Context())
+		tampered.Header.Set("Authorization", r.Header.Get("Authorization")+"0")
 		before := len(v.keys)
-		if _, err := v.authenticate(spoiled, nil); err == nil || len(v.keys) != before {
-			t.Fatalf("a wrong signature: %v, %d keys", err, len(v.keys))
+		if _, err := v.authenticate(tampered, nil); err == nil || len(v.keys) != before {
+			t.Fatalf("invalid signature: got %v and %d cached keys, want an error and no new key", err, len(v.keys))
 		}
 		if _, err := v.authenticate(r, nil); err != nil || len(v.keys) > maxSigningKeys {
 			t.Fatalf("%v, %d keys", err, len(v.keys))
@@ -221,7 +223,7 @@ func TestSigningKeysAreKeptForVerifiedRequestsOnlyAndBounded(t *testing.T) {
 	}
 }
 
-func TestNewVerifierNeedsKeysAndAClock(t *testing.T) {
+func TestNewVerifierRequiredFields(t *testing.T) {
 	for _, config := range []Config{{}, {Lookup: lookupExample}, {Now: time.Now}} {
 		if _, err := NewVerifier(config); err == nil {
 			t.Errorf("%+v was accepted", config)

@@ -1,12 +1,12 @@
 package wiretest
 
-// Queue is the URL of the queue that Calls name.
+// Queue is the queue URL used in Calls.
 const Queue = "http://sqs.test/000000000000/q"
 
 const onQueue = `{"QueueUrl":"` + Queue + `"`
 
-// Calls are a valid call of every action, with its parameters as JSON. Those that take a queue name [Queue]; move tasks
-// have the source "dead" of the account 000000000000 in us-east-1.
+// Calls maps every action to the JSON body of a valid request. Queue actions use [Queue]. Move tasks use the source queue "dead" in
+// account 000000000000 and region us-east-1.
 var Calls = map[string]string{
 	"AddPermission":           onQueue + `,"Label":"l","AWSAccountIds":["111111111111"],"Actions":["SendMessage"]}`,
 	"CancelMessageMoveTask":   `{"TaskHandle":"` + TaskHandle + `"}`,
@@ -34,7 +34,7 @@ var Calls = map[string]string{
 	"UntagQueue":                 onQueue + `,"TagKeys":["k"]}`,
 }
 
-// TaskHandle is a handle of a move task: that of TaskID, whose source is "dead".
+// TaskHandle is the handle of the move task TaskID, whose source queue is "dead".
 const (
 	TaskHandle = "eyJ0YXNrSWQiOiIxMjM0NTY3OC05MGFiLWNkZWYtMDEyMy00NTY3ODlhYmNkZWYiLCJzb3VyY2VBcm4iOiJhcm46YXdzOnNxczp1cy1l" +
 		"YXN0LTE6MDAwMDAwMDAwMDAwOmRlYWQifQ=="

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// querySpelling is what the Query protocol calls the lists and maps of the JSON protocol (sqs-semantics 1.4).
+// querySpelling maps the JSON protocol's names of list and map members to their Query names (sqs-semantics 1.4).
 var querySpelling = map[string]string{
 	"Attributes": "Attribute", "tags": "Tag", "Tags": "Tag", "TagKeys": "TagKey", "AttributeNames": "AttributeName",
 	"MessageSystemAttributeNames": "MessageSystemAttributeName", "MessageAttributeNames": "MessageAttributeName",
@@ -18,7 +18,7 @@ var querySpelling = map[string]string{
 	"BinaryListValues": "BinaryListValue",
 }
 
-// Form says in the Query protocol what a body says in the JSON protocol.
+// Form converts a JSON protocol request body to the equivalent Query form.
 func Form(t testing.TB, operation, body string) string {
 	t.Helper()
 	var members map[string]any

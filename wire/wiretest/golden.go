@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// GoldenLines reads a file in testdata that must have a given number of lines.
+// GoldenLines returns the lines of a file in testdata. It fails the test unless there are exactly want lines.
 func GoldenLines(t *testing.T, name string, want int) []string {
 	t.Helper()
 	content, err := os.ReadFile("testdata/" + name)

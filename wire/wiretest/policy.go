@@ -4,7 +4,7 @@ import (
 	"strings"
 )
 
-// Policy is a policy of one statement. What the statement must have is added.
+// Policy returns a policy with one Allow statement that has the given members. A missing principal or action defaults to a wildcard.
 func Policy(members string) string {
 	if !strings.Contains(members, `rincipal"`) {
 		members += `,"Principal":"*"`
@@ -15,7 +15,7 @@ func Policy(members string) string {
 	return `{"Statement":{"Effect":"Allow",` + members + `}}`
 }
 
-// List repeats a JSON value n times, with commas between.
+// List returns n comma-separated copies of a JSON value.
 func List(element string, n int) string { return strings.Repeat(element+",", n-1) + element }
 
 // Keys returns n members of a JSON object, with distinct names.

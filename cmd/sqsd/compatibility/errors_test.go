@@ -11,8 +11,8 @@ import (
 // errorTests provoke errors. Their cases are named by protocol, action and query code.
 var errorTests = []ref{
 	"cmd/sqsd/e2e TestErrors", "cmd/sqsd/e2e TestErrorsOfAbsentQueues", "cmd/sqsd/e2e TestErrorsAtTheInFlightLimit",
-	"wire/httpapi TestRefusals", "wire/httpapi TestQuotas", "wire/httpapi TestRefusedEntriesAreMarkedAndTheBatchGoesOn",
-	"cmd/sqsd/e2e TestErrorsWithoutALeader", "wire/httpapi TestRefusalsOfEveryAction",
+	"wire/httpapi TestRejections", "wire/httpapi TestQuotas", "wire/httpapi TestBatchMarksInvalidEntries",
+	"cmd/sqsd/e2e TestErrorsWithoutALeader", "wire/httpapi TestCommonRejections",
 }
 
 const (
@@ -62,11 +62,11 @@ func unsent(protocol, action, code string) ref {
 	case code == "InternalFailure": // only a bug would be one
 		return of(listed, "/"+code)
 	case code == "InvalidAddress" && strings.Contains(wiretest.Calls[action], `"QueueUrl"`): // of a JSON call: the queue does not exist
-		return of("wire/httpapi TestRefusalsOfEveryAction", "/AWS.SimpleQueueService.NonExistentQueue")
+		return of("wire/httpapi TestCommonRejections", "/AWS.SimpleQueueService.NonExistentQueue")
 	case code == "MissingParameter" && action == "GetQueueUrl":
-		return of("wire/httpapi TestRefusals", "/InvalidParameterValue")
+		return of("wire/httpapi TestRejections", "/InvalidParameterValue")
 	case code == "MissingParameter" && action == "SendMessageBatch":
-		return of("wire/httpapi TestRefusedEntriesAreMarkedAndTheBatchGoesOn", "/EmptyValue")
+		return of("wire/httpapi TestBatchMarksInvalidEntries", "/EmptyValue")
 	case code == "InvalidAddress", code == "MissingParameter", code == "AWS.SimpleQueueService.UnsupportedOperation":
 		return of(works, "") // the call needs no such parameter, and nothing of it is left out
 	}

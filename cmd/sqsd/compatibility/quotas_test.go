@@ -14,9 +14,9 @@ var quotas = map[string][]ref{
 	},
 	"delay": {"wire/httpapi TestQuotas/delay"},
 	"retention": {
-		"wire/httpapi TestQuotas/retention", "wire TestDefaultAttributesOfAStandardQueue", "node/queue TestScripts/retention",
+		"wire/httpapi TestQuotas/retention", "wire TestDefaultAttributesStandard", "node/queue TestScripts/retention",
 	},
-	"visibility timeout": {"wire/httpapi TestQuotas/visibility_timeout", "wire TestDefaultAttributesOfAStandardQueue",
+	"visibility timeout": {"wire/httpapi TestQuotas/visibility_timeout", "wire TestDefaultAttributesStandard",
 		"node/queue TestScripts/visibility", "node/queue TestScripts/fifo-visibility"},
 	"long poll":            {"wire/httpapi TestQuotas/long_poll"},
 	"messages per receive": {"wire/httpapi TestQuotas/messages_per_receive", "node/queue TestScripts/visibility"},
@@ -40,14 +40,14 @@ var quotas = map[string][]ref{
 		"cmd/sqsd/e2e TestDeletedQueueAndPurgeWindowsCanBeSwitchedOff"},
 	"maxReceiveCount":    {"wire/httpapi TestQuotas/maxReceiveCount"},
 	"sourceQueueArns":    {"wire/httpapi TestQuotas/sourceQueueArns"},
-	"policy":             {"wire/httpapi TestQuotas/policy", "wire TestAddPermissionKeepsThePolicyWithinItsLimits"},
+	"policy":             {"wire/httpapi TestQuotas/policy", "wire TestAddPermissionLimits"},
 	"permission label":   {"wire/httpapi TestQuotas/permission_label"},
 	"tags":               {"wire/httpapi TestQuotas/tags", "node/queue TestScripts/tags", "node/queue TestQuotas/tagging_calls"},
 	"move task":          {"wire/httpapi TestQuotas/move_task", "node/queue TestScripts/move-task", "node/queue TestQuotas/move_tasks"},
 	"KMS data key reuse": {"wire/httpapi TestQuotas/KMS_data_key_reuse"},
 	"clock skew": {
-		"wire/sigv4 TestClockSkewOfFifteenMinutesIsAccepted", "wire/sigv4 TestSignatureRefusals/JSON/SignatureDoesNotMatch/clock_skew,_old",
-		"wire/sigv4 TestSignatureRefusals/JSON/SignatureDoesNotMatch/clock_skew,_ahead",
+		"wire/sigv4 TestClockSkewAtLimit", "wire/sigv4 TestSignatureRejections/JSON/SignatureDoesNotMatch/clock_skew,_old",
+		"wire/sigv4 TestSignatureRejections/JSON/SignatureDoesNotMatch/clock_skew,_ahead",
 		"cmd/sqsd/e2e TestSignaturesFarFromTheServersClockAreRefused"},
 }
 
@@ -57,7 +57,7 @@ func checkQuotas(t *testing.T, found evidence) {
 	for name, tests := range quotas {
 		for _, r := range tests {
 			if path, _ := r.split(); path == "wire/httpapi" && r.function() == "TestQuotas" {
-				found.need(t, name, r+"/accepted/JSON", r+"/accepted/Query", r+"/refused/JSON", r+"/refused/Query")
+				found.need(t, name, r+"/accepted/JSON", r+"/accepted/Query", r+"/rejected/JSON", r+"/rejected/Query")
 			}
 		}
 	}
