@@ -9,7 +9,7 @@ import (
 	"sqsd/node/task"
 )
 
-// The versions of the layout.
+// These are the oldest and newest versions of the backup file format.
 const (
 	firstFormat  = 1
 	newestFormat = 2
@@ -41,7 +41,7 @@ type Lost struct {
 // MissingShard is a shard that was unavailable, or waited for an import, during a partial backup.
 type MissingShard struct {
 	Shard  node.ShardID `json:"shard"`
-	Queues []string     `json:"queues"` // as a surviving replica last knew them; null if none is reachable
+	Queues []string     `json:"queues"` // queue names last known to a surviving replica; null if none is reachable
 }
 
 // Summary is the last record of a backup.

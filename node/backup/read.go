@@ -77,7 +77,8 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 	}
 }
 
-// readLine returns the next non-empty line with its original line end, which an editor may have changed. The last line may have none.
+// readLine returns the next non-empty line. It normalizes trailing white space to "\n", so that the checksum survives an editor's change
+// of line endings. The last line may be unterminated.
 func readLine(r *bufio.Reader) (raw []byte, err error) {
 	for {
 		part, err := r.ReadSlice('\n')
@@ -102,7 +103,7 @@ func readLine(r *bufio.Reader) (raw []byte, err error) {
 	}
 }
 
-// The record types, in their order in a backup.
+// Records must appear in ascending order of these kinds.
 const (
 	isHeader = iota + 1
 	isQueue
@@ -167,7 +168,7 @@ func (v *Visitor) visit(l *line, counted *Summary) error {
 
 // check rejects a message that SendMessage would not have accepted.
 func check(a *queue.BackupMessage) error {
-	send := sent(a)
+	send := sendRequest(a)
 	if a.Sealed != nil {
 		if _, _, ok := wire.ParseEncryptedHeader(string(a.Sealed)); !ok || len(a.Sealed) > wire.MaxEncryptedBytes {
 			return fmt.Errorf("message %s: the encrypted body is malformed", a.ID)
@@ -187,8 +188,8 @@ func checkSend(s *queue.BackupSend) error {
 	})
 }
 
-// sent returns the request that sent a message.
-func sent(a *queue.BackupMessage) *wire.SendMessageRequest {
+// sendRequest reconstructs the SendMessage request for a message.
+func sendRequest(a *queue.BackupMessage) *wire.SendMessageRequest {
 	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: a.Queue, Name: a.Queue}}
 	send.MessageBody, send.MessageAttributes, send.MessageSystemAttributes = a.Body, a.Attributes, a.System
 	send.MessageGroupID, send.MessageDeduplicationID = a.Group, a.DeduplicationID

@@ -13,10 +13,10 @@ import (
 	"sqsd/wire"
 )
 
-func TestABackupHasNoMessageThatNobodyCouldHaveSent(t *testing.T) {
+func TestReadRejectsInvalidMessages(t *testing.T) {
 	head := wire.EncryptedHeader{}.Append(nil)
 	sealed := func(text string) string { return `"sealed":"` + base64.StdEncoding.EncodeToString([]byte(text)) + `"` }
-	for content, says := range map[string]string{
+	for content, wantText := range map[string]string{
 		`"body":"text"`:                     "",
 		sealed(string(head) + "secret"):     "",
 		`"body":"\u0001\u0000\u0000\u0000"`: "#x1",
@@ -27,8 +27,8 @@ func TestABackupHasNoMessageThatNobodyCouldHaveSent(t *testing.T) {
 	} {
 		text := fmt.Sprintf("{\"archive\":{\"format\":%d}}\n{\"message\":{\"queue\":\"q\",%s}}\n", firstFormat, content)
 		_, err := Read(strings.NewReader(text), Visitor{})
-		if says == "" && err != errIncomplete || !strings.Contains(err.Error(), says) {
-			t.Errorf("%.60s: %v, want %q", content, err, says)
+		if wantText == "" && err != errIncomplete || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%.60s: %v, want %q", content, err, wantText)
 		}
 	}
 }

@@ -15,11 +15,11 @@ import (
 
 // section is the record that ends a section.
 type section struct {
-	Arrivals []queue.ShardSummary `json:"arrivals,omitempty"` // in the first section only
-	Lines    int                  `json:"lines"`              // queues or messages
+	Arrivals []queue.ShardSummary `json:"arrivals,omitempty"` // set only in the first section
+	Lines    int                  `json:"lines"`              // number of queues or messages in the section
 }
 
-// sectionPrefix is the prefix of that record. No backup record has it.
+// sectionPrefix starts every section record, and no record of the backup itself.
 const sectionPrefix = `{"part":`
 
 // remote is a part whose shards are on another node.
@@ -39,9 +39,9 @@ func (p *remote) queues(w *writer) []queue.ShardSummary {
 	return s.Arrivals
 }
 
-func (p *remote) messages(w *writer, elsewhere []queue.ShardSummary) {
+func (p *remote) messages(w *writer, otherShards []queue.ShardSummary) {
 	if w.err == nil {
-		w.fail(json.MarshalWrite(p.out, elsewhere))
+		w.fail(json.MarshalWrite(p.out, otherShards))
 		w.fail(p.out.Close())
 	}
 	w.end.Messages += p.copy(w).Lines
@@ -49,11 +49,11 @@ func (p *remote) messages(w *writer, elsewhere []queue.ShardSummary) {
 
 func (p *remote) inTransfer(w *writer) { w.end.Messages += p.copy(w).Lines }
 
-// copy copies a section.
+// copy streams one section's records to w, and returns the record that ends it.
 func (p *remote) copy(w *writer) section {
 	for w.err == nil {
-		begins, err := p.in.Peek(len(sectionPrefix))
-		if string(begins) == sectionPrefix {
+		prefix, err := p.in.Peek(len(sectionPrefix))
+		if string(prefix) == sectionPrefix {
 			text, err := p.in.ReadBytes('\n')
 			l := line{Part: &section{}}
 			if err == nil {
@@ -91,8 +91,8 @@ func noEOF(err error) error {
 	return err
 }
 
-// Send streams the content of some shards to the node that writes the backup. in carries that node's reply, which is empty if it wants no
-// messages. sends is its [Options.Sends].
+// Send streams the content of the given shards to the node that writes the backup. in carries that node's reply, which is empty for a
+// backup without messages. sends corresponds to [Options.Sends].
 func Send(out io.Writer, in io.Reader, all []*queue.Machine, sends bool) error {
 	w, p := &writer{sends: sends}, &local{all: all}
 	w.out.Reset(out)
@@ -102,13 +102,13 @@ func Send(out io.Writer, in io.Reader, all []*queue.Machine, sends bool) error {
 	}
 	arrivals := p.queues(w)
 	end(section{arrivals, w.end.Queues})
-	var elsewhere []queue.ShardSummary
-	if err := json.UnmarshalRead(in, &elsewhere); errors.Is(err, io.EOF) {
+	var otherShards []queue.ShardSummary
+	if err := json.UnmarshalRead(in, &otherShards); errors.Is(err, io.EOF) {
 		return w.err
 	} else if err != nil {
 		return err
 	}
-	p.messages(w, elsewhere)
+	p.messages(w, otherShards)
 	end(section{Lines: w.end.Messages})
 	before := w.end.Messages
 	p.inTransfer(w)

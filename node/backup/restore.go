@@ -39,15 +39,15 @@ type Cluster struct {
 
 // Selection selects what to restore from a backup.
 type Selection struct {
-	Queues []string       // names; all if there are none
-	Shards []node.ShardID // restricts the queues to those that belong to these shards, if there are any
-	Again  string         // any token; messages are imported once per token
+	Queues []string       // names of the queues to restore; empty means all
+	Shards []node.ShardID // if not empty, only queues in these shards are restored
+	Again  string         // arbitrary token; messages are imported once per token
 }
 
 // Restored is the result of a restore.
 type Restored struct {
 	Queues   int `json:"queues"`
-	Messages int `json:"messages"` // newly imported
+	Messages int `json:"messages"` // number of newly imported messages
 	// Skipped counts messages that an earlier import of the same backup and selection restored.
 	Skipped int `json:"skipped,omitzero"`
 	// Orphaned counts messages whose queue was deleted during the restore.
@@ -105,13 +105,13 @@ type restorer struct {
 	selection     Selection
 	ctx           context.Context
 	abort         context.CancelCauseFunc
-	session       uint32                 // takes the place of a transfer's source shard
-	arns          *strings.Replacer      // from the backup's ARNs to the cluster's
-	undefined     []queue.BackupQueue    // the next queues to create
+	session       uint32                 // import ID, used as the source shard of the transfers
+	arns          *strings.Replacer      // rewrites the backup's ARNs to the cluster's account and region
+	pendingQueues []queue.BackupQueue    // queues waiting to be created
 	links         []queue.BackupQueue    // policies that name other queues, to be set once all queues exist
-	subscriptions []wire.Request         // the next ones to create
-	batches       []*batch               // by shard
-	sends         *queue.RememberCommand // the next deduplication IDs of one queue, or nil
+	subscriptions []wire.Request         // subscriptions waiting to be created
+	batches       []*batch               // message batches, indexed by initial shard
+	sends         *queue.RememberCommand // buffered deduplication IDs of one queue, or nil
 
 	resumed                     bool
 	queues, topics, forgotten   int
@@ -121,10 +121,10 @@ type restorer struct {
 
 // batch collects the next messages for a shard, while the previous ones are being sent.
 type batch struct {
-	next    *queue.AcceptCommand
-	bytes   int
-	sending *task.Group
-	had     uint64 // the shard had the messages below this number before the restore
+	next     *queue.AcceptCommand
+	bytes    int
+	sending  *task.Group
+	firstNew uint64 // messages numbered below this were imported by an earlier restore
 }
 
 // has reports whether a queue is selected.
@@ -146,10 +146,10 @@ func (r *restorer) begin(h Header) {
 	for shard := range uint32(r.Shards) {
 		b := &batch{next: &queue.AcceptCommand{From: r.session, To: shard, First: 1}, sending: task.NewGroup(r.Runtime)}
 		r.batches = append(r.batches, b)
-		// Number 0 is not a message and goes nowhere. The response to it says how many messages the shard has.
+		// Transfer number 0 is a probe with no effect. The response reveals how many messages the shard has already imported.
 		b.sending.Go(func() {
 			if got := r.accept(&queue.AcceptCommand{From: r.session, To: shard, Transfers: []queue.Transfer{{Reason: queue.Restored}}}); got != nil {
-				b.had = got.First + uint64(len(got.Outcomes))
+				b.firstNew = got.First + uint64(len(got.Outcomes))
 			}
 		})
 	}
@@ -158,7 +158,7 @@ func (r *restorer) begin(h Header) {
 // queuesAtOnce is how many queues a restore creates or changes concurrently, so that their commands share log entries and syncs.
 const queuesAtOnce = 64
 
-// concurrently calls f for all elements of some at once, and returns their errors.
+// concurrently calls f for every item in parallel, and returns the errors in the same order.
 func concurrently[T any](rt task.Runtime, some []T, f func(T) error) []error {
 	errs, group := make([]error, len(some)), task.NewGroup(rt)
 	for i := range some {
@@ -168,13 +168,13 @@ func concurrently[T any](rt task.Runtime, some []T, f func(T) error) []error {
 	return errs
 }
 
-// collect adds a queue to the next ones to be created, without its policies that name other queues.
+// collect buffers a queue for creation. Policies that name other queues are deferred until link.
 func (r *restorer) collect(q *queue.BackupQueue) error {
 	if !r.has(q.Name) {
 		return nil
 	}
-	// A queue that is changing its shard appears twice in a backup, and the later record must win.
-	if len(r.undefined) == queuesAtOnce || hasQueue(r.undefined, q.Name) {
+	// A queue that a split is moving appears twice in a backup, and the later record must win.
+	if len(r.pendingQueues) == queuesAtOnce || hasQueue(r.pendingQueues, q.Name) {
 		if err := r.defineCollected(); err != nil {
 			return err
 		}
@@ -188,13 +188,13 @@ func (r *restorer) collect(q *queue.BackupQueue) error {
 			own = append(own, a)
 		}
 	}
-	r.undefined = append(r.undefined, queue.BackupQueue{Name: q.Name, Attributes: own, Tags: q.Tags})
+	r.pendingQueues = append(r.pendingQueues, queue.BackupQueue{Name: q.Name, Attributes: own, Tags: q.Tags})
 	return nil
 }
 
 func (r *restorer) defineCollected() error {
-	some := r.undefined
-	if r.undefined = nil; len(some) == 0 {
+	some := r.pendingQueues
+	if r.pendingQueues = nil; len(some) == 0 {
 		return nil
 	}
 	r.queues += len(some)
@@ -203,12 +203,12 @@ func (r *restorer) defineCollected() error {
 
 // define creates a queue, or gives an existing one the backup's attributes and tags.
 func (r *restorer) define(q queue.BackupQueue) error {
-	err := r.ask(q.Name, &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes, Tags: q.Tags})
+	err := r.callQueue(q.Name, &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes, Tags: q.Tags})
 	if !errors.Is(err, errExists) {
 		return err
 	}
 	if err = r.setAttributes(q); err == nil && len(q.Tags) > 0 {
-		err = r.ask(q.Name, &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: q.Name, Name: q.Name}, Tags: q.Tags})
+		err = r.callQueue(q.Name, &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: q.Name, Name: q.Name}, Tags: q.Tags})
 	}
 	return err
 }
@@ -239,10 +239,11 @@ func (r *restorer) link() error {
 	return nil
 }
 
-// independentLinks returns how many of the first links may be set concurrently. Their order must not matter, and a redrive policy is
-// checked against a redrive allow policy, so they are of one kind and for different queues.
+// independentLinks returns the length of the longest prefix of links that can be set concurrently. The order within it must not matter. A
+// redrive policy is validated against redrive allow policies, so the prefix has only one of the two kinds, and no queue twice.
 func independentLinks(links []queue.BackupQueue) (n int) {
-	for n < min(len(links), queuesAtOnce) && links[n].Attributes[0].Name == links[0].Attributes[0].Name && !hasQueue(links[:n], links[n].Name) {
+	for n < min(len(links), queuesAtOnce) && links[n].Attributes[0].Name == links[0].Attributes[0].Name &&
+		!hasQueue(links[:n], links[n].Name) {
 		n++
 	}
 	return n
@@ -254,13 +255,13 @@ func hasQueue(queues []queue.BackupQueue, name string) bool {
 
 func (r *restorer) setAttributes(q queue.BackupQueue) error {
 	ref := wire.QueueRef{QueueURL: q.Name, Name: q.Name}
-	return r.ask(q.Name, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: q.Attributes.Without(wire.AttrFIFOQueue)})
+	return r.callQueue(q.Name, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: q.Attributes.Without(wire.AttrFIFOQueue)})
 }
 
 // errExists means that a queue exists with different attributes.
 var errExists = errors.New("the queue exists with different attributes")
 
-func (r *restorer) ask(queueName string, req wire.Request) error {
+func (r *restorer) callQueue(queueName string, req wire.Request) error {
 	err := wire.ValidateStored(req)
 	if err == nil {
 		_, err = r.Do(r.ctx, req)
@@ -296,7 +297,7 @@ func (r *restorer) flushSends() error {
 	if r.sends = nil; cmd == nil {
 		return nil
 	}
-	if _, err := r.Do(r.ctx, cmd); err != nil && err.Code != wire.QueueDoesNotExist { // its messages count as orphaned
+	if _, err := r.Do(r.ctx, cmd); err != nil && err.Code != wire.QueueDoesNotExist { // the messages of a deleted queue count as orphaned
 		return fmt.Errorf("queue %s: %w", cmd.QueueName, err)
 	}
 	return nil
@@ -304,7 +305,7 @@ func (r *restorer) flushSends() error {
 
 func (r *restorer) send(a *queue.BackupMessage) error {
 	if a.Sealed == nil {
-		o := &r.Encrypt(sent(a)).(*wire.SendMessageRequest).NewMessage
+		o := &r.Encrypt(sendRequest(a)).(*wire.SendMessageRequest).NewMessage
 		a.Body, a.Attributes, a.DeduplicationID = o.MessageBody, o.MessageAttributes, o.MessageDeduplicationID
 	}
 	move, err := a.Transfer()
@@ -323,7 +324,7 @@ const (
 	// maxTransfers and maxBytes bound a batch. A larger message is sent alone.
 	maxTransfers = 100
 	maxBytes     = 256 << 10
-	// cutoverPause is the delay before messages are sent again whose queue is changing its shard.
+	// cutoverPause is the delay before resending messages whose queue is frozen for a split's cutover.
 	cutoverPause = 10 * time.Millisecond
 )
 
@@ -337,7 +338,7 @@ func (r *restorer) flush(b *batch) {
 	b.sending.Wait()
 	b.sending.Go(func() {
 		if got := r.accept(cmd); got != nil {
-			r.count(cmd, got, b.had)
+			r.count(cmd, got, b.firstNew)
 		}
 	})
 }
@@ -357,14 +358,14 @@ func (r *restorer) accept(cmd *queue.AcceptCommand) *queue.AcceptResponse {
 	return nil
 }
 
-// count tallies the outcomes of a batch. Messages numbered below had were imported earlier, and the shard may have forgotten their
+// count tallies the outcomes of a batch. Messages numbered below firstNew were imported earlier, and the shard may have discarded their
 // outcomes.
-func (r *restorer) count(cmd *queue.AcceptCommand, got *queue.AcceptResponse, had uint64) {
+func (r *restorer) count(cmd *queue.AcceptCommand, got *queue.AcceptResponse, firstNew uint64) {
 	for i := range cmd.Transfers {
 		switch at := cmd.First + uint64(i); {
 		case at >= got.First && got.Outcomes[at-got.First] == queue.Rejected:
 			r.orphaned.Add(1)
-		case at < max(had, got.First):
+		case at < max(firstNew, got.First):
 			r.skipped.Add(1)
 		default:
 			r.messages.Add(1)

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestPoliciesAreRestoredConcurrentlyUnlessTheirOrderMatters(t *testing.T) {
+func TestIndependentLinks(t *testing.T) {
 	link := func(name, attribute string) queue.BackupQueue {
 		return queue.BackupQueue{Name: name, Attributes: wire.Pairs{{Name: attribute}}}
 	}
@@ -20,13 +20,13 @@ func TestPoliciesAreRestoredConcurrentlyUnlessTheirOrderMatters(t *testing.T) {
 		links []queue.BackupQueue
 		want  int
 	}{
-		"independent":      {many, queuesAtOnce},
-		"the same queue":   {[]queue.BackupQueue{many[0], many[1], many[0]}, 2},
-		"an allow policy":  {[]queue.BackupQueue{many[0], link("dead", wire.AttrRedriveAllowPolicy), many[1]}, 1},
-		"the last of them": {many[:1], 1},
+		"independent":        {many, queuesAtOnce},
+		"duplicate queue":    {[]queue.BackupQueue{many[0], many[1], many[0]}, 2},
+		"mixed policy kinds": {[]queue.BackupQueue{many[0], link("dead", wire.AttrRedriveAllowPolicy), many[1]}, 1},
+		"single link":        {many[:1], 1},
 	} {
 		if got := independentLinks(c.links); got != c.want {
-			t.Errorf("%s: %d at once, want %d", name, got, c.want)
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
 	}
 }

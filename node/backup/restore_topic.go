@@ -26,14 +26,14 @@ func (r *restorer) restoreTopic(t *queue.BackupTopic) error {
 		requests = append(requests, &wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: a})
 	}
 	for _, req := range requests {
-		if err := r.askTopic(req); err != nil {
+		if err := r.callTopic(req); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// collectSubscription adds a subscription to the next ones to be created. It keeps its ID, so its ARN stays valid.
+// collectSubscription buffers a subscription for creation. The subscription keeps its ID, so that its ARN stays valid.
 func (r *restorer) collectSubscription(s *queue.BackupSubscription) error {
 	if !r.hasTopic(s.Topic) {
 		return nil
@@ -53,7 +53,7 @@ func (r *restorer) subscribeCollected() error {
 	if r.subscriptions = nil; len(some) == 0 {
 		return nil
 	}
-	return cmp.Or(concurrently(r.Runtime, some, r.askTopic)...)
+	return cmp.Or(concurrently(r.Runtime, some, r.callTopic)...)
 }
 
 // withClusterARNs rewrites the ARNs in attributes. A filter policy describes messages, which are not rewritten, so it stays as it is.
@@ -67,7 +67,7 @@ func (r *restorer) withClusterARNs(attributes wire.Pairs) (all wire.Pairs) {
 	return all
 }
 
-func (r *restorer) askTopic(req wire.Request) error {
+func (r *restorer) callTopic(req wire.Request) error {
 	err := wire.Validate(req)
 	if err == nil {
 		_, err = r.Do(r.ctx, req)

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAMessageFromATopicKeepsAllItsAttributes(t *testing.T) {
+func TestTopicMessageKeepsAttributes(t *testing.T) {
 	n := wire.Notification{TopicARN: "arn:aws:sns:r:000000000000:news", SubscriptionID: "s", MessageID: "m", SignatureVersion: "1"}
 	want := &queue.BackupMessage{Queue: "jobs", ID: "id", Body: "x", System: wire.WithNotification(nil, n.Encode())}
 	for i := range wire.MaxPublishAttributes {

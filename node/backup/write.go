@@ -23,7 +23,7 @@ type writer struct {
 	sends bool // see Options.Sends
 	err   error
 
-	record line // being written; an argument would be copied to the heap
+	record line // reused for each record, because an argument would escape to the heap
 }
 
 // Options controls the content of a backup.
@@ -31,7 +31,7 @@ type Options struct {
 	QueuesOnly bool
 	// Sends includes the deduplication IDs of FIFO queues.
 	Sends bool
-	// Missing lists the shards that no part has.
+	// Missing lists the shards that no part covers.
 	Missing []MissingShard
 	// RejectEmptied fails the backup if a shard that is not in Missing waits for an import.
 	RejectEmptied bool
@@ -54,18 +54,18 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 	}
 	if !o.QueuesOnly {
 		for i, p := range parts {
-			var elsewhere []queue.ShardSummary
+			var otherShards []queue.ShardSummary
 			for _, m := range o.Missing {
-				elsewhere = append(elsewhere, queue.ShardSummary{Shard: uint32(m.Shard), Missing: true})
+				otherShards = append(otherShards, queue.ShardSummary{Shard: uint32(m.Shard), Missing: true})
 			}
 			for other, a := range arrivals {
 				if other != i {
-					elsewhere = append(elsewhere, a...)
+					otherShards = append(otherShards, a...)
 				}
 			}
-			p.messages(w, elsewhere)
+			p.messages(w, otherShards)
 		}
-		for _, p := range parts { // after all stored messages of their target queues
+		for _, p := range parts { // messages in transfer must follow the stored messages of their target queues
 			p.inTransfer(w)
 		}
 	}
@@ -130,21 +130,23 @@ type Part interface {
 	// queues writes the queues, and returns the summaries that the other parts need.
 	queues(*writer) []queue.ShardSummary
 	// messages writes the stored messages, and inTransfer writes those in transfer between shards.
-	messages(w *writer, elsewhere []queue.ShardSummary)
+	messages(w *writer, otherShards []queue.ShardSummary)
 	inTransfer(*writer)
 }
 
 // local is a part whose shards are on this node.
 type local struct {
-	all     []*queue.Machine
-	names   [][]string
-	archive *queue.Backup
-	uneven  func(error)
+	all        []*queue.Machine
+	names      [][]string
+	archive    *queue.Backup
+	onMismatch func(error)
 }
 
-// Local returns the part for local state machines. uneven is called if the shards are not at a common barrier; if uneven is nil, that fails
-// the backup.
-func Local(all []*queue.Machine, uneven func(error)) Part { return &local{all: all, uneven: uneven} }
+// Local returns the Part for state machines on this node. If the shards are not at a common barrier, it calls onMismatch, or fails the
+// backup if onMismatch is nil.
+func Local(all []*queue.Machine, onMismatch func(error)) Part {
+	return &local{all: all, onMismatch: onMismatch}
+}
 
 func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 	record := line{Queue: &queue.BackupQueue{}}
@@ -167,11 +169,11 @@ func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 	return arrivals
 }
 
-func (p *local) messages(w *writer, elsewhere []queue.ShardSummary) {
+func (p *local) messages(w *writer, otherShards []queue.ShardSummary) {
 	var err error
-	p.archive, err = queue.NewBackup(p.all, elsewhere...)
-	if errors.Is(err, queue.ErrBarrierMismatch) && p.uneven != nil {
-		p.uneven(err)
+	p.archive, err = queue.NewBackup(p.all, otherShards...)
+	if errors.Is(err, queue.ErrBarrierMismatch) && p.onMismatch != nil {
+		p.onMismatch(err)
 	} else {
 		w.fail(err)
 	}

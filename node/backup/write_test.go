@@ -14,7 +14,7 @@ func (emptied) queues(*writer) []queue.ShardSummary {
 	return []queue.ShardSummary{{Shard: 2, AwaitsImport: true}}
 }
 
-func TestAShardThatWaitsForAnImportIsListedAsMissingOrFailsTheBackup(t *testing.T) {
+func TestWriteRejectsEmptiedShard(t *testing.T) {
 	for _, missing := range [][]MissingShard{nil, {{Shard: 2}}} {
 		_, err := Write(io.Discard, Header{}, []Part{emptied{}}, Options{QueuesOnly: true, Missing: missing, RejectEmptied: true})
 		if (err == nil) != (missing != nil) {

@@ -50,7 +50,7 @@ func IsLoopback(host string) bool {
 	return err == nil && ip.Unmap().IsLoopback() || host == "localhost" || strings.HasSuffix(host, ".localhost")
 }
 
-// ParseAddresses reads "host:port,host:port".
+// ParseAddresses parses a list of the form "host:port,host:port".
 func ParseAddresses(list string) (all []string, err error) {
 	for address := range strings.SplitSeq(list, ",") {
 		address = strings.TrimSpace(address)

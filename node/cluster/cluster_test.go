@@ -2,10 +2,10 @@ package cluster
 
 import "testing"
 
-func TestTheClusterIDIsFixed(t *testing.T) {
+func TestClusterIDIsStable(t *testing.T) {
 	const want = "ca78a26c810ece14f77cc2ee1bf13f30"
 	if got := New(Peers{1: "a:1", 2: "b:2", 3: "c:3"}, 8).String(); got != want {
-		t.Errorf("the id of a known cluster is %s, was %s: nodes of different versions would not talk", got, want)
+		t.Errorf("got cluster ID %s, want %s: nodes of different releases would reject each other", got, want)
 	}
 }
 
@@ -24,13 +24,13 @@ func FuzzParsePeers(f *testing.F) {
 	})
 }
 
-func TestAddressesAreTheSameHoweverTheyAreWritten(t *testing.T) {
+func TestSameAddress(t *testing.T) {
 	for _, other := range []string{"A.example.org:9325", "a.example.org.:9325", "a.example.org:09325"} {
 		if !SameAddress("a.example.org:9325", other) {
-			t.Errorf("%s is another one", other)
+			t.Errorf("%s does not match its canonical form", other)
 		}
 	}
 	if !SameAddress("[::1]:1", "[0:0:0:0:0:0:0:1]:1") || SameAddress("a:1", "a:2") || SameAddress("a:1", "b:1") {
-		t.Error("addresses are mixed up")
+		t.Error("SameAddress must match equivalent IPv6 addresses, and distinguish hosts and ports")
 	}
 }

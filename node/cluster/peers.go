@@ -11,13 +11,13 @@ import (
 	"sqsd/node"
 )
 
-// Peers maps node IDs to peer addresses. It says nothing about membership, which each shard replicates.
+// Peers maps node IDs to peer addresses. An entry does not imply membership, which each shard replicates.
 type Peers map[node.NodeID]string
 
-// MaxNodes bounds a cluster; every node keeps two connections to each other one.
+// MaxNodes limits the size of a cluster, because every pair of nodes keeps two connections open.
 const MaxNodes = 15
 
-// ParsePeers reads "1=host:port,2=host:port".
+// ParsePeers parses a list of the form "1=host:port,2=host:port".
 func ParsePeers(list string) (Peers, error) {
 	peers := Peers{}
 	for entry := range strings.SplitSeq(list, ",") {

@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// Decoding errors.
+// These errors report malformed input.
 var (
 	ErrShort   = errors.New("unexpected end of data")
 	ErrTrailer = errors.New("unexpected trailing data")
@@ -25,8 +25,8 @@ type Record interface {
 	Code(c *Coder)
 }
 
-// Coder writes or reads the fields of a record. After an error it reads zero values and keeps the error. Strings that it
-// reads share the memory of the data.
+// Coder encodes or decodes the fields of a record; "codes" below stands for either direction. Errors are sticky: after the first one,
+// reads yield zero values. Decoded strings alias the input.
 type Coder struct {
 	out     []byte
 	in      string
@@ -34,7 +34,7 @@ type Coder struct {
 	err     error
 }
 
-// Append writes a record behind dst. The Coder may be used again.
+// Append appends the encoding of r to dst. It resets c first, so a Coder can be reused.
 func (c *Coder) Append(dst []byte, r Record) []byte {
 	*c = Coder{out: dst}
 	r.Code(c)
@@ -42,7 +42,7 @@ func (c *Coder) Append(dst []byte, r Record) []byte {
 	return dst
 }
 
-// Read reads a record that data holds and nothing else. The Coder may be used again.
+// Read decodes data into r and rejects trailing bytes. It resets c first, so a Coder can be reused.
 func (c *Coder) Read(data string, r Record) error {
 	*c = Coder{in: data, reading: true}
 	r.Code(c)
@@ -52,10 +52,10 @@ func (c *Coder) Read(data string, r Record) error {
 	return c.err
 }
 
-// Append writes a record behind dst.
+// Append appends the encoding of r to dst.
 func Append(dst []byte, r Record) []byte { return new(Coder).Append(dst, r) }
 
-// Read reads a record that data holds and nothing else.
+// Read decodes a copy of data into r and rejects trailing bytes.
 func Read(data []byte, r Record) error { return new(Coder).Read(string(data), r) }
 
 // Borrow is like [Read] without the copy. The record's strings alias data, which must never change again, and each keeps all of it alive.
@@ -66,7 +66,7 @@ func Borrow(data []byte, r Record) error {
 // Reading reports whether c decodes.
 func (c *Coder) Reading() bool { return c.reading }
 
-// Fail keeps the first error.
+// Fail records err, unless an error is already recorded, and discards the remaining input.
 func (c *Coder) Fail(err error) {
 	if c.err == nil {
 		c.err = err
@@ -74,7 +74,7 @@ func (c *Coder) Fail(err error) {
 	c.in = ""
 }
 
-// Format is the first byte of a record: the data format in which it got its layout.
+// Format codes a record's first byte, the format that introduced its layout. Decoding fails unless that byte equals f.
 func (c *Coder) Format(f byte) {
 	got := f
 	c.Byte(&got)
@@ -83,7 +83,7 @@ func (c *Coder) Format(f byte) {
 	}
 }
 
-// FormatUpTo is Format for a record that has got another layout since: f is the format of the one that it has, at most newest.
+// FormatUpTo is like Format for a record with several layouts. *f selects the layout and must be in [1, newest].
 func (c *Coder) FormatUpTo(f *byte, newest byte) {
 	if c.Byte(f); (*f == 0 || *f > newest) && c.err == nil {
 		c.Fail(fmt.Errorf("unknown format version %d", *f))
@@ -100,7 +100,7 @@ func (c *Coder) take(n int) string {
 	return s
 }
 
-// Byte is one byte.
+// Byte codes a single byte.
 func (c *Coder) Byte(v *byte) {
 	if !c.reading {
 		c.out = append(c.out, *v)
@@ -112,7 +112,7 @@ func (c *Coder) Byte(v *byte) {
 	}
 }
 
-// Bool is one byte, 0 or 1.
+// Bool codes a boolean as one byte, which must be 0 or 1.
 func (c *Coder) Bool(v *bool) {
 	b := byte(0)
 	if *v {
@@ -126,7 +126,7 @@ func (c *Coder) Bool(v *bool) {
 	}
 }
 
-// Fixed is as many bytes as v has.
+// Fixed codes exactly len(v) bytes, without a length prefix.
 func (c *Coder) Fixed(v []byte) {
 	if !c.reading {
 		c.out = append(c.out, v...)
@@ -135,7 +135,7 @@ func (c *Coder) Fixed(v []byte) {
 	copy(v, c.take(len(v)))
 }
 
-// Word is a number in 8 bytes, for numbers that are random.
+// Word codes an integer as 8 big-endian bytes. It suits random values, whose varints would be longer.
 func (c *Coder) Word(v *uint64) {
 	if !c.reading {
 		c.out = binary.BigEndian.AppendUint64(c.out, *v)
@@ -146,7 +146,7 @@ func (c *Coder) Word(v *uint64) {
 	*v = binary.BigEndian.Uint64(b[:])
 }
 
-// Uint is a number in its shortest form.
+// Uint codes an unsigned varint. Decoding rejects non-minimal encodings.
 func (c *Coder) Uint(v *uint64) {
 	if !c.reading {
 		c.out = binary.AppendUvarint(c.out, *v)
@@ -172,7 +172,7 @@ func (c *Coder) uvarint() uint64 {
 	return 0
 }
 
-// Uint32 is a number in its shortest form.
+// Uint32 is like Uint, but decoding rejects values that overflow 32 bits.
 func (c *Coder) Uint32(v *uint32) {
 	n := uint64(*v)
 	if c.Uint(&n); n > math.MaxUint32 {
@@ -184,7 +184,7 @@ func (c *Coder) Uint32(v *uint32) {
 	}
 }
 
-// Int is a number that may be negative, in its shortest form.
+// Int codes a signed integer as a zigzag varint.
 func (c *Coder) Int(v *int64) {
 	n := uint64(*v)<<1 ^ uint64(*v>>63)
 	if c.Uint(&n); c.reading {
@@ -192,10 +192,10 @@ func (c *Coder) Int(v *int64) {
 	}
 }
 
-// Time is a point in time.
+// Time codes a timestamp like [Coder.Int].
 func (c *Coder) Time(v *wire.Time) { c.Int((*int64)(v)) }
 
-// String is a length and so many bytes.
+// String codes a string with a varint length prefix.
 func (c *Coder) String(v *string) {
 	if !c.reading {
 		c.out = append(binary.AppendUvarint(c.out, uint64(len(*v))), *v...)
@@ -209,7 +209,7 @@ func (c *Coder) String(v *string) {
 	*v = c.take(int(n))
 }
 
-// Rest is all that follows.
+// Rest codes a string without a length prefix. It must be the record's last field.
 func (c *Coder) Rest(v *string) {
 	if !c.reading {
 		c.out = append(c.out, *v...)
@@ -218,15 +218,16 @@ func (c *Coder) Rest(v *string) {
 	*v = c.take(len(c.in))
 }
 
-// List is a list of at most most elements, each of which takes at least least bytes. An empty one is read as nil.
-func List[S ~[]E, E any](c *Coder, list *S, least, most int, element func(*Coder, *E)) {
+// List codes a length-prefixed list of at most maxLen elements. minSize is the smallest encoded size of an element; it lets the decoder
+// reject an impossible length before allocating. An empty list decodes as nil.
+func List[S ~[]E, E any](c *Coder, list *S, minSize, maxLen int, element func(*Coder, *E)) {
 	n := uint64(len(*list))
 	c.Uint(&n)
 	if c.reading {
 		switch *list = nil; {
-		case n > uint64(len(c.in)/least):
+		case n > uint64(len(c.in)/minSize):
 			c.Fail(ErrShort)
-		case n > uint64(most):
+		case n > uint64(maxLen):
 			c.Fail(ErrNumber)
 		case n > 0:
 			*list = make(S, n)
@@ -237,7 +238,7 @@ func List[S ~[]E, E any](c *Coder, list *S, least, most int, element func(*Coder
 	}
 }
 
-// Unbounded is the limit of a [List] whose length only the size of its record bounds.
+// Unbounded is the maxLen of a [List] that is limited only by the size of its record.
 const Unbounded = math.MaxInt
 
 // Uints codes several numbers, each like [Coder.Uint].

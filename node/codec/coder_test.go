@@ -25,7 +25,7 @@ func (s *sample) Code(c *Coder) {
 
 var sampleBytes = []byte{1, 1, 0xac, 0x02, 3, 2, 1, 'a', 0}
 
-func TestARecordSurvivesARoundTrip(t *testing.T) {
+func TestRecordRoundTrip(t *testing.T) {
 	want := sample{true, 300, -2, []string{"a", ""}}
 	if got := Append(nil, &want); !bytes.Equal(got, sampleBytes) {
 		t.Errorf("encoded as %x, want %x", got, sampleBytes)
@@ -47,7 +47,7 @@ func TestMalformedInputIsRejected(t *testing.T) {
 		want error
 	}{
 		"trailing byte":      {[]byte{1, 0, 0, 0, 0, 0}, ErrTrailer},
-		"bool other than 1":  {[]byte{1, 2, 0, 0, 0}, ErrNumber},
+		"invalid bool":       {[]byte{1, 2, 0, 0, 0}, ErrNumber},
 		"non-minimal varint": {[]byte{1, 0, 0x80, 0, 0, 0}, ErrNumber},
 		"newer format":       {[]byte{2, 0, 0, 0, 0}, ErrNewerFormat},
 	} {

@@ -2,13 +2,13 @@ package codec
 
 import "encoding/binary"
 
-// A record may stand in front of much data that needs no decoding, such as commands that are passed on. These functions read such
-// data without copying it.
+// A short header record may precede a large payload that needs no decoding, such as forwarded commands. The functions in this file parse
+// such data without copying the payload.
 
-// maxHead is how many bytes a head may have.
+// maxHead is the maximum encoded size of a header, in bytes.
 const maxHead = 256
 
-// ReadHead reads a record of at most 256 bytes at the beginning of data. It returns what follows, which shares the memory of data.
+// ReadHead decodes a record of at most 256 bytes from the start of data. It returns the remainder, which aliases data.
 func ReadHead(data []byte, r Record) (rest []byte, err error) {
 	head := data[:min(len(data), maxHead)]
 	c := Coder{in: string(head), reading: true}
@@ -18,7 +18,7 @@ func ReadHead(data []byte, r Record) (rest []byte, err error) {
 	return data[len(head)-len(c.in):], nil
 }
 
-// CutUint reads what [Coder.Uint] wrote, at the beginning of data.
+// CutUint decodes a varint written by [Coder.Uint] from the start of data, and returns the remainder.
 func CutUint(data []byte) (v uint64, rest []byte, err error) {
 	v, size := binary.Uvarint(data)
 	if size <= 0 || size > 1 && data[size-1] == 0 {
@@ -27,12 +27,12 @@ func CutUint(data []byte) (v uint64, rest []byte, err error) {
 	return v, data[size:], nil
 }
 
-// AppendBytes writes a length and so many bytes behind dst.
+// AppendBytes appends b to dst with a varint length prefix.
 func AppendBytes(dst, b []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
-// CutBytes reads what AppendBytes wrote, at the beginning of data. b and rest share the memory of data.
+// CutBytes decodes a value written by AppendBytes from the start of data. Both b and rest alias data.
 func CutBytes(data []byte) (b, rest []byte, err error) {
 	n, size := binary.Uvarint(data)
 	if size <= 0 || n > uint64(len(data)-size) {

@@ -6,9 +6,9 @@ import (
 	"sqsd/wire"
 )
 
-// The types of package wire that many records have.
+// This file codes the types of package wire that many records share.
 
-// OptInt is a number that may be absent.
+// OptInt codes an optional integer as a varint: 0 if it is absent, and otherwise its zigzag encoding plus 1.
 func (c *Coder) OptInt(o *wire.OptInt) {
 	v := uint64(0)
 	if o.Set {
@@ -28,10 +28,10 @@ func (c *Coder) OptInt(o *wire.OptInt) {
 	}
 }
 
-// Strings is a list of at most most texts.
-func Strings[S ~[]string](c *Coder, list *S, most int) { List(c, list, 1, most, (*Coder).String) }
+// Strings codes a list of at most maxLen strings.
+func Strings[S ~[]string](c *Coder, list *S, maxLen int) { List(c, list, 1, maxLen, (*Coder).String) }
 
-// Pairs is a list of names and values in order of name.
+// Pairs codes name-value pairs. Decoding fails unless the names are strictly ascending.
 func (c *Coder) Pairs(pairs *wire.Pairs) {
 	List(c, pairs, 2, wire.MaxPairs, func(c *Coder, p *wire.Pair) {
 		c.String(&p.Name)
@@ -44,7 +44,7 @@ func (c *Coder) Pairs(pairs *wire.Pairs) {
 	}
 }
 
-// Attributes are those of a message, in order of name.
+// Attributes codes message attributes. Decoding fails unless the names are strictly ascending.
 func (c *Coder) Attributes(attributes *wire.MessageAttributes) {
 	List(c, attributes, 4, wire.MaxPairs, func(c *Coder, a *wire.MessageAttribute) {
 		c.String(&a.Name)
@@ -62,7 +62,8 @@ func (c *Coder) Attributes(attributes *wire.MessageAttributes) {
 	}
 }
 
-// Error is a refusal, by its query code: that is unique and does not change with the order of the code's constants.
+// Error codes an API error. It stores the code's Query name, which is unique and, unlike the numeric value, survives a reordering of the
+// constants.
 func (c *Coder) Error(e **wire.Error) {
 	if !c.reading {
 		name := (*e).Code.Query()
@@ -80,7 +81,7 @@ func (c *Coder) Error(e **wire.Error) {
 	*e = &wire.Error{Code: code, Text: text}
 }
 
-// codesByQuery finds error codes by their query code.
+// codesByQuery is the inverse of [wire.Code.Query].
 var codesByQuery = func() map[string]wire.Code {
 	codes := map[string]wire.Code{}
 	for code := wire.Code(1); code.Known(); code++ {

@@ -16,8 +16,8 @@ type Backend struct {
 	Next wire.Backend
 
 	mu      sync.Mutex
-	filters map[string]*filterSet // by topic; a topic without an entry is assumed to have no filters
-	bytes   int                   // of their policies
+	filters map[string]*filterSet // cached filters by topic name; a topic without an entry is assumed to have none
+	bytes   int                   // approximate size of the cached policies
 }
 
 // filterSet is a parsed [wire.FiltersResponse].
@@ -29,9 +29,9 @@ type filterSet struct {
 }
 
 const (
-	// maxCachedBytes bounds the policies in the cache. A topic that is evicted costs its next Publish one more round.
+	// maxCachedBytes limits the size of the cache. After an eviction, a topic's next Publish needs one extra round trip.
 	maxCachedBytes = 16 << 20
-	// maxRounds is how often a Publish is submitted while its topic's filters keep changing.
+	// maxRounds limits the attempts of a Publish whose topic's filters keep changing.
 	maxRounds = 5
 )
 
@@ -56,7 +56,8 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	return resp, err
 }
 
-// publish submits a request with the results of the cached filters. If those are stale, it has no effect and returns the current ones.
+// publish evaluates the cached filters and submits the request. If the cache is stale, the shard returns the current filters instead of
+// publishing, and publish retries with those.
 func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (wire.Response, *wire.Error) {
 	filters := b.cached(req.Name)
 	for range maxRounds {

@@ -18,7 +18,7 @@ type BarrierView struct {
 	pending *countdown
 
 	mu     sync.Mutex
-	views  []*node.View // by index in shards
+	views  []*node.View // views[i] belongs to shards[i]
 	err    error        // the first failure
 	closed bool
 }
@@ -44,7 +44,7 @@ func (h *Host) view(shards []node.ShardID, request func(r *node.Replica, done fu
 	return b
 }
 
-// take runs on the event loops.
+// take records the view or the error for shards[i]. It runs on that shard's event loop, and releases a view that arrives after Close.
 func (b *BarrierView) take(i int, v *node.View, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

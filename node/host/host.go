@@ -22,7 +22,7 @@ type Config struct {
 	MoveRate int
 	Runtime  task.Runtime
 	Loops    Loops
-	// Log is the node's log store, which tells which shards the node has opened before.
+	// Log is the node's log store. Open uses it to discover the shards that already exist on disk.
 	Log disk.Store
 	// StateSize estimates the bytes of a key range in the state store.
 	StateSize func(lo, hi []byte) uint64
@@ -44,8 +44,8 @@ type Loops interface {
 type Host struct {
 	cfg      Config
 	rt       task.Runtime
-	running  context.Context // ends when the node stops or fails
-	polling  context.Context // ends with running, or at EndPolls
+	running  context.Context // canceled when the node stops or fails
+	polling  context.Context // derived from running; also canceled by EndPolls
 	endPolls context.CancelCauseFunc
 	shards   atomic.Int64 // the number of open shards
 	control  atomic.Bool  // the control group is open
@@ -54,12 +54,13 @@ type Host struct {
 	tracer   atomic.Pointer[tracer]
 	sizes    sizes
 
-	mu      sync.Mutex // serializes opening replicas with the settings that they inherit
+	// mu guards space and drained. It is held while adding a replica, so that the replica cannot miss a change to either.
+	mu      sync.Mutex
 	space   node.Space
 	drained bool
 }
 
-// Open opens the replicas of the initial shards, and of all other groups that the disk has. Waiting requests fail when running ends.
+// Open opens the replicas of the initial shards and of all other groups found on disk. Pending requests fail when running is canceled.
 func Open(running context.Context, cfg Config) (*Host, error) {
 	h := &Host{cfg: cfg, rt: cfg.Runtime, running: running, sizes: sizes{known: map[node.ShardID]size{}}}
 	h.polling, h.endPolls = h.rt.WithCancel(running)
@@ -244,7 +245,7 @@ func (h *Host) wait(ctx context.Context, s task.Signal) error {
 	return context.Cause(ctx)
 }
 
-// countdown notifies its signal once done has been called a number of times.
+// countdown is a latch that notifies its signal after a fixed number of calls to done.
 type countdown struct {
 	left   atomic.Int64
 	signal task.Signal
@@ -253,7 +254,7 @@ type countdown struct {
 func (h *Host) newCountdown(n int) *countdown {
 	c := &countdown{signal: h.rt.NewSignal()}
 	c.left.Store(int64(n) + 1)
-	c.done() // for n = 0
+	c.done() // cancels the extra count, and fires at once if n is 0
 	return c
 }
 

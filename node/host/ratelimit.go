@@ -11,7 +11,7 @@ type rateLimiter struct {
 	now  func() time.Duration
 
 	mu   sync.Mutex
-	free time.Duration // when the bytes sent so far are paid for
+	free time.Duration // earliest time at which more bytes may be sent
 }
 
 // spend accounts for sent bytes, and returns how long to wait before sending more.

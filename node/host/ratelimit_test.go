@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestAllReplicasShareTheRateOfMoves(t *testing.T) {
+func TestRateLimiter(t *testing.T) {
 	const ms = time.Millisecond
 	var now time.Duration
 	p := &rateLimiter{rate: 1000, now: func() time.Duration { return now }}

@@ -23,14 +23,14 @@ func (h *Host) Execute(ctx context.Context, req wire.Request) node.Result {
 	return h.execute(ctx, h.route(req), req)
 }
 
-// settlement says which splits are complete. Requests go straight to the shards that these splits added.
+// settlement records which splits are complete. Requests are routed directly to the shards that those splits added.
 type settlement struct {
-	shards int           // the shards below this number hold all their queues
-	before int           // the same for retried sends, until their original's shard has forgotten them
-	until  time.Duration // when that is
+	shards int           // shards with an ID below this count hold all their queues
+	before int           // previous count, used to route retried sends during the retry window
+	until  time.Duration // end of the retry window, on the monotonic clock
 }
 
-// Settle records that the splits which added the shards below a number are complete.
+// Settle records that every split is complete up to the given shard count.
 func (h *Host) Settle(shards int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -46,7 +46,8 @@ func (s *settlement) forRetries(rt task.Runtime) int {
 	return s.shards
 }
 
-// route returns the first shard to try. Only the shard that stored a send recognizes its retry, so shortly after a split a retry starts there.
+// route returns the first shard to try. Only the shard that stored a send can deduplicate its retry, so retries keep the old route for
+// one retry window after a split.
 func (h *Host) route(req wire.Request) node.ShardID {
 	settled := h.settled.Load()
 	if req.By().Attempt.Number > 1 {
@@ -103,7 +104,7 @@ func (h *Host) awaitShard(ctx context.Context, shard node.ShardID) bool {
 	return true
 }
 
-// mayPoll reports whether a request may wait for messages. A receive without a wait time uses its queue's.
+// mayPoll reports whether a request may long poll. A receive without a wait time may, because it inherits the queue's.
 func mayPoll(req wire.Request) bool {
 	r, ok := req.(*wire.ReceiveMessageRequest)
 	return ok && r.WaitTimeSeconds.Or(1) > 0
@@ -112,7 +113,7 @@ func mayPoll(req wire.Request) bool {
 // EndPolls makes all current and future long polls return empty. The node calls it at shutdown, so that clients poll another node.
 func (h *Host) EndPolls() { h.endPolls(nil) }
 
-// cancel ends a call that its client or this node no longer waits for.
+// cancel aborts a call after its client has given up or the node has begun to shut down.
 func (h *Host) cancel(ctx context.Context, c *call) node.Result {
 	h.cfg.Loops.Cancel(c.shard, &c.Call)
 	switch {
@@ -123,9 +124,9 @@ func (h *Host) cancel(ctx context.Context, c *call) node.Result {
 	case h.wait(h.running, c.responded) != nil:
 		return unavailable("this node has stopped")
 	case node.IsRedirect(c.result), c.result.Err != nil && c.result.Err.Code == wire.ServiceUnavailable:
-		return node.Result{Response: &wire.ReceiveMessageResponse{}} // EndPolls has ended it
+		return node.Result{Response: &wire.ReceiveMessageResponse{}} // EndPolls interrupted the long poll
 	}
-	return c.result // it completed before the cancellation
+	return c.result // the call completed before the cancellation
 }
 
 // DoIn executes a command in a shard or in the control group.

@@ -15,8 +15,8 @@ import (
 // statusTimeout is how long the event loops may take to report before the node counts as stuck.
 const statusTimeout = 2 * time.Second
 
-// Inspect runs a function on the replicas of some shards, each on its event loop. It returns the results in the order of shards, or an error if
-// a loop does not respond in time.
+// Inspect runs query on the replicas of the given shards, each on its event loop. It returns the results in the order of shards, or an
+// error if a loop does not respond in time.
 func Inspect[T any](h *Host, shards []node.ShardID, query func(*node.Replica) T) ([]T, error) {
 	ctx, cancel := h.rt.WithTimeout(context.Background(), statusTimeout, errLoopStuck)
 	defer cancel()
@@ -120,19 +120,19 @@ func (h *Host) TotalsWhere(role func(node.Status) bool) ([]Total, error) {
 	return h.Totals(shards)
 }
 
-// queuesAtOnce is the page size, which bounds how long a query blocks an event loop.
-const queuesAtOnce = 100
+// pageSize is the page size, which bounds how long a query blocks an event loop.
+const pageSize = 100
 
-// Queues returns the shards' queues by name, and stops after it has at least most of them. With aged it also finds each queue's oldest
-// message, which is much more expensive.
-func (h *Host) Queues(shards []node.ShardID, most int, aged bool) ([][]node.QueueStatus, error) {
+// Queues returns each shard's queues in name order. It stops paging once it has at least limit queues in total. If withOldest is set, it
+// also finds each queue's oldest message, which is much more expensive.
+func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]node.QueueStatus, error) {
 	collected := make([][][]node.QueueStatus, len(shards)) // pages by shard
 	reported := map[node.ShardID]string{}                  // the last name on each shard's previous page
-	for more, found := true, 0; more && found < most; {
+	for more, found := true, 0; more && found < limit; {
 		pages, err := Inspect(h, shards, func(r *node.Replica) []node.QueueStatus {
-			page := r.Queues(reported[r.BasicStatus().Shard], queuesAtOnce)
+			page := r.Queues(reported[r.BasicStatus().Shard], pageSize)
 			for i := range page {
-				if aged {
+				if withOldest {
 					page[i].Oldest = r.Oldest(page[i].Name)
 				}
 			}
@@ -146,7 +146,7 @@ func (h *Host) Queues(shards []node.ShardID, most int, aged bool) ([][]node.Queu
 			if len(page) > 0 {
 				reported[shards[i]] = page[len(page)-1].Name
 			}
-			more = more || len(page) == queuesAtOnce
+			more = more || len(page) == pageSize
 			found += len(page)
 			collected[i] = append(collected[i], page)
 		}
@@ -158,8 +158,8 @@ func (h *Host) Queues(shards []node.ShardID, most int, aged bool) ([][]node.Queu
 	return all, nil
 }
 
-// MergeQueues merges the queues of several shards, each sorted by name, and returns up to most of them.
-func MergeQueues(byShard [][]node.QueueStatus, most int) []node.QueueStatus {
+// MergeQueues merges per-shard lists that are sorted by name, and returns the first limit queues.
+func MergeQueues(byShard [][]node.QueueStatus, limit int) []node.QueueStatus {
 	rest, total := slices.Clone(byShard), 0
 	rest = slices.DeleteFunc(rest, func(queues []node.QueueStatus) bool { return len(queues) == 0 })
 	for _, queues := range rest {
@@ -167,7 +167,7 @@ func MergeQueues(byShard [][]node.QueueStatus, most int) []node.QueueStatus {
 	}
 	byFirst := func(a, b []node.QueueStatus) int { return cmp.Compare(a[0].Name, b[0].Name) }
 	slices.SortFunc(rest, byFirst)
-	all := make([]node.QueueStatus, min(total, most))
+	all := make([]node.QueueStatus, min(total, limit))
 	for i := range all {
 		queues := rest[0]
 		all[i], rest = queues[0], slices.Delete(rest, 0, 1)
@@ -179,16 +179,16 @@ func MergeQueues(byShard [][]node.QueueStatus, most int) []node.QueueStatus {
 	return all
 }
 
-// Topics returns the topics of some shards, by name.
+// Topics returns each shard's topics in name order.
 func (h *Host) Topics(shards []node.ShardID) ([][]queue.TopicStatus, error) {
 	all := make([][]queue.TopicStatus, len(shards))
 	for i, shard := range shards {
 		for after := ""; ; after = all[i][len(all[i])-1].Name {
-			pages, err := Inspect(h, []node.ShardID{shard}, func(r *node.Replica) []queue.TopicStatus { return r.Topics(after, queuesAtOnce) })
+			pages, err := Inspect(h, []node.ShardID{shard}, func(r *node.Replica) []queue.TopicStatus { return r.Topics(after, pageSize) })
 			if err != nil {
 				return nil, err
 			}
-			if all[i] = append(all[i], pages[0]...); len(pages[0]) < queuesAtOnce {
+			if all[i] = append(all[i], pages[0]...); len(pages[0]) < pageSize {
 				break
 			}
 		}
@@ -209,11 +209,11 @@ func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.
 	for i := range all {
 		all[i] = map[string]wire.Time{}
 	}
-	for ; len(names) > 0; names = names[min(len(names), queuesAtOnce):] {
-		some := names[:min(len(names), queuesAtOnce)]
+	for ; len(names) > 0; names = names[min(len(names), pageSize):] {
+		chunk := names[:min(len(names), pageSize)]
 		pages, err := Inspect(h, shards, func(r *node.Replica) map[string]wire.Time {
 			found := map[string]wire.Time{}
-			for _, name := range some {
+			for _, name := range chunk {
 				if sent := r.Oldest(name); sent != 0 {
 					found[name] = sent
 				}

@@ -10,7 +10,7 @@ import (
 	"sqsd/node/queue"
 )
 
-func TestMergedQueuesAreTheFirstByName(t *testing.T) {
+func TestMergeQueues(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.SliceOf(rapid.StringMatching(`[a-c]{1,4}`)).Draw(t, "names")
 		slices.Sort(names)
@@ -19,9 +19,9 @@ func TestMergedQueuesAreTheFirstByName(t *testing.T) {
 			shard := rapid.IntRange(0, len(byShard)-1).Draw(t, "shard")
 			byShard[shard] = append(byShard[shard], node.QueueStatus{Status: queue.Status{Name: name}})
 		}
-		most := rapid.IntRange(0, len(names)+1).Draw(t, "most")
-		got := MergeQueues(byShard, most)
-		if !slices.EqualFunc(got, names[:min(most, len(names))], func(q node.QueueStatus, name string) bool { return q.Name == name }) {
+		limit := rapid.IntRange(0, len(names)+1).Draw(t, "most")
+		got := MergeQueues(byShard, limit)
+		if !slices.EqualFunc(got, names[:min(limit, len(names))], func(q node.QueueStatus, name string) bool { return q.Name == name }) {
 			t.Fatalf("%+v", got)
 		}
 	})

@@ -24,12 +24,13 @@ type tracer struct {
 // Traced is a sampled request with the times of its stages.
 type Traced struct {
 	Action string
-	Steps  node.Trace // the last one is its end
+	Steps  node.Trace // the last step marks the end of the request
 
 	tracer *tracer
 }
 
-// Trace samples one in every requests to this node and calls note for each, until ctx ends. Only one trace can run at a time.
+// Trace samples this node's requests at a rate of 1/every, and calls note for each sample until ctx is done. Only one trace can run at a
+// time.
 func (h *Host) Trace(ctx context.Context, every uint64, note func(*Traced)) error {
 	t := &tracer{every: every, ended: task.NewMailbox[*Traced](h.rt), now: h.rt.Elapsed}
 	if !h.tracer.CompareAndSwap(nil, t) {

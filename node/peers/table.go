@@ -45,7 +45,7 @@ type Table struct {
 	identity  *identity.Identity
 	forgotten map[node.NodeID]bool // nodes whose hints no longer apply
 	onChange  func()
-	callbacks []func() // run by unlock
+	callbacks []func() // callbacks that unlock runs after releasing mu
 }
 
 // Open starts the node's next incarnation, and waits until it is durable.
@@ -96,7 +96,7 @@ func (t *Table) complete(completion func()) {
 }
 
 // Incarnation returns the node's current incarnation.
-func (t *Table) Incarnation() identity.Incarnation { return t.identity.Incarnation() } // immutable
+func (t *Table) Incarnation() identity.Incarnation { return t.identity.Incarnation() } // immutable, so no lock is needed
 
 // Admitted reports whether this node may exchange frames with its peers. Once true, it stays true.
 func (t *Table) Admitted() bool { return t.admitted.Load() }

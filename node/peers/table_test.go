@@ -70,7 +70,7 @@ func (n *testNode) accept(h identity.Hello) {
 	}
 }
 
-func TestAPeerIsAcceptedOnceItsRecordIsDurable(t *testing.T) {
+func TestAcceptWaitsForSync(t *testing.T) {
 	n := newNode(t, nil)
 	var events []string
 	n.OnChange(func() { events = append(events, n.Candidates()[2]...) })
@@ -88,7 +88,7 @@ func TestAPeerIsAcceptedOnceItsRecordIsDurable(t *testing.T) {
 	}
 }
 
-func TestTheIdentitySurvivesARestart(t *testing.T) {
+func TestIdentitySurvivesRestart(t *testing.T) {
 	n := newNode(t, nil)
 	n.accept(identity.Hello{Self: second, New: true})
 	before := n.Incarnation()
@@ -98,17 +98,18 @@ func TestTheIdentitySurvivesARestart(t *testing.T) {
 	}
 }
 
-func TestANodeThatLostItsDataStopsWithoutResponding(t *testing.T) {
+func TestHelloDetectsOwnDataLoss(t *testing.T) {
 	for _, id := range []cluster.ID{ours, {9}} { // a new node derives its cluster ID from settings that may have changed
 		n := newNode(t, nil)
-		respond, err := n.CheckHello(Hello{id, 2, 1, identity.Hello{Self: second, Peer: identity.Incarnation{Data: identity.DataID{9}, Number: 1}}})
+		respond, err := n.CheckHello(Hello{id, 2, 1,
+			identity.Hello{Self: second, Peer: identity.Incarnation{Data: identity.DataID{9}, Number: 1}}})
 		if n.sync(); respond || !errors.Is(err, identity.ErrDataLost) || !errors.Is(n.failure, identity.ErrDataLost) {
 			t.Errorf("cluster %v: respond %t, error %v, failure %v", id, respond, err, n.failure)
 		}
 	}
 }
 
-func TestAPeerThatLostItsDataIsRejectedWithAResponse(t *testing.T) {
+func TestHelloDetectsPeerDataLoss(t *testing.T) {
 	n := newNode(t, nil)
 	n.accept(identity.Hello{Self: second, New: true})
 	respond, err := n.CheckHello(Hello{ours, 2, 1, identity.Hello{Self: identity.Incarnation{Data: identity.DataID{9}, Number: 1}, New: true}})
@@ -117,13 +118,13 @@ func TestAPeerThatLostItsDataIsRejectedWithAResponse(t *testing.T) {
 	}
 }
 
-func TestAReplyMustComeFromTheDialedNode(t *testing.T) {
+func TestCheckReply(t *testing.T) {
 	fresh := identity.Hello{Self: second, New: true}
 	for _, c := range []struct {
-		name  string
-		reply Hello
-		want  error
-		says  string
+		name     string
+		reply    Hello
+		want     error
+		wantText string
 	}{
 		{"the dialed node", Hello{ours, 2, 1, fresh}, nil, ""},
 		{"another node", Hello{ours, 3, 1, fresh}, ErrOtherNode, "found node 3, expected node 2"},
@@ -132,13 +133,13 @@ func TestAReplyMustComeFromTheDialedNode(t *testing.T) {
 		{"another running cluster", Hello{cluster.ID{2}, 2, 1, identity.Hello{Self: second}}, ErrOtherCluster, "--join"},
 		{"a node that joined later", Hello{ours, 3, 1, identity.Hello{Self: second}}, identity.ErrDataLost, "node 3 has joined"},
 	} {
-		if err := newNode(t, nil).CheckReply(2, c.reply); !errors.Is(err, c.want) || err != nil && !strings.Contains(err.Error(), c.says) {
+		if err := newNode(t, nil).CheckReply(2, c.reply); !errors.Is(err, c.want) || err != nil && !strings.Contains(err.Error(), c.wantText) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
 }
 
-func TestAnAnnouncedAddressComesBeforeAHint(t *testing.T) {
+func TestCandidatesPreferAnnounced(t *testing.T) {
 	n := newNode(t, cluster.Peers{1: "old:1", 2: "hint:2", 3: "hint:3"})
 	n.accept(identity.Hello{Self: second, Addresses: identity.AddressBook{
 		{Node: 2, Address: "b:1", Incarnation: 3}, {Node: 4, Address: "a:1", Incarnation: 1}, // node 4 had this node's address
@@ -151,7 +152,7 @@ func TestAnAnnouncedAddressComesBeforeAHint(t *testing.T) {
 	}
 }
 
-func TestAForgottenNodeIsNoLongerDialed(t *testing.T) {
+func TestForgetRemovesCandidates(t *testing.T) {
 	n := newNode(t, cluster.Peers{2: "hint:2"})
 	n.accept(identity.Hello{Self: second, Addresses: identity.AddressBook{{Node: 2, Address: "b:1", Incarnation: 3}}})
 	candidates := n.Candidates()
@@ -161,7 +162,7 @@ func TestAForgottenNodeIsNoLongerDialed(t *testing.T) {
 	}
 }
 
-func TestARecordedAddressIsDialedAfterAnOutdatedHint(t *testing.T) {
+func TestCandidatesListRecordedLast(t *testing.T) {
 	n := newNode(t, cluster.Peers{2: "old:1"})
 	n.cfg.Recorded = cluster.Peers{2: "new:1"}
 	if got := strings.Join(n.Candidates()[2], " "); got != "old:1 new:1" {

@@ -7,9 +7,9 @@ import (
 	"sqsd/wire"
 )
 
-// failedSends are the sends that have failed with a server error and that an SDK is about to retry. The shard may never have seen such a
-// request, and would then mistake its retry for the retry of another send with the same Call. The Backend therefore submits the retry as
-// a replay of the failed request, which is stored unless exactly that request was.
+// failedSends tracks sends that failed with a server error and that an SDK is about to retry. The shard may never have seen the failed
+// request, and could then mistake the retry for a duplicate of another send with the same Call. Backend therefore submits the retry as a
+// replay of the failed request, which the shard deduplicates only against that exact request.
 type failedSends struct {
 	mu     sync.Mutex
 	failed []failedSend // oldest first
@@ -17,13 +17,13 @@ type failedSends struct {
 
 type failedSend struct {
 	submitted wire.Attempt
-	number    uint8 // as sent by the SDK
+	number    uint8 // attempt number that the SDK sent
 }
 
-// maxFailedSends bounds failedSends. The retry of a forgotten send is submitted with its own attempt number.
+// maxFailedSends bounds failedSends. The retry of an evicted send is submitted with its own attempt number.
 const maxFailedSends = 1024
 
-// add records that attempt number of a send, submitted as a, has failed.
+// add records a failed send. a is the Attempt submitted to the shard, and number is the SDK's attempt number.
 func (f *failedSends) add(a wire.Attempt, number uint8) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

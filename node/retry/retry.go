@@ -34,8 +34,8 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	return resp, err
 }
 
-// submit retries only if the SDK would, which spares its retry quota when many requests fail together. Other clients must learn that the
-// outcome is unknown.
+// submit executes a request and retries it once after a leader loss. It retries only if the SDK itself would, which spares the SDK's
+// retry quota when many requests fail together. Other clients must be told that the outcome is unknown.
 func (b *Backend) submit(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	resp, err := b.next.Do(ctx, req)
 	if err != nil && err.LeaderLost && req.By().Retries {
@@ -51,7 +51,7 @@ func retryOf(lost wire.Request) wire.Request {
 	switch r := lost.(type) {
 	case *wire.ReceiveMessageRequest:
 		next := *r
-		next.WaitTimeSeconds = wire.Int(0) // its wait time may be nearly over
+		next.WaitTimeSeconds = wire.Int(0) // the original long poll may have nearly expired
 		return &next
 	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest:
 		return lost

@@ -25,7 +25,7 @@ var (
 	leaderLost  = &wire.Error{Code: wire.ServiceUnavailable, LeaderLost: true}
 )
 
-func TestARequestThatLostItsLeaderIsRetriedOnceIfThatIsSafe(t *testing.T) {
+func TestRetryAfterLeaderLoss(t *testing.T) {
 	sdk, numbered := wire.Caller{Retries: true}, wire.Caller{Retries: true, Attempt: wire.Attempt{Call: 7, Number: 1, Via: 9}}
 	for _, c := range []struct {
 		name  string
@@ -55,7 +55,7 @@ func TestARequestThatLostItsLeaderIsRetriedOnceIfThatIsSafe(t *testing.T) {
 	}
 }
 
-func TestARetriedReceiveDoesNotWait(t *testing.T) {
+func TestRetriedReceiveDoesNotWait(t *testing.T) {
 	next, poll := &recorder{err: leaderLost}, &wire.ReceiveMessageRequest{WaitTimeSeconds: wire.Int(20)}
 	poll.Retries = true
 	New(next).Do(t.Context(), poll)
@@ -75,9 +75,9 @@ func sender(t *testing.T) func(number uint8, by wire.Caller, err *wire.Error) wi
 	}
 }
 
-// Two calls share an invocation ID and both fail. Each retry must stand for one of the failed requests, so that it is stored unless
-// exactly that request was.
-func TestARetryOfAFailedSendReplaysThatRequest(t *testing.T) {
+// Two calls share an invocation ID and both fail. Each retry must replay one of the failed requests, so that it is deduplicated only
+// against that request.
+func TestRetryReplaysFailedSend(t *testing.T) {
 	send, sdk := sender(t), wire.Caller{}
 	a, b := send(1, sdk, unavailable), send(1, sdk, unavailable)
 	if got := send(1, sdk, nil); got == a || got == b {
@@ -94,7 +94,7 @@ func TestARetryOfAFailedSendReplaysThatRequest(t *testing.T) {
 	}
 }
 
-func TestAFailedSendIsRememberedOnlyIfTheSDKMayRetryIt(t *testing.T) {
+func TestFailedSendTrackedIfRetryable(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		by         wire.Caller
@@ -115,7 +115,7 @@ func TestAFailedSendIsRememberedOnlyIfTheSDKMayRetryIt(t *testing.T) {
 }
 
 // The handler looks up the queue of an invalid send on behalf of the same caller.
-func TestOtherRequestsWithTheAttemptOfASendAreNotTracked(t *testing.T) {
+func TestOnlySendsAreTracked(t *testing.T) {
 	b := New(&recorder{err: unavailable})
 	b.Do(t.Context(), &wire.GetQueueURLRequest{Caller: wire.Caller{Attempt: wire.Attempt{Call: 7, Number: 1, Via: 1}}})
 	send := &wire.SendMessageRequest{}

@@ -15,12 +15,12 @@ import (
 )
 
 // Read recovers a shard's queues in memory, without writing to the disk. It applies the whole log, including entries that this node does
-// not know to be committed, because another node may have acknowledged them. It uses cfg's Shard, Shards and Format,
-// and its Account and Region for entries before format 4.
+// not know to be committed, because another node may have acknowledged them. It uses cfg's Shard, Shards and Format, and its Account and
+// Region for entries before format 4.
 //
-// Unreadable state is left out, and hit lists the affected queues. If the log is corrupt or missing, Read returns that error together with
-// a machine that holds everything before the corruption.
-func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queue.Corruption, err error) {
+// Unreadable state is omitted, and affected lists the queues concerned. If the log is corrupt or missing, Read returns that error
+// together with a machine that holds everything before the corruption.
+func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, affected []queue.Corruption, err error) {
 	l, found, logErr := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	meta := store.LogMeta{}
 	if found {
@@ -38,20 +38,20 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queu
 	if errors.Is(err, disk.ErrNotFound) {
 		applied, err = meta.FirstApplied(), nil
 	}
-	repair := func() (hit []queue.Corruption, err error) {
-		if hit, err = queue.Repair(s, cfg.Machine(nil), func() {}); err == nil {
+	repair := func() (affected []queue.Corruption, err error) {
+		if affected, err = queue.Repair(s, cfg.Machine(nil), func() {}); err == nil {
 			m, err = queue.Open(s, cfg.Machine(nil))
 		}
-		return hit, err
+		return affected, err
 	}
 	if err == nil {
-		hit, err = repair()
+		affected, err = repair()
 	}
-	isCorrupt, again := len(hit) > 0, redo{queue.Replay{Corrupt: hit}}
+	isCorrupt, replayer := len(affected) > 0, redo{queue.Replay{Corrupt: affected}}
 	apply := func(_ queue.Stamp, cmd wire.Request) { m.Apply(cmd, false) }
 	var skipped map[uint64]bool
 	if err == nil && isCorrupt {
-		apply = func(at queue.Stamp, cmd wire.Request) { again.apply(m, at, cmd) }
+		apply = func(at queue.Stamp, cmd wire.Request) { replayer.apply(m, at, cmd) }
 		skipped, err = skippedEntries(l, applied.Index, cfg.Format)
 	}
 	for next := applied.Index + 1; err == nil && next <= l.Last(); {
@@ -68,13 +68,13 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, hit []queu
 		next += uint64(len(entries))
 	}
 	if err == nil && isCorrupt {
-		if found, failed := again.ApplyMissedDeletes(s); found && failed == nil {
+		if found, failed := replayer.ApplyMissedDeletes(s); found && failed == nil {
 			_, err = repair()
 		} else {
 			err = failed
 		}
 	}
-	return m, again.Corrupt, errors.Join(logErr, err)
+	return m, replayer.Corrupt, errors.Join(logErr, err)
 }
 
 // HasLeft reports whether the node never received a shard, or knew that it had been removed from it. Its copy is then stale. It uses cfg's
@@ -91,11 +91,11 @@ func HasLeft(cfg node.Config, log, state disk.Reader) bool {
 	return err == nil && !members.IsEmpty() && !members.Has(max(meta.Member, node.MemberID(cfg.Node)))
 }
 
-// skippedEntries finds the entries after an index that were skipped because too much work was due. Their proposer reused their sequence
-// numbers.
+// skippedEntries returns the indexes, greater than after, of entries that were skipped because too much work was due. A skipped entry is
+// recognizable because its proposer reused its sequence numbers in a later entry.
 func skippedEntries(l *store.Log, after uint64, newest codec.Format) (map[uint64]bool, error) {
 	type proposal struct{ index, seq uint64 }
-	skipped, latest := map[uint64]bool{}, map[uint64][]proposal{} // by process
+	skipped, latest := map[uint64]bool{}, map[uint64][]proposal{} // latest is keyed by the proposer's boot nonce
 	for next := after + 1; next <= l.Last(); {
 		entries, err := l.Read(next, l.Last()+1, copyBytes)
 		if err != nil {

@@ -11,30 +11,30 @@ import (
 // saved returns the stores of a stopped server that has one queue, q.
 func saved(t *testing.T) disk.Disk {
 	s, d := &server{t: t}, disk.Disk{Log: newStore(), State: newStore()}
-	s.open(lone(), d, 1_000_000)
+	s.open(singleNodeConfig(), d, 1_000_000)
 	do(t, s.r, &wire.CreateQueueRequest{QueueName: "q"})
 	s.r.Save()
 	return d
 }
 
-func TestAfterSaveTheStateIsWholeWithoutTheLog(t *testing.T) {
-	m, _, err := Read(lone(), newStore(), saved(t).State)
+func TestReadSavedStateWithoutLog(t *testing.T) {
+	m, _, err := Read(singleNodeConfig(), newStore(), saved(t).State)
 	if _, found := m.Lookup("q"); !found || !errors.Is(err, disk.ErrCorrupt) {
 		t.Errorf("queue found: %t, error %v; want the queue and an error about the missing log", found, err)
 	}
 }
 
-func TestCheckFindsAStateThatIsAheadOfItsLog(t *testing.T) {
+func TestCheckStateAheadOfLog(t *testing.T) {
 	d := saved(t)
-	if hit, err := CheckState(lone(), d.Log, d.State); len(hit) > 0 || err != nil {
-		t.Errorf("intact stores: %v, %v", hit, err)
+	if affected, err := CheckState(singleNodeConfig(), d.Log, d.State); len(affected) > 0 || err != nil {
+		t.Errorf("intact stores: %v, %v", affected, err)
 	}
 	shorter := disk.Disk{Log: newStore(), State: newStore()}
-	(&server{t: t}).open(lone(), shorter, 1_000_000)
-	if err := CheckLog(lone(), shorter.Log); err != nil {
+	(&server{t: t}).open(singleNodeConfig(), shorter, 1_000_000)
+	if err := CheckLog(singleNodeConfig(), shorter.Log); err != nil {
 		t.Errorf("intact log: %v", err)
 	}
-	if _, err := CheckState(lone(), shorter.Log, d.State); !errors.Is(err, disk.ErrCorrupt) {
+	if _, err := CheckState(singleNodeConfig(), shorter.Log, d.State); !errors.Is(err, disk.ErrCorrupt) {
 		t.Errorf("got %v, want %v", err, disk.ErrCorrupt)
 	}
 }

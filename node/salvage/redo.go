@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// redo applies the commands of a log to a repaired machine, where they may have other effects than they had at first.
+// redo replays logged commands on a repaired machine, where their effects may differ from the original ones.
 type redo struct{ queue.Replay }
 
 func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
@@ -16,7 +16,7 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	for _, name := range neededQueues(cmd) {
 		r.recreate(machine, name, cmd)
 	}
-	isRemade := slices.Contains(r.Recreated, cmd.Resource().Name)
+	isRecreated := slices.Contains(r.Recreated, cmd.Resource().Name)
 	switch c := cmd.(type) {
 	case *wire.DeleteMessageRequest:
 		if r.SkipsDelete(machine, c.Resource().Name, c.ReceiptHandle) {
@@ -29,11 +29,11 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 		})
 		cmd = &certain
 	case *wire.PurgeQueueRequest:
-		if isRemade { // it may have been refused at first, because of a purge that nothing remembers
+		if isRecreated { // the purge may originally have been rejected, because of an earlier purge whose record is lost
 			return
 		}
 	case *wire.SetQueueAttributesRequest:
-		if isRemade { // the same is so of limits that cost messages
+		if isRecreated { // the change may originally have been rejected, so ignore settings that could lose messages
 			set := *c
 			set.Attributes = permissive(c.Resource().Name, c.Attributes).Without(wire.AttrMessageRetentionPeriod)
 			cmd = &set
@@ -57,8 +57,9 @@ func neededQueues(cmd wire.Request) (names []string) {
 	return names
 }
 
-// recreate creates a queue that a command needs, if its record may be lost. Its attributes are unknown, and so is which commands it
-// originally rejected. So it accepts anything that a queue with any attributes would have accepted, and its name is always available.
+// recreate creates a queue that a command needs, if the queue's record may have been lost. Its original attributes are unknown, and so
+// are the commands that it rejected. The new queue therefore gets the most permissive attributes, and a recent deletion does not block
+// its name.
 func (r *redo) recreate(machine *queue.Machine, name string, cmd wire.Request) {
 	if _, exists := machine.Lookup(name); exists || !slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
 		return

@@ -9,8 +9,8 @@ import (
 	"sqsd/wire"
 )
 
-func TestAReplayedDeliveryRecreatesAQueueWhoseNameMayBeLost(t *testing.T) {
-	config := lone()
+func TestRedoDeliveryRecreatesLostQueue(t *testing.T) {
+	config := singleNodeConfig()
 	m, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
 	if err != nil {
 		t.Fatal(err)

@@ -28,13 +28,13 @@ type CorruptStore interface {
 func Repair(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backend) ([]queue.Corruption, error) {
 	var all []*repairer
 	var stores []queue.Store
-	var hit []queue.Corruption
+	var affected []queue.Corruption
 	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || store.HasShard(log, cfg.Shard); cfg.Shard++ {
 		m := &repairer{cfg: cfg, from: from}
 		if err := m.run(log, to); err != nil {
 			return nil, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 		}
-		all, stores, hit = append(all, m), append(stores, m.state), append(hit, m.Corrupt...)
+		all, stores, affected = append(all, m), append(stores, m.state), append(affected, m.Corrupt...)
 	}
 	err := queue.ReconcileTransfers(stores)
 	for _, m := range all {
@@ -43,18 +43,18 @@ func Repair(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backen
 		}
 		err = errors.Join(err, m.failed)
 	}
-	return hit, err
+	return affected, err
 }
 
-// repairer makes the new state of one shard.
+// repairer builds the new state of one shard.
 type repairer struct {
 	cfg     node.Config
 	from    CorruptStore
 	log     *store.Log
-	state   *store.State // the new one
+	state   *store.State // the state being built
 	applied store.Applied
 	redo
-	failed error // of a commit
+	failed error // accumulated commit errors
 }
 
 func (m *repairer) run(log disk.Reader, to store.Backend) error {
@@ -107,12 +107,12 @@ func (m *repairer) old() *store.State {
 	return store.NewReadOnlyState(m.from, m.cfg.Shard, m.state.Generation())
 }
 
-// copyBytes is about how much is copied at a time.
+// copyBytes is the approximate batch size for copying state and reading the log.
 const copyBytes = 1 << 20
 
-// copy copies what is left of the shard's state.
+// copy copies the readable part of the shard's state.
 func (m *repairer) copy(to store.Backend) error {
-	// This record is written with every batch. So the latest one may be readable even if an older one is not.
+	// Every batch rewrites the applied record, so its latest version may be readable even if an older one is not.
 	var err error
 	m.applied, err = m.old().LoadApplied(m.cfg.Format)
 	if errors.Is(err, disk.ErrNotFound) {
@@ -139,9 +139,9 @@ func (m *repairer) copy(to store.Backend) error {
 }
 
 func (m *repairer) repair() ([]queue.Corruption, error) {
-	hit, err := queue.Repair(m.state, m.cfg.Machine(nil), m.commit)
+	affected, err := queue.Repair(m.state, m.cfg.Machine(nil), m.commit)
 	m.commit()
-	return hit, errors.Join(err, m.failed)
+	return affected, errors.Join(err, m.failed)
 }
 
 func (m *repairer) commit() { m.failed = errors.Join(m.failed, m.state.Commit(m.applied)) }

@@ -15,16 +15,16 @@ import (
 	"sqsd/wire"
 )
 
-// holed is a store of which some keys cannot be read.
-type holed struct {
+// lossyStore is a CorruptStore in which the keys in lost are unreadable.
+type lossyStore struct {
 	disk.Reader
 	lost map[string]bool
 	gaps int
 }
 
-func (h *holed) Gaps() int { return h.gaps }
+func (h *lossyStore) Gaps() int { return h.gaps }
 
-func (h *holed) Get(key []byte) ([]byte, error) {
+func (h *lossyStore) Get(key []byte) ([]byte, error) {
 	if h.lost[string(key)] {
 		h.gaps++
 		return nil, disk.ErrNotFound
@@ -32,7 +32,7 @@ func (h *holed) Get(key []byte) ([]byte, error) {
 	return h.Reader.Get(key)
 }
 
-func (h *holed) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
+func (h *lossyStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return h.Reader.Scan(lo, hi, func(key, value []byte) bool {
 		if h.lost[string(key)] {
 			h.gaps++
@@ -42,19 +42,19 @@ func (h *holed) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	})
 }
 
-// workers send, receive and delete messages, and remember what must be there.
-type workers struct {
+// workload sends, receives and deletes messages, and tracks which ones must survive.
+type workload struct {
 	*server
-	rng     *rand.Rand
-	manages bool // queues come and go
-	sent    int
-	ids     map[string]bool
-	left    map[string]string // queues of the messages that were not deleted, by body
+	rng       *rand.Rand
+	manages   bool // the workload also creates, deletes and purges queues
+	sent      int
+	ids       map[string]bool
+	remaining map[string]string // maps the body of each undeleted message to its queue
 }
 
 var workQueues = []string{"plain", "groups", "order.fifo"}
 
-func (w *workers) send() {
+func (w *workload) send() {
 	w.sent++
 	req := sendTo(workQueues[w.sent%len(workQueues)], fmt.Sprintf("m%04d", w.sent))
 	if req.Name != "plain" {
@@ -62,21 +62,21 @@ func (w *workers) send() {
 	}
 	if req.Name == "order.fifo" {
 		req.MessageDeduplicationID = fmt.Sprintf("d%d", w.sent)
-		if w.manages { // some ids come again
+		if w.manages { // reuse some deduplication IDs
 			req.MessageDeduplicationID = fmt.Sprintf("d%d", w.sent-w.rng.IntN(2)*3)
 		}
 	}
 	call := submit(w.r, req)
 	w.r.Advance()
-	answer, ok := call.res.Response.(*wire.SendMessageResponse)
-	if ok && !w.ids[answer.MessageID] {
-		w.ids[answer.MessageID] = true
-		w.left[req.MessageBody] = req.Name
+	resp, ok := call.res.Response.(*wire.SendMessageResponse)
+	if ok && !w.ids[resp.MessageID] {
+		w.ids[resp.MessageID] = true
+		w.remaining[req.MessageBody] = req.Name
 	}
 }
 
-// manage creates, deletes or purges a queue, or is refused.
-func (w *workers) manage() {
+// manage attempts to create, delete or purge a random queue.
+func (w *workload) manage() {
 	w.now += wire.Time(w.rng.IntN(40_000))
 	name := workQueues[w.rng.IntN(len(workQueues))]
 	switch w.rng.IntN(4) {
@@ -84,16 +84,16 @@ func (w *workers) manage() {
 		w.create(name)
 	case 2:
 		if w.try(&wire.DeleteQueueRequest{QueueRef: refTo(name)}) == nil {
-			maps.DeleteFunc(w.left, func(_, queue string) bool { return queue == name })
+			maps.DeleteFunc(w.remaining, func(_, queue string) bool { return queue == name })
 		}
 	default:
 		if w.try(&wire.PurgeQueueRequest{QueueRef: refTo(name)}) == nil {
-			maps.DeleteFunc(w.left, func(_, queue string) bool { return queue == name })
+			maps.DeleteFunc(w.remaining, func(_, queue string) bool { return queue == name })
 		}
 	}
 }
 
-func (w *workers) create(name string) {
+func (w *workload) create(name string) {
 	req := &wire.CreateQueueRequest{QueueName: name}
 	if wire.IsFIFO(name) {
 		req.Attributes = wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}
@@ -101,15 +101,15 @@ func (w *workers) create(name string) {
 	w.try(req)
 }
 
-// try carries out a request that may be refused.
-func (w *workers) try(req wire.Request) *wire.Error {
+// try executes a request that is allowed to fail.
+func (w *workload) try(req wire.Request) *wire.Error {
 	call := submit(w.r, req)
 	w.r.Advance()
 	return call.res.Err
 }
 
-// receive receives from a queue and deletes what it got, or only some of it.
-func (w *workers) receive(name string, all bool) (bodies []string) {
+// receive receives a batch of messages and deletes all of them, or a random subset.
+func (w *workload) receive(name string, all bool) (bodies []string) {
 	call := submit(w.r, &wire.ReceiveMessageRequest{QueueRef: refTo(name), MaxNumberOfMessages: wire.Int(10), WaitTimeSeconds: wire.Int(0)})
 	if w.r.Advance(); call.res.Err != nil {
 		return nil
@@ -117,14 +117,14 @@ func (w *workers) receive(name string, all bool) (bodies []string) {
 	for _, m := range call.res.Response.(*wire.ReceiveMessageResponse).Messages {
 		bodies = append(bodies, m.Body)
 		if all || w.rng.IntN(4) > 0 {
-			delete(w.left, m.Body)
+			delete(w.remaining, m.Body)
 			do(w.t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo(name), ReceiptHandle: m.ReceiptHandle})
 		}
 	}
 	return bodies
 }
 
-func (w *workers) work(steps int) {
+func (w *workload) work(steps int) {
 	for range steps {
 		switch n := w.rng.IntN(24); {
 		case n == 0 && w.manages:
@@ -137,19 +137,20 @@ func (w *workers) work(steps int) {
 	}
 }
 
-// A node is killed with a state that is older than its log, and some of that state cannot be read.
-func TestRepairLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
+// A node crashes with a partly unreadable checkpoint that lags its log. Repair must keep every readable message, and must not resurrect
+// deleted ones unless it reports an ambiguous loss.
+func TestRepairRandomCorruption(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			log, state := newStore(), newStore()
-			c := lone()
+			c := singleNodeConfig()
 			c.KeepEntries = 0
 			if seed%5 > 0 {
-				c.CheckpointBytes = 1000 // else the log goes back to the beginning
+				c.CheckpointBytes = 1000 // with the default, the log is never truncated
 			}
-			w := &workers{
+			w := &workload{
 				server: &server{t: t}, rng: rand.New(rand.NewPCG(seed, 0)), manages: seed%2 == 1,
-				left: map[string]string{}, ids: map[string]bool{},
+				remaining: map[string]string{}, ids: map[string]bool{},
 			}
 			w.open(c, disk.Disk{Log: log, State: state}, 1_000_000)
 			for _, name := range workQueues {
@@ -158,27 +159,27 @@ func TestRepairLosesNothingThatCanBeReadAndBringsNothingBack(t *testing.T) {
 			w.work(200)
 			w.r.Save()
 			w.stopCheckpoints()
-			damaged := &holed{Reader: state.Snapshot(), lost: map[string]bool{}}
+			corrupt := &lossyStore{Reader: state.Snapshot(), lost: map[string]bool{}}
 			w.work(80)
-			lost := damaged.logErr(t, w.rng)
+			lost := corrupt.loseRandomRanges(t, w.rng)
 			repaired := newStore()
-			hit, err := Repair(c, log, damaged, repaired)
+			affected, err := Repair(c, log, corrupt, repaired)
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Logf("%d keys are lost, hit are %+v", len(damaged.lost), hit)
+			t.Logf("%d keys lost; affected queues: %+v", len(corrupt.lost), affected)
 			w.open(c, disk.Disk{Log: log, State: repaired}, 1_000_000+wire.MaxVisibilityTimeout*1000)
 			if err := w.r.Check(); err != nil {
 				t.Fatal(err)
 			}
-			w.wantLeft(lost, seed%5 == 0, slices.ContainsFunc(hit, queue.Corruption.IsAmbiguous))
+			w.checkRemaining(lost, seed%5 == 0, slices.ContainsFunc(affected, queue.Corruption.IsAmbiguous))
 		})
 	}
 }
 
-// logErr takes away keys that stand together, and returns the bodies of the messages whose records are among them. What says how far
-// the state has come stays.
-func (h *holed) logErr(t *testing.T, rng *rand.Rand) (bodies map[string]bool) {
+// loseRandomRanges makes one or two runs of adjacent keys unreadable, and returns the bodies of the messages stored in them. It spares
+// the applied record, which is the first key.
+func (h *lossyStore) loseRandomRanges(t *testing.T, rng *rand.Rand) (bodies map[string]bool) {
 	var keys, values []string
 	if err := h.Reader.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
 		keys, values = append(keys, string(key)), append(values, string(value))
@@ -199,26 +200,27 @@ func (h *holed) logErr(t *testing.T, rng *rand.Rand) (bodies map[string]bool) {
 	return bodies
 }
 
-// wantLeft receives everything: nothing but what is left, unless queues were forgotten, whose latest deletes nobody can tell from
-// those of others. What is lost may be gone, unless the log has everything.
-func (w *workers) wantLeft(lost map[string]bool, logIsWhole, forgotten bool) {
-	left := w.left
-	w.left = map[string]string{}
+// checkRemaining drains all queues and compares the messages with those that the workload did not delete. Deleted messages may reappear
+// only if the loss was ambiguous, because recent deletes then cannot be attributed to a queue. Messages in lost may be missing, unless
+// the log was never truncated.
+func (w *workload) checkRemaining(lost map[string]bool, logIsComplete, ambiguous bool) {
+	remaining := w.remaining
+	w.remaining = map[string]string{}
 	for _, q := range w.r.Queues("", 100) {
 		for more := true; more; {
 			bodies := w.receive(q.Name, true)
 			more = len(bodies) > 0
 			for _, body := range bodies {
-				if left[body] == "" && !forgotten {
-					w.t.Errorf("%s of queue %s was deleted, or received twice", body, q.Name)
+				if remaining[body] == "" && !ambiguous {
+					w.t.Errorf("message %s in queue %s was resurrected or duplicated", body, q.Name)
 				}
-				delete(left, body)
+				delete(remaining, body)
 			}
 		}
 	}
-	for body := range left {
-		if !lost[body] || logIsWhole {
-			w.t.Errorf("%s is gone", body)
+	for body := range remaining {
+		if !lost[body] || logIsComplete {
+			w.t.Errorf("message %s was lost", body)
 		}
 	}
 }
@@ -228,54 +230,55 @@ type tuning func(*node.Config)
 
 func oneDuePerEntry(c *node.Config) { c.Limits.DueBatch = 1 }
 
-// repairAfter repairs what corruptAfter leaves.
-func repairAfter(t *testing.T, before func(*workers), lose func(key, value string) bool, after func(*workers), tune ...tuning) *workers {
-	w, c, log, damaged := corruptAfter(t, before, lose, after, tune...)
+// repairAfter runs corruptAfter, repairs the state and reopens the server on it.
+func repairAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload), tune ...tuning) *workload {
+	w, c, log, corrupt := corruptAfter(t, before, lose, after, tune...)
 	repaired := newStore()
-	if _, err := Repair(c, log, damaged, repaired); err != nil {
+	if _, err := Repair(c, log, corrupt, repaired); err != nil {
 		t.Fatal(err)
 	}
 	w.open(c, disk.Disk{Log: log, State: repaired}, 1_000_000+wire.MaxVisibilityTimeout*1000)
 	return w
 }
 
-// corruptAfter makes a state, loses the keys in it that a function chooses, and does some more.
-func corruptAfter(t *testing.T, before func(*workers), lose func(key, value string) bool, after func(*workers), tune ...tuning) (
-	w *workers, c node.Config, log disk.Store, damaged *holed) {
+// corruptAfter runs before, takes a checkpoint and makes the keys selected by lose unreadable. It then runs after, whose commands survive
+// only in the log.
+func corruptAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload), tune ...tuning) (
+	w *workload, c node.Config, log disk.Store, corrupt *lossyStore) {
 	log, state := newStore(), newStore()
-	c = lone()
+	c = singleNodeConfig()
 	c.KeepEntries, c.CheckpointBytes = 0, 1000
 	for _, change := range tune {
 		change(&c)
 	}
-	w = &workers{server: &server{t: t}, rng: rand.New(rand.NewPCG(1, 0)), left: map[string]string{}, ids: map[string]bool{}}
+	w = &workload{server: &server{t: t}, rng: rand.New(rand.NewPCG(1, 0)), remaining: map[string]string{}, ids: map[string]bool{}}
 	w.open(c, disk.Disk{Log: log, State: state}, 1_000_000)
 	before(w)
-	for range 40 { // so that there is a checkpoint behind it
+	for range 40 { // force a checkpoint that covers the commands so far
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: "another"})
 	}
 	w.stopCheckpoints()
-	damaged = &holed{Reader: state.Snapshot(), lost: map[string]bool{}}
-	if err := damaged.Reader.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
+	corrupt = &lossyStore{Reader: state.Snapshot(), lost: map[string]bool{}}
+	if err := corrupt.Reader.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
 		if lose(string(key), string(value)) {
-			damaged.lost[string(key)] = true
+			corrupt.lost[string(key)] = true
 		}
 		return true
-	}); err != nil || len(damaged.lost) == 0 {
-		t.Fatalf("%d keys are lost, %v", len(damaged.lost), err)
+	}); err != nil || len(corrupt.lost) == 0 {
+		t.Fatalf("%d keys are lost, %v", len(corrupt.lost), err)
 	}
 	after(w)
-	return w, c, log, damaged
+	return w, c, log, corrupt
 }
 
-func TestReadingADamagedStateKeepsWhatRepairKeeps(t *testing.T) {
+func TestReadRecreatesLostQueue(t *testing.T) {
 	const name = "was-empty"
-	_, c, log, damaged := corruptAfter(t, func(w *workers) {
+	_, c, log, corrupt := corruptAfter(t, func(w *workload) {
 		w.create(name)
-	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
+	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workload) {
 		do(t, w.r, sendTo(name, "m"))
 	})
-	m, _, err := Read(c, log, damaged)
+	m, _, err := Read(c, log, corrupt)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -284,14 +287,14 @@ func TestReadingADamagedStateKeepsWhatRepairKeeps(t *testing.T) {
 	}
 }
 
-func TestRepairRecreatesAVanishedQueueBesideAnotherCorruptOne(t *testing.T) {
+func TestRepairLostAndCorruptQueues(t *testing.T) {
 	const name = "was-empty"
 	isCounters := func(key string) bool { return len(key) > 9 && key[len(key)-9] == 'c' }
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		w.create(name)
 		w.create("plain")
 		do(t, w.r, sendTo("plain", "stays"))
-	}, func(key, value string) bool { return isCounters(key) || strings.Contains(value, name) }, func(w *workers) {
+	}, func(key, value string) bool { return isCounters(key) || strings.Contains(value, name) }, func(w *workload) {
 		do(t, w.r, sendTo(name, "m"))
 	})
 	if got := w.receive(name, true); !slices.Equal(got, []string{"m"}) {
@@ -299,9 +302,9 @@ func TestRepairRecreatesAVanishedQueueBesideAnotherCorruptOne(t *testing.T) {
 	}
 }
 
-func TestRepairTakesNoOldHandleForADelete(t *testing.T) {
+func TestRepairIgnoresStaleHandle(t *testing.T) {
 	var old string
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: "plain"})
 		do(t, w.r, sendTo("plain", "stays"))
 		for range 2 {
@@ -311,7 +314,7 @@ func TestRepairTakesNoOldHandleForADelete(t *testing.T) {
 			old = cmp.Or(old, got[0].ReceiptHandle)
 		}
 		do(t, w.r, sendTo("plain", "is lost"))
-	}, func(_, value string) bool { return strings.HasSuffix(value, "is lost") }, func(w *workers) {
+	}, func(_, value string) bool { return strings.HasSuffix(value, "is lost") }, func(w *workload) {
 		do(t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo("plain"), ReceiptHandle: old})
 	})
 	if got := w.receive("plain", true); !slices.Equal(got, []string{"stays"}) {
@@ -319,10 +322,10 @@ func TestRepairTakesNoOldHandleForADelete(t *testing.T) {
 	}
 }
 
-func TestRepairBringsNothingBackToAQueueThatHasForgottenDeduplicationIDs(t *testing.T) {
+func TestRepairLostDedupKeepsDeletes(t *testing.T) {
 	const name = "order.fifo"
 	var handle string
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		w.create(name)
 		send := sendTo(name, "m")
 		send.MessageGroupID, send.MessageDeduplicationID = "g", "d"
@@ -330,7 +333,7 @@ func TestRepairBringsNothingBackToAQueueThatHasForgottenDeduplicationIDs(t *test
 		call := submit(w.r, &wire.ReceiveMessageRequest{QueueRef: refTo(name), WaitTimeSeconds: wire.Int(0)})
 		w.r.Advance()
 		handle = call.res.Response.(*wire.ReceiveMessageResponse).Messages[0].ReceiptHandle
-	}, func(key, _ string) bool { return len(key) > 22 && strings.Contains("dr", key[22:23]) }, func(w *workers) {
+	}, func(key, _ string) bool { return len(key) > 22 && strings.Contains("dr", key[22:23]) }, func(w *workload) {
 		do(t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo(name), ReceiptHandle: handle})
 	})
 	if got := w.receive(name, true); len(got) > 0 {
@@ -338,19 +341,19 @@ func TestRepairBringsNothingBackToAQueueThatHasForgottenDeduplicationIDs(t *test
 	}
 }
 
-// The log refused a duplicate. Now that is a message, and the handles in the log mean others than at first.
-func TestRepairDeletesNothingElseInAQueueThatHasForgottenDeduplicationIDs(t *testing.T) {
+// A send that was originally deduplicated becomes a message in the replay, so the logged receipt handles point at different messages.
+func TestRepairLostDedupKeepsMessages(t *testing.T) {
 	const name = "order.fifo"
-	send := func(w *workers, body, id string) {
+	send := func(w *workload, body, id string) {
 		send := sendTo(name, body)
 		send.MessageGroupID, send.MessageDeduplicationID = "g", id
 		do(t, w.r, send)
 	}
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		w.create(name)
 		send(w, "first", "first")
 		w.receive(name, true)
-	}, func(key, _ string) bool { return len(key) > 22 && key[22] == 'd' }, func(w *workers) {
+	}, func(key, _ string) bool { return len(key) > 22 && key[22] == 'd' }, func(w *workload) {
 		send(w, "again", "first")
 		send(w, "a", "a")
 		send(w, "b", "b")
@@ -365,7 +368,7 @@ func TestRepairDeletesNothingElseInAQueueThatHasForgottenDeduplicationIDs(t *tes
 	}
 }
 
-func TestRepairKeepsWhatWasSentToAnEmptyQueueThatHasLostItsName(t *testing.T) {
+func TestRepairRecreatesLostEmptyQueue(t *testing.T) {
 	for _, create := range []*wire.CreateQueueRequest{
 		{QueueName: "was-empty"},
 		{QueueName: "was-empty.fifo", Attributes: wire.Pairs{
@@ -373,9 +376,9 @@ func TestRepairKeepsWhatWasSentToAnEmptyQueueThatHasLostItsName(t *testing.T) {
 		}},
 	} {
 		t.Run(create.QueueName, func(t *testing.T) {
-			w := repairAfter(t, func(w *workers) {
+			w := repairAfter(t, func(w *workload) {
 				do(t, w.r, create)
-			}, func(_, value string) bool { return strings.Contains(value, "was-empty") }, func(w *workers) {
+			}, func(_, value string) bool { return strings.Contains(value, "was-empty") }, func(w *workload) {
 				send := sendTo(create.QueueName, "m")
 				send.MessageGroupID = "g"
 				do(t, w.r, send)
@@ -387,17 +390,17 @@ func TestRepairKeepsWhatWasSentToAnEmptyQueueThatHasLostItsName(t *testing.T) {
 	}
 }
 
-func TestRepairPurgesNothingForAPurgeThatWasRefused(t *testing.T) {
+func TestRepairSkipsRejectedPurge(t *testing.T) {
 	const name = "was-purged"
 	purge := &wire.PurgeQueueRequest{QueueRef: refTo(name)}
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name})
 		do(t, w.r, purge)
-	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
+	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workload) {
 		do(t, w.r, sendTo(name, "m"))
-		refused := submit(w.r, purge)
-		if w.r.Advance(); refused.res.Err == nil {
-			t.Fatal("the second purge is not refused")
+		second := submit(w.r, purge)
+		if w.r.Advance(); second.res.Err == nil {
+			t.Fatal("the second purge was not rejected")
 		}
 	})
 	if got := w.receive(name, true); !slices.Equal(got, []string{"m"}) {
@@ -405,13 +408,13 @@ func TestRepairPurgesNothingForAPurgeThatWasRefused(t *testing.T) {
 	}
 }
 
-// A queue without a record exists as soon as the log uses it, so commands that were refused at first have an effect.
-func TestRepairKeepsWhatWasSentToAQueueThatWasCreatedAgain(t *testing.T) {
+// The replay recreates a lost queue on first use, so commands that originally failed now take effect.
+func TestRepairDeletedAndRecreatedQueue(t *testing.T) {
 	const name = "was-deleted"
 	create := &wire.CreateQueueRequest{QueueName: name}
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		do(t, w.r, create)
-	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
+	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workload) {
 		remove := &wire.DeleteQueueRequest{QueueRef: refTo(name)}
 		do(t, w.r, remove)
 		w.now = 1_100_000
@@ -425,13 +428,13 @@ func TestRepairKeepsWhatWasSentToAQueueThatWasCreatedAgain(t *testing.T) {
 	}
 }
 
-func TestRepairPurgesNoQueueThatTheLogOnlySeemsToCreate(t *testing.T) {
+func TestRepairSkipsPurgeAfterNoOpCreate(t *testing.T) {
 	const name = "was-purged"
 	create, purge := &wire.CreateQueueRequest{QueueName: name}, &wire.PurgeQueueRequest{QueueRef: refTo(name)}
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		do(t, w.r, create)
 		do(t, w.r, purge)
-	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
+	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workload) {
 		do(t, w.r, create)
 		do(t, w.r, sendTo(name, "m"))
 		w.try(purge)
@@ -441,7 +444,7 @@ func TestRepairPurgesNoQueueThatTheLogOnlySeemsToCreate(t *testing.T) {
 	}
 }
 
-func TestRepairKeepsWhatAChangeForbidsThatWasRefused(t *testing.T) {
+func TestRepairSkipsRejectedAttributes(t *testing.T) {
 	withoutID := sendTo("was-deleted.fifo", "m")
 	withoutID.MessageGroupID = "g"
 	for _, c := range []struct {
@@ -455,9 +458,9 @@ func TestRepairKeepsWhatAChangeForbidsThatWasRefused(t *testing.T) {
 	} {
 		name := c.send.Name
 		create := &wire.CreateQueueRequest{QueueName: name, Attributes: c.attributes}
-		w := repairAfter(t, func(w *workers) {
+		w := repairAfter(t, func(w *workload) {
 			do(t, w.r, create)
-		}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
+		}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workload) {
 			do(t, w.r, &wire.DeleteQueueRequest{QueueRef: refTo(name)})
 			w.now = 1_100_000
 			w.try(sendTo(name, "refused"))
@@ -471,14 +474,14 @@ func TestRepairKeepsWhatAChangeForbidsThatWasRefused(t *testing.T) {
 	}
 }
 
-func TestRepairKeepsWhatOnlyALostAttributeAllowed(t *testing.T) {
+func TestRepairUsesPermissiveAttributes(t *testing.T) {
 	const name = "was-liberal.fifo"
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{
 			{Name: wire.AttrContentBasedDedup, Value: "true"}, {Name: wire.AttrDedupScope, Value: "messageGroup"},
 			{Name: wire.AttrFIFOQueue, Value: "true"},
 		}})
-	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workers) {
+	}, func(_, value string) bool { return strings.Contains(value, name) }, func(w *workload) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
 		for _, group := range []string{"a", "b"} {
 			send := sendTo(name, "m")
@@ -491,15 +494,15 @@ func TestRepairKeepsWhatOnlyALostAttributeAllowed(t *testing.T) {
 	}
 }
 
-// The messages were in flight. That is lost, so they are delayed again.
-func TestRepairKeepsWhatWasSentWhenMoreIsDueThanThereWas(t *testing.T) {
+// The messages lose their in-flight records and become delayed again, so the replay has more timers due than the original run.
+func TestRepairWithExtraDueTimers(t *testing.T) {
 	const name = "order.fifo"
-	send := func(w *workers, body string) {
+	send := func(w *workload, body string) {
 		req := sendTo(name, body)
 		req.MessageGroupID, req.MessageDeduplicationID = body, body
 		do(t, w.r, req)
 	}
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
 		for i := range 3 {
 			w.now = 1_000_000 + wire.Time(i)
@@ -509,7 +512,7 @@ func TestRepairKeepsWhatWasSentWhenMoreIsDueThanThereWas(t *testing.T) {
 			QueueRef: refTo(name), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(60), WaitTimeSeconds: wire.Int(0),
 		})
 		do(t, w.r, &wire.SetQueueAttributesRequest{QueueRef: refTo(name), Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: "5"}}})
-	}, func(key, _ string) bool { return len(key) > 22 && key[22] == 'r' }, func(w *workers) {
+	}, func(key, _ string) bool { return len(key) > 22 && key[22] == 'r' }, func(w *workload) {
 		w.now = 1_010_000
 		send(w, "m3")
 	}, oneDuePerEntry)
@@ -519,13 +522,14 @@ func TestRepairKeepsWhatWasSentWhenMoreIsDueThanThereWas(t *testing.T) {
 	}
 }
 
-// The delays of more messages end than an entry may do, so that the next one is passed over, and its command proposed again.
-func TestRepairSendsNothingTwiceThatWasProposedAgain(t *testing.T) {
+// More delays expire than one entry may process, so the next entry is skipped and its command is proposed again. The replay must apply
+// that command only once.
+func TestRepairAppliesReproposalOnce(t *testing.T) {
 	const name = "plain"
-	w := repairAfter(t, func(w *workers) {
+	w := repairAfter(t, func(w *workload) {
 		do(t, w.r, &wire.CreateQueueRequest{QueueName: name})
 		do(t, w.r, sendTo(name, "is lost"))
-	}, func(_, value string) bool { return strings.HasSuffix(value, "is lost") }, func(w *workers) {
+	}, func(_, value string) bool { return strings.HasSuffix(value, "is lost") }, func(w *workload) {
 		for i := range 3 {
 			w.now = 1_000_000 + wire.Time(i)
 			send := sendTo(name, fmt.Sprint("m", i))

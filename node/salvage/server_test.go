@@ -61,8 +61,8 @@ func (s *stallingStore) Sync(b *disk.Batch, done func(error)) {
 // newStore returns an empty store whose syncs complete before Sync returns.
 func newStore() disk.Store { return memdisk.Open(func(done func()) { done() }).Log }
 
-// lone configures a single-node server that takes no checkpoints.
-func lone() node.Config {
+// singleNodeConfig returns the configuration of a single-node server that takes no checkpoints.
+func singleNodeConfig() node.Config {
 	c := node.DefaultConfig()
 	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, 1, []node.NodeID{1}, "000000000000", "us-east-1"
 	c.Tick, c.CallTimeout, c.MaxSkew, c.CheckpointBytes = time.Second, time.Minute, time.Minute, 1<<30

@@ -16,12 +16,13 @@ import (
 // EntryHeader is the start of a log entry's data. Count commands follow, each prefixed with its length. An entry in a newer format than its
 // shard's has no commands: it upgrades the shard.
 type EntryHeader struct {
-	Format   codec.Format // that the entry is written in
+	Format   codec.Format // format in which the entry is encoded
 	Proposer topology.NodeID
 	Boot     uint64 // nonce of the proposer's process
-	Seq      uint64 // of the first command; the others are consecutive. The numbers of a skipped entry are reused
-	Stamp    queue.Stamp
-	Count    int
+	// Seq is the sequence number of the first command; the rest follow consecutively. The numbers of a skipped entry are reused.
+	Seq   uint64
+	Stamp queue.Stamp
+	Count int
 	// After is the time of the previous entry, if that was still in flight when this one was proposed; otherwise 0. It needs format 4.
 	After wire.Time
 }
@@ -57,7 +58,7 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 	c.Time(&h.After)
 }
 
-// ReadEntry reads an entry's header and separates its commands, which share the memory of data.
+// ReadEntry decodes an entry's header and splits off its commands, which alias data.
 func ReadEntry(data []byte, newest codec.Format) (h EntryHeader, commands [][]byte, err error) {
 	rest, err := readHead(data, &h, newest)
 	if err != nil {
@@ -95,7 +96,7 @@ func (h *EntryHeader) Run(m *queue.Machine, commands [][]byte, apply func(i int,
 	stamp := h.Stamp
 	stamp.Format = byte(h.Format)
 	if m.Now() < h.After {
-		stamp.Time = m.Now() // the clock stays behind, which tells the next entry
+		stamp.Time = m.Now() // hold the clock back, so that the next pipelined entry is skipped too
 	}
 	if m.Begin(stamp); m.Err() != nil || m.Now() < h.Stamp.Time {
 		return false, m.Err()

@@ -19,24 +19,27 @@ import (
 type Log struct {
 	shard       topology.ShardID
 	disk        disk.Reader
-	newest      codec.Format // that the node knows
+	newest      codec.Format // newest format that this node can read
 	meta        LogMeta
-	conf        *raftpb.ConfState // for raft's start
-	hard        *raftpb.HardState // the latest that was given to the disk
-	last        uint64            // of the durable log
-	loadedBytes int               // of the entries that it had when it was opened
+	conf        *raftpb.ConfState // membership returned by InitialState
+	hard        *raftpb.HardState // latest hard state added to a batch, durable or not
+	last        uint64            // index of the last durable entry
+	loadedBytes int               // total size of the entries found by OpenLog
 
-	written    uint64          // last index given to the disk, durable or not
-	cache      []*raftpb.Entry // the newest entries, consecutive, up to last
-	bytes      int             // in the cache
-	cacheBytes int             // the most that it may have
-	trim       uint64          // entries up to here are deleted with the next write; 0 if there are none
+	written uint64 // index of the last entry added to a batch, durable or not
+	// cache holds the newest durable entries. Invariant: their indexes are consecutive and end at last.
+	cache      []*raftpb.Entry
+	bytes      int // total data size of the cached entries
+	cacheBytes int // limit on bytes, exceeded only by a single oversized entry
+	// trim is the index through which the next AddTrim deletes entries, or 0 if no truncation is pending.
+	trim uint64
 
-	restarting bool // a write that restarts the log behind a snapshot is in progress; meanwhile nothing else writes the meta record
+	// restarting is true while the write of a Restart, Reset or Recover is in flight. Nothing else may write the meta record meanwhile.
+	restarting bool
 
-	// snapshot makes the state's snapshot when raft asks for one.
+	// snapshot creates a snapshot of the state when raft requests one.
 	snapshot func() (*raftpb.Snapshot, error)
-	// fail reports a read error. Raft itself could only panic.
+	// fail reports a read error, which raft could handle only by panicking.
 	fail func(error)
 }
 
@@ -176,7 +179,7 @@ func (l *Log) Append(b *disk.Batch, entries []*raftpb.Entry) {
 func (l *Log) Appended(entries []*raftpb.Entry) {
 	first := entries[0].GetIndex()
 	if first <= l.meta.Index {
-		return // a trim has passed them already
+		return // already truncated
 	}
 	if start := l.cacheStart(); first < start {
 		l.cache, l.bytes = nil, 0
@@ -193,7 +196,7 @@ func (l *Log) Appended(entries []*raftpb.Entry) {
 	}
 }
 
-// push adds the newest entry to the cache and drops the oldest ones if it gets too large.
+// push appends an entry to the cache, and evicts the oldest entries while the cache is over its limit.
 func (l *Log) push(e *raftpb.Entry) {
 	l.cache = append(l.cache, e)
 	l.bytes += len(e.GetData())
@@ -204,7 +207,7 @@ func (l *Log) push(e *raftpb.Entry) {
 	}
 }
 
-// cacheStart is the index of the oldest cached entry.
+// cacheStart returns the index of the oldest cached entry, or last+1 if the cache is empty.
 func (l *Log) cacheStart() uint64 { return l.last + 1 - uint64(len(l.cache)) }
 
 // TrimTo truncates the log up to and including index. The entries stay on the disk until the next AddTrim.
@@ -267,8 +270,8 @@ func (l *Log) Reset(b *disk.Batch, generation uint64, member topology.MemberID) 
 	l.restarting = true
 }
 
-// Recover adds entries of a new term to b, marks the whole log as committed, and gives it a new member ID. An empty log first becomes that of
-// a new shard, in the given generation. The caller must open the log again once b is durable.
+// Recover adds entries of a new term to b, marks the whole log as committed, and assigns a new member ID. An empty log is first
+// initialized like a new shard's, in the given generation. The caller must reopen the log once b is durable.
 func (l *Log) Recover(b *disk.Batch, member topology.MemberID, generation, term uint64, entries []*raftpb.Entry) {
 	if l.last == 0 {
 		l.meta, l.written = LogMeta{Generation: generation, Index: 1, Term: 1, Voters: []uint64{uint64(member)}}, 1

@@ -30,7 +30,7 @@ func openTestStore(t testing.TB, role pebbledisk.Role) testStore {
 	return testStore{db}
 }
 
-// anyFormat is known to a log whose entries hold anything.
+// anyFormat disables the format check, so that test entries can hold arbitrary data.
 const anyFormat = ^codec.Format(0)
 
 func entriesOf(term, from, to uint64) []*raftpb.Entry {
@@ -41,7 +41,7 @@ func entriesOf(term, from, to uint64) []*raftpb.Entry {
 	return entries
 }
 
-// describe lists the log as raft sees it: index@term.
+// describe formats the log as read through raft.Storage: the truncated index in parentheses, then index@term for each entry.
 func (l *Log) describe(t *testing.T) string {
 	first, _ := l.FirstIndex()
 	last, _ := l.LastIndex()
@@ -57,14 +57,14 @@ func (l *Log) describe(t *testing.T) string {
 	for i, e := range entries {
 		term, err := l.Term(e.GetIndex())
 		if err != nil || term != e.GetTerm() || e.GetIndex() != first+uint64(i) {
-			t.Fatalf("entry %d of term %d: Term says %d, %v", e.GetIndex(), e.GetTerm(), term, err)
+			t.Fatalf("entry %d has term %d, but Term returned %d, %v", e.GetIndex(), e.GetTerm(), term, err)
 		}
 		fmt.Fprintf(&b, " %s", e.GetData())
 	}
 	return b.String()
 }
 
-// TestLogStore runs writes against a log and looks at it in memory and as a restart finds it on disk.
+// TestLogStore applies a sequence of writes, and checks the log both in memory and after reopening it.
 func TestLogStore(t *testing.T) {
 	write := func(entries []*raftpb.Entry) func(*Log, *disk.Batch) {
 		return func(l *Log, b *disk.Batch) { l.Append(b, entries); l.AddTrim(b) }
@@ -89,19 +89,19 @@ func TestLogStore(t *testing.T) {
 		steps []step
 		want  string
 	}{
-		{"a new log is empty behind index 1", nil, "(1)"},
-		{"appends follow each other", []step{appendStep(entriesOf(1, 2, 3)), appendStep(entriesOf(1, 4, 4))}, "(1) 2@1 3@1 4@1"},
-		{"a conflicting append replaces the tail",
+		{"new log starts after index 1", nil, "(1)"},
+		{"consecutive appends", []step{appendStep(entriesOf(1, 2, 3)), appendStep(entriesOf(1, 4, 4))}, "(1) 2@1 3@1 4@1"},
+		{"conflict replaces the tail",
 			[]step{appendStep(entriesOf(1, 2, 6)), appendStep(entriesOf(2, 4, 4))}, "(1) 2@1 3@1 4@2"},
-		{"an append may replace everything", []step{appendStep(entriesOf(1, 2, 4)), appendStep(entriesOf(3, 2, 2))}, "(1) 2@3"},
-		{"a trim goes with the next append",
+		{"conflict replaces all entries", []step{appendStep(entriesOf(1, 2, 4)), appendStep(entriesOf(3, 2, 2))}, "(1) 2@3"},
+		{"trim is written with the next append",
 			[]step{appendStep(entriesOf(1, 2, 5)), trimStep(4), appendStep(entriesOf(1, 6, 6))}, "(4) 5@1 6@1"},
-		{"a trim never goes back",
+		{"trim index never decreases",
 			[]step{appendStep(entriesOf(1, 2, 5)), trimStep(4), trimStep(3), appendStep(entriesOf(1, 6, 6))}, "(4) 5@1 6@1"},
-		{"a snapshot restarts the log", []step{appendStep(entriesOf(1, 2, 5)), {
+		{"snapshot restarts the log", []step{appendStep(entriesOf(1, 2, 5)), {
 			func(l *Log, b *disk.Batch) { l.Restart(b, 2, snapshot) },
 			func(_ *testing.T, l *Log) { l.Restarted(2, snapshot) }}}, "(9)"},
-		{"a trim under way gives way to a snapshot", []step{appendStep(entriesOf(1, 2, 5)), {
+		{"trim is ignored during a restart", []step{appendStep(entriesOf(1, 2, 5)), {
 			func(l *Log, b *disk.Batch) { l.Restart(b, 2, snapshot) },
 			func(t *testing.T, l *Log) { _ = l.TrimTo(3); l.Restarted(2, snapshot) }},
 			appendStep(entriesOf(5, 10, 10))}, "(9) 10@5"},
@@ -146,7 +146,6 @@ func sync(t *testing.T, store disk.Store, b *disk.Batch) {
 	})
 }
 
-// TestLogWithGapIsCorrupt removes an entry in the middle.
 func TestLogWithGapIsCorrupt(t *testing.T) {
 	store := openTestStore(t, pebbledisk.Log)
 	l, _, _ := OpenLog(3, store, 1<<20, anyFormat)
@@ -160,11 +159,11 @@ func TestLogWithGapIsCorrupt(t *testing.T) {
 	}
 }
 
-// A term that goes down is what a log looks like in which replaced entries were left.
-func TestLogWithFallingTermIsCorrupt(t *testing.T) {
+// A decreasing term indicates that overwritten entries were not deleted.
+func TestLogTermRegressionIsCorrupt(t *testing.T) {
 	for name, entries := range map[string][]*raftpb.Entry{
-		"among the entries":      append(entriesOf(3, 2, 5), entriesOf(2, 6, 7)...),
-		"behind where it begins": entriesOf(0, 2, 3),
+		"between entries":    append(entriesOf(3, 2, 5), entriesOf(2, 6, 7)...),
+		"at the first entry": entriesOf(0, 2, 3),
 	} {
 		t.Run(name, func(t *testing.T) {
 			store := openTestStore(t, pebbledisk.Log)
@@ -180,8 +179,7 @@ func TestLogWithFallingTermIsCorrupt(t *testing.T) {
 	}
 }
 
-// TestLogReadsBehindItsCache reads entries that memory no longer holds.
-func TestLogReadsBehindItsCache(t *testing.T) {
+func TestLogReadsEvictedEntries(t *testing.T) {
 	store := openTestStore(t, pebbledisk.Log)
 	l, _, _ := OpenLog(0, store, 1<<20, anyFormat)
 	l.fail = func(err error) { t.Error(err) }
@@ -195,7 +193,7 @@ func TestLogReadsBehindItsCache(t *testing.T) {
 	sync(t, store, &b)
 	l.Appended(entries)
 	if l.cacheStart() == 2 {
-		t.Fatal("the cache holds everything")
+		t.Fatal("no entry was evicted from the cache")
 	}
 	got, err := l.Entries(2, 5, ^uint64(0))
 	if err != nil || len(got) != 3 || !slices.Equal(got[0].GetData(), entries[0].GetData()) {
@@ -208,9 +206,9 @@ func TestLogReadsBehindItsCache(t *testing.T) {
 		t.Errorf("a small limit gave %d entries, %v", len(one), err)
 	}
 	if _, err := l.Entries(1, 3, 1); err != raft.ErrCompacted {
-		t.Errorf("before the beginning: %v", err)
+		t.Errorf("before the first index: got %v, want ErrCompacted", err)
 	}
 	if _, err := l.Entries(2, 22, 1); err != raft.ErrUnavailable {
-		t.Errorf("behind the end: %v", err)
+		t.Errorf("past the last index: got %v, want ErrUnavailable", err)
 	}
 }

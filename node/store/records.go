@@ -14,7 +14,7 @@ import (
 	"sqsd/node/topology"
 )
 
-// The key layout; see the package comment.
+// These bytes structure the key space; see the package comment.
 const (
 	logSpace   = 'l'
 	stateSpace = 's'
@@ -41,7 +41,7 @@ func entryKey(g topology.ShardID, index uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(logPrefix(g), entryKind), index)
 }
 
-// GenerationPrefix is the prefix of all keys in one generation of a shard's state.
+// GenerationPrefix returns the prefix of all keys in one generation of a shard's state.
 func GenerationPrefix(g topology.ShardID, generation uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32([]byte{stateSpace}, uint32(g)), generation)
 }
@@ -68,11 +68,11 @@ func membersKey(g topology.ShardID, generation uint64) []byte {
 // LogMeta records where a shard's log begins and which generation of the state its entries apply to.
 type LogMeta struct {
 	Generation uint64
-	Index      uint64 // of the last entry before the log's first
-	Term       uint64 // of that entry
+	Index      uint64 // index of the entry that precedes the log's first entry
+	Term       uint64 // term of the entry at Index
 	// Voters are the shard's voters if its membership has never changed. A joining node has none.
 	Voters []uint64
-	// Member is this replica's id, or 0 if it is the node's first member.
+	// Member is this replica's raft ID, or 0 if the node has never rejoined the shard.
 	Member topology.MemberID
 }
 
@@ -86,7 +86,7 @@ func (m *LogMeta) Code(c *codec.Coder) {
 	}
 }
 
-// FirstApplied is the applied record of the empty state that a new shard's log starts from.
+// FirstApplied returns the applied record of the empty state from which a new shard's log starts.
 func (m LogMeta) FirstApplied() Applied {
 	if len(m.Voters) == 0 {
 		return Applied{Format: codec.Format1}
@@ -113,7 +113,7 @@ func decodeHardState(b []byte, newest codec.Format) (*raftpb.HardState, error) {
 	return &raftpb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}, err
 }
 
-// logEntry is the beginning of the record of a raft entry. The entry's data follows; its index is in the key.
+// logEntry is the header of a stored raft entry. The entry's data follows it, and the index is part of the key.
 type logEntry struct {
 	kind byte // a raftpb.EntryType
 	term uint64
@@ -126,7 +126,7 @@ func (e *logEntry) Code(c *codec.Coder) {
 	c.Uint(&e.term)
 }
 
-// logEntryHead is what stands before the data in the record of an entry.
+// logEntryHead encodes the logEntry header for e.
 func logEntryHead(e *raftpb.Entry) []byte {
 	return codec.Append(make([]byte, 0, 16), &logEntry{byte(e.GetType()), e.GetTerm()})
 }
@@ -144,7 +144,7 @@ func decodeLogEntry(index uint64, b []byte, newest codec.Format) (*raftpb.Entry,
 	return e, nil
 }
 
-// Applied is the last entry that a generation of the state contains. Its record begins with the shard's format.
+// Applied identifies the last entry applied to a generation of the state. Its record begins with the shard's format.
 type Applied struct {
 	Index, Term uint64
 	Format      codec.Format

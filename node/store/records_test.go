@@ -54,7 +54,7 @@ func examples() []codectest.Example {
 	}
 }
 
-// changeEntry is an entry that changes the membership.
+// changeEntry returns a membership change entry.
 func changeEntry(kind raftpb.ConfChangeType, id uint64) *raftpb.Entry {
 	data, err := proto.Marshal(&raftpb.ConfChangeV2{
 		Changes: []*raftpb.ConfChangeSingle{{Type: kind.Enum(), NodeId: &id}}, Context: []byte("context"),

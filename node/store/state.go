@@ -21,12 +21,12 @@ type State struct {
 	disk       Backend
 	shard      topology.ShardID
 	generation uint64
-	prefix     []byte // of the machine's keys
+	prefix     []byte // prepended to each of the queue machine's keys
 
 	batch   disk.Batch
-	written btree.Map[string, int] // by full key: where in the batch its latest write is, or removed
-	ranges  []keyRange             // that the batch removes
-	key     []byte                 // scratch
+	written btree.Map[string, int] // maps a full key to the batch offset of its latest value, or to removed
+	ranges  []keyRange             // range deletions in the batch
+	key     []byte                 // scratch buffer for full
 }
 
 // Backend is the part of disk.Store that a [State] needs.
@@ -37,9 +37,9 @@ type Backend interface {
 
 type keyRange struct{ lo, hi []byte }
 
-func (r keyRange) holds(key string) bool { return key >= string(r.lo) && key < string(r.hi) }
+func (r keyRange) contains(key string) bool { return key >= string(r.lo) && key < string(r.hi) }
 
-// removed is the value in State.written of a key that the batch removes.
+// removed is the tombstone in State.written for a key that the batch deletes.
 const removed = -1
 
 // NewState returns one generation of a shard's state.
@@ -72,7 +72,7 @@ func (s *State) Dirty() bool { return s.batch.Size() > 0 }
 // ReleaseBuffer frees the batch's memory, for a replica that is idle. The state must not be dirty.
 func (s *State) ReleaseBuffer() { s.batch = disk.Batch{} }
 
-// full returns the key in the node's store; it is valid until the next call.
+// full returns key with the generation's prefix prepended. The result is valid only until the next call.
 func (s *State) full(key []byte) []byte {
 	s.key = append(append(s.key[:0], s.prefix...), key...)
 	return s.key
@@ -85,7 +85,8 @@ func (s *State) Set(key, value []byte) {
 	s.batch.Set(k, value)
 }
 
-// replace notes the latest write of a key. If the batch has set the key before, it takes that back and says so.
+// replace records the batch offset of a key's latest write. It drops an earlier Set of that key from the batch, and reports whether there
+// was one.
 func (s *State) replace(key []byte, at int) bool {
 	before, ok := s.written.Set(string(key), at)
 	if ok = ok && before != removed; ok {
@@ -125,9 +126,10 @@ func (s *State) DeleteRange(lo, hi []byte) {
 	s.batch.DeleteRange(r.lo, r.hi)
 }
 
-// hidden says whether a range deletion of the batch covers a key. If the key was written after that, it is in s.written.
+// hidden reports whether a range deletion in the batch covers key. Callers must check s.written first, since a later write overrides the
+// deletion.
 func (s *State) hidden(key string) bool {
-	return slices.ContainsFunc(s.ranges, func(r keyRange) bool { return r.holds(key) })
+	return slices.ContainsFunc(s.ranges, func(r keyRange) bool { return r.contains(key) })
 }
 
 // Get implements queue.Store.
@@ -145,16 +147,16 @@ func (s *State) Get(key []byte) ([]byte, error) {
 	return s.disk.Get(k)
 }
 
-// Scan implements queue.Store. It merges the keys of the disk and of the batch.
+// Scan implements queue.Store. It overlays the uncommitted batch on the stored keys.
 func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	from, to := slices.Clone(s.full(lo)), slices.Clone(s.full(hi))
-	more, fresh := true, s.written.Iter()
-	left := fresh.Seek(string(from))
-	// emit passes the batch's keys before a key to f.
+	more, batchIter := true, s.written.Iter()
+	valid := batchIter.Seek(string(from))
+	// emit passes the batch's remaining keys that sort before the given key to f.
 	emit := func(before string) {
-		for ; more && left && fresh.Key() < before; left = fresh.Next() {
-			if at := fresh.Value(); at != removed {
-				more = f([]byte(fresh.Key()[len(s.prefix):]), s.batch.Value(at))
+		for ; more && valid && batchIter.Key() < before; valid = batchIter.Next() {
+			if at := batchIter.Value(); at != removed {
+				more = f([]byte(batchIter.Key()[len(s.prefix):]), s.batch.Value(at))
 			}
 		}
 	}
@@ -162,7 +164,7 @@ func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 		emit(string(key))
 		switch {
 		case !more:
-		case left && fresh.Key() == string(key): // the batch has replaced or removed it
+		case valid && batchIter.Key() == string(key): // shadowed by the batch
 		case !s.hidden(string(key)):
 			more = f(key[len(s.prefix):], value)
 		}
@@ -174,7 +176,7 @@ func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return err
 }
 
-// batchBytes is how large the batch may get before it is written. Each busy replica has a buffer of about that size.
+// batchBytes is the size at which the batch should be committed. Each busy replica holds a buffer of about this size.
 const batchBytes = 512 << 10
 
 // IsFull reports whether the batch should be committed: it has at least keys keys, is large, or deletes a range, which slows down reads.

@@ -14,8 +14,8 @@ import (
 	"sqsd/node/disk/pebbledisk"
 )
 
-// TestStateStoreReadsItsWrites holds random writes, reads, scans and commits against a plain map.
-func TestStateStoreReadsItsWrites(t *testing.T) {
+// TestStateReadsItsWrites runs random writes, reads, scans and commits, and compares the results with a map.
+func TestStateReadsItsWrites(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		db, err := pebbledisk.Open(pebbledisk.Options{Dir: "s", FS: vfs.NewMem(), MemTableBytes: 1 << 20}, pebbledisk.State)
 		if err != nil {
@@ -92,8 +92,8 @@ func compareGets(t *rapid.T, s *State, want map[string]string) {
 	}
 }
 
-// compareScan scans a range until it has seen so many keys.
-func compareScan(t *rapid.T, s *State, want map[string]string, lo, hi []byte, most int) {
+// compareScan checks the first limit keys in [lo, hi) against want.
+func compareScan(t *rapid.T, s *State, want map[string]string, lo, hi []byte, limit int) {
 	var keys, got []string
 	for k, v := range want {
 		if k >= string(lo) && k < string(hi) {
@@ -101,13 +101,13 @@ func compareScan(t *rapid.T, s *State, want map[string]string, lo, hi []byte, mo
 		}
 	}
 	slices.Sort(keys)
-	keys = keys[:min(most, len(keys))]
+	keys = keys[:min(limit, len(keys))]
 	err := s.Scan(lo, hi, func(k, v []byte) bool {
 		got = append(got, string(k)+"="+string(v))
-		return len(got) < most
+		return len(got) < limit
 	})
 	if err != nil || !slices.Equal(got, keys) {
-		t.Fatalf("scan from %q to %q, up to %d: %q, %v; want %q", lo, hi, most, got, err, keys)
+		t.Fatalf("scan from %q to %q, up to %d: %q, %v; want %q", lo, hi, limit, got, err, keys)
 	}
 }
 
@@ -122,7 +122,7 @@ func (s *countingStore) Apply(b *disk.Batch) error {
 	return s.testStore.Apply(b)
 }
 
-func TestOnlyTheLatestWritesReachTheDisk(t *testing.T) {
+func TestStateCoalescesWrites(t *testing.T) {
 	store := &countingStore{testStore: openTestStore(t, pebbledisk.State)}
 	s := NewState(store, 2, 1)
 	for i := range 100 {
@@ -139,10 +139,11 @@ func TestOnlyTheLatestWritesReachTheDisk(t *testing.T) {
 	}
 }
 
-// A command may write any number of keys and scan between them, such as one that lowers a queue's retention.
-func TestAScanDoesNotGatherWhatTheBatchHas(t *testing.T) {
+// A command, such as one that lowers a queue's retention, may interleave scans with any number of writes. The cost of a scan must
+// therefore not grow with the batch.
+func TestStateScanDoesNotCopyBatch(t *testing.T) {
 	cost := func(keys int) float64 {
-		s := NewState(nothing{}, 2, 1)
+		s := NewState(emptyStore{}, 2, 1)
 		for i := range keys {
 			s.Set(fmt.Appendf(nil, "%08d", i), nil)
 		}
@@ -153,12 +154,12 @@ func TestAScanDoesNotGatherWhatTheBatchHas(t *testing.T) {
 		})
 	}
 	few, many := cost(1_000), cost(64_000)
-	if many > few+3 { // a tree of so many keys is one or two levels higher
+	if many > few+3 { // the larger B-tree is one or two levels deeper
 		t.Errorf("a scan for one key allocates %v times among 64,000 keys, %v times among 1,000", many, few)
 	}
 }
 
-// nothing is a store in which a scan finds nothing.
-type nothing struct{ disk.Store }
+// emptyStore is a store without keys.
+type emptyStore struct{ disk.Store }
 
-func (nothing) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return nil }
+func (emptyStore) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return nil }

@@ -45,27 +45,27 @@ func (m *Mailbox[T]) Take(ctx context.Context) (item T, err error) {
 	return item, nil
 }
 
-// Event is something that happens once. Any number of tasks may wait for it. The zero value has not happened.
+// Event is a one-shot latch that any number of tasks may wait for. The zero value is unset.
 type Event struct {
-	mu       sync.Mutex
-	happened bool
-	waiting  []Signal
+	mu      sync.Mutex
+	isSet   bool
+	waiting []Signal
 }
 
-// Set makes the event happen. It never blocks.
+// Set sets the event and wakes all waiting tasks. It never blocks.
 func (e *Event) Set() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range e.waiting {
 		s.Notify()
 	}
-	e.happened, e.waiting = true, nil
+	e.isSet, e.waiting = true, nil
 }
 
-// Wait returns nil once the event has happened, or the cause if ctx ends first.
+// Wait blocks until the event is set. If ctx is done first, it returns the context's cause.
 func (e *Event) Wait(ctx context.Context, rt Runtime) error {
 	e.mu.Lock()
-	if e.happened {
+	if e.isSet {
 		e.mu.Unlock()
 		return nil
 	}

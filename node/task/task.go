@@ -22,9 +22,9 @@ type Runtime interface {
 	io.Reader
 	// Go starts a task.
 	Go(func())
-	// Now is the wall clock, for presentation. It may jump.
+	// Now returns the wall-clock time, which may jump. Use it for display, and Elapsed to measure durations.
 	Now() time.Time
-	// Elapsed is the monotonic time since the node started.
+	// Elapsed returns the monotonic time since the node started.
 	Elapsed() time.Duration
 	// WithCancel is [context.WithCancelCause].
 	WithCancel(context.Context) (context.Context, context.CancelCauseFunc)
@@ -36,8 +36,8 @@ type Runtime interface {
 
 // Signal wakes one waiting task. It is the only blocking primitive; the other types of this package build on it.
 type Signal interface {
-	// Notify wakes the waiting task, or lets the next Wait return at once. It never blocks, so event loops may call it. Notifications do
-	// not add up.
+	// Notify wakes the waiting task, or lets the next Wait return at once. It never blocks, so event loops may call it. Pending
+	// notifications are coalesced into one.
 	Notify()
 	// Wait consumes a notification. It returns false if either context ends first. Only one task may wait at a time.
 	Wait(ctx, other context.Context) bool

@@ -13,7 +13,7 @@ import (
 
 var rt goroutine.Runtime
 
-func TestMailboxKeepsOrderAndReportsWhyItsWaitEnded(t *testing.T) {
+func TestMailboxOrderAndTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		box, late := task.NewMailbox[int](rt), errors.New("late")
 		ctx, cancel := rt.WithTimeout(t.Context(), time.Second, late)
@@ -59,7 +59,7 @@ func TestSleepEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestPausesEndAtAMultipleOfThePeriod(t *testing.T) {
+func TestPauseAlignsToPeriod(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct{ from, to time.Duration }{{0, 1000 * ms}, {400 * ms, 1000 * ms}, {999 * ms, 2000 * ms}} {
 		synctest.Test(t, func(t *testing.T) {

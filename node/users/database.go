@@ -34,13 +34,13 @@ type Database struct {
 	rt       task.Runtime
 	onUpdate func(queue.Users)
 	shards   Shards
-	running  context.Context // ends the background tasks
+	running  context.Context // its cancellation stops the background tasks
 
 	mu           sync.Mutex
 	latest       atomic.Pointer[queue.Users]   // written under mu
-	replications map[node.ShardID]*replication // in progress
-	nextRead     *read                         // nil if no caller waits for one
-	reading      bool                          // the task that reads is running
+	replications map[node.ShardID]*replication // replications in progress, at most one per shard
+	nextRead     *read                         // read that new callers join; nil if none is waiting
+	reading      bool                          // true while runReads is running
 }
 
 // New returns an empty database. onUpdate receives each newer version, in order, before Latest returns it. It runs under the database's

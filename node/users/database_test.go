@@ -16,7 +16,7 @@ import (
 	"sqsd/wire"
 )
 
-// cluster is some shards in memory.
+// cluster is an in-memory implementation of Shards.
 type cluster struct {
 	mu     sync.Mutex
 	shards []queue.Users
@@ -118,7 +118,7 @@ func grow(u queue.Users) (queue.Users, *wire.Error) {
 	return queue.Users{Version: u.Version + 1, Document: u.Document + "x"}, nil
 }
 
-func TestOnlyNewerVersionsAreInstalled(t *testing.T) {
+func TestUpdateIgnoresOlderVersions(t *testing.T) {
 	var seen []uint64
 	d := New(goroutine.Runtime{}, func(u queue.Users) { seen = append(seen, u.Version) })
 	for _, version := range []uint64{0, 2, 1, 2, 5, 3} {
@@ -150,7 +150,7 @@ func TestConcurrentChangesAreAllKept(t *testing.T) {
 	})
 }
 
-func TestAnUnreachableShardIsReportedAndUpdatedLater(t *testing.T) {
+func TestChangeWithUnreachableShard(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster) {
 		c.set(2, true)
 		if behind, err := c.node(t).Change(t.Context(), grow); err != nil || !slices.Equal(behind, []node.ShardID{2}) {
@@ -164,7 +164,7 @@ func TestAnUnreachableShardIsReportedAndUpdatedLater(t *testing.T) {
 	})
 }
 
-func TestAnyNodeCanUpdateAShardThatIsBehind(t *testing.T) {
+func TestReplicateRepairsStaleShard(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster) {
 		c.node(t).Change(t.Context(), grow)
 		c.lose(1)

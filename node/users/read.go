@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// readPause separates two reads, which limits the load on the leader of shard 0 however many unknown access keys clients send.
+// readPause is the minimum delay between reads. It bounds the load that requests with unknown access keys put on the leader of shard 0.
 const readPause = 10 * time.Millisecond
 
 // read is one read from shard 0. Callers share a read only until it starts, so it sees every change that preceded their calls.

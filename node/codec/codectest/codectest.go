@@ -22,7 +22,7 @@ type Decoder func(data []byte, newest codec.Format) ([]byte, error)
 
 // Example is one encoded key, record or frame.
 type Example struct {
-	Name   string // of its golden file, testdata/golden/Name.hex
+	Name   string // base name of the golden file, testdata/golden/Name.hex
 	Data   []byte
 	Decode Decoder // nil if the example is only compared with its golden file
 }
