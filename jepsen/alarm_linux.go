@@ -15,7 +15,7 @@ var safetyAlarm = regexp.MustCompile(
 
 // SafetyAlarms returns the distinct alarms that the node has logged since the last call.
 func (h *Host) SafetyAlarms() (all []error) {
-	log, err := os.Open(h.logPath)
+	log, err := os.Open(h.LogPath())
 	if err != nil {
 		return []error{err}
 	}

@@ -3,11 +3,11 @@ package jepsen
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"sqsd/jepsen/harness"
 	"sqsd/sim/mutants"
 )
 
@@ -16,12 +16,15 @@ const programName = "jepsen-node"
 
 // Build compiles cmd/sqsd into a directory and returns the path of the program.
 func Build(dir string) (string, error) {
-	binary := filepath.Join(dir, programName)
-	output, err := exec.Command("go", "build", "-o", binary, "sqsd/cmd/sqsd").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build cmd/sqsd: %w\n%s", err, output)
+	return buildAs(harness.Build, dir, programName)
+}
+
+func buildAs(build func(dir string, commands ...string) error, dir, name string) (string, error) {
+	if err := build(dir, "sqsd"); err != nil {
+		return "", err
 	}
-	return binary, nil
+	binary := filepath.Join(dir, name)
+	return binary, os.Rename(filepath.Join(dir, "sqsd"), binary)
 }
 
 // The clock of a node is read in one place. It is the system's, and those of a test add to it what the file named by clockVariable says.

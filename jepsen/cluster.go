@@ -4,11 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"path/filepath"
-	"strings"
+
+	"sqsd/jepsen/harness"
 )
+
+// Process is a restartable server process.
+type Process = harness.Process
+
+// NewProcess calls [harness.NewProcess].
+func NewProcess(binary string, args []string, logPath string) *Process {
+	return harness.NewProcess(binary, args, logPath)
+}
 
 // Node is one member of a cluster.
 type Node struct {
@@ -29,50 +36,24 @@ type Cluster struct {
 // NewCluster prepares n nodes, which keep their data and their logs in those directories, and starts nothing but the
 // links between them.
 func NewCluster(binary, dataDir, logDir string, n int) (*Cluster, error) {
-	listen, err := freeAddresses(2 * n)
+	layout, err := harness.NewCluster(dataDir, n)
 	if err != nil {
 		return nil, err
 	}
 	c := &Cluster{}
-	var peers []string
 	for i := range n {
-		link, err := NewLink(listen[n+i])
+		link, err := NewLink(layout.Peers[i])
 		if err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
-		c.Nodes = append(c.Nodes, &Node{ID: i + 1, Endpoint: "http://" + listen[i], link: link})
-		peers = append(peers, fmt.Sprintf("%d=%s", i+1, link.Addr()))
+		c.Nodes = append(c.Nodes, &Node{ID: i + 1, Endpoint: "http://" + layout.Clients[i], link: link})
+		layout.Proxies = append(layout.Proxies, link.Addr())
 	}
-	for i, node := range c.Nodes {
-		name := fmt.Sprintf("node%d", node.ID)
-		node.Process = NewProcess(binary, []string{
-			"--id", fmt.Sprint(node.ID), "--data-dir", filepath.Join(dataDir, name), "--listen", listen[i],
-			"--peers", strings.Join(peers, ","), "--peer-listen", listen[n+i],
-			"--deleted-queue-window", "0s", "--purge-window", "0s",
-		}, filepath.Join(logDir, name+".log"))
+	for _, node := range c.Nodes {
+		args := layout.BootstrapArgs(node.ID, n, "--deleted-queue-window", "0s", "--purge-window", "0s")
+		node.Process = NewProcess(binary, args, filepath.Join(logDir, fmt.Sprintf("node%d.log", node.ID)))
 	}
 	return c, nil
-}
-
-// Ports are drawn from below those that systems give to outgoing connections: such a connection could have the port of a
-// node that is down just then.
-const firstPort, lastPort = 20000, 32000
-
-// freeAddresses finds loopback addresses that nobody listens on just now.
-func freeAddresses(n int) (found []string, err error) {
-	for tries := 0; len(found) < n; tries++ {
-		address := fmt.Sprintf("127.0.0.1:%d", firstPort+rand.IntN(lastPort-firstPort))
-		listener, err := net.Listen("tcp", address)
-		if err != nil {
-			if tries > 100*n {
-				return nil, err
-			}
-			continue
-		}
-		defer listener.Close() // only at the end, so that all differ
-		found = append(found, address)
-	}
-	return found, nil
 }
 
 // Start starts all nodes and waits until they are ready.

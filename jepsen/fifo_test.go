@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/jepsen/harness"
 	"sqsd/model"
 )
 
@@ -107,9 +108,9 @@ func (s *scenario) underKills(name string, kills, calls int, clients []*Client, 
 	go func() { done <- work(s.Context()) }()
 	reach := func(n int) {
 		s.Helper()
-		err := until(s.Context(), func() bool { return pace.Steps() >= n || pace.Idle() > waitLimit })
+		err := harness.Until(s.Context(), func() bool { return pace.Steps() >= n || pace.Idle() > harness.WaitLimit })
 		if got := pace.Steps(); got < n {
-			s.Fatalf("%s: %d calls were answered of %d, and then none for %v: %v", name, got, calls, waitLimit, err)
+			s.Fatalf("%s: %d calls were answered of %d, and then none for %v: %v", name, got, calls, harness.WaitLimit, err)
 		}
 	}
 	for i := range kills {

@@ -3,18 +3,15 @@ package jepsen
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/jepsen/harness"
 	"sqsd/node"
 )
-
-// pollEvery is how often a condition is looked at again.
-const pollEvery = 20 * time.Millisecond
 
 // probes are short requests to nodes that may be dead or paused.
 var probes = http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
@@ -26,22 +23,15 @@ type leadership struct {
 	Leads  []node.ShardID `json:"leads"` // the shards that it leads
 }
 
-// WaitReady waits until the node says that it is ready.
+// WaitReady waits until the node reports that it is ready.
 func (n *Node) WaitReady(ctx context.Context) error {
-	err := until(ctx, func() bool {
-		_, err := n.probe("/health/ready")
-		return err == nil
-	})
-	if err != nil {
-		return fmt.Errorf("node %d is not ready: %w", n.ID, err)
-	}
-	return nil
+	return harness.WaitReady(ctx, &probes, n.Endpoint)
 }
 
 // Leader waits until every shard has one leader among the nodes that answer, and returns the node that leads most.
 func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 	var leader *Node
-	err := until(ctx, func() bool {
+	err := harness.Until(ctx, func() bool {
 		most, sum, shards := 0, 0, 0
 		for _, n := range c.Nodes {
 			l, err := n.leadership()
@@ -64,7 +54,7 @@ func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 // LeaderOf waits until exactly one of the nodes that answer leads a queue's shard, and returns that node.
 func (c *Cluster) LeaderOf(ctx context.Context, queue string) (*Node, error) {
 	var leader *Node
-	err := until(ctx, func() bool {
+	err := harness.Until(ctx, func() bool {
 		leaders := 0
 		for _, n := range c.Nodes {
 			l, err := n.leadership()
@@ -107,28 +97,4 @@ func (n *Node) leadership() (l leadership, err error) {
 	return l, err
 }
 
-// probe gets a page and fails unless its status is 200.
-func (n *Node) probe(path string) ([]byte, error) {
-	resp, err := probes.Get(n.Endpoint + path)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("status %d: %.200s", resp.StatusCode, body)
-	}
-	return body, err
-}
-
-// until waits for a condition; the error says that ctx ended first.
-func until(ctx context.Context, condition func() bool) error {
-	for !condition() {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pollEvery):
-		}
-	}
-	return nil
-}
+func (n *Node) probe(path string) ([]byte, error) { return harness.Get(&probes, n.Endpoint+path) }

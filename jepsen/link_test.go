@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sqsd/jepsen/harness"
 )
 
 // echo starts a server that sends every line back.
@@ -51,7 +53,7 @@ func dial(t *testing.T, address string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(waitLimit)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(harness.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	return conn
@@ -155,7 +157,7 @@ func TestHealedLinkWorksAgain(t *testing.T) {
 }
 
 func TestLinkToNobodyClosesTheConnection(t *testing.T) {
-	addresses, err := freeAddresses(1)
+	addresses, err := harness.FreeAddresses(1)
 	if err != nil {
 		t.Fatal(err)
 	}

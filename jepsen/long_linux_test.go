@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/jepsen/harness"
 	"sqsd/node"
 )
 
@@ -17,7 +18,7 @@ var (
 	long    = flag.Duration("long", 0, "duration of TestLong; 0 skips it")
 	bug     = flag.String("bug", "", "mutant to build into the nodes of TestLong")
 	busy    = flag.Int("busy", 3, "producers of each queue in TestLong")
-	release = flag.String("release", "", "binary that the nodes of TestLong run before the upgrade; empty builds release 0.1.0")
+	release = flag.String("release", "", "binary that the nodes of TestLong run before the upgrade; if empty, the seed picks a release")
 	rest    = flag.Duration("rest", pause, "pause between the requests of a client in TestLong")
 	seed    = flag.Uint64("seed", 0, "seed of TestLong's faults; 0 picks a random one")
 )
@@ -81,7 +82,7 @@ func TestLong(t *testing.T) {
 
 // died waits until a node has ended that should run, or until ctx ends.
 func (c *Cluster) died(ctx context.Context) (err error) {
-	_ = until(ctx, func() bool {
+	_ = harness.Until(ctx, func() bool {
 		err = c.Err()
 		return err != nil
 	})
@@ -100,7 +101,11 @@ type longRun struct {
 
 func newLongRun(t *testing.T) *longRun {
 	binary := buildUnless(t, *program, func(dir string) (string, error) { return BuildFaulty(dir, *bug) })
-	first := buildUnless(t, *release, BuildRelease)
+	first := buildUnless(t, *release, func(dir string) (string, error) {
+		r := harness.Releases[*seed%uint64(len(harness.Releases))]
+		t.Logf("upgrading from release %s", r.Version)
+		return buildAs(r.Build, dir, programName)
+	})
 	network, err := NewNetwork(longHosts)
 	if err != nil {
 		t.Fatal(err)

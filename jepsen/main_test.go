@@ -6,11 +6,9 @@ import (
 	"net/http"
 	"os"
 	"testing"
-	"time"
-)
 
-// waitLimit bounds waits for things that take no time on a healthy machine.
-const waitLimit = 30 * time.Second
+	"sqsd/jepsen/harness"
+)
 
 // childVariable makes the test binary serve as a process to start and kill.
 const childVariable = "SQSD_JEPSEN_CHILD"
@@ -37,7 +35,7 @@ func beChild(address string) error {
 }
 
 func withWaitLimit(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.WaitLimit)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"sqsd/jepsen/harness"
 )
 
 // drawMember draws a node that is drained, emptied or replaced, or that loses its disk.
@@ -100,7 +102,7 @@ func (n *Nemesis) change(ctx context.Context, change string, number int, more ..
 // insist tries something until it goes well or ctx ends.
 func insist(ctx context.Context, try func() error) error {
 	var last error
-	err := until(ctx, func() bool {
+	err := harness.Until(ctx, func() bool {
 		last = try()
 		return last == nil
 	})
@@ -142,7 +144,7 @@ var shardVoters = regexp.MustCompile(`(?m)^sqsd_shard_voters\{shard="(\d+)"\} (\
 // waitFull waits until each shard has as many replicas as it should.
 func (n *Nemesis) waitFull(ctx context.Context) error {
 	full := map[string]bool{}
-	if err := until(ctx, func() bool {
+	if err := harness.Until(ctx, func() bool {
 		clear(full)
 		for _, h := range n.Hosts {
 			page, err := h.probe("/metrics")

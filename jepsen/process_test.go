@@ -8,13 +8,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsd/jepsen/harness"
 )
 
 // child prepares a process that answers health probes, as a node.
 func child(t *testing.T) *Node {
 	t.Helper()
 	t.Setenv(childVariable, "1")
-	addresses, err := freeAddresses(1)
+	addresses, err := harness.FreeAddresses(1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +63,7 @@ func TestPausedProcessAnswersOnlyWhenResumed(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The signal takes a moment to arrive.
-	err := until(withWaitLimit(t), func() bool {
+	err := harness.Until(withWaitLimit(t), func() bool {
 		_, err := n.probe("/health/ready")
 		return err != nil
 	})
@@ -83,7 +85,7 @@ func TestProcessThatEndsByItselfIsReportedWithItsLog(t *testing.T) {
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if err := until(withWaitLimit(t), func() bool { return p.Err() != nil }); err != nil {
+	if err := harness.Until(withWaitLimit(t), func() bool { return p.Err() != nil }); err != nil {
 		t.Fatal(err)
 	}
 	if err := p.Err(); !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), log) {

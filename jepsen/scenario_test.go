@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/jepsen/harness"
 	"sqsd/model"
 )
 
@@ -119,7 +120,7 @@ func (s *scenario) served(when string) {
 	s.Helper()
 	now := s.history.Now()
 	for _, queue := range s.load.Queues {
-		if err := until(withWaitLimit(s.T), func() bool { return s.history.SentSince(queue, now) }); err != nil {
+		if err := harness.Until(withWaitLimit(s.T), func() bool { return s.history.SentSince(queue, now) }); err != nil {
 			s.Fatalf("no send to queue %s succeeds %s: %v\n%s", queue, when, errors.Join(err, s.cluster.Err()),
 				SummarizeAttempts(s.history.Attempts()))
 		}
@@ -222,7 +223,7 @@ func (s *scenario) check(drained int64) {
 func tellLogs(t *testing.T, cluster *Cluster) {
 	const enough = 4 << 10
 	for _, n := range cluster.Nodes {
-		log, err := os.ReadFile(n.logPath)
+		log, err := os.ReadFile(n.LogPath())
 		if err != nil {
 			t.Error(err)
 			continue

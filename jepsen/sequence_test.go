@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsd/jepsen/harness"
 	"sqsd/model"
 	"sqsd/wire"
 )
@@ -91,11 +92,11 @@ func TestReceivedPicksTheGroupInOrder(t *testing.T) {
 
 func TestPaceRemembersTheLongestGap(t *testing.T) {
 	p := NewProgress(3)
-	p.last = p.last.Add(-waitLimit)
+	p.last = p.last.Add(-harness.WaitLimit)
 	p.step()
 	p.step()
 	took, worst := p.Took()
-	if p.Steps() != 2 || worst < waitLimit || worst > 2*waitLimit || took < 0 || p.Idle() > waitLimit {
+	if p.Steps() != 2 || worst < harness.WaitLimit || worst > 2*harness.WaitLimit || took < 0 || p.Idle() > harness.WaitLimit {
 		t.Errorf("%d steps in %v, worst gap %v, idle for %v", p.Steps(), took, worst, p.Idle())
 	}
 }
@@ -109,11 +110,11 @@ func TestPaceHoldsWorkUpAtItsLimit(t *testing.T) {
 		}
 		done <- p.Steps()
 	}()
-	if err := until(withWaitLimit(t), func() bool { return p.Steps() == 2 }); err != nil {
+	if err := harness.Until(withWaitLimit(t), func() bool { return p.Steps() == 2 }); err != nil {
 		t.Fatal(err)
 	}
 	p.Allow(3)
-	if err := until(withWaitLimit(t), func() bool { return p.Steps() == 3 }); err != nil {
+	if err := harness.Until(withWaitLimit(t), func() bool { return p.Steps() == 3 }); err != nil {
 		t.Fatal(err)
 	}
 	select {

@@ -5,26 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"time"
 
-	"sqsd/sim/mutants"
+	"sqsd/jepsen/harness"
 )
 
-// firstRelease is the commit of release 0.1.0.
-const firstRelease = "bcac61470bb6c61497a66d88e69b745b1cfb12d3"
-
-// BuildRelease compiles that release into a directory and returns the path of the program. It needs the history of the repository.
+// BuildRelease compiles the oldest release into dir and returns the path of the binary.
 func BuildRelease(dir string) (string, error) {
-	root, err := mutants.SourceRoot()
-	if err != nil {
-		return "", err
-	}
-	source, binary := filepath.Join(dir, "source"), filepath.Join(dir, "jepsen-release")
-	return binary, run(
-		fmt.Sprintf("git clone -q --shared --no-checkout %s %s", root, source),
-		fmt.Sprintf("git -C %s checkout -q %s", source, firstRelease),
-		fmt.Sprintf("go build -C %s -trimpath -buildvcs=false -o %s ./cmd/sqsd", source, binary))
+	return buildAs(harness.Releases[0].Build, dir, "jepsen-release")
 }
 
 // Upgrade is what nodes run after the program that they were started with.

@@ -25,10 +25,11 @@ var mayImport = map[string][]string{
 	"node/disk/pebbledisk":       {"node/disk"},
 	"sim":                        {"wire", "model", "node", "sim"},
 	"jepsen":                     {"wire", "model", "node", "sim/mutants", "jepsen"},
+	"jepsen/harness":             {"jepsen/harness"},
 	"cmd/internal":               {"cmd/internal"},
 	"cmd/sqsd":                   {"wire", "node", "cmd/sqsd", "cmd/internal"},
 	"cmd/sqssim":                 {"wire", "model", "node", "sim", "cmd/sqssim", "cmd/internal"},
-	"cmd/sqsbench":               {"wire", "cmd/sqsbench", "cmd/internal"},
+	"cmd/sqsbench":               {"wire", "cmd/sqsbench", "cmd/internal", "jepsen/harness"},
 }
 
 func TestPackagesImportOnlyLowerLayers(t *testing.T) {

@@ -41,9 +41,6 @@ func startTeam(t *testing.T, args ...string) (p *process, queue *string) {
 	return p, createQueue(t, p.member("admin"), "q")
 }
 
-// member is the client of a profile of teamFile.
-func (p *process) member(name string) *sqs.Client { return p.as(name, name, "") }
-
 // callAs calls an action, signed by a profile of teamFile.
 func (p *process) callAs(t *testing.T, name, protocol, action, parameters string) answer {
 	t.Helper()

@@ -20,14 +20,6 @@ import (
 	"sqsd/node/queue"
 )
 
-// archiveCommand runs a command that talks to a node's listener for operators.
-func (p *process) archiveCommand(t *testing.T, command, file string, flags ...string) (said string, code int) {
-	t.Helper()
-	var out strings.Builder
-	code = cli.Run(t.Context(), append([]string{command, "--admin", p.admin(t).endpoint, file}, flags...), &out, &out)
-	return out.String(), code
-}
-
 // ledger is what clients know of messages: when they were acknowledged, and when somebody began and ended to delete them.
 type ledger struct {
 	mu                      sync.Mutex
@@ -90,7 +82,7 @@ func TestABackupUnderLoadHasEverythingOnce(t *testing.T) {
 
 	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "3")
 	again := filepath.Join(t.TempDir(), "again.jsonl")
-	for _, p := range []*process{startClusterOf(t, 7)[4], other} {
+	for _, p := range []*process{newMembership(t, 7).startInProcess(t)[4], other} {
 		for range 2 {
 			if said, code := p.archiveCommand(t, "import", file); code != exitOK || !strings.Contains(said, "2 queues") {
 				t.Fatal(code, said)
@@ -218,19 +210,6 @@ func savedQueues(t *testing.T) (file string) {
 		t.Fatal(said)
 	}
 	return file
-}
-
-// wantImport imports a file, which must bring in some new messages and skip others.
-func (p *process) wantImport(t *testing.T, file string, queues, added, skipped int, flags ...string) {
-	t.Helper()
-	want := fmt.Sprintf("restored %d queues and %d new messages from %s\n", queues, added, file)
-	if skipped > 0 {
-		want += fmt.Sprintf("%d messages were skipped", skipped)
-	}
-	said, code := p.archiveCommand(t, "import", file, flags...)
-	if code != exitOK || !strings.HasPrefix(said, want) || strings.Contains(said, "skipped") != (skipped > 0) {
-		t.Errorf("sqsd import %v: exit code %d, want %q in\n%s", flags, code, want, said)
-	}
 }
 
 func TestAnImportSaysWhatIsNewAndMayBeMadeAgain(t *testing.T) {

@@ -144,7 +144,7 @@ func TestEveryPageOfTheConsoleIsForEveryBrowserWhileANodeDiesAndReturns(t *testi
 			nodes[0].waitReady(t)
 		case 2 * len(tour) / 3:
 			b.open(t, console+"/console/cluster")
-			startChild(t, m.founder(3, 3)...)
+			startChild(t, m.BootstrapArgs(3, 3)...)
 			b.run(t, becomes("!"+away), nil)
 			l.finish(t)
 		}

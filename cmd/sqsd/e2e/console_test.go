@@ -233,12 +233,12 @@ func TestTheFirstPageOfTheConsoleSaysWhatToSeeTo(t *testing.T) {
 	certs, err := certs.NewNode(authority, []string{"old"}, time.Now().AddDate(-2, 0, 7)) // it ends in a week
 	must(t, err)
 	m := newMembership(t, 1)
-	p := start(t, m.founder(1, 1, "--peer-certs", certs, "--admin-listen", "127.0.0.1:0")...)
+	p := start(t, m.BootstrapArgs(1, 1, "--peer-certs", certs, "--admin-listen", "127.0.0.1:0")...)
 	p.waitReady(t)
 	g := p.guest(t)
 	g.sees("", nil, http.StatusOK, "<b>A certificate expires within 30 days</b>: node 1: ")
 	g.misses("moves", "A certificate expires")
-	g.sees("cluster", nil, http.StatusOK, "<td>"+m.addresses[0]+"</td>")
+	g.sees("cluster", nil, http.StatusOK, "<td>"+m.Peers[0]+"</td>")
 }
 
 func TestTheConsoleExplainsWhatItRefusesAndKeepsTheInput(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -181,27 +180,17 @@ func size(t *testing.T, name string) int64 {
 func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 	t.Helper()
 	c := launch(t, "--data-dir", dir, "--listen", freeAddresses(t, 1)[0])
-	exited := make(chan error, 1)
-	go func() { exited <- c.cmd.Wait() }()
-	for c.endpoint == "" {
-		select {
-		case <-c.stdout.printed:
-			if m := endpointPattern.FindStringSubmatch(c.stdout.String()); m != nil {
-				c.endpoint = m[1]
-			}
-		case <-exited:
-			if !c.says("sqsd export") && !c.says("recreate it as") || c.cmd.ProcessState.ExitCode() != exitUsage {
-				t.Errorf("%v without advice: %s", c.cmd.ProcessState, c.stderr)
-			}
-			var exported strings.Builder
-			cli.Run(t.Context(), []string{"export", dir, filepath.Join(t.TempDir(), "saved.jsonl")}, &exported, &exported)
-			saved := regexp.MustCompile(`\d+ messages`).FindString(exported.String())
-			lines := strings.Split(strings.TrimSpace(c.stderr.String()), "\n")
-			why := strings.ReplaceAll(lines[max(0, len(lines)-2)], dir, "DIR")
-			return fmt.Sprintf("refused, and sqsd export saves %s: %s", cmp.Or(saved, "nothing"), why), false
-		case <-time.After(waitLimit):
-			t.Fatalf("it neither serves nor ends: %s", c.stderr)
+	if !c.waitServing(t) {
+		state := c.end(t)
+		if !c.says("sqsd export") && !c.says("recreate it as") || state.ExitCode() != exitUsage {
+			t.Errorf("%v without advice: %s", state, c.stderr)
 		}
+		var exported strings.Builder
+		cli.Run(t.Context(), []string{"export", dir, filepath.Join(t.TempDir(), "saved.jsonl")}, &exported, &exported)
+		saved := regexp.MustCompile(`\d+ messages`).FindString(exported.String())
+		lines := strings.Split(strings.TrimSpace(c.stderr.String()), "\n")
+		why := strings.ReplaceAll(lines[max(0, len(lines)-2)], dir, "DIR")
+		return fmt.Sprintf("refused, and sqsd export saves %s: %s", cmp.Or(saved, "nothing"), why), false
 	}
 	got := 0
 	for _, name := range []string{"small", "large", "passing"} {
@@ -213,10 +202,7 @@ func startDamaged(t *testing.T, dir string) (outcome string, all bool) {
 	if got > sent || got < sent && !isTold {
 		t.Errorf("%d of %d messages were received: %s", got, sent, c.stderr)
 	}
-	must(t, c.cmd.Process.Signal(syscall.SIGTERM))
-	if err := <-exited; err != nil {
-		t.Errorf("it ended with %v: %s", err, c.stderr)
-	}
+	c.wantStop(t)
 	return fmt.Sprintf("served %d of %d messages", got, sent), got == sent
 }
 

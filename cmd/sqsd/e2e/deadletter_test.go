@@ -23,7 +23,7 @@ func TestADeadLetterIsThereWhenTheReceiveIsAnswered(t *testing.T) {
 			apart++
 		}
 		deadURL := createQueue(t, c, dead)
-		policy := wire.RedrivePolicy{TargetARN: arnOf(dead), MaxReceiveCount: 1}
+		policy := wire.RedrivePolicy{TargetARN: queueARN(dead), MaxReceiveCount: 1}
 		out, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{
 			QueueName: &name, Attributes: map[string]string{wire.AttrRedrivePolicy: policy.String(), "VisibilityTimeout": "0"},
 		})

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -49,10 +50,10 @@ func startDisaster(t *testing.T) *disaster {
 	// Nodes join one by one, which mixes the placement. Six bootstrap members can form two disjoint sets, with nothing to repair.
 	d.nodes = d.start(t, disasterShards, disasterSettings...)
 	for id := 4; id <= 6; id++ {
-		d.nodes = append(d.nodes, startChild(t, d.joining(id, 1, disasterSettings...)...))
+		d.nodes = append(d.nodes, startChild(t, d.JoinArgs(id, 1, disasterSettings...)...))
 		d.waitPlaced(t, 1, disasterShards, []int{1, 2, 3, 4, 5, 6}[:id]...)
 	}
-	d.proxy = startHAProxy(t, d.endpoints)
+	d.proxy = startHAProxy(t, d.Clients)
 	d.queues, d.drain = startAudited(t, d.proxy, disasterQueues, disasterShards)
 	waitSends(t, d.queues, time.Now().Add(2*auditedBacklog*auditedPause))
 	d.nodes[0].wantOutput(t, "status --wait 1m", exitOK)
@@ -64,12 +65,12 @@ func startDisaster(t *testing.T) *disaster {
 func (d *disaster) lose(t *testing.T, ids ...node.NodeID) {
 	t.Helper()
 	for _, id := range ids {
-		must(t, d.nodes[id-1].cmd.Process.Signal(os.Kill))
+		must(t, d.nodes[id-1].Signal(os.Kill))
 	}
 	for i, c := range d.nodes {
 		if slices.Contains(ids, node.NodeID(i+1)) {
 			c.end(t)
-		} else if c.cmd.ProcessState == nil {
+		} else if c.Signal(syscall.Signal(0)) == nil {
 			d.survivor = c
 		}
 	}
@@ -205,7 +206,7 @@ func TestDisasterWithASurvivorThatLags(t *testing.T) {
 	d.nodes[lagging-1].end(t, os.Kill)
 	waitSends(t, d.queues, time.Now().Add(time.Second))
 	d.lose(t, voters[1:]...)
-	d.survivor = startChild(t, d.nodes[lagging-1].cmd.Args[1:]...)
+	d.survivor = startChild(t, d.nodes[lagging-1].args...)
 	d.waitShards(t, d.keptQuorum, hasLeader)
 	if _, began := d.recover(t); d.finish(t, began) == 0 {
 		t.Error("no message is lost, so the survivor did not lag")

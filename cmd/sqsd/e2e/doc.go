@@ -1,5 +1,5 @@
 // Package e2e tests sqsd from the outside: real listeners, data directories, signals and SDKs. The test binary runs the server either
 // in-process or, when a test needs signals, as a child process of itself.
 //
-// The package has no code outside its tests.
+// The package has no code outside its tests. The files harness_*_test.go have the shared helpers, which build on package harness.
 package e2e

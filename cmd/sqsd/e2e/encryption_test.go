@@ -102,7 +102,7 @@ func TestNoDiskAndNoLogHasWhatASealedMessageSays(t *testing.T) {
 
 	file, keys := filepath.Join(t.TempDir(), "seal.keys"), newSealKey()+newSealKey()
 	must(t, os.WriteFile(file, []byte(keys), 0o600))
-	nodes := startClusterOf(t, 2, "--encryption-keys", file, "--log-level", "debug")
+	nodes := newMembership(t, 2).startInProcess(t, "--encryption-keys", file, "--log-level", "debug")
 	s = nodes[0].sendSecrets(t)
 	p := nodes[1]
 	p.seesSecrets(t, s)

@@ -244,13 +244,11 @@ func (q *preparation) permit(label string) {
 	}))
 }
 
-func (q *preparation) arn() string { return arnOf(q.name) }
-
-func arnOf(name string) string { return wire.QueueARN("us-east-1", wire.DefaultAccount, name) }
+func (q *preparation) arn() string { return queueARN(q.name) }
 
 // policyTo is a redrive policy.
 func policyTo(name string) string {
-	return `{"deadLetterTargetArn":"` + arnOf(name) + `","maxReceiveCount":1}`
+	return `{"deadLetterTargetArn":"` + queueARN(name) + `","maxReceiveCount":1}`
 }
 
 func quoted(text string) string { return fmt.Sprintf("%q", text) }

@@ -7,19 +7,17 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"strconv"
 	"strings"
 	"testing"
-
-	"sqsd/cmd/sqsd/internal/eventloop"
-	"sqsd/node/task/goroutine"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/cmd/sqsd/internal/cluster/transport"
+	"sqsd/cmd/sqsd/internal/eventloop"
 	"sqsd/node"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/host"
+	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 	"sqsd/wire/wiretest"
@@ -146,15 +144,6 @@ type answer struct {
 	header   http.Header
 	body     []byte
 	err      error
-}
-
-// startRaised starts a new server and waits until its shards write the newest format, on which some answers depend.
-func startRaised(t *testing.T, shards int, flags ...string) *process {
-	t.Helper()
-	p := start(t, append(flags, "--data-dir", t.TempDir(), "--shards", strconv.Itoa(shards), "--log-level", "debug")...)
-	p.waitReady(t)
-	p.waitLogs(t, `msg="format upgraded"`, shards)
-	return p
 }
 
 // call calls an action with parameters given as JSON.

@@ -49,15 +49,8 @@ func startHAProxy(t *testing.T, endpoints []string, changes ...string) *haproxy 
 	}
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
 	must(t, os.WriteFile(file, []byte(settings), 0o600))
-	cmd := exec.Command(program, "-db", "-f", file)
-	cmd.ExtraFiles = []*os.File{port} // the first is number 3
-	h := &haproxy{process{endpoint: "http://" + front.Addr().String(), stderr: newOutput()}}
-	cmd.Stderr = h.stderr
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
+	h := &haproxy{spawn(t, program, []string{"-db", "-f", file}, []*os.File{port}).process}
+	h.endpoint = "http://" + front.Addr().String()
 	h.waitReady(t)
 	return h
 }

@@ -237,7 +237,7 @@ func (c *child) waitBusy(t *testing.T) {
 // mostMemory is the most that the process has had, or 0 where the system does not tell.
 func (c *child) mostMemory(t *testing.T) int {
 	t.Helper()
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.cmd.Process.Pid))
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.PID()))
 	if m := regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindSubmatch(status); m != nil {
 		kilobytes, err := strconv.Atoi(string(m[1]))
 		must(t, err)

@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
 // lossy is a client to whom the answer to the first attempt of each send is lost. Then lost is called, and says where the next attempt goes.
@@ -32,17 +31,6 @@ func (p *process) lossy(lost func() (next *process)) *sqs.Client {
 			return resp, err
 		})
 	})
-}
-
-// stored is how many messages a queue has.
-func (p *process) stored(t *testing.T, url *string) string {
-	t.Helper()
-	const name = types.QueueAttributeNameApproximateNumberOfMessages
-	out, err := p.client().GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{
-		QueueUrl: url, AttributeNames: []types.QueueAttributeName{name},
-	})
-	must(t, err)
-	return out.Attributes[string(name)]
 }
 
 // startRecognising starts a cluster and waits until it recognises repeated sends: it begins with format 1, as version 0.1.0 has it.

@@ -44,18 +44,6 @@ func TestMetricsCountRequestsByActionAndCode(t *testing.T) {
 	}
 }
 
-var adminPattern = regexp.MustCompile(`metrics are at (https?://\S+)`)
-
-// admin is the node as operators reach it.
-func (p *process) admin(t *testing.T) *process {
-	t.Helper()
-	m := adminPattern.FindStringSubmatch(p.stdout.String())
-	if m == nil {
-		t.Fatalf("no port for operators: %s", p.stdout)
-	}
-	return &process{endpoint: m[1], http: p.http}
-}
-
 func TestClientsWhoTakeAllConnectionsDoNotHideTheNodeFromOperators(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--max-connections", "1")
 	for range 2 {

@@ -15,13 +15,13 @@ func TestANodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *
 	nodes := m.start(t, 1, "--region", "eu-west-1", "--log-level", "debug")
 	nodes[2].waitLog(t, `msg="format upgraded"`)
 	nodes[2].wantStop(t)
-	odd := startChild(t, m.founder(3, 3)...)
+	odd := startChild(t, m.BootstrapArgs(3, 3)...)
 	odd.waitLog(t, `level=WARN msg="this node runs with --region us-east-1, but the shard uses --region eu-west-1`)
 	odd.waitReady(t)
 
 	eventually(t, func() bool {
 		var out strings.Builder
-		code := cli.Run(t.Context(), []string{"doctor", "--data-dir", m.dirs[0]}, &out, &out)
+		code := cli.Run(t.Context(), []string{"doctor", "--data-dir", m.Dirs[0]}, &out, &out)
 		return code != exitOK && strings.Contains(out.String(), "node 3: runs with --region us-east-1, but shards use --region eu-west-1")
 	})
 
@@ -34,9 +34,9 @@ func TestANodeRestartedWithoutItsRegionIsReportedAndBacksUpTheClustersRegion(t *
 		}
 		must(t, os.Remove(file))
 	}
-	doNow(t, "backup", "--data-dir", m.dirs[2], file)
+	doNow(t, "backup", "--data-dir", m.Dirs[2], file)
 	wantRegion("backup")
 	odd.wantStop(t)
-	doNow(t, "export", m.dirs[2], file)
+	doNow(t, "export", m.Dirs[2], file)
 	wantRegion("export")
 }

@@ -70,9 +70,6 @@ func (p *process) waitTouch(t *testing.T, queue string) {
 // raised is what a node logs when a shard goes over to a newer format.
 var raised = fmt.Sprintf("to %d; older binaries can no longer open this data", node.NextFormat)
 
-// says tells whether the process has logged a text so far.
-func (p *process) says(text string) bool { return strings.Contains(p.stderr.String(), text) }
-
 // waitRaised waits until a node has raised all its shards, and returns how often it has said so to operators. The node must
 // log all that it does.
 func waitRaised(t *testing.T, p *process, shards int) (told int) {
@@ -105,7 +102,7 @@ func TestAClusterGoesOverToANewFormatWhenAllNodesHaveTheNextVersion(t *testing.T
 				t.Errorf("a node went over to the new format while node %d had the old version: %s", i+1, c.stderr)
 			}
 		}
-		nodes[i] = startProgram(t, next, m.founder(i+1, 3)...)
+		nodes[i] = startProgram(t, next, m.BootstrapArgs(i+1, 3)...)
 		nodes[i].waitReady(t)
 		if i == 0 { // the next version leads two nodes of this one
 			nodes[0].waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
@@ -174,7 +171,7 @@ func TestAFirstStartSaysNothingOfOlderBinaries(t *testing.T) {
 	next := nextVersion(t)
 	m := newMembership(t, 3)
 	start := func(id int) *child {
-		return startProgram(t, next, m.founder(id, 3, "--shards", "2", "--log-level", "debug")...)
+		return startProgram(t, next, m.BootstrapArgs(id, 3, "--shards", "2", "--log-level", "debug")...)
 	}
 	start(1).wantStop(t) // and is started again when the others come
 	for i, c := range []*child{start(1), start(2), start(3)} {

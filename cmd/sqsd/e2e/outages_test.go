@@ -26,7 +26,7 @@ func newOutages(t *testing.T) *outages {
 	for place := 1; place < joiner; place++ {
 		o.start(t, place, "--shards", "2")
 	}
-	o.proxy = startHAProxy(t, o.endpoints)
+	o.proxy = startHAProxy(t, o.Clients)
 	o.proxy.waitLog(t, "node4 is DOWN") // until it has asked, it believes in all
 	return o
 }
@@ -36,9 +36,9 @@ func (o *outages) start(t *testing.T, place int, more ...string) {
 	t.Helper()
 	args := append(more, "--trust-forwarded")
 	if place == joiner {
-		args = o.joining(place, 1, args...)
+		args = o.JoinArgs(place, 1, args...)
 	} else {
-		args = o.founder(place, joiner-1, args...)
+		args = o.BootstrapArgs(place, joiner-1, args...)
 	}
 	o.nodes[place-1] = startChild(t, args...)
 }
@@ -85,7 +85,7 @@ func (o *outages) run(t *testing.T, clients ...*history) {
 		}},
 		{"it comes back with an empty disk", func() {
 			o.nodes[lost-1].end(t, syscall.SIGKILL)
-			must(t, os.RemoveAll(o.dirs[lost-1]))
+			must(t, os.RemoveAll(o.Dirs[lost-1]))
 			o.start(t, lost)
 			o.waitMembers(t, kept, 2, slices.Sorted(slices.Values([]int{removed, kept, 4, 5}))...)
 		}},
@@ -98,7 +98,7 @@ func (o *outages) run(t *testing.T, clients ...*history) {
 			}
 		}},
 		{"a leader hangs", func() {
-			must(t, o.nodes[o.leader(t, removed)-1].cmd.Process.Signal(syscall.SIGSTOP))
+			must(t, o.nodes[o.leader(t, removed)-1].Signal(syscall.SIGSTOP))
 		}},
 	} {
 		for _, h := range clients {

@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"context"
-	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -11,15 +9,6 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli"
 )
-
-// atSocket is the process as its own user reaches it.
-func (p *process) atSocket() *process {
-	return &process{endpoint: "http://localhost", http: http.Client{Transport: &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", admin.Socket(p.dir))
-		},
-	}}}
-}
 
 func TestWhereRequestsMustBeSignedOnlyTheNodesUserNeedsNoKey(t *testing.T) {
 	p, _ := startTeam(t)
@@ -66,9 +55,9 @@ func TestACommandFindsTheNodeOfThisMachine(t *testing.T) {
 func TestANodeThatServesEverybodyInAClusterThatDoesNotIsNamed(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 2)
-	first := start(t, m.founder(1, 1, "--shards", "1", "--access", "enforce")...)
+	first := start(t, m.BootstrapArgs(1, 1, "--shards", "1", "--access", "enforce")...)
 	first.waitReady(t)
-	second := start(t, m.joining(2, 1)...)
+	second := start(t, m.JoinArgs(2, 1)...)
 	second.waitLog(t, "this node accepts unsigned requests, but a peer requires signatures")
 	var out strings.Builder
 	cli.Run(t.Context(), []string{"doctor", "--data-dir", first.dir}, &out, &out)

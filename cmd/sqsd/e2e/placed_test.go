@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"regexp"
@@ -10,57 +9,6 @@ import (
 	"testing"
 	"time"
 )
-
-// startPlaced starts a cluster, and waits until each shard lives on three of its nodes.
-func startPlaced(t *testing.T, nodes, shards int, more ...string) (*membership, []*child) {
-	t.Helper()
-	m := newMembership(t, nodes)
-	var all []*child
-	var ids []int
-	for i := range m.dirs {
-		all = append(all, startChild(t, m.founder(i+1, nodes, append(more, "--shards", fmt.Sprint(shards), "--replicas", "3")...)...))
-		ids = append(ids, i+1)
-	}
-	m.waitPlaced(t, 1, shards, ids...)
-	return m, all
-}
-
-// waitPlaced waits until each shard lives on three nodes, and all nodes that are to have some have the same number but for one.
-func (m *membership) waitPlaced(t *testing.T, asked, shards int, nodes ...int) {
-	t.Helper()
-	var said string
-	defer func() {
-		if t.Failed() {
-			t.Logf("at last node %d says %s", asked, said)
-		}
-	}()
-	eventually(t, func() bool {
-		var now struct {
-			Nodes []struct{ ID, Voter, Learner int }
-		}
-		code, out, stderr := m.ask(t, asked, "--output", "json")
-		said = out + stderr
-		if code != exitOK {
-			return false
-		}
-		must(t, json.Unmarshal([]byte(out), &now))
-		has, all := map[int]int{}, 0
-		for _, n := range now.Nodes {
-			has[n.ID] = n.Voter
-			all += n.Voter + n.Learner
-		}
-		if all != 3*shards {
-			return false
-		}
-		for _, id := range nodes {
-			if least := 3 * shards / len(nodes); has[id] != least && has[id] != least+1 {
-				return false
-			}
-			all -= has[id]
-		}
-		return all == 0
-	})
-}
 
 // A shard of 5 MiB takes five seconds.
 func TestAMoveIsLimitedAndShown(t *testing.T) {
@@ -72,7 +20,7 @@ func TestAMoveIsLimitedAndShown(t *testing.T) {
 		send(t, nodes[0].client(), url, strings.Repeat("x", 256<<10))
 	}
 	began := time.Now()
-	startChild(t, m.joining(4, 1)...)
+	startChild(t, m.JoinArgs(4, 1)...)
 	m.waitNodes(t, 2, `\nSHARD +FROM +TO +COPIED\n0 +[123] +4 +[1-9]\d* %\n`)
 	copied := regexp.MustCompile(`\nsqsd_shard_copied_ratio{shard="0",to="4"} 0\.\d+\n`)
 	eventually(t, func() bool {
@@ -94,7 +42,7 @@ func TestShardsMoveUnderLoad(t *testing.T) {
 	m := newMembership(t, 6)
 	var nodes []*child
 	for i := range 5 {
-		nodes = append(nodes, startChild(t, m.founder(i+1, 5, "--shards", fmt.Sprint(shards), "--replicas", "3", "--replace-after", "2s")...))
+		nodes = append(nodes, startChild(t, m.BootstrapArgs(i+1, 5, "--shards", fmt.Sprint(shards), "--replicas", "3", "--replace-after", "2s")...))
 	}
 	m.waitPlaced(t, 1, shards, 1, 2, 3, 4, 5)
 	l := startLoad(t, []*child{nodes[0], nodes[1], nodes[3]})
@@ -105,7 +53,7 @@ func TestShardsMoveUnderLoad(t *testing.T) {
 	m.want(t, 4, "drain 3 --empty", `node 3 is empty\n$`)
 	m.waitPlaced(t, 2, shards, 1, 2, 4)
 	l.wantProgress(t)
-	nodes = append(nodes, startChild(t, m.joining(6, 2)...))
+	nodes = append(nodes, startChild(t, m.JoinArgs(6, 2)...))
 	m.waitPlaced(t, 6, shards, 1, 2, 4, 6)
 	m.want(t, 1, "remove 3 --yes", `node 3 (is|was) removed\n$`)
 	nodes[2].waitLog(t, "this node has been removed from the cluster: stop it")
@@ -119,11 +67,11 @@ func TestANodeThatHadJoinedAndLostItsDiskGetsItsShardsAgainAtOnce(t *testing.T) 
 	const shards = 4
 	m := newMembership(t, 4)
 	m.start(t, shards, "--replicas", "3")
-	joined := startChild(t, m.joining(4, 1)...)
+	joined := startChild(t, m.JoinArgs(4, 1)...)
 	m.waitPlaced(t, 1, shards, 1, 2, 3, 4)
 	joined.end(t, os.Kill)
-	must(t, os.RemoveAll(m.dirs[3]))
-	joined = startChild(t, m.joining(4, 1)...)
+	must(t, os.RemoveAll(m.Dirs[3]))
+	joined = startChild(t, m.JoinArgs(4, 1)...)
 	m.waitPlaced(t, 1, shards, 1, 2, 3, 5)
 	joined.waitReady(t)
 }

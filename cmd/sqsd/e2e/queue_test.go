@@ -8,31 +8,7 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
-	"sqsd/cmd/sqsd/internal/cli"
 )
-
-// queueCommand runs "sqsd queue" against a server and returns what it prints and its exit code.
-func (p *process) queueCommand(t *testing.T, words ...string) (said string, code int) {
-	t.Helper()
-	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
-	var out strings.Builder
-	code = cli.Run(t.Context(), append([]string{"queue", "--admin", p.admin(t).endpoint}, words...), &out, &out)
-	return out.String(), code
-}
-
-func (p *process) wantSaid(t *testing.T, parts []string, words ...string) {
-	t.Helper()
-	said, code := p.queueCommand(t, words...)
-	if code != exitOK {
-		t.Errorf("sqsd queue %s: exit code %d\n%s", strings.Join(words, " "), code, said)
-	}
-	for _, part := range parts {
-		if !strings.Contains(said, part) {
-			t.Errorf("sqsd queue %s: want %q in\n%s", strings.Join(words, " "), part, said)
-		}
-	}
-}
 
 func TestAPersonWorksWithQueuesAtATerminal(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0")

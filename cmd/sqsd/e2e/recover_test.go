@@ -1,50 +1,17 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/cli"
 )
 
 // exitUnhealthy is the exit code of sqsd status and sqsd recover while the cluster needs attention.
 const exitUnhealthy = 10
-
-// wantOutput runs an admin command at a node, and checks its exit code and parts of its output, which it returns.
-func (p *process) wantOutput(t *testing.T, words string, wantCode int, parts ...string) string {
-	t.Helper()
-	said, code := p.tryUsers(t, words)
-	if missing := slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(said, part) }); missing || code != wantCode {
-		t.Fatalf("sqsd %s: want exit code %d and %q, got %d and:\n%s", words, wantCode, parts, code, said)
-	}
-	return said
-}
-
-// recoveryPlan waits until the lost nodes have been down long enough for a recovery, and returns its plan.
-func (p *process) recoveryPlan(t *testing.T) (plan admin.RecoveryPlan) {
-	t.Helper()
-	var out, stderr strings.Builder
-	defer func() {
-		if t.Failed() {
-			t.Logf("sqsd recover: %s%s", &out, &stderr)
-		}
-	}()
-	eventually(t, func() bool {
-		out.Reset()
-		stderr.Reset()
-		return cli.Run(t.Context(), []string{"recover", "-o", "json", "--data-dir", p.dir}, &out, &stderr) == exitUnhealthy
-	})
-	must(t, json.Unmarshal([]byte(out.String()), &plan))
-	return plan
-}
 
 // The survivor misses the last sends, so the recovery loses them. They remain in the data that a returning node keeps.
 func TestOneOfThreeNodesRecoversTheCluster(t *testing.T) {
@@ -69,7 +36,7 @@ func TestOneOfThreeNodesRecoversTheCluster(t *testing.T) {
 	}
 	nodes[1].end(t, os.Kill)
 	nodes[2].end(t, os.Kill)
-	survivor := startChild(t, m.founder(1, 3, settings...)...)
+	survivor := startChild(t, m.BootstrapArgs(1, 3, settings...)...)
 	survivor.recoveryPlan(t)
 	shard := survivor.shardList(t, "--queue", "jobs")[0].ID
 	source := fmt.Sprintf("Shard %d continues from node 1 (messages: 3,", shard)
@@ -84,7 +51,7 @@ func TestOneOfThreeNodesRecoversTheCluster(t *testing.T) {
 		survivor.wantOutput(t, "recover --lost 2 --yes", exitFailed, "unreachable too")
 		survivor.wantOutput(t, "recover --lost 1,2,3 --yes", exitFailed, "node 1 is not lost")
 		survivor.wantOutput(t, "recover --no-backup", exitFailed, "a recovery must come first")
-		survivor.wantOutput(t, "recover", exitUnhealthy, m.addresses[1], source, "Queues: jobs", "really down", "sqsd recover --lost 2,3 --yes")
+		survivor.wantOutput(t, "recover", exitUnhealthy, m.Peers[1], source, "Queues: jobs", "really down", "sqsd recover --lost 2,3 --yes")
 	})
 	survivor.wantOutput(t, "recover --lost 2,3 --yes", exitOK, "The recovery is complete")
 	t.Run("the recovery is audited and idempotent", func(t *testing.T) {
@@ -98,7 +65,7 @@ func TestOneOfThreeNodesRecoversTheCluster(t *testing.T) {
 		}
 	})
 	t.Run("a lost node rejoins and keeps its old data", func(t *testing.T) {
-		returned := launch(t, m.founder(2, 3, settings...)...)
+		returned := launch(t, m.BootstrapArgs(2, 3, settings...)...)
 		returned.waitLog(t, "sqsd recover has declared this node permanently lost")
 		m.waitMembers(t, 1, 2, 1, 4)
 		eventually(t, func() bool {
@@ -106,7 +73,7 @@ func TestOneOfThreeNodesRecoversTheCluster(t *testing.T) {
 			return strings.Contains(said, "node 4: set-aside")
 		})
 		file := filepath.Join(t.TempDir(), "old.jsonl")
-		if code, stderr := try(t, "export", filepath.Join(m.dirs[1], "set-aside"), file); code != exitOK {
+		if code, stderr := try(t, "export", filepath.Join(m.Dirs[1], "set-aside"), file); code != exitOK {
 			t.Fatalf("sqsd export: exit code %d: %s", code, stderr)
 		}
 		if saved, err := os.ReadFile(file); err != nil || !strings.Contains(string(saved), `"missed"`) {

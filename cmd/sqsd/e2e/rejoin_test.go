@@ -14,11 +14,11 @@ func TestANodeWithoutUsefulDataComesBackByItself(t *testing.T) {
 	skipIfShort(t)
 	const shards = 2
 	m := newMembership(t, 3)
-	third := func() *child { return startChild(t, m.founder(3, 3)...) }
+	third := func() *child { return startChild(t, m.BootstrapArgs(3, 3)...) }
 	nodes := m.start(t, shards)
 	url := createQueue(t, nodes[0].client(), "q")
 	send(t, nodes[0].client(), url, "x")
-	dir, backup := m.dirs[2], filepath.Join(t.TempDir(), "backup")
+	dir, backup := m.Dirs[2], filepath.Join(t.TempDir(), "backup")
 	for i, c := range []struct {
 		name string
 		lose func(t *testing.T)
@@ -62,8 +62,8 @@ func TestAFounderComesBackWhenAllNodesHaveOtherNumbers(t *testing.T) {
 	for i := range 4 {
 		place := i % 3
 		nodes[place].end(t, os.Kill)
-		must(t, os.RemoveAll(m.dirs[place]))
-		nodes[place] = startChild(t, m.founder(place+1, 3, "--shards", "1")...)
+		must(t, os.RemoveAll(m.Dirs[place]))
+		nodes[place] = startChild(t, m.BootstrapArgs(place+1, 3, "--shards", "1")...)
 		m.waitMembers(t, (place+1)%3+1, 1, i+2, i+3, i+4)
 		nodes[place].waitReady(t)
 	}
@@ -82,13 +82,13 @@ func waitGone(t *testing.T, name string) {
 func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
-	alone := startChild(t, append(m.place(1), "--shards", "2")...)
+	alone := startChild(t, m.Args(1, "--shards", "2")...)
 	sent := createQueue(t, alone.client(), "q")
 	send(t, alone.client(), sent, "from before")
 	alone.wantStop(t)
-	first := startChild(t, m.founder(1, 1)...)
+	first := startChild(t, m.BootstrapArgs(1, 1)...)
 	first.waitReady(t)
-	others := []*child{startChild(t, m.joining(2, 1)...), startChild(t, m.joining(3, 1)...)}
+	others := []*child{startChild(t, m.JoinArgs(2, 1)...), startChild(t, m.JoinArgs(3, 1)...)}
 	m.waitMembers(t, 3, 2, 1, 2, 3)
 	first.end(t, os.Kill)
 	if got := receive(t, others[0].client(), sent, 1); len(got) != 1 || *got[0].Body != "from before" {
@@ -101,15 +101,15 @@ func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
 func TestAFounderThatBeganAgainAloneKeepsWhatItTookMeanwhile(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
-	first := startChild(t, m.founder(1, 1, "--shards", "1")...)
+	first := startChild(t, m.BootstrapArgs(1, 1, "--shards", "1")...)
 	first.waitReady(t)
-	others := []*child{startChild(t, m.joining(2, 1)...), startChild(t, m.joining(3, 1)...)}
+	others := []*child{startChild(t, m.JoinArgs(2, 1)...), startChild(t, m.JoinArgs(3, 1)...)}
 	m.waitMembers(t, 3, 1, 1, 2, 3) // who leads may know it alone at first
 	first.end(t, os.Kill)
-	must(t, os.RemoveAll(m.dirs[0]))
-	first = startChild(t, m.founder(1, 1, "--shards", "1")...)
+	must(t, os.RemoveAll(m.Dirs[0]))
+	first = startChild(t, m.BootstrapArgs(1, 1, "--shards", "1")...)
 	m.waitMembers(t, 3, 1, 2, 3, 4)
-	if _, err := os.Stat(filepath.Join(m.dirs[0], "set-aside", "log")); err != nil || !first.says("keeping the quarantined data") {
+	if _, err := os.Stat(filepath.Join(m.Dirs[0], "set-aside", "log")); err != nil || !first.says("keeping the quarantined data") {
 		t.Errorf("%v: %s", err, first.stderr)
 	}
 	others[0].end(t, os.Kill)
@@ -123,11 +123,11 @@ func TestNodesThatAreTheMajorityKeepTheirDamagedData(t *testing.T) {
 	nodes := m.start(t, 1)
 	for i := range 2 {
 		nodes[i].end(t, os.Kill)
-		spoil(t, filepath.Join(m.dirs[i], "log"), "MANIFEST-*")
+		spoil(t, filepath.Join(m.Dirs[i], "log"), "MANIFEST-*")
 	}
 	ports := freeAddresses(t, 2)
 	for i := range 2 {
-		nodes[i] = launch(t, append(m.founder(i+1, 3), "--listen", ports[i])...)
+		nodes[i] = launch(t, append(m.BootstrapArgs(i+1, 3), "--listen", ports[i])...)
 		nodes[i].endpoint = "http://" + ports[i]
 	}
 	for i := range 2 {
@@ -138,7 +138,7 @@ func TestNodesThatAreTheMajorityKeepTheirDamagedData(t *testing.T) {
 		if state := nodes[i].end(t, os.Interrupt); state.ExitCode() != exitOK {
 			t.Errorf("node %d ended with %v: %s", i+1, state, nodes[i].stderr)
 		}
-		if _, err := os.Stat(filepath.Join(m.dirs[i], "set-aside")); err == nil || strings.Contains(nodes[i].stderr.String(), "panic") {
+		if _, err := os.Stat(filepath.Join(m.Dirs[i], "set-aside")); err == nil || strings.Contains(nodes[i].stderr.String(), "panic") {
 			t.Errorf("node %d has set its data aside: %s", i+1, nodes[i].stderr)
 		}
 	}
@@ -153,8 +153,8 @@ func TestANodeThatMeetsDamageWhileItServesComesBack(t *testing.T) {
 		send(t, nodes[0].client(), url, strings.Repeat("x", 10_000))
 	}
 	nodes[0].wantStop(t)
-	spoil(t, filepath.Join(m.dirs[0], "state"), "*.blob")
-	nodes[0] = startChild(t, m.founder(1, 3)...)
+	spoil(t, filepath.Join(m.Dirs[0], "state"), "*.blob")
+	nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
 	nodes[0].waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
 	receive(t, nodes[1].client(), url, 1)
 	m.waitMembers(t, 2, 1, 2, 3, 4)

@@ -109,13 +109,7 @@ func TestClientsBehindABalancerSeeNothingOfARollingRestart(t *testing.T) {
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
 	l := startLoad(t, []*balancer{startBalancer(t, nodes)})
-	for i, old := range nodes {
-		l.wantProgress(t)
-		old.wantStop(t)
-		nodes[i] = startChild(t, m.founder(i+1, 3)...)
-		nodes[i].waitReady(t)
-	}
-	l.wantProgress(t)
+	m.roll(t, nodes, l)
 	l.mu.Lock()
 	if len(l.failed) > 0 {
 		t.Errorf("%d calls of %d sends and their receives failed, the first: %v", len(l.failed), l.sent, l.failed[0])

@@ -78,21 +78,6 @@ func queueLife(t *testing.T, c *sqs.Client, name string) {
 	}
 }
 
-func wantCounters(t *testing.T, c *sqs.Client, url *string, visible, inFlight int) {
-	t.Helper()
-	got, err := c.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{
-		QueueUrl: url, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
-	})
-	must(t, err)
-	for name, want := range map[string]int{
-		"ApproximateNumberOfMessages": visible, "ApproximateNumberOfMessagesNotVisible": inFlight,
-	} {
-		if got.Attributes[name] != fmt.Sprint(want) {
-			t.Errorf("%s is %s, want %d", name, got.Attributes[name], want)
-		}
-	}
-}
-
 func TestWhatWasAcknowledgedSurvivesARestart(t *testing.T) {
 	dir := t.TempDir()
 	p := start(t, "--data-dir", dir)
@@ -189,43 +174,5 @@ func TestTwoOfThreeNodesGoOn(t *testing.T) {
 	send(t, c, url, "after")
 	if got := receive(t, c, url, 10); len(got) != 2 {
 		t.Errorf("two nodes of three received %d messages, want 2", len(got))
-	}
-}
-
-func createQueue(t *testing.T, c *sqs.Client, name string) *string {
-	t.Helper()
-	out, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name})
-	must(t, err)
-	return out.QueueUrl
-}
-
-func send(t *testing.T, c *sqs.Client, url *string, body string) {
-	t.Helper()
-	_, err := c.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: &body})
-	must(t, err)
-}
-
-func receive(t *testing.T, c *sqs.Client, url *string, n int32) []types.Message {
-	t.Helper()
-	out, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
-		QueueUrl: url, MaxNumberOfMessages: n, WaitTimeSeconds: 10,
-	})
-	must(t, err)
-	return out.Messages
-}
-
-// bodies are those of messages, with spaces between.
-func bodies(messages []types.Message) string {
-	var all []string
-	for _, m := range messages {
-		all = append(all, *m.Body)
-	}
-	return strings.Join(all, " ")
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

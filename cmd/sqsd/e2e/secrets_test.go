@@ -3,8 +3,6 @@ package e2e
 import (
 	"bytes"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -48,7 +46,7 @@ func TestNoSecretIsToldToAnybody(t *testing.T) {
 	for _, path := range []string{"/metrics", "/metrics/queues", "/status", "/queues", "/damage"} {
 		_, told[path] = p.admin(t).get(t, path)
 	}
-	command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.cmd.Process.Pid))
+	command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.PID()))
 	told["the command line"] = string(command)
 	p.wantStop(t)
 	told["the log"], told["the output"] = p.stderr.String(), p.stdout.String()
@@ -123,14 +121,6 @@ func (c *child) mistakeInTheConsole(t *testing.T, told map[string]string) {
 		must(t, err)
 		told["the page after "+secret] = body(t, resp)
 	}
-}
-
-func body(t *testing.T, resp *http.Response) string {
-	t.Helper()
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	must(t, err)
-	return string(text)
 }
 
 // importSecrets brings back a backup, and two that are damaged.

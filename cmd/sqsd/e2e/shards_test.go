@@ -1,36 +1,13 @@
 package e2e
 
 import (
-	"context"
 	"os"
 	"strings"
 	"sync"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/cli"
 	"sqsd/node"
 )
-
-// askShards runs "sqsd shards" at a node.
-func askShards(t *testing.T, dir string, words ...string) (code int, said string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
-	defer cancel()
-	out := newOutput()
-	code = cli.Run(ctx, append(append([]string{"shards"}, words...), "--data-dir", dir), out, out)
-	return code, out.String()
-}
-
-// waitRecord waits until the cluster of a node has its record of nodes, and could get more shards.
-func waitRecord(t *testing.T, dir string) {
-	t.Helper()
-	eventually(t, func() bool {
-		_, said := askShards(t, dir)
-		number, _, _ := strings.Cut(said, " ")
-		code, _ := askShards(t, dir, number)
-		return code == exitOK
-	})
-}
 
 func TestANodeAloneGetsMoreShards(t *testing.T) {
 	skipIfShort(t)
@@ -45,11 +22,11 @@ func TestMoreShardsThatNobodyConfirmsMayStillCome(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 1)
-	waitRecord(t, m.dirs[0])
+	waitRecord(t, m.Dirs[0])
 	for _, c := range nodes[1:] {
 		c.end(t, os.Kill)
 	}
-	if code, said := askShards(t, m.dirs[0], "2"); code != exitFailed || !strings.Contains(said, "may still take effect: check with sqsd shards") {
+	if code, said := askShards(t, m.Dirs[0], "2"); code != exitFailed || !strings.Contains(said, "may still take effect: check with sqsd shards") {
 		t.Errorf("without a majority sqsd shards 2 exits with %d and says\n%s", code, said)
 	}
 }
@@ -69,20 +46,20 @@ func TestAClusterUnderLoadGetsMoreShards(t *testing.T) {
 	if before == 0 {
 		t.Fatal("the queue stays where it is")
 	}
-	waitRecord(t, m.dirs[0])
+	waitRecord(t, m.Dirs[0])
 	l.wantProgress(t)
 	nodes[2].end(t, os.Kill)
 	var restarted sync.WaitGroup
 	restarted.Go(func() {
 		l.wantProgress(t)
-		startChild(t, m.founder(3, 3)...)
+		startChild(t, m.BootstrapArgs(3, 3)...)
 	})
 	defer restarted.Wait()
-	if code, out := askShards(t, m.dirs[0], "8"); code != exitOK || !strings.HasSuffix("\n"+out, "\n8 shards\n") {
+	if code, out := askShards(t, m.Dirs[0], "8"); code != exitOK || !strings.HasSuffix("\n"+out, "\n8 shards\n") {
 		t.Errorf("sqsd shards 8 exits with %d and prints\n%s", code, out)
 	}
 	l.wantProgress(t)
-	if code, _ := askShards(t, m.dirs[0], "4"); code == exitOK {
+	if code, _ := askShards(t, m.Dirs[0], "4"); code == exitOK {
 		t.Error("there may be fewer shards again")
 	}
 	l.finish(t)

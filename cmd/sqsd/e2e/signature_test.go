@@ -47,12 +47,6 @@ func startSigned(t *testing.T, args ...string) (p *process, file string) {
 	return p, file
 }
 
-// as is a client with a key pair.
-func (p *process) as(accessKey, secret, token string, options ...func(*sqs.Options)) *sqs.Client {
-	options = append(options, func(o *sqs.Options) { o.Credentials = keyPair(accessKey, secret, token) })
-	return p.client(options...)
-}
-
 // wantRefused checks the code of an error, which the SDK takes from the header with the code of the Query protocol.
 func wantRefused(t *testing.T, err error, want string) {
 	t.Helper()

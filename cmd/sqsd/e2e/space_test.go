@@ -17,6 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/smithy-go"
+
+	"sqsd/jepsen/harness"
 )
 
 // smallDisk is a directory on a file system of its own. It takes a right that not every test has.
@@ -152,7 +154,7 @@ func TestAFullNodeStopsNoSendsAndComesBack(t *testing.T) {
 	skipIfShort(t)
 	const shards, messages = 1, 400 // twice what fits on the small disk
 	m := newMembership(t, 3)
-	m.dirs[2] = filepath.Join(smallDisk(t, "64m"), "third")
+	m.Dirs[2] = filepath.Join(smallDisk(t, "64m"), "third")
 	nodes := m.start(t, shards)
 	url, body := createQueue(t, nodes[2].client(), "q"), noise()
 	for i := range messages {
@@ -176,11 +178,11 @@ func TestWhileAClusterIsUpgradedAFullNodeStopsNoSends(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		m := newMembership(t, 3)
 		small := smallDisk(t, "64m")
-		m.dirs[2] = filepath.Join(small, "third")
-		nodes := m.startRelease(t, r, "--shards", "1")
+		m.Dirs[2] = filepath.Join(small, "third")
+		nodes := m.bootstrap(t, r.program(), 3, 1)
 		url := createQueue(t, nodes[0].client(), "q")
 		nodes[2].wantStop(t)
-		nodes[2] = startChild(t, m.founder(3, 3)...)
+		nodes[2] = startChild(t, m.BootstrapArgs(3, 3)...)
 		nodes[2].waitReady(t)
 		var usage syscall.Statfs_t
 		must(t, syscall.Statfs(small, &usage))

@@ -6,8 +6,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +17,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"golang.org/x/sys/unix"
+
+	"sqsd/jepsen/harness"
 )
 
 // These tests show what it is like to run a cluster whose shards live on three of its nodes each. They take minutes: make spread.
@@ -34,19 +34,13 @@ const (
 func startSpread(t *testing.T, nodes int, more ...string) (*membership, []*child) {
 	t.Helper()
 	m := newMembership(t, nodes)
-	var all []*child
-	for i := range m.dirs {
-		all = append(all, startChild(t, m.spread(i+1, more...)...))
-	}
-	for _, c := range all {
-		c.waitReady(t)
-	}
+	all := m.bootstrap(t, os.Args[0], nodes, spreadShards, append(more, "--replicas", "3")...)
 	t.Logf("%d nodes have their shares after %v", nodes, m.waitSpread(t, 1, nodes, 4*waitLimit))
 	return m, all
 }
 
 func (m *membership) spread(id int, more ...string) []string {
-	return m.founder(id, len(m.dirs), append(more, "--shards", fmt.Sprint(spreadShards), "--replicas", "3")...)
+	return m.BootstrapArgs(id, len(m.Dirs), append(more, "--shards", fmt.Sprint(spreadShards), "--replicas", "3")...)
 }
 
 // waitSpread waits until so many nodes share the shards evenly, and returns how long it took. No node has any besides them.
@@ -76,7 +70,7 @@ func (m *membership) waitSpread(t *testing.T, asked, nodes int, within time.Dura
 				return time.Since(began)
 			}
 		}
-		time.Sleep(pollPause)
+		time.Sleep(harness.PollInterval)
 	}
 	_, table, _ := m.ask(t, asked)
 	t.Fatalf("after %v %d nodes do not have their shares:\n%s", within, nodes, table)
@@ -125,33 +119,13 @@ func (all paces) finish(t *testing.T) {
 	}
 }
 
-// awaitReady waits for a node that starts again when it finds out that it has lost its data, and breaks connections then.
-func (c *child) awaitReady(t *testing.T) {
-	t.Helper()
-	var reason []byte
-	defer func() {
-		if t.Failed() {
-			t.Logf("/health/ready: %s\n%s", reason, c.stderr)
-		}
-	}()
-	eventually(t, func() bool {
-		resp, err := http.Get(c.endpoint + "/health/ready")
-		if err != nil {
-			return false
-		}
-		defer resp.Body.Close()
-		reason, _ = io.ReadAll(resp.Body)
-		return resp.StatusCode == http.StatusOK
-	})
-}
-
 // work is what a node has done.
 type work struct{ cpu, written float64 } // seconds, bytes
 
 // cpu is how many seconds a process has had.
 func (c *child) cpu(t *testing.T) (seconds float64) {
 	t.Helper()
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.cmd.Process.Pid))
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.PID()))
 	must(t, err)
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	for _, ticks := range fields[11:13] { // user and system
@@ -197,14 +171,12 @@ func measure(t *testing.T, nodes []*child, do func()) (mean work) {
 // are only told.
 func TestSixNodesHaveHalfTheWorkOfThree(t *testing.T) {
 	bench := filepath.Join(t.TempDir(), "sqsbench")
-	if out, err := exec.Command("go", "build", "-o", bench, "sqsd/cmd/sqsbench").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	must(t, harness.Build(filepath.Dir(bench), "sqsbench"))
 	seen := map[int][]work{} // by the size of batches
 	for _, nodes := range []int{3, 6} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			m, all := startSpread(t, nodes)
-			endpoints := "http://" + strings.Join(m.endpoints, ",http://")
+			endpoints := "http://" + strings.Join(m.Clients, ",http://")
 			load := func(batch, seconds int) {
 				cmd := exec.Command(bench, "-quiet", "-endpoint", endpoints, "-queues", "256", "-clients", "16", "-rate", "10",
 					"-batch", fmt.Sprint(batch), "-count", fmt.Sprint(16*10*batch*seconds), "-duration", "0")
@@ -237,7 +209,7 @@ func TestClientsSeeNothingOfShardsThatMove(t *testing.T) {
 	const nodes = 6
 	more := []string{"--replace-after", "10s", "--trust-forwarded"}
 	m, all := startSpread(t, nodes, more...)
-	proxy := startHAProxy(t, m.endpoints)
+	proxy := startHAProxy(t, m.Clients)
 	l := startPaces(t, proxy.client())
 	l.wantNoFailure(t, "at the beginning")
 	said := func(what string, took time.Duration) {
@@ -246,13 +218,13 @@ func TestClientsSeeNothingOfShardsThatMove(t *testing.T) {
 	}
 	for place := range nodes {
 		all[place].end(t, syscall.SIGKILL)
-		must(t, os.RemoveAll(m.dirs[place]))
+		must(t, os.RemoveAll(m.Dirs[place]))
 		began := time.Now()
 		all[place] = startChild(t, m.spread(place+1, more...)...)
 		if place%2 == 0 {
 			m.waitSpread(t, (place+1)%nodes+1, nodes, recovery)
 		} else {
-			all[place].awaitReady(t) // whoever restarts nodes in turn looks at nothing else
+			all[place].waitReady(t) // whoever restarts nodes in turn looks at nothing else
 		}
 		said(fmt.Sprintf("node %d comes back without its data", place+1), time.Since(began))
 	}

@@ -5,7 +5,6 @@ package e2e
 import (
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -67,17 +66,8 @@ func (m manager) keep(t *testing.T) keptPort {
 // start starts the service as the manager does that keeps its port.
 func (k keptPort) start(t *testing.T, args ...string) *child {
 	t.Helper()
-	c := &child{cmd: exec.Command("sh", append([]string{"-c", `LISTEN_PID=$$ exec "$0" "$@"`, os.Args[0]}, args...)...)}
-	c.cmd.Env = append(os.Environ(), asServer+"="+thisVersion, "LISTEN_FDS=1", "LISTEN_FDNAMES="+k.name)
-	c.cmd.ExtraFiles = []*os.File{k.File}
-	must(t, c.cmd.Start())
-	t.Cleanup(func() {
-		if c.cmd.ProcessState == nil {
-			_ = c.cmd.Process.Kill()
-			_ = c.cmd.Wait()
-		}
-	})
-	return c
+	args = append([]string{"-c", `LISTEN_PID=$$ exec "$0" "$@"`, os.Args[0]}, args...)
+	return spawn(t, "sh", args, []*os.File{k.File}, "LISTEN_FDS=1", "LISTEN_FDNAMES="+k.name)
 }
 
 func TestSystemdHearsWhenTheServerTakesConnections(t *testing.T) {

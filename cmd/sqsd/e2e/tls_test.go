@@ -15,21 +15,12 @@ import (
 	"sqsd/cmd/sqsd/internal/cli"
 )
 
-// certify runs "sqsd cert".
-func certify(t *testing.T, words ...string) {
-	t.Helper()
-	var out strings.Builder
-	if code := cli.Run(t.Context(), append([]string{"cert"}, words...), &out, &out); code != exitOK {
-		t.Fatalf("sqsd cert %v: exit code %d: %s", words, code, &out)
-	}
-}
-
 // newAuthority makes an authority with a certificate for a node, which is called "node".
 func newAuthority(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	certify(t, "ca", dir)
-	certify(t, "node", dir, "--host", "node")
+	doNow(t, "cert", "ca", dir)
+	doNow(t, "cert", "node", dir, "--host", "node")
 	return dir
 }
 
@@ -86,8 +77,8 @@ func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
 	_, err := certs.NewNode(expired, []string{"node"}, time.Now().AddDate(-3, 0, 0))
 	must(t, err)
 	m := newMembership(t, 2)
-	p := start(t, m.founder(1, 1, secured(filepath.Join(authority, "node"))...)...)
-	launch(t, m.joining(2, 1)...).waitLog(t, "cannot join the cluster yet")
+	p := start(t, m.BootstrapArgs(1, 1, secured(filepath.Join(authority, "node"))...)...)
+	launch(t, m.JoinArgs(2, 1)...).waitLog(t, "cannot join the cluster yet")
 	p.waitLog(t, "first record does not look like a TLS handshake")
 	for _, c := range []struct{ name, dir, says string }{
 		{"no certificate", "", "client didn't provide a certificate"},
@@ -101,7 +92,7 @@ func TestOnlyNodesGetAnythingFromANode(t *testing.T) {
 				must(t, err)
 				config.Certificates = []tls.Certificate{pair}
 			}
-			conn, err := net.Dial("tcp", m.addresses[0])
+			conn, err := net.Dial("tcp", m.Peers[0])
 			must(t, err)
 			defer conn.Close()
 			must(t, conn.SetDeadline(time.Now().Add(waitLimit)))
@@ -118,15 +109,15 @@ func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
 	expired, err := certs.NewNode(authority, []string{"second"}, time.Now().AddDate(-3, 0, 0))
 	must(t, err)
 	m := newMembership(t, 2)
-	first := start(t, m.founder(1, 2, "--peer-certs", filepath.Join(authority, "node"))...)
-	second := start(t, m.founder(2, 2, "--peer-certs", expired)...)
-	first.waitLog(t, `level=WARN msg="peer is unreachable" peer=2 address=`+m.addresses[1]+` error="certificate has expired: \"second\" was valid until `)
+	first := start(t, m.BootstrapArgs(1, 2, "--peer-certs", filepath.Join(authority, "node"))...)
+	second := start(t, m.BootstrapArgs(2, 2, "--peer-certs", expired)...)
+	first.waitLog(t, `level=WARN msg="peer is unreachable" peer=2 address=`+m.Peers[1]+` error="certificate has expired: \"second\" was valid until `)
 	second.waitLog(t, `level=WARN msg="this node's certificate has expired`)
 	second.waitLog(t, `error="the peer rejects this node, whose certificate expired at `)
 	for id, says := range []string{"certificate has expired: \"second\" was valid until ", "the peer rejects this node, whose certificate expired at "} {
 		m.want(t, id+1, "", says)
 		var said strings.Builder
-		cli.Run(t.Context(), []string{"doctor", "--data-dir", m.dirs[id]}, &said, &said)
+		cli.Run(t.Context(), []string{"doctor", "--data-dir", m.Dirs[id]}, &said, &said)
 		if want := "a certificate has expired, so peers and clients reject it: node 2: "; !strings.Contains(said.String(), want) {
 			t.Errorf("sqsd doctor at node %d says\n%s\nwant %s", id+1, &said, want)
 		}
@@ -141,7 +132,7 @@ func TestAllCertificatesAreReplacedWithoutAFailedCall(t *testing.T) {
 	must(t, os.CopyFS(certs, os.DirFS(filepath.Join(before, "node"))))
 	var nodes []*child
 	for id := range 3 {
-		c := startChild(t, m.founder(id+1, 3, append(secured(certs), "--shards", "1")...)...)
+		c := startChild(t, m.BootstrapArgs(id+1, 3, append(secured(certs), "--shards", "1")...)...)
 		c.trust(t, before, after)
 		nodes = append(nodes, c)
 	}
@@ -176,7 +167,7 @@ func TestAllCertificatesAreReplacedWithoutAFailedCall(t *testing.T) {
 	l.mu.Unlock()
 
 	// Who knows nothing of the old authority is served, and can join.
-	joined := startChild(t, m.joining(4, 1, secured(filepath.Join(after, "node"))...)...)
+	joined := startChild(t, m.JoinArgs(4, 1, secured(filepath.Join(after, "node"))...)...)
 	joined.trust(t, after)
 	joined.waitReady(t)
 	nodes[0].trust(t, after)

@@ -17,38 +17,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// topics returns an SNS client. It retries through a failover.
-func (p *process) topics(key string) *sns.Client {
-	return sns.New(sns.Options{BaseEndpoint: &p.endpoint, Region: "us-east-1", Credentials: keyPair(key, key, ""), RetryMaxAttempts: 10})
-}
-
-func createTopic(t *testing.T, c *sns.Client, name string) *string {
-	t.Helper()
-	fifo := map[string]string{"FifoTopic": fmt.Sprint(strings.HasSuffix(name, ".fifo"))}
-	out, err := c.CreateTopic(t.Context(), &sns.CreateTopicInput{Name: &name, Attributes: fifo})
-	must(t, err)
-	return out.TopicArn
-}
-
-func queueARN(name string) string { return "arn:aws:sqs:us-east-1:000000000000:" + name }
-
-var rawDelivery = map[string]string{"RawMessageDelivery": "true"}
-
-func subscribe(t *testing.T, c *sns.Client, topic *string, queue string, attributes map[string]string) *string {
-	t.Helper()
-	out, err := c.Subscribe(t.Context(), &sns.SubscribeInput{
-		TopicArn: topic, Protocol: new("sqs"), Endpoint: new(queueARN(queue)), Attributes: attributes,
-	})
-	must(t, err)
-	return out.SubscriptionArn
-}
-
-func publish(t *testing.T, c *sns.Client, topic *string, message string) {
-	t.Helper()
-	_, err := c.Publish(t.Context(), &sns.PublishInput{TopicArn: topic, Message: &message})
-	must(t, err)
-}
-
 func TestAFilterChangeAppliesAtOnceOnEveryNode(t *testing.T) {
 	nodes := startCluster(t)
 	c, queue := nodes[0].topics("any"), createQueue(t, nodes[0].client(), "jobs")
@@ -83,7 +51,7 @@ func TestSubscribersGetEachMessageOnceWhileNodesAreKilled(t *testing.T) {
 		c, killed := nodes[(victim+1)%3].topics("any"), make(chan struct{})
 		for i := range perKill {
 			if i == perKill/2 {
-				go func() { nodes[victim].cmd.Process.Signal(syscall.SIGKILL); close(killed) }()
+				go func() { nodes[victim].Signal(syscall.SIGKILL); close(killed) }()
 			}
 			text := fmt.Sprint(len(want))
 			_, err := c.Publish(t.Context(), &sns.PublishInput{TopicArn: topic, Message: &text, MessageGroupId: new("g"), MessageDeduplicationId: &text})
@@ -92,7 +60,7 @@ func TestSubscribersGetEachMessageOnceWhileNodesAreKilled(t *testing.T) {
 		}
 		<-killed
 		nodes[victim].end(t)
-		nodes[victim] = startChild(t, m.founder(victim+1, 3, "--shards", "3")...)
+		nodes[victim] = startChild(t, m.BootstrapArgs(victim+1, 3, "--shards", "3")...)
 		nodes[victim].waitReady(t)
 	}
 	for _, name := range queues {

@@ -12,28 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
-
-	"sqsd/cmd/sqsd/internal/cli"
 )
-
-// runClient runs a command that is a client of the SQS endpoint, and returns its output.
-func (p *process) runClient(t *testing.T, wantCode int, args ...string) string {
-	t.Helper()
-	var out strings.Builder
-	if code := cli.Run(t.Context(), append(args, "--endpoint", p.endpoint), &out, &out); code != wantCode {
-		t.Fatalf("sqsd %v: exit code %d: %s", args, code, &out)
-	}
-	return out.String()
-}
-
-func wantParts(t *testing.T, text string, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if !strings.Contains(strings.Join(strings.Fields(text), " "), part) {
-			t.Errorf("%q is missing from\n%s", part, text)
-		}
-	}
-}
 
 // topicFile is in the form that "sqsd queue export" writes.
 const topicFile = `- name: dead

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,29 +9,7 @@ import (
 	"testing"
 
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/cli"
 )
-
-// shardList runs "sqsd shards" with flags that list shards.
-func (p *process) shardList(t *testing.T, flags ...string) (shards []admin.ShardStatus) {
-	t.Helper()
-	var out strings.Builder
-	args := append([]string{"shards", "--admin", p.admin(t).endpoint, "-o", "json"}, flags...)
-	if code := cli.Run(t.Context(), args, &out, &out); code != exitOK {
-		t.Fatalf("sqsd shards %v: exit code %d: %s", flags, code, &out)
-	}
-	must(t, json.Unmarshal([]byte(out.String()), &shards))
-	return shards
-}
-
-// waitControlGroup waits until a node reports a control group with a leader and five voters.
-func (m *membership) waitControlGroup(t *testing.T, asked int) {
-	t.Helper()
-	eventually(t, func() bool {
-		_, out, _ := m.ask(t, asked)
-		return strings.Contains(out, "control group: voters 1, 2, 3, 4, 5; leader ")
-	})
-}
 
 func TestTheLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
 	skipIfShort(t)

@@ -7,37 +7,19 @@ import (
 	"testing"
 )
 
-// startRelease starts a cluster of a release.
-func (m *membership) startRelease(t *testing.T, r *release, more ...string) (nodes []*child) {
-	t.Helper()
-	for i := range m.dirs {
-		nodes = append(nodes, startProgram(t, r.program(), m.founder(i+1, len(m.dirs), more...)...))
-	}
-	for _, c := range nodes {
-		c.waitReady(t)
-	}
-	return nodes
-}
-
 // TestAClusterIsUpgradedNodeByNodeUnderLoad has its clients behind a load balancer, as it should be: then they see nothing of it.
 func TestAClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	authority := newAuthority(t)
 	eachRelease(t, func(t *testing.T, r *release) {
 		for name, more := range map[string][]string{
-			"with certificates":    {"--shards", "2", "--peer-certs", filepath.Join(authority, "node")},
-			"without certificates": {"--shards", "2"},
+			"with certificates":    {"--peer-certs", filepath.Join(authority, "node")},
+			"without certificates": nil,
 		} {
 			t.Run(name, func(t *testing.T) {
 				m := newMembership(t, 3)
-				nodes := m.startRelease(t, r, more...)
+				nodes := m.bootstrap(t, r.program(), 3, 2, more...)
 				l := startLoad(t, []*balancer{startBalancer(t, nodes)})
-				for i, old := range nodes {
-					l.wantProgress(t)
-					old.wantStop(t)
-					nodes[i] = startChild(t, m.founder(i+1, 3, more...)...)
-					nodes[i].waitReady(t)
-				}
-				l.wantProgress(t)
+				m.roll(t, nodes, l, more...)
 				l.finish(t)
 				if len(l.failed) > 0 {
 					t.Errorf("%d calls failed, the first: %v", len(l.failed), l.failed[0])
@@ -52,26 +34,15 @@ func TestAnUpgradedClusterGrowsAndLosesNothing(t *testing.T) {
 	const shards = 5
 	eachRelease(t, func(t *testing.T, r *release) {
 		m := newMembership(t, 5)
-		var nodes []*child
-		for i := range 3 {
-			nodes = append(nodes, startProgram(t, r.program(), m.founder(i+1, 3, "--shards", fmt.Sprint(shards))...))
-		}
-		for _, c := range nodes {
-			c.waitReady(t)
-		}
+		nodes := m.bootstrap(t, r.program(), 3, shards)
 		url := createQueue(t, nodes[0].client(), "old")
 		for i := range 100 {
 			send(t, nodes[i%3].client(), url, fmt.Sprint(i))
 		}
 		l := startLoad(t, []*balancer{startBalancer(t, nodes)})
-		for i, old := range nodes {
-			l.wantProgress(t)
-			old.wantStop(t)
-			nodes[i] = startChild(t, m.founder(i+1, 3, "--replicas", "3")...)
-			nodes[i].waitReady(t)
-		}
+		m.roll(t, nodes, l, "--replicas", "3")
 		for id := 4; id <= 5; id++ {
-			nodes = append(nodes, startChild(t, m.joining(id, 1, "--replicas", "3")...))
+			nodes = append(nodes, startChild(t, m.JoinArgs(id, 1, "--replicas", "3")...))
 		}
 		m.waitPlaced(t, 5, shards, 1, 2, 3, 4, 5)
 		m.waitControlGroup(t, 5)
@@ -86,9 +57,9 @@ func TestAnUpgradedClusterGrowsAndLosesNothing(t *testing.T) {
 func TestWhileAClusterIsUpgradedCommandsOfBothVersionsWork(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		m := newMembership(t, 3)
-		nodes := m.startRelease(t, r, "--shards", "2")
+		nodes := m.bootstrap(t, r.program(), 3, 2)
 		nodes[0].wantStop(t)
-		nodes[0] = startChild(t, m.founder(1, 3)...)
+		nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
 		for _, c := range nodes {
 			c.waitReady(t)
 		}

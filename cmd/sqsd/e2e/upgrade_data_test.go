@@ -49,7 +49,7 @@ func takeOver(t *testing.T, e *fixture) {
 	})
 	t.Run("a move task goes on", func(t *testing.T) {
 		eventually(t, func() bool { return visible(t, c, "retried") == "3" })
-		list, err := c.ListMessageMoveTasks(t.Context(), &sqs.ListMessageMoveTasksInput{SourceArn: new(arn("parked"))})
+		list, err := c.ListMessageMoveTasks(t.Context(), &sqs.ListMessageMoveTasksInput{SourceArn: new(queueARN("parked"))})
 		must(t, err)
 		if len(list.Results) != 1 || list.Results[0].ApproximateNumberOfMessagesMoved != 3 {
 			t.Errorf("the tasks are %+v, want one that has moved 3 messages", list.Results)
@@ -135,7 +135,7 @@ func leaveFixture(t *testing.T, r *release, end os.Signal) *fixture {
 	e.attempt = attempt(t, c)
 	r.do(t, "backup", e.backup, "--data-dir", e.dir)
 	_, err = c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{
-		SourceArn: new(arn("parked")), DestinationArn: new(arn("retried")), MaxNumberOfMessagesPerSecond: new(int32(1)),
+		SourceArn: new(queueARN("parked")), DestinationArn: new(queueARN("retried")), MaxNumberOfMessagesPerSecond: new(int32(1)),
 	})
 	must(t, err)
 	e.whole = fixtureLines(t, p, c)
@@ -147,17 +147,15 @@ func (e *fixture) args() []string {
 	return []string{"--data-dir", e.dir, "--admin-listen", "127.0.0.1:0", "--access", "enforce"}
 }
 
-func arn(queue string) string { return "arn:aws:sqs:us-east-1:000000000000:" + queue }
-
 // makeQueues makes those that are settled, of which failed has a dead letter, and the queue parked, whose messages can be moved to retried.
 func (e *fixture) makeQueues(t *testing.T, c *sqs.Client) {
 	t.Helper()
 	createQueue(t, c, "failed")
 	createQueue(t, c, "parked")
 	for name, attributes := range map[string]map[string]string{
-		"jobs": {"VisibilityTimeout": "3600", "RedrivePolicy": `{"deadLetterTargetArn":"` + arn("failed") + `","maxReceiveCount":"2"}`,
-			"Policy": `{"Statement":{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage","Resource":"` + arn("jobs") + `"}}`},
-		"retried":     {"RedrivePolicy": `{"deadLetterTargetArn":"` + arn("parked") + `","maxReceiveCount":"1"}`},
+		"jobs": {"VisibilityTimeout": "3600", "RedrivePolicy": `{"deadLetterTargetArn":"` + queueARN("failed") + `","maxReceiveCount":"2"}`,
+			"Policy": `{"Statement":{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage","Resource":"` + queueARN("jobs") + `"}}`},
+		"retried":     {"RedrivePolicy": `{"deadLetterTargetArn":"` + queueARN("parked") + `","maxReceiveCount":"1"}`},
 		"orders.fifo": {"FifoQueue": "true", "VisibilityTimeout": "3600"},
 	} {
 		_, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: map[string]string{"team": name[:1]}})
@@ -183,15 +181,6 @@ func changeVisibility(t *testing.T, c *sqs.Client, m types.Message, seconds int3
 		QueueUrl: new("jobs"), ReceiptHandle: m.ReceiptHandle, VisibilityTimeout: seconds,
 	})
 	must(t, err)
-}
-
-// visible is how many messages of a queue can be received.
-func visible(t *testing.T, c *sqs.Client, queue string) string {
-	t.Helper()
-	name := types.QueueAttributeNameApproximateNumberOfMessages
-	out, err := c.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: &queue, AttributeNames: []types.QueueAttributeName{name}})
-	must(t, err)
-	return out.Attributes[string(name)]
 }
 
 // order sends a message with a deduplication id, to a group of its own.

@@ -97,7 +97,7 @@ func TestAfterAnUpgradeEverySettingIsRead(t *testing.T) {
 		p := start(t, "--data-dir", t.TempDir())
 		p.waitLog(t, "variable=SQSD_NONE")
 		if complaints := strings.Count(p.stderr.String(), "ignoring unknown environment variable"); complaints != 1 {
-			t.Errorf("variables of release %s are ignored: %s", r.version, p.stderr)
+			t.Errorf("variables of release %s are ignored: %s", r.Version, p.stderr)
 		}
 		file := filepath.Join(t.TempDir(), "settings")
 		must(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))

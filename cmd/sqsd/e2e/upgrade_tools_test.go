@@ -14,14 +14,17 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"sqsd/jepsen/harness"
 )
 
 // TestAfterAnUpgradeTheToolsStillWork holds what CI scripts rely on in sqssim and sqsbench.
 func TestAfterAnUpgradeTheToolsStillWork(t *testing.T) {
 	skipIfShort(t)
 	now := t.TempDir()
-	must(t, buildCommands("../../..", now, "sqssim", "sqsbench"))
+	must(t, harness.Build(now, "sqssim", "sqsbench"))
 	eachRelease(t, func(t *testing.T, r *release) {
+		must(t, r.Build(r.dir, "sqssim", "sqsbench"))
 		for _, name := range []string{"sqssim", "sqsbench"} {
 			t.Run("commands and flags of "+name, func(t *testing.T) {
 				wantToolFlags(t, r, toolCommands(t, r, name), filepath.Join(r.dir, name), filepath.Join(now, name))
@@ -75,19 +78,19 @@ func wantPlansReplay(t *testing.T, r *release, now string) {
 	before, now := filepath.Join(r.dir, "sqssim"), filepath.Join(now, "sqssim")
 	profiles := regexp.MustCompile(`Profiles of runs are (.+);`).FindStringSubmatch(toolHelp(before, ""))
 	for _, profile := range regexp.MustCompile(`, | and `).Split(profiles[1], -1) {
-		plan, err := execute(before, "plan", "--seed", "7", "--profile", profile)
+		plan, err := harness.Output(before, "plan", "--seed", "7", "--profile", profile)
 		must(t, err)
 		file := filepath.Join(t.TempDir(), profile+".plan")
 		must(t, os.WriteFile(file, plan, 0o600))
-		if out, err := execute(now, "replay", "--plan", file, "--out", t.TempDir()); err != nil {
+		if out, err := harness.Output(now, "replay", "--plan", file, "--out", t.TempDir()); err != nil {
 			t.Errorf("profile %s: %v\n%s", profile, err, out)
 		}
-		_, err = execute(now, "plan", "--seed", "7", "--profile", profile)
+		_, err = harness.Output(now, "plan", "--seed", "7", "--profile", profile)
 		must(t, err)
 	}
 	must(t, filepath.WalkDir(filepath.Join(r.source, "sim/testdata"), func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && filepath.Ext(path) == ".plan" {
-			_, err = execute(now, "plan", "--plan", path)
+			_, err = harness.Output(now, "plan", "--plan", path)
 		}
 		return err
 	}))
@@ -98,7 +101,7 @@ func summaryKeys(t *testing.T, dir string) (all []string) {
 	t.Helper()
 	for limit, passes := range map[string]bool{"5m": true, "1ns": false} {
 		file := filepath.Join(t.TempDir(), "summary.json")
-		_, err := execute(filepath.Join(dir, "sqssim"), "sweep", "--count", "2", "--run-limit", limit, "--summary", file)
+		_, err := harness.Output(filepath.Join(dir, "sqssim"), "sweep", "--count", "2", "--run-limit", limit, "--summary", file)
 		if (err == nil) != passes {
 			t.Fatalf("a sweep with --run-limit %s: %v", limit, err)
 		}
@@ -113,7 +116,7 @@ func summaryKeys(t *testing.T, dir string) (all []string) {
 func reportKeys(t *testing.T, dir string) []string {
 	t.Helper()
 	p := start(t, "--test")
-	report, err := execute(filepath.Join(dir, "sqsbench"), "-endpoint", p.endpoint, "-clients", "1", "-count", "20", "-quiet", "-json")
+	report, err := harness.Output(filepath.Join(dir, "sqsbench"), "-endpoint", p.endpoint, "-clients", "1", "-count", "20", "-quiet", "-json")
 	must(t, err)
 	return jsonKeys(t, report)
 }
@@ -128,7 +131,7 @@ func jsonKeys(t *testing.T, text []byte) []string {
 func TestAfterAnUpgradeTheAPIOfSqsdtestIsThere(t *testing.T) {
 	const path = "cmd/sqsd/sqsdtest"
 	eachRelease(t, func(t *testing.T, r *release) {
-		if r.version == "0.1.0" {
+		if r.Version == "0.1.0" {
 			t.Skip("the package is newer")
 		}
 		r.wantKept(t, exportedAPI(t, filepath.Join(r.source, path)), exportedAPI(t, filepath.Join("../../..", path)))

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"os"
@@ -10,44 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
-	"sqsd/cmd/sqsd/internal/cli"
 )
-
-// users runs "sqsd user" or "sqsd key" at a node, which must succeed, and returns what it says.
-func (p *process) users(t *testing.T, words string) string {
-	t.Helper()
-	said, code := p.tryUsers(t, words)
-	if code != exitOK {
-		t.Fatalf("sqsd %s: exit code %d: %s", words, code, said)
-	}
-	return said
-}
-
-func (p *process) tryUsers(t *testing.T, words string) (said string, code int) {
-	t.Helper()
-	var out strings.Builder
-	code = cli.Run(t.Context(), append(strings.Fields(words), "--data-dir", p.dir), &out, &out)
-	return out.String(), code
-}
-
-// pair is a key that a command has made.
-type pair struct{ AccessKeyId, SecretAccessKey, SessionToken string }
-
-// makeKey runs a command that makes a key.
-func (p *process) makeKey(t *testing.T, words string) (k pair) {
-	t.Helper()
-	must(t, json.Unmarshal([]byte(p.users(t, words+" --output json")), &k))
-	return k
-}
-
-// by is the client of a key.
-func (p *process) by(k pair) *sqs.Client {
-	return p.as(k.AccessKeyId, k.SecretAccessKey, k.SessionToken)
-}
 
 // startUsers starts three nodes that know their users from each other. They have an admin and a queue "q".
 func startUsers(t *testing.T) (nodes []*process, admin pair, queue *string) {
@@ -73,7 +37,7 @@ func TestAKeysLastUseIsKnownWhicheverNodeWasCalled(t *testing.T) {
 	m := newMembership(t, 3)
 	var nodes []*process
 	begin := func(id int) *process {
-		return start(t, m.founder(id, 3, "--shards", "1", "--access", "enforce", "--admin-listen", "127.0.0.1:0")...)
+		return start(t, m.BootstrapArgs(id, 3, "--shards", "1", "--access", "enforce", "--admin-listen", "127.0.0.1:0")...)
 	}
 	for id := range 3 {
 		nodes = append(nodes, begin(id+1))
@@ -109,13 +73,7 @@ func TestAKeyIsGoodAtEveryNodeFromItsAnswerOnUntilItIsRevoked(t *testing.T) {
 	m := newMembership(t, 3)
 	var nodes []*process
 	startAll := func() {
-		nodes = nil
-		for i := range m.dirs {
-			nodes = append(nodes, start(t, m.founder(i+1, 3, "--shards", "4", "--access", "enforce", "--admin-listen", "127.0.0.1:0")...))
-		}
-		for _, p := range nodes {
-			p.waitReady(t)
-		}
+		nodes = m.startInProcess(t, "--access", "enforce")
 	}
 	startAll()
 	nodes[0].users(t, "user add shop")
@@ -204,16 +162,6 @@ func TestAReceiveThatWaitsGetsNothingOnceItsKeyIsRevoked(t *testing.T) {
 		wantRefused(t, <-ended, "InvalidClientTokenId")
 	}
 	wantCounters(t, nodes[1].by(admin), queue, 3, 0)
-}
-
-// eventually waits until something is so.
-func eventually(t *testing.T, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(waitLimit); !is(); <-time.After(pollPause) {
-		if time.Now().After(deadline) {
-			t.Fatal("it has not come to that")
-		}
-	}
 }
 
 func TestAKeyCanEndByItself(t *testing.T) {

@@ -41,7 +41,7 @@ func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
 		if err != nil || len(listed.QueueUrls) != queues {
 			t.Errorf("node %d lists %v, %v", i+1, listed, err)
 		}
-		if code, out := askShards(t, m.dirs[i], "5"); code != exitOK {
+		if code, out := askShards(t, m.Dirs[i], "5"); code != exitOK {
 			t.Errorf("sqsd shards 5 at node %d: exit code %d, %s", i+1, code, out)
 		}
 		said, code := p.archiveCommand(t, "backup", filepath.Join(t.TempDir(), "backup.jsonl.gz"))
@@ -71,7 +71,7 @@ func TestEachNodeShowsShardsThatItDoesNotHave(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "export.jsonl")
 	for dirs, want := range map[int]string{1: "are missing: add the data directories of other nodes", 5: "20 queues and 20 messages"} {
 		var out strings.Builder
-		code := cli.Run(t.Context(), append(append([]string{"export"}, m.dirs[:dirs]...), file), &out, &out)
+		code := cli.Run(t.Context(), append(append([]string{"export"}, m.Dirs[:dirs]...), file), &out, &out)
 		if code != exitOK || !strings.Contains(out.String(), want) {
 			t.Errorf("sqsd export of %d nodes: exit code %d, %s", dirs, code, &out)
 		}

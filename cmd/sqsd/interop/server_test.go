@@ -3,19 +3,15 @@
 package interop
 
 import (
-	"bufio"
-	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"sqsd/cmd/sqsd/interop/install"
+	"sqsd/jepsen/harness"
 )
 
 const (
@@ -23,11 +19,6 @@ const (
 	accessKey = "AKIDINTEROP"
 	secretKey = "interop/secret+key"
 )
-
-// patience bounds the server's start and its end.
-const patience = 30 * time.Second
-
-var endpointPattern = regexp.MustCompile(`at (http://\S+)`)
 
 // signed are the settings of a server that checks signatures.
 func signed(t *testing.T) []string {
@@ -46,62 +37,34 @@ var build = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if out, err := exec.Command("go", "build", "-o", binary, "sqsd/cmd/sqsd").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w: %s", err, out)
-	}
-	return binary, nil
+	return binary, harness.Build(install.Cache, "sqsd")
 })
 
-// startServer runs sqsd on a port of its own; it returns the server's URL.
+// startServer runs sqsd on a free port and returns its URL.
 func startServer(t *testing.T, settings ...string) string {
 	t.Helper()
-	binary, err := build()
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := exec.Command(binary, append(settings, "--listen", "127.0.0.1:0", "--data-dir", t.TempDir())...)
-	server.Stderr = os.Stderr
-	stdout, err := server.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { stop(t, server) })
-	for lines := bufio.NewScanner(stdout); lines.Scan(); {
-		if m := endpointPattern.FindStringSubmatch(lines.Text()); m != nil {
-			waitReady(t, m[1])
-			return m[1]
+	layout := ok(harness.NewCluster(t.TempDir(), 1))(t)
+	server, endpoint := newProcess(t, ok(build())(t), layout.Args(1, settings...)), "http://"+layout.Clients[0]
+	startProcess(t, server, endpoint)
+	return endpoint
+}
+
+// newProcess prepares a server, which must shut down cleanly when the test ends.
+func newProcess(t *testing.T, binary string, args []string) *harness.Process {
+	p := harness.NewProcess(binary, args, filepath.Join(t.TempDir(), "log"))
+	t.Cleanup(func() {
+		if state, err := p.Stop(syscall.SIGTERM); err != nil || !state.Success() {
+			t.Errorf("sqsd exited with %v: %v", state, err)
 		}
-	}
-	t.Fatal("sqsd ended before it said where it listens")
-	return ""
+		if t.Failed() {
+			t.Logf("server log:\n%s", ok(os.ReadFile(p.LogPath()))(t))
+		}
+	})
+	return p
 }
 
-func stop(t *testing.T, server *exec.Cmd) {
-	if err := server.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Error(err)
-	}
-	kill := time.AfterFunc(patience, func() { _ = server.Process.Kill() })
-	defer kill.Stop()
-	if err := server.Wait(); err != nil {
-		t.Errorf("sqsd ended with %v", err)
-	}
-}
-
-// waitReady waits until every group has a leader.
-func waitReady(t *testing.T, endpoint string) {
+func startProcess(t *testing.T, p *harness.Process, endpoint string) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		resp, err := http.Get(endpoint + "/health/ready")
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp.Body.Close()
-		if resp.StatusCode == http.StatusOK {
-			return
-		}
-	}
-	t.Fatal("sqsd did not become ready")
+	must(t, p.Start())
+	must(t, harness.WaitReady(t.Context(), http.DefaultClient, endpoint))
 }

@@ -4,13 +4,13 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"testing"
 
 	"sqsd/cmd/sqsbench/internal/load"
+	"sqsd/jepsen/harness"
 )
 
 // What a send may cost in relation to the null server's: today it is 0.9 to 1.1 times the CPU and 0.91 times the allocations.
@@ -22,10 +22,10 @@ func TestASendCostsNotMuchMoreThanTheNullServers(t *testing.T) {
 		t.Skip("builds sqsd")
 	}
 	programs := Programs{Sqsd: filepath.Join(t.TempDir(), "sqsd"), Sqsbench: os.Args[0]}
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", programs.Sqsd, "sqsd/cmd/sqsd").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	if err := harness.Build(filepath.Dir(programs.Sqsd), "sqsd"); err != nil {
+		t.Fatal(err)
 	}
-	metrics, err := freeAddresses(1)
+	metrics, err := harness.FreeAddresses(1)
 	if err != nil {
 		t.Fatal(err)
 	}

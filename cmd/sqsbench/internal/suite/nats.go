@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsbench/internal/load"
+	"sqsd/jepsen/harness"
 )
 
 // hasNATS reports whether the optional binaries for the NATS JetStream baseline have been built.
@@ -20,15 +21,15 @@ func (p *Programs) hasNATS() bool {
 }
 
 // startNATS starts JetStream servers that sync every write.
-func (s *servers) startNATS(program string, n network) error {
-	for i, address := range n.clients {
+func (s *servers) startNATS(program string, n *harness.Cluster) error {
+	for i, address := range n.Clients {
 		name := fmt.Sprintf("nats%d", i+1)
 		store := filepath.Join(s.dir, name)
 		config := fmt.Sprintf("server_name: %s\nlisten: %q\njetstream { store_dir: %q, sync_interval: always }\n", name, address, store)
-		if len(n.clients) > 1 {
+		if len(n.Clients) > 1 {
 			// Without advertise, the servers would learn each other's listen addresses and bypass the relay.
 			config += fmt.Sprintf("cluster { name: bench, listen: %q, advertise: %q, routes: [\"nats://%s\"] }\n",
-				n.listen[i], n.peers[i], strings.Join(n.peers, `", "nats://`))
+				n.Peers[i], n.Advertised()[i], strings.Join(n.Advertised(), `", "nats://`))
 		}
 		if err := os.WriteFile(store+".conf", []byte(config), 0o644); err != nil {
 			return err

@@ -5,14 +5,13 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/url"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"sqsd/cmd/sqsbench/internal/client"
+	"sqsd/jepsen/harness"
 )
 
 // Programs are the paths of the binaries. The suite skips the NATS baseline unless NATSServer and NATSLoad exist.
@@ -22,23 +21,21 @@ type Programs struct{ Sqsd, Sqsbench, NATSServer, NATSLoad string }
 type servers struct {
 	dir       string
 	started   time.Time
-	endpoints []*url.URL     // one for each node
-	processes []*process     // one for each node
-	relay     *process       // nil unless the nodes are in zones
-	tls       *tls.Config    // of clients; nil for plain HTTP
-	signer    *client.Signer // nil if authentication is off
+	endpoints []*url.URL         // one for each node
+	processes []*harness.Process // one for each node
+	relay     *harness.Process   // nil unless the nodes are in zones
+	tls       *tls.Config        // of clients; nil for plain HTTP
+	signer    *client.Signer     // nil if authentication is off
 }
 
 // start starts a side's servers. The caller must kill them, also after an error.
 func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
 	running := &servers{dir: dir, started: time.Now()}
-	addresses, err := freeAddresses(3 * nodes)
+	n, err := harness.NewCluster(dir, nodes)
 	if err != nil {
 		return running, err
 	}
-	n := network{clients: addresses[:nodes], listen: addresses[nodes : 2*nodes], peers: addresses[nodes : 2*nodes]}
 	if s.zones {
-		n.peers = addresses[2*nodes:]
 		if running.relay, err = p.startRelay(dir, n); err != nil {
 			return running, err
 		}
@@ -46,7 +43,7 @@ func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
 	switch s.name {
 	case nullServer:
 		// Its log has as many copies as there are nodes.
-		err = running.add(n.clients[0], p.Sqsbench, "null", "--listen", n.clients[0], "--wal", filepath.Join(dir, "wal"),
+		err = running.add(n.Clients[0], p.Sqsbench, "null", "--listen", n.Clients[0], "--wal", filepath.Join(dir, "wal"),
 			"--replicas", fmt.Sprint(nodes-1))
 	case natsServer:
 		err = running.startNATS(p.NATSServer, n)
@@ -56,29 +53,27 @@ func (p *Programs) start(s side, dir string, nodes int) (*servers, error) {
 	return running, err
 }
 
-// network has the addresses of each node.
-type network struct {
-	clients []string // where it serves clients
-	listen  []string // where it listens for peers
-	peers   []string // where peers reach it: its listen address, or the relay's
-}
-
 // zoneDelay is the one-way delay between zones.
 const zoneDelay = time.Millisecond
 
 // startRelay starts the relay as a process of its own, so that it does not compete with the goroutines of one side's load generator.
-func (p *Programs) startRelay(dir string, n network) (*process, error) {
-	var routes []string
-	for i, address := range n.peers {
-		routes = append(routes, address+"="+n.listen[i])
+func (p *Programs) startRelay(dir string, n *harness.Cluster) (relay *harness.Process, err error) {
+	if n.Proxies, err = harness.FreeAddresses(len(n.Peers)); err != nil {
+		return nil, err
 	}
-	return startProcess(filepath.Join(dir, "relay.log"), p.Sqsbench, "relay", "--routes", strings.Join(routes, ","), "--delay", zoneDelay.String())
+	var routes []string
+	for i, address := range n.Proxies {
+		routes = append(routes, address+"="+n.Peers[i])
+	}
+	args := []string{"relay", "--routes", strings.Join(routes, ","), "--delay", zoneDelay.String()}
+	relay = harness.NewProcess(p.Sqsbench, args, filepath.Join(dir, "relay.log"))
+	return relay, relay.Start()
 }
 
 // add starts a process that serves clients at an address.
 func (s *servers) add(address, program string, args ...string) error {
-	p, err := startProcess(filepath.Join(s.dir, fmt.Sprintf("%d.log", len(s.processes))), program, args...)
-	if err != nil {
+	p := harness.NewProcess(program, args, filepath.Join(s.dir, fmt.Sprintf("%d.log", len(s.processes))))
+	if err := p.Start(); err != nil {
 		return err
 	}
 	s.processes = append(s.processes, p)
@@ -110,8 +105,8 @@ func (s *servers) await(ctx context.Context) error {
 				break
 			}
 			select {
-			case <-s.processes[i].ended:
-				return s.processes[i].failure()
+			case <-s.processes[i].Exited():
+				return s.processes[i].Err()
 			case <-ctx.Done():
 				return fmt.Errorf("no response from %s: %w", endpoint, err)
 			case <-time.After(5 * time.Millisecond):
@@ -124,7 +119,7 @@ func (s *servers) await(ctx context.Context) error {
 // cpu returns the CPU time that all nodes have used, without the relay.
 func (s *servers) cpu() (sum time.Duration) {
 	for _, p := range s.processes {
-		sum += cpuOf(fmt.Sprint(p.cmd.Process.Pid))
+		sum += cpuOf(fmt.Sprint(p.PID()))
 	}
 	return sum
 }
@@ -144,24 +139,9 @@ func (s *servers) rest(ctx context.Context) {
 
 func (s *servers) kill() {
 	if s.relay != nil {
-		s.relay.kill()
+		_ = s.relay.Kill()
 	}
 	for _, p := range s.processes {
-		p.kill()
+		_ = p.Kill()
 	}
-}
-
-// freeAddresses finds loopback addresses that nobody listens on. Their ports are below those that systems give to outgoing connections,
-// which could take one before it is used.
-func freeAddresses(n int) (found []string, err error) {
-	for tries := 0; len(found) < n; tries++ {
-		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 20_000+rand.IntN(12_000)))
-		if err == nil {
-			defer listener.Close() // only at the end, so that all differ
-			found = append(found, listener.Addr().String())
-		} else if tries > 100*n {
-			return nil, err
-		}
-	}
-	return found, nil
 }

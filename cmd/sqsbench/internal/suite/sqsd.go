@@ -9,27 +9,19 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"sqsd/cmd/sqsbench/internal/client"
+	"sqsd/jepsen/harness"
 )
 
 // startSqsd starts the nodes of a side with sqsd's default settings, except that a deleted queue's name can be reused at once.
-func (s *servers) startSqsd(program string, n network, which side) error {
-	settings, isCluster := []string{"--deleted-queue-window", "0s"}, len(n.clients) > 1
-	if isCluster {
-		var peers []string
-		for i, address := range n.peers {
-			peers = append(peers, fmt.Sprintf("%d=%s", i+1, address))
-		}
-		settings = append(settings, "--peers", strings.Join(peers, ","))
-	}
+func (s *servers) startSqsd(program string, n *harness.Cluster, which side) error {
+	settings, isCluster := []string{"--deleted-queue-window", "0s"}, len(n.Clients) > 1
 	if which.policy != "" {
 		keys, err := s.createUser(which.policy)
 		if err != nil {
@@ -47,12 +39,12 @@ func (s *servers) startSqsd(program string, n network, which side) error {
 			settings = append(settings, "--peer-certs", dir)
 		}
 	}
-	for i, address := range n.clients {
-		own := []string{"--listen", address, "--data-dir", filepath.Join(s.dir, fmt.Sprintf("sqsd%d", i+1))}
+	for i, address := range n.Clients {
+		args := n.Args(i+1, settings...)
 		if isCluster {
-			own = append(own, "--id", fmt.Sprint(i+1), "--peer-listen", n.listen[i])
+			args = n.BootstrapArgs(i+1, len(n.Clients), settings...)
 		}
-		if err := s.add(address, program, append(own, settings...)...); err != nil {
+		if err := s.add(address, program, args...); err != nil {
 			return err
 		}
 	}
@@ -71,8 +63,8 @@ func (s *servers) createCertificates(program string) (dir string, err error) {
 	const host = "127.0.0.1"
 	root := filepath.Join(s.dir, "certs")
 	for _, args := range [][]string{{"cert", "ca", root}, {"cert", "node", root, "--host", host}} {
-		if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
-			return "", fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, out)
+		if _, err := harness.Output(program, args...); err != nil {
+			return "", err
 		}
 	}
 	dir = filepath.Join(root, host)

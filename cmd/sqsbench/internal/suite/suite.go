@@ -149,7 +149,7 @@ func measure(ctx context.Context, running *servers, s side) (report load.Report,
 	}
 	report, err = load.Run(ctx, cfg)
 	for _, process := range running.processes {
-		report.ServerMemory = max(report.ServerMemory, process.peakMemory())
+		report.ServerMemory = max(report.ServerMemory, peakMemory(process.PID()))
 	}
 	return report, err
 }

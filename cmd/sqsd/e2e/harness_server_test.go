@@ -3,44 +3,21 @@ package e2e
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/jepsen/harness"
 )
-
-// waitLimit bounds waits for what must happen; a test fails when it runs out. A busy machine may take ten times as long as an idle one.
-const waitLimit = 2 * time.Minute
-
-// pollPause is between two looks at a node, which has other work to do.
-const pollPause = 20 * time.Millisecond
-
-// The documented exit codes.
-const (
-	exitOK     = 0
-	exitFailed = 1
-	exitUsage  = 2
-)
-
-// skipIfShort keeps a test out of "make test" because it builds a binary or takes more than two seconds. "make test-all" runs it.
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("not in the fast suite")
-	}
-}
 
 // process is a run of the whole program inside the test.
 type process struct {
@@ -85,16 +62,12 @@ func start(t *testing.T, args ...string) *process {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &process{dir: dataDir(args), cancel: cancel, exited: make(chan int, 1), stdout: newOutput(), stderr: newOutput()}
 	go func() {
-		p.exited <- cli.Run(ctx, append([]string{"--listen", "127.0.0.1:0"}, args...), p.stdout, p.stderr)
+		p.exited <- cli.Run(ctx, onAnyPort(args), p.stdout, p.stderr)
 	}()
 	t.Cleanup(func() { p.stop(t) })
-	deadline := time.After(waitLimit)
-	for p.endpoint == "" {
+	for deadline := time.After(waitLimit); !p.readEndpoint(); {
 		select {
 		case <-p.stdout.printed:
-			if m := endpointPattern.FindStringSubmatch(p.stdout.String()); m != nil {
-				p.endpoint = m[1]
-			}
 		case code := <-p.exited:
 			t.Fatalf("sqsd exited with %d: %s", code, p.stderr)
 		case <-deadline:
@@ -102,6 +75,18 @@ func start(t *testing.T, args ...string) *process {
 		}
 	}
 	return p
+}
+
+// onAnyPort prepends a default for --listen.
+func onAnyPort(args []string) []string { return append([]string{"--listen", "127.0.0.1:0"}, args...) }
+
+// readEndpoint sets the endpoint from the server's banner, and reports whether that has been printed.
+func (p *process) readEndpoint() bool {
+	m := endpointPattern.FindStringSubmatch(p.stdout.String())
+	if m != nil {
+		p.endpoint = m[1]
+	}
+	return m != nil
 }
 
 // dataDir is the directory that arguments name.
@@ -131,13 +116,14 @@ func (p *process) stop(t *testing.T) {
 // waitReady waits until every shard has a leader.
 func (p *process) waitReady(t *testing.T) {
 	t.Helper()
-	p.waitHealth(t, "/health/ready", func(status int, _ string) bool { return status == http.StatusOK })
+	if err := harness.WaitReady(t.Context(), &p.http, p.endpoint); err != nil {
+		t.Fatalf("%v: %s", err, p.stderr)
+	}
 }
 
 func (p *process) waitHealth(t *testing.T, path string, good func(status int, body string) bool) {
 	t.Helper()
-	deadline := time.Now().Add(waitLimit)
-	for {
+	for deadline := time.Now().Add(waitLimit); ; <-time.After(harness.PollInterval) {
 		status, body := p.get(t, path)
 		if good(status, body) {
 			return
@@ -180,65 +166,35 @@ func (p *process) get(t *testing.T, path string) (status int, body string) {
 	return resp.StatusCode, string(b)
 }
 
-// client is an SDK client as an application would make it.
-func (p *process) client(options ...func(*sqs.Options)) *sqs.Client {
-	o := sqs.Options{BaseEndpoint: aws.String(p.endpoint), Region: "us-east-1", Credentials: keyPair("any", "any", "")}
-	if p.http.Transport != nil {
-		o.HTTPClient = &http.Client{Transport: p.http.Transport}
-	}
-	return sqs.New(o, options...)
-}
+// says tells whether the process has logged a text so far.
+func (p *process) says(text string) bool { return strings.Contains(p.stderr.String(), text) }
 
-func keyPair(accessKey, secret, token string) aws.CredentialsProviderFunc {
-	return func(context.Context) (aws.Credentials, error) {
-		return aws.Credentials{AccessKeyID: accessKey, SecretAccessKey: secret, SessionToken: token}, nil
-	}
-}
+var adminPattern = regexp.MustCompile(`metrics are at (https?://\S+)`)
 
-// try runs sqsd with arguments that it should refuse, and returns its exit code and what it said.
-func try(t *testing.T, args ...string) (code int, stderr string) {
+// admin is the node as operators reach it.
+func (p *process) admin(t *testing.T) *process {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
-	defer cancel()
-	out := newOutput()
-	return cli.Run(ctx, args, io.Discard, out), out.String()
+	m := adminPattern.FindStringSubmatch(p.stdout.String())
+	if m == nil {
+		t.Fatalf("no port for operators: %s", p.stdout)
+	}
+	return &process{endpoint: m[1], http: p.http}
 }
 
-// freeAddresses finds ports that are free. They are not those that the system gives to connections, which could take one before it is
-// used.
-func freeAddresses(t *testing.T, n int) (all []string) {
-	t.Helper()
-	for len(all) < n {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10_000+rand.IntN(10_000)))
-		if err != nil {
-			continue
-		}
-		defer l.Close() // only at the end, so that all differ
-		all = append(all, l.Addr().String())
-	}
-	return all
+// atSocket is the process as its own user reaches it.
+func (p *process) atSocket() *process {
+	return &process{endpoint: "http://localhost", http: http.Client{Transport: &http.Transport{
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", admin.Socket(p.dir))
+		},
+	}}}
 }
 
-// startCluster starts three nodes, perhaps with more arguments, and waits until all are ready.
-func startCluster(t *testing.T, args ...string) []*process {
+// startRaised starts a new server and waits until its shards write the newest format, on which some answers depend.
+func startRaised(t *testing.T, shards int, flags ...string) *process {
 	t.Helper()
-	return startClusterOf(t, 3, args...)
-}
-
-func startClusterOf(t *testing.T, size int, args ...string) []*process {
-	t.Helper()
-	addresses := freeAddresses(t, size)
-	var entries []string
-	for i, a := range addresses {
-		entries = append(entries, fmt.Sprintf("%d=%s", i+1, a))
-	}
-	var nodes []*process
-	for i := range addresses {
-		nodes = append(nodes, start(t, append([]string{"--data-dir", shortDir(t), "--id", fmt.Sprint(i + 1), "--peers", strings.Join(entries, ","),
-			"--shards", "4", "--admin-listen", "127.0.0.1:0"}, args...)...))
-	}
-	for _, p := range nodes {
-		p.waitReady(t)
-	}
-	return nodes
+	p := start(t, append(flags, "--data-dir", t.TempDir(), "--shards", strconv.Itoa(shards), "--log-level", "debug")...)
+	p.waitReady(t)
+	p.waitLogs(t, `msg="format upgraded"`, shards)
+	return p
 }

@@ -1,0 +1,87 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+
+	"sqsd/jepsen/harness"
+)
+
+// child is a server in its own process, so that it can receive signals or run another binary.
+type child struct {
+	process
+	*harness.Process
+	args []string
+}
+
+// startChild starts this version and waits until it serves.
+func startChild(t *testing.T, args ...string) *child {
+	t.Helper()
+	return startProgram(t, os.Args[0], args...)
+}
+
+// startProgram is startChild for any sqsd binary.
+func startProgram(t *testing.T, program string, args ...string) *child {
+	t.Helper()
+	c := spawn(t, program, onAnyPort(args), nil)
+	if !c.waitServing(t) {
+		t.Fatalf("sqsd exited with %v: %s", c.end(t), c.stderr)
+	}
+	return c
+}
+
+// launch is startChild without the wait.
+func launch(t *testing.T, args ...string) *child {
+	t.Helper()
+	return spawn(t, os.Args[0], onAnyPort(args), nil)
+}
+
+// spawn runs a program until the test ends. The program inherits files from descriptor 3 onwards.
+func spawn(t *testing.T, program string, args []string, files []*os.File, env ...string) *child {
+	t.Helper()
+	c := &child{process{dir: dataDir(args), stdout: newOutput(), stderr: newOutput()}, harness.NewProcess(program, args, os.DevNull), args}
+	c.Configure = func(cmd *exec.Cmd) {
+		cmd.Env = append(append(os.Environ(), asServer+"="+thisVersion), env...)
+		cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = c.stdout, c.stderr, files
+	}
+	must(t, c.Start())
+	t.Cleanup(func() { _ = c.Kill() })
+	return c
+}
+
+// waitServing waits until the server prints its endpoint. It returns false if the server exits first.
+func (c *child) waitServing(t *testing.T) bool {
+	t.Helper()
+	for deadline := time.After(waitLimit); !c.readEndpoint(); {
+		select {
+		case <-c.stdout.printed:
+		case <-c.Exited():
+			return c.readEndpoint()
+		case <-deadline:
+			c.end(t, syscall.SIGQUIT) // prints its goroutines
+			t.Fatalf("sqsd did not start: %s", c.stderr)
+		}
+	}
+	return true
+}
+
+// end sends signals and waits until the process exits.
+func (c *child) end(t *testing.T, signals ...os.Signal) *os.ProcessState {
+	t.Helper()
+	state, err := c.Stop(signals...)
+	if err != nil {
+		t.Fatalf("%v (%v): %s", err, state, c.stderr)
+	}
+	return state
+}
+
+// wantStop ends the process with a signal, and it must have run until then.
+func (c *child) wantStop(t *testing.T) {
+	t.Helper()
+	if state := c.end(t, syscall.SIGTERM); state.ExitCode() != exitOK {
+		t.Fatalf("the process ended with %v: %s", state, c.stderr)
+	}
+}

@@ -1,0 +1,164 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/cli"
+)
+
+// runCLI runs a command of this version, and returns its combined output and exit code.
+func runCLI(t *testing.T, args ...string) (said string, code int) {
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+	defer cancel()
+	out := newOutput()
+	code = cli.Run(ctx, args, out, out)
+	return out.String(), code
+}
+
+// askShards runs "sqsd shards" at a node.
+func askShards(t *testing.T, dir string, words ...string) (code int, said string) {
+	said, code = runCLI(t, append([]string{"shards", "--data-dir", dir}, words...)...)
+	return code, said
+}
+
+// try runs sqsd with arguments that it should refuse, and returns its exit code and what it said.
+func try(t *testing.T, args ...string) (code int, stderr string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+	defer cancel()
+	out := newOutput()
+	return cli.Run(ctx, args, io.Discard, out), out.String()
+}
+
+// doNow is the doer of this version.
+func doNow(t *testing.T, words ...string) string {
+	t.Helper()
+	said, code := runCLI(t, words...)
+	if code != exitOK {
+		t.Fatalf("sqsd %s: exit code %d: %s", strings.Join(words, " "), code, said)
+	}
+	return said
+}
+
+func (p *process) tryUsers(t *testing.T, words string) (said string, code int) {
+	t.Helper()
+	return runCLI(t, append(strings.Fields(words), "--data-dir", p.dir)...)
+}
+
+// users runs "sqsd user" or "sqsd key" at a node, which must succeed, and returns what it says.
+func (p *process) users(t *testing.T, words string) string {
+	t.Helper()
+	said, code := p.tryUsers(t, words)
+	if code != exitOK {
+		t.Fatalf("sqsd %s: exit code %d: %s", words, code, said)
+	}
+	return said
+}
+
+// wantOutput runs an admin command at a node, and checks its exit code and parts of its output, which it returns.
+func (p *process) wantOutput(t *testing.T, words string, wantCode int, parts ...string) string {
+	t.Helper()
+	said, code := p.tryUsers(t, words)
+	if missing := slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(said, part) }); missing || code != wantCode {
+		t.Fatalf("sqsd %s: want exit code %d and %q, got %d and:\n%s", words, wantCode, parts, code, said)
+	}
+	return said
+}
+
+// queueCommand runs "sqsd queue" against a server and returns what it prints and its exit code.
+func (p *process) queueCommand(t *testing.T, words ...string) (said string, code int) {
+	t.Helper()
+	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
+	return runCLI(t, append([]string{"queue", "--admin", p.admin(t).endpoint}, words...)...)
+}
+
+func (p *process) wantSaid(t *testing.T, parts []string, words ...string) {
+	t.Helper()
+	said, code := p.queueCommand(t, words...)
+	if code != exitOK {
+		t.Errorf("sqsd queue %s: exit code %d\n%s", strings.Join(words, " "), code, said)
+	}
+	for _, part := range parts {
+		if !strings.Contains(said, part) {
+			t.Errorf("sqsd queue %s: want %q in\n%s", strings.Join(words, " "), part, said)
+		}
+	}
+}
+
+// archiveCommand runs a command that talks to a node's listener for operators.
+func (p *process) archiveCommand(t *testing.T, command, file string, flags ...string) (said string, code int) {
+	t.Helper()
+	return runCLI(t, append([]string{command, "--admin", p.admin(t).endpoint, file}, flags...)...)
+}
+
+// wantImport imports a file, which must bring in some new messages and skip others.
+func (p *process) wantImport(t *testing.T, file string, queues, added, skipped int, flags ...string) {
+	t.Helper()
+	want := fmt.Sprintf("restored %d queues and %d new messages from %s\n", queues, added, file)
+	if skipped > 0 {
+		want += fmt.Sprintf("%d messages were skipped", skipped)
+	}
+	said, code := p.archiveCommand(t, "import", file, flags...)
+	if code != exitOK || !strings.HasPrefix(said, want) || strings.Contains(said, "skipped") != (skipped > 0) {
+		t.Errorf("sqsd import %v: exit code %d, want %q in\n%s", flags, code, want, said)
+	}
+}
+
+// runClient runs a command that is a client of the SQS endpoint, and returns its output.
+func (p *process) runClient(t *testing.T, wantCode int, args ...string) string {
+	t.Helper()
+	said, code := runCLI(t, append(args, "--endpoint", p.endpoint)...)
+	if code != wantCode {
+		t.Fatalf("sqsd %v: exit code %d: %s", args, code, said)
+	}
+	return said
+}
+
+// shardList runs "sqsd shards" with flags that list shards.
+func (p *process) shardList(t *testing.T, flags ...string) (shards []admin.ShardStatus) {
+	t.Helper()
+	out := doNow(t, append([]string{"shards", "--admin", p.admin(t).endpoint, "-o", "json"}, flags...)...)
+	must(t, json.Unmarshal([]byte(out), &shards))
+	return shards
+}
+
+// recoveryPlan waits until the lost nodes have been down long enough for a recovery, and returns its plan.
+func (p *process) recoveryPlan(t *testing.T) (plan admin.RecoveryPlan) {
+	t.Helper()
+	var out, stderr strings.Builder
+	defer func() {
+		if t.Failed() {
+			t.Logf("sqsd recover: %s%s", &out, &stderr)
+		}
+	}()
+	eventually(t, func() bool {
+		out.Reset()
+		stderr.Reset()
+		return cli.Run(t.Context(), []string{"recover", "-o", "json", "--data-dir", p.dir}, &out, &stderr) == exitUnhealthy
+	})
+	must(t, json.Unmarshal([]byte(out.String()), &plan))
+	return plan
+}
+
+// makeKey runs a command that makes a key.
+func (p *process) makeKey(t *testing.T, words string) (k pair) {
+	t.Helper()
+	must(t, json.Unmarshal([]byte(p.users(t, words+" --output json")), &k))
+	return k
+}
+
+func wantParts(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(strings.Join(strings.Fields(text), " "), part) {
+			t.Errorf("%q is missing from\n%s", part, text)
+		}
+	}
+}
