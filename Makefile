@@ -14,6 +14,9 @@ JEPSEN_TIME   ?= 60m
 JEPSEN_SEED   ?= 0
 JEPSEN_BUG    ?=
 
+# The packages with wall-clock limits, which only "make outage" enforces.
+TIMED_PACKAGES = $(shell grep -rlF --include='*_test.go' harness.TooSlow . | sed -E 's,/(testdata/.*|[^/]*)$$,,' | sort -u)
+
 # Property tests repeat exactly. RAPID_SEED=0 draws new cases.
 export RAPID_SEED ?= 1
 
@@ -59,7 +62,8 @@ terraform: ## Terraform's AWS provider against a real server, in about 20 minute
 chaos: ## correct workers must survive fault injection with CHAOS_SEEDS seeds
 	CHAOS_SEEDS=$(CHAOS_SEEDS) go test -count=1 -run SurvivesChaos ./cmd/sqsd/sqsdtest
 
-outage: ## SDKs with default settings while nodes join, leave, hang and crash; needs an idle machine
+outage: ## SDKs with default settings while nodes join, leave, hang and crash, and the tests' time limits; needs an idle machine
+	TEST_TIME_LIMITS=1 go test -p 1 -count=1 -timeout 30m -skip Upgrade $(TIMED_PACKAGES)
 	go test -tags interop -count=1 -v -run TestSDKs -timeout 10m ./cmd/sqsd/e2e
 	go test -count=1 -v -run 'TestLeaderKill|TestFIFO' ./jepsen -max-outage 3s
 

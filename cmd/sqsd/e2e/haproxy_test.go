@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsd/jepsen/harness"
 )
 
 // haproxy is a proxy with the configuration of the documentation. Its clients try again as often as those of an SDK do.
@@ -85,7 +87,7 @@ func TestClientsBehindHAProxySeeNothingOfNodesThatComeAndGo(t *testing.T) {
 	o.proxy.startPolls(t, l)
 	o.run(t, &l.history)
 	l.finish(t)
-	if l.slowest > 5*time.Second {
+	if harness.TooSlow(l.slowest, 5*time.Second) {
 		t.Errorf("the node that hangs delays a send by %v", l.slowest)
 	}
 }

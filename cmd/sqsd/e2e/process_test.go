@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsd/jepsen/harness"
 )
 
 func TestWhatWasAcknowledgedSurvivesAKill(t *testing.T) {
@@ -56,7 +58,7 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 	c.waitLog(t, "shutting down")
 	began := time.Now()
 	state := c.end(t, syscall.SIGTERM)
-	if status := state.Sys().(syscall.WaitStatus); !status.Signaled() || time.Since(began) > 5*time.Second {
+	if status := state.Sys().(syscall.WaitStatus); !status.Signaled() || harness.TooSlow(time.Since(began), 5*time.Second) {
 		t.Errorf("after the second signal the process ended with %v in %v", state, time.Since(began))
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"sqsd/jepsen/harness"
 )
 
 // balancer is a load balancer of the usual kind. It asks the nodes again and again whether they are ready, and sends clients to those
@@ -125,7 +127,7 @@ func TestClientsBehindABalancerSeeNothingOfARollingRestart(t *testing.T) {
 	}
 	l.wantProgress(t)
 	l.finish(t)
-	if l.slowest > 1500*time.Millisecond {
+	if harness.TooSlow(l.slowest, 1500*time.Millisecond) {
 		t.Errorf("after the leader was killed, a client could not send for %v", l.slowest)
 	}
 	t.Logf("after the leader was killed, clients could not send for %v", l.slowest)

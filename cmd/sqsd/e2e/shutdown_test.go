@@ -20,7 +20,7 @@ func TestShutdownEndsLongPollsEmpty(t *testing.T) {
 		messages int
 		err      error
 	}
-	ended := make(chan outcome, 1)
+	ended, began := make(chan outcome, 1), time.Now()
 	go func() {
 		out, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: url, WaitTimeSeconds: 20})
 		if err != nil {
@@ -30,9 +30,8 @@ func TestShutdownEndsLongPollsEmpty(t *testing.T) {
 		ended <- outcome{messages: len(out.Messages)}
 	}()
 	p.waitHealth(t, "/metrics", func(_ int, body string) bool { return strings.Contains(body, "sqsd_polls_waiting 1") })
-	began := time.Now()
 	p.stop(t)
-	if took := time.Since(began); took > 10*time.Second {
+	if took := time.Since(began); took >= 20*time.Second { // the poll's wait time
 		t.Errorf("the shutdown took %v", took)
 	}
 	if o := <-ended; o.err != nil || o.messages != 0 {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/aws/smithy-go"
 
 	"sqsd/jepsen/harness"
 )
@@ -160,7 +159,7 @@ func TestAFullNodeStopsNoSendsAndComesBack(t *testing.T) {
 	for i := range messages {
 		start := time.Now()
 		_, err := nodes[i%3].client().SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: body})
-		if err != nil || time.Since(start) > 10*time.Second {
+		if err != nil || harness.TooSlow(time.Since(start), 10*time.Second) {
 			t.Fatalf("message %d: %v after %v", i, err, time.Since(start))
 		}
 	}

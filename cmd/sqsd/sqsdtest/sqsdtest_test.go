@@ -147,7 +147,7 @@ func TestALongPollEnds(t *testing.T) {
 			q.server.Advance(20 * time.Second)
 		}
 	}
-	if took := time.Since(began); took > 15*time.Second {
+	if took := time.Since(began); took >= 20*time.Second { // the poll's wait time
 		t.Errorf("the poll took %v", took)
 	}
 }

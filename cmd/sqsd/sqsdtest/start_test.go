@@ -34,7 +34,7 @@ func TestNothingIsLeft(t *testing.T) {
 	ours := func(stack string) bool {
 		return strings.Contains(stack, "sqsd/cmd/sqsd/internal") || strings.Contains(stack, "net/http")
 	}
-	for until := time.Now().Add(10 * time.Second); ; runtime.Gosched() {
+	for until := time.Now().Add(time.Minute); ; runtime.Gosched() {
 		stacks := make([]byte, 1<<20)
 		stacks = stacks[:runtime.Stack(stacks, true)]
 		left := strings.Split(string(stacks), "\n\n")

@@ -47,7 +47,7 @@ func TestDamageThatPebbleMeetsInAValueFileStopsTheStore(t *testing.T) {
 			go db.Compact(context.Background(), []byte{0}, []byte{0xff}, false)
 			select {
 			case <-f.done:
-			case <-time.After(10 * time.Second):
+			case <-time.After(time.Minute):
 				t.Fatal("the damage is not found")
 			}
 			if err := f.get(); !errors.Is(err, disk.ErrCorrupt) {

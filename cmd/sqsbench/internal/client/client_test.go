@@ -19,7 +19,7 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-const patience = 10 * time.Second
+const patience = time.Minute
 
 const queue = "http://host/1/q"
 

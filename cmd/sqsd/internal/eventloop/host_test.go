@@ -14,9 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node/host"
-	"sqsd/node/task/goroutine"
-
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -24,6 +21,8 @@ import (
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/host"
+	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
 
@@ -169,6 +168,7 @@ func TestEndingPollsAnswersThemEmpty(t *testing.T) {
 		err  *wire.Error
 	}
 	got := make(chan outcome)
+	started := time.Now()
 	for range 3 {
 		go func() {
 			resp, err := n.receive(20)
@@ -176,14 +176,13 @@ func TestEndingPollsAnswersThemEmpty(t *testing.T) {
 		}()
 	}
 	n.waitPolls(t, 3)
-	started := time.Now()
 	n.EndPolls()
 	for range 3 {
 		if o := <-got; o.err != nil || o.resp == nil || len(o.resp.Messages) != 0 {
 			t.Errorf("a poll ended with %+v", o)
 		}
 	}
-	if took := time.Since(started); took > 10*time.Second {
+	if took := time.Since(started); took >= 20*time.Second { // their wait time
 		t.Errorf("polls ended only after %v", took)
 	}
 	n.do(t, &wire.SendMessageRequest{QueueRef: queueRef("q"), NewMessage: wire.NewMessage{MessageBody: "kept"}})

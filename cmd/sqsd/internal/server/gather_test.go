@@ -15,18 +15,18 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/eventloop"
-	"sqsd/node/daemon"
-	"sqsd/node/gather"
-
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/cmd/sqsd/internal/cluster/transport"
+	"sqsd/cmd/sqsd/internal/eventloop"
+	"sqsd/jepsen/harness"
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/cluster"
+	"sqsd/node/daemon"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/gather"
 	"sqsd/node/host"
 	"sqsd/node/identity"
 	"sqsd/node/peers"
@@ -224,7 +224,7 @@ func TestANodeThatHangsKeepsNobodyWaiting(t *testing.T) {
 	nodes[1].hangs.Store(true)
 	began := time.Now()
 	totals, err := nodes[0].Totals(t.Context())
-	if took := time.Since(began); err != nil || len(totals) != testShards || took >= 3*time.Second { // the timeout of a query
+	if took := time.Since(began); err != nil || len(totals) != testShards || harness.TooSlow(took, 3*time.Second) { // the timeout of a query
 		t.Errorf("after %v there are %d of %d shards, %v", took, len(totals), testShards, err)
 	}
 }

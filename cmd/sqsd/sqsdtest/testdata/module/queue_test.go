@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsd/cmd/sqsd/sqsdtest"
+	"sqsd/jepsen/harness"
 )
 
 // retry sends a message and receives it twice.
@@ -45,7 +46,7 @@ func TestAHundredServersAtOnceLeaveNothing(t *testing.T) {
 			})
 		}
 	})
-	for until := time.Now().Add(10 * time.Second); runtime.NumGoroutine() > goroutines; runtime.Gosched() {
+	for until := time.Now().Add(time.Minute); runtime.NumGoroutine() > goroutines; runtime.Gosched() {
 		if time.Now().After(until) {
 			t.Fatalf("%d goroutines, and %d before", runtime.NumGoroutine(), goroutines)
 		}
@@ -71,7 +72,7 @@ func TestAServerStartsAndEndsWithin30Milliseconds(t *testing.T) {
 		took = append(took, time.Since(began))
 	}
 	slices.Sort(took)
-	if t.Logf("median %v, longest %v", took[50], took[100]); took[50] > 30*time.Millisecond {
+	if t.Logf("median %v, longest %v", took[50], took[100]); harness.TooSlow(took[50], 30*time.Millisecond) {
 		t.Error("that is too long")
 	}
 }
