@@ -12,6 +12,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsd/node"
+	"sqsd/wire"
 )
 
 // client is an SDK client as an application would make it.
@@ -150,4 +153,17 @@ func body(t *testing.T, resp *http.Response) string {
 	text, err := io.ReadAll(resp.Body)
 	must(t, err)
 	return string(text)
+}
+
+func queueKey(name string) string { return name }
+
+func topicKey(name string) string { return wire.Topic(name).Key() }
+
+// nameInShard formats numbers until the name's key hashes to a shard.
+func nameInShard(format string, key func(string) string, shard, shards int) string {
+	for i := 0; ; i++ {
+		if name := fmt.Sprintf(format, i); int(node.ShardOf(key(name), shards)) == shard {
+			return name
+		}
+	}
 }

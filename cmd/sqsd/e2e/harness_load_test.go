@@ -6,12 +6,16 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsd/node"
 )
 
 // load is some clients that send messages to a queue, half of them with a delay, and receive with long polls, while nodes come
@@ -24,7 +28,8 @@ type load struct {
 
 	history
 	stopping bool
-	pace     <-chan time.Time // for each round of a worker; nil for as many as there can be
+	publish  func(body string) error // nil until addTopic
+	pace     <-chan time.Time        // for each round of a worker; nil for as many as there can be
 	// ids are those of the messages that were received, by body. Where shards move a send that a proxy repeats may be stored twice, and a copy
 	// has an id of its own; nil where that must not be.
 	ids map[string]string
@@ -173,11 +178,29 @@ func startLoadOn(t *testing.T, nodes []*sqs.Client, queue string, workers int, w
 	return l
 }
 
+// addTopic makes the workers of startLoad also publish through p, and waits until one has. The topic and the queue are in different shards,
+// so each copy is pending for a while.
+func (l *load) addTopic(t *testing.T, p *process, shards int) {
+	t.Helper()
+	c := p.topics("any")
+	topic := createTopic(t, c, nameInShard("events%d", topicKey, (int(node.ShardOf("load", shards))+1)%shards, shards))
+	subscribe(t, c, topic, "load", rawDelivery)
+	var published atomic.Bool
+	l.mu.Lock()
+	l.publish = func(body string) error {
+		_, err := c.Publish(l.ctx, &sns.PublishInput{TopicArn: topic, Message: &body}, func(o *sns.Options) { o.RetryMaxAttempts = 1 })
+		published.CompareAndSwap(false, err == nil)
+		return err
+	}
+	l.mu.Unlock()
+	eventually(t, published.Load)
+}
+
 // work sends and receives until the load is to end and nothing is missing.
 func (l *load) work(worker int) {
 	for i := 0; ; i++ {
 		l.mu.Lock()
-		stopping, done := l.stopping, l.stopping && len(l.missing) == 0
+		publish, stopping, done := l.publish, l.stopping, l.stopping && len(l.missing) == 0
 		l.mu.Unlock()
 		if done || l.ctx.Err() != nil {
 			return
@@ -185,6 +208,11 @@ func (l *load) work(worker int) {
 		if !stopping {
 			for n := range 6 {
 				l.send(worker+i, fmt.Sprintf("%d.%d of worker %d", i, n, worker), int32(n%2))
+			}
+			if body := fmt.Sprintf("%d published by worker %d", i, worker); publish != nil {
+				if began := time.Now(); l.succeeds(publish(body)) {
+					l.hasSent(body, time.Since(began), false)
+				}
 			}
 		}
 		l.receive(worker + i)

@@ -19,9 +19,18 @@ type release struct {
 }
 
 // eachRelease runs a test against each release. The first test that needs a release builds it.
-func eachRelease(t *testing.T, test func(t *testing.T, r *release)) {
+func eachRelease(t *testing.T, test func(t *testing.T, r *release)) { eachReleaseSince(t, 1, test) }
+
+// The data formats that introduced features which older releases lack.
+const topicsFormat, controlGroupFormat = 4, 4
+
+// eachReleaseSince is eachRelease for the releases that write at least a format.
+func eachReleaseSince(t *testing.T, format int, test func(t *testing.T, r *release)) {
 	skipIfShort(t)
 	for _, released := range harness.Releases {
+		if released.Format < format {
+			continue
+		}
 		t.Run(released.Version, func(t *testing.T) {
 			source, err := released.Source()
 			if errors.Is(err, harness.ErrNoHistory) && os.Getenv("CI") != "true" {

@@ -18,7 +18,11 @@ func TestAClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				m := newMembership(t, 3)
 				nodes := m.bootstrap(t, r.program(), 3, 2, more...)
-				l := startLoad(t, []*balancer{startBalancer(t, nodes)})
+				b := startBalancer(t, nodes)
+				l := startLoad(t, []*balancer{b})
+				if r.Format >= topicsFormat {
+					l.addTopic(t, &b.process, 2)
+				}
 				m.roll(t, nodes, l, more...)
 				l.finish(t)
 				if len(l.failed) > 0 {
@@ -50,6 +54,26 @@ func TestAnUpgradedClusterGrowsAndLosesNothing(t *testing.T) {
 		l.finish(t)
 		l.wantNoFailure(t, "at the end")
 		wantCounters(t, nodes[4].client(), url, 100, 0)
+	})
+}
+
+func TestUpgradeKeepsTheControlGroup(t *testing.T) {
+	const shards = 2
+	eachReleaseSince(t, controlGroupFormat, func(t *testing.T, r *release) {
+		m := newMembership(t, 5)
+		nodes := m.bootstrap(t, r.program(), 5, shards, "--replicas", "3")
+		m.waitPlaced(t, 1, shards, 1, 2, 3, 4, 5)
+		m.waitControlGroup(t, 1)
+		b := startBalancer(t, nodes)
+		l := startLoad(t, []*balancer{b})
+		l.addTopic(t, &b.process, shards)
+		m.roll(t, nodes, l, "--replicas", "3")
+		l.finish(t)
+		l.wantNoFailure(t, "during the upgrade")
+		for i := range nodes {
+			m.waitControlGroup(t, i+1)
+		}
+		nodes[0].wantOutput(t, "shards 3", exitOK, "3 shards") // the control group must commit this
 	})
 }
 

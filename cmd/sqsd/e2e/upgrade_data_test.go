@@ -68,7 +68,10 @@ func TestAfterAnUpgradeAnOldBackupIsImported(t *testing.T) {
 		if said, code := p.archiveCommand(t, "backup", again); code != exitOK {
 			t.Fatal(said)
 		}
-		wantLines(t, archived(t, e.backup), archived(t, again))
+		wantLines(t, archived(t, e.backup, "queue", "message"), archived(t, again, "queue", "message"))
+		if sends := archived(t, e.backup, "send"); len(sends) > 0 { // deduplication IDs, since release 0.3.0
+			wantLines(t, sends, archived(t, again, "send"))
+		}
 	})
 }
 
@@ -85,13 +88,13 @@ func wantLines(t *testing.T, before, now []string) {
 	}
 }
 
-// archived are the queues and messages in a backup.
-func archived(t *testing.T, file string) (lines []string) {
+// archived returns the records of some types in a backup.
+func archived(t *testing.T, file string, kinds ...string) (lines []string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	must(t, err)
 	for line := range strings.Lines(string(text)) {
-		if strings.HasPrefix(line, `{"queue"`) || strings.HasPrefix(line, `{"message"`) {
+		if slices.ContainsFunc(kinds, func(kind string) bool { return strings.HasPrefix(line, `{"`+kind+`"`) }) {
 			lines = append(lines, line)
 		}
 	}

@@ -120,7 +120,11 @@ func startPair(t *testing.T, r *release) (before, now *child) {
 	before, now = startProgram(t, r.program(), args()...), startChild(t, args()...)
 	for _, c := range []*child{before, now} {
 		c.waitReady(t)
-		furnishQueues(t, &c.process)
+		if r.Format >= topicsFormat {
+			furnish(t, &c.process)
+		} else {
+			furnishQueues(t, &c.process)
+		}
 	}
 	return before, now
 }

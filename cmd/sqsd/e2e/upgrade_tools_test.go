@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,15 +37,19 @@ func TestAfterAnUpgradeTheToolsStillWork(t *testing.T) {
 	})
 }
 
-// toolCommands returns the commands that the package comment of a release's tool lists. The tool itself is the empty command.
+// toolCommands returns the commands that a release's tool lists in its package comment or usage. The tool itself is the empty command.
 func toolCommands(t *testing.T, r *release, name string) (all []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(r.source, "cmd", name, "main.go"))
 	must(t, err)
-	for _, m := range regexp.MustCompile(`(?m)^//\t`+name+` (\w*)`).FindAllStringSubmatch(string(text), -1) {
-		all = append(all, m[1])
+	for _, m := range regexp.MustCompile(`(?m)^(?://\t|  )`+name+` ([a-z]*)[^A-Z]|^  ([a-z]+)  +[a-z]`).FindAllStringSubmatch(string(text), -1) {
+		all = append(all, m[1]+m[2])
 	}
-	return all
+	if len(all) < 2 {
+		t.Fatalf("found only the commands %q of %s", all, name)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // toolHelp returns what a command prints for -h after the given flags, whatever its exit code.
@@ -76,7 +81,7 @@ func wantToolFlags(t *testing.T, r *release, commands []string, before, now stri
 func wantPlansReplay(t *testing.T, r *release, now string) {
 	t.Helper()
 	before, now := filepath.Join(r.dir, "sqssim"), filepath.Join(now, "sqssim")
-	profiles := regexp.MustCompile(`Profiles of runs are (.+);`).FindStringSubmatch(toolHelp(before, ""))
+	profiles := regexp.MustCompile(`Profiles(?: of runs are|:) ([^;.]+)`).FindStringSubmatch(toolHelp(before, ""))
 	for _, profile := range regexp.MustCompile(`, | and `).Split(profiles[1], -1) {
 		plan, err := harness.Output(before, "plan", "--seed", "7", "--profile", profile)
 		must(t, err)
