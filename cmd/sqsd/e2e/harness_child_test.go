@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -48,7 +49,12 @@ func spawn(t *testing.T, program string, args []string, files []*os.File, env ..
 		cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = c.stdout, c.stderr, files
 	}
 	must(t, c.Start())
-	t.Cleanup(func() { _ = c.Kill() })
+	t.Cleanup(func() {
+		_ = c.Kill()
+		if _, report, found := strings.Cut(c.stderr.String(), "WARNING: DATA RACE"); found {
+			t.Errorf("data race in sqsd %s:%s", strings.Join(args, " "), report)
+		}
+	})
 	return c
 }
 
