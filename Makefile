@@ -1,5 +1,6 @@
 # Entry points for developers and CI. Only Go is required, except where a target says otherwise.
 
+TEST_FLAGS    ?=
 SIM_SEEDS     ?= 1000
 COVER_SEEDS   ?= 800
 COVER_LEAST   ?= 80
@@ -17,10 +18,15 @@ JEPSEN_BUG    ?=
 # The packages with wall-clock limits, which only "make outage" enforces.
 TIMED_PACKAGES = $(shell grep -rlF --include='*_test.go' harness.TooSlow . | sed -E 's,/(testdata/.*|[^/]*)$$,,' | sort -u)
 
+# The server's packages whose code or tests use locks, atomics, tasks or an HTTP server.
+CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' \
+	./node/... ./cmd/sqsd/internal/... ./cmd/sqsd/sqsdtest | grep -E '[[ ](sync|sqsd/node/task|net/http/httptest)' | cut -d ' ' -f 1)
+
 # Property tests repeat exactly. RAPID_SEED=0 draws new cases.
 export RAPID_SEED ?= 1
 
-.PHONY: run help test test-all lint interop watermill packages terraform chaos outage spread disaster tour sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long
+.PHONY: run help test test-long test-all race vulncheck lint interop watermill packages terraform chaos outage spread disaster tour
+.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long
 
 run: ## start a single-node server
 	go run ./cmd/sqsd
@@ -30,11 +36,22 @@ help: ## list the targets
 
 # It sets no build flags, so that it reuses what "go run ./cmd/sqsd" has compiled. "make lint" runs vet.
 test: ## the fast suite
-	go test -short -vet=off ./...
+	go test -short -vet=off $(TEST_FLAGS) ./...
+
+test-long: ## the tests that the fast suite skips or reduces; both together equal test-all
+	long=$$(go run ./cmd/internal/longtests) && go test -vet=off -timeout 30m $(TEST_FLAGS) $$long
+	go test -C cmd/sqsbench/natsload -vet=off .
 
 test-all: ## all tests: also upgrades from every release, other Go modules and long process tests; needs git
 	go test -vet=off -timeout 30m ./...
 	go test -C cmd/sqsbench/natsload -vet=off .
+
+race: ## the race detector on concurrent packages, and on a cluster under load; needs a C compiler
+	CGO_ENABLED=1 go test -race -vet=off -timeout 20m -short $(CONCURRENT_PACKAGES)
+	CGO_ENABLED=1 go test -race -vet=off -timeout 20m -run DataRace ./cmd/sqsd/e2e
+
+vulncheck: ## known vulnerabilities in Go and the dependencies; needs access to the Go vulnerability database
+	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
 lint: ## gofmt, vet and staticcheck; vet also for Windows
 	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "gofmt would change:"; echo "$$out"; exit 1; fi

@@ -1,8 +1,6 @@
 package compatibility
 
 import (
-	"bytes"
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,10 +15,17 @@ const root = "../../.."
 // evidence is the tests that ran and passed, in the order in which they ended, by package.
 type evidence map[string][]string
 
-// collect runs the tests of the named functions in the packages that have them.
+// collect runs the named test functions in some packages. If they have run already, as in CI, TEST_LOG names the output of "go test -v".
 func collect(t *testing.T, packages, functions []string) evidence {
 	t.Helper()
-	args := []string{"test", "-json", "-vet=off", "-run", "^(" + strings.Join(functions, "|") + ")$"}
+	if file := os.Getenv("TEST_LOG"); file != "" {
+		out, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return parseLog(string(out))
+	}
+	args := []string{"test", "-v", "-vet=off", "-run", "^(" + strings.Join(functions, "|") + ")$"}
 	for _, p := range packages {
 		dependOn(t, p)
 		args = append(args, "./"+p)
@@ -29,28 +34,22 @@ func collect(t *testing.T, packages, functions []string) evidence {
 	command.Dir = root
 	command.Stderr = os.Stderr
 	out, err := command.Output()
-	found := evidence{}
-	said := map[string]*strings.Builder{} // by test
-	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-		var event struct{ Action, Package, Test, Output string }
-		if err := d.Decode(&event); err != nil {
-			t.Fatal(err)
-		}
-		p := strings.TrimPrefix(event.Package, "sqsd/")
-		id := p + " " + event.Test
-		if said[id] == nil {
-			said[id] = new(strings.Builder)
-		}
-		said[id].WriteString(event.Output)
-		switch {
-		case event.Action == "fail":
-			t.Errorf("%s failed: %s", id, said[id])
-		case event.Action == "pass" && event.Test != "":
-			found[p] = append(found[p], event.Test)
-		}
-	}
 	if err != nil {
-		t.Fatalf("go test: %v", err)
+		t.Fatalf("go test: %v\n%s", err, regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`).ReplaceAll(out, nil))
+	}
+	return parseLog(string(out))
+}
+
+// parseLog reads the output of "go test -v", in which a package's result follows those of its tests.
+func parseLog(out string) evidence {
+	found := evidence{}
+	var passed []string
+	for _, m := range regexp.MustCompile(`(?m)^ *--- PASS: (\S+)|^(?:ok  |FAIL)\tsqsd/(\S+)`).FindAllStringSubmatch(out, -1) {
+		if test, path := m[1], m[2]; test != "" {
+			passed = append(passed, test)
+		} else {
+			found[path], passed = append(found[path], passed...), nil
+		}
 	}
 	return found
 }
