@@ -112,6 +112,57 @@ test_npm() (
 	expect_unused node_modules/.bin/sqsd
 )
 
+# outdated_tests prints a release's test files that this tree has changed or removed, or all of them if it has changed a helper.
+outdated_tests() ( # released directory, current directory, pattern of test files
+	cd "$1"
+	find . -type f | while read -r file; do
+		cmp -s "$file" "$2/$file" || find "$file" -name "$3" | grep . || find . -name "$3"
+	done | sort -u
+)
+
+# released_wheel checks the package against a release's public names, and runs that release's tests on the installed wheel.
+released_wheel() ( # version, packages directory
+	tools/bin/python "$here/python/check_api.py" "$2/python/src"
+	tests=$(outdated_tests "$2/python/tests" "$here/python/tests" 'test_*.py')
+	[ -n "$tests" ] || return 0
+	mkdir "py-$1"
+	cd "py-$1"
+	cp -r "$2"/python/{pyproject.toml,tests} .
+	serve ../venv/bin/sqsd
+	# shellcheck disable=SC2086
+	without_go ../venv/bin/pytest -q ${tests//.\//tests/}
+	expect_unused ../venv/bin/sqsd
+)
+
+# released_types prints TypeScript that compiles only if the installed package can stand in for the release in ./src.
+released_types() {
+	cat <<-'END'
+		import type * as released from "./src/index.js";
+		import * as current from "sqsd";
+		// Public drops private members, which would make two copies of a class incompatible.
+		type Public<T> = T extends Promise<infer U> ? Promise<Public<U>> : T extends Date ? T
+		  : T extends (...args: infer A) => infer R ? (...args: A) => Public<R> : { [K in keyof T]: Public<T[K]> };
+		type Kept<Old extends New, New> = Old;
+		current satisfies Public<typeof released>;
+	END
+	sed -n 's/^export type {\(.*\)}.*/\1/p' src/index.ts | grep -oE '\w+' | sed 's/.*/type & = Kept<keyof released.&, keyof current.&>;/'
+}
+
+# released_npm is released_wheel for the npm package.
+released_npm() ( # version, packages directory
+	mkdir "js/$1"
+	cd "js/$1"
+	cp -RP ../project/{package.json,node_modules} "$2"/npm/{src,test} .
+	released_types >api.ts
+	../node_modules/.bin/tsc --ignoreConfig --noEmit --strict --skipLibCheck --module node16 --types node api.ts
+	tests=$(outdated_tests test "$here/npm/test" '*.test.mjs')
+	[ -n "$tests" ] || return 0
+	serve node_modules/.bin/sqsd
+	# shellcheck disable=SC2086
+	without_go node --test --test-reporter=spec ${tests//.\//test/}
+	expect_unused node_modules/.bin/sqsd
+)
+
 step "lint and build"
 lint_npm &
 lint_python
@@ -122,4 +173,11 @@ test_git_url &
 test_wheel
 test_npm
 wait $!
+go run -C "$root" ./jepsen/harness/sources >releases
+while read -r -u 4 version source; do
+	[ -d "$source/cmd/sqsd/packages" ] || continue
+	step "compatibility with $version"
+	released_wheel "$version" "$source/cmd/sqsd/packages"
+	released_npm "$version" "$source/cmd/sqsd/packages"
+done 4<releases
 step "done"
