@@ -93,7 +93,8 @@ func (s *index) isTarget(queue string) bool {
 	return slices.ContainsFunc(s.routes, func(r route) bool { return slices.Contains(s.ends(r), queue) })
 }
 
-// mayHaveMoved reports whether a message may have been in another queue before. A copy from a topic may have moved before any client saw it.
+// mayHaveMoved reports whether a message may have been in another queue before. A copy from a topic may have moved before any
+// client saw it.
 func (s *index) mayHaveMoved(m *seenMessage) bool {
 	return m.movedFrom != nil || m.copyOf != nil && s.isTarget(m.queue)
 }

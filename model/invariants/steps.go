@@ -47,8 +47,8 @@ func (s *index) delayOverBy(m *seenMessage) int64 {
 	return due
 }
 
-// lateExpiries returns how many expired messages a read may still count. Expiry is immediate unless more than one step of it is due at once.
-// That happens after a fault, because replicated time stops without a leader and then jumps.
+// lateExpiries returns how many expired messages a read may still count. Expiry is immediate unless more than one step of it is due
+// at once. That happens after a fault, because replicated time stops without a leader and then jumps.
 func (c *counterBounds) lateExpiries(s *index, q *queueIndex, o *model.Operation) (late int) {
 	if !s.mayFallBehind(q) {
 		return 0

@@ -170,7 +170,8 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	// The stored messages of a queue come in their order, and so do those on their way to it from any one queue. The source of a message
 	// that a task moves is not recorded.
 	i := slices.IndexFunc(c.left, func(got model.BackupMessage) bool {
-		return got.Queue == want.Queue && (!c.moving || got.DeadLetterOf == want.DeadLetterOf && (got.DeadLetterOf != "" || got.Body == want.Body))
+		return got.Queue == want.Queue &&
+			(!c.moving || got.DeadLetterOf == want.DeadLetterOf && (got.DeadLetterOf != "" || got.Body == want.Body))
 	})
 	if i < 0 {
 		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "missing from %s", c.backup.Name)

@@ -99,7 +99,8 @@ func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 	h := s.deliveriesTo(req.To)
 	end := int(req.First) + len(req.Accepted)
 	if int(req.First) > h.settled || !slices.Equal(req.Accepted, h.accepted[req.First:end]) {
-		return violated(model.FanOut, "", "", "the deliveries to %v were settled from number %d as %v, but %d were settled and the outcomes are %v",
+		return violated(model.FanOut, "", "",
+			"the deliveries to %v were settled from number %d as %v, but %d were settled and the outcomes are %v",
 			model.Shard(req.To), req.First, req.Accepted, h.settled, h.accepted[req.First:end])
 	}
 	for ; h.settled < end; h.settled++ {
@@ -133,8 +134,8 @@ func (s *Spec) undelivered() *model.Violation {
 	return nil
 }
 
-// pendingCopies returns the copies that a backup lists although they have not arrived, in publishing order. A copy that its queue has refused,
-// or whose queue is not in the backup, belongs to its dead-letter queue.
+// pendingCopies returns the copies that a backup lists although they have not arrived, in publishing order. A copy that its queue has
+// rejected, or whose queue is not in the backup, belongs to its dead-letter queue.
 func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 	has := func(name string) bool {
 		return slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name })

@@ -76,7 +76,8 @@ func (s *Spec) Step(at wire.Time, req wire.Request, resp wire.Response, err *wir
 
 func (s *Spec) step(at wire.Time, req wire.Request, a reply) *model.Violation {
 	if at < s.now {
-		return violated(model.MonotonicTime, req.Resource().Key(), "", "time went backwards: %s was applied at %d, after the shard had reached %d",
+		return violated(model.MonotonicTime, req.Resource().Key(), "",
+			"time went backwards: %s was applied at %d, after the shard had reached %d",
 			req.Action(), at, s.now)
 	}
 	s.advance(at)

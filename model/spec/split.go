@@ -58,7 +58,8 @@ func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Viola
 		return is, violated(model.AtomicMoves, req.Resource().Key(), "", "%v redirected %s to another shard, although it owns the queue",
 			model.Shard(s.shard), req.Action())
 	}
-	return is, violated(model.AtomicMoves, req.Resource().Key(), "", "%v responded to %s with %s, want a redirect: the queue has migrated to %v",
+	return is, violated(model.AtomicMoves, req.Resource().Key(), "",
+		"%v responded to %s with %s, want a redirect: the queue has migrated to %v",
 		model.Shard(s.shard), req.Action(), describeReply(a), model.Shard(s.config.Sharding.Next(req.Resource().Key(), s.shard)))
 }
 

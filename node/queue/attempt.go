@@ -14,8 +14,8 @@ import (
 // wire.Attempt.Call, and dropping one would lose an acknowledged message, so a request that is not certainly a retry is stored. This
 // memory is not replicated state: no command's result depends on it. FIFO queues use deduplication IDs instead.
 
-// attemptCode begins a command that says which attempt of a call it is. What wire.Attempt has follows, and then the command itself.
-// Format 1 has no such commands.
+// attemptCode prefixes a command that carries an SDK's attempt. The fields of wire.Attempt follow, then the command itself. The prefix
+// requires codec.FormatSendAttempts.
 const (
 	attemptCode  = 32
 	attemptBytes = 1 + 1 + 8 + 4
@@ -38,14 +38,14 @@ func decodeAttempt(data []byte) (a wire.Attempt, command []byte, err error) {
 }
 
 // RetryWindow is how long after a send its shard recognizes a retry.
-const RetryWindow = time.Duration(remembered) * time.Millisecond
+const RetryWindow = time.Duration(generationSpan) * time.Millisecond
 
 const (
-	// remembered is for how long a send is remembered at least, in queue time: so long that two attempts of a call can time out before the
-	// next one. Twice as long is the most.
-	remembered = 20 * second
-	// maxRemembered is how many messages there may be in a generation, of some 60 bytes each. It ends earlier if there are more.
-	maxRemembered = 1 << 17
+	// generationSpan is how long a generation accepts new sends, in replicated time. A send is remembered for one to two spans, which is long
+	// enough for two attempts to time out before the next retry.
+	generationSpan = 20 * second
+	// maxGenerationIDs ends a generation early once it holds this many messages. Each takes about 60 bytes.
+	maxGenerationIDs = 1 << 17
 )
 
 // maxSharing is how many sends with the same Call a generation keeps for replays. Via has 32 bits, so comparing it with an unbounded
@@ -62,7 +62,7 @@ type sendGeneration struct {
 	ids       []messageID
 }
 
-func (g *sendGeneration) expiry() wire.Time { return g.began + 2*remembered }
+func (g *sendGeneration) expiry() wire.Time { return g.began + 2*generationSpan }
 
 // recentSend is an applied send.
 type recentSend struct {
@@ -96,7 +96,7 @@ func (m *Machine) remember(q *queue, req wire.Request) {
 		return
 	}
 	s := &m.recent
-	if s.newer.calls == nil || m.now-s.newer.began >= remembered || len(s.newer.ids) >= maxRemembered {
+	if s.newer.calls == nil || m.now-s.newer.began >= generationSpan || len(s.newer.ids) >= maxGenerationIDs {
 		s.older = s.newer
 		s.newer = sendGeneration{ // it will probably grow as large as the previous one
 			began: m.now, calls: make(map[uint64]recentSend, len(s.older.calls)), ids: make([]messageID, 0, len(s.older.ids)),
@@ -121,9 +121,9 @@ func (m *Machine) rememberID(a wire.Attempt, id messageID) {
 	}
 }
 
-// OriginalResponse returns the original response if req retries or replays a recent send, and nil otherwise. The response is valid until the
-// returned time.
-func (m *Machine) OriginalResponse(req wire.Request) (answer wire.Response, until wire.Time) {
+// OriginalResponse returns the original response if req retries or replays a recent send, and nil otherwise. The response is valid until
+// the returned time.
+func (m *Machine) OriginalResponse(req wire.Request) (resp wire.Response, until wire.Time) {
 	a := req.By().Attempt
 	if a.Number == 0 {
 		return nil, 0
@@ -135,11 +135,11 @@ func (m *Machine) OriginalResponse(req wire.Request) (answer wire.Response, unti
 			continue
 		}
 		if sent.isReplayedBy(a) || !shared && !sent.shared && a.Follows(sent.latest.attempt(a.Call)) {
-			return sent.answer(req, g.ids[sent.first:]), g.expiry()
+			return sent.response(req, g.ids[sent.first:]), g.expiry()
 		}
 		for _, sent := range g.displaced[a.Call] {
 			if sent.isReplayedBy(a) {
-				return sent.answer(req, g.ids[sent.first:]), g.expiry()
+				return sent.response(req, g.ids[sent.first:]), g.expiry()
 			}
 		}
 		shared = true
@@ -147,8 +147,8 @@ func (m *Machine) OriginalResponse(req wire.Request) (answer wire.Response, unti
 	return nil, 0
 }
 
-// AcknowledgeRetry records that the leader has answered an attempt from Repeated. An SDK uses each attempt number once, so another request
-// with this number belongs to a different send.
+// AcknowledgeRetry records that the leader has responded to an attempt with [Machine.OriginalResponse]. An SDK uses each attempt number
+// once, so another request with this number belongs to a different send.
 func (m *Machine) AcknowledgeRetry(a wire.Attempt) {
 	for _, g := range [...]*sendGeneration{&m.recent.newer, &m.recent.older} {
 		if sent, ok := g.calls[a.Call]; ok && !sent.shared && a.Follows(sent.latest.attempt(a.Call)) {
@@ -158,24 +158,24 @@ func (m *Machine) AcknowledgeRetry(a wire.Attempt) {
 	}
 }
 
-// answer rebuilds the original response. It is nil if req is a different action with the same body.
-func (s *recentSend) answer(req wire.Request, ids []messageID) wire.Response {
+// response rebuilds the original response. It returns nil if req is a different action with the same body.
+func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 	batch, ok := req.(*wire.SendMessageBatchRequest)
 	publish, isPublish := req.(*wire.PublishRequest)
 	if ok != s.isBatch || isPublish != s.isPublish {
 		return nil
 	}
 	if isPublish {
-		answer := &wire.PublishResponse{}
+		resp := &wire.PublishResponse{}
 		for _, id := range ids[:len(publish.Entries)] {
-			answer.Messages = append(answer.Messages, wire.SendMessageResponse{MessageID: id.String()})
+			resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: id.String()})
 		}
-		return answer
+		return resp
 	}
 	if !ok {
 		return &wire.SendMessageResponse{MessageID: ids[0].String()}
 	}
-	answer := &wire.SendMessageBatchResponse{}
+	resp := &wire.SendMessageBatchResponse{}
 	for i := range batch.Entries {
 		e := &batch.Entries[i]
 		err := e.Err
@@ -183,13 +183,13 @@ func (s *recentSend) answer(req wire.Request, ids []messageID) wire.Response {
 			err = wire.CheckMessageSize(&e.NewMessage, int(s.maximumSize))
 		}
 		if err != nil {
-			answer.Failed = append(answer.Failed, failed(e.ID, err))
+			resp.Failed = append(resp.Failed, failed(e.ID, err))
 			continue
 		}
-		answer.Successful = append(answer.Successful, wire.SendMessageBatchResult{
+		resp.Successful = append(resp.Successful, wire.SendMessageBatchResult{
 			ID: e.ID, SendMessageResponse: wire.SendMessageResponse{MessageID: ids[0].String()},
 		})
 		ids = ids[1:]
 	}
-	return answer
+	return resp
 }

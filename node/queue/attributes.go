@@ -9,13 +9,13 @@ import (
 	"sqsd/wire"
 )
 
-// settings are the attributes that commands look at. Times of a request are in seconds, the others in ms.
+// settings holds the parsed attributes that commands use. Durations that a request can override are in seconds, the others in milliseconds.
 type settings struct {
 	delay, visibility, wait int32 // seconds
 	maximumSize             int   // bytes
 	retention               wire.Time
 	redrive                 redrive
-	// contentBased and perGroup say how a FIFO queue finds duplicates.
+	// contentBased and perGroup are a FIFO queue's ContentBasedDeduplication and DeduplicationScope.
 	contentBased, perGroup bool
 }
 
@@ -46,7 +46,7 @@ func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
 	return s, err
 }
 
-// setQueueAttributes changes attributes, all or none, with effect on everything that is stored.
+// setQueueAttributes changes attributes atomically. A new retention period or FIFO delay also applies to existing messages.
 func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesRequest) Result {
 	attributes := wire.MergeAttributes(q.attributes, req.Attributes)
 	err := wire.CheckAttributes(attributes)
@@ -69,7 +69,7 @@ func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesReque
 	return done()
 }
 
-// queueAttributes is everything that GetQueueAttributes can return of a queue.
+// queueAttributes returns the stored and computed attributes of a queue, sorted by name.
 func (m *Machine) queueAttributes(q *queue) wire.Pairs {
 	all := slices.Concat(q.attributes, wire.Pairs{
 		{Name: wire.AttrMessages, Value: strconv.FormatUint(q.visible, 10)},
@@ -83,7 +83,7 @@ func (m *Machine) queueAttributes(q *queue) wire.Pairs {
 	return all
 }
 
-// tagQueue merges tags into those that the queue has, all or none.
+// tagQueue merges the request's tags into the queue's tags atomically.
 func (m *Machine) tagQueue(q *queue, req *wire.TagQueueRequest) Result {
 	tags, err := wire.MergeTags(q.tags, req.Tags)
 	if err != nil {
@@ -110,7 +110,7 @@ func (m *Machine) addPermission(q *queue, req *wire.AddPermissionRequest) Result
 	return m.setPolicy(q, text)
 }
 
-// removePermission removes a statement; with the last one the attribute goes too.
+// removePermission removes a policy statement. Removing the last statement deletes the Policy attribute.
 func (m *Machine) removePermission(q *queue, req *wire.RemovePermissionRequest) Result {
 	current, _ := q.attributes.Get(wire.AttrPolicy)
 	text, err := wire.RemoveStatement(current, req.Label)

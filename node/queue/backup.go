@@ -20,19 +20,19 @@ type BackupQueue struct {
 type BackupMessage struct {
 	Queue           string                 `json:"queue"`
 	ID              string                 `json:"id"`
-	Sent            wire.Time              `json:"sent"`               // in ms since 1970, like all times
-	FirstSent       wire.Time              `json:"firstSent,omitzero"` // if it was sent again since, by a move to a FIFO dead-letter queue
-	Due             wire.Time              `json:"due,omitzero"`       // end of its delay, if that is not over
+	Sent            wire.Time              `json:"sent"`               // Unix milliseconds, like all times here
+	FirstSent       wire.Time              `json:"firstSent,omitzero"` // original send time, if a FIFO dead-letter queue reset Sent
+	Due             wire.Time              `json:"due,omitzero"`       // end of the delay, if the message is still delayed
 	FirstReceived   wire.Time              `json:"firstReceived,omitzero"`
 	Receives        uint32                 `json:"receives,omitzero"`
 	Group           string                 `json:"group,omitempty"`
 	DeduplicationID string                 `json:"deduplicationId,omitempty"`
 	Sender          string                 `json:"sender,omitempty"`
-	DeadLetterOf    string                 `json:"deadLetterOf,omitempty"` // the queue that its redrive policy moved it from
+	DeadLetterOf    string                 `json:"deadLetterOf,omitempty"` // source queue of a dead letter
 	Attributes      wire.MessageAttributes `json:"attributes,omitempty"`
 	System          wire.MessageAttributes `json:"systemAttributes,omitempty"`
 	Body            string                 `json:"body,omitzero"`
-	Sealed          []byte                 `json:"sealed,omitempty"` // in the place of a body that is encrypted: see wire.EncryptedHeader
+	Sealed          []byte                 `json:"sealed,omitempty"` // replaces Body if it is encrypted; see wire.EncryptedHeader
 }
 
 // BackupQueues calls f with every queue, in name order.
@@ -45,12 +45,12 @@ func (m *Machine) BackupQueues(f func(BackupQueue)) {
 	}
 }
 
-func (r *message) archived(queueName string, first wire.Time, receives uint32, now wire.Time) *BackupMessage {
+func (r *message) toBackup(queueName string, first wire.Time, receives uint32, now wire.Time) *BackupMessage {
 	a := &BackupMessage{
 		Queue: queueName, ID: r.id.String(), Sent: r.sent, FirstSent: r.firstSent, FirstReceived: first, Receives: receives, Group: r.group,
 		DeduplicationID: r.dedup, Sender: r.sender, DeadLetterOf: r.source, Attributes: r.attributes, System: r.system, Body: r.body,
 	}
-	if _, _, sealed := wire.ParseEncryptedHeader(r.body); sealed {
+	if _, _, encrypted := wire.ParseEncryptedHeader(r.body); encrypted {
 		a.Body, a.Sealed = "", []byte(r.body)
 	}
 	if r.due > now {
@@ -82,7 +82,7 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 	}
 	ordinal := m.insert(q, &r, &state{first: move.first, receives: move.receives})
 	if q.isFIFO && r.sent > m.now-dedupInterval {
-		before := m.sendsBefore(q, &r)
+		before := m.priorSends(q, &r)
 		m.rememberSend(q, &r, ordinal, &before)
 	}
 	m.touch(q)
@@ -91,13 +91,13 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 // Backup lists the messages of some shards at a barrier. A message in transfer is listed by its source shard. It belongs to its target
 // queue, unless that queue is missing or has rejected it; then it appears at the position in the source queue to which it would return.
 type Backup struct {
-	back       map[*queue][]transferKey // those that will come back, by ordinal
-	moving     []transferKey            // the others
+	returning  map[*queue][]transferKey // transfers that will return to each source queue, sorted by ordinal
+	moving     []transferKey            // transfers that their target queue will accept
 	deliveries []pendingDelivery
-	others     []ShardSummary // of all shards
+	others     []ShardSummary // summaries of all shards in the backup
 }
 
-// transferKey names an entry of an outbox.
+// transferKey identifies an outbox entry.
 type transferKey struct {
 	from    *Machine
 	to      uint32
@@ -108,10 +108,10 @@ type transferKey struct {
 // ShardSummary is what the backups of other shards need to know about one shard: its queue names and the state of its inboxes.
 type ShardSummary struct {
 	Shard    uint32         `json:"shard"`
-	Queues   []string       `json:"queues"`          // in order
+	Queues   []string       `json:"queues"`          // sorted queue names
 	Ingested uint64         `json:"came,omitzero"`   // number of the latest completed migration from its parent
-	Shards   uint32         `json:"shards,omitzero"` // that the cluster has at least
-	From     []InboxSummary `json:"from"`            // in order
+	Shards   uint32         `json:"shards,omitzero"` // lower bound on the cluster's shard count
+	From     []InboxSummary `json:"from"`            // inboxes, sorted by source
 	// Recovered means that the shard may have forgotten transfers that their sources have settled.
 	Recovered bool `json:"recovered,omitzero"`
 	// AwaitsImport means that a recovery has restarted the shard empty.
@@ -129,7 +129,7 @@ type InboxSummary struct {
 
 // Summary returns what the backups of other shards need to know about this shard.
 func (m *Machine) Summary() ShardSummary {
-	a := ShardSummary{Shard: m.config.Shard, Ingested: m.split.came, Shards: m.split.shards, Recovered: m.recovery.epoch > 0}
+	a := ShardSummary{Shard: m.config.Shard, Ingested: m.split.ingested, Shards: m.split.shards, Recovered: m.recovery.epoch > 0}
 	a.AwaitsImport = m.recovery.awaitsImport
 	queues, _ := m.storedCatalog()
 	a.Queues = slices.Grow(a.Queues, len(queues))
@@ -142,7 +142,7 @@ func (m *Machine) Summary() ShardSummary {
 	return a
 }
 
-// has says whether the queue exists, in whatever shard.
+// has reports whether the queue exists on any shard.
 func (a *Backup) has(queueName string) bool {
 	return slices.ContainsFunc(a.others, func(o ShardSummary) bool {
 		_, found := slices.BinarySearch(o.Queues, queueName)
@@ -150,10 +150,10 @@ func (a *Backup) has(queueName string) bool {
 	})
 }
 
-// hasLeft says whether a queue is on its way to a later shard, and complete there. Then that has its messages in the backup.
-func (a *Backup) hasLeft(m *Machine, q *queue) bool {
+// hasMigrated reports whether the new shard has fully ingested a frozen queue. If so, the new shard's backup lists the messages.
+func (a *Backup) hasMigrated(m *Machine, q *queue) bool {
 	return m.isFrozen(q) && slices.ContainsFunc(a.others, func(o ShardSummary) bool {
-		return o.Shard == m.config.next(q.name) && o.Ingested >= m.split.left
+		return o.Shard == m.config.next(q.name) && o.Ingested >= m.split.migration
 	})
 }
 
@@ -171,7 +171,7 @@ var ErrBarrierMismatch = errors.New("the shards are not at the same backup barri
 // counts as not arrived. If the shards are not at the same barrier, the error is [ErrBarrierMismatch]. The backup is still usable then,
 // but messages in transfer may be missing or duplicated.
 func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error) {
-	a = &Backup{back: map[*queue][]transferKey{}}
+	a = &Backup{returning: map[*queue][]transferKey{}}
 	others := slices.Clone(elsewhere)
 	for _, m := range all {
 		others = append(others, m.Summary())
@@ -196,27 +196,28 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 			}
 		}
 	}
-	for _, moves := range a.back { // order: each is sorted by itself
+	for _, moves := range a.returning { // order: each slice is sorted independently
 		slices.SortFunc(moves, func(a, b transferKey) int { return cmp.Compare(a.ordinal, b.ordinal) })
 	}
 	return a, err
 }
 
-// addTransfers finds the messages that were on their way from a shard to another one.
+// addTransfers assigns each message in one outbox to the queue in which it will end up. It skips messages that the
+// target shard has already accepted.
 func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) error {
 	b, in := m.outboxTo(other.Shard|lane), other.inboxFrom(m.config.Shard|lane)
 	if base := m.recovery.base(); in.first < base || other.Recovered && in.next() < base+b.first {
-		in = inbox{first: b.first} // none has arrived since the recovery of either shard
+		in = inbox{first: b.first} // no transfer has arrived since either shard was recovered
 	} else {
 		in.first -= base
 	}
-	failing := map[uint64]bool{} // move tasks that have a rejected message: the next ones will be withdrawn
+	failing := map[uint64]bool{} // move tasks with a rejected transfer, whose later transfers will be withdrawn
 	for n := b.first; n < b.next; n++ {
 		o, ok := m.outboxEntry(b.to, n)
 		if !ok {
 			return m.err
 		}
-		outcome := Outcome(0) // it has not come
+		outcome := Outcome(0) // zero if the transfer has not arrived
 		if n >= in.first && n < in.next() {
 			outcome = in.outcomes[n-in.first]
 		}
@@ -232,7 +233,7 @@ func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) erro
 		if a.has(o.Target) && outcome != Rejected && !failing[o.task] {
 			a.moving = append(a.moving, key)
 		} else if q := m.queues[o.origin]; q != nil && o.serial >= q.purgedTransfers {
-			a.back[q] = append(a.back[q], key)
+			a.returning[q] = append(a.returning[q], key)
 		}
 	}
 	if in.next() < b.first || in.next() > b.next {
@@ -243,10 +244,10 @@ func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) erro
 	return nil
 }
 
-// outboxEntry reads an entry of an outbox.
+// outboxEntry reads an outbox entry, including a shared message record. A missing entry stops the machine.
 func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool) {
 	if ok = m.get(outboxEntryKey(m.key[:0], to, number), &o); !ok {
-		m.breach("transfer %d to shard %d is missing from the outbox", number, to)
+		m.failInvariant("transfer %d to shard %d is missing from the outbox", number, to)
 	}
 	m.loadRecord(&o, to, number)
 	return o, ok
@@ -255,26 +256,26 @@ func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool)
 // Queue calls f with every message of a queue, in send order, until f returns false.
 func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more bool)) {
 	q := m.queueToBackUp(name)
-	if q == nil || q.stored() == 0 && len(a.back[q]) == 0 || a.hasLeft(m, q) {
+	if q == nil || q.stored() == 0 && len(a.returning[q]) == 0 || a.hasMigrated(m, q) {
 		return
 	}
-	back, more := a.back[q], true
-	comeBack := func(end uint64) {
-		for ; more && len(back) > 0 && back[0].ordinal < end; back = back[1:] {
-			if o, ok := m.outboxEntry(back[0].to, back[0].number); ok {
-				more = f(o.record.archived(name, o.first, o.receives, m.now))
+	returning, more := a.returning[q], true
+	emitReturning := func(end uint64) {
+		for ; more && len(returning) > 0 && returning[0].ordinal < end; returning = returning[1:] {
+			if o, ok := m.outboxEntry(returning[0].to, returning[0].number); ok {
+				more = f(o.record.toBackup(name, o.first, o.receives, m.now))
 			}
 		}
 	}
 	m.eachMessage(q, 0, func(at *stored, r *message) bool {
-		if comeBack(at.ordinal); !more {
+		if emitReturning(at.ordinal); !more {
 			return false
 		}
 		s, _ := m.locate(q, at)
-		more = f(r.archived(name, s.first, s.receives, m.now))
+		more = f(r.toBackup(name, s.first, s.receives, m.now))
 		return more
 	})
-	comeBack(q.next)
+	emitReturning(q.next)
 }
 
 // InTransfer calls f with every message in transfer that its target queue will accept.
@@ -284,7 +285,7 @@ func (a *Backup) InTransfer(f func(*BackupMessage)) {
 		if !ok {
 			return
 		}
-		got := o.record.archived(o.Target, o.first, o.receives, key.from.now)
+		got := o.record.toBackup(o.Target, o.first, o.receives, key.from.now)
 		switch o.Reason {
 		case DeadLetter:
 			got.DeadLetterOf = o.Source

@@ -33,8 +33,8 @@ func (r *catalogName) Code(c *codec.Coder) {
 
 // onDemand is the state of a machine that loads queues on demand.
 type onDemand struct {
-	queues, topics []storedQueue // by name
-	loaded         queue         // the latest one; the next reuses its memory
+	queues, topics []storedQueue // sorted by name
+	loaded         queue         // the most recently loaded queue; the next load overwrites it
 }
 
 // OpenForBackup opens a machine that supports only [Machine.BackupQueues], [Machine.BackupTopics], [Machine.Summary] and [NewBackup].
@@ -43,11 +43,11 @@ func OpenForBackup(store Store, config Config) (*Machine, error) {
 	m := newMachine(store, config)
 	m.loadShard()
 	referenced := map[ID]bool{}
-	m.eachOwn(classTask, func(key, _ []byte) error {
+	m.eachShardKey(classTask, func(key, _ []byte) error {
 		referenced[ID(lastPosition(key).first)] = true
 		return nil
 	})
-	m.eachOwn(classOutboxEntry, func(_, value []byte) error {
+	m.eachShardKey(classOutboxEntry, func(_, value []byte) error {
 		var o outboxEntry
 		err := m.coder.Read(string(value), &o)
 		referenced[o.origin] = true
@@ -57,7 +57,7 @@ func OpenForBackup(store Store, config Config) (*Machine, error) {
 	m.onDemand = &onDemand{queues: queues, topics: topics}
 	for _, s := range m.onDemand.queues {
 		if referenced[s.id] {
-			m.check(m.enterStored(s.id, s.catalog))
+			m.check(m.registerStored(s.id, s.catalog))
 		}
 	}
 	m.loadTasks()
@@ -72,13 +72,13 @@ func (m *Machine) storedCatalog() (queues, topics []storedQueue) {
 	}
 	var c catalogName
 	all := make([]storedQueue, 0, m.count(CatalogBounds())) // growing would allocate five times as much
-	m.eachOwn(classQueue, func(key, value []byte) error {
+	m.eachShardKey(classQueue, func(key, value []byte) error {
 		record := string(value)
 		err := m.coder.Read(record, &c)
 		all = append(all, storedQueue{name: c.name, id: ID(lastNumber(key)), catalog: record})
 		return err
 	})
-	m.eachOwn(classCounts, func(key, value []byte) error {
+	m.eachShardKey(classCounts, func(key, value []byte) error {
 		if i, found := slices.BinarySearchFunc(all, ID(lastNumber(key)), func(s storedQueue, id ID) int { return cmp.Compare(s.id, id) }); found {
 			all[i].counts = string(value)
 		}
@@ -113,7 +113,7 @@ func (m *Machine) queueToBackUp(name string) *queue {
 func (m *Machine) loadStored(q *queue, stored *storedQueue) {
 	q.reset(stored.id, catalog{name: stored.name}, settings{})
 	if stored.counts == "" {
-		m.breach("queue %s has no counters record", q.name)
+		m.failInvariant("queue %s has no counters record", q.name)
 		return
 	}
 	m.check(m.coder.Read(stored.counts, countsRecord{q}))

@@ -9,8 +9,8 @@ import (
 	"sqsd/wire"
 )
 
-// archived is everything that an archive of one shard has.
-func archived(t *testing.T, m *Machine) (queues []BackupQueue, messages []BackupMessage) {
+// backUp returns the contents of a single-shard backup.
+func backUp(t *testing.T, m *Machine) (queues []BackupQueue, messages []BackupMessage) {
 	t.Helper()
 	a, err := NewBackup([]*Machine{m})
 	if err != nil {
@@ -29,7 +29,7 @@ func archived(t *testing.T, m *Machine) (queues []BackupQueue, messages []Backup
 	return queues, messages
 }
 
-// restored is a new machine with what is in an archive, which is brought in twice.
+// restored imports a backup into a new machine. It applies the import twice, to verify that it is idempotent.
 func restored(t *testing.T, at wire.Time, queues []BackupQueue, messages []BackupMessage) *Machine {
 	t.Helper()
 	m, err := Open(newMemoryStore(), Config{})
@@ -56,26 +56,26 @@ func restored(t *testing.T, at wire.Time, queues []BackupQueue, messages []Backu
 	return m
 }
 
-func TestAnArchiveBringsEverythingBackOnce(t *testing.T) {
+func TestBackupRoundTrip(t *testing.T) {
 	m, _ := filled(t)
-	queues, messages := archived(t, m)
+	queues, messages := backUp(t, m)
 	if len(messages) < 10 {
-		t.Fatalf("only %d messages to try", len(messages))
+		t.Fatalf("the fixture has only %d messages", len(messages))
 	}
 	back := restored(t, m.Now(), queues, messages)
-	queuesBack, messagesBack := archived(t, back)
+	queuesBack, messagesBack := backUp(t, back)
 	if !reflect.DeepEqual(queuesBack, queues) || !reflect.DeepEqual(messagesBack, messages) {
 		t.Errorf("restored:\n%+v\n%+v\nwant\n%+v\n%+v", queuesBack, messagesBack, queues, messages)
 	}
-	// Delays and retention go on as if nothing had happened.
+	// Delays and retention periods continue from their original start.
 	retention := 345_600 * second
 	oldest := slices.MinFunc(messages, func(a, b BackupMessage) int { return cmp.Compare(a.Sent, b.Sent) }).Sent
 	round(back, oldest+retention-1, &TickCommand{})
-	if _, all := archived(t, back); len(all) != len(messages) {
+	if _, all := backUp(t, back); len(all) != len(messages) {
 		t.Errorf("%d messages before the oldest expires, want %d", len(all), len(messages))
 	}
 	round(back, m.Now()+retention, &TickCommand{})
-	if _, left := archived(t, back); len(left) != 0 {
+	if _, left := backUp(t, back); len(left) != 0 {
 		t.Errorf("%+v have not expired", left)
 	}
 	if err := back.Check(); err != nil {
@@ -83,7 +83,7 @@ func TestAnArchiveBringsEverythingBackOnce(t *testing.T) {
 	}
 }
 
-func TestARestoredSendIsStillADuplicate(t *testing.T) {
+func TestRestoreKeepsDeduplication(t *testing.T) {
 	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q.fifo"}}
 	send.MessageBody, send.MessageGroupID, send.MessageDeduplicationID = "once", "g", "d"
 	m, err := Open(newMemoryStore(), Config{})
@@ -91,14 +91,14 @@ func TestARestoredSendIsStillADuplicate(t *testing.T) {
 		t.Fatal(err)
 	}
 	round(m, 1000, &wire.CreateQueueRequest{QueueName: "q.fifo"}, send)
-	queues, messages := archived(t, m)
+	queues, messages := backUp(t, m)
 	back := restored(t, 2000, queues, messages)
 	round(back, 1000+dedupInterval-1, send)
-	if _, all := archived(t, back); len(all) != 1 {
+	if _, all := backUp(t, back); len(all) != 1 {
 		t.Errorf("%d messages, want the one that was sent", len(all))
 	}
 	round(back, 1000+dedupInterval, send)
-	if _, all := archived(t, back); len(all) != 2 {
-		t.Errorf("%d messages when the time of duplicates is over, want 2", len(all))
+	if _, all := backUp(t, back); len(all) != 2 {
+		t.Errorf("got %d messages after the deduplication window, want 2", len(all))
 	}
 }

@@ -55,14 +55,16 @@ func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
 	}
 }
 
-// pendingDeliveries calls f with the deliveries in publishing order: those that were forwarded are in another outbox than later ones.
+// pendingDeliveries calls f with the deliveries in publishing order. It must sort them, because a forwarded delivery is in a different
+// outbox than its successors.
 func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 	slices.SortStableFunc(a.deliveries, func(a, b pendingDelivery) int { return cmp.Compare(a.serial, b.serial) })
 	for _, d := range a.deliveries {
 		if o, ok := d.from.outboxEntry(d.to, d.number); ok {
 			r := o.deliveredTo(d.queue)
-			r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:])) // each copy has its own
-			f(r.archived(d.queue, 0, 0, d.from.now))
+			// Give each copy a distinct message ID.
+			r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
+			f(r.toBackup(d.queue, 0, 0, d.from.now))
 		}
 	}
 }

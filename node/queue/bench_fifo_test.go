@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// BenchmarkFIFO measures commands with 1 KiB bodies on a store in memory: one message is sent, received and deleted at a
-// time, in one group or in as many as there are messages.
+// BenchmarkFIFO measures a send, receive and delete of a 1 KiB message on an in-memory store, with a single group and
+// with one group per message.
 func BenchmarkFIFO(b *testing.B) {
 	for _, groups := range []int{1, 1 << 30} {
 		name := map[bool]string{true: "one-group", false: "many-groups"}[groups == 1]

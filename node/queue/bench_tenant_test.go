@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// BenchmarkTenants measures commands with 1 KiB bodies on a store in memory: one message is sent, received and deleted at
-// a time, behind a backlog, in a queue whose messages have no message group id, are all of one tenant, or each of another.
+// BenchmarkTenants measures a send, receive and delete of a 1 KiB message behind a backlog, on an in-memory store. The messages have no
+// message group ID, all the same one, or all different ones.
 func BenchmarkTenants(b *testing.B) {
 	const backlog = 1000
 	for name, tenant := range map[string]func(n int) string{

@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// nullStore takes writes and forgets them, so that benchmarks show the machine's own cost.
+// nullStore discards writes, so that benchmarks measure only the machine.
 type nullStore struct{ record []byte }
 
 func (nullStore) Set(_, _ []byte)                                        {}
@@ -25,7 +25,7 @@ func (s *nullStore) Get([]byte) ([]byte, error) {
 	return append([]byte(nil), s.record...), nil
 }
 
-// benchMachine has a queue, and a store in which every message is a record of 1 KiB.
+// benchMachine returns a machine with one queue, whose store returns a message with the given body for every key.
 func benchMachine(b *testing.B, body string) *Machine {
 	record := message{header: header{enqueued: 1, sent: 1, due: 1}, body: body}
 	store := &nullStore{}
@@ -42,7 +42,7 @@ func benchMachine(b *testing.B, body string) *Machine {
 	return m
 }
 
-// measure runs commands in entries of 64.
+// measure runs command b.N times, with 64 commands per entry.
 func measure(b *testing.B, m *Machine, command func()) {
 	limits := m.limits
 	b.ResetTimer()
@@ -59,7 +59,7 @@ func measure(b *testing.B, m *Machine, command func()) {
 	}
 }
 
-// BenchmarkApply measures commands with 1 KiB bodies, apart from the store.
+// BenchmarkApply measures commands with 1 KiB bodies, excluding the cost of the store.
 func BenchmarkApply(b *testing.B) {
 	ref := wire.QueueRef{Name: "a"}
 	send := &wire.SendMessageRequest{QueueRef: ref}
@@ -78,21 +78,21 @@ func BenchmarkApply(b *testing.B) {
 		m := benchMachine(b, send.MessageBody)
 		measure(b, m, func() { m.Apply(send, true) })
 	})
-	b.Run("send-of-sdk", func(b *testing.B) {
+	b.Run("send-with-attempt", func(b *testing.B) {
 		m := benchMachine(b, send.MessageBody)
 		attempt := *send
 		attempt.Attempt = wire.Attempt{Number: 1}
 		measure(b, m, func() {
-			attempt.Attempt.Call += 0x9e3779b97f4a7c15 // as scattered as digests are
+			attempt.Attempt.Call += 0x9e3779b97f4a7c15 // spread the values like real digests
 			if again, _ := m.OriginalResponse(&attempt); again != nil {
-				b.Fatal("a call is taken for another one")
+				b.Fatal("a new send was treated as a retry")
 			}
 			m.Apply(&attempt, true)
 		})
 	})
 	receive := &wire.ReceiveMessageRequest{QueueRef: ref}
 	for _, want := range []bool{true, false} {
-		name := map[bool]string{true: "receive", false: "receive-unwanted"}[want]
+		name := map[bool]string{true: "receive", false: "receive-on-follower"}[want]
 		b.Run(name, func(b *testing.B) {
 			m := benchMachine(b, send.MessageBody)
 			for range b.N {
@@ -106,8 +106,8 @@ func BenchmarkApply(b *testing.B) {
 		handles := make([]string, b.N)
 		for i := range handles {
 			m.Apply(send, false)
-			answer := m.Apply(receive, true).Response.(*wire.ReceiveMessageResponse)
-			handles[i] = answer.Messages[0].ReceiptHandle
+			resp := m.Apply(receive, true).Response.(*wire.ReceiveMessageResponse)
+			handles[i] = resp.Messages[0].ReceiptHandle
 		}
 		req := &wire.DeleteMessageRequest{QueueRef: ref}
 		measure(b, m, func() {

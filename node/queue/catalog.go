@@ -5,10 +5,10 @@ import (
 	"sqsd/wire"
 )
 
-// defaultAttributes are those of a new standard (false) or FIFO (true) queue. Queues share them until they change one.
+// defaultAttributes holds the attributes of a new standard (false) or FIFO (true) queue. Queues share these slices, copy-on-write.
 var defaultAttributes = map[bool]wire.Pairs{false: wire.DefaultAttributes(false), true: wire.DefaultAttributes(true)}
 
-// createQueue makes a queue, or finds one that does not differ from the request.
+// createQueue creates a queue. It also succeeds if the queue already exists and matches the request.
 func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 	if q, ok := m.names.Get(req.QueueName); ok && !m.isFrozen(q) {
 		if difference := req.Difference(q.attributes, q.tags, m.format < codec.FormatCreateQueueComparison); difference != "" {
@@ -39,7 +39,7 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 		name: req.QueueName, nonce: m.newNonce(req.QueueName), keyspace: m.newNumber(), attributes: attributes, tags: req.Tags,
 		created: m.now, modified: m.now, purged: never,
 	}, settings)
-	m.enter(q)
+	m.register(q)
 	m.saveCatalog(q)
 	m.touch(q)
 	return created(q)
@@ -47,13 +47,13 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 
 func created(q *queue) Result { return Result{Response: &wire.CreateQueueResponse{QueueURL: q.name}} }
 
-// newNumber returns a number that no queue, keyspace or move task has had.
+// newNumber allocates a number that is unique within the shard, for a queue, keyspace, move task or change log entry.
 func (m *Machine) newNumber() uint64 {
 	m.numbers++
 	return m.numbers
 }
 
-func (m *Machine) enter(q *queue) {
+func (m *Machine) register(q *queue) {
 	m.queues[q.id] = q
 	m.directory(q.resource().Kind).Set(q.resource().Name, q)
 	m.timers.push(q)
@@ -64,11 +64,11 @@ func (m *Machine) saveCatalog(q *queue) {
 	m.put(numberKey(m.key[:0], shardKeyspace, classQueue, uint64(q.id)), &q.catalog)
 }
 
-// deleteQueue deletes a queue with everything in it. Its name is rejected for a while.
+// deleteQueue deletes a queue and its messages. A tombstone blocks the name for Limits.DeletedQueueWindow.
 func (m *Machine) deleteQueue(q *queue, _ *wire.DeleteQueueRequest) Result {
 	m.past.add(&q.Statistics)
 	m.removeQueue(q)
-	m.forgetTombstones()
+	m.pruneTombstones()
 	if m.limits.DeletedQueueWindow > 0 {
 		t := tombstone{m.deletions, q.name, m.now}
 		m.deletions++
@@ -124,17 +124,17 @@ func (m *Machine) newKeyspace(q *queue) {
 	q.counts = counts{next: q.next, turnCount: q.turnCount, Statistics: q.Statistics}
 	q.fresh, q.turns, q.delayed = set[run, *run]{}, set[turn, *turn]{}, set[delayed, *delayed]{}
 	q.ages, q.dedupRecords = set[age, *age]{}, set[dedupRecord, *dedupRecord]{}
-	q.ungrouped, q.inFlight, q.sizes = group{}, newFlight(), nil
+	q.ungrouped, q.inFlight, q.sizes = group{}, newInFlightSet(), nil
 }
 
 // AllowName lifts the waiting period after the deletion of a queue, so that its name can be used again at once.
 func (m *Machine) AllowName(name string) { delete(m.deletedNames, name) }
 
-// tombstone is the name of a deleted queue, which is rejected for a while.
+// tombstone blocks the name of a deleted queue for Limits.DeletedQueueWindow.
 type tombstone struct {
 	number uint64
 	name   string
-	at     wire.Time // of the deletion
+	at     wire.Time // deletion time
 }
 
 // Code implements codec.Record.
@@ -148,8 +148,8 @@ func (m *Machine) isBlocked(t tombstone) bool {
 	return m.now-t.at < wire.Time(m.limits.DeletedQueueWindow)
 }
 
-// forgetTombstones deletes up to two tombstones whose time is over. Each deletion of a queue adds one, so they do not pile up.
-func (m *Machine) forgetTombstones() {
+// pruneTombstones deletes up to two expired tombstones. Each queue deletion calls it and adds only one, so tombstones do not accumulate.
+func (m *Machine) pruneTombstones() {
 	for range 2 {
 		if len(m.tombstones) == 0 || m.isBlocked(m.tombstones[0]) {
 			return

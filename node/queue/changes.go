@@ -1,26 +1,26 @@
 package queue
 
-// changes are what Flush has to save, and the queues to report by Changed.
+// changes tracks the dirty state that Flush must write, and the queues that Changed must report.
 type changes struct {
 	shard, outboxes bool
 	queues          []*queue
 	groups          []*group
-	reports         []ID // queues in which more became visible
+	reports         []ID // queues that were deleted or have more receivable messages
 }
 
-// touch is called after every change of a queue by a command or by time. Nothing may be due in the queue any more.
+// touch must be called after a command or timer modifies a queue. It calls markChanged and asserts that no timer of the queue is overdue.
 func (m *Machine) touch(q *queue) {
 	if q.deleted || m.err != nil {
 		return
 	}
-	m.touchAgain(q)
+	m.markChanged(q)
 	if q.due <= m.now {
-		m.breach("queue %s has a timer due at %d that has not fired by %d", q.name, q.due, m.now)
+		m.failInvariant("queue %s has a timer due at %d that has not fired by %d", q.name, q.due, m.now)
 	}
 }
 
-// touchAgain is touch for a queue in which something may still be due.
-func (m *Machine) touchAgain(q *queue) {
+// markChanged marks a queue dirty, reschedules its timer and reports newly receivable messages. Unlike touch, it allows overdue timers.
+func (m *Machine) markChanged(q *queue) {
 	if !q.changed {
 		q.changed = true
 		m.changes.queues = append(m.changes.queues, q)
@@ -34,11 +34,11 @@ func (m *Machine) touchAgain(q *queue) {
 		q.due = due
 		m.timers.fix(q)
 	}
-	m.notice(q)
+	m.reportIfReceivable(q)
 }
 
-// notice reports a queue if more messages can be received than before.
-func (m *Machine) notice(q *queue) {
+// reportIfReceivable reports a queue to Changed if its number of receivable messages has grown since the previous call.
+func (m *Machine) reportIfReceivable(q *queue) {
 	n := q.receivable(m.limits.MaxInFlight)
 	if n > q.seen {
 		m.report(q)
@@ -71,7 +71,7 @@ func (m *Machine) Changed(f func(ID)) {
 	}
 }
 
-// save writes what the round has changed.
+// save writes the groups, counters and shard records that the round has modified.
 func (m *Machine) save() {
 	m.flushing = true
 	defer func() { m.flushing = false }()
@@ -81,7 +81,7 @@ func (m *Machine) save() {
 		c.groups[i] = nil
 	}
 	if len(m.groups) > idlePages*m.config.PageKeys {
-		m.probe(probeGroupsForgotten)
+		m.probe(probeGroupCacheCleared)
 		clear(m.groups)
 	}
 	for i, q := range c.queues {

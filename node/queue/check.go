@@ -59,7 +59,7 @@ func (m *Machine) Check() error {
 	return errors.Join(err, m.err)
 }
 
-// keyspaces returns those that have messages.
+// keyspaces returns the non-empty keyspaces in ascending order, excluding the shard's own.
 func (m *Machine) keyspaces() (numbers []uint64) {
 	for next := uint64(shardKeyspace + 1); next != 0; {
 		from := next
@@ -73,7 +73,7 @@ func (m *Machine) keyspaces() (numbers []uint64) {
 	return numbers
 }
 
-// checkOutboxes returns all moves that are not settled.
+// checkOutboxes verifies that the store holds exactly the unsettled transfers, and returns them.
 func (m *Machine) checkOutboxes() (moves []outboxEntry, err error) {
 	for _, b := range m.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
@@ -90,7 +90,7 @@ func (m *Machine) checkOutboxes() (moves []outboxEntry, err error) {
 	return moves, nil
 }
 
-// count is the number of keys in a range.
+// count returns the number of keys in [lo, hi).
 func (m *Machine) count(lo, hi []byte) (n int) {
 	m.each(lo, hi, func(_, _ []byte) (bool, error) {
 		n++
@@ -99,16 +99,16 @@ func (m *Machine) count(lo, hi []byte) (n int) {
 	return n
 }
 
-// checkQueue compares a queue with its store, as a machine that was just opened reads it, and with the moves of the shard.
+// checkQueue verifies a queue against the store, a freshly opened machine and the shard's unsettled transfers.
 func (m *Machine) checkQueue(q *queue, rebuilt *Machine, moves []outboxEntry) error {
 	c := &queueCheck{Machine: m, queue: q, now: m.now, rebuilt: rebuilt, other: rebuilt.queues[q.id], waits: map[string]*group{}}
 	if m.isFrozen(q) {
-		c.now = 0 // nothing is due
+		c.now = 0 // a frozen queue's timers are paused, so none is overdue
 		if slices.ContainsFunc(moves, func(o outboxEntry) bool { return o.origin == q.id }) {
 			return fmt.Errorf("queue %s is frozen for a cutover but still has messages in transfer", q.name)
 		}
 	}
-	findMoves := func() error { return c.holdForTransfers(moves) }
+	findMoves := func() error { return c.expectTransfers(moves) }
 	for _, run := range [...]func() error{c.checkCounts, findMoves, c.checkInFlight, c.checkSets, c.checkGroups, c.checkMessages} {
 		if err := errors.Join(run(), m.err, rebuilt.err); err != nil {
 			return fmt.Errorf("%s: %w", q.resource(), err)
@@ -121,13 +121,13 @@ func (m *Machine) checkQueue(q *queue, rebuilt *Machine, moves []outboxEntry) er
 type queueCheck struct {
 	*Machine
 	*queue
-	now     wire.Time // of the queue
+	now     wire.Time // the time against which deadlines are checked
 	rebuilt *Machine
 	other   *queue            // the same queue in the rebuilt machine
-	waits   map[string]*group // held and leaving of groups as they should be, for those that are not checked yet
-	runs    []run             // of fresh messages that are not checked yet, without lastRun
-	located int               // messages that sets, groups and runs have
-	keys    int               // in the queue's keyspace, without the records of messages
+	waits   map[string]*group // expected blockers and inTransfer counts of the unchecked groups
+	runs    []run             // unchecked runs of fresh messages, excluding lastRun
+	located int               // number of messages found in sets, groups and runs
+	keys    int               // number of keys accounted for, excluding message records
 	sums    groupSums
 }
 
@@ -148,15 +148,15 @@ func (c *queueCheck) checkInFlight() error {
 		return fmt.Errorf("in-flight count differs: memory has %d, the store has %d", c.inFlight.len(), c.other.inFlight.len())
 	}
 	for _, s := range c.inFlight.byEnd.items {
-		is, was := *s, state{}
+		got, want := *s, state{}
 		if o := c.other.inFlight.find(s.ordinal); o != nil {
-			was = *o
+			want = *o
 		}
-		if is.slot, was.slot = 0, 0; is != was || s.until <= c.now || c.inFlight.find(s.ordinal) != s {
-			return fmt.Errorf("in-flight message differs: memory has %+v, the store has %+v", is, was)
+		if got.slot, want.slot = 0, 0; got != want || s.until <= c.now || c.inFlight.find(s.ordinal) != s {
+			return fmt.Errorf("in-flight message differs: memory has %+v, the store has %+v", got, want)
 		}
 		if c.isFIFO {
-			c.hold(s.group, s.ordinal)
+			c.block(s.group, s.ordinal)
 		}
 	}
 	c.located += c.inFlight.len()
@@ -201,12 +201,12 @@ func (c *queueCheck) checkSets() error {
 // checkSet reads a set from the store and compares its first elements with those in memory.
 func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check func(*E) error) error {
 	n := 0
-	lo, hi := P(new(E)).prefix(nil, c.keyspace), lastOfAll.append(P(new(E)).prefix(nil, c.keyspace))
+	lo, hi := P(new(E)).prefix(nil, c.keyspace), maxPosition.append(P(new(E)).prefix(nil, c.keyspace))
 	c.each(lo, hi, func(key, value []byte) (bool, error) {
 		var e E
-		P(&e).find(key)
+		P(&e).parseKey(key)
 		err := c.coder.Read(string(value), P(&e))
-		if n++; err == nil && n <= s.known() && e != *s.at(n - 1) {
+		if n++; err == nil && n <= s.cached() && e != *s.at(n - 1) {
 			err = fmt.Errorf("element %d of the %T set differs: memory has %+v, the store has %+v", n, e, *s.at(n - 1), e)
 		}
 		if err == nil {
@@ -215,33 +215,33 @@ func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check fun
 		return true, err
 	})
 	c.keys += n
-	if n != int(s.count) || s.known() > n || s.known() < n && !s.more || n > 0 && s.known() == 0 {
-		return fmt.Errorf("the counter is %d for the %T set, but %d elements are cached and %d are stored", s.count, *new(E), s.known(), n)
+	if n != int(s.count) || s.cached() > n || s.cached() < n && !s.more || n > 0 && s.cached() == 0 {
+		return fmt.Errorf("the counter is %d for the %T set, but %d elements are cached and %d are stored", s.count, *new(E), s.cached(), n)
 	}
 	return nil
 }
 
-// checkMessages finds every message in one of the sets, groups or runs. These have as many elements as there are messages, so
+// checkMessages verifies that every message is in a set, group or run. It also compares the totals, which proves that
 // no message is in two of them.
 func (c *queueCheck) checkMessages() error {
 	n := 0
 	c.eachStored(c.queue, 0, c.next, func(at stored) bool {
 		n++
 		if !c.find(&at) || at.ordinal < c.oldest.first || at.enqueued < wire.Time(c.oldest.second) {
-			c.breach("message %+v is in no index, or precedes the recorded oldest message %v", at, c.oldest)
+			c.failInvariant("message %+v is in no index, or precedes the recorded oldest message %v", at, c.oldest)
 		}
 		return true
 	})
 	if n != c.located || n != c.stored() {
 		return fmt.Errorf("the store has %d messages, the indexes have %d and the counters say %d", n, c.located, c.stored())
 	}
-	if there := c.count(classKey(nil, c.keyspace, 0), classKey(nil, c.keyspace, classChange)); there != c.keys+n {
-		return fmt.Errorf("the keyspace has %d keys, but only %d are accounted for", there, c.keys+n)
+	if total := c.count(classKey(nil, c.keyspace, 0), classKey(nil, c.keyspace, classChange)); total != c.keys+n {
+		return fmt.Errorf("the keyspace has %d keys, but only %d are accounted for", total, c.keys+n)
 	}
 	return nil
 }
 
-// find says whether a message is somewhere. Messages must be asked for in their order.
+// find reports whether a message is in any index. Calls must be in ascending ordinal order.
 func (c *queueCheck) find(at *stored) bool {
 	for len(c.runs) > 0 && c.runs[0].end <= at.ordinal {
 		c.runs = c.runs[1:]

@@ -9,16 +9,16 @@ import (
 // groupSums are the sums over the groups of a queue.
 type groupSums struct{ visible, ready, turns uint64 }
 
-// groupCheck is a group as its messages say it should be.
+// groupCheck is the expected state of a group, computed from its messages.
 type groupCheck struct {
 	group
-	known *group // the one in memory, or nil
+	cached *group // the cached group, or nil
 }
 
-// hold notes that a message holds back its group.
-func (c *queueCheck) hold(name string, ordinal uint64) {
+// block records that a message is expected to block its group.
+func (c *queueCheck) block(name string, ordinal uint64) {
 	g := c.waiting(name)
-	g.held = append(g.held, ordinal)
+	g.blockers = append(g.blockers, ordinal)
 }
 
 func (c *queueCheck) waiting(name string) *group {
@@ -28,17 +28,17 @@ func (c *queueCheck) waiting(name string) *group {
 	return c.waits[name]
 }
 
-// holdForTransfers notes what messages in transfer to other shards hold back. Those of a move task are in group.held only if an entry of
-// the first format has sent them.
-func (c *queueCheck) holdForTransfers(moves []outboxEntry) error {
+// expectTransfers records which groups should be blocked by messages in transfer. A move task's transfer is in group.blockers only if it
+// started before codec.FormatTaskGroupTransfers.
+func (c *queueCheck) expectTransfers(moves []outboxEntry) error {
 	for _, o := range moves {
 		name := o.record.group
 		switch {
 		case !c.isFIFO || o.origin != c.id || o.serial < c.purgedTransfers:
-		case o.task != 0 && !slices.Contains(c.rebuilt.group(c.other, name).held, o.ordinal):
-			c.waiting(name).leaving++
+		case o.task != 0 && !slices.Contains(c.rebuilt.group(c.other, name).blockers, o.ordinal):
+			c.waiting(name).inTransfer++
 		default:
-			c.hold(name, o.ordinal)
+			c.block(name, o.ordinal)
 		}
 	}
 	return nil
@@ -50,7 +50,7 @@ func (c *queueCheck) checkGroups() (err error) {
 	g := c.beginGroup("")
 	c.each(classKey(nil, c.keyspace, classVisible), classKey(nil, c.keyspace, classVisible+1), func(key, value []byte) (bool, error) {
 		var s state
-		s.find(key)
+		s.parseKey(key)
 		bad := c.coder.Read(string(value), &s)
 		if g.id != s.group {
 			err = errors.Join(err, c.endGroup(g))
@@ -59,7 +59,7 @@ func (c *queueCheck) checkGroups() (err error) {
 		return true, errors.Join(bad, g.add(&s))
 	})
 	err = errors.Join(err, c.endGroup(g))
-	for name := range c.waits { // order: each is checked by itself
+	for name := range c.waits { // order: each group is checked independently
 		err = errors.Join(err, c.endGroup(c.beginGroup(name)))
 	}
 	if is := (groupSums{c.visible, c.ready, c.turns.count}); err == nil && is != c.sums {
@@ -69,38 +69,41 @@ func (c *queueCheck) checkGroups() (err error) {
 }
 
 func (c *queueCheck) beginGroup(name string) *groupCheck {
-	is := c.waiting(name)
-	g := &groupCheck{group: group{id: name, held: is.held, leaving: is.leaving}, known: c.Machine.groups[groupKey{c.keyspace, name}]}
-	if name == "" {
-		g.known = &c.ungrouped
+	want := c.waiting(name)
+	g := &groupCheck{
+		group:  group{id: name, blockers: want.blockers, inTransfer: want.inTransfer},
+		cached: c.Machine.groups[groupKey{c.keyspace, name}],
 	}
-	slices.Sort(g.held)
+	if name == "" {
+		g.cached = &c.ungrouped
+	}
+	slices.Sort(g.blockers)
 	delete(c.waits, name)
 	return g
 }
 
-// add adds the next message of the group.
+// add counts the group's next visible message and compares it with the cached copy.
 func (g *groupCheck) add(s *state) error {
 	n := int(g.visible.count)
 	if n == 0 {
 		g.visible.load(0, *s)
 	}
 	g.visible.count++
-	if g.known != nil && n < g.known.visible.known() && *s != *g.known.visible.at(n) {
-		return fmt.Errorf("message %d of group %q differs: memory has %+v, the store has %+v", n, g.id, *g.known.visible.at(n), *s)
+	if g.cached != nil && n < g.cached.visible.cached() && *s != *g.cached.visible.at(n) {
+		return fmt.Errorf("message %d of group %q differs: memory has %+v, the store has %+v", n, g.id, *g.cached.visible.at(n), *s)
 	}
 	return nil
 }
 
-// endGroup compares a group with its record, and that with the group in memory.
+// endGroup compares the expected state of a group with its stored record and its cached copy.
 func (c *queueCheck) endGroup(g *groupCheck) error {
 	c.located += int(g.visible.count)
 	c.keys += int(g.visible.count)
 	c.sums.visible += g.visible.count
 	c.sums.ready += g.receivable()
 	stored := c.rebuilt.group(c.other, g.id)
-	for _, is := range []*group{stored, g.known} {
-		if is != nil && (!slices.Equal(g.held, is.held) || g.leaving != is.leaving || g.visible.count != is.visible.count ||
+	for _, is := range []*group{stored, g.cached} {
+		if is != nil && (!slices.Equal(g.blockers, is.blockers) || g.inTransfer != is.inTransfer || g.visible.count != is.visible.count ||
 			g.visible.first() != is.visible.first() || is.turn != stored.turn) {
 			return fmt.Errorf("group %q is %+v and is stored as %+v, want %+v", g.id, is, stored, g)
 		}
@@ -108,7 +111,7 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 	if g.id == "" {
 		return nil
 	}
-	c.keys++ // its record
+	c.keys++ // the group's record
 	t := stored.turn
 	if !stored.saved || g.receivable() > 0 && (!c.get(elementKey(nil, c.keyspace, &t), &t) || t.group != g.id) {
 		return fmt.Errorf("group %q has no record or no turn", g.id)

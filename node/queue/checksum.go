@@ -7,11 +7,12 @@ import (
 	"sqsd/node/codec"
 )
 
-// From format 4 the machine keeps a running checksum of its writes, and of the counters of each queue that it touches. The checksum is
-// replicated state, so all replicas have the same one after the same entry, and a replica that has once differed always will. It leaves out
-// what Flush writes, because each replica flushes at other times.
+// From format 4 the machine keeps a running checksum of its writes and of the counters of each queue that it touches. The checksum is
+// replicated state: all replicas have the same value after the same entry, and a divergence persists. It excludes the writes of Flush,
+// because replicas flush at different log positions.
 
-// checksumBytes is how much of a value counts, besides its length. That covers the header of a message; its body comes from the log.
+// checksumBytes is the length of the value prefix that is checksummed, along with the value's length. It covers a message's header; the
+// body comes from the log.
 const checksumBytes = 128
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestTheChecksumKeepsADifferenceThatTheStateHasLost(t *testing.T) {
+func TestChecksumRetainsDivergence(t *testing.T) {
 	checksumAfter := func(body string) uint64 {
 		m := openMachine(t)
 		ref := wire.QueueRef{Name: "q"}
@@ -23,11 +23,11 @@ func TestTheChecksumKeepsADifferenceThatTheStateHasLost(t *testing.T) {
 	}
 }
 
-func TestTheOrderOfMoveTasksSurvivesARestart(t *testing.T) {
+func TestMoveTaskOrderSurvivesRestart(t *testing.T) {
 	s := newTestShard(t, 0, createSource, sendOne, &wire.CreateQueueRequest{QueueName: "b"},
 		&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "b"}, NewMessage: sendOne.NewMessage})
 	for _, source := range []string{"b", "a"} {
-		s.do(&wire.StartMessageMoveTaskRequest{Source: source, DestinationARN: wire.QueueARN("r", "0", "elsewhere")}) // which runs Check
+		s.do(&wire.StartMessageMoveTaskRequest{Source: source, DestinationARN: wire.QueueARN("r", "0", "elsewhere")}) // do runs Check
 	}
 	if len(s.busy) != 2 {
 		t.Errorf("%d queues have an active task, want 2", len(s.busy))

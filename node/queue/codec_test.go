@@ -8,7 +8,7 @@ import (
 	"sqsd/node/codec"
 )
 
-// FuzzDecodeCommand: whatever the bytes are, decoding does not panic, and what decodes encodes to the same bytes.
+// FuzzDecodeCommand checks that decoding never panics, and that every decodable input re-encodes to the same bytes.
 func FuzzDecodeCommand(f *testing.F) {
 	for _, cmd := range goldenCommands() {
 		f.Add(AppendCommand(nil, cmd))
@@ -19,7 +19,7 @@ func FuzzDecodeCommand(f *testing.F) {
 			return
 		}
 		if again := AppendCommand(nil, cmd); !bytes.Equal(again, data) {
-			t.Errorf("%x decodes to %+v, which is %x", data, cmd, again)
+			t.Errorf("%x decodes to %+v, which encodes to %x", data, cmd, again)
 		}
 	})
 }
@@ -42,12 +42,12 @@ func FuzzDecodeResult(f *testing.F) {
 			return
 		}
 		if again := encodeResult(result); !bytes.Equal(again, data) {
-			t.Errorf("%x decodes to %+v, which is %x", data, result, again)
+			t.Errorf("%x decodes to %+v, which encodes to %x", data, result, again)
 		}
 	})
 }
 
-// FuzzRecords is the same for what stands in the store and in entries: each value is read as every kind of record.
+// FuzzRecords is like FuzzDecodeCommand for stored records and stamps. It decodes each input as every record type.
 func FuzzRecords(f *testing.F) {
 	for _, r := range goldenRecords() {
 		f.Add(codec.Append(nil, r))
@@ -59,13 +59,13 @@ func FuzzRecords(f *testing.F) {
 				continue
 			}
 			if again := codec.Append(nil, back); !bytes.Equal(again, data) {
-				t.Errorf("%x is read as %T %+v, which is %x", data, back, back, again)
+				t.Errorf("%x decodes to %T %+v, which encodes to %x", data, back, back, again)
 			}
 		}
 	})
 }
 
-// FuzzHandle: a text is a handle only if it is that handle's one spelling.
+// FuzzHandle checks that parseHandle accepts only the canonical encoding of a handle.
 func FuzzHandle(f *testing.F) {
 	good := handle{nonce: 2, ordinal: 3, token: 4}.String()
 	f.Add(good)
@@ -78,7 +78,7 @@ func FuzzHandle(f *testing.F) {
 	})
 }
 
-func TestTruncatedOrUnknownCommandsAreRejected(t *testing.T) {
+func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	for _, cmd := range goldenCommands() {
 		data := AppendCommand(nil, cmd)
 		for n := range data {
@@ -95,7 +95,7 @@ func TestTruncatedOrUnknownCommandsAreRejected(t *testing.T) {
 	}
 }
 
-func TestAnyChangedCharacterMakesAHandleInvalid(t *testing.T) {
+func TestHandleDetectsCorruption(t *testing.T) {
 	good := handle{nonce: 2, ordinal: 3, token: 4}.String()
 	for i := range good {
 		for _, c := range []byte("A_-9z\n=+") {

@@ -10,29 +10,29 @@ import (
 
 // command is a row of the table of commands and reads.
 type command struct {
-	// code stands for the command in the log and in frames. A code never changes its meaning or its layout: a new layout gets a new
-	// code.
+	// code identifies the command in the log and in frames. Its meaning and layout never change: a new layout gets a new code.
 	code byte
-	// since is the data format that introduced the command. Until its shard writes that format, calls of clients are rejected. A replica
-	// must not propose it by itself before that either: one of an older version would stop at it.
+	// since is the data format that introduced the command. Until the shard reaches that format, client requests are rejected and replicas
+	// must not propose the command, because an older binary could not apply it.
 	since codec.Format
-	// reads says that it changes nothing, so it is never in the log.
+	// reads is true for read-only requests, which are never logged.
 	reads bool
-	// grows says that it adds something to the store that only clients remove.
+	// grows is true if the command stores data that stays until a client removes it.
 	grows bool
-	// pipelines says that it affects only messages, so a leader may propose the next entry before this command is applied.
+	// pipelines is true if the command affects only messages, so a leader may propose the next entry before this one is applied.
 	pipelines bool
 
-	make    func() wire.Request
-	layout  func(*codec.Coder, wire.Request)
-	missing func() *wire.Error // the error if its queue or topic does not exist; nil if the command succeeds then
+	make   func() wire.Request
+	layout func(*codec.Coder, wire.Request)
+	// missing returns the error for a nonexistent queue or topic. If missing is nil, the command succeeds as a no-op.
+	missing func() *wire.Error
 
-	// One of these applies it: queue if it needs a queue or a topic, else shard.
+	// Exactly one handler is set: queue if the command addresses an existing queue or topic, and shard otherwise.
 	queue func(*Machine, *queue, wire.Request) Result
 	shard func(*Machine, wire.Request) Result
 }
 
-// commands are all actions. To add one, add a row.
+// commands lists every request that the machine handles. To add a request, add a row.
 var commands = [...]command{
 	onShard(1, codec.Format1, layoutCreateQueue, (*Machine).createQueue),
 	onQueue(2, codec.Format1, layoutRef, (*Machine).deleteQueue),
@@ -68,7 +68,7 @@ var commands = [...]command{
 	// 32 is attemptCode.
 	onShard(33, codec.FormatRegistry, func(c *codec.Coder, r *PutNodesCommand) { layoutNodes(c, &r.Nodes) }, (*Machine).putNodes),
 	onShard(34, codec.FormatRegistry, func(*codec.Coder, *GetNodesCommand) {}, (*Machine).getNodes).reading(),
-	onShard(35, codec.FormatSplits, layoutSplit, (*Machine).learnShards),
+	onShard(35, codec.FormatSplits, layoutSplit, (*Machine).announceShards),
 	onShard(36, codec.FormatSplits, func(c *codec.Coder, r *CopyCommand) { c.String(&r.QueueName) }, (*Machine).beginCopy),
 	onShard(37, codec.FormatSplits, layoutIngest, (*Machine).ingest),
 	onShard(38, codec.FormatSplits, func(*codec.Coder, *FreezeCommand) {}, (*Machine).freezeMigrating),
@@ -116,7 +116,7 @@ func addCommand(c *command) {
 	commandsByType[reflect.TypeOf(c.make())] = c
 }
 
-// commandOf is the row of a request; nil if there is none.
+// commandOf returns the table row for a request, or nil if its type is unknown.
 func commandOf(req wire.Request) *command { return commandsByType[reflect.TypeOf(req)] }
 
 // request is a pointer to a request of type R.
@@ -170,7 +170,7 @@ func (c command) pipelined() command {
 	return c
 }
 
-// ofTask says that the queue is the source of a move task.
+// ofTask marks a command that addresses the source queue of a move task, for which SQS has a different not-found error.
 func (c command) ofTask() command {
 	c.missing = func() *wire.Error {
 		return wire.Errorf(wire.ResourceNotFound, "The source queue of the move task does not exist.")
@@ -208,9 +208,8 @@ func MinFormat(req wire.Request) byte {
 	return 0
 }
 
-// AppendCommand appends the encoding of a request or an internal command to dst. What only the front end needs is left
-// out: the queue's URL, page tokens, the account of GetQueueUrl and the names of the attributes that are asked for.
-// It panics on a type that is not known.
+// AppendCommand appends the encoding of a request or an internal command to dst. It omits the fields that only the front end needs: the
+// queue URL, page tokens, the account of GetQueueUrl and the requested attribute names. It panics on an unknown type.
 func AppendCommand(dst []byte, req wire.Request) []byte {
 	c := commandOf(req)
 	if c == nil {
@@ -222,7 +221,7 @@ func AppendCommand(dst []byte, req wire.Request) []byte {
 	return codec.Append(append(dst, c.code), coded{c, req})
 }
 
-// DecodeCommand reads what AppendCommand wrote. A send shares the memory of data, which must never change again.
+// DecodeCommand decodes the output of AppendCommand. A decoded send aliases data, so the caller must not modify data afterwards.
 func DecodeCommand(data []byte) (wire.Request, error) {
 	if len(data) == 0 {
 		return nil, codec.ErrShort
@@ -249,7 +248,7 @@ func DecodeCommand(data []byte) (wire.Request, error) {
 	return req, nil
 }
 
-// coded is a request with its layout.
+// coded adapts a request to codec.Record.
 type coded struct {
 	*command
 	req wire.Request

@@ -8,7 +8,7 @@ import (
 // redrive is a queue's redrive policy; the zero value is a queue without one.
 type redrive struct {
 	target      string // name of the dead-letter queue
-	maxReceives uint32 // how often a message is delivered before it moves
+	maxReceives uint32 // number of receives after which a message is dead-lettered
 }
 
 func parseRedrive(attributes wire.Pairs) (redrive, *wire.Error) {
@@ -29,7 +29,7 @@ func parseRedrive(attributes wire.Pairs) (redrive, *wire.Error) {
 //
 // The dead-letter queue may be on another shard, so commands do not make this check and must cope with a policy that names any queue.
 func CheckRedriveTarget(policy wire.RedrivePolicy, sourceARN string, target wire.Pairs) *wire.Error {
-	refused := func(why string) *wire.Error {
+	reject := func(why string) *wire.Error {
 		return wire.BadValue(wire.AttrRedrivePolicy, policy.String(), why)
 	}
 	region, account, source, _ := wire.ParseARN(sourceARN)
@@ -37,13 +37,13 @@ func CheckRedriveTarget(policy wire.RedrivePolicy, sourceARN string, target wire
 	switch {
 	case targetRegion != region || targetAccount != account:
 		wanted := wire.QueueARN(region, account, name)
-		return refused("The dead-letter queue must be in the same account and region: " + wanted + ".")
+		return reject("The dead-letter queue must be in the same account and region: " + wanted + ".")
 	case wire.IsFIFO(name) != wire.IsFIFO(source):
-		return refused("The dead-letter queue must be of the same type as the queue.")
+		return reject("The dead-letter queue must be of the same type as the queue.")
 	case name == source:
 		return nil
 	case target == nil:
-		return refused("The dead-letter queue does not exist.")
+		return reject("The dead-letter queue does not exist.")
 	}
 	text, _ := target.Get(wire.AttrRedriveAllowPolicy)
 	allow, err := wire.ParseRedriveAllowPolicy(text)
@@ -51,22 +51,20 @@ func CheckRedriveTarget(policy wire.RedrivePolicy, sourceARN string, target wire
 		return err
 	}
 	if !allow.Allows(sourceARN) {
-		return refused("The redrive allow policy of the dead-letter queue does not permit this queue.")
+		return reject("The redrive allow policy of the dead-letter queue does not permit this queue.")
 	}
 	return nil
 }
 
-// maxMovesPerReceive is how many messages a receive moves to the dead-letter queue before it ends with what it has
-// taken, so that no receive takes long.
+// maxMovesPerReceive bounds the work of a receive. After dead-lettering this many messages, it returns the messages collected so far.
 const maxMovesPerReceive = wire.MaxReceiveMessages
 
-// moveToDeadLetters moves a message that was taken out to the dead-letter queue, if it was received too often. It returns
-// false if the message is to be delivered: also if there is no such queue, or if that does not allow it any more, because a
-// message is never dropped for that. A queue that names itself has no dead-letter queue. If the queue belongs to another shard,
-// that shard may reject the message; then it comes back.
+// moveToDeadLetters moves a detached message to the dead-letter queue if it has reached the maximum receive count, and reports whether it
+// did. If the dead-letter queue is missing, denies the source or is the source itself, the message goes to the consumer; it is never
+// dropped. A dead-letter queue on another shard may reject the transfer later, which returns the message to q.
 func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	to := q.redrive
-	if to.target == "" || to.target == q.name || s.receives < to.maxReceives || s.stays {
+	if to.target == "" || to.target == q.name || s.receives < to.maxReceives || s.bounced {
 		return false
 	}
 	target, _ := m.names.Get(to.target)
@@ -81,19 +79,18 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	}
 	r := m.readMessage(q, s.ordinal)
 	if !local {
-		m.startTransfer(q, g, s, outboxEntry{stays: true, Transfer: Transfer{Target: to.target, Reason: DeadLetter, record: r}})
+		m.startTransfer(q, g, s, outboxEntry{bounced: true, Transfer: Transfer{Target: to.target, Reason: DeadLetter, record: r}})
 		return true
 	}
 	m.emit(q, s.ordinal, Event{Kind: DeadLettered, Target: to.target})
 	q.DeadLettered++
 	m.erase(q, s)
 	r.source = q.name
-	m.takeIn(target, &r, s.first, s.receives)
+	m.addDeadLetter(target, &r, s.first, s.receives)
 	return true
 }
 
-// allows says whether the redrive allow policy of a dead-letter queue lets it take messages of a source. Entries of the first format did
-// not ask it.
+// allows reports whether the RedriveAllowPolicy of q permits dead letters from source.
 func (m *Machine) allows(q *queue, source string) bool {
 	text, found := q.attributes.Get(wire.AttrRedriveAllowPolicy)
 	if !found || m.format < codec.FormatRedriveAllowCheck {
@@ -103,11 +100,12 @@ func (m *Machine) allows(q *queue, source string) bool {
 	return err != nil || policy.Allows(m.arn(source))
 }
 
-// takeIn adds a message to its dead-letter queue. The message keeps its receive count. In a standard queue it also keeps the
-// time at which it was sent, and may be too old for its new queue; the other shard's clock may be ahead, so the time is at
-// most now. In a FIFO queue its retention starts again, and its deduplication id is its message id, so it is never a duplicate
-// (sqs-semantics 5.2).
-func (m *Machine) takeIn(q *queue, r *message, first wire.Time, receives uint32) {
+// addDeadLetter adds a message to its dead-letter queue and preserves its receive count (sqs-semantics 5.2).
+//
+// In a standard queue the message keeps its send time, so it may expire on arrival. That time is capped at now, because the source shard's
+// clock may be ahead. In a FIFO queue the retention period restarts and the message ID becomes the deduplication ID, so the message is
+// never a duplicate.
+func (m *Machine) addDeadLetter(q *queue, r *message, first wire.Time, receives uint32) {
 	r.sent, r.due = min(r.sent, m.now), m.now
 	if q.isFIFO {
 		if r.sent < m.now && r.firstSent == 0 && m.format >= codec.FormatOriginalSentTime {

@@ -5,30 +5,31 @@ import (
 	"sqsd/wire"
 )
 
-// dedupRecord says that a FIFO queue remembers an accepted send, or a receive that can be repeated. Records are ordered by
-// age, so that old ones are easily found and deleted. That only saves space: whoever looks up a send or a receive compares the
-// time. So nobody has to wait for it: each new record takes the place of an old one, and sweeps delete the rest, a few in each entry.
+// dedupRecord indexes an acceptedSend or a receive attempt of a FIFO queue by age, so that expired ones are cheap to find.
+//
+// Lookups compare timestamps, so deletion only reclaims space and can be lazy: each new record deletes one expired record, and sweeps
+// delete the rest in bounded batches.
 type dedupRecord struct {
-	at     wire.Time // of the send or receive
+	at     wire.Time // time of the send or receive
 	number uint64
 	class  byte // classSend or classAttempt
 	group  string
-	id     string // deduplication id or attempt id
+	id     string // deduplication ID or receive attempt ID
 }
 
 // dedupCounts are a queue's counters for deduplication.
 type dedupCounts struct {
-	recorded     uint64    // records so far
-	sendsByScope [2]uint64 // accepted sends, by the scope of their deduplication id
-	swept        wire.Time // the next sweep comes after it
+	recorded     uint64    // number of the latest dedupRecord
+	sendsByScope [2]uint64 // number of stored acceptedSend records, indexed by scopeOf
+	swept        wire.Time // no sweep runs until after this time
 }
 
 const (
 	// dedupInterval is how long accepted sends and receive attempts are remembered, in ms (sqs-semantics 4.2, 4.5).
 	dedupInterval = 300 * second
-	// sweepEvery is how often old records are deleted, in ms.
+	// sweepEvery is the interval between sweeps of expired records.
 	sweepEvery = second
-	// maxSwept is how many records are deleted at a time, unless Limits.DueBatch is less.
+	// maxSwept is the maximum number of records that one sweep deletes. Limits.DueBatch can lower it.
 	maxSwept = 256
 )
 
@@ -38,7 +39,7 @@ func (e *dedupRecord) prefix(dst []byte, keyspace uint64) []byte {
 	return classKey(dst, keyspace, classDedupRecord)
 }
 
-func (e *dedupRecord) find(key []byte) {
+func (e *dedupRecord) parseKey(key []byte) {
 	p := lastPosition(key)
 	e.at, e.number = wire.Time(p.first), p.second
 }
@@ -54,8 +55,8 @@ func (e *dedupRecord) Code(c *codec.Coder) {
 	}
 }
 
-// valueKey is the key of the acceptedSend or the attempt. The group is empty unless the queue deduplicates in each message
-// group.
+// valueKey returns the key of the acceptedSend or attempt that e indexes. The group is empty unless the queue
+// deduplicates per message group.
 func (e *dedupRecord) valueKey(dst []byte, keyspace uint64) []byte {
 	dst = classKey(dst, keyspace, e.class)
 	if e.class == classSend {
@@ -64,7 +65,7 @@ func (e *dedupRecord) valueKey(dst []byte, keyspace uint64) []byte {
 	return append(dst, e.id...)
 }
 
-// addDedupRecord remembers a send or a receive. value makes what is stored under valueKey, from the number of the new record.
+// addDedupRecord records a send or a receive. It calls value with the new record's number and stores the result under valueKey.
 func (m *Machine) addDedupRecord(q *queue, at wire.Time, class byte, group, id string, value func(number uint64) codec.Record) {
 	if m.format >= codec.FormatIncrementalDedupSweep && m.hasOldDedupRecord(q) {
 		m.removeDedupRecord(q, *q.dedupRecords.at(0))
@@ -90,7 +91,8 @@ func (m *Machine) hasOldDedupRecord(q *queue) bool {
 	return q.dedupRecords.count > 0 && q.dedupRecords.at(0).at+dedupInterval <= m.now && m.err == nil
 }
 
-// nextSweep is when old records are deleted: at a full second, or soon after a sweep that has left some.
+// nextSweep returns the time of the next sweep: the first whole second at which a record has expired, or shortly after
+// a sweep that hit its limit.
 func (q *queue) nextSweep() wire.Time {
 	if q.dedupRecords.count == 0 {
 		return never
@@ -99,19 +101,18 @@ func (q *queue) nextSweep() wire.Time {
 	return max((over+sweepEvery-1)/sweepEvery*sweepEvery, q.swept+1)
 }
 
-// sweepDedupRecords deletes old records and returns their number. What it leaves waits for a later entry than this one, whose time is
-// target.
-// Before the third format the clock had to pass a sweep in each millisecond, until none was left.
+// sweepDedupRecords deletes a batch of expired records and returns their number. It defers the rest until after target, the time of the
+// current entry. Before codec.FormatIncrementalDedupSweep, a sweep runs every millisecond until no expired record remains.
 func (m *Machine) sweepDedupRecords(q *queue, target wire.Time) (n int) {
 	if q.nextSweep() > m.now {
 		return 0
 	}
 	q.swept = m.now
-	most := min(maxSwept, max(1, m.limits.DueBatch))
-	for ; n < most && m.hasOldDedupRecord(q); n++ {
+	limit := min(maxSwept, max(1, m.limits.DueBatch))
+	for ; n < limit && m.hasOldDedupRecord(q); n++ {
 		m.removeDedupRecord(q, *q.dedupRecords.at(0))
 	}
-	if n == most {
+	if n == limit {
 		m.probe(probeSweepEnded)
 		if m.format >= codec.FormatIncrementalDedupSweep {
 			q.swept = max(m.now, target) + stepInterval

@@ -20,18 +20,18 @@ type BackupSend struct {
 // Sends calls f with every send that a queue still deduplicates, oldest first, until f returns false.
 func (a *Backup) Sends(m *Machine, name string, f func(*BackupSend) (more bool)) {
 	q := m.queueToBackUp(name)
-	if q == nil || q.dedupRecords.count == 0 || a.hasLeft(m, q) {
+	if q == nil || q.dedupRecords.count == 0 || a.hasMigrated(m, q) {
 		return
 	}
 	prefix := new(dedupRecord).prefix
-	lo, hi := q.dedupRecords.first().append(prefix(nil, q.keyspace)), lastOfAll.append(prefix(nil, q.keyspace))
+	lo, hi := q.dedupRecords.first().append(prefix(nil, q.keyspace)), maxPosition.append(prefix(nil, q.keyspace))
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
 		var e dedupRecord
-		e.find(key)
+		e.parseKey(key)
 		if err := m.coder.Read(string(value), &e); err != nil || e.class != classSend || e.at+dedupInterval <= m.now {
 			return true, err
 		}
-		s := m.sendBefore(q, e.group, e.id)
+		s := m.priorSend(q, e.group, e.id)
 		return m.err == nil && f(&BackupSend{name, e.id, e.group, s.at, s.id.String(), s.ordinal}), nil
 	})
 }
@@ -49,7 +49,7 @@ type RememberCommand struct {
 
 type rememberedSend struct {
 	group, dedup string
-	acceptedSend // without a number
+	acceptedSend // its number field is unset
 }
 
 // Action names the command in traces.
@@ -72,9 +72,9 @@ func (c *RememberCommand) Add(s *BackupSend) error {
 }
 
 func layoutRemember(c *codec.Coder, r *RememberCommand) {
-	const least = 20 // bytes that a send takes
+	const minBytes = 20 // minimum encoded size of a send
 	c.String(&r.QueueName)
-	codec.List(c, &r.sends, least, MaxRemembered, func(c *codec.Coder, s *rememberedSend) {
+	codec.List(c, &r.sends, minBytes, MaxRemembered, func(c *codec.Coder, s *rememberedSend) {
 		c.String(&s.group)
 		c.String(&s.dedup)
 		c.Time(&s.at)
@@ -90,7 +90,7 @@ func (m *Machine) rememberSends(q *queue, cmd *RememberCommand) Result {
 		if s.at = min(s.at, m.now); !q.isFIFO || s.at+dedupInterval <= m.now {
 			continue
 		}
-		if old := m.sendBefore(q, s.group, s.dedup); old.number == 0 || old.at+dedupInterval <= m.now {
+		if old := m.priorSend(q, s.group, s.dedup); old.number == 0 || old.at+dedupInterval <= m.now {
 			m.replaceSend(q, s.group, s.dedup, old, s.acceptedSend)
 		}
 	}

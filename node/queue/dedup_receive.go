@@ -5,11 +5,11 @@ import (
 	"sqsd/wire"
 )
 
-// attempt is a receive from a FIFO queue with a ReceiveRequestAttemptId. A receive with the same id returns the same messages
-// with the same handles, as long as they are hidden. Only their timeouts start again. If one was changed or is gone, it is
-// rejected, and if one has become visible by itself, it is a new receive (sqs-semantics 4.5).
+// attempt records a FIFO receive that had a ReceiveRequestAttemptId (sqs-semantics 4.5). While its messages are in flight, a retry with the
+// same ID returns the same messages and handles, and restarts their visibility timeouts. The retry is rejected if a message was removed or
+// had its visibility changed. If a timeout has expired, the retry counts as a new receive.
 type attempt struct {
-	number   uint64 // of its dedupRecord; state.attempt of its messages
+	number   uint64 // matches dedupRecord.number and the state.attempt of the received messages
 	at       wire.Time
 	ordinals []uint64
 }
@@ -22,8 +22,8 @@ func (a *attempt) Code(c *codec.Coder) {
 	codec.List(c, &a.ordinals, 1, wire.MaxReceiveMessages, (*codec.Coder).Uint)
 }
 
-// attemptBefore returns the earlier receive with an attempt id, whether or not it can be repeated, or nil.
-func (m *Machine) attemptBefore(q *queue, id string) *attempt {
+// priorAttempt returns the stored receive with the given attempt ID, even if it is no longer retryable, or nil.
+func (m *Machine) priorAttempt(q *queue, id string) *attempt {
 	a, e := &attempt{}, dedupRecord{class: classAttempt, id: id}
 	if id == "" || !m.get(e.valueKey(nil, q.keyspace), a) {
 		return nil
@@ -36,8 +36,8 @@ type retryKind uint8
 
 const (
 	newReceive   retryKind = iota
-	sameReceive            // the messages of the attempt are still as it has left them
-	notRetryable           // one of them was deleted, expired, or had its visibility changed
+	sameReceive            // all messages of the attempt are still in flight and unmodified
+	notRetryable           // a message was deleted, expired, or had its visibility changed
 )
 
 // classifyRetry decides how to treat a receive that reuses an attempt ID. Format 1 never rejects such a receive.
@@ -59,7 +59,7 @@ func (m *Machine) classifyRetry(q *queue, a *attempt, mayReject bool) retryKind 
 	return found
 }
 
-// wasChanged says whether a message of an attempt is gone, or had its visibility changed by the handle from that receive.
+// wasChanged reports whether a message of an attempt was removed, or had its visibility changed through that attempt's handle.
 func (m *Machine) wasChanged(q *queue, a *attempt, ordinal uint64) bool {
 	s := q.inFlight.find(ordinal)
 	if s == nil {
@@ -85,10 +85,10 @@ func (m *Machine) retryReceive(q *queue, a *attempt, until wire.Time) (taken []*
 	return taken
 }
 
-// rememberAttempt makes a receive repeatable. before is the earlier receive with its id, or nil.
+// rememberAttempt records a receive so that it can be retried. It replaces before, the previous attempt with the same ID, if any.
 func (m *Machine) rememberAttempt(q *queue, id string, before *attempt, taken []*state) {
 	if before != nil {
-		m.probe(probeAttemptOver)
+		m.probe(probeAttemptReused)
 		m.removeDedupRecord(q, dedupRecord{before.at, before.number, classAttempt, "", id})
 	}
 	m.addDedupRecord(q, m.now, classAttempt, "", id, func(number uint64) codec.Record {
@@ -105,5 +105,5 @@ func (m *Machine) rememberAttempt(q *queue, id string, before *attempt, taken []
 // visible.
 func (m *Machine) IsRetry(req *wire.ReceiveMessageRequest) bool {
 	q, ok := m.names.Get(req.Name)
-	return ok && q.isFIFO && m.err == nil && m.classifyRetry(q, m.attemptBefore(q, req.ReceiveRequestAttemptID), true) != newReceive
+	return ok && q.isFIFO && m.err == nil && m.classifyRetry(q, m.priorAttempt(q, req.ReceiveRequestAttemptID), true) != newReceive
 }

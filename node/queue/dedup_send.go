@@ -5,10 +5,10 @@ import (
 	"sqsd/wire"
 )
 
-// acceptedSend is what a FIFO queue remembers of a send. A send of the same message within dedupInterval gets the same response
-// and has no effect (sqs-semantics 4.2).
+// acceptedSend records a send to a FIFO queue. A send with the same deduplication ID within dedupInterval gets the same response and stores
+// nothing (sqs-semantics 4.2).
 type acceptedSend struct {
-	number  uint64 // of its dedupRecord; 0 if there was no such send
+	number  uint64 // matches dedupRecord.number; 0 means that no send was found
 	at      wire.Time
 	ordinal uint64
 	id      messageID
@@ -23,8 +23,7 @@ func (s *acceptedSend) Code(c *codec.Coder) {
 	c.Fixed(s.id[:])
 }
 
-// scopeOf is the index in dedupCounts.sendsByScope: 0 if ids are distinct in the whole queue, 1 if they are in each message
-// group.
+// scopeOf returns the index into dedupCounts.sendsByScope: 0 for queue-wide deduplication, 1 for deduplication per message group.
 func scopeOf(group string) int {
 	if group == "" {
 		return 0
@@ -32,17 +31,17 @@ func scopeOf(group string) int {
 	return 1
 }
 
-// sendsBefore are the earlier sends of a deduplication id by scope, whether or not their time is over.
-type sendsBefore [2]acceptedSend
+// priorSends holds the stored sends with one deduplication ID, indexed by scope. They may have expired.
+type priorSends [2]acceptedSend
 
-// sendsBefore looks in both scopes, because the queue may have had the other one when the send was accepted (sqs-semantics 9,
-// row 17).
-func (m *Machine) sendsBefore(q *queue, r *message) sendsBefore {
-	return sendsBefore{m.sendBefore(q, "", r.dedup), m.sendBefore(q, r.group, r.dedup)}
+// priorSends looks up a message's deduplication ID in both scopes, because the queue's scope may have changed since the original send
+// (sqs-semantics 9, row 17).
+func (m *Machine) priorSends(q *queue, r *message) priorSends {
+	return priorSends{m.priorSend(q, "", r.dedup), m.priorSend(q, r.group, r.dedup)}
 }
 
-// original returns the send that a new one repeats. If both scopes have one, it is the earlier.
-func (all *sendsBefore) original(now wire.Time) (first acceptedSend, found bool) {
+// original returns the unexpired send that a new send would duplicate. If both scopes have one, the earlier send wins.
+func (all *priorSends) original(now wire.Time) (first acceptedSend, found bool) {
 	for _, s := range all {
 		if s.number != 0 && now < s.at+dedupInterval && (!found || s.ordinal < first.ordinal) {
 			first, found = s, true
@@ -51,7 +50,7 @@ func (all *sendsBefore) original(now wire.Time) (first acceptedSend, found bool)
 	return first, found
 }
 
-func (m *Machine) sendBefore(q *queue, scope, dedupID string) (s acceptedSend) {
+func (m *Machine) priorSend(q *queue, scope, dedupID string) (s acceptedSend) {
 	if q.sendsByScope[scopeOf(scope)] > 0 && m.err == nil {
 		e := dedupRecord{class: classSend, group: scope, id: dedupID}
 		m.get(e.valueKey(m.key[:0], q.keyspace), &s)
@@ -59,8 +58,8 @@ func (m *Machine) sendBefore(q *queue, scope, dedupID string) (s acceptedSend) {
 	return s
 }
 
-// rememberSend remembers an accepted send. It replaces one of the same id whose time is over.
-func (m *Machine) rememberSend(q *queue, r *message, ordinal uint64, before *sendsBefore) {
+// rememberSend records an accepted send in the queue's current scope, replacing an expired record with the same ID.
+func (m *Machine) rememberSend(q *queue, r *message, ordinal uint64, before *priorSends) {
 	scope := ""
 	if q.perGroup {
 		scope = r.group

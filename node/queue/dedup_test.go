@@ -8,10 +8,10 @@ import (
 	"sqsd/wire"
 )
 
-// burst is more deduplication ids than an entry may delete.
+// burst exceeds the number of deduplication IDs that one entry may delete.
 var burst = 3 * DefaultLimits().DueBatch
 
-// afterBurst returns a FIFO queue in the first entry after the ids of a burst have become old, and the time of that entry.
+// afterBurst sends a burst to a FIFO queue and begins an entry after its deduplication IDs have expired. It returns that entry's time.
 func afterBurst(t *testing.T, format byte) (*Machine, *queue, wire.Time) {
 	m, err := Open(newMemoryStore(), Config{})
 	if err != nil {
@@ -28,38 +28,38 @@ func afterBurst(t *testing.T, format byte) (*Machine, *queue, wire.Time) {
 	return m, q, later
 }
 
-func TestNoCommandWaitsUntilOldDeduplicationIDsAreDeleted(t *testing.T) {
+func TestDedupSweepDoesNotStallClock(t *testing.T) {
 	m, q, at := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
 	if deleted := burst - int(q.dedupRecords.count); m.Now() != at || deleted != maxSwept {
-		t.Errorf("an entry of %d has come to %d, and deleted %d ids", at, m.Now(), deleted)
+		t.Errorf("the entry at %d advanced the clock to %d and deleted %d IDs", at, m.Now(), deleted)
 	}
 }
 
-func TestOlderEntriesDeleteDeduplicationIDsUntilTheirTimeStops(t *testing.T) {
+func TestDedupSweepStallsClockInFormat2(t *testing.T) {
 	m, q, at := afterBurst(t, byte(codec.FormatIncrementalDedupSweep-1))
 	if deleted := burst - int(q.dedupRecords.count); m.Now() == at || deleted != DefaultLimits().DueBatch {
-		t.Errorf("an entry of %d has come to %d, and deleted %d ids", at, m.Now(), deleted)
+		t.Errorf("the entry at %d advanced the clock to %d and deleted %d IDs", at, m.Now(), deleted)
 	}
 }
 
-func TestSendsDoNotOutrunTheDeletionOfOldDeduplicationIDs(t *testing.T) {
+func TestDedupCleanupKeepsUpWithSends(t *testing.T) {
 	m, q, _ := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
 	before := q.dedupRecords.count
 	for i := range 4 * maxSwept {
 		m.Apply(sendToGroup("a", fmt.Sprint(burst+i)), false)
 	}
 	if q.dedupRecords.count != before {
-		t.Errorf("%d ids have become %d", before, q.dedupRecords.count)
+		t.Errorf("the number of records changed from %d to %d", before, q.dedupRecords.count)
 	}
 }
 
-func TestAQueueWithoutSendsDeletesAllItsDeduplicationIDs(t *testing.T) {
+func TestDedupSweepDrainsIdleQueue(t *testing.T) {
 	m, q, _ := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
 	for range burst/maxSwept - 1 {
 		due, _ := m.NextDue()
 		m.Begin(Stamp{Time: due, Limits: DefaultLimits(), Format: byte(codec.FormatIncrementalDedupSweep)})
 	}
 	if q.dedupRecords.count != 0 {
-		t.Errorf("%d ids are left", q.dedupRecords.count)
+		t.Errorf("%d records remain, want 0", q.dedupRecords.count)
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"sqsd/wire"
 )
 
-// delayed is a message whose delay is not over. In a standard queue each message has its own delay. A FIFO queue has one for
-// all: when it is changed, the new one holds for every message that was never received (sqs-semantics 4.1).
+// delayed is the index entry of a delayed message. A standard queue delays each message individually. A FIFO queue has a single delay, and
+// a change applies retroactively to every message that was never received (sqs-semantics 4.1).
 type delayed struct {
-	from wire.Time // when the delay ends; in a FIFO queue, when it began
+	from wire.Time // the end of the delay in a standard queue, its start in a FIFO queue
 	state
 }
 
@@ -20,7 +20,7 @@ func (w *delayed) prefix(dst []byte, keyspace uint64) []byte {
 	return classKey(dst, keyspace, classDelayed)
 }
 
-func (w *delayed) find(key []byte) {
+func (w *delayed) parseKey(key []byte) {
 	p := lastPosition(key)
 	w.from, w.ordinal = wire.Time(p.first), p.second
 }
@@ -28,7 +28,7 @@ func (w *delayed) find(key []byte) {
 // Code implements codec.Record.
 func (w *delayed) Code(c *codec.Coder) { withGroup{&w.state}.Code(c) }
 
-// asDelayed is a message as it would be among the delayed ones.
+// asDelayed returns the entry that represents a message in q.delayed.
 func (q *queue) asDelayed(h *header, s *state) *delayed {
 	if q.isFIFO {
 		return &delayed{h.enqueued, *s}
@@ -50,15 +50,15 @@ func (q *queue) endOfDelay(w *delayed) wire.Time {
 	return w.from
 }
 
-// endDelays makes messages visible whose delay is over, and returns their number.
+// endDelays makes the messages whose delay has elapsed visible, and returns their number.
 func (m *Machine) endDelays(q *queue) (n int) {
-	most := math.MaxInt
+	limit := math.MaxInt
 	if q.isFIFO {
-		if most = m.stepSize(); q.behind {
+		if limit = m.stepSize(); q.behind {
 			return 0
 		}
 	}
-	for ; q.delayed.count > 0 && q.endOfDelay(q.delayed.at(0)) <= m.now && n < most && m.err == nil; n++ {
+	for ; q.delayed.count > 0 && q.endOfDelay(q.delayed.at(0)) <= m.now && n < limit && m.err == nil; n++ {
 		w := *q.delayed.at(0)
 		q.delayed.remove(m, q.keyspace, &w)
 		m.makeVisible(q, &w.state)
@@ -66,9 +66,9 @@ func (m *Machine) endDelays(q *queue) (n int) {
 	return n
 }
 
-// delayAgain hides messages that were never received, but sent within the delay of their FIFO queue: it has become longer. The latest ones
-// go first, so that no visible message stands behind a delayed one of its group.
-func (m *Machine) delayAgain(q *queue) {
+// reapplyDelay runs one step of an increase of a FIFO queue's delay: it delays the visible messages that were never received and were sent
+// within the new delay. Steps proceed from newest to oldest, so that a visible message never follows a delayed one in its group.
+func (m *Machine) reapplyDelay(q *queue) {
 	to := q.delayTo
 	if q.delayTo = 0; q.oldest.first >= to {
 		return
@@ -77,7 +77,7 @@ func (m *Machine) delayAgain(q *queue) {
 	m.eachStored(q, max(from, within), to, func(at stored) bool {
 		if s := m.visibleState(q, &at); s != nil && s.token == 0 {
 			m.probe(probeDelayIncreased)
-			g := m.takeOut(q, s)
+			g := m.detach(q, s)
 			q.delayed.add(m, q.keyspace, q.asDelayed(&at.header, s))
 			m.updateGroup(q, g)
 		}

@@ -25,8 +25,8 @@ func (m *Machine) discardMessage(q *queue, at *stored) {
 	case status == wire.Delayed:
 		q.delayed.remove(m, q.keyspace, m.delayedState(q, at))
 	case !m.pickFresh(q, at.ordinal):
-		g = m.takeOut(q, s)
-		g.letGo(at.ordinal)
+		g = m.detach(q, s)
+		g.unblock(at.ordinal)
 	}
 	m.emit(q, at.ordinal, Event{Kind: Deleted})
 	q.Deleted++

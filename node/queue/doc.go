@@ -36,18 +36,18 @@
 // Most messages are fresh until their first receive, so a backlog normally needs neither memory nor an index.
 //
 // A receipt handle encodes the queue's nonce, the ordinal and a token. The nonce is drawn at random when the queue is created and the
-// token at every delivery, so a handle from an earlier delivery, an earlier queue of the same name or another queue never matches.
+// token at every receive, so a handle from an earlier receive, an earlier queue of the same name or another queue never matches.
 //
 // Each queue keeps its messages in its own key range, called a keyspace (keys.go). A purge assigns a new keyspace and removes the old
 // one with a single range deletion.
 //
 // # Groups and turns
 //
-// One mechanism orders both standard and FIFO queues. The messages of a message group are delivered in send order. A group is ready
-// when it has a message to deliver, and ready groups take turns, least recently served first. A group that becomes ready joins the end
+// One mechanism orders both standard and FIFO queues. The messages of a message group are received in send order. A group is ready
+// when it has a receivable message, and ready groups take turns, least recently served first. A group that becomes ready joins the end
 // of the line. The order of turns is replicated state, so the log alone determines which messages a receive returns.
 //
-//	queue     a turn delivers                            a message in flight
+//	queue     a turn yields                              a message in flight
 //	standard  one message                                is skipped
 //	FIFO      all the group's messages that are ready    blocks the messages behind it in its group
 //
@@ -82,7 +82,8 @@
 // # Topics
 //
 // A topic is stored like a queue without messages, and has subscriptions instead. A Publish appends one delivery per matching subscription
-// to the outboxes, from where it reaches the queue as a transfer (fanout.go).
+// to the outboxes, from where it reaches the queue as a transfer (fanout.go). In this package "delivery" always means such a copy; a
+// consumer "receives" a message.
 //
 // # Shard splits, backups and repair
 //
@@ -108,14 +109,15 @@
 // which saves and reports changes.
 //
 //	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go, size.go
-//	requests        catalog.go, attributes.go, send.go, receive.go, delivery.go, handle.go, read.go
+//	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go
 //	retries         attempt.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, outbox.go, inbox.go
-//	topics          topic.go, subscription.go, publish.go, fanout.go, topic_layouts.go, backup_topic.go
+//	topics          topic.go, subscription.go, publish.go, fanout.go, topic_status.go, topic_layouts.go, backup_topic.go
 //	shard splits    split.go, split_source.go, split_target.go
 //	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
 //	storage         store.go, set.go, heap.go, read_ahead.go, load.go, indexes.go
 //	corruption      checksum.go, check.go, check_group.go, repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
-//	encoding        format.go, commands.go, layouts.go, responses.go; testdata/golden pins every encoding
+//	lost quorum     recovery.go
+//	encoding        commands.go, layouts.go, responses.go; testdata/golden pins every encoding
 //	testing         probe.go, event.go
 package queue

@@ -16,7 +16,7 @@ type Event struct {
 	Target   string    // for DeadLettered and Redriven: the queue in which the message is stored next
 }
 
-// EventKind says what happened to a message.
+// EventKind is the type of an [Event].
 type EventKind uint8
 
 // The kinds of events. DeadLettered and Redriven are followed at once by Stored for the target queue, or by RetentionExpired with
@@ -27,7 +27,7 @@ const (
 	VisibilityChanged
 	VisibilityExpired
 	Deleted
-	StaleDelete // a delete with the handle of an earlier delivery, which has no effect
+	StaleDelete // a delete with the handle of an earlier receive, which has no effect
 	DeadLettered
 	Redriven
 	RetentionExpired

@@ -7,10 +7,10 @@ import (
 	"sqsd/wire"
 )
 
-// A message expires when its retention is over, wherever it is. Messages came in the order of their ordinals, so the first ones
-// expire first. But a message from another queue may be older than those before it, so queue.ages has these in order of age.
+// A message expires at the end of the retention period, whatever its state. Ordinals follow arrival order, so messages normally expire in
+// ordinal order. A message moved from another queue may be older than its predecessors; queue.ages indexes such messages by send time.
 
-// age is a message that came from another queue, ordered by when it was sent.
+// age is the entry of a moved message in queue.ages.
 type age struct {
 	sent    wire.Time
 	ordinal uint64
@@ -20,12 +20,12 @@ func (a *age) position() position { return position{uint64(a.sent), a.ordinal} }
 
 func (a *age) prefix(dst []byte, keyspace uint64) []byte { return classKey(dst, keyspace, classAge) }
 
-func (a *age) find(key []byte) { p := lastPosition(key); *a = age{wire.Time(p.first), p.second} }
+func (a *age) parseKey(key []byte) { p := lastPosition(key); *a = age{wire.Time(p.first), p.second} }
 
 // Code implements codec.Record.
 func (a *age) Code(c *codec.Coder) { c.Format(1) }
 
-// nextOrdinal returns the ordinal for a message that comes into a queue now.
+// nextOrdinal allocates the ordinal of a new message.
 func (m *Machine) nextOrdinal(q *queue) (ordinal uint64) {
 	if q.stored() == 0 {
 		q.oldest = position{q.next, uint64(m.now)}
@@ -35,7 +35,7 @@ func (m *Machine) nextOrdinal(q *queue) (ordinal uint64) {
 	return ordinal
 }
 
-// nextExpiry is the earliest time at which a message may expire, unless the queue waits for a step.
+// nextExpiry returns when the expiry timer is due. The timer is off while the queue is behind (step.go).
 func (q *queue) nextExpiry() wire.Time {
 	if q.behind {
 		return never
@@ -43,7 +43,7 @@ func (q *queue) nextExpiry() wire.Time {
 	return q.firstExpiry()
 }
 
-// firstExpiry is the earliest time at which the retention of a message may be over.
+// firstExpiry returns a lower bound on the time at which the next message expires.
 func (q *queue) firstExpiry() wire.Time {
 	at := never
 	if q.stored() > 0 {
@@ -55,8 +55,8 @@ func (q *queue) firstExpiry() wire.Time {
 	return at
 }
 
-// expire deletes messages whose retention is over, first those in queue.ages. It returns the number of transitions; one may delete many
-// fresh messages.
+// expire deletes expired messages within one step's budget, starting with those in queue.ages. It returns the number of transitions; a run
+// of fresh messages counts as one.
 func (m *Machine) expire(q *queue) (n int) {
 	limit, left := m.now-q.retention, m.stepBudget()
 	for ; q.ages.count > 0 && q.ages.at(0).sent <= limit && !left.isSpent(); n++ {
@@ -75,10 +75,10 @@ func (m *Machine) expire(q *queue) (n int) {
 	return n + m.expireOldest(q, limit, &left)
 }
 
-// expireOldest is expire for messages that are as old as their ordinals say.
+// expireOldest deletes the messages enqueued at or before limit, in ordinal order, and returns the number of transitions.
 func (m *Machine) expireOldest(q *queue, limit wire.Time, left *budget) (n int) {
-	old := backlog{Machine: m, queue: q}
-	var fresh run // the latest one: its messages are one transition
+	old := expiryScan{Machine: m, queue: q}
+	var fresh run // the current run, which counts as one transition
 	for q.stored() > 0 && wire.Time(q.oldest.second) <= limit && !left.isSpent() {
 		at := old.first()
 		if m.err != nil {
@@ -94,7 +94,7 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *budget) (n int) 
 		switch {
 		case !q.isNextFresh(at.ordinal):
 			n++
-			old.remove(m.removeExpired(q, &at.stored, at.isLetter))
+			old.remove(m.removeExpired(q, &at.stored, at.isDeadLetter))
 			continue
 		case !fresh.has(at.ordinal):
 			n++
@@ -109,48 +109,48 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *budget) (n int) 
 	return n
 }
 
-// backlog reads the oldest messages of a queue, a page at a time, and deletes what was removed of them all at once.
-type backlog struct {
+// expiryScan reads the oldest messages of a queue page by page, and batches the deletion of their records.
+type expiryScan struct {
 	*Machine
-	queue  *queue
-	page   []oldMessage
-	size   int      // of the latest page
-	gone   []uint64 // ordinals
-	groups []*group // that have lost messages
+	queue   *queue
+	page    []oldMessage
+	size    int      // message limit of the latest page
+	removed []uint64 // ordinals of the removed messages, ascending
+	groups  []*group // groups from which messages were removed
 }
 
 type oldMessage struct {
 	stored
-	size     int // of its body
-	isLetter bool
+	size         int // body size in bytes
+	isDeadLetter bool
 }
 
-// first is the oldest message that was not removed. There must be one.
-func (b *backlog) first() *oldMessage {
+// first returns the oldest remaining message. The queue must not be empty.
+func (b *expiryScan) first() *oldMessage {
 	if len(b.page) > 0 {
 		return &b.page[0]
 	}
 	from, bytes := b.queue.oldest.first, 0
-	if n := len(b.gone); n > 0 {
-		from = b.gone[n-1] + 1
+	if n := len(b.removed); n > 0 {
+		from = b.removed[n-1] + 1
 	}
 	b.size = min(max(2, 4*b.size), b.config.PageKeys)
 	b.eachMessage(b.queue, from, func(at *stored, r *message) bool {
-		at.group = strings.Clone(at.group) // it would keep the whole record in memory
+		at.group = strings.Clone(at.group) // a substring would pin the whole record in memory
 		b.page = append(b.page, oldMessage{*at, len(r.body), r.source != ""})
 		bytes += len(r.body)
 		return len(b.page) < b.size && bytes < maxStepBytes
 	})
 	if len(b.page) == 0 {
-		b.breach("queue %s counts %d messages, but has none from ordinal %d", b.queue.name, b.queue.stored(), from)
+		b.failInvariant("queue %s counts %d messages, but has none from ordinal %d", b.queue.name, b.queue.stored(), from)
 		return nil
 	}
 	return &b.page[0]
 }
 
-// remove removes the first message, which was taken out of its group.
-func (b *backlog) remove(g *group) {
-	b.gone = append(b.gone, b.page[0].ordinal)
+// remove schedules the deletion of the first message, which the caller has detached from g.
+func (b *expiryScan) remove(g *group) {
+	b.removed = append(b.removed, b.page[0].ordinal)
 	b.queue.sizes.remove(b.page[0].ordinal)
 	b.page = b.page[1:]
 	b.countGroup(b.queue, g)
@@ -159,49 +159,49 @@ func (b *backlog) remove(g *group) {
 	}
 }
 
-// end deletes the records of what was removed, and gives groups their places. If there are many records, one range deletion is cheaper:
-// nothing else is left between them.
-func (b *backlog) end() {
+// end updates the turns of the affected groups and deletes the records of the removed messages. No live record lies between them, so a
+// large batch uses a single range deletion.
+func (b *expiryScan) end() {
 	for _, g := range b.groups {
 		b.placeGroup(b.queue, g)
 	}
-	if n := len(b.gone); n > b.config.PageKeys/2 {
+	if n := len(b.removed); n > b.config.PageKeys/2 {
 		b.probe(probeExpiredBulk)
-		for _, ordinal := range b.gone {
+		for _, ordinal := range b.removed {
 			b.noteChange(numberKey(b.key[:0], b.queue.keyspace, classMessage, ordinal))
 		}
-		b.store.DeleteRange(numberKey(nil, b.queue.keyspace, classMessage, b.gone[0]),
-			numberKey(nil, b.queue.keyspace, classMessage, b.gone[n-1]+1))
+		b.store.DeleteRange(numberKey(nil, b.queue.keyspace, classMessage, b.removed[0]),
+			numberKey(nil, b.queue.keyspace, classMessage, b.removed[n-1]+1))
 		return
 	}
-	for _, ordinal := range b.gone {
+	for _, ordinal := range b.removed {
 		b.store.Delete(numberKey(b.key[:0], b.queue.keyspace, classMessage, ordinal))
 	}
 }
 
-// mustBeStored is storedFrom where there must be a message.
+// mustBeStored is like storedFrom, but stops the machine if it finds no message.
 func (m *Machine) mustBeStored(q *queue, ordinal uint64) stored {
 	s, ok := m.storedFrom(q, ordinal)
 	if !ok {
-		m.breach("queue %s counts %d messages, but has none from ordinal %d", q.name, q.stored(), ordinal)
+		m.failInvariant("queue %s counts %d messages, but has none from ordinal %d", q.name, q.stored(), ordinal)
 	}
 	return s
 }
 
-// removeExpired removes a message from where it is; only its record is left. It returns its group, which may have changed.
-func (m *Machine) removeExpired(q *queue, at *stored, isLetter bool) *group {
+// removeExpired removes an expired message from its index and returns its group. The caller must delete the record and update the group.
+func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group {
 	m.emit(q, at.ordinal, Event{Kind: RetentionExpired})
 	q.Expired++
-	if isLetter && q.isFIFO {
+	if isDeadLetter && q.isFIFO {
 		m.probe(probeExpiredLetterInGroup)
-	} else if isLetter && at.group != "" {
+	} else if isDeadLetter && at.group != "" {
 		m.probe(probeExpiredLetter)
 	}
 	if s := q.inFlight.find(at.ordinal); s != nil {
 		m.probe(probeExpiredInFlight)
 		m.unhide(q, s)
 		g := m.group(q, at.group)
-		g.letGo(at.ordinal)
+		g.unblock(at.ordinal)
 		return g
 	}
 	s := &state{ordinal: at.ordinal, group: at.group}
@@ -210,11 +210,11 @@ func (m *Machine) removeExpired(q *queue, at *stored, isLetter bool) *group {
 		q.delayed.remove(m, q.keyspace, w)
 		return m.group(q, at.group)
 	}
-	if at.group == "" { // it may have come back
+	if at.group == "" { // a previously received message is in its ownGroup
 		if s = m.visibleState(q, at); s == nil {
-			m.breach("message %d of queue %s has expired, but is in no index", at.ordinal, q.name)
+			m.failInvariant("message %d of queue %s has expired, but is in no index", at.ordinal, q.name)
 			return &q.ungrouped
 		}
 	}
-	return m.takeOut(q, s)
+	return m.detach(q, s)
 }

@@ -28,19 +28,19 @@ func (b *outbox) hasDeliveries() bool { return b.to&deliveryLane != 0 }
 
 // delivery is the part of a [Transfer] that only a delivery has.
 type delivery struct {
-	deadLetterQueue string // empty if there is none, or if it is the target already
+	deadLetterQueue string // empty if the subscription has none, or if the delivery is already addressed to it
 	notification    string // see wire.Notification; empty for a raw delivery
-	// recordAhead lets an outbox store a message once for all its recipients: unless it is 0, the record is that many entries ahead.
-	// Entries are settled in order, so that one is deleted last.
+	// recordAhead lets an outbox store a message once for all recipients. If it is nonzero, the entry that many positions ahead holds the
+	// record. Entries are settled in order, so the holder is deleted last.
 	recordAhead uint32
-	refused     bool // by the target shard's leader
+	denied      bool // the target shard's leader denied access; see AcceptCommand.Judge
 }
 
 func (d *delivery) code(c *codec.Coder) {
 	c.String(&d.deadLetterQueue)
 	c.String(&d.notification)
 	c.Uint32(&d.recordAhead)
-	c.Bool(&d.refused)
+	c.Bool(&d.denied)
 }
 
 // Backlog is the pending deliveries to one shard, numbered in [First, Next).
@@ -70,7 +70,7 @@ func (c *Config) firstShard(queueName string) uint32 {
 	return c.ShardOf(queueName)
 }
 
-// mayHold reports whether a shard is in a queue's chain.
+// mayHold reports whether a queue starts on the given shard or can reach it through splits.
 func (c *Config) mayHold(shard uint32, queueName string) bool {
 	at := c.firstShard(queueName)
 	for at < shard && c.NextShard != nil {
@@ -110,19 +110,20 @@ func attributeBytes(r *message) int {
 }
 
 // HasDeliveries reports whether the command carries messages from topics.
-func (c *AcceptCommand) HasDeliveries() bool { return c.From>>30 == 1 } // the IDs of imports have the top bit set
+func (c *AcceptCommand) HasDeliveries() bool { return c.From>>30 == 1 }
 
-// Judge records which deliveries the target shard's leader refuses, because that depends on its settings.
+// Judge authorizes each delivery on the target shard's leader. The decision depends on that node's settings, so the
+// command carries it to the replicas.
 func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 	for i := range c.Transfers {
 		if t := &c.Transfers[i]; t.Reason == Delivery {
-			t.refused = !allows(t.Source, t.Target)
+			t.denied = !allows(t.Source, t.Target)
 		}
 	}
 }
 
-// IsRefused reports whether a transfer is a delivery that the target shard's leader has refused.
-func (v *Transfer) IsRefused() bool { return v.refused }
+// IsRefused reports whether a transfer is a delivery that the target shard's leader has denied.
+func (v *Transfer) IsRefused() bool { return v.denied }
 
 // Drops reports whether a transfer is a delivery that is lost if it is rejected.
 func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.deadLetterQueue == "" }
@@ -144,7 +145,7 @@ func (v *Transfer) deliveredTo(queueName string) message {
 func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
 	r := v.deliveredTo(q.name)
 	size := wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})
-	if v.refused || size > q.maximumSize {
+	if v.denied || size > q.maximumSize {
 		return Rejected
 	}
 	r.id, r.header = m.newMessageID(), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
@@ -160,7 +161,8 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
 	return Accepted
 }
 
-// settleDelivery sends a delivery that has left its outbox on to the queue's next shard or to the dead-letter queue, or ends it.
+// settleDelivery handles the outcome of a delivery that was removed from its outbox. The delivery is complete, dropped, forwarded to the
+// queue's next shard, or redirected to the dead-letter queue.
 func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outcome Outcome) {
 	t, _ := m.topics.Get(o.Source)
 	switch {

@@ -24,7 +24,7 @@ type fanOutCluster struct {
 }
 
 var (
-	fanOutQueues = map[string]uint32{"own": 0, "moves": 0, "other": 1, "dead": 1} // by name, the first shard
+	fanOutQueues = map[string]uint32{"own": 0, "moves": 0, "other": 1, "dead": 1} // each queue's first shard
 	fanOutTopic  = wire.TopicRef{Name: "news"}
 )
 
@@ -121,14 +121,14 @@ func (c *fanOutCluster) drain() {
 // splitStep takes the next step of the migration of "moves".
 func (c *fanOutCluster) splitStep() {
 	switch parent := c.shards[0]; {
-	case parent.split.gives == 0:
+	case parent.split.migrateBelow == 0:
 		c.apply(0, &SplitCommand{Shards: 3, Migrate: true})
 		c.apply(0, &CopyCommand{QueueName: "moves"})
 	case parent.CanFreeze():
 		c.apply(0, &FreezeCommand{})
 	case parent.Copying() != "":
 		chunk, to := parent.NextChunk(c.shards[2].split.arriving.after, 1<<20)
-		if c.shards[to].split.came == chunk.Number {
+		if c.shards[to].split.ingested == chunk.Number {
 			c.apply(0, &CutoverCommand{Number: chunk.Number})
 		} else {
 			c.apply(to, chunk)
@@ -136,7 +136,7 @@ func (c *fanOutCluster) splitStep() {
 	}
 }
 
-// checkBackup compares a backup with all that was published, whether it has arrived or not.
+// checkBackup verifies that a backup contains every published copy, whether delivered or pending.
 func (c *fanOutCluster) checkBackup() {
 	var views []*Machine
 	for shard, m := range c.shards {
@@ -163,7 +163,7 @@ func (c *fanOutCluster) checkBackup() {
 	}
 }
 
-func TestEachSubscriberGetsEachMessageOnceAndInOrder(t *testing.T) {
+func TestFanOutExactlyOnceInOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c, ids, published := newFanOutCluster(t), map[string]string{}, 0
 		redrive := wire.Pair{Name: wire.AttrRedrivePolicy, Value: `{"deadLetterTargetArn":"arn:aws:sqs:r:000000000000:dead"}`}
@@ -220,7 +220,7 @@ func TestPublishWithStaleFiltersHasNoEffect(t *testing.T) {
 	c.checkBackup()
 }
 
-func TestAnOutboxStoresAMessageOnce(t *testing.T) {
+func TestOutboxSharesMessageRecord(t *testing.T) {
 	c, body := newFanOutCluster(t), strings.Repeat("x", 10_000)
 	for i := range 20 {
 		c.subscribe(fmt.Sprint("queue", i))
@@ -265,7 +265,7 @@ func TestRepairReportsLostSubscriptionsAndDeliveries(t *testing.T) {
 	c.checkBackup()
 }
 
-func TestATopicCountsItsCopiesAcrossARestart(t *testing.T) {
+func TestTopicCountersSurviveRestart(t *testing.T) {
 	c := newFanOutCluster(t)
 	c.subscribe("own")
 	c.subscribe("missing")
@@ -273,17 +273,18 @@ func TestATopicCountsItsCopiesAcrossARestart(t *testing.T) {
 	c.apply(0, publishOf("a", "b"))
 	c.drain()
 	c.open(0)
-	if got, want := c.shards[0].TopicStatuses("", 1)[0].FanOut, (FanOut{Published: 2, Delivered: 4, DeadLettered: 2, Dropped: 2}); got != want {
+	want := FanOut{Published: 2, Delivered: 4, DeadLettered: 2, Dropped: 2}
+	if got := c.shards[0].TopicStatuses("", 1)[0].FanOut; got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
 // A repair's replay can reject the freeze that precedes a cutover.
-func TestACutoverOfAQueueThatIsNotFrozenStopsItsTimers(t *testing.T) {
+func TestCutoverWithoutFreezeStopsTimers(t *testing.T) {
 	c := newFanOutCluster(t)
 	c.apply(0, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "moves"}, NewMessage: wire.NewMessage{MessageBody: "m"}})
 	c.splitStep()
-	c.apply(0, &CutoverCommand{Number: c.shards[0].split.left})
+	c.apply(0, &CutoverCommand{Number: c.shards[0].split.migration})
 	if due, found := c.shards[0].NextDue(); found {
 		t.Errorf("a timer is due at %d", due)
 	}

@@ -7,41 +7,42 @@ import (
 	"sqsd/wire"
 )
 
-// A fresh message has no message group id, was sent without a delay, and was never received. Fresh messages are received in the order
-// in which they were sent, so they need no index: a queue keeps runs of ordinals, mostly one or two. Only a move task may take a message
-// out of the middle of a run.
+// A fresh message has no message group ID, was sent without a delay, and was never received. Fresh messages are received in send order, so
+// they need no index: a queue stores only runs of ordinals, usually one or two. Only a move task or a discard can split a run.
 
-// freshCounts says which messages are fresh: those of firstRun, of the runs in queue.fresh, and of lastRun.
+// freshCounts tracks the fresh messages. In ordinal order, they are firstRun, the runs in queue.fresh, and lastRun.
 type freshCounts struct {
 	freshCount uint64
-	firstRun   run // receives take from it; it is empty only if there are no fresh messages
-	lastRun    run // new messages are added to it
+	// firstRun is the run that receives consume. Invariant: it is empty only if freshCount == 0.
+	firstRun run
+	// lastRun is the run that sends extend.
+	lastRun run
 }
 
-// run is the fresh messages with ordinals in [first, end). Runs are ordered by their ends, so that a scan from an ordinal on
-// finds the run that has it.
+// run is a range [first, end) of ordinals of fresh messages. Runs are keyed by end, so a forward scan from an ordinal
+// finds the run that contains it.
 type run struct{ first, end uint64 }
 
 func (r *run) position() position { return position{r.end, r.first} }
 
 func (r *run) prefix(dst []byte, keyspace uint64) []byte { return classKey(dst, keyspace, classFresh) }
 
-func (r *run) find(key []byte) { p := lastPosition(key); *r = run{p.second, p.first} }
+func (r *run) parseKey(key []byte) { p := lastPosition(key); *r = run{p.second, p.first} }
 
 // Code implements codec.Record.
 func (r *run) Code(c *codec.Coder) { c.Format(1) }
 
 func (r *run) has(ordinal uint64) bool { return r.first <= ordinal && ordinal < r.end }
 
-// nextFresh is the ordinal of the first fresh message, if there is one.
+// nextFresh returns the ordinal of the oldest fresh message. It is valid only if freshCount > 0.
 func (f *freshCounts) nextFresh() uint64 { return f.firstRun.first }
 
-// isNextFresh says whether a message is the first fresh one.
+// isNextFresh reports whether ordinal is the oldest fresh message.
 func (f *freshCounts) isNextFresh(ordinal uint64) bool {
 	return f.freshCount > 0 && ordinal == f.nextFresh()
 }
 
-// addFresh adds a fresh message. It has the highest ordinal so far.
+// addFresh appends a fresh message, which must have the queue's highest ordinal.
 func (m *Machine) addFresh(q *queue, ordinal uint64) {
 	if q.lastRun.end != ordinal {
 		m.addRun(q, q.lastRun)
@@ -53,14 +54,15 @@ func (m *Machine) addFresh(q *queue, ordinal uint64) {
 	m.updateGroup(q, &q.ungrouped)
 }
 
-// takeFresh takes the first n messages of firstRun. The caller must call updateGroup.
+// takeFresh removes the first n messages from firstRun. The caller must call updateGroup.
 func (m *Machine) takeFresh(q *queue, n uint64) {
 	q.firstRun.first += n
 	q.freshCount -= n
 	m.beginRun(q)
 }
 
-// pickFresh takes a message out of its run, if it is fresh. The caller must call updateGroup.
+// pickFresh removes a message from its run, splitting the run if necessary, and reports whether the message was fresh.
+// The caller must call updateGroup.
 func (m *Machine) pickFresh(q *queue, ordinal uint64) (ok bool) {
 	var r run
 	switch {
@@ -72,9 +74,9 @@ func (m *Machine) pickFresh(q *queue, ordinal uint64) (ok bool) {
 	case q.lastRun.has(ordinal):
 		r, q.lastRun = q.lastRun, run{}
 	case q.fresh.count > 0:
-		lo, hi := elementKey(nil, q.keyspace, &run{end: ordinal + 1}), lastOfAll.append(r.prefix(nil, q.keyspace))
+		lo, hi := elementKey(nil, q.keyspace, &run{end: ordinal + 1}), maxPosition.append(r.prefix(nil, q.keyspace))
 		m.each(lo, hi, func(key, _ []byte) (bool, error) {
-			r.find(key)
+			r.parseKey(key)
 			return false, nil
 		})
 		if r.has(ordinal) {
@@ -99,7 +101,7 @@ func (m *Machine) addRun(q *queue, r run) {
 	}
 }
 
-// beginRun replaces firstRun by the next run if it is empty.
+// beginRun advances firstRun to the next run once it is exhausted.
 func (m *Machine) beginRun(q *queue) {
 	switch {
 	case q.firstRun.first < q.firstRun.end:
@@ -111,8 +113,8 @@ func (m *Machine) beginRun(q *queue) {
 	}
 }
 
-// enqueuedAfter is the first ordinal in [from, to) whose message came after a time, or to. It reads the more messages, the
-// farther that is.
+// enqueuedAfter returns the first ordinal in [from, to) that was enqueued after limit, or to if there is none. It uses exponential search,
+// so the number of reads is logarithmic in the distance.
 func (m *Machine) enqueuedAfter(q *queue, from, to uint64, limit wire.Time) uint64 {
 	isAfter := func(ordinal uint64) bool {
 		s, ok := m.storedFrom(q, ordinal)

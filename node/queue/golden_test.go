@@ -13,11 +13,11 @@ import (
 	"sqsd/wire"
 )
 
-// TestGoldenFormats compares every format that lives longer than a process with testdata/golden. A change there means
-// that old data can no longer be read: it needs a new version, not a new golden file.
+// TestGoldenFormats compares every stored or transmitted encoding with testdata/golden. A difference means that old data is no longer
+// readable: add a format version instead of rewriting the golden file.
 func TestGoldenFormats(t *testing.T) {
 	formats := map[string]func(*testing.T) []sample{
-		"keys": keySamples, "records": recordSamples, "commands": commandSamples, "answers": answerSamples, "handle": handleSamples,
+		"keys": keySamples, "records": recordSamples, "commands": commandSamples, "answers": responseSamples, "handle": handleSamples,
 	}
 	datadriven.RunTest(t, "testdata/golden", func(t *testing.T, d *datadriven.TestData) string {
 		var out bytes.Buffer
@@ -87,11 +87,11 @@ func goldenMove() Transfer {
 	return Transfer{Source: "from", Target: "to", Reason: DeadLetter, first: goldenSent, receives: 2, record: goldenMessage()}
 }
 
-// goldenRecords has every record with every field in use.
+// goldenRecords returns a fully populated example of every record.
 func goldenRecords() []codec.Record {
 	s := state{
 		sent: goldenSent, first: goldenSent + 1, last: goldenSent + 2, until: goldenSent + 3, receives: 4, token: 0xabcdef,
-		attempt: 5, stays: true,
+		attempt: 5, bounced: true,
 	}
 	inGroup := s
 	inGroup.group = "lane"
@@ -100,7 +100,7 @@ func goldenRecords() []codec.Record {
 	m := goldenMessage()
 	letter := m
 	letter.firstSent = goldenSent - 1
-	g := &group{held: []uint64{3, 300}, turn: turn{number: 9}}
+	g := &group{blockers: []uint64{3, 300}, turn: turn{number: 9}}
 	g.visible.load(2, state{ordinal: 7})
 	q := newQueue(1, catalog{}, settings{})
 	q.counts = counts{
@@ -124,22 +124,25 @@ func goldenRecords() []codec.Record {
 		&task{
 			id: goldenID, sourceARN: "arn:dead", destination: "arn:orders", rate: wire.Int(20), started: goldenSent, end: 7, toMove: 300,
 			positions: []uint64{3, 300},
-		}, &taskProgress{taskRunning, failedNot, goldenSent + 1, true, 2, 3, 0, 0}, &taskProgress{status: taskRunning, from: 300, inFlight: 2},
-		&outboxEntry{serial: 1, origin: 2, ordinal: 3, stays: true, task: 4, Transfer: goldenMove()},
+		}, &taskProgress{taskRunning, noFailure, goldenSent + 1, true, 2, 3, 0, 0}, &taskProgress{status: taskRunning, from: 300, inFlight: 2},
+		&outboxEntry{serial: 1, origin: 2, ordinal: 3, bounced: true, task: 4, Transfer: goldenMove()},
 		&outboxes{transfers: 9, boxes: []outbox{{3, 1, 5}}}, &inbox{first: 12, outcomes: []Outcome{Accepted, Rejected}},
 		&m, &run{}, &s, &state{}, &changed, &letter, withGroup{&inGroup}, &delayed{state: inGroup}, &age{}, &turn{group: "lane"}, g,
-		&group{leaving: 300},
+		&group{inTransfer: 300},
 		&dedupRecord{class: classSend, group: "lane", id: "id"}, &acceptedSend{4, goldenSent, 7, goldenID},
 		&attempt{4, goldenSent, []uint64{7, 300}}, &Users{Version: 300, Document: "who"}, &Nodes{Version: 300, Document: "where"},
-		&split{shards: 9, gives: 9, left: 3, name: "orders", keyspace: 300, since: goldenSent, came: 1, arriving: arrival{2, 300, "m1"}},
+		&split{
+			shards: 9, migrateBelow: 9, migration: 3, name: "orders", keyspace: 300, since: goldenSent,
+			ingested: 1, arriving: arrival{2, 300, "m1"},
+		},
 		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: goldenLimits, Barrier: 3},
-		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: usualLimits},
+		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: implicitLimits},
 		&Namespace{"123456789012", "eu-west-1"},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords()...)
 }
 
-// blank is a record to read what another one wrote.
+// blank returns an empty record of r's type to decode into.
 func blank(r codec.Record) codec.Record {
 	switch r := r.(type) {
 	case countsRecord:
@@ -159,9 +162,9 @@ var goldenNames = map[string]string{
 
 func recordSamples(t *testing.T) (samples []sample) {
 	for _, r := range goldenRecords() {
-		data, back := codec.Append(nil, r), blank(r)
-		if err := codec.Read(data, back); err != nil || !bytes.Equal(codec.Append(nil, back), data) {
-			t.Errorf("%T %x is read as %+v, %v", r, data, back, err)
+		data, decoded := codec.Append(nil, r), blank(r)
+		if err := codec.Read(data, decoded); err != nil || !bytes.Equal(codec.Append(nil, decoded), data) {
+			t.Errorf("%T %x is read as %+v, %v", r, data, decoded, err)
 		}
 		name := fmt.Sprintf("%T", r)
 		samples = append(samples, sample{cmp.Or(goldenNames[name], name), data})
@@ -180,12 +183,12 @@ func goldenTrace() wire.MessageAttributes {
 	return wire.MessageAttributes{{Name: "AWSTraceHeader", DataType: "String", StringValue: "Root=1"}}
 }
 
-// goldenCommands has every command with every field in use.
+// goldenCommands returns a fully populated example of every command.
 func goldenCommands() []wire.Request {
 	ref := wire.QueueRef{Caller: wire.Caller{Identity: "AIDA"}, Name: "orders"}
 	attempted := ref
 	attempted.Attempt = wire.Attempt{Call: 300, Number: 2, Via: 4}
-	refusal := wire.Errorf(wire.InvalidMessageContents, "bad")
+	entryError := wire.Errorf(wire.InvalidMessageContents, "bad")
 	outgoing := wire.NewMessage{
 		MessageBody: "hello", DelaySeconds: wire.Int(5), MessageAttributes: goldenAttributes(),
 		MessageSystemAttributes: goldenTrace(), MessageGroupID: "g", MessageDeduplicationID: "d",
@@ -204,7 +207,7 @@ func goldenCommands() []wire.Request {
 		&wire.SendMessageRequest{QueueRef: ref, NewMessage: outgoing},
 		&wire.SendMessageRequest{QueueRef: attempted, NewMessage: outgoing},
 		&wire.SendMessageBatchRequest{QueueRef: ref, Entries: []wire.SendMessageBatchEntry{
-			{ID: "1", NewMessage: outgoing}, {ID: "2", Err: refusal}, {ID: "3", NewMessage: wire.NewMessage{MessageBody: "x"}},
+			{ID: "1", NewMessage: outgoing}, {ID: "2", Err: entryError}, {ID: "3", NewMessage: wire.NewMessage{MessageBody: "x"}},
 		}},
 		&wire.ReceiveMessageRequest{
 			QueueRef: ref, MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(0), WaitTimeSeconds: wire.Int(20),
@@ -212,11 +215,11 @@ func goldenCommands() []wire.Request {
 		},
 		&wire.DeleteMessageRequest{QueueRef: ref, ReceiptHandle: "handle"},
 		&wire.DeleteMessageBatchRequest{QueueRef: ref, Entries: []wire.DeleteMessageBatchEntry{
-			{ID: "1", ReceiptHandle: "handle"}, {ID: "2", Err: refusal},
+			{ID: "1", ReceiptHandle: "handle"}, {ID: "2", Err: entryError},
 		}},
 		&wire.ChangeMessageVisibilityRequest{QueueRef: ref, ReceiptHandle: "handle", VisibilityTimeout: wire.Int(43200)},
 		&wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref, Entries: []wire.ChangeMessageVisibilityBatchEntry{
-			{ID: "1", ReceiptHandle: "handle", VisibilityTimeout: wire.Int(-1)}, {ID: "2", Err: refusal},
+			{ID: "1", ReceiptHandle: "handle", VisibilityTimeout: wire.Int(-1)}, {ID: "2", Err: entryError},
 		}},
 		&TickCommand{},
 		&BarrierCommand{Number: 300},
@@ -250,7 +253,9 @@ func goldenCommands() []wire.Request {
 		&wire.ListMessageMoveTasksRequest{SourceARN: "arn:dead", Source: "dead", MaxResults: wire.Int(10)},
 		&wire.PeekRequest{QueueRef: ref, After: 300, MaxResults: wire.Int(10)},
 		&GetNamespaceCommand{},
-		&RememberCommand{QueueName: "orders.fifo", sends: []rememberedSend{{"g", "d", acceptedSend{at: goldenSent, ordinal: 300, id: messageID{1}}}}},
+		&RememberCommand{QueueName: "orders.fifo", sends: []rememberedSend{
+			{"g", "d", acceptedSend{at: goldenSent, ordinal: 300, id: messageID{1}}},
+		}},
 		&RecoverCommand{Epoch: 300, Empty: true, Moved: []string{"orders"}},
 		&ResumeCommand{},
 		&wire.DiscardRequest{QueueRef: ref, Messages: []wire.MessageRef{{Position: 300, ID: messageID{1}.String()}}},
@@ -261,18 +266,18 @@ func commandSamples(t *testing.T) (samples []sample) {
 	found := map[byte]bool{}
 	for _, cmd := range goldenCommands() {
 		data := AppendCommand(nil, cmd)
-		back, err := DecodeCommand(data)
-		same(t, back, cmd, err)
+		decoded, err := DecodeCommand(data)
+		same(t, decoded, cmd, err)
 		found[data[0]] = true
 		samples = append(samples, sample{cmd.Action(), data})
 	}
 	if len(found) != len(commands)+1 { // attemptCode
-		t.Errorf("%d commands of %d are here", len(found), len(commands)+1)
+		t.Errorf("the samples cover %d of %d commands", len(found), len(commands)+1)
 	}
 	return samples
 }
 
-// goldenResults has every kind of result with every field in use.
+// goldenResults returns a fully populated example of every result.
 func goldenResults() []Result {
 	sent := wire.SendMessageResponse{
 		MessageID:      "id",
@@ -318,25 +323,25 @@ func goldenResults() []Result {
 	}, goldenTopicResults()...)
 }
 
-func answerSamples(t *testing.T) (samples []sample) {
+func responseSamples(t *testing.T) (samples []sample) {
 	for _, result := range goldenResults() {
 		data := encodeResult(result)
-		back, err := decodeResult(data)
-		same(t, back, result, err)
+		decoded, err := decodeResult(data)
+		same(t, decoded, result, err)
 		name := fmt.Sprintf("%T", result.Response)
 		samples = append(samples, sample{cmp.Or(goldenNames[name], name), data})
 	}
 	if len(samples) != len(responseTypes)+2 {
-		t.Errorf("%d answers of %d are here", len(samples), len(responseTypes)+2)
+		t.Errorf("the samples cover %d of %d responses", len(samples), len(responseTypes)+2)
 	}
 	return samples
 }
 
 func handleSamples(t *testing.T) []sample {
 	h := handle{nonce: 0xfeed, ordinal: 7, token: 0xabcdef}
-	back, ok := parseHandle(h.String())
-	if !ok || back != h {
-		t.Errorf("parsed %+v, %t; want %+v", back, ok, h)
+	decoded, ok := parseHandle(h.String())
+	if !ok || decoded != h {
+		t.Errorf("parsed %+v, %t; want %+v", decoded, ok, h)
 	}
 	return []sample{{h.String(), []byte(h.String())}}
 }

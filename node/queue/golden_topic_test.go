@@ -24,6 +24,7 @@ func goldenTopicRecords() []codec.Record {
 func goldenTopicCommands() []wire.Request {
 	topic, pairs := wire.TopicRef{Caller: wire.Caller{Identity: "AIDA"}, Name: "news"}, wire.Pairs{{Name: "k", Value: "v"}}
 	subscription, page := wire.SubscriptionRef{TopicRef: topic, ID: "id"}, wire.PageRequest{After: "n", Size: wire.Int(100)}
+	byARN := wire.TopicRef{TopicARN: "arn:news", Name: "news"}
 	return []wire.Request{
 		&wire.CreateTopicRequest{Name: "news", Attributes: pairs, Tags: pairs},
 		&wire.DeleteTopicRequest{TopicRef: topic},
@@ -41,7 +42,7 @@ func goldenTopicCommands() []wire.Request {
 		&wire.ListSubscriptionsByTopicRequest{TopicRef: topic, PageRequest: page},
 		&wire.GetSubscriptionAttributesRequest{SubscriptionRef: subscription},
 		&wire.SetSubscriptionAttributesRequest{SubscriptionRef: subscription, SubscriptionChange: goldenChange},
-		&wire.PublishRequest{TopicRef: wire.TopicRef{TopicARN: "arn:news", Name: "news"}, Batch: true, Filters: 300, Entries: []wire.PublishEntry{{
+		&wire.PublishRequest{TopicRef: byARN, Batch: true, Filters: 300, Entries: []wire.PublishEntry{{
 			NewMessage: wire.NewMessage{MessageBody: "hello", MessageAttributes: goldenAttributes(), MessageGroupID: "g"},
 			Size:       5, EnvelopeOnly: true, Excluded: []uint32{0, 199},
 		}}},

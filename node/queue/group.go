@@ -7,28 +7,29 @@ import (
 	"sqsd/wire"
 )
 
-// group is a message group. It is ready while a message of it can be received, and ready groups take turns.
+// group is a message group. A group is ready while it has a receivable message, and ready groups take turns.
 //
-// In a standard queue, the messages without a message group id form one group, queue.ungrouped. If one of them was received
-// and is visible again, it has a group of its own: see ownGroup.
+// In a standard queue, messages without a message group ID share queue.ungrouped. Such a message moves to a group of its own when it
+// becomes visible again after a receive; see ownGroup.
 type group struct {
-	id      string             // message group id; empty for queue.ungrouped
-	visible set[state, *state] // without the fresh ones
-	// held are the messages of a FIFO queue that hold back those behind them: they are in flight or in transfer to another shard.
-	held []uint64
-	// leaving is how many messages of a FIFO queue the active move task has in transfer to other shards. The task may send the next ones
-	// after them. Receives get nothing until all have arrived or are back.
-	leaving uint64
-	turn    turn // zero if the group is not ready
-	placed  turn // what queue.turns has of it; zero for queue.ungrouped
+	id      string             // message group ID; empty for queue.ungrouped
+	visible set[state, *state] // the visible messages, excluding fresh ones
+	// blockers holds the sorted ordinals of the FIFO messages that are in flight or in transfer. Each blocks all later messages of the group.
+	// Invariant: len(blockers) <= maxBlockers.
+	blockers []uint64
+	// inTransfer counts the FIFO messages that the active move task has in transfer. While it is nonzero, the task may move further messages
+	// of the group, but receives get none.
+	inTransfer uint64
+	turn       turn // zero if the group is not ready
+	placed     turn // the turn as stored in queue.turns; zero for queue.ungrouped
 
-	// counted and ready are what the group adds to the visible and ready messages of its queue.
+	// counted and ready are the group's contributions to queue.visible and queue.ready.
 	counted, ready uint64
 
 	queue    *queue
-	keyspace uint64 // of the queue
-	saved    bool   // it has a record in the store
-	changed  bool   // in changes.groups
+	keyspace uint64 // the queue's keyspace when the group was loaded; a purge makes it stale
+	saved    bool   // whether the store has a record of the group
+	changed  bool   // whether the group is in changes.groups
 }
 
 // groupKey identifies a group in memory.
@@ -40,23 +41,23 @@ type groupKey struct {
 const (
 	// groupPage is how many messages of a group are read at once.
 	groupPage = 16
-	// idlePages is how many pages of groups may stay in memory after a round.
+	// idlePages bounds the group cache: Flush clears it if it exceeds idlePages * Config.PageKeys groups.
 	idlePages = 8
-	// maxHeld bounds group.held: a receive takes and moves so many messages at most.
-	maxHeld = wire.MaxReceiveMessages + maxMovesPerReceive
+	// maxBlockers is the most messages that a single receive can return or dead-letter.
+	maxBlockers = wire.MaxReceiveMessages + maxMovesPerReceive
 )
 
-// Code implements codec.Record: what cannot be derived.
+// Code implements codec.Record. It omits derived fields.
 func (g *group) Code(c *codec.Coder) {
 	count, first := g.visible.count, g.visible.first().first
-	hasLeaving := c.Extension(codec.FormatTaskGroupTransfers, g.leaving > 0)
+	hasTransfers := c.Extension(codec.FormatTaskGroupTransfers, g.inTransfer > 0)
 	if c.Uint(&count); count > 0 {
 		c.Uint(&first)
 		c.Uint(&g.turn.number)
 	}
-	codec.List(c, &g.held, 1, maxHeld, (*codec.Coder).Uint)
-	if hasLeaving {
-		if c.Uint(&g.leaving); g.leaving == 0 {
+	codec.List(c, &g.blockers, 1, maxBlockers, (*codec.Coder).Uint)
+	if hasTransfers {
+		if c.Uint(&g.inTransfer); g.inTransfer == 0 {
 			c.Fail(codec.ErrNumber)
 		}
 	}
@@ -65,7 +66,7 @@ func (g *group) Code(c *codec.Coder) {
 	}
 }
 
-// group returns a group, which may be a new one.
+// group returns the named group from the cache or the store. An unknown name yields an empty group.
 func (m *Machine) group(q *queue, name string) *group {
 	if name == "" {
 		return &q.ungrouped
@@ -88,57 +89,57 @@ func (m *Machine) group(q *queue, name string) *group {
 	return g
 }
 
-// receivable is how many messages of a group can be received. All messages before one that holds the group count as one,
-// because their number is not kept.
+// receivable returns a lower bound on the group's receivable messages. The messages ahead of a blocker count as one,
+// because their number is not tracked.
 func (g *group) receivable() uint64 {
 	switch {
-	case g.leaving > 0 || !g.isOpen():
+	case g.inTransfer > 0 || !g.isOpen():
 		return 0
-	case len(g.held) == 0:
+	case len(g.blockers) == 0:
 		return g.visible.count
 	}
 	return 1
 }
 
-// isOpen says whether no message holds back the first visible one.
+// isOpen reports whether the group has a visible message ahead of all blockers.
 func (g *group) isOpen() bool {
-	return g.visible.count > 0 && (len(g.held) == 0 || g.visible.first().first < g.held[0])
+	return g.visible.count > 0 && (len(g.blockers) == 0 || g.visible.first().first < g.blockers[0])
 }
 
-// hold lets a message hold back those behind it, and letGo ends that.
-func (g *group) hold(ordinal uint64) {
-	i, _ := slices.BinarySearch(g.held, ordinal)
-	g.held = slices.Insert(g.held, i, ordinal)
+// block makes a message block the later messages of its group until unblock is called.
+func (g *group) block(ordinal uint64) {
+	i, _ := slices.BinarySearch(g.blockers, ordinal)
+	g.blockers = slices.Insert(g.blockers, i, ordinal)
 }
 
-func (g *group) letGo(ordinal uint64) (found bool) {
-	i, found := slices.BinarySearch(g.held, ordinal)
+func (g *group) unblock(ordinal uint64) (found bool) {
+	i, found := slices.BinarySearch(g.blockers, ordinal)
 	if found {
-		g.held = slices.Delete(g.held, i, i+1)
+		g.blockers = slices.Delete(g.blockers, i, i+1)
 	}
 	return found
 }
 
-// makeVisible puts a message among the visible ones of its group.
+// makeVisible adds a message to its group's visible set and removes it from the blockers.
 func (m *Machine) makeVisible(q *queue, s *state) {
 	if !q.isFIFO && s.group == "" && s.token != 0 {
 		s.group = ownGroup(s.ordinal)
 	}
 	g := m.group(q, s.group)
-	g.letGo(s.ordinal)
+	g.unblock(s.ordinal)
 	g.visible.add(m, q.keyspace, s)
-	q.foundForTask(s.ordinal)
+	q.rewindTask(s.ordinal)
 	m.updateGroup(q, g)
 }
 
-// updateGroup brings the queue's counters and the order of turns up to date after a change of a group. A group that becomes
-// ready comes behind those that have waited since the last turn.
+// updateGroup updates the queue's counters and turn order after a change to a group. A group that becomes ready is scheduled after the
+// groups that were waiting before the latest turn.
 func (m *Machine) updateGroup(q *queue, g *group) {
 	m.countGroup(q, g)
 	m.placeGroup(q, g)
 }
 
-// countGroup is updateGroup without what is written. After some changes of a group one placeGroup is enough, if nobody takes turns between.
+// countGroup is the in-memory half of updateGroup. Several calls may share one placeGroup, provided that no turn is taken in between.
 func (m *Machine) countGroup(q *queue, g *group) {
 	counted, open, first := g.visible.count, g.receivable(), g.visible.first().first
 	if g == &q.ungrouped && q.freshCount > 0 {
@@ -156,11 +157,11 @@ func (m *Machine) countGroup(q *queue, g *group) {
 		g.turn.ordinal = first
 	}
 	if q.isFIFO && g.isOpen() {
-		q.foundForTask(first)
+		q.rewindTask(first)
 	}
 }
 
-// placeGroup writes the place of a group in the order of turns, and has the group saved.
+// placeGroup stores the group's position in the turn order and marks the group dirty.
 func (m *Machine) placeGroup(q *queue, g *group) {
 	if g == &q.ungrouped {
 		return
@@ -183,17 +184,17 @@ func (m *Machine) placeGroup(q *queue, g *group) {
 	}
 }
 
-// key is that of the group's record.
+// key appends the key of the group's record to dst.
 func (g *group) key(dst []byte) []byte { return append(classKey(dst, g.keyspace, classGroup), g.id...) }
 
 // saveGroup writes a group that has changed, or deletes its record if the group is empty.
 func (m *Machine) saveGroup(g *group) {
 	g.changed = false
 	if g.queue.deleted || g.queue.keyspace != g.keyspace {
-		return // its keyspace was deleted as a whole
+		return // a range deletion has already removed the record
 	}
 	key := g.key(m.key[:0])
-	if g.visible.count > 0 || len(g.held) > 0 || g.leaving > 0 {
+	if g.visible.count > 0 || len(g.blockers) > 0 || g.inTransfer > 0 {
 		m.put(key, g)
 		g.saved = true
 	} else if g.saved {
@@ -202,11 +203,10 @@ func (m *Machine) saveGroup(g *group) {
 	}
 }
 
-// turn is the position of a ready group in the order of turns. The group that was served longest ago is next. Among groups
-// with the same number, it is the one with the oldest message.
+// turn is the position of a ready group in the turn order. The least recently served group goes first, and the oldest message breaks ties.
 type turn struct {
-	number  uint64 // of the turn in which the group was served last, or of the last one before it became ready
-	ordinal uint64 // of the first message that can be received
+	number  uint64 // queue.turnCount when the group was last served or became ready
+	ordinal uint64 // the group's first receivable message
 	group   string
 }
 
@@ -214,7 +214,7 @@ func (t *turn) position() position { return position{t.number, t.ordinal} }
 
 func (t *turn) prefix(dst []byte, keyspace uint64) []byte { return classKey(dst, keyspace, classTurn) }
 
-func (t *turn) find(key []byte) { p := lastPosition(key); t.number, t.ordinal = p.first, p.second }
+func (t *turn) parseKey(key []byte) { p := lastPosition(key); t.number, t.ordinal = p.first, p.second }
 
 // Code implements codec.Record.
 func (t *turn) Code(c *codec.Coder) {

@@ -25,14 +25,14 @@ func createFIFO() *wire.CreateQueueRequest {
 	return &wire.CreateQueueRequest{QueueName: fifoRef.Name, Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}}
 }
 
-// fillFIFO makes a FIFO queue that has a key of every class of FIFO queues.
+// fillFIFO creates a FIFO queue with a key of every FIFO-specific class.
 func fillFIFO(m *Machine) {
 	round(m, 2000, createFIFO(), sendToGroup("a", "1"), sendToGroup("a", "2"), sendToGroup("a", "3"),
 		&wire.ReceiveMessageRequest{QueueRef: fifoRef, ReceiveRequestAttemptID: "attempt"}, sendToGroup("b", "4"))
 }
 
-// A group is written once in a round, whatever happens in it, and not at all if it begins and ends there.
-func TestGroupsAreWrittenAtTheEndOfARound(t *testing.T) {
+// Groups are written only by Flush, so a group that is created and emptied within a round leaves no record.
+func TestGroupWritesAreDeferred(t *testing.T) {
 	store := newMemoryStore()
 	m, err := Open(store, Config{})
 	if err != nil {
@@ -54,8 +54,8 @@ func TestGroupsAreWrittenAtTheEndOfARound(t *testing.T) {
 	}
 }
 
-// Memory is bounded by what is in flight, however many groups there are and however many messages came back.
-func TestMemoryIsBoundedByWhatIsInFlight(t *testing.T) {
+// Memory use depends on the in-flight messages, not on the number of groups or of messages that became visible again.
+func TestGroupMemoryIsBounded(t *testing.T) {
 	for _, ref := range []wire.QueueRef{{Name: "a"}, fifoRef} {
 		m, err := Open(newMemoryStore(), Config{})
 		if err != nil {
@@ -74,8 +74,8 @@ func TestMemoryIsBoundedByWhatIsInFlight(t *testing.T) {
 		}
 		round(m, 1000, &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: wire.Int(inFlight)})
 		q, _ := m.names.Get(ref.Name)
-		if len(m.groups) > idlePages*defaultPageKeys || q.inFlight.len() != inFlight || q.turns.known() > defaultPageKeys {
-			t.Errorf("%s: %d groups are in memory, %d messages in flight, %d turns", ref.Name, len(m.groups), q.inFlight.len(), q.turns.known())
+		if len(m.groups) > idlePages*defaultPageKeys || q.inFlight.len() != inFlight || q.turns.cached() > defaultPageKeys {
+			t.Errorf("%s: %d groups are in memory, %d messages in flight, %d turns", ref.Name, len(m.groups), q.inFlight.len(), q.turns.cached())
 		}
 		if q.visible != groups-inFlight || q.ready != groups-inFlight || q.turns.count != groups-inFlight {
 			t.Errorf("%s: %+v, %d turns", ref.Name, q.counts, q.turns.count)

@@ -10,12 +10,12 @@ import (
 	"sqsd/wire"
 )
 
-// handle is what a receipt handle says: one delivery of one message of one incarnation of a queue. Its text is the
-// base64url form of version(1) nonce(8) ordinal(8) token(8) checksum(4); big-endian numbers.
+// handle is a decoded receipt handle. It identifies one receive of one message in one incarnation of a queue. The text form is the
+// base64url encoding of version(1) nonce(8) ordinal(8) token(8) checksum(4), with big-endian numbers.
 type handle struct {
-	nonce   uint64 // of the queue
+	nonce   uint64 // identifies the queue; see newNonce
 	ordinal uint64
-	token   uint64 // random, drawn at the delivery
+	token   uint64 // identifies the receive; see newToken
 }
 
 const (
@@ -38,7 +38,7 @@ func (h handle) String() string {
 	return handleText.EncodeToString(b)
 }
 
-// parseHandle says whether a text is a handle that some queue may have issued.
+// parseHandle decodes a receipt handle and reports whether it is well-formed.
 func parseHandle(text string) (handle, bool) {
 	if len(text) != handleText.EncodedLen(handleBytes) {
 		return handle{}, false
@@ -55,8 +55,8 @@ func parseHandle(text string) (handle, bool) {
 	return handle{nonce: number(0), ordinal: number(1), token: number(2)}, true
 }
 
-// newNonce is random, so that handles of other incarnations do not fit. Half of it names the queue: so handles of an earlier queue of the
-// name can be told from those of others. Entries of the first format made it all random.
+// newNonce returns a random nonce for a new queue, so that the handles of other incarnations do not match. From codec.FormatNamedHandles,
+// the low 32 bits are a hash of the name, which distinguishes a deleted predecessor's handles from those of unrelated queues.
 func (m *Machine) newNonce(queueName string) uint64 {
 	n := m.random.Uint64()
 	if m.format >= codec.FormatNamedHandles {
@@ -69,14 +69,14 @@ func isNonceOf(nonce uint64, queueName string) bool { return uint32(nonce) == na
 
 func nameSum(queueName string) uint32 { return crc32.Checksum([]byte(queueName), handleTable) }
 
-// handleState says whether a receipt handle is still good.
+// handleState classifies a receipt handle.
 type handleState uint8
 
 const (
-	foreign handleState = iota // not of this incarnation of the queue, or no handle at all
+	foreign handleState = iota // the handle is malformed, or belongs to another queue or incarnation
 	gone                       // the message was deleted, purged or has expired
-	stale                      // the message was received again since; in a FIFO queue also: it is visible again
-	current                    // the message was not received again
+	stale                      // the message was received again, or is visible again in a FIFO queue
+	current                    // the handle is from the message's latest receive
 )
 
 // resolve finds the message of a receipt handle. It returns an error if the handle is foreign, and a message if it is current.
@@ -87,14 +87,14 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 	}
 	if h.nonce != q.nonce {
 		m.probe(probeForeignHandle)
-		if m.format >= codec.FormatNamedHandles && isNonceOf(h.nonce, q.name) { // the queue that it was of does not exist
+		if m.format >= codec.FormatNamedHandles && isNonceOf(h.nonce, q.name) { // the issuing queue was deleted
 			return nil, foreign, wire.NoSuchQueue()
 		}
 		return nil, foreign, wire.Errorf(wire.ReceiptHandleIsInvalid, "The receipt handle belongs to a different queue.")
 	}
 	s := m.receivedState(q, h.ordinal)
 	switch {
-	case s != nil && (s.token == h.token || m.replay.isSame(q, s, h.token)):
+	case s != nil && (s.token == h.token || m.replay.matchesToken(q, s, h.token)):
 		return s, current, nil
 	case s != nil:
 		m.probe(probeStaleHandle)
@@ -107,7 +107,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 	return nil, gone, nil
 }
 
-// Reasons to reject a handle that was good once. Applications look for them.
+// Reasons for rejecting a handle that was once valid. Applications match these texts.
 const (
 	// hasExpired is for a FIFO queue whose message was received again or is visible again (sqs-semantics 9, row 3).
 	hasExpired     = "The receipt handle has expired"
@@ -125,8 +125,8 @@ func rejectEntry(_, reason string) *wire.Error {
 	return &wire.Error{Code: wire.ReceiptHandleIsInvalid, Text: reason}
 }
 
-// newToken returns the token for a delivery by the current command. From format 4 it does not depend on the entry's other commands, so the
-// replay of a repair issues the original tokens in intact queues, whatever happens in corrupt ones.
+// newToken returns the token for a message that the current command receives. From format 4 the token is independent of the entry's other
+// commands, so a repair's replay issues the original tokens in intact queues, whatever happens in corrupt ones.
 func (m *Machine) newToken(ordinal uint64) uint64 {
 	if m.format < codec.FormatDerivedTokens {
 		return m.random.Uint64()

@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestAHandleThatIsGoodNoMoreIsRefusedInWordsThatApplicationsKnow(t *testing.T) {
+func TestHandleErrorTexts(t *testing.T) {
 	const gone = "Message does not exist or is not available for visibility timeout change"
 	for _, c := range []struct{ name, story, queue, reason string }{
 		{"deleted", "delete q m#1", "q", gone},

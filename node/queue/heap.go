@@ -1,15 +1,15 @@
 package queue
 
-// heap is a binary heap whose elements know where they are, so that any of them can be moved or removed.
+// heap is a binary min-heap whose elements store their own index, so any element can be fixed or removed in O(log n).
 type heap[E any] struct {
 	items []E
 	less  func(a, b E) bool
-	slot  func(E) *int // where an element keeps its index
+	slot  func(E) *int // returns the element's index field
 }
 
 func (h *heap[E]) len() int { return len(h.items) }
 
-// min is the least element. The heap must not be empty.
+// min returns the smallest element. The heap must not be empty.
 func (h *heap[E]) min() E { return h.items[0] }
 
 func (h *heap[E]) push(e E) {
@@ -49,7 +49,7 @@ func (h *heap[E]) up(i int) {
 	}
 }
 
-// down says whether the element moved.
+// down sifts element i down and reports whether it moved.
 func (h *heap[E]) down(i int) bool {
 	start := i
 	for {

@@ -2,16 +2,16 @@ package queue
 
 import "sqsd/node/codec"
 
-// flight are the messages in flight: received, not deleted, and their visibility timeout runs. They are in memory without
-// their bodies. Limits.MaxInFlight bounds their number.
-type flight struct {
+// inFlightSet holds the state, but not the body, of every in-flight message of a queue. Receives stop adding to it at Limits.MaxInFlight.
+// Invariant: byOrdinal and byEnd contain the same messages.
+type inFlightSet struct {
 	byOrdinal map[uint64]*state // nil until the first receive
-	byEnd     heap[*state]      // of the visibility timeout
-	expected  uint64            // how many the store must have
+	byEnd     heap[*state]      // ordered by visibility deadline
+	expected  uint64            // the count from the counters record, which loading verifies
 }
 
-func newFlight() flight {
-	return flight{
+func newInFlightSet() inFlightSet {
+	return inFlightSet{
 		byEnd: heap[*state]{
 			less: func(a, b *state) bool { return a.until < b.until || a.until == b.until && a.ordinal < b.ordinal },
 			slot: func(s *state) *int { return &s.slot },
@@ -19,23 +19,23 @@ func newFlight() flight {
 	}
 }
 
-func (f *flight) len() int { return f.byEnd.len() }
+func (f *inFlightSet) len() int { return f.byEnd.len() }
 
-// first is the message whose timeout ends first. There must be one.
-func (f *flight) first() *state { return f.byEnd.min() }
+// first returns the message with the earliest deadline. The set must not be empty.
+func (f *inFlightSet) first() *state { return f.byEnd.min() }
 
 // find returns a message in flight, or nil.
-func (f *flight) find(ordinal uint64) *state { return f.byOrdinal[ordinal] }
+func (f *inFlightSet) find(ordinal uint64) *state { return f.byOrdinal[ordinal] }
 
-// codeCount is the number of messages in flight, in the record of the queue's counters.
-func (f *flight) codeCount(c *codec.Coder) {
+// codeCount codes the size of the set as part of the queue's counters record.
+func (f *inFlightSet) codeCount(c *codec.Coder) {
 	n := uint64(f.len())
 	if c.Uint(&n); c.Reading() {
 		f.expected = n
 	}
 }
 
-func (f *flight) add(s *state) {
+func (f *inFlightSet) add(s *state) {
 	if f.byOrdinal == nil {
 		f.byOrdinal = map[uint64]*state{}
 	}
@@ -43,7 +43,7 @@ func (f *flight) add(s *state) {
 	f.byEnd.push(s)
 }
 
-// hide puts a message in flight until s.until. If that is over, the message becomes visible at once.
+// hide puts a message in flight until s.until. If that deadline has passed, the message becomes visible immediately.
 func (m *Machine) hide(q *queue, s *state) {
 	if s.until <= m.now {
 		m.makeVisible(q, s)
@@ -53,7 +53,7 @@ func (m *Machine) hide(q *queue, s *state) {
 	m.put(numberKey(m.key[:0], q.keyspace, classInFlight, s.ordinal), withGroup{s})
 }
 
-// unhide removes a message from those in flight.
+// unhide removes a message from the in-flight set without making it visible.
 func (m *Machine) unhide(q *queue, s *state) {
 	delete(q.inFlight.byOrdinal, s.ordinal)
 	q.inFlight.byEnd.remove(s)
@@ -61,7 +61,7 @@ func (m *Machine) unhide(q *queue, s *state) {
 	m.store.Delete(numberKey(m.key[:0], q.keyspace, classInFlight, s.ordinal))
 }
 
-// endTimeouts makes messages visible whose visibility timeout is over, and returns their number.
+// endTimeouts makes the messages whose visibility timeout has expired visible, and returns their number.
 func (m *Machine) endTimeouts(q *queue) (n int) {
 	for ; q.inFlight.len() > 0 && q.inFlight.first().until <= m.now && m.err == nil; n++ {
 		s := q.inFlight.first()

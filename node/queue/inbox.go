@@ -35,30 +35,31 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 	case cmd.First > box.next() && (m.recovery.epoch > 0 || epochOf(cmd.First) > epochOf(box.first)): // see recovery.go
 		box.first, box.outcomes = cmd.First, nil
 	case cmd.First > box.next():
-		m.breach("gap in transfers from shard %d: got number %d, want at most %d", cmd.From, cmd.First, box.next())
-		return broken()
-	case cmd.First > box.first: // the sender has settled those before, or it would send them again
-		box.outcomes = append([]Outcome(nil), box.outcomes[cmd.First-box.first:]...) // nil if there are none, as it is read from the store
+		m.failInvariant("gap in transfers from shard %d: got number %d, want at most %d", cmd.From, cmd.First, box.next())
+		return stopped()
+	case cmd.First > box.first: // the source has settled all earlier transfers, or it would have resent them
+		// An empty list must be nil, to equal its decoded form.
+		box.outcomes = append([]Outcome(nil), box.outcomes[cmd.First-box.first:]...)
 		box.first = cmd.First
 	}
-	repeats := cmd.First < box.next()
+	isResend := cmd.First < box.next()
 	for i := range cmd.Transfers {
 		if cmd.First+uint64(i) < box.next() {
-			m.probe(probeAcceptedBefore)
+			m.probe(probeDuplicateAccept)
 			continue
 		}
-		if repeats && cmd.Transfers[i].Reason == Redrive && m.format >= codec.FormatTaskGroupTransfers {
+		if isResend && cmd.Transfers[i].Reason == Redrive && m.format >= codec.FormatTaskGroupTransfers {
 			break
 		}
 		place := m.place(cmd.Transfers[i].Target)
 		if place == Frozen {
-			break // it waits for that
+			break // the source retries after the cutover
 		}
 		outcome := Forwarded
 		switch {
 		case place == Here, cmd.Transfers[i].Target == "":
 			outcome = m.acceptTransfer(&cmd.Transfers[i])
-		case cmd.Transfers[i].Reason == Restored: // its sender counts messages by their first shards
+		case cmd.Transfers[i].Reason == Restored: // an import addresses only a queue's first shard, so forward on its behalf
 			m.appendToOutbox(&outboxEntry{Transfer: cmd.Transfers[i]}, m.config.next(cmd.Transfers[i].Target))
 			outcome = Accepted
 		}
@@ -70,7 +71,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 
 func compareInbox(b inbox, from uint32) int { return int(int64(b.from) - int64(from)) }
 
-// inboxFrom returns a copy of the inbox for moves from a shard.
+// inboxFrom returns a copy of the inbox for a source, or an empty inbox.
 func (m *Machine) inboxFrom(from uint32) inbox {
 	if i, found := slices.BinarySearchFunc(m.inboxes, from, compareInbox); found {
 		return m.inboxes[i]
@@ -78,7 +79,7 @@ func (m *Machine) inboxFrom(from uint32) inbox {
 	return inbox{from: from}
 }
 
-// inbox returns the inbox for moves from a shard, and makes one if there is none.
+// inbox returns the inbox for a source, creating it if necessary. Creating an inbox invalidates earlier results.
 func (m *Machine) inbox(from uint32) *inbox {
 	i, found := slices.BinarySearchFunc(m.inboxes, from, compareInbox)
 	if !found {
@@ -87,8 +88,8 @@ func (m *Machine) inbox(from uint32) *inbox {
 	return &m.inboxes[i]
 }
 
-// taker is the queue that takes a message from another shard; nil if there is none, or if it takes no dead letters of the source.
-func (m *Machine) taker(move *Transfer) *queue {
+// targetQueue returns the target of a transfer, or nil if that queue does not exist or denies dead letters from the source.
+func (m *Machine) targetQueue(move *Transfer) *queue {
 	q, ok := m.names.Get(move.Target)
 	if !ok || move.Reason == DeadLetter && !m.allows(q, move.Source) {
 		return nil
@@ -96,9 +97,9 @@ func (m *Machine) taker(move *Transfer) *queue {
 	return q
 }
 
-// acceptTransfer adds a message to its queue, if that takes it.
+// acceptTransfer adds a transferred message to its target queue, or rejects it.
 func (m *Machine) acceptTransfer(move *Transfer) Outcome {
-	q := m.taker(move)
+	q := m.targetQueue(move)
 	if q == nil {
 		m.probe(probeMoveRejected)
 		return Rejected
@@ -113,7 +114,7 @@ func (m *Machine) acceptTransfer(move *Transfer) Outcome {
 		m.restore(q, move)
 	default:
 		r.source = move.Source
-		m.takeIn(q, &r, move.first, move.receives)
+		m.addDeadLetter(q, &r, move.first, move.receives)
 	}
 	return Accepted
 }

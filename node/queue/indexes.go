@@ -8,13 +8,13 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// indexes answer questions about a shard without a scan of its queues. They exist only in memory, and [Open] rebuilds them.
+// indexes serve shard-wide queries without a scan of all queues. They exist only in memory, and [Open] rebuilds them.
 type indexes struct {
 	sources       btree.Set[string]         // sourceKey of every queue with a redrive policy
 	withTasks     btree.Map[string, *queue] // queues that have had move tasks, by name
-	leaving       btree.Map[string, *queue] // queues that a split has yet to migrate, by name
+	toMigrate     btree.Map[string, *queue] // queues that a split has yet to migrate, by name
 	subscriptions btree.Set[string]         // wire.SubscriptionKey of every subscription
-	sum           tally                     // of queue.tallied over all queues
+	sum           tally                     // the sum of queue.tallied over all queues
 }
 
 // sourceKey sorts the source queues of a dead-letter queue together, by name. No queue name contains the separator.
@@ -25,8 +25,8 @@ func (m *Machine) index(q *queue) {
 	if q.redrive.target != "" {
 		m.indexes.sources.Insert(sourceKey(q.redrive.target, q.name))
 	}
-	if m.split.gives > 0 && m.config.NextShard != nil && m.config.next(q.name) < m.split.gives {
-		m.indexes.leaving.Set(q.name, q)
+	if m.split.migrateBelow > 0 && m.config.NextShard != nil && m.config.next(q.name) < m.split.migrateBelow {
+		m.indexes.toMigrate.Set(q.name, q)
 	}
 }
 
@@ -47,7 +47,7 @@ func (m *Machine) appendTask(q *queue, t *task) {
 func (m *Machine) unindex(q *queue) {
 	m.indexes.sources.Delete(sourceKey(q.redrive.target, q.name))
 	m.indexes.withTasks.Delete(q.name)
-	m.indexes.leaving.Delete(q.name)
+	m.indexes.toMigrate.Delete(q.name)
 	m.indexes.sum.subtract(&q.tallied)
 	for _, s := range q.subscriptions {
 		m.indexes.subscriptions.Delete(q.listingKey(s))
@@ -86,7 +86,7 @@ func (x *indexes) compare(rebuilt *indexes) error {
 		return fmt.Errorf("the sum over all queues differs: memory has %+v, the store has %+v", x.sum, rebuilt.sum)
 	}
 	if !slices.Equal(x.sources.Keys(), rebuilt.sources.Keys()) || !slices.Equal(x.withTasks.Keys(), rebuilt.withTasks.Keys()) ||
-		!slices.Equal(x.leaving.Keys(), rebuilt.leaving.Keys()) || !slices.Equal(x.subscriptions.Keys(), rebuilt.subscriptions.Keys()) {
+		!slices.Equal(x.toMigrate.Keys(), rebuilt.toMigrate.Keys()) || !slices.Equal(x.subscriptions.Keys(), rebuilt.subscriptions.Keys()) {
 		return errors.New("an index of queues differs between memory and the store")
 	}
 	return nil

@@ -34,7 +34,7 @@ func redirectTo(source, deadLetterQueue string) wire.Request {
 	}
 }
 
-func TestTheSourcesOfADeadLetterQueueFollowItsPolicies(t *testing.T) {
+func TestSourceIndexTracksPolicies(t *testing.T) {
 	m, _ := withQueues(t, 6, Config{})
 	for i := range 6 {
 		round(m, 1000, redirectTo(tenant(i), "dead"))
@@ -53,7 +53,7 @@ func TestTheSourcesOfADeadLetterQueueFollowItsPolicies(t *testing.T) {
 	}
 }
 
-func TestTheTotalIncludesCommandsThatAreNotFlushed(t *testing.T) {
+func TestTotalIncludesUnflushedCommands(t *testing.T) {
 	m, _ := withQueues(t, 2, Config{})
 	m.Begin(Stamp{Time: 1000, Limits: DefaultLimits()})
 	m.Apply(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: tenant(0)}, NewMessage: wire.NewMessage{MessageBody: "one"}}, false)
@@ -65,7 +65,7 @@ func TestTheTotalIncludesCommandsThatAreNotFlushed(t *testing.T) {
 	}
 }
 
-func TestASplitHashesEachQueueNameAFewTimes(t *testing.T) {
+func TestSplitCostIsLinear(t *testing.T) {
 	const queues = 500
 	hashed := 0
 	m, _ := withQueues(t, queues, Config{ShardOf: func(string) uint32 { return 0 }, NextShard: func(name string, _ uint32) uint32 {
@@ -81,14 +81,14 @@ func TestASplitHashesEachQueueNameAFewTimes(t *testing.T) {
 	for _, name := m.PendingMigrations(); name != ""; _, name = m.PendingMigrations() {
 		apply(&CopyCommand{QueueName: name})
 		apply(&FreezeCommand{})
-		apply(&CutoverCommand{Number: m.split.left})
+		apply(&CutoverCommand{Number: m.split.migration})
 	}
 	if _, left := m.Total(); left != queues/2 || m.SplitDone() != 2 || hashed > 5*queues {
 		t.Errorf("%d of %d queues are left after %d hashes; the split is done up to %d shards", left, queues, hashed, m.SplitDone())
 	}
 }
 
-func TestABackupOfEmptyQueuesNeitherLoadsNorReadsEach(t *testing.T) {
+func TestBackupDoesNotLoadEmptyQueues(t *testing.T) {
 	var reads []int
 	for _, n := range []int{10, 1000} {
 		_, store := withQueues(t, n, Config{})
@@ -97,7 +97,7 @@ func TestABackupOfEmptyQueuesNeitherLoadsNorReadsEach(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if queues, _ := archived(t, m); len(queues) != n || len(m.queues) > 0 {
+		if queues, _ := backUp(t, m); len(queues) != n || len(m.queues) > 0 {
 			t.Errorf("%d of %d queues are in the backup, and %d in memory", len(queues), n, len(m.queues))
 		}
 		reads = append(reads, store.gets+store.scans)
@@ -107,14 +107,14 @@ func TestABackupOfEmptyQueuesNeitherLoadsNorReadsEach(t *testing.T) {
 	}
 }
 
-func TestQueuesLoadedOnDemandGiveTheSameBackup(t *testing.T) {
+func TestBackupOnDemandMatchesFullLoad(t *testing.T) {
 	loaded, store := filled(t)
 	onDemand, err := OpenForBackup(store, loaded.config)
 	if err != nil {
 		t.Fatal(err)
 	}
 	contents := func(m *Machine) []any {
-		queues, messages := archived(t, m)
+		queues, messages := backUp(t, m)
 		all := []any{m.Summary(), queues, messages}
 		for _, q := range queues {
 			new(Backup).Sends(m, q.Name, func(s *BackupSend) bool {
@@ -129,7 +129,7 @@ func TestQueuesLoadedOnDemandGiveTheSameBackup(t *testing.T) {
 	}
 }
 
-func TestAQueueWithoutItsCountersFailsTheBackup(t *testing.T) {
+func TestBackupFailsOnMissingCounters(t *testing.T) {
 	_, store := withQueues(t, 3, Config{})
 	keys := keysOf(store)
 	store.values.Delete(keys[slices.IndexFunc(keys, func(key string) bool { return key[8] == classCounts })])
@@ -138,7 +138,7 @@ func TestAQueueWithoutItsCountersFailsTheBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	if new(Backup).Queue(m, tenant(0), nil); m.Err() == nil {
-		t.Error("the queue passes for empty")
+		t.Error("the backup treated the queue as empty, want an error")
 	}
 }
 

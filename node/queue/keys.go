@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// The layout of the machine's keys: keyspace(8) class(1), and then what the class is ordered by. Numbers are big-endian, so that
+// The layout of the machine's keys: keyspace(8) class(1), followed by the class's sort key. Numbers are big-endian, so that
 // keys are ordered by number.
 //
 // Keyspace 0 belongs to the shard:
@@ -13,12 +13,12 @@ import (
 //	's'                  shard: replicated time, limits, counters
 //	'q' queue(8)         queue or topic: its name, attributes and tags
 //	'c' queue(8)         counters of a queue, and where its sets begin
-//	'k' queue(8) task(8) move task: what was asked for
+//	'k' queue(8) task(8) move task: its parameters
 //	'j' queue(8) task(8) its progress
 //	'x' number(8)        tombstone: the name of a deleted queue
-//	'o' shard(4) move(8) entry of an outbox: a message in transfer to another shard
+//	'o' route(4) seq(8)  outbox entry: a message in transfer to another shard
 //	'p'                  where the outboxes begin and end
-//	'i' shard(4)         inbox: what came from another shard
+//	'i' route(4)         inbox: the outcomes of transfers from another shard
 //	'u'                  user database
 //	'h'                  node registry
 //	'g'                  namespace: account and region
@@ -36,13 +36,13 @@ import (
 //	'a' position            message from another queue, by age
 //	't' position            group in the order of turns
 //	'l' group               message group
-//	'd' length(1) group id  accepted send, by deduplication id
-//	'e' id                  receive that can be repeated, by attempt id
+//	'd' length(1) group id  accepted send, by deduplication ID
+//	'e' id                  retryable receive, by attempt ID
 //	'n' position            deduplication record, by age
 //	'S' id                  subscription, in the keyspace of a topic
-//	'z' number(8)           key that has changed while the queue is copied to another shard; these are the last
+//	'z' number(8)           change log of a migrating queue; this class must sort last
 //
-// No message group id has a zero byte in it.
+// A message group ID never contains a zero byte, so that byte can terminate it.
 const (
 	classShard       = 's'
 	classQueue       = 'q'
@@ -75,16 +75,17 @@ const (
 	classSubscription = 'S'
 )
 
-// rewritten are the classes whose keys are set again and again. All other keys are set once before they are deleted.
+// rewritten lists the classes whose keys may be overwritten. Invariant: any other key is set exactly once before it is deleted, as
+// SingleDelete requires.
 const rewritten = "sqckjpiulhygbS"
 
-// shardKeyspace is the one that belongs to no queue.
+// shardKeyspace holds the shard's own records and the metadata of its queues.
 const shardKeyspace = 0
 
 // prefixLen is the length of a classKey.
 const prefixLen = 8 + 1
 
-// classKey is the start of all keys of a class.
+// classKey appends the common prefix of a class's keys to dst.
 func classKey(dst []byte, keyspace uint64, class byte) []byte {
 	return append(binary.BigEndian.AppendUint64(dst, keyspace), class)
 }
@@ -92,17 +93,17 @@ func classKey(dst []byte, keyspace uint64, class byte) []byte {
 // IsMessage reports whether a key holds a message record.
 func IsMessage(key []byte) bool { return len(key) >= prefixLen && key[prefixLen-1] == classMessage }
 
-// numberKey is a key of a class that is ordered by one number.
+// numberKey appends the key of record n in a class to dst.
 func numberKey(dst []byte, keyspace uint64, class byte, n uint64) []byte {
 	return binary.BigEndian.AppendUint64(classKey(dst, keyspace, class), n)
 }
 
-// shardKey is a key of class i, or the start of those of class o.
+// shardKey appends the key of an inbox, or the prefix of an outbox's entries, to dst.
 func shardKey(dst []byte, class byte, shard uint32) []byte {
 	return binary.BigEndian.AppendUint32(classKey(dst, shardKeyspace, class), shard)
 }
 
-// taskKey is a key of class k or j.
+// taskKey appends a classTask or classProgress key to dst.
 func taskKey(dst []byte, class byte, id ID, task uint64) []byte {
 	return binary.BigEndian.AppendUint64(numberKey(dst, shardKeyspace, class, uint64(id)), task)
 }
@@ -124,8 +125,8 @@ type position struct{ first, second uint64 }
 
 const positionLen = 16
 
-// lastOfAll is behind all others.
-var lastOfAll = position{math.MaxUint64, math.MaxUint64}
+// maxPosition sorts after the position of every element.
+var maxPosition = position{math.MaxUint64, math.MaxUint64}
 
 func (p position) before(o position) bool {
 	return p.first < o.first || p.first == o.first && p.second < o.second

@@ -15,7 +15,7 @@ func layoutCreateQueue(c *codec.Coder, r *wire.CreateQueueRequest) {
 	c.Pairs(&r.Tags)
 }
 
-// layoutRef is that of requests that only name a queue.
+// layoutRef codes a request whose only field is the queue name.
 func layoutRef[P wire.QueueRequest](c *codec.Coder, r P) { c.String(&r.Ref().Name) }
 
 func layoutGetQueueURL(c *codec.Coder, r *wire.GetQueueURLRequest) { c.String(&r.QueueName) }
@@ -45,18 +45,18 @@ func layoutOutgoing(c *codec.Coder, o *wire.NewMessage) {
 	c.String(&o.MessageDeduplicationID)
 }
 
-// layoutEntry is that of an entry of a batch: the error that rejects it, or its content.
+// layoutEntry codes a batch entry: its ID, then either its validation error or its content.
 func layoutEntry(c *codec.Coder, id *string, err **wire.Error, content func()) {
-	refused := *err != nil
+	invalid := *err != nil
 	c.String(id)
-	if c.Bool(&refused); refused {
+	if c.Bool(&invalid); invalid {
 		c.Error(err)
 	} else {
 		content()
 	}
 }
 
-// minEntry is the fewest bytes that an entry of a batch takes.
+// minEntry is the minimum encoded size of a batch entry.
 const minEntry = 3
 
 func layoutSendBatch(c *codec.Coder, r *wire.SendMessageBatchRequest) {
@@ -157,12 +157,12 @@ func layoutListSources(c *codec.Coder, r *wire.ListDeadLetterSourceQueuesRequest
 }
 
 func layoutAccept(c *codec.Coder, r *AcceptCommand) {
-	const least = 24 // bytes that a move takes
+	const minBytes = 24 // minimum encoded size of a transfer
 	c.Uint32(&r.From)
 	c.Uint32(&r.To)
 	c.Uint(&r.Barrier)
 	c.Uint(&r.First)
-	codec.List(c, &r.Transfers, least, maxTransfers, func(c *codec.Coder, v *Transfer) { v.code(c) })
+	codec.List(c, &r.Transfers, minBytes, maxTransfers, func(c *codec.Coder, v *Transfer) { v.code(c) })
 }
 
 func layoutSplit(c *codec.Coder, r *SplitCommand) {
@@ -209,7 +209,7 @@ func layoutStartTask(c *codec.Coder, r *wire.StartMessageMoveTaskRequest) {
 	codec.List(c, &r.Positions, 1, wire.MaxMovePositions, (*codec.Coder).Uint)
 }
 
-// layoutCancelTask leaves the handle's text out: it is made of what is in it.
+// layoutCancelTask omits the task handle, which the decoder rebuilds from its parts.
 func layoutCancelTask(c *codec.Coder, r *wire.CancelMessageMoveTaskRequest) {
 	c.String(&r.Source)
 	c.String(&r.Task.TaskID)

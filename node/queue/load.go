@@ -7,7 +7,7 @@ import (
 )
 
 func (m *Machine) load() {
-	m.loadOwn()
+	m.loadShardKeyspace()
 	m.loadQueues()
 }
 
@@ -23,10 +23,10 @@ func (m *Machine) loadQueues() {
 	})
 }
 
-// loadOwn reads the shard's keyspace, except for the counters of queues.
-func (m *Machine) loadOwn() {
+// loadShardKeyspace reads the shard's keyspace, except for the counters of queues.
+func (m *Machine) loadShardKeyspace() {
 	m.loadShard()
-	m.eachOwn(classQueue, func(key, value []byte) error { return m.enterStored(ID(lastNumber(key)), string(value)) })
+	m.eachShardKey(classQueue, func(key, value []byte) error { return m.registerStored(ID(lastNumber(key)), string(value)) })
 	m.loadTasks()
 }
 
@@ -39,14 +39,14 @@ func (m *Machine) loadShard() {
 	m.get(classKey(m.key[:0], shardKeyspace, classRecovery), &m.recovery)
 	var users Users
 	m.get(classKey(m.key[:0], shardKeyspace, classUsers), &users)
-	m.takeUsers(users)
-	m.eachOwn(classInbox, func(key, value []byte) error {
-		b := inbox{from: uint32(lastNumber(key))} // the last 4 of the 8 bytes
+	m.setUsers(users)
+	m.eachShardKey(classInbox, func(key, value []byte) error {
+		b := inbox{from: uint32(lastNumber(key))} // the key ends with a 4-byte route
 		err := m.coder.Read(string(value), &b)
 		m.inboxes = append(m.inboxes, b)
 		return err
 	})
-	m.eachOwn(classTombstone, func(key, value []byte) error {
+	m.eachShardKey(classTombstone, func(key, value []byte) error {
 		t := tombstone{number: lastNumber(key)}
 		err := m.coder.Read(string(value), &t)
 		m.tombstones = append(m.tombstones, t)
@@ -55,11 +55,11 @@ func (m *Machine) loadShard() {
 	})
 }
 
-// enterStored adds the queue of a catalog record, without its counters.
-func (m *Machine) enterStored(id ID, record string) error {
+// registerStored adds the queue of a catalog record, without its counters.
+func (m *Machine) registerStored(id ID, record string) error {
 	c, s, err := m.decodeCatalog(record)
 	if err == nil {
-		m.enter(newQueue(id, c, s))
+		m.register(newQueue(id, c, s))
 	}
 	return err
 }
@@ -79,7 +79,7 @@ func (m *Machine) decodeCatalog(record string) (c catalog, s settings, err error
 }
 
 func (m *Machine) loadTasks() {
-	m.eachOwn(classTask, func(key, value []byte) error {
+	m.eachShardKey(classTask, func(key, value []byte) error {
 		p := lastPosition(key)
 		q := m.queues[ID(p.first)]
 		if q == nil {
@@ -95,8 +95,8 @@ func (m *Machine) loadTasks() {
 	})
 }
 
-// eachOwn calls f with the keys of a class in the shard's keyspace.
-func (m *Machine) eachOwn(class byte, f func(key, value []byte) error) {
+// eachShardKey calls f with the keys of a class in the shard's keyspace.
+func (m *Machine) eachShardKey(class byte, f func(key, value []byte) error) {
 	m.each(classKey(nil, shardKeyspace, class), classKey(nil, shardKeyspace, class+1), func(key, value []byte) (bool, error) {
 		return true, f(key, value)
 	})
@@ -105,7 +105,7 @@ func (m *Machine) eachOwn(class byte, f func(key, value []byte) error) {
 // loadQueue reads the counters and the message state of a queue, and starts its timers.
 func (m *Machine) loadQueue(q *queue) {
 	if !m.get(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q}) {
-		m.breach("%s has no counters record", q.resource())
+		m.failInvariant("%s has no counters record", q.resource())
 		return
 	}
 	if q.isTopic() {
@@ -135,7 +135,7 @@ func (m *Machine) loadMessages(q *queue) {
 		m.loadInFlight(q)
 	}
 	if found := uint64(q.inFlight.len()); found != q.inFlight.expected {
-		m.breach("queue %s counts %d messages in flight, but the store has %d", q.name, q.inFlight.expected, found)
+		m.failInvariant("queue %s counts %d messages in flight, but the store has %d", q.name, q.inFlight.expected, found)
 	}
 	q.ungrouped.counted = q.ungrouped.visible.count + q.freshCount
 	q.ungrouped.ready = q.ungrouped.counted

@@ -47,14 +47,14 @@ type Machine struct {
 	err     error
 	random  *rand.ChaCha8
 	format  codec.Format // the format of the current entry
-	seed    [32]byte     // of that entry
-	command int          // number of its current command, from 1
+	seed    [32]byte     // the random seed of the current entry
+	command int          // the 1-based index of the current command in its entry
 
 	shard
 	queues map[ID]*queue
 	names  btree.Map[string, *queue]
 	topics btree.Map[string, *queue] // see topic.go
-	timers heap[*queue]              // by queue.due
+	timers heap[*queue]              // all queues and topics that are not frozen, ordered by queue.due
 
 	indexes  indexes
 	onDemand *onDemand // nil unless the machine was opened for a backup
@@ -64,30 +64,32 @@ type Machine struct {
 	tombstones   []tombstone // in order of deletion
 	deletedNames map[string]tombstone
 
-	outboxes outboxes
-	inboxes  []inbox  // by shard
-	busy     []*queue // queues with an active move task, by ID
-	behind   []*queue // queues that wait for a step, see step.go
-	users    uint64   // version of the user database
-	split    split    // see split.go
-	recovery recovery
-	bound    copyBound
-	tidy     uint32 // split.gives when the shard last held no queue or name of a later shard
+	outboxes     outboxes
+	inboxes      []inbox  // sorted by source
+	busy         []*queue // queues with an active move task, by ID
+	behind       []*queue // queues that wait for a step, see step.go
+	users        uint64   // version of the user database
+	split        split    // see split.go
+	recovery     recovery
+	bound        copyBound
+	drainedBelow uint32 // split.migrateBelow when the shard last held no queue or name of a later shard
 
-	groups    map[groupKey]*group // those in memory
+	groups    map[groupKey]*group // cache of message groups
 	changes   changes
 	flushing  bool
 	readAhead readAhead
 
-	emptyReceives uint64 // answered by this replica
+	emptyReceives uint64 // empty receives served by this replica; not replicated
 	recent        recentSends
-	replay        *Replay // nil but in a repair
+	replay        *Replay // nil except during a repair
 
-	// For the command that is being applied: whether somebody waits for its result, and the dead letters that it moved to another shard.
+	// want is true if a client waits for the current command's result. departure covers the dead letters that the command
+	// has sent to another shard.
 	want      bool
 	departure OutboxPosition
 
-	coder      codec.Coder // buffers, like those below
+	// coder, key and value are scratch buffers.
+	coder      codec.Coder
 	key, value []byte
 }
 
@@ -95,10 +97,10 @@ type Machine struct {
 type shard struct {
 	now       wire.Time
 	limits    Limits
-	numbers   uint64     // the last one given to a queue, a keyspace or a move task
-	deletions uint64     // of queues so far: each leaves a tombstone
+	numbers   uint64     // the latest result of newNumber
+	deletions uint64     // the number of the next tombstone
 	barrier   uint64     // number of the latest barrier, see barrier.go
-	past      Statistics // of deleted queues
+	past      Statistics // accumulated statistics of deleted queues
 	checksum  uint64     // see checksum.go
 }
 
@@ -125,7 +127,7 @@ func Open(store Store, config Config) (*Machine, error) {
 	return m, m.err
 }
 
-// newMachine makes a machine that has not read its store yet.
+// newMachine returns a machine that has not loaded its state yet.
 func newMachine(store Store, config Config) *Machine {
 	config.PageKeys = cmp.Or(config.PageKeys, defaultPageKeys)
 	m := &Machine{
@@ -142,7 +144,7 @@ func newMachine(store Store, config Config) *Machine {
 	return m
 }
 
-// Begin starts a log entry. It advances the clock to the time of the entry and does everything that is due by then.
+// Begin starts a log entry. It advances the clock towards the entry's time and fires the timers that are due.
 func (m *Machine) Begin(s Stamp) {
 	if m.err != nil {
 		return
@@ -158,7 +160,7 @@ func (m *Machine) Begin(s Stamp) {
 	if s.Limits != m.limits {
 		m.limits = s.Limits
 		m.names.Scan(func(_ string, q *queue) bool {
-			m.notice(q)
+			m.reportIfReceivable(q)
 			return true
 		})
 	}
@@ -169,21 +171,21 @@ func (m *Machine) Begin(s Stamp) {
 // the same way, but the result may be incomplete and no message bodies are read.
 func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.err != nil {
-		return broken()
+		return stopped()
 	}
-	if m.replay == nil { // a replay counts for itself, because it adds and skips commands
+	if m.replay == nil { // Replay.Note numbers the commands of a replay, which adds and skips some
 		m.command++
 	}
 	m.want, m.departure = want, OutboxPosition{}
 	result := m.run(cmd)
 	if m.err != nil {
-		return broken()
+		return stopped()
 	}
 	result.Transferred = m.departure
 	return result
 }
 
-// run applies a command or answers a read.
+// run dispatches a command or a read to its handler.
 func (m *Machine) run(req wire.Request) Result {
 	c := commandOf(req)
 	switch {
@@ -219,7 +221,7 @@ func (m *Machine) Flush() {
 // committed.
 func (m *Machine) Err() error { return m.err }
 
-// Now is the replicated time.
+// Now returns the replicated time.
 func (m *Machine) Now() wire.Time { return m.now }
 
 // put writes a record.
@@ -228,7 +230,7 @@ func (m *Machine) put(key []byte, r codec.Record) {
 	m.store.Set(key, m.value)
 }
 
-// get reads a record and says whether it exists.
+// get decodes the record at key into r and reports whether it exists. An error stops the machine.
 func (m *Machine) get(key []byte, r codec.Record) bool {
 	value, err := m.store.Get(key)
 	if errors.Is(err, disk.ErrNotFound) {
@@ -241,13 +243,13 @@ func (m *Machine) get(key []byte, r codec.Record) bool {
 	return m.err == nil
 }
 
-// has says whether a key exists.
+// has reports whether a key exists.
 func (m *Machine) has(key []byte) bool {
 	_, exists := m.valueOf(key)
 	return exists
 }
 
-// valueOf is what is stored under a key, if it exists.
+// valueOf returns the raw value of a key and whether the key exists.
 func (m *Machine) valueOf(key []byte) (value []byte, exists bool) {
 	value, err := m.store.Get(key)
 	if errors.Is(err, disk.ErrNotFound) {
@@ -275,8 +277,8 @@ func (m *Machine) check(err error) {
 	}
 }
 
-// breach stops the machine because an invariant does not hold.
-func (m *Machine) breach(format string, args ...any) {
+// failInvariant stops the machine with an invariant violation.
+func (m *Machine) failInvariant(format string, args ...any) {
 	m.check(fmt.Errorf("invariant violated: "+format, args...))
 }
 
@@ -287,7 +289,7 @@ func unsupported(req wire.Request) Result {
 	return rejected(wire.Errorf(wire.UnsupportedOperation, "The operation %s is not supported.", req.Action()))
 }
 
-// broken is the result of every command after the machine has stopped.
-func broken() Result {
+// stopped returns the result of every command after the machine has stopped.
+func stopped() Result {
 	return rejected(wire.Errorf(wire.InternalFailure, "The shard has stopped because of an internal error. See the server log."))
 }

@@ -11,7 +11,7 @@ import (
 
 var testRef = wire.QueueRef{Name: "a"}
 
-// filled is a machine on a store that has a key of every class.
+// filled returns a machine whose store has keys of all message and queue classes.
 func filled(t *testing.T) (*Machine, *memoryStore) {
 	t.Helper()
 	store := newMemoryStore()
@@ -56,7 +56,7 @@ func filled(t *testing.T) (*Machine, *memoryStore) {
 	return m, store
 }
 
-// elsewhere is a way to place queues in which one name belongs to another shard.
+// elsewhere is a Config.ShardOf that puts the queue "elsewhere" on shard 1 and all others on shard 0.
 func elsewhere(queueName string) uint32 {
 	if queueName == "elsewhere" {
 		return 1
@@ -82,7 +82,7 @@ func keysOf(s *memoryStore) (keys []string) {
 	return keys
 }
 
-func TestCheckMissesNoKey(t *testing.T) {
+func TestCheckDetectsMissingAndStrayKeys(t *testing.T) {
 	m, store := filled(t)
 	if err := m.Check(); err != nil {
 		t.Fatal(err)
@@ -93,31 +93,31 @@ func TestCheckMissesNoKey(t *testing.T) {
 		value, _ := store.values.Get(key)
 		store.values.Delete(key)
 		if err := m.Check(); err == nil {
-			t.Errorf("key %q can be missing", key)
+			t.Errorf("Check did not detect the loss of key %q", key)
 		}
 		m.err = nil
 		store.values.Set(key, value)
 	}
 	if classes != "ccccijkopqqqqsuxafmmmmmmmmrvvwwlmmtvvddddellmmmmnnnnnrtvvv" {
-		t.Errorf("classes %s were tried", classes)
+		t.Errorf("the fixture has unexpected key classes %s", classes)
 	}
 	store.values.Set(string(numberKey(nil, 77, classMessage, 1)), "x")
 	if err := m.Check(); err == nil {
-		t.Error("a key of an unknown queue can be there")
+		t.Error("Check did not detect a key that belongs to no queue")
 	}
 }
 
-func TestDamagedRecordsAreNotTakenForGood(t *testing.T) {
+func TestCheckDetectsCorruptRecords(t *testing.T) {
 	m, store := filled(t)
 	for _, key := range keysOf(store) {
 		value, _ := store.values.Get(key)
 		for i, corrupt := range []string{"", "\x09" + value[1:], value[:len(value)-1]} {
 			if i == 2 && key[8] == classMessage {
-				continue // a shorter body is a body too; the disk's checksums are there for that
+				continue // a truncated body still decodes; the disk's checksums detect that case
 			}
 			store.values.Set(key, corrupt)
 			if err := m.Check(); err == nil {
-				t.Errorf("key %q with the value %q is accepted", key, corrupt)
+				t.Errorf("Check accepted key %q with the corrupt value %q", key, corrupt)
 			}
 			m.err = nil
 		}
@@ -125,7 +125,7 @@ func TestDamagedRecordsAreNotTakenForGood(t *testing.T) {
 	}
 }
 
-// brokenStore fails all reads once it is told to.
+// brokenStore fails all reads while broken is set.
 type brokenStore struct {
 	*memoryStore
 	broken bool
@@ -145,7 +145,7 @@ func (s *brokenStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error 
 	return s.memoryStore.Scan(lo, hi, f)
 }
 
-func TestAnErrorOfTheStoreStopsTheMachine(t *testing.T) {
+func TestMachineStopsOnStoreError(t *testing.T) {
 	_, store := filled(t)
 	broken := &brokenStore{memoryStore: store}
 	m, err := Open(broken, Config{})
@@ -157,18 +157,18 @@ func TestAnErrorOfTheStoreStopsTheMachine(t *testing.T) {
 	for range 2 {
 		result := m.Apply(&wire.ReceiveMessageRequest{QueueRef: testRef}, true)
 		if result.Err == nil || result.Err.Code != wire.InternalFailure {
-			t.Errorf("receive answered %+v", result)
+			t.Errorf("receive returned %+v, want InternalFailure", result)
 		}
 		broken.broken = false
 	}
 	if !errors.Is(m.Err(), disk.ErrIO) {
-		t.Errorf("error is %v", m.Err())
+		t.Errorf("Err() = %v, want ErrIO", m.Err())
 	}
 	before := store.hash()
 	m.Begin(Stamp{Time: 4000, Limits: DefaultLimits()})
 	m.Flush()
 	if store.hash() != before || m.Now() != 3000 {
-		t.Error("the machine goes on")
+		t.Error("the stopped machine changed its state")
 	}
 	broken.broken = true
 	if _, err := Open(broken, Config{}); !errors.Is(err, disk.ErrIO) {
@@ -176,7 +176,7 @@ func TestAnErrorOfTheStoreStopsTheMachine(t *testing.T) {
 	}
 }
 
-func TestAMessageWithoutItsRecordStopsTheMachine(t *testing.T) {
+func TestMachineStopsOnMissingRecord(t *testing.T) {
 	m, store := filled(t)
 	for _, key := range keysOf(store) {
 		if key[8] == classMessage {
@@ -185,11 +185,11 @@ func TestAMessageWithoutItsRecordStopsTheMachine(t *testing.T) {
 	}
 	result := round(m, 3000, &wire.ReceiveMessageRequest{QueueRef: testRef})
 	if result.Err == nil || !errors.Is(m.Err(), disk.ErrNotFound) {
-		t.Errorf("receive answered %+v, error %v", result, m.Err())
+		t.Errorf("receive returned %+v and Err() = %v, want ErrNotFound", result, m.Err())
 	}
 }
 
-func TestReceivingWithoutAWaiterReadsNoBodies(t *testing.T) {
+func TestReceiveOnFollowerReadsNoBodies(t *testing.T) {
 	m, store := filled(t)
 	store.gets, store.scans = 0, 0
 	m.Begin(Stamp{Time: 3000, Limits: DefaultLimits()})
@@ -205,29 +205,29 @@ func TestReceivingWithoutAWaiterReadsNoBodies(t *testing.T) {
 	}
 }
 
-func TestReadsOfAQueueThatDoesNotExist(t *testing.T) {
+func TestReadMissingQueue(t *testing.T) {
 	m, _ := filled(t)
 	if _, ok := m.NextVisible(77); ok || m.Visible(77) != 0 || m.WaitSeconds(77) != 0 {
-		t.Error("queue 77 has something")
+		t.Error("got nonzero results for a nonexistent queue")
 	}
 	for _, req := range []wire.Request{&wire.GetQueueURLRequest{QueueName: "x"}, &wire.ReceiveMessageRequest{}} {
 		if result := m.Read(req); result.Err == nil || result.Err.Code != wire.QueueDoesNotExist {
-			t.Errorf("%s answered %+v", req.Action(), result)
+			t.Errorf("%s returned %+v", req.Action(), result)
 		}
 	}
 }
 
-func TestReadRefusesWhatChangesState(t *testing.T) {
+func TestReadRejectsWrites(t *testing.T) {
 	m, _ := filled(t)
 	for _, req := range []wire.Request{&wire.PurgeQueueRequest{QueueRef: testRef}, &TickCommand{}} {
 		if result := m.Read(req); result.Err == nil || result.Err.Code != wire.UnsupportedOperation {
-			t.Errorf("%s answered %+v", req.Action(), result)
+			t.Errorf("%s returned %+v", req.Action(), result)
 		}
 	}
 }
 
-// A decoded send shares the memory of its log entry. If the machine kept a part of it, it would keep the whole entry.
-func TestTheMachineKeepsNothingOfASend(t *testing.T) {
+// A decoded send aliases its log entry, so retaining any of its strings would pin the whole entry.
+func TestSendDoesNotRetainLogEntry(t *testing.T) {
 	m, _ := filled(t)
 	round(m, 3000, &wire.CreateQueueRequest{QueueName: "kept.fifo", Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
 	for _, name := range []string{"fair", "kept.fifo"} {
@@ -248,7 +248,7 @@ func TestTheMachineKeepsNothingOfASend(t *testing.T) {
 	}
 }
 
-func TestWaitSecondsIsTheQueuesAttribute(t *testing.T) {
+func TestWaitSeconds(t *testing.T) {
 	m, _ := filled(t)
 	round(m, 3000, &wire.SetQueueAttributesRequest{
 		QueueRef: testRef, Attributes: wire.Pairs{{Name: wire.AttrReceiveMessageWaitTime, Value: "20"}},
@@ -258,16 +258,16 @@ func TestWaitSecondsIsTheQueuesAttribute(t *testing.T) {
 	}
 }
 
-func TestTheSameEntriesWriteTheSameBytes(t *testing.T) {
+func TestApplyIsDeterministic(t *testing.T) {
 	_, one := filled(t)
 	_, two := filled(t)
 	if one.hash() != two.hash() {
-		t.Error("two machines differ")
+		t.Error("the same log produced different stores")
 	}
 }
 
-// A short receive must find them: the leader proposes it only if something may be visible by then.
-func TestMessagesWhoseDelayAwaitsAStepMayBecomeVisible(t *testing.T) {
+// The leader proposes a short poll only if a message may be visible, so NextVisible must include delays that await a step.
+func TestNextVisibleIncludesPendingStep(t *testing.T) {
 	m, err := Open(newMemoryStore(), Config{})
 	if err != nil {
 		t.Fatal(err)

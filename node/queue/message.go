@@ -9,29 +9,33 @@ import (
 	"sqsd/wire"
 )
 
-// message is a message as it was sent, or as it came from another queue. Its record is written once.
+// message is the immutable part of a message. Its record is written once, when the message enters the queue.
 type message struct {
 	header
 	id         messageID
-	sender     string // identity of who sent it; empty for the account
+	sender     string // the sender's identity; empty means the account
 	attributes wire.MessageAttributes
 	system     wire.MessageAttributes
-	source     string // the queue that it was moved from by a redrive policy
-	dedup      string // deduplication id, in a FIFO queue
+	source     string // the source queue, if the message is a dead letter
+	dedup      string // the deduplication ID; FIFO queues only
 	body       string
 }
 
-// header is the beginning of a message's record: what is needed to find its state.
+// header is the prefix of a message record. It has the fields needed to locate the message's state.
 type header struct {
-	enqueued wire.Time // when it came into its queue
-	sent     wire.Time // the same, or earlier if it came from another queue; its retention counts from then on
-	due      wire.Time // end of its delay; the same as enqueued if it had none
-	group    string    // message group id
-	// firstSent is when a client sent it, if that was before sent: in a FIFO dead-letter queue.
+	// enqueued is when the message entered this queue. Invariant: it never decreases with the ordinal.
+	enqueued wire.Time
+	// sent is the start of the retention period. It precedes enqueued only if the message was moved or restored.
+	sent wire.Time
+	// due is the end of the message's delay. It equals enqueued if there is no delay.
+	due wire.Time
+	// group is the message group ID.
+	group string
+	// firstSent is the original send time if a move to a FIFO dead-letter queue has reset sent, and otherwise 0.
 	firstSent wire.Time
 }
 
-// maxHeader is how many bytes a header takes at most.
+// maxHeader is the maximum encoded size of a header.
 const maxHeader = 1 + 4*binary.MaxVarintLen64 + 2 + wire.MaxGroupIDLength
 
 func (h *header) fields(c *codec.Coder) {
@@ -47,7 +51,7 @@ func (h *header) fields(c *codec.Coder) {
 	}
 }
 
-// timeNear is a time that is mostly equal to another one, and then takes one byte.
+// timeNear codes t as a delta from other, which takes one byte in the common case that they are equal.
 func timeNear(c *codec.Coder, other wire.Time, t *wire.Time) {
 	d := *t - other
 	if c.Time(&d); c.Reading() {
@@ -55,7 +59,7 @@ func timeNear(c *codec.Coder, other wire.Time, t *wire.Time) {
 	}
 }
 
-// fields are all fields but the body.
+// fields codes all fields except the body.
 func (r *message) fields(c *codec.Coder) {
 	r.header.fields(c)
 	c.Fixed(r.id[:])
@@ -88,45 +92,44 @@ type stored struct {
 	header
 }
 
-// storedFrom reads the first message with an ordinal or a higher one.
+// storedFrom reads the header of the first message at or after ordinal.
 func (m *Machine) storedFrom(q *queue, ordinal uint64) (s stored, ok bool) {
-	if some := m.readStored(q, ordinal, q.next, 1); len(some) > 0 {
-		return some[0], true
+	if headers := m.readStored(q, ordinal, q.next, 1); len(headers) > 0 {
+		return headers[0], true
 	}
 	return s, false
 }
 
-// eachStored calls f with the messages in [from, to), in send order, until f returns false. It reads larger and larger pages.
-// f may change the queue.
+// eachStored calls f with the headers of the messages in [from, to), in send order, until f returns false. It reads pages of increasing
+// size, and f may modify the queue.
 func (m *Machine) eachStored(q *queue, from, to uint64, f func(stored) (more bool)) {
 	for page := 1; from < to; page = min(4*page, m.config.PageKeys) {
-		some := m.readStored(q, from, to, page)
-		for i := range some {
-			if !f(some[i]) || m.err != nil {
+		headers := m.readStored(q, from, to, page)
+		for i := range headers {
+			if !f(headers[i]) || m.err != nil {
 				return
 			}
-			from = some[i].ordinal + 1
+			from = headers[i].ordinal + 1
 		}
-		if len(some) < page {
+		if len(headers) < page {
 			return
 		}
 	}
 }
 
-// readStored reads up to so many of the messages in [from, to).
-func (m *Machine) readStored(q *queue, from, to uint64, most int) (some []stored) {
+// readStored reads the headers of at most limit messages in [from, to).
+func (m *Machine) readStored(q *queue, from, to uint64, limit int) (headers []stored) {
 	lo, hi := numberKey(nil, q.keyspace, classMessage, from), numberKey(nil, q.keyspace, classMessage, to)
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
 		var h headerOnly
 		err := m.coder.Read(string(value[:min(len(value), maxHeader)]), &h)
-		some = append(some, stored{lastNumber(key), h.header})
-		return len(some) < most, err
+		headers = append(headers, stored{lastNumber(key), h.header})
+		return len(headers) < limit, err
 	})
-	return some
+	return headers
 }
 
-// eachMessage calls f with the messages from an ordinal on, with their bodies, until f returns false. f must not change the
-// queue.
+// eachMessage calls f with each full message at or after ordinal from, until f returns false. f must not modify the queue.
 func (m *Machine) eachMessage(q *queue, from uint64, f func(*stored, *message) (more bool)) {
 	lo, hi := numberKey(nil, q.keyspace, classMessage, from), numberKey(nil, q.keyspace, classMessage, q.next)
 	m.each(lo, hi, func(key, value []byte) (bool, error) {

@@ -24,5 +24,5 @@ func (p *pair) discard(t *rapid.T) {
 		}
 		cmd.Messages = append(cmd.Messages, wire.MessageRef{Position: m.Position, ID: m.Message.MessageID})
 	}
-	p.carryOut(t, cmd)
+	p.applyInEntry(t, cmd)
 }

@@ -10,9 +10,9 @@ import (
 	"sqsd/wire"
 )
 
-// TestFairQueuesFollowTheSpecification is TestMachineFollowsTheSpecification with tenants, in queues whose messages also
-// move to a dead-letter queue and back. There are as many tenants as a head in memory holds and more.
-func TestFairQueuesFollowTheSpecification(t *testing.T) {
+// TestSpecFairQueues is TestSpecStandardQueues with tenants, dead letters and move tasks. The number of tenants can
+// exceed a set's cached page.
+func TestSpecFairQueues(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPair(t, "a", "b")
 		retention := wire.Pair{Name: wire.AttrMessageRetentionPeriod, Value: "60"}
@@ -20,23 +20,23 @@ func TestFairQueuesFollowTheSpecification(t *testing.T) {
 		p.apply(t, &wire.CreateQueueRequest{QueueName: "b", Attributes: wire.Pairs{retention}})
 		p.apply(t, &wire.CreateQueueRequest{QueueName: "a", Attributes: wire.Pairs{retention, policy}})
 		t.Repeat(map[string]func(*rapid.T){
-			"":             p.checkCounters,
-			"round":        p.round,
-			"advance":      p.advance,
-			"set":          p.set,
-			"purge":        p.purge,
-			"crowd":        p.sendCrowd,
-			"few":          p.sendFew,
-			"one":          p.sendOne,
-			"receive":      p.receive,
-			"receive many": p.receiveMany,
-			"delete":       p.delete,
-			"delete batch": p.deleteBatch,
-			"discard":      p.discard,
-			"change":       p.change,
-			"change batch": p.changeBatch,
-			"release":      p.release,
-			"task":         p.task,
+			"":                  p.checkCounters,
+			"round":             p.round,
+			"advance":           p.advance,
+			"set":               p.set,
+			"purge":             p.purge,
+			"send backlog":      p.sendBacklog,
+			"send many tenants": p.sendManyTenants,
+			"one":               p.sendOne,
+			"receive":           p.receive,
+			"receive many":      p.receiveMany,
+			"delete":            p.delete,
+			"delete batch":      p.deleteBatch,
+			"discard":           p.discard,
+			"change":            p.change,
+			"change batch":      p.changeBatch,
+			"release":           p.release,
+			"task":              p.task,
 		})
 		p.round(t)
 	})
@@ -54,17 +54,17 @@ func (p *pair) sendOne(t *rapid.T) {
 	p.sendFor(t, p.queueRef(t), rapid.SampledFrom([]string{"A", "B", "C", ""}).Draw(t, "tenant"))
 }
 
-// sendCrowd sends what a tenant has a backlog of.
-func (p *pair) sendCrowd(t *rapid.T) {
+// sendBacklog sends many messages for one tenant.
+func (p *pair) sendBacklog(t *rapid.T) {
 	ref, tenant := p.queueRef(t), rapid.SampledFrom([]string{"A", "B", ""}).Draw(t, "tenant")
 	for range rapid.IntRange(2, 30).Draw(t, "messages") {
 		p.sendFor(t, ref, tenant)
 	}
 }
 
-// sendFew sends a little of many tenants.
-func (p *pair) sendFew(t *rapid.T) {
-	if rapid.IntRange(0, 3).Draw(t, "really") > 0 {
+// sendManyTenants occasionally sends one message each for many tenants.
+func (p *pair) sendManyTenants(t *rapid.T) {
+	if rapid.IntRange(0, 3).Draw(t, "skip") > 0 {
 		return
 	}
 	ref := p.queueRef(t)
@@ -85,7 +85,7 @@ func (p *pair) receiveMany(t *rapid.T) {
 	}
 }
 
-// task lets a move task take all that a queue has to the other queue, or some of it.
+// task starts a move task between two queues, for all messages or for selected positions.
 func (p *pair) task(t *rapid.T) {
 	source, to := p.queues[0], p.queues[1]
 	if rapid.Bool().Draw(t, "back") {

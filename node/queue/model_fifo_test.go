@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// What the tests against the specification do otherwise with FIFO queues.
+// This file has the FIFO-specific generators of the specification tests.
 
 func someFIFOAttributes(t *rapid.T, pairs wire.Pairs) wire.Pairs {
 	if _, found := pairs.Get(wire.AttrRedrivePolicy); found {
@@ -30,8 +30,8 @@ func someFIFOAttributes(t *rapid.T, pairs wire.Pairs) wire.Pairs {
 	return pairs
 }
 
-// intoGroup makes a message one of few groups, now and then a duplicate, or one without a deduplication id.
-func (p *pair) intoGroup(t *rapid.T, o *wire.NewMessage) {
+// assignGroup puts a message into one of a few groups. Its deduplication ID is sometimes reused or missing.
+func (p *pair) assignGroup(t *rapid.T, o *wire.NewMessage) {
 	o.DelaySeconds = wire.OptInt{}
 	if rapid.Bool().Draw(t, "no delay") {
 		o.DelaySeconds = wire.Int(0)
@@ -46,7 +46,7 @@ func (p *pair) intoGroup(t *rapid.T, o *wire.NewMessage) {
 	}
 }
 
-// manyGroups are the groups that many messages go to in turn: one, or as many as there are messages.
+// manyGroups draws the group IDs that sendMany cycles through: one, a few, or one per message.
 func manyGroups(t *rapid.T) (groups []string) {
 	for i := range rapid.SampledFrom([]int{1, 3, 2 * defaultPageKeys}).Draw(t, "groups") {
 		groups = append(groups, "g"+strconv.Itoa(i))
@@ -54,9 +54,9 @@ func manyGroups(t *rapid.T) (groups []string) {
 	return groups
 }
 
-// prospect is how many messages a receive takes at least according to Visible, and at most. Nothing is known of one that
-// repeats an earlier one or may move messages.
-func (p *pair) prospect(req *wire.ReceiveMessageRequest) (least, most int) {
+// receiveBounds returns the minimum and maximum number of messages that a receive should return according to Visible. A retry or a receive
+// that may dead-letter messages is unconstrained.
+func (p *pair) receiveBounds(req *wire.ReceiveMessageRequest) (least, most int) {
 	m, asked := p.both[0], int(req.MaxNumberOfMessages.Or(1))
 	id, found := m.Lookup(req.Name)
 	if !found || m.IsRetry(req) || m.queues[id].redrive.target != "" {
@@ -64,7 +64,7 @@ func (p *pair) prospect(req *wire.ReceiveMessageRequest) (least, most int) {
 	}
 	least = min(m.Visible(id), asked)
 	if q := m.queues[id]; least > 0 && q.isFIFO && q.inFlight.len() > 0 {
-		return least, asked // Visible counts what stands before a message in flight as one
+		return least, asked // Visible counts all messages ahead of an in-flight one as one
 	}
 	return least, least
 }

@@ -17,7 +17,7 @@ import (
 	"sqsd/wire"
 )
 
-// TestMain makes rapid look longer than it does by itself. Flags on the command line win.
+// TestMain increases rapid's default number of checks and steps. Command-line flags take precedence.
 func TestMain(m *testing.M) {
 	for name, value := range map[string]string{"rapid.checks": "200", "rapid.steps": "100"} {
 		if err := flag.Set(name, value); err != nil {
@@ -27,17 +27,16 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestMachineFollowsTheSpecification drives a machine with random commands, small limits and restarts. Every answer
-// and all counters must be what package model says. A second machine that nobody waits for, and that restarts at other
-// times, must write the same bytes.
-func TestMachineFollowsTheSpecification(t *testing.T) {
+// TestSpecStandardQueues runs random commands with small limits and restarts, and compares every response and counter with package spec. A
+// second machine, which builds no responses and restarts at other times, must write the same bytes.
+func TestSpecStandardQueues(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		newPair(t, "a", "b", "ab").run(t)
 	})
 }
 
-// TestFIFOFollowsTheSpecification is the same with FIFO queues.
-func TestFIFOFollowsTheSpecification(t *testing.T) {
+// TestSpecFIFOQueues is TestSpecStandardQueues for FIFO queues.
+func TestSpecFIFOQueues(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		newPair(t, "a.fifo", "b.fifo").run(t)
 	})
@@ -53,7 +52,7 @@ func (p *pair) actions() map[string]func(*rapid.T) {
 		"":             p.checkCounters,
 		"round":        p.round,
 		"advance":      p.advance,
-		"raise":        p.raise,
+		"upgrade":      p.upgrade,
 		"create":       p.create,
 		"set":          p.set,
 		"delete queue": p.deleteQueue,
@@ -74,12 +73,12 @@ func (p *pair) actions() map[string]func(*rapid.T) {
 	}
 }
 
-// pair is the machine under test, its silent twin, and the specification.
+// pair holds the machine under test, a twin that applies the same log like a follower, and the specification.
 type pair struct {
 	config  Config
 	limits  Limits
 	format  byte
-	queues  []string // names
+	queues  []string
 	stores  [2]*memoryStore
 	both    [2]*Machine // the second one is the twin
 	spec    *spec.Spec
@@ -101,7 +100,7 @@ func newPair(t *rapid.T, queues ...string) *pair {
 		DueBatch:           rapid.SampledFrom([]int{1, 3, 1000}).Draw(t, "due"),
 	}
 	p.format = rapid.ByteRange(1, byte(codec.NextFormat-1)).Draw(t, "format")
-	p.specify()
+	p.resetSpec()
 	for i := range p.both {
 		p.stores[i] = newMemoryStore()
 		p.open(t, i)
@@ -109,8 +108,8 @@ func newPair(t *rapid.T, queues ...string) *pair {
 	return p
 }
 
-// specify begins a specification with the limits and the format.
-func (p *pair) specify() {
+// resetSpec creates a new specification with the current limits and format.
+func (p *pair) resetSpec() {
 	p.spec = spec.New(model.Config{
 		Account: p.config.Account, Region: p.config.Region, MaxInFlight: p.limits.MaxInFlight,
 		DeletedQueueWindow: p.limits.DeletedQueueWindow, PurgeWindow: p.limits.PurgeWindow, DueBatch: p.limits.DueBatch,
@@ -118,7 +117,7 @@ func (p *pair) specify() {
 	p.spec.SetFormat(p.format)
 }
 
-// open starts a machine, with pages of any size: they must not show.
+// open restarts machine i with a random page size, which must not affect any result.
 func (p *pair) open(t *rapid.T, i int) {
 	c := p.config
 	c.PageKeys = rapid.SampledFrom([]int{2, 3, 10, defaultPageKeys}).Draw(t, "page")
@@ -139,7 +138,7 @@ func (p *pair) round(t *rapid.T) {
 		}
 		if rapid.Bool().Draw(t, "restart") {
 			p.open(t, i)
-			p.both[1-i].bound = copyBound{} // each makes its own chunks here, where replicas would share the leader's
+			p.both[1-i].bound = copyBound{} // each machine builds its own chunks here, whereas replicas share the leader's
 		}
 	}
 	if p.stores[0].hash() != p.stores[1].hash() {
@@ -148,7 +147,7 @@ func (p *pair) round(t *rapid.T) {
 	p.begun = false
 }
 
-// begin starts an entry now and then, and always at the start of a round.
+// begin starts a new entry at random, and always at the start of a round.
 func (p *pair) begin(t *rapid.T) {
 	if p.begun && rapid.Bool().Draw(t, "same entry") {
 		return
@@ -166,13 +165,13 @@ func (p *pair) begin(t *rapid.T) {
 	p.step(t, &model.Tick{}, Result{})
 }
 
-// apply carries out a command in both machines and in the specification.
+// apply applies a command to both machines and to the specification.
 func (p *pair) apply(t *rapid.T, cmd wire.Request) Result {
 	p.begin(t)
-	return p.carryOut(t, cmd)
+	return p.applyInEntry(t, cmd)
 }
 
-func (p *pair) carryOut(t *rapid.T, cmd wire.Request) Result {
+func (p *pair) applyInEntry(t *rapid.T, cmd wire.Request) Result {
 	decoded, err := DecodeCommand(AppendCommand(nil, cmd))
 	if err != nil {
 		t.Fatal(err)
@@ -203,7 +202,7 @@ func (p *pair) step(t *rapid.T, req wire.Request, result Result) {
 	}
 }
 
-// checkCounters compares the attributes of all queues, and what the smaller reads say.
+// checkCounters compares each queue's attributes, Lookup and Visible with the specification.
 func (p *pair) checkCounters(t *rapid.T) {
 	m := p.both[0]
 	for _, name := range p.queues {
@@ -221,20 +220,20 @@ func (p *pair) checkCounters(t *rapid.T) {
 	}
 }
 
-// advance lets time pass: a little, or to just about the next thing that happens.
+// advance moves the clock forward by a random amount, or to within 1 ms of the next timer.
 func (p *pair) advance(t *rapid.T) {
 	p.clock += wire.Time(rapid.IntRange(0, 3000).Draw(t, "ms"))
 	if due, ok := p.both[0].NextDue(); ok && rapid.Bool().Draw(t, "to due") {
-		p.clock = max(p.clock, due+wire.Time(rapid.IntRange(-1, 1).Draw(t, "beside")))
+		p.clock = max(p.clock, due+wire.Time(rapid.IntRange(-1, 1).Draw(t, "offset")))
 	}
 	if rapid.IntRange(0, 9).Draw(t, "long") == 0 {
 		p.clock += 50_000
 	}
 }
 
-// raise lets the next entries have the next format.
-func (p *pair) raise(t *rapid.T) {
-	if rapid.IntRange(0, 9).Draw(t, "really") == 0 {
+// upgrade occasionally switches to the next format.
+func (p *pair) upgrade(t *rapid.T) {
+	if rapid.IntRange(0, 9).Draw(t, "skip") == 0 {
 		p.format, p.begun = min(p.format+1, byte(codec.NextFormat-1)), false
 		p.spec.SetFormat(p.format)
 	}
@@ -278,7 +277,7 @@ func (p *pair) create(t *rapid.T) {
 	if wire.IsFIFO(name) {
 		attributes = attributes.With(wire.AttrFIFOQueue, "true")
 		if wire.CheckAttributes(attributes) != nil {
-			return // validation refuses it
+			return // the front end would reject the request
 		}
 	}
 	p.apply(t, &wire.CreateQueueRequest{QueueName: name, Attributes: attributes})
@@ -290,13 +289,13 @@ func (p *pair) set(t *rapid.T) {
 }
 
 func (p *pair) deleteQueue(t *rapid.T) {
-	if rapid.IntRange(0, 3).Draw(t, "really") == 0 {
+	if rapid.IntRange(0, 3).Draw(t, "skip") == 0 {
 		p.apply(t, &wire.DeleteQueueRequest{QueueRef: p.queueRef(t)})
 	}
 }
 
 func (p *pair) purge(t *rapid.T) {
-	if rapid.IntRange(0, 3).Draw(t, "really") == 0 {
+	if rapid.IntRange(0, 3).Draw(t, "skip") == 0 {
 		p.apply(t, &wire.PurgeQueueRequest{QueueRef: p.queueRef(t)})
 	}
 }
@@ -318,7 +317,7 @@ func (p *pair) outgoing(t *rapid.T, queue string) wire.NewMessage {
 		o.MessageSystemAttributes = wire.MessageAttributes{{Name: "AWSTraceHeader", DataType: "String", StringValue: "Root=1"}}
 	}
 	if wire.IsFIFO(queue) {
-		p.intoGroup(t, &o)
+		p.assignGroup(t, &o)
 	}
 	return o
 }
@@ -340,9 +339,9 @@ func (p *pair) sendBatch(t *rapid.T) {
 	p.apply(t, req)
 }
 
-// sendMany sends more than fits into a head, at one time or at many, with a delay or without.
+// sendMany occasionally sends more messages than a set's cached page holds, with varying timestamps and delays.
 func (p *pair) sendMany(t *rapid.T) {
-	if rapid.IntRange(0, 3).Draw(t, "really") > 0 {
+	if rapid.IntRange(0, 3).Draw(t, "skip") > 0 {
 		return
 	}
 	ref := p.queueRef(t)
@@ -387,8 +386,8 @@ func (p *pair) receive(t *rapid.T) {
 		req.ReceiveRequestAttemptID = rapid.SampledFrom([]string{"", "", "", "x", "y"}).Draw(t, "attempt")
 	}
 	p.begin(t)
-	least, most := p.prospect(req)
-	result := p.carryOut(t, req)
+	least, most := p.receiveBounds(req)
+	result := p.applyInEntry(t, req)
 	if got, ok := result.Response.(*wire.ReceiveMessageResponse); ok {
 		if n := len(got.Messages); n < least || n > most {
 			t.Fatalf("received %d, want %d to %d", n, least, most)
@@ -399,11 +398,11 @@ func (p *pair) receive(t *rapid.T) {
 	}
 }
 
-// handle is one of the last handles, one of any age, or nonsense.
+// handle draws a recent, old or malformed receipt handle.
 func (p *pair) handle(t *rapid.T) string {
 	n := len(p.handles)
 	if n == 0 || rapid.IntRange(0, 19).Draw(t, "bad") == 0 {
-		return "nonsense"
+		return "malformed"
 	}
 	if rapid.Bool().Draw(t, "recent") {
 		return p.handles[rapid.IntRange(max(0, n-5), n-1).Draw(t, "handle")]

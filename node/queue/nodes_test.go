@@ -2,7 +2,7 @@ package queue
 
 import "testing"
 
-func TestTheNewestRecordOfNodesStays(t *testing.T) {
+func TestPutNodesKeepsNewestVersion(t *testing.T) {
 	store := newMemoryStore()
 	m, err := Open(store, Config{})
 	if err != nil {
@@ -10,7 +10,7 @@ func TestTheNewestRecordOfNodesStays(t *testing.T) {
 	}
 	for _, step := range []struct{ put, has Nodes }{
 		{Nodes{1, "a"}, Nodes{1, "a"}},
-		{Nodes{1, "b"}, Nodes{1, "a"}}, // somebody else was faster
+		{Nodes{1, "b"}, Nodes{1, "a"}}, // this put loses the compare-and-swap
 		{Nodes{2, "c"}, Nodes{2, "c"}},
 	} {
 		if got := round(m, 1000, &PutNodesCommand{Nodes: step.put}).Response; *got.(*Nodes) != step.has {
@@ -21,6 +21,6 @@ func TestTheNewestRecordOfNodesStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := m.Read(&GetNodesCommand{}).Response; *got.(*Nodes) != (Nodes{2, "c"}) {
-		t.Errorf("after a restart the record is %v", got)
+		t.Errorf("after a restart the registry is %v", got)
 	}
 }

@@ -9,14 +9,14 @@ import (
 
 // outboxes holds the messages in transfer to other shards.
 type outboxes struct {
-	transfers uint64   // messages so far that have left for other shards
-	boxes     []outbox // by shard
+	transfers uint64   // total number of transfers started, and so the next serial number
+	boxes     []outbox // sorted by route
 	fanOut    FanOut
 }
 
 // outbox has the unsettled transfers to one shard. Their numbers are in [first, next).
 type outbox struct {
-	to          uint32 // the shard, and perhaps deliveryLane
+	to          uint32 // the target, as a Route
 	first, next uint64
 }
 
@@ -49,10 +49,10 @@ func compareOutbox(b outbox, to uint32) int { return int(int64(b.to) - int64(to)
 
 // outboxEntry is a transfer, together with what is needed to return the message if the target shard rejects it.
 type outboxEntry struct {
-	serial  uint64 // outboxes.moves when the message left
-	origin  ID     // the queue that it was in
+	serial  uint64 // outboxes.transfers when the transfer started
+	origin  ID     // the source queue
 	ordinal uint64
-	stays   bool   // see state.stays
+	bounced bool   // see state.stays
 	task    uint64 // number of the move task; 0 if there is none
 	Transfer
 }
@@ -63,13 +63,13 @@ func (o *outboxEntry) Code(c *codec.Coder) {
 	c.Uint(&o.serial)
 	c.Uint((*uint64)(&o.origin))
 	c.Uint(&o.ordinal)
-	c.Bool(&o.stays)
+	c.Bool(&o.bounced)
 	c.Uint(&o.task)
 	o.Transfer.code(c)
 }
 
-// startTransfer puts a message that was taken out of its queue into the outbox for the target's shard. In a FIFO queue the message
-// blocks its group until the transfer is settled. From format 2 on, the move task that sent it may still send the next one.
+// startTransfer appends a detached message to the outbox for the target's shard. In a FIFO queue the message blocks its group until the
+// transfer is settled. From format 2, the move task that sent it may still send the group's next message.
 func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	m.probe(probeTransferStarted)
 	o.serial, o.origin, o.ordinal = m.outboxes.transfers, q.id, s.ordinal
@@ -78,9 +78,9 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	switch {
 	case !q.isFIFO:
 	case o.task != 0 && m.format >= codec.FormatTaskGroupTransfers:
-		g.leaving++
+		g.inTransfer++
 	default:
-		g.hold(s.ordinal)
+		g.block(s.ordinal)
 	}
 	box := m.outbox(m.shardFor(o.Target))
 	m.put(outboxEntryKey(m.key[:0], box.to, box.next), &o)
@@ -105,7 +105,7 @@ func (m *Machine) outboxTo(to uint32) outbox {
 	return outbox{to: to}
 }
 
-// outbox returns the outbox to a shard, and makes one if there is none.
+// outbox returns the outbox for a target, creating it if necessary. Creating an outbox invalidates earlier results.
 func (m *Machine) outbox(to uint32) *outbox {
 	i, found := slices.BinarySearchFunc(m.outboxes.boxes, to, compareOutbox)
 	if !found {
@@ -165,15 +165,15 @@ func (m *Machine) addMoves(cmd *AcceptCommand, box outbox, maxBytes int) {
 		err := m.coder.Read(string(value), &o)
 		if m.isWithdrawn(&o) {
 			m.probe(probeWithdrawn)
-			o.Target = "" // no queue has this name
+			o.Target = "" // no queue has this name, so the target shard rejects the transfer
 		}
 		cmd.Transfers = append(cmd.Transfers, o.Transfer)
 		return true, err
 	})
 }
 
-// isWithdrawn says whether a message is to come back because one that its task sent before it was rejected. Their target may have been
-// created since, and must not get them in another order.
+// isWithdrawn reports whether a transfer must return to its source because an earlier transfer of the same move task was rejected. The
+// target queue may have been created since, and would otherwise get the messages out of order.
 func (m *Machine) isWithdrawn(o *outboxEntry) bool {
 	q := m.queues[o.origin]
 	if q == nil || o.task == 0 {
@@ -183,26 +183,26 @@ func (m *Machine) isWithdrawn(o *outboxEntry) bool {
 	return t != nil && t.number == o.task && t.failure == failedNoDestination
 }
 
-// settle ends moves with the outcomes that the other shard has reported.
+// settle removes transfers from an outbox and applies the outcomes that the target shard reported. It is idempotent.
 func (m *Machine) settle(cmd *SettleCommand) Result {
 	if len(cmd.Outcomes) == 0 || epochOf(cmd.First) < m.recovery.epoch {
 		return done()
 	}
 	box, first := m.outbox(cmd.To), cmd.First-m.recovery.base()
 	if first > box.first || first+uint64(len(cmd.Outcomes)) > box.next {
-		m.breach("cannot settle transfers to shard %d from number %d with %d outcomes: the outbox holds [%d, %d)", cmd.To, first,
+		m.failInvariant("cannot settle transfers to shard %d from number %d with %d outcomes: the outbox holds [%d, %d)", cmd.To, first,
 			len(cmd.Outcomes), box.first, box.next)
-		return broken()
+		return stopped()
 	}
 	for i, outcome := range cmd.Outcomes {
 		if first+uint64(i) < box.first {
-			m.probe(probeSettledBefore)
+			m.probe(probeDuplicateSettle)
 			continue
 		}
 		var o outboxEntry
 		if !m.get(outboxEntryKey(m.key[:0], box.to, box.first), &o) {
-			m.breach("transfer %d to shard %d is missing from the outbox", box.first, box.to)
-			return broken()
+			m.failInvariant("transfer %d to shard %d is missing from the outbox", box.first, box.to)
+			return stopped()
 		}
 		m.store.Delete(outboxEntryKey(m.key[:0], box.to, box.first))
 		box.first++
@@ -214,7 +214,7 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 		}
 		if outcome == Forwarded {
 			outcome = m.forward(&o, cmd.To)
-			if box = m.outbox(cmd.To); outcome == Forwarded { // the boxes may have moved in memory
+			if box = m.outbox(cmd.To); outcome == Forwarded { // forward may have reallocated the outboxes
 				continue
 			}
 		}
@@ -230,13 +230,13 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 	return done()
 }
 
-// settleTransfer lets go of the group of a message that has arrived, and returns one that was rejected. A rejected message stays
-// away if its queue was purged or its retention is over.
+// settleTransfer unblocks the message's group and returns a rejected message to its source queue, unless the queue was purged or the
+// message expired in the meantime.
 func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 	g, r := m.group(q, o.record.group), &o.record
 	purged := o.serial < q.purgedTransfers
-	if !purged && q.isFIFO && !g.letGo(o.ordinal) {
-		g.leaving--
+	if !purged && q.isFIFO && !g.unblock(o.ordinal) {
+		g.inTransfer--
 	}
 	switch {
 	case outcome == Accepted && o.Reason == Redrive:
@@ -265,10 +265,10 @@ func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	}
 	q.oldestFrom = min(q.oldestFrom, o.ordinal)
 	s := &state{
-		ordinal: o.ordinal, group: r.group, first: o.first, receives: o.receives, stays: o.stays, token: m.random.Uint64(),
+		ordinal: o.ordinal, group: r.group, first: o.first, receives: o.receives, bounced: o.bounced, token: m.random.Uint64(),
 	}
 	m.writeMessage(q, o.ordinal, r)
-	m.keepAge(q, r, s)
+	m.indexAge(q, r, s)
 	m.makeVisible(q, s)
 }
 

@@ -9,24 +9,24 @@ import (
 	"sqsd/wire"
 )
 
-func TestMovesThatCannotBeStopTheMachine(t *testing.T) {
+func TestMachineStopsOnInvalidTransfer(t *testing.T) {
 	move := Transfer{Target: "none", Reason: DeadLetter}
 	cases := map[string]wire.Request{
-		"accepted with a gap before":  &AcceptCommand{From: 1, First: 2, Transfers: []Transfer{move}},
-		"settled before they are due": &SettleCommand{To: 1, First: 1, Outcomes: []Outcome{Accepted}},
-		"settled though never made":   &SettleCommand{To: 1, First: 0, Outcomes: []Outcome{Accepted, Accepted}},
-		"settled in another shard":    &SettleCommand{To: 7, First: 0, Outcomes: []Outcome{Accepted}},
+		"accept after a gap":         &AcceptCommand{From: 1, First: 2, Transfers: []Transfer{move}},
+		"settle out of order":        &SettleCommand{To: 1, First: 1, Outcomes: []Outcome{Accepted}},
+		"settle beyond the outbox":   &SettleCommand{To: 1, First: 0, Outcomes: []Outcome{Accepted, Accepted}},
+		"settle for the wrong shard": &SettleCommand{To: 7, First: 0, Outcomes: []Outcome{Accepted}},
 	}
 	for name, cmd := range cases {
-		m, _ := filled(t) // has one move in its outbox for shard 1, and one from it in its inbox
+		m, _ := filled(t) // m has one transfer to shard 1 and one from it
 		result := round(m, 3000, cmd)
 		if result.Err == nil || m.Err() == nil || !strings.Contains(m.Err().Error(), "invariant violated") {
-			t.Errorf("%s: answered %+v, error %v", name, result, m.Err())
+			t.Errorf("%s: got %+v and Err() = %v, want an invariant violation", name, result, m.Err())
 		}
 	}
 }
 
-func TestATransferThatCannotBeReadStopsTheMachine(t *testing.T) {
+func TestMachineStopsOnUnreadableOutbox(t *testing.T) {
 	_, store := filled(t)
 	broken := &brokenStore{memoryStore: store}
 	m, err := Open(broken, Config{ShardOf: elsewhere})
@@ -34,13 +34,13 @@ func TestATransferThatCannotBeReadStopsTheMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	if cmd := m.NextTransfers(1, 1); cmd == nil || len(cmd.Transfers) != 1 {
-		t.Errorf("transfer %+v", cmd)
+		t.Errorf("got %+v, want one transfer", cmd)
 	}
 	if cmd := m.NextTransfers(2, 1); cmd != nil {
-		t.Errorf("transfer %+v to a shard that nothing goes to", cmd)
+		t.Errorf("got %+v from an empty outbox, want nil", cmd)
 	}
 	broken.broken = true
 	if cmd := m.NextTransfers(1, 1); cmd != nil || !errors.Is(m.Err(), disk.ErrIO) {
-		t.Errorf("transfer %+v, error %v", cmd, m.Err())
+		t.Errorf("got %+v and Err() = %v, want nil and ErrIO", cmd, m.Err())
 	}
 }

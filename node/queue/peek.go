@@ -5,27 +5,27 @@ import "sqsd/wire"
 // maxPeekBytes bounds the bodies in a response; the last one may exceed it.
 const maxPeekBytes = 1 << 20
 
-// peek answers with messages in every state.
+// peek returns a page of messages in any state, without receiving them.
 func (m *Machine) peek(q *queue, req *wire.PeekRequest) Result {
-	answer, most, size := &wire.PeekResponse{}, int(req.MaxResults.Or(10)), 0
+	resp, limit, size := &wire.PeekResponse{}, int(req.MaxResults.Or(10)), 0
 	m.visit(q, req.After+1, func(s wire.PeekedMessage) bool {
-		if answer.More = len(answer.Messages) == most || size >= maxPeekBytes; answer.More {
+		if resp.More = len(resp.Messages) == limit || size >= maxPeekBytes; resp.More {
 			return false
 		}
-		answer.Messages = append(answer.Messages, s)
+		resp.Messages = append(resp.Messages, s)
 		size += len(s.Message.Body)
 		return true
 	})
-	return Result{Response: answer}
+	return Result{Response: resp}
 }
 
-// visit calls f with the messages from an ordinal on, in every state, until f returns false. It changes nothing. A message has
-// a receipt handle if one can be used: if it is in flight, or was received from a standard queue.
+// visit calls f with each message at or after ordinal from, until f returns false. It is read-only. A message includes its receipt handle
+// only if the handle is usable: the message is in flight, or was received from a standard queue.
 func (m *Machine) visit(q *queue, from uint64, f func(wire.PeekedMessage) (more bool)) {
 	m.eachMessage(q, max(from, q.oldest.first, q.oldestFrom), func(at *stored, r *message) bool {
 		s, now := m.locate(q, at)
 		seen := wire.PeekedMessage{Position: at.ordinal, State: now, Message: m.describe(q, r, s)}
-		if now != wire.InFlight && (q.isFIFO || !s.isKnown()) {
+		if now != wire.InFlight && (q.isFIFO || !s.hasHistory()) {
 			seen.Message.ReceiptHandle = ""
 		}
 		if now != wire.Visible {
@@ -44,7 +44,7 @@ func (m *Machine) locate(q *queue, at *stored) (*state, wire.MessageState) {
 		return s, wire.Visible
 	}
 	if !q.isFIFO && at.due <= m.now {
-		return &state{ordinal: at.ordinal}, wire.Visible // and fresh
+		return &state{ordinal: at.ordinal}, wire.Visible // a fresh message has no stored state
 	}
 	w := m.delayedState(q, at)
 	w.until = q.endOfDelay(w)

@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestALookSeesMessagesInEveryStateAndChangesNothing(t *testing.T) {
+func TestPeekShowsAllStates(t *testing.T) {
 	m, store := filled(t)
 	before := store.hash()
 	seen := map[string][]string{}
@@ -43,12 +43,12 @@ func TestALookSeesMessagesInEveryStateAndChangesNothing(t *testing.T) {
 	}
 }
 
-func peek(m *Machine, queueName string, after uint64, most int32) *wire.PeekResponse {
-	req := &wire.PeekRequest{QueueRef: wire.QueueRef{Name: queueName}, After: after, MaxResults: wire.Int(most)}
+func peek(m *Machine, queueName string, after uint64, limit int32) *wire.PeekResponse {
+	req := &wire.PeekRequest{QueueRef: wire.QueueRef{Name: queueName}, After: after, MaxResults: wire.Int(limit)}
 	return m.Read(req).Response.(*wire.PeekResponse)
 }
 
-func TestALookBeginsBehindAPlaceAndEndsWhenItIsEnough(t *testing.T) {
+func TestPeekPagination(t *testing.T) {
 	m, _ := filled(t)
 	for after, want := range map[uint64]string{2: "waiting fresh, more", 5: "fresh too arrival, more", 8: ""} {
 		got := peek(m, "a", after, 2)
@@ -61,7 +61,7 @@ func TestALookBeginsBehindAPlaceAndEndsWhenItIsEnough(t *testing.T) {
 			text += ", more"
 		}
 		if text != want {
-			t.Errorf("behind %d: %q, want %q", after, text, want)
+			t.Errorf("after position %d: got %q, want %q", after, text, want)
 		}
 	}
 }

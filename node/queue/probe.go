@@ -2,32 +2,32 @@ package queue
 
 // Probes lists the coverage probes of this package: rare situations that a simulation sweep is expected to reach. See [Config].
 var Probes = [...]string{
-	probeDuplicate, probeDedupReused, probeAttemptRetried, probeNotRetryable, probeAttemptOver, probeExpiredHandle, probeDelayIncreased,
-	probeSweepEnded, probeGroupsForgotten, probeStepEnded, probeManySteps,
+	probeDuplicate, probeDedupReused, probeAttemptRetried, probeNotRetryable, probeAttemptReused, probeExpiredHandle, probeDelayIncreased,
+	probeSweepEnded, probeGroupCacheCleared, probeStepEnded, probeManySteps,
 	probeStaleHandle, probeGoneHandle, probeForeignHandle, probeInFlightLimit, probeInFlightExceeded, probeHiddenAgain,
 	probeOvertakes, probeExpiredInFlight, probeExpiredDelayed, probeExpiredBulk, probeTimeStopped,
 	probePurgedInFlight, probeNameRejected, probeRecreated, probeReleased, probeExpiredMoved,
 	probeExpiredLetter, probeExpiredLetterInGroup, probeRejectedCancelled,
 	probeDeadLetter, probeDeadLetterExpired, probeNoDeadLetterQueue, probeDeadLetterDenied, probeMovesEndReceive,
-	probeTransferStarted, probeMoveRejected, probeAcceptedBefore, probeSettledBefore,
+	probeTransferStarted, probeMoveRejected, probeDuplicateAccept, probeDuplicateSettle,
 	probeReturned, probeReturnDeleted, probeReturnPurged, probeReturnExpired, probeTaskWaits, probeTaskWaitsForFlight, probeTaskFailed,
 	probeCancelling,
-	probeFreshPicked, probeWithdrawn, probeLeft, probeLeftNothing, probeArrived, probeForwarded,
+	probeFreshPicked, probeWithdrawn, probeMigrated, probeMigrationAbandoned, probeArrived, probeForwarded,
 	probeDuplicatePublish, probeDeliveryForwarded, probeDeliveryDeadLettered,
 }
 
 const (
-	probeDuplicate       = "queue: duplicate send"
-	probeDedupReused     = "queue: deduplication ID reused after its window"
-	probeAttemptRetried  = "queue: receive attempt retried"
-	probeNotRetryable    = "queue: retried receive rejected because a message had changed"
-	probeAttemptOver     = "queue: receive attempt ID reused for a new receive"
-	probeExpiredHandle   = "queue: handle of a FIFO message that is visible again"
-	probeDelayIncreased  = "queue: messages delayed again after the queue's delay increased"
-	probeSweepEnded      = "queue: deduplication cleanup hit the per-entry limit"
-	probeStepEnded       = "queue: changed attributes take effect in steps"
-	probeManySteps       = "queue: changed attributes take more than two steps"
-	probeGroupsForgotten = "queue: message group cache cleared"
+	probeDuplicate         = "queue: duplicate send"
+	probeDedupReused       = "queue: deduplication ID reused after its window"
+	probeAttemptRetried    = "queue: receive attempt retried"
+	probeNotRetryable      = "queue: retried receive rejected because a message had changed"
+	probeAttemptReused     = "queue: receive attempt ID reused for a new receive"
+	probeExpiredHandle     = "queue: handle of a FIFO message that is visible again"
+	probeDelayIncreased    = "queue: messages delayed again after the queue's delay increased"
+	probeSweepEnded        = "queue: deduplication cleanup hit the per-entry limit"
+	probeStepEnded         = "queue: changed attributes take effect in steps"
+	probeManySteps         = "queue: changed attributes take more than two steps"
+	probeGroupCacheCleared = "queue: message group cache cleared"
 
 	probeStaleHandle          = "queue: handle of an earlier delivery"
 	probeGoneHandle           = "queue: handle of a removed message"
@@ -51,8 +51,8 @@ const (
 	probeMovesEndReceive      = "queue: receive ended at its dead-letter limit"
 	probeTransferStarted      = "queue: message put into an outbox"
 	probeMoveRejected         = "queue: incoming transfer rejected"
-	probeAcceptedBefore       = "queue: duplicate incoming transfer"
-	probeSettledBefore        = "queue: transfer settled twice"
+	probeDuplicateAccept      = "queue: duplicate incoming transfer"
+	probeDuplicateSettle      = "queue: transfer settled twice"
 	probeReturned             = "queue: rejected message returned to its queue"
 	probeReturnDeleted        = "queue: rejected message of a deleted queue"
 	probeReturnPurged         = "queue: rejected message of a purged queue"
@@ -66,8 +66,8 @@ const (
 	probeFreshPicked          = "queue: message moved from the middle of a fresh run"
 	probeRejectedCancelled    = "queue: transfer rejected after its move task was cancelled"
 	probeWithdrawn            = "queue: transfer withdrawn because its move task failed"
-	probeLeft                 = "queue: migrated to a new shard"
-	probeLeftNothing          = "queue: purged or deleted during its migration"
+	probeMigrated             = "queue: migrated to a new shard"
+	probeMigrationAbandoned   = "queue: purged or deleted during its migration"
 	probeArrived              = "queue: migrated from the parent shard"
 	probeForwarded            = "queue: transfer forwarded to a later shard"
 	probeExpiredMoved         = "queue: moved message expired by its original send time"

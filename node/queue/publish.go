@@ -79,7 +79,7 @@ func (t *queue) filters() *wire.FiltersResponse {
 func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry) (sequence string, isNew bool) {
 	id, _ := wire.DeduplicationID(&e.NewMessage, true) // validatePublish has checked it
 	r.dedup = strings.Clone(id)
-	before := m.sendsBefore(t, r)
+	before := m.priorSends(t, r)
 	if first, ok := before.original(m.now); ok {
 		m.probe(probeDuplicatePublish)
 		r.id = first.id
@@ -117,7 +117,7 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry) []*subscription {
 // fanOut appends the deliveries of one message, and adds the shards that get any to a list.
 func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wire.Notification, shards []uint32) []uint32 {
 	slices.SortStableFunc(recipients, func(a, b *subscription) int { return cmp.Compare(a.shard, b.shard) })
-	last := -1 // of the recipients in the current shard
+	last := -1 // index of the last recipient on the current shard
 	for i, s := range recipients {
 		if i > last {
 			for last = i; last+1 < len(recipients) && recipients[last+1].shard == s.shard; last++ {

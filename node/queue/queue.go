@@ -19,31 +19,31 @@ type queue struct {
 	isFIFO bool
 	counts
 
-	fresh        set[run, *run] // between firstRun and lastRun
-	ungrouped    group          // messages without a message group id; unused in a FIFO queue
+	fresh        set[run, *run] // the runs between firstRun and lastRun
+	ungrouped    group          // messages without a message group ID; unused in a FIFO queue
 	turns        set[turn, *turn]
 	delayed      set[delayed, *delayed]
 	ages         set[age, *age]
 	dedupRecords set[dedupRecord, *dedupRecord]
-	inFlight     flight
+	inFlight     inFlightSet
 	sizes        segments
-	tasks        []*task // the latest move tasks from this queue, the newest at the end
+	tasks        []*task // the latest move tasks from this queue, oldest first
 
-	subscriptions []*subscription // of a topic, by ID
-	// oldestFrom is an ordinal: there is no message before it.
+	subscriptions []*subscription // a topic's subscriptions, sorted by ID
+	// oldestFrom is a lower bound on the ordinals of all messages. It speeds up reads and is not replicated.
 	oldestFrom uint64
 
-	emptyReceives uint64 // answered by this replica
-	tallied       tally  // what indexes.sum includes of the queue
+	emptyReceives uint64 // empty receives served by this replica; not replicated
+	tallied       tally  // the queue's contribution to indexes.sum
 
-	due     wire.Time // when a timer ends next, or never
-	timer   int       // in Machine.timers
-	seen    int       // how many messages could be received at the last notice
+	due     wire.Time // when the next timer fires, or never
+	timer   int       // the queue's index in Machine.timers
+	seen    int       // the receivable count at the last reportIfReceivable
 	deleted bool
-	behind  bool // in Machine.behind
+	behind  bool // whether the queue is in Machine.behind
 
-	changed  bool // in changes.queues
-	reported bool // in changes.reports
+	changed  bool // whether the queue is in changes.queues
+	reported bool // whether the queue is in changes.reports
 }
 
 func newQueue(id ID, c catalog, s settings) *queue {
@@ -54,19 +54,19 @@ func newQueue(id ID, c catalog, s settings) *queue {
 
 // reset makes q an empty queue.
 func (q *queue) reset(id ID, c catalog, s settings) {
-	*q = queue{id: id, catalog: c, settings: s, isFIFO: wire.IsFIFO(c.name), counts: counts{next: 1}, inFlight: newFlight(), due: never}
+	*q = queue{id: id, catalog: c, settings: s, isFIFO: wire.IsFIFO(c.name), counts: counts{next: 1}, inFlight: newInFlightSet(), due: never}
 }
 
-// catalog is what clients have set of a queue.
+// catalog is the stored metadata of a queue or topic.
 type catalog struct {
 	name       string
 	nonce      uint64 // see Machine.newNonce
-	keyspace   uint64 // of its messages, see keys.go
+	keyspace   uint64 // the key range of the queue's messages; see keys.go
 	attributes wire.Pairs
 	tags       wire.Pairs
 	created    wire.Time
 	modified   wire.Time
-	purged     wire.Time // when it was last purged, or never
+	purged     wire.Time // time of the last purge, or never
 }
 
 // Code implements codec.Record.
@@ -82,15 +82,15 @@ func (r *catalog) Code(c *codec.Coder) {
 	c.Time(&r.purged)
 }
 
-// stored is how many messages the queue has, apart from those in transfer to other shards.
+// stored returns the number of messages in the queue, excluding those in transfer to other shards.
 func (q *queue) stored() int { return int(q.visible+q.delayed.count) + q.inFlight.len() }
 
-// receivable is how many messages a receive could take.
+// receivable returns the number of ready messages, capped by the in-flight limit.
 func (q *queue) receivable(maxInFlight int) int {
 	return max(0, min(int(q.ready), maxInFlight-q.inFlight.len()))
 }
 
-// nextDue is when a timer of the queue ends next.
+// nextDue returns when the queue's next timer fires, or never.
 func (q *queue) nextDue() wire.Time {
 	due := min(q.nextTimeout(), q.nextExpiry(), q.nextSweep())
 	if t := q.activeTask(); t != nil {
@@ -99,7 +99,7 @@ func (q *queue) nextDue() wire.Time {
 	return due
 }
 
-// nextTimeout is when a visibility timeout or a delay ends next.
+// nextTimeout returns the earliest end of a visibility timeout or delay, or never.
 func (q *queue) nextTimeout() wire.Time {
 	at := never
 	if q.inFlight.len() > 0 {
@@ -111,8 +111,8 @@ func (q *queue) nextTimeout() wire.Time {
 	return at
 }
 
-// nextVisible is the earliest time at which a message that cannot be received now may become visible. A message in flight
-// holds back others until it expires: those of its group in a FIFO queue, or all at the in-flight limit.
+// nextVisible returns the earliest time at which another message may become receivable. That includes the expiry of an in-flight message,
+// which may be blocking its FIFO group or, at the in-flight limit, the whole queue.
 func (q *queue) nextVisible() wire.Time {
 	if q.inFlight.len() > 0 {
 		return min(q.nextTimeout(), q.nextExpiry())
@@ -125,18 +125,20 @@ func dueBefore(a, b *queue) bool { return a.due < b.due || a.due == b.due && a.i
 // counts are the counters of a queue. They are saved at the end of each round that has changed the queue.
 type counts struct {
 	next   uint64   // ordinal of the next message
-	oldest position // ordinal and time: no message has a lower ordinal or came earlier
+	oldest position // lower bounds on the ordinal and the enqueue time of all messages
 	freshCounts
 	visible   uint64 // messages that are neither in flight nor delayed
-	ready     uint64 // of them, those that can be received
-	turnCount uint64 // turns so far, if there was more than one group to choose from
-	// purgedTransfers is outboxes.moves at the last purge. Moves with lower numbers are older than the purge.
+	ready     uint64 // visible messages that are receivable; ready <= visible
+	turnCount uint64 // turns taken, excluding those in which only queue.ungrouped was ready
+	// purgedTransfers is outboxes.transfers at the last purge. A transfer with a lower serial number predates the purge
+	// and must not return to the queue.
 	purgedTransfers uint64
-	// delayTo is an ordinal: the delay may have become longer for visible messages before it. It is 0 if there are none.
+	// delayTo is the cursor of reapplyDelay: visible messages with lower ordinals may be subject to an increased delay. It
+	// is 0 when no such work remains.
 	delayTo uint64
 	// subscribed counts a topic's subscriptions, so that a lost one is detected.
 	subscribed uint64
-	fanOut     FanOut // of a topic
+	fanOut     FanOut // used only by topics
 	dedupCounts
 	Statistics
 }
@@ -190,7 +192,7 @@ func (q countsRecord) Code(c *codec.Coder) {
 	}
 }
 
-// codeSet is the number of elements of a set, and the position of the first.
+// codeSet codes the size of a set and the position of its first element.
 func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {
 	count, first := s.count, s.first()
 	if c.Uint(&count); count > 0 {
@@ -202,7 +204,7 @@ func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {
 		s.load(0, *new(E))
 	case c.Reading():
 		var e E
-		if P(&e).find(first.append(nil)); P(&e).position() != first {
+		if P(&e).parseKey(first.append(nil)); P(&e).position() != first {
 			c.Fail(codec.ErrNumber)
 		}
 		s.load(count, e)

@@ -7,8 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// TestQuotas has the rows of sqs-semantics part 8 whose numbers are too large for a script, or that set no limit at all.
-// Everything happens in one millisecond.
+// TestQuotas covers the quotas of sqs-semantics part 8 that are too large for a script, or that sqsd does not enforce. Requests share one
+// timestamp, so they would exceed any rate limit.
 func TestQuotas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("fills queues to their quotas")
@@ -22,11 +22,11 @@ func TestQuotas(t *testing.T) {
 		}
 		wantReceived(t, m, testRef, 120_000)
 		if r := m.Apply(&wire.ReceiveMessageRequest{QueueRef: testRef}, true); r.Err == nil || r.Err.Code != wire.OverLimit {
-			t.Errorf("a short poll is answered %+v", r)
+			t.Errorf("a short poll returned %+v", r)
 		}
 		long := &wire.ReceiveMessageRequest{QueueRef: testRef, WaitTimeSeconds: wire.Int(1)}
 		if r := m.Apply(long, true); r.Err != nil || len(r.Response.(*wire.ReceiveMessageResponse).Messages) != 0 {
-			t.Errorf("a long poll is answered %+v", r)
+			t.Errorf("a long poll returned %+v", r)
 		}
 	})
 	t.Run("in flight, FIFO", func(t *testing.T) {
@@ -39,13 +39,13 @@ func TestQuotas(t *testing.T) {
 		wantReceived(t, m, fifoRef, 120_000)
 		if r := m.Apply(&wire.ReceiveMessageRequest{QueueRef: fifoRef}, true); r.Err != nil ||
 			len(r.Response.(*wire.ReceiveMessageResponse).Messages) != 0 {
-			t.Errorf("a short poll is answered %+v", r)
+			t.Errorf("a short poll returned %+v", r)
 		}
 	})
 	t.Run("FIFO rate", func(t *testing.T) {
 		m := openMachine(t)
 		round(m, 1, createFIFO())
-		for i := range 4000 { // one group: high throughput has a limit for each
+		for i := range 4000 { // use one group, since AWS limits each group even in high-throughput mode
 			if r := round(m, 1, sendToGroup("g", strconv.Itoa(i))); r.Err != nil {
 				t.Fatalf("send %d: %v", i, r.Err)
 			}
@@ -82,7 +82,7 @@ func queuesWithoutLimit(t *testing.T) {
 	}
 }
 
-// moveTasksWithoutLimit starts more tasks than AWS lets one account have, of which one takes longer than AWS lets it.
+// moveTasksWithoutLimit exceeds AWS's limits on the number of move tasks per account and on a task's duration.
 func moveTasksWithoutLimit(t *testing.T) {
 	const hours, sources = 37, 101
 	m := openMachine(t)
@@ -105,7 +105,7 @@ func moveTasksWithoutLimit(t *testing.T) {
 		}
 	}
 	for m.Now() < 1+hours*3600*second {
-		round(m, 1+hours*3600*second) // an entry makes so many steps and no more
+		round(m, 1+hours*3600*second) // each entry runs a bounded number of steps
 	}
 	q, _ := m.names.Get("d0")
 	if task := q.tasks[0]; task.status != taskRunning || task.moved != hours*3600 {
@@ -122,7 +122,7 @@ func openMachine(t testing.TB) *Machine {
 	return m
 }
 
-// wantReceived receives from a queue until nothing more comes.
+// wantReceived receives until the response is empty, and checks the total number of messages.
 func wantReceived(t *testing.T, m *Machine, queue wire.QueueRef, want int) {
 	t.Helper()
 	receive := &wire.ReceiveMessageRequest{QueueRef: queue, MaxNumberOfMessages: wire.Int(10), WaitTimeSeconds: wire.Int(1)}

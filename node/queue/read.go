@@ -36,15 +36,14 @@ func (m *Machine) listQueueTags(q *queue, _ *wire.ListQueueTagsRequest) Result {
 	return Result{Response: &wire.ListQueueTagsResponse{Tags: q.tags}}
 }
 
-// listQueues lists up to MaxResults names behind After that begin with a prefix.
+// listQueues returns up to MaxResults queue names that have the requested prefix and sort after req.After.
 func (m *Machine) listQueues(req *wire.ListQueuesRequest) Result {
 	p := page{prefix: req.QueueNamePrefix, after: req.After, size: req.MaxResults}
 	m.names.Ascend(p.start(), func(name string, _ *queue) bool { return p.add(name) })
 	return m.listing(p.keys, p.next, &wire.ListQueuesResponse{QueueURLs: p.keys, NextToken: p.next})
 }
 
-// listSources lists up to MaxResults queues of this shard whose redrive policy names a queue. That queue may be in another
-// shard.
+// listSources returns up to MaxResults queues of this shard that use the given dead-letter queue, which may be on another shard.
 func (m *Machine) listSources(req *wire.ListDeadLetterSourceQueuesRequest) Result {
 	p := page{prefix: sourceKey(req.Name, ""), after: sourceKey(req.Name, req.After), size: req.MaxResults}
 	m.indexes.sources.Ascend(p.start(), p.add)
@@ -101,8 +100,8 @@ func (m *Machine) Policy(r wire.Resource) string {
 	return ""
 }
 
-// Visible is how many messages a receive could take. It is 0 at the in-flight limit and for a queue that does not exist. A
-// FIFO queue may give more: see group.receivable.
+// Visible returns the number of receivable messages. It is 0 at the in-flight limit and for a nonexistent queue. For a FIFO queue it is a
+// lower bound; see group.receivable.
 func (m *Machine) Visible(id ID) int {
 	if q := m.queues[id]; q != nil {
 		return q.receivable(m.limits.MaxInFlight)
@@ -110,7 +109,7 @@ func (m *Machine) Visible(id ID) int {
 	return 0
 }
 
-// WaitSeconds is the queue's ReceiveMessageWaitTimeSeconds; 0 for a queue that does not exist.
+// WaitSeconds returns the queue's ReceiveMessageWaitTimeSeconds, or 0 if the queue does not exist.
 func (m *Machine) WaitSeconds(id ID) int32 {
 	if q := m.queues[id]; q != nil {
 		return q.wait
@@ -118,7 +117,7 @@ func (m *Machine) WaitSeconds(id ID) int32 {
 	return 0
 }
 
-// VisibilitySeconds is the queue's VisibilityTimeout; 0 for a queue that does not exist.
+// VisibilitySeconds returns the queue's VisibilityTimeout, or 0 if the queue does not exist.
 func (m *Machine) VisibilitySeconds(id ID) int32 {
 	q := m.queues[id]
 	if q == nil {
@@ -127,7 +126,7 @@ func (m *Machine) VisibilitySeconds(id ID) int32 {
 	return q.visibility
 }
 
-// NextVisible is the earliest time at which a message that cannot be received now may become visible.
+// NextVisible returns the earliest time at which another message of the queue may become receivable, if there is such a time.
 func (m *Machine) NextVisible(id ID) (wire.Time, bool) {
 	if q := m.queues[id]; q != nil {
 		at := q.nextVisible()

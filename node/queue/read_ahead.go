@@ -3,30 +3,30 @@ package queue
 import "sqsd/wire"
 
 const (
-	// aheadSlots is the number of queues that have records in memory.
+	// aheadSlots is the maximum number of queues with prefetched records.
 	aheadSlots = 8
-	// aheadMessages and aheadBytes bound the records of one queue.
+	// aheadMessages and aheadBytes bound the prefetched records of one queue.
 	aheadMessages = 64
 	aheadBytes    = 256 << 10
-	// aheadWorth is the length of a backlog from which on a scan is cheaper than single reads.
-	aheadWorth = 8
+	// aheadMinBacklog is the smallest backlog for which a scan is cheaper than point reads.
+	aheadMinBacklog = 8
 )
 
-// readAhead has records of fresh messages that will be received next. One scan reads many of them, in the order in which they
-// are on disk. They cannot be out of date, because a record never changes.
+// readAhead prefetches the records of the next fresh messages with one sequential scan. Records are immutable, so the
+// cache needs no invalidation.
 type readAhead struct {
-	slots [aheadSlots]stretch
-	turn  int // the slot to be used next
+	slots [aheadSlots]aheadBuffer
+	turn  int // the most recently evicted slot; eviction is round-robin
 }
 
-// stretch is the records of consecutive ordinals of one queue.
-type stretch struct {
-	keyspace uint64 // of the queue
+// aheadBuffer holds the records of consecutive ordinals of one queue.
+type aheadBuffer struct {
+	keyspace uint64
 	first    uint64
-	records  [][]byte // those that were handed out are nil
+	records  [][]byte // records[i] has ordinal first+i, and is nil once taken
 }
 
-// take hands out a record if it is there.
+// take removes a record from the cache and returns it, or returns nil on a miss.
 func (a *readAhead) take(keyspace, ordinal uint64) []byte {
 	for i := range a.slots {
 		s := &a.slots[i]
@@ -39,8 +39,8 @@ func (a *readAhead) take(keyspace, ordinal uint64) []byte {
 	return nil
 }
 
-// slot returns the slot of a queue, or takes one from another queue.
-func (a *readAhead) slot(keyspace uint64) *stretch {
+// slot returns the buffer for a keyspace, evicting another queue's buffer if necessary.
+func (a *readAhead) slot(keyspace uint64) *aheadBuffer {
 	for i := range a.slots {
 		if a.slots[i].keyspace == keyspace {
 			return &a.slots[i]
@@ -50,22 +50,21 @@ func (a *readAhead) slot(keyspace uint64) *stretch {
 	return &a.slots[a.turn]
 }
 
-// read returns the record of a message that was just received. If there is a long backlog, it reads the records behind it as
-// well.
+// read returns a message's record. If the message was just received from a long backlog, read also prefetches its successors.
 func (a *readAhead) read(m *Machine, q *queue, ordinal uint64) (record []byte, err error) {
 	if record := a.take(q.keyspace, ordinal); record != nil {
 		return record, nil
 	}
 	key := numberKey(nil, q.keyspace, classMessage, ordinal)
-	if next := q.nextFresh(); q.freshCount < aheadWorth || ordinal >= next || ordinal+wire.MaxReceiveMessages < next {
+	if next := q.nextFresh(); q.freshCount < aheadMinBacklog || ordinal >= next || ordinal+wire.MaxReceiveMessages < next {
 		return m.store.Get(key)
 	}
 	s := a.slot(q.keyspace)
-	*s = stretch{keyspace: q.keyspace, first: ordinal + 1}
+	*s = aheadBuffer{keyspace: q.keyspace, first: ordinal + 1}
 	next, size := ordinal, 0
 	err = m.store.Scan(key, classKey(nil, q.keyspace, classMessage+1), func(k, value []byte) bool {
 		if lastNumber(k) != next {
-			return false // a message that was received before is gone
+			return false // stop at a gap left by a deleted message
 		}
 		next++
 		value = append([]byte(nil), value...)

@@ -7,9 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// TestBacklogIsReadInFewScans receives a backlog in batches: the bodies are right whatever was read ahead, also of
-// messages that come back, and the store is not asked for every message.
-func TestBacklogIsReadInFewScans(t *testing.T) {
+// TestReadAhead checks that receiving a backlog needs few point reads and returns the right bodies, including on a second receive.
+func TestReadAhead(t *testing.T) {
 	store := newMemoryStore()
 	m, err := Open(store, Config{})
 	if err != nil {
@@ -39,12 +38,12 @@ func TestBacklogIsReadInFewScans(t *testing.T) {
 			next++
 		}
 	}
-	if got := store.gets - gets; got > 2*aheadWorth {
+	if got := store.gets - gets; got > 2*aheadMinBacklog {
 		t.Errorf("%d single reads for %d messages", got, total)
 	}
 	for i, message := range round(m, 70_000, receive).Response.(*wire.ReceiveMessageResponse).Messages {
 		if message.Body != fmt.Sprint(i) {
-			t.Errorf("redelivered message %d has body %q", i, message.Body)
+			t.Errorf("message %d has body %q on its second receive", i, message.Body)
 		}
 	}
 	if m.Err() != nil {

@@ -12,7 +12,7 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 	until := m.now + wire.Time(req.VisibilityTimeout.Or(q.visibility))*second
 	var before *attempt
 	if q.isFIFO {
-		before = m.attemptBefore(q, req.ReceiveRequestAttemptID)
+		before = m.priorAttempt(q, req.ReceiveRequestAttemptID)
 		switch m.classifyRetry(q, before, m.format >= codec.FormatStrictReceiveRetries) {
 		case sameReceive:
 			return m.receiveResult(q, m.retryReceive(q, before, until))
@@ -22,11 +22,11 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 				"The receiveRequestAttemptId is not valid anymore since the receive call is not retryable."))
 		}
 	}
-	most := min(int(req.MaxNumberOfMessages.Or(1)), m.limits.MaxInFlight-q.inFlight.len())
-	if most <= 0 || q.ready == 0 {
+	limit := min(int(req.MaxNumberOfMessages.Or(1)), m.limits.MaxInFlight-q.inFlight.len())
+	if limit <= 0 || q.ready == 0 {
 		return m.receiveNothing(q, req)
 	}
-	taken := m.take(q, most, until)
+	taken := m.take(q, limit, until)
 	if q.isFIFO && req.ReceiveRequestAttemptID != "" && len(taken) > 0 && m.err == nil {
 		m.rememberAttempt(q, req.ReceiveRequestAttemptID, before, taken)
 	}
@@ -37,15 +37,17 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 	return m.receiveResult(q, taken)
 }
 
-// take receives messages from ready groups in turn: one at a time from a standard queue, and as many as are ready from a group
-// of a FIFO queue (sqs-semantics 9, rows 24 and 26). On the way it moves messages to the dead-letter queue that were received
-// too often. What it takes is hidden only later, so a receive never gets a message twice, even with a timeout of 0.
-func (m *Machine) take(q *queue, most int, until wire.Time) (taken []*state) {
+// take receives up to limit messages from the ready groups in turn. A turn yields one message in a standard queue, and all of the group's
+// receivable messages in a FIFO queue (sqs-semantics 9, rows 24 and 26). Messages at the maximum receive count are dead-lettered instead.
+//
+// The result is detached, and the caller must hide it. A receive therefore never returns a message twice, even with a
+// visibility timeout of 0.
+func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 	moves := 0
-	goesOn := func() bool { return len(taken) < most && moves < maxMovesPerReceive && m.err == nil }
-	for q.ready > 0 && goesOn() {
+	hasBudget := func() bool { return len(taken) < limit && moves < maxMovesPerReceive && m.err == nil }
+	for q.ready > 0 && hasBudget() {
 		g, begin := m.nextGroup(q), len(taken)
-		for more := true; more; more = q.isFIFO && g.receivable() > 0 && goesOn() {
+		for more := true; more; more = q.isFIFO && g.receivable() > 0 && hasBudget() {
 			s := m.takeFirst(q, g)
 			if s == nil {
 				return taken
@@ -55,13 +57,13 @@ func (m *Machine) take(q *queue, most int, until wire.Time) (taken []*state) {
 				continue
 			}
 			token := m.newToken(s.ordinal)
-			m.replay.noteReceipt(m, s, token)
-			s.deliver(m.now, until, token)
+			m.replay.noteReceive(m, s, token)
+			s.recordReceive(m.now, until, token)
 			taken = append(taken, s)
 		}
 		if q.isFIFO {
 			for _, s := range taken[begin:] {
-				g.hold(s.ordinal)
+				g.block(s.ordinal)
 			}
 		}
 		m.updateGroup(q, g)
@@ -72,7 +74,7 @@ func (m *Machine) take(q *queue, most int, until wire.Time) (taken []*state) {
 	return taken
 }
 
-// takeFirst takes the first visible message of a group, or returns nil if the store fails. The caller must call updateGroup.
+// takeFirst detaches and returns the first visible message of a group, or nil on a storage error. The caller must call updateGroup.
 func (m *Machine) takeFirst(q *queue, g *group) *state {
 	isFresh := g == &q.ungrouped && q.freshCount > 0
 	if isFresh && q.nextFresh() < g.visible.first().first {
@@ -92,18 +94,18 @@ func (m *Machine) takeFirst(q *queue, g *group) *state {
 	return &s
 }
 
-// deliver counts a receipt.
-func (s *state) deliver(now, until wire.Time, token uint64) {
+// recordReceive updates the state for a new receive. The new token invalidates all earlier receipt handles.
+func (s *state) recordReceive(now, until wire.Time, token uint64) {
 	if s.receives == 0 {
 		s.first = now
 	}
 	s.receives++
 	s.last, s.until, s.token = now, until, token
-	s.attempt, s.changed, s.stays = 0, false, false
+	s.attempt, s.changed, s.bounced = 0, false, false
 }
 
-// receiveNothing is the result when no message can be taken. It is empty, except that a short poll from a standard queue is
-// rejected at the in-flight limit.
+// receiveNothing returns the result of a receive that finds no message: an empty response, or OverLimit for a short poll of a standard
+// queue at the in-flight limit.
 func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Result {
 	if q.inFlight.len() >= m.limits.MaxInFlight {
 		m.probe(probeInFlightLimit)
@@ -119,18 +121,18 @@ func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Resu
 // receiveResult returns the messages, if a caller is waiting for them.
 func (m *Machine) receiveResult(q *queue, taken []*state) Result {
 	m.emitReceived(q, taken)
-	answer := &wire.ReceiveMessageResponse{}
+	resp := &wire.ReceiveMessageResponse{}
 	if m.want && len(taken) > 0 {
-		answer.Messages = make([]wire.Message, len(taken))
+		resp.Messages = make([]wire.Message, len(taken))
 		for i, s := range taken {
 			r := m.readMessage(q, s.ordinal)
-			answer.Messages[i] = m.describe(q, &r, s)
+			resp.Messages[i] = m.describe(q, &r, s)
 		}
 	}
-	return Result{Response: answer}
+	return Result{Response: resp}
 }
 
-// describe is a message as clients receive it.
+// describe builds the client's view of a message.
 func (m *Machine) describe(q *queue, r *message, s *state) wire.Message {
 	return wire.Message{
 		MessageID:         r.id.String(),
@@ -141,7 +143,7 @@ func (m *Machine) describe(q *queue, r *message, s *state) wire.Message {
 	}
 }
 
-// systemAttributes are sorted by name.
+// systemAttributes returns a message's system attributes, sorted by name.
 func (m *Machine) systemAttributes(r *message, s *state) wire.Pairs {
 	pairs := make(wire.Pairs, 0, 9)
 	add := func(name, value string) {

@@ -35,7 +35,7 @@ func (m *Machine) saveRecovery() {
 // epochShift is the position of the epoch in the numbers of transfers and migrations.
 const epochShift = 44
 
-// base is what the shard adds to the number of an outbox entry when it sends it.
+// base returns the offset that the shard adds to its outbox numbers in an AcceptCommand.
 func (r *recovery) base() uint64 { return uint64(r.epoch) << epochShift }
 
 func epochOf(number uint64) uint32 { return uint32(number >> epochShift) }
@@ -71,7 +71,7 @@ func (m *Machine) recover(cmd *RecoverCommand) Result {
 			m.removeQueue(q)
 		}
 	}
-	m.split.left = m.recovery.base() // a copy in progress starts again
+	m.split.migration = m.recovery.base() // a copy in progress starts again
 	m.saveSplit()
 	return done()
 }

@@ -61,7 +61,7 @@ func deadLetter(source, target testShard) {
 	source.do(&SettleCommand{To: 1, First: got.First, Outcomes: got.Outcomes})
 }
 
-func TestTransfersOfARecoveredShardAreNotTakenForDuplicates(t *testing.T) {
+func TestRecoveryRenumbersTransfers(t *testing.T) {
 	target := newTestShard(t, 1, createTarget)
 	deadLetter(newTestShard(t, 0, createSource), target)
 	survivor := newTestShard(t, 0, createSource, &RecoverCommand{Epoch: 2})
@@ -71,7 +71,7 @@ func TestTransfersOfARecoveredShardAreNotTakenForDuplicates(t *testing.T) {
 	}
 }
 
-func TestARecoveredShardAcceptsTransfersAfterForgottenOnes(t *testing.T) {
+func TestRecoveryAcceptsTransferGap(t *testing.T) {
 	source := newTestShard(t, 0, createSource)
 	deadLetter(source, newTestShard(t, 1, createTarget))
 	survivor := newTestShard(t, 1, createTarget, &RecoverCommand{Epoch: 2})
@@ -79,7 +79,7 @@ func TestARecoveredShardAcceptsTransfersAfterForgottenOnes(t *testing.T) {
 	survivor.wantMessages("elsewhere", 1)
 }
 
-func TestABackupSpansARecoveryOfEitherEndOfATransfer(t *testing.T) {
+func TestBackupAfterRecovery(t *testing.T) {
 	source, target := newTestShard(t, 0, createSource), newTestShard(t, 1, createTarget)
 	deadLetter(source, target)
 	for _, all := range [][]*Machine{
@@ -102,7 +102,7 @@ func migrate(parent, child testShard) {
 	parent.do(&CutoverCommand{Number: chunk.Number})
 }
 
-func TestARecoveredParentDropsAQueueThatHasMoved(t *testing.T) {
+func TestRecoveryDropsMigratedQueue(t *testing.T) {
 	for kept := 1; kept <= len(beginSplit); kept++ {
 		survivor := newTestShard(t, 0, beginSplit[:kept]...)
 		survivor.do(&SplitCommand{Shards: 2, Migrate: true}, &RecoverCommand{Epoch: 2, Moved: []string{"a"}})
@@ -112,20 +112,20 @@ func TestARecoveredParentDropsAQueueThatHasMoved(t *testing.T) {
 	}
 }
 
-func TestARecoveredParentMigratesUnderANewNumber(t *testing.T) {
+func TestRecoveryRenumbersMigration(t *testing.T) {
 	child := newTestShard(t, 1, &IngestCommand{Number: 5, Last: true})
 	survivor := newTestShard(t, 0, append(beginSplit, &RecoverCommand{Epoch: 2})...)
 	migrate(survivor, child)
 	child.wantMessages("a", 1)
 }
 
-func TestAQueueCreatedSinceTheRecoveryOfItsParentIsKept(t *testing.T) {
+func TestRecoveryKeepsRecreatedQueue(t *testing.T) {
 	child := newTestShard(t, 1, &wire.CreateQueueRequest{QueueName: "a"}, sendOne, sendOne)
 	migrate(newTestShard(t, 0, append(beginSplit, &RecoverCommand{Epoch: 2})...), child)
 	child.wantMessages("a", 2)
 }
 
-func TestAnEmptyShardReportsNoQueueAsMissingUntilItIsResumed(t *testing.T) {
+func TestRecoveryAwaitsImportUntilResumed(t *testing.T) {
 	s := newTestShard(t, 0, &RecoverCommand{Epoch: 3, Empty: true}, &wire.CreateQueueRequest{QueueName: "a"})
 	waiting := []wire.Request{
 		&wire.GetQueueURLRequest{QueueName: "b"}, &wire.ListQueuesRequest{}, &AcceptCommand{Transfers: []Transfer{{Target: "b"}}},

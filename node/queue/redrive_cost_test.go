@@ -27,7 +27,7 @@ func (s *countingStore) Scan(lo, hi []byte, f func(key, value []byte) bool) erro
 	})
 }
 
-// costs is a machine with a FIFO queue, and how many records its commands read.
+// costs is a machine with a FIFO queue that counts the records read by each command.
 type costs struct {
 	*Machine
 	store *countingStore
@@ -64,7 +64,7 @@ func (c *costs) redrive() {
 	c.apply(&wire.StartMessageMoveTaskRequest{Source: fifoRef.Name, DestinationARN: wire.QueueARN("r", "0", "elsewhere")})
 }
 
-// step lets the task make a step.
+// step advances the clock to the task's next step, and returns the messages moved and the records read.
 func (c *costs) step() (moved, read int) {
 	c.at += 100
 	before := c.outboxes.transfers
@@ -72,7 +72,7 @@ func (c *costs) step() (moved, read int) {
 	return int(c.outboxes.transfers - before), read
 }
 
-func TestAStepOfAMoveTaskReadsLittleMoreThanItMoves(t *testing.T) {
+func TestMoveTaskReadAmplification(t *testing.T) {
 	if testing.Short() {
 		t.Skip("moves 120,000 messages")
 	}
@@ -88,7 +88,7 @@ func TestAStepOfAMoveTaskReadsLittleMoreThanItMoves(t *testing.T) {
 				if moved, read := c.step(); moved != 50 || read > 10*moved {
 					t.Errorf("a step moved %d messages and read %d records", moved, read)
 				}
-				if c.outboxes.pending() > 400 { // the other shard is slow to answer
+				if c.outboxes.pending() > 400 { // simulate a slow target shard
 					cmd := c.NextTransfers(1, 1<<20)
 					c.apply(&SettleCommand{To: 1, First: cmd.First, Outcomes: slices.Repeat([]Outcome{Accepted}, len(cmd.Transfers))})
 				}
@@ -97,9 +97,9 @@ func TestAStepOfAMoveTaskReadsLittleMoreThanItMoves(t *testing.T) {
 	}
 }
 
-func TestAMoveTaskPassesABacklogThatIsHeldBackInSteps(t *testing.T) {
+func TestMoveTaskScanIsBounded(t *testing.T) {
 	c := newCosts(t)
-	for i := range 5 * maxStepLooks {
+	for i := range 5 * maxStepScan {
 		c.apply(sendToGroup("held", fmt.Sprint(i)))
 	}
 	c.apply(sendToGroup("free", "last"))
@@ -107,7 +107,7 @@ func TestAMoveTaskPassesABacklogThatIsHeldBackInSteps(t *testing.T) {
 	c.redrive()
 	for steps := 1; ; steps++ {
 		moved, read := c.step()
-		if read > 2*maxStepLooks {
+		if read > 2*maxStepScan {
 			t.Errorf("step %d read %d records", steps, read)
 		}
 		if moved == 1 {

@@ -10,10 +10,10 @@ import (
 	"sqsd/wire"
 )
 
-// TestAMoveTaskKeepsTheOrderOfGroups moves messages of few groups to a queue of another shard that comes and goes, while some are received,
-// and while commands between the shards are lost, repeated and late. No message is ever there before one of its group that was sent earlier
-// (G5).
-func TestAMoveTaskKeepsTheOrderOfGroups(t *testing.T) {
+// TestMoveTaskPreservesGroupOrder checks that a moved message never overtakes an earlier one of its group (G5). The target queue is on
+// another shard and is repeatedly deleted and recreated, consumers receive from the source, and commands between the shards are lost,
+// duplicated and delayed.
+func TestMoveTaskPreservesGroupOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const from, to = "a.fifo", "far-a.fifo"
 		w := openTwoShards(t, from)
@@ -37,8 +37,8 @@ func TestAMoveTaskKeepsTheOrderOfGroups(t *testing.T) {
 					}
 				}
 				isInOrder("in the queues", w.numbers(t, to), w.numbers(t, from))
-				archived := w.archived(t)
-				isInOrder("in an archive", archived[to], archived[from])
+				backUp := w.backUp(t)
+				isInOrder("in a backup", backUp[to], backUp[from])
 			},
 			"send":       w.send,
 			"send more":  w.send,
@@ -62,20 +62,20 @@ func TestAMoveTaskKeepsTheOrderOfGroups(t *testing.T) {
 				req.Task, _ = wire.ParseTaskHandle(handle)
 				w.apply(t, 0, req)
 			},
-			"advance":    w.advance,
-			"go on":      w.advance,
-			"restart":    w.restart,
-			"pack":       w.pack,
-			"accept":     w.accept,
-			"accept too": w.accept,
-			"settle":     w.settle,
-			"settle too": w.settle,
+			"advance":      w.advance,
+			"advance more": w.advance,
+			"restart":      w.restart,
+			"pack":         w.pack,
+			"accept":       w.accept,
+			"accept too":   w.accept,
+			"settle":       w.settle,
+			"settle too":   w.settle,
 		})
 	})
 }
 
-// archived are the messages of an archive in its order, by queue and group.
-func (w *twoShards) archived(t *rapid.T) map[string]map[string][]int {
+// backUp returns the message numbers in a backup, in order, by queue and group.
+func (w *twoShards) backUp(t *rapid.T) map[string]map[string][]int {
 	queues := map[string]map[string][]int{}
 	add := func(a *BackupMessage) bool {
 		if queues[a.Queue] == nil {
@@ -85,18 +85,18 @@ func (w *twoShards) archived(t *rapid.T) map[string]map[string][]int {
 		queues[a.Queue][a.Group] = append(queues[a.Queue][a.Group], n)
 		return true
 	}
-	archive, err := NewBackup(w.machines[:])
+	backup, err := NewBackup(w.machines[:])
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range w.machines {
-		m.BackupQueues(func(q BackupQueue) { archive.Queue(m, q.Name, add) })
+		m.BackupQueues(func(q BackupQueue) { backup.Queue(m, q.Name, add) })
 	}
-	archive.InTransfer(func(a *BackupMessage) { add(a) })
+	backup.InTransfer(func(a *BackupMessage) { add(a) })
 	return queues
 }
 
-// numbers are the messages of a queue in their order, by group.
+// numbers returns the message numbers in a queue, in order, by group.
 func (w *twoShards) numbers(t *rapid.T, name string) map[string][]int {
 	groups := map[string][]int{}
 	m := w.machines[scriptShard(name)]

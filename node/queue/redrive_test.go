@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestARedrivePolicyIsHeldAgainstItsTarget(t *testing.T) {
+func TestRedriveTargetValidation(t *testing.T) {
 	arn := func(name string) string { return wire.QueueARN("here", "123456789012", name) }
 	allowing := func(policy string) wire.Pairs {
 		return wire.Pairs{{Name: wire.AttrRedriveAllowPolicy, Value: policy}}
@@ -42,7 +42,7 @@ func TestARedrivePolicyIsHeldAgainstItsTarget(t *testing.T) {
 	}
 }
 
-func TestARefusalOfARedrivePolicyNamesTheQueueThatWouldDo(t *testing.T) {
+func TestRedriveTargetErrorSuggestsARN(t *testing.T) {
 	elsewhere := wire.RedrivePolicy{TargetARN: "arn:aws:sqs:there:123456789012:d", MaxReceiveCount: 3}
 	err := CheckRedriveTarget(elsewhere, "arn:aws:sqs:here:123456789012:q", wire.Pairs{})
 	if err == nil || !strings.HasSuffix(err.Text, "account and region: arn:aws:sqs:here:123456789012:d.") {

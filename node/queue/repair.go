@@ -11,8 +11,8 @@ import (
 
 // Corruption describes what one queue lost to corruption.
 type Corruption struct {
-	// Queue is the name of the queue, or its number, such as "#7", if the name is lost. It is empty for messages that were on their way
-	// to other shards.
+	// Queue is the name of the queue, or its number, such as "#7", if the name is lost. It is empty for messages that were
+	// in transfer to other shards.
 	Queue string `json:"queue"`
 	// Lost is the number of lost messages, or Unknown. If it is 0, only other records were corrupt.
 	Lost int `json:"lost"`
@@ -20,12 +20,12 @@ type Corruption struct {
 	Found bool `json:"found,omitzero"`
 	// Subscriptions is the number of lost subscriptions, if Queue is the key of a topic.
 	Subscriptions int `json:"subscriptions,omitzero"`
-	// shifted is the ordinal from which on messages may have had other ordinals; 0 if there is none. If a FIFO queue has forgotten
-	// deduplication ids, a duplicate in the log becomes a message. A queue that has lost its counters may reuse ordinals.
+	// shifted is the first ordinal that the replay may assign to a different message than the original run did, or 0. That happens if a FIFO
+	// queue has lost deduplication IDs, so that a logged duplicate is stored, or if a queue has lost its counters and reuses ordinals.
 	shifted uint64
 }
 
-// shifts says that a message of an ordinal may have had another one.
+// shifts reports whether the replay may have assigned ordinal to a different message.
 func (d Corruption) shifts(ordinal uint64) bool { return d.shifted > 0 && ordinal >= d.shifted }
 
 // IsAmbiguous reports whether it may be impossible to tell which message a delete in the log refers to.
@@ -65,31 +65,31 @@ func (d Corruption) String() string {
 // repair is a machine whose store is being repaired.
 type repair struct {
 	*Machine
-	transfers []outboxEntry // in transfer to other shards
-	hit       []Corruption
+	transfers []outboxEntry // the surviving outbox entries
+	losses    []Corruption
 	commit    func()
-	puts      int // messages since the last commit
+	puts      int // number of records rewritten; see maybeCommit
 }
 
 // Repair makes a store consistent after some of its keys were lost, and returns the corrupt queues. [Machine.Check] finds no error then.
 //
-//   - A message whose record is left keeps its position, and stays in flight, visible or delayed. If its state is lost, it is as if it
+//   - A message whose record survived keeps its position, and stays in flight, visible or delayed. If its state is lost, it is as if it
 //     had never been received.
-//   - A message without a record is lost. A FIFO queue still remembers its deduplication id.
+//   - A message without a record is lost. A FIFO queue still remembers its deduplication ID.
 //   - The name and attributes of a queue without a record are lost. A new queue gets its messages; its name begins with "recovered-".
 //
-// Ordinals, nonces and tokens stay, so that receipt handles stay valid. Intact queues do not change. Repair calls commit from
-// time to time. Then the store may write its batch.
+// Ordinals, nonces and tokens stay, so that receipt handles stay valid. Intact queues do not change. Repair calls commit
+// periodically, at points where the store may write its batch.
 func Repair(store Store, config Config, commit func()) ([]Corruption, error) {
 	r, corrupt := beginRepair(store, config)
 	r.commit = commit
 	for _, q := range corrupt {
 		r.rebuild(q)
 	}
-	r.findQueues()
+	r.adoptOrphans()
 	r.changes.shard, r.changes.outboxes = true, len(r.outboxes.boxes) > 0
 	r.Flush()
-	return r.hit, r.err
+	return r.losses, r.err
 }
 
 // CatalogBounds returns the range of the keys that hold the queues' names and attributes.
@@ -105,7 +105,7 @@ func Examine(store Store, config Config) ([]Corruption, error) {
 		messages := r.count(classKey(nil, old.keyspace, classMessage), classKey(nil, old.keyspace, classMessage+1))
 		r.note(q, old, expected, messages)
 	}
-	return r.hit, r.err
+	return r.losses, r.err
 }
 
 // beginRepair repairs what belongs to no queue, and finds the queues that are corrupt.
@@ -113,11 +113,11 @@ func beginRepair(store Store, config Config) (r *repair, corrupt []*queue) {
 	r = &repair{Machine: newMachine(store, config)}
 	r.repairOutboxes()
 	r.dropStale()
-	r.loadOwn()
+	r.loadShardKeyspace()
 	r.repairNumbers()
 	r.repairTasks()
 	r.scanAll(func(q *queue) bool {
-		if r.problem(q) != nil {
+		if r.verifyQueue(q) != nil {
 			corrupt = append(corrupt, q)
 		}
 		return r.err == nil
@@ -125,7 +125,8 @@ func beginRepair(store Store, config Config) (r *repair, corrupt []*queue) {
 	return r, corrupt
 }
 
-// counted returns a queue with its stored counters, and the number of messages that they say; Unknown if they are lost.
+// counted loads a queue's stored counters into a copy of the queue. It also returns their message count, or Unknown if
+// the counters are lost.
 func (r *repair) counted(q *queue) (old *queue, messages int) {
 	old = newQueue(q.id, q.catalog, q.settings)
 	if !r.get(numberKey(nil, shardKeyspace, classCounts, uint64(q.id)), countsRecord{old}) {
@@ -136,20 +137,20 @@ func (r *repair) counted(q *queue) (old *queue, messages int) {
 
 // note adds a corrupt queue to the result.
 func (r *repair) note(q, old *queue, expected, found int) {
-	hit := Corruption{Queue: q.name, Lost: expected - found}
+	losses := Corruption{Queue: q.name, Lost: expected - found}
 	if expected == Unknown {
-		hit.Lost = Unknown
+		losses.Lost = Unknown
 	}
 	if q.isTopic() {
-		hit.Subscriptions = max(0, int(old.subscribed)-len(r.storedSubscriptions(q.keyspace)))
+		losses.Subscriptions = max(0, int(old.subscribed)-len(r.storedSubscriptions(q.keyspace)))
 	}
-	r.hit = append(r.hit, hit)
+	r.losses = append(r.losses, losses)
 }
 
 // repairOutboxes makes the transfers to each shard consecutive again. It fills gaps with transfers that no queue accepts.
 func (r *repair) repairOutboxes() {
 	r.get(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
-	r.eachOwn(classOutboxEntry, func(key, value []byte) error {
+	r.eachShardKey(classOutboxEntry, func(key, value []byte) error {
 		var o outboxEntry
 		b, n := r.outbox(binary.BigEndian.Uint32(key[prefixLen:])), lastNumber(key)
 		if b.first == b.next {
@@ -175,26 +176,27 @@ func (r *repair) repairOutboxes() {
 		}
 	}
 	if missing > 0 {
-		r.hit = append(r.hit, Corruption{Lost: missing})
+		r.losses = append(r.losses, Corruption{Lost: missing})
 	}
 	if len(r.outboxes.boxes) > 0 {
 		r.put(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
 	}
 }
 
-// dropStale deletes the records of queues whose main record is lost, and of move tasks that have lost one of their two.
+// dropStale deletes orphaned records: the counters and tasks of queues without a catalog record, and move tasks that
+// have lost one of their two records.
 func (r *repair) dropStale() {
 	var stale [][]byte
 	for _, class := range []byte{classCounts, classTask, classProgress} {
-		r.eachOwn(class, func(key, _ []byte) error {
+		r.eachShardKey(class, func(key, _ []byte) error {
 			id, task := lastNumber(key[:prefixLen+8]), lastNumber(key)
-			isWhole := class == classCounts ||
+			isComplete := class == classCounts ||
 				r.has(taskKey(nil, classTask, ID(id), task)) && r.has(taskKey(nil, classProgress, ID(id), task))
-			if isWhole && r.has(numberKey(nil, shardKeyspace, classQueue, id)) {
+			if isComplete && r.has(numberKey(nil, shardKeyspace, classQueue, id)) {
 				return nil
 			}
 			if stale = append(stale, bytes.Clone(key)); class == classCounts {
-				r.hit = append(r.hit, Corruption{Queue: fmt.Sprintf("#%d", id), Lost: Unknown})
+				r.losses = append(r.losses, Corruption{Queue: fmt.Sprintf("#%d", id), Lost: Unknown})
 			}
 			return nil
 		})
@@ -247,18 +249,19 @@ func (r *repair) repairTasks() {
 	})
 }
 
-// problem returns what is wrong with a queue. It opens a machine that has only this queue, because a machine stops at corruption.
-func (r *repair) problem(q *queue) error {
-	one := newMachine(r.store, r.config)
-	one.shard, one.outboxes = r.shard, r.outboxes
-	alone := newQueue(q.id, q.catalog, q.settings)
-	alone.tasks = q.tasks
-	one.enter(alone)
-	if one.loadQueue(alone); one.err != nil {
-		return one.err
+// verifyQueue returns the first inconsistency in a queue, or nil. It loads the queue into a scratch machine, because corruption stops a
+// machine permanently.
+func (r *repair) verifyQueue(q *queue) error {
+	scratch := newMachine(r.store, r.config)
+	scratch.shard, scratch.outboxes = r.shard, r.outboxes
+	clone := newQueue(q.id, q.catalog, q.settings)
+	clone.tasks = q.tasks
+	scratch.register(clone)
+	if scratch.loadQueue(clone); scratch.err != nil {
+		return scratch.err
 	}
-	r.outboxes.transfers = max(r.outboxes.transfers, alone.purgedTransfers)
-	return one.checkQueue(alone, one, r.transfers)
+	r.outboxes.transfers = max(r.outboxes.transfers, clone.purgedTransfers)
+	return scratch.checkQueue(clone, scratch, r.transfers)
 }
 
 // RecoverLatest restores frequently written keys that a scan of a corrupt store has missed. Their newest value is in a recent part of
@@ -268,7 +271,7 @@ func RecoverLatest(store Store, latest func(key []byte) ([]byte, error)) {
 	for _, class := range []byte{classShard, classOutboxes, classUsers, classNamespace, classRecovery} {
 		keys = append(keys, classKey(nil, shardKeyspace, class))
 	}
-	newMachine(store, Config{}).eachOwn(classQueue, func(key, _ []byte) error {
+	newMachine(store, Config{}).eachShardKey(classQueue, func(key, _ []byte) error {
 		keys = append(keys, numberKey(nil, shardKeyspace, classCounts, lastNumber(key)))
 		return nil
 	})

@@ -17,7 +17,7 @@ func (r *repair) rebuild(q *queue) {
 	q.counts = counts{next: old.next, turnCount: old.turnCount, fanOut: old.fanOut, Statistics: old.Statistics}
 	r.newKeyspace(q)
 	q.purgedTransfers = old.purgedTransfers
-	r.recall(old, q)
+	r.restoreDedupRecords(old, q)
 	for _, s := range r.storedSubscriptions(old.keyspace) {
 		r.put(subscriptionKey(nil, q.keyspace, s.id), s)
 		q.subscribed++
@@ -32,20 +32,20 @@ func (r *repair) rebuild(q *queue) {
 			q.oldest = position{ordinal, uint64(m.enqueued)}
 		}
 		q.next = max(q.next, ordinal+1)
-		r.putIn(q, ordinal, &m, known(&stored{ordinal, m.header}))
+		r.storeMessage(q, ordinal, &m, known(&stored{ordinal, m.header}))
 		if q.isFIFO && q.inFlight.find(ordinal) != nil {
-			r.holdGroup(q, m.group, ordinal)
+			r.blockGroup(q, m.group, ordinal)
 		}
-		r.pause(q)
+		r.maybeCommit(q)
 	})
 	for _, o := range r.transfers {
 		if o.origin == q.id && o.serial >= q.purgedTransfers {
 			q.next = max(q.next, o.ordinal+1)
 			if q.isFIFO && o.task == 0 {
-				r.holdGroup(q, o.record.group, o.ordinal)
+				r.blockGroup(q, o.record.group, o.ordinal)
 			} else if q.isFIFO {
 				g := r.group(q, o.record.group)
-				g.leaving++
+				g.inTransfer++
 				r.updateGroup(q, g)
 			}
 		}
@@ -55,20 +55,20 @@ func (r *repair) rebuild(q *queue) {
 		r.split.keyspace = q.keyspace
 		r.saveSplit()
 	}
-	r.touchAgain(q)
+	r.markChanged(q)
 	r.note(q, old, expected, q.stored())
 	if expected == Unknown || q.sendsByScope != old.sendsByScope {
-		r.hit[len(r.hit)-1].shifted = q.next
+		r.losses[len(r.losses)-1].shifted = q.next
 	}
 }
 
-func (r *repair) holdGroup(q *queue, name string, ordinal uint64) {
+func (r *repair) blockGroup(q *queue, name string, ordinal uint64) {
 	g := r.group(q, name)
-	g.hold(ordinal)
+	g.block(ordinal)
 	r.updateGroup(q, g)
 }
 
-// transfersBefore is purgedTransfers of a queue that has lost it, as far as the moves in the outboxes need it.
+// transfersBefore reconstructs a lost purgedTransfers counter, accurately enough to classify the transfers that are still in the outboxes.
 func (r *repair) transfersBefore(q *queue) (n uint64) {
 	for _, o := range r.transfers {
 		if o.origin == q.id && q.purged != never && o.record.enqueued <= q.purged {
@@ -78,7 +78,7 @@ func (r *repair) transfersBefore(q *queue) (n uint64) {
 	return n
 }
 
-// findStates returns a function that finds the state of a message wherever it is, or returns nil.
+// findStates returns a function that looks up a message's state in all indexes of old. That function returns nil if no state has survived.
 func (r *repair) findStates(old *queue) func(at *stored) *state {
 	visible := r.hasKeys(classKey(nil, old.keyspace, classVisible), classKey(nil, old.keyspace, classVisible+1))
 	delayed := r.hasKeys(classKey(nil, old.keyspace, classDelayed), classKey(nil, old.keyspace, classDelayed+1))
@@ -126,16 +126,16 @@ func (r *repair) eachPaged(lo, hi []byte, f func(key, value string)) {
 	}
 }
 
-// recall restores the deduplication records of a FIFO queue.
-func (r *repair) recall(old, q *queue) {
+// restoreDedupRecords copies the deduplication state of a FIFO queue into its new keyspace.
+func (r *repair) restoreDedupRecords(old, q *queue) {
 	r.eachPaged(classKey(nil, old.keyspace, classSend), classKey(nil, old.keyspace, classAttempt+1), func(key, value string) {
-		r.recallOne(q, key[prefixLen-1:], value)
-		r.pause(q)
+		r.restoreDedupRecord(q, key[prefixLen-1:], value)
+		r.maybeCommit(q)
 	})
 }
 
-// recallOne restores the record of an acceptedSend or an attempt. The key begins with its class.
-func (r *repair) recallOne(q *queue, key, value string) {
+// restoreDedupRecord copies one acceptedSend or attempt and rebuilds its index entry. The key starts with the class byte.
+func (r *repair) restoreDedupRecord(q *queue, key, value string) {
 	e := dedupRecord{class: key[0], id: key[1:]}
 	var what codec.Record
 	if e.class == classSend {
@@ -155,17 +155,17 @@ func (r *repair) recallOne(q *queue, key, value string) {
 	r.put(e.valueKey(nil, q.keyspace), what)
 }
 
-// pause commits from time to time, to free memory.
-func (r *repair) pause(q *queue) {
+// maybeCommit commits the batch every Config.PageKeys records, to bound memory use.
+func (r *repair) maybeCommit(q *queue) {
 	if r.puts++; r.puts%r.config.PageKeys == 0 {
-		r.touchAgain(q)
+		r.markChanged(q)
 		r.save()
 		r.commit()
 	}
 }
 
-// findQueues makes new queues for messages whose queue has lost its record.
-func (r *repair) findQueues() {
+// adoptOrphans creates a queue for each keyspace that has messages but no catalog record.
+func (r *repair) adoptOrphans() {
 	taken := map[uint64]bool{r.split.arriving.keyspace: true}
 	r.scanAll(func(q *queue) bool {
 		taken[q.keyspace] = true
@@ -182,15 +182,15 @@ func (r *repair) findQueues() {
 			continue
 		}
 		m := r.readMessage(old, first.ordinal)
-		q := r.createFound(number, m.dedup != "")
+		q := r.createRecovered(number, m.dedup != "")
 		q.keyspace = number
 		r.rebuild(q)
-		r.hit[len(r.hit)-1].Found = true
+		r.losses[len(r.losses)-1].Found = true
 	}
 }
 
-// createFound makes a queue for the messages of a keyspace. Its name belongs to this shard.
-func (r *repair) createFound(number uint64, isFIFO bool) *queue {
+// createRecovered creates the queue for an orphaned keyspace, under an unused name that maps to this shard.
+func (r *repair) createRecovered(number uint64, isFIFO bool) *queue {
 	attributes := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: fmt.Sprint(wire.MaxRetentionSeconds)}}
 	suffix := ""
 	if isFIFO {

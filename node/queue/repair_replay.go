@@ -18,8 +18,8 @@ type Replay struct {
 	Recreated []string
 
 	entries []replayedEntry
-	earlier map[uint64]uint64 // receipts' tokens by those of the next receipt of the same message in the same entry
-	deletes []replayedDelete  // that had no effect
+	earlier map[uint64]uint64 // maps a token to the token of the message's previous receive at the same timestamp
+	deletes []replayedDelete  // deletes that had no effect in the replay
 }
 
 type replayedEntry struct {
@@ -31,7 +31,7 @@ type replayedEntry struct {
 
 type replayedDelete struct {
 	handle
-	latest uint64 // token of the latest receipt of its message; 0 if there was none
+	latest uint64 // token of the message's latest receive, or 0
 }
 
 // Note must be called before each log command is applied, with the stamp of its entry.
@@ -53,7 +53,7 @@ func (r *Replay) Note(m *Machine, at Stamp, cmd wire.Request) {
 	}
 }
 
-// noteDelete notes a delete that will not find its message, although that is there.
+// noteDelete records a delete whose message exists but whose token does not match.
 func (r *Replay) noteDelete(m *Machine, queueName, text string) {
 	q, ok := m.names.Get(queueName)
 	h, isHandle := parseHandle(text)
@@ -67,20 +67,21 @@ func (r *Replay) noteDelete(m *Machine, queueName, text string) {
 	}
 }
 
-// isOther says whether a message that seems to repeat an earlier one is another, because that may have been rejected at first.
-func (r *Replay) isOther(m *Machine, q *queue, earlier uint64, body string) bool {
+// isFalseDuplicate reports whether an apparent duplicate must be stored anyway. In a recreated queue, the replay may have accepted an
+// earlier send with another body that was originally rejected.
+func (r *Replay) isFalseDuplicate(m *Machine, q *queue, earlier uint64, body string) bool {
 	return r != nil && slices.Contains(r.Recreated, q.name) && m.exists(q, earlier) && m.readMessage(q, earlier).body != body
 }
 
-// mayBeAnother says that a message of this ordinal may have had another one at first.
-func (r *Replay) mayBeAnother(q *queue, ordinal uint64) bool {
+// mayBeRenumbered reports whether ordinal may have belonged to a different message in the original run.
+func (r *Replay) mayBeRenumbered(q *queue, ordinal uint64) bool {
 	return slices.ContainsFunc(r.Corrupt, func(d Corruption) bool {
 		return d.Queue == q.name && (d.Lost == Unknown || d.shifts(ordinal))
 	})
 }
 
 // SkipsDelete reports whether a logged delete must be skipped because it might now hit the wrong message: once a duplicate has become a
-// message, all later ordinals have shifted. Delivering a message again is better than losing one.
+// message, all later ordinals have shifted. A duplicate receive is better than a lost message.
 func (r *Replay) SkipsDelete(m *Machine, queueName, receipt string) bool {
 	q, ok := m.names.Get(queueName)
 	h, isHandle := parseHandle(receipt)
@@ -89,8 +90,8 @@ func (r *Replay) SkipsDelete(m *Machine, queueName, receipt string) bool {
 	})
 }
 
-// noteReceipt is called before a message is received, and given a token.
-func (r *Replay) noteReceipt(m *Machine, s *state, token uint64) {
+// noteReceive must be called before a receive replaces a message's token.
+func (r *Replay) noteReceive(m *Machine, s *state, token uint64) {
 	if r == nil || s.token == 0 || s.last != m.now {
 		return
 	}
@@ -100,10 +101,10 @@ func (r *Replay) noteReceipt(m *Machine, s *state, token uint64) {
 	r.earlier[token] = s.token
 }
 
-// isSame says whether a token is that which the latest receipt of a message had at first: both are from the same entry, and no earlier
-// receipt of the message there is nearer to it.
-func (r *Replay) isSame(q *queue, s *state, token uint64) bool {
-	if r == nil || r.mayBeAnother(q, s.ordinal) {
+// matchesToken reports whether token is the original run's token for the message's latest receive. Both tokens must come from the same
+// entry's random sequence, and no earlier receive of the message may be closer to token in that sequence.
+func (r *Replay) matchesToken(q *queue, s *state, token uint64) bool {
+	if r == nil || r.mayBeRenumbered(q, s.ordinal) {
 		return false
 	}
 	first, _ := slices.BinarySearchFunc(r.entries, s.last, func(e replayedEntry, t wire.Time) int { return cmp.Compare(e.time, t) })
@@ -131,17 +132,18 @@ func (r *Replay) isSame(q *queue, s *state, token uint64) bool {
 
 func distance(a, b int) int { return max(a-b, b-a) }
 
-// drawn are the random numbers of an entry: as many as steps and commands can have drawn.
+// drawn regenerates the entry's random sequence, up to the most numbers that its steps and commands can have consumed.
 func (e *replayedEntry) drawn() []uint64 {
 	random := rand.NewChaCha8(e.seed)
-	all := make([]uint64, 2*(maxStepLooks+e.commands*wire.MaxBatchEntries))
+	all := make([]uint64, 2*(maxStepScan+e.commands*wire.MaxBatchEntries))
 	for i := range all {
 		all[i] = random.Uint64()
 	}
 	return all
 }
 
-// effective are the handles of deletes that may have had an effect at first. If both receipts are older than the log, there was none.
+// effective returns the handles of the missed deletes that may have succeeded in the original run. If both the handle and the message's
+// latest receive predate the log, the delete was already a no-op then.
 func (r *Replay) effective() (all []handle) {
 	if len(r.deletes) == 0 {
 		return nil
@@ -173,8 +175,9 @@ func (r *Replay) effective() (all []handle) {
 	return all
 }
 
-// ApplyMissedDeletes deletes the records of messages in corrupt queues whose logged deletes had no effect in the replay, and reports whether there
-// were any. Another Repair must follow. Messages that came from other queues are kept, because their ordinals may have changed.
+// ApplyMissedDeletes deletes the records of messages in corrupt queues whose logged deletes had no effect in the
+// replay, and reports whether there were any. Another Repair must follow. Messages that came from other queues are
+// kept, because their ordinals may have changed.
 func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 	m, err := Open(store, Config{})
 	if err != nil {
@@ -188,7 +191,7 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 	}
 	for _, h := range r.effective() {
 		q := corrupt[h.nonce]
-		if q != nil && !r.mayBeAnother(q, h.ordinal) && m.exists(q, h.ordinal) && m.readMessage(q, h.ordinal).source == "" {
+		if q != nil && !r.mayBeRenumbered(q, h.ordinal) && m.exists(q, h.ordinal) && m.readMessage(q, h.ordinal).source == "" {
 			m.store.Delete(numberKey(nil, q.keyspace, classMessage, h.ordinal))
 			found = true
 		}
@@ -201,11 +204,11 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 func (r *Replay) repairIngested(m *Machine, q *queue, since wire.Time) bool {
 	one, now := repair{Machine: m, commit: func() {}}, m.now // nothing may be committed within an entry
 	m.now = since
-	damage := one.problem(q)
-	if damage != nil {
+	err := one.verifyQueue(q)
+	if err != nil {
 		one.rebuild(q)
-		r.Corrupt = append(r.Corrupt, one.hit...)
+		r.Corrupt = append(r.Corrupt, one.losses...)
 	}
 	m.now = now
-	return damage != nil
+	return err != nil
 }

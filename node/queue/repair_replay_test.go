@@ -6,32 +6,32 @@ import (
 	"sqsd/wire"
 )
 
-// A repair of one queue changes which random numbers the others get.
-func TestTheLogFindsMessagesByTheTokensThatItKnows(t *testing.T) {
-	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "damaged"}}
-	receive := &wire.ReceiveMessageRequest{QueueRef: wire.QueueRef{Name: "sound"}, VisibilityTimeout: wire.Int(0)}
+// The repair of one queue shifts the random numbers that other queues draw during the replay.
+func TestReplayMatchesOriginalTokens(t *testing.T) {
+	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "corrupt"}}
+	receive := &wire.ReceiveMessageRequest{QueueRef: wire.QueueRef{Name: "intact"}, VisibilityTimeout: wire.Int(0)}
 	for _, c := range []struct {
 		name  string
 		entry []wire.Request
-		used  int // command whose handle the delete has
+		used  int // index of the receive whose handle the delete uses
 		want  int
 	}{
-		{"the only receipt", []wire.Request{send, receive}, 1, 0},
-		{"the first of two", []wire.Request{receive, receive, send}, 0, 1},
-		{"the second of two", []wire.Request{receive, receive, send}, 1, 0},
-		{"the second of two, of which the repair moves both", []wire.Request{send, receive, receive}, 2, 0},
+		{"single receive", []wire.Request{send, receive}, 1, 0},
+		{"first of two receives", []wire.Request{receive, receive, send}, 0, 1},
+		{"second of two receives", []wire.Request{receive, receive, send}, 1, 0},
+		{"second of two shifted receives", []wire.Request{send, receive, receive}, 2, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			create := func(m *Machine) {
 				m.Begin(Stamp{Time: 1000, Limits: DefaultLimits()})
-				m.Apply(&wire.CreateQueueRequest{QueueName: "sound"}, true)
-				m.Apply(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "sound"}}, true)
+				m.Apply(&wire.CreateQueueRequest{QueueName: "intact"}, true)
+				m.Apply(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "intact"}}, true)
 			}
 			at := Stamp{Time: 2000, Seed: [16]byte{1}, Limits: DefaultLimits()}
 
 			first := newMachine(newMemoryStore(), Config{})
 			create(first)
-			first.Apply(&wire.CreateQueueRequest{QueueName: "damaged"}, true)
+			first.Apply(&wire.CreateQueueRequest{QueueName: "corrupt"}, true)
 			first.Begin(at)
 			var handle string
 			for i, cmd := range c.entry {
@@ -43,25 +43,25 @@ func TestTheLogFindsMessagesByTheTokensThatItKnows(t *testing.T) {
 			again, replay := newMachine(newMemoryStore(), Config{}), &Replay{}
 			create(again)
 			again.Begin(at)
-			remove := &wire.DeleteMessageRequest{QueueRef: wire.QueueRef{Name: "sound"}, ReceiptHandle: handle}
+			remove := &wire.DeleteMessageRequest{QueueRef: wire.QueueRef{Name: "intact"}, ReceiptHandle: handle}
 			for _, cmd := range append(c.entry, remove) {
 				replay.Note(again, at, cmd)
 				again.Apply(cmd, true)
 			}
-			if q, _ := again.names.Get("sound"); q.stored() != c.want {
+			if q, _ := again.names.Get("intact"); q.stored() != c.want {
 				t.Errorf("%d messages are stored, want %d", q.stored(), c.want)
 			}
 		})
 	}
 }
 
-// The first of two sends with an id may have been refused when the queue still had its record.
-func TestARemadeQueueTakesAnotherMessageWithTheSameID(t *testing.T) {
+// The original queue, whose attributes are lost, may have rejected the first of two sends with the same deduplication ID.
+func TestReplayStoresFalseDuplicate(t *testing.T) {
 	m, replay := newMachine(newMemoryStore(), Config{}), &Replay{Recreated: []string{"q.fifo"}}
 	create := createFIFO()
 	create.QueueName = "q.fifo"
 	round(m, 1000, create)
-	for _, body := range []string{"refused", "taken", "taken"} {
+	for _, body := range []string{"rejected", "accepted", "accepted"} {
 		send := sendToGroup("g", body)
 		send.Name, send.MessageDeduplicationID = "q.fifo", "same"
 		replay.Note(m, Stamp{Time: 2000}, send)
@@ -72,8 +72,8 @@ func TestARemadeQueueTakesAnotherMessageWithTheSameID(t *testing.T) {
 	}
 }
 
-// The state of the new shard is damaged after the first part of a queue has come.
-func TestAQueueArrivesWithoutWhatWasLostOnTheWay(t *testing.T) {
+// The new shard loses a key of a partially ingested queue.
+func TestReplayRepairsIngestedQueue(t *testing.T) {
 	nextShard := func(string, uint32) uint32 { return 1 }
 	parent := newMachine(newMemoryStore(), Config{NextShard: nextShard, ShardOf: func(string) uint32 { return 0 }})
 	round(parent, 1000, &wire.CreateQueueRequest{QueueName: "q"})
@@ -86,21 +86,21 @@ func TestAQueueArrivesWithoutWhatWasLostOnTheWay(t *testing.T) {
 
 	store := newMemoryStore()
 	m, after := newMachine(store, Config{Shard: 1}), ""
-	for isWhole := false; !isWhole; {
-		part, _ := parent.NextChunk(after, 1)
-		if after, isWhole = part.Until, part.Last; isWhole {
+	for isComplete := false; !isComplete; {
+		chunk, _ := parent.NextChunk(after, 1)
+		if after, isComplete = chunk.Until, chunk.Last; isComplete {
 			for _, key := range keysOf(store) {
 				if key[8] == classMessage || key[8] == classTurn {
 					store.Delete([]byte(key))
 					break
 				}
 			}
-			(&Replay{}).Note(m, Stamp{Time: 2000}, part)
+			(&Replay{}).Note(m, Stamp{Time: 2000}, chunk)
 		}
-		round(m, 2000, part)
+		round(m, 2000, chunk)
 	}
 	if q, exists := m.names.Get("q"); !exists || q.stored() != 2 {
-		t.Fatal("no queue with 2 messages has come")
+		t.Fatal("the ingested queue is missing or does not have 2 messages")
 	}
 	if err := m.Check(); err != nil {
 		t.Error(err)

@@ -13,8 +13,9 @@ import (
 	"sqsd/wire"
 )
 
-// TestRepairKeepsWhatIsThere drives queues at random, takes any keys away from their store, and repairs it.
-func TestRepairKeepsWhatIsThere(t *testing.T) {
+// TestRepairKeepsSurvivingMessages builds random queues, deletes random keys and repairs the store. Every message whose record survived
+// must then be receivable exactly once.
+func TestRepairKeepsSurvivingMessages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPair(t, "a", "b", "a.fifo")
 		steps := []func(*rapid.T){p.create, p.set, p.purge, p.send, p.sendBatch, p.sendMany, p.receive, p.receiveMany, p.delete, p.change,
@@ -27,14 +28,14 @@ func TestRepairKeepsWhatIsThere(t *testing.T) {
 		all := records(store)
 		gone := loseKeys(t, store)
 		left := records(store)
-		m, hit := repaired(t, store, p.config)
+		m, losses := repaired(t, store, p.config)
 		isCounted := !slices.ContainsFunc(gone, func(key string) bool { return key[8] == classQueue || key[8] == classCounts })
-		said := 0
-		for _, d := range hit {
-			said += d.Lost
+		reported := 0
+		for _, d := range losses {
+			reported += d.Lost
 		}
-		if isCounted && said != len(all)-len(left) {
-			t.Errorf("%+v were hit, and %d messages are gone", hit, len(all)-len(left))
+		if isCounted && reported != len(all)-len(left) {
+			t.Errorf("Repair reported %+v, want %d lost messages", losses, len(all)-len(left))
 		}
 		if received := drain(t, m, p.clock); !maps.Equal(received, left) {
 			t.Fatalf("received %v, want %v", received, left)
@@ -42,48 +43,48 @@ func TestRepairKeepsWhatIsThere(t *testing.T) {
 	})
 }
 
-func TestRepairChangesNothingInAWholeStore(t *testing.T) {
+func TestRepairPreservesIntactStore(t *testing.T) {
 	_, store := filled(t)
 	before := store.hash()
-	if _, hit := repaired(t, store, Config{ShardOf: elsewhere}); len(hit) > 0 || store.hash() != before {
-		t.Errorf("the store is another one, and %+v were hit", hit)
+	if _, losses := repaired(t, store, Config{ShardOf: elsewhere}); len(losses) > 0 || store.hash() != before {
+		t.Errorf("Repair changed an intact store or reported losses: %+v", losses)
 	}
 }
 
-func TestRepairDoesWithoutAnyKey(t *testing.T) {
+func TestRepairToleratesAnyLostKey(t *testing.T) {
 	_, store := filled(t)
 	for _, key := range keysOf(store) {
 		t.Run(fmt.Sprintf("%c %x", key[8], key), func(t *testing.T) {
 			_, store := filled(t)
 			store.Delete([]byte(key))
-			_, hit := repaired(t, store, Config{ShardOf: elsewhere})
-			if isTold := len(hit) > 0; isTold == strings.Contains("ijkpsux", key[8:9]) {
-				t.Errorf("%+v were hit", hit)
+			_, losses := repaired(t, store, Config{ShardOf: elsewhere})
+			if reported := len(losses) > 0; reported == strings.Contains("ijkpsux", key[8:9]) {
+				t.Errorf("Repair reported %+v", losses)
 			}
 		})
 	}
 }
 
-// Who looks for the queue begins at the first shard of its name, and must come to this one.
-func TestAFoundQueueOfALaterShardHasANameThatComesThere(t *testing.T) {
+// A request starts at the first shard of the queue's name, and its redirects must lead to the repaired shard.
+func TestRepairChoosesRoutableNames(t *testing.T) {
 	m, store := filled(t)
 	for _, q := range m.queues {
 		store.Delete(numberKey(nil, shardKeyspace, classQueue, uint64(q.id)))
 	}
 	next := func(name string, shard uint32) uint32 { return shard + 1 + uint32(strings.Count(name, "1")%2) }
-	m, hit := repaired(t, store, Config{Shard: 2, ShardOf: func(string) uint32 { return 1 }, NextShard: next})
-	if len(hit) == 0 {
-		t.Fatal("no queue was found")
+	m, losses := repaired(t, store, Config{Shard: 2, ShardOf: func(string) uint32 { return 1 }, NextShard: next})
+	if len(losses) == 0 {
+		t.Fatal("Repair recovered no queue")
 	}
 	m.names.Scan(func(name string, _ *queue) bool {
 		if next(name, 1) != 2 {
-			t.Errorf("queue %s is in shard 2, and would be looked for in shard %d", name, next(name, 1))
+			t.Errorf("queue %s is on shard 2, but its name routes to shard %d", name, next(name, 1))
 		}
 		return true
 	})
 }
 
-func TestWhatALostMoveTaskHasSentIsNotANewOnes(t *testing.T) {
+func TestRepairDoesNotReuseTaskNumbers(t *testing.T) {
 	m, store := filled(t)
 	failed, to := wire.QueueRef{Name: "failed"}, wire.QueueARN("r", "0", "elsewhere")
 	send := &wire.SendMessageRequest{QueueRef: failed}
@@ -98,11 +99,11 @@ func TestWhatALostMoveTaskHasSentIsNotANewOnes(t *testing.T) {
 	round(m, 5000, start, &SettleCommand{To: 1, First: box.first, Outcomes: slices.Repeat([]Outcome{Accepted}, int(box.next-box.first))})
 	round(m, 6000, &TickCommand{})
 	if q, _ = m.names.Get(failed.Name); q.activeTask() != nil {
-		t.Errorf("the new task goes on: %+v", q.tasks[0].taskProgress)
+		t.Errorf("the new task is still active: %+v", q.tasks[0].taskProgress)
 	}
 }
 
-func TestARepairedMachineGoesOnWithMovesWhoseNumbersItHasLost(t *testing.T) {
+func TestRepairAlignsTransferNumbers(t *testing.T) {
 	m, _ := repaired(t, newMemoryStore(), Config{ShardOf: elsewhere})
 	for _, cmd := range []wire.Request{
 		&AcceptCommand{From: 1, First: 7, Transfers: []Transfer{{Target: "gone", Reason: DeadLetter}}},
@@ -116,9 +117,9 @@ func TestARepairedMachineGoesOnWithMovesWhoseNumbersItHasLost(t *testing.T) {
 	}
 }
 
-// repaired opens a store that has been repaired.
+// repaired repairs a store, opens it and checks its consistency.
 func repaired(t interface{ Fatal(...any) }, store Store, config Config) (*Machine, []Corruption) {
-	hit, err := Repair(store, config, func() {})
+	losses, err := Repair(store, config, func() {})
 	if err != nil {
 		t.Fatal("repair: ", err)
 	}
@@ -129,10 +130,10 @@ func repaired(t interface{ Fatal(...any) }, store Store, config Config) (*Machin
 	if err != nil {
 		t.Fatal("after the repair: ", err)
 	}
-	return m, hit
+	return m, losses
 }
 
-// loseKeys takes away keys that stand together, and some here and there. It returns them.
+// loseKeys deletes random key ranges and scattered keys, and returns the deleted keys.
 func loseKeys(t *rapid.T, s *memoryStore) (lost []string) {
 	keys := keysOf(s)
 	if len(keys) == 0 {
@@ -156,7 +157,7 @@ func loseKeys(t *rapid.T, s *memoryStore) (lost []string) {
 	return lost
 }
 
-// records counts the messages that have a record, by id.
+// records counts the messages that have a record, by ID.
 func records(s *memoryStore) map[string]int {
 	ids := map[string]int{}
 	s.values.Scan(func(key, value string) bool {
@@ -169,14 +170,14 @@ func records(s *memoryStore) map[string]int {
 	return ids
 }
 
-// drain receives and deletes all messages, once every timeout is over, and counts how often each came. Those of a message group
-// must come in the order in which they were sent.
+// drain waits out all timeouts, then receives and deletes every message and returns the receive counts by ID. It checks
+// the order within each FIFO group.
 func drain(t *rapid.T, m *Machine, now wire.Time) map[string]int {
 	var names []string
 	m.names.Scan(func(name string, q *queue) bool {
 		names = append(names, name)
-		q.retention, q.redrive = never/2, redrive{} // so that nothing leaves but by a receive
-		m.touchAgain(q)
+		q.retention, q.redrive = never/2, redrive{} // disable expiry and dead-lettering
+		m.markChanged(q)
 		return true
 	})
 	now += wire.MaxVisibilityTimeout*second + 1
@@ -202,7 +203,7 @@ func drain(t *rapid.T, m *Machine, now wire.Time) map[string]int {
 				sequence, _ := msg.Attributes.Get("SequenceNumber")
 				if of := name + " " + group; sequence != "" {
 					if last[of] >= sequence {
-						t.Errorf("message %s of %s came behind %s", sequence, of, last[of])
+						t.Errorf("message %s of %s was received after %s", sequence, of, last[of])
 					}
 					last[of] = sequence
 				}

@@ -21,7 +21,7 @@ func (m *Machine) AlignTransfers(cmd wire.Request) {
 	}
 }
 
-// renumber gives the moves in an outbox higher numbers, from one on.
+// renumber shifts the entries of an outbox to higher numbers, starting at first.
 func (m *Machine) renumber(b *outbox, first uint64) {
 	for n := b.next; n > b.first; n-- {
 		var o outboxEntry
@@ -33,8 +33,8 @@ func (m *Machine) renumber(b *outbox, first uint64) {
 	m.changes.outboxes = true
 }
 
-// ReconcileTransfers makes the shards of a node agree on their transfer numbers after one side has lost them. It also discards partly ingested
-// queues, whose copy then starts again. Every shard must have applied its whole log.
+// ReconcileTransfers makes the shards of a node agree on their transfer numbers after one side has lost them. It also discards partly
+// ingested queues, whose copy then starts again. Every shard must have applied its whole log.
 func ReconcileTransfers(shards []Store) error {
 	for _, store := range shards {
 		m := newMachine(store, Config{})
@@ -74,8 +74,8 @@ func ReconcileTransfers(shards []Store) error {
 	return nil
 }
 
-// skipTo adds filler moves to an outbox, until the next number is one that the other shard has not had. Moves are numbered
-// without gaps.
+// skipTo advances an outbox to next, the first number that the target has not seen. Transfer numbers must be consecutive, so it pads a
+// non-empty outbox with fillers.
 func (m *Machine) skipTo(b *outbox, next uint64) {
 	if b.first == b.next {
 		b.first, b.next = next, next
@@ -86,5 +86,5 @@ func (m *Machine) skipTo(b *outbox, next uint64) {
 	m.put(classKey(nil, shardKeyspace, classOutboxes), &m.outboxes)
 }
 
-// fillerTransfer is a move that no queue accepts.
+// fillerTransfer returns a placeholder transfer that every shard rejects.
 func fillerTransfer() *outboxEntry { return &outboxEntry{Transfer: Transfer{Reason: DeadLetter}} }

@@ -134,7 +134,7 @@ func (r *Result) Code(c *codec.Coder) {
 	}
 }
 
-// code is what stands before a result that is written.
+// code returns the type code that precedes the encoded result.
 func (r *Result) code(c *codec.Coder) byte {
 	a := responsesByType[reflect.TypeOf(r.Response)]
 	switch {

@@ -10,8 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// intoGroup gives a message its group, and one to a FIFO queue its deduplication id.
-func intoGroup(queue string, o *wire.NewMessage, args scriptArgs) {
+// assignGroup sets a message's group ID and, for a FIFO queue, its deduplication ID.
+func assignGroup(queue string, o *wire.NewMessage, args scriptArgs) {
 	if !wire.IsFIFO(queue) {
 		if o.MessageGroupID = args.text("group"); o.MessageGroupID == "each" {
 			o.MessageGroupID = o.MessageBody
@@ -48,8 +48,8 @@ func (s *script) sendGroups(d *datadriven.TestData) string {
 	return "ok\n"
 }
 
-// describeSent prints the sequence number of a message to a FIFO queue if it is to be shown. Whatever has one sequence
-// number must have one id.
+// describeSent returns the sequence number of a FIFO send if the command has the word "shown". It also checks that a sequence number always
+// comes with the same message ID.
 func (s *script) describeSent(args scriptArgs, v *wire.SendMessageResponse) string {
 	if v.SequenceNumber == "" {
 		return ""
@@ -57,7 +57,7 @@ func (s *script) describeSent(args scriptArgs, v *wire.SendMessageResponse) stri
 	id, _ := s.machine.Lookup(args.name(0))
 	name := fmt.Sprintf("queue %d, message %s", id, v.SequenceNumber)
 	if before, known := s.handles[name]; known && before != v.MessageID {
-		return fmt.Sprintf("message %s has another id than before\n", v.SequenceNumber)
+		return fmt.Sprintf("message %s has changed its ID\n", v.SequenceNumber)
 	}
 	s.handles[name] = v.MessageID
 	if args.name(1) != "shown" {
@@ -66,7 +66,7 @@ func (s *script) describeSent(args scriptArgs, v *wire.SendMessageResponse) stri
 	return v.SequenceNumber + "\n"
 }
 
-// describeGroup prints what only messages of FIFO queues have.
+// describeGroup prints the FIFO-specific attributes of a message.
 func describeGroup(out *strings.Builder, v *wire.Message) {
 	for _, name := range []string{"MessageGroupId", "MessageDeduplicationId", "SequenceNumber"} {
 		value, _ := v.Attributes.Get(name)

@@ -9,14 +9,14 @@ import (
 	"sqsd/wire"
 )
 
-// sides is the machines of a script: that of shard 1 has the queues whose names start with "far", that of shard 0 the
-// others. Those whose names start with "later" go from there to shard 1 when they leave.
-type sides struct {
+// scriptShards holds the two machines of a script. Queues named "far*" are on shard 1 and all others on shard 0. Queues named "later*"
+// migrate to shard 1 in a split.
+type scriptShards struct {
 	stores   [2]*memoryStore
 	machines [2]*Machine
-	// commands and answers are the transfers on their way, by the names that the script gives them.
-	commands map[string]*AcceptCommand
-	answers  map[string]*AcceptResponse
+	// commands and responses hold the transfers in progress, by their names in the script.
+	commands  map[string]*AcceptCommand
+	responses map[string]*AcceptResponse
 }
 
 func scriptShard(queueName string) uint32 {
@@ -33,7 +33,7 @@ func scriptNext(queueName string, shard uint32) uint32 {
 	return math.MaxUint32
 }
 
-// useFor uses the shard that has a queue, or would get it.
+// useFor selects the shard that serves a queue name.
 func (s *script) useFor(queueName string) {
 	shard := scriptShard(queueName)
 	if s.machines[0].place(queueName) == Migrated {
@@ -42,20 +42,20 @@ func (s *script) useFor(queueName string) {
 	s.use(shard)
 }
 
-// leave lets the queues that belong to shard 1 go there, one after the other.
-func (s *script) leave() (out string) {
+// migrate moves every queue that belongs on shard 1 there, one at a time.
+func (s *script) migrate() (out string) {
 	s.copy()
-	for part, to := s.machine.NextChunk("", 1<<20); part != nil; part, to = s.machine.NextChunk("", 1<<20) {
+	for chunk, to := s.machine.NextChunk("", 1<<20); chunk != nil; chunk, to = s.machine.NextChunk("", 1<<20) {
 		name := s.machine.split.name
-		if part.IsPrecopy() {
+		if chunk.IsPrecopy() {
 			s.apply(&FreezeCommand{})
 			continue
 		}
 		s.use(to)
-		came := s.apply(part).Response.(*IngestResponse).Ingested
+		ingested := s.apply(chunk).Response.(*IngestResponse).Ingested
 		s.use(0)
-		s.apply(&CutoverCommand{Number: came})
-		if part.IsFinal() {
+		s.apply(&CutoverCommand{Number: ingested})
+		if chunk.IsFinal() {
 			out += name + " has left\n"
 		}
 		s.copy()
@@ -72,7 +72,7 @@ func (s *script) copy() {
 	}
 }
 
-// use makes the machine of a shard the one that s.machine is.
+// use points s.machine and s.store at a shard.
 func (s *script) use(shard uint32) { s.store, s.machine = s.stores[shard], s.machines[shard] }
 
 // openAll restarts both machines from their stores.
@@ -92,7 +92,7 @@ func (s *script) openAll() {
 	s.use(0)
 }
 
-// advance brings both machines to the time of the clock, and says if the first is not there.
+// advance ticks both machines, and prints the time of shard 0 if it lags behind the script's clock.
 func (s *script) advance() string {
 	for _, shard := range []uint32{1, 0} {
 		s.use(shard)
@@ -104,7 +104,7 @@ func (s *script) advance() string {
 	return ""
 }
 
-// transferStep carries out a step of a transfer; ok is false if the verb is not one.
+// transferStep runs a transfer or split verb. ok is false for any other verb.
 func (s *script) transferStep(verb string, args scriptArgs) (out string, ok bool) {
 	name := args.name(0)
 	switch verb {
@@ -115,40 +115,40 @@ func (s *script) transferStep(verb string, args scriptArgs) (out string, ok bool
 		s.copy()
 		return "", true
 	case "split":
-		return s.leave(), true
+		return s.migrate(), true
 	case "accept":
 		cmd := s.commands[name]
 		if cmd == nil {
 			return "nothing was packed\n", true
 		}
 		s.use(cmd.To)
-		s.answers[name] = s.apply(cmd).Response.(*AcceptResponse)
-		out := fmt.Sprint(s.answers[name].Outcomes)
+		s.responses[name] = s.apply(cmd).Response.(*AcceptResponse)
+		out := fmt.Sprint(s.responses[name].Outcomes)
 		if slices.Contains(args.words, "quiet") {
-			out = fmt.Sprint(len(s.answers[name].Outcomes))
+			out = fmt.Sprint(len(s.responses[name].Outcomes))
 		}
-		return fmt.Sprintf("outcomes from %d on: %s\n", s.answers[name].First, out), true
+		return fmt.Sprintf("outcomes from %d on: %s\n", s.responses[name].First, out), true
 	case "settle":
 		cmd := s.commands[name]
 		if cmd == nil {
 			return "", true
 		}
-		answer := s.answers[name]
+		resp := s.responses[name]
 		s.use(cmd.From)
-		s.apply(&SettleCommand{To: cmd.To, First: answer.First, Outcomes: answer.Outcomes})
+		s.apply(&SettleCommand{To: cmd.To, First: resp.First, Outcomes: resp.Outcomes})
 		return "", true
 	}
 	return "", false
 }
 
-// pack makes the command that hands over what is in the outbox to the other shard.
+// pack builds the next AcceptCommand for the other shard and saves it under name.
 func (s *script) pack(name string, args scriptArgs) string {
 	to := 1 - s.machine.config.Shard
 	cmd := s.machine.NextTransfers(to, args.number("bytes", 1<<20))
 	if (cmd != nil) != (len(s.machine.TransferTargets()) > 0) {
 		return fmt.Sprintf("transfers to %v\n", s.machine.TransferTargets())
 	}
-	delete(s.answers, name)
+	delete(s.responses, name)
 	delete(s.commands, name)
 	if cmd == nil {
 		return "nothing\n"
@@ -164,7 +164,7 @@ func (s *script) pack(name string, args scriptArgs) string {
 	return out
 }
 
-// apply makes a round of one entry of one command, which has been encoded and decoded like its result.
+// apply runs one command in a round of its own. The command and its result both round-trip through their encodings.
 func (s *script) apply(req wire.Request) Result {
 	decoded, err := DecodeCommand(AppendCommand(nil, req))
 	if err != nil {

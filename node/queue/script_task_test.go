@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// task carries out a verb that has to do with move tasks; ok is false if it is not one.
+// task runs a move task verb. ok is false for any other verb.
 func (s *script) task(verb string, args scriptArgs) (out string, ok bool) {
 	source := args.name(0)
 	arn := func(name string) string { return wire.QueueARN("local", wire.DefaultAccount, name) }

@@ -16,10 +16,10 @@ import (
 )
 
 // TestScripts runs testdata/script. Each line is a command in an entry of its own, and after each one the machine's
-// memory is compared with its store. What a line printed stands under it; lines that printed nothing are left out.
+// memory is compared with its store. The expected output echoes each line that printed something, followed by that text.
 //
 //	limits [in-flight=N] [due=N] [deleted-window=MS] [purge-window=MS]
-//	advance MS                  a tick so much later
+//	advance MS                  advance the clock and tick
 //	create NAME [Attribute=V]... [tag:K=V]...      set NAME Attribute=V...      attributes NAME [Attribute]...
 //	delete-queue NAME     purge NAME     list [prefix=P] [max=N] [after=NAME]
 //	send NAME body=TEXT [delay=S] [times=N] [size=N]        send-batch NAME TEXT|!ERROR...
@@ -28,29 +28,29 @@ import (
 //	(dlq=NAME:N is short for a RedrivePolicy)
 //	tag NAME K=V...   untag NAME K...   tags NAME   permit NAME LABEL ACTION... account=ID   revoke NAME LABEL
 //	sources NAME [max=N] [after=NAME]   the queues that have NAME as their dead-letter queue
-//	In a FIFO queue a message's group is the first letter of its body, and its deduplication id is the body; a send may have
+//	In a FIFO queue a message's group is the first letter of its body, and its deduplication ID is the body; a send may have
 //	group=G and dedup=D of its own, dedup=- for none, and prints the sequence number if the word "shown" is in it. In a
-//	standard queue group=G is the tenant; group=each makes one of every message.
+//	standard queue group=G is the tenant; group=each gives every message its own tenant.
 //	receive has [attempt=ID]; words of a send-batch may be BODY:DEDUP.
-//	counts NAME                 counters, and when something happens next
-//	repeat VERB NAME times=N    a command without options many times; the last output counts
-//	changed                     queues to wake receivers of
+//	counts NAME                 counters, and the next timers
+//	repeat VERB NAME times=N    run a command without options N times and print the last output
+//	changed                     the queues whose long polls would be woken
 //	reopen                      restart from the store
-//	raise                       go on in the next format
+//	upgrade                     switch to the next format
 //	keys                        how many keys the store has
 //	cost [quiet]                store reads since the last cost
 //	start NAME [to=NAME] [rate=N] [places=N,N...]   cancel NAME [id=ID]   tasks NAME [max=N]   move tasks; cancel means the last one
-//	urgent                      when a move task goes on next
-//	pack X from=GROUP [bytes=N]   accept X   settle X   the steps of a transfer X, each of which may be repeated
-//	split                       let the queues "later…" go to the shard of the queues "far…"; copy only begins with the first one
+//	urgent                      the time until the next step of a move task
+//	pack X from=SHARD [bytes=N]   accept X   settle X   the steps of a transfer X, each of which is idempotent
+//	split                       migrate the "later…" queues to the shard of the "far…" queues; copy only starts the first migration
 //
-// Together the scripts reach every probe except those of topics (fanout_test.go). A HANDLE is BODY#N, the N-th receipt of the message with
-// that body; NAME:HANDLE is one of another queue.
+// Together the scripts reach every probe except those of topics (fanout_test.go). A HANDLE is BODY#N, the N-th receive of the message with
+// that body; NAME:HANDLE refers to another queue.
 //
-// Each script runs in every format, and prints the same. Where a format has changed a result, there is a "do-in-format N…" for the
-// old ones, and a "do-since-format N".
+// Each script runs in every format, and must print the same output. Where a format changed a result, use "do-in-format N…" for the
+// old result and "do-since-format N" for the new one.
 //
-// testdata/states has what each script leaves in the stores.
+// testdata/states pins a hash of the stores after each script.
 func TestScripts(t *testing.T) {
 	probes := map[string]bool{}
 	runAll := func(t *testing.T, format byte) string {
@@ -75,33 +75,33 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// script is a machine with the names that a script uses.
+// script is the state of a running test script.
 type script struct {
 	t       *testing.T
-	store   *memoryStore // of the group in use
+	store   *memoryStore // the store of the selected shard
 	machine *Machine
-	sides
+	scriptShards
 	limits  Limits
-	format  byte // of the entries
+	format  byte // the format of new entries
 	clock   wire.Time
 	entry   uint64
-	handles map[string]string // by queue:body#receipt
-	probes  map[string]bool   // reached
+	handles map[string]string // receipt handles, keyed by QUEUE:BODY#N
+	probes  map[string]bool   // the probes reached so far
 }
 
 func newScript(t *testing.T, probes map[string]bool) *script {
 	s := &script{t: t, clock: 1000, limits: DefaultLimits(), handles: map[string]string{}, probes: probes}
-	s.sides = sides{
+	s.scriptShards = scriptShards{
 		stores:   [2]*memoryStore{newMemoryStore(), newMemoryStore()},
-		commands: map[string]*AcceptCommand{}, answers: map[string]*AcceptResponse{},
+		commands: map[string]*AcceptCommand{}, responses: map[string]*AcceptResponse{},
 	}
 	s.openAll()
 	return s
 }
 
-// run executes the lines of a "do", and gives back those that had output. Two more directives are short for many:
-// "backlog NAME N" sends a message every millisecond, "drain NAME N" receives and deletes one at a time, and
-// "groups NAME N" sends so many messages to as many groups at once.
+// run executes a directive. "do" runs its lines and echoes those that have output. There are three bulk directives:
+// "backlog NAME N" sends one message per millisecond, "drain NAME N" receives and deletes messages one at a time, and
+// "groups NAME N" sends N messages to N groups in one entry.
 func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	s.t = t
 	switch d.Cmd {
@@ -148,15 +148,15 @@ func (s *script) drain(d *datadriven.TestData) string {
 	ref := wire.QueueRef{Name: d.CmdArgs[0].Key}
 	last, n := 0, 0
 	for range wantNumber(s.t, d) {
-		answer := s.apply(&wire.ReceiveMessageRequest{QueueRef: ref}).Response.(*wire.ReceiveMessageResponse)
-		if len(answer.Messages) == 0 {
+		resp := s.apply(&wire.ReceiveMessageRequest{QueueRef: ref}).Response.(*wire.ReceiveMessageResponse)
+		if len(resp.Messages) == 0 {
 			break
 		}
-		number, _ := strconv.Atoi(answer.Messages[0].Body)
+		number, _ := strconv.Atoi(resp.Messages[0].Body)
 		if number <= last {
 			return fmt.Sprintf("%d received after %d\n", number, last)
 		}
-		s.apply(&wire.DeleteMessageRequest{QueueRef: ref, ReceiptHandle: answer.Messages[0].ReceiptHandle})
+		s.apply(&wire.DeleteMessageRequest{QueueRef: ref, ReceiptHandle: resp.Messages[0].ReceiptHandle})
 		last = number
 		n++
 	}
@@ -187,7 +187,7 @@ func (s *script) line(words []string) string {
 		s.limits.DeletedQueueWindow = int64(args.number("deleted-window", int(s.limits.DeletedQueueWindow)))
 		s.limits.PurgeWindow = int64(args.number("purge-window", int(s.limits.PurgeWindow)))
 		return ""
-	case "raise":
+	case "upgrade":
 		s.format++
 		return ""
 	case "advance":
@@ -303,7 +303,7 @@ func (s *script) request(verb string, args scriptArgs) wire.Request {
 	case "delete-batch":
 		c := &wire.DeleteMessageBatchRequest{QueueRef: ref}
 		for _, word := range args.words[1:] {
-			e := wire.DeleteMessageBatchEntry{ID: word, ReceiptHandle: s.handle(ref.Name, word), Err: refusal(word)}
+			e := wire.DeleteMessageBatchEntry{ID: word, ReceiptHandle: s.handle(ref.Name, word), Err: entryError(word)}
 			c.Entries = append(c.Entries, e)
 		}
 		return c
@@ -311,7 +311,7 @@ func (s *script) request(verb string, args scriptArgs) wire.Request {
 		c := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref}
 		for _, word := range args.words[1:] {
 			c.Entries = append(c.Entries, wire.ChangeMessageVisibilityBatchEntry{
-				ID: word, ReceiptHandle: s.handle(ref.Name, word), VisibilityTimeout: timeout, Err: refusal(word),
+				ID: word, ReceiptHandle: s.handle(ref.Name, word), VisibilityTimeout: timeout, Err: entryError(word),
 			})
 		}
 		return c
@@ -319,7 +319,7 @@ func (s *script) request(verb string, args scriptArgs) wire.Request {
 	return nil
 }
 
-// handle finds a receipt handle by the name that the script gives it; other words stand for themselves.
+// handle resolves a script's name for a receipt handle. An unknown name yields a malformed handle.
 func (s *script) handle(queue, word string) string {
 	if !strings.Contains(word, ":") {
 		word = queue + ":" + word
@@ -332,24 +332,24 @@ func (s *script) handle(queue, word string) string {
 
 func sendEntries(queue string, words []string) (entries []wire.SendMessageBatchEntry) {
 	for _, word := range words {
-		e := wire.SendMessageBatchEntry{ID: word, Err: refusal(word)}
+		e := wire.SendMessageBatchEntry{ID: word, Err: entryError(word)}
 		e.MessageBody = word
 		if n, ok := strings.CutPrefix(word, "size-"); ok {
 			size, _ := strconv.Atoi(n)
 			e.MessageBody = strings.Repeat("x", size)
 		}
-		intoGroup(queue, &e.NewMessage, scriptArgs{})
+		assignGroup(queue, &e.NewMessage, scriptArgs{})
 		entries = append(entries, e)
 	}
 	return entries
 }
 
-// refusal is the error of an entry whose word starts with an exclamation mark.
-func refusal(word string) *wire.Error {
+// entryError returns a validation error for a batch entry that starts with "!", and otherwise nil.
+func entryError(word string) *wire.Error {
 	if !strings.HasPrefix(word, "!") {
 		return nil
 	}
-	return wire.Errorf(wire.InvalidMessageContents, "refused by validation")
+	return wire.Errorf(wire.InvalidMessageContents, "rejected by validation")
 }
 
 // keys counts the keys in the store, except for the namespace, which only some formats have.
@@ -360,7 +360,6 @@ func (s *script) keys() int {
 	return s.store.values.Len() - 1
 }
 
-// begin begins an entry.
 func (s *script) begin() {
 	s.entry++
 	stamp := Stamp{Time: s.clock, Limits: s.limits, Format: s.format}
@@ -371,7 +370,7 @@ func (s *script) begin() {
 	s.machine.Begin(stamp)
 }
 
-// send sends a message, or several in as many commands of one entry; these are named BODY-1, BODY-2 and so on.
+// send sends one message or, with times=N, the messages BODY-1 to BODY-N as separate commands of one entry.
 func (s *script) send(args scriptArgs) string {
 	times := args.number("times", 1)
 	s.begin()
@@ -385,7 +384,7 @@ func (s *script) send(args scriptArgs) string {
 		if size := args.number("size", 0); size > 0 {
 			req.MessageBody = strings.Repeat("x", size)
 		}
-		intoGroup(req.Name, &req.NewMessage, args)
+		assignGroup(req.Name, &req.NewMessage, args)
 		r := s.machine.Apply(req, true)
 		if r.Err != nil {
 			out += describeError(r.Err)
@@ -504,7 +503,7 @@ func (s *script) describeMessages(out *strings.Builder, args scriptArgs, message
 	}
 }
 
-// scriptArgs are the words of a command: key=value pairs and others.
+// scriptArgs holds a command's positional words and key=value options.
 type scriptArgs struct {
 	words  []string
 	values wire.Pairs // in the order given

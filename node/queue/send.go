@@ -14,8 +14,8 @@ func (m *Machine) sendMessage(q *queue, req *wire.SendMessageRequest) Result {
 		return rejected(err)
 	}
 	m.remember(q, req)
-	answer := m.send(q, &req.Caller, &req.NewMessage)
-	return Result{Response: &answer}
+	resp := m.send(q, &req.Caller, &req.NewMessage)
+	return Result{Response: &resp}
 }
 
 func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) Result {
@@ -23,22 +23,22 @@ func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) 
 		return rejected(wire.RejectBatch(err))
 	}
 	m.remember(q, req)
-	answer := &wire.SendMessageBatchResponse{}
+	resp := &wire.SendMessageBatchResponse{}
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		if err := q.validateEntry(e); err != nil {
-			answer.Failed = append(answer.Failed, failed(e.ID, err))
+			resp.Failed = append(resp.Failed, failed(e.ID, err))
 			continue
 		}
 		if sent := m.send(q, &req.Caller, &e.NewMessage); m.want {
-			answer.Successful = slices.Grow(answer.Successful, len(req.Entries)-i)
-			answer.Successful = append(answer.Successful, wire.SendMessageBatchResult{ID: e.ID, SendMessageResponse: sent})
+			resp.Successful = slices.Grow(resp.Successful, len(req.Entries)-i)
+			resp.Successful = append(resp.Successful, wire.SendMessageBatchResult{ID: e.ID, SendMessageResponse: sent})
 		}
 	}
-	return Result{Response: answer}
+	return Result{Response: resp}
 }
 
-// failed is the result of a batch's entry that was rejected.
+// failed returns the result for a rejected batch entry.
 func failed(id string, err *wire.Error) wire.BatchResultError {
 	return wire.BatchResultError{ID: id, SenderFault: err.Code.SenderFault(), Code: err.Code.Query(), Message: err.Text}
 }
@@ -71,7 +71,7 @@ func (q *queue) validate(o *wire.NewMessage) *wire.Error {
 	return wire.CheckMessageSize(o, q.maximumSize)
 }
 
-// checkDedupID rejects a message that a FIFO queue cannot take for want of a deduplication id.
+// checkDedupID rejects a FIFO message without a deduplication ID, unless content-based deduplication is enabled.
 func (q *queue) checkDedupID(o *wire.NewMessage) *wire.Error {
 	if !q.isFIFO || o.MessageDeduplicationID != "" || q.contentBased {
 		return nil
@@ -80,9 +80,9 @@ func (q *queue) checkDedupID(o *wire.NewMessage) *wire.Error {
 	return err
 }
 
-// send stores a message. The response is complete only if somebody waits for it.
-func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (answer wire.SendMessageResponse) {
-	// What may stay in memory is cloned: it would keep the whole log entry there.
+// send stores a validated message. The response is complete only if m.want is set.
+func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (resp wire.SendMessageResponse) {
+	// Clone the strings that may be cached, because a substring would pin the whole log entry in memory.
 	r := &message{
 		header: header{group: strings.Clone(o.MessageGroupID), sent: m.now, due: m.now},
 		sender: by.Identity, attributes: o.MessageAttributes, system: o.MessageSystemAttributes, body: o.MessageBody,
@@ -90,7 +90,7 @@ func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (answer wi
 	q.Sent++
 	q.SentBytes += uint64(wire.MessageSize(o))
 	if q.isFIFO {
-		answer.SequenceNumber = sequenceNumber(m.sendOnce(q, r, o))
+		resp.SequenceNumber = sequenceNumber(m.sendOnce(q, r, o))
 	} else {
 		r.id = m.newMessageID()
 		m.rememberID(by.Attempt, r.id)
@@ -98,17 +98,18 @@ func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage) (answer wi
 		m.insert(q, r, nil)
 	}
 	if m.want {
-		answer.MessageID = r.id.String()
+		resp.MessageID = r.id.String()
 	}
-	return answer
+	return resp
 }
 
-// sendOnce stores a message in a FIFO queue, unless it repeats an earlier send. Then r gets the message id of that.
+// sendOnce stores a message in a FIFO queue unless it is a duplicate. For a duplicate, it sets r.id to the original's ID and returns the
+// original's ordinal.
 func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage) (ordinal uint64) {
-	id, _ := wire.DeduplicationID(o, true) // rejects nothing if content will do
+	id, _ := wire.DeduplicationID(o, true) // cannot fail with content-based deduplication allowed
 	r.dedup = strings.Clone(id)
-	before := m.sendsBefore(q, r)
-	if first, ok := before.original(m.now); ok && !m.replay.isOther(m, q, first.ordinal, r.body) {
+	before := m.priorSends(q, r)
+	if first, ok := before.original(m.now); ok && !m.replay.isFalseDuplicate(m, q, first.ordinal, r.body) {
 		m.probe(probeDuplicate)
 		q.Duplicates++
 		r.id = first.id
@@ -125,18 +126,18 @@ const sequenceBase = 10_000_000_000_000_000_000
 
 func sequenceNumber(ordinal uint64) string { return strconv.FormatUint(sequenceBase+ordinal, 10) }
 
-// insert adds a message to a queue, behind all others. s is its state in the queue that it came from; nil if it is new.
+// insert appends a message to a queue. s is the state carried over from its source queue, or nil for a new message.
 func (m *Machine) insert(q *queue, r *message, s *state) (ordinal uint64) {
 	r.enqueued = m.now
 	ordinal = m.nextOrdinal(q)
 	m.emitStored(q, ordinal, r)
-	m.putIn(q, ordinal, r, s)
+	m.storeMessage(q, ordinal, r, s)
 	return ordinal
 }
 
-// putIn stores a message under the highest ordinal so far. It becomes fresh, visible, delayed or in flight, as its record and
-// its state say.
-func (m *Machine) putIn(q *queue, ordinal uint64, r *message, s *state) {
+// storeMessage writes a message, which must have the queue's highest ordinal, and indexes it as fresh, visible, delayed or in flight
+// according to r and s.
+func (m *Machine) storeMessage(q *queue, ordinal uint64, r *message, s *state) {
 	m.writeMessage(q, ordinal, r)
 	if s == nil && !q.isFIFO && r.group == "" && r.due <= m.now && r.sent >= r.enqueued {
 		m.addFresh(q, ordinal)
@@ -146,8 +147,8 @@ func (m *Machine) putIn(q *queue, ordinal uint64, r *message, s *state) {
 		s = &state{}
 	}
 	s.ordinal, s.group = ordinal, r.group
-	m.keepAge(q, r, s)
-	mustQueue := q.isFIFO && q.behind && q.delayed.count > 0 // those before it wait for a step
+	m.indexAge(q, r, s)
+	mustQueue := q.isFIFO && q.behind && q.delayed.count > 0 // do not overtake delayed messages that await a step
 	if w := q.asDelayed(&r.header, s); s.token == 0 && (q.endOfDelay(w) > m.now || mustQueue) {
 		q.delayed.add(m, q.keyspace, w)
 	} else {
@@ -155,8 +156,8 @@ func (m *Machine) putIn(q *queue, ordinal uint64, r *message, s *state) {
 	}
 }
 
-// keepAge adds a message to queue.ages if it is older than its position says.
-func (m *Machine) keepAge(q *queue, r *message, s *state) {
+// indexAge adds a message to queue.ages if it was sent before it entered this queue.
+func (m *Machine) indexAge(q *queue, r *message, s *state) {
 	if r.sent < r.enqueued {
 		s.sent = r.sent
 		q.ages.add(m, q.keyspace, &age{r.sent, s.ordinal})

@@ -8,45 +8,45 @@ import (
 	"sqsd/node/codec"
 )
 
-// set is an ordered set in the store. Its first elements are also in memory. Because the first one is always known, no scan
-// has to pass the tombstones of elements that were deleted before it.
+// set is an ordered set in the store, with a prefix cached in memory. Invariant: the position of the first element is always known, so no
+// scan has to skip the tombstones of removed elements.
 type set[E any, P element[E]] struct {
 	count uint64
-	head  []E // in order
-	start int // elements of head before it were removed
+	head  []E // head[start:] is the cached prefix, in order
+	start int // number of removed elements at the front of head
 	more  bool
-	bound E   // the first element that is only in the store, if there are more
-	page  int // how many are read at a time; Config.PageKeys if it is 0
+	bound E   // the first uncached element; valid only if more is set
+	page  int // elements per read; 0 means Config.PageKeys
 }
 
-// element is what a set holds. It is passed as a pointer.
+// element is the constraint on a pointer to a set's element type.
 type element[E any] interface {
 	*E
-	codec.Record // its value in the store
+	codec.Record // codes the stored value
 	position() position
-	// prefix is the start of all keys of its set.
+	// prefix appends the common prefix of the set's keys to dst.
 	prefix(dst []byte, keyspace uint64) []byte
-	// find reads the fields that are in the key.
-	find(key []byte)
+	// parseKey sets the fields that are encoded in the key.
+	parseKey(key []byte)
 }
 
 func elementKey[E any, P element[E]](dst []byte, keyspace uint64, e P) []byte {
 	return e.position().append(e.prefix(dst, keyspace))
 }
 
-// known is how many of the first elements are in memory, and at is the i-th of them.
-func (s *set[E, P]) known() int  { return len(s.head) - s.start }
+// cached returns the number of elements in memory, and at returns the i-th of them.
+func (s *set[E, P]) cached() int { return len(s.head) - s.start }
 func (s *set[E, P]) at(i int) *E { return &s.head[s.start+i] }
 
-// first is the position of the first element, or lastOfAll.
+// first returns the position of the first element, or maxPosition if the set is empty.
 func (s *set[E, P]) first() position {
 	switch {
-	case s.known() > 0:
+	case s.cached() > 0:
 		return P(s.at(0)).position()
 	case s.count > 0:
 		return P(&s.bound).position()
 	}
-	return lastOfAll
+	return maxPosition
 }
 
 func (s *set[E, P]) add(m *Machine, keyspace uint64, e *E) {
@@ -60,14 +60,14 @@ func (s *set[E, P]) add(m *Machine, keyspace uint64, e *E) {
 		s.start = 0
 	}
 	s.head = slices.Insert(s.head, s.search(P(e).position()), *e)
-	if s.known() > s.pageSize(m) {
+	if s.cached() > s.pageSize(m) {
 		last := len(s.head) - 1
 		s.bound, s.more = s.head[last], true
 		s.head = s.head[:last]
 	}
 }
 
-// remove removes an element. Only the fields of its key need to be right.
+// remove deletes an element, which must be in the set. Only the key fields of e are used.
 func (s *set[E, P]) remove(m *Machine, keyspace uint64, e *E) {
 	m.store.Delete(elementKey(m.key[:0], keyspace, P(e)))
 	if s.count--; s.count == 0 {
@@ -75,7 +75,7 @@ func (s *set[E, P]) remove(m *Machine, keyspace uint64, e *E) {
 		return
 	}
 	at := P(e).position()
-	if s.known() > 0 && P(s.at(0)).position() == at {
+	if s.cached() > 0 && P(s.at(0)).position() == at {
 		if s.start++; s.start == len(s.head) {
 			s.head, s.start = s.head[:0], 0
 		}
@@ -90,7 +90,7 @@ func (s *set[E, P]) search(p position) int {
 	if n := len(s.head); n == s.start || P(&s.head[n-1]).position().before(p) {
 		return n
 	}
-	return s.start + sort.Search(s.known(), func(i int) bool { return !P(s.at(i)).position().before(p) })
+	return s.start + sort.Search(s.cached(), func(i int) bool { return !P(s.at(i)).position().before(p) })
 }
 
 // load makes s a set of count elements in the store, the first of which is e.
@@ -102,7 +102,7 @@ func (s *set[E, P]) pageSize(m *Machine) int { return cmp.Or(s.page, m.config.Pa
 
 // fill reads the next page from the store if fewer elements than wanted are in memory.
 func (s *set[E, P]) fill(m *Machine, keyspace uint64, wanted int) {
-	if !s.more || s.known() >= wanted || m.err != nil {
+	if !s.more || s.cached() >= wanted || m.err != nil {
 		return
 	}
 	s.more = false
@@ -110,12 +110,12 @@ func (s *set[E, P]) fill(m *Machine, keyspace uint64, wanted int) {
 		s.head = append(s.head, only)
 		return
 	}
-	most := max(wanted, s.pageSize(m))
-	lo, hi := elementKey(nil, keyspace, P(&s.bound)), lastOfAll.append(P(&s.bound).prefix(nil, keyspace))
+	limit := max(wanted, s.pageSize(m))
+	lo, hi := elementKey(nil, keyspace, P(&s.bound)), maxPosition.append(P(&s.bound).prefix(nil, keyspace))
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
 		var e E
-		P(&e).find(key)
-		if s.known() == most {
+		P(&e).parseKey(key)
+		if s.cached() == limit {
 			s.bound, s.more = e, true
 			return false, nil
 		}
@@ -123,8 +123,8 @@ func (s *set[E, P]) fill(m *Machine, keyspace uint64, wanted int) {
 		s.head = append(s.head, e)
 		return true, err
 	})
-	if s.known() == 0 {
-		m.breach("a set counts %d elements, but has none from position %v", s.count, P(&s.bound).position())
+	if s.cached() == 0 {
+		m.failInvariant("a set counts %d elements, but has none from position %v", s.count, P(&s.bound).position())
 		s.head = append(s.head, s.bound) // the machine has stopped, but callers still expect an element
 	}
 }

@@ -11,13 +11,13 @@ import (
 // queue instead divides its ordinals into a few segments, and a removed message counts as the average of its segment. The result is exact
 // while the sizes within each segment are equal, and the error of a segment disappears with its last message.
 
-// maxSegments is how many segments a queue has at most.
+// maxSegments is the maximum number of segments per queue.
 const maxSegments = 16
 
 // segment counts the messages with ordinals in [first, end).
 type segment struct{ first, end, messages, bytes uint64 }
 
-// segments are in the order of their ordinals, and none is empty.
+// segments is sorted by ordinal. Invariant: segments do not overlap, and none is empty.
 type segments []segment
 
 func (all *segments) code(c *codec.Coder) {
@@ -42,7 +42,7 @@ func (all segments) find(ordinal uint64) int {
 	return slices.IndexFunc(all, func(s segment) bool { return s.first <= ordinal && ordinal < s.end })
 }
 
-// add counts a message. One that returns from a transfer stays uncounted if its segment is gone.
+// add counts a message. A message that returns from a transfer stays uncounted if its segment no longer exists.
 func (all *segments) add(ordinal, bytes uint64) {
 	i := len(*all) - 1
 	if i >= 0 && ordinal < (*all)[i].end {
@@ -50,7 +50,7 @@ func (all *segments) add(ordinal, bytes uint64) {
 			return
 		}
 	} else if messages, _ := all.total(); i < 0 || (*all)[i].messages > messages/(maxSegments/2) || !(*all)[i].suits(bytes) {
-		all.makeRoom()
+		all.mergeIfFull()
 		*all = append(*all, segment{first: ordinal})
 		i = len(*all) - 1
 	}
@@ -58,8 +58,8 @@ func (all *segments) add(ordinal, bytes uint64) {
 	s.end, s.messages, s.bytes = max(s.end, ordinal+1), s.messages+1, s.bytes+bytes
 }
 
-// makeRoom merges the two smallest neighbours if there is no room for another segment.
-func (all *segments) makeRoom() {
+// mergeIfFull merges the adjacent pair with the fewest messages if there are already maxSegments segments.
+func (all *segments) mergeIfFull() {
 	s := *all
 	if len(s) < maxSegments {
 		return
@@ -98,7 +98,7 @@ func (q *queue) bytes() uint64 {
 	counted, bytes := q.sizes.total()
 	stored := uint64(q.stored())
 	switch {
-	case stored < counted: // a repair has dropped some
+	case stored < counted: // a repair has dropped messages
 		return bytes / counted * stored
 	case counted > 0 && q.Sent == 0:
 		return bytes + (stored-counted)*(bytes/counted)

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestTheTrackedSizeStaysWithinTheSizesOfTheMessages(t *testing.T) {
+func TestSizeEstimateIsBounded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		least := rapid.Uint64Range(1, 1000).Draw(t, "least")
 		most := least + rapid.SampledFrom([]uint64{0, 1, 100_000}).Draw(t, "spread")
@@ -29,7 +29,7 @@ func TestTheTrackedSizeStaysWithinTheSizesOfTheMessages(t *testing.T) {
 	})
 }
 
-func TestLargeMessagesThatPassABacklogDoNotInflateItsSize(t *testing.T) {
+func TestSizeIgnoresDeletedLargeMessages(t *testing.T) {
 	const backlog, small, large = 100_000, 10, 1 << 20
 	var all segments
 	for ordinal := range uint64(backlog) {

@@ -17,17 +17,17 @@ import (
 // Every command is idempotent. The parent's leader drives them with [Machine.PendingMigrations] and [Machine.NextChunk]. If the queue is
 // purged or deleted during the copy, the new shard discards what it has received.
 
-// split is a shard's state of the splits in which it takes part.
+// split is a shard's persistent split state, both as a parent and as a new shard.
 type split struct {
-	shards uint32 // how many there are, as far as this one was told; 0 if it never was
-	gives  uint32 // queues leave for shards below this one
+	shards       uint32 // the highest shard count announced to this shard, or 0
+	migrateBelow uint32 // a queue migrates if its next shard is below this number
 
-	left     uint64    // number of the latest queue that has begun to leave
-	name     string    // of that queue
-	keyspace uint64    // of its messages; 0 when it has left
-	since    wire.Time // when it was frozen; never if it is still available
+	migration uint64    // the number of the latest outgoing migration
+	name      string    // the name of the migrating queue
+	keyspace  uint64    // the keyspace of the migrating queue; 0 if no migration is in progress
+	since     wire.Time // when the queue was frozen; never while it is still available
 
-	came     uint64 // number of the latest queue that has come, as its parent counts them
+	ingested uint64 // the parent's number of the latest finished incoming migration
 	arriving arrival
 }
 
@@ -35,12 +35,12 @@ type split struct {
 func (s *split) Code(c *codec.Coder) {
 	c.Format(byte(codec.FormatSplits))
 	c.Uint32(&s.shards)
-	c.Uint32(&s.gives)
-	c.Uint(&s.left)
+	c.Uint32(&s.migrateBelow)
+	c.Uint(&s.migration)
 	c.String(&s.name)
 	c.Uint(&s.keyspace)
 	c.Time(&s.since)
-	c.Uint(&s.came)
+	c.Uint(&s.ingested)
 	s.arriving.code(c)
 }
 
@@ -59,16 +59,16 @@ func (*SplitCommand) Action() string { return "Split" }
 // Resource implements wire.Request.
 func (*SplitCommand) Resource() wire.Resource { return wire.Resource{} }
 
-func (m *Machine) learnShards(cmd *SplitCommand) Result {
+func (m *Machine) announceShards(cmd *SplitCommand) Result {
 	before := m.split
 	m.split.shards = max(m.split.shards, cmd.Shards)
 	if cmd.Migrate {
-		m.split.gives = max(m.split.gives, cmd.Shards)
+		m.split.migrateBelow = max(m.split.migrateBelow, cmd.Shards)
 	}
 	if m.split != before {
 		m.saveSplit()
 	}
-	if m.split.gives != before.gives {
+	if m.split.migrateBelow != before.migrateBelow {
 		m.names.Scan(func(_ string, q *queue) bool {
 			m.index(q)
 			return true
@@ -84,10 +84,10 @@ type Listing struct {
 	Shards uint32
 }
 
-// listing is the response to a request that lists queues of this shard.
+// listing returns the usual response to a list request, or a [Listing] once the shard has split.
 func (m *Machine) listing(names []string, next string, usual wire.Response) Result {
-	if m.split.gives > 0 {
-		return Result{Response: &Listing{names, next, m.split.gives}}
+	if m.split.migrateBelow > 0 {
+		return Result{Response: &Listing{names, next, m.split.migrateBelow}}
 	}
 	return Result{Response: usual}
 }
@@ -127,9 +127,9 @@ func (m *Machine) Place(req wire.Request) Place {
 	return m.place(req.Resource().Key())
 }
 
-// place says where the queue of a name is. A name that is rejected because its queue was deleted stays here as long.
+// place returns the location of a queue name. The name of a deleted queue stays here until its tombstone expires.
 func (m *Machine) place(queueName string) Place {
-	if m.split.gives == 0 {
+	if m.split.migrateBelow == 0 {
 		return Here
 	}
 	q, exists := m.names.Get(queueName)
@@ -137,16 +137,17 @@ func (m *Machine) place(queueName string) Place {
 	switch {
 	case exists && m.isFrozen(q):
 		return Frozen
-	case exists, deleted && m.isBlocked(t), m.config.next(queueName) >= m.split.gives:
+	case exists, deleted && m.isBlocked(t), m.config.next(queueName) >= m.split.migrateBelow:
 		return Here
 	}
 	return Migrated
 }
 
-// next is the shard to which a queue of a name goes when it leaves this one, behind all shards if it never does.
+// next returns the shard to which a queue migrates from this one, or a number above all shards if it never migrates.
 func (c *Config) next(queueName string) uint32 { return c.NextShard(queueName, c.Shard) }
 
-// shardFor is the shard that a message is sent to for a queue: this one if the queue is here, or if it is nowhere.
+// shardFor returns the shard to which a move to the named queue must be sent. That is this shard if it serves the queue or knows that the
+// queue does not exist.
 func (m *Machine) shardFor(queueName string) uint32 {
 	if m.config.ShardOf == nil {
 		return m.config.Shard
@@ -159,10 +160,10 @@ func (m *Machine) shardFor(queueName string) uint32 {
 	return m.config.ShardOf(queueName)
 }
 
-// isLocal says whether a queue of a name is in this shard, or nowhere.
+// isLocal reports whether a move to the named queue can be decided on this shard, without a transfer.
 func (m *Machine) isLocal(queueName string) bool { return m.shardFor(queueName) == m.config.Shard }
 
-// isHome says whether a queue of a name would be made in this shard.
+// isHome reports whether a queue with this name would be created on this shard.
 func (m *Machine) isHome(queueName string) bool {
 	if m.config.ShardOf == nil {
 		return true

@@ -19,13 +19,14 @@ func (*CopyCommand) Action() string { return "Copy" }
 // Resource implements wire.Request.
 func (*CopyCommand) Resource() wire.Resource { return wire.Resource{} }
 
-// PendingMigrations returns how many queues still have to migrate, and the first one whose copy can start now; next is empty if there is none.
+// PendingMigrations returns how many queues still have to migrate, and the first one whose copy can start now; next is
+// empty if there is none.
 func (m *Machine) PendingMigrations() (n int, next string) {
-	if n = m.indexes.leaving.Len(); n == 0 && m.namesHeldUntil() == never { // no such queue can be created any more
-		m.tidy = m.split.gives
+	if n = m.indexes.toMigrate.Len(); n == 0 && m.namesHeldUntil() == never { // no such queue can be created any more
+		m.drainedBelow = m.split.migrateBelow
 	}
 	if m.split.keyspace == 0 {
-		m.indexes.leaving.Scan(func(name string, q *queue) bool {
+		m.indexes.toMigrate.Scan(func(name string, q *queue) bool {
 			if !m.hasTransfers(q) {
 				next = name
 			}
@@ -37,7 +38,7 @@ func (m *Machine) PendingMigrations() (n int, next string) {
 
 // BytesToMigrate estimates the size of the queues that still have to migrate.
 func (m *Machine) BytesToMigrate() (bytes uint64) {
-	m.indexes.leaving.Scan(func(_ string, q *queue) bool {
+	m.indexes.toMigrate.Scan(func(_ string, q *queue) bool {
 		bytes += q.bytes()
 		return true
 	})
@@ -50,23 +51,23 @@ func (m *Machine) Copying() string { return m.split.name }
 // namesHeldUntil returns when this shard stops rejecting the last recently deleted name that belongs to a later shard, or never if it
 // rejects none.
 func (m *Machine) namesHeldUntil() wire.Time {
-	for i := len(m.tombstones) - 1; m.tidy != m.split.gives && i >= 0 && m.isBlocked(m.tombstones[i]); i-- {
-		if t := m.tombstones[i]; m.config.next(t.name) < m.split.gives {
+	for i := len(m.tombstones) - 1; m.drainedBelow != m.split.migrateBelow && i >= 0 && m.isBlocked(m.tombstones[i]); i-- {
+		if t := m.tombstones[i]; m.config.next(t.name) < m.split.migrateBelow {
 			return t.at + wire.Time(m.limits.DeletedQueueWindow)
 		}
 	}
 	return never
 }
 
-// SplitDone returns the shard count up to which this shard has handed over all queues and names, or 0 while it still holds one.
+// SplitDone returns the shard count up to which this shard has migrated all queues and released all names, or 0 while it still holds one.
 func (m *Machine) SplitDone() uint32 {
 	if n, _ := m.PendingMigrations(); n > 0 || m.split.keyspace != 0 || m.namesHeldUntil() != never {
 		return 0
 	}
-	return m.split.gives
+	return m.split.migrateBelow
 }
 
-// hasTransfers says whether messages of a queue are in transfer to other shards.
+// hasTransfers reports whether messages of a queue are in transfer to other shards.
 func (m *Machine) hasTransfers(q *queue) (found bool) {
 	for _, b := range m.outboxes.boxes {
 		if b.hasDeliveries() {
@@ -85,8 +86,8 @@ func (m *Machine) hasTransfers(q *queue) (found bool) {
 func (m *Machine) beginCopy(cmd *CopyCommand) Result {
 	q, exists := m.names.Get(cmd.QueueName)
 	s := &m.split
-	if exists && s.keyspace == 0 && s.gives > 0 && m.config.next(q.name) < s.gives {
-		s.left++
+	if exists && s.keyspace == 0 && s.migrateBelow > 0 && m.config.next(q.name) < s.migrateBelow {
+		s.migration++
 		s.name, s.keyspace, s.since = q.name, q.keyspace, never
 		m.saveSplit()
 	}
@@ -106,8 +107,8 @@ func (m *Machine) isFrozen(q *queue) bool {
 	return q.keyspace == m.split.keyspace && m.split.since != never
 }
 
-// noteChange remembers that a key is set or deleted, if it belongs to a queue that is being copied. All replicas must note the same, in the
-// same order.
+// noteChange appends a written or deleted key to the change log if its queue is being copied. The change log is replicated state, so all
+// replicas must log the same keys in the same order.
 func (m *Machine) noteChange(key []byte) {
 	if s := &m.split; s.keyspace != 0 && lastNumber(key[:8]) == s.keyspace && s.since == never {
 		m.store.Store.Set(numberKey(nil, s.keyspace, classChange, m.newNumber()), key[8:])
@@ -138,14 +139,14 @@ func (m *Machine) freezeMigrating(*FreezeCommand) Result {
 	m.split.since = m.now
 	m.saveSplit()
 	m.freeze(q)
-	m.report(q) // to those that wait for its messages
+	m.report(q) // wake the queue's long polls
 	return done()
 }
 
 // freeze stops the timers, the move task and the steps of a queue.
 func (m *Machine) freeze(q *queue) {
 	m.timers.remove(q)
-	m.idle(q)
+	m.markIdle(q)
 	m.setBehind(q, false)
 	q.due = never
 }
@@ -159,14 +160,14 @@ func (m *Machine) CopyLag(after string) uint64 {
 	return m.numbers - lastNumber([]byte(after))
 }
 
-// ChunkShare estimates which share of a chunk of maxBytes it takes to copy a request's messages, which take bytes in the log.
+// ChunkShare estimates the fraction of a chunk of maxBytes needed to copy a request's messages. bytes is the request's encoded size.
 func ChunkShare(req wire.Request, bytes, maxBytes int) float64 {
-	const keysPerMessage = 6 // that it changes until it is deleted
+	const keysPerMessage = 6 // key changes over a message's lifetime
 	messages := 1
 	if batch, ok := req.(*wire.SendMessageBatchRequest); ok {
 		messages = len(batch.Entries)
 	}
-	return max(float64(bytes)/float64(maxBytes), float64(messages*keysPerMessage)/maxPartKeys)
+	return max(float64(bytes)/float64(maxBytes), float64(messages*keysPerMessage)/maxChunkKeys)
 }
 
 // Size returns the bytes of the chunk's keys and values, and which share of a full chunk of maxBytes it is.
@@ -174,11 +175,11 @@ func (c *IngestCommand) Size(maxBytes int) (size int, share float64) {
 	for _, k := range c.Keys {
 		size += len(k.Key) + len(k.Value)
 	}
-	return size, max(float64(size)/float64(maxBytes), float64(max(len(c.Keys), len(c.Changed)))/maxPartKeys)
+	return size, max(float64(size)/float64(maxBytes), float64(max(len(c.Keys), len(c.Changed)))/maxChunkKeys)
 }
 
-// maxPartKeys bounds the keys of a part, which take time, too.
-const maxPartKeys = 4000
+// maxChunkKeys limits the keys in a chunk, because each key costs time regardless of its size.
+const maxChunkKeys = 4000
 
 // NextChunk returns the chunk of the migrating queue that follows the key after, or nil if no queue is migrating. The chunk has at least
 // one key, and otherwise at most maxBytes.
@@ -187,7 +188,7 @@ func (m *Machine) NextChunk(after string, maxBytes int) (cmd *IngestCommand, to 
 	if s.keyspace == 0 || m.err != nil {
 		return nil, 0
 	}
-	cmd, to = &IngestCommand{Barrier: m.barrier, Number: s.left, After: after, Until: after, Last: true}, m.config.next(s.name)
+	cmd, to = &IngestCommand{Barrier: m.barrier, Number: s.migration, After: after, Until: after, Last: true}, m.config.next(s.name)
 	q := m.migrating()
 	if q == nil {
 		return cmd, to
@@ -206,14 +207,15 @@ func (m *Machine) NextChunk(after string, maxBytes int) (cmd *IngestCommand, to 
 	return cmd, to
 }
 
-// copyBound is an ordinal of the migrating queue that was unused after its copy had begun. All messages from there on are in the change log,
-// so the scan of the keys skips them. Each replica chooses its own.
+// copyBound is an ordinal of the migrating queue that was still unused after the copy began. All messages at or above it are in the change
+// log, so the key scan skips them. It is not replicated.
 type copyBound struct{ migration, ordinal uint64 }
 
-// addKeys adds the next keys of the queue that is leaving. Of a key that has changed it takes the value of now, and only once.
+// addKeys fills a chunk with the next keys of the migrating queue. A key from the change log is added once per chunk,
+// with its current value.
 func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
-	if m.bound.migration != m.split.left {
-		m.bound = copyBound{m.split.left, q.next}
+	if m.bound.migration != m.split.migration {
+		m.bound = copyBound{m.split.migration, q.next}
 	}
 	lo, hi := classKey(nil, q.keyspace, 0), classKey(nil, q.keyspace+1, 0)
 	prefix := lo[:8:8]
@@ -230,7 +232,7 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 			k.Value = string(value)
 		}
 		n, size = n+1, size+len(k.Key)+len(k.Value)
-		if n > 1 && (size > maxBytes || n > maxPartKeys) {
+		if n > 1 && (size > maxBytes || n > maxChunkKeys) {
 			cmd.Last = false
 			return false, nil
 		}
@@ -259,7 +261,7 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 	}
 }
 
-// raw is a record of a queue as it is stored.
+// raw returns the encoded catalog or counters record of a queue.
 func (m *Machine) raw(class byte, id ID) string {
 	value, err := m.store.Get(numberKey(nil, shardKeyspace, class, uint64(id)))
 	m.check(err)
@@ -270,7 +272,7 @@ func (m *Machine) raw(class byte, id ID) string {
 type CutoverCommand struct {
 	wire.Caller
 	Barrier uint64 // latest barrier that the new shard had passed
-	Number  uint64 // of the migration, as in IngestCommand
+	Number  uint64 // the migration's number, as in IngestCommand
 }
 
 // Action names the command in traces.
@@ -280,14 +282,14 @@ func (*CutoverCommand) Action() string { return "Left" }
 func (*CutoverCommand) Resource() wire.Resource { return wire.Resource{} }
 
 func (m *Machine) cutover(cmd *CutoverCommand) Result {
-	if m.split.keyspace == 0 || cmd.Number != m.split.left {
+	if m.split.keyspace == 0 || cmd.Number != m.split.migration {
 		return done()
 	}
 	if q := m.migrating(); q != nil {
-		m.probe(probeLeft)
+		m.probe(probeMigrated)
 		m.removeQueue(q)
 	} else {
-		m.probe(probeLeftNothing)
+		m.probe(probeMigrationAbandoned)
 	}
 	m.split.name, m.split.keyspace = "", 0
 	m.saveSplit()
@@ -300,8 +302,8 @@ func (m *Machine) isCuttingOver(to uint32) bool {
 	return q != nil && m.isFrozen(q) && m.config.next(q.name) == to
 }
 
-// forward sends a transfer after its target queue, which has migrated to a later shard. If that is this shard, it delivers the message
-// and returns the outcome. Otherwise it appends the message to another outbox and returns [Forwarded].
+// forward reroutes a transfer whose target queue has migrated to a later shard. If the queue is now on this shard, forward applies the
+// transfer and returns its outcome. Otherwise it appends the transfer to another outbox and returns [Forwarded].
 func (m *Machine) forward(o *outboxEntry, from uint32) Outcome {
 	m.probe(probeForwarded)
 	to := m.config.NextShard(o.Target, from)

@@ -12,14 +12,14 @@ import (
 type IngestCommand struct {
 	wire.Caller
 	Barrier      uint64    // latest barrier that the parent has passed
-	Number       uint64    // of the migration, as the parent counts them
+	Number       uint64    // the migration's number, assigned by the parent
 	Since        wire.Time // when the queue was frozen; never if it is still available
-	After, Until string    // the last key before this part, and the last one of it
-	Changed      []string  // keys that were set or deleted after they may have come; if they exist, they come again
+	After, Until string    // the chunk covers the keys in (After, Until]
+	Changed      []string  // keys modified during the copy; those that still exist are also in Keys
 	Keys         []StoredKey
-	Last         bool // nothing is left behind this part
+	Last         bool // no keys follow this chunk
 
-	Catalog, Counts string // in the last part, records of the queue; empty if there is no such queue any more
+	Catalog, Counts string // the queue's records, in the final chunk; empty if the queue was purged or deleted
 	Tasks           []StoredTask
 }
 
@@ -55,11 +55,11 @@ type IngestResponse struct {
 	After    string // last key received of the next migration
 }
 
-// arrival is a queue that has come in part.
+// arrival tracks a partially ingested queue.
 type arrival struct {
-	number   uint64 // 0 if there is none
+	number   uint64 // the migration's number; 0 if none is in progress
 	keyspace uint64
-	after    string // the last key
+	after    string // the last key ingested
 }
 
 func (a *arrival) code(c *codec.Coder) {
@@ -71,24 +71,24 @@ func (a *arrival) code(c *codec.Coder) {
 func (m *Machine) ingest(cmd *IngestCommand) Result {
 	s := &m.split
 	switch {
-	case cmd.Number <= s.came, cmd.Number < s.arriving.number: // an old one
+	case cmd.Number <= s.ingested, cmd.Number < s.arriving.number: // ignore a chunk of an earlier migration
 	case cmd.Last && cmd.Catalog == "":
 		m.dropArrival()
-		s.came = cmd.Number
+		s.ingested = cmd.Number
 	default:
 		if s.arriving.number != cmd.Number {
-			m.dropArrival() // a recovered parent has abandoned it
+			m.dropArrival() // a recovered parent has abandoned the previous migration
 			s.arriving = arrival{number: cmd.Number, keyspace: m.newNumber()}
 		}
 		if cmd.After == s.arriving.after {
-			m.takePart(cmd)
+			m.storeChunk(cmd)
 		}
 	}
 	m.saveSplit()
-	return Result{Response: &IngestResponse{m.barrier, s.came, s.arriving.after}}
+	return Result{Response: &IngestResponse{m.barrier, s.ingested, s.arriving.after}}
 }
 
-// dropArrival forgets what has come of a queue.
+// dropArrival discards a partially ingested queue.
 func (m *Machine) dropArrival() {
 	if a := &m.split.arriving; a.number != 0 {
 		m.store.DeleteRange(classKey(nil, a.keyspace, 0), classKey(nil, a.keyspace+1, 0))
@@ -96,13 +96,13 @@ func (m *Machine) dropArrival() {
 	}
 }
 
-// takePart stores a chunk. After the final chunk the queue resumes, but not before this shard's clock has reached the time of the
+// storeChunk stores a chunk. After the final chunk the queue resumes, but not before this shard's clock has reached the time of the
 // freeze.
-func (m *Machine) takePart(cmd *IngestCommand) {
+func (m *Machine) storeChunk(cmd *IngestCommand) {
 	s := &m.split
 	prefix := binary.BigEndian.AppendUint64(nil, s.arriving.keyspace)
 	for _, key := range cmd.Changed {
-		m.store.Store.Delete(append(prefix[:8:8], key...)) // whether or not it is there
+		m.store.Store.Delete(append(prefix[:8:8], key...)) // the key may not exist, so avoid SingleDelete
 	}
 	for _, k := range cmd.Keys {
 		m.store.Set(append(prefix[:8:8], k.Key...), []byte(k.Value))
@@ -115,15 +115,15 @@ func (m *Machine) takePart(cmd *IngestCommand) {
 		m.dropArrival()
 	} else {
 		m.probe(probeArrived)
-		m.settleIn(cmd, s.arriving.keyspace)
+		m.installQueue(cmd, s.arriving.keyspace)
 	}
-	s.came, s.arriving = cmd.Number, arrival{}
-	m.tidy = 0 // the queue may belong to a shard that was added while it was on its way
+	s.ingested, s.arriving = cmd.Number, arrival{}
+	m.drainedBelow = 0 // the queue may belong to a shard that was added during the migration
 }
 
-// settleIn creates the queue from the ingested keys. They contain everything that clients can observe, so only shard-local numbers
+// installQueue creates the queue from the ingested keys. They contain everything that clients can observe, so only shard-local numbers
 // change.
-func (m *Machine) settleIn(cmd *IngestCommand, keyspace uint64) {
+func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 	var c catalog
 	m.check(m.coder.Read(cmd.Catalog, &c))
 	c.keyspace = keyspace
@@ -132,11 +132,11 @@ func (m *Machine) settleIn(cmd *IngestCommand, keyspace uint64) {
 		m.check(bad)
 	}
 	if _, exists := m.names.Get(c.name); exists || m.err != nil {
-		m.breach("migrating queue %s already exists on this shard", c.name)
+		m.failInvariant("migrating queue %s already exists on this shard", c.name)
 		return
 	}
 	q := newQueue(ID(m.newNumber()), c, settings)
-	m.enter(q)
+	m.register(q)
 	m.saveCatalog(q)
 	m.store.Set(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), []byte(cmd.Counts))
 	for _, records := range cmd.Tasks {
@@ -149,10 +149,10 @@ func (m *Machine) settleIn(cmd *IngestCommand, keyspace uint64) {
 	if m.replay == nil || !m.replay.repairIngested(m, q, cmd.Since) {
 		m.loadQueueAt(q, cmd.Since)
 	}
-	q.purgedTransfers = 0 // the moves of this shard have other numbers
+	q.purgedTransfers = 0 // the parent's serial numbers are meaningless on this shard
 	q.changed = true
 	m.changes.queues = append(m.changes.queues, q)
-	m.advance(m.now) // what was due since
+	m.advance(m.now) // fire the timers that became due during the freeze
 }
 
 // loadQueueAt is loadQueue for a queue that was frozen at the given time.

@@ -13,18 +13,18 @@ import (
 	"sqsd/wire"
 )
 
-// TestAQueueThatChangesItsShardStaysWhatItIs drives queues with random commands, and lets all of them go to the next shard now and then.
-// The first one is copied while commands go on. The specification knows nothing of that.
-func TestAQueueThatChangesItsShardStaysWhatItIs(t *testing.T) {
+// TestSplitPreservesQueueState runs random commands and occasionally migrates all queues to the next shard, copying the first queue between
+// commands. The specification is not told of the splits, so they must be unobservable.
+func TestSplitPreservesQueueState(t *testing.T) {
 	for _, queues := range [][]string{{"a", "b", "ab"}, {"a.fifo", "b.fifo"}} {
 		t.Run(queues[0], rapid.MakeCheck(func(t *rapid.T) {
-			p := &leavingPair{pair: newPair(t, queues...)}
-			p.limits.DeletedQueueWindow = 0 // refused names stay where they are
-			p.specify()
-			// A queue that does not exist counts as one of the latest shard: that has nobody to ask.
+			p := &splitPair{pair: newPair(t, queues...)}
+			p.limits.DeletedQueueWindow = 0 // tombstones do not migrate
+			p.resetSpec()
+			// Map nonexistent queues to the latest shard, so that no move needs a transfer.
 			p.config.ShardOf = func(string) uint32 { return p.config.Shard }
 			p.config.NextShard = func(name string, shard uint32) uint32 {
-				if _, exists := p.both[1].names.Get(name); exists { // the twin lets it go last
+				if _, exists := p.both[1].names.Get(name); exists { // the twin is the last to drop the queue
 					return shard + 1
 				}
 				return math.MaxUint32
@@ -35,7 +35,7 @@ func TestAQueueThatChangesItsShardStaysWhatItIs(t *testing.T) {
 			actions := p.actions()
 			actions["copy"], actions["copy more"], actions["split"], actions["list"] = p.copy, p.copy, p.split, p.list
 			create := actions["create"]
-			actions["create"] = func(t *rapid.T) { // NextShard has another result once the twin has the queue, too
+			actions["create"] = func(t *rapid.T) { // reindex, because NextShard changes once the twin also has the queue
 				create(t)
 				for _, q := range p.both[0].names.Values() {
 					p.both[0].index(q)
@@ -47,103 +47,103 @@ func TestAQueueThatChangesItsShardStaysWhatItIs(t *testing.T) {
 	}
 }
 
-// leavingPair is a pair whose queues go to those machines of the next shard, which then take its place.
-type leavingPair struct {
+// splitPair is a pair whose queues migrate to the machines in next, which then replace the pair's own.
+type splitPair struct {
 	*pair
-	next [2]*Machine
-	made [2]*memoryStore // their stores
+	next       [2]*Machine
+	nextStores [2]*memoryStore
 }
 
-// beginShard begins the next shard.
-func (p *leavingPair) beginShard(t *rapid.T) {
+// beginShard opens the empty machines of the next shard.
+func (p *splitPair) beginShard(t *rapid.T) {
 	for i := range p.next {
 		c := p.config
 		c.Shard++
-		p.made[i] = newMemoryStore()
+		p.nextStores[i] = newMemoryStore()
 		var err error
-		if p.next[i], err = Open(p.made[i], c); err != nil {
+		if p.next[i], err = Open(p.nextStores[i], c); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// list lists queues, unless a shard has let some go: then it takes more than one to answer.
-func (p *leavingPair) list(t *rapid.T) {
-	if p.both[0].split.gives == 0 {
+// list lists queues, except during a split, when a listing spans several shards.
+func (p *splitPair) list(t *rapid.T) {
+	if p.both[0].split.migrateBelow == 0 {
 		p.pair.list(t)
 	}
 }
 
-// copy brings a part of the oldest queue to the next shard, unless the queue would have to stand still for it.
-func (p *leavingPair) copy(t *rapid.T) {
+// copy copies one chunk of the oldest queue to the next shard, without freezing the queue.
+func (p *splitPair) copy(t *rapid.T) {
 	p.round(t)
-	names, most := inOrderOfCreation(p.both[0]), rapid.SampledFrom([]int{100, 1000}).Draw(t, "bytes")
+	names, maxBytes := inOrderOfCreation(p.both[0]), rapid.SampledFrom([]int{100, 1000}).Draw(t, "bytes")
 	for i, parent := range p.both {
-		if part, _ := parent.NextChunk("", most); part == nil && len(names) > 0 {
+		if chunk, _ := parent.NextChunk("", maxBytes); chunk == nil && len(names) > 0 {
 			p.beginCopy(t, parent, names[0])
 		}
-		p.bring(t, i, most, false)
+		p.migrateStep(t, i, maxBytes, false)
 	}
 }
 
-func (p *leavingPair) beginCopy(t *rapid.T, m *Machine, name string) {
-	p.entryOf(t, m, m.Now(), &SplitCommand{Shards: m.config.Shard + 2, Migrate: true})
-	p.entryOf(t, m, m.Now(), &CopyCommand{QueueName: name})
+func (p *splitPair) beginCopy(t *rapid.T, m *Machine, name string) {
+	p.applyEntry(t, m, m.Now(), &SplitCommand{Shards: m.config.Shard + 2, Migrate: true})
+	p.applyEntry(t, m, m.Now(), &CopyCommand{QueueName: name})
 }
 
-// bring brings the next part of the queue that is leaving to the next shard, and says whether nothing is left of it. The queue is frozen if
-// it must and may.
-func (p *leavingPair) bring(t *rapid.T, i, most int, mayStandStill bool) (done bool) {
+// migrateStep runs the next step of machine i's migration and reports whether the migration is complete. It freezes the queue only if
+// mayFreeze is set.
+func (p *splitPair) migrateStep(t *rapid.T, i, maxBytes int, mayFreeze bool) (done bool) {
 	parent, next := p.both[i], p.next[i]
 	now := max(parent.Now(), next.Now())
-	has := p.entryOf(t, next, now, &IngestCommand{}).Response.(*IngestResponse)
-	part, _ := parent.NextChunk(has.After, most)
+	has := p.applyEntry(t, next, now, &IngestCommand{}).Response.(*IngestResponse)
+	chunk, _ := parent.NextChunk(has.After, maxBytes)
 	switch {
-	case part == nil:
+	case chunk == nil:
 		return true
-	case has.Ingested == part.Number:
-		p.entryOf(t, parent, parent.Now(), &CutoverCommand{Number: part.Number})
-	case !part.IsPrecopy() || !part.Last:
-		p.entryOf(t, next, now, part)
-	case mayStandStill:
-		if res := p.entryOf(t, parent, parent.Now(), &FreezeCommand{}); res.Err != nil {
+	case has.Ingested == chunk.Number:
+		p.applyEntry(t, parent, parent.Now(), &CutoverCommand{Number: chunk.Number})
+	case !chunk.IsPrecopy() || !chunk.Last:
+		p.applyEntry(t, next, now, chunk)
+	case mayFreeze:
+		if res := p.applyEntry(t, parent, parent.Now(), &FreezeCommand{}); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
 	return false
 }
 
-// split lets all queues go to the next shard.
-func (p *leavingPair) split(t *rapid.T) {
+// split migrates all queues to the next shard.
+func (p *splitPair) split(t *rapid.T) {
 	p.round(t)
 	later := wire.Time(rapid.SampledFrom([]int{0, 0, 1, 3000}).Draw(t, "later"))
 	p.both[0].names.Scan(func(_ string, q *queue) bool {
 		if q.activeTask() != nil || q.delayed.count > 0 && q.isFIFO || q.firstExpiry() <= p.both[0].Now()+later {
-			later = 0 // what has steps is behind then
+			later = 0 // a clock jump would leave stepwise work behind the specification
 		}
 		return true
 	})
-	most := rapid.SampledFrom([]int{100, 1 << 20}).Draw(t, "bytes")
+	maxBytes := rapid.SampledFrom([]int{100, 1 << 20}).Draw(t, "bytes")
 	p.config.Shard++
 	for i, parent := range p.both {
-		p.entryOf(t, p.next[i], parent.Now()+later, &TickCommand{})
-		for !p.bring(t, i, most, true) {
+		p.applyEntry(t, p.next[i], parent.Now()+later, &TickCommand{})
+		for !p.migrateStep(t, i, maxBytes, true) {
 		}
 		for _, name := range inOrderOfCreation(parent) {
 			p.beginCopy(t, parent, name)
-			for !p.bring(t, i, most, true) {
+			for !p.migrateStep(t, i, maxBytes, true) {
 			}
 		}
 		if len(parent.queues) > 0 || len(parent.keyspaces()) > 0 {
-			t.Fatal("something is left in the old shard")
+			t.Fatal("the parent shard still has queues or keyspaces")
 		}
 	}
-	p.both, p.stores = p.next, p.made
+	p.both, p.stores = p.next, p.nextStores
 	p.beginShard(t)
 }
 
-// entryOf applies an entry with a command to one machine.
-func (p *leavingPair) entryOf(t *rapid.T, m *Machine, at wire.Time, cmd wire.Request) Result {
+// applyEntry applies an entry with a command to one machine.
+func (p *splitPair) applyEntry(t *rapid.T, m *Machine, at wire.Time, cmd wire.Request) Result {
 	m.Begin(Stamp{Time: at, Limits: p.limits, Format: p.format})
 	decoded, err := DecodeCommand(AppendCommand(nil, cmd))
 	if err != nil {
@@ -151,7 +151,7 @@ func (p *leavingPair) entryOf(t *rapid.T, m *Machine, at wire.Time, cmd wire.Req
 	}
 	result := m.Apply(decoded, true)
 	m.Flush()
-	if part, ok := cmd.(*IngestCommand); !ok || part.Last { // it reads everything
+	if chunk, ok := cmd.(*IngestCommand); !ok || chunk.Last { // Check reads the whole store, so skip it for intermediate chunks
 		if err := m.Check(); err != nil {
 			t.Fatalf("%s: %v", cmd.Action(), err)
 		}
@@ -172,9 +172,9 @@ func inOrderOfCreation(m *Machine) (names []string) {
 	return names
 }
 
-// TestAMovedMessageFollowsItsQueue is [TestAMovedMessageIsInOnePlace] while queues go from one shard to the other. The first one has
-// left at the beginning, as only then messages move between the shards.
-func TestAMovedMessageFollowsItsQueue(t *testing.T) {
+// TestTransferFollowsMigratedQueue is [TestTransferExactlyOnce] during a split. One queue migrates up front, because transfers occur only
+// once both shards have queues.
+func TestTransferFollowsMigratedQueue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &twoShards{clock: 1000, places: map[string]int{}, names: []string{"a", "far-a", "far-b", "far-c"}, splits: true}
 		if rapid.Bool().Draw(t, "FIFO") {
@@ -192,14 +192,14 @@ func TestAMovedMessageFollowsItsQueue(t *testing.T) {
 		}
 		w.apply(t, 0, &SplitCommand{Shards: 2, Migrate: true})
 		for w.machines[0].place(w.names[1]) != Migrated {
-			w.leave(t)
+			w.migrate(t)
 		}
-		actions, leave := w.actions(), func(t *rapid.T) { w.leave(t) }
-		actions["leave"], actions["leave soon"] = leave, leave
+		actions, migrate := w.actions(), func(t *rapid.T) { w.migrate(t) }
+		actions["migrate"], actions["migrate more"] = migrate, migrate
 		t.Repeat(actions)
 		w.finish(t)
 		if n, _ := w.machines[0].PendingMigrations(); n > 0 {
-			t.Fatalf("%d queues have not left", n)
+			t.Fatalf("%d queues have not migrated", n)
 		}
 		w.drain(t)
 	})
@@ -214,39 +214,40 @@ func (w *twoShards) drain(t *rapid.T) {
 		for w.stored(name) > 0 {
 			got := w.apply(t, w.home(name), &wire.ReceiveMessageRequest{QueueRef: ref}).Response.(*wire.ReceiveMessageResponse)
 			if len(got.Messages) == 0 {
-				t.Fatalf("queue %s counts %d messages, and gives none", name, w.stored(name))
+				t.Fatalf("queue %s counts %d messages, but a receive returned none", name, w.stored(name))
 			}
 			w.apply(t, w.home(name), &wire.DeleteMessageRequest{QueueRef: ref, ReceiptHandle: got.Messages[0].ReceiptHandle})
 		}
 	}
 }
 
-// leaveStep is a command about a queue that leaves, in a shard.
-type leaveStep struct {
+// migrationStep is a migration command and the shard that applies it.
+type migrationStep struct {
 	shard uint32
 	cmd   wire.Request
 }
 
-// leave takes the next step of a queue that goes to shard 1, or one again that was taken before. It says whether there was one to take.
-func (w *twoShards) leave(t *rapid.T) bool {
+// migrate runs the next step of a migration to shard 1, sometimes after replaying an earlier step. It reports whether
+// there was a next step.
+func (w *twoShards) migrate(t *rapid.T) bool {
 	if len(w.steps) > 0 && rapid.IntRange(0, 3).Draw(t, "repeated") == 0 {
 		s := rapid.SampledFrom(w.steps[max(0, len(w.steps)-10):]).Draw(t, "step")
 		w.apply(t, s.shard, s.cmd)
 	}
 	from, has := w.machines[0], w.apply(t, 1, &IngestCommand{}).Response.(*IngestResponse)
-	part, _ := from.NextChunk(has.After, rapid.SampledFrom([]int{1, 300, 1000, 1 << 20}).Draw(t, "bytes"))
-	step := leaveStep{0, nil}
+	chunk, _ := from.NextChunk(has.After, rapid.SampledFrom([]int{1, 300, 1000, 1 << 20}).Draw(t, "bytes"))
+	step := migrationStep{0, nil}
 	switch _, name := from.PendingMigrations(); {
 	case name != "":
 		step.cmd = &CopyCommand{QueueName: name}
-	case part == nil, part.IsPrecopy() && part.Last && !from.CanFreeze():
+	case chunk == nil, chunk.IsPrecopy() && chunk.Last && !from.CanFreeze():
 		return false
-	case part.IsPrecopy() && part.Last:
+	case chunk.IsPrecopy() && chunk.Last:
 		step.cmd = &FreezeCommand{}
-	case has.Ingested == part.Number:
+	case has.Ingested == chunk.Number:
 		step.cmd = &CutoverCommand{Number: has.Ingested}
 	default:
-		step = leaveStep{1, part}
+		step = migrationStep{1, chunk}
 	}
 	w.steps = append(w.steps, step)
 	w.apply(t, step.shard, step.cmd)

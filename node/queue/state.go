@@ -7,33 +7,37 @@ import (
 	"sqsd/wire"
 )
 
-// state is what changes about a message: who has received it, and until when it is in flight. Fresh messages have none. It is
-// stored where the message is: in its group, among those in flight, or among the delayed ones.
+// state is the mutable part of a message: its receive history and visibility deadline. Invariant: a fresh message has no state, and every
+// other message has it in exactly one index: visible, in flight or delayed.
 type state struct {
 	ordinal  uint64
 	group    string
-	sent     wire.Time // only if it is in queue.ages, else 0
-	first    wire.Time // first receipt, maybe in another queue
-	last     wire.Time // last receipt here
-	until    wire.Time // end of its visibility timeout
+	sent     wire.Time // the send time if the message is in queue.ages, and otherwise 0
+	first    wire.Time // time of the first receive, possibly from another queue
+	last     wire.Time // time of the latest receive from this queue
+	until    wire.Time // the visibility deadline
 	receives uint32
-	token    uint64 // of the last receipt; 0 if it was never received here
-	attempt  uint64 // number of the last receive, if it had an attempt id, else 0
-	changed  bool   // its visibility was changed since that receive; entries of the first format set attempt to 0 instead
-	stays    bool   // its dead-letter queue did not exist: it is delivered once more before it moves again
+	// token identifies the latest receive. It is 0 if the message was never received from this queue.
+	token uint64
+	// attempt is the attempt.number of the latest receive, or 0 if that had no attempt ID.
+	attempt uint64
+	// changed is true if the visibility was changed since that attempt. Format 1 clears attempt instead.
+	changed bool
+	// bounced is true if the dead-letter queue rejected the message. It is received once more before the move is retried.
+	bounced bool
 
-	slot int // in flight.byEnd
+	slot int // the message's index in inFlightSet.byEnd
 }
 
-// isKnown says whether anything has changed since the message was sent.
-func (s *state) isKnown() bool { return s.receives > 0 || s.token != 0 || s.sent != 0 || s.stays }
+// hasHistory reports whether the state differs from that of a newly sent message.
+func (s *state) hasHistory() bool { return s.receives > 0 || s.token != 0 || s.sent != 0 || s.bounced }
 
 // Code implements codec.Record.
 func (s *state) Code(c *codec.Coder) {
 	if changed := c.Extension(codec.FormatStrictReceiveRetries, s.changed); c.Reading() {
 		s.changed = changed
 	}
-	known := s.isKnown()
+	known := s.hasHistory()
 	if c.Bool(&known); !known {
 		return
 	}
@@ -44,17 +48,17 @@ func (s *state) Code(c *codec.Coder) {
 	c.Uint32(&s.receives)
 	c.Word(&s.token)
 	c.Uint(&s.attempt)
-	c.Bool(&s.stays)
+	c.Bool(&s.bounced)
 }
 
-// position, prefix and find are for a visible message in its group.
+// position, prefix and parseKey implement element for group.visible.
 func (s *state) position() position { return position{first: s.ordinal} }
 
 func (s *state) prefix(dst []byte, keyspace uint64) []byte {
 	return append(append(classKey(dst, keyspace, classVisible), s.group...), 0)
 }
 
-func (s *state) find(key []byte) {
+func (s *state) parseKey(key []byte) {
 	s.ordinal = lastPosition(key).first
 	if end := len(key) - positionLen - 1; end > prefixLen {
 		s.group = string(key[prefixLen:end])
@@ -70,13 +74,13 @@ func (s withGroup) Code(c *codec.Coder) {
 	s.state.Code(c)
 }
 
-// ownGroup is the id of the group that a message without a message group id gets when it becomes visible again. So it takes
-// turns with the others, and does not keep them waiting when it fails again and again. No message group id looks like this.
+// ownGroup returns the ID of the singleton group that an ungrouped message joins when it becomes visible again. The message then takes
+// turns with the others, so a poison message cannot starve them. The leading byte is invalid in a client's group ID.
 func ownGroup(ordinal uint64) string {
 	return string(binary.BigEndian.AppendUint64([]byte{1}, ordinal))
 }
 
-// visibleState returns a visible message that is not fresh, or nil.
+// visibleState returns the state of a visible message, or nil if the message is fresh or not visible.
 func (m *Machine) visibleState(q *queue, at *stored) *state {
 	if q.visible == q.freshCount {
 		return nil
@@ -91,7 +95,7 @@ func (m *Machine) visibleState(q *queue, at *stored) *state {
 	return m.returnedState(q, at.ordinal)
 }
 
-// returnedState returns a message from its ownGroup, or nil.
+// returnedState returns the state of a message that is visible in its ownGroup, or nil.
 func (m *Machine) returnedState(q *queue, ordinal uint64) *state {
 	s := &state{ordinal: ordinal, group: ownGroup(ordinal)}
 	if !m.get(elementKey(m.key[:0], q.keyspace, s), s) {
@@ -100,7 +104,8 @@ func (m *Machine) returnedState(q *queue, ordinal uint64) *state {
 	return s
 }
 
-// receivedState returns a message that was received, or nil. In a FIFO queue it finds only messages in flight.
+// receivedState returns the state of a message that a receipt handle may refer to, or nil. In a FIFO queue it finds
+// only in-flight messages.
 func (m *Machine) receivedState(q *queue, ordinal uint64) *state {
 	s := q.inFlight.find(ordinal)
 	if s != nil || q.isFIFO || q.turns.count == 0 {
@@ -119,8 +124,9 @@ func (m *Machine) exists(q *queue, ordinal uint64) bool {
 	return m.has(numberKey(m.key[:0], q.keyspace, classMessage, ordinal))
 }
 
-// takeOut takes a message from those in flight, or from the visible ones that are not fresh. The caller must call updateGroup.
-func (m *Machine) takeOut(q *queue, s *state) *group {
+// detach removes an in-flight or visible message from its index and returns its group. The message must not be fresh. The caller must erase
+// or reindex it, and call updateGroup.
+func (m *Machine) detach(q *queue, s *state) *group {
 	g := m.group(q, s.group)
 	if q.inFlight.find(s.ordinal) != nil {
 		m.unhide(q, s)
@@ -130,7 +136,7 @@ func (m *Machine) takeOut(q *queue, s *state) *group {
 	return g
 }
 
-// erase deletes the record of a message that was taken out.
+// erase deletes the record of a detached message.
 func (m *Machine) erase(q *queue, s *state) {
 	if s.sent != 0 {
 		q.ages.remove(m, q.keyspace, &age{s.sent, s.ordinal})

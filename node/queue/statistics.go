@@ -7,11 +7,11 @@ import (
 
 // Statistics holds the cumulative counters of a queue since its creation.
 type Statistics struct {
-	// Sent, Received and Deleted count messages, as the metrics of those names do that SQS has.
+	// Sent, Received and Deleted count messages, like the corresponding SQS metrics.
 	Sent, Received, Deleted uint64
 	// SentBytes is the size of the messages that were sent, with their attributes.
 	SentBytes uint64
-	// Duplicates counts sends to a FIFO queue that were not stored because they repeated one.
+	// Duplicates counts the sends that a FIFO queue deduplicated.
 	Duplicates uint64
 	// Expired counts messages that reached the end of their retention.
 	Expired uint64
@@ -50,19 +50,18 @@ type Status struct {
 	// Bytes estimates the size of the messages, and SizeLimit is the value of the queue's [wire.SizeLimitTag].
 	Bytes     uint64
 	SizeLimit string
-	// Retention is how long messages are kept, DeadLetterQueue the name of that queue, and Policy the access policy, if there is one. A sum
-	// has none of them.
+	// Retention, DeadLetterQueue and Policy are the queue's retention period, dead-letter queue and access policy. They are zero in a sum.
 	Retention               wire.Time
 	DeadLetterQueue, Policy string
-	// EmptyReceives counts the receives that came back empty. They are not in the log, so each replica knows of those only
-	// that it answered as the leader.
+	// EmptyReceives counts the receives that returned no message. They are not logged, so a replica counts only those that
+	// it served as leader.
 	EmptyReceives uint64
 	// Next is the position of the next message; 0 in a sum.
 	Next uint64
 	Statistics
 }
 
-// CountEmptyReceive takes note of a receive that came back empty.
+// CountEmptyReceive counts a receive that returned no message.
 func (m *Machine) CountEmptyReceive(queueName string) {
 	if q, ok := m.names.Get(queueName); ok {
 		q.emptyReceives++
@@ -108,7 +107,7 @@ func (q *queue) status() Status {
 	}
 }
 
-// Oldest is when the oldest message of a queue was sent; 0 if there is none. It takes a read of the store, unlike a status.
+// Oldest returns the send time of a queue's oldest message, or 0 if the queue is empty. Unlike [Machine.Statuses], it reads the store.
 func (m *Machine) Oldest(queueName string) wire.Time {
 	q, ok := m.names.Get(queueName)
 	if !ok || q.stored() == 0 {

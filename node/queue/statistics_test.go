@@ -17,7 +17,7 @@ func statusOf(m *Machine, name string) (found Status) {
 	return found
 }
 
-func TestStatisticsCountWhatHappensInAQueue(t *testing.T) {
+func TestStatisticsCounters(t *testing.T) {
 	m := openMachine(t)
 	fifo := createFIFO()
 	fifo.Attributes = fifo.Attributes.With(wire.AttrRedrivePolicy, redriveTo("d.fifo", 1))
@@ -40,11 +40,11 @@ func TestStatisticsCountWhatHappensInAQueue(t *testing.T) {
 	}
 	round(m, 2000+14*24*3600*second)
 	if s := statusOf(m, fifoRef.Name); s.Expired != 1 || m.Oldest(fifoRef.Name) != 0 {
-		t.Errorf("when all has expired: %+v", s)
+		t.Errorf("after all messages expired: got %+v", s)
 	}
 }
 
-func TestADeadLetterThatIsTooOldCountsAsExpired(t *testing.T) {
+func TestStatisticsCountExpiredDeadLetter(t *testing.T) {
 	m := openMachine(t)
 	receive := &wire.ReceiveMessageRequest{QueueRef: testRef, VisibilityTimeout: wire.Int(0)}
 	apply := func(at wire.Time, commands ...wire.Request) {
@@ -59,11 +59,11 @@ func TestADeadLetterThatIsTooOldCountsAsExpired(t *testing.T) {
 		&wire.SendMessageRequest{QueueRef: testRef, NewMessage: wire.NewMessage{MessageBody: "one"}})
 	apply(61_000, receive, receive)
 	if from, to := statusOf(m, testRef.Name), statusOf(m, "dead"); from.DeadLettered != 1 || to.Expired != 1 || to.Visible != 0 {
-		t.Errorf("%+v has sent to %+v", from, to)
+		t.Errorf("got source %+v and target %+v, want one dead letter that expired", from, to)
 	}
 }
 
-func TestStatisticsOutliveAPurgeAndARestart(t *testing.T) {
+func TestStatisticsSurvivePurgeAndRestart(t *testing.T) {
 	store := newMemoryStore()
 	m, err := Open(store, Config{})
 	if err != nil {
@@ -78,7 +78,7 @@ func TestStatisticsOutliveAPurgeAndARestart(t *testing.T) {
 	}
 }
 
-func TestTheTotalKeepsWhatHappenedInDeletedQueues(t *testing.T) {
+func TestTotalIncludesDeletedQueues(t *testing.T) {
 	m := openMachine(t)
 	send := &wire.SendMessageRequest{QueueRef: testRef, NewMessage: wire.NewMessage{MessageBody: "one"}}
 	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, send, &wire.DeleteQueueRequest{QueueRef: testRef},

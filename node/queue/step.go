@@ -9,25 +9,24 @@ import (
 	"sqsd/wire"
 )
 
-// A change of a queue's attributes may concern all of its messages at once: a shorter retention, or another delay of a FIFO queue. To keep
-// log entries short, so that the other queues of the shard go on, a step does that for the oldest messages. If it leaves some, the queue is
-// behind, and its retentions and delays wait for the next step. When the clock comes to another multiple of stepInterval, the queue that is
-// furthest behind makes a step.
+// A shorter retention period or a new FIFO delay can affect every message of a queue at once. To keep the shard's other queues responsive,
+// the machine does this work in bounded steps. A queue with work left after a step is "behind": its expiry and FIFO delay timers are off
+// until its next step. Whenever the clock crosses a multiple of stepInterval, the queue that is furthest behind runs one step.
 const (
 	stepInterval wire.Time = 10 // ms
-	// maxStep is how many messages a step expires, makes visible, and delays again, unless Limits.DueBatch is less. Those that expire have
-	// maxStepBytes.
+	// maxStep limits the messages that one step expires, makes visible or delays again, each counted separately. Limits.DueBatch can lower it.
+	// Expiry is also limited by maxStepBytes.
 	maxStep = 256
-	// maxStepGrouped is how many of those that expire may have a message group. Each may be of another one, which is read and written, too.
+	// maxStepGrouped limits the grouped messages that one step expires, since each may cost a read and a write of another group.
 	maxStepGrouped = 96
 )
 
-// budget is what a step may still do.
+// budget is the work that a step has left.
 type budget struct{ messages, grouped, bytes int }
 
 func (b *budget) isSpent() bool { return b.messages <= 0 || b.grouped <= 0 || b.bytes <= 0 }
 
-// spend takes a message of a group, if that is not empty, with a body of so many bytes.
+// spend charges for one message with the given group ID, which may be empty, and body size.
 func (b *budget) spend(group string, size int) {
 	b.messages--
 	b.bytes -= size
@@ -36,7 +35,8 @@ func (b *budget) spend(group string, size int) {
 	}
 }
 
-// stepBudget is the budget for the messages that a step expires. Their records are read, so their bodies count; the last one may go beyond.
+// stepBudget returns the expiry budget of one step. Expiry reads whole records, so body sizes count. The last message
+// may exceed the byte limit.
 func (m *Machine) stepBudget() budget {
 	b := budget{m.stepSize(), math.MaxInt, math.MaxInt}
 	if m.format >= codec.FormatBoundedSteps {
@@ -48,7 +48,7 @@ func (m *Machine) stepBudget() budget {
 	return b
 }
 
-// stepSize is how many messages a step may do. Entries of the first format did all at once.
+// stepSize returns the maximum number of messages that one step processes.
 func (m *Machine) stepSize() int {
 	if m.format < codec.FormatBoundedSteps {
 		return math.MaxInt
@@ -56,13 +56,13 @@ func (m *Machine) stepSize() int {
 	return min(maxStep, max(1, m.limits.DueBatch))
 }
 
-// step ends delays and retentions, and returns the number of transitions.
+// step runs one bounded step of delay changes and expiry, and returns the number of transitions.
 func (m *Machine) step(q *queue) (n int) {
 	if n = m.endDelays(q); q.behind {
 		return n
 	}
 	if q.delayTo != 0 {
-		m.delayAgain(q)
+		m.reapplyDelay(q)
 	}
 	n += m.expire(q)
 	if m.overdue(q) <= m.now {
@@ -72,7 +72,7 @@ func (m *Machine) step(q *queue) (n int) {
 	return n
 }
 
-// stepBehind makes a step after the clock has gone on.
+// stepBehind runs a step for the queue that is furthest behind, if the clock has crossed a multiple of stepInterval since before.
 func (m *Machine) stepBehind(before wire.Time) {
 	if len(m.behind) == 0 || m.now/stepInterval == before/stepInterval {
 		return
@@ -87,7 +87,7 @@ func (m *Machine) stepBehind(before wire.Time) {
 	m.touch(q)
 }
 
-// overdue is when the first thing was due that a step does, or a time to come.
+// overdue returns the due time of the queue's oldest step work. A result after m.now means that the queue has caught up.
 func (m *Machine) overdue(q *queue) wire.Time {
 	if q.delayTo != 0 {
 		return 0
@@ -97,18 +97,18 @@ func (m *Machine) overdue(q *queue) wire.Time {
 		since = q.endOfDelay(q.delayed.at(0))
 	}
 	if at := q.firstExpiry(); at <= m.now && at == wire.Time(q.oldest.second)+q.retention && m.err == nil {
-		s := m.mustBeStored(q, q.oldest.first) // the time in q.oldest may be too early
+		s := m.mustBeStored(q, q.oldest.first) // q.oldest is only a lower bound, so tighten it
 		q.oldest = position{s.ordinal, uint64(s.enqueued)}
 	}
 	return min(since, q.firstExpiry())
 }
 
-// setBehind says whether a queue waits for a step.
-func (m *Machine) setBehind(q *queue, is bool) {
-	if is && !q.behind {
+// setBehind adds a queue to m.behind or removes it.
+func (m *Machine) setBehind(q *queue, behind bool) {
+	if behind && !q.behind {
 		m.behind = append(m.behind, q)
-	} else if q.behind && !is {
+	} else if q.behind && !behind {
 		m.behind = slices.DeleteFunc(m.behind, func(other *queue) bool { return other == q })
 	}
-	q.behind = is
+	q.behind = behind
 }

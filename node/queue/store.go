@@ -20,7 +20,7 @@ type Store interface {
 	DeleteRange(lo, hi []byte)
 }
 
-// keyStore is the machine's view of its store. It knows the classes of keys.
+// keyStore wraps the machine's Store with the behavior that depends on a key's class.
 type keyStore struct {
 	Store
 	machine *Machine
@@ -32,7 +32,8 @@ func (s keyStore) Set(key, value []byte) {
 	s.Store.Set(key, value)
 }
 
-// note notes a change for the checksum and for the copy of a queue. When groups are saved depends on the replica, so placeGroup notes them.
+// note adds a write to the checksum and to a migration's change log. It skips group records, which replicas flush at different times;
+// placeGroup logs those changes instead.
 func (s keyStore) note(key, value []byte) {
 	if key[prefixLen-1] != classGroup {
 		s.machine.mixWrite(key, value)
@@ -40,8 +41,8 @@ func (s keyStore) note(key, value []byte) {
 	}
 }
 
-// Delete implements Store. The class of the key decides how: what is set only once is deleted by SingleDelete, so that the disk
-// can forget both writes as soon as they meet.
+// Delete implements Store. It uses SingleDelete for write-once classes, so that a compaction can drop the value and its
+// tombstone as soon as they meet.
 func (s keyStore) Delete(key []byte) {
 	s.note(key, nil)
 	if strings.IndexByte(rewritten, key[prefixLen-1]) >= 0 {
@@ -51,26 +52,26 @@ func (s keyStore) Delete(key []byte) {
 	}
 }
 
-// Get implements Store. An error that shows corruption names the queue, like that of Scan.
+// Get implements Store. It adds the queue's name to a corruption error.
 func (s keyStore) Get(key []byte) ([]byte, error) {
 	value, err := s.Store.Get(key)
 	if errors.Is(err, disk.ErrCorrupt) {
-		err = s.named(key, err)
+		err = s.withQueueName(key, err)
 	}
 	return value, err
 }
 
-// Scan implements Store. A scan that begins at a queue's keys ends there.
+// Scan implements Store. It attributes corruption to the queue that owns lo, since a scan of a queue's keys stays within that queue.
 func (s keyStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	err := s.Store.Scan(lo, hi, f)
 	if errors.Is(err, disk.ErrCorrupt) {
-		err = s.named(lo, err)
+		err = s.withQueueName(lo, err)
 	}
 	return err
 }
 
-// named names the queue that a key belongs to, if that can be read.
-func (s keyStore) named(key []byte, err error) error {
+// withQueueName wraps err with the name of the queue that owns key, if the catalog is readable.
+func (s keyStore) withQueueName(key []byte, err error) error {
 	name := ""
 	s.Store.Scan(classKey(nil, shardKeyspace, classQueue), classKey(nil, shardKeyspace, classQueue+1), func(k, value []byte) bool {
 		var c catalog
@@ -86,7 +87,7 @@ func (s keyStore) named(key []byte, err error) error {
 	return fmt.Errorf("queue %s: %w", name, err)
 }
 
-// owner is the number of the queue, or of the messages, that a key belongs to; 0 if there is none.
+// owner returns the queue ID or keyspace to which a key belongs, or 0 for a shard-wide key.
 func owner(key []byte) uint64 {
 	switch {
 	case len(key) < prefixLen:

@@ -10,40 +10,40 @@ import (
 	"sqsd/wire"
 )
 
-// damagedStore cannot read the keys of some classes.
-type damagedStore struct {
+// corruptStore fails reads of the given key classes with disk.ErrCorrupt.
+type corruptStore struct {
 	*memoryStore
 	classes string
 }
 
-func (s *damagedStore) corrupt(key []byte) error {
+func (s *corruptStore) corrupt(key []byte) error {
 	if strings.IndexByte(s.classes, key[8]) < 0 {
 		return nil
 	}
 	return fmt.Errorf("%w: block 7", disk.ErrCorrupt)
 }
 
-func (s *damagedStore) Get(key []byte) ([]byte, error) {
+func (s *corruptStore) Get(key []byte) ([]byte, error) {
 	if err := s.corrupt(key); err != nil {
 		return nil, err
 	}
 	return s.memoryStore.Get(key)
 }
 
-func (s *damagedStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
+func (s *corruptStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	if err := s.corrupt(lo); err != nil {
 		return err
 	}
 	return s.memoryStore.Scan(lo, hi, f)
 }
 
-func TestDamageNamesTheQueueThatItWasFoundAt(t *testing.T) {
-	for _, c := range []struct{ name, classes, says string }{
+func TestCorruptionErrorNamesQueue(t *testing.T) {
+	for _, c := range []struct{ name, classes, want string }{
 		{"a message", string(classMessage), "queue second: corrupt data on disk: block 7"},
 		{"a message and the queue's name", string([]byte{classMessage, classQueue}), "queue state machine: corrupt data on disk: block 7"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			store := &damagedStore{memoryStore: newMemoryStore()}
+			store := &corruptStore{memoryStore: newMemoryStore()}
 			m, err := Open(store, Config{})
 			if err != nil {
 				t.Fatal(err)
@@ -55,8 +55,8 @@ func TestDamageNamesTheQueueThatItWasFoundAt(t *testing.T) {
 			}
 			store.classes = c.classes
 			m.Apply(&wire.ReceiveMessageRequest{QueueRef: wire.QueueRef{Name: "second"}}, true)
-			if err := m.Err(); !errors.Is(err, disk.ErrCorrupt) || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("the machine stops with %v, want %q", err, c.says)
+			if err := m.Err(); !errors.Is(err, disk.ErrCorrupt) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("the machine stops with %v, want %q", err, c.want)
 			}
 		})
 	}

@@ -13,7 +13,7 @@ import (
 // once since it was last removed.
 type memoryStore struct {
 	values btree.Map[string, string]
-	sets   map[string]int // since the key was last removed
+	sets   map[string]int // writes per key since its last deletion
 	gets   int
 	scans  int
 }

@@ -64,7 +64,7 @@ func (m *Machine) storedSubscriptions(keyspace uint64) (all []*subscription) {
 
 func (m *Machine) loadSubscriptions(t *queue) {
 	if t.subscriptions = m.storedSubscriptions(t.keyspace); uint64(len(t.subscriptions)) != t.subscribed {
-		m.breach("%s counts %d subscriptions, but the store has %d", t.resource(), t.subscribed, len(t.subscriptions))
+		m.failInvariant("%s counts %d subscriptions, but the store has %d", t.resource(), t.subscribed, len(t.subscriptions))
 	}
 	for _, s := range t.subscriptions {
 		m.indexes.subscriptions.Insert(t.listingKey(s))
@@ -125,9 +125,9 @@ func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 			filters, bytes = filters+1, bytes+len(each.filter.Policy)
 		}
 	}
-	switch most := subscriptionLimit(t.isFIFO, &t.settings); {
-	case old == nil && len(t.subscriptions) >= most:
-		return wire.Errorf(wire.SubscriptionLimitExceeded, "This topic can have at most %d subscriptions.", most)
+	switch limit := subscriptionLimit(t.isFIFO, &t.settings); {
+	case old == nil && len(t.subscriptions) >= limit:
+		return wire.Errorf(wire.SubscriptionLimitExceeded, "This topic can have at most %d subscriptions.", limit)
 	case filters > wire.MaxFilterPolicies || bytes > wire.MaxTopicFilterBytes:
 		return wire.Errorf(wire.FilterPolicyLimitExceeded, "A topic can have at most %d filter policies, with %d bytes in total.",
 			wire.MaxFilterPolicies, wire.MaxTopicFilterBytes)

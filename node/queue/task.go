@@ -8,41 +8,42 @@ import (
 	"sqsd/wire"
 )
 
-// task is a message move task. A queue keeps its latest tasks, and only the newest can be active. A task has two records: what
-// was asked for is written at its start and end, its progress after each step.
+// task is a message move task. A queue keeps its latest tasks, and only the newest can be active. A task has two records: its parameters,
+// written when it starts and ends, and its progress, written after each step.
 type task struct {
-	number      uint64 // no other task of the shard has had it
+	number      uint64 // unique within the shard
 	id          messageID
 	sourceARN   string
-	destination string // ARN; empty if messages go back to where they came from
+	destination string // the destination's ARN; empty to return each message to its source queue
 	rate        wire.OptInt
 	started     wire.Time
-	// end is the first ordinal that the task does not move: those messages came after its start.
+	// end is the queue's next ordinal when the task started. The task moves only messages below it.
 	end    uint64
 	toMove uint64 // number of messages to move, as known at the start
-	// positions are the ordinals of the messages to move, until the task is over. If there are none, it moves all.
+	// positions restricts the task to these sorted ordinals. If it is empty, the task moves all messages. It is cleared when the task ends.
 	positions []uint64
 	taskProgress
 
-	changed bool // since its progress was saved
+	changed bool // whether taskProgress is dirty
 }
 
-// taskProgress is what changes while a task goes on.
+// taskProgress is the mutable state of a move task.
 type taskProgress struct {
 	status  taskStatus
-	failure taskFailure // if the task is active, it fails as soon as nothing of it is on its way
-	step    wire.Time   // time of the next step, unless the task waits or is over
-	waits   bool        // for moves to be settled
-	moved   uint64      // messages that have arrived
+	failure taskFailure // if set on a running task, the task fails once its transfers are settled
+	step    wire.Time   // time of the next step, unless the task is waiting or has ended
+	waits   bool        // whether the task is waiting for transfers to settle
+	moved   uint64      // messages that have reached their destination
 	pending uint64      // messages in transfer to other shards
-	// from is an ordinal: the task cannot take a message before it. In entries of the first format it is 0.
+	// from is the ordinal at which the next step resumes. Invariant: no message below it is movable; see rewindTask. It is 0 before
+	// codec.FormatTaskCursor.
 	from uint64
-	// inFlight is how many messages the queue had in flight when all were moved but some of these. The task goes on as soon as the number is
-	// another one. It is 0 if the task does not wait for that.
+	// inFlight is nonzero while the task is waiting only for in-flight messages. It is the queue's in-flight count when the wait began, and
+	// the task resumes when that count changes.
 	inFlight uint64
 }
 
-// taskStatus is stored, so the numbers never change.
+// taskStatus is the state of a move task. The values are stored and must never change.
 type taskStatus byte
 
 const (
@@ -58,11 +59,11 @@ var taskStatusNames = [...]string{
 	taskCancelling: wire.MoveTaskCancelling, taskCancelled: wire.MoveTaskCancelled, taskFailed: wire.MoveTaskFailed,
 }
 
-// taskFailure is why a task has failed. The numbers never change.
+// taskFailure is the reason why a move task failed. The values are stored and must never change.
 type taskFailure byte
 
 const (
-	failedNot taskFailure = iota
+	noFailure taskFailure = iota
 	failedNoSource
 	failedNoDestination
 )
@@ -72,12 +73,12 @@ var taskFailureNames = [...]string{
 	failedNoDestination: "AWS.SimpleQueueService.NonExistentQueue",
 }
 
-// maxTasks is how many tasks a queue keeps: as many as can be listed.
+// maxTasks is the number of tasks that a queue keeps, which is the most that ListMessageMoveTasks returns.
 const maxTasks = wire.MaxMoveTaskResults
 
-// due is the time of the next step, or never.
+// due returns the time of the next step, or never.
 func (t *task) due() wire.Time {
-	if t.status != taskRunning || t.failure != failedNot || t.waits || t.inFlight != 0 {
+	if t.status != taskRunning || t.failure != noFailure || t.waits || t.inFlight != 0 {
 		return never
 	}
 	return t.step
@@ -92,7 +93,7 @@ func (t *task) rateLimit() (count int, interval wire.Time) {
 	return count, wire.Time((count*1000 + rate - 1) / rate)
 }
 
-// Code implements codec.Record: all but its progress.
+// Code implements codec.Record. It omits taskProgress, which is a separate record.
 func (t *task) Code(c *codec.Coder) {
 	c.Format(1)
 	c.Fixed(t.id[:])
@@ -122,11 +123,11 @@ func (p *taskProgress) Code(c *codec.Coder) {
 	}
 	if c.Reading() && (p.status == 0 || int(p.status) >= len(taskStatusNames) || int(p.failure) >= len(taskFailureNames)) {
 		c.Fail(codec.ErrNumber)
-		p.status, p.failure = taskFailed, failedNot
+		p.status, p.failure = taskFailed, noFailure
 	}
 }
 
-// activeTask is the task that is not over, or nil.
+// activeTask returns the running or cancelling task, or nil.
 func (q *queue) activeTask() *task {
 	if n := len(q.tasks); n > 0 && q.tasks[n-1].isActive() {
 		return q.tasks[n-1]
@@ -159,7 +160,7 @@ func (m *Machine) saveTasks(q *queue) {
 func (m *Machine) endTask(q *queue, t *task, s taskStatus) {
 	t.status, t.positions, t.changed = s, nil, true
 	m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
-	m.idle(q)
+	m.markIdle(q)
 }
 
 // markBusy notes that a queue has an active task. The order affects the checksum, so it must not depend on when a replica loaded the queue.
@@ -168,17 +169,17 @@ func (m *Machine) markBusy(q *queue) {
 	m.busy = slices.Insert(m.busy, i, q)
 }
 
-// idle says that a queue has no active task any more.
-func (m *Machine) idle(q *queue) {
+// markIdle removes a queue from m.busy.
+func (m *Machine) markIdle(q *queue) {
 	m.busy = slices.DeleteFunc(m.busy, func(other *queue) bool { return other == q })
 }
 
-// removeTasks forgets the tasks of a queue that is deleted.
+// removeTasks deletes all move tasks of a queue.
 func (m *Machine) removeTasks(q *queue) {
 	for _, t := range q.tasks {
 		m.removeTask(q, t)
 	}
-	m.idle(q)
+	m.markIdle(q)
 }
 
 func (m *Machine) removeTask(q *queue, t *task) {
@@ -231,7 +232,7 @@ func (t *task) handle() string {
 	return wire.TaskHandle{TaskID: t.id.String(), SourceARN: t.sourceARN}.Encode()
 }
 
-// cancelMoveTask ends a task when no message of it is in transfer any more.
+// cancelMoveTask cancels a running task. The task stays in CANCELLING until its transfers are settled.
 func (m *Machine) cancelMoveTask(q *queue, req *wire.CancelMessageMoveTaskRequest) Result {
 	for _, t := range q.tasks {
 		if t.id.String() != req.Task.TaskID {
@@ -253,15 +254,15 @@ func (m *Machine) cancelMoveTask(q *queue, req *wire.CancelMessageMoveTaskReques
 
 // listMoveTasks lists the latest tasks of a source queue, newest first.
 func (m *Machine) listMoveTasks(q *queue, req *wire.ListMessageMoveTasksRequest) Result {
-	answer := &wire.ListMessageMoveTasksResponse{}
-	most := int(req.MaxResults.Or(1))
-	for i := len(q.tasks) - 1; i >= 0 && len(answer.Results) < most; i-- {
-		answer.Results = append(answer.Results, q.tasks[i].result())
+	resp := &wire.ListMessageMoveTasksResponse{}
+	limit := int(req.MaxResults.Or(1))
+	for i := len(q.tasks) - 1; i >= 0 && len(resp.Results) < limit; i-- {
+		resp.Results = append(resp.Results, q.tasks[i].result())
 	}
-	return Result{Response: answer}
+	return Result{Response: resp}
 }
 
-// MoveTasks are the latest tasks of all queues.
+// MoveTasks returns the latest move tasks of all queues.
 func (m *Machine) MoveTasks() (all []wire.MoveTaskResult) {
 	m.indexes.withTasks.Scan(func(_ string, q *queue) bool {
 		for _, t := range q.tasks {
@@ -273,7 +274,7 @@ func (m *Machine) MoveTasks() (all []wire.MoveTaskResult) {
 }
 
 func (t *task) result() wire.MoveTaskResult {
-	failure := failedNot
+	failure := noFailure
 	if t.status == taskFailed {
 		failure = t.failure
 	}

@@ -8,18 +8,17 @@ import (
 )
 
 const (
-	// maxPending is how many messages may be in transfer to other shards when a task sends more; it is less if
-	// Limits.MaxInFlight is.
+	// maxPending is the number of unsettled transfers at which the shard's move tasks pause. Limits.MaxInFlight can lower it.
 	maxPending = 10 * maxTransfers
-	// maxStepBytes bounds the messages that a task moves in a step; the last one may go beyond.
+	// maxStepBytes limits the body bytes that one step moves or expires. The last message may exceed it.
 	maxStepBytes = 4 << 20
-	// maxStepLooks bounds the messages that a step looks at. Entries of the first format had no such limit.
-	maxStepLooks = 2000
+	// maxStepScan limits the messages that one step examines, from codec.FormatTaskCursor.
+	maxStepScan = 2000
 )
 
-// runTask makes the next step of a task if it is due, and returns the number of messages that it has moved. A step moves the first
-// messages in send order that can be received. If there are no more, the task is over, or waits for those that are in transfer or in
-// flight. Entries of the first format left those in flight where they were.
+// runTask runs the next step of the queue's move task if it is due, and returns the number of moves attempted. A step moves the oldest
+// receivable messages. When none remain, the task waits for its messages that are in transfer or in flight, and then completes. Format 1
+// does not wait for in-flight messages.
 func (m *Machine) runTask(q *queue) (n int) {
 	t := q.activeTask()
 	if t == nil || t.due() > m.now {
@@ -27,15 +26,15 @@ func (m *Machine) runTask(q *queue) (n int) {
 	}
 	count, interval := t.rateLimit()
 	t.step, t.changed = m.now+interval, true
-	from, looked, size, more := t.end, 0, 0, false
+	from, scanned, size, more := t.end, 0, 0, false
 	visit := func(s stored) bool {
 		canBeMoved := m.canBeMoved(q, &s)
-		if looked++; canBeMoved && n < count && size < maxStepBytes {
+		if scanned++; canBeMoved && n < count && size < maxStepBytes {
 			size += m.moveForTask(q, t, &s)
 			n++
-			more = t.due() == never // it fails or waits, and has not moved the message
+			more = t.due() == never // the task is failing or waiting, so the message has not moved
 		} else {
-			more = canBeMoved || looked > maxStepLooks && m.format >= codec.FormatTaskCursor
+			more = canBeMoved || scanned > maxStepScan && m.format >= codec.FormatTaskCursor
 		}
 		if more {
 			from = s.ordinal
@@ -61,9 +60,9 @@ func (m *Machine) runTask(q *queue) (n int) {
 	return n
 }
 
-// hasInFlight says whether a message that a task is to move is in flight.
+// hasInFlight reports whether any message that t must move is in flight.
 func (q *queue) hasInFlight(t *task) bool {
-	for ordinal := range q.inFlight.byOrdinal { // order: any one will do
+	for ordinal := range q.inFlight.byOrdinal { // order: the result is the same for any match
 		if ordinal >= t.end {
 			continue
 		}
@@ -81,15 +80,15 @@ func (m *Machine) resumeTask(q *queue) {
 	}
 }
 
-// foundForTask tells the active move task of a message that it may take now and could not take before.
-func (q *queue) foundForTask(ordinal uint64) {
+// rewindTask moves the active task's cursor back to a message that has just become movable.
+func (q *queue) rewindTask(ordinal uint64) {
 	if t := q.activeTask(); t != nil && ordinal < t.from {
 		t.from, t.changed = ordinal, true
 	}
 }
 
-// eachOfTask calls f with the messages to move from an ordinal on, in send order, until f returns false. If the task has
-// positions, it reads only these.
+// eachOfTask calls f with the task's messages at or after ordinal from, in send order, until f returns false. If the task has positions, it
+// reads only those messages.
 func (m *Machine) eachOfTask(q *queue, t *task, from uint64, f func(stored) (more bool)) {
 	if len(t.positions) == 0 {
 		m.eachStored(q, from, t.end, f)
@@ -103,8 +102,8 @@ func (m *Machine) eachOfTask(q *queue, t *task, from uint64, f func(stored) (mor
 	}
 }
 
-// canBeMoved says whether a message is visible, and in a FIFO queue, whether it is the next one of its group. Those before it may be on
-// their way by this task: an outbox keeps their order.
+// canBeMoved reports whether a message is visible and, in a FIFO queue, at the head of its group. The task's own transfers do not block the
+// message, because an outbox preserves their order.
 func (m *Machine) canBeMoved(q *queue, s *stored) bool {
 	if q.isFIFO {
 		g := m.group(q, s.group)
@@ -130,7 +129,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		m.failTask(q, t, failedNoDestination)
 		return 0
 	case local && t.pending > 0 && m.split != split{}:
-		t.waits = true // earlier ones may be on their way to this queue: it may have come from another shard since
+		t.waits = true // the target may have migrated here, so a local move could overtake pending transfers
 		return 0
 	case !local && m.outboxes.pending() >= uint64(min(maxPending, m.limits.MaxInFlight)):
 		m.probe(probeTaskWaits)
@@ -141,10 +140,10 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	s := &state{ordinal: at.ordinal}
 	if !m.pickFresh(q, at.ordinal) {
 		if s = m.visibleState(q, at); s == nil {
-			m.breach("message %d of queue %s was selected by a move task, but is not visible", at.ordinal, q.name)
+			m.failInvariant("message %d of queue %s was selected by a move task, but is not visible", at.ordinal, q.name)
 			return 0
 		}
-		g = m.takeOut(q, s)
+		g = m.detach(q, s)
 	}
 	if local {
 		m.emit(q, s.ordinal, Event{Kind: Redriven, Target: to})
@@ -153,7 +152,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		m.sendAsNew(target, &r)
 		t.moved++
 	} else {
-		m.startTransfer(q, g, s, outboxEntry{stays: s.stays, task: t.number, Transfer: Transfer{Target: to, Reason: Redrive, record: r}})
+		m.startTransfer(q, g, s, outboxEntry{bounced: s.bounced, task: t.number, Transfer: Transfer{Target: to, Reason: Redrive, record: r}})
 		t.pending++
 	}
 	m.updateGroup(q, g)
@@ -165,10 +164,10 @@ func (m *Machine) failTask(q *queue, t *task, why taskFailure) {
 	m.endSettled(q, t)
 }
 
-// endSettled ends a task that fails or is cancelled, unless messages of it are in transfer: they may come back, and the next task must not
-// move others of their groups before them. Entries of the first format did not wait for that when a task failed.
+// endSettled ends a failing or cancelling task once its transfers are settled. Until then messages may return, and a new task could move
+// later messages of their groups ahead of them. In format 1, a failing task ends immediately.
 func (m *Machine) endSettled(q *queue, t *task) {
-	fails := t.status == taskRunning && t.failure != failedNot
+	fails := t.status == taskRunning && t.failure != noFailure
 	switch {
 	case t.pending > 0 && (!fails || m.format >= codec.FormatTaskGroupTransfers):
 	case fails:
@@ -187,10 +186,10 @@ func (m *Machine) sendAsNew(q *queue, r *message) {
 		r.dedup = r.id.String()
 	}
 	m.insert(q, r, nil)
-	m.touchAgain(q)
+	m.markChanged(q)
 }
 
-// settleTask counts the outcome of a move to another shard.
+// settleTask applies the outcome of a transfer to the move task that started it.
 func (m *Machine) settleTask(q *queue, o *outboxEntry, outcome Outcome) {
 	for _, t := range q.tasks {
 		if o.task == 0 || t.number != o.task {

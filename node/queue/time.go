@@ -14,19 +14,20 @@ const never wire.Time = 1<<63 - 1
 type Stamp struct {
 	// Time is the leader's clock. The machine's time never goes back: an older stamp counts as the time already reached.
 	Time wire.Time
-	// Seed feeds the generator that message ids, incarnations and receipt tokens are drawn from.
+	// Seed seeds the generator of message IDs, queue nonces and receipt tokens.
 	Seed [16]byte
-	// Limits are the leader's settings that commands depend on, so that all replicas use the same.
+	// Limits are the leader's settings that affect commands. Logging them makes all replicas use the same values.
 	Limits Limits
 	// Barrier is the number of the latest barrier that the leader knows, see barrier.go.
 	Barrier uint64
-	// Format is that of the entry: an older one keeps the results that it had. The entry begins with it, so it is not encoded here.
+	// Format is the entry's data format, which selects the rules by which it is applied. It is encoded as the entry's
+	// first byte, not as part of the stamp.
 	Format byte
 	// Namespace, unless it is zero, becomes the shard's namespace. It is encoded in the entry's header, from format 4.
 	Namespace Namespace
 }
 
-// key is the seed as the generator wants it.
+// key returns the seed, zero-padded to a ChaCha8 key.
 func (s *Stamp) key() (key [32]byte) {
 	copy(key[:], s.Seed[:])
 	return key
@@ -40,31 +41,31 @@ type Limits struct {
 	PurgeWindow int64
 	// MaxInFlight is how many messages of a queue may be in flight. AWS: about 120,000.
 	MaxInFlight int
-	// DueBatch is how many time-driven transitions an entry makes before its time stops; what is due in the same
-	// millisecond still happens.
+	// DueBatch is the number of timer-driven transitions after which an entry stops advancing the clock. Timers that are due in the same
+	// millisecond still fire.
 	DueBatch int
 }
 
-// DefaultLimits are AWS's values.
-func DefaultLimits() Limits { return usualLimits }
+// DefaultLimits returns the limits that AWS uses.
+func DefaultLimits() Limits { return implicitLimits }
 
-// usualLimits are left out of stamps. They are part of the format: they must never change, whatever becomes of
-// DefaultLimits.
-var usualLimits = Limits{DeletedQueueWindow: 60_000, PurgeWindow: 60_000, MaxInFlight: 120_000, DueBatch: 4096}
+// implicitLimits are the limits of a stamp that encodes none. They are part of the data format and must never change,
+// even if DefaultLimits does.
+var implicitLimits = Limits{DeletedQueueWindow: 60_000, PurgeWindow: 60_000, MaxInFlight: 120_000, DueBatch: 4096}
 
 // Code implements codec.Record.
 func (s *Stamp) Code(c *codec.Coder) {
 	c.Time(&s.Time)
 	c.Fixed(s.Seed[:])
 	c.Uint(&s.Barrier)
-	usual := s.Limits == usualLimits
-	if c.Bool(&usual); usual {
+	implicit := s.Limits == implicitLimits
+	if c.Bool(&implicit); implicit {
 		if c.Reading() {
-			s.Limits = usualLimits
+			s.Limits = implicitLimits
 		}
 		return
 	}
-	if s.Limits.code(c); s.Limits == usualLimits {
+	if s.Limits.code(c); s.Limits == implicitLimits {
 		c.Fail(codec.ErrNumber)
 	}
 }
@@ -80,28 +81,28 @@ func (l *Limits) code(c *codec.Coder) {
 	}
 }
 
-// advance moves the clock towards the time of an entry, and does what is due on the way, in order of time. After
-// Limits.DueBatch transitions it stops where they were due.
+// advance moves the clock towards target and fires due timers in time order. After Limits.DueBatch transitions, the clock stops at the time
+// of the last timer fired.
 func (m *Machine) advance(target wire.Time) {
 	defer m.stepBehind(m.now)
-	happened := 0
+	transitions := 0
 	for m.err == nil {
 		if m.timers.len() == 0 || m.timers.min().due > target {
 			m.now = max(m.now, target)
 			return
 		}
 		q := m.timers.min()
-		if q.due > m.now && happened >= max(1, m.limits.DueBatch) {
+		if q.due > m.now && transitions >= max(1, m.limits.DueBatch) {
 			m.probe(probeTimeStopped)
 			return
 		}
 		m.now = max(m.now, q.due)
-		happened += m.endTimeouts(q) + m.step(q) + m.runTask(q) + m.sweepDedupRecords(q, target)
+		transitions += m.endTimeouts(q) + m.step(q) + m.runTask(q) + m.sweepDedupRecords(q, target)
 		m.touch(q)
 	}
 }
 
-// NextDue is the earliest time at which a timer ends.
+// NextDue returns when the next timer fires, if any is set.
 func (m *Machine) NextDue() (wire.Time, bool) {
 	if m.timers.len() == 0 || m.timers.min().due == never {
 		return 0, false

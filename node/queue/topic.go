@@ -55,7 +55,7 @@ func (m *Machine) createTopic(req *wire.CreateTopicRequest) Result {
 			name: req.Resource().Key(), keyspace: m.newNumber(), attributes: attributes, tags: req.Tags, created: m.now, modified: m.now,
 			purged: never,
 		}, topicSettings(attributes))
-		m.enter(t)
+		m.register(t)
 		m.saveCatalog(t)
 		m.touch(t)
 	case !wire.Agrees(t.attributes, req.Attributes):
@@ -89,8 +89,8 @@ func (m *Machine) setTopicAttributes(t *queue, req *wire.SetTopicAttributesReque
 func (m *Machine) setTopicAttribute(t *queue, a wire.Pair) Result {
 	attributes := wire.SetAttributes(t.attributes, a)
 	s := topicSettings(attributes)
-	if most := subscriptionLimit(t.isFIFO, &s); len(t.subscriptions) > most {
-		return rejected(wire.Invalid(a.Name, "With this value a topic can have at most %d subscriptions.", most))
+	if limit := subscriptionLimit(t.isFIFO, &s); len(t.subscriptions) > limit {
+		return rejected(wire.Invalid(a.Name, "With this value a topic can have at most %d subscriptions.", limit))
 	}
 	t.attributes, t.settings, t.modified = attributes, s, m.now
 	m.saveCatalog(t)

@@ -13,7 +13,7 @@ func layoutCreateTopic(c *codec.Coder, r *wire.CreateTopicRequest) {
 	c.Pairs(&r.Tags)
 }
 
-// layoutTopic is that of requests that only name a topic.
+// layoutTopic codes a request whose only field is the topic name.
 func layoutTopic[P wire.TopicRequest](c *codec.Coder, r P) { c.String(&r.Ref().Name) }
 
 func layoutPageRequest(c *codec.Coder, p *wire.PageRequest) {

@@ -11,7 +11,7 @@ type FanOut struct {
 	Published uint64 `json:"published"`
 	Filtered  uint64 `json:"filtered"`  // rejected by a filter policy
 	Delivered uint64 `json:"delivered"` // accepted by a subscribed queue or a dead-letter queue
-	// DeadLettered counts the refused copies that were sent on to a dead-letter queue, and Dropped the other refused ones.
+	// DeadLettered counts the rejected copies that were redirected to a dead-letter queue. Dropped counts the other rejected copies.
 	DeadLettered uint64 `json:"deadLettered"`
 	Dropped      uint64 `json:"dropped"`
 }
@@ -43,7 +43,7 @@ func (m *Machine) FanOut() (sum FanOut, topics int) { return m.outboxes.fanOut, 
 // TopicStatus describes a topic to operators. Nodes exchange it with encoding/gob, so field names must not change.
 type TopicStatus struct {
 	Name, Policy  string
-	Subscriptions []SubscriptionStatus // by ID
+	Subscriptions []SubscriptionStatus // sorted by ID
 	FanOut
 }
 

@@ -21,9 +21,9 @@ type Transfer struct {
 	// Reason is why the message moves.
 	Reason Reason
 
-	first    wire.Time // first receipt
+	first    wire.Time // time of the first receive
 	receives uint32
-	record   message // as it was in its old queue
+	record   message // the message as stored in the source queue
 	delivery
 }
 
@@ -61,7 +61,7 @@ const (
 	DeadLetter Reason = 1
 	// Redrive is a message that a move task moves: it is a new message in its target.
 	Redrive Reason = 2
-	// Restored is a message from a backup. It comes from no queue.
+	// Restored is a message from a backup. It has no source queue.
 	Restored Reason = 3
 	// Delivery is a message from a topic, from format 4: it is a new message in its target.
 	Delivery Reason = 4
@@ -72,9 +72,9 @@ type Outcome byte
 
 // The outcomes of a transfer.
 const (
-	// Accepted means that the message is in its target, unless it was too old for it.
+	// Accepted means that the target queue has stored the message, or expired it on arrival.
 	Accepted Outcome = 1
-	// Rejected means that the target queue does not exist, does not allow dead letters from the source queue, or refuses a delivery.
+	// Rejected means that the target queue does not exist, does not allow dead letters from the source queue, or rejects a delivery.
 	Rejected Outcome = 2
 	// Forwarded means that the target queue has migrated to a later shard, where the message must be sent next.
 	Forwarded Outcome = 3
@@ -91,10 +91,10 @@ func codeOutcomes(c *codec.Coder, outcomes *[]Outcome) {
 // maxTransfers is the maximum number of transfers in an AcceptCommand.
 const maxTransfers = 100
 
-// AcceptCommand delivers transfers to their target shard, which skips any that it has already seen. The response is an [AcceptResponse].
+// AcceptCommand carries transfers to their target shard, which skips any that it has already seen. The response is an [AcceptResponse].
 type AcceptCommand struct {
 	wire.Caller
-	From, To  uint32 // shards
+	From, To  uint32 // the source and the target, each encoded as a [Route]
 	Barrier   uint64 // latest barrier that From has passed
 	First     uint64 // number of the first transfer
 	Transfers []Transfer
@@ -116,7 +116,7 @@ type AcceptResponse struct {
 // SettleCommand reports the outcomes of transfers to their source shard, which skips any that it has already settled.
 type SettleCommand struct {
 	wire.Caller
-	To       uint32 // the shard of the new queues
+	To       uint32 // the To of the AcceptCommand
 	Barrier  uint64 // latest barrier that To had passed
 	First    uint64
 	Outcomes []Outcome

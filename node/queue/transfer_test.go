@@ -14,40 +14,40 @@ import (
 	"sqsd/wire"
 )
 
-// TestAMovedMessageIsInOnePlace drives two shards whose queues are each other's dead-letter queues, with queues that come
-// and go, move tasks, restarts, repairs, and transfers whose steps are lost, repeated and late. At any time each message that was
-// sent and not deleted is in exactly one place: in one queue, or on its way to one (G7).
-func TestAMovedMessageIsInOnePlace(t *testing.T) {
+// TestTransferExactlyOnce checks that every undeleted message is always in exactly one queue or transfer (G7). It runs
+// two shards whose queues dead-letter to each other, with queue deletions, move tasks, restarts, repairs, and lost,
+// duplicated and delayed transfer commands.
+func TestTransferExactlyOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newTwoShards(t)
 		actions := w.actions()
-		actions["forget"], actions["raise"] = w.forgetNumbers, w.raise
+		actions["lose transfer numbers"], actions["upgrade"] = w.loseTransferNumbers, w.upgrade
 		t.Repeat(actions)
 		w.finish(t)
 	})
 }
 
-// twoShards is two machines and the commands between them that are on their way, for ever.
+// twoShards holds two machines and every command sent between them, any of which may arrive again at any time.
 type twoShards struct {
 	stores   [2]*memoryStore
 	machines [2]*Machine
-	formats  [2]byte  // of the entries of each shard
-	names    []string // of the queues
+	formats  [2]byte  // each shard's entry format
+	names    []string // queue names
 	clock    wire.Time
 	entry    uint64
 	sent     int
-	places   map[string]int // messages that must be somewhere, by body
+	places   map[string]int // the messages that must exist, by body
 	handles  []heldHandle
 	accepts  []*AcceptCommand
 	settles  []*SettleCommand
-	settler  []uint32 // the shards of settles
-	splits   bool     // all queues begin in shard 0, and those of shard 1 go there later
-	steps    []leaveStep
+	settler  []uint32 // settler[i] is the shard that applies settles[i]
+	splits   bool     // if set, all queues start on shard 0 and some migrate to shard 1
+	steps    []migrationStep
 }
 
 type heldHandle struct{ queue, handle, body string }
 
-// actions are what tests do to the two shards at random.
+// actions returns the operations from which rapid chooses.
 func (w *twoShards) actions() map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
 		"": w.checkPlaces, "send": w.send, "receive": w.receive, "again": w.receive, "delete": w.deleteMessage, "gone": w.deleteQueue,
@@ -55,7 +55,7 @@ func (w *twoShards) actions() map[string]func(*rapid.T) {
 	}
 }
 
-// newTwoShards makes shards with queues of either type.
+// newTwoShards returns two shards with either standard or FIFO queues.
 func newTwoShards(t *rapid.T) *twoShards {
 	w := openTwoShards(t, "a", "b", "far-a", "far-b")
 	if rapid.Bool().Draw(t, "FIFO") {
@@ -67,7 +67,7 @@ func newTwoShards(t *rapid.T) *twoShards {
 	return w
 }
 
-// openTwoShards makes shards without queues.
+// openTwoShards returns two empty shards.
 func openTwoShards(t *rapid.T, names ...string) *twoShards {
 	w := &twoShards{clock: 1000, places: map[string]int{}, names: names}
 	for i := range w.machines {
@@ -78,7 +78,7 @@ func openTwoShards(t *rapid.T, names ...string) *twoShards {
 	return w
 }
 
-func (w *twoShards) raise(t *rapid.T) { w.formats[rapid.IntRange(0, 1).Draw(t, "shard")] = 2 }
+func (w *twoShards) upgrade(t *rapid.T) { w.formats[rapid.IntRange(0, 1).Draw(t, "shard")] = 2 }
 
 func (w *twoShards) open(t *rapid.T, shard uint32) {
 	c := Config{Account: pairAccount, Region: pairRegion, Shard: shard, ShardOf: scriptShard}
@@ -98,7 +98,7 @@ func (w *twoShards) open(t *rapid.T, shard uint32) {
 	w.machines[shard] = m
 }
 
-// home is the shard that a queue is in, or would be made in.
+// home returns the shard that serves a queue name.
 func (w *twoShards) home(name string) uint32 {
 	switch {
 	case !w.splits:
@@ -109,7 +109,7 @@ func (w *twoShards) home(name string) uint32 {
 	return 0
 }
 
-// apply carries out a command in a shard.
+// apply applies a command to a shard and checks the shard's consistency.
 func (w *twoShards) apply(t *rapid.T, shard uint32, cmd wire.Request) Result {
 	w.entry++
 	limits := DefaultLimits()
@@ -117,20 +117,20 @@ func (w *twoShards) apply(t *rapid.T, shard uint32, cmd wire.Request) Result {
 	s := Stamp{Time: w.clock, Limits: limits, Format: w.formats[shard]}
 	binary.BigEndian.PutUint64(s.Seed[:], w.entry)
 	m := w.machines[shard]
-	isRefusedWrongly := w.wrongRefusals(m, cmd)
+	checkRejections := w.rejectionCheck(m, cmd)
 	m.Begin(s)
 	result := m.Apply(cmd, true)
 	m.Flush()
 	if err := m.Check(); err != nil {
 		t.Fatalf("%s: %v", cmd.Action(), err)
 	}
-	isRefusedWrongly(t)
+	checkRejections(t)
 	return result
 }
 
-// wrongRefusals is called before a command. It returns a function that fails the test if a move was refused by it although its queue
-// exists.
-func (w *twoShards) wrongRefusals(m *Machine, cmd wire.Request) func(*rapid.T) {
+// rejectionCheck must be called before cmd is applied. The returned function fails the test if cmd has rejected a
+// transfer to an existing queue.
+func (w *twoShards) rejectionCheck(m *Machine, cmd wire.Request) func(*rapid.T) {
 	exists := func(name string) bool {
 		_, here := w.machines[0].names.Get(name)
 		_, there := w.machines[1].names.Get(name)
@@ -143,7 +143,7 @@ func (w *twoShards) wrongRefusals(m *Machine, cmd wire.Request) func(*rapid.T) {
 			box := m.inboxFrom(cmd.From)
 			for n := max(before.next(), cmd.First); n < box.next(); n++ {
 				if to := cmd.Transfers[n-cmd.First].Target; box.outcomes[n-box.first] == Rejected && exists(to) {
-					t.Fatalf("queue %s exists, and a message for it is refused", to)
+					t.Fatalf("a transfer to the existing queue %s was rejected", to)
 				}
 			}
 		}
@@ -158,7 +158,7 @@ func (w *twoShards) wrongRefusals(m *Machine, cmd wire.Request) func(*rapid.T) {
 		return func(t *rapid.T) {
 			for _, o := range passed {
 				if slices.Contains(w.bodies(t, o.Source), o.record.body) {
-					t.Fatalf("queue %s exists, and a message for it is back in queue %s", o.Target, o.Source)
+					t.Fatalf("a transfer to the existing queue %s returned to queue %s", o.Target, o.Source)
 				}
 			}
 		}
@@ -211,7 +211,7 @@ func (w *twoShards) receive(t *rapid.T) {
 	}
 }
 
-// deleteMessage deletes by any handle there ever was; whether it did is seen by the counters.
+// deleteMessage deletes with any handle issued so far, and uses the queue's counters to detect whether that removed a message.
 func (w *twoShards) deleteMessage(t *rapid.T) {
 	if len(w.handles) == 0 {
 		t.Skip("no handle")
@@ -226,7 +226,7 @@ func (w *twoShards) deleteMessage(t *rapid.T) {
 	}
 }
 
-// stored is how many messages a queue counts.
+// stored returns a queue's message count.
 func (w *twoShards) stored(name string) int {
 	q, ok := w.machines[w.home(name)].names.Get(name)
 	if !ok {
@@ -236,7 +236,7 @@ func (w *twoShards) stored(name string) int {
 }
 
 func (w *twoShards) deleteQueue(t *rapid.T) {
-	if rapid.IntRange(0, 2).Draw(t, "really") > 0 {
+	if rapid.IntRange(0, 2).Draw(t, "skip") > 0 {
 		return
 	}
 	ref := w.ref(t)
@@ -266,9 +266,9 @@ func (w *twoShards) advance(t *rapid.T) {
 
 func (w *twoShards) restart(t *rapid.T) { w.open(t, uint32(rapid.IntRange(0, 1).Draw(t, "shard"))) }
 
-// forgetNumbers lets everything arrive, and has shards that forget how many messages have gone or come.
-func (w *twoShards) forgetNumbers(t *rapid.T) {
-	if rapid.IntRange(0, 9).Draw(t, "really") > 0 {
+// loseTransferNumbers settles all transfers, deletes some outbox and inbox records, and repairs both shards.
+func (w *twoShards) loseTransferNumbers(t *rapid.T) {
+	if rapid.IntRange(0, 9).Draw(t, "skip") > 0 {
 		return
 	}
 	w.finish(t)
@@ -279,8 +279,8 @@ func (w *twoShards) forgetNumbers(t *rapid.T) {
 				store.Delete(key)
 			}
 		}
-		if hit, err := Repair(store, w.machines[shard].config, func() {}); err != nil || len(hit) > 0 {
-			t.Fatalf("repaired %+v, %v", hit, err)
+		if losses, err := Repair(store, w.machines[shard].config, func() {}); err != nil || len(losses) > 0 {
+			t.Fatalf("repaired %+v, %v", losses, err)
 		}
 	}
 	if err := ReconcileTransfers([]Store{w.stores[0], w.stores[1]}); err != nil {
@@ -292,57 +292,57 @@ func (w *twoShards) forgetNumbers(t *rapid.T) {
 
 func (w *twoShards) pack(t *rapid.T) {
 	shard := uint32(rapid.IntRange(0, 1).Draw(t, "shard"))
-	most := rapid.SampledFrom([]int{1, 1 << 20}).Draw(t, "bytes")
-	if cmd := w.nextTransfers(shard, most); cmd != nil {
+	limit := rapid.SampledFrom([]int{1, 1 << 20}).Draw(t, "bytes")
+	if cmd := w.nextTransfers(shard, limit); cmd != nil {
 		w.accepts = append(w.accepts, cmd)
 	}
 }
 
-func (w *twoShards) nextTransfers(shard uint32, most int) *AcceptCommand {
+func (w *twoShards) nextTransfers(shard uint32, limit int) *AcceptCommand {
 	if !slices.Contains(w.machines[shard].TransferTargets(), 1-shard) {
 		return nil
 	}
-	return w.machines[shard].NextTransfers(1-shard, most)
+	return w.machines[shard].NextTransfers(1-shard, limit)
 }
 
-// accept carries out any command that was ever made, and keeps the answer.
+// accept applies the latest or an earlier AcceptCommand and saves the response.
 func (w *twoShards) accept(t *rapid.T) {
 	if len(w.accepts) == 0 {
-		t.Skip("nothing is on its way")
+		t.Skip("no command was sent")
 	}
 	cmd := w.accepts[len(w.accepts)-1]
 	if rapid.Bool().Draw(t, "old") {
 		cmd = rapid.SampledFrom(w.accepts).Draw(t, "command")
 	}
-	answer := w.apply(t, cmd.To, cmd).Response.(*AcceptResponse)
-	w.settles = append(w.settles, &SettleCommand{To: cmd.To, First: answer.First, Outcomes: answer.Outcomes})
+	resp := w.apply(t, cmd.To, cmd).Response.(*AcceptResponse)
+	w.settles = append(w.settles, &SettleCommand{To: cmd.To, First: resp.First, Outcomes: resp.Outcomes})
 	w.settler = append(w.settler, cmd.From)
 }
 
-// settle carries out any answer that ever came.
+// settle applies the latest or an earlier response to its source shard.
 func (w *twoShards) settle(t *rapid.T) {
 	if len(w.settles) == 0 {
-		t.Skip("no answer")
+		t.Skip("no response")
 	}
 	i := len(w.settles) - 1
 	if rapid.Bool().Draw(t, "old") {
-		i = rapid.IntRange(0, i).Draw(t, "answer")
+		i = rapid.IntRange(0, i).Draw(t, "response")
 	}
 	w.forgetLost(w.settler[i], w.settles[i])
 	w.apply(t, w.settler[i], w.settles[i])
 }
 
-// forgetLost forgets the messages that were refused and whose queue is gone: they go with it.
+// forgetLost stops expecting the rejected messages whose source queue was deleted, since settling drops them.
 func (w *twoShards) forgetLost(shard uint32, cmd *SettleCommand) {
 	for i, outcome := range cmd.Outcomes {
 		value, err := w.stores[shard].Get(outboxEntryKey(nil, cmd.To, cmd.First+uint64(i)))
 		if err != nil || outcome == Accepted {
-			continue // settled before, or arrived
+			continue // already settled, or accepted
 		}
 		var o outboxEntry
 		codec.Read(value, &o)
-		if outcome == Forwarded && (shard == 0 || w.machines[1].taker(&o.Transfer) != nil) {
-			continue // it follows its queue
+		if outcome == Forwarded && (shard == 0 || w.machines[1].targetQueue(&o.Transfer) != nil) {
+			continue // the transfer is forwarded to the queue's new shard
 		}
 		if w.machines[shard].queues[o.origin] == nil {
 			delete(w.places, o.record.body)
@@ -366,8 +366,9 @@ func (w *twoShards) bodies(t *rapid.T, name string) (bodies []string) {
 	return bodies
 }
 
-// homeless are the messages on their way whose queue is gone and that no other one has taken or will take now. An archive leaves them out.
-func (w *twoShards) homeless() map[string]int {
+// orphans returns the messages in transfer whose source queue was deleted and whose target has rejected or would reject
+// them. A backup omits them.
+func (w *twoShards) orphans() map[string]int {
 	found := map[string]int{}
 	for shard, m := range w.machines {
 		other := w.machines[1-shard]
@@ -376,11 +377,11 @@ func (w *twoShards) homeless() map[string]int {
 			o, _ := m.outboxEntry(box.to, n)
 			_, exists := other.names.Get(o.Target)
 			_, here := m.names.Get(o.Target)
-			came, outcome := n < in.next(), Rejected
-			if exists = exists || here; came && n >= in.first {
+			arrived, outcome := n < in.next(), Rejected
+			if exists = exists || here; arrived && n >= in.first {
 				outcome = in.outcomes[n-in.first]
 			}
-			if m.queues[o.origin] == nil && (came && (outcome == Rejected || outcome == Forwarded && !exists) || !came && !exists) {
+			if m.queues[o.origin] == nil && (arrived && (outcome == Rejected || outcome == Forwarded && !exists) || !arrived && !exists) {
 				found[o.record.body]++
 			}
 		}
@@ -389,8 +390,8 @@ func (w *twoShards) homeless() map[string]int {
 }
 
 func (w *twoShards) checkPlaces(t *rapid.T) {
-	found := w.homeless()
-	var parts [2]*Backup // as if the shards were at different nodes
+	found := w.orphans()
+	var parts [2]*Backup // one backup per shard, as if they were on different nodes
 	for shard, m := range w.machines {
 		var err error
 		if parts[shard], err = NewBackup([]*Machine{m}, w.machines[1-shard].Summary()); err != nil {
@@ -412,24 +413,24 @@ func (w *twoShards) checkPlaces(t *rapid.T) {
 		part.InTransfer(func(a *BackupMessage) { found[a.Body]++ })
 	}
 	if fmt.Sprint(found) != fmt.Sprint(w.places) {
-		t.Fatalf("messages are in so many places: %v, should be %v", found, w.places)
+		t.Fatalf("copies per message: got %v, want %v", found, w.places)
 	}
 }
 
-// finish lets everything arrive: then nothing is on its way, and all is still there.
+// finish runs all transfers, tasks and migrations to completion, and checks that no message is lost or duplicated.
 func (w *twoShards) finish(t *rapid.T) {
 	for range 1000 {
 		w.clock += 100
 		moves := 0
 		for shard := range uint32(2) {
 			w.apply(t, shard, &TickCommand{})
-			if w.splits && w.leave(t) {
+			if w.splits && w.migrate(t) {
 				moves++
 			}
 			if cmd := w.nextTransfers(shard, 1<<20); cmd != nil {
 				moves++
-				answer := w.apply(t, cmd.To, cmd).Response.(*AcceptResponse)
-				settle := &SettleCommand{To: cmd.To, First: answer.First, Outcomes: answer.Outcomes}
+				resp := w.apply(t, cmd.To, cmd).Response.(*AcceptResponse)
+				settle := &SettleCommand{To: cmd.To, First: resp.First, Outcomes: resp.Outcomes}
 				w.forgetLost(shard, settle)
 				w.apply(t, shard, settle)
 			}
@@ -442,5 +443,5 @@ func (w *twoShards) finish(t *rapid.T) {
 			return
 		}
 	}
-	t.Fatal("something is still on its way")
+	t.Fatal("transfers, tasks or migrations did not finish")
 }

@@ -47,7 +47,7 @@ func (*GetUsersCommand) Resource() wire.Resource { return wire.Resource{} }
 func (m *Machine) putUsers(c *PutUsersCommand) Result {
 	if c.Version > m.users {
 		m.put(classKey(m.key[:0], shardKeyspace, classUsers), &c.Users)
-		m.takeUsers(c.Users)
+		m.setUsers(c.Users)
 	}
 	return m.getUsers(&GetUsersCommand{})
 }
@@ -60,8 +60,8 @@ func (m *Machine) getUsers(c *GetUsersCommand) Result {
 	return Result{Response: u}
 }
 
-// takeUsers notes the version of a document and reports it to Config.Users.
-func (m *Machine) takeUsers(u Users) {
+// setUsers records the version of the user database and passes the database to Config.Users.
+func (m *Machine) setUsers(u Users) {
 	if m.users = u.Version; m.config.Users != nil {
 		m.config.Users(u)
 	}

@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-func TestTheNewestDocumentOfUsersStays(t *testing.T) {
+func TestPutUsersKeepsNewestVersion(t *testing.T) {
 	store := newMemoryStore()
-	var told []Users
+	var notified []Users
 	open := func() *Machine {
-		m, err := Open(store, Config{Users: func(u Users) { told = append(told, u) }})
+		m, err := Open(store, Config{Users: func(u Users) { notified = append(notified, u) }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -18,7 +18,7 @@ func TestTheNewestDocumentOfUsersStays(t *testing.T) {
 	m := open()
 	for _, step := range []struct{ put, has Users }{
 		{Users{2, "a"}, Users{2, "a"}},
-		{Users{2, "b"}, Users{2, "a"}}, // somebody else was faster
+		{Users{2, "b"}, Users{2, "a"}}, // this put loses the compare-and-swap
 		{Users{1, "c"}, Users{2, "a"}},
 		{Users{3, "d"}, Users{3, "d"}},
 	} {
@@ -29,10 +29,10 @@ func TestTheNewestDocumentOfUsersStays(t *testing.T) {
 	m = open()
 	for after, want := range map[uint64]Users{2: {3, "d"}, 3: {3, ""}} {
 		if got := m.Read(&GetUsersCommand{After: after}).Response; *got.(*Users) != want {
-			t.Errorf("newer than %d is %v, want %v", after, got, want)
+			t.Errorf("GetUsers after version %d = %v, want %v", after, got, want)
 		}
 	}
-	if want := []Users{{}, {2, "a"}, {3, "d"}, {3, "d"}}; !slices.Equal(told, want) {
-		t.Errorf("told of %v, want %v", told, want)
+	if want := []Users{{}, {2, "a"}, {3, "d"}, {3, "d"}}; !slices.Equal(notified, want) {
+		t.Errorf("Config.Users received %v, want %v", notified, want)
 	}
 }

@@ -9,13 +9,29 @@ import (
 	"testing"
 )
 
-// contentsLine is a line of a table of contents in what a package says about itself: a file, or name_*.go for a family of them.
-var contentsLine = regexp.MustCompile(`(?m)^//\t(\S+\.go)\s`)
+// contentsRow matches a row of a package comment's file table and captures its files. A row is either a file and its description, or a
+// subject and a comma-separated list of files. name_*.go stands for a family of files.
+var contentsRow = regexp.MustCompile(`(?m)^//\t(?:[a-z ]+  )?(\S+\.go(?:, \S+\.go)*)[\s;]`)
+
+// listedFiles returns the files in a package comment's file table.
+func listedFiles(comment string) (listed []string) {
+	for _, row := range allOf(contentsRow, comment) {
+		listed = append(listed, strings.Split(row, ", ")...)
+	}
+	return listed
+}
+
+func TestContentsRowStyles(t *testing.T) {
+	got := listedFiles("// See x.go first.\n//\ta_*.go  like y.go\n//\tshard splits  b.go, c.go\n//\tencoding  d.go; a remark\n")
+	if want := []string{"a_*.go", "b.go", "c.go", "d.go"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
 
 func TestTablesOfContentsHaveEveryFile(t *testing.T) {
 	tables := 0
 	for _, about := range files(t, ".go") {
-		listed := allOf(contentsLine, read(t, about))
+		listed := listedFiles(read(t, about))
 		if filepath.Base(about) != "doc.go" || len(listed) == 0 {
 			continue
 		}

@@ -29,7 +29,7 @@ var choices = map[string][]ref{
 	"23": {script("fifo-retention")},
 	"24": {script("fifo-order")},
 	"25": {script("delay"), script("visibility")},
-	"26": {script("fair"), "node/queue TestFairQueuesFollowTheSpecification"},
+	"26": {script("fair"), "node/queue TestSpecFairQueues"},
 	"27": {script("dlq-local"), script("dlq-transfer"), "cmd/sqsd/e2e TestADeadLetterIsThereWhenTheReceiveIsAnswered"},
 	"28": {script("dlq-missing"), script("dlq-refused"), script("dlq-denied"), "cmd/sqsd/e2e TestADeniedDeadLetterIsDeliveredFromItsSource"},
 	"29": {script("dlq-local")},

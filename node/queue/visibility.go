@@ -7,6 +7,8 @@ import (
 	"sqsd/wire"
 )
 
+// This file has the commands that end or change a visibility timeout through a receipt handle: delete, change visibility and release.
+
 func (m *Machine) deleteMessage(q *queue, req *wire.DeleteMessageRequest) Result {
 	if err := m.delete(q, req.ReceiptHandle, rejectRequest); err != nil {
 		return rejected(err)
@@ -15,29 +17,29 @@ func (m *Machine) deleteMessage(q *queue, req *wire.DeleteMessageRequest) Result
 }
 
 func (m *Machine) deleteMessageBatch(q *queue, req *wire.DeleteMessageBatchRequest) Result {
-	answer := &wire.BatchResponse{}
+	resp := &wire.BatchResponse{}
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		err := e.Err
 		if err == nil {
 			err = m.delete(q, e.ReceiptHandle, rejectEntry)
 		}
-		addResult(answer, e.ID, err)
+		addResult(resp, e.ID, err)
 	}
-	return Result{Response: answer}
+	return Result{Response: resp}
 }
 
 // addResult adds the result of one entry to the response of a batch.
-func addResult(answer *wire.BatchResponse, id string, err *wire.Error) {
+func addResult(resp *wire.BatchResponse, id string, err *wire.Error) {
 	if err != nil {
-		answer.Failed = append(answer.Failed, failed(id, err))
+		resp.Failed = append(resp.Failed, failed(id, err))
 		return
 	}
-	answer.Successful = append(answer.Successful, wire.BatchResultEntry{ID: id})
+	resp.Successful = append(resp.Successful, wire.BatchResultEntry{ID: id})
 }
 
-// delete deletes the message of a current handle. Other handles delete nothing. That is an error only in a FIFO queue that
-// still has the message.
+// delete deletes a message if the receipt handle is current. An outdated handle is a no-op, except that a FIFO queue rejects it while the
+// message still exists.
 func (m *Machine) delete(q *queue, text string, reject rejecter) *wire.Error {
 	s, w, err := m.resolve(q, text)
 	if w == stale {
@@ -47,8 +49,8 @@ func (m *Machine) delete(q *queue, text string, reject rejecter) *wire.Error {
 	case w == current:
 		m.emit(q, s.ordinal, Event{Kind: Deleted})
 		q.Deleted++
-		g := m.takeOut(q, s)
-		g.letGo(s.ordinal)
+		g := m.detach(q, s)
+		g.unblock(s.ordinal)
 		m.erase(q, s)
 		m.updateGroup(q, g)
 	case w == stale && q.isFIFO:
@@ -65,19 +67,19 @@ func (m *Machine) changeVisibility(q *queue, req *wire.ChangeMessageVisibilityRe
 }
 
 func (m *Machine) changeVisibilityBatch(q *queue, req *wire.ChangeMessageVisibilityBatchRequest) Result {
-	answer := &wire.BatchResponse{}
+	resp := &wire.BatchResponse{}
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		err := e.Err
 		if err == nil {
 			err = m.setVisibility(q, e.ReceiptHandle, e.VisibilityTimeout.Value, rejectEntry)
 		}
-		addResult(answer, e.ID, err)
+		addResult(resp, e.ID, err)
 	}
-	return Result{Response: answer}
+	return Result{Response: resp}
 }
 
-// setVisibility hides the message of a current handle for some seconds, or makes it visible if they are 0.
+// setVisibility sets the visibility timeout of a message, whose handle must be current. Zero seconds make the message visible.
 func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rejecter) *wire.Error {
 	s, w, err := m.resolve(q, text)
 	switch {
@@ -85,7 +87,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rej
 		return err
 	case w == stale && q.isFIFO:
 		return reject(text, hasExpired)
-	case w != current: // the message is gone, or somebody else has received it
+	case w != current: // the message was removed or received again
 		return reject(text, isNotAvailable)
 	}
 	until := m.now + wire.Time(seconds)*second
@@ -93,15 +95,15 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rej
 		return wire.BadValue("VisibilityTimeout", strconv.Itoa(int(seconds)),
 			"Total VisibilityTimeout for the message is beyond the limit of 43200 seconds.")
 	}
-	m.hideAgain(q, s, until)
+	m.setDeadline(q, s, until)
 	if q.inFlight.len() > m.limits.MaxInFlight {
 		m.probe(probeInFlightExceeded)
 	}
 	return nil
 }
 
-// hideAgain changes the end of a visibility timeout. A message that is visible and stays so keeps its position.
-func (m *Machine) hideAgain(q *queue, s *state, until wire.Time) {
+// setDeadline changes the visibility deadline of a message. A message that is and remains visible keeps its position.
+func (m *Machine) setDeadline(q *queue, s *state, until wire.Time) {
 	m.emit(q, s.ordinal, Event{Kind: VisibilityChanged, Until: until})
 	if s.until <= m.now {
 		if until <= m.now {
@@ -109,7 +111,7 @@ func (m *Machine) hideAgain(q *queue, s *state, until wire.Time) {
 		}
 		m.probe(probeHiddenAgain)
 	}
-	g := m.takeOut(q, s)
+	g := m.detach(q, s)
 	s.until = until
 	if s.changed = s.attempt != 0 && m.format >= codec.FormatStrictReceiveRetries; !s.changed {
 		s.attempt = 0
@@ -118,7 +120,8 @@ func (m *Machine) hideAgain(q *queue, s *state, until wire.Time) {
 	m.updateGroup(q, g)
 }
 
-// ReleaseCommand makes messages visible again whose delivery never reached the client. It ignores stale receipt handles.
+// ReleaseCommand makes messages visible again after the response to their receive failed to reach the client. It
+// ignores stale receipt handles.
 type ReleaseCommand struct {
 	wire.Caller
 	QueueName string
@@ -135,8 +138,8 @@ func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 	for _, text := range cmd.Handles {
 		if s, w, _ := m.resolve(q, text); w == current && s.until > m.now {
 			m.probe(probeReleased)
-			s.attempt = 0 // nobody has changed it
-			m.hideAgain(q, s, m.now)
+			s.attempt = 0 // a release is not a client's change, so a retry counts as a new receive
+			m.setDeadline(q, s, m.now)
 		}
 	}
 	return done()
