@@ -140,7 +140,7 @@ func (r *restorer) begin(h Header) {
 	if shards := r.selection.Shards; len(shards) > 0 {
 		fmt.Fprintf(id, " %d of %d", slices.Compact(slices.Sorted(slices.Values(shards))), r.AllShards)
 	}
-	r.session = id.Sum32() | 1<<31
+	r.session = uint32(queue.ImportRoute(id.Sum32()))
 	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), wire.QueueARN(r.Region, r.Account, ""),
 		wire.TopicARN(h.Region, h.Account, ""), wire.TopicARN(r.Region, r.Account, ""))
 	for shard := range uint32(r.Shards) {

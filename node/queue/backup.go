@@ -190,7 +190,7 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 			}
 		}
 		for _, b := range m.outboxes.boxes {
-			shard, lane := TargetShard(b.to), b.to&deliveryLane
+			shard, lane := Route(b.to).Shard(), Route(b.to).lane()
 			if !slices.ContainsFunc(others, func(a ShardSummary) bool { return a.Shard == shard }) {
 				a.addTransfers(m, &ShardSummary{Shard: shard, From: []InboxSummary{{m.config.Shard | lane, m.recovery.base() + b.first, nil}}}, lane)
 			}

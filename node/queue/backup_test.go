@@ -39,7 +39,7 @@ func restored(t *testing.T, at wire.Time, queues []BackupQueue, messages []Backu
 	for _, q := range queues {
 		round(m, at, &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes, Tags: q.Tags})
 	}
-	cmd := &AcceptCommand{From: 1 << 31}
+	cmd := &AcceptCommand{From: uint32(ImportRoute(0))}
 	for i := range messages {
 		move, err := messages[i].Transfer()
 		if err != nil {

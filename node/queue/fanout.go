@@ -14,18 +14,6 @@ import (
 // A shortcut would let a message overtake earlier ones during a split. A delivery names everything that it needs, so it outlives its topic
 // and its subscription.
 
-// deliveryLane marks the outboxes and inboxes of deliveries, in place of a plain shard number. A backlog of deliveries thus delays neither
-// dead letters, move tasks nor splits.
-const deliveryLane uint32 = 1 << 30
-
-// lanes are the two kinds of outboxes.
-var lanes = [...]uint32{0, deliveryLane}
-
-// TargetShard returns the shard of an outbox from [Machine.TransferTargets].
-func TargetShard(outbox uint32) uint32 { return outbox &^ deliveryLane }
-
-func (b *outbox) hasDeliveries() bool { return b.to&deliveryLane != 0 }
-
 // delivery is the part of a [Transfer] that only a delivery has.
 type delivery struct {
 	deadLetterQueue string // empty if the subscription has none, or if the delivery is already addressed to it
@@ -108,9 +96,6 @@ func (m *Machine) addDeliveries(cmd *AcceptCommand, box outbox, maxBytes int) {
 func attributeBytes(r *message) int {
 	return wire.MessageSize(&wire.NewMessage{MessageAttributes: r.attributes})
 }
-
-// HasDeliveries reports whether the command carries messages from topics.
-func (c *AcceptCommand) HasDeliveries() bool { return c.From>>30 == 1 }
 
 // Judge authorizes each delivery on the target shard's leader. The decision depends on that node's settings, so the
 // command carries it to the replicas.
