@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -18,56 +17,55 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/testserver"
 	"sqsd/node/cluster"
 )
 
-const (
-	// dataVariable is the directory of a node's data in the environment, as containers have it.
-	dataVariable = "SQSD_DATA_DIR"
-)
+// dataVariable is the environment variable with a node's data directory. The container image sets it.
+const dataVariable = "SQSD_DATA_DIR"
 
-// addFlags declares those that commands have in common.
-func (s *session) addFlags(flags *pflag.FlagSet) {
-	s.adminFlags(flags)
-	s.outputFlag(flags)
+// adminClient calls the admin API of one node. It connects at its first request, after the flags have been parsed.
+type adminClient struct {
+	*target
+	defaultURL string
+	url        string
+	dataDir    string       // selects a node by its admin socket; if empty, url or a local node is used
+	http       *http.Client // nil until the first request
 }
 
-// adminFlags declares the flags that select a node's admin endpoint.
-func (s *session) adminFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.dataDir, "data-dir", "", "connect to the node with this data `directory`; requires the node's OS user or root "+
+// addFlags declares the flags that select a node's admin endpoint.
+func (c *adminClient) addFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&c.dataDir, "data-dir", "", "connect to the node with this data `directory`; requires the node's OS user or root "+
 		"(default: a local node whose data directory is accessible)")
-	flags.StringVar(&s.admin, "admin", value.Unquote(os.Getenv(config.AdminVariable)),
-		"`URL` of a node's admin endpoint (default: $"+config.AdminVariable+", or "+s.defaultAdmin+")")
-	flags.StringVar(&s.ca, "ca", "", "CA certificate `file` for HTTPS, if the system does not trust the server's CA")
+	flags.StringVar(&c.url, "admin", value.Unquote(os.Getenv(config.AdminVariable)),
+		"`URL` of a node's admin endpoint (default: $"+config.AdminVariable+", or "+c.defaultURL+")")
+	flags.StringVar(&c.ca, "ca", "", "CA certificate `file` for HTTPS, if the system does not trust the server's CA")
 }
 
-// connect creates the admin client. It prefers the admin socket of a local node, because only the socket serves every route.
-func (s *session) connect() (*http.Client, error) {
-	own, err := value.Path(cmp.Or(s.dataDir, os.Getenv(dataVariable)))
+// connect creates the HTTP client. It prefers the admin socket of a local node, because only the socket serves every route.
+func (c *adminClient) connect() (*http.Client, error) {
+	own, err := value.Path(cmp.Or(c.dataDir, os.Getenv(dataVariable)))
 	if err != nil {
 		return nil, fmt.Errorf("the data directory %w", err)
 	}
 	dirs := []string{own, "/var/lib/sqsd", "sqsd-data"} // the service's directory, and the default
 	switch {
-	case s.dataDir != "":
+	case c.dataDir != "":
 		dirs = []string{own}
-	case s.admin != "" || s.ca != "":
-		s.admin = cmp.Or(s.admin, s.defaultAdmin)
-		return s.reach(&s.admin)
+	case c.url != "" || c.ca != "":
+		c.url = cmp.Or(c.url, c.defaultURL)
+		return c.reach(&c.url)
 	case dirs[0] == "":
-		if err := s.checkEndpoint(); err != nil {
-			return s.reachTestServer(err)
+		if err := c.checkEndpoint(); err != nil {
+			return c.reachTestServer(err)
 		}
 	}
-	s.admin = s.defaultAdmin
+	c.url = c.defaultURL
 	where, transport := new(net.Dialer), http.DefaultTransport.(*http.Transport).Clone()
 	transport.DisableKeepAlives = true // a socket in a directory costs nothing to open
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -75,7 +73,7 @@ func (s *session) connect() (*http.Client, error) {
 			if dir == "" {
 				continue
 			}
-			if conn, err := where.DialContext(ctx, "unix", admin.Socket(dir)); err == nil || s.dataDir != "" {
+			if conn, err := where.DialContext(ctx, "unix", admin.Socket(dir)); err == nil || c.dataDir != "" {
 				return conn, err
 			}
 		}
@@ -86,8 +84,8 @@ func (s *session) connect() (*http.Client, error) {
 
 // checkEndpoint prevents falling back to the default admin endpoint when the SQS endpoint is not the default: the default admin endpoint
 // may belong to another server.
-func (s *session) checkEndpoint() error {
-	endpoint := s.sqsEndpoint()
+func (c *adminClient) checkEndpoint() error {
+	endpoint := c.sqsEndpoint()
 	if u, err := url.Parse(withScheme(endpoint)); err == nil && cluster.IsLoopback(u.Hostname()) && u.Port() == defaultPort {
 		return nil
 	}
@@ -95,14 +93,10 @@ func (s *session) checkEndpoint() error {
 		"or its --admin-listen address with --admin or %s", endpoint, config.AdminVariable)
 }
 
-func (s *session) sqsEndpoint() string {
-	return cmp.Or(s.endpoint, os.Getenv("AWS_ENDPOINT_URL_SQS"), os.Getenv("AWS_ENDPOINT_URL"), defaultEndpoint)
-}
-
 // reachTestServer connects to a local server in test mode, which serves the admin API on its SQS endpoint. For any other server it returns
 // the given error.
-func (s *session) reachTestServer(otherwise error) (*http.Client, error) {
-	u, err := url.Parse(withScheme(s.sqsEndpoint()))
+func (c *adminClient) reachTestServer(otherwise error) (*http.Client, error) {
+	u, err := url.Parse(withScheme(c.sqsEndpoint()))
 	if err != nil || !cluster.IsLoopback(u.Hostname()) {
 		return nil, otherwise
 	}
@@ -111,43 +105,13 @@ func (s *session) reachTestServer(otherwise error) (*http.Client, error) {
 	if err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusOK {
 		return nil, otherwise
 	}
-	s.admin = control
-	return s.reach(&s.admin)
-}
-
-func withScheme(server string) string {
-	server = value.Unquote(server)
-	if strings.Contains(server, "://") {
-		return server
-	}
-	return "http://" + server
-}
-
-// reach creates an HTTP client for a server URL. With --ca, it switches the URL to HTTPS.
-func (s *session) reach(server *string) (*http.Client, error) {
-	*server = withScheme(*server)
-	if s.ca != "" {
-		*server = strings.Replace(*server, "http://", "https://", 1)
-	}
-	u, err := url.Parse(*server)
-	if err != nil {
-		return nil, err
-	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig, err = certs.ClientConfig(s.ca, u.Hostname())
-	return &http.Client{Transport: transport}, err
-}
-
-var errUnknownCA = errors.New("the server's certificate is signed by an unknown CA: specify the CA certificate with --ca")
-
-func isUnknownCA(err error) bool {
-	var unknown x509.UnknownAuthorityError
-	return errors.As(err, &unknown)
+	c.url = control
+	return c.reach(&c.url)
 }
 
 // getJSON sends a GET request to the admin API and decodes the response.
-func (s *session) getJSON(cmd *cobra.Command, path string, result any) error {
-	resp, err := s.adminRequest(cmd, http.MethodGet, path, nil)
+func (c *adminClient) getJSON(ctx context.Context, path string, result any) error {
+	resp, err := c.request(ctx, http.MethodGet, path, nil)
 	return read(resp, err, result)
 }
 
@@ -163,30 +127,30 @@ func read(resp *http.Response, err error, result any) error {
 type unknownOutcome struct{ error }
 
 // change sends a POST request to the admin API. If the outcome is unknown, the error says so and ends with the advice in shown.
-func (s *session) change(cmd *cobra.Command, path string, body io.Reader, shown string) (*http.Response, error) {
-	resp, err := s.adminRequest(cmd, http.MethodPost, path, body)
+func (c *adminClient) change(ctx context.Context, path string, body io.Reader, shown string) (*http.Response, error) {
+	resp, err := c.request(ctx, http.MethodPost, path, body)
 	if _, open := errors.AsType[unknownOutcome](err); open {
 		err = fmt.Errorf("%s; the change may still take effect: %s", strings.TrimSuffix(err.Error(), "."), shown)
 	}
 	return resp, err
 }
 
-// adminRequest sends a request to the admin API. Any status but 200 is an error. The caller must close the response body.
-func (s *session) adminRequest(cmd *cobra.Command, method, path string, body io.Reader) (*http.Response, error) {
-	if s.adminClient == nil {
-		client, err := s.connect()
+// request sends a request to the admin API. Any status but 200 is an error. The caller must close the response body.
+func (c *adminClient) request(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
+	if c.http == nil {
+		client, err := c.connect()
 		if err != nil {
 			return nil, err
 		}
-		s.adminClient = client
+		c.http = client
 	}
 	var sent atomic.Bool
-	ctx := httptrace.WithClientTrace(cmd.Context(), &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }})
-	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(s.admin, "/")+path, body)
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }})
+	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.url, "/")+path, body)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := s.adminClient.Do(req)
+	resp, err := c.http.Do(req)
 	switch {
 	case err != nil && method != http.MethodGet && sent.Load():
 		return nil, unknownOutcome{fmt.Errorf("no response from the node: %w", err)}
@@ -194,11 +158,11 @@ func (s *session) adminRequest(cmd *cobra.Command, method, path string, body io.
 		return nil, errUnknownCA
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("the admin socket requires the node's OS user or root: run the command as that user or with sudo: %w", err)
-	case err != nil && s.dataDir != "":
-		return nil, fmt.Errorf("no node is running on %s, or it is still starting or waiting to join: %w", s.dataDir, err)
+	case err != nil && c.dataDir != "":
+		return nil, fmt.Errorf("no node is running on %s, or it is still starting or waiting to join: %w", c.dataDir, err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot reach the admin endpoint at %s: specify the node's --admin-listen address with --admin, "+
-			"or its data directory with --data-dir: %w", s.admin, err)
+			"or its data directory with --data-dir: %w", c.url, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		defer resp.Body.Close()

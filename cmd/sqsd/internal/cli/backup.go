@@ -50,7 +50,7 @@ out; the file and the summary name them and their queues.`,
 			var missing missingShards
 			out, shown := newOutput(cmd, args[0]), newProgress(cmd.ErrOrStderr(), "backed up")
 			err := writeBackup(out, func(w io.Writer) error {
-				resp, err := s.adminRequest(cmd, http.MethodGet, "/archive?"+query.Encode(), nil)
+				resp, err := s.admin.request(cmd.Context(), http.MethodGet, "/archive?"+query.Encode(), nil)
 				if err != nil {
 					return err
 				}
@@ -69,7 +69,7 @@ out; the file and the summary name them and their queues.`,
 	}
 	cmd.Flags().BoolVar(&queuesOnly, "only-queues", false, "back up queue definitions only, without messages")
 	cmd.Flags().BoolVar(&partial, "partial", false, "leave out unavailable shards instead of failing")
-	s.adminFlags(cmd.Flags())
+	s.admin.addFlags(cmd.Flags())
 	return interruptible(cmd)
 }
 
@@ -152,7 +152,7 @@ After sqsd recover has restarted shards empty, --shard restores their queues and
 	flags.StringSliceVar(&shards, "shard", nil, "restore only the queues that belong to the shard with this `ID` (repeatable)")
 	flags.StringVar(&choice.Again, "again", "", "also restore messages that were imported before; to resume such an import, pass its `label`")
 	flags.Lookup("again").NoOptDefVal = randomLabel
-	s.adminFlags(flags)
+	s.admin.addFlags(flags)
 	return interruptible(cmd)
 }
 
@@ -162,7 +162,7 @@ const randomLabel = "new"
 // importableShards parses the values of --shard, and checks that those shards can accept an import.
 func (s *session) importableShards(cmd *cobra.Command, values []string) (shards []node.ShardID, err error) {
 	var now admin.Status
-	switch err := s.getJSON(cmd, "/status", &now); {
+	switch err := s.admin.getJSON(cmd.Context(), "/status", &now); {
 	case err != nil:
 		return nil, err
 	case len(now.ShardList) == 0: // it would ignore the selection and restore everything
@@ -209,7 +209,8 @@ func (s *session) restore(cmd *cobra.Command, name string, in io.Reader, choice 
 	shown, query := newProgress(cmd.ErrOrStderr(), "uploaded"), shardQuery(choice.Shards)
 	query["queue"], query["again"] = choice.Queues, []string{choice.Again}
 	var got backup.Restored
-	resp, err := s.change(cmd, "/archive?"+query.Encode(), io.TeeReader(in, shown), "retry the import, which is idempotent")
+	resp, err := s.admin.change(cmd.Context(), "/archive?"+query.Encode(), io.TeeReader(in, shown),
+		"retry the import, which is idempotent")
 	err = read(resp, err, &got)
 	shown.end()
 	if err != nil && choice.Again != "" {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"text/tabwriter"
 	"time"
 
@@ -18,18 +17,14 @@ import (
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
 )
 
-// session holds the connection settings and the output format of a command.
+// session holds the clients and the output format of a command.
 type session struct {
-	defaultAdmin string // URL of the default admin endpoint
-	admin        string
-	dataDir      string // selects a node by its admin socket; if empty, admin or a local node is used
-	ca           string // CA certificate file; if empty, the system's CAs are used
-	endpoint     string
-	output       format
+	target
+	output format
 
-	adminClient *http.Client // nil until the first admin request
-	sqs         *sqs.Client  // nil for all but "sqsd queue" and "sqsd topic"
-	keyless     bool         // no credentials were found
+	admin   adminClient
+	sqs     *sqs.Client // nil for all but "sqsd queue" and "sqsd topic"
+	keyless bool        // no credentials were found
 
 	// What peeks have learned from a server in test mode.
 	clockLead time.Duration
@@ -38,12 +33,19 @@ type session struct {
 
 // subcommands returns all subcommands. admin is the default address of the admin endpoint.
 func subcommands(admin string) []*cobra.Command {
-	s := &session{defaultAdmin: "http://" + admin}
+	s := &session{}
+	s.admin = adminClient{target: &s.target, defaultURL: "http://" + admin}
 	return []*cobra.Command{
 		s.queue(), s.topic(), s.user(), s.key(), s.access(), s.members(), s.shards(),
 		s.health(), s.status(), s.doctor(), s.trace(),
 		s.backup(), s.importFile(), s.recoverShards(), export(), s.check(), cert(),
 	}
+}
+
+// addFlags declares the flags that most commands have.
+func (s *session) addFlags(flags *pflag.FlagSet) {
+	s.admin.addFlags(flags)
+	s.outputFlag(flags)
 }
 
 // group makes a command that only has subcommands.

@@ -81,7 +81,7 @@ func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
 
 // listAllQueues fetches every queue of the reachable shards, allowing for some that were created since the status.
 func (s *session) listAllQueues(cmd *cobra.Command, f *doctor.Facts) error {
-	return s.getJSON(cmd, fmt.Sprintf("/queues?partial=true&limit=%d", f.Queues+admin.MaxQueues), &f.QueueList)
+	return s.admin.getJSON(cmd.Context(), fmt.Sprintf("/queues?partial=true&limit=%d", f.Queues+admin.MaxQueues), &f.QueueList)
 }
 
 // listAllTopics fetches the topics of the reachable shards. A server that reports none may predate the route.
@@ -89,7 +89,7 @@ func (s *session) listAllTopics(cmd *cobra.Command, f *doctor.Facts) error {
 	if f.Topics == 0 {
 		return nil
 	}
-	return s.getJSON(cmd, "/topics?partial=true", &f.TopicList)
+	return s.admin.getJSON(cmd.Context(), "/topics?partial=true", &f.TopicList)
 }
 
 // report prints what a command has looked at, and then what is wrong, which decides on the exit code.

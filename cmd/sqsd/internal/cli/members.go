@@ -29,7 +29,7 @@ unreachable. To add a node, start it with --join.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var now membership.ClusterStatus
-			if err := s.getJSON(cmd, "/members", &now); err != nil {
+			if err := s.admin.getJSON(cmd.Context(), "/members", &now); err != nil {
 				return err
 			}
 			return s.print(cmd, now, func(w io.Writer) { printMembers(w, &now) })
@@ -63,7 +63,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 				change = "empty"
 			}
 			path := fmt.Sprintf("/members/%s/%d?within=%v", change, id, timeout) // every release understands "within"
-			resp, err := s.change(cmd, path, nil, "retry the command")
+			resp, err := s.admin.change(cmd.Context(), path, nil, "retry the command")
 			if err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 // confirmLoss asks whether a node is to leave the cluster, if it is there.
 func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 	var now membership.ClusterStatus
-	if err := s.getJSON(cmd, "/members", &now); err != nil {
+	if err := s.admin.getJSON(cmd.Context(), "/members", &now); err != nil {
 		return err
 	}
 	stay, known, votes := 0, false, false

@@ -79,7 +79,7 @@ func (s *session) peeker(cmd *cobra.Command, queue string) triage.Peek {
 	return func(after uint64, limit int32) (*wire.PeekResponse, error) {
 		// Every release understands "most".
 		page := &admin.Peeked{}
-		err := s.getJSON(cmd, fmt.Sprintf("%s/messages?after=%d&most=%d", queuePath(queue), after, limit), page)
+		err := s.admin.getJSON(cmd.Context(), fmt.Sprintf("%s/messages?after=%d&most=%d", queuePath(queue), after, limit), page)
 		if page.Now != 0 {
 			s.clockLead = time.Until(time.UnixMilli(int64(page.Now)))
 			maps.Copy(s.timelines, page.Timelines)

@@ -72,7 +72,7 @@ func (r *recoverCommand) run() error {
 		return err
 	}
 	var plan admin.RecoveryPlan
-	if err := r.getJSON(r.cmd, "/recovery", &plan); err != nil {
+	if err := r.admin.getJSON(r.cmd.Context(), "/recovery", &plan); err != nil {
 		return err
 	}
 	if r.noBackup {
@@ -146,7 +146,7 @@ func (r *recoverCommand) confirm(plan *recovery.Plan) error {
 func (r *recoverCommand) execute(confirmed recovery.Confirmation) error {
 	body, _ := json.Marshal(confirmed) // cannot fail
 	query := url.Values{"timeout": {r.timeout.String()}}
-	resp, err := r.change(r.cmd, "/recovery?"+query.Encode(), bytes.NewReader(body), "retry the command")
+	resp, err := r.admin.change(r.cmd.Context(), "/recovery?"+query.Encode(), bytes.NewReader(body), "retry the command")
 	if err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (r *recoverCommand) resume(plan *recovery.Plan) error {
 	}
 	summary := "No shard waits for an import."
 	if len(plan.Import) > 0 {
-		resp, err := r.change(r.cmd, "/recovery/resume?"+shardQuery(plan.Import).Encode(), nil, "retry the command")
+		resp, err := r.admin.change(r.cmd.Context(), "/recovery/resume?"+shardQuery(plan.Import).Encode(), nil, "retry the command")
 		if err != nil {
 			return err
 		}
@@ -195,10 +195,10 @@ func shardQuery(shards []node.ShardID) url.Values {
 
 // forNode makes a suggested command address the same node as this one.
 func (s *session) forNode(command string) string {
-	if s.dataDir == "" {
+	if s.admin.dataDir == "" {
 		return command
 	}
-	return command + " --data-dir " + text.ShellQuote(s.dataDir)
+	return command + " --data-dir " + text.ShellQuote(s.admin.dataDir)
 }
 
 func printPlan(w io.Writer, plan *admin.RecoveryPlan) {

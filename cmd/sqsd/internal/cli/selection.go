@@ -133,7 +133,7 @@ func (s *session) postSelection(cmd *cobra.Command, queue, route string, selecti
 	if err != nil {
 		return err
 	}
-	resp, err := s.change(cmd, queuePath(queue)+route, bytes.NewReader(body), "check with sqsd queue peek")
+	resp, err := s.admin.change(cmd.Context(), queuePath(queue)+route, bytes.NewReader(body), "check with sqsd queue peek")
 	return read(resp, err, result)
 }
 

@@ -47,7 +47,7 @@ The command only reports progress: the split continues if the command is interru
 			if err != nil || wanted < 1 {
 				return fmt.Errorf("invalid number of shards %q: must be a positive integer", args[0])
 			}
-			resp, err := s.change(cmd, fmt.Sprintf("/shards?number=%d", wanted), nil, "check with sqsd shards")
+			resp, err := s.admin.change(cmd.Context(), fmt.Sprintf("/shards?number=%d", wanted), nil, "check with sqsd shards")
 			if err != nil {
 				return err
 			}
@@ -99,7 +99,7 @@ func splitBytes(toMove, copied uint64) string {
 
 func (s *session) shardsNow(cmd *cobra.Command) (shardsNow, error) {
 	var now admin.Status
-	err := s.getJSON(cmd, "/status", &now)
+	err := s.admin.getJSON(cmd.Context(), "/status", &now)
 	return shardsNow{now.Shards, now.ToMove, now.TargetShards, now.SplitWaitsFor(), now.BytesToMove, now.BytesCopied, now.Splitting}, err
 }
 
@@ -128,7 +128,7 @@ func (s *session) awaitShards(cmd *cobra.Command, wanted int) error {
 // listShards prints all shards, or the shard of a queue.
 func (s *session) listShards(cmd *cobra.Command, queue string) error {
 	var now admin.Status
-	if err := s.getJSON(cmd, "/status", &now); err != nil {
+	if err := s.admin.getJSON(cmd.Context(), "/status", &now); err != nil {
 		return err
 	}
 	shards := now.ShardList

@@ -64,7 +64,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 // clusterFacts fetches the cluster status for the doctor's checks.
 func (s *session) clusterFacts(cmd *cobra.Command) *doctor.Facts {
 	f := &doctor.Facts{}
-	f.Err = s.getJSON(cmd, "/status", &f.Status)
+	f.Err = s.admin.getJSON(cmd.Context(), "/status", &f.Status)
 	return f
 }
 
@@ -119,7 +119,7 @@ func (s *session) health() *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.endpoint = defaultEndpoint // a container asks its own node, whatever server its environment names
-			resp, err := s.adminRequest(cmd, http.MethodGet, "/health/ready", nil)
+			resp, err := s.admin.request(cmd.Context(), http.MethodGet, "/health/ready", nil)
 			if err != nil {
 				return err
 			}
@@ -128,7 +128,7 @@ func (s *session) health() *cobra.Command {
 			return err
 		},
 	}
-	s.adminFlags(cmd.Flags())
+	s.admin.addFlags(cmd.Flags())
 	return cmd
 }
 
@@ -144,7 +144,7 @@ The times exclude decoding the request and writing the response.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			query := url.Values{"every": {strconv.Itoa(int(every))}, "for": {long.String()}} // every release understands "every"
 			var traces []admin.ActionTrace
-			if err := s.getJSON(cmd, "/trace?"+query.Encode(), &traces); err != nil {
+			if err := s.admin.getJSON(cmd.Context(), "/trace?"+query.Encode(), &traces); err != nil {
 				return err
 			}
 			return s.print(cmd, traces, func(w io.Writer) { printTraces(w, traces) })

@@ -79,7 +79,7 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 		return err
 	}
 	var now admin.Users
-	resp, err := s.change(cmd, "/users", bytes.NewReader(body), "check with sqsd user list and sqsd key list")
+	resp, err := s.admin.change(cmd.Context(), "/users", bytes.NewReader(body), "check with sqsd user list and sqsd key list")
 	if err := read(resp, err, &now); err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (s *session) listUsers() *cobra.Command {
 // showUsers prints the users as JSON, or by text.
 func (s *session) showUsers(cmd *cobra.Command, text func(io.Writer, []*users.User)) error {
 	var now admin.Users
-	if err := s.getJSON(cmd, "/users", &now); err != nil {
+	if err := s.admin.getJSON(cmd.Context(), "/users", &now); err != nil {
 		return err
 	}
 	if err := s.print(cmd, now, func(w io.Writer) { text(w, now.All) }); err != nil {
@@ -160,7 +160,7 @@ anyone who can read it can act as these users. The command also works on a node 
 			var now admin.Users
 			out := newOutput(cmd, args[0])
 			err := out.Write(func(w io.Writer) error {
-				if err := s.getJSON(cmd, "/users/secrets", &now); err != nil {
+				if err := s.admin.getJSON(cmd.Context(), "/users/secrets", &now); err != nil {
 					return err
 				}
 				saved := userFile{Warning: "this file contains secret keys: anyone who can read it can act as these users"}
@@ -236,7 +236,7 @@ Without --key, the request is treated as unsigned.`,
 				"key": {key}, "action": {action}, "queue": {queue}, "topic": {topic}, "from": {from}, "tls": {strconv.FormatBool(tls)},
 			}
 			var found auth.Explanation
-			if err := s.getJSON(cmd, "/access?"+query.Encode(), &found); err != nil {
+			if err := s.admin.getJSON(cmd.Context(), "/access?"+query.Encode(), &found); err != nil {
 				return err
 			}
 			return s.print(cmd, found, func(w io.Writer) {
