@@ -14,7 +14,8 @@ import (
 var bugs = map[string]bug{
 	"does a job twice": notIdempotent, "deletes first": deletesFirst, "trusts the visibility timeout": trustsTimeout,
 	"ignores failed entries": ignoresFailed, "trusts the order": trustsOrder, "trusts the counters": trustsCounters,
-	"stops at an empty answer": stopsAtEmpty, "gives up": givesUp, "leaves what is done": skipsDone, "remembers what is undone": remembersUndone,
+	"stops at an empty answer": stopsAtEmpty, "gives up": givesUp, "leaves what is done": skipsDone,
+	"remembers what is undone": remembersUndone,
 }
 
 const items, changes = 4, 3

@@ -27,7 +27,9 @@ func TestAnotherModuleTakesThePackageFromAGitServer(t *testing.T) {
 	if err := os.CopyFS(module, os.DirFS("testdata/module")); err != nil {
 		t.Fatal(err)
 	}
-	repository := []string{"--git-dir", filepath.Join(server, "tools/sqsd.git"), "--work-tree", root, "-c", "user.name=test", "-c", "user.email="}
+	repository := []string{
+		"--git-dir", filepath.Join(server, "tools/sqsd.git"), "--work-tree", root, "-c", "user.name=test", "-c", "user.email=",
+	}
 	m.run("git", "init", "-q", "--bare", "--initial-branch=main", repository[1])
 	m.run("git", append(repository, "-C", root, "add", "-A")...)
 	m.run("git", append(repository, "commit", "-q", "-m", "as it is here")...)

@@ -69,8 +69,8 @@ func (p pairs) Set(text string) error {
 	return nil
 }
 
-// isList tells a=1,b=2 from a value with commas and equals signs in it, such as url=http://x/?a=1,b=2, or with several lines. Quotes around a
-// pair say so as well.
+// isList distinguishes a=1,b=2 from one value that contains commas and equals signs, such as url=http://x/?a=1,b=2, or has several lines.
+// Quotes around a pair also indicate a list.
 func isList(text string, list []string) bool {
 	if strings.HasPrefix(text, `"`) {
 		return true

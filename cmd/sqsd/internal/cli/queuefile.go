@@ -192,7 +192,9 @@ func (s *session) exportQueues() *cobra.Command {
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			list := []any{}
-			pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{QueueNamePrefix: aws.String(first(args)), MaxResults: aws.Int32(perPage)})
+			pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{
+				QueueNamePrefix: aws.String(first(args)), MaxResults: aws.Int32(perPage),
+			})
 			for pages.HasMorePages() {
 				page, err := pages.NextPage(cmd.Context())
 				if err != nil {

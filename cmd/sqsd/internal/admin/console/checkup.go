@@ -9,8 +9,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 )
 
-// checkup finds out how the cluster is, and what is wrong with it. Everybody who looks at a page within a second is told the same, so that many
-// open pages ask the other nodes no more than one.
+// checkup caches the cluster's status and problems for a second, so that many open pages query the other nodes no more often than one.
 type checkup struct {
 	status func(context.Context) (admin.Status, error)
 

@@ -33,7 +33,10 @@ var columns = []column{
 	{"delayed", "Delayed", "wide", each(func(_ *watch, q *node.QueueStatus) float64 { return float64(q.Delayed) })},
 	{"age", "Oldest", "", ages},
 	{"sent", "Sent/s", "wide", each(func(w *watch, q *node.QueueStatus) float64 { sent, _ := ratesOf(w.trend(q.Name)); return sent })},
-	{"deleted", "Deleted/s", "wide", each(func(w *watch, q *node.QueueStatus) float64 { _, deleted := ratesOf(w.trend(q.Name)); return deleted })},
+	{"deleted", "Deleted/s", "wide", each(func(w *watch, q *node.QueueStatus) float64 {
+		_, deleted := ratesOf(w.trend(q.Name))
+		return deleted
+	})},
 }
 
 func each(value func(*watch, *node.QueueStatus) float64) func(*watch, []*node.QueueStatus) []float64 {

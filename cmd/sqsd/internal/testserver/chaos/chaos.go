@@ -67,7 +67,8 @@ func (in *Injector) Stop() {
 
 // Do implements wire.Backend.
 func (in *Injector) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
-	if _, isPublish := req.(*wire.PublishRequest); req.Resource().Kind == wire.TopicKind && !isPublish { // some share a name with an SQS action
+	if _, isPublish := req.(*wire.PublishRequest); req.Resource().Kind == wire.TopicKind && !isPublish {
+		// Some of these actions share a name with an SQS action.
 		return in.node.Do(ctx, req)
 	}
 	if err := in.failIfAimed(req); err != nil {
