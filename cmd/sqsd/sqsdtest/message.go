@@ -3,6 +3,7 @@ package sqsdtest
 import (
 	"time"
 
+	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/wire"
 )
 
@@ -16,6 +17,17 @@ type Message struct {
 	// Attributes are the system attributes, such as ApproximateReceiveCount and MessageGroupId.
 	Attributes map[string]string
 	// MessageAttributes are the values of the attributes that the sender set.
+	MessageAttributes map[string]string
+	// Notification is the content of Body if that is an SNS envelope, and otherwise nil.
+	Notification *Notification
+}
+
+// Notification is a message as it was published to a topic.
+type Notification struct {
+	TopicARN          string
+	ID                string // the ID that Publish returned
+	Subject           string
+	Message           string
 	MessageAttributes map[string]string
 }
 
@@ -32,7 +44,7 @@ const (
 func message(seen *wire.PeekedMessage) Message {
 	m := Message{
 		ID: seen.Message.MessageID, Body: seen.Message.Body, State: State(seen.State.String()),
-		Attributes: map[string]string{}, MessageAttributes: map[string]string{},
+		Attributes: map[string]string{}, MessageAttributes: attributeValues(seen.Message.MessageAttributes),
 	}
 	if seen.State != wire.Visible {
 		m.Until = time.UnixMilli(int64(seen.Until))
@@ -40,8 +52,16 @@ func message(seen *wire.PeekedMessage) Message {
 	for _, a := range seen.Message.Attributes {
 		m.Attributes[a.Name] = a.Value
 	}
-	for _, a := range seen.Message.MessageAttributes {
-		m.MessageAttributes[a.Name] = a.StringValue + string(a.BinaryValue)
+	if n := triage.ParseNotification(m.Body); n != nil {
+		m.Notification = &Notification{n.TopicARN, n.MessageID, n.Subject, n.Message, attributeValues(n.MessageAttributes)}
 	}
 	return m
+}
+
+func attributeValues(attributes wire.MessageAttributes) map[string]string {
+	values := map[string]string{}
+	for _, a := range attributes {
+		values[a.Name] = a.StringValue + string(a.BinaryValue)
+	}
+	return values
 }

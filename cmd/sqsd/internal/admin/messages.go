@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -29,6 +30,8 @@ type TestMode interface {
 // Peeked is a page of a queue's messages.
 type Peeked struct {
 	wire.PeekResponse
+	// Notifications has the content of SNS envelopes, by message ID. It doubles their size, so it requires unwrap=true.
+	Notifications map[string]*triage.Notification `json:",omitempty"`
 	// Only in test mode:
 	Now       wire.Time                    `json:",omitzero"`
 	Timelines map[string]timeline.Timeline `json:",omitzero"` // by message ID
@@ -50,11 +53,23 @@ func (n *Node) peek(r *http.Request) (_ *Peeked, err error) {
 		}
 		req.MaxResults = wire.Int(int32(n))
 	}
+	unwrap, err := strconv.ParseBool(cmp.Or(r.FormValue("unwrap"), "false"))
+	if err != nil {
+		return nil, wire.Errorf(wire.InvalidParameterValue, "invalid unwrap %q: must be true or false", r.FormValue("unwrap"))
+	}
 	found, rejected := n.do(r)(req)
 	if rejected != nil {
 		return nil, rejected
 	}
 	page := &Peeked{PeekResponse: *found.(*wire.PeekResponse)}
+	if unwrap {
+		page.Notifications = map[string]*triage.Notification{}
+		for _, m := range page.Messages {
+			if content := triage.ParseNotification(m.Message.Body); content != nil {
+				page.Notifications[m.Message.MessageID] = content
+			}
+		}
+	}
 	if n.Test != nil {
 		page.Now, page.Timelines = n.Test.Now(), map[string]timeline.Timeline{}
 		for i := range page.Messages {

@@ -28,8 +28,8 @@ func (s *session) peek() *cobra.Command {
 		Use: "peek QUEUE", Short: "Show, search or follow messages without receiving them",
 		Long: `Shows visible, in-flight and delayed messages in the order in which they were sent. Peeking changes neither their
 visibility nor their receive count. Each message has a position; pass it to --after to show the next page.
-The body comes last, marked with "|" if it has several lines. Base64 is decoded and control characters are escaped;
---output json has the exact text.
+The body comes last, marked with "|" if it has several lines. A message from a topic appears without its envelope,
+base64 is decoded and control characters are escaped; --output json has the exact text.
 
 --follow shows new messages until interrupted, or with --after all messages after that position. It can miss a message
 that a consumer deletes at once.`,
@@ -128,16 +128,17 @@ type peekOutput struct {
 
 type peekedOutput struct {
 	wire.PeekedMessage
-	DecodedBody string           `json:",omitzero"`
-	Match       triage.Excerpt   `json:",omitzero"`
-	Timeline    []timeline.Event `json:",omitzero"` // in test mode
+	Notification *triage.Notification `json:",omitzero"`
+	DecodedBody  string               `json:",omitzero"`
+	Match        triage.Excerpt       `json:",omitzero"`
+	Timeline     []timeline.Event     `json:",omitzero"` // in test mode
 }
 
 func (s *session) peekOutput(found triage.Results) peekOutput {
 	out := peekOutput{More: found.More}
 	for _, m := range found.Messages {
-		shown := peekedOutput{PeekedMessage: m.PeekedMessage, Timeline: s.timelines[m.Message.MessageID].Events}
-		if m.Body.Decoded {
+		shown := peekedOutput{PeekedMessage: m.PeekedMessage, Notification: m.Notification, Timeline: s.timelines[m.Message.MessageID].Events}
+		if m.Body.Decoded && m.Notification == nil { // DecodedBody always corresponds to Body
 			shown.DecodedBody = m.Body.Text
 		}
 		if m.Excerpt.Match != "" {
@@ -171,7 +172,13 @@ func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 	if t, found := s.timelines[m.Message.MessageID]; found {
 		fmt.Fprintf(w, "  timeline: %s\n", text.Escape(t.Summary()))
 	}
-	body := m.Message.Body
+	if n := m.Notification; n != nil {
+		fmt.Fprintf(w, "  in an envelope from %s, published id %s\n", text.Escape(n.TopicARN), n.MessageID)
+		if n.Subject != "" {
+			fmt.Fprintf(w, "  subject: %s\n", text.Escape(n.Subject))
+		}
+	}
+	body := m.Payload()
 	if m.Body.Decoded {
 		body = m.Body.Text
 		fmt.Fprintln(w, "  body decoded from base64")
@@ -181,12 +188,12 @@ func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 			fmt.Fprintf(w, "    %s: %s\n", name, text.Escape(value))
 		}
 	}
-	for _, a := range m.Message.MessageAttributes {
+	for _, a := range m.PayloadAttributes() {
 		value := a.StringValue
 		if a.BinaryValue != nil {
 			value = fmt.Sprintf("%d bytes", len(a.BinaryValue))
 		}
-		fmt.Fprintf(w, "    %s (%s): %s\n", a.Name, text.Escape(a.DataType), text.Escape(value))
+		fmt.Fprintf(w, "    %s (%s): %s\n", text.Escape(a.Name), text.Escape(a.DataType), text.Escape(value))
 	}
 	margin := "    "
 	if strings.Contains(body, "\n") {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
 	"sqsd/wire"
@@ -133,6 +134,7 @@ type shownMessage struct {
 	Until             wire.Time `json:",omitzero"` // when it can be received again
 	Attributes        wire.Pairs
 	MessageAttributes wire.MessageAttributes
+	Notification      *triage.Notification `json:",omitzero"`
 }
 
 func messages(s *Server, r *http.Request) (any, error) {
@@ -140,7 +142,10 @@ func messages(s *Server, r *http.Request) (any, error) {
 	all := make([]shownMessage, len(seen))
 	for i := range seen {
 		m := &seen[i]
-		all[i] = shownMessage{m.Message.MessageID, m.Message.Body, m.State, m.Until, m.Message.Attributes, m.Message.MessageAttributes}
+		all[i] = shownMessage{
+			m.Message.MessageID, m.Message.Body, m.State, m.Until, m.Message.Attributes, m.Message.MessageAttributes,
+			triage.ParseNotification(m.Message.Body),
+		}
 	}
 	return all, err
 }

@@ -22,6 +22,7 @@ type message struct {
 	Body     string // decoded, and indented if it is JSON
 	IsJSON   bool
 	Encoded  string // the body as it was sent, if that is base64
+	Envelope string // the body that consumers receive, if a topic has wrapped the message
 	Excerpt  triage.Excerpt
 	Size     int // of the body, in bytes
 	Received int
@@ -45,11 +46,18 @@ var facts = []struct{ attribute, name string }{
 func (c *Console) newMessage(m *triage.Message) message {
 	get := func(name string) string { value, _ := m.Message.Attributes.Get(name); return value }
 	shown := message{
-		Place: m.Position, State: m.State.String(), ID: m.Message.MessageID, Size: len(m.Message.Body), Handle: m.Message.ReceiptHandle,
+		Place: m.Position, State: m.State.String(), ID: m.Message.MessageID, Size: len(m.Payload()), Handle: m.Message.ReceiptHandle,
 		Body: m.Body.Indented(), IsJSON: m.Body.IsJSON, Excerpt: m.Excerpt, Group: get("MessageGroupId"),
 	}
 	if m.Body.Decoded {
-		shown.Encoded = m.Message.Body
+		shown.Encoded = m.Payload()
+	}
+	if n := m.Notification; n != nil {
+		shown.Envelope = m.Message.Body
+		shown.Facts = []fact{{Name: "Topic", Value: n.TopicARN}, {Name: "Published ID", Value: n.MessageID}}
+		if n.Subject != "" {
+			shown.Facts = append(shown.Facts, fact{Name: "Subject", Value: n.Subject})
+		}
 	}
 	if m.State != wire.Visible {
 		shown.Until = c.timeUntil(m.Until)
@@ -63,8 +71,7 @@ func (c *Console) newMessage(m *triage.Message) message {
 			shown.Facts = append(shown.Facts, fact{Name: f.name, Value: value})
 		}
 	}
-	for i := range m.Message.MessageAttributes {
-		a := &m.Message.MessageAttributes[i]
+	for _, a := range m.PayloadAttributes() {
 		value := a.StringValue
 		if a.IsBinary() {
 			value = hex.Dump(a.BinaryValue)

@@ -30,7 +30,7 @@ func Decode(body string) Body {
 		return b
 	}
 	value := jsontext.Value(b.Text)
-	opened, isEnvelope := openEnvelope(value)
+	opened, isEnvelope := openKombuEnvelope(value)
 	if isEnvelope {
 		value = opened
 	}
@@ -58,8 +58,8 @@ func decodeBase64(encoded string) (string, bool) {
 	return string(raw), true
 }
 
-// openEnvelope returns a kombu envelope with its body decoded in place, or false for any other value.
-func openEnvelope(value jsontext.Value) (jsontext.Value, bool) {
+// openKombuEnvelope returns a kombu envelope with its body decoded in place, or false for any other value.
+func openKombuEnvelope(value jsontext.Value) (jsontext.Value, bool) {
 	if !bytes.Contains(value, []byte(`"body_encoding"`)) { // spares other messages a second parse
 		return nil, false
 	}

@@ -54,8 +54,25 @@ func (f Filter) IsEmpty() bool { return f.text == "" && len(f.ids) == 0 && f.sta
 // Message is a message that a filter has selected.
 type Message struct {
 	wire.PeekedMessage
-	Body    Body
-	Excerpt Excerpt
+	Notification *Notification // nil unless the message is an SNS envelope
+	Body         Body          // the decoded payload
+	Excerpt      Excerpt
+}
+
+// Payload returns the text that the sender or publisher wrote.
+func (m *Message) Payload() string {
+	if m.Notification != nil {
+		return m.Notification.Message
+	}
+	return m.Message.Body
+}
+
+// PayloadAttributes returns the attributes that the sender or publisher set. An envelope that a client has resent can have both.
+func (m *Message) PayloadAttributes() wire.MessageAttributes {
+	if m.Notification != nil {
+		return slices.Concat(m.Notification.MessageAttributes, m.Message.MessageAttributes)
+	}
+	return m.Message.MessageAttributes
 }
 
 // Match applies the filter to a message.
@@ -63,13 +80,18 @@ func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
 	if f.state != 0 && peeked.State != f.state || len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] {
 		return m, false
 	}
-	m = Message{PeekedMessage: *peeked, Body: Decode(peeked.Message.Body)}
+	m = Message{PeekedMessage: *peeked, Notification: ParseNotification(peeked.Message.Body)}
+	m.Body = Decode(m.Payload())
 	if f.text == "" {
 		m.Excerpt = Excerpt{Field: "body", After: oneLine(shorten(m.Body.Text, maxStart))}
 		return m, true
 	}
 	if m.Excerpt, ok = f.inContent(&m); !ok {
-		m.Excerpt, ok = f.inGenerated(&m.Message)
+		m.Excerpt, ok = f.inGenerated("message ID", m.Message.MessageID, m.Message.Attributes)
+	}
+	if n := m.Notification; !ok && n != nil {
+		generated := wire.Pairs{{Name: "SequenceNumber", Value: n.SequenceNumber}, {Name: "TopicArn", Value: n.TopicARN}}
+		m.Excerpt, ok = f.inGenerated("published ID", n.MessageID, generated)
 	}
 	return m, ok
 }
@@ -77,24 +99,29 @@ func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
 // minEncodedMatch is the shortest text that matches a base64 body as it was sent. A shorter one would match by chance.
 const minEncodedMatch = 20
 
-// inContent searches what the sender wrote: the body, the message attributes and the message group ID.
+// inContent searches what the sender wrote: the payload, its attributes, the subject and the message group ID.
 func (f Filter) inContent(m *Message) (Excerpt, bool) {
 	if !m.Undecryptable { // then the body is an error text
 		if e, ok := f.in("body", m.Body.Text); ok {
 			return e, true
 		}
 		if m.Body.Decoded && len(f.text) >= minEncodedMatch {
-			if at := strings.Index(m.Message.Body, f.text); at >= 0 {
-				return excerpt("encoded body", m.Message.Body, at, at+len(f.text)), true
+			if at := strings.Index(m.Payload(), f.text); at >= 0 {
+				return excerpt("encoded body", m.Payload(), at, at+len(f.text)), true
 			}
 		}
 	}
-	for _, a := range m.Message.MessageAttributes {
+	for _, a := range m.PayloadAttributes() {
 		text := a.Name + "=" + a.StringValue
 		if label := "(" + a.DataType + "):"; strings.Contains(f.text, label) { // as the CLI prints it
 			text = a.Name + " " + label + " " + a.StringValue
 		}
 		if e, ok := f.in("attribute", text); ok {
+			return e, true
+		}
+	}
+	if m.Notification != nil {
+		if e, ok := f.in("subject", m.Notification.Subject); ok {
 			return e, true
 		}
 	}
@@ -117,18 +144,18 @@ func (f Filter) in(field, text string) (Excerpt, bool) {
 const minIDPrefix = 8
 
 // identifiers are the system attributes whose complete values match without their names.
-var identifiers = []string{"MessageDeduplicationId", "SequenceNumber", "AWSTraceHeader", "DeadLetterQueueSourceArn"}
+var identifiers = []string{"MessageDeduplicationId", "SequenceNumber", "AWSTraceHeader", "DeadLetterQueueSourceArn", "TopicArn"}
 
 // inGenerated searches the message ID and the system attributes. They contain arbitrary digits, so no part of them matches but the start
 // of the ID.
-func (f Filter) inGenerated(m *wire.Message) (Excerpt, bool) {
+func (f Filter) inGenerated(idField, id string, system wire.Pairs) (Excerpt, bool) {
 	needle := f.needles[0]
-	if len(needle) >= minIDPrefix && strings.HasPrefix(m.MessageID, needle) {
-		return excerpt("message ID", m.MessageID, 0, len(needle)), true
+	if len(needle) >= minIDPrefix && strings.HasPrefix(id, needle) {
+		return excerpt(idField, id, 0, len(needle)), true
 	}
-	for _, a := range m.Attributes {
+	for _, a := range system {
 		rest, isNamed := strings.CutPrefix(needle, strings.ToLower(a.Name))
-		isNamed = isNamed && rest != "" && (rest[0] == '=' || rest[0] == ':')
+		isNamed = isNamed && len(rest) > 1 && (rest[0] == '=' || rest[0] == ':')
 		if isNamed && rest[1:] == normalize(a.Value) || slices.Contains(identifiers, a.Name) && needle == normalize(a.Value) {
 			text := a.Name + "=" + a.Value
 			return excerpt("system attribute", text, len(a.Name)+1, len(text)), true

@@ -11,6 +11,19 @@ export interface Message {
   Attributes: Record<string, string>;
   /** The sender's attributes. Binary values are in base64. */
   MessageAttributes: Record<string, { DataType: string; StringValue?: string; BinaryValue?: string }>;
+  /** The content of Body, if that is an SNS envelope. */
+  Notification?: Notification;
+}
+
+/** A message as it was published to a topic. */
+export interface Notification {
+  TopicArn: string;
+  /** The ID that Publish returned. */
+  MessageId: string;
+  SequenceNumber?: string;
+  Subject?: string;
+  Message: string;
+  MessageAttributes: Message["MessageAttributes"];
 }
 
 /** The history of a message. */

@@ -1,6 +1,6 @@
 // An Amazon SQS-compatible server for tests. sqsd/vitest, sqsd/jest and sqsd/node-test start one automatically; startSqsd suits other uses.
 
-export type { ChaosOptions, Fault, Message, Target, Timeline, TimelineEvent } from "./client.js";
+export type { ChaosOptions, Fault, Message, Notification, Target, Timeline, TimelineEvent } from "./client.js";
 export { Sqsd } from "./client.js";
 export type { Options } from "./server.js";
 export { binary, SqsdServer, startSqsd } from "./server.js";

@@ -7,6 +7,6 @@ With pytest, name the ``sqsd`` fixture. With other frameworks, start a server yo
 """
 
 from sqsd._process import SqsdError, binary
-from sqsd._server import Event, Message, Sqsd, Timeline
+from sqsd._server import Event, Message, Notification, Sqsd, Timeline
 
-__all__ = ["Event", "Message", "Sqsd", "SqsdError", "Timeline", "binary"]
+__all__ = ["Event", "Message", "Notification", "Sqsd", "SqsdError", "Timeline", "binary"]

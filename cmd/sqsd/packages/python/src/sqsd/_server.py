@@ -19,6 +19,18 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
 
 @dataclass(frozen=True)
+class Notification:
+    """A message as it was published to a topic."""
+
+    topic_arn: str
+    id: str
+    """The ID that Publish returned."""
+    subject: str | None
+    message: str
+    message_attributes: dict[str, dict[str, str]]
+
+
+@dataclass(frozen=True)
 class Message:
     """A snapshot of a stored message."""
 
@@ -31,6 +43,8 @@ class Message:
     """System attributes, such as ApproximateReceiveCount."""
     message_attributes: dict[str, dict[str, str]]
     """The sender's attributes, as in the SQS API. Binary values are in base64."""
+    notification: Notification | None = None
+    """The content of the body, if that is an SNS envelope."""
 
 
 @dataclass(frozen=True)
@@ -204,7 +218,12 @@ def _time(milliseconds: int) -> datetime:
 
 def _message(found: Any) -> Message:
     until = _time(found["Until"]) if "Until" in found else None
-    return Message(found["MessageId"], found["Body"], found["State"], until, found["Attributes"], found["MessageAttributes"])
+    notification = _notification(found["Notification"]) if "Notification" in found else None
+    return Message(found["MessageId"], found["Body"], found["State"], until, found["Attributes"], found["MessageAttributes"], notification)
+
+
+def _notification(found: Any) -> Notification:
+    return Notification(found["TopicArn"], found["MessageId"], found.get("Subject"), found["Message"], found["MessageAttributes"])
 
 
 def _timeline(found: Any) -> Timeline:

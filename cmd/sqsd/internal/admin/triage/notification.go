@@ -1,0 +1,62 @@
+package triage
+
+import (
+	"encoding/base64"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/wire"
+)
+
+// Notification is a message as it was published to a topic. The field names appear in JSON.
+type Notification struct {
+	TopicARN          string `json:"TopicArn"`
+	MessageID         string `json:"MessageId"` // the ID that Publish returned; each copy has its own
+	SequenceNumber    string `json:",omitzero"`
+	Subject           string `json:",omitzero"`
+	Message           string
+	MessageAttributes wire.MessageAttributes
+}
+
+// snsEnvelope has every member that SNS writes.
+type snsEnvelope struct {
+	TopicARN          string `json:"TopicArn"`
+	MessageID         string `json:"MessageId"`
+	MessageAttributes map[string]struct{ Type, Value string }
+
+	Type, SequenceNumber, Subject, Message, Timestamp           string
+	SignatureVersion, Signature, SigningCertURL, UnsubscribeURL string
+}
+
+// ParseNotification returns the content of an SNS envelope, or nil for any other body.
+//
+// It relies on the body alone, so it also recognizes envelopes that were resent, migrated from AWS or listed by an older server. A body
+// with any other member is not an envelope, because unwrapping it would hide that member from searches.
+func ParseNotification(body string) *Notification {
+	if !strings.Contains(body, `"UnsubscribeURL"`) { // spares other messages a parse
+		return nil
+	}
+	var e snsEnvelope
+	if json.Unmarshal([]byte(body), &e, json.RejectUnknownMembers(true)) != nil || e.Type != "Notification" {
+		return nil
+	}
+	if _, _, _, ok := wire.ParseTopicARN(e.TopicARN); !ok || !wire.IsMessageID(e.MessageID) {
+		return nil
+	}
+	n := &Notification{TopicARN: e.TopicARN, MessageID: e.MessageID, SequenceNumber: e.SequenceNumber, Subject: e.Subject, Message: e.Message}
+	for _, name := range slices.Sorted(maps.Keys(e.MessageAttributes)) {
+		published := e.MessageAttributes[name]
+		a := wire.MessageAttribute{Name: name, DataType: published.Type}
+		var err error
+		if !a.IsBinary() {
+			a.StringValue = published.Value
+		} else if a.BinaryValue, err = base64.StdEncoding.DecodeString(published.Value); err != nil {
+			return nil
+		}
+		n.MessageAttributes = append(n.MessageAttributes, a)
+	}
+	return n
+}
