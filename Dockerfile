@@ -1,4 +1,4 @@
-# The image contains only the sqsd binary.
+# The image contains only the sqsd binary and its licences.
 #
 #   docker build -t sqsd .
 #   docker run -p 9324:9324 -p 127.0.0.1:9320:9320 -v sqsd:/data sqsd
@@ -9,10 +9,11 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /out/sqsd ./cmd/sqsd && mkdir /out/data
+ENV CGO_ENABLED=0 GOFLAGS=-trimpath
+RUN go build -o /out/sqsd ./cmd/sqsd && mkdir /out/data && go run ./cmd/internal/licenses /out/sqsd >/out/THIRD_PARTY_LICENSES
 
 FROM scratch
-COPY --from=build /out/sqsd /sqsd
+COPY --from=build /out/sqsd /src/LICENSE /out/THIRD_PARTY_LICENSES /
 COPY --from=build --chown=65532:65532 /out/data /data
 USER 65532:65532
 ENV SQSD_DATA_DIR=/data SQSD_LISTEN=0.0.0.0:9324

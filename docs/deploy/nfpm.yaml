@@ -12,6 +12,7 @@ contents:
   - {src: docs/deploy/sqsd.conf, dst: /etc/sqsd/sqsd.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: "${COMPLETION}", expand: true, dst: /usr/share/bash-completion/completions/sqsd, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/sqsd/copyright, file_info: {mode: 0644}}
+  - {src: "${LICENSES}", expand: true, dst: /usr/share/doc/sqsd/THIRD_PARTY_LICENSES, file_info: {mode: 0644}}
 scripts:
   preinstall: docs/deploy/preinstall.sh
   postinstall: docs/deploy/postinstall.sh

@@ -53,7 +53,7 @@ build() { # directory
 	GOFLAGS="-trimpath -buildvcs=true $(go env GOFLAGS)" go build -o "$1/" ./cmd/sqsd
 }
 
-# These functions package $binary, which is built for $os and $arch.
+# These functions package $binary, which is built for $os and $arch, and $licenses, which is in the same directory.
 
 package_archive() {
 	local dir=${binary%/*}
@@ -63,7 +63,7 @@ package_archive() {
 }
 
 package_linux() { # deb or rpm
-	ARCH=$arch PROGRAM=$binary COMPLETION=$work/completion \
+	ARCH=$arch PROGRAM=$binary LICENSES=$licenses COMPLETION=$work/completion \
 		go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 package -f docs/deploy/nfpm.yaml -p "$1" -t "$out"
 }
 
@@ -77,6 +77,7 @@ package_npm() (
 	cd "$work/npm-$os-$arch"
 	mkdir bin
 	cp "$binary" bin
+	cp "$licenses" .
 	npm pkg set "bin.sqsd=bin/${binary##*/}" "os[0]=${os/windows/win32}" "cpu[0]=${arch/amd64/x64}"
 	mv "$(npm pack --loglevel=error)" "$out/sqsd-npm-$VERSION-$os-$arch.tgz"
 )
@@ -104,6 +105,8 @@ for platform in ${platforms:-$all_platforms}; do
 	binary=$work/sqsd-$VERSION-$os-$arch/sqsd$(GOOS=$os go env GOEXE)
 	mkdir "${binary%/*}"
 	if [ "$platform" = "$host" ]; then cp "$work/sqsd" "$binary"; else GOOS=$os GOARCH=$arch build "${binary%/*}"; fi
+	licenses=${binary%/*}/THIRD_PARTY_LICENSES
+	go run ./cmd/internal/licenses "$binary" >"$licenses"
 	for kind in ${kinds//,/ }; do
 		case $kind in
 		archive | wheel | npm) "package_$kind" ;;

@@ -53,6 +53,16 @@ expect_unused() { # binary
 	fi
 }
 
+# expect_licenses checks that an installed package has the licences of sqsd, of Go and of every module in its binary.
+expect_licenses() { # binary, directory
+	local names name
+	cmp "$root/LICENSE" "$2/LICENSE"
+	names=$(go version -m "$1" | awk 'NR == 1 { print $NF } $1 == "dep" { print $2 "@" $3 }')
+	for name in $names; do
+		grep -qF "$name/" "$2/THIRD_PARTY_LICENSES" || { echo "$2 lacks the licence of $name" && return 1; }
+	done
+}
+
 lint_python() (
 	"$python" -m venv tools
 	tools/bin/pip install --quiet --no-compile --no-deps -r "$here/python/requirements-lint.txt" -r "$here/python/requirements-test.txt"
@@ -80,6 +90,7 @@ install_python() { # directory, pip arguments…
 
 test_wheel() (
 	without_go install_python venv --no-index release/*.whl
+	expect_licenses venv/bin/sqsd venv/lib/*/site-packages/sqsd-*.dist-info/extra_metadata
 	tools/bin/pip --python venv/bin/python install --quiet --no-compile --no-deps -r "$here/python/requirements-test.txt"
 	mkdir py py-manual
 	cp -r "$here"/python/{pyproject.toml,tests} py
@@ -96,6 +107,7 @@ test_wheel() (
 
 test_git_url() (
 	install_python venv-git "git+file://$root@$(git -C "$root" rev-parse HEAD)#subdirectory=cmd/sqsd/packages/python"
+	expect_licenses venv-git/bin/sqsd venv-git/lib/*/site-packages/sqsd-*.dist-info/extra_metadata
 	without_go venv-git/bin/python -c 'import sqsd; sqsd.Sqsd().advance(30)'
 )
 
@@ -104,6 +116,7 @@ test_npm() (
 	cd js/project
 	echo '{}' >package.json
 	without_go "$(command -v npm)" install --offline --no-audit --no-fund --loglevel=error --save-dev "$work"/release/*.tgz
+	expect_licenses node_modules/sqsd/bin/sqsd node_modules/sqsd
 	cp -r "$here/npm/test" .
 	example "Vitest, Jest and node:test" js >manual.test.mjs
 	serve node_modules/.bin/sqsd

@@ -1,4 +1,4 @@
-"""Puts the sqsd binary into the wheel.
+"""Puts the sqsd binary and its licences into the wheel.
 
 The release script passes a binary, its version and its platform in SQSD_WHEEL_* variables. Without them, as in an installation from a Git
 URL or a clone, the binary is built with Go for this machine.
@@ -37,20 +37,23 @@ def version() -> str:
 
 class BinaryHook(BuildHookInterface[Any]):
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        self.output = tempfile.TemporaryDirectory()  # deleted with the hook, after the wheel is written
+        output = Path(self.output.name)
         if given := os.environ.get("SQSD_WHEEL_BINARY"):
             binary = Path(given)
             build_data["tag"] = "py3-none-" + PLATFORM_TAGS[os.environ["SQSD_WHEEL_PLATFORM"]]
         else:
-            binary = self.compile()
+            go("build", "-o", str(output), "./cmd/sqsd")
+            binary = next(output.iterdir())
             build_data["infer_tag"] = True
         build_data["pure_python"] = False
         build_data["shared_scripts"] = {str(binary): binary.name}
-        build_data["extra_metadata"] = {str(REPOSITORY / "LICENSE"): "LICENSE"}
+        licenses = output / "THIRD_PARTY_LICENSES"
+        licenses.write_bytes(go("run", "./cmd/internal/licenses", str(binary.resolve())))
+        build_data["extra_metadata"] = {str(file): file.name for file in (REPOSITORY / "LICENSE", licenses)}
 
-    def compile(self) -> Path:
-        if not shutil.which("go"):
-            raise RuntimeError("building sqsd from source requires Go on the PATH; install Go, or install a built wheel")
-        self.output = tempfile.TemporaryDirectory()  # deleted with the hook, after the wheel is written
-        command = ["go", "build", "-o", self.output.name, "./cmd/sqsd"]
-        subprocess.run(command, cwd=REPOSITORY, env={**os.environ, "CGO_ENABLED": "0"}, check=True)
-        return next(Path(self.output.name).iterdir())
+
+def go(*arguments: str) -> bytes:
+    if not shutil.which("go"):
+        raise RuntimeError("building sqsd from source requires Go on the PATH; install Go, or install a built wheel")
+    return subprocess.check_output(["go", *arguments], cwd=REPOSITORY, env={**os.environ, "CGO_ENABLED": "0"})
