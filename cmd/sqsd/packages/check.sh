@@ -39,7 +39,7 @@ serve() { # binary
 	export AWS_ENDPOINT_URL=${banner##* } AWS_ENDPOINT_URL_SQS=${banner##* } AWS_REGION=us-east-1 AWS_DEFAULT_REGION=us-east-1
 	export AWS_ACCESS_KEY_ID=shell AWS_SECRET_ACCESS_KEY=shell AWS_EC2_METADATA_DISABLED=true
 	export AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null
-	unset AWS_PROFILE AWS_DEFAULT_PROFILE AWS_IGNORE_CONFIGURED_ENDPOINT_URLS
+	unset AWS_PROFILE AWS_DEFAULT_PROFILE AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_ENDPOINT_URL_SNS AWS_ENDPOINT_URL_STS
 }
 
 # expect_unused checks that the server of serve works, and that no test has created a queue in it.

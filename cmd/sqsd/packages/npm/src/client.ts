@@ -1,4 +1,5 @@
 import { request } from "node:http";
+import { endpointVariables } from "./endpoints.js";
 
 /** A snapshot of a stored message. */
 export interface Message {
@@ -76,11 +77,14 @@ export class Sqsd {
     return { endpoint: this.url, region: this.region, credentials: { accessKeyId: "test", secretAccessKey: "test" } };
   }
 
-  /** The environment variables that point an AWS SDK at this server, with dummy credentials. */
+  /**
+   * The environment variables that point SQS, SNS and STS clients at this server, with dummy credentials. SNS and STS keep a loopback
+   * endpoint that the environment sets for another emulator.
+   */
   get env(): Record<string, string> {
     const { accessKeyId, secretAccessKey } = this.config.credentials;
     return {
-      AWS_ENDPOINT_URL_SQS: this.url,
+      ...endpointVariables(this.url),
       AWS_REGION: this.region,
       AWS_DEFAULT_REGION: this.region,
       AWS_ACCESS_KEY_ID: accessKeyId,

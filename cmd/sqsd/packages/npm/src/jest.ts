@@ -1,6 +1,7 @@
-import { afterEach, beforeAll, beforeEach } from "@jest/globals";
+import { afterAll, afterEach, beforeAll, beforeEach } from "@jest/globals";
 import type { Circus } from "@jest/types";
 import type { Sqsd } from "./client.js";
+import { removeGuard } from "./endpoints.js";
 import { attach, Session, sharedServer } from "./session.js";
 
 /** The server that AWS SDK clients in this test file use. It is reset before each test. */
@@ -17,8 +18,10 @@ const end = async () => attach(await session.end(Boolean(state()?.currentlyRunni
 beforeAll(() => sqsd.reset()); // deletes the previous file's queues
 beforeEach(() => session.begin());
 afterEach(end);
+afterAll(removeGuard); // the worker's next file may not use sqsd
 
-// Hooks run in the order of their definition, but the file's own afterEach hooks may still need the test's queues.
+// Hooks run in the order of their definition, but the file's own hooks may still need the test's queues and the guard.
 beforeAll(() => {
-  state()?.rootDescribeBlock.hooks.sort((a, b) => Number(a.fn === end) - Number(b.fn === end));
+  const last: unknown[] = [end, removeGuard];
+  state()?.rootDescribeBlock.hooks.sort((a, b) => Number(last.includes(a.fn)) - Number(last.includes(b.fn)));
 });

@@ -2,6 +2,7 @@
 
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { Sqsd } from "./client.js";
+import { installGuard } from "./endpoints.js";
 import { type SqsdServer, startSqsd } from "./server.js";
 
 /** Starts a server with the settings in SQSD_REGION, SQSD_ACCOUNT and SQSD_QUEUES. */
@@ -32,6 +33,7 @@ export class Session {
   constructor(private readonly sqsd: Sqsd) {
     for (const name of credentialVariables) delete process.env[name];
     Object.assign(process.env, sqsd.env);
+    installGuard();
   }
 
   async begin(): Promise<void> {

@@ -4,9 +4,9 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
 const runners = {
-  Vitest: [["../node_modules/.bin/vitest", "run", "--testTimeout=120000", "--hookTimeout=120000", "vitest.spec"], /1 failed \| 4 passed/],
-  Jest: [["../node_modules/.bin/jest", "--testTimeout=120000", "--transform={}", "--testRegex=jest.spec"], /1 failed, 4 passed/],
-  "node:test": [["--test", "--test-reporter=tap", "test/runners/node.spec.mjs"], /# pass 4\n# fail 1\n/],
+  Vitest: [["../node_modules/.bin/vitest", "run", "--testTimeout=120000", "--hookTimeout=120000", "vitest.spec"], /1 failed \| 5 passed/],
+  Jest: [["../node_modules/.bin/jest", "--testTimeout=120000", "--transform={}", "--testRegex=jest.spec"], /1 failed, 5 passed/],
+  "node:test": [["--test", "--test-reporter=tap", "test/runners/node.spec.mjs"], /# pass 5\n# fail 1\n/],
 };
 
 for (const [name, [args, summary]] of Object.entries(runners)) {

@@ -1,4 +1,5 @@
 const assert = require("node:assert/strict");
+const { Agent } = require("node:https");
 const { SQS } = require("@aws-sdk/client-sqs");
 
 module.exports = (sqsd, { test, beforeAll, afterEach }) => {
@@ -33,6 +34,11 @@ module.exports = (sqsd, { test, beforeAll, afterEach }) => {
     await sqs.receiveMessage({ QueueUrl });
     await sqsd.advance(30);
     assert.equal((await sqs.receiveMessage({ QueueUrl })).Messages[0].Body, "one");
+  });
+
+  test("a call to another host is rejected", async () => {
+    const httpsAgent = Object.assign(new Agent(), { createConnection: () => assert.fail("the guard let a call through") });
+    await assert.rejects(new SQS({ endpoint: "https://aws.invalid", requestHandler: { httpsAgent } }).listQueues(), /not for sqsd/);
   });
 
   for (const seed of [6, 7]) {

@@ -12,6 +12,7 @@ from http.client import HTTPConnection, HTTPException
 from typing import Any, Literal
 from urllib.parse import urlencode, urlsplit
 
+from sqsd._endpoints import endpoint_variables
 from sqsd._process import SqsdError, launch
 
 _TIMEOUT_SECONDS = 60
@@ -97,9 +98,12 @@ class Sqsd:
 
     @property
     def env(self) -> dict[str, str]:
-        """The environment variables that point an AWS SDK at this server, with dummy credentials."""
+        """The environment variables that point SQS, SNS and STS clients at this server, with dummy credentials.
+
+        SNS and STS keep a loopback endpoint that the environment sets for another emulator.
+        """
         return {
-            "AWS_ENDPOINT_URL_SQS": self.url,
+            **endpoint_variables(self.url),
             "AWS_REGION": self.region,
             "AWS_DEFAULT_REGION": self.region,
             "AWS_ACCESS_KEY_ID": "test",

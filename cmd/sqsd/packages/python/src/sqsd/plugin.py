@@ -5,12 +5,13 @@ pytest loads this module in every project that shares the environment, so it doe
 
 import os
 import sys
-from collections.abc import Callable, Generator, Iterable, Iterator
-from typing import Any
+from collections.abc import Generator, Iterable, Iterator
 
 import pytest
 
 from sqsd import Sqsd, SqsdError
+from sqsd._endpoints import is_loopback, sqs_endpoint
+from sqsd._guard import guard
 
 _SERVER = pytest.StashKey[Sqsd]()
 
@@ -34,6 +35,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
             _set_environment(patch, _server(early_config))
         except SqsdError as error:
             raise pytest.UsageError(error) from None
+        guard(patch, lambda _, url: is_loopback(url), "Create it without an endpoint, or with one on loopback.")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -62,12 +64,12 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 
 @pytest.fixture
 def sqsd(request: pytest.FixtureRequest, sqsd_seed: int | None) -> Iterator[Sqsd]:
-    """An SQS server with empty queues. AWS SDKs find it through the environment."""
+    """An SQS and SNS server with empty queues. AWS SDKs find it through the environment."""
     server = _server(request.config)
     with pytest.MonkeyPatch.context() as patch, server.isolated():
-        _set_environment(patch, server)
         if not request.config.getini("sqsd"):
-            _reject_other_endpoints(patch, server)
+            _reject_earlier_clients(patch, server)
+        _set_environment(patch, server)
         if sqsd_seed is not None:
             marker = request.node.get_closest_marker("sqsd_chaos")
             server.chaos(sqsd_seed, **{name: value for name, value in marker.kwargs.items() if name != "seeds"})
@@ -120,23 +122,13 @@ def _set_environment(patch: pytest.MonkeyPatch, server: Sqsd) -> None:
             patch.setenv("no_proxy", f"{exempt},127.0.0.1" if exempt else "127.0.0.1")
 
 
-def _reject_other_endpoints(patch: pytest.MonkeyPatch, server: Sqsd) -> None:
-    """Fails the test when a client that was created before the fixture, and so has the shell's endpoint, is about to call SQS."""
-
-    def guarded(make_api_call: Callable[..., Any]) -> Callable[..., Any]:
-        def call(client: Any, *args: Any, **kwargs: Any) -> Any:
-            __tracebackhide__ = True
-            if client.meta.service_model.service_name == "sqs" and client.meta.endpoint_url.rstrip("/") != server.url:
-                # pytest.fail raises a BaseException, which a worker's error handling does not swallow.
-                pytest.fail(
-                    f"This SQS client points at {client.meta.endpoint_url}, not at sqsd. If it is created at import, add `sqsd = true` "
-                    "to pytest.ini or to [tool.pytest.ini_options] in pyproject.toml."
-                )
-            return make_api_call(client, *args, **kwargs)
-
-        return call
-
-    # botocore has no hook that reaches existing clients. If it is not imported yet, there are none.
-    for module, name in (("botocore.client", "BaseClient"), ("aiobotocore.client", "AioBaseClient")):
-        if client_class := getattr(sys.modules.get(module), name, None):
-            patch.setattr(client_class, "_make_api_call", guarded(client_class._make_api_call))
+def _reject_earlier_clients(patch: pytest.MonkeyPatch, server: Sqsd) -> None:
+    """Guards against clients that were created before the fixture, and so have the shell's endpoints and credentials."""
+    replaced = sqs_endpoint()
+    guard(
+        patch,
+        lambda service, url: url == server.url or (service != "SQS" and is_loopback(url) and url != replaced),
+        "If it is created at import, add `sqsd = true` to pytest.ini or to [tool.pytest.ini_options] in pyproject.toml.",
+    )
+    if "boto3" in sys.modules:  # its default session caches the shell's credentials and profile
+        patch.setattr("boto3.DEFAULT_SESSION", None)
