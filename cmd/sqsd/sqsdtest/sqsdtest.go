@@ -121,11 +121,14 @@ func (l testLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// URL returns the server's endpoint, http://127.0.0.1:PORT. To point a subprocess at the server, set AWS_ENDPOINT_URL_SQS to this URL.
+// URL returns the server's endpoint, http://127.0.0.1:PORT. For a client that does not use [Server.Config], set AWS_ENDPOINT_URL_SQS,
+// AWS_ENDPOINT_URL_SNS and AWS_ENDPOINT_URL_STS to this URL: a service without an endpoint goes to AWS.
+//
 // Inside testing/synctest there is no port: see [Server.HTTPClient].
 func (s *Server) URL() string { return s.url }
 
-// Config returns an AWS SDK configuration with the server's endpoint, its region and dummy credentials. Pass it to sqs.NewFromConfig.
+// Config returns an AWS SDK configuration with the server's endpoint, its region and dummy credentials. Pass it to NewFromConfig of
+// the SQS, SNS or STS client. It ignores the endpoints, credentials and profile in the environment.
 func (s *Server) Config() aws.Config {
 	config := aws.Config{
 		Region:       s.region,

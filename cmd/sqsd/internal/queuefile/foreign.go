@@ -6,17 +6,23 @@ import (
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 )
 
+// How to point a tool at this server. A service that the advice omitted would create its resources on AWS.
+const (
+	providerEndpoints = "the AWS provider's sqs, sns and sts endpoints set to this server (other services still go to AWS)"
+	clientEndpoint    = "AWS_ENDPOINT_URL set to this server and without your AWS credentials " +
+		"(AWS CLI 1 and older SDKs ignore the variable and call AWS: give them --endpoint-url or an endpoint in code)"
+)
+
 // What to do with a file that declares queues in an unsupported format.
 const (
 	thenExport      = "; sqsd queue export then writes the queues as a queue file"
-	terraformAdvice = "Terraform files are not read: run terraform apply with the AWS provider's sqs endpoint set to this server" + thenExport
-	scriptAdvice    = "scripts are not run: run the script yourself, with AWS_ENDPOINT_URL_SQS set to this server" + thenExport
-	programAdvice   = "programs are not run: pass the output of cdk synth or serverless print instead, or run the program with " +
-		"AWS_ENDPOINT_URL_SQS set to this server"
-	goawsAdvice   = `goaws configurations are not read: write each entry of Queues as "- name: NAME" in a queue list`
-	composeAdvice = "Compose files are not read: pass the queue file, template or serverless.yml of the service that owns the queues"
-	cdkAdvice     = "this CDK file is not a template: pass cdk.out/STACK.template.json, which cdk synth writes"
-	pulumiAdvice  = "Pulumi programs are not read: run pulumi up with the AWS provider's sqs endpoint set to this server" + thenExport
+	terraformAdvice = "Terraform files are not read: run terraform apply with " + providerEndpoints + thenExport
+	scriptAdvice    = "scripts are not run: run the script yourself, with " + clientEndpoint + thenExport
+	programAdvice   = "programs are not run: pass the output of cdk synth or serverless print instead, or run the program with " + clientEndpoint
+	goawsAdvice     = `goaws configurations are not read: write each entry of Queues as "- name: NAME" in a queue list`
+	composeAdvice   = "Compose files are not read: pass the queue file, template or serverless.yml of the service that owns the queues"
+	cdkAdvice       = "this CDK file is not a template: pass cdk.out/STACK.template.json, which cdk synth writes"
+	pulumiAdvice    = "Pulumi programs are not read: run pulumi up with " + providerEndpoints + thenExport
 )
 
 var foreignExtensions = map[string]string{
@@ -27,7 +33,7 @@ var foreignExtensions = map[string]string{
 
 var (
 	terraformBlock = regexp.MustCompile(`(?m)^((resource|module|provider|variable|data) +"|terraform *\{)`)
-	scriptLine     = regexp.MustCompile(`^#!|sqs\s+create-queue`)
+	scriptLine     = regexp.MustCompile(`^#!|sqs\s+create-queue|sns\s+create-topic`)
 )
 
 // foreignContent returns advice for a file in no supported format, or "". root is nil unless the file is valid YAML or JSON.
