@@ -23,7 +23,8 @@ type filterFlags struct {
 }
 
 func (f *filterFlags) add(flags *pflag.FlagSet) {
-	flags.Var(singleValue{&f.find}, "find", "select messages with this `text` in the body, an attribute (name=value), the subject or the group ID")
+	flags.Var(singleValue{&f.find}, "find",
+		"select messages with this `text` in the body, an attribute (name=value), the subject or the group ID")
 	flags.StringSliceVar(&f.ids, "id", nil, "select messages by `ID`; repeat the flag or separate IDs with commas")
 }
 

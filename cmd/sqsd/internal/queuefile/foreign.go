@@ -18,11 +18,12 @@ const (
 	thenExport      = "; sqsd queue export then writes the queues as a queue file"
 	terraformAdvice = "Terraform files are not read: run terraform apply with " + providerEndpoints + thenExport
 	scriptAdvice    = "scripts are not run: run the script yourself, with " + clientEndpoint + thenExport
-	programAdvice   = "programs are not run: pass the output of cdk synth or serverless print instead, or run the program with " + clientEndpoint
-	goawsAdvice     = `goaws configurations are not read: write each entry of Queues as "- name: NAME" in a queue list`
-	composeAdvice   = "Compose files are not read: pass the queue file, template or serverless.yml of the service that owns the queues"
-	cdkAdvice       = "this CDK file is not a template: pass cdk.out/STACK.template.json, which cdk synth writes"
-	pulumiAdvice    = "Pulumi programs are not read: run pulumi up with " + providerEndpoints + thenExport
+	programAdvice   = "programs are not run: pass the output of cdk synth or serverless print instead, or run the program with " +
+		clientEndpoint
+	goawsAdvice   = `goaws configurations are not read: write each entry of Queues as "- name: NAME" in a queue list`
+	composeAdvice = "Compose files are not read: pass the queue file, template or serverless.yml of the service that owns the queues"
+	cdkAdvice     = "this CDK file is not a template: pass cdk.out/STACK.template.json, which cdk synth writes"
+	pulumiAdvice  = "Pulumi programs are not read: run pulumi up with " + providerEndpoints + thenExport
 )
 
 var foreignExtensions = map[string]string{
