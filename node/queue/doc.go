@@ -108,6 +108,7 @@
 // Start with queue.go and keys.go. Then read machine.go, which applies the log; time.go and step.go, which fire timers; and changes.go,
 // which saves and reports changes.
 //
+//	core            queue.go, keys.go, machine.go, time.go, step.go, changes.go
 //	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go, size.go
 //	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go
 //	retries         attempt.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
