@@ -75,6 +75,7 @@ type Daemon struct {
 	rt       task.Runtime
 	users    *users.Database
 	dir      Directory
+	stored   storedMarker
 	disk     Disk
 	running  context.Context
 	stop     context.CancelCauseFunc
@@ -131,11 +132,12 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	d.Members = membership.New(membership.Config{
 		Self: m.Node, Cluster: m.Cluster, Shards: m.Shards, Account: d.cfg.Account, Region: d.cfg.Region, Format: replica.Format,
 		Address: d.cfg.Address, Zone: d.cfg.Zone, ReplicationFactor: d.cfg.ReplicationFactor, ReplaceAfter: d.cfg.ReplaceAfter,
-		Missing: d.Peers.Missing, Members: d.Gather.Members, Replicas: d.Host, Network: connected, Runtime: d.rt, Logger: d.cfg.Logger,
+		Missing: d.Peers.Missing, Lost: d.Peers.Lost, Members: d.Gather.Members, Replicas: d.Host, Network: connected,
+		Runtime: d.rt, Logger: d.cfg.Logger,
 	})
 	d.Recovery = recovery.New(recovery.Config{
 		Self: m.Node, Cluster: m.Cluster, Format: replica.Format, Runtime: d.rt, Host: d.Host, Members: d.Members, Peers: d.Peers, Users: users,
-		Network: network,
+		Network: network, Quarantines: d.quarantines, KeepQuarantine: d.keepQuarantine,
 	})
 	d.health.open.Store(true)
 	return nil

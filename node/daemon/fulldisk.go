@@ -32,10 +32,8 @@ func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
 		return
 	}
 	d.cfg.Logger.Warn("leaving the cluster to rejoin with an empty data directory", "reason", ErrNoSpaceForSnapshot)
-	leaving := d.Marker
-	leaving.Leaving = true
 	for {
-		err := d.dir.UpdateMarker(leaving)
+		err := d.stored.update(d.dir, func(m *Marker) { m.Leaving = true })
 		if err == nil {
 			err = d.Members.Leave(ctx)
 		}

@@ -3,6 +3,7 @@ package daemon
 import (
 	"errors"
 	"io"
+	"sync"
 
 	"sqsd/node"
 	"sqsd/node/cluster"
@@ -23,6 +24,9 @@ type Marker struct {
 	FormerIDs []node.NodeID `json:"was,omitempty"`
 	// Predecessors are the members that had this node's address when it joined.
 	Predecessors []node.NodeID `json:"before,omitempty"`
+	// QuarantineOf is the ID under which the node wrote its quarantined data. It is 0 if that is unknown: the old marker was corrupt, or a
+	// release up to 0.3.0 quarantined the data.
+	QuarantineOf node.NodeID `json:"setAsideOf,omitzero"`
 	// KeepQuarantine means that the quarantined data may hold messages that no other node has.
 	KeepQuarantine bool `json:"keepSetAside,omitzero"`
 	// Leaving means that the node has begun to leave the cluster in order to rejoin it with an empty directory.
@@ -41,6 +45,30 @@ func BootstrapMarker(id node.NodeID, shards int, bootstrap cluster.Peers) Marker
 	return m
 }
 
+// storedMarker is the marker as it is on the disk. It serializes updates, so that one does not undo another.
+type storedMarker struct {
+	mu     sync.Mutex
+	marker Marker
+}
+
+func (s *storedMarker) get() Marker {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.marker
+}
+
+func (s *storedMarker) update(dir Directory, change func(*Marker)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := s.marker
+	change(&next)
+	if err := dir.UpdateMarker(next); err != nil {
+		return err
+	}
+	s.marker = next
+	return nil
+}
+
 // ErrNew means that the directory is new, and that the node must obtain an ID from its cluster first.
 var ErrNew = errors.New("is new")
 
@@ -51,12 +79,20 @@ type Directory interface {
 	Claim() (Marker, error)
 	// UpdateMarker durably replaces the marker, and keeps the data.
 	UpdateMarker(Marker) error
-	// StageMarker durably stages a new marker, which takes effect at CommitMarker or the next start.
+	// StageMarker durably stages a new marker, which takes effect at CommitMarker or the next start. Data that is still quarantined
+	// from an earlier rejoin is kept under another name.
 	StageMarker(Marker) error
 	// CommitMarker quarantines the directory's content and installs the staged marker. The stores must be closed.
 	CommitMarker() error
-	// DropQuarantine deletes the quarantined data, unless the marker says to keep it.
+	// DropQuarantine deletes the data that the latest rejoin has quarantined.
 	DropQuarantine() error
 	// KeepDiverged saves a diverged replica, as write produces it, until an operator deletes it.
 	KeepDiverged(shard node.ShardID, index uint64, write func(io.Writer) error) error
+}
+
+// QuarantineLister is a [Directory] that can locate its quarantined data. A node deletes no quarantined data in any other directory.
+type QuarantineLister interface {
+	// Quarantines returns the path of the data that the latest rejoin has quarantined, or "" if there is none, and the paths of all
+	// quarantined data, including that of earlier rejoins.
+	Quarantines() (latest string, all []string)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"sqsd/node"
 	"sqsd/node/cluster"
@@ -15,12 +16,13 @@ import (
 )
 
 // A cluster node whose data is corrupt, lost or rolled back must not take part in raft: it may have forgotten its votes and acknowledged
-// log entries. Its peers have all the data, so the node requests a new ID, as a new node does, and starts with an empty directory. It
-// quarantines the old data only after it has the new ID, which proves that a quorum exists without it.
+// log entries. The node therefore requests a new ID, as a new node does, and starts with an empty directory. It quarantines the old data
+// only after it has the new ID; quarantine.go decides whether that data is ever deleted.
 
 // Claim reads the node's marker. A new node first obtains its ID from the cluster, which can take until ctx ends.
 func (d *Daemon) Claim(ctx context.Context, dir Directory) (err error) {
 	d.dir = dir
+	defer func() { d.stored.marker = d.Marker }()
 	if d.Marker, err = dir.Claim(); !errors.Is(err, ErrNew) {
 		return err
 	}
@@ -49,25 +51,36 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 	d.cfg.Logger.Error("local data is unusable; rejoining the cluster as a new member", "reason", reason)
 	d.health.open.Store(false) // restarting the process would not help, so it stays live
 	d.Stop()
-	of, lost := d.Marker.Cluster, errors.Is(reason, identity.ErrDataLost)
-	if lost { // the local cluster ID may derive from a different --peers list
+	of := d.Marker.Cluster
+	if errors.Is(reason, identity.ErrDataLost) { // the local cluster ID may derive from a different --peers list
 		of = cluster.ID{}
 	}
 	m, err := d.join(ctx, of)
 	if err != nil {
 		return fmt.Errorf("%w\nThe automatic rejoin failed: %w", reason, err)
 	}
-	// The previous members at this address were this node.
-	m.FormerIDs, m.Predecessors = append(m.FormerIDs, m.Predecessors...), nil
-	// The sole bootstrap member may have bootstrapped again on an empty disk, and accepted messages until a peer contacted it.
-	if m.KeepQuarantine = lost && len(d.Marker.BootstrapMembers) == 1; m.KeepQuarantine {
-		d.cfg.Logger.Warn("keeping the quarantined data: it may hold messages that this node accepted before it met any peer")
-	}
-	if errors.Is(reason, identity.ErrDeclaredLost) {
+	mayHaveServed := d.Peers == nil || len(d.Peers.Missing()) == 0
+	if why := reasonToKeep(reason, d.Marker, m, mayHaveServed); why != "" {
 		m.KeepQuarantine = true
-		d.cfg.Logger.Warn("keeping the quarantined data: it may hold messages that the recovery has lost")
+		d.logKept(why)
 	}
+	// The previous members at this address were this node.
+	m.QuarantineOf, m.FormerIDs, m.Predecessors = d.Marker.Node, append(m.FormerIDs, m.Predecessors...), nil
 	return d.dir.StageMarker(m)
+}
+
+// reasonToKeep returns why a rejoining node must keep its old data whatever the state of the shards, or "". old is zero if the marker was
+// corrupt. mayHaveServed is false if the node was still waiting for other bootstrap members.
+func reasonToKeep(failure error, old, next Marker, mayHaveServed bool) string {
+	switch {
+	case errors.Is(failure, identity.ErrDeclaredLost):
+		return keptForRecovery
+	case errors.Is(failure, identity.ErrDataLost) && !old.Joined() && mayHaveServed: // it has bootstrapped again on an empty disk
+		return keptForBootstrap
+	case next.Node <= old.Node, old.Node == 0 && len(next.Predecessors) == 0: // the cluster has no trace of this node
+		return keptForOrigin
+	}
+	return ""
 }
 
 // join requests a node ID in the given cluster, or in any cluster if the ID is zero. It returns the data directory's new marker.
@@ -101,12 +114,14 @@ func (d *Daemon) others() []string {
 	return slices.DeleteFunc(slices.Compact(all), func(a string) bool { return a == d.cfg.Address })
 }
 
-// completeJoin makes a joined node a voter, deletes its quarantined data, and removes the members that it replaces.
+// completeJoin makes a joined node a voter, starts the review of its quarantined data, and removes the members that it replaces.
 func (d *Daemon) completeJoin(ctx context.Context) {
-	err := d.Members.CompleteJoin(ctx, d.Marker.FormerIDs)
-	if err == nil {
-		err = d.dir.DropQuarantine()
+	var joined atomic.Bool
+	if d.hasPendingQuarantine() {
+		d.rt.Go(func() { d.reviewQuarantine(ctx, &joined) })
 	}
+	err := d.Members.CompleteJoin(ctx, d.Marker.FormerIDs)
+	joined.Store(true)
 	if err == nil {
 		err = d.Members.RemovePredecessors(ctx, d.Marker.Predecessors)
 	}

@@ -106,6 +106,11 @@ func (r *Reconciler) rejectJoin(q request) (a response, final bool) {
 	if q.For == nil {
 		return response{State: rejected, Text: "the join request names no node"}, true
 	}
+	// Releases before 0.3.0 omit Wanted. They cannot serve a recovered shard, and delete their old data as soon as they have rejoined.
+	if q.For.Wanted == 0 && r.cfg.Lost != nil && len(r.cfg.Lost()) > 0 {
+		return response{State: rejected, Text: "the cluster was recovered with sqsd recover, and this release would delete data that the " +
+			"cluster may lack: upgrade sqsd on this node, and start it again with the same data directory"}, true
+	}
 	reached := r.reached()
 	for _, id := range reached.IDs() {
 		if address := reached[id]; address == q.For.Address {

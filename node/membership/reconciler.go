@@ -36,7 +36,9 @@ type Config struct {
 	// Members returns each shard's membership, as far as the reachable nodes know it.
 	Members func(context.Context) []controller.ShardView
 	// Missing returns the bootstrap members that a new node must connect to before it takes part in raft.
-	Missing  func() []node.NodeID
+	Missing func() []node.NodeID
+	// Lost returns the nodes that a recovery has fenced, even if it has not updated the registry yet. It may be nil.
+	Lost     func() []node.NodeID
 	Replicas Replicas
 	Network  Network
 	Runtime  task.Runtime

@@ -4,7 +4,8 @@
 //
 //  1. surveys all nodes. Each must either respond or be declared lost by the operator (survey.go);
 //  2. plans which shards can no longer elect a leader, and chooses the replica with the most up-to-date log for each (plan.go);
-//  3. has every survivor fence the lost nodes durably. No lost shard can elect a leader from then on, so its logs are final;
+//  3. has every survivor fence the lost nodes and keep its quarantined data, both durably. No lost shard can elect a leader from then on,
+//     so its logs are final;
 //  4. surveys and plans again, and has each chosen replica continue its shard alone ([node.Replica.Recover]). Shards that splits have added
 //     come before their parents, which must not serve the queues that they have already handed over;
 //  5. records the lost nodes in the node registry. The controller then restores the replication factor.

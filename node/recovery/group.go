@@ -65,4 +65,7 @@ func (g group) nextTerm(epoch uint32) uint64 {
 	return max(latest+1, uint64(epoch)*termsPerEpoch)
 }
 
+// FencedBefore returns how many nodes had been fenced at the latest recovery before a shard's term, or 0 if there was none.
+func FencedBefore(term uint64) int { return int(term / termsPerEpoch) }
+
 const termsPerEpoch = 1_000_000_000

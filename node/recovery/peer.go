@@ -28,7 +28,7 @@ type request struct {
 	To       node.NodeID
 	Registry *controller.Registry // the newest one that the coordinator knows
 
-	Fence   []node.NodeID   `json:",omitempty"`
+	Fence   []node.NodeID   `json:",omitzero"`
 	Queues  *queuesRequest  `json:",omitempty"`
 	Recover *recoverRequest `json:",omitempty"`
 }
@@ -59,6 +59,8 @@ type report struct {
 	Registry *controller.Registry
 	Users    queue.Users
 	Replicas []replica
+	// Quarantined are the paths of the node's quarantined data. Release 0.3.0 omits them.
+	Quarantined []string `json:",omitempty"`
 }
 
 const (
@@ -136,12 +138,20 @@ func (c *Coordinator) report() (*report, error) {
 		Format: c.cfg.Format, Knows: c.cfg.Peers.Known().IDs(), Reaches: c.reachable(), Fenced: c.cfg.Peers.Lost(),
 		Registry: c.cfg.Members.Registry(), Users: c.cfg.Users.Latest(),
 	}
+	if c.cfg.Quarantines != nil {
+		_, r.Quarantined = c.cfg.Quarantines()
+	}
 	var err error
 	r.Replicas, err = host.Inspect(c.cfg.Host, c.cfg.Host.Groups(), describe)
 	return r, err
 }
 
 func (c *Coordinator) fenceHere(ctx context.Context, lost []node.NodeID) error {
+	if keep := c.cfg.KeepQuarantine; keep != nil {
+		if err := keep(); err != nil {
+			return fmt.Errorf("cannot keep its quarantined data: %w", err)
+		}
+	}
 	outcome := task.NewMailbox[error](c.cfg.Runtime)
 	c.cfg.Peers.DeclareLost(lost, outcome.Put)
 	failed, err := outcome.Take(ctx)

@@ -15,7 +15,7 @@ func TestTheMessagesKeepTheirKeys(t *testing.T) {
 		var out []byte
 		for _, m := range []any{
 			request{Fence: []node.NodeID{2}, Queues: &queuesRequest{}, Recover: &recoverRequest{}},
-			response{Error: "e", Queues: []string{"q"}, Report: &report{Replicas: []replica{{}}}},
+			response{Error: "e", Queues: []string{"q"}, Report: &report{Replicas: []replica{{}}, Quarantined: []string{"d"}}},
 		} {
 			encoded, err := json.Marshal(m)
 			if err != nil {

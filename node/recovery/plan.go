@@ -20,6 +20,15 @@ type Plan struct {
 	ControlGroup bool        `json:"controlGroup,omitzero"`
 	// Import are the shards whose queues are to be imported from a backup, because they have no survivor or were restarted empty.
 	Import []node.ShardID `json:"import,omitempty"`
+	// Quarantined lists the survivors' quarantined data, which may hold messages that their replicas lack. A recovery keeps it, but does not
+	// read it.
+	Quarantined []Quarantine `json:"quarantined,omitempty"`
+}
+
+// Quarantine locates the data that a node held before it rejoined.
+type Quarantine struct {
+	Node node.NodeID `json:"node"`
+	Path string      `json:"path"`
 }
 
 // ShardPlan says from which replica a shard continues, and what that may cost.
@@ -70,7 +79,7 @@ func (c *Coordinator) Plan(ctx context.Context) (*Plan, error) {
 
 // plan returns the plan for a survey, without the names of queues.
 func (c *Coordinator) plan(s *survey) *Plan {
-	p := &Plan{Fenced: without(s.fenced, s.registry.Lost())}
+	p := &Plan{Fenced: without(s.fenced, s.registry.Lost()), Quarantined: s.quarantined}
 	p.Lost = union(s.absent, p.Fenced)
 	for _, g := range s.groups {
 		switch best := g.best(); {

@@ -22,7 +22,7 @@ import (
 	"sqsd/node/users"
 )
 
-// Config holds the parts of the node that a coordinator uses. All are required.
+// Config holds the parts of the node that a coordinator uses. All but the functions are required.
 type Config struct {
 	Self    node.NodeID
 	Cluster cluster.ID
@@ -36,6 +36,9 @@ type Config struct {
 		membership.Connections
 		gather.Requester
 	}
+	// Quarantines returns the paths of the node's quarantined data, and KeepQuarantine durably prevents its automatic deletion.
+	Quarantines    func() (latest string, all []string)
+	KeepQuarantine func() error
 }
 
 // Coordinator plans and executes recoveries, and serves the requests of other nodes' coordinators.
@@ -121,8 +124,10 @@ func (c *Coordinator) surveyConfirmed(ctx context.Context, confirmed Confirmatio
 	return s, nil
 }
 
-// fence makes all reachable nodes reject the lost ones. A lost node that has just returned is told too, and fences itself.
+// fence makes all reachable nodes reject the lost ones and keep their own quarantined data. A lost node that has just returned is told
+// too, and fences itself.
 func (c *Coordinator) fence(ctx context.Context, lost []node.NodeID) error {
+	lost = append([]node.NodeID{}, lost...) // never nil: no node is lost if all replicas of a shard were quarantined
 	ids, asking := c.reachable(), task.NewGroup(c.cfg.Runtime)
 	errs := make([]error, len(ids))
 	for i, id := range ids {

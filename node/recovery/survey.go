@@ -62,6 +62,8 @@ type survey struct {
 	groups    []group       // in order of their IDs
 	users     queue.Users   // the newest version
 	namespace queue.Namespace
+
+	quarantined []Quarantine // on the survivors
 }
 
 // downFor is how long a node must have been unreachable before it can be declared lost. That is longer than a restart or an election takes.
@@ -132,6 +134,9 @@ func (s *survey) add(id node.NodeID, r *report) {
 	s.admitted = union(s.admitted, without(s.fenced, without(r.Fenced, r.Reaches)))
 	if r.Users.Version > s.users.Version {
 		s.users = r.Users
+	}
+	for _, path := range r.Quarantined {
+		s.quarantined = append(s.quarantined, Quarantine{id, path})
 	}
 	for _, has := range r.Replicas {
 		s.namespace = cmp.Or(s.namespace, has.Namespace)

@@ -78,7 +78,7 @@ func (r *recoverCommand) run() error {
 	if r.noBackup {
 		return r.resume(&plan.Plan)
 	}
-	if err := r.print(r.cmd, plan, func(w io.Writer) { printPlan(w, &plan) }); err != nil {
+	if err := r.print(r.cmd, plan, func(w io.Writer) { printPlan(w, &plan); printQuarantined(w, &plan.Plan) }); err != nil {
 		return err
 	}
 	if plan.IsNeeded() {
@@ -229,6 +229,17 @@ func printPlan(w io.Writer, plan *admin.RecoveryPlan) {
 		fmt.Fprintf(w, "\n%s\n", doctor.ControlGroupPlan)
 	}
 	fmt.Fprintf(w, "\n%s\n", wrap("WARNING: "+doctor.SplitBrainWarning, ""))
+	fmt.Fprintf(w, "\n%s\n", wrap(doctor.LostDataWarning, ""))
+}
+
+func printQuarantined(w io.Writer, plan *recovery.Plan) {
+	if len(plan.Quarantined) == 0 || !plan.IsNeeded() && len(plan.Import) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n\n", wrap(doctor.QuarantineNote, ""))
+	for _, command := range doctor.ExportCommands(plan) {
+		fmt.Fprintf(w, "  %s\n", command)
+	}
 }
 
 // wrap breaks a paragraph into indented lines that fit a terminal.

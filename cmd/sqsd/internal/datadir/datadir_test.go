@@ -77,21 +77,50 @@ func TestWhatIsOfNoUseIsSetAsideWhole(t *testing.T) {
 	}
 }
 
-func TestKeptQuarantinedDataSurvivesAnotherRejoin(t *testing.T) {
-	path := t.TempDir()
-	d, err := Open(path)
+func openDir(t *testing.T) *Dir {
+	t.Helper()
+	d, err := Open(t.TempDir())
 	must(t, err)
-	defer d.Close()
-	must(t, d.Claim(Claim{}))
-	for _, keep := range []bool{true, true, false} {
-		next := d.Marker
-		next.KeepQuarantine = keep
-		must(t, d.StageMarker(next))
+	t.Cleanup(func() { must(t, d.Close()) })
+	return d
+}
+
+func TestQuarantineSurvivesLaterRejoins(t *testing.T) {
+	d := openDir(t)
+	for _, data := range []string{"first", "second", "third"} {
+		must(t, os.WriteFile(filepath.Join(d.path, "log"), []byte(data), 0o600))
+		must(t, d.StageMarker(Marker{}))
 		must(t, d.CommitMarker())
-		must(t, d.Claim(Claim{}))
-		must(t, d.DropQuarantine())
 	}
-	if got, want := d.Kept(), []string{"set-aside.1", "set-aside.2"}; !slices.Equal(got, want) {
-		t.Errorf("it keeps %q, want %q", got, want)
+	must(t, d.DropQuarantine())
+	latest, all := d.Quarantines()
+	var got []string
+	for _, path := range all {
+		data, err := os.ReadFile(filepath.Join(path, "log"))
+		must(t, err)
+		got = append(got, filepath.Base(path)+": "+string(data))
+	}
+	if want := []string{"set-aside.1: first", "set-aside.2: second"}; latest != "" || !slices.Equal(got, want) {
+		t.Errorf("latest is %q, all are %q, want only %q", latest, got, want)
+	}
+}
+
+func TestQuarantineAbsentOnNewNode(t *testing.T) {
+	d := openDir(t)
+	must(t, d.StageMarker(Marker{}))
+	must(t, d.CommitMarker())
+	if _, all := d.Quarantines(); len(all) > 0 {
+		t.Errorf("a new node has quarantined %q", all)
+	}
+}
+
+func TestKeepDivergedNeverOverwrites(t *testing.T) {
+	d := openDir(t)
+	for _, data := range []string{"with messages", "queues only"} {
+		must(t, d.KeepDiverged(1, 7, Bytes([]byte(data))))
+	}
+	got, err := os.ReadFile(filepath.Join(d.path, "diverged-shard-1-entry-7.jsonl"))
+	if kept := d.Kept(false); string(got) != "with messages" || len(kept) != 2 {
+		t.Errorf("the first file has %q (%v), and the directory keeps %q", got, err, kept)
 	}
 }

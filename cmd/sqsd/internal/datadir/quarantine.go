@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -37,13 +38,13 @@ func (d *Dir) StageMarker(m Marker) error {
 	return nil
 }
 
-// clearQuarantine makes way for new quarantined data. Old data that must be kept gets a numbered name, and other data is deleted.
+// clearQuarantine makes way for new quarantined data. The old data was never found redundant, so it stays under a numbered name.
 func (d *Dir) clearQuarantine() error {
-	if !slices.Contains(d.Kept(), QuarantineDir) {
-		return os.RemoveAll(d.quarantineDir())
+	if latest, _ := d.Quarantines(); latest == "" {
+		return nil
 	}
 	for n := 1; ; n++ {
-		if name := fmt.Sprintf("%s.%d", QuarantineDir, n); !slices.Contains(d.Kept(), name) {
+		if name := fmt.Sprintf("%s.%d", QuarantineDir, n); !slices.Contains(d.Kept(false), name) {
 			return os.Rename(d.quarantineDir(), filepath.Join(d.path, name))
 		}
 	}
@@ -70,6 +71,7 @@ func (d *Dir) CommitMarker() error {
 		err = pebbledisk.SyncDir(vfs.Default, d.quarantineDir())
 	}
 	if err == nil {
+		_ = os.Remove(d.quarantineDir()) // succeeds only if it is empty, as on a new node
 		err = os.Rename(next, filepath.Join(d.path, markerName))
 	}
 	if err == nil {
@@ -83,10 +85,22 @@ func (d *Dir) CommitMarker() error {
 
 func (d *Dir) quarantineDir() string { return filepath.Join(d.path, QuarantineDir) }
 
-// DropQuarantine deletes the quarantined data, unless it may hold messages that no other node has.
-func (d *Dir) DropQuarantine() error {
-	if d.KeepQuarantine {
-		return nil
+// Quarantines implements daemon.QuarantineLister. The paths are absolute.
+func (d *Dir) Quarantines() (latest string, all []string) {
+	dir, err := filepath.Abs(d.path)
+	if err != nil {
+		dir = d.path
 	}
-	return os.RemoveAll(d.quarantineDir())
+	for _, name := range d.Kept(true) {
+		if name == QuarantineDir {
+			latest = filepath.Join(dir, name)
+		}
+		if strings.HasPrefix(name, QuarantineDir) {
+			all = append(all, filepath.Join(dir, name))
+		}
+	}
+	return latest, all
 }
+
+// DropQuarantine deletes the data that the latest rejoin has quarantined. Package daemon decides when that is safe.
+func (d *Dir) DropQuarantine() error { return os.RemoveAll(d.quarantineDir()) }

@@ -120,15 +120,11 @@ func (v *Server) Serve(ctx context.Context) error {
 	return errors.Join(v.disk.Close(), v.dir.Close())
 }
 
-// reclaimSpace deletes quarantined data and compacts the stores while the node is low on disk space. It pauses five times as long as it
-// works.
+// reclaimSpace compacts the stores while the node is low on disk space. It pauses five times as long as it works.
 func (v *Server) reclaimSpace(ctx context.Context) {
 	for {
 		start := time.Now()
 		if v.space.Level() != node.SpaceOK {
-			if err := v.dir.DropQuarantine(); err != nil {
-				v.logger.Warn("cannot delete quarantined data", "error", err)
-			}
 			if v.disk.Compact(ctx, v.space.Free) != nil {
 				return // the node stops, or the store has failed and says so itself
 			}

@@ -13,6 +13,8 @@ type directory struct {
 	claim datadir.Claim
 }
 
+var _ daemon.QuarantineLister = directory{}
+
 func (d directory) Claim() (daemon.Marker, error) {
 	err := d.Dir.Claim(d.claim)
 	return d.Marker, err

@@ -57,6 +57,8 @@ type recoveryPage struct {
 	Steps                                          []recoveryStep
 	Command                                        string
 	Nothing, ControlGroupPlan, Warning, ImportNote string
+	LostDataWarning, QuarantineNote                string
+	ExportCommands                                 []string
 }
 
 // recoveryStep is the plan for one shard.
@@ -74,6 +76,7 @@ func showRecovery(v *visit) page {
 	r := &recoveryPage{
 		RecoveryPlan: plan, Command: doctor.RecoverCommand(&plan.Plan), Nothing: doctor.NothingToRecover,
 		ControlGroupPlan: doctor.ControlGroupPlan, Warning: doctor.SplitBrainWarning, ImportNote: doctor.ImportNote,
+		LostDataWarning: doctor.LostDataWarning, QuarantineNote: doctor.QuarantineNote, ExportCommands: doctor.ExportCommands(&plan.Plan),
 	}
 	all, _ := v.watch.all(v.Context())
 	for _, s := range plan.Shards {

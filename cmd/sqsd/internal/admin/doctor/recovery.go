@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
@@ -39,6 +40,10 @@ const (
 	ControlGroupPlan  = "The control group has lost its quorum, and continues from a survivor. It holds no messages."
 	SplitBrainWarning = "Make sure that the lost nodes are really down, and not merely cut off from this node. If they still run, they may " +
 		"keep serving these shards, and whatever they acknowledge is lost. If a node can be started again, do that instead: it loses nothing."
+	LostDataWarning = "The disks of the lost nodes may hold messages that this recovery loses. Upgrade such a node to this version before " +
+		"you start it again: it then keeps its data in set-aside, which older releases may delete."
+	QuarantineNote = "Surviving nodes have quarantined data, which may hold messages that the cluster lacks. A recovery keeps that data, " +
+		"but does not use it. To save it as a backup for sqsd import, run:"
 	ImportNote = "Until then, requests for their missing queues fail with 503, and so does ListQueues."
 )
 
@@ -54,7 +59,7 @@ func Source(s recovery.ShardPlan) string {
 // Cost says what the recovery of a shard keeps, and lists what it may lose or deliver again.
 func Cost(s recovery.ShardPlan) (kept string, risks []string) {
 	if s.Survivor == 0 {
-		return "Nothing is kept:", []string{"all its queues and messages are lost, unless a backup has them"}
+		return "Nothing is kept:", []string{"all its queues and messages are lost, unless a backup or quarantined data has them"}
 	}
 	risks = []string{
 		"messages sent or moved here since then may be lost",
@@ -88,6 +93,14 @@ func RecoverCommand(p *recovery.Plan) string {
 // ImportCommand returns the command that restores the queues of some shards.
 func ImportCommand(shards []node.ShardID) string {
 	return "sqsd import --shard " + List(shards, " --shard ") + " BACKUP"
+}
+
+// ExportCommands returns the commands that save the quarantined data of a plan, each to a file of its own.
+func ExportCommands(p *recovery.Plan) (commands []string) {
+	for i, q := range p.Quarantined {
+		commands = append(commands, fmt.Sprintf("sqsd export %s saved-%d.jsonl   # on node %d", text.ShellQuote(q.Path), i+1, q.Node))
+	}
+	return commands
 }
 
 // Named names one or more nodes or shards: "shard 3", or "shards 3, 7".

@@ -1,0 +1,107 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// corruptState makes a stopped node's state store unusable. Its log still has every entry, so an export finds all messages.
+func corruptState(t *testing.T, dir string) {
+	t.Helper()
+	spoil(t, filepath.Join(dir, "state"), "MANIFEST-*")
+}
+
+// waitKept waits until sqsd doctor reports that a node keeps quarantined data.
+func (p *process) waitKept(t *testing.T, finding string) {
+	t.Helper()
+	eventually(t, func() bool {
+		said, _ := p.tryUsers(t, "doctor")
+		return strings.Contains(said, finding)
+	})
+}
+
+// wantExported exports quarantined data, checks that it has a message body, and returns the backup's path.
+func wantExported(t *testing.T, dir, body string) string {
+	t.Helper()
+	file := filepath.Join(shortDir(t), "saved.jsonl")
+	_, stderr := try(t, "export", dir, file)
+	if saved, err := os.ReadFile(file); err != nil || !strings.Contains(string(saved), fmt.Sprintf("%q", body)) {
+		t.Fatalf("the export of %s lacks %q: %v: %s\n%s", dir, body, err, stderr, saved)
+	}
+	return file
+}
+
+// The only replica of shard 1 is corrupt. Shard 0 keeps its quorum, so the node rejoins before the recovery.
+func TestQuarantineBeforeRecovery(t *testing.T) {
+	skipIfShort(t)
+	m, settings := newMembership(t, 3), []string{"--admin-listen", "127.0.0.1:0", "--replicas", "1"}
+	nodes := m.start(t, 2, settings...)
+	var home, last int
+	eventually(t, func() bool {
+		s := nodes[0].shardList(t, "--list")
+		if len(s) != 2 || len(s[0].Voters) != 1 || len(s[1].Voters) != 1 {
+			return false
+		}
+		home, last = int(s[0].Voters[0]), int(s[1].Voters[0])
+		return home != last
+	})
+	survivor, quarantine := nodes[home-1], filepath.Join(m.Dirs[last-1], "set-aside")
+	url := createQueue(t, survivor.client(), "b") // hashes to shard 1
+	send(t, survivor.client(), url, "last copy")
+	nodes[last-1].end(t, os.Kill)
+	corruptState(t, m.Dirs[last-1])
+	rejoined := startChild(t, m.BootstrapArgs(last, 3, settings...)...)
+	rejoined.waitLog(t, "the old data is quarantined")
+
+	eventually(t, func() bool {
+		said, _ := survivor.tryUsers(t, "recover")
+		return strings.Contains(said, "sqsd export "+quarantine)
+	})
+	eventually(t, func() bool {
+		_, code := survivor.tryUsers(t, fmt.Sprintf("recover --lost %d --empty --yes", last))
+		return code == exitOK
+	})
+	survivor.wantOutput(t, "import --shard 1 "+wantExported(t, quarantine, "last copy"), exitOK)
+	if got := bodies(receive(t, survivor.client(), url, 1)); got != "last copy" {
+		t.Errorf("received %q after the import", got)
+	}
+
+	rejoined.end(t, os.Kill)
+	startChild(t, m.BootstrapArgs(last, 3, settings...)...)
+	survivor.waitKept(t, "node 4: set-aside")
+}
+
+// The recovery continues from a lagging replica. A lost node then returns with a corrupt disk, so no handshake tells it that it was lost.
+func TestQuarantineAfterRecovery(t *testing.T) {
+	skipIfShort(t)
+	m := newMembership(t, 3)
+	nodes := m.start(t, 1)
+	url := createQueue(t, nodes[0].client(), "jobs")
+	nodes[0].wantStop(t)
+	send(t, nodes[1].client(), url, "missed")
+	nodes[1].end(t, os.Kill)
+	nodes[2].end(t, os.Kill)
+	survivor := startChild(t, m.BootstrapArgs(1, 3)...)
+	survivor.recoveryPlan(t)
+	survivor.wantOutput(t, "recover --lost 2,3 --yes", exitOK, "The disks of the lost nodes may hold messages")
+
+	corruptState(t, m.Dirs[1])
+	startChild(t, m.BootstrapArgs(2, 3)...)
+	m.waitMembers(t, 1, 1, 1, 4)
+	survivor.waitKept(t, "node 4: set-aside")
+	wantExported(t, filepath.Join(m.Dirs[1], "set-aside"), "missed")
+
+	t.Run("the survivor still deletes a redundant quarantine", func(t *testing.T) {
+		startChild(t, m.BootstrapArgs(3, 3)...)
+		m.waitMembers(t, 2, 1, 1, 4, 5)
+		m.waitMembers(t, 3, 1, 1, 4, 5)
+		survivor.wantStop(t)
+		corruptState(t, m.Dirs[0])
+		startChild(t, m.BootstrapArgs(1, 3)...)
+		m.waitMembers(t, 2, 1, 4, 5, 6)
+		waitGone(t, filepath.Join(m.Dirs[0], "set-aside"))
+	})
+}

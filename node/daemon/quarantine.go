@@ -1,0 +1,130 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/host"
+	"sqsd/node/recovery"
+	"sqsd/node/task"
+)
+
+// Quarantined data may be the last copy of a shard: a new node ID proves only that the registry's home has a quorum.
+//
+// Invariant: a node deletes its quarantined data only if every shard has had a quorum since the quarantine, and no recovery has bypassed
+// that data. Raft then guarantees that the shards have every committed entry in it. Lack of disk space is no exception.
+//
+// A recovery that runs while the node is up marks the data as kept before it changes any shard. Any other recovery has declared the node
+// lost, under its old ID or its new one, unless the cluster had already removed it. Only an operator deletes kept data.
+
+// quarantineInterval is how often a node reviews quarantined data that it can neither delete nor mark as kept yet.
+const quarantineInterval = time.Second
+
+// Reasons to keep quarantined data, for the log.
+const (
+	keptForRecovery  = "it may hold messages that a recovery has lost"
+	keptForBootstrap = "it may hold messages that this node accepted before it met its cluster"
+	keptForOrigin    = "it may belong to another cluster"
+)
+
+// quarantineFacts are the inputs of the decision about quarantined data.
+type quarantineFacts struct {
+	self, owner node.NodeID   // owner is Marker.QuarantineOf
+	lost        []node.NodeID // the nodes that this node knows to be declared lost
+	registry    *controller.Registry
+	shards      []host.Total // of all shards in registry, or nil unless each has confirmed its quorum
+}
+
+// isBypassed reports whether a recovery has, or may have, continued a shard without the quarantined data.
+func (f *quarantineFacts) isBypassed() bool {
+	return slices.Contains(f.lost, f.owner) || f.owner == 0 && len(f.lost) > 0 ||
+		slices.ContainsFunc(f.shards, func(s host.Total) bool { return s.AwaitsImport })
+}
+
+// isRedundant reports whether the cluster is known to have everything that the quarantined data holds.
+func (f *quarantineFacts) isRedundant() bool {
+	if len(f.shards) == 0 || f.isBypassed() {
+		return false
+	}
+	if controller.HasRegistry(f.shards[0].Status) && f.registry.Node(f.self) == nil {
+		return false // a registry from before the rejoin may lack shards
+	}
+	// The registry lists the lost nodes only when their recovery completes, but a shard's term shows that recovery at once.
+	return !slices.ContainsFunc(f.shards, func(s host.Total) bool { return recovery.FencedBefore(s.Term) > len(f.lost) })
+}
+
+// reviewQuarantine runs until the quarantined data is deleted or marked as kept. It deletes redundant data once the node has joined, or
+// earlier if the node needs the space.
+func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
+	d.cfg.Logger.Info("the old data is quarantined in set-aside until every shard has a quorum without it")
+	for task.Pause(ctx, d.rt, quarantineInterval) {
+		f := quarantineFacts{self: d.Marker.Node, owner: d.Marker.QuarantineOf, registry: d.Members.Registry()}
+		if joined.Load() || d.disk.Usage().Space != node.SpaceOK {
+			f.shards = d.confirmShards(ctx)
+		}
+		f.lost = d.Peers.Lost()
+		var err error
+		switch {
+		case !d.hasPendingQuarantine(): // checked last, because a recovery may have restored the quorums that were just confirmed
+			return
+		case f.isBypassed():
+			err = d.keepQuarantine()
+		case f.isRedundant():
+			err = d.dir.DropQuarantine()
+		}
+		if err != nil {
+			d.cfg.Logger.Warn("cannot update the quarantined data; the next start retries", "reason", err)
+			return
+		}
+	}
+}
+
+// confirmShards returns the status of all shards, or nil unless each has a leader that a quorum confirms.
+func (d *Daemon) confirmShards(ctx context.Context) []host.Total {
+	shards, err := d.Gather.Totals(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, s := range shards {
+		if s.Leader == 0 {
+			return nil
+		}
+		if _, failed := d.Host.ReadIndex(ctx, s.Shard); failed != nil {
+			return nil
+		}
+	}
+	return shards
+}
+
+// hasPendingQuarantine reports whether there is quarantined data that is not marked as kept.
+func (d *Daemon) hasPendingQuarantine() bool {
+	latest, _ := d.quarantines()
+	return latest != "" && !d.KeepsQuarantine()
+}
+
+func (d *Daemon) quarantines() (latest string, all []string) {
+	if dir, ok := d.dir.(QuarantineLister); ok {
+		return dir.Quarantines()
+	}
+	return "", nil
+}
+
+// KeepsQuarantine reports whether the quarantined data, if there is any, stays until an operator deletes it.
+func (d *Daemon) KeepsQuarantine() bool { return d.stored.get().KeepQuarantine }
+
+// keepQuarantine durably marks the quarantined data, if there is any, as kept because of a recovery.
+func (d *Daemon) keepQuarantine() error {
+	if !d.hasPendingQuarantine() {
+		return nil
+	}
+	d.logKept(keptForRecovery)
+	return d.stored.update(d.dir, func(m *Marker) { m.KeepQuarantine = true })
+}
+
+func (d *Daemon) logKept(why string) {
+	d.cfg.Logger.Warn("keeping the quarantined data in set-aside until you delete it; sqsd export saves it as a backup", "reason", why)
+}

@@ -1,0 +1,91 @@
+package daemon
+
+import (
+	"errors"
+	"testing"
+
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/disk"
+	"sqsd/node/host"
+	"sqsd/node/identity"
+)
+
+func TestQuarantineDecision(t *testing.T) {
+	const recoveredTerm = 2_000_000_001 // follows a recovery that fenced two nodes
+	type facts = quarantineFacts
+	for name, c := range map[string]struct {
+		change     func(*facts)
+		keep, drop bool
+	}{
+		"healthy cluster":          {change: func(*facts) {}, drop: true},
+		"shard without a quorum":   {change: func(f *facts) { f.shards = nil }},
+		"stale registry":           {change: func(f *facts) { f.registry.Nodes = nil }},
+		"format without registry":  {change: func(f *facts) { f.registry.Nodes, f.shards[0].Format = nil, 1 }, drop: true},
+		"unfinished recovery":      {change: func(f *facts) { f.shards[1].Term = recoveredTerm }},
+		"owner survived recovery":  {change: func(f *facts) { f.shards[1].Term, f.lost = recoveredTerm, []node.NodeID{1, 2} }, drop: true},
+		"owner declared lost":      {change: func(f *facts) { f.shards[1].Term, f.lost = recoveredTerm, []node.NodeID{2, 3} }, keep: true},
+		"unknown owner":            {change: func(f *facts) { f.owner = 0 }, drop: true},
+		"unknown owner, recovered": {change: func(f *facts) { f.owner, f.lost = 0, []node.NodeID{1} }, keep: true},
+		"shard restarted empty":    {change: func(f *facts) { f.shards[1].AwaitsImport = true }, keep: true},
+	} {
+		shard := host.Total{Status: node.Status{Term: 5, Format: node.NewestFormat}}
+		f := facts{self: 7, owner: 3, registry: &controller.Registry{Nodes: []controller.Node{{ID: 7}}}, shards: []host.Total{shard, shard}}
+		c.change(&f)
+		if keep, drop := f.isBypassed(), f.isRedundant(); keep != c.keep || drop != c.drop {
+			t.Errorf("%s: keep %v, drop %v, want %v and %v", name, keep, drop, c.keep, c.drop)
+		}
+	}
+}
+
+func TestQuarantineKeptAtRejoin(t *testing.T) {
+	member, next := Marker{Node: 3, BootstrapMembers: []node.NodeID{1, 2, 3}}, Marker{Node: 4, Predecessors: []node.NodeID{3}}
+	for name, c := range map[string]struct {
+		failure   error
+		old, next Marker
+		served    bool
+		want      string
+	}{
+		"corrupt store":               {disk.ErrCorrupt, member, next, true, ""},
+		"declared lost":               {identity.ErrDeclaredLost, member, next, true, keptForRecovery},
+		"empty disk":                  {identity.ErrDataLost, member, next, false, ""},
+		"second bootstrap":            {identity.ErrDataLost, member, next, true, keptForBootstrap},
+		"old ID never assigned":       {disk.ErrCorrupt, Marker{Node: 6}, next, true, keptForOrigin},
+		"corrupt marker":              {disk.ErrCorrupt, Marker{}, next, true, ""},
+		"corrupt marker, new address": {disk.ErrCorrupt, Marker{}, Marker{Node: 4}, true, keptForOrigin},
+	} {
+		if got := reasonToKeep(c.failure, c.old, c.next, c.served); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// markerDir records the latest marker, or fails with err.
+type markerDir struct {
+	Directory
+	marker Marker
+	err    error
+}
+
+func (d *markerDir) UpdateMarker(m Marker) error {
+	d.marker = m
+	return d.err
+}
+
+func TestMarkerUpdatesAccumulate(t *testing.T) {
+	var s storedMarker
+	dir := &markerDir{}
+	err := errors.Join(s.update(dir, func(m *Marker) { m.KeepQuarantine = true }), s.update(dir, func(m *Marker) { m.Leaving = true }))
+	if err != nil || !dir.marker.KeepQuarantine || !dir.marker.Leaving {
+		t.Errorf("stored %+v, error %v", dir.marker, err)
+	}
+}
+
+// Otherwise a retried recovery would proceed although the mark is not durable.
+func TestMarkerUnchangedAfterFailedUpdate(t *testing.T) {
+	var s storedMarker
+	err := s.update(&markerDir{err: disk.ErrNoSpace}, func(m *Marker) { m.KeepQuarantine = true })
+	if !errors.Is(err, disk.ErrNoSpace) || s.get().KeepQuarantine {
+		t.Errorf("marker %+v, error %v", s.get(), err)
+	}
+}
