@@ -2,23 +2,23 @@ package disk
 
 import "encoding/binary"
 
-// OpKind is what one write of a batch does.
+// OpKind is the type of an operation in a batch.
 type OpKind uint8
 
-// The writes.
+// The operation types.
 const (
 	// OpSet sets a key.
 	OpSet OpKind = iota + 1
 	// OpDelete removes a key, which may be absent.
 	OpDelete
-	// OpSingleDelete removes a key that was set exactly once since it was last removed: a log-structured store can
-	// then forget both writes when they meet.
+	// OpSingleDelete removes a key that was set exactly once since its last removal. An LSM tree can then drop both the value and the
+	// tombstone in the first compaction that sees them.
 	OpSingleDelete
 	// OpDeleteRange removes the keys in [key, value).
 	OpDeleteRange
 )
 
-// dropped stands for the kind of a write that was taken back.
+// dropped marks an operation that Drop has canceled.
 const dropped OpKind = 0
 
 // Batch is a list of writes that are applied in order and atomically. The zero value is an empty batch.
@@ -27,16 +27,16 @@ type Batch struct {
 	count int
 }
 
-// Set adds a write of key, whose value may come in parts. The batch copies its arguments, here and below.
+// Set sets key to the concatenation of the value parts. All methods of Batch copy their arguments.
 func (b *Batch) Set(key []byte, value ...[]byte) { b.add(OpSet, key, value...) }
 
-// Delete adds a removal of key.
+// Delete removes key, which may be absent.
 func (b *Batch) Delete(key []byte) { b.add(OpDelete, key) }
 
-// SingleDelete adds a removal of a key that was set exactly once since it was last removed.
+// SingleDelete removes key. The key must have been set exactly once since its last removal.
 func (b *Batch) SingleDelete(key []byte) { b.add(OpSingleDelete, key) }
 
-// DeleteRange adds a removal of the keys in [lo, hi).
+// DeleteRange removes the keys in [lo, hi).
 func (b *Batch) DeleteRange(lo, hi []byte) { b.add(OpDeleteRange, lo, hi) }
 
 func (b *Batch) add(kind OpKind, key []byte, value ...[]byte) {
@@ -54,13 +54,14 @@ func (b *Batch) add(kind OpKind, key []byte, value ...[]byte) {
 	b.count++
 }
 
-// Drop takes back the write that was added when Size was at. Its bytes stay in the batch.
+// Drop cancels the operation at offset at, which is the result of Size just before the operation was added. Its bytes stay in the batch,
+// so other offsets remain valid.
 func (b *Batch) Drop(at int) {
 	b.data[at] = byte(dropped)
 	b.count--
 }
 
-// Append adds the writes of other behind those of b.
+// Append appends the operations of other to b.
 func (b *Batch) Append(other *Batch) {
 	b.data = append(b.data, other.data...)
 	b.count += other.count
@@ -82,7 +83,7 @@ func (b *Batch) Each(f func(kind OpKind, key, value []byte)) {
 	}
 }
 
-// Value returns the value of the write that was added when Size was at. It is valid until the batch is changed.
+// Value returns the value of the operation at offset at; see Drop. The slice is valid until the batch is modified.
 func (b *Batch) Value(at int) []byte {
 	d := b.data[at+1:]
 	keyLen, n := binary.Uvarint(d)
@@ -92,11 +93,11 @@ func (b *Batch) Value(at int) []byte {
 	return d[keyLen : keyLen+valueLen : keyLen+valueLen]
 }
 
-// Len is the number of writes.
+// Len returns the number of operations, excluding dropped ones.
 func (b *Batch) Len() int { return b.count }
 
-// Size is the batch's size in bytes.
+// Size returns the encoded size in bytes, including dropped operations.
 func (b *Batch) Size() int { return len(b.data) }
 
-// Reset empties the batch and keeps its memory.
+// Reset empties the batch and retains its buffer for reuse.
 func (b *Batch) Reset() { b.data, b.count = b.data[:0], 0 }

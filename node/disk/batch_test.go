@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestABatchKeepsItsWritesInOrder(t *testing.T) {
+func TestBatchOrder(t *testing.T) {
 	var b, more Batch
 	b.Set([]byte("old"), []byte("dropped"))
 	at := b.Size()

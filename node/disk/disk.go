@@ -15,15 +15,15 @@ package disk
 
 import "errors"
 
-// Errors that a store returns. Any of them, except ErrNotFound, makes the replica that sees it stop.
+// Errors returned by a store. All except ErrNotFound are fatal to the replica that receives them.
 var (
-	// ErrNotFound says that Get found no value.
+	// ErrNotFound is returned by Get if the key does not exist.
 	ErrNotFound = errors.New("key not found")
-	// ErrCorrupt says that a checksum did not match.
+	// ErrCorrupt indicates a checksum mismatch, or stored data that is missing or invalid.
 	ErrCorrupt = errors.New("corrupt data on disk")
-	// ErrNoSpace says that the disk is full.
+	// ErrNoSpace indicates a full disk or an exceeded quota.
 	ErrNoSpace = errors.New("no space on disk")
-	// ErrIO says that the device failed.
+	// ErrIO indicates any other failure of the device or file system.
 	ErrIO = errors.New("disk i/o error")
 )
 
@@ -33,7 +33,7 @@ type Disk struct {
 	State Store
 }
 
-// Reader reads a store at one instant.
+// Reader provides point lookups and range scans. Each call sees a consistent state.
 type Reader interface {
 	// Get returns the value of key, as a copy that the caller owns, or ErrNotFound.
 	Get(key []byte) ([]byte, error)
@@ -42,18 +42,17 @@ type Reader interface {
 	Scan(lo, hi []byte, f func(key, value []byte) bool) error
 }
 
-// Store is an ordered key-value store. It is used from one thread, like everything of a shard.
+// Store is an ordered key-value store. It need not be safe for concurrent use: only the shard's event loop calls it.
 type Store interface {
 	Reader
-	// Apply writes b. Reads see it as soon as Apply returns; it is durable once a later Sync is.
-	// The store takes what it needs of b before it returns.
+	// Apply writes b without syncing. The batch is visible to reads when Apply returns, and durable when a later Sync completes. The
+	// caller may reuse b after the call.
 	Apply(b *Batch) error
-	// Sync writes b, which may be empty, and calls done once b and everything written before are durable.
-	// done runs as an event of the calling shard, never inside Sync, in the order of the calls. Reads see b no later
-	// than done runs; before that they may or may not. After an error the store acknowledges nothing more.
-	// The store takes what it needs of b before it returns.
+	// Sync writes b, which may be empty, and calls done once b and all earlier writes are durable. Callbacks run on the shard's event loop
+	// in call order, never inside Sync. The batch is visible to reads by the time done runs, and possibly earlier. After one Sync fails,
+	// all later ones fail. The caller may reuse b after the call.
 	Sync(b *Batch, done func(error))
-	// Snapshot returns a view of the store as it is now, which later writes do not change.
+	// Snapshot returns a point-in-time view of the store.
 	Snapshot() Snapshot
 }
 

@@ -14,35 +14,35 @@ import (
 // Opened is an empty store under test.
 type Opened struct {
 	Store disk.Store
-	// RunEvents runs the completions of all syncs requested so far, waiting for them if need be.
+	// RunEvents waits for all pending syncs and runs their callbacks.
 	RunEvents func()
 }
 
-// Run checks the stores that open makes against the contract of package disk.
+// Run tests an implementation against the contract of package disk. It calls open once per subtest.
 func Run(t *testing.T, open func(t *testing.T) Opened) {
 	for _, c := range []struct {
 		name string
 		test func(*testing.T, Opened)
 	}{
-		{"a key that was never set is not found", missingKey},
+		{"Get of a missing key", missingKey},
 		{"Apply is visible at once", applyIsVisible},
-		{"the caller owns what Get returns", getCopies},
-		{"the store keeps nothing of a batch", batchIsReusable},
-		{"an empty value is a value", emptyValue},
+		{"Get returns a copy", getCopies},
+		{"batch is reusable", batchIsReusable},
+		{"empty value", emptyValue},
 		{"writes of a batch apply in order", batchOrder},
 		{"Scan is half open and ascending", scanBounds},
-		{"Scan stops when told", scanStops},
+		{"Scan stops early", scanStops},
 		{"Scan of an empty or inverted range sees nothing", scanNothing},
 		{"DeleteRange is half open", deleteRange},
 		{"DeleteRange of an inverted range removes nothing", deleteRangeInverted},
-		{"DeleteRange spares what is set after it", deleteRangeThenSet},
+		{"DeleteRange then Set", deleteRangeThenSet},
 		{"SingleDelete removes a key set once", singleDelete},
 		{"a snapshot does not change", snapshotStays},
 		{"Sync makes its batch visible and completes", syncCompletes},
 		{"Sync of an empty batch completes", syncEmpty},
 		{"done never runs inside Sync", syncIsLater},
-		{"completions come in order", syncOrder},
-		{"Apply behind a waiting Sync wins over it", applyAfterSync},
+		{"Sync callbacks run in order", syncOrder},
+		{"Apply is ordered after a pending Sync", applyAfterSync},
 		{"random writes agree with a sorted map", randomWrites},
 	} {
 		t.Run(strings.ReplaceAll(c.name, " ", "_"), func(t *testing.T) { c.test(t, open(t)) })
@@ -128,7 +128,7 @@ func scanStops(t *testing.T, o Opened) {
 		return len(seen) < 2
 	})
 	if err != nil || !slices.Equal(seen, []string{"a", "b"}) {
-		t.Errorf("Scan told to stop after two keys saw %q, error %v", seen, err)
+		t.Errorf("Scan = %q, %v; want it to stop after two keys", seen, err)
 	}
 }
 
@@ -177,7 +177,7 @@ func singleDelete(t *testing.T, o Opened) {
 		wantValue(t, o.Store, "k", "v")
 		apply(t, o.Store, func(b *disk.Batch) { b.SingleDelete([]byte("k")) })
 		if _, err := o.Store.Get([]byte("k")); !errors.Is(err, disk.ErrNotFound) {
-			t.Fatalf("round %d: the key is still there, error %v", round, err)
+			t.Fatalf("round %d: Get after SingleDelete returned %v, want ErrNotFound", round, err)
 		}
 	}
 }
@@ -249,7 +249,7 @@ func syncOrder(t *testing.T, o Opened) {
 	}
 	o.RunEvents()
 	if len(order) != 20 || !slices.IsSorted(order) {
-		t.Errorf("completions came as %v", order)
+		t.Errorf("callback order is %v, want 0 to 19", order)
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 	"sqsd/node/disk"
 )
 
-// randomWrites keeps a map next to the store and compares both, also through a snapshot taken on the way.
+// randomWrites applies random batches to the store and to a model, and compares the two after each. It also checks that periodic snapshots
+// stay unchanged.
 func randomWrites(t *testing.T, o Opened) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	model := map[string]string{}
@@ -53,8 +54,8 @@ func randomWrites(t *testing.T, o Opened) {
 	}
 }
 
-// randomWrite adds one write to the batch and to the model. Keys "s…" are only set when absent and only removed by
-// SingleDelete, as its contract demands.
+// randomWrite adds one operation to the batch and applies it to the model. To honor the contract of SingleDelete, keys with the prefix "s"
+// are set only when absent and removed only by SingleDelete.
 func randomWrite(rng *rand.Rand, b *disk.Batch, model map[string]string) {
 	key := fmt.Sprintf("k%02d", rng.IntN(40))
 	once := fmt.Sprintf("s%02d", rng.IntN(10))
@@ -71,7 +72,7 @@ func randomWrite(rng *rand.Rand, b *disk.Batch, model map[string]string) {
 		b.DeleteRange([]byte(key), []byte(hi))
 		maps.DeleteFunc(model, func(k, _ string) bool { return k >= key && k < hi })
 	default:
-		if _, there := model[once]; there {
+		if _, exists := model[once]; exists {
 			b.SingleDelete([]byte(once))
 			delete(model, once)
 			return

@@ -40,7 +40,7 @@ func wantAll(t *testing.T, r disk.Reader, want string) {
 	}
 }
 
-// scan returns "key=value" of the keys in [lo, hi), and checks that they ascend within bounds.
+// scan returns the "key=value" pairs in [lo, hi). It fails the test if a key is out of order or out of bounds.
 func scan(t *testing.T, r disk.Reader, lo, hi string) string {
 	t.Helper()
 	var all []string

@@ -9,29 +9,29 @@ import (
 	"sqsd/node/disk"
 )
 
-// Record is one key of a store.
+// Record is a key-value pair.
 type Record struct {
 	Key, Value []byte
-	sets       uint32 // since the key was last removed
+	sets       uint32 // number of sets since the key's last removal, to validate SingleDelete
 }
 
-// Content is what a store holds at one moment. Copies share their memory until one side writes.
+// Content is an in-memory key-value store with copy-on-write clones.
 type Content struct {
-	// Tree has the records in order of their keys. It is for reading.
+	// Tree holds the records in key order. Callers must not modify it.
 	Tree *btree.BTreeG[Record]
 }
 
-// New is an empty store.
+// New returns an empty store.
 func New() *Content {
 	less := func(a, b Record) bool { return bytes.Compare(a.Key, b.Key) < 0 }
 	return &Content{Tree: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})}
 }
 
-// Clone is a copy that later writes to either side do not touch.
+// Clone returns an independent copy in constant time.
 func (c *Content) Clone() *Content { return &Content{Tree: c.Tree.Copy()} }
 
-// Write makes the writes of b, whose memory the content keeps. It returns an error if b breaks the contract of
-// SingleDelete; the writes are made all the same.
+// Write applies b and retains its buffer, so the caller must not reuse b. If b violates the contract of SingleDelete, Write still applies
+// it, but returns an error.
 func (c *Content) Write(b *disk.Batch) error {
 	var broken error
 	b.Each(func(kind disk.OpKind, key, value []byte) {
@@ -73,5 +73,5 @@ func (c *Content) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return nil
 }
 
-// Close lets a copy serve as a snapshot.
+// Close does nothing. It lets a clone implement disk.Snapshot.
 func (c *Content) Close() error { return nil }

@@ -4,7 +4,7 @@ package memdisk
 
 import "sqsd/node/disk"
 
-// Open makes an empty disk for one shard. post runs completions as events of the shard.
+// Open returns an empty disk for one shard. post schedules Sync callbacks on the shard's event loop.
 func Open(post func(func())) disk.Disk {
 	return disk.Disk{Log: &store{New(), post}, State: &store{New(), post}}
 }

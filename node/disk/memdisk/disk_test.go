@@ -7,7 +7,7 @@ import (
 	"sqsd/node/disk/memdisk"
 )
 
-func TestStoresKeepTheContract(t *testing.T) {
+func TestConformance(t *testing.T) {
 	disktest.Run(t, func(*testing.T) disktest.Opened {
 		var events []func()
 		d := memdisk.Open(func(f func()) { events = append(events, f) })

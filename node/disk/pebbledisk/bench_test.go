@@ -10,12 +10,12 @@ import (
 	"sqsd/node/disk"
 )
 
-// benchKeys is how many records the store of BenchmarkOperation has: most of them in tables, the last ones in the memtable.
+// benchKeys is the number of records that BenchmarkOperation preloads. Most end up in sstables, and the newest in the memtable.
 const benchKeys = 300_000
 
 func benchKey(i int) []byte { return binary.BigEndian.AppendUint64([]byte("bench"), uint64(i)) }
 
-// BenchmarkOperation measures what a state machine asks of the state store. The simulator's price list comes from it.
+// BenchmarkOperation measures the state store operations that the state machine uses. The simulator's cost model is based on its results.
 func BenchmarkOperation(b *testing.B) {
 	db, err := Open(Options{Dir: b.TempDir(), Cache: pebble.NewCache(256 << 20)}, State)
 	if err != nil {
@@ -24,10 +24,10 @@ func BenchmarkOperation(b *testing.B) {
 	defer db.Close()
 	value := make([]byte, 200)
 	apply := func(n int, add func(batch *disk.Batch, i int)) {
-		const most = 100
-		for from := 0; from < n; from += most {
+		const batchSize = 100
+		for from := 0; from < n; from += batchSize {
 			var batch disk.Batch
-			for i := from; i < min(n, from+most); i++ {
+			for i := from; i < min(n, from+batchSize); i++ {
 				add(&batch, i)
 			}
 			if err := db.Apply(&batch); err != nil {
@@ -38,7 +38,7 @@ func BenchmarkOperation(b *testing.B) {
 	apply(benchKeys, func(batch *disk.Batch, i int) { batch.Set(benchKey(i), value) })
 
 	all := func(_, _ []byte) bool { return true }
-	if err := db.Scan(benchKey(0), benchKey(benchKeys), all); err != nil { // now the cache has them
+	if err := db.Scan(benchKey(0), benchKey(benchKeys), all); err != nil { // warm the block cache
 		b.Fatal(err)
 	}
 

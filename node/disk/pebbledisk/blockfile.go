@@ -12,31 +12,32 @@ import (
 	"sqsd/node/disk"
 )
 
-// Tables and value files consist of blocks, which end with their checksum, and a footer. A damaged block is found here before Pebble
-// 2.1.7 can find it. Pebble would try to find out which bit was flipped, for many minutes if the block has a large message. And where
-// the damage is in a value file, it looks for the table that this belongs to, finds none and panics, which ends the process if it is
-// in a goroutine of its own.
+// Sstables and blob files consist of blocks, each followed by its checksum, and a footer. This file verifies the checksums before Pebble
+// sees the data, because Pebble 2.1.7 handles a mismatch badly. It searches for the flipped bit, which takes minutes in a block with a
+// large message. For a blob file it also looks up the owning sstable, finds none and panics, which kills the process if it happens on a
+// background goroutine.
 const (
 	tableSuffix = ".sst"
-	valueSuffix = ".blob"
+	blobSuffix  = ".blob"
 	logSuffix   = ".log"
-	// valueFooter is the length of a value file's footer, which begins with its checksum.
-	valueFooter = 38
-	sumBytes    = 4
+	// blobFooterBytes is the size of a blob file's footer, which starts with its checksum.
+	blobFooterBytes = 38
+	sumBytes        = 4
 )
 
 func hasBlocks(name string) bool {
-	return strings.HasSuffix(name, tableSuffix) || strings.HasSuffix(name, valueSuffix)
+	return strings.HasSuffix(name, tableSuffix) || strings.HasSuffix(name, blobSuffix)
 }
 
-// blockFile checks what is read of a table or a value file.
+// blockFile verifies reads from an sstable or blob file. It assumes that each ReadAt covers exactly one block with its trailer, or ends at
+// the end of the file.
 type blockFile struct {
 	vfs.File
 	name string
 	size int64
 }
 
-// badBlock is damage that a blockFile has found.
+// badBlock is a checksum mismatch detected by a blockFile.
 type badBlock struct{ error }
 
 func newBlockFile(f vfs.File, name string) (vfs.File, error) {
@@ -49,52 +50,53 @@ func newBlockFile(f vfs.File, name string) (vfs.File, error) {
 
 func (f *blockFile) ReadAt(p []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(p, at)
-	if err == nil && !f.isWhole(p, at) {
+	if err == nil && !f.isValid(p, at) {
 		err = &badBlock{fmt.Errorf("%w: %s: block at %d", disk.ErrCorrupt, f.name, at)}
 	}
 	return n, err
 }
 
-func (f *blockFile) isWhole(p []byte, at int64) bool {
-	isValues := strings.HasSuffix(f.name, valueSuffix)
+func (f *blockFile) isValid(p []byte, at int64) bool {
+	isBlob := strings.HasSuffix(f.name, blobSuffix)
 	switch isFooter := at+int64(len(p)) == f.size; {
-	case isFooter && isValues:
-		return len(p) == valueFooter && checksum(p[sumBytes:]) == binary.LittleEndian.Uint32(p)
+	case isFooter && isBlob:
+		return len(p) == blobFooterBytes && checksum(p[sumBytes:]) == binary.LittleEndian.Uint32(p)
 	case isFooter:
-		return true // Pebble sees to that
+		return true // Pebble verifies sstable footers itself
 	}
 	end := len(p) - sumBytes
 	return end >= 0 && checksum(p[:end]) == binary.LittleEndian.Uint32(p[end:])
 }
 
-// checksum is the one that Pebble writes behind or before data.
+// checksum computes Pebble's masked CRC-32C.
 func checksum(data []byte) uint32 {
 	sum := crc32.Checksum(data, castagnoli)
 	return (sum>>15 | sum<<17) + 0xa282ead8
 }
 
-// missingValueFile is what Pebble 2.1.7 panics with when a value file is missing.
-const missingValueFile = "unknown metadata type: <nil>"
+// missingBlobPanic is the value with which Pebble 2.1.7 panics when it reads from a missing blob file.
+const missingBlobPanic = "unknown metadata type: <nil>"
 
-var errMissingValues = fmt.Errorf("%w: a value file is missing", disk.ErrCorrupt)
+var errMissingBlob = fmt.Errorf("%w: a value file is missing", disk.ErrCorrupt)
 
-// checkValueFiles fails if there are fewer value files than the store needs. Pebble would not notice before it reads them.
-func (db *DB) checkValueFiles(fs vfs.FS, dir string) error {
+// checkBlobFiles returns an error if dir has fewer blob files than the manifest references. Pebble itself notices a missing file only when
+// it reads from it.
+func (db *DB) checkBlobFiles(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {
 		return mapError(err)
 	}
-	there := uint64(0)
+	present := uint64(0)
 	for _, name := range names {
-		if !strings.HasSuffix(name, valueSuffix) {
+		if !strings.HasSuffix(name, blobSuffix) {
 			continue
 		}
-		if info, err := fs.Stat(fs.PathJoin(dir, name)); err == nil && info.Size() >= valueFooter {
-			there++
+		if info, err := fs.Stat(fs.PathJoin(dir, name)); err == nil && info.Size() >= blobFooterBytes {
+			present++
 		}
 	}
-	if there < db.db.Metrics().BlobFiles.LiveCount {
-		return fmt.Errorf("%w: %s", errMissingValues, dir)
+	if present < db.db.Metrics().BlobFiles.LiveCount {
+		return fmt.Errorf("%w: %s", errMissingBlob, dir)
 	}
 	return nil
 }

@@ -14,9 +14,9 @@ import (
 	"sqsd/node/disk"
 )
 
-// Pebble rewrites a value file of which most is garbage, in a goroutine of its own. When it meets damage there it would take the
-// process with it.
-func TestDamageThatPebbleMeetsInAValueFileStopsTheStore(t *testing.T) {
+// Pebble rewrites a blob file with much garbage on a background goroutine. Corruption in that file must stop the store, not crash the
+// process.
+func TestBlobCorruptionStopsStore(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		where func(size int64) int64
@@ -35,11 +35,11 @@ func TestDamageThatPebbleMeetsInAValueFileStopsTheStore(t *testing.T) {
 			ok(t, err)
 			value, rng := make([]byte, 4<<10), rand.NewChaCha8([32]byte{})
 			for i := range 100 {
-				_, _ = rng.Read(value) // or it would be compressed
+				_, _ = rng.Read(value) // incompressible
 				ok(t, db.Set(fmt.Appendf(nil, "k%02d", i), value, pebble.NoSync))
 			}
 			ok(t, db.Flush())
-			flipIn(t, o.FS, "db", valueSuffix, c.where)
+			flipIn(t, o.FS, "db", blobSuffix, c.where)
 			for i := range 90 {
 				ok(t, db.SingleDelete(fmt.Appendf(nil, "k%02d", i), pebble.NoSync))
 			}
@@ -48,17 +48,17 @@ func TestDamageThatPebbleMeetsInAValueFileStopsTheStore(t *testing.T) {
 			select {
 			case <-f.done:
 			case <-time.After(time.Minute):
-				t.Fatal("the damage is not found")
+				t.Fatal("the corruption was not detected")
 			}
 			if err := f.get(); !errors.Is(err, disk.ErrCorrupt) {
-				t.Errorf("the store stopped with %v", err)
+				t.Errorf("the store failed with %v, want ErrCorrupt", err)
 			}
 		})
 	}
 }
 
-// Pebble would look for the flipped bit for minutes.
-func TestDamageInALargeBlockIsFoundAtOnce(t *testing.T) {
+// Without blockFile, Pebble would spend minutes searching for the flipped bit.
+func TestCorruptionInLargeBlock(t *testing.T) {
 	fs := vfs.NewMem()
 	db, err := Open(Options{Dir: "db", FS: fs}, Log)
 	ok(t, err)

@@ -6,8 +6,9 @@ import (
 	"sqsd/node/disk"
 )
 
-// checkpointer completes the synced writes of the state store. Requests that come while a flush runs are served
-// together by the next one.
+// checkpointer implements Sync for the state store by flushing the memtable. Requests that arrive during a flush share the next one.
+//
+// Invariant: a request completes only after a flush that started after its batch was applied.
 type checkpointer struct {
 	db    *DB
 	ended chan struct{}
@@ -18,7 +19,7 @@ type checkpointer struct {
 	closed  bool
 }
 
-// checkpoint is one request, whose writes are in the memtable, or could not be written if err is set.
+// checkpoint is a pending Sync. Its batch is in the memtable unless err is set.
 type checkpoint struct {
 	err  error
 	post func(func())
@@ -71,7 +72,7 @@ func (c *checkpointer) complete(requests []checkpoint) {
 	}
 }
 
-// close waits until all requests are completed.
+// close completes all pending requests and stops the goroutine.
 func (c *checkpointer) close() {
 	c.mu.Lock()
 	c.closed = true

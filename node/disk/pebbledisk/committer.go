@@ -9,9 +9,9 @@ import (
 	"sqsd/node/disk"
 )
 
-// committer completes the synced writes of the log store. Commits are started on the threads of the shards, which
-// keeps each shard's Apply and Sync in order; the committer's goroutine waits for them in the order in which they
-// came. A commit that another one's sync already made durable costs it no wait.
+// committer implements Sync for the log store. A commit starts on the caller's goroutine, which preserves the order of each shard's Apply
+// and Sync calls. The committer's goroutine then waits for the commits in FIFO order and posts their callbacks. It does not block on a
+// commit that an earlier fdatasync has already covered.
 type committer struct {
 	db     *DB
 	onSync func(time.Duration)
@@ -23,9 +23,9 @@ type committer struct {
 	closed  bool
 }
 
-// commit is one started commit, or one that failed to start.
+// commit is a pending Sync.
 type commit struct {
-	batch   *pebble.Batch // nil if err is not
+	batch   *pebble.Batch // valid only if err is nil
 	err     error
 	started time.Time
 	post    func(func())
@@ -77,7 +77,7 @@ func (c *committer) complete(w commit) {
 	w.post(func() { w.done(err) })
 }
 
-// close waits until all started commits are completed.
+// close completes all pending commits and stops the goroutine.
 func (c *committer) close() {
 	c.mu.Lock()
 	c.closed = true

@@ -7,22 +7,22 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Compact gives back the space of what was deleted from the state. A store does that by itself while it is written to, but not when that
-// has stopped. New tables are written before old ones are removed, so only a few are merged at a time, and none that might need most of
-// what free says is left. No call may run when the disk is closed.
+// Compact reclaims the space of deleted keys in the state store. Pebble does so on its own only while writes continue. A compaction writes
+// its output before it deletes its input, so Compact handles a few sstables at a time, and skips those that might need over three quarters
+// of the space that free reports. It must not run concurrently with Close.
 func (d *Disk) Compact(ctx context.Context, free func() uint64) error {
 	flushed, err := d.state.startFlush()
 	if err == nil {
 		err = d.state.waitFlush(flushed)
 	}
-	const bottom = 6 // of Pebble's levels: nothing is deleted there
+	const bottom = 6 // Pebble's last level, which has no tombstones to push down
 	for level := 0; level < bottom && err == nil; level++ {
 		err = d.state.compactLevel(ctx, level, free)
 	}
 	return err
 }
 
-// compactLevel merges the tables of a level into those below.
+// compactLevel compacts each sstable of a level into the lower levels, if space permits.
 func (db *DB) compactLevel(ctx context.Context, level int, free func() uint64) error {
 	return guard(db.fail, func() error {
 		levels, err := db.db.SSTables()
@@ -31,12 +31,13 @@ func (db *DB) compactLevel(ctx context.Context, level int, free func() uint64) e
 		}
 		for i := range levels[level] {
 			t := &levels[level][i]
-			if growth(t, levels) > free()/4*3 {
+			if compactionSpace(t, levels) > free()/4*3 {
 				continue
 			}
-			// For a range with one key Pebble merges, level by level, the tables that have the key with those that they overlap.
+			// A single-key range keeps the compaction small: at each level, Pebble merges only the sstables that contain the key with
+			// those that they overlap.
 			key := t.Smallest.UserKey
-			if err := db.db.Compact(ctx, key, behind(key), false); err != nil {
+			if err := db.db.Compact(ctx, key, successor(key), false); err != nil {
 				return mapError(err)
 			}
 		}
@@ -44,11 +45,11 @@ func (db *DB) compactLevel(ctx context.Context, level int, free func() uint64) e
 	})
 }
 
-// maxOverlap is how many tables of the next level one overlaps at most. Pebble makes new ones that way.
+// maxOverlap is the maximum number of sstables in the next level that one sstable overlaps. Pebble splits its output to maintain this.
 const maxOverlap = 10
 
-// growth is about how much is written before anything is removed, when a table is merged into those below.
-func growth(t *pebble.SSTableInfo, levels [][]pebble.SSTableInfo) uint64 {
+// compactionSpace estimates the temporary disk space, in bytes, that compacting t into the lower levels needs.
+func compactionSpace(t *pebble.SSTableInfo, levels [][]pebble.SSTableInfo) uint64 {
 	var size, deleted, largest uint64
 	for _, level := range levels {
 		for i := range level {

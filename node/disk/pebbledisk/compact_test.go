@@ -14,7 +14,7 @@ import (
 	"sqsd/node/disk"
 )
 
-// smallFS is a file system that can be full.
+// smallFS is an in-memory file system with limited capacity. Writes beyond it fail with ENOSPC.
 type smallFS struct {
 	*vfs.MemFS
 	free atomic.Int64
@@ -56,11 +56,11 @@ func (f *smallFile) Write(p []byte) (int, error) {
 	return f.File.Write(p)
 }
 
-func TestWhatMakesRoomDoesNotFillTheDisk(t *testing.T) {
+func TestCompactOnLowDisk(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compacts a large store")
 	}
-	const messages, size, room = 200_000, 400, 16 << 20
+	const messages, size, freeBytes = 200_000, 400, 16 << 20
 	fs := &smallFS{MemFS: vfs.NewMem()}
 	const plenty = 1 << 40
 	fs.free.Store(plenty)
@@ -76,16 +76,16 @@ func TestWhatMakesRoomDoesNotFillTheDisk(t *testing.T) {
 	}
 	ok(t, d.state.Commit(&disk.Batch{}))
 	ok(t, d.state.db.Compact(t.Context(), key(0), key(messages), false))
-	for fs.free.Load() < plenty-messages*size*5/4 { // old tables are removed a moment later
+	for fs.free.Load() < plenty-messages*size*5/4 { // Pebble deletes obsolete sstables asynchronously
 		runtime.Gosched()
 	}
-	fs.free.Store(room)
+	fs.free.Store(freeBytes)
 	var b disk.Batch
 	for i := 0; i < messages; i += 2 {
 		b.SingleDelete(key(i))
 	}
 	ok(t, d.state.Commit(&b))
-	// To write anew what is left between the deleted ones takes more than there is.
+	// Rewriting all live keys at once would need more than the free space.
 	ok(t, d.Compact(t.Context(), func() uint64 { return uint64(fs.free.Load()) }))
 	ok(t, d.Close())
 }

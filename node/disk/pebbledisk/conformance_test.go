@@ -10,7 +10,7 @@ import (
 	"sqsd/node/disk/disktest"
 )
 
-func TestStoresKeepTheContract(t *testing.T) {
+func TestConformance(t *testing.T) {
 	t.Run("log", func(t *testing.T) {
 		disktest.Run(t, func(t *testing.T) disktest.Opened {
 			return openShard(t, func(d disk.Disk) disk.Store { return d.Log })

@@ -16,17 +16,16 @@ import (
 )
 
 var (
-	crashSeeds = flag.Uint64("crash-seeds", 150, "histories with crashes to try")
-	crashFrom  = flag.Uint64("crash-from", 0, "seed of the first of them")
+	crashSeeds = flag.Uint64("crash-seeds", 150, "number of crash histories to run")
+	crashFrom  = flag.Uint64("crash-from", 0, "seed of the first crash history")
 )
 
-// The oracle of these tests is package disk's promise: after a crash a store holds the effect of a prefix of its
-// batches that is no shorter than the last batch whose Sync completed. Both stores of a disk live through several
-// crashes and failures of the device, which strike before any operation of the file system (crashimage_test.go). Then a
-// bit of what they left is flipped: that must be found, or do no harm. Pebble's goroutines make every run of a seed a
-// little different.
+// TestCrashKeepsSyncedPrefix checks the contract of package disk: after a crash, a store holds a prefix of its batches that includes the
+// last one whose Sync completed. Each history takes both stores through several crashes and device failures, injected before random file
+// system operations (see crashimage_test.go). After each one it flips a bit in a copy of the disk, which must be either detected or
+// harmless. A seed is not fully reproducible, because Pebble runs background goroutines.
 
-func TestACrashLeavesAPrefixThatHoldsWhatWasSynced(t *testing.T) {
+func TestCrashKeepsSyncedPrefix(t *testing.T) {
 	seeds := *crashSeeds
 	if testing.Short() {
 		seeds /= 10
@@ -38,11 +37,11 @@ func TestACrashLeavesAPrefixThatHoldsWhatWasSynced(t *testing.T) {
 				t.Parallel()
 				h := newCrashHistory(t, seed)
 				for range 5 {
-					h.live()
+					h.runIncarnation()
 					if t.Failed() {
 						return
 					}
-					if h.damage() {
+					if h.corrupt() {
 						found.Add(1)
 					}
 				}
@@ -50,17 +49,17 @@ func TestACrashLeavesAPrefixThatHoldsWhatWasSynced(t *testing.T) {
 		}
 	})
 	if found.Load() == 0 && seeds >= 10 {
-		t.Error("no flipped bit was found at all")
+		t.Error("no bit flip was detected")
 	}
 }
 
-// crashHistory is a disk over several lives.
+// crashHistory tracks a disk across several incarnations.
 type crashHistory struct {
 	t      *testing.T
 	rng    *rand.Rand
 	fs     *crashFS
 	stores []*storeHistory
-	story  []string // of the lives, for a test that fails
+	trace  []string // one line per injected fault, for failure messages
 }
 
 func newCrashHistory(t *testing.T, seed uint64) *crashHistory {
@@ -72,27 +71,28 @@ func newCrashHistory(t *testing.T, seed uint64) *crashHistory {
 	return h
 }
 
-// errorf fails the test with an account of what happened.
+// errorf fails the test, and prints the injected faults and the latest file system operations.
 func (h *crashHistory) errorf(format string, args ...any) {
 	h.t.Helper()
 	var recent string
 	h.fs.locked(func() { recent = strings.Join(h.fs.recent, "\n") })
-	h.t.Errorf("%s\nlives: %s\nlast operations:\n%s", fmt.Sprintf(format, args...), strings.Join(h.story, "; "), recent)
+	h.t.Errorf("%s\nfaults: %s\nlast operations:\n%s", fmt.Sprintf(format, args...), strings.Join(h.trace, "; "), recent)
 }
 
-// life is one life of a disk.
-type life struct {
+// incarnation is one run of a disk, from OpenDisk until a crash or Close.
+type incarnation struct {
 	*crashHistory
-	inject error       // what the device fails with, nil if it does not
-	want   error       // what package disk calls it
-	over   atomic.Bool // the power has failed or a store has
-	image  *crashFS    // what the power failure left
+	inject error       // the device error to inject, or nil
+	want   error       // the error of package disk that inject must map to
+	over   atomic.Bool // set after a power loss or a store failure
+	image  *crashFS    // the file system after the crash
 }
 
-// live opens the disk, checks what it holds, writes until the end, and leaves what survives behind.
-func (h *crashHistory) live() {
-	l := &life{crashHistory: h}
-	survives := fate(h.rng.IntN(int(fates)))
+// runIncarnation opens the disk, verifies its content, and writes until a random fault or a clean shutdown. It then replaces h.fs with the
+// crash image.
+func (h *crashHistory) runIncarnation() {
+	l := &incarnation{crashHistory: h}
+	survives := crashMode(h.rng.IntN(int(crashModes)))
 	ending := "power loss"
 	switch h.rng.IntN(6) {
 	case 0:
@@ -103,7 +103,7 @@ func (h *crashHistory) live() {
 		ending, survives = "closed", dropped
 	}
 	at, rng := h.rng.IntN(30<<h.rng.IntN(6)), rand.New(rand.NewPCG(h.rng.Uint64(), 0))
-	h.story = append(h.story, fmt.Sprintf("%s at operation %d, what is unsynced is %v", ending, at, survives))
+	h.trace = append(h.trace, fmt.Sprintf("%s at operation %d, unsynced changes: %v", ending, at, survives))
 	crash := func() {
 		if l.image == nil {
 			l.image = h.fs.crashed(survives, rng)
@@ -113,7 +113,7 @@ func (h *crashHistory) live() {
 			}
 		}
 	}
-	h.fs.at, h.fs.strike = at, func() {
+	h.fs.at, h.fs.onFault = at, func() {
 		if h.fs.failure = l.inject; ending == "power loss" {
 			crash()
 		}
@@ -139,7 +139,7 @@ func (h *crashHistory) live() {
 }
 
 // use opens the disk and writes to it. It returns nil if the disk cannot be opened.
-func (l *life) use() *Disk {
+func (l *incarnation) use() *Disk {
 	d, err := OpenDisk(Settings{
 		Dir: "disk", FS: l.fs, CacheBytes: 1 << 20,
 		LogMemTableBytes: 256 << 10 << l.rng.IntN(3), StateMemTableBytes: 256 << 10 << l.rng.IntN(3),
@@ -163,8 +163,8 @@ func (l *life) use() *Disk {
 	return d
 }
 
-// tolerate fails the test for an error that the device did not cause. It says whether there is none.
-func (l *life) tolerate(what string, err error) bool {
+// tolerate fails the test unless err is nil or results from the injected fault. It reports whether err is nil.
+func (l *incarnation) tolerate(what string, err error) bool {
 	l.t.Helper()
 	if err == nil {
 		return true
@@ -178,8 +178,8 @@ func (l *life) tolerate(what string, err error) bool {
 	return false
 }
 
-// openOnFullDisk opens what was left while there still is no space.
-func (l *life) openOnFullDisk(rng *rand.Rand) {
+// openOnFullDisk checks that reopening the crash image on a full disk either succeeds or returns ErrNoSpace.
+func (l *incarnation) openOnFullDisk(rng *rand.Rand) {
 	var full *crashFS
 	l.image.locked(func() { full = l.image.crashed(kept, rng) })
 	full.failure = l.inject
@@ -193,35 +193,35 @@ func (l *life) openOnFullDisk(rng *rand.Rand) {
 	}
 }
 
-// damage flips a bit of a copy of the disk. It says whether opening and reading the disk finds it; else nothing that
-// was safe may be missing or wrong.
-func (h *crashHistory) damage() (found bool) {
+// corrupt flips one bit in a copy of the disk, and reports whether opening and reading the copy detects it. An undetected flip must not
+// lose or alter durable data.
+func (h *crashHistory) corrupt() (found bool) {
 	var fs *crashFS
 	h.fs.locked(func() { fs = h.fs.crashed(kept, h.rng) })
 	defer fs.discard()
-	paths := fs.damageable()
+	paths := fs.corruptible()
 	if len(paths) == 0 {
 		return false
 	}
 	path := paths[h.rng.IntN(len(paths))]
 	at, bit := fs.flip(path, h.rng)
-	h.story = append(h.story, fmt.Sprintf("in a copy bit %d of byte %d of %s is flipped", bit, at, path))
+	h.trace = append(h.trace, fmt.Sprintf("flipped bit %d of byte %d in a copy of %s", bit, at, path))
 	d, err := OpenDisk(Settings{Dir: "disk", FS: fs, CacheBytes: 1 << 20})
 	if err == nil {
 		shard := d.Shard(func(f func()) { f() })
-		// A read may wait for ever for a goroutine of Pebble's that has found the damage before, and has stopped the store.
+		// A read can block forever on a background goroutine that hit the corruption first and stopped the store.
 		for i, stopped := range []*failure{d.log.fail, d.state.fail} {
-			err = errors.Join(err, attempt(stopped, func() error { return h.stores[i].checkDamaged(shard) }))
+			err = errors.Join(err, guardBlocking(stopped, func() error { return h.stores[i].checkCorrupted(shard) }))
 		}
 		err = errors.Join(err, d.Close())
 	}
 	if err != nil && !errors.Is(err, disk.ErrCorrupt) {
-		h.errorf("open and read a damaged disk: %v", err)
+		h.errorf("open and read a corrupt disk: %v", err)
 	}
 	return err != nil
 }
 
-func TestCloseMakesEverythingDurable(t *testing.T) {
+func TestCloseDurability(t *testing.T) {
 	for _, role := range []Role{Log, State} {
 		fs := vfs.NewCrashableMem()
 		db, err := Open(Options{Dir: "db", FS: fs}, role)
@@ -249,7 +249,7 @@ func TestCloseMakesEverythingDurable(t *testing.T) {
 	}
 }
 
-func TestCommitIsDurableWhenItReturns(t *testing.T) {
+func TestCommitDurability(t *testing.T) {
 	for _, role := range []Role{Log, State} {
 		fs := vfs.NewCrashableMem()
 		db, err := Open(Options{Dir: "db", FS: fs}, role)

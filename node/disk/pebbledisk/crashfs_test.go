@@ -13,43 +13,42 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// crashFS is a file system in memory that knows what was not synced: bytes of files and entries of directories. Its
-// device can fail. It counts the operations that change something, so that a crash or a failure can strike before any of
-// them.
+// crashFS is an in-memory file system that tracks unsynced file data and directory entries. It numbers all mutating operations, so that a
+// test can inject a crash or a device failure before any of them.
 type crashFS struct {
 	*vfs.MemFS
 
-	mu     sync.Mutex
-	root   *inode
-	done   int      // operations
-	recent []string // the last of them
-	at     int      // before the operation of this number, strike is called, with mu held
-	strike func()
+	mu      sync.Mutex
+	root    *inode
+	done    int      // number of operations so far
+	recent  []string // the latest operations, for failure messages
+	at      int      // onFault is called before the operation with this number, with mu held
+	onFault func()
 
-	// failure is what operations fail with, nil while the device is well. A full disk (ENOSPC) lets pass what needs no
-	// more space, and some syncs.
+	// failure is the error that operations return, or nil while the device is healthy. ENOSPC affects only operations that need more
+	// space, and half of the syncs.
 	failure error
-	rng     *rand.Rand // decides how far a failing operation gets
+	rng     *rand.Rand // chooses the length of partial writes, and which syncs fail
 }
 
 func newCrashFS(seed uint64) *crashFS {
 	return &crashFS{MemFS: vfs.NewMem(), root: newDir(), rng: rand.New(rand.NewPCG(seed, 1))}
 }
 
-// locked runs f while no operation does.
+// locked runs f with mu held, which excludes all file system operations.
 func (fs *crashFS) locked(f func()) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	f()
 }
 
-// keptOperations is how many of the last operations a failing test prints, at least.
+// keptOperations is the minimum number of recent operations that a failing test prints.
 const keptOperations = 100
 
-// begin starts an operation, which may fail.
+// begin records an operation and returns its injected error, if any. grows is set if the operation needs disk space. The caller holds mu.
 func (fs *crashFS) begin(grows bool, format string, args ...any) error {
-	if fs.done == fs.at && fs.strike != nil {
-		fs.strike()
+	if fs.done == fs.at && fs.onFault != nil {
+		fs.onFault()
 	}
 	fs.done++
 	if len(fs.recent) == 2*keptOperations {
@@ -64,7 +63,7 @@ func (fs *crashFS) begin(grows bool, format string, args ...any) error {
 	return &os.PathError{Op: "inject", Path: what, Err: fs.failure}
 }
 
-// find returns the directory of a path and the name in it.
+// find returns the parent directory and base name of path.
 func (fs *crashFS) find(path string) (dir *inode, name string) {
 	dir = fs.root
 	parts := strings.Split(strings.Trim(path, "/"), "/")
@@ -76,7 +75,7 @@ func (fs *crashFS) find(path string) (dir *inode, name string) {
 	return dir, parts[len(parts)-1]
 }
 
-// lookup returns what is at a path, nil if there is nothing.
+// lookup returns the inode at path, or nil if there is none.
 func (fs *crashFS) lookup(path string) *inode {
 	if path == "." || path == "/" {
 		return fs.root
@@ -97,7 +96,7 @@ func (fs *crashFS) Create(path string, category vfs.DiskWriteCategory) (vfs.File
 	}
 	n := &inode{}
 	dir, name := fs.find(path)
-	if dir.now[name] != nil { // is replaced in two steps
+	if dir.now[name] != nil { // replacing a file is not atomic: unlink, then create
 		dir.enter(entry{name, nil})
 	}
 	dir.enter(entry{name, n})
@@ -125,7 +124,7 @@ func (fs *crashFS) OpenDir(path string) (vfs.File, error) {
 }
 
 func (fs *crashFS) OpenReadWrite(string, vfs.DiskWriteCategory, ...vfs.OpenOption) (vfs.File, error) {
-	return nil, errors.ErrUnsupported // Pebble opens none of a store's files so
+	return nil, errors.ErrUnsupported // unused by Pebble
 }
 
 func (fs *crashFS) Link(from, to string) error {
@@ -173,7 +172,7 @@ func (fs *crashFS) rename(from, to string) error {
 		return err
 	}
 	dir, old := fs.find(from)
-	_, name := fs.find(to) // Pebble moves nothing to another directory
+	_, name := fs.find(to) // Pebble renames only within a directory
 	dir.enter(entry{name, dir.now[old]}, entry{old, nil})
 	return nil
 }
@@ -213,7 +212,7 @@ func (fs *crashFS) MkdirAll(path string, mode os.FileMode) error {
 	return nil
 }
 
-// Lock makes the lock's file, which needs space only where there is none yet.
+// Lock creates the lock file if necessary. Locking an existing file succeeds on a full disk.
 func (fs *crashFS) Lock(path string) (io.Closer, error) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -233,7 +232,7 @@ type crashFile struct {
 	fs    *crashFS
 	inode *inode
 	path  string
-	at    int // where the next write goes
+	at    int // write offset
 }
 
 func (f *crashFile) Read(p []byte) (int, error) {

@@ -11,48 +11,45 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// What a power failure may do is wider here than on any file system that we know. Of the changes to a directory that
-// were not synced any may be lost, whatever was done before or after them, in this directory or another; a file that
-// was removed may come back. Nothing is assumed between the entry of a file and its data: a file may be there empty,
-// with zeros up to its size, or with any of its sectors, and a synced file may have no entry. Linux's ext4, XFS, btrfs
-// and F2FS lose less: they keep the order in which directories were changed (linux-kernel, "metadata operation
-// reordering regards to crash", September 2018).
+// The crash model is deliberately harsher than real file systems. Any subset of the unsynced directory operations may be lost, regardless
+// of their order, so a removed file may reappear. A file's directory entry and its data persist independently: the file may be empty,
+// zero-filled or have any subset of its sectors, and a synced file may lack its entry. Linux's ext4, XFS, btrfs and F2FS preserve the
+// order of directory operations (linux-kernel, "metadata operation reordering regards to crash", September 2018).
 //
-// What is assumed: after a sync of a file its data and size are safe, after one of a directory its entries; a rename
-// happens whole or not at all; and what was never written reads as zeros, not as what the blocks held before, as on XFS
-// and on ext4 with data=ordered.
+// The model assumes that a file sync makes its data and size durable, that a directory sync makes its entries durable, and that renames
+// are atomic. Unwritten ranges read as zeros rather than stale data, as on XFS and on ext4 with data=ordered.
 //
-// When only the process dies everything is still there in the next life, but no more of it is safe than was before.
+// If only the process crashes, unsynced changes stay visible to the next incarnation, but are still not durable.
 
-// fate is what becomes, in a crash, of the changes to a file or directory that were not synced.
-type fate int
+// crashMode determines which unsynced changes to a file or directory survive a crash.
+type crashMode int
 
 const (
-	dropped   fate = iota
-	kept           // as when only the process dies
-	torn           // the first ones are kept, one perhaps in part
-	scattered      // any are kept, of writes any sectors
-	flipped        // as torn, with flipped bits in some sectors of files
-	mixed          // each file and directory has another of the fates
-	fates
+	dropped   crashMode = iota
+	kept                // all survive, as in a process crash
+	torn                // a prefix survives, possibly ending in a partial write
+	scattered           // a random subset of the entries and sectors survives
+	flipped             // like torn, with bit flips in some sectors
+	mixed               // each file and directory gets a random one of the modes above
+	crashModes
 )
 
-func (f fate) String() string {
+func (f crashMode) String() string {
 	return [...]string{"dropped", "kept", "torn", "scattered", "flipped", "mixed"}[f]
 }
 
 const sector = 512 // bytes
 
-// crashed is the file system that a crash leaves. The caller holds mu.
-func (fs *crashFS) crashed(f fate, rng *rand.Rand) *crashFS {
+// crashed returns a copy of the file system as it would be after a crash. The caller holds mu.
+func (fs *crashFS) crashed(f crashMode, rng *rand.Rand) *crashFS {
 	image := newCrashFS(rng.Uint64())
-	c := &crash{fate: f, rng: rng, copies: map[*inode]*inode{}}
+	c := &crash{crashMode: f, rng: rng, copies: map[*inode]*inode{}}
 	image.root = c.copy(fs.root)
 	image.fill(image.root, "")
 	return image
 }
 
-// fill writes the content of a directory to memory.
+// fill recursively writes the tree at dir to the underlying MemFS.
 func (fs *crashFS) fill(dir *inode, at string) {
 	for _, name := range slices.Sorted(maps.Keys(dir.now)) {
 		n, to := dir.now[name], path.Join(at, name)
@@ -71,56 +68,56 @@ func (fs *crashFS) fill(dir *inode, at string) {
 
 func must(err error) {
 	if err != nil {
-		panic(fmt.Sprintf("memory file system: %v", err)) // it cannot fail
+		panic(fmt.Sprintf("memory file system: %v", err))
 	}
 }
 
-// crash is the making of an image.
+// crash holds the state for building one crash image.
 type crash struct {
-	fate   fate
-	rng    *rand.Rand
-	copies map[*inode]*inode // of files and directories, which can have several names
+	crashMode crashMode
+	rng       *rand.Rand
+	copies    map[*inode]*inode // maps originals to copies, which preserves hard links
 }
 
-func (c *crash) fateOfOne() fate {
-	if c.fate == mixed {
-		return fate(c.rng.IntN(int(mixed)))
+func (c *crash) nextMode() crashMode {
+	if c.crashMode == mixed {
+		return crashMode(c.rng.IntN(int(mixed)))
 	}
-	return c.fate
+	return c.crashMode
 }
 
-// copy returns what is left of a file or directory, nil of nil.
+// copy returns the post-crash state of a file or directory, or nil if n is nil.
 func (c *crash) copy(n *inode) *inode {
-	left := c.copies[n]
-	if left != nil || n == nil {
-		return left
+	survivor := c.copies[n]
+	if survivor != nil || n == nil {
+		return survivor
 	}
-	left = &inode{}
-	c.copies[n] = left
+	survivor = &inode{}
+	c.copies[n] = survivor
 	switch {
-	case c.fate == kept:
-		left.data, left.writes, left.size = slices.Clone(n.data), slices.Clone(n.writes), n.size
+	case c.crashMode == kept:
+		survivor.data, survivor.writes, survivor.size = slices.Clone(n.data), slices.Clone(n.writes), n.size
 		if n.now != nil {
-			left.synced, left.now = c.copyEntries(n.synced), c.copyEntries(n.now)
+			survivor.synced, survivor.now = c.copyEntries(n.synced), c.copyEntries(n.now)
 		}
 		for _, unsynced := range n.changes {
 			var own change
 			for _, e := range unsynced {
 				own = append(own, entry{e.name, c.copy(e.inode)})
 			}
-			left.changes = append(left.changes, own)
+			survivor.changes = append(survivor.changes, own)
 		}
 	case n.now != nil:
-		left.now = c.copyEntries(c.entries(n))
-		left.synced = maps.Clone(left.now)
+		survivor.now = c.copyEntries(c.entries(n))
+		survivor.synced = maps.Clone(survivor.now)
 	default:
-		left.data = c.content(n)
-		left.size = len(left.data)
+		survivor.data = c.content(n)
+		survivor.size = len(survivor.data)
 	}
-	return left
+	return survivor
 }
 
-// copyEntries keeps an order, so that a seed's randomness goes the same way.
+// copyEntries copies directory entries in sorted order, so that random choices are deterministic for a seed.
 func (c *crash) copyEntries(entries map[string]*inode) map[string]*inode {
 	own := map[string]*inode{}
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
@@ -129,27 +126,27 @@ func (c *crash) copyEntries(entries map[string]*inode) map[string]*inode {
 	return own
 }
 
-// entries are what is left of a directory.
+// entries returns the entries of dir that survive the crash.
 func (c *crash) entries(dir *inode) map[string]*inode {
 	entries := maps.Clone(dir.synced)
-	f, percent := c.fateOfOne(), c.rng.IntN(100)
-	whole := c.rng.IntN(len(dir.changes) + 1)
+	f, percent := c.nextMode(), c.rng.IntN(100)
+	prefix := c.rng.IntN(len(dir.changes) + 1)
 	for i, change := range dir.changes {
-		if f == kept || (f == torn || f == flipped) && i < whole || f == scattered && c.rng.IntN(100) < percent {
+		if f == kept || (f == torn || f == flipped) && i < prefix || f == scattered && c.rng.IntN(100) < percent {
 			change.apply(entries)
 		}
 	}
 	return entries
 }
 
-// content is what is left of a file.
+// content returns the data of a file after the crash.
 func (c *crash) content(n *inode) []byte {
 	data := slices.Clone(n.data)
 	unsynced := 0
 	for _, w := range n.writes {
 		unsynced += len(w.bytes)
 	}
-	f, percent, rest := c.fateOfOne(), c.rng.IntN(100), unsynced
+	f, percent, rest := c.nextMode(), c.rng.IntN(100), unsynced
 	if f == torn || f == flipped && c.rng.IntN(2) == 0 {
 		rest = c.rng.IntN(unsynced + 1)
 	}
@@ -170,13 +167,13 @@ func (c *crash) content(n *inode) []byte {
 			at, p = at+size, p[size:]
 		}
 	}
-	if f != dropped && c.rng.IntN(2) == 0 { // the size is known, the blocks were not written
+	if f != dropped && c.rng.IntN(2) == 0 { // the size was persisted, even if the data was not
 		data = put(data, n.size, nil)
 	}
 	return data
 }
 
-// flip returns bytes with one bit changed.
+// flip returns a copy of p with one random bit flipped.
 func flip(p []byte, rng *rand.Rand) []byte {
 	if len(p) == 0 {
 		return p
@@ -186,12 +183,12 @@ func flip(p []byte, rng *rand.Rand) []byte {
 	return p
 }
 
-// smallBlock is the size of a file whose blocks are all small: from the checksum of a block Pebble tries to find the bit
-// that was flipped, which takes a second for 32 KiB and half a minute for 1 MiB.
+// smallBlock limits the size of the sstables and blob files that tests corrupt. After a checksum mismatch Pebble searches the block for
+// the flipped bit, which takes a second for 32 KiB and half a minute for 1 MiB.
 const smallBlock = 16 << 10
 
-// damageable lists the files that are not empty, of tables and value files only small ones.
-func (fs *crashFS) damageable() (paths []string) {
+// corruptible returns the paths of all non-empty files, except sstables and blob files larger than smallBlock.
+func (fs *crashFS) corruptible() (paths []string) {
 	fs.root.each("", func(at string, n *inode) {
 		if n.size > 0 && (n.size <= smallBlock || path.Ext(at) != ".sst" && path.Ext(at) != ".blob") {
 			paths = append(paths, at)
@@ -200,15 +197,15 @@ func (fs *crashFS) damageable() (paths []string) {
 	return paths
 }
 
-// discard gives up the content, which the goroutines of a store that has failed would keep in memory.
+// discard frees all file data, which the leaked goroutines of a failed store would otherwise keep reachable.
 func (fs *crashFS) discard() {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	fs.root.each("", func(at string, _ *inode) { _ = fs.MemFS.Remove(at) }) // LOCK may have no entry there
+	fs.root.each("", func(at string, _ *inode) { _ = fs.MemFS.Remove(at) }) // LOCK may not exist in the MemFS
 	fs.root, fs.failure = newDir(), syscall.EIO
 }
 
-// flip changes one bit of a file.
+// flip flips one random bit of a file in place, and returns its position.
 func (fs *crashFS) flip(path string, rng *rand.Rand) (at, bit int) {
 	data, err := fs.UnsafeGetFileDataBuffer(path)
 	if err != nil {

@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// inode is a file or a directory of a crashFS: what is safe, and what was changed since, in order.
+// inode is a file or directory of a crashFS. It holds the durable state and the ordered list of changes since the last sync.
 type inode struct {
-	data   []byte  // synced content of a file
-	writes []write // of a file, not synced
-	size   int     // of a file, with what is not synced
+	data   []byte  // synced file data
+	writes []write // unsynced writes
+	size   int     // file size, including unsynced writes
 
-	synced  map[string]*inode // synced entries of a directory, nil for a file
-	now     map[string]*inode // its entries
-	changes []change          // to its entries, not synced
+	synced  map[string]*inode // synced directory entries; nil for a file
+	now     map[string]*inode // current entries: synced with changes applied
+	changes []change          // unsynced directory operations
 }
 
 type write struct {
@@ -22,10 +22,10 @@ type write struct {
 	bytes []byte
 }
 
-// change is what one operation made of a directory's entries.
+// change is the set of directory entries that one operation updates atomically.
 type change []entry
 
-// entry is a name's new meaning; nil if it was removed.
+// entry binds a name to an inode. A nil inode removes the name.
 type entry struct {
 	name  string
 	inode *inode
@@ -33,7 +33,7 @@ type entry struct {
 
 func newDir() *inode { return &inode{synced: map[string]*inode{}, now: map[string]*inode{}} }
 
-// enter changes entries, all of them or, in a crash, none.
+// enter updates directory entries. A crash preserves either all of these updates or none.
 func (n *inode) enter(entries ...entry) {
 	c := change(entries)
 	n.changes = append(n.changes, c)
@@ -70,7 +70,7 @@ func (n *inode) sync() {
 	n.writes, n.changes = nil, nil
 }
 
-// content is what a process reads.
+// content returns the file data, including unsynced writes.
 func (n *inode) content() []byte {
 	data := slices.Clone(n.data)
 	for _, w := range n.writes {
@@ -79,7 +79,7 @@ func (n *inode) content() []byte {
 	return data
 }
 
-// put writes into a file's content, with zeros before it if that ends earlier.
+// put writes p into data at offset at, extending data with zeros if necessary.
 func put(data []byte, at int, p []byte) []byte {
 	if end := at + len(p); end > len(data) {
 		data = slices.Grow(data, end-len(data))
@@ -90,7 +90,7 @@ func put(data []byte, at int, p []byte) []byte {
 	return data
 }
 
-// each calls f with the files in a directory and below.
+// each calls f for every file in the tree at n, in sorted order.
 func (n *inode) each(at string, f func(at string, n *inode)) {
 	for _, name := range slices.Sorted(maps.Keys(n.now)) {
 		if child := n.now[name]; child.now != nil {

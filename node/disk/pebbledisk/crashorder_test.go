@@ -10,14 +10,14 @@ import (
 	"sqsd/node/disk"
 )
 
-// A power failure strikes before each operation of a few short lives, and of the changes to the store's directory that
-// were not synced any are kept: no file system is needed that keeps their order.
-func TestAStoreSurvivesWithAnyOfItsUnsyncedDirectoryEntries(t *testing.T) {
+// A store must not depend on the order in which directory operations persist. The test simulates a power loss before every operation of a
+// few short runs, with every subset of the unsynced directory operations.
+func TestDirectoryReordering(t *testing.T) {
 	for _, role := range []Role{Log, State} {
 		fs := newCrashFS(0)
 		var committed atomic.Int64
 		var images []orderImage
-		fs.strike = func() {
+		fs.onFault = func() {
 			fs.at++
 			images = append(images, orderImages(fs, committed.Load())...)
 		}
@@ -47,14 +47,14 @@ func TestAStoreSurvivesWithAnyOfItsUnsyncedDirectoryEntries(t *testing.T) {
 	}
 }
 
-// orderImage is what a power failure left of a store.
+// orderImage is a crash image, with the number of batches that it must contain.
 type orderImage struct {
 	fs        *crashFS
-	story     string
+	trace     string
 	committed int64
 }
 
-// orderImages makes an image for each choice of the unsynced changes to the store's directory. The caller holds mu.
+// orderImages returns a crash image for each subset of the unsynced operations in the store's directory. The caller holds mu.
 func orderImages(fs *crashFS, committed int64) (images []orderImage) {
 	db := fs.lookup("db")
 	if db == nil || len(db.changes) == 0 {
@@ -64,15 +64,15 @@ func orderImages(fs *crashFS, committed int64) (images []orderImage) {
 	defer func() { db.synced = synced }()
 	for choice := range 1 << len(changes) {
 		db.synced = maps.Clone(synced)
-		story := fmt.Sprintf("crash before operation %d, kept:", fs.done)
+		trace := fmt.Sprintf("crash before operation %d, kept:", fs.done)
 		for i, c := range changes {
 			if choice>>i&1 == 1 {
 				c.apply(db.synced)
-				story += fmt.Sprintf(" %v", c)
+				trace += fmt.Sprintf(" %v", c)
 			}
 		}
 		image := fs.crashed(dropped, rand.New(rand.NewPCG(0, 0)))
-		images = append(images, orderImage{fs: image, story: story, committed: committed})
+		images = append(images, orderImage{fs: image, trace: trace, committed: committed})
 	}
 	return images
 }
@@ -82,7 +82,7 @@ func (i *orderImage) check(t *testing.T, role Role) {
 	defer i.fs.discard()
 	db, err := Open(Options{Dir: "db", FS: i.fs}, role)
 	if err != nil {
-		t.Errorf("role %d: open: %v\n%s", role, err, i.story)
+		t.Errorf("role %d: open: %v\n%s", role, err, i.trace)
 		return
 	}
 	found := int64(0)
@@ -90,7 +90,7 @@ func (i *orderImage) check(t *testing.T, role Role) {
 		t.Error(err)
 	}
 	if found < i.committed {
-		t.Errorf("role %d: %d of %d committed batches survived\n%s", role, found, i.committed, i.story)
+		t.Errorf("role %d: %d of %d committed batches survived\n%s", role, found, i.committed, i.trace)
 	}
 	if err := db.Close(); err != nil {
 		t.Error(err)

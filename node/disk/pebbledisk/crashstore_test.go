@@ -13,35 +13,37 @@ import (
 	"sqsd/node/disk"
 )
 
-// storeHistory is one store of a disk over several lives.
+// storeHistory is the model of one store across incarnations.
+//
+// Invariant: proven <= floor < len(states).
 type storeHistory struct {
 	*crashHistory
-	name  string
-	of    func(disk.Disk) disk.Store
-	life  *life
-	store disk.Store // of this life
-	// states[i] is what the store holds after i batches.
+	name        string
+	choose      func(disk.Disk) disk.Store
+	incarnation *incarnation
+	store       disk.Store // the current incarnation's handle
+	// states[i] is the expected content after i batches.
 	states []map[string]string
-	once   []string   // keys in the last state that were set once
-	syncs  []syncCall // of this life
+	once   []string   // keys of the latest state that are eligible for SingleDelete
+	syncs  []syncCall // Sync calls of the current incarnation
 
-	acknowledged atomic.Int64 // batches
-	survivors    atomic.Int64 // of them, when the power failed
-	failed       atomic.Bool  // a Sync of this life has
-	floor        int          // batches that must have survived
-	proven       int          // of them, those whose loss to damage must be found
+	acknowledged atomic.Int64 // number of batches covered by a completed Sync
+	survivors    atomic.Int64 // value of acknowledged at the crash
+	failed       atomic.Bool  // a Sync has failed in the current incarnation
+	floor        int          // number of batches that must survive
+	proven       int          // number of batches whose loss to corruption must be detected
 }
 
-// syncCall says how many batches were acknowledged when one was given to Sync.
+// syncCall records a synced batch, and how many batches had been acknowledged at the time of the call.
 type syncCall struct{ batch, acknowledged int }
 
-func newStoreHistory(h *crashHistory, name string, of func(disk.Disk) disk.Store) *storeHistory {
-	return &storeHistory{crashHistory: h, name: name, of: of, states: []map[string]string{{}}}
+func newStoreHistory(h *crashHistory, name string, choose func(disk.Disk) disk.Store) *storeHistory {
+	return &storeHistory{crashHistory: h, name: name, choose: choose, states: []map[string]string{{}}}
 }
 
-// start begins a life with a check of what survived. It returns false if that cannot be read.
-func (s *storeHistory) start(l *life, shard disk.Disk) bool {
-	s.life, s.store, s.syncs = l, s.of(shard), nil
+// start verifies the recovered store and rewinds the model to it. It returns false if the store is unreadable or has lost synced batches.
+func (s *storeHistory) start(l *incarnation, shard disk.Disk) bool {
+	s.incarnation, s.store, s.syncs = l, s.choose(shard), nil
 	survived, err := s.check(s.store)
 	if !l.tolerate("read the "+s.name, err) {
 		return false
@@ -59,17 +61,17 @@ func (s *storeHistory) start(l *life, shard disk.Disk) bool {
 	}
 	slices.Sort(s.once)
 	if !l.over.Load() {
-		s.floor, s.proven = survived, survived // Open has made durable what it read
+		s.floor, s.proven = survived, survived // Open makes the recovered batches durable
 		s.acknowledged.Store(int64(survived))
 	}
 	s.failed.Store(false)
 	return true
 }
 
-// crashed notes what must have survived when the power fails.
+// crashed records how many batches must survive a crash at this point.
 func (s *storeHistory) crashed() { s.survivors.Store(s.acknowledged.Load()) }
 
-// end ends a life.
+// end updates floor and proven at the end of an incarnation.
 func (s *storeHistory) end() {
 	s.floor = max(s.floor, int(s.survivors.Load()))
 	s.acknowledged.Store(int64(s.floor))
@@ -77,15 +79,15 @@ func (s *storeHistory) end() {
 		s.proven = s.floor
 		return
 	}
-	// A commit in the log says how many others had been synced before it. One of the commits may be damaged, so that
-	// the last but one is what can be relied on.
+	// Each commit's sync marker vouches for the batches that were acknowledged before it. The bit flip may hit the last commit, so rely
+	// only on the one before it.
 	synced := slices.DeleteFunc(s.syncs, func(c syncCall) bool { return c.batch > s.floor })
 	if n := len(synced); n > 1 {
 		s.proven = max(s.proven, synced[n-2].acknowledged)
 	}
 }
 
-// check compares what the store holds with the state after as many batches as it says.
+// check reads the batch count from the store, and compares the store's content with the model at that count.
 func (s *storeHistory) check(r disk.Reader) (batches int, err error) {
 	got := map[string]string{}
 	err = r.Scan([]byte("\x00"), []byte("\xff"), func(key, value []byte) bool {
@@ -102,7 +104,7 @@ func (s *storeHistory) check(r disk.Reader) (batches int, err error) {
 		return 0, err
 	}
 	if batches >= len(s.states) {
-		s.errorf("%d batches of the %s survived of %d", batches, s.name, len(s.states)-1)
+		s.errorf("recovered %d batches in the %s store, but only %d were written", batches, s.name, len(s.states)-1)
 		return 0, nil
 	}
 	var wrong []string
@@ -118,39 +120,39 @@ func (s *storeHistory) check(r disk.Reader) (batches int, err error) {
 	}
 	if len(wrong) > 0 {
 		slices.Sort(wrong)
-		s.errorf("after %d batches the %s has lost, kept or changed the keys %q", batches, s.name, wrong)
+		s.errorf("after %d batches the %s store differs from the model at keys %q", batches, s.name, wrong)
 	}
 	return batches, nil
 }
 
-// checkDamaged checks a store in which a bit was flipped.
-func (s *storeHistory) checkDamaged(shard disk.Disk) error {
-	batches, err := s.check(s.of(shard))
+// checkCorrupted verifies that a store with a flipped bit either returns an error or has all proven batches.
+func (s *storeHistory) checkCorrupted(shard disk.Disk) error {
+	batches, err := s.check(s.choose(shard))
 	if err == nil && batches < s.proven {
-		s.errorf("the %s silently lost %d of %d batches that were safe", s.name, s.proven-batches, s.proven)
+		s.errorf("the %s silently lost %d of %d durable batches", s.name, s.proven-batches, s.proven)
 	}
 	return err
 }
 
-// act writes a batch.
+// act applies or syncs one random batch.
 func (s *storeHistory) act() {
 	var b disk.Batch
 	if s.rng.IntN(20) > 0 {
 		s.fill(&b)
-	} // else sync what was applied
+	} // otherwise sync an empty batch, which covers the earlier ones
 	number := len(s.states) - 1
 	if b.Len() > 0 && s.rng.IntN(3) > 0 {
-		s.life.tolerate("write to the "+s.name, s.store.Apply(&b))
+		s.incarnation.tolerate("write to the "+s.name, s.store.Apply(&b))
 		return
 	}
 	s.syncs = append(s.syncs, syncCall{number, int(s.acknowledged.Load())})
 	s.store.Sync(&b, func(err error) { s.synced(number, err) })
 }
 
-// synced is called when a sync completes.
+// synced is the callback of Sync. It checks that no batch is acknowledged after a failure.
 func (s *storeHistory) synced(batch int, err error) {
 	switch {
-	case !s.life.tolerate("sync of the "+s.name, err):
+	case !s.incarnation.tolerate("sync of the "+s.name, err):
 		s.failed.Store(true)
 	case s.failed.Load():
 		s.errorf("batch %d of the %s is acknowledged after another one failed", batch, s.name)
@@ -159,7 +161,7 @@ func (s *storeHistory) synced(batch int, err error) {
 	}
 }
 
-// fill makes a batch that has its number in it, and notes what the store holds after it.
+// fill adds random operations and the batch count to b, and appends the resulting state to the model.
 func (s *storeHistory) fill(b *disk.Batch) {
 	state := maps.Clone(s.states[len(s.states)-1])
 	set := func(key string, value []byte) {
@@ -195,18 +197,18 @@ func (s *storeHistory) fill(b *disk.Batch) {
 	s.states = append(s.states, state)
 }
 
-// value makes a value, mostly a small one.
+// value returns random bytes: usually up to 4 KiB, and occasionally up to 1 MiB.
 func (s *storeHistory) value() []byte {
-	most := 4 << 10
+	limit := 4 << 10
 	switch n := s.rng.IntN(100); {
 	case n < 2:
-		most = 1 << 20
+		limit = 1 << 20
 	case n < 10:
-		most = 64 << 10
+		limit = 64 << 10
 	}
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], s.rng.Uint64())
-	value := make([]byte, s.rng.IntN(most+1))
+	value := make([]byte, s.rng.IntN(limit+1))
 	rand.NewChaCha8(seed).Read(value)
 	return value
 }

@@ -14,31 +14,31 @@ import (
 	"sqsd/node/disk"
 )
 
-// lockName is the file that a store's directory is locked by. Pebble calls it so, too.
+// lockName is the lock file in a store's directory. It matches Pebble's own name for that file.
 const lockName = "LOCK"
 
-// ErrLocked says that another process, or another DB of this one, has the directory open.
+// ErrLocked is returned by Open if another DB, in this or another process, has the directory open.
 var ErrLocked = errors.New("directory is locked by another process")
 
-// DB is one store. Its methods may be called from many goroutines; batches are ordered as their calls return.
+// DB is a single Pebble store. It is safe for concurrent use. A batch is ordered after every batch whose call has already returned.
 type DB struct {
-	role Role
-	db   *pebble.DB
-	lock io.Closer // of the directory
-	fail *failure
-	// readOnly says that nothing is ever written.
+	role     Role
+	db       *pebble.DB
+	lock     io.Closer // the directory lock
+	fail     *failure
 	readOnly bool
 	fs       vfs.FS
 	dir      string
-	// roomy says that all values could be written anew. It is false until that is known.
-	roomy atomic.Bool
-	// synced is the sequence number up to which the log is known to be synced; see syncMarker.
+	// canRewriteBlobs is set if the disk has space to rewrite all blob files. It is false until a flush has checked.
+	canRewriteBlobs atomic.Bool
+	// synced is the WAL's durable watermark: all batches with a lower sequence number have been synced. It never decreases. See
+	// syncMarker.
 	synced atomic.Uint64
-	// rangeDeletions counts those since the latest requested flush.
+	// rangeDeletions counts the range deletions since the last call of startFlush.
 	rangeDeletions atomic.Int64
 }
 
-// Open opens or creates a store. Errors are ErrLocked or of package disk's kinds.
+// Open opens or creates a store. An error wraps ErrLocked or one of the errors of package disk.
 func Open(o Options, role Role) (*DB, error) {
 	if o.FS == nil {
 		o.FS = vfs.Default
@@ -49,7 +49,7 @@ func Open(o Options, role Role) (*DB, error) {
 		}
 	}
 	lock, err := o.FS.Lock(o.FS.PathJoin(o.Dir, lockName))
-	if failed := (*os.PathError)(nil); errors.As(err, &failed) { // there is no file to lock
+	if failed := (*os.PathError)(nil); errors.As(err, &failed) { // the lock file could not be created
 		return nil, mapError(err)
 	}
 	if err != nil {
@@ -62,9 +62,9 @@ func Open(o Options, role Role) (*DB, error) {
 		p.Experimental.ValueSeparationPolicy = db.valuePolicy
 	}
 	if o.Cache != nil {
-		o.Cache.Ref() // for Pebble, which may still be at it when Open has returned
+		o.Cache.Ref() // after a failure, pebble.Open may outlive this call
 	}
-	err = attempt(db.fail, func() (err error) {
+	err = guardBlocking(db.fail, func() (err error) {
 		if o.Cache != nil {
 			defer o.Cache.Unref()
 		}
@@ -76,7 +76,7 @@ func Open(o Options, role Role) (*DB, error) {
 		if db.db, err = pebble.Open(o.Dir, p); err != nil || o.ReadOnly {
 			return err
 		}
-		if err := db.checkValueFiles(o.FS, o.Dir); err != nil {
+		if err := db.checkBlobFiles(o.FS, o.Dir); err != nil {
 			return errors.Join(err, db.db.Close())
 		}
 		return nil
@@ -95,10 +95,10 @@ func (db *DB) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return scan(db.fail, db.db, lo, hi, f)
 }
 
-// Snapshot returns a view of the store as it is now.
+// Snapshot returns a point-in-time view of the store.
 func (db *DB) Snapshot() disk.Snapshot { return &snapshot{fail: db.fail, s: db.db.NewSnapshot()} }
 
-// Apply writes b without waiting for the disk.
+// Apply writes b without syncing.
 func (db *DB) Apply(b *disk.Batch) error {
 	return guard(db.fail, func() error {
 		p := db.newBatch(b)
@@ -119,7 +119,7 @@ func (db *DB) Apply(b *disk.Batch) error {
 // or purging many queues would otherwise take quadratic time.
 const maxRangeDeletions = 1000
 
-// Commit writes b, which may be empty, and returns once it and everything before it are durable.
+// Commit writes b, which may be empty, and blocks until it and all earlier batches are durable.
 func (db *DB) Commit(b *disk.Batch) error {
 	if db.role == State {
 		if err := db.Apply(b); err != nil {
@@ -138,11 +138,11 @@ func (db *DB) Commit(b *disk.Batch) error {
 	return db.waitCommit(p)
 }
 
-// startCommit writes b to memory and into the queue of the log writer.
+// startCommit applies b to the memtable and queues it for a WAL sync. On success, the caller must pass the result to waitCommit.
 func (db *DB) startCommit(b *disk.Batch) (p *pebble.Batch, err error) {
 	err = guard(db.fail, func() error {
 		p = db.newBatch(b)
-		// The marker also makes a record of a batch without writes, so that there is something to sync.
+		// The marker also gives an empty batch a WAL record; Pebble would otherwise skip the sync.
 		if err := p.LogData(syncMarker(db.synced.Load()), nil); err != nil {
 			return err
 		}
@@ -155,7 +155,7 @@ func (db *DB) startCommit(b *disk.Batch) (p *pebble.Batch, err error) {
 	return p, err
 }
 
-// waitCommit waits until a started commit is durable.
+// waitCommit blocks until p is durable, advances the synced watermark, and releases p.
 func (db *DB) waitCommit(p *pebble.Batch) error {
 	err := p.SyncWait()
 	if err != nil {
@@ -173,7 +173,7 @@ func (db *DB) waitCommit(p *pebble.Batch) error {
 	}
 }
 
-// startFlush starts to make the memtables durable; the channel is closed when they are.
+// startFlush starts a flush of all memtables. The returned channel is closed once they are durable.
 func (db *DB) startFlush() (flushed <-chan struct{}, err error) {
 	err = guard(db.fail, func() error {
 		db.rangeDeletions.Store(0)
@@ -185,22 +185,23 @@ func (db *DB) startFlush() (flushed <-chan struct{}, err error) {
 	return flushed, err
 }
 
-// waitFlush waits until a started flush is durable. Pebble does not end a flush that fails, it tries again.
+// waitFlush blocks until the flush completes or the store fails. Pebble retries a failed flush indefinitely, so flushed alone might never
+// be closed.
 func (db *DB) waitFlush(flushed <-chan struct{}) error {
 	select {
 	case <-flushed:
-		db.lookForRoom()
+		db.checkBlobSpace()
 	case <-db.fail.done:
 	}
 	return db.fail.get()
 }
 
-// newBatch makes an empty batch with room for b.
+// newBatch returns an empty Pebble batch with the capacity for b and a sync marker.
 func (db *DB) newBatch(b *disk.Batch) *pebble.Batch {
 	return db.db.NewBatchWithSize(batchHeader + 2 + markerBytes + b.Size())
 }
 
-// fill copies the writes of b into p.
+// fill copies the operations of b into p, omitting empty ranges.
 func fill(p *pebble.Batch, b *disk.Batch) (rangeDeletions int64) {
 	b.Each(func(kind disk.OpKind, key, value []byte) {
 		var err error
@@ -220,7 +221,7 @@ func fill(p *pebble.Batch, b *disk.Batch) (rangeDeletions int64) {
 			panic(fmt.Sprintf("unknown write %d in a batch", kind))
 		}
 		if err != nil {
-			panic(fmt.Sprintf("batch rejected a write: %v", err)) // it has no way to fail
+			panic(fmt.Sprintf("batch rejected a write: %v", err)) // writes to an unindexed batch cannot fail
 		}
 	})
 	return rangeDeletions
@@ -229,11 +230,10 @@ func fill(p *pebble.Batch, b *disk.Batch) (rangeDeletions int64) {
 // Err returns the error that stopped the store, or nil.
 func (db *DB) Err() error { return db.fail.get() }
 
-// Close makes what was written durable and closes the store. All snapshots must be closed. A store that failed is left as
-// it is, with the memory that it has, because Pebble's locks and queues may be stuck. It changes nothing any more, so the
-// directory may be opened again.
+// Close makes all writes durable and closes the store. The caller must close all snapshots first. A failed store is abandoned and leaks
+// its memory, because Pebble may be deadlocked. It can no longer modify files, so reopening the directory is safe.
 func (db *DB) Close() error {
-	err := attempt(db.fail, func() error {
+	err := guardBlocking(db.fail, func() error {
 		if db.role == State && !db.readOnly {
 			flushed, err := db.startFlush()
 			if err != nil {

@@ -16,19 +16,19 @@ import (
 type Settings struct {
 	// Dir holds the directories "log" and "state"; it is created if absent.
 	Dir string
-	// FS is the file system, the operating system's if nil.
+	// FS is the file system. The default is vfs.Default.
 	FS vfs.FS
-	// ReadOnly opens the stores to look at them, see Options.
+	// ReadOnly opens both stores without modifying them.
 	ReadOnly bool
-	// CacheBytes is how much of the state is kept in memory, as it was read. The log is hardly ever read.
+	// CacheBytes is the size of the state store's block cache. The log store is rarely read, and uses Pebble's default.
 	CacheBytes int64
-	// LogMemTableBytes and StateMemTableBytes are the sizes of memtables, see Options.
+	// LogMemTableBytes and StateMemTableBytes set Options.MemTableBytes for the two stores.
 	LogMemTableBytes, StateMemTableBytes uint64
-	// OnFail is told the first error of each store, see Options.
+	// OnFail is called with the first error of each store; see Options.OnFail.
 	OnFail func(error)
 	// Logf receives rare events of interest to operators. It may be nil.
 	Logf func(format string, args ...any)
-	// OnLogSync is told how long each Sync of the log took, from the call to its completion. It may be nil.
+	// OnLogSync is called with the latency of each Sync of the log store. It may be nil.
 	OnLogSync func(time.Duration)
 }
 
@@ -50,9 +50,9 @@ func OpenDisk(s Settings) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Pebble takes the memory of memtables from the cache. There are two most of the time: one is written, and one is flushed.
+	// Pebble charges memtables to the block cache, so add space for the usual two: the mutable one and one that is being flushed.
 	cache := pebble.NewCache(s.CacheBytes + 2*int64(cmp.Or(s.StateMemTableBytes, defaultMemTableBytes)))
-	defer cache.Unref() // the store holds it from here
+	defer cache.Unref() // the store holds its own reference
 	stateOptions := options("state", s.StateMemTableBytes)
 	stateOptions.Cache = cache
 	state, err := Open(stateOptions, State)
@@ -66,8 +66,8 @@ func OpenDisk(s Settings) (*Disk, error) {
 	return &Disk{log: log, state: state, committer: newCommitter(log, onSync), checkpointer: newCheckpointer(state)}, nil
 }
 
-// Shard returns the disk as one shard sees it. post runs a function as an event of that shard: it may be called from
-// any goroutine, keeps order, and does not wait for the function.
+// Shard returns a shard's handle on the disk. post schedules a function on the shard's event loop. It must be safe for concurrent use,
+// preserve order, and return without waiting for the function.
 func (d *Disk) Shard(post func(func())) disk.Disk {
 	return disk.Disk{
 		Log:   &logStore{DB: d.log, committer: d.committer, post: post},
@@ -75,21 +75,21 @@ func (d *Disk) Shard(post func(func())) disk.Disk {
 	}
 }
 
-// Size is how many bytes both stores have on the disk. Pebble counts its newest log only when that is closed.
+// Size returns the disk usage of both stores in bytes. It adds the active WAL, which Pebble counts only once it is closed.
 func (d *Disk) Size() uint64 {
 	m := d.log.db.Metrics()
 	return m.DiskSpaceUsage() - m.WAL.PhysicalSize + max(m.WAL.PhysicalSize, m.WAL.Size) + d.StateSize()
 }
 
-// StateSize is how many bytes the state has on the disk. Of the local value files Pebble 2.1.7 counts only what has come and gone since the
-// store was opened.
+// StateSize returns the disk usage of the state store in bytes. It uses the total size of the blob files, because Pebble 2.1.7's metric
+// for local ones covers only the changes since the store was opened.
 func (d *Disk) StateSize() uint64 {
 	m := d.state.db.Metrics()
 	m.BlobFiles.Local.LiveSize = m.BlobFiles.LiveSize
 	return m.DiskSpaceUsage()
 }
 
-// StateSizeOf is about how many bytes the keys of a range have there, with their values. It may cost some reads.
+// StateSizeOf estimates the disk usage of a key range in the state store, including values. It may read from disk, and returns 0 on error.
 func (d *Disk) StateSizeOf(lo, hi []byte) (size uint64) {
 	_ = guard(d.state.fail, func() (err error) {
 		size, err = d.state.db.EstimateDiskUsage(lo, hi)
@@ -98,29 +98,29 @@ func (d *Disk) StateSizeOf(lo, hi []byte) (size uint64) {
 	return size
 }
 
-// Close waits for the writes under way, posts their completions, and closes the stores. No call may follow.
+// Close waits for in-flight syncs, posts their callbacks, and closes the stores. The Disk must not be used afterwards.
 func (d *Disk) Close() error {
 	d.committer.close()
 	d.checkpointer.close()
 	return errors.Join(d.log.Close(), d.state.Close())
 }
 
-// logStore is a shard's handle on the log.
+// logStore implements disk.Store for one shard on the shared log store.
 type logStore struct {
 	*DB
 	committer *committer
 	post      func(func())
 }
 
-// Sync commits b and calls done as an event of the shard once it is durable.
+// Sync implements disk.Store with a WAL sync.
 func (s *logStore) Sync(b *disk.Batch, done func(error)) { s.committer.sync(b, s.post, done) }
 
-// stateStore is a shard's handle on the state.
+// stateStore implements disk.Store for one shard on the shared state store.
 type stateStore struct {
 	*DB
 	checkpointer *checkpointer
 	post         func(func())
 }
 
-// Sync writes b and calls done as an event of the shard once it is flushed.
+// Sync implements disk.Store with a memtable flush.
 func (s *stateStore) Sync(b *disk.Batch, done func(error)) { s.checkpointer.sync(b, s.post, done) }

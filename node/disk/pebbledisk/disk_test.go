@@ -10,8 +10,8 @@ import (
 	"sqsd/node/disk"
 )
 
-// Both parts are in one table, and their values in one value file.
-func TestADiskKnowsAboutHowLargeAPartOfTheStateIs(t *testing.T) {
+// The estimate must separate two key ranges that share one sstable and one blob file.
+func TestStateSizeOfRange(t *testing.T) {
 	d, err := OpenDisk(Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
@@ -33,12 +33,12 @@ func TestADiskKnowsAboutHowLargeAPartOfTheStateIs(t *testing.T) {
 	}
 	for part, want := range map[string]uint64{"a": 1_000_000, "b": 3_000_000, "c": 0} {
 		if got := d.StateSizeOf([]byte(part), []byte(part+"~")); got > want*5/4 || got < want*3/4 {
-			t.Errorf("part %s has %d bytes, want about %d", part, got, want)
+			t.Errorf("range %s has %d bytes, want about %d", part, got, want)
 		}
 	}
 }
 
-func TestTheStateHasItsSizeAlsoAfterARestart(t *testing.T) {
+func TestStateSizeAfterReopen(t *testing.T) {
 	fs, value := vfs.NewMem(), make([]byte, 10_000)
 	rand.NewChaCha8([32]byte{}).Read(value)
 	for _, written := range []bool{true, false} {
@@ -52,7 +52,7 @@ func TestTheStateHasItsSizeAlsoAfterARestart(t *testing.T) {
 			ok(t, d.state.Commit(&b))
 		}
 		if size := d.StateSize(); size < 1_000_000 || size > 1_200_000 {
-			t.Errorf("written just now: %v; a megabyte takes %d bytes", written, size)
+			t.Errorf("before reopen: %v; StateSize = %d, want about 1 MB", written, size)
 		}
 		ok(t, d.Close())
 	}

@@ -29,4 +29,27 @@
 //
 // A read that finds corruption fails, but the store stays available, and [Readable] reads around the corrupt range. The manifest, without
 // which nothing can be read, is stored twice (manifest.go).
+//
+// # Upgrading Pebble
+//
+// This package parses Pebble's files and works around its bugs, so even a patch release can break it without a compile error.
+//
+//  1. Keep the format constant in options.go. Pebble ratchets a store to it on open, which would prevent a rollback of sqsd, and
+//     lostMarkers assumes that every store has it.
+//  2. Compare the new version's source with the assumptions listed below.
+//  3. Search this package for the old version number. Each match describes a workaround: remove it if the bug is fixed, and update the
+//     number otherwise.
+//  4. Run this package's tests without -short and with -crash-seeds 2000, then FuzzJournal, and then make test-all, which opens the data
+//     of every release.
+//  5. Run BenchmarkOperation, and update the simulator's cost model if the results have changed.
+//
+// The assumptions, with their source in Pebble:
+//
+//   - journal.go: block size, chunk headers and the EOF trailer (record); batch header and LogData encoding (batchrepr).
+//   - manifest.go: names of manifests (internal/base) and of marker files (vfs/atomicfs).
+//   - blockfile.go: checksum (internal/crc), block trailer and one block per read (sstable/block), blob footer (sstable/blob).
+//   - stopfs.go: Pebble modifies files only through the vfs.FS and vfs.File methods that stopFS overrides.
+//   - failure.go: which errors reach Logger.Fatalf, the EventListener or a panic, and on which goroutine.
+//   - scheduler.go: a constructor that Pebble exports only for tests.
+//   - compact.go: the number of levels, and the overlap limit for compaction output.
 package pebbledisk

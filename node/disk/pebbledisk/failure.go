@@ -16,9 +16,10 @@ import (
 	"sqsd/node/disk"
 )
 
-// failure keeps the error that stopped a store. It is also the store's Pebble logger, because Pebble reports what it
-// cannot recover from by calling Fatalf, from the calling goroutine or from one of its own, and expects that not to
-// return.
+// failure latches the first fatal error of a store. It is also the store's pebble.Logger, because Pebble reports unrecoverable errors by
+// calling Fatalf, on the caller's goroutine or on a background one, and expects the call not to return.
+//
+// Invariant: err is written once, before done is closed.
 type failure struct {
 	onFail func(error)
 	logf   func(format string, args ...any)
@@ -41,7 +42,7 @@ func newFailure(o *Options) *failure {
 	return f
 }
 
-// set stops the store with the first error it is given and returns that one.
+// set stops the store with err, unless it has already failed. It returns the store's first error.
 func (f *failure) set(err error) error {
 	f.once.Do(func() {
 		f.err = mapError(err)
@@ -61,7 +62,8 @@ func (f *failure) get() error {
 	}
 }
 
-// guard runs op and turns the ways in which Pebble gives up on a calling goroutine into the store's error.
+// guard runs op, unless the store has failed, and converts Pebble's panics and Fatalf calls into errors. Runtime errors and unknown panics
+// propagate. Every call into Pebble that may do I/O must run under guard, because underGuard treats any other as background work.
 func guard(f *failure, op func() error) (err error) {
 	if err := f.get(); err != nil {
 		return err
@@ -73,13 +75,13 @@ func guard(f *failure, op func() error) (err error) {
 			err = f.get()
 		case runtime.Error:
 			panic(p)
-		case error: // Pebble's commit panics with the error of the log writer
+		case error: // Pebble's commit pipeline panics with the WAL writer's error
 			err = f.set(p)
 		case string:
-			if p != missingValueFile {
+			if p != missingBlobPanic {
 				panic(p)
 			}
-			err = errMissingValues
+			err = errMissingBlob
 		default:
 			panic(p)
 		}
@@ -87,12 +89,12 @@ func guard(f *failure, op func() error) (err error) {
 	if err := op(); err != nil {
 		return err
 	}
-	return f.get() // which Pebble may not know of, see stopFS
+	return f.get() // stopFS hides write errors from Pebble, so op may have succeeded despite one
 }
 
-// attempt guards op, in which Pebble may wait for ever for a goroutine of its own that has ended with a failure: then
-// op is left where it is, with all that it holds.
-func attempt(f *failure, op func() error) error {
+// guardBlocking is like guard, for an op that may block forever on a background goroutine that a failure has terminated. It returns as
+// soon as the store fails, and leaks op's goroutine and resources.
+func guardBlocking(f *failure, op func() error) error {
 	ended := make(chan error, 1)
 	go func() { ended <- guard(f, op) }()
 	select {
@@ -105,10 +107,10 @@ func attempt(f *failure, op func() error) error {
 
 var guardName = runtime.FuncForPC(reflect.ValueOf(guard).Pointer()).Name()
 
-// fatal is what unwinds a calling goroutine up to its guard.
+// fatal is the panic value that unwinds a caller's goroutine to guard.
 type fatal struct{}
 
-// Fatalf stops the store.
+// Fatalf implements pebble.Logger. It stops the store, preferably with an error among args, so that mapError can classify it.
 func (f *failure) Fatalf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
 	for _, a := range args {
@@ -119,8 +121,8 @@ func (f *failure) Fatalf(format string, args ...any) {
 	f.stop(err)
 }
 
-// stop stops the store and does not return: a calling goroutine unwinds to its guard; a goroutine of Pebble's own ends,
-// which runs its deferred unlocks.
+// stop stops the store and never returns. A caller's goroutine unwinds to guard. A background goroutine exits, running its deferred
+// unlocks.
 func (f *failure) stop(err error) {
 	f.set(err)
 	if underGuard() {
@@ -129,28 +131,30 @@ func (f *failure) stop(err error) {
 	runtime.Goexit()
 }
 
-// end stops the store, and a goroutine of Pebble's own with it, which would try a failed compaction again for ever.
-func (f *failure) end(err error) {
+// onBackgroundError stops the store. It also terminates the background goroutine, which would otherwise retry a failed compaction forever.
+func (f *failure) onBackgroundError(err error) {
 	f.set(err)
 	if !underGuard() {
 		runtime.Goexit()
 	}
 }
 
-// found takes an error that a read has found. A caller gets it from Pebble and tells it: only there it is known what was to be
-// read. A goroutine of Pebble's own stops the store and is kept from seeing the error, which some of them do not survive.
-func (f *failure) found(err error) {
+// onReadError handles a failed or corrupt read. On a caller's goroutine it does nothing: Pebble returns the error, and only the caller
+// knows which data is affected. On a background goroutine it stops the store and blocks forever, because some of Pebble's background jobs
+// crash on such an error.
+func (f *failure) onReadError(err error) {
 	if !underGuard() {
 		f.set(err)
 		select {}
 	}
 }
 
-// corruptionError says in one line what Pebble says with a stack.
+// corruptionError formats Pebble's corruption report on one line, without its stack trace.
 func corruptionError(info pebble.DataCorruptionInfo) error {
 	return fmt.Errorf("%w: %s: %v", disk.ErrCorrupt, info.Path, info.Details)
 }
 
+// underGuard reports whether guard is on the call stack, which distinguishes a caller's goroutine from one of Pebble's background jobs.
 func underGuard() bool {
 	var pcs [256]uintptr
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])
@@ -165,26 +169,26 @@ func underGuard() bool {
 	}
 }
 
-// Infof drops Pebble's running commentary.
+// Infof implements pebble.Logger. It discards the message.
 func (f *failure) Infof(string, ...any) {}
 
-// Errorf passes Pebble's complaints on.
+// Errorf implements pebble.Logger. It forwards the message to Options.Logf.
 func (f *failure) Errorf(format string, args ...any) { f.logf(format, args...) }
 
 func (f *failure) listener() *pebble.EventListener {
 	return &pebble.EventListener{
-		BackgroundError: f.end,
-		DataCorruption:  func(info pebble.DataCorruptionInfo) { f.found(corruptionError(info)) },
+		BackgroundError: f.onBackgroundError,
+		DataCorruption:  func(info pebble.DataCorruptionInfo) { f.onReadError(corruptionError(info)) },
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { f.logf("write stall: %s", info.Reason) },
 		LowDiskSpace:    func(info pebble.LowDiskSpaceInfo) { f.logf("low disk space: %s", info) },
 		DiskSlow:        func(info pebble.DiskSlowInfo) { f.logf("slow disk: %s", info) },
 	}
 }
 
-// mapError gives err its kind of package disk.
+// mapError wraps err in the matching error of package disk. It is idempotent, and returns nil for nil.
 func mapError(err error) error {
 	if bad := (*badBlock)(nil); errors.As(err, &bad) {
-		return bad.error // without what Pebble says around it
+		return bad.error // strip Pebble's wrapping
 	}
 	if err == nil || isMapped(err) {
 		return err
@@ -197,7 +201,7 @@ func mapError(err error) error {
 	case errors.Is(err, pebble.ErrNotFound):
 		return disk.ErrNotFound
 	case pebble.IsCorruptionError(err), errors.Is(err, record.ErrInvalidChunk), errors.Is(err, record.ErrZeroedChunk),
-		errors.Is(err, os.ErrNotExist): // a file that others refer to
+		errors.Is(err, os.ErrNotExist): // a referenced file is missing
 		kind = disk.ErrCorrupt
 	case vfs.IsNoSpaceError(err), errors.Is(err, syscall.EDQUOT):
 		kind = disk.ErrNoSpace

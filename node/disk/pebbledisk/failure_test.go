@@ -16,7 +16,7 @@ import (
 	"sqsd/node/disk"
 )
 
-// faults is an injector that fails the operations it is told to once it is armed.
+// faults is an errorfs.Injector. While it is armed, operations that match hit fail with err.
 type faults struct {
 	armed atomic.Bool
 	hit   func(errorfs.Op) bool
@@ -44,7 +44,7 @@ func onSync(pattern string) func(errorfs.Op) bool {
 	return func(op errorfs.Op) bool { return full(op) || data(op) }
 }
 
-func TestAFailedWriteIsNotAcknowledgedAndStopsTheStore(t *testing.T) {
+func TestWriteErrorStopsStore(t *testing.T) {
 	logStore := func(d disk.Disk) disk.Store { return d.Log }
 	stateStore := func(d disk.Disk) disk.Store { return d.State }
 	for _, c := range []struct {
@@ -54,17 +54,17 @@ func TestAFailedWriteIsNotAcknowledgedAndStopsTheStore(t *testing.T) {
 		err    error
 		want   error
 	}{
-		{"full disk under the log", logStore, onFile(errorfs.OpFileWrite, "*.log"), syscall.ENOSPC, disk.ErrNoSpace},
-		{"quota under the log", logStore, onFile(errorfs.OpFileWrite, "*.log"), syscall.EDQUOT, disk.ErrNoSpace},
-		{"sync of the log", logStore, onSync("*.log"), syscall.EIO, disk.ErrIO},
-		{"full disk under a table", stateStore, onFile(errorfs.OpFileWrite, "*.sst"), syscall.ENOSPC, disk.ErrNoSpace},
-		{"sync of a table", stateStore, onSync("*.sst"), syscall.EIO, disk.ErrIO},
-		{"sync of a value file", stateStore, onSync("*.blob"), syscall.EIO, disk.ErrIO},
-		{"full disk under a value file", stateStore, onFile(errorfs.OpFileWrite, "*.blob"), syscall.ENOSPC, disk.ErrNoSpace},
-		{"creation of a value file", stateStore, onFile(errorfs.OpCreate, "*.blob"), syscall.ENOSPC, disk.ErrNoSpace},
-		{"creation of a table", stateStore, onFile(errorfs.OpCreate, "*.sst"), syscall.ENOSPC, disk.ErrNoSpace},
-		{"full disk under the manifest", stateStore, onFile(errorfs.OpFileWrite, "MANIFEST-*"), syscall.ENOSPC, disk.ErrNoSpace},
-		{"sync of the manifest", stateStore, onSync("MANIFEST-*"), syscall.EIO, disk.ErrIO},
+		{"ENOSPC on WAL write", logStore, onFile(errorfs.OpFileWrite, "*.log"), syscall.ENOSPC, disk.ErrNoSpace},
+		{"EDQUOT on WAL write", logStore, onFile(errorfs.OpFileWrite, "*.log"), syscall.EDQUOT, disk.ErrNoSpace},
+		{"EIO on WAL sync", logStore, onSync("*.log"), syscall.EIO, disk.ErrIO},
+		{"ENOSPC on sstable write", stateStore, onFile(errorfs.OpFileWrite, "*.sst"), syscall.ENOSPC, disk.ErrNoSpace},
+		{"EIO on sstable sync", stateStore, onSync("*.sst"), syscall.EIO, disk.ErrIO},
+		{"EIO on blob sync", stateStore, onSync("*.blob"), syscall.EIO, disk.ErrIO},
+		{"ENOSPC on blob write", stateStore, onFile(errorfs.OpFileWrite, "*.blob"), syscall.ENOSPC, disk.ErrNoSpace},
+		{"ENOSPC on blob creation", stateStore, onFile(errorfs.OpCreate, "*.blob"), syscall.ENOSPC, disk.ErrNoSpace},
+		{"ENOSPC on sstable creation", stateStore, onFile(errorfs.OpCreate, "*.sst"), syscall.ENOSPC, disk.ErrNoSpace},
+		{"ENOSPC on manifest write", stateStore, onFile(errorfs.OpFileWrite, "MANIFEST-*"), syscall.ENOSPC, disk.ErrNoSpace},
+		{"EIO on manifest sync", stateStore, onSync("MANIFEST-*"), syscall.EIO, disk.ErrIO},
 	} {
 		t.Run(strings.ReplaceAll(c.name, " ", "_"), func(t *testing.T) {
 			f := &faults{hit: c.hit, err: c.err}
@@ -90,12 +90,12 @@ func TestAFailedWriteIsNotAcknowledgedAndStopsTheStore(t *testing.T) {
 			}
 			f.armed.Store(true)
 			if err := sync("during"); !errors.Is(err, c.want) {
-				t.Fatalf("the sync ended with %v, want %v", err, c.want)
+				t.Fatalf("Sync returned %v, want %v", err, c.want)
 			}
-			told := <-failed
+			reported := <-failed
 			f.armed.Store(false)
 			if err := sync("after"); !errors.Is(err, c.want) {
-				t.Errorf("a sync after the failure ended with %v, want %v again", err, c.want)
+				t.Errorf("Sync after the failure returned %v, want %v again", err, c.want)
 			}
 			if err := store.Apply(&disk.Batch{}); !errors.Is(err, c.want) {
 				t.Errorf("Apply after the failure returned %v, want %v", err, c.want)
@@ -103,14 +103,14 @@ func TestAFailedWriteIsNotAcknowledgedAndStopsTheStore(t *testing.T) {
 			if _, err := store.Get([]byte("before")); !errors.Is(err, c.want) {
 				t.Errorf("Get after the failure returned %v, want %v", err, c.want)
 			}
-			if len(failed) > 0 || !errors.Is(told, c.want) {
-				t.Errorf("OnFail was told %v and %d more, want %v once", told, len(failed), c.want)
+			if len(failed) > 0 || !errors.Is(reported, c.want) {
+				t.Errorf("OnFail received %v and %d more, want %v once", reported, len(failed), c.want)
 			}
 		})
 	}
 }
 
-func TestACompactionThatFailsStopsTheStore(t *testing.T) {
+func TestCompactionErrorStopsStore(t *testing.T) {
 	f := &faults{hit: onFile(errorfs.OpFileReadAt, "*.sst"), err: syscall.EIO}
 	failed := make(chan error, 1)
 	db, err := Open(Options{
@@ -120,7 +120,7 @@ func TestACompactionThatFailsStopsTheStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.armed.Store(true)
-	for i := 0; db.Err() == nil; i++ { // each commit makes a table; compaction starts when there are some
+	for i := 0; db.Err() == nil; i++ { // each commit flushes an sstable, and a few of them trigger a compaction
 		if i == 1000 {
 			t.Fatal("no compaction in 1000 flushes")
 		}
@@ -131,11 +131,11 @@ func TestACompactionThatFailsStopsTheStore(t *testing.T) {
 		}
 	}
 	if err := <-failed; !errors.Is(err, disk.ErrIO) {
-		t.Errorf("OnFail was told %v", err)
+		t.Errorf("OnFail received %v, want ErrIO", err)
 	}
 }
 
-func TestALockedDirectoryIsRefused(t *testing.T) {
+func TestOpenLockedDirectory(t *testing.T) {
 	fs := vfs.NewMem()
 	db, err := Open(Options{Dir: "db", FS: fs}, Log)
 	if err != nil {
@@ -156,7 +156,7 @@ func TestALockedDirectoryIsRefused(t *testing.T) {
 	}
 }
 
-func TestAFullDiskIsReportedByOpen(t *testing.T) {
+func TestOpenOnFullDisk(t *testing.T) {
 	for _, pattern := range []string{"MANIFEST-*", "*.log", "LOCK"} {
 		f := &faults{hit: onFile(errorfs.OpFileWrite, pattern), err: syscall.ENOSPC}
 		if pattern == "LOCK" {
@@ -172,18 +172,18 @@ func TestAFullDiskIsReportedByOpen(t *testing.T) {
 	}
 }
 
-func TestDamageIsReportedNotServed(t *testing.T) {
+func TestCorruptionFailsReads(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		role Role
 		file string
-		// where says which byte of a file of that size to flip.
+		// where returns the offset to corrupt in a file of the given size.
 		where func(size int64) int64
 	}{
-		{"a table's data", State, ".sst", func(int64) int64 { return 20 }},
-		{"a table's footer", State, ".sst", func(size int64) int64 { return size - 20 }},
-		{"a value file", State, ".blob", func(size int64) int64 { return 20 }},
-		{"a value file's footer", State, ".blob", func(size int64) int64 { return size - 10 }},
+		{"sstable block", State, ".sst", func(int64) int64 { return 20 }},
+		{"sstable footer", State, ".sst", func(size int64) int64 { return size - 20 }},
+		{"blob block", State, ".blob", func(size int64) int64 { return 20 }},
+		{"blob footer", State, ".blob", func(size int64) int64 { return size - 10 }},
 	} {
 		t.Run(strings.ReplaceAll(c.name, " ", "_"), func(t *testing.T) {
 			fs := vfs.NewCrashableMem()
@@ -237,7 +237,7 @@ func flipIn(t *testing.T, fs vfs.FS, dir, part string, where func(size int64) in
 	}
 }
 
-// filesIn lists the files of dir whose names contain part, of which there must be some.
+// filesIn returns the paths in dir whose names contain part, except markers and manifest copies. It fails the test if there are none.
 func filesIn(t *testing.T, fs vfs.FS, dir, part string) (files []string) {
 	t.Helper()
 	names, err := fs.List(dir)

@@ -16,16 +16,18 @@ import (
 	"sqsd/node/disk"
 )
 
-// Pebble takes a record that it cannot read for the torn end of its journal (the log, or the manifest), because a crash
-// leaves such an end, and forgets what follows. It looks for proof of damage only in later blocks of 32 KiB, and its
-// proof covers only a part of what was synced. For the manifest see manifest.go. A log is read here before Pebble reads
-// it, and a store is refused if that was damaged before its torn end. That shows by the marker that every synced
-// commit carries: how far the log had been synced when the commit was written. Damage to what the very last sync wrote
-// cannot be told from a torn write and is not found.
+// A crash can leave a torn record at the end of a WAL or manifest, so Pebble treats an unreadable record as the end of the file and
+// discards the rest. It looks for evidence of corruption only in later 32 KiB blocks, and that evidence covers only part of the synced
+// data. Corruption could thus silently drop acknowledged writes.
+//
+// This file therefore verifies each WAL before Pebble replays it; manifest.go protects the manifest. Every synced commit carries a sync
+// marker with the durable watermark at the time of its write. If a marker after an unreadable record shows that the record had been
+// synced, the store fails to open. Corruption in the data of the very last sync is indistinguishable from a torn write, and goes
+// undetected.
 
-// A journal is a sequence of blocks, which hold chunks, which hold records: a record is one full chunk, or a first, any
-// number of middle, and a last one. A chunk is a checksum (4 bytes), a length (2), an encoding (1), in a log also the
-// log's number (4) and in all logs but a store's first an offset (8), and then as many bytes as the length says.
+// WALs and manifests share Pebble's record format, called a journal here. A journal is a sequence of blocks that contain chunks. A record
+// is either one full chunk, or a first chunk, any number of middle chunks and a last chunk. A chunk header has a checksum (4 bytes), the
+// payload length (2) and the chunk type (1). WALs add the file number (4), and all but a store's first WAL add a sync offset (8).
 const (
 	journalBlock  = 32 << 10
 	minHeader     = 7
@@ -36,7 +38,7 @@ const (
 	markerBytes   = 9
 )
 
-// chunkFormat is a way to write chunks. Its four encodings follow base.
+// chunkFormat is a chunk header layout. Its chunk types are base plus a chunkPosition.
 type chunkFormat struct {
 	base   byte
 	header int
@@ -48,31 +50,31 @@ var (
 	logFormat      = chunkFormat{8, maxHeader}
 )
 
-// chunkPlace says which part of a record a chunk is.
-type chunkPlace byte
+// chunkPosition is the position of a chunk within its record.
+type chunkPosition byte
 
 const (
-	fullChunk chunkPlace = iota + 1
+	fullChunk chunkPosition = iota + 1
 	firstChunk
 	middleChunk
 	lastChunk
 )
 
-// syncMarker is what a commit says of the log: every batch with a sequence number below next had been synced.
+// syncMarker encodes the marker that starts each commit. It asserts that all batches with a sequence number below next have been synced.
 func syncMarker(next uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{markerVersion}, next)
 }
 
-// corruptLog is a log in which something was damaged that had been synced.
+// corruptLog is the error for a WAL whose synced data is corrupt.
 type corruptLog struct {
 	error
-	number uint64
-	whole  int // bytes before the damage
+	number     uint64
+	validBytes int // length of the prefix before the corruption
 }
 
 func (d *corruptLog) Unwrap() error { return d.error }
 
-// checkLog looks for damage in a log.
+// checkLog returns a *corruptLog if synced data in the WAL at path is corrupt. It ignores other types of files.
 func checkLog(fs vfs.FS, path string) error {
 	dir, name := fs.PathDir(path), fs.PathBase(path)
 	number, ok := logNumber(name)
@@ -82,8 +84,8 @@ func checkLog(fs vfs.FS, path string) error {
 	}
 	c := logCheck{number: number, closed: slices.ContainsFunc(names, isLogAfter(number))}
 	err = c.read(fs, path)
-	if errors.Is(err, errHole) {
-		return &corruptLog{fmt.Errorf("%w: %s: %w", disk.ErrCorrupt, name, err), number, c.whole}
+	if errors.Is(err, errSyncedRecordCorrupt) {
+		return &corruptLog{fmt.Errorf("%w: %s: %w", disk.ErrCorrupt, name, err), number, c.validBytes}
 	}
 	return mapError(err)
 }
@@ -101,17 +103,18 @@ func isLogAfter(earlier uint64) func(name string) bool {
 	}
 }
 
-// logCheck walks through a log. It compares the sequence number at which the log breaks with the markers behind.
+// logCheck scans a WAL. It notes the sequence number at the first unreadable chunk, and compares it with the sync markers that follow.
 type logCheck struct {
-	number uint64 // of the log
-	closed bool   // there is a newer one
-	seen   int    // bytes, with the block that is being walked through
-	broken bool   // something could not be read
-	whole  int    // bytes before that
-	// lost is the sequence number of the first batch that cannot be read, or if that is not known, of a later one.
+	number     uint64 // the WAL's file number
+	closed     bool   // a newer WAL exists, so this one was fully synced
+	seen       int    // bytes read so far, including the current block
+	broken     bool   // an unreadable chunk was found
+	validBytes int    // offset of that chunk
+	// lost is the sequence number of the first unreadable batch, or an upper bound if no readable batch precedes it. It is valid only if
+	// known is set.
 	lost    uint64
 	known   bool
-	pending uint64 // next sequence number after the record that is being read
+	pending uint64 // sequence number that follows the current record
 }
 
 func (c *logCheck) read(fs vfs.FS, path string) error {
@@ -132,16 +135,16 @@ func (c *logCheck) read(fs vfs.FS, path string) error {
 	}
 }
 
-// walk visits the chunks of one block. Behind something broken it looks for chunks at every place. end says that the log was closed
-// there.
+// walk visits the chunks of one block. After an unreadable chunk it resynchronizes by trying every byte offset. end reports that the scan
+// is complete.
 func (c *logCheck) walk(b []byte) (end bool, err error) {
 	for len(b) >= minHeader {
-		place, payload, size, end := c.parse(b)
+		position, payload, size, end := c.parse(b)
 		switch {
 		case end && !c.broken:
 			return true, nil
 		case size > 0:
-			if err := c.visit(place, payload); err != nil {
+			if err := c.visit(position, payload); err != nil {
 				return false, err
 			}
 			b = b[size:]
@@ -149,9 +152,9 @@ func (c *logCheck) walk(b []byte) (end bool, err error) {
 			return false, nil // padding
 		default:
 			if !c.broken {
-				c.broken, c.whole = true, c.seen-len(b)
-				if c.closed && !c.mayEnd(b) {
-					return true, nil // Pebble finds it
+				c.broken, c.validBytes = true, c.seen-len(b)
+				if c.closed && !c.looksLikeTrailer(b) {
+					return true, nil // Pebble reports this corruption itself
 				}
 			}
 			b = b[1:]
@@ -160,34 +163,34 @@ func (c *logCheck) walk(b []byte) (end bool, err error) {
 	return false, nil
 }
 
-// mayEnd says whether Pebble would take the chunk at the start of b, which cannot be read, for the end of a closed log. It looks at the
-// log's number only, in which one bit may be wrong.
-func (c *logCheck) mayEnd(b []byte) bool {
+// looksLikeTrailer reports whether Pebble would mistake the unreadable chunk at the start of b for the EOF trailer of a closed WAL. Pebble
+// checks only that the file number is one higher, which a single bit flip can cause.
+func (c *logCheck) looksLikeTrailer(b []byte) bool {
 	return len(b) >= firstLogFormat.header && binary.LittleEndian.Uint32(b[minHeader:]) == uint32(c.number)+1
 }
 
 func isZero(b []byte) bool { return len(bytes.TrimLeft(b, "\x00")) == 0 }
 
-// parse reads the chunk of the log at the start of b.
-func (c *logCheck) parse(b []byte) (place chunkPlace, payload []byte, size int, end bool) {
+// parse decodes the chunk at the start of b. size is 0 unless it is a valid chunk of this WAL. end reports an EOF trailer.
+func (c *logCheck) parse(b []byte) (position chunkPosition, payload []byte, size int, end bool) {
 	if len(b) < firstLogFormat.header {
 		return 0, nil, 0, false
 	}
-	of := binary.LittleEndian.Uint32(b[minHeader:])
-	if of != uint32(c.number) && of != uint32(c.number)+1 {
-		return 0, nil, 0, false // for example a chunk of the log whose file this was before
+	fileNumber := binary.LittleEndian.Uint32(b[minHeader:])
+	if fileNumber != uint32(c.number) && fileNumber != uint32(c.number)+1 {
+		return 0, nil, 0, false // for example, a stale chunk in a recycled file
 	}
-	if place, payload, size = firstLogFormat.parse(b); size == 0 {
-		place, payload, size = logFormat.parse(b)
+	if position, payload, size = firstLogFormat.parse(b); size == 0 {
+		position, payload, size = logFormat.parse(b)
 	}
-	if size > 0 && of != uint32(c.number) {
-		return 0, nil, 0, len(payload) == 0 // the trailer of a closed log
+	if size > 0 && fileNumber != uint32(c.number) {
+		return 0, nil, 0, len(payload) == 0 // the EOF trailer has the next file number and no payload
 	}
-	return place, payload, size, false
+	return position, payload, size, false
 }
 
-// parse reads the chunk at the start of b; without one the size is 0.
-func (f chunkFormat) parse(b []byte) (place chunkPlace, payload []byte, size int) {
+// parse decodes the chunk at the start of b. size includes the header, and is 0 if the type, length or checksum is invalid.
+func (f chunkFormat) parse(b []byte) (position chunkPosition, payload []byte, size int) {
 	if len(b) < f.header || b[6] <= f.base || b[6] > f.base+byte(lastChunk) {
 		return 0, nil, 0
 	}
@@ -198,26 +201,27 @@ func (f chunkFormat) parse(b []byte) (place chunkPlace, payload []byte, size int
 	if checksum(b[6:size]) != binary.LittleEndian.Uint32(b) {
 		return 0, nil, 0
 	}
-	return chunkPlace(b[6] - f.base), b[f.header:size], size
+	return chunkPosition(b[6] - f.base), b[f.header:size], size
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-var errHole = errors.New("a write-ahead log record is corrupt, and later records show that it was synced")
+var errSyncedRecordCorrupt = errors.New("a write-ahead log record is corrupt, and later records show that it was synced")
 
-func (c *logCheck) visit(place chunkPlace, payload []byte) error {
-	starts := (place == fullChunk || place == firstChunk) && len(payload) >= batchHeader
+// visit processes a valid chunk. It returns an error if the chunk proves that an earlier unreadable record had been synced.
+func (c *logCheck) visit(position chunkPosition, payload []byte) error {
+	starts := (position == fullChunk || position == firstChunk) && len(payload) >= batchHeader
 	if starts {
 		c.pending = binary.LittleEndian.Uint64(payload) + uint64(binary.LittleEndian.Uint32(payload[8:]))
 	}
 	if !c.broken {
-		if place == fullChunk || place == lastChunk {
+		if position == fullChunk || position == lastChunk {
 			c.lost, c.known = c.pending, true
 		}
 		return nil
 	}
 	if c.closed {
-		return errHole
+		return errSyncedRecordCorrupt
 	}
 	if !starts {
 		return nil
@@ -226,12 +230,12 @@ func (c *logCheck) visit(place chunkPlace, payload []byte) error {
 		c.lost, c.known = binary.LittleEndian.Uint64(payload), true
 	}
 	if next, ok := readMarker(payload[batchHeader:]); ok && next > c.lost {
-		return errHole
+		return errSyncedRecordCorrupt
 	}
 	return nil
 }
 
-// readMarker reads the marker that a batch begins with.
+// readMarker decodes the sync marker at the start of a batch's operations, if there is one.
 func readMarker(ops []byte) (next uint64, ok bool) {
 	if len(ops) < 2+markerBytes || ops[0] != logDataKind || ops[1] != markerBytes || ops[2] != markerVersion {
 		return 0, false

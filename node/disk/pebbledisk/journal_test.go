@@ -60,7 +60,7 @@ func countKeys(t *testing.T, fs vfs.FS, role Role) (n int, err error) {
 	return n, errors.Join(err, db.Close())
 }
 
-func TestDamageInTheLogIsNotTakenForItsEnd(t *testing.T) {
+func TestWALCorruptionDetected(t *testing.T) {
 	const commits = 60
 	for _, valueBytes := range []int{10, 1000, 9000, 70_000} {
 		t.Run(fmt.Sprintf("values=%d", valueBytes), func(t *testing.T) {
@@ -81,31 +81,31 @@ func TestDamageInTheLogIsNotTakenForItsEnd(t *testing.T) {
 				case err != nil:
 					t.Fatalf("a flipped bit at %d: %v", at, err)
 				case n != commits:
-					t.Fatalf("a flipped bit at %d silently cost %d of %d synced batches", at, commits-n, commits)
+					t.Fatalf("a flipped bit at %d silently dropped %d of %d synced batches", at, commits-n, commits)
 				}
 			}
 			if found == 0 {
-				t.Error("no damage was found at all")
+				t.Error("no corruption was detected")
 			}
 		})
 	}
 }
 
-func TestDamageThatLooksLikeTheEndOfAnOlderLogIsFound(t *testing.T) {
+func TestWALFalseTrailerDetected(t *testing.T) {
 	const commits = 20
-	for _, damaged := range []bool{false, true} {
+	for _, corrupted := range []bool{false, true} {
 		fs := writeCommits(t, Log, commits, 10)
 		older, data := newest(t, fs), bytes.TrimRight(readLog(t, fs), "\x00")
 		number, _ := logNumber(older)
-		if damaged {
+		if corrupted {
 			second := firstLogFormat.header + int(binary.LittleEndian.Uint16(data[4:]))
 			binary.LittleEndian.PutUint32(data[second+minHeader:], uint32(number)+1)
 		}
 		writeFile(t, fs, "db/"+older, data)
 		writeFile(t, fs, fmt.Sprintf("db/%06d.log", number+1), nil)
 		n, err := countKeys(t, fs, Log)
-		if found := errors.Is(err, disk.ErrCorrupt); found != damaged || !damaged && n != commits {
-			t.Errorf("damaged: %v; the store opens with %d of %d keys, %v", damaged, n, commits, err)
+		if found := errors.Is(err, disk.ErrCorrupt); found != corrupted || !corrupted && n != commits {
+			t.Errorf("corrupted: %v; the store opens with %d of %d keys, %v", corrupted, n, commits, err)
 		}
 	}
 }
@@ -137,14 +137,14 @@ func readLog(t *testing.T, fs vfs.FS) []byte {
 	return data
 }
 
-func TestTheLogGrowsAheadOfSmallCommits(t *testing.T) {
+func TestWALPadding(t *testing.T) {
 	one, many := readLog(t, writeCommits(t, Log, 1, 1000)), readLog(t, writeCommits(t, Log, 30, 1000))
 	if len(one) != len(many) {
 		t.Errorf("a log of one commit has %d bytes, one of 30 has %d", len(one), len(many))
 	}
 }
 
-func TestATornEndOfTheLogIsAccepted(t *testing.T) {
+func TestWALTornTailAccepted(t *testing.T) {
 	crashed := writeCommits(t, Log, 20, 3000)
 	for _, keep := range []int64{0, 1, 100, 20_000, 32 << 10, 33_000, 50_000} {
 		fs := crashed.CrashClone(vfs.CrashCloneCfg{})
@@ -171,7 +171,7 @@ func FuzzJournal(f *testing.F) {
 	})
 }
 
-// truncateIn shortens the file of dir whose name contains part.
+// truncateIn truncates the first file in dir whose name contains part to keep bytes.
 func truncateIn(t *testing.T, fs vfs.FS, dir, part string, keep int64) {
 	t.Helper()
 	name := filesIn(t, fs, dir, part)[0]

@@ -2,21 +2,22 @@ package pebbledisk
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 
-// logFile is a log that grows in steps, filled with zeros ahead of what is written. A sync of a file that has grown must write its new
-// size as well, and that takes a lone client a third of its time. Pebble uses old logs again for that reason, but only full ones: a store
-// has none before it has written some hundred megabytes.
+// logFile is a WAL that is extended with zeros ahead of the write offset. Syncing a file that has grown also writes its size, which
+// accounts for a third of a single client's latency. Pebble recycles WALs for the same reason, but only full ones, and a store has none
+// until it has written a few hundred megabytes.
 //
-// Behind the last record of a log there may be anything, as in a log that is used again.
+// The padding is safe because readers already tolerate arbitrary bytes after the last record, as in a recycled WAL.
 type logFile struct {
 	vfs.File
-	at, size int64 // where the next write goes, and where the file ends
+	at, size int64 // write offset and file size; at <= size
 	unsynced int
 }
 
-// logHaste is how many bytes a sync has when it no longer matters that it also writes the size, but what it writes twice does.
-const logHaste = 4 << 10
+// maxPaddedSync is the largest sync, in bytes, for which the WAL is padded. Above it, writing the range twice costs more than updating the
+// file size.
+const maxPaddedSync = 4 << 10
 
-var logStep [64 << 10]byte // zeros
+var zeroPadding [64 << 10]byte
 
 func newLogFile(f vfs.File) (vfs.File, error) {
 	info, err := f.Stat()
@@ -28,9 +29,9 @@ func newLogFile(f vfs.File) (vfs.File, error) {
 
 func (f *logFile) Write(p []byte) (int, error) {
 	f.unsynced += len(p)
-	if f.at+int64(len(p)) > f.size && f.unsynced <= logHaste {
-		// If there is no room for it, there may still be for the record.
-		if n, err := f.WriteAt(logStep[:], f.size); err == nil {
+	if f.at+int64(len(p)) > f.size && f.unsynced <= maxPaddedSync {
+		// Ignore errors: the record may fit on the disk even if the padding does not.
+		if n, err := f.WriteAt(zeroPadding[:], f.size); err == nil {
 			f.size += int64(n)
 		}
 	}
@@ -40,7 +41,7 @@ func (f *logFile) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Preallocate does nothing. Pebble asks for more than a memtable's worth for each log, which a new store would have for ten messages.
+// Preallocate does nothing. Pebble would reserve more than a memtable's size for each WAL, even in a nearly empty store.
 func (f *logFile) Preallocate(int64, int64) error { return nil }
 
 func (f *logFile) SyncData() error {

@@ -13,18 +13,19 @@ import (
 	"sqsd/node/disk"
 )
 
-// The manifest says which tables a store has. It is small, and without it nothing can be read. So there are two of each: what has been
-// synced to a manifest is then written to a copy of it. That also tells damage to the last record from a torn end, which Pebble would
-// take it for, and go back to what the store held before.
+// The manifest lists a store's sstables. It is small, and nothing is readable without it, so each manifest has a copy. The copy also
+// distinguishes a corrupt last record from a torn write, for which Pebble would silently revert to the previous version.
+//
+// Invariant: bytes are written to the copy only after they are synced in the manifest, so a crash tears at most one of the two files.
 const copySuffix = ".copy"
 
-// Markers are files without content. Their names go on with a number and what they say.
+// Prefixes of Pebble's marker files. A marker is empty; the rest of its name holds a counter and the value.
 const (
-	manifestMarker = "marker.manifest." // which manifest counts
+	manifestMarker = "marker.manifest." // names the current manifest
 	formatMarker   = "marker.format-version."
 )
 
-// manifestOf returns the name of the manifest that a file is, or is a copy of, and "" for other files.
+// manifestOf returns the manifest's name if name is a manifest or its copy, and "" otherwise.
 func manifestOf(name string) string {
 	if strings.HasPrefix(name, "MANIFEST-") {
 		return strings.TrimSuffix(name, copySuffix)
@@ -37,27 +38,27 @@ func isManifest(fs vfs.FS, path string) bool {
 	return name != "" && manifestOf(name) == name
 }
 
-// manifestFile is a manifest that is being written.
+// manifestFile is a manifest open for writing. Each sync mirrors the new bytes to the copy.
 type manifestFile struct {
 	vfs.File
-	copy vfs.File
-	rest []byte // written to the first only
+	copy    vfs.File
+	pending []byte // not yet written to the copy
 }
 
 func (f *manifestFile) Write(p []byte) (int, error) {
 	n, err := f.File.Write(p)
-	f.rest = append(f.rest, p[:n]...)
+	f.pending = append(f.pending, p[:n]...)
 	return n, err
 }
 
-func (f *manifestFile) Sync() error { return f.follow(f.File.Sync()) }
+func (f *manifestFile) Sync() error { return f.mirror(f.File.Sync()) }
 
-func (f *manifestFile) SyncData() error { return f.follow(f.File.SyncData()) }
+func (f *manifestFile) SyncData() error { return f.mirror(f.File.SyncData()) }
 
-func (f *manifestFile) follow(err error) error {
+func (f *manifestFile) mirror(err error) error {
 	if err == nil {
-		_, err = f.copy.Write(f.rest)
-		f.rest = f.rest[:0]
+		_, err = f.copy.Write(f.pending)
+		f.pending = f.pending[:0]
 	}
 	if err == nil {
 		err = f.copy.SyncData()
@@ -67,8 +68,8 @@ func (f *manifestFile) follow(err error) error {
 
 func (f *manifestFile) Close() error { return errors.Join(f.File.Close(), f.copy.Close()) }
 
-// readManifest returns the records of a manifest that are whole in it or in its copy, up to the first that is in neither. After a
-// crash one of the two may have a torn end. If both go on, they are damaged.
+// readManifest returns the longer of the valid prefixes of a manifest and its copy. A crash tears at most one of them, so it also returns
+// ErrCorrupt unless some readable file ends within that prefix.
 func readManifest(fs vfs.FS, name string) (records []byte, err error) {
 	var length [2]int
 	for i, name := range []string{name, name + copySuffix} {
@@ -95,7 +96,7 @@ func readFileOf(fs vfs.FS, name string) ([]byte, error) {
 	return io.ReadAll(f)
 }
 
-// recordEnds are the places in a manifest where a record ends, up to the first that is not whole.
+// recordEnds returns the end offset of each record in a manifest, up to the first invalid one.
 func recordEnds(data []byte) (ends []int) {
 	for at := 0; at < len(data); {
 		block := data[at:min(len(data), at+journalBlock-at%journalBlock)]
@@ -103,11 +104,11 @@ func recordEnds(data []byte) (ends []int) {
 			at += len(block) // padding
 			continue
 		}
-		place, _, size := manifestFormat.parse(block)
+		position, _, size := manifestFormat.parse(block)
 		if size == 0 {
 			return ends
 		}
-		if at += size; place == fullChunk || place == lastChunk {
+		if at += size; position == fullChunk || position == lastChunk {
 			ends = append(ends, at)
 		}
 	}
@@ -121,8 +122,8 @@ func lastRecordEnd(data []byte) int {
 	return 0
 }
 
-// lostMarkers returns the names of the markers that a store has lost. Without them Pebble would take it for a new one. A store that
-// was left while it was being made has no markers either, but it has no tables and no log yet.
+// lostMarkers returns the names of the marker files that are missing from a store. Without them, Pebble would initialize a new store over
+// the data. A store whose creation was interrupted lacks markers too, but has no sstables or WAL, and needs none restored.
 func lostMarkers(fs vfs.FS, dir string) (lost []string, err error) {
 	names, err := fs.List(dir)
 	if err != nil || !slices.ContainsFunc(names, holdsData) {
@@ -157,7 +158,7 @@ func hasPrefix(prefix string) func(name string) bool {
 	return func(name string) bool { return strings.HasPrefix(name, prefix) }
 }
 
-// restoreMarkers makes the markers that a store has lost.
+// restoreMarkers recreates missing marker files.
 func (fs *stopFS) restoreMarkers(dir string) error {
 	lost, err := lostMarkers(fs.FS, dir)
 	if err != nil {

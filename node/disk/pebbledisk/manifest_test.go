@@ -11,7 +11,7 @@ import (
 	"sqsd/node/disk"
 )
 
-func TestOnlyDamageToBothManifestsIsDamage(t *testing.T) {
+func TestManifestSurvivesOneBadCopy(t *testing.T) {
 	crashed := writeCommits(t, State, 12, 100)
 	manifest := filesIn(t, crashed, "db", "MANIFEST-")[0]
 	data, err := readFileOf(crashed, manifest)
@@ -19,22 +19,22 @@ func TestOnlyDamageToBothManifestsIsDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for at := 0; at < len(data); at += 7 {
-		damaged := bytes.Clone(data)
-		damaged[at] ^= 4
+		corrupted := bytes.Clone(data)
+		corrupted[at] ^= 4
 		for _, names := range [][]string{{manifest}, {manifest + copySuffix}, {manifest, manifest + copySuffix}} {
 			fs := crashed.CrashClone(vfs.CrashCloneCfg{})
 			for _, name := range names {
-				writeFile(t, fs, name, damaged)
+				writeFile(t, fs, name, corrupted)
 			}
 			n, err := countKeys(t, fs, State)
 			if one := len(names) == 1; one && (n != 12 || err != nil) || !one && !errors.Is(err, disk.ErrCorrupt) {
-				t.Fatalf("%q damaged at %d of %d: %d of 12 keys, %v", names, at, len(data), n, err)
+				t.Fatalf("%q corrupted at %d of %d: %d of 12 keys, %v", names, at, len(data), n, err)
 			}
 		}
 	}
 }
 
-func TestAStoreWithoutItsMarkersIsNotTakenForANewOne(t *testing.T) {
+func TestOpenRestoresMarkers(t *testing.T) {
 	crashed := writeCommits(t, State, 3, 100)
 	names, err := crashed.List("db")
 	if err != nil {
@@ -54,7 +54,7 @@ func TestAStoreWithoutItsMarkersIsNotTakenForANewOne(t *testing.T) {
 	}
 }
 
-func TestTablesWithoutAListOfThemAreDamage(t *testing.T) {
+func TestManifestMissing(t *testing.T) {
 	crashed := writeCommits(t, State, 3, 100)
 	names, err := crashed.List("db")
 	if err != nil {

@@ -8,9 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// MakeDir makes dir and its missing ancestors, and makes their entries in their parents durable, each before anything
-// is made below it. It syncs the entry of a directory that exists as well: whoever made that may have ended before its
-// sync. Only the server's user may look into them: messages will be there.
+// MakeDir durably creates dir and its missing ancestors, syncing each parent before it creates the next level. It syncs the parent even if
+// dir exists, because its creator may have crashed before the sync. New directories have mode 0700, since they will hold messages.
 func MakeDir(fs vfs.FS, dir string) error {
 	parent := fs.PathDir(dir)
 	_, err := fs.Stat(dir)
@@ -24,7 +23,7 @@ func MakeDir(fs vfs.FS, dir string) error {
 		return err
 	}
 	err = SyncDir(fs, parent)
-	foreign := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EINVAL) // then dir was not made by us
+	foreign := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EINVAL) // sqsd cannot have created dir in such a parent
 	if foreign && !missing {
 		return nil
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-func TestDirectoriesAreDurableThoughTheirMakerWasKilled(t *testing.T) {
+func TestMakeDirAfterCrash(t *testing.T) {
 	rng := rand.New(rand.NewPCG(0, 0))
 	for at, done := 0, false; !done; at++ {
 		fs := newCrashFS(0)
 		killed := fs
-		fs.at, fs.strike = at, func() { killed = fs.crashed(kept, rng) }
+		fs.at, fs.onFault = at, func() { killed = fs.crashed(kept, rng) }
 		if err := MakeDir(fs, "a/b/c"); err != nil {
 			t.Fatal(err)
 		}
@@ -24,12 +24,12 @@ func TestDirectoriesAreDurableThoughTheirMakerWasKilled(t *testing.T) {
 			t.Fatal(err)
 		}
 		if left := killed.crashed(dropped, rng); left.lookup("a/b/c") == nil {
-			t.Errorf("killed before operation %d: MakeDir made something that a power failure took away", at)
+			t.Errorf("killed before operation %d: the directory did not survive a power loss", at)
 		}
 	}
 }
 
-func TestAParentThatCannotBeSyncedMattersOnlyToANewDirectory(t *testing.T) {
+func TestMakeDirParentSyncError(t *testing.T) {
 	for _, c := range []struct {
 		err              error
 		existing, absent bool // whether MakeDir succeeds

@@ -6,14 +6,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Role says which of the two stores of package disk a DB is.
+// Role selects which of a node's two stores a DB is configured as.
 type Role uint8
 
-// The roles.
+// The store roles.
 const (
 	// Log is the store with a write-ahead log: a synced batch costs one fdatasync.
 	Log Role = iota + 1
-	// State is the store without one: a synced batch costs a flush of the memtable.
+	// State is the store without a write-ahead log: a synced batch costs a memtable flush.
 	State
 )
 
@@ -21,24 +21,23 @@ const (
 type Options struct {
 	// Dir is the store's directory; it is created if absent.
 	Dir string
-	// FS is the file system, the operating system's if nil.
+	// FS is the file system. The default is vfs.Default.
 	FS vfs.FS
-	// Cache is the block cache; Pebble makes a small one of its own if nil.
+	// Cache is the block cache. If it is nil, Pebble allocates a small one.
 	Cache *pebble.Cache
 	// ReadOnly opens the store without modifying it, even if it is corrupt.
 	ReadOnly bool
-	// MemTableBytes is the size of a memtable, defaultMemTableBytes if 0. Up to four exist at a time, then writes wait
-	// for a flush.
+	// MemTableBytes is the size of a memtable. The default is 32 MiB. Writes stall while four memtables are unflushed.
 	MemTableBytes uint64
-	// OnFail is called once, with the error that stopped the store. It may be called from any goroutine and with locks
-	// of the store held: it must return soon and not use the store. It may be nil.
+	// OnFail, if set, is called once with the error that stopped the store. It may run on any goroutine with Pebble's locks held, so it
+	// must return quickly and must not call into the store.
 	OnFail func(error)
 	// Logf receives rare events of interest to operators. It may be nil.
 	Logf func(format string, args ...any)
 }
 
-// defaultMemTableBytes suits a resident set of a few hundred megabytes. A larger log memtable lets more of the log be
-// trimmed before it is flushed, a larger state memtable lets more messages be deleted before they are.
+// defaultMemTableBytes targets a resident set of a few hundred megabytes. Larger memtables reduce write amplification, because more log
+// entries are truncated and more messages are deleted before they are flushed.
 const defaultMemTableBytes = 32 << 20
 
 const (
@@ -52,7 +51,7 @@ func (o *Options) pebble(role Role, fs *stopFS) *pebble.Options {
 	p := &pebble.Options{
 		FS:                          fs,
 		ReadOnly:                    o.ReadOnly,
-		DisableConsistencyCheck:     true, // a missing table is damage like other: it costs what was in it
+		DisableConsistencyCheck:     true, // a missing sstable must fail only the reads of its keys, like other corruption
 		Cache:                       o.Cache,
 		Logger:                      fs.fail,
 		EventListener:               fs.fail.listener(),
@@ -60,8 +59,8 @@ func (o *Options) pebble(role Role, fs *stopFS) *pebble.Options {
 		MemTableSize:                o.MemTableBytes,
 		MemTableStopWritesThreshold: maxMemTables,
 		MaxOpenFiles:                512,
-		// State checkpoints of many shards make many small tables. Reading through them is cheap with filters;
-		// stopping writes until they are compacted is not.
+		// Checkpoints of many shards produce many small L0 sstables. Bloom filters keep the read amplification cheap, whereas a write
+		// stall would be expensive.
 		L0CompactionThreshold: 4,
 		L0StopWritesThreshold: 1000,
 	}
@@ -69,22 +68,23 @@ func (o *Options) pebble(role Role, fs *stopFS) *pebble.Options {
 	if p.MemTableSize == 0 {
 		p.MemTableSize = defaultMemTableBytes
 	}
-	// Before a compaction removes old tables it may write some ten of them anew, or all of the first level. On a small disk, which has
-	// small memtables, that must be less.
+	// A compaction may rewrite about ten sstables, or the whole base level, before it deletes its input. Scale both with the memtable
+	// size, which is small on small disks, to bound the temporary space.
 	p.LBaseMaxBytes = min(2*int64(p.MemTableSize), 64<<20)
 	p.TargetFileSizes[0] = min(int64(p.MemTableSize/16), 2<<20)
 	if p.MemTableSize < defaultMemTableBytes {
-		p.L0StopWritesThreshold = 2 * p.L0CompactionThreshold // that level is written anew as a whole
+		p.L0StopWritesThreshold = 2 * p.L0CompactionThreshold // one compaction may rewrite all of L0
 	}
 	if o.FS == vfs.Default {
-		p.WithFSDefaults() // reports slow operations
+		p.WithFSDefaults() // enables disk health checks, which report slow operations
 	}
 	switch role {
 	case Log:
-		// Entries are trimmed soon after they are written; compressing them would be work for nothing.
+		// Entries are truncated soon after they are written, so compression would waste CPU.
 		p.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 		if p.MemTableSize >= defaultMemTableBytes {
-			// Each table has a sync of its own, beside those of the log. The state keeps small ones: by them it tells the size of a shard.
+			// Use large sstables, because each one costs a sync that competes with the WAL's. The state store keeps small ones, which make
+			// its per-shard size estimates more accurate.
 			p.TargetFileSizes[0], p.TargetFileSizes[1] = 16<<20, 2*p.TargetFileSizes[0]
 		}
 	case State:

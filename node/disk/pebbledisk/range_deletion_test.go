@@ -8,7 +8,7 @@ import (
 	"sqsd/node/disk"
 )
 
-func TestManyRangeDeletionsStartAFlush(t *testing.T) {
+func TestRangeDeletionsTriggerFlush(t *testing.T) {
 	db, err := Open(Options{Dir: "state", FS: vfs.NewMem()}, State)
 	ok(t, err)
 	defer func() { ok(t, db.Close()) }()
@@ -16,10 +16,10 @@ func TestManyRangeDeletionsStartAFlush(t *testing.T) {
 		var b disk.Batch
 		b.DeleteRange(benchKey(2*i), benchKey(2*i+1))
 		ok(t, db.Apply(&b))
-		// The memtable has been replaced if another one waits for its flush, or has had it.
+		// The memtable has been rotated if a flush is pending or complete.
 		m := db.db.Metrics()
 		if replaced := m.MemTable.Count > 1 || m.Flush.Count > 0; replaced != (i == maxRangeDeletions) {
-			t.Fatalf("after %d range deletions, the memtable has been replaced: %t", i, replaced)
+			t.Fatalf("after %d range deletions, memtable rotated: %t", i, replaced)
 		}
 	}
 }

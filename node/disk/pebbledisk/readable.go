@@ -10,10 +10,11 @@ import (
 	"sqsd/node/disk"
 )
 
-// Readable reads a damaged store as if what cannot be read were not there. It asks the store
-// where it can be read, and needs to know nothing of tables and blocks. Damage in one of them costs the keys that it has, as
-// far as the store has them there: also those that are whole in another table, because what cannot be read may be their
-// deletion. So nothing that was deleted comes back.
+// Readable reads a corrupt store, treating unreadable keys as absent. It finds the readable ranges by probing with iterators, so it does
+// not depend on the sstable format.
+//
+// A corrupt block or sstable hides its whole key range, including keys that are intact in other sstables, because it may have held their
+// tombstones. Deleted keys are therefore never resurrected.
 type Readable struct {
 	db   *DB
 	gaps int
@@ -39,7 +40,7 @@ func (r *Readable) Get(key []byte) ([]byte, error) {
 func (r *Readable) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	for more := true; ; {
 		err := r.db.Scan(lo, hi, func(key, value []byte) bool {
-			lo, more = behind(key), f(key, value)
+			lo, more = successor(key), f(key, value)
 			return more
 		})
 		if !more || !isUnreadable(err) {
@@ -47,22 +48,22 @@ func (r *Readable) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 		}
 		r.gaps++
 		if key, err := r.db.firstKey(lo, hi); err == nil {
-			lo = behind(key) // it is only the value that cannot be read
+			lo = successor(key) // only the value is unreadable
 		} else if lo, err = r.db.resume(lo, hi); err != nil {
 			return err
 		}
 	}
 }
 
-// isUnreadable says that a part of the disk is damaged, or cannot be read at all.
+// isUnreadable reports whether err is corruption or an I/O error.
 func isUnreadable(err error) bool {
 	return errors.Is(err, disk.ErrCorrupt) || errors.Is(err, disk.ErrIO)
 }
 
-// behind is the first key that may come behind another.
-func behind(key []byte) []byte { return append(bytes.Clone(key), 0) }
+// successor returns the smallest key that is greater than key.
+func successor(key []byte) []byte { return append(bytes.Clone(key), 0) }
 
-// firstKey is the first key of a range, or its end if there is none. No value is read.
+// firstKey returns the first key in [lo, hi), or hi if the range is empty. It reads no values.
 func (db *DB) firstKey(lo, hi []byte) (first []byte, err error) {
 	err = guard(db.fail, func() (err error) {
 		it, err := db.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
@@ -79,11 +80,11 @@ func (db *DB) firstKey(lo, hi []byte) (first []byte, err error) {
 	return first, err
 }
 
-// minDigits is how many bytes of a key count when readable ones are looked for, or as many as the keys around have.
+// minDigits is the minimum key length, in bytes, at which resume searches. Longer bounds increase it.
 const minDigits = 32
 
-// resume finds where behind lo keys can be read again, before hi. It looks farther and farther away, and then back in halves. So
-// it passes over keys that can be read only if damage is on both sides of them, and is wider than they are.
+// resume returns the key in (lo, hi] from which the store is readable again, using an exponential and then a binary search. It skips a
+// readable range only if that lies between two corrupt ranges and is narrower than the corruption.
 func (db *DB) resume(lo, hi []byte) ([]byte, error) {
 	width := max(len(lo), len(hi), minDigits)
 	end := toNumber(hi, width)
@@ -118,7 +119,7 @@ func (db *DB) resume(lo, hi []byte) ([]byte, error) {
 	return toKey(good, width), nil
 }
 
-// toNumber takes the bytes of a key for the digits of a number, so many of them. Keys are in the order of their numbers.
+// toNumber pads key with zeros to digits bytes and interprets it as a big-endian integer. The mapping preserves key order.
 func toNumber(key []byte, digits int) *big.Int {
 	return new(big.Int).SetBytes(append(bytes.Clone(key), make([]byte, digits-len(key))...))
 }

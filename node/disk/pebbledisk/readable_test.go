@@ -13,8 +13,8 @@ import (
 	"sqsd/node/disk"
 )
 
-// The keys of a store for these tests: many in one table, and in a later one a few deletions and some keys between the first
-// of the others.
+// The test store has two sstables. The older one holds firstKeys keys. The newer one deletes the lowest deletedKeys of them, and
+// interleaves laterKeys new keys at the start of the range.
 const (
 	firstKeys   = 5000
 	deletedKeys = 40
@@ -28,7 +28,7 @@ func readableKey(i int, later string) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte(readablePrefix), uint64(i)), later...)
 }
 
-// writeReadable makes a state store in which every tenth key has a value in a file of values.
+// writeReadable creates the test store. Every tenth value of the older sstable is in a blob file.
 func writeReadable(t *testing.T) *vfs.MemFS {
 	t.Helper()
 	fs := vfs.NewMem()
@@ -63,14 +63,14 @@ func ok(t *testing.T, err error) {
 	}
 }
 
-func TestWhatCanBeReadIsReadAroundDamage(t *testing.T) {
+func TestReadableSkipsCorruption(t *testing.T) {
 	const all, values = allKeys, (firstKeys - deletedKeys) / 10
 	for _, c := range []struct {
-		name        string
-		damage      func(t *testing.T, fs *vfs.MemFS) vfs.FS
-		least, most int // keys that are read
+		name            string
+		corrupt         func(t *testing.T, fs *vfs.MemFS) vfs.FS
+		atLeast, atMost int // bounds on the number of readable keys
 	}{
-		{"nothing is damaged", func(_ *testing.T, fs *vfs.MemFS) vfs.FS { return fs }, all, all},
+		{"no corruption", func(_ *testing.T, fs *vfs.MemFS) vfs.FS { return fs }, all, all},
 		{"a flipped bit in the larger table", func(t *testing.T, fs *vfs.MemFS) vfs.FS {
 			flipIn(t, fs, "db", tablesOf(t, fs)[0], func(size int64) int64 { return size / 2 })
 			return fs
@@ -89,12 +89,12 @@ func TestWhatCanBeReadIsReadAroundDamage(t *testing.T) {
 			ok(t, fs.Remove("db/"+tablesOf(t, fs)[1]))
 			return fs
 		}, firstKeys - laterKeys, firstKeys - laterKeys},
-		{"the value file is missing", func(t *testing.T, fs *vfs.MemFS) vfs.FS {
-			ok(t, fs.Remove(filesIn(t, fs, "db", valueSuffix)[0]))
+		{"the blob file is missing", func(t *testing.T, fs *vfs.MemFS) vfs.FS {
+			ok(t, fs.Remove(filesIn(t, fs, "db", blobSuffix)[0]))
 			return fs
 		}, all - values, all - values},
-		{"the footer of the value file is damaged", func(t *testing.T, fs *vfs.MemFS) vfs.FS {
-			flipIn(t, fs, "db", valueSuffix, func(size int64) int64 { return size - 10 })
+		{"the blob footer is corrupt", func(t *testing.T, fs *vfs.MemFS) vfs.FS {
+			flipIn(t, fs, "db", blobSuffix, func(size int64) int64 { return size - 10 })
 			return fs
 		}, all - values, all - values},
 		{"a sector cannot be read", func(t *testing.T, fs *vfs.MemFS) vfs.FS {
@@ -106,21 +106,21 @@ func TestWhatCanBeReadIsReadAroundDamage(t *testing.T) {
 		}, all - 1000, all - 10},
 	} {
 		t.Run(strings.ReplaceAll(c.name, " ", "_"), func(t *testing.T) {
-			db, err := Open(Options{Dir: "db", FS: c.damage(t, writeReadable(t)), ReadOnly: true}, State)
+			db, err := Open(Options{Dir: "db", FS: c.corrupt(t, writeReadable(t)), ReadOnly: true}, State)
 			ok(t, err)
 			r, n := db.Readable(), 0
 			ok(t, r.Scan([]byte{0}, []byte{0xff, 0}, func(key, value []byte) bool {
 				if i := binary.BigEndian.Uint64(key[len(readablePrefix):]); i < deletedKeys && len(key) == len(readableKey(0, "")) {
-					t.Errorf("key %d is back", i)
+					t.Errorf("deleted key %d was resurrected", i)
 				}
 				n++
 				return true
 			}))
-			if n < c.least || n > c.most {
-				t.Errorf("%d keys are read, want %d to %d", n, c.least, c.most)
+			if n < c.atLeast || n > c.atMost {
+				t.Errorf("read %d keys, want %d to %d", n, c.atLeast, c.atMost)
 			}
-			if (r.Gaps() > 0) != (c.name != "nothing is damaged") {
-				t.Errorf("%d gaps", r.Gaps())
+			if (r.Gaps() > 0) != (c.name != "no corruption") {
+				t.Errorf("Gaps = %d, want gaps only in a corrupt store", r.Gaps())
 			}
 			t.Logf("%d of %d keys, %d gaps", n, all, r.Gaps())
 			ok(t, db.Close())
@@ -128,7 +128,7 @@ func TestWhatCanBeReadIsReadAroundDamage(t *testing.T) {
 	}
 }
 
-// tablesOf lists the tables, the larger one first.
+// tablesOf returns the names of the sstables, with the largest first.
 func tablesOf(t *testing.T, fs vfs.FS) (names []string) {
 	t.Helper()
 	largest := int64(0)

@@ -6,15 +6,15 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// scheduler starts compactions as Pebble's own one does, but for one thing. That looks ten times a second whether more of them may run than
-// before, which is much of what an idle node does. Pebble says when there may be more, and for the rest one look a second will do.
+// scheduler is Pebble's default compaction scheduler with less polling. The default checks ten times a second whether more compactions may
+// run, which is a large share of an idle node's CPU time. This one checks when Pebble signals a change, and once a second as a fallback.
 type scheduler struct {
 	*pebble.ConcurrencyLimitScheduler
-	more chan struct{} // holds a token while more compactions may run
+	more chan struct{} // signals that the concurrency limit may have increased
 	stop chan struct{}
 }
 
-const lookEvery = time.Second
+const pollInterval = time.Second
 
 func newScheduler() *scheduler {
 	return &scheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), make(chan struct{}, 1), make(chan struct{})}
@@ -32,7 +32,7 @@ func (s *scheduler) Unregister() {
 	s.ConcurrencyLimitScheduler.Unregister()
 }
 
-// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. The caller has locks of the store.
+// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. It must not block, because the caller holds Pebble's locks.
 func (s *scheduler) UpdateGetAllowedWithoutPermission() {
 	select {
 	case s.more <- struct{}{}:
@@ -46,10 +46,10 @@ func (s *scheduler) run() {
 		case <-s.stop:
 			return
 		case <-s.more:
-		case <-time.After(lookEvery - time.Duration(time.Now().UnixNano())%lookEvery): // when a node wakes up anyway
+		case <-time.After(pollInterval - time.Duration(time.Now().UnixNano())%pollInterval): // aligned with the node's other timers
 		}
-		if free, place := s.TrySchedule(); free {
-			place.Done() // whoever waits for a place gets it
+		if granted, slot := s.TrySchedule(); granted {
+			slot.Done() // releasing the slot grants it to a waiting compaction
 		}
 	}
 }

@@ -10,38 +10,38 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// stopFS is the file system as Pebble sees it. The first change that fails stops the store; Pebble is told that it went
-// well, and so with all later changes, which are not made. Nobody hears what Pebble makes of that.
+// stopFS is the fail-stop file system on which Pebble runs. The first failed mutation stops the store, and all later ones are skipped.
+// Pebble sees all of them succeed, but callers never do, because DB checks for a failure before it reports any result.
 //
-// Pebble 2.1.7 survives few such errors. It repeats a failed flush, for ever if that is one of an opening store; it
-// unlocks a mutex twice when it cannot start a new log, which ends the process; it closes a value file twice and crashes
-// on a nil pointer; and an Open that fails frees what its other goroutines still use.
+// Errors are hidden because Pebble 2.1.7 mishandles most of them. It retries a failed flush, forever if the store is opening. It unlocks a
+// mutex twice if it cannot create a WAL, which is fatal. It closes a blob file twice and dereferences nil. A failed Open frees resources
+// that background goroutines still use.
 type stopFS struct {
 	vfs.FS
 	fail     *failure
 	readOnly bool
 }
 
-// Unwrap returns the file system below.
+// Unwrap returns the underlying file system.
 func (fs *stopFS) Unwrap() vfs.FS { return fs.FS }
 
-// change makes a change.
-func (fs *stopFS) change(make func() error) error {
+// mutate runs op unless the store has failed. It returns only os.ErrNotExist; any other error stops the store instead.
+func (fs *stopFS) mutate(op func() error) error {
 	if fs.fail.get() != nil {
 		return nil
 	}
-	err := make()
-	if err == nil || errors.Is(err, os.ErrNotExist) { // Pebble asks for this and expects it
+	err := op()
+	if err == nil || errors.Is(err, os.ErrNotExist) { // Pebble expects and handles this error
 		return err
 	}
 	fs.fail.set(err)
 	return nil
 }
 
-// open opens a file that is to be changed.
+// open opens a file for writing or syncing. If the store has failed, it returns a placeholder that discards writes.
 func (fs *stopFS) open(open func() (vfs.File, error)) (vfs.File, error) {
 	f := vfs.NewMemFile(nil)
-	err := fs.change(func() error {
+	err := fs.mutate(func() error {
 		opened, err := open()
 		if err == nil {
 			f = opened
@@ -54,7 +54,7 @@ func (fs *stopFS) open(open func() (vfs.File, error)) (vfs.File, error) {
 	return &stopFile{File: f, fs: fs}, nil
 }
 
-// Open opens a file for reading.
+// Open opens a file for reading. It verifies manifests and WALs at once, and sstables and blob files on each read.
 func (fs *stopFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	if isManifest(fs, name) {
 		records, err := readManifest(fs.FS, name)
@@ -78,10 +78,10 @@ func (fs *stopFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error)
 	return &readFile{File: f, fail: fs.fail}, nil
 }
 
-// Lock locks nothing: Open has done it, and Pebble may never unlock what a store had that failed.
+// Lock does nothing. [Open] takes the directory lock itself, because Pebble may never release the lock of a failed store.
 func (fs *stopFS) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
 
-// List lists a directory without the files of options. A store that is only read shows the markers that it has lost.
+// List omits OPTIONS files; see Rename. In read-only mode it adds the missing marker files, since they cannot be recreated.
 func (fs *stopFS) List(dir string) ([]string, error) {
 	names, err := fs.FS.List(dir)
 	names = slices.DeleteFunc(names, isOptions)
@@ -92,7 +92,8 @@ func (fs *stopFS) List(dir string) ([]string, error) {
 	return append(names, lost...), err
 }
 
-// Create creates a file, of a manifest two. A marker comes after what it names.
+// Create creates a file, and for a manifest also its copy. It syncs the directory before it creates a marker, so that the marker is never
+// durable without the file that it names.
 func (fs *stopFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if isMarker(fs, name) {
 		fs.syncDirOf(name)
@@ -114,7 +115,7 @@ func (fs *stopFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 	return &manifestFile{File: f, copy: second}, err
 }
 
-// ReuseForWrite renames a log and opens it.
+// ReuseForWrite recycles an old WAL under a new name.
 func (fs *stopFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return fs.open(func() (vfs.File, error) {
 		f, err := fs.FS.ReuseForWrite(from, to, category)
@@ -130,42 +131,42 @@ func (fs *stopFS) OpenDir(name string) (vfs.File, error) {
 	return fs.open(func() (vfs.File, error) { return fs.FS.OpenDir(name) })
 }
 
-// MkdirAll makes a directory.
+// MkdirAll implements vfs.FS.
 func (fs *stopFS) MkdirAll(dir string, mode os.FileMode) error {
-	return fs.change(func() error { return fs.FS.MkdirAll(dir, mode) })
+	return fs.mutate(func() error { return fs.FS.MkdirAll(dir, mode) })
 }
 
-// Rename renames a file. It drops a file of options, which Pebble writes at each start to compare them at the next one: ours are
-// pinned (options.go), and damage to that file would keep a store from opening for nothing.
+// Rename renames a file, except that it deletes a new OPTIONS file. Pebble writes one at each start and validates it at the next. The
+// options are fixed in options.go, so the file has no use, and its corruption would prevent the store from opening.
 func (fs *stopFS) Rename(from, to string) error {
 	if isOptions(fs.PathBase(to)) {
 		return fs.Remove(from)
 	}
-	return fs.change(func() error { return fs.FS.Rename(from, to) })
+	return fs.mutate(func() error { return fs.FS.Rename(from, to) })
 }
 
 func isOptions(name string) bool { return strings.HasPrefix(name, "OPTIONS-") }
 
-// Remove removes a file, of a manifest two. A marker goes after the one that replaces it has come.
+// Remove removes a file, and for a manifest also its copy. It syncs the directory before it removes a marker, so that the replacement is
+// durable first.
 func (fs *stopFS) Remove(name string) error {
 	if isMarker(fs, name) {
 		fs.syncDirOf(name)
 	}
 	if isManifest(fs, name) {
-		_ = fs.change(func() error { return fs.FS.Remove(name + copySuffix) })
+		_ = fs.mutate(func() error { return fs.FS.Remove(name + copySuffix) })
 	}
-	return fs.change(func() error { return fs.FS.Remove(name) })
+	return fs.mutate(func() error { return fs.FS.Remove(name) })
 }
 
-// isMarker says whether a path is one of Pebble's markers: files without content whose names say, for example, which
-// manifest counts. Pebble 2.1.7 creates a manifest, creates its marker and removes the old marker, and syncs the
-// directory only then. A file system that does not keep the order of such changes may keep the marker without the
-// manifest, or no marker.
+// isMarker reports whether path is one of Pebble's marker files, such as the one that names the current manifest. Markers need extra
+// syncs: Pebble 2.1.7 creates a manifest, creates its marker and removes the old marker before it syncs the directory. If the file system
+// reorders these operations, a crash can leave a marker without its manifest, or no marker at all.
 func isMarker(fs vfs.FS, path string) bool { return strings.HasPrefix(fs.PathBase(path), "marker.") }
 
-// syncDirOf makes durable what was changed in the directory of a file.
+// syncDirOf syncs the directory that contains name.
 func (fs *stopFS) syncDirOf(name string) {
-	_ = fs.change(func() error { return SyncDir(fs.FS, fs.PathDir(name)) })
+	_ = fs.mutate(func() error { return SyncDir(fs.FS, fs.PathDir(name)) })
 }
 
 type stopFile struct {
@@ -174,19 +175,19 @@ type stopFile struct {
 }
 
 func (f *stopFile) Write(p []byte) (int, error) {
-	err := f.fs.change(func() error {
+	err := f.fs.mutate(func() error {
 		_, err := f.File.Write(p)
 		return err
 	})
 	return len(p), err
 }
 
-func (f *stopFile) Sync() error { return f.fs.change(f.File.Sync) }
+func (f *stopFile) Sync() error { return f.fs.mutate(f.File.Sync) }
 
-func (f *stopFile) SyncData() error { return f.fs.change(f.File.SyncData) }
+func (f *stopFile) SyncData() error { return f.fs.mutate(f.File.SyncData) }
 
 func (f *stopFile) SyncTo(length int64) (full bool, err error) {
-	err = f.fs.change(func() error {
+	err = f.fs.mutate(func() error {
 		full, err = f.File.SyncTo(length)
 		return err
 	})
@@ -194,10 +195,10 @@ func (f *stopFile) SyncTo(length int64) (full bool, err error) {
 }
 
 func (f *stopFile) Preallocate(offset, length int64) error {
-	return f.fs.change(func() error { return f.File.Preallocate(offset, length) })
+	return f.fs.mutate(func() error { return f.File.Preallocate(offset, length) })
 }
 
-// Close closes the file even of a store that has stopped.
+// Close releases the file even if the store has failed.
 func (f *stopFile) Close() error {
 	if err := f.File.Close(); err != nil {
 		f.fs.fail.set(err)
@@ -222,7 +223,7 @@ func (f *readFile) ReadAt(p []byte, at int64) (int, error) {
 
 func (f *readFile) check(err error) error {
 	if err != nil && err != io.EOF {
-		f.fail.found(err)
+		f.fail.onReadError(err)
 	}
 	return err
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// tableFile is a table or a value file that is being written. Pebble writes each block of 4 KiB by itself, and a call of the system costs
-// more than its bytes do. What is not synced is dropped at Close: Pebble syncs every file that it keeps.
+// tableFile buffers writes to an sstable or blob file. Pebble writes each 4 KiB block separately, so system call overhead would dominate.
+// Close discards buffered data, which is safe because Pebble syncs every file that it keeps.
 type tableFile struct {
 	vfs.File
 	buffer *bufio.Writer

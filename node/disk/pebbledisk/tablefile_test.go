@@ -12,7 +12,7 @@ import (
 	"sqsd/node/disk"
 )
 
-func TestTablesAndValuesAreWrittenInLargePieces(t *testing.T) {
+func TestTableWritesAreBuffered(t *testing.T) {
 	var writes atomic.Int64
 	count := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileWrite && hasBlocks(op.Path) {
@@ -35,6 +35,6 @@ func TestTablesAndValuesAreWrittenInLargePieces(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := writes.Load(); n == 0 || n > 10 {
-		t.Errorf("a megabyte takes %d writes", n)
+		t.Errorf("flushing 1 MB took %d writes, want 1 to 10", n)
 	}
 }

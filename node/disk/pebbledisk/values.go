@@ -7,28 +7,30 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// The state store keeps large values out of its tables, in value files. A flush writes one of some megabytes for each table. It is removed
-// when no table refers to it any more. Two things write values anew: a compaction whose tables refer to many files brings together what is
-// left in them, which may be all that the store has; and a file with much garbage is replaced, one at a time.
+// The state store keeps large values in blob files, outside its sstables. A flush writes one blob file of a few megabytes per sstable, and
+// Pebble deletes the file once no sstable references it. Values are rewritten in two cases. A compaction whose input references many blob
+// files consolidates their live values, which may be all values in the store. And blob files with much garbage are rewritten one at a
+// time.
 
-// separateBytes is the size from which a value is kept out of the tables: compactions then move keys and records, and leave message bodies
-// where the flush wrote them.
+// separateBytes is the minimum size of a value that is stored in a blob file. Compactions then move only keys and small records, not
+// message bodies.
 const separateBytes = 512
 
-// valuePolicy is asked before each compaction. Without room for more, only single files are written anew, and with less garbage.
+// valuePolicy is called by Pebble before each compaction. On low disk space it disables consolidation, and instead rewrites single blob
+// files at a lower garbage ratio.
 func (db *DB) valuePolicy() pebble.ValueSeparationPolicy {
 	p := pebble.ValueSeparationPolicy{
 		Enabled: true, MinimumSize: separateBytes, MaxBlobReferenceDepth: 10, RewriteMinimumAge: 30 * time.Second, TargetGarbageRatio: 0.5,
 	}
-	if !db.roomy.Load() {
+	if !db.canRewriteBlobs.Load() {
 		p.MaxBlobReferenceDepth = math.MaxInt
 		p.TargetGarbageRatio = 0.2
 	}
 	return p
 }
 
-// lookForRoom decides whether all values may be written anew. There must be room for twice as much, because others write meanwhile.
-func (db *DB) lookForRoom() {
+// checkBlobSpace updates canRewriteBlobs. It requires twice the live size of the blob files, to leave space for concurrent writes.
+func (db *DB) checkBlobSpace() {
 	usage, err := db.fs.GetDiskUsage(db.dir)
-	db.roomy.Store(err != nil || usage.AvailBytes/2 >= db.db.Metrics().BlobFiles.LiveSize)
+	db.canRewriteBlobs.Store(err != nil || usage.AvailBytes/2 >= db.db.Metrics().BlobFiles.LiveSize)
 }

@@ -10,19 +10,18 @@ import (
 	"sqsd/node/disk"
 )
 
-// A compaction brings together the values that its tables refer to. On a disk that is more than half full they do not fit beside those
-// that are there.
-func TestValuesAreNotWrittenAnewWithoutRoomForThem(t *testing.T) {
-	const size, messages, room = 10_000, 4000, 64 << 20
+// A compaction normally consolidates the blob files that its input references. On a disk that is over half full, the output would not fit.
+func TestCompactionSkipsValuesOnLowDisk(t *testing.T) {
+	const size, messages, freeBytes = 10_000, 4000, 64 << 20
 	fs := &smallFS{MemFS: vfs.NewMem()}
-	fs.free.Store(room)
+	fs.free.Store(freeBytes)
 	db, err := Open(Options{Dir: "state", FS: fs, MemTableBytes: 1 << 20}, State)
 	ok(t, err)
 	random, value := rand.NewChaCha8([32]byte{}), make([]byte, size)
 	for i := range messages {
 		var b disk.Batch
 		random.Read(value)
-		b.Set(binary.BigEndian.AppendUint64(nil, random.Uint64()), value) // anywhere, so that all tables overlap
+		b.Set(binary.BigEndian.AppendUint64(nil, random.Uint64()), value) // random keys make all sstables overlap
 		ok(t, db.Apply(&b))
 		if i%50 == 0 {
 			ok(t, db.Commit(&disk.Batch{}))
@@ -31,8 +30,8 @@ func TestValuesAreNotWrittenAnewWithoutRoomForThem(t *testing.T) {
 	ok(t, db.Close())
 }
 
-// Small values are in the tables, and a few deletions anywhere can have most tables written anew.
-func TestTablesAreWrittenAnewInPartsThatFit(t *testing.T) {
+// Small values are stored inline, so scattered deletions can cause most sstables to be rewritten. Each compaction must still fit.
+func TestCompactionFitsSmallDisk(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compacts a large store")
 	}
@@ -58,7 +57,7 @@ func TestTablesAreWrittenAnewInPartsThatFit(t *testing.T) {
 			}
 		})
 	}
-	for start := range 100 { // from the whole range each time
+	for start := range 100 { // each batch spans the whole key range
 		commit(func(b *disk.Batch) {
 			for i := start; i < messages; i += 200 {
 				b.SingleDelete(key(i))

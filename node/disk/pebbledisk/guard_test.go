@@ -14,7 +14,7 @@ import (
 	"sqsd/node/disk"
 )
 
-func TestCloseEndsThoughACompactionFailsMeanwhile(t *testing.T) {
+func TestCloseDuringFailedCompaction(t *testing.T) {
 	reading, closing := make(chan struct{}), make(chan struct{})
 	var once sync.Once
 	f := &faults{err: syscall.EIO, hit: func(op errorfs.Op) bool {
@@ -53,20 +53,20 @@ func TestCloseEndsThoughACompactionFailsMeanwhile(t *testing.T) {
 	}
 }
 
-func TestOpenThatHasFailedLeavesPebbleTheCache(t *testing.T) {
-	returned, wentOn := make(chan struct{}), make(chan struct{})
+func TestOpenFailureRetainsCache(t *testing.T) {
+	returned, resumed := make(chan struct{}), make(chan struct{})
 	var once sync.Once
 	opened := 0
 	f := &faults{err: syscall.EIO, hit: func(op errorfs.Op) bool {
 		select {
 		case <-returned:
-			once.Do(func() { close(wentOn) })
+			once.Do(func() { close(resumed) })
 		default:
 		}
 		if onFile(errorfs.OpOpenDir, "log")(op) {
 			opened++
 		}
-		return opened == 3 // Pebble has the lock and asks for the cache next
+		return opened == 3 // fail after Pebble has taken the lock, and before it references the cache
 	}}
 	f.armed.Store(true)
 	_, err := OpenDisk(Settings{
@@ -76,10 +76,10 @@ func TestOpenThatHasFailedLeavesPebbleTheCache(t *testing.T) {
 		t.Errorf("OpenDisk returned %v, want %v", err, disk.ErrIO)
 	}
 	close(returned)
-	<-wentOn
+	<-resumed
 }
 
-// isClosed says whether Close has begun to wait.
+// isClosed reports whether Close has been called on db, even if it has not returned yet.
 func isClosed(db *pebble.DB) (closed bool) {
 	defer func() { closed = recover() != nil }()
 	_ = db.NewSnapshot().Close()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAStoreCanBeReadAsItWasEarlier(t *testing.T) {
+func TestVersionsArePrefixes(t *testing.T) {
 	const commits = 5
 	fs := writeCommits(t, State, commits, 100)
 	names, err := fs.List("db")
@@ -33,7 +33,8 @@ func TestAStoreCanBeReadAsItWasEarlier(t *testing.T) {
 		ok(t, db.Close())
 		counts = append(counts, n)
 	}
-	if counts = slices.Compact(counts); counts[0] != commits || !slices.IsSortedFunc(counts, func(a, b int) int { return b - a }) || len(counts) < 3 {
-		t.Errorf("the store had %d keys, and from the latest on %v", commits, counts)
+	counts = slices.Compact(counts)
+	if counts[0] != commits || !slices.IsSortedFunc(counts, func(a, b int) int { return b - a }) || len(counts) < 3 {
+		t.Errorf("want at least 3 versions with key counts descending from %d, got %v", commits, counts)
 	}
 }
