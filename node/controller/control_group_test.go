@@ -74,7 +74,8 @@ func TestTheControlGroupsVotersFollowTheNodes(t *testing.T) {
 		g := &ShardView{Shard: node.ControlShard, Leader: 1, Voters: []node.NodeID{1, 2, 3, 4, 5}, Reporter: 1}
 		now.Control = g
 		for range 10 {
-			next, found := NextChange(r, now, func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{4: c.down}[id] }, replaceAfter)
+			downtime := func(id node.NodeID) time.Duration { return map[node.NodeID]time.Duration{4: c.down}[id] }
+			next, found := NextChange(r, now, downtime, replaceAfter)
 			if id := next.Member.Node(); found && next.Kind == node.AddMember {
 				g.Voters = append(g.Voters, id)
 			} else if found {

@@ -1,5 +1,5 @@
-// Package controller is the control plane's decision logic. It maintains the node registry and rebalances replicas. It runs on the leader of
-// the registry's home: shard 0, or the control group in a cluster that has one.
+// Package controller is the control plane's decision logic. It maintains the node registry and rebalances replicas. It runs on the leader
+// of the registry's home: shard 0, or the control group in a cluster that has one.
 //
 // Package membership runs the reconciliation loop: it gathers a [ClusterView] from the reachable nodes, updates the [Registry], and asks a
 // shard's leader for the next membership [Change]. No plan is stored, so a new leader simply continues. This package does no I/O.

@@ -108,8 +108,8 @@ func (r *Registry) ActiveNodes() (n int) {
 	return n
 }
 
-// SetState sets a node's state and reports whether the registry must be written. A removed node stays removed. since is the registry version at
-// which the caller's operation began.
+// SetState sets a node's state and reports whether the registry must be written. A removed node stays removed. since is the registry
+// version at which the caller's operation began.
 //
 // A request or registry write may arrive after its caller has given up, so a state set after since takes precedence. Keeping a node active
 // always writes the registry, even if nothing changes: the new version makes delayed writes fail.

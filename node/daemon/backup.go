@@ -62,7 +62,9 @@ func (d *Daemon) addMissing(ctx context.Context, all []backup.MissingShard, shar
 }
 
 // Import restores a backup into the cluster; see [backup.Restore]. encrypt encrypts a send if encryption at rest is on.
-func (d *Daemon) Import(ctx context.Context, in io.Reader, s backup.Selection, encrypt func(wire.Request) wire.Request) (backup.Restored, error) {
+func (d *Daemon) Import(
+	ctx context.Context, in io.Reader, s backup.Selection, encrypt func(wire.Request) wire.Request,
+) (backup.Restored, error) {
 	totals, _ := d.Gather.Totals(ctx) // any reachable shard will do
 	ns, takesSends := d.namespace(totals)
 	resume := func(ctx context.Context, shards []node.ShardID) error {

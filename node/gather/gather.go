@@ -101,8 +101,8 @@ type shardResult[T any] struct {
 	from  node.NodeID
 }
 
-// query is a query about shards. Nodes of different versions query each other with gob, so the path and the field names of T, shardResult and
-// arguments must never change. Fields may be added.
+// query is a query about shards. Nodes of different versions query each other with gob, so the path and the field names of T, shardResult
+// and arguments must never change. Fields may be added.
 type query[T any] struct {
 	path string
 	// of computes the results for some local replicas, in the order of shards.

@@ -9,8 +9,8 @@ import (
 	"sqsd/node/topology"
 )
 
-// tombstone replaces the data id of a peer that was declared lost. No incarnation can follow it, so the peer is rejected. It also appears in
-// the hello for that peer, which then fences itself.
+// tombstone replaces the data id of a peer that was declared lost. No incarnation can follow it, so the peer is rejected. It also appears
+// in the hello for that peer, which then fences itself.
 var tombstone = DataID(bytes.Repeat([]byte{0xff}, len(DataID{})))
 
 // DeclareLost rejects some peers permanently, and calls done once that is durable. If this node is among them, it fences itself instead.
@@ -33,5 +33,6 @@ func (i *Identity) DeclareLost(nodes []topology.NodeID, done func(error)) {
 
 // Lost returns the peers that were declared lost, in order.
 func (i *Identity) Lost() []topology.NodeID {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(i.peers)), func(id topology.NodeID) bool { return i.peers[id].incarnation.Data != tombstone })
+	all := slices.Sorted(maps.Keys(i.peers))
+	return slices.DeleteFunc(all, func(id topology.NodeID) bool { return i.peers[id].incarnation.Data != tombstone })
 }

@@ -43,7 +43,8 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 	progress := func(_ node.ShardID, text string) { report(text) }
 	// Only the registry's home knows whether the node is leaving. Without a registry it rejects the request.
 	if change == undrain && r.cfg.Format >= codec.FormatRegistry {
-		if a, err := r.retry(ctx, request{Shard: home, Desired: stay, Node: id}, progress); err != nil && (a.State != rejected || r.mayHaveRegistry()) {
+		a, err := r.retry(ctx, request{Shard: home, Desired: stay, Node: id}, progress)
+		if err != nil && (a.State != rejected || r.mayHaveRegistry()) {
 			return err
 		}
 	}

@@ -49,8 +49,8 @@ func (r *Reconciler) runRound(ctx context.Context) (pause time.Duration, err err
 	return controllerInterval, err
 }
 
-// placeNext updates the registry and starts the next membership changes, if any. led is the group that this node leads. It returns the delay
-// until the next round.
+// placeNext updates the registry and starts the next membership changes, if any. led is the group that this node leads. It returns the
+// delay until the next round.
 func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time.Duration, err error) {
 	now := r.collectView(ctx)
 	reconcile := func(rec *controller.Registry) bool { return rec.Reconcile(now, led.Members.Claims) }

@@ -79,7 +79,8 @@ func TestShardsFollowTheRecordOfNodes(t *testing.T) {
 		if w.wantShards(t, 3)[4] == 0 {
 			t.Error("a node that stays again has no shard")
 		}
-		if said := ask(remove, 5); !strings.Contains(said, "node 5 is") || w.wantShards(t, 3)[5] != 0 || !w.reconcilers[2].known().Is(5, controller.Removed) {
+		said := ask(remove, 5)
+		if !strings.Contains(said, "node 5 is") || w.wantShards(t, 3)[5] != 0 || !w.reconcilers[2].known().Is(5, controller.Removed) {
 			t.Errorf("a node that is removed: %q", said)
 		}
 		if said := ask(remove, 9); said != "there is no node 9 in this cluster" {
@@ -136,7 +137,8 @@ func TestARemovalThatBeganBeforeTheRecordEndsInIt(t *testing.T) {
 		if _, err := r.retry(t.Context(), request{Shard: 1, Desired: remove, Node: 5}, r.debug); err != nil {
 			t.Fatal(err)
 		}
-		if rec, err := r.updateRegistry(t.Context(), func(*controller.Registry) bool { return false }); err != nil || !rec.Is(5, controller.Removed) {
+		rec, err := r.updateRegistry(t.Context(), func(*controller.Registry) bool { return false })
+		if err != nil || !rec.Is(5, controller.Removed) {
 			t.Errorf("the record has %+v, %v", rec, err)
 		}
 	})

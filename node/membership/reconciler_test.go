@@ -12,8 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsd/node/task/goroutine"
-
 	"github.com/go-json-experiment/json"
 
 	"sqsd/node"
@@ -21,6 +19,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
+	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
 
@@ -65,7 +64,9 @@ func (w *world) members(context.Context) (all []controller.ShardView) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i, s := range w.shards {
-		all = append(all, controller.ShardView{Shard: node.ShardID(i), Leader: s.leader, Voters: s.Voters, Learners: s.Learners, Removed: s.Removed, Reporter: s.leader})
+		all = append(all, controller.ShardView{
+			Shard: node.ShardID(i), Leader: s.leader, Voters: s.Voters, Learners: s.Learners, Removed: s.Removed, Reporter: s.leader,
+		})
 	}
 	return all
 }

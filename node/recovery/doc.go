@@ -10,6 +10,6 @@
 //     come before their parents, which must not serve the queues that they have already handed over;
 //  5. records the lost nodes in the node registry. The controller then restores the replication factor.
 //
-// The coordinator stores nothing. Each step follows from the survey and is idempotent, so the operator repeats the command after any failure.
-// Two coordinators that see the same survivors choose the same replicas.
+// The coordinator stores nothing. Each step follows from the survey and is idempotent, so the operator repeats the command after any
+// failure. Two coordinators that see the same survivors choose the same replicas.
 package recovery

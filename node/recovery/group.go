@@ -25,8 +25,8 @@ func (g group) best() replica {
 // isEmpty reports whether no replica with data has survived.
 func (g group) isEmpty() bool { return g.best().End == node.LogEnd{} }
 
-// isLost reports whether the survivors have no leader and cannot elect one. Replicas may know different memberships, so each is asked whether
-// it could win. Their logs are comparable only without a leader, because the nodes report at different times.
+// isLost reports whether the survivors have no leader and cannot elect one. Replicas may know different memberships, so each is asked
+// whether it could win. Their logs are comparable only without a leader, because the nodes report at different times.
 func (g group) isLost() bool {
 	return !slices.ContainsFunc(g, func(r replica) bool { return r.Leading || g.canWin(r) })
 }

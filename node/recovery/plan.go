@@ -39,7 +39,8 @@ type ShardPlan struct {
 	// Until is the queue time that the survivor has reached. Requests that took effect before it are kept; later ones may be undone.
 	Until  wire.Time `json:"until,omitzero"`
 	Queues []string  `json:"queues"`
-	// Messages counts the survivor's messages. InFlight of them may have been deleted since, and InTransfer more may have reached another shard.
+	// Messages counts the survivor's messages. InFlight of them may have been deleted since, and InTransfer more may have reached another
+	// shard.
 	Messages   int `json:"messages"`
 	InFlight   int `json:"inFlight"`
 	InTransfer int `json:"inTransfer"`

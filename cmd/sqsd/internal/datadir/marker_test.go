@@ -28,7 +28,8 @@ func must(t *testing.T, err error) {
 }
 
 func TestTheMarkerFormatIsFixed(t *testing.T) {
-	joined := daemon.Marker{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, FormerIDs: []node.NodeID{3, 4}, Predecessors: []node.NodeID{3},
+	joined := daemon.Marker{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, FormerIDs: []node.NodeID{3, 4},
+		Predecessors:   []node.NodeID{3},
 		KeepQuarantine: true}
 	for name, c := range map[string]Claim{
 		"marker-alone.json":   {},

@@ -183,7 +183,8 @@ func (v *Server) openReplicas() error {
 	}
 	v.peers = v.newTransport()
 	v.users.OpenUsage(users.UsageConfig{
-		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: d.Peers.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(), Others: v.askForUses,
+		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: d.Peers.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(),
+		Others: v.askForUses,
 	})
 	loops := eventloop.New(eventloop.Config{
 		Count: runtime.GOMAXPROCS(0), Disk: v.disk.Shard, Peers: v.peers, OnFail: d.ReplicaFailed, Logger: v.logger,
