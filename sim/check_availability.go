@@ -18,7 +18,7 @@ import (
 // checkAvailability is called when a client has a response or has given up. A violation does not end the run, because what follows from
 // it may be worse.
 func (w *World) checkAvailability(op *operation) {
-	q := op.inquiry(time.Duration(op.Call), w.now)
+	q := op.inquiry(time.Duration(op.Call), w.Now())
 	what := ""
 	switch {
 	case op.unavailable != nil:
@@ -54,7 +54,7 @@ func (w *World) unavailable(queue string, operations []int, format string, args 
 	if w.outage == nil {
 		w.outage = model.NewViolation(model.ByMonitor, model.Live, queue, "", format, args...).By(operations...)
 		w.record(Event{Kind: EventViolation, Violation: w.outage})
-		w.trace.printf(0, "%v", w.outage)
+		w.Trace.Printf(0, "%v", w.outage)
 	}
 }
 
@@ -219,7 +219,7 @@ func (w *World) checkCommand(at *process, name string, since time.Duration, err 
 		return
 	}
 	for _, shard := range w.groups() {
-		if w.causes.find(shard, inquiry{from: since, to: w.now, entry: at, delay: true}) != "" {
+		if w.causes.find(shard, inquiry{from: since, to: w.Now(), entry: at, delay: true}) != "" {
 			return
 		}
 	}
@@ -257,22 +257,22 @@ func (c *cutovers) note(shard node.ShardID, cmd wire.Request, result queue.Resul
 		if c.copying[shard] == "" {
 			c.copying[shard] = cmd.QueueName
 			c.world.faults.seeCopy(shard, cmd.QueueName)
-			c.copies = append(c.copies, cutover{queue: cmd.QueueName, shard: shard, from: c.world.now, to: forever})
+			c.copies = append(c.copies, cutover{queue: cmd.QueueName, shard: shard, from: c.world.Now(), to: forever})
 		}
 	case *queue.FreezeCommand:
 		if result.Err == nil {
-			c.frozen = append(c.frozen, cutover{queue: c.copying[shard], shard: shard, from: c.world.now, to: forever})
+			c.frozen = append(c.frozen, cutover{queue: c.copying[shard], shard: shard, from: c.world.Now(), to: forever})
 			c.world.splits.seeFreeze(shard)
 		}
 	case *queue.IngestCommand:
 		last(node.ShardID(c.world.plan.sharding().Parent(uint32(shard)))).parts++
 	case *queue.CutoverCommand:
 		if cmd.Number > c.done[shard] {
-			last(shard).to, c.copying[shard], c.done[shard] = c.world.now, "", cmd.Number
+			last(shard).to, c.copying[shard], c.done[shard] = c.world.Now(), "", cmd.Number
 			c.world.splits.noteCutover()
 			for i := range c.copies {
 				if copied := &c.copies[i]; copied.shard == shard {
-					copied.to = min(copied.to, c.world.now)
+					copied.to = min(copied.to, c.world.Now())
 				}
 			}
 		} else if c.copying[shard] != "" {

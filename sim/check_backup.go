@@ -14,6 +14,7 @@ import (
 	"sqsd/node/daemon"
 	"sqsd/node/gather"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 )
 
 // A backup must contain everything that the queues held at its barrier, and exactly one copy of each message in transfer between shards.
@@ -32,15 +33,15 @@ var faultBackup = &faultKind{
 
 // backupSteps draws when backups are made.
 func (p *Plan) backupSteps() (steps []FaultEvent) {
-	r := newRandom(p.environment(), "backups")
+	r := engine.NewRandom(p.environment(), "backups")
 	for at := time.Second; p.backups > 0; {
-		if at += r.spread(p.backups) + time.Millisecond; at >= p.idle.from && at < p.idle.until {
+		if at += r.Spread(p.backups) + time.Millisecond; at >= p.idle.from && at < p.idle.until {
 			at += p.idle.until - p.idle.from
 		}
 		if at >= p.Chaos {
 			break
 		}
-		steps = append(steps, FaultEvent{At: at, Kind: faultBackup, Node: node.NodeID(r.between(1, p.cluster.nodes+p.cluster.spares))})
+		steps = append(steps, FaultEvent{At: at, Kind: faultBackup, Node: node.NodeID(r.Between(1, p.cluster.nodes+p.cluster.spares))})
 	}
 	return steps
 }
@@ -51,7 +52,7 @@ func (w *World) makeBackup(p *process) { w.runBackup(p, false) }
 func (w *World) runBackup(p *process, partial bool) {
 	var file bytes.Buffer
 	var barrier uint64
-	since, lost, before := w.now, w.nodesWithLoss(), slices.Clone(w.observer.entries[:w.plan.cluster.shards])
+	since, lost, before := w.Now(), w.nodesWithLoss(), slices.Clone(w.observer.entries[:w.plan.cluster.shards])
 	w.backups++
 	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
 		barrier, err = at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true}})
@@ -84,11 +85,11 @@ func (o *replicaObserver) Viewed(at node.Position, barrier uint64) {
 // before are the committed entries of that time.
 func (w *World) checkBackup(by *process, barrier uint64, file []byte, began time.Duration, before [][]uint64) {
 	w.probe("backup: complete")
-	w.trace.hash(kindBackup, 0, barrier)
+	w.Trace.Hash(engine.KindBackup, 0, barrier)
 	a, err := readBackup(file)
 	a.Name = fmt.Sprintf("backup %d", barrier)
 	if err != nil {
-		w.violate(model.NoSilentCorruption, "", "cannot read %s: %v", a.Name, err)
+		engine.Violate(model.NoSilentCorruption, "", "cannot read %s: %v", a.Name, err)
 	}
 	for shard := range node.ShardID(w.shards()) {
 		at, included := w.observer.views[viewOf{shard, barrier}]
@@ -101,7 +102,7 @@ func (w *World) checkBackup(by *process, barrier uint64, file []byte, began time
 			at, included = model.Position{Index: uint64(max(1, len(before[shard])) - 1)}, true
 		}
 		if !included && w.splits.settled[shard] <= began {
-			w.violate(model.Durable, "", "%s is reported as complete, but lacks %v", a.Name, model.Shard(shard))
+			engine.Violate(model.Durable, "", "%s is reported as complete, but lacks %v", a.Name, model.Shard(shard))
 		}
 		a.Barrier = append(a.Barrier, at)
 	}
@@ -119,16 +120,16 @@ const partialBackup = "backup: partial"
 
 // checkMissing checks that a shard had a cause to be left out.
 func (w *World) checkMissing(by *process, a *model.Backup, shard int, began time.Duration) {
-	if w.causes.find(shard, inquiry{from: began, to: w.now, entry: by}) == "" {
-		w.violate(model.Live, "", "%s leaves out %v, which had a healthy quorum and no fault", a.Name, model.Shard(shard))
+	if w.causes.find(shard, inquiry{from: began, to: w.Now(), entry: by}) == "" {
+		engine.Violate(model.Live, "", "%s leaves out %v, which had a healthy quorum and no fault", a.Name, model.Shard(shard))
 	}
 }
 
 // checkPartialFailure checks that a partial backup fails only if no shard is available throughout.
 func (w *World) checkPartialFailure(at *process, since time.Duration, err error) {
 	for shard := range w.shards() {
-		if err != nil && w.causes.find(shard, inquiry{from: since, to: w.now, entry: at}) == "" {
-			w.violate(model.Live, "", "sqsd backup --partial failed at node %d, although %v was available: %v", at.id, model.Shard(shard), err)
+		if err != nil && w.causes.find(shard, inquiry{from: since, to: w.Now(), entry: at}) == "" {
+			engine.Violate(model.Live, "", "sqsd backup --partial failed at node %d, although %v was available: %v", at.id, model.Shard(shard), err)
 		}
 	}
 }

@@ -75,10 +75,10 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 func TestARequestThatFailsWithoutAFaultViolatesLiveness(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
-	s.until(s.now+5*time.Second, nil)
+	s.Until(s.Now()+5*time.Second, nil)
 	collect(s.World) // no frame arrives, and the fault record does not know it
 	op := s.ask(&wire.PurgeQueueRequest{QueueRef: refTo("q")})
-	s.until(s.now+recoveryTime, func() bool { return op.ended })
+	s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
 	if v := s.outage; v == nil || v.Queue != "q" || !strings.Contains(v.Text.String(), "PurgeQueue") {
 		t.Errorf("the violation is %v, want one that names the request and its queue", v)
 	}

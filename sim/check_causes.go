@@ -104,7 +104,7 @@ func (c *causes) start() {
 	for _, shard := range c.world.plan.groups() {
 		c.shards[shard].committed = uint64(max(1, len(c.world.observer.entries[shard])) - 1)
 	}
-	c.world.after(sampleEvery, c.start)
+	c.world.After(sampleEvery, c.start)
 }
 
 // update compares the state of all machines and links with the lasting faults of the record.
@@ -130,13 +130,13 @@ func (c *causes) update() {
 		if i >= 0 {
 			c.seen = slices.Delete(c.seen, i, i+1)
 		} else {
-			old.to = w.now
+			old.to = w.Now()
 		}
 		c.touch(old)
 		return i < 0
 	})
 	for _, now := range c.seen {
-		now.from, now.to = w.now, forever
+		now.from, now.to = w.Now(), forever
 		c.lasting = append(c.lasting, c.add(now))
 	}
 }
@@ -150,7 +150,7 @@ func (c *causes) add(new cause) *cause {
 func (c *causes) touch(fault *cause) {
 	for _, p := range []*process{fault.at, fault.peer} {
 		if p != nil && fault.kind != lagging && fault.kind != controlPlane {
-			c.latest[p.id-1] = c.world.now
+			c.latest[p.id-1] = c.world.Now()
 		}
 	}
 }
@@ -162,7 +162,7 @@ func (c *causes) seeMachine(p *process) {
 			c.seen = append(c.seen, cause{what: what, kind: kind, at: p})
 		}
 	}
-	see(p.control.until() > w.now, "a control plane fault", controlPlane)
+	see(p.control.until() > w.Now(), "a control plane fault", controlPlane)
 	if !p.open || !p.daemon.Peers.Admitted() {
 		see(true, downtime, absent)
 		return
@@ -170,13 +170,13 @@ func (c *causes) seeMachine(p *process) {
 	see(p.paused, "a pause", absent)
 	see(p.hasLostData(), "lost data", absent)
 	see(p.stopping && !w.plan.faultFree, "a shutdown", absent)
-	see(p.slowUntil > w.now, "slowness", slow)
-	see(max(p.device.stalledUntil, p.log.slowUntil, p.state.slowUntil) > w.now, "a slow disk", slow)
-	see(p.device.space(w.now) == node.SpaceLow, "low disk space", lowSpace)
-	see(p.device.space(w.now) == node.SpaceFull, fullDiskCause, lowSpace)
+	see(p.slowUntil > w.Now(), "slowness", slow)
+	see(max(p.device.stalledUntil, p.log.slowUntil, p.state.slowUntil) > w.Now(), "a slow disk", slow)
+	see(p.device.space(w.Now()) == node.SpaceLow, "low disk space", lowSpace)
+	see(p.device.space(w.Now()) == node.SpaceFull, fullDiskCause, lowSpace)
 	for shard, m := range p.replicas {
 		record := &c.shards[shard]
-		if m.last < record.committed && w.now < max(c.latest[p.id-1], record.lastNoise)+catchingUp && !w.plan.faultFree &&
+		if m.last < record.committed && w.Now() < max(c.latest[p.id-1], record.lastNoise)+catchingUp && !w.plan.faultFree &&
 			w.observer.members[shard].IsVoter(p.marker.Node) {
 			c.seen = append(c.seen, cause{what: "the catching up", kind: lagging, at: p, shard: shard})
 		}
@@ -195,8 +195,8 @@ func (c *causes) seeLink(p, q *process) {
 	there, back := &w.network.links[p.id-1][q.id-1], &w.network.links[q.id-1][p.id-1]
 	see(there.blocked, "a partition", absent)
 	see(back.blocked, "a partition, the other way,", absent)
-	see(max(there.cloggedUntil, back.cloggedUntil) > w.now, "a clog", absent)
-	see(max(there.slowUntil, back.slowUntil) > w.now, "a slow link", slow)
+	see(max(there.cloggedUntil, back.cloggedUntil) > w.Now(), "a clog", absent)
+	see(max(there.slowUntil, back.slowUntil) > w.Now(), "a slow link", slow)
 	see(w.clocksAreApart(p, q), "clock skew", slow)
 }
 
@@ -207,7 +207,7 @@ func (w *World) clocksAreApart(p, q *process) bool {
 
 // note records a fault of a link, or of a machine if q is nil, that takes no time.
 func (c *causes) note(p, q *process, what string) {
-	c.add(cause{what: what, at: p, peer: q, from: c.world.now, to: c.world.now})
+	c.add(cause{what: what, at: p, peer: q, from: c.world.Now(), to: c.world.Now()})
 }
 
 // noteFrame records that a link without a fault has lost a frame, or delays it.
@@ -215,7 +215,7 @@ func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byt
 	if c.world.plan.faultFree {
 		return
 	}
-	lost := lostFrame{from, to, c.world.now, until, shard != membership.FrameShard && node.IsRequestFrame(frame)}
+	lost := lostFrame{from, to, c.world.Now(), until, shard != membership.FrameShard && node.IsRequestFrame(frame)}
 	// One replica measures a peer's clock for all, so the loss of a ping concerns them all. So does that of the node registry.
 	concernsAll := shard == membership.FrameShard || !lost.request && node.RaftPayload(frame) == nil
 	for _, i := range c.world.plan.groups() {
@@ -226,7 +226,7 @@ func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byt
 }
 
 func (c *causes) noteVoters(shard node.ShardID, ids []node.NodeID) {
-	c.shards[shard].voters = append(c.shards[shard].voters, voters{c.world.now, ids})
+	c.shards[shard].voters = append(c.shards[shard].voters, voters{c.world.Now(), ids})
 }
 
 // votersSince returns when a shard's voters last changed.
@@ -240,25 +240,25 @@ func (c *causes) noteLeader(p *process, shard int, leads bool) {
 	s := &c.shards[shard]
 	for i := range s.leaders {
 		if l := &s.leaders[i]; l.at == p && l.to == forever {
-			l.to = c.world.now
+			l.to = c.world.Now()
 		}
 	}
 	if leads {
-		s.leaders = append(s.leaders, leadership{p, c.world.now, forever})
+		s.leaders = append(s.leaders, leadership{p, c.world.Now(), forever})
 	}
 }
 
 // noteCampaign records a request for votes.
 func (c *causes) noteCampaign(shard node.ShardID, term uint64) {
 	if s := &c.shards[shard]; term > s.term {
-		s.term, s.campaigns = term, append(s.campaigns, c.world.now)
+		s.term, s.campaigns = term, append(s.campaigns, c.world.Now())
 	}
 }
 
 // noteBusy is called when a replica is busy for long. That may delay the requests at its node if it is applying the log that follows a
 // snapshot, but never fail them.
 func (c *causes) noteBusy(p *process, shard int, takes time.Duration) {
-	if now := c.world.now; p.restored[shard] > 0 && now-p.restored[shard] < time.Second {
+	if now := c.world.Now(); p.restored[shard] > 0 && now-p.restored[shard] < time.Second {
 		c.replays = append(c.replays, cause{at: p, shard: shard, from: now, to: now + takes})
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // commitIndex is what replicas have told each other of the log of a shard. A node that is told that an entry is committed applies
@@ -37,7 +38,7 @@ func (n *network) checkCommitIndex(from node.NodeID, shard node.ShardID, m raftH
 	if said >= uint64(len(n.world.observer.entries[shard])) {
 		voters := n.world.processes[from-1].status(int(shard)).Members.Voters
 		if !c.hasQuorum(said, len(voters)/2+1) {
-			n.world.violate(model.Durable, "",
+			engine.Violate(model.Durable, "",
 				"node %d told node %d that entry %d of %v is committed, but no node has applied it and no quorum of %v has acknowledged it",
 				from, m.to, said, model.Shard(shard), voters)
 		}

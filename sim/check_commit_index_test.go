@@ -6,13 +6,14 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/model"
+	"sqsd/sim/internal/engine"
 )
 
 func TestWhatIsCalledCommittedIsHeldByAMajority(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	last := uint64(len(s.observer.entries[0])) - 1
 	say := func(kind raftpb.MessageType, from, index, commit uint64) *model.Violation {
-		return breaks(func() {
+		return engine.Catch(func() {
 			s.network.checkCommitIndex(s.processes[from-1].id, 0, raftHeader{kind: kind, term: 9, index: index, commit: commit})
 		})
 	}
@@ -35,10 +36,10 @@ func TestAnIndexHasOneCommittedEntry(t *testing.T) {
 	w := newWorld(quietPlan(1, 3), Options{})
 	first, second := &replicaObserver{world: w, process: w.processes[0]}, &replicaObserver{world: w, process: w.processes[1]}
 	first.Committed(0, 7, 2)
-	if v := breaks(func() { second.Committed(0, 7, 2) }); v != nil {
+	if v := engine.Catch(func() { second.Committed(0, 7, 2) }); v != nil {
 		t.Errorf("the same entry: %v", v)
 	}
-	if v := breaks(func() { second.Committed(0, 7, 3) }); v == nil || v.Guarantee != model.Durable {
+	if v := engine.Catch(func() { second.Committed(0, 7, 3) }); v == nil || v.Guarantee != model.Durable {
 		t.Errorf("an entry of another term: %v", v)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // At these probes the other shards were repaired while shard 0 had no quorum, and a node has joined and left while some shard had none.
@@ -19,7 +20,7 @@ const (
 
 // checkControlPlane runs at the end of an outage of at most two nodes, of five or more. The healthy nodes must repair every group that has a
 // quorum, whichever have lost theirs. In some runs a node then joins and leaves.
-func (w *World) checkControlPlane(r random, healthy []*process) {
+func (w *World) checkControlPlane(r engine.Random, healthy []*process) {
 	o, anyLost := w.operator, false
 	healthyVoters := func(m node.Members) int {
 		return len(slices.DeleteFunc(slices.Clone(m.Voters), func(id node.NodeID) bool { return !slices.Contains(healthy, w.byNode(id)) }))
@@ -39,7 +40,7 @@ func (w *World) checkControlPlane(r random, healthy []*process) {
 		w.probe(repairsInOutage)
 	}
 	spare := o.spare()
-	if spare == 0 || !r.chance(60) {
+	if spare == 0 || !r.Chance(60) {
 		return
 	}
 	p := w.processes[spare-1]
@@ -52,7 +53,7 @@ func (w *World) checkControlPlane(r random, healthy []*process) {
 			return at.daemon.Members.Change(ctx, "remove", p.marker.Node, func(string) {})
 		}, func(result error) {
 			if err = result; err != nil {
-				w.after(time.Second, remove)
+				w.After(time.Second, remove)
 			}
 		})
 	}

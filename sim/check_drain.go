@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -23,8 +24,8 @@ func (w *World) emptying() time.Duration {
 
 // drain receives and deletes everything until all queues stay empty.
 func (w *World) drain() {
-	if !w.until(w.now+recoveryTime, w.led) {
-		w.violate(model.Live, "", "a shard has no leader %v after all faults ended", recoveryTime)
+	if !w.Until(w.Now()+recoveryTime, w.led) {
+		engine.Violate(model.Live, "", "a shard has no leader %v after all faults ended", recoveryTime)
 	}
 	w.converge() // while there is something in the queues
 	var drainers []*drainer
@@ -35,19 +36,19 @@ func (w *World) drain() {
 	}
 	w.empty(drainers)
 	// By now messages have arrived that were on their way between queues.
-	w.until(w.now+recoveryTime, nil)
+	w.Until(w.Now()+recoveryTime, nil)
 	w.awaitDeliveries()
 	for _, d := range drainers {
 		d.empty = false
 		d.readCounters()
 	}
 	w.empty(drainers)
-	w.drainedAt = w.now
+	w.drainedAt = w.Now()
 }
 
 // awaitDeliveries waits while the backlog of the topics shrinks. With a small max-entry, each copy takes a round trip of its own.
 func (w *World) awaitDeliveries() {
-	for before := uint64(math.MaxUint64); ; w.until(w.now+recoveryTime, nil) {
+	for before := uint64(math.MaxUint64); ; w.Until(w.Now()+recoveryTime, nil) {
 		pending := uint64(0)
 		for g := range w.shards() {
 			for _, p := range w.processes {
@@ -65,7 +66,7 @@ func (w *World) awaitDeliveries() {
 
 func (w *World) empty(drainers []*drainer) {
 	within := w.emptying()
-	ok := w.until(w.now+within, func() bool {
+	ok := w.Until(w.Now()+within, func() bool {
 		return !slices.ContainsFunc(drainers, func(d *drainer) bool { return !d.empty })
 	})
 	if ok {
@@ -73,7 +74,7 @@ func (w *World) empty(drainers []*drainer) {
 	}
 	for _, d := range drainers {
 		if !d.empty {
-			w.violate(model.Live, d.queue, "the queue could not be drained within %v; its counters are %s", within, d.counters)
+			engine.Violate(model.Live, d.queue, "the queue could not be drained within %v; its counters are %s", within, d.counters)
 		}
 	}
 }
@@ -110,7 +111,7 @@ func (d *drainer) mustCall(req wire.Request, then func(op *operation)) {
 	var op *operation
 	op = d.client.call(req, func() {
 		if op.Unknown {
-			d.client.world.after(300*time.Millisecond, func() { d.mustCall(req, then) })
+			d.client.world.After(300*time.Millisecond, func() { d.mustCall(req, then) })
 			return
 		}
 		then(op)
@@ -131,7 +132,7 @@ func (d *drainer) readCounters() {
 			return
 		}
 		if op.Err != nil {
-			d.client.world.violate(model.Linearizable, d.queue, "GetQueueAttributes failed during the drain: %v", op.Err)
+			engine.Violate(model.Linearizable, d.queue, "GetQueueAttributes failed during the drain: %v", op.Err)
 		}
 		d.empty, d.counters = true, ""
 		for _, p := range op.Response.(*wire.GetQueueAttributesResponse).Attributes {
@@ -154,7 +155,7 @@ func (d *drainer) receive() {
 	}
 	d.mustCall(req, func(op *operation) {
 		if op.Err != nil || len(op.Response.(*wire.ReceiveMessageResponse).Messages) == 0 {
-			w.after(300*time.Millisecond, d.readCounters)
+			w.After(300*time.Millisecond, d.readCounters)
 			return
 		}
 		del := &wire.DeleteMessageBatchRequest{QueueRef: d.ref()}

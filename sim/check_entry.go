@@ -8,6 +8,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	shardstore "sqsd/node/store"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -156,7 +157,7 @@ func (w *World) checkRound(shard int, r round, writes int) {
 	commands, batches := r.messages+r.entries, (2*r.entries+r.changes)*w.plan.cluster.limits.DueBatch
 	check := func(what string, n, most int) {
 		if n > most {
-			w.violate(model.Live, "", "%v performed %d %s for %d entries up to %v; their commands need at most %d",
+			engine.Violate(model.Live, "", "%v performed %d %s for %d entries up to %v; their commands need at most %d",
 				model.Shard(shard), n, what, r.entries, model.Location{Shard: uint32(shard), Index: r.last}, most)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	shardstore "sqsd/node/store"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -48,7 +49,7 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 			}
 			_ = s.Apply(&b)
 		}
-		broken := breaks(func() {
+		broken := engine.Catch(func() {
 			o.Committed(0, 5, 1)
 			for i := range c.reads {
 				_, _ = s.Get(append(shardstore.GenerationPrefix(0, 0), key(i)...))
@@ -69,7 +70,7 @@ func TestAChangedDelayTakesEffectInSteps(t *testing.T) {
 	s := newScenario(t, 1, 1, 1<<20, 4, name)
 	ref := wire.QueueRef{QueueURL: name, Name: name}
 	newest := func() bool { return s.processes[0].members[0].replica.Status().Format == node.NewestFormat }
-	if !s.until(s.now+recoveryTime, newest) {
+	if !s.Until(s.Now()+recoveryTime, newest) {
 		t.Fatal("the shard keeps its old format")
 	}
 	s.call(t, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
@@ -83,9 +84,9 @@ func TestAChangedDelayTakesEffectInSteps(t *testing.T) {
 		}
 		s.call(t, send)
 	}
-	broken := breaks(func() {
+	broken := engine.Catch(func() {
 		s.call(t, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: "900"}}})
-		s.until(s.now+10*time.Second, nil)
+		s.Until(s.Now()+10*time.Second, nil)
 	})
 	if broken != nil {
 		t.Error(broken)

@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -68,7 +69,7 @@ var fanOutProbes = []string{staleFilters, fullOutbox, refusedCopy}
 func (f *fanOutRecord) note(c *model.Commit, cmd wire.Request) {
 	switch req := c.Request.(type) {
 	case *wire.SubscribeRequest, *wire.UnsubscribeRequest, *wire.SetSubscriptionAttributesRequest, *wire.DeleteTopicRequest:
-		f.changes = append(f.changes, f.world.now)
+		f.changes = append(f.changes, f.world.Now())
 	case *model.Accept:
 		got, ok := c.Response.(*model.Outcomes)
 		if !ok || !req.Deliveries || f.world.observer.cut != nil { // a recovery renumbers them
@@ -87,8 +88,8 @@ func (f *fanOutRecord) checkArrival(route deliveryRoute, at wire.Time, t *queue.
 	w := f.world
 	if t.IsRefused() {
 		w.probe(refusedCopy)
-		if !w.wasAtLimit(t.Target, time.Duration(at-Epoch)*time.Millisecond-w.clockError(w.now)) {
-			w.violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit", t.Source)
+		if !w.wasAtLimit(t.Target, time.Duration(at-Epoch)*time.Millisecond-w.clockError(w.Now())) {
+			engine.Violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit", t.Source)
 		}
 	}
 	op := f.responded[t.MessageID()]
@@ -100,7 +101,7 @@ func (f *fanOutRecord) checkArrival(route deliveryRoute, at wire.Time, t *queue.
 			return
 		}
 	}
-	w.violate(model.FanOut, t.Target, "operation %d got its response at %v, before its message reached the queue on %v",
+	engine.Violate(model.FanOut, t.Target, "operation %d got its response at %v, before its message reached the queue on %v",
 		model.OperationID(op.ID), model.TrueTime(op.settledAt), model.Shard(route.to))
 }
 
@@ -141,7 +142,7 @@ func (f *fanOutRecord) noteResponse(op *operation, result node.Result) {
 	got, ok := result.Response.(*wire.PublishResponse)
 	longest := w.plan.cluster.callTimeout * 3 / 5
 	if !ok || result.At.Read || w.observer.arrivals.deposed[result.At.Shard] >= time.Duration(op.Call) ||
-		w.now-time.Duration(op.Call) >= longest-longest/50 {
+		w.Now()-time.Duration(op.Call) >= longest-longest/50 {
 		return
 	}
 	for _, m := range got.Messages {
@@ -166,7 +167,7 @@ func (f *fanOutRecord) isOriginal(at node.Position, id string) bool {
 func (f *fanOutRecord) noteApplied(p *process, c *model.Commit) {
 	if req, ok := c.Request.(*model.Settle); ok && req.Deliveries {
 		if r, end := f.outboxesOf(p, node.ShardID(c.At.Shard)), req.First+uint64(len(req.Accepted)); end > r.settled[req.To] {
-			r.settled[req.To], r.steps = end, append(r.steps, outboxStep{f.world.now, req.To})
+			r.settled[req.To], r.steps = end, append(r.steps, outboxStep{f.world.Now(), req.To})
 		}
 	}
 }
@@ -175,14 +176,14 @@ func (f *fanOutRecord) noteApplied(p *process, c *model.Commit) {
 func (f *fanOutRecord) noteStatus(p *process, status *node.Status) {
 	if r := f.outboxesOf(p, status.Shard); r.isBusy != (status.PendingDeliveries > 0) {
 		if r.isBusy = !r.isBusy; r.isBusy {
-			r.steps = append(r.steps, outboxStep{f.world.now, model.NoShard})
+			r.steps = append(r.steps, outboxStep{f.world.Now(), model.NoShard})
 		}
 	}
 	if status.PendingDeliveries > 0 {
-		f.pendingAt[int(status.Shard)] = f.world.now
+		f.pendingAt[int(status.Shard)] = f.world.Now()
 	}
 	if limit := f.world.plan.cluster.maxDeliveries; limit > 0 && status.PendingDeliveries >= uint64(limit) {
-		f.backlogAt[int(status.Shard)] = f.world.now
+		f.backlogAt[int(status.Shard)] = f.world.Now()
 	}
 }
 
@@ -207,7 +208,7 @@ func (f *fanOutRecord) excuses(op *operation) bool {
 	if resource.Kind != wire.TopicKind {
 		return false
 	}
-	since, shards := time.Duration(op.Call)-w.plan.failover(), w.shardsOf(op, op.inquiry(time.Duration(op.Call), w.now))
+	since, shards := time.Duration(op.Call)-w.plan.failover(), w.shardsOf(op, op.inquiry(time.Duration(op.Call), w.Now()))
 	if slices.ContainsFunc(shards, func(shard int) bool { return w.observer.upgradedAt[shard] > since }) {
 		return true
 	}

@@ -7,6 +7,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/membership"
+	"sqsd/sim/internal/engine"
 )
 
 // hardState is what peers know of the term and the vote of a replica. Raft sends such answers only when both are on the disk, so
@@ -32,7 +33,7 @@ func (n *network) checkHardState(id node.NodeID, s node.Status) {
 		return
 	}
 	if s.Term < p.term {
-		n.world.violate(model.Durable, "",
+		engine.Violate(model.Durable, "",
 			"node %d started in term %d of %v, but had already responded in term %d: the term was not on stable storage", id, s.Term,
 			model.Shard(s.Shard), p.term)
 	}
@@ -59,7 +60,7 @@ func (n *network) checkMessage(from node.NodeID, shard node.ShardID, frame []byt
 	case m.kind != raftpb.MsgVoteResp && m.kind != raftpb.MsgAppResp:
 		return
 	case m.term < p.term:
-		n.world.violate(model.Durable, "",
+		engine.Violate(model.Durable, "",
 			"node %d responded in term %d of %v, but had already responded in term %d: the term was not on stable storage", from,
 			m.term, model.Shard(shard), p.term)
 	case m.term > p.term:
@@ -70,7 +71,7 @@ func (n *network) checkMessage(from node.NodeID, shard node.ShardID, frame []byt
 	}
 	to := m.to
 	if p.vote != 0 && p.vote != to {
-		n.world.violate(model.Durable, "",
+		engine.Violate(model.Durable, "",
 			"node %d voted for node %d in term %d of %v, but had already voted for node %d: the vote was not on stable storage", from,
 			to.Node(), p.term, model.Shard(shard), p.vote.Node())
 	}

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsd/model"
+	"sqsd/sim/internal/engine"
 )
 
 func TestPromisesOfReplicasOutlastThem(t *testing.T) {
@@ -34,7 +35,7 @@ func TestPromisesOfReplicasOutlastThem(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(quietPlan(1, 3), Options{})
-			v := breaks(func() {
+			v := engine.Catch(func() {
 				for _, f := range c.frames {
 					w.network.checkMessage(1, 0, f)
 				}

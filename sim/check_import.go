@@ -9,6 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -51,7 +52,7 @@ func (w *World) restoredMessage(t *queue.Transfer) *model.BackupMessage {
 			}
 		}
 	}
-	w.violate(model.NoSilentCorruption, t.Target, "an import restores message %s, which its backup does not contain", id)
+	engine.Violate(model.NoSilentCorruption, t.Target, "an import restores message %s, which its backup does not contain", id)
 	return nil
 }
 
@@ -100,7 +101,7 @@ func (w *World) importedBytes(since time.Duration) (bytes int) {
 // checkFailure checks that an import which failed had a cause. Like a send, it needs disk space.
 func (i *importJob) checkFailure(at *process, since time.Duration, err error) {
 	w := i.world
-	isLow := func(c *cause) bool { return c.kind == lowSpace && c.overlaps(since-w.plan.failover(), w.now) }
+	isLow := func(c *cause) bool { return c.kind == lowSpace && c.overlaps(since-w.plan.failover(), w.Now()) }
 	switch {
 	case err == nil, w.nodesWithLoss() > 0:
 	case strings.Contains(err.Error(), "low on disk space") && slices.ContainsFunc(w.causes.all, isLow):
@@ -128,7 +129,7 @@ func (i *importJob) checkCounts(got backup.Restored, err error) {
 		i.world.probe(importResumed)
 	}
 	if wrong != "" {
-		i.world.violate(model.AtMostOnce, "", "an import of %d queues and %d messages reported %s, but %s",
+		engine.Violate(model.AtMostOnce, "", "an import of %d queues and %d messages reported %s, but %s",
 			queues, messages, text(got), wrong)
 	}
 }
@@ -151,7 +152,7 @@ func (w *World) checkImported(a *model.Backup) {
 		for _, s := range i.content.Sends {
 			has := func(got model.BackupSend) bool { got.Sent = s.Sent; return got == s } // a shard with an earlier time moves it
 			if a.HasSends && s.Sent+wire.Time((dedup-w.tolerance()).Milliseconds()) > now && !slices.ContainsFunc(a.Sends, has) {
-				w.violate(model.AtMostOnce, s.Queue, "imported deduplication ID %q is missing from %s", s.DeduplicationID, a.Name)
+				engine.Violate(model.AtMostOnce, s.Queue, "imported deduplication ID %q is missing from %s", s.DeduplicationID, a.Name)
 			}
 		}
 		if i.isDone() && !i.verified {
@@ -166,7 +167,7 @@ func (i *importJob) checkTopics(a *model.Backup) {
 	for _, want := range i.content.Topics {
 		i.world.probe(importedTopic)
 		if !slices.ContainsFunc(a.Topics, func(got model.BackupTopic) bool { return text(got) == text(want) }) {
-			i.world.violate(model.FanOut, "", "%s lacks the imported topic %s", a.Name, text(want))
+			engine.Violate(model.FanOut, "", "%s lacks the imported topic %s", a.Name, text(want))
 		}
 	}
 }
@@ -180,7 +181,7 @@ func (i *importJob) checkQueue(want model.BackupQueue, a *model.Backup, now wire
 	if !slices.ContainsFunc(a.Queues, func(got model.BackupQueue) bool {
 		return got.Name == want.Name && slices.Equal(settings(got), settings(want)) && slices.Equal(got.Tags, want.Tags)
 	}) {
-		w.violate(model.Durable, want.Name, "%s lacks the imported queue, or has other attributes or tags than %s", a.Name, text(want))
+		engine.Violate(model.Durable, want.Name, "%s lacks the imported queue, or has other attributes or tags than %s", a.Name, text(want))
 	}
 	elsewhere := func(m model.BackupMessage) bool { return m.Queue != want.Name }
 	got := slices.DeleteFunc(slices.Clone(a.Messages), elsewhere)
@@ -191,10 +192,10 @@ func (i *importJob) checkQueue(want model.BackupQueue, a *model.Backup, now wire
 		case len(got) > 0 && got[0].ID == m.ID:
 			got = got[1:]
 		case m.Sent+wire.Time(seconds)*1000 > now+wire.Time(w.tolerance().Milliseconds()):
-			w.violate(model.Durable, want.Name, "imported message %s is missing from %s, or out of order", m.ID, a.Name)
+			engine.Violate(model.Durable, want.Name, "imported message %s is missing from %s, or out of order", m.ID, a.Name)
 		}
 	}
 	if len(got) > 0 {
-		w.violate(model.AtMostOnce, want.Name, "imported message %s is duplicated in %s, or out of order", got[0].ID, a.Name)
+		engine.Violate(model.AtMostOnce, want.Name, "imported message %s is duplicated in %s, or out of order", got[0].ID, a.Name)
 	}
 }

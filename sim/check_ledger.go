@@ -7,6 +7,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/node/recovery"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -78,12 +79,12 @@ func (l *ledger) note(at node.Position, cmd wire.Request, result queue.Result) {
 			w.probe(recoveredParent)
 		}
 		if cmd.Empty {
-			l.waits = append(l.waits, w.causes.add(cause{what: "the wait for an import", kind: ofShard, shard: int(at.Shard), from: w.now, to: forever}))
+			l.waits = append(l.waits, w.causes.add(cause{what: "the wait for an import", kind: ofShard, shard: int(at.Shard), from: w.Now(), to: forever}))
 		}
 	case *queue.ResumeCommand:
 		for _, wait := range l.waits {
 			if wait.shard == int(at.Shard) {
-				wait.to = min(wait.to, w.now)
+				wait.to = min(wait.to, w.Now())
 			}
 		}
 	}
@@ -107,7 +108,7 @@ func (l *ledger) recover(shard node.ShardID, kept uint64) {
 	}
 	plan, announced := l.announced[shard]
 	if !announced {
-		w.violate(model.Durable, "", "%v was recovered, but no plan has announced that", model.Shard(shard))
+		engine.Violate(model.Durable, "", "%v was recovered, but no plan has announced that", model.Shard(shard))
 	}
 	l.discard(shard, kept, plan.Until)
 }
@@ -121,7 +122,7 @@ func (l *ledger) discard(shard node.ShardID, kept uint64, until wire.Time) {
 			continue
 		}
 		if e.discarded = true; e.at.Time < until {
-			w.violate(model.Durable, e.cmd.Resource().Key(), "the recovery of %v undid %s at %d, although its plan keeps everything before %d",
+			engine.Violate(model.Durable, e.cmd.Resource().Key(), "the recovery of %v undid %s at %d, although its plan keeps everything before %d",
 				model.Shard(shard), e.cmd.Action(), e.at.Time, until)
 		}
 		if isSend(e.cmd) {

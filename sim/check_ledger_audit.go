@@ -6,6 +6,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -71,7 +72,7 @@ func (l *ledger) audit() {
 		seen[m.id] = true
 		isForced := m.entry < len(l.entries) && l.entries[m.entry].forced
 		if isFirst && !isForced && !a.handled[m.body] && !a.mayBeLost[m.body] && m.entry >= a.lostBefore[a.root(m.queue)] {
-			l.world.violate(model.Durable, m.queue, "message %s (%.20s) is lost, although no recovery has discarded its send or its arrival in a shard",
+			engine.Violate(model.Durable, m.queue, "message %s (%.20s) is lost, although no recovery has discarded its send or its arrival in a shard",
 				m.id, m.body)
 		}
 	}
@@ -91,7 +92,7 @@ func (l *ledger) checkMigrations() {
 			continue
 		}
 		if arrived[arrival{e.at.Shard, cmd.QueueName()}] {
-			l.world.violate(model.AtomicMoves, cmd.QueueName(), "a recovered shard kept the queue, although %v already had it", model.Shard(e.at.Shard))
+			engine.Violate(model.AtomicMoves, cmd.QueueName(), "a recovered shard kept the queue, although %v already had it", model.Shard(e.at.Shard))
 		}
 		arrived[arrival{e.at.Shard, cmd.QueueName()}], latest[e.at.Shard] = true, cmd.Number
 	}
@@ -177,7 +178,7 @@ func (a *audit) deliver(i int, got *wire.ReceiveMessageResponse) {
 		}
 		a.latest[m.MessageID] = m.ReceiptHandle
 		if a.deleted[auditedCopy{queue: name, id: m.MessageID}] && !a.mayReturn[m.Body] && !a.forked[a.root(name)] && !isRetry(e.cmd) {
-			a.world.violate(model.FinalDelete, name, "message %s was delivered again, although no recovery has discarded its delete", m.MessageID)
+			engine.Violate(model.FinalDelete, name, "message %s was delivered again, although no recovery has discarded its delete", m.MessageID)
 		}
 	}
 	if !e.discarded {

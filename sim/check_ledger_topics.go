@@ -7,6 +7,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/spec"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -45,7 +46,7 @@ func (a *audit) auditCopies() (stored []auditedCopy) {
 			}
 			stored = append(stored, auditedCopy{t.Target, key.id + " for " + key.queue, t.Body(), i})
 			if accepted[key]++; accepted[key] > 1 && !a.mayReturn[t.Body()] && !a.world.clients.isDeadLetterTarget(t.Source, t.Target) {
-				a.world.violate(model.FanOut, t.Target,
+				engine.Violate(model.FanOut, t.Target,
 					"message %s of topic %s arrived twice, although no recovery has discarded its delivery",
 					key.id, t.Source)
 			}
@@ -80,7 +81,7 @@ func (a *audit) checkOffered(offered map[copyKey]bool) {
 				id := got.Messages[i].MessageID
 				for _, key := range slices.Sorted(maps.Keys(subscriptions)) {
 					if s := subscriptions[key]; !seen[id] && s.topic == r.Name && s.accepts(&r.Entries[i]) && !offered[copyKey{id, s.queue}] {
-						a.world.violate(model.FanOut, s.queue,
+						engine.Violate(model.FanOut, s.queue,
 							"message %s of topic %s never arrived, although no recovery has discarded its Publish",
 							id, r.Name)
 					}

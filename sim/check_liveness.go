@@ -7,6 +7,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -20,8 +21,8 @@ import (
 // or more, those shards must also be repaired, and nodes must be able to join and leave.
 
 // drawCore draws a majority in some of the runs with several nodes.
-func drawCore(r random, nodes int) []node.NodeID {
-	if nodes < 3 || !r.chance(35) {
+func drawCore(r engine.Random, nodes int) []node.NodeID {
+	if nodes < 3 || !r.Chance(35) {
 		return nil
 	}
 	var core []node.NodeID
@@ -49,18 +50,18 @@ func (w *World) liveCore() {
 	w.onlyCoreHealed = true
 	w.faults.heal(w.inCore)
 	w.faults.keepOut(w.inCore)
-	w.until(max(w.stallsEnd, w.now+w.noticeTime()), nil) // until then some may still count as low on disk
-	w.demandLeaders(w.now + recoveryTime)
+	w.Until(max(w.stallsEnd, w.Now()+w.noticeTime()), nil) // until then some may still count as low on disk
+	w.demandLeaders(w.Now() + recoveryTime)
 	for g := range w.plan.cluster.first() {
 		w.demandEntries(g)
 	}
-	w.until(w.now+w.plan.failover()+w.plan.settle, nil)
+	w.Until(w.Now()+w.plan.failover()+w.plan.settle, nil)
 	w.onlyCoreHealed = false
 }
 
 func (w *World) demandLeaders(deadline time.Duration) {
-	if !w.until(deadline, w.coreLed) || w.now > deadline {
-		w.violate(model.Live, "", "a shard has no stable leader in core %s, %v after the core healed", listText(w.plan.core, nodeText),
+	if !w.Until(deadline, w.coreLed) || w.Now() > deadline {
+		engine.Violate(model.Live, "", "a shard has no stable leader in core %s, %v after the core healed", listText(w.plan.core, nodeText),
 			recoveryTime)
 	}
 }
@@ -84,8 +85,8 @@ func (w *World) demandEntries(shard int) {
 		most = max(most, applied(id))
 	}
 	behind := func(id node.NodeID) bool { return applied(id) < most }
-	if !w.until(w.now+catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) }) {
-		w.violate(model.Live, "", "the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard),
+	if !w.Until(w.Now()+catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) }) {
+		engine.Violate(model.Live, "", "the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard),
 			listText(w.plan.core, nodeText), most, catchingUp)
 	}
 }
@@ -93,7 +94,7 @@ func (w *World) demandEntries(shard int) {
 // keepOut disables every node outside the core that is not already down, paused or partitioned. A disk without free space is enough
 // for that: the core must take messages all the same.
 func (f *faults) keepOut(inCore func(i int) bool) {
-	w, r := f.world, newRandom(f.world.plan.environment(), "core")
+	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "core")
 	n := len(w.processes)
 	deaf, mute := make([]bool, n), make([]bool, n)
 	for i, p := range w.processes {
@@ -109,14 +110,14 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 		}
 		kind := oneOf(r, faultCrash, faultPause, faultDeaf, faultMute, faultIsolate, faultLowSpace, faultLowSpace, faultLowSpace, faultCrash, faultCrash)
 		p.printf("fault: %s, until the next heal phase", kind.name)
-		w.record(Event{Kind: EventFault, Node: p.id, Text: kind.name, Until: w.now + outageLasts})
+		w.record(Event{Kind: EventFault, Node: p.id, Text: kind.name, Until: w.Now() + outageLasts})
 		switch kind {
 		case faultCrash:
 			p.crash("it stays down")
 		case faultPause:
 			p.pause(longest)
 		case faultLowSpace:
-			p.shorten(oneOf(r, node.SpaceLow, node.SpaceFull), w.now+longest)
+			p.shorten(oneOf(r, node.SpaceLow, node.SpaceFull), w.Now()+longest)
 		default:
 			deaf[i], mute[i] = kind != faultMute, kind != faultDeaf
 		}
@@ -127,13 +128,13 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 }
 
 // drawOutage decides whether the run has an outage, and how many nodes fail in it.
-func (p *Plan) drawOutage(r random) {
+func (p *Plan) drawOutage(r engine.Random) {
 	switch {
 	case p.faultFree || p.cluster.nodes < 3 || p.Profile == Corruption:
 	case p.Profile == Placement:
 		p.outage = oneOf(r, 1, 2, 2, 2, 3)
-	case len(p.core) == 0 && r.chance(25):
-		p.outage = r.between(1, 2)
+	case len(p.core) == 0 && r.Chance(25):
+		p.outage = r.Between(1, 2)
 	}
 }
 
@@ -142,36 +143,36 @@ const outageLasts = partitionNoticed + balancerNotices + 2*time.Second
 
 // liveOutage lets some nodes of a cluster at rest fail, and keeps asking all others for every queue.
 func (w *World) liveOutage() {
-	w.until(w.splits.settled[w.splits.wanted-1]+settling+time.Second, nil)
+	w.Until(w.splits.settled[w.splits.wanted-1]+settling+time.Second, nil)
 	w.phase("outage")
-	r, nodes := newRandom(w.plan.environment(), "outage"), w.cluster()
+	r, nodes := engine.NewRandom(w.plan.environment(), "outage"), w.cluster()
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	failing := nodes[:min(w.plan.outage, len(nodes)-1)]
 	w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
-	end := w.now + outageLasts
+	end := w.Now() + outageLasts
 	for i, name := range w.plan.work.queues {
 		c := newClient(w, len(w.clients.all)+len(w.plan.work.queues)+i)
 		c.probe(name, nodes[len(failing):], end)
 	}
-	if r.chance(30) {
-		w.after(r.duration(0, outageLasts/2), func() { w.makeBackup(nodes[len(nodes)-1]) })
+	if r.Chance(30) {
+		w.After(r.Duration(0, outageLasts/2), func() { w.makeBackup(nodes[len(nodes)-1]) })
 	}
-	if r.chance(50) {
-		w.after(outageLasts-time.Second, func() {
+	if r.Chance(50) {
+		w.After(outageLasts-time.Second, func() {
 			if w.backups == 0 {
 				w.runBackup(nodes[len(nodes)-1], true)
 			}
 		})
 	}
-	w.until(end, nil)
-	w.until(end+recoveryTime, func() bool { return w.clients.open == 0 })
-	isFull := func(p *process) bool { return p.device.space(w.now) != node.SpaceOK } // such a node keeps its replicas
+	w.Until(end, nil)
+	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
+	isFull := func(p *process) bool { return p.device.space(w.Now()) != node.SpaceOK } // such a node keeps its replicas
 	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime && len(nodes) >= 5 && len(failing) <= 2 &&
 		!slices.ContainsFunc(failing, isFull) {
 		w.checkControlPlane(r, nodes[len(failing):])
 	}
 	w.phase("heal")
-	w.healedAt = w.now
+	w.healedAt = w.Now()
 	w.faults.heal(func(int) bool { return true })
 	w.operator.finish()
 	w.finishCalls()
@@ -182,7 +183,7 @@ func (w *World) liveOutage() {
 func (c *client) probe(queue string, nodes []*process, until time.Duration) {
 	w, ref := c.world, wire.QueueRef{QueueURL: queue, Name: queue}
 	var req wire.Request = &wire.ListQueueTagsRequest{QueueRef: ref}
-	if c.random.chance(30) {
+	if c.random.Chance(30) {
 		m := c.plainMessage() // newMessage depends on settings that a plan file does not have
 		if wire.IsFIFO(queue) {
 			m.MessageGroupID, m.MessageDeduplicationID = "outage", fmt.Sprintf("d-%d-%d", c.id, c.sent)
@@ -193,7 +194,7 @@ func (c *client) probe(queue string, nodes []*process, until time.Duration) {
 	s := Step{Number: w.clients.numbers, Client: c.id, Node: oneOf(c.random, 0, oneOf(c.random, nodes...).id), Request: req}
 	w.clients.numbers++
 	c.perform(s, nil)
-	if w.now < until {
-		w.after(c.random.spread(400*time.Millisecond), func() { c.probe(queue, nodes, until) })
+	if w.Now() < until {
+		w.After(c.random.Spread(400*time.Millisecond), func() { c.probe(queue, nodes, until) })
 	}
 }

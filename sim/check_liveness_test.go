@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
@@ -16,7 +17,7 @@ func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
 		s.faults.restart(s.processes[1], time.Millisecond)
 		s.faults.heal(s.inCore)
 		s.faults.keepOut(s.inCore)
-		s.until(s.now+100*time.Millisecond, nil)
+		s.Until(s.Now()+100*time.Millisecond, nil)
 		if s.processes[1].alive {
 			t.Fatal("what was down before the core healed starts again")
 		}
@@ -24,7 +25,7 @@ func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
 		for _, id := range s.plan.core {
 			heard = heard && !s.network.links[4][id-1].blocked && !s.network.links[id-1][4].blocked
 		}
-		if p.alive && !p.paused && heard && p.device.space(s.now) == node.SpaceOK {
+		if p.alive && !p.paused && heard && p.device.space(s.Now()) == node.SpaceOK {
 			t.Errorf("seed %d: a node outside of the core works", seed)
 		}
 	}
@@ -34,7 +35,7 @@ func TestACoreThatCannotServeIsReported(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.plan.core = []node.NodeID{1, 2}
 	s.network.deliver = func(node.NodeID, node.NodeID, uint64, node.ShardID, []byte) {} // nobody hears anybody
-	if v := breaks(s.liveCore); v == nil || v.Guarantee != model.Live {
+	if v := engine.Catch(s.liveCore); v == nil || v.Guarantee != model.Live {
 		t.Errorf("a core whose nodes do not hear each other breaks %v, want %s", v, model.Live)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -98,8 +99,8 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 	commit := model.Commit{
 		At: modelPosition(at), Format: byte(format), Request: w.command(cmd), Response: response(result.Response), Err: result.Err,
 	}
-	w.trace.hash(kindApply, uint64(o.process.id), at.Index<<20|uint64(at.Sub)<<4|uint64(at.Shard))
-	if w.trace.writing() {
+	w.Trace.Hash(engine.KindApply, uint64(o.process.id), at.Index<<20|uint64(at.Sub)<<4|uint64(at.Shard))
+	if w.Trace.Writing() {
 		o.process.printf("applies %d/%d.%d at %d: %s", at.Shard, at.Index, at.Sub, at.Time,
 			describe(commit.Request, commit.Response, commit.Err))
 	}
@@ -129,7 +130,7 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 		w.observer.extend(commit)
 	case comparePositions(log[o.next].At, commit.At) != 0:
 		missed := log[o.next]
-		w.violate(model.Durable, missed.Request.Resource().Key(), "node %d applied %s at %v and skipped the command committed at %d.%d: %s",
+		engine.Violate(model.Durable, missed.Request.Resource().Key(), "node %d applied %s at %v and skipped the command committed at %d.%d: %s",
 			o.process.id, cmd.Action(), commit.At.Location(), missed.At.Index, missed.At.Sub, describe(missed.Request, missed.Response, missed.Err))
 	case log[o.next].At.Proposer != commit.At.Proposer && (log[o.next].At.Proposer == 0 || commit.At.Proposer == 0):
 		o.diverged = true
@@ -155,7 +156,7 @@ func (o *replicaObserver) Committed(shard node.ShardID, index, term uint64) {
 		*log = append(*log, 0)
 	}
 	if first := (*log)[index]; first != 0 && first != term {
-		w.violate(model.Durable, "", "node %d considers entry %d of term %d committed in %v, but the committed entry has term %d",
+		engine.Violate(model.Durable, "", "node %d considers entry %d of term %d committed in %v, but the committed entry has term %d",
 			o.process.id, index, term, model.Shard(shard), first)
 	}
 	(*log)[index] = term
@@ -163,10 +164,10 @@ func (o *replicaObserver) Committed(shard node.ShardID, index, term uint64) {
 
 // Restored implements node.Observer.
 func (o *replicaObserver) Restored(shard node.ShardID, index uint64) {
-	o.world.trace.hash(kindRestore, uint64(o.process.id), index)
+	o.world.Trace.Hash(engine.KindRestore, uint64(o.process.id), index)
 	o.process.printf("shard %d: installs a snapshot at entry %d", shard, index)
-	o.process.restored[shard] = o.world.now
-	o.world.observer.restored[shard] = o.world.now
+	o.process.restored[shard] = o.world.Now()
+	o.world.observer.restored[shard] = o.world.Now()
 	o.world.record(Event{Kind: EventRestore, Node: o.process.id, Shard: shard, Number: index})
 	o.started, o.diverged, o.round = true, false, round{}
 	o.next, _ = slices.BinarySearchFunc(o.world.observer.shards[shard], index+1, func(c model.Commit, index uint64) int {
@@ -181,18 +182,18 @@ func (o *observer) extend(c model.Commit) {
 	if n := len(log); n > 0 {
 		last := log[n-1].At
 		if comparePositions(last, c.At) >= 0 {
-			w.violate(model.Durable, c.Request.Resource().Key(), "%s was applied at %v, after %d.%d, which has been lost",
+			engine.Violate(model.Durable, c.Request.Resource().Key(), "%s was applied at %v, after %d.%d, which has been lost",
 				c.Request.Action(), c.At.Location(), last.Index, last.Sub)
 		}
 		if c.At.Time < last.Time {
-			w.violate(model.MonotonicTime, c.Request.Resource().Key(), "queue time went backwards from %d to %d at %v",
+			engine.Violate(model.MonotonicTime, c.Request.Resource().Key(), "queue time went backwards from %d to %d at %v",
 				last.Time, c.At.Time, c.At.Location())
 		}
 	}
 	if c.At.Proposer != 0 {
 		id := origin{node.ShardID(shard), node.NodeID(c.At.Proposer), c.At.Boot, c.At.Seq}
 		if first, twice := o.origins[id]; twice {
-			w.violate(model.AtMostOnce, c.Request.Resource().Key(), "one proposal of %s was applied twice, at %d.%d and at %v",
+			engine.Violate(model.AtMostOnce, c.Request.Resource().Key(), "one proposal of %s was applied twice, at %d.%d and at %v",
 				c.Request.Action(), first.Index, first.Sub, c.At.Location())
 		}
 		o.origins[id] = c.At
@@ -212,7 +213,7 @@ func (o *observer) compare(who node.NodeID, want, got model.Commit) {
 	at := got.At
 	at.Time = want.At.Time
 	if want.At != at || !reflect.DeepEqual(want.Request, got.Request) {
-		w.violate(model.Durable, got.Request.Resource().Key(),
+		engine.Violate(model.Durable, got.Request.Resource().Key(),
 			"node %d applied a different command at %v than the committed one:\n  committed %v %s\n  applied   %v %s", who,
 			got.At.Location(), want.At, describe(want.Request, want.Response, want.Err), got.At, describe(got.Request, got.Response, got.Err))
 	}
@@ -231,7 +232,7 @@ func (o *observer) advanced(p *process, shard int) {
 	m := p.member(shard)
 	status := m.replica.BasicStatus()
 	if p.isFenced() && status.Leading && !m.leading {
-		o.world.violate(model.Linearizable, "", "node %d leads %v, although a recovery has declared it lost", p.id, model.Shard(shard))
+		engine.Violate(model.Linearizable, "", "node %d leads %v, although a recovery has declared it lost", p.id, model.Shard(shard))
 	}
 	if o.cut == nil { // a recovery upgrades the format in another branch of the log
 		o.world.formats.watch(p, shard, &status)
@@ -242,7 +243,7 @@ func (o *observer) advanced(p *process, shard int) {
 		o.world.noteSizes(shard, m.replica)
 	}
 	if status.Format == node.NewestFormat {
-		o.upgradedAt[shard] = min(o.upgradedAt[shard], o.world.now)
+		o.upgradedAt[shard] = min(o.upgradedAt[shard], o.world.Now())
 	}
 	o.world.fanOut.noteStatus(p, &status)
 	o.world.watchChanges(p, &status)
@@ -260,21 +261,21 @@ func (o *observer) advanced(p *process, shard int) {
 		return
 	}
 	if queue, why := m.replica.CheckPolls(); why != "" && status.Failed == nil {
-		o.world.violate(model.PromptDelivery, queue, "a receive is still waiting on node %d, although %s", p.id, why)
+		engine.Violate(model.PromptDelivery, queue, "a receive is still waiting on node %d, although %s", p.id, why)
 	}
-	p.ledAt = o.world.now
+	p.ledAt = o.world.Now()
 	defer o.world.noteActivityStatus(p, &status)
 	t := term{shard, status.Term}
 	leader, known := o.terms[t]
 	if !known {
 		o.terms[t] = p.id
-		o.elections = append(o.elections, o.world.now)
+		o.elections = append(o.elections, o.world.Now())
 		o.world.lastLeader[shard] = p.id
 		p.printf("leads shard %d in term %d", shard, status.Term)
 		return
 	}
 	if leader != p.id {
-		o.world.violate(model.Linearizable, "", "nodes %d and %d both lead %v in term %d", leader, p.id, model.Shard(shard), status.Term)
+		engine.Violate(model.Linearizable, "", "nodes %d and %d both lead %v in term %d", leader, p.id, model.Shard(shard), status.Term)
 	}
 }
 

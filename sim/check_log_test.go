@@ -6,6 +6,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -67,7 +68,7 @@ func TestObserverHoldsReplicasAgainstTheFirstOneToApply(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(quietPlan(1, 2), Options{})
 			replicas := map[int]*replicaObserver{1: {world: w, process: w.processes[0]}, 2: {world: w, process: w.processes[1]}}
-			v := breaks(func() {
+			v := engine.Catch(func() {
 				for _, s := range c.steps {
 					replicas[s.node].Applied(s.at, node.NewestFormat, s.cmd, s.result)
 				}
@@ -94,7 +95,7 @@ func TestObserverLetsASnapshotSkipCommands(t *testing.T) {
 	}
 	second.Applied(place(2, 0, 1), node.NewestFormat, purge("a"), ok)
 	second.Restored(0, 4)
-	if v := breaks(func() { second.Applied(place(5, 0, 4), node.NewestFormat, purge("a"), ok) }); v != nil {
+	if v := engine.Catch(func() { second.Applied(place(5, 0, 4), node.NewestFormat, purge("a"), ok) }); v != nil {
 		t.Errorf("after a snapshot at 4 the command at 5 is refused: %v", v)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -47,8 +48,8 @@ func (w *World) checkMovesArrived(op *operation, result node.Result) {
 	op.movedDeadLetters = true
 	most := w.plan.cluster.callTimeout / 5
 	if len(got.Messages) == 0 && a.reached[[2]uint32{uint32(result.At.Shard), sent.To}] < sent.Next &&
-		a.deposed[result.At.Shard] < time.Duration(op.Call) && w.now-time.Duration(op.Call) < most-most/50 {
-		w.violate(model.AtomicMoves, op.Request.Resource().Key(),
+		a.deposed[result.At.Shard] < time.Duration(op.Call) && w.Now()-time.Duration(op.Call) < most-most/50 {
+		engine.Violate(model.AtomicMoves, op.Request.Resource().Key(),
 			"operation %d got its response before the messages it moved reached the dead-letter queue", model.OperationID(op.ID))
 	}
 }

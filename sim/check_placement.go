@@ -8,6 +8,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -25,7 +26,7 @@ func (o *observer) checkRegistry(shard node.ShardID, cmd wire.Request, result qu
 	w := o.world
 	now, err := controller.DecodeRegistry(has)
 	if err != nil {
-		w.violate(model.NoSilentCorruption, "", "cannot read the node registry: %v", err)
+		engine.Violate(model.NoSilentCorruption, "", "cannot read the node registry: %v", err)
 	}
 	if o.cut != nil && w.disaster.running { // the recovery may roll it back
 		o.registry = &controller.Registry{}
@@ -33,21 +34,21 @@ func (o *observer) checkRegistry(shard node.ShardID, cmd wire.Request, result qu
 	switch {
 	case o.cut != nil && w.disaster.running:
 	case w.hasControlGroup() != (shard == node.ControlShard):
-		w.violate(model.NoSilentCorruption, "", "%v stored version %d of the node registry, but is not its home", model.Shard(shard), now.Version)
+		engine.Violate(model.NoSilentCorruption, "", "%v stored version %d of the node registry, but is not its home", model.Shard(shard), now.Version)
 	case now.Version <= o.registry.Version:
-		w.violate(model.NoSilentCorruption, "", "version %d of the node registry follows version %d", now.Version, o.registry.Version)
+		engine.Violate(model.NoSilentCorruption, "", "version %d of the node registry follows version %d", now.Version, o.registry.Version)
 	case w.hasControlGroup() && !slices.Equal(now.Control, o.registry.Control):
-		w.violate(model.NoSilentCorruption, "", "the control group's initial voters changed from %v to %v", o.registry.Control, now.Control)
+		engine.Violate(model.NoSilentCorruption, "", "the control group's initial voters changed from %v to %v", o.registry.Control, now.Control)
 	}
 	for _, before := range o.registry.Nodes {
 		switch n := now.Node(before.ID); {
 		case n == nil:
-			w.violate(model.NoSilentCorruption, "", "%s dropped node %d from the node registry", cmd.Action(), before.ID)
+			engine.Violate(model.NoSilentCorruption, "", "%s dropped node %d from the node registry", cmd.Action(), before.ID)
 		case before.State == controller.Removed && n.State != controller.Removed:
-			w.violate(model.NoSilentCorruption, "", "%s revived node %d, which had left the cluster", cmd.Action(), before.ID)
+			engine.Violate(model.NoSilentCorruption, "", "%s revived node %d, which had left the cluster", cmd.Action(), before.ID)
 		}
 	}
-	o.registry, o.registrySince = now, min(o.registrySince, w.now)
+	o.registry, o.registrySince = now, min(o.registrySince, w.Now())
 	w.splits.noteRegistry(now)
 }
 
@@ -70,9 +71,9 @@ func (o *observer) noteMembers(s *node.Status) {
 		switch {
 		case before.IsEmpty() || before.IsVoter(id):
 		case p == nil || p.marker.Node == id && p.restored[s.Shard] == 0:
-			w.violate(model.Live, "", "node %d is a voter of %v but has not received the shard's state", id, model.Shard(s.Shard))
+			engine.Violate(model.Live, "", "node %d is a voter of %v but has not received the shard's state", id, model.Shard(s.Shard))
 		case slices.Contains(o.removed, id):
-			w.violate(model.Live, "", "node %d became a voter of %v after the operator was told that it is removed", id, model.Shard(s.Shard))
+			engine.Violate(model.Live, "", "node %d became a voter of %v after the operator was told that it is removed", id, model.Shard(s.Shard))
 		}
 	}
 	// With a replication factor the new replica comes first. Only a replica that is gone anyway may be dropped before.
@@ -80,7 +81,7 @@ func (o *observer) noteMembers(s *node.Status) {
 		for _, id := range before.Voters {
 			if !s.Members.IsVoter(id) && w.isCurrent(id) && !w.causes.hadNoSpace(w.byNode(id)) && !w.operator.keepsTooFew() &&
 				!w.disaster.isDeclared(id) && !w.divergence.excuses(w.byNode(id), int(s.Shard)) {
-				w.violate(model.Live, "", "%v is left with voters %v, although no node was lost", model.Shard(s.Shard), s.Members.Voters)
+				engine.Violate(model.Live, "", "%v is left with voters %v, although no node was lost", model.Shard(s.Shard), s.Members.Voters)
 			}
 		}
 	}
@@ -91,7 +92,7 @@ func (w *World) checkRemoved(id node.NodeID) {
 	w.observer.removed = append(w.observer.removed, id)
 	for shard, m := range w.observer.members {
 		if m.IsVoter(id) {
-			w.violate(model.Live, "", "the removal of node %d is reported as complete, but it is a voter of %v", id, model.Shard(shard))
+			engine.Violate(model.Live, "", "the removal of node %d is reported as complete, but it is a voter of %v", id, model.Shard(shard))
 		}
 	}
 }

@@ -6,12 +6,13 @@ import (
 
 	"sqsd/model"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 )
 
 // readFigures lets an operator look at all nodes now and then: at the figures of queues, their sums, and the move tasks. The
 // specification says at the end what they must have been.
 func (w *World) readFigures() {
-	w.after(w.random.readings.spread(time.Second), func() {
+	w.After(w.random.readings.Spread(time.Second), func() {
 		w.readAll()
 		if !w.clients.stopped {
 			w.readFigures()
@@ -45,7 +46,7 @@ func (w *World) readFiguresAt(p *process, shard int) {
 		})
 	}
 	if len(r.Queues) != queues {
-		w.violate(model.Linearizable, "", "node %d has %d queues in shard %d but lists %d", p.id, queues, shard, len(r.Queues))
+		engine.Violate(model.Linearizable, "", "node %d has %d queues in shard %d but lists %d", p.id, queues, shard, len(r.Queues))
 	}
 	w.readings = append(w.readings, r)
 }

@@ -9,6 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	shardstore "sqsd/node/store"
+	"sqsd/sim/internal/engine"
 )
 
 // A recovery may discard the end of a shard's log, but only if the shard has lost its quorum, only what no survivor has in a more
@@ -28,7 +29,7 @@ func (o *replicaObserver) Recovering(shard node.ShardID) {
 	log := o.process.durableLog(shard)
 	for _, p := range w.cluster() {
 		if other := p.durableLog(shard); !p.isFenced() && compareLogs(other, log) > 0 {
-			w.violate(model.Durable, "", "%v was recovered from node %d, whose log ends at entry %d, although node %d has a later one up to entry %d",
+			engine.Violate(model.Durable, "", "%v was recovered from node %d, whose log ends at entry %d, although node %d has a later one up to entry %d",
 				model.Shard(shard), o.process.id, log.Last(), p.id, other.Last())
 		}
 	}
@@ -40,7 +41,7 @@ func (o *replicaObserver) Recovering(shard node.ShardID) {
 	}
 	d.ledger.recover(shard, kept)
 	w.observer.rollBack(shard, kept)
-	o.started, o.process.restored[shard] = false, w.now
+	o.started, o.process.restored[shard] = false, w.Now()
 	w.disturber.recoveryContinues(o.process)
 }
 
@@ -64,14 +65,14 @@ func (w *World) checkQuorumIsLost(shard node.ShardID) {
 	voters := w.observer.members[shard].Voters
 	isLost := func(id node.NodeID) bool { return !w.isCurrent(id) || w.byNode(id).isFenced() }
 	if left := slices.DeleteFunc(slices.Clone(voters), isLost); len(left) > len(voters)/2 {
-		w.violate(model.Durable, "", "%v was recovered, although its voters %v of %v are not lost", model.Shard(shard), left, voters)
+		engine.Violate(model.Durable, "", "%v was recovered, although its voters %v of %v are not lost", model.Shard(shard), left, voters)
 	}
 }
 
 func (p *process) durableLog(shard node.ShardID) *shardstore.Log {
 	log, _, err := shardstore.OpenLog(shard, p.log.durable, 0, node.NewestFormat)
 	if err != nil {
-		p.world.violate(model.NoSilentCorruption, "", "cannot read the log of node %d, %v: %v", p.id, model.Shard(shard), err)
+		engine.Violate(model.NoSilentCorruption, "", "cannot read the log of node %d, %v: %v", p.id, model.Shard(shard), err)
 	}
 	return log
 }
@@ -86,12 +87,12 @@ func compareLogs(a, b *shardstore.Log) int {
 func (o *observer) rollBack(shard node.ShardID, kept uint64) {
 	w := o.world
 	if o.cut == nil {
-		o.cut = &historyCut{w.now, len(o.all), len(w.readings), len(w.archives)}
+		o.cut = &historyCut{w.Now(), len(o.all), len(w.readings), len(w.archives)}
 	}
 	o.entries[shard] = o.entries[shard][:min(kept+1, uint64(len(o.entries[shard])))]
 	o.shards[shard] = slices.DeleteFunc(o.shards[shard], func(c model.Commit) bool { return c.At.Index > kept })
 	o.applied[shard], o.registryRecords[shard], o.members[shard] = min(o.applied[shard], kept), 0, node.Members{}
-	w.causes.add(cause{what: "a recovery", kind: ofShard, shard: int(shard), from: w.now, to: w.now})
+	w.causes.add(cause{what: "a recovery", kind: ofShard, shard: int(shard), from: w.Now(), to: w.Now()})
 }
 
 // historyCut is the end of the part of a history that precedes all recoveries.

@@ -7,6 +7,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // A removal that a leader has accepted cannot be called back. Once it is committed, the voters that stay must do without the
@@ -57,7 +58,7 @@ func (w *World) watchChanges(p *process, s *node.Status) {
 func (w *World) checkClaims(p *process, s *node.Status) {
 	for _, c := range w.observer.claims {
 		if s.Shard == 0 && s.Members.IsLearner(c.Node) && s.Members.ID(c.Node).IsFirst() && !slices.Contains(s.Members.Claims, c) {
-			w.violate(model.NoSilentCorruption, "", "node %d lost the claim under which node %d was added to %v", p.id, c.Node,
+			engine.Violate(model.NoSilentCorruption, "", "node %d lost the claim under which node %d was added to %v", p.id, c.Node,
 				model.Shard(s.Shard))
 		}
 	}
@@ -71,12 +72,12 @@ func (w *World) checkRemoval(leader *process, s *node.Status, id node.NodeID) {
 			continue
 		}
 		stay = append(stay, v)
-		if v == leader.marker.Node || w.now-w.lastContact(leader, w.byNode(v)) <= w.noticeTime() {
+		if v == leader.marker.Node || w.Now()-w.lastContact(leader, w.byNode(v)) <= w.noticeTime() {
 			alive = append(alive, v)
 		}
 	}
 	if len(alive) <= len(stay)/2 {
-		w.violate(model.Live, "",
+		engine.Violate(model.Live, "",
 			"node %d began to remove node %d from %v, but of the remaining voters %v it can have heard recently only from %v", leader.id,
 			id, model.Shard(s.Shard), stay, alive)
 	}
@@ -92,13 +93,13 @@ func (w *World) checkConfirmed(leader *process, shard node.ShardID, id node.Memb
 		p := w.byNode(v)
 		switch {
 		case !p.alive && applied-p.silentSince > w.noticeTime():
-		case p.alive && w.now-p.startedAt > w.noticeTime() && p.status(int(shard)).Members.Has(id):
+		case p.alive && w.Now()-p.startedAt > w.noticeTime() && p.status(int(shard)).Members.Has(id):
 		default:
 			know = append(know, v)
 		}
 	}
 	if len(know) <= len(stay)/2 {
-		w.violate(model.Live, "", "node %d confirmed the removal of node %d from %v, but of the remaining voters %v only %v know of it",
+		engine.Violate(model.Live, "", "node %d confirmed the removal of node %d from %v, but of the remaining voters %v only %v know of it",
 			leader.id, id.Node(), model.Shard(shard), stay, know)
 	}
 }
@@ -111,7 +112,7 @@ func (w *World) noticeTime() time.Duration {
 
 // lastContact is when two nodes could last hear each other.
 func (w *World) lastContact(p, q *process) time.Duration {
-	last := w.now
+	last := w.Now()
 	if !q.isRunning() {
 		last = q.silentSince
 	}

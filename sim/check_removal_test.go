@@ -8,13 +8,14 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 func TestNobodyIsRemovedWhomADeafNodeWouldHaveToReplace(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	s.network.partition(func(_, to int) bool { return to == int(others[1].id)-1 })
-	s.until(s.now+2*time.Second, nil)
+	s.Until(s.Now()+2*time.Second, nil)
 	if err := s.changeAt(t, leader, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrWouldLoseQuorum) {
 		t.Errorf("the removal of the only other one that hears the leader is answered %v", err)
 	}
@@ -34,13 +35,13 @@ func TestARemovalIsCheckedAgainstTheNodesTheLeaderCanHaveHeard(t *testing.T) {
 			leader, others := s.leaderAndOthers()
 			removes := func() *model.Violation {
 				status := leader.members[0].replica.Status()
-				return breaks(func() { s.checkRemoval(leader, &status, others[0].id) })
+				return engine.Catch(func() { s.checkRemoval(leader, &status, others[0].id) })
 			}
 			c.goes(s, others[1])
 			if v := removes(); v != nil {
 				t.Errorf("the leader cannot know yet: %v", v)
 			}
-			s.until(s.now+2*time.Second, nil)
+			s.Until(s.Now()+2*time.Second, nil)
 			if v := removes(); v == nil || v.Guarantee != model.Live {
 				t.Errorf("the leader must know: %v", v)
 			}
@@ -53,7 +54,7 @@ func TestALostNodeGoesFirstWhereItIsMissed(t *testing.T) {
 	s.plan.cluster.fewest = 1
 	s.leaderAndOthers()
 	s.operator.add(memberTask{remove: 2, lost: 3})
-	if !s.until(s.now+recoveryTime, s.operator.isIdle) {
+	if !s.Until(s.Now()+recoveryTime, s.operator.isIdle) {
 		t.Fatal("the nodes are never removed")
 	}
 	if got := s.voters(0); !slices.Equal(got, []node.NodeID{1}) {

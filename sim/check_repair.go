@@ -14,6 +14,7 @@ import (
 	"sqsd/node/queue"
 	"sqsd/node/salvage"
 	shardstore "sqsd/node/store"
+	"sqsd/sim/internal/engine"
 )
 
 // A single-node server repairs a corrupt state store by rebuilding it from the readable remainder and its log. The simulator runs
@@ -24,8 +25,8 @@ import (
 const repairs = 3
 
 func (w *World) checkRepairs() {
-	w.until(w.now+recoveryTime, func() bool { return w.backups == 0 }) // the barrier of one in progress would straddle this instant
-	r := newRandom(w.plan.environment(), "repairs")
+	w.Until(w.Now()+recoveryTime, func() bool { return w.backups == 0 }) // the barrier of one in progress would straddle this instant
+	r := engine.NewRandom(w.plan.environment(), "repairs")
 	for range repairs {
 		if sound := w.sound(); len(sound) > 0 && !w.observer.membersChanged() { // a repair rejects a log in which members change
 			w.checkRepair(oneOf(r, sound...), r)
@@ -33,7 +34,7 @@ func (w *World) checkRepairs() {
 	}
 }
 
-func (w *World) checkRepair(p *process, r random) {
+func (w *World) checkRepair(p *process, r engine.Random) {
 	// A single-node server has an added shard on its disk before any other shard hears of it.
 	if len(p.members) < w.shards() || !shardstore.HasShard(p.log.durable, node.ShardID(w.shards()-1)) {
 		return
@@ -43,8 +44,8 @@ func (w *World) checkRepair(p *process, r random) {
 	config.Account, config.Region = p.settings.account, p.settings.region
 	log, made := p.log.durable.Clone(), repairedStore{memdisk.New()}
 	old := &holed{Content: p.state.durable.Clone()}
-	for range r.between(0, 2) {
-		first := r.between(0, 999)
+	for range r.Between(0, 2) {
+		first := r.Between(0, 999)
 		old.holes = append(old.holes, part(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
 	}
 	hit, err := salvage.Repair(config, log, old, made)
@@ -63,11 +64,11 @@ func (w *World) checkRepair(p *process, r random) {
 		all = append(all, m)
 	}
 	if err != nil {
-		w.violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
+		engine.Violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
 	}
 	repair := model.Repair{Unreadable: old.bodies()}
 	if repair.Backup, err = readMachines(all); err != nil {
-		w.violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
+		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
 	for shard, m := range all {
 		s := p.members[shard].replica.Status()

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // catchingUp is the time within which a node that was down has caught up. Snapshots take long if queues are full and chunks
@@ -27,18 +28,18 @@ func (w *World) converge() {
 			}
 			return true
 		}
-		if !w.until(w.now+catchingUp, same) {
+		if !w.Until(w.Now()+catchingUp, same) {
 			for _, p := range nodes {
-				w.trace.printf(uint64(p.id), "shard %d has applied %d", g, p.status(g).Applied)
+				w.Trace.Printf(uint64(p.id), "shard %d has applied %d", g, p.status(g).Applied)
 			}
-			w.violate(model.Live, "", "the replicas of %v did not converge within %v", model.Shard(g), catchingUp)
+			engine.Violate(model.Live, "", "the replicas of %v did not converge within %v", model.Shard(g), catchingUp)
 		}
 		w.formats.upgraded(g)
 		w.compareMembers(nodes, g)
 		w.checkForgotten(g)
 		w.compareStates(nodes, g)
 	}
-	w.until(w.now+time.Millisecond, nil)
+	w.Until(w.Now()+time.Millisecond, nil)
 }
 
 // having are the nodes that are voters of a shard.
@@ -51,8 +52,8 @@ func (w *World) checkForgotten(shard int) {
 	has := func(p *process) bool {
 		return !w.observer.members[shard].IsMember(p.marker.Node) && p.status(shard).Applied > 0
 	}
-	if !w.until(w.now+recoveryTime, func() bool { return !slices.ContainsFunc(w.cluster(), has) }) {
-		w.violate(model.Live, "", "a node that was removed from %v still holds its data after %v", model.Shard(shard), recoveryTime)
+	if !w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.cluster(), has) }) {
+		engine.Violate(model.Live, "", "a node that was removed from %v still holds its data after %v", model.Shard(shard), recoveryTime)
 	}
 }
 
@@ -61,7 +62,7 @@ func (w *World) compareMembers(nodes []*process, shard int) {
 	voters := w.observer.members[shard].Voters
 	for _, p := range nodes {
 		if m := p.status(shard).Members; !slices.Equal(m.Voters, voters) {
-			w.violate(model.Durable, "", "node %d has voters %v and learners %v for %v, want %v", p.id, m.Voters,
+			engine.Violate(model.Durable, "", "node %d has voters %v and learners %v for %v, want %v", p.id, m.Voters,
 				m.Learners, model.Shard(shard), voters)
 		}
 	}
@@ -85,7 +86,7 @@ func (w *World) compareStates(nodes []*process, shard int) {
 		}
 		hash, err := replica.StateHash()
 		if err != nil {
-			w.violate(model.NoSilentCorruption, "", "node %d, %v: %v", p.id, model.Shard(shard), err)
+			engine.Violate(model.NoSilentCorruption, "", "node %d, %v: %v", p.id, model.Shard(shard), err)
 		}
 		index := replica.Status().Applied
 		first, known := states[index]
@@ -105,7 +106,7 @@ func (w *World) differ(promise model.Guarantee, queue, format string, args ...an
 	}
 	w.difference = model.NewViolation(model.ByMonitor, promise, queue, "", format, args...)
 	w.record(Event{Kind: EventViolation, Violation: w.difference})
-	w.trace.printf(0, "%v", w.difference)
+	w.Trace.Printf(0, "%v", w.difference)
 }
 
 const inspections = 6
@@ -113,11 +114,11 @@ const inspections = 6
 // inspect compares replicas with their stores and with each other now and then. At the end nearly nothing is left that could
 // differ.
 func (w *World) inspect() {
-	wait := w.random.inspections.spread(w.plan.Chaos / inspections)
-	if w.now+wait >= w.plan.Chaos {
+	wait := w.random.inspections.Spread(w.plan.Chaos / inspections)
+	if w.Now()+wait >= w.plan.Chaos {
 		return
 	}
-	w.after(wait, func() {
+	w.After(wait, func() {
 		w.compareHealthy()
 		w.inspect()
 	})

@@ -5,6 +5,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // checkLogsTrimmed checks that logs do not grow without end. At the end they hold what is kept for nodes that lag, and what comes
@@ -19,7 +20,7 @@ func (w *World) checkLogsTrimmed() {
 	}
 	for _, p := range w.cluster() {
 		if n := p.log.visible.Tree.Len(); n > most {
-			w.violate(model.Live, "", "the logs of node %d hold %d records, want at most %d after truncation: the disk would fill up", p.id,
+			engine.Violate(model.Live, "", "the logs of node %d hold %d records, want at most %d after truncation: the disk would fill up", p.id,
 				n, most)
 		}
 	}
@@ -36,8 +37,8 @@ func (w *World) checkPreferredLeaders() {
 		p.daemon.Host.Drain(false) // a request may have come after the operator had given it up
 	}
 	for _, g := range w.groups() {
-		if !w.until(w.now+catchingUp, func() bool { return w.leads(w.preferred(g), g) || w.hasWrongClock(w.preferred(g), g) }) {
-			w.violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended", model.Shard(g), w.preferred(g).id,
+		if !w.Until(w.Now()+catchingUp, func() bool { return w.leads(w.preferred(g), g) || w.hasWrongClock(w.preferred(g), g) }) {
+			engine.Violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended", model.Shard(g), w.preferred(g).id,
 				catchingUp)
 		}
 	}
@@ -62,12 +63,12 @@ func (w *World) checkIdle() {
 	const ticks = 20
 	const most = 10 // events for each pair of nodes in each shard and tick; a healthy cluster has less than three
 	c := &w.plan.cluster
-	w.until(w.now+ticks*c.tick, nil)
-	before := w.events
-	w.until(w.now+ticks*c.tick, nil)
+	w.Until(w.Now()+ticks*c.tick, nil)
+	before := w.Events()
+	w.Until(w.Now()+ticks*c.tick, nil)
 	nodes := len(w.cluster())
-	if n := int(w.events - before); n > most*ticks*nodes*nodes*len(w.groups()) {
-		w.violate(model.Live, "", "%d idle nodes processed %d events in %d ticks: the cluster never becomes idle", nodes, n, ticks)
+	if n := int(w.Events() - before); n > most*ticks*nodes*nodes*len(w.groups()) {
+		engine.Violate(model.Live, "", "%d idle nodes processed %d events in %d ticks: the cluster never becomes idle", nodes, n, ticks)
 	}
 }
 
@@ -80,7 +81,7 @@ func (w *World) checkAsleep(leader *process, shard int) {
 			continue
 		}
 		if has := p.status(shard).Last; has < s.Last {
-			w.violate(model.Live, "", "%v is asleep, but the log of node %d ends at %d and the leader's at %d", model.Shard(shard), id, has,
+			engine.Violate(model.Live, "", "%v is asleep, but the log of node %d ends at %d and the leader's at %d", model.Shard(shard), id, has,
 				s.Last)
 		}
 	}
@@ -90,11 +91,11 @@ func (w *World) checkAsleep(leader *process, shard int) {
 func (w *World) checkCallsForgotten() {
 	const abandoned, released, late = 1, 1, 1 // call timeouts: of a call, of the release of what it got, and of their last answers
 	c := &w.plan.cluster
-	w.until(w.now+(abandoned+released+late)*c.callTimeout+2*c.tick, nil)
+	w.Until(w.Now()+(abandoned+released+late)*c.callTimeout+2*c.tick, nil)
 	for _, p := range w.cluster() {
 		for g, m := range p.replicas {
 			if n := m.replica.Status().Forwarded; n > 0 {
-				w.violate(model.Live, "", "node %d still tracks %d pending requests for %v, although all clients have timed out", p.id, n,
+				engine.Violate(model.Live, "", "node %d still tracks %d pending requests for %v, although all clients have timed out", p.id, n,
 					model.Shard(g))
 			}
 		}

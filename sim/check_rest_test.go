@@ -18,8 +18,8 @@ func newBrief(t *testing.T) *scenario {
 		p.crash("test")
 		p.start()
 	}
-	s.until(s.now+recoveryTime, s.led)
-	s.until(s.now+5*time.Second, nil) // node 1 leads, as it should
+	s.Until(s.Now()+recoveryTime, s.led)
+	s.Until(s.Now()+5*time.Second, nil) // node 1 leads, as it should
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.isolate(true)
 	s.sendMany(t, 200)
@@ -41,10 +41,10 @@ func (s *scenario) sendMany(t *testing.T, n int) {
 // begun waits until the leader begins to send a snapshot, and a little longer.
 func (s *scenario) begun(t *testing.T) {
 	t.Helper()
-	if !s.until(s.now+recoveryTime, func() bool { return s.probes[snapshotSent] > 0 }) {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return s.probes[snapshotSent] > 0 }) {
 		t.Fatal("no snapshot is sent")
 	}
-	s.until(s.now+20*time.Millisecond, nil)
+	s.Until(s.Now()+20*time.Millisecond, nil)
 }
 
 func TestLogsMayHoldWhatWasKeptForASnapshotThatWasGivenUp(t *testing.T) {
@@ -54,7 +54,7 @@ func TestLogsMayHoldWhatWasKeptForASnapshotThatWasGivenUp(t *testing.T) {
 	s.isolate(true)
 	s.sendMany(t, 500)
 	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo("q")}) // little is left to do that would make a checkpoint
-	if !s.until(s.now+recoveryTime, func() bool { return s.probes["snapshot abandoned"] > 0 }) {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return s.probes["snapshot abandoned"] > 0 }) {
 		t.Fatal("the snapshot is never given up")
 	}
 	if v := s.finish(); v != nil {
@@ -69,7 +69,7 @@ func TestANodeThatRestartsWithHalfASnapshotGetsAnotherOneAtOnce(t *testing.T) {
 	p := s.processes[2]
 	p.crash("test")
 	p.start()
-	if !s.until(s.now+time.Second, func() bool { return s.probes["snapshot installed"] > 0 }) {
+	if !s.Until(s.Now()+time.Second, func() bool { return s.probes["snapshot installed"] > 0 }) {
 		t.Error("the node has no snapshot a second after its restart")
 	}
 	if v := s.finish(); v != nil {

@@ -11,6 +11,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -19,7 +20,7 @@ import (
 // call has waited since before, and a valid one must never be refused.
 type keyRotation struct {
 	world   *World
-	random  random
+	random  engine.Random
 	latest  uint64   // version that was put last
 	valid   uint64   // version that all shards have
 	applied []keyPut // by shard: the latest one in the canonical log
@@ -48,14 +49,14 @@ func (p *process) checkKey(req wire.Request, _ string) *wire.Error {
 
 func (l *keyRotation) checkDocument(p *process, u queue.Users) {
 	if want, known := l.documents[u.Version]; known && u.Document != want { // the first replica gets it before the observer
-		l.world.violate(model.NoSilentCorruption, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
+		engine.Violate(model.NoSilentCorruption, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
 			want)
 	}
 }
 
 func newKeyRotation(w *World) *keyRotation {
 	return &keyRotation{
-		world: w, random: newRandom(w.plan.environment(), "keys"), applied: make([]keyPut, groupIDs),
+		world: w, random: engine.NewRandom(w.plan.environment(), "keys"), applied: make([]keyPut, groupIDs),
 		documents: map[uint64]string{0: ""},
 	}
 }
@@ -71,7 +72,7 @@ func (l *keyRotation) start() {
 // reached all shards.
 func (l *keyRotation) replace() {
 	w := l.world
-	if l.latest++; l.random.chance(20) {
+	if l.latest++; l.random.Chance(20) {
 		w.operator.try("key create", commandTimeout, l.create("second operator"), func(error) {})
 	}
 	w.operator.insist("key create", l.create("first operator"), func() { l.later(w.plan.keys, l.replace) })
@@ -97,7 +98,7 @@ func (l *keyRotation) create(by string) adminCommand {
 		case err != nil:
 			return err
 		case l.documents[next.Version] != next.Document:
-			l.world.violate(model.Durable, "", "node %d acknowledged %q, but the user database has %q", at.id, next.Document,
+			engine.Violate(model.Durable, "", "node %d acknowledged %q, but the user database has %q", at.id, next.Document,
 				l.documents[next.Version])
 		case len(behind) > 0:
 			return fmt.Errorf("shards %v are behind", behind)
@@ -111,14 +112,14 @@ func (l *keyRotation) create(by string) adminCommand {
 func (l *keyRotation) checkReplicated() {
 	w := l.world
 	behind := func(put keyPut) bool { return put.version < l.applied[0].version }
-	if !w.until(w.now+recoveryTime, func() bool { return !slices.ContainsFunc(l.applied[:w.shards()], behind) }) {
-		w.violate(model.Live, "", "%v still lacks version %d of the user database %v after all faults ended",
+	if !w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(l.applied[:w.shards()], behind) }) {
+		engine.Violate(model.Live, "", "%v still lacks version %d of the user database %v after all faults ended",
 			model.Shard(slices.IndexFunc(l.applied, behind)), l.applied[0].version, recoveryTime)
 	}
 }
 
 func (l *keyRotation) later(mean time.Duration, then func()) {
-	l.world.after(l.random.spread(mean), func() {
+	l.world.After(l.random.Spread(mean), func() {
 		if !l.world.clients.stopped {
 			then()
 		}
@@ -139,15 +140,15 @@ const signed = 20
 
 // signer is the key that a client's call is signed with; empty if it is the client's own.
 func (l *keyRotation) signer(operation int) string {
-	r := newNumberedRandom(l.world.plan.environment(), "signer", operation)
-	if l.latest == 0 || l.world.clients.stopped || !r.chance(signed) {
+	r := engine.NewNumberedRandom(l.world.plan.environment(), "signer", operation)
+	if l.latest == 0 || l.world.clients.stopped || !r.Chance(signed) {
 		return ""
 	}
 	return l.oneOfLatest(r)
 }
 
-func (l *keyRotation) oneOfLatest(r random) string {
-	return keyPrefix + strconv.FormatUint(l.latest-min(l.latest-1, uint64(r.between(0, 2))), 10)
+func (l *keyRotation) oneOfLatest(r engine.Random) string {
+	return keyPrefix + strconv.FormatUint(l.latest-min(l.latest-1, uint64(r.Between(0, 2))), 10)
 }
 
 // isBarred says that a call was refused because of its key.
@@ -162,10 +163,10 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, 
 	case r.Err == nil && key < valid && r.At.Read && isSend(req):
 		// An earlier attempt may have had its effect before. If this one has had any, checkApplied sees it.
 	case r.Err == nil && key < valid:
-		l.world.violate(model.Linearizable, req.Resource().Key(),
+		engine.Violate(model.Linearizable, req.Resource().Key(),
 			"node %d served %s with access key %d, which was revoked before the request arrived", p.id, req.Action(), key)
 	case isBarred(r) && key == valid && key == l.latest:
-		l.world.violate(model.Linearizable, req.Resource().Key(), "node %d denied %s with access key %d, which is valid", p.id, req.Action(), key)
+		engine.Violate(model.Linearizable, req.Resource().Key(), "node %d denied %s with access key %d, which is valid", p.id, req.Action(), key)
 	case isBarred(r) && key < valid:
 		l.world.probe(keyDenied)
 	case isBarred(r) && key == valid:
@@ -200,7 +201,7 @@ func (l *keyRotation) checkApplied(at node.Position, cmd wire.Request) {
 		}
 	}
 	if key := keyOf(cmd); key != 0 && key < last.version && at.Index > last.entry {
-		l.world.violate(model.Linearizable, "", "%s with access key %d was executed in entry %d of %v, but the key was revoked in entry %d",
+		engine.Violate(model.Linearizable, "", "%s with access key %d was executed in entry %d of %v, but the key was revoked in entry %d",
 			cmd.Action(), key, at.Index, model.Shard(at.Shard), last.entry)
 	}
 }

@@ -8,17 +8,18 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // Some runs limit the size of queues, and some let small queues accept sends on low disks. This file checks each send against the sizes
 // that its queue had meanwhile. They are the sizes that replicas report, which the specification checks (check_readings.go).
 
 // drawSizes draws the two thresholds.
-func (p *Plan) drawSizes(r random) {
+func (p *Plan) drawSizes(r engine.Random) {
 	if p.faultFree || p.solo.until != 0 {
 		return
 	}
-	if r.chance(8) {
+	if r.Chance(8) {
 		p.cluster.maxQueue = oneOf(r, 300, 3000)
 	}
 	if p.faults.has(func(k *faultKind) bool { return k == faultLowSpace || k == faultAllLow }) {
@@ -40,7 +41,7 @@ func (w *World) noteSizes(shard int, replica *node.Replica) {
 	}
 	queues := replica.Queues("", math.MaxInt)
 	for _, name := range w.plan.work.queues {
-		now, last := sizeAt{from: w.now, shard: shard}, sizeAt{shard: -1}
+		now, last := sizeAt{from: w.Now(), shard: shard}, sizeAt{shard: -1}
 		if all := w.sizes[name]; len(all) > 0 {
 			last = all[len(all)-1]
 		}
@@ -82,11 +83,11 @@ func (w *World) checkSize(op *operation, result node.Result) (wasSmall bool) {
 	c, name := &w.plan.cluster, op.Request.Resource().Key()
 	least, most := w.sizeRange(name, time.Duration(op.Call))
 	if result.Err == nil && c.maxQueue > 0 && least >= c.maxQueue {
-		w.violate(model.NoSilentCorruption, name, "operation %d was accepted although the queue held at least %d bytes, and its limit is %d",
+		engine.Violate(model.NoSilentCorruption, name, "operation %d was accepted although the queue held at least %d bytes, and its limit is %d",
 			model.OperationID(op.ID), least, c.maxQueue)
 	}
 	since := time.Duration(op.Call) - w.plan.failover() - w.noticeTime()
-	wasFull := func(f *cause) bool { return f.what == fullDiskCause && f.overlaps(since, w.now) }
+	wasFull := func(f *cause) bool { return f.what == fullDiskCause && f.overlaps(since, w.Now()) }
 	if result.Err != nil && strings.Contains(result.Err.Text, "low on disk space") && most < c.smallQueue &&
 		!slices.ContainsFunc(w.observer.upgradedAt[:w.shards()], func(at time.Duration) bool { return at > since }) &&
 		!slices.ContainsFunc(w.causes.all, wasFull) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -38,8 +39,8 @@ type clients struct {
 type client struct {
 	world   *World
 	id      int
-	steps   []Step // of the script that are left
-	random  random // for what no script decides
+	steps   []Step        // of the script that are left
+	random  engine.Random // for what no script decides
 	weights []int
 	think   time.Duration
 	sent    int
@@ -70,7 +71,7 @@ func newClients(w *World) *clients {
 
 func newClient(w *World, id int) *client {
 	c := &client{
-		world: w, id: id, random: newRandom(w.plan.environment(), fmt.Sprintf("client %d", id)), attempts: map[string]string{},
+		world: w, id: id, random: engine.NewRandom(w.plan.environment(), fmt.Sprintf("client %d", id)), attempts: map[string]string{},
 	}
 	c.weights = slices.Clone(w.plan.work.weights)
 	c.think = w.plan.work.think
@@ -101,7 +102,7 @@ func (c *clients) start() {
 			client.playScript()
 			continue
 		}
-		client.wait(client.random.spread(client.think), func() {
+		client.wait(client.random.Spread(client.think), func() {
 			if names := c.world.plan.work.queues; client.id < len(names) {
 				name := names[client.id]
 				var op *operation
@@ -115,7 +116,7 @@ func (c *clients) start() {
 
 // wait goes on after a while. What clients begin at one instant has a fixed order, so that it does not depend on whether they
 // follow a script.
-func (c *client) wait(d time.Duration, then func()) { c.world.first(c.world.now+d, 1+c.id, then) }
+func (c *client) wait(d time.Duration, then func()) { c.world.First(c.world.Now()+d, 1+c.id, then) }
 
 func (c *client) nextCall() {
 	if c.world.clients.stopped {
@@ -126,12 +127,12 @@ func (c *client) nextCall() {
 	case c.isSolo():
 		c.goOnSolo()
 		return
-	case c.world.now >= idle.from && c.world.now < idle.until:
+	case c.world.Now() >= idle.from && c.world.Now() < idle.until:
 		end := idle.until
 		if solo.until > 0 && c.id == solo.client {
 			end = solo.from
 		}
-		c.wait(end-c.world.now+c.random.spread(c.think), c.nextCall)
+		c.wait(end-c.world.Now()+c.random.Spread(c.think), c.nextCall)
 		return
 	case c.world.isRecreating() && !c.readsCounters:
 		c.recreateStep()
@@ -147,15 +148,15 @@ func (c *client) nextCall() {
 }
 
 func (c *client) pause() {
-	think := c.random.spread(c.think)
+	think := c.random.Spread(c.think)
 	beat := c.world.plan.work.beat
 	switch {
 	case c.readsCounters:
 	case c.world.isPiling() && c.world.isBeforeIdle(), c.world.plan.idle.expiring && (c.world.isBeforeIdle() || c.world.isAfterIdle()):
 		think /= 4
-	case c.random.chance(c.world.plan.work.together):
-		think = beat - c.world.now%beat
-	case c.random.chance(30):
+	case c.random.Chance(c.world.plan.work.together):
+		think = beat - c.world.Now()%beat
+	case c.random.Chance(30):
 		think = 0
 	}
 	c.wait(think, c.nextCall)
@@ -168,7 +169,7 @@ func (c *client) playScript() {
 	}
 	step := c.steps[0]
 	c.steps = c.steps[1:]
-	c.wait(max(0, step.At-c.world.now), func() {
+	c.wait(max(0, step.At-c.world.Now()), func() {
 		if !c.world.clients.stopped && c.perform(step, c.playScript) == nil {
 			c.playScript()
 		}
@@ -180,7 +181,7 @@ func (c *client) call(req wire.Request, then func()) *operation {
 	if c.world.plan.Profile == Recovery {
 		req = accountable(req)
 	}
-	if c.random.chance(c.otherForms) {
+	if c.random.Chance(c.otherForms) {
 		req = otherForm(req)
 	}
 	return c.begin(Step{Request: req}, then)
@@ -190,17 +191,17 @@ func (c *client) call(req wire.Request, then func()) *operation {
 func (c *client) begin(s Step, then func()) *operation {
 	w := c.world
 	p := c.chooseNode()
-	if s.Number, s.Client, s.Node = w.clients.numbers, c.id, p.id; c.random.chance(w.plan.work.balanced) && w.now > balancerStarts {
+	if s.Number, s.Client, s.Node = w.clients.numbers, c.id, p.id; c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts {
 		s.Node = 0
 	}
 	w.clients.numbers++
 	if !p.healed && !w.clients.stopped {
-		if c.random.perMille(w.plan.work.impatient) {
+		if c.random.PerMille(w.plan.work.impatient) {
 			// Often so short that the call may still be on its way.
-			s.Timeout = c.random.duration(time.Millisecond, oneOf(c.random, 10*time.Millisecond, 1500*time.Millisecond))
+			s.Timeout = c.random.Duration(time.Millisecond, oneOf(c.random, 10*time.Millisecond, 1500*time.Millisecond))
 		}
 		for _, way := range []Loss{LoseRequest, LoseResponse, LoseHangUp} {
-			if c.random.perMille(w.plan.work.loss) {
+			if c.random.PerMille(w.plan.work.loss) {
 				s.Loses |= way
 			}
 		}
@@ -215,10 +216,10 @@ const balancerStarts = 3 * time.Second
 // calls than others, because what it knows may be old.
 func (c *client) chooseNode() *process {
 	w := c.world
-	if w.onlyCoreHealed && c.random.chance(80) {
+	if w.onlyCoreHealed && c.random.Chance(80) {
 		return w.processes[oneOf(c.random, w.plan.core...)-1]
 	}
-	if p := w.faults.outdated(); p != nil && c.random.chance(30) {
+	if p := w.faults.outdated(); p != nil && c.random.Chance(30) {
 		return p
 	}
 	return oneOf(c.random, w.cluster()...)
@@ -243,7 +244,7 @@ func (c *client) perform(s Step, then func()) *operation {
 	if !ok {
 		return nil
 	}
-	s.At = w.now
+	s.At = w.Now()
 	req = s.withAttempt(req)
 	req.By().Retries, req.By().LastAttempt = c.isSDK() && s.Attempt < mostAttempts, s.Attempt == mostAttempts
 	req.By().Proxied = s.Node == 0
@@ -253,7 +254,7 @@ func (c *client) perform(s Step, then func()) *operation {
 	}
 	op := &operation{
 		Operation: model.Operation{
-			Client: c.id, ID: s.Number, Call: int64(w.now), Return: model.Never, Request: req, Unknown: true,
+			Client: c.id, ID: s.Number, Call: int64(w.Now()), Return: model.Never, Request: req, Unknown: true,
 		},
 		step: s, hops: w.drawHops(s.Number), client: c, then: then,
 	}
@@ -268,14 +269,14 @@ func (c *client) perform(s Step, then func()) *operation {
 		w.clients.sends[body] = append(w.clients.sends[body], op)
 	}
 	w.clients.open++
-	w.trace.hash(kindCall, uint64(s.Node), uint64(op.ID))
-	if w.trace.writing() {
-		w.trace.printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, describeRequest(req))
+	w.Trace.Hash(engine.KindCall, uint64(s.Node), uint64(op.ID))
+	if w.Trace.Writing() {
+		w.Trace.Printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, describeRequest(req))
 	}
 	w.record(Event{Kind: EventRequest, Node: s.Node, Operation: op.ID, Request: &op.Operation})
-	w.after(cmp.Or(s.Timeout, w.plan.clientTimeout(req)), op.giveUp)
+	w.After(cmp.Or(s.Timeout, w.plan.clientTimeout(req)), op.giveUp)
 	if !op.loses(LoseRequest) {
-		w.after(op.hops.request, op.arrive)
+		w.After(op.hops.request, op.arrive)
 	}
 	return op
 }
@@ -285,8 +286,8 @@ func (c *clients) crashed(p *process) {
 	calls := c.inFlight[p.id-1]
 	c.inFlight[p.id-1] = nil
 	for _, op := range calls {
-		op.settled, op.settledAt = true, c.world.now
-		c.world.after(op.hops.answer, op.end)
+		op.settled, op.settledAt = true, c.world.Now()
+		c.world.After(op.hops.answer, op.end)
 	}
 }
 
@@ -295,7 +296,7 @@ func (c *clients) disconnect(p *process) {
 	for _, op := range slices.Clone(c.inFlight[p.id-1]) {
 		if op.step.Node == 0 {
 			op.cancel()
-			c.world.after(op.hops.answer, op.end)
+			c.world.After(op.hops.answer, op.end)
 		}
 	}
 }
@@ -310,7 +311,7 @@ func (c *client) remember(op *operation) {
 		}
 		all.answers[op.ID] = op.Response
 		for i, m := range op.Response.(*wire.ReceiveMessageResponse).Messages {
-			d := knownDelivery{queue: r.Name, handle: messageReference(op.ID, i+1), message: m.MessageID, at: c.world.now}
+			d := knownDelivery{queue: r.Name, handle: messageReference(op.ID, i+1), message: m.MessageID, at: c.world.Now()}
 			c.own = appendBounded(c.own, d, 20)
 			all.deliveries = appendBounded(all.deliveries, d, 60)
 		}
@@ -330,7 +331,7 @@ func (c *client) remember(op *operation) {
 		}
 	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest:
 		// Most clients do not delete twice.
-		if gone := deletedHandles(r); c.random.chance(80) {
+		if gone := deletedHandles(r); c.random.Chance(80) {
 			c.own = slices.DeleteFunc(c.own, func(d knownDelivery) bool { return slices.Contains(gone, d.handle) })
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -54,9 +55,9 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 		return next, false
 	case op.Unknown:
 		next.Attempt++
-		return next, next.Attempt <= mostAttempts && c.random.chance(80)
+		return next, next.Attempt <= mostAttempts && c.random.Chance(80)
 	}
-	return next, op.Err == nil && op.step.Attempt == 0 && !wire.IsFIFO(op.Request.Resource().Key()) && c.random.chance(2)
+	return next, op.Err == nil && op.step.Attempt == 0 && !wire.IsFIFO(op.Request.Resource().Key()) && c.random.Chance(2)
 }
 
 // sendAgain makes the next attempt after a backoff. While its queue is copied the backoff is long, so that the retry follows the split.
@@ -65,7 +66,7 @@ func (c *client) sendAgain(next Step) {
 	if slices.Contains(c.world.observer.cutovers.copying, next.Request.Resource().Key()) {
 		longest = retryWindow / 2
 	}
-	c.wait(c.random.duration(0, longest), func() {
+	c.wait(c.random.Duration(0, longest), func() {
 		if c.world.clients.stopped {
 			return
 		}
@@ -110,7 +111,7 @@ func (o *observer) checkStoredOnce(c *model.Commit) {
 	}
 	o.checkLabelled(c)
 	first, again := o.stored[op.call()]
-	now := storedSend{c.At, w.now, c.Request.By().Attempt, again}
+	now := storedSend{c.At, w.Now(), c.Request.By().Attempt, again}
 	o.stored[op.call()] = now
 	leader := w.byNode(node.NodeID(c.At.Proposer))
 	forgot := func(p *process) bool {
@@ -119,11 +120,11 @@ func (o *observer) checkStoredOnce(c *model.Commit) {
 	switch {
 	case !again, first.twice, w.clients.repeats(op.call()):
 	case int(now.attempt.Number) < op.step.Attempt: // a later attempt may have overtaken it
-	case w.now-first.since > retryWindow-w.tolerance():
+	case w.Now()-first.since > retryWindow-w.tolerance():
 	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot), o.upgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
 	case forgot(leader):
 	default:
-		w.violate(model.AtMostOnce, c.Request.Resource().Key(), "operation %d retried a send that was stored at %v, and was stored again at %v",
+		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(), "operation %d retried a send that was stored at %v, and was stored again at %v",
 			model.OperationID(op.ID), first.at.Location(), c.At.Location())
 	}
 }
@@ -136,7 +137,7 @@ func (o *observer) checkLabelled(c *model.Commit) {
 		return op.node == nil || op.node.startedAt <= o.upgradedAt[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
 	}
 	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
-		w.violate(model.AtMostOnce, c.Request.Resource().Key(),
+		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
 			"operation %d was stored at %v without its attempt, so a retry would be stored again",
 			model.OperationID(sends[0].ID), c.At.Location())
 	}

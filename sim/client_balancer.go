@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/sim/internal/engine"
 )
 
 // The load balancer follows /health/ready as docs/deploy/haproxy.cfg does. It reaches every machine, whatever the partitions between them.
@@ -37,7 +38,7 @@ func newBalancer(w *World) *balancer {
 
 func (b *balancer) start() {
 	for _, p := range b.world.processes {
-		b.world.after(b.world.random.balancer.duration(0, checkEvery), func() { b.check(p) })
+		b.world.After(b.world.random.balancer.Duration(0, checkEvery), func() { b.check(p) })
 	}
 }
 
@@ -55,23 +56,23 @@ func (b *balancer) choose(operation int) *process {
 	if len(ready) == 0 {
 		return nil
 	}
-	return oneOf(newNumberedRandom(b.world.plan.environment(), "balancer", operation), ready...)
+	return oneOf(engine.NewNumberedRandom(b.world.plan.environment(), "balancer", operation), ready...)
 }
 
 // check checks a node, and schedules the next check.
 func (b *balancer) check(p *process) {
-	w, boot, began, ended := b.world, p.boot, b.world.now, false
+	w, boot, began, ended := b.world, p.boot, b.world.Now(), false
 	end := func(err error) {
 		if !ended {
 			ended = true
-			w.after(b.note(p, err), func() { b.check(p) })
+			w.After(b.note(p, err), func() { b.check(p) })
 		}
 	}
 	switch {
 	case p.retired:
 		b.servers[p.id-1] = server{}
 		if slices.Contains(w.disaster.lost, p) { // it may return
-			w.after(checkEvery, func() { b.check(p) })
+			w.After(checkEvery, func() { b.check(p) })
 		}
 	case !p.alive || p.closed:
 		end(errRefused)
@@ -88,7 +89,7 @@ func (b *balancer) check(p *process) {
 			}
 			end(err)
 		})
-		w.after(checkTimeout, func() {
+		w.After(checkTimeout, func() {
 			if !ended && p.alive && p.boot == boot && p.silentSince < began && !p.paused && p.resumedAt < began {
 				w.unavailable("", nil, "node %d is running, but does not respond to health checks", p.id)
 			}
@@ -120,7 +121,7 @@ func (b *balancer) note(p *process, err error) time.Duration {
 		s.up = s.up && s.failures < checksToFall
 	}
 	if *s != before {
-		w.trace.hash(kindHealth, uint64(p.id), uint64(s.failures))
+		w.Trace.Hash(engine.KindHealth, uint64(p.id), uint64(s.failures))
 		text := "ready"
 		if err != nil {
 			text = "not ready: " + err.Error()
@@ -134,7 +135,7 @@ func (b *balancer) note(p *process, err error) time.Duration {
 	}
 	if before.up && !s.up {
 		w.probe(markedDown)
-		w.after(0, func() { w.clients.disconnect(p) })
+		w.After(0, func() { w.clients.disconnect(p) })
 	}
 	if s.up && s.failures > 0 {
 		return fastCheckEvery
@@ -150,7 +151,7 @@ func (w *World) checkFirstReady(p *process) {
 			continue
 		}
 		if l := leaders[len(leaders)-1]; l.to == forever && l.from < p.startedAt && w.causes.latest[l.at.id-1] < p.startedAt-beatTimeout &&
-			w.now < p.startedAt+beatTimeout {
+			w.Now() < p.startedAt+beatTimeout {
 			w.unavailable("", nil, "node %d became ready before its replica of %v had found the leader", p.id, model.Shard(shard))
 		}
 	}
@@ -159,7 +160,7 @@ func (w *World) checkFirstReady(p *process) {
 // checkPollsEnded checks that a node that shuts down in a fault-free run no longer holds long polls.
 func (w *World) checkPollsEnded(p *process) {
 	for _, op := range w.clients.inFlight[p.id-1] {
-		if w.plan.faultFree && longestWait(op.Request) > 0 && time.Duration(op.Call) < w.now-w.plan.failover()/2 {
+		if w.plan.faultFree && longestWait(op.Request) > 0 && time.Duration(op.Call) < w.Now()-w.plan.failover()/2 {
 			w.unavailable(op.Request.Resource().Key(), nil, "node %d is shutting down, but has not ended the long poll of operation %d", p.id,
 				model.OperationID(op.ID))
 		}
@@ -168,10 +169,10 @@ func (w *World) checkPollsEnded(p *process) {
 
 // checkReady waits until all nodes are ready.
 func (w *World) checkReady() {
-	for end := w.now + recoveryTime; !w.allReady(); w.until(w.now+100*time.Millisecond, nil) {
-		if w.now > end {
+	for end := w.Now() + recoveryTime; !w.allReady(); w.Until(w.Now()+100*time.Millisecond, nil) {
+		if w.Now() > end {
 			p := w.cluster()[slices.IndexFunc(w.cluster(), func(p *process) bool { return !p.wasReady || !w.balancer.isUp(p) })]
-			w.violate(model.Live, "", "node %d is not ready %v after all faults ended", p.id, recoveryTime)
+			engine.Violate(model.Live, "", "node %d is not ready %v after all faults ended", p.id, recoveryTime)
 		}
 	}
 }

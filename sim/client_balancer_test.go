@@ -36,11 +36,11 @@ func TestTheLoadBalancerAvoidsAnIsolatedNode(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	s.checkReady()
 	s.isolate(true)
-	s.until(s.now+partitionNoticed+balancerNotices, nil)
+	s.Until(s.Now()+partitionNoticed+balancerNotices, nil)
 	served := make([]int, 3)
 	for i := range 12 {
 		op := s.client.perform(Step{Number: i, Request: &wire.ListQueuesRequest{}}, nil)
-		if s.until(s.now+recoveryTime, func() bool { return op.ended }); op.Unknown {
+		if s.Until(s.Now()+recoveryTime, func() bool { return op.ended }); op.Unknown {
 			t.Fatalf("request %d has no response", i)
 		}
 		served[op.node.id-1]++

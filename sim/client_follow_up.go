@@ -16,17 +16,17 @@ const (
 
 func (w *World) isBeforeIdle() bool {
 	idle := w.plan.idle
-	return idle.until > 0 && w.now < idle.from && w.now >= idle.from-beforeIdle
+	return idle.until > 0 && w.Now() < idle.from && w.Now() >= idle.from-beforeIdle
 }
 
 // deletesTargets says that an idle period begins within a time, and that clients delete dead-letter queues before it.
 func (w *World) deletesTargets(within time.Duration) bool {
-	return w.plan.Profile == Moves && w.isBeforeIdle() && w.now >= w.plan.idle.from-within
+	return w.plan.Profile == Moves && w.isBeforeIdle() && w.Now() >= w.plan.idle.from-within
 }
 
 func (w *World) isAfterIdle() bool {
 	idle := w.plan.idle
-	return idle.until > 0 && w.now >= idle.until && w.now < idle.until+afterIdle
+	return idle.until > 0 && w.Now() >= idle.until && w.Now() < idle.until+afterIdle
 }
 
 // isExpiring says that messages expire one after the other just now. Clients receive them one by one, so that some are asked for
@@ -34,35 +34,35 @@ func (w *World) isAfterIdle() bool {
 func (w *World) isExpiring() bool { return w.plan.idle.expiring && w.isAfterIdle() }
 
 // isPiling says that messages pile up, which a shorter retention expires later.
-func (w *World) isPiling() bool { return w.plan.idle.piling && w.now < w.plan.idle.until }
+func (w *World) isPiling() bool { return w.plan.idle.piling && w.Now() < w.plan.idle.until }
 
 // isFaultFree says that faults have to wait, because most clients could not work while messages expire.
 func (w *World) isFaultFree() bool {
-	return w.plan.idle.expiring && w.now < w.plan.idle.until+afterIdle
+	return w.plan.idle.expiring && w.Now() < w.plan.idle.until+afterIdle
 }
 
 func (c *client) drawAction() action {
 	switch {
 	case c.readsCounters:
 		return actAttributes
-	case c.world.plan.idle.expiring && c.world.isBeforeIdle() && c.random.chance(80):
+	case c.world.plan.idle.expiring && c.world.isBeforeIdle() && c.random.Chance(80):
 		return oneOf(c.random, actSend, actSendBatch)
-	case c.world.isExpiring() && c.random.chance(80):
+	case c.world.isExpiring() && c.random.Chance(80):
 		return actReceive
-	case c.world.isPiling() && c.world.isBeforeIdle() && c.random.chance(90):
+	case c.world.isPiling() && c.world.isBeforeIdle() && c.random.Chance(90):
 		return actSendBatch
-	case c.world.isBeforeIdle() && c.random.chance(60):
+	case c.world.isBeforeIdle() && c.random.Chance(60):
 		return oneOf(c.random, actSend, actSend, actSend, actSend, actSendBatch, actReceive, actSetAttributes, actSetAttributes)
-	case c.world.isAfterIdle() && c.random.chance(60):
+	case c.world.isAfterIdle() && c.random.Chance(60):
 		return oneOf(c.random, actSend, actReceive)
 	}
-	return action(c.random.pick(c.weights))
+	return action(c.random.Pick(c.weights))
 }
 
 // afterCall goes on after a call, sometimes with one that follows from it.
 func (c *client) afterCall(op *operation) {
 	start, ok := op.Request.(*wire.StartMessageMoveTaskRequest)
-	if ok && !op.Unknown && op.Err == nil && start.Destination != "" && !c.world.isSolo() && !c.world.clients.stopped && c.random.chance(60) {
+	if ok && !op.Unknown && op.Err == nil && start.Destination != "" && !c.world.isSolo() && !c.world.clients.stopped && c.random.Chance(60) {
 		c.cancelAfterDelete(op.ID, start)
 		return
 	}
@@ -80,13 +80,13 @@ func (c *client) afterCall(op *operation) {
 // cancelAfterDelete deletes the destination of a new move task. It mostly cancels the task just when the first messages are sent
 // there: they are refused then.
 func (c *client) cancelAfterDelete(task int, r *wire.StartMessageMoveTaskRequest) {
-	first := c.world.now + time.Second/time.Duration(min(r.MaxNumberOfMessagesPerSecond.Or(10), 10))
+	first := c.world.Now() + time.Second/time.Duration(min(r.MaxNumberOfMessagesPerSecond.Or(10), 10))
 	c.call(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{QueueURL: r.Destination, Name: r.Destination}}, func() {
-		if c.random.chance(20) {
+		if c.random.Chance(20) {
 			c.pause()
 			return
 		}
-		c.wait(max(0, first-c.world.now), func() {
+		c.wait(max(0, first-c.world.Now()), func() {
 			if c.world.clients.stopped {
 				return
 			}
@@ -103,7 +103,7 @@ func (c *client) followUp(op *operation) wire.Request {
 	}
 	switch r := op.Request.(type) {
 	case *wire.ReceiveMessageRequest:
-		if op.Unknown && wire.IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "" && c.random.chance(50) {
+		if op.Unknown && wire.IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "" && c.random.Chance(50) {
 			again := *r // a repeated attempt must have the same answer
 			return &again
 		}
@@ -129,7 +129,7 @@ func (c *client) afterPeek(op *operation) wire.Request {
 	}
 	r := c.taskFrom(name)
 	for i := range seen.Messages {
-		if c.random.chance(50) {
+		if c.random.Chance(50) {
 			r.Positions = append(r.Positions, seen.Messages[i].Position)
 		}
 	}
@@ -143,7 +143,7 @@ func (c *client) afterPeek(op *operation) wire.Request {
 // perhaps past their retention.
 func (c *client) afterPolicy(r *wire.SetQueueAttributesRequest) wire.Request {
 	name := redriveTarget(r.Attributes)
-	if name == "" || !c.world.deletesTargets(beforeIdle/4) || !c.random.chance(50) {
+	if name == "" || !c.world.deletesTargets(beforeIdle/4) || !c.random.Chance(50) {
 		return nil
 	}
 	return &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}
@@ -154,13 +154,13 @@ func (c *client) afterReceive(r *wire.ReceiveMessageRequest) wire.Request {
 	ref := wire.QueueRef{QueueURL: r.Name, Name: r.Name}
 	moving := c.world.plan.work.redriven > 0 && c.world.plan.cluster.shards > 1
 	switch {
-	case c.world.isAfterIdle() && c.random.chance(60) && !(c.world.isExpiring() && c.random.chance(70)):
+	case c.world.isAfterIdle() && c.random.Chance(60) && !(c.world.isExpiring() && c.random.Chance(70)):
 		return &wire.SetQueueAttributesRequest{
 			QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}},
 		}
-	case moving && c.random.perMille(30):
+	case moving && c.random.PerMille(30):
 		return &wire.PurgeQueueRequest{QueueRef: ref}
-	case moving && c.random.perMille(6):
+	case moving && c.random.PerMille(6):
 		return &wire.DeleteQueueRequest{QueueRef: ref}
 	}
 	return nil

@@ -13,13 +13,13 @@ func (c *client) newMessage(queue string) wire.NewMessage {
 		return c.fifoMessage()
 	}
 	out := c.plainMessage()
-	if c.random.chance(15) {
+	if c.random.Chance(15) {
 		out.DelaySeconds = wire.Int(int32(c.random.IntN(4)))
 	}
 	if c.chanceBeforeIdle(5) {
 		out.DelaySeconds = wire.Int(beyondRetention)
 	}
-	if c.random.chance(c.world.plan.work.grouped) {
+	if c.random.Chance(c.world.plan.work.grouped) {
 		out.MessageGroupID = oneOf(c.random, "noisy", "noisy", "noisy", "noisy", "noisy", "busy", "busybody", "quiet")
 	}
 	return out
@@ -28,24 +28,24 @@ func (c *client) newMessage(queue string) wire.NewMessage {
 // fifoMessage draws a message to a FIFO queue. It may repeat an earlier one, or have the deduplication id of one.
 func (c *client) fifoMessage() wire.NewMessage {
 	earlier := c.world.clients.fifoSends
-	again := len(earlier) > 0 && (c.random.chance(c.world.plan.work.repeated) || c.world.isAfterIdle() && c.random.chance(60))
+	again := len(earlier) > 0 && (c.random.Chance(c.world.plan.work.repeated) || c.world.isAfterIdle() && c.random.Chance(60))
 	var before wire.NewMessage
 	if again {
 		before = earlier[c.random.IntN(len(earlier))]
 	}
-	if again && c.random.chance(50) {
+	if again && c.random.Chance(50) {
 		return before
 	}
 	out := c.plainMessage()
 	out.MessageGroupID = fmt.Sprintf("g%d", c.random.IntN(c.world.plan.work.groups))
 	switch {
-	case again && before.MessageDeduplicationID != "" && c.random.chance(20): // group and id differ, but not when they are joined
+	case again && before.MessageDeduplicationID != "" && c.random.Chance(20): // group and id differ, but not when they are joined
 		both := before.MessageGroupID + before.MessageDeduplicationID
 		at := 1 + c.random.IntN(len(both)-1)
 		out.MessageGroupID, out.MessageDeduplicationID = both[:at], both[at:]
 	case again:
 		out.MessageDeduplicationID = before.MessageDeduplicationID
-	case c.random.chance(80): // the others need content-based deduplication
+	case c.random.Chance(80): // the others need content-based deduplication
 		out.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 	}
 	c.world.clients.fifoSends = appendBounded(earlier, out, 20)
@@ -56,18 +56,18 @@ func (c *client) fifoMessage() wire.NewMessage {
 func (c *client) plainMessage() wire.NewMessage {
 	c.sent++
 	body := fmt.Sprintf("m-%d-%d", c.id, c.sent)
-	if c.random.chance(5) {
+	if c.random.Chance(5) {
 		// Sizes around the smallest limit that a queue may set.
 		body = fmt.Sprintf("%s-%0*d", body, 1000+c.random.IntN(30), 0)
 	}
 	out := wire.NewMessage{MessageBody: body}
-	if c.random.chance(15) {
+	if c.random.Chance(15) {
 		out.MessageAttributes = wire.MessageAttributes{
 			{Name: "blob", DataType: "Binary", BinaryValue: []byte(body)},
 			{Name: "count", DataType: "Number", StringValue: strconv.Itoa(c.sent)},
 		}
 	}
-	if c.random.chance(5) {
+	if c.random.Chance(5) {
 		out.MessageSystemAttributes = wire.MessageAttributes{
 			{Name: "AWSTraceHeader", DataType: "String", StringValue: fmt.Sprintf("Root=1-%08x-%024x", c.id, c.sent)},
 		}
@@ -77,9 +77,9 @@ func (c *client) plainMessage() wire.NewMessage {
 
 func (c *client) sendBatch(ref wire.QueueRef) wire.Request {
 	r := &wire.SendMessageBatchRequest{QueueRef: ref}
-	for i := range c.random.between(1, c.world.plan.work.batch) {
+	for i := range c.random.Between(1, c.world.plan.work.batch) {
 		e := wire.SendMessageBatchEntry{ID: fmt.Sprintf("e%d", i), NewMessage: c.newMessage(ref.Name)}
-		if c.random.chance(3) && !wire.IsFIFO(ref.Name) { // else the whole batch would be refused, and never come to a node
+		if c.random.Chance(3) && !wire.IsFIFO(ref.Name) { // else the whole batch would be refused, and never come to a node
 			e.MessageBody += "\x01" // no such character is allowed
 		}
 		r.Entries = append(r.Entries, e)

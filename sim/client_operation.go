@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -42,8 +43,8 @@ type hops struct{ request, answer, hangUp time.Duration }
 
 // drawHops has a random stream for each operation, so that others may come or go without changing it.
 func (w *World) drawHops(operation int) hops {
-	r := newNumberedRandom(w.plan.environment(), "hops", operation)
-	hop := func() time.Duration { return 50*time.Microsecond + r.spread(w.plan.work.hop) }
+	r := engine.NewNumberedRandom(w.plan.environment(), "hops", operation)
+	hop := func() time.Duration { return 50*time.Microsecond + r.Spread(w.plan.work.hop) }
 	return hops{request: hop(), answer: hop(), hangUp: hop()}
 }
 
@@ -68,7 +69,7 @@ func (op *operation) arrive() {
 	if p == nil || !p.acceptsClients() {
 		// The connection is refused: nothing happened, and the history leaves the operation out.
 		op.neverArrived = true
-		w.after(op.hops.answer, op.end)
+		w.After(op.hops.answer, op.end)
 		return
 	}
 	w.faults.seeCall(op)
@@ -85,7 +86,7 @@ func (op *operation) arrive() {
 		})
 	})
 	if op.ended && !op.loses(LoseHangUp) {
-		w.after(op.hops.hangUp, op.cancel)
+		w.After(op.hops.hangUp, op.cancel)
 	}
 }
 
@@ -101,7 +102,7 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		w.probe(serverRetry)
 		op.checkRetry(req)
 		first := *op // it may have taken effect, as if its client had given up
-		first.ID, first.ended, first.settled, first.settledAt = op.ID+serverRetries, true, true, w.now
+		first.ID, first.ended, first.settled, first.settledAt = op.ID+serverRetries, true, true, w.Now()
 		w.clients.history, op.Request, op.abandoned = append(w.clients.history, &first), req, false
 	}
 	op.result = b.daemon.Host.Execute(ctx, req)
@@ -116,10 +117,10 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 
 // checkRetry checks that a node retries only for an SDK that has attempts left, and that a long poll does not start its wait again.
 func (op *operation) checkRetry(retry wire.Request) {
-	w, waited := op.client.world, op.client.world.now-time.Duration(op.Call)
+	w, waited := op.client.world, op.client.world.Now()-time.Duration(op.Call)
 	switch {
 	case !op.client.isSDK() || op.step.Attempt >= mostAttempts:
-		w.violate(model.AtMostOnce, retry.Resource().Key(), "node %d retried operation %d, although its client would not have", op.node.id,
+		engine.Violate(model.AtMostOnce, retry.Resource().Key(), "node %d retried operation %d, although its client would not have", op.node.id,
 			model.OperationID(op.ID))
 	case longestWait(retry) > max(0, longestWait(op.Request)-waited):
 		w.unavailable(retry.Resource().Key(), nil,
@@ -153,19 +154,19 @@ func (op *operation) done() {
 		w.keys.checkResponse(op.node, op.Request, op.validKey, result)
 	}
 	w.record(Event{Kind: EventResponse, Node: op.node.id, Operation: op.ID, Text: errorCode(result.Err)})
-	w.trace.hash(kindResponse, uint64(op.node.id), digestResponse(result.Response, result.Err)^uint64(op.ID))
-	if w.trace.writing() {
-		w.trace.printf(uint64(op.node.id), "responds to operation %d at %d/%d.%d: %s", op.ID, result.At.Shard,
+	w.Trace.Hash(engine.KindResponse, uint64(op.node.id), digestResponse(result.Response, result.Err)^uint64(op.ID))
+	if w.Trace.Writing() {
+		w.Trace.Printf(uint64(op.node.id), "responds to operation %d at %d/%d.%d: %s", op.ID, result.At.Shard,
 			result.At.Index, result.At.Sub, describe(op.Request, result.Response, result.Err))
 	}
 	if !op.loses(LoseResponse) {
-		w.after(op.hops.answer, func() { op.respond(result) })
+		w.After(op.hops.answer, func() { op.respond(result) })
 	}
 }
 
 func (op *operation) forget() {
 	w := op.client.world
-	op.settled, op.settledAt = true, w.now
+	op.settled, op.settledAt = true, w.Now()
 	w.clients.inFlight[op.node.id-1] = slices.DeleteFunc(w.clients.inFlight[op.node.id-1], func(other *operation) bool { return other == op })
 }
 
@@ -184,7 +185,7 @@ func (op *operation) respond(result node.Result) {
 		op.barred = strings.Contains(result.Err.Text, "low on disk space") || strings.Contains(result.Err.Text, fullOutboxText)
 	default:
 		op.Unknown = false
-		op.Return = int64(w.now)
+		op.Return = int64(w.Now())
 		op.Response, op.Err, op.barred = result.Response, result.Err, isBarred(result)
 		if result.At != (node.Position{}) {
 			at := modelPosition(result.At)
@@ -205,9 +206,9 @@ func (op *operation) giveUp() {
 		return
 	}
 	w := op.client.world
-	w.trace.printf(0, "client %d times out on operation %d", op.Client, op.ID)
+	w.Trace.Printf(0, "client %d times out on operation %d", op.Client, op.ID)
 	if op.hangUp != nil && !op.settled && !op.loses(LoseHangUp) {
-		w.after(op.hops.hangUp, op.cancel)
+		w.After(op.hops.hangUp, op.cancel)
 	}
 	op.end()
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -16,28 +17,28 @@ type recreatePlan struct {
 const recreateEvery = 50 * time.Millisecond
 
 // drawRecreate puts the period into the first third of some runs.
-func (p *Plan) drawRecreate(r random) {
-	if !r.chance(25) || p.idle.expiring {
+func (p *Plan) drawRecreate(r engine.Random) {
+	if !r.Chance(25) || p.idle.expiring {
 		return
 	}
-	from := r.duration(2*time.Second, 3*time.Second)
-	if r.chance(50) {
+	from := r.Duration(2*time.Second, 3*time.Second)
+	if r.Chance(50) {
 		p.cluster.limits.DeletedQueueWindow = 0 // else few creations would succeed
 	}
-	p.recreate = recreatePlan{from: from, until: from + r.duration(time.Second, 2*time.Second), queue: oneOf(r, p.work.queues...)}
+	p.recreate = recreatePlan{from: from, until: from + r.Duration(time.Second, 2*time.Second), queue: oneOf(r, p.work.queues...)}
 }
 
 func (w *World) isRecreating() bool {
-	return w.now >= w.plan.recreate.from && w.now < w.plan.recreate.until
+	return w.Now() >= w.plan.recreate.from && w.Now() < w.plan.recreate.until
 }
 
 func (c *client) recreateStep() {
 	name := c.world.plan.recreate.queue
 	ref := wire.QueueRef{QueueURL: name, Name: name}
-	goOn := func() { c.wait(recreateEvery-c.world.now%recreateEvery, c.nextCall) }
+	goOn := func() { c.wait(recreateEvery-c.world.Now()%recreateEvery, c.nextCall) }
 	switch n := c.random.IntN(100); {
 	case c.id%2 == 1:
-		c.call(&wire.ReceiveMessageRequest{QueueRef: ref, WaitTimeSeconds: wire.Int(int32(c.random.between(1, 3)))}, goOn)
+		c.call(&wire.ReceiveMessageRequest{QueueRef: ref, WaitTimeSeconds: wire.Int(int32(c.random.Between(1, 3)))}, goOn)
 	case n < 35:
 		c.call(&wire.DeleteQueueRequest{QueueRef: ref}, func() { c.createAgain(name, goOn) })
 	case n < 80:

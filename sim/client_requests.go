@@ -54,10 +54,10 @@ func (c *client) drawRequest(a action) wire.Request {
 	switch a {
 	case actCreate:
 		r := &wire.CreateQueueRequest{QueueName: name, Attributes: c.creation(name, c.attributes(name, false))}
-		if c.random.chance(70) { // it is refused while the dead-letter queue does not exist
+		if c.random.Chance(70) { // it is refused while the dead-letter queue does not exist
 			r.Attributes = r.Attributes.Without(wire.AttrRedrivePolicy)
 		}
-		if c.random.chance(30) {
+		if c.random.Chance(30) {
 			r.Tags = wire.Pairs{{Name: "key-1", Value: "new"}}
 		}
 		return r
@@ -71,7 +71,7 @@ func (c *client) drawRequest(a action) wire.Request {
 		return &wire.GetQueueAttributesRequest{QueueRef: ref, AttributeNames: []string{"All"}}
 	case actPeek:
 		r := &wire.PeekRequest{QueueRef: ref, MaxResults: wire.Int(int32(oneOf(c.random, 1, 5, wire.MaxPeekResults)))}
-		if c.random.chance(30) {
+		if c.random.Chance(30) {
 			r.After = uint64(c.random.IntN(30))
 		}
 		return r
@@ -95,7 +95,7 @@ func (c *client) drawRequest(a action) wire.Request {
 		return c.cancelTask()
 	case actTasks:
 		return &wire.ListMessageMoveTasksRequest{
-			SourceARN: arnOf(name), Source: name, MaxResults: wire.Int(int32(c.random.between(1, wire.MaxMoveTaskResults))),
+			SourceARN: arnOf(name), Source: name, MaxResults: wire.Int(int32(c.random.Between(1, wire.MaxMoveTaskResults))),
 		}
 	default:
 		return c.withHandles(a)
@@ -110,13 +110,13 @@ func (c *client) queueName() string {
 
 func (c *client) listing() wire.Request {
 	r := &wire.ListQueuesRequest{}
-	if c.random.chance(30) {
+	if c.random.Chance(30) {
 		r.QueueNamePrefix = oneOf(c.random, "q", "q1", "q0.", "z")
 	}
-	if c.random.chance(40) {
-		r.MaxResults = wire.Int(int32(c.random.between(1, 3)))
+	if c.random.Chance(40) {
+		r.MaxResults = wire.Int(int32(c.random.Between(1, 3)))
 	}
-	if c.random.chance(20) {
+	if c.random.Chance(20) {
 		r.NextToken = c.queueName() // the front end makes tokens of names, and names of tokens
 		r.After = r.NextToken
 	}
@@ -125,10 +125,10 @@ func (c *client) listing() wire.Request {
 
 func (c *client) sources(ref wire.QueueRef) wire.Request {
 	r := &wire.ListDeadLetterSourceQueuesRequest{QueueRef: ref}
-	if c.random.chance(40) {
-		r.MaxResults = wire.Int(int32(c.random.between(1, 3)))
+	if c.random.Chance(40) {
+		r.MaxResults = wire.Int(int32(c.random.Between(1, 3)))
 	}
-	if c.random.chance(20) {
+	if c.random.Chance(20) {
 		r.NextToken = c.queueName()
 		r.After = r.NextToken
 	}
@@ -141,10 +141,10 @@ func (c *client) receive(ref wire.QueueRef, long bool) wire.Request {
 		r.WaitTimeSeconds = wire.Int(0)
 		return r
 	}
-	if c.random.chance(60) {
-		r.MaxNumberOfMessages = wire.Int(int32(c.random.between(1, 10)))
+	if c.random.Chance(60) {
+		r.MaxNumberOfMessages = wire.Int(int32(c.random.Between(1, 10)))
 	}
-	if c.random.chance(40) {
+	if c.random.Chance(40) {
 		r.VisibilityTimeout = wire.Int([]int32{0, 1, 1, 2, 3, 6}[c.random.IntN(6)])
 	}
 	if c.chanceBeforeIdle(10) {
@@ -153,10 +153,10 @@ func (c *client) receive(ref wire.QueueRef, long bool) wire.Request {
 	switch {
 	case long:
 		r.WaitTimeSeconds = wire.Int(c.world.waitBeforeSolo([]int32{1, 1, 2, 3, 5, 20}[c.random.IntN(6)]))
-	case c.random.chance(80):
+	case c.random.Chance(80):
 		r.WaitTimeSeconds = wire.Int(0)
 	}
-	if c.random.chance(c.world.plan.work.repeated) {
+	if c.random.Chance(c.world.plan.work.repeated) {
 		r.ReceiveRequestAttemptID = c.attempts[ref.Name] // repeats the last receive, if there was one
 	}
 	return r
@@ -197,7 +197,7 @@ func (c *client) withHandles(a action) wire.Request {
 // one would be hidden beyond the end of the run.
 func (c *client) timeout(d knownDelivery) int32 {
 	timeouts := []int32{0, 0, 1, 2, 3, 4, 7, 43200}
-	if c.world.now-d.at < 3*time.Second {
+	if c.world.Now()-d.at < 3*time.Second {
 		timeouts = timeouts[:len(timeouts)-1]
 	}
 	return timeouts[c.random.IntN(len(timeouts))]
@@ -207,21 +207,21 @@ func (c *client) timeout(d knownDelivery) int32 {
 // client, or one with the name of another queue.
 func (c *client) delivery() (knownDelivery, bool) {
 	pool := c.own
-	if len(pool) == 0 || c.random.chance(c.world.plan.work.foreign) {
+	if len(pool) == 0 || c.random.Chance(c.world.plan.work.foreign) {
 		pool = c.world.clients.deliveries
 	}
 	if len(pool) == 0 {
 		return knownDelivery{}, false
 	}
 	i := len(pool) - 1
-	if c.random.chance(40) {
+	if c.random.Chance(40) {
 		i = c.random.IntN(len(pool))
 	}
 	d := pool[i]
-	if c.random.chance(3) {
+	if c.random.Chance(3) {
 		d.queue = c.queueName()
 	}
-	if c.random.chance(1) {
+	if c.random.Chance(1) {
 		d.handle = "bm90IGEgaGFuZGxl"
 	}
 	return d, true
@@ -230,14 +230,14 @@ func (c *client) delivery() (knownDelivery, bool) {
 // deliveries are up to ten of one queue, beginning with the given one. A third of the batches has a message twice.
 func (c *client) deliveries(first knownDelivery) []knownDelivery {
 	list := []knownDelivery{first}
-	for range c.random.between(0, c.world.plan.work.batch-1) {
+	for range c.random.Between(0, c.world.plan.work.batch-1) {
 		d, ok := c.delivery()
 		same := func(other knownDelivery) bool { return other.handle == d.handle }
 		if ok && d.queue == first.queue && !slices.ContainsFunc(list, same) {
 			list = append(list, d)
 		}
 	}
-	if c.random.chance(33) {
+	if c.random.Chance(33) {
 		list = c.repeated(list)
 	}
 	return list

@@ -28,7 +28,7 @@ func (c *client) attributes(queue string, some bool) wire.Pairs {
 		if s.name == wire.AttrMessageRetentionPeriod && c.world.isPiling() {
 			continue
 		}
-		if c.random.chance(30) || some && i == len(settings)-1 && len(pairs) == 0 {
+		if c.random.Chance(30) || some && i == len(settings)-1 && len(pairs) == 0 {
 			pairs = pairs.With(s.name, strconv.Itoa(s.values[c.random.IntN(len(s.values))]))
 		}
 	}
@@ -40,13 +40,13 @@ func (c *client) attributes(queue string, some bool) wire.Pairs {
 
 // withDedup adds rules of deduplication to some settings.
 func (c *client) withDedup(pairs wire.Pairs) wire.Pairs {
-	if c.random.chance(30) {
+	if c.random.Chance(30) {
 		pairs = pairs.With(wire.AttrContentBasedDedup, oneOf(c.random, "true", "true", "false"))
 	}
-	if c.random.chance(30) {
+	if c.random.Chance(30) {
 		pairs = pairs.With(wire.AttrDedupScope, oneOf(c.random, "queue", "messageGroup"))
 	}
-	if c.random.chance(10) {
+	if c.random.Chance(10) {
 		pairs = pairs.With(wire.AttrFIFOThroughputLimit, oneOf(c.random, "perQueue", "perMessageGroupId"))
 	}
 	return pairs
@@ -67,20 +67,20 @@ func (c *client) creation(queue string, pairs wire.Pairs) wire.Pairs {
 // withRedrive adds a redrive policy to some settings. It may name any queue, this one too, or one that never exists. Sometimes it
 // adds a redrive allow policy instead.
 func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
-	if !c.random.chance(c.world.plan.work.redriven) && !c.world.deletesTargets(beforeIdle) {
+	if !c.random.Chance(c.world.plan.work.redriven) && !c.world.deletesTargets(beforeIdle) {
 		return pairs
 	}
-	if c.random.chance(20) {
+	if c.random.Chance(20) {
 		return pairs.With(wire.AttrRedriveAllowPolicy, c.allowPolicy())
 	}
-	target, most := c.queueName(), c.random.between(1, 3)
+	target, most := c.queueName(), c.random.Between(1, 3)
 	if target == queue || wire.IsFIFO(target) != wire.IsFIFO(queue) {
 		target = c.queueName() // most policies should be possible
 	}
-	if c.random.chance(20) {
+	if c.random.Chance(20) {
 		target = c.neverCreated(queue)
 	}
-	if c.world.isBeforeIdle() && c.random.chance(50) {
+	if c.world.isBeforeIdle() && c.random.Chance(50) {
 		if other := c.elsewhere(queue); other != "" {
 			target, most = other, 1
 		}
@@ -134,7 +134,7 @@ func arnOf(queue string) string { return wire.QueueARN(region, account, queue) }
 
 // chanceBeforeIdle is true in percent of cases, but only before the idle period of a run.
 func (c *client) chanceBeforeIdle(percent int) bool {
-	return c.world.now < c.world.plan.idle.from && c.random.chance(percent)
+	return c.world.Now() < c.world.plan.idle.from && c.random.Chance(percent)
 }
 
 // firstSettings are the attributes that a queue starts a run with: timeouts that pass within the run.
@@ -143,8 +143,8 @@ func (c *client) firstSettings(queue string) wire.Pairs {
 	if wire.IsFIFO(queue) {
 		pairs = c.withDedup(pairs)
 	}
-	pairs = pairs.With(wire.AttrVisibilityTimeout, strconv.Itoa(c.random.between(1, 4)))
-	if !c.world.isPiling() && (c.random.chance(25) || c.chanceBeforeIdle(60)) {
+	pairs = pairs.With(wire.AttrVisibilityTimeout, strconv.Itoa(c.random.Between(1, 4)))
+	if !c.world.isPiling() && (c.random.Chance(25) || c.chanceBeforeIdle(60)) {
 		pairs = pairs.With(wire.AttrMessageRetentionPeriod, "60")
 	}
 	return c.creation(queue, pairs)
@@ -153,7 +153,7 @@ func (c *client) firstSettings(queue string) wire.Pairs {
 // labelRequest draws a request about tags or permissions.
 func (c *client) labelRequest(a action, ref wire.QueueRef) wire.Request {
 	keys := wire.Names{"key-0", "key-1", "key-2"}[c.random.IntN(3):]
-	keys = keys[:c.random.between(1, len(keys))]
+	keys = keys[:c.random.Between(1, len(keys))]
 	label := fmt.Sprintf("label-%d", c.random.IntN(3))
 	switch a {
 	case actTag:
@@ -177,10 +177,10 @@ func (c *client) labelRequest(a action, ref wire.QueueRef) wire.Request {
 
 // startTask draws a move task from a queue, mostly a dead-letter queue. Sometimes the client peeks first, to choose messages.
 func (c *client) startTask(source string) wire.Request {
-	if known := c.world.clients.deadLetterQueues; len(known) > 0 && c.random.chance(80) {
+	if known := c.world.clients.deadLetterQueues; len(known) > 0 && c.random.Chance(80) {
 		source = oneOf(c.random, known...)
 	}
-	if c.random.chance(40) {
+	if c.random.Chance(40) {
 		return &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: source, Name: source}, MaxResults: wire.Int(wire.MaxPeekResults)}
 	}
 	return c.taskFrom(source)
@@ -190,13 +190,13 @@ func (c *client) startTask(source string) wire.Request {
 func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	r := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(source), Source: source}
 	to := c.queueName()
-	if other := c.elsewhere(source); other != "" && c.random.chance(50) {
+	if other := c.elsewhere(source); other != "" && c.random.Chance(50) {
 		to = other
 	}
-	if c.random.chance(50) && to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
+	if c.random.Chance(50) && to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
 		r.DestinationARN, r.Destination = arnOf(to), to
 	}
-	if c.random.chance(50) {
+	if c.random.Chance(50) {
 		r.MaxNumberOfMessagesPerSecond = wire.Int(oneOf[int32](c.random, 1, 3, 20, wire.MaxMoveRate))
 	}
 	return r
@@ -209,7 +209,7 @@ func (c *client) cancelTask() wire.Request {
 		return nil
 	}
 	reference := known[len(known)-1]
-	if c.random.chance(30) {
+	if c.random.Chance(30) {
 		reference = known[c.random.IntN(len(known))]
 	}
 	return &wire.CancelMessageMoveTaskRequest{TaskHandle: reference}

@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -16,17 +17,17 @@ type soloPlan struct {
 }
 
 // drawSolo puts the solo period into the middle of a run, or into the second half of its idle period, where messages expire.
-func (p *Plan) drawSolo(r random) {
-	h := soloPlan{client: r.IntN(4), queue: oneOf(r, p.work.queues...), allShards: r.chance(50)}
-	length := r.duration(2*time.Second, 5*time.Second)
+func (p *Plan) drawSolo(r engine.Random) {
+	h := soloPlan{client: r.IntN(4), queue: oneOf(r, p.work.queues...), allShards: r.Chance(50)}
+	length := r.Duration(2*time.Second, 5*time.Second)
 	switch {
 	case p.idle.expiring, p.Profile == Placement: // whose splits move time on
 		return
 	case p.idle.until > 0:
 		h.from, h.until = max(p.idle.from, p.idle.until-retention/2), p.idle.until
 		p.cluster.limits.MaxInFlight = oneOf(r, 3, 20) // the client reaches this limit
-	case r.chance(30):
-		h.from = r.duration(p.Chaos/3, p.Chaos*2/3)
+	case r.Chance(30):
+		h.from = r.Duration(p.Chaos/3, p.Chaos*2/3)
 		h.until = h.from + length
 		p.Chaos += length
 	default:
@@ -35,7 +36,7 @@ func (p *Plan) drawSolo(r random) {
 	p.solo = h
 }
 
-func (w *World) isSolo() bool { return w.now >= w.plan.solo.from && w.now < w.plan.solo.until }
+func (w *World) isSolo() bool { return w.Now() >= w.plan.solo.from && w.Now() < w.plan.solo.until }
 
 // isSolo says that this client has the shard to itself now.
 func (c *client) isSolo() bool { return c.world.isSolo() && c.id == c.world.plan.solo.client }
@@ -48,17 +49,17 @@ func (w *World) disturbsSolo(req wire.Request) bool {
 
 // waitBeforeSolo shortens a long poll so that it ends before the solo period.
 func (w *World) waitBeforeSolo(seconds int32) int32 {
-	if w.now >= w.plan.solo.until {
+	if w.Now() >= w.plan.solo.until {
 		return seconds
 	}
-	return min(seconds, int32(max(0, w.plan.solo.from-w.now)/time.Second))
+	return min(seconds, int32(max(0, w.plan.solo.from-w.Now())/time.Second))
 }
 
 // goOnSolo receives until nothing is visible any more, and then now and then.
 func (c *client) goOnSolo() {
 	var op *operation
 	op = c.call(c.soloRequest(), func() {
-		rest := c.random.duration(10*time.Millisecond, 700*time.Millisecond)
+		rest := c.random.Duration(10*time.Millisecond, 700*time.Millisecond)
 		if op.hasMessages() {
 			rest = 0
 		}
@@ -76,17 +77,17 @@ func (op *operation) hasMessages() bool {
 func (c *client) soloRequest() wire.Request {
 	name, inLull := c.world.plan.solo.queue, c.world.plan.idle.until > 0
 	ref := wire.QueueRef{QueueURL: name, Name: name}
-	timeout := int32(c.random.between(1, 2))
+	timeout := int32(c.random.Between(1, 2))
 	if inLull {
 		timeout = beyondRetention
 	}
 	switch {
-	case inLull && c.random.chance(10):
+	case inLull && c.random.Chance(10):
 		short := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}}
 		return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: short}
-	case c.random.chance(15):
+	case c.random.Chance(15):
 		return &wire.GetQueueAttributesRequest{QueueRef: ref, AttributeNames: []string{"All"}}
-	case c.random.chance(15):
+	case c.random.Chance(15):
 		out := c.newMessage(name)
 		if !wire.IsFIFO(name) {
 			out.DelaySeconds = wire.Int(1)

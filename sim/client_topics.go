@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -32,15 +33,15 @@ const (
 const mostSubscribers = 10
 
 // drawTopics gives some runs topics. Deliveries move time on, so they would disturb the solo period and the end of an idle period.
-func (p *Plan) drawTopics(r random) {
-	if p.Profile == Lite || p.solo.until != 0 || p.idle.expiring || !r.chance(40) {
+func (p *Plan) drawTopics(r engine.Random) {
+	if p.Profile == Lite || p.solo.until != 0 || p.idle.expiring || !r.Chance(40) {
 		return
 	}
 	t := topicPlan{share: oneOf(r, 15, 30, 60)}
 	hasFIFO := slices.ContainsFunc(p.work.queues, wire.IsFIFO)
-	for i := range r.between(1, 3) {
+	for i := range r.Between(1, 3) {
 		name := fmt.Sprintf("t%d", i)
-		if r.chance(20) || hasFIFO && r.chance(70) {
+		if r.Chance(20) || hasFIFO && r.Chance(70) {
 			name += ".fifo"
 		}
 		t.names = append(t.names, name)
@@ -60,11 +61,11 @@ func topicRef(name string) wire.TopicRef {
 func (c *client) topicRequest() wire.Request {
 	plan := &c.world.plan.work.topics
 	ref := topicRef(oneOf(c.random, plan.names...))
-	switch a := topicAction(c.random.pick(plan.weights)); a {
+	switch a := topicAction(c.random.Pick(plan.weights)); a {
 	case actPublish:
 		return c.publish(ref, 1)
 	case actPublishBatch:
-		return c.publish(ref, c.random.between(2, c.world.plan.work.batch))
+		return c.publish(ref, c.random.Between(2, c.world.plan.work.batch))
 	case actSubscribe:
 		return c.subscribe(ref)
 	case actSetTopic:
@@ -97,7 +98,7 @@ func (c *client) createTopic(name string) wire.Request {
 	r := &wire.CreateTopicRequest{Name: name}
 	if wire.IsFIFO(name) {
 		r.Attributes = wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}
-		if c.random.chance(70) {
+		if c.random.Chance(70) {
 			r.Attributes = r.Attributes.With(wire.AttrContentBasedDedup, "true")
 		}
 	}
@@ -135,21 +136,21 @@ func (c *client) publish(ref wire.TopicRef, messages int) wire.Request {
 // publishedMessage draws a message with a unique body. One for a FIFO topic may have the deduplication ID of a recent one.
 func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 	m, work := c.plainMessage(), &c.world.plan.work
-	if c.random.chance(70) {
+	if c.random.Chance(70) {
 		color := wire.MessageAttribute{Name: "shade", DataType: "String", StringValue: oneOf(c.random, "red", "green", "grey")}
 		m.MessageAttributes = append(m.MessageAttributes, color)
 	}
-	if c.random.chance(2) { // too many for a raw delivery
+	if c.random.Chance(2) { // too many for a raw delivery
 		for i := range wire.MaxMessageAttributes {
 			m.MessageAttributes = append(m.MessageAttributes, wire.MessageAttribute{Name: fmt.Sprint("x", i), DataType: "Number", StringValue: "1"})
 		}
 	}
-	if fifo || c.random.chance(work.grouped) {
+	if fifo || c.random.Chance(work.grouped) {
 		m.MessageGroupID = fmt.Sprintf("g%d", c.random.IntN(work.groups))
 	}
-	if fifo && c.random.chance(work.repeated) {
-		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent-c.random.between(1, 5))
-	} else if fifo && c.random.chance(90) {
+	if fifo && c.random.Chance(work.repeated) {
+		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent-c.random.Between(1, 5))
+	} else if fifo && c.random.Chance(90) {
 		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 	}
 	return m
@@ -157,7 +158,7 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 
 // subscriber draws a queue to which a topic can deliver. It may not exist.
 func (c *client) subscriber(topic string) string {
-	if name := c.queueName(); !c.random.chance(10) && (wire.IsFIFO(topic) || !wire.IsFIFO(name)) {
+	if name := c.queueName(); !c.random.Chance(10) && (wire.IsFIFO(topic) || !wire.IsFIFO(name)) {
 		return name
 	}
 	return c.neverCreated("")
@@ -199,7 +200,7 @@ func (c *client) withSubscription(a topicAction) wire.Request {
 	switch {
 	case a == actUnsubscribe:
 		return &wire.UnsubscribeRequest{SubscriptionRef: ref}
-	case c.random.chance(15):
+	case c.random.Chance(15):
 		return &wire.GetSubscriptionAttributesRequest{SubscriptionRef: ref}
 	}
 	change := wire.SubscriptionChange{Attributes: wire.Pairs{c.subscriptionAttribute(ref.Name)}}

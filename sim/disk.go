@@ -10,6 +10,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of a disk: a sync takes the disk's latency, or up to a hundred times as long during a stall. A crash keeps all
@@ -83,7 +84,7 @@ func (s *store) Apply(b *disk.Batch) error {
 		s.process.noteDiskError(s.shard)
 		return err
 	}
-	s.process.trace(kindWrite, digest(b))
+	s.process.trace(engine.KindWrite, digest(b))
 	s.volume.makeVisible(s.volume.add(b))
 	return nil
 }
@@ -107,7 +108,7 @@ func (s *store) Sync(b *disk.Batch, done func(error)) {
 		p.after(0, func() { finish(err) })
 		return
 	}
-	p.trace(kindSync, digest(b))
+	p.trace(engine.KindSync, digest(b))
 	if v == p.state && b.Len() > 0 {
 		p.world.faults.seeSync(p, s.shard)
 	}
@@ -121,7 +122,7 @@ func (s *store) Sync(b *disk.Batch, done func(error)) {
 			return
 		}
 		v.makeDurable(number)
-		p.trace(kindSynced, number)
+		p.trace(engine.KindSynced, number)
 		finish(nil)
 	})
 }
@@ -129,7 +130,7 @@ func (s *store) Sync(b *disk.Batch, done func(error)) {
 // usable returns the error of a failed disk. It reports a replica that goes on after its node has crashed.
 func (s *store) usable() error {
 	if s.boot != s.process.boot || !s.process.alive {
-		s.volume.world.violate(model.NoSilentCorruption, "", "the %s was used after its node crashed", s.volume.name)
+		engine.Violate(model.NoSilentCorruption, "", "the %s was used after its node crashed", s.volume.name)
 		return disk.ErrIO
 	}
 	if err := s.volume.device.failing; err != nil {
@@ -191,13 +192,13 @@ func (v *volume) makeVisible(number uint64) {
 // delay draws how long a sync takes. Syncs of a volume complete in order.
 func (v *volume) delay() time.Duration {
 	w := v.world
-	took := v.device.latency/4 + w.random.disk.spread(v.device.latency)
-	if v.device.stalledUntil > w.now {
-		took = min(100*took, v.device.stalledUntil-w.now+took)
-		v.slowUntil = max(v.syncedAt, w.now+took)
+	took := v.device.latency/4 + w.random.disk.Spread(v.device.latency)
+	if v.device.stalledUntil > w.Now() {
+		took = min(100*took, v.device.stalledUntil-w.Now()+took)
+		v.slowUntil = max(v.syncedAt, w.Now()+took)
 	}
-	v.syncedAt = max(v.syncedAt, w.now+took)
-	return v.syncedAt - w.now
+	v.syncedAt = max(v.syncedAt, w.Now()+took)
+	return v.syncedAt - w.Now()
 }
 
 // makeDurable makes the writes up to number durable.
@@ -219,17 +220,17 @@ func (v *volume) crash() {
 	case 0:
 		keep = len(v.pending)
 	case 1:
-		keep = r.between(0, len(v.pending))
+		keep = r.Between(0, len(v.pending))
 	}
 	lost := v.lastVisible > 0 && keep < len(v.pending) && v.lastVisible >= v.pending[keep].number
 	if keep > 0 {
 		v.makeDurable(v.pending[keep-1].number)
 	}
-	v.world.trace.hash(kindCrash, 0, uint64(keep)<<32|uint64(len(v.pending)))
+	v.world.Trace.Hash(engine.KindCrash, 0, uint64(keep)<<32|uint64(len(v.pending)))
 	if n := len(v.pending); n > 0 {
-		v.world.trace.printf(0, "%s loses %d unsynced writes", v.name, n)
+		v.world.Trace.Printf(0, "%s loses %d unsynced writes", v.name, n)
 	}
-	v.visible, v.pending, v.lastVisible, v.syncedAt = v.durable.Clone(), v.pending[:0], v.lastWrite, v.world.now
+	v.visible, v.pending, v.lastVisible, v.syncedAt = v.durable.Clone(), v.pending[:0], v.lastWrite, v.world.Now()
 	if v.mirror != nil {
 		v.mirror.restart(v.visible, lost)
 	}

@@ -10,6 +10,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/sim/internal/engine"
 )
 
 // pebbleMirror keeps the content of a volume on real Pebble over a memory file system. Timing and what a crash keeps
@@ -33,7 +34,7 @@ func newPebbleMirror(w *World, name string, role pebbledisk.Role) *pebbleMirror 
 // must ends the run if Pebble returns an error: this file system never fails.
 func (m *pebbleMirror) must(err error) {
 	if err != nil {
-		m.world.violate(model.NoSilentCorruption, "", "Pebble, %s: %v", m.name, err)
+		engine.Violate(model.NoSilentCorruption, "", "Pebble, %s: %v", m.name, err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node/disk"
 	"sqsd/node/disk/disktest"
+	"sqsd/sim/internal/engine"
 )
 
 func TestStoresKeepTheContract(t *testing.T) {
@@ -23,7 +24,7 @@ func TestStoresKeepTheContract(t *testing.T) {
 					t.Cleanup(p.close)
 					return disktest.Opened{
 						Store:     &store{volume: p.state, process: p, boot: 1},
-						RunEvents: func() { w.until(w.now+time.Minute, nil) },
+						RunEvents: func() { w.Until(w.Now()+time.Minute, nil) },
 					}
 				})
 			})
@@ -56,7 +57,7 @@ func TestACrashKeepsAPrefixNoShorterThanTheLastSync(t *testing.T) {
 			} else if err := s.Apply(&b); err != nil {
 				t.Fatal(err)
 			}
-			w.until(w.now+100*time.Microsecond, nil)
+			w.Until(w.Now()+100*time.Microsecond, nil)
 		}
 		p.crash("test")
 		p.boot, p.alive = 2, true
@@ -108,7 +109,7 @@ func TestAStoreIsNotUsedAfterACrash(t *testing.T) {
 	_, p := bootless(quietPlan(1, 1))
 	s := &store{volume: p.state, process: p, boot: 1}
 	p.crash("test")
-	if breaks(func() { _ = s.Apply(new(disk.Batch)) }) == nil {
+	if engine.Catch(func() { _ = s.Apply(new(disk.Batch)) }) == nil {
 		t.Error("a write after a crash is not noticed")
 	}
 }
@@ -121,7 +122,7 @@ func TestAFailedDeviceAcknowledgesNothingMore(t *testing.T) {
 	sync()
 	p.device.fail(disk.ErrNoSpace, 0)
 	sync()
-	w.until(time.Second, nil)
+	w.Until(time.Second, nil)
 	for _, err := range results {
 		if !errors.Is(err, disk.ErrNoSpace) {
 			t.Errorf("sync returns %v, want no space", err)

@@ -34,7 +34,7 @@ func TestReadsAndWritesTakeTheirPrice(t *testing.T) {
 		{"nothing", func() {}, 0},
 	} {
 		p.work(m, c.do)
-		if got, want := m.busyUntil-p.world.now, 10*c.takes; got != want {
+		if got, want := m.busyUntil-p.world.Now(), 10*c.takes; got != want {
 			t.Errorf("%s takes %v, want %v", c.what, got, want)
 		}
 	}
@@ -51,7 +51,7 @@ func TestACallWaitsUntilItsShardIsFree(t *testing.T) {
 	takes := func() time.Duration { op := s.call(t, send); return time.Duration(op.Return - op.Call) }
 	alone := takes()
 	m := s.processes[0].members[0]
-	m.busyUntil = s.now + time.Second
+	m.busyUntil = s.Now() + time.Second
 	if got := takes(); got < time.Second || got > time.Second+2*alone {
 		t.Errorf("a send takes %v while its shard is busy for a second, and %v else", got, alone)
 	}

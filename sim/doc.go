@@ -56,10 +56,7 @@
 // The prefix of a file name is its component. Each file that injects faults begins with its fault model. In reading order:
 //
 //	run.go              the phases of a run
-//	run_seed.go         random streams, one per purpose
-//	run_events.go       the event queue
 //	run_groups.go       the raft groups of a run: its shards and the control group
-//	run_trace.go        the trace hash and the trace text
 //	run_record.go       structured events, for package explain
 //	run_responses.go    requests and responses as text and as hashes
 //	run_probes.go       coverage probes

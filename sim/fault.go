@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model: each run enables a random subset of the fault kinds, with random weights, and draws faults from it at random
@@ -99,7 +101,7 @@ func FaultDescription(name string) string {
 type faults struct {
 	world  *World
 	plan   faultPlan
-	random random
+	random engine.Random
 	triggers
 	coincidences   coincidences
 	events         []FaultEvent // of the plan's script that are left
@@ -116,8 +118,8 @@ type faults struct {
 }
 
 func newFaults(w *World) *faults {
-	f := &faults{world: w, plan: w.plan.faults, random: newRandom(w.plan.environment(), "faults")}
-	f.triggers.random = newRandom(w.plan.environment(), "ambushes")
+	f := &faults{world: w, plan: w.plan.faults, random: engine.NewRandom(w.plan.environment(), "faults")}
+	f.triggers.random = engine.NewRandom(w.plan.environment(), "ambushes")
 	if w.plan.Script != nil {
 		f.events = w.plan.Script.Faults
 	}
@@ -148,11 +150,11 @@ func (p *Plan) adminSteps() []FaultEvent {
 
 // next draws a fault after a while, and so on.
 func (f *faults) next() {
-	kind := f.random.pick(f.plan.weights)
+	kind := f.random.Pick(f.plan.weights)
 	if kind < 0 {
 		return
 	}
-	f.at(f.world.now+f.random.spread(f.plan.every), func() {
+	f.at(f.world.Now()+f.random.Spread(f.plan.every), func() {
 		if e := f.decide(faultKinds[kind]); (e.Node != 0 || e.Kind.everyone) && !f.world.isFaultFree() {
 			f.injectOrDefer(e)
 		}
@@ -167,7 +169,7 @@ func (f *faults) play() {
 	}
 	e := f.events[0]
 	f.events = f.events[1:]
-	f.at(max(e.At, f.world.now), func() {
+	f.at(max(e.At, f.world.Now()), func() {
 		f.inject(e)
 		f.play()
 	})
@@ -175,7 +177,7 @@ func (f *faults) play() {
 
 // at runs something at an instant, before everything else that happens then, unless all faults have ended.
 func (f *faults) at(at time.Duration, run func()) {
-	f.world.first(at, 0, func() {
+	f.world.First(at, 0, func() {
 		if !f.stopped {
 			run()
 		}
@@ -188,9 +190,9 @@ func (f *faults) inject(e FaultEvent) {
 	if f.rolledBack != nil {
 		return
 	}
-	e.At = w.now
+	e.At = w.Now()
 	f.script = append(f.script, e)
-	w.trace.hash(kindFault, uint64(e.Node), uint64(e.Kind.number()))
+	w.Trace.Hash(engine.KindFault, uint64(e.Node), uint64(e.Kind.number()))
 	e.Kind.inject(f, e)
 	w.causes.update()
 	w.observeActivities()
@@ -200,8 +202,8 @@ func (f *faults) inject(e FaultEvent) {
 func (f *faults) happens(e FaultEvent) {
 	w := f.world
 	w.probe(e.Kind.probe())
-	w.trace.printf(uint64(e.Node), "%s", e.line())
-	w.record(Event{Kind: EventFault, Node: e.Node, Text: e.Kind.name, Step: e.line(), Until: w.now + e.Duration})
+	w.Trace.Printf(uint64(e.Node), "%s", e.line())
+	w.record(Event{Kind: EventFault, Node: e.Node, Text: e.Kind.name, Step: e.line(), Until: w.Now() + e.Duration})
 }
 
 // happensOnce is happens for a fault that strikes several times: only the first one counts.
@@ -219,7 +221,7 @@ func (f *faults) victim(e FaultEvent) *process { return f.world.processes[e.Node
 
 // heal ends all faults of some nodes and of the links between them. From now on none begins.
 func (f *faults) heal(nodes func(i int) bool) {
-	w, r := f.world, newRandom(f.world.plan.environment(), "heal")
+	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "heal")
 	f.stopped, f.wrongClock, f.rolledBack = true, nil, nil
 	f.partitions++
 	w.network.heal(nodes)
@@ -227,7 +229,7 @@ func (f *faults) heal(nodes func(i int) bool) {
 	for i, p := range w.processes {
 		p.staysFaulty = !nodes(i)
 		if nodes(i) {
-			f.healNode(p, r.duration(-w.plan.clock.skew/2, w.plan.clock.skew/2))
+			f.healNode(p, r.Duration(-w.plan.clock.skew/2, w.plan.clock.skew/2))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of clocks: wall clocks jump and drift within bounds. A wall clock may stop for a while and then be corrected. One clock at a
@@ -27,7 +28,7 @@ var faultJump = &faultKind{
 	fields: []string{"skew"},
 	draw: func(f *faults, e *FaultEvent) {
 		skew := f.world.plan.clock.skew
-		e.Duration, e.Skew = 0, f.random.duration(-skew, skew)
+		e.Duration, e.Skew = 0, f.random.Duration(-skew, skew)
 	},
 	check: func(e *FaultEvent, p *Plan) error { return e.checkSkew(e.Skew, p) },
 	inject: func(f *faults, e FaultEvent) {
@@ -51,7 +52,7 @@ var faultDrift = &faultKind{
 	fields: []string{"ppm"},
 	draw: func(f *faults, e *FaultEvent) {
 		drift := f.world.plan.clock.drift
-		e.Duration, e.Drift = 0, f.random.between(-drift, drift)
+		e.Duration, e.Drift = 0, f.random.Between(-drift, drift)
 	},
 	check: func(e *FaultEvent, p *Plan) error {
 		if abs(e.Drift) > p.clock.drift {
@@ -71,10 +72,10 @@ var faultBadClock = &faultKind{
 	draw: func(f *faults, e *FaultEvent) {
 		r, clock := f.random, &f.world.plan.clock
 		e.Duration *= 3
-		e.Skew = oneOf(r, r.duration(2, 5)*clock.maxSkew, r.duration(2, 5)*clock.maxSkew, r.duration(1, 20)*time.Minute, time.Hour,
-			r.duration(time.Hour, 3*24*time.Hour), r.duration(3*24*time.Hour, maxWrongClock))
-		e.SkewAfter = r.duration(-clock.skew, clock.skew)
-		if r.chance(50) {
+		e.Skew = oneOf(r, r.Duration(2, 5)*clock.maxSkew, r.Duration(2, 5)*clock.maxSkew, r.Duration(1, 20)*time.Minute, time.Hour,
+			r.Duration(time.Hour, 3*24*time.Hour), r.Duration(3*24*time.Hour, maxWrongClock))
+		e.SkewAfter = r.Duration(-clock.skew, clock.skew)
+		if r.Chance(50) {
 			e.Skew = -e.Skew
 		}
 	},
@@ -104,7 +105,7 @@ var faultFreeze = &faultKind{
 	name: "freeze", about: "the wall clock stops, then is corrected",
 	fields: []string{"for"},
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration = f.random.duration(0, f.world.plan.clock.maxSkew-f.world.plan.clock.skew)
+		e.Duration = f.random.Duration(0, f.world.plan.clock.maxSkew-f.world.plan.clock.skew)
 	},
 	check: func(e *FaultEvent, p *Plan) error {
 		if e.Duration+p.clock.skew > p.clock.maxSkew {
@@ -120,7 +121,7 @@ var faultFreeze = &faultKind{
 		f.happens(e)
 		f.longestFreeze = max(f.longestFreeze, e.Duration)
 		p.hardware.freeze()
-		f.world.after(e.Duration, p.hardware.thaw)
+		f.world.After(e.Duration, p.hardware.thaw)
 	},
 }
 
@@ -128,7 +129,7 @@ var faultStuck = &faultKind{
 	name: "stuck", about: "the wall clock stops until it is too skewed for the node to lead",
 	fields: []string{"for"}, betweenNodes: true, needsConnectivity: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration = f.random.duration(1, 5)*f.world.plan.clock.maxSkew + f.random.duration(0, time.Second)
+		e.Duration = f.random.Duration(1, 5)*f.world.plan.clock.maxSkew + f.random.Duration(0, time.Second)
 	},
 	check: func(_ *FaultEvent, p *Plan) error { return checkMajority(p) },
 	inject: func(f *faults, e FaultEvent) {
@@ -169,15 +170,15 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	if f.hadWrongClock && w.plan.cluster.nodes < outvotesOneClock && slices.ContainsFunc(w.cluster(), isStarting) {
 		return false
 	}
-	if f.wrongClock != nil || w.formedAt == 0 || w.now < w.formedAt+remeasured*w.plan.cluster.tick {
+	if f.wrongClock != nil || w.formedAt == 0 || w.Now() < w.formedAt+remeasured*w.plan.cluster.tick {
 		return false
 	}
 	f.wrongClock, f.hadWrongClock = p, true
-	f.watchLeaders(p, f.world.now)
-	f.world.after(lasts, func() {
+	f.watchLeaders(p, f.world.Now())
+	f.world.After(lasts, func() {
 		if f.wrongClock == p {
 			right()
-			f.world.after(remeasured*w.plan.cluster.tick+w.plan.clock.maxSkew, func() { // a reading may be in transit for maxSkew
+			f.world.After(remeasured*w.plan.cluster.tick+w.plan.clock.maxSkew, func() { // a reading may be in transit for maxSkew
 				if f.wrongClock == p {
 					f.wrongClock = nil
 				}
@@ -193,11 +194,11 @@ func (f *faults) forceElection(lasts time.Duration) {
 	anyFault := w.plan.cluster.nodes >= outvotesOneClock
 	leader := w.anyLeader(r)
 	switch {
-	case r.chance(30) && (anyFault || w.plan.link.loss == 0): // otherwise it may read only one other clock after its restart
-		f.injectAfter(r.duration(0, lasts/2), FaultEvent{Kind: faultClockRestart, Node: f.wrongClock.id, Duration: r.duration(0, lasts/2)})
+	case r.Chance(30) && (anyFault || w.plan.link.loss == 0): // otherwise it may read only one other clock after its restart
+		f.injectAfter(r.Duration(0, lasts/2), FaultEvent{Kind: faultClockRestart, Node: f.wrongClock.id, Duration: r.Duration(0, lasts/2)})
 	case anyFault && leader != 0:
 		kind := oneOf(r, faultCrash, faultIsolate, faultPause)
-		f.injectAfter(r.duration(0, lasts/2), FaultEvent{Kind: kind, Node: leader, Duration: f.drawTimeouts(1, 4)})
+		f.injectAfter(r.Duration(0, lasts/2), FaultEvent{Kind: kind, Node: leader, Duration: f.drawTimeouts(1, 4)})
 	default:
 		f.pauseLeader(lasts)
 	}
@@ -210,15 +211,15 @@ const leaderless = 8 * time.Second
 func (f *faults) watchLeaders(p *process, led time.Duration) {
 	w := f.world
 	slow := w.plan.link.loss > 5 || w.plan.link.bandwidth > 0
-	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.device.stalledUntil > w.now })
+	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.device.stalledUntil > w.Now() })
 	disconnected := slices.ContainsFunc(f.script, func(e FaultEvent) bool { return e.Kind.disconnects })
 	if stalled || slow || disconnected || w.led() {
-		led = w.now
+		led = w.Now()
 	}
-	if w.now-led > leaderless {
-		w.violate(model.Live, "", "a shard had no leader for %v, although only the clock of node %d is skewed", leaderless, p.id)
+	if w.Now()-led > leaderless {
+		engine.Violate(model.Live, "", "a shard had no leader for %v, although only the clock of node %d is skewed", leaderless, p.id)
 	}
-	w.after(100*time.Millisecond, func() {
+	w.After(100*time.Millisecond, func() {
 		if f.wrongClock == p {
 			f.watchLeaders(p, led)
 		}

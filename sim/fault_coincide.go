@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -23,31 +24,31 @@ type coincidences struct {
 }
 
 // drawCoincidence draws the group. It favors the activities that few plans allow.
-func (p *Plan) drawCoincidence(r random) {
-	if p.solo.until != 0 || !r.chance(8) && (p.cluster.later == 0 || !r.chance(12)) {
+func (p *Plan) drawCoincidence(r engine.Random) {
+	if p.solo.until != 0 || !r.Chance(8) && (p.cluster.later == 0 || !r.Chance(12)) {
 		return
 	}
 	c := &p.cluster
 	for a, possible := range [Activities]bool{
 		splitCopy: c.later > 0, rebalance: c.spares > 0, moveTask: p.work.redriven > 0, formatUpgrade: len(c.old) > 0,
 	} {
-		p.coinciding.set(Activity(a), possible && r.chance(85))
+		p.coinciding.set(Activity(a), possible && r.Chance(85))
 	}
 	for _, a := range []Activity{snapshot, bulkExpiry, purging, backingUp, importing, fullDisk, leaderTransfer, sleep} {
-		p.coinciding.set(a, r.chance(45))
+		p.coinciding.set(a, r.Chance(45))
 	}
-	p.coinciding.set(fanOut, len(p.work.topics.names) > 0 && r.chance(85))
+	p.coinciding.set(fanOut, len(p.work.topics.names) > 0 && r.Chance(85))
 }
 
 // seeActivity is called when an activity begins in a shard.
 func (f *faults) seeActivity(begun Activity, shard int) {
 	w, c := f.world, &f.coincidences
-	if w.plan.Script != nil || !w.plan.coinciding.has(begun) || f.stopped || w.isFaultFree() || w.now < f.exclusiveUntil ||
-		c.triggered[begun] == mostTriggers || w.now < c.latest[begun]+triggerPause {
+	if w.plan.Script != nil || !w.plan.coinciding.has(begun) || f.stopped || w.isFaultFree() || w.Now() < f.exclusiveUntil ||
+		c.triggered[begun] == mostTriggers || w.Now() < c.latest[begun]+triggerPause {
 		return
 	}
 	c.triggered[begun]++
-	c.latest[begun] = w.now
+	c.latest[begun] = w.Now()
 	for a := range Activities {
 		if w.plan.coinciding.has(a) && !w.activities[shard].current.has(a) {
 			f.startActivity(a, shard)
@@ -59,7 +60,7 @@ func (f *faults) seeActivity(begun Activity, shard int) {
 func (f *faults) startActivity(a Activity, shard int) {
 	w, r := f.world, f.triggers.random
 	leader, anyNode := w.lastLeader[shard], oneOf(r, w.cluster()...).id
-	lasts := r.duration(200*time.Millisecond, time.Second)
+	lasts := r.Duration(200*time.Millisecond, time.Second)
 	switch a {
 	case splitCopy:
 		if w.splits.wanted < w.plan.cluster.shards {
@@ -86,7 +87,7 @@ func (f *faults) startActivity(a Activity, shard int) {
 	case formatUpgrade:
 		f.upgradeAll()
 	case fullDisk:
-		f.begin(FaultEvent{Kind: faultLowSpace, Node: oneOf(r, leader, anyNode), Duration: lasts, Full: r.chance(50)})
+		f.begin(FaultEvent{Kind: faultLowSpace, Node: oneOf(r, leader, anyNode), Duration: lasts, Full: r.Chance(50)})
 	case leaderTransfer:
 		f.begin(FaultEvent{Kind: faultDrain, Node: leader, Duration: lasts})
 	}
@@ -123,7 +124,7 @@ type urgentRequest struct {
 // nextRequest returns an urgent request if there is one, and otherwise draws one.
 func (c *client) nextRequest() wire.Request {
 	all := c.world.clients
-	if topics := &c.world.plan.work.topics; len(all.urgent) == 0 && len(topics.names) > 0 && c.random.chance(topics.share) && !c.readsCounters {
+	if topics := &c.world.plan.work.topics; len(all.urgent) == 0 && len(topics.names) > 0 && c.random.Chance(topics.share) && !c.readsCounters {
 		return c.topicRequest()
 	}
 	if len(all.urgent) == 0 {

@@ -56,7 +56,7 @@ func TestActivitiesOverlapOnlyWithinAShard(t *testing.T) {
 	queues := inShards(2, "")
 	s := newScenario(t, 3, 2, 1<<20, 4096, queues...)
 	s.call(t, &wire.CreateQueueRequest{QueueName: queues[0]})
-	s.until(s.now+5*time.Second, nil)
+	s.Until(s.Now()+5*time.Second, nil)
 	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo(queues[0])})
 	if !s.activities[0].current.has(purging) || !s.activities[1].current.has(sleep) || len(overlaps(s.probes)) > 0 {
 		t.Errorf("the activities are %+v and the overlaps %v, want a purge in shard 0 and sleep in shard 1",

@@ -3,6 +3,8 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of the control plane: some runs force the paths that a healthy network and an idle CPU never take, such as timeouts between
@@ -23,7 +25,7 @@ var faultSlowTasks = &faultKind{
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
 		c := &f.victim(e).control
-		c.slowBy, c.slowUntil = e.Delay, f.world.now+e.Duration
+		c.slowBy, c.slowUntil = e.Delay, f.world.Now()+e.Duration
 	},
 }
 
@@ -32,7 +34,7 @@ var faultStallStreams = &faultKind{
 	fields: []string{"for"}, secondary: true, betweenNodes: true,
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
-		f.victim(e).control.stalledUntil = f.world.now + e.Duration
+		f.victim(e).control.stalledUntil = f.world.Now() + e.Duration
 	},
 }
 
@@ -41,23 +43,23 @@ var faultResetStreams = &faultKind{
 	fields: []string{"for"}, secondary: true, betweenNodes: true,
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
-		f.victim(e).control.resetUntil = f.world.now + e.Duration
+		f.victim(e).control.resetUntil = f.world.Now() + e.Duration
 	},
 }
 
 // controlSteps draws the control plane faults of a run. They last long enough for the product's timeouts to pass.
 func (p *Plan) controlSteps() (steps []FaultEvent) {
-	r := newRandom(p.environment(), "control plane")
+	r := engine.NewRandom(p.environment(), "control plane")
 	if p.faultFree || p.cluster.nodes == 1 {
 		return nil
 	}
 	for _, kind := range []*faultKind{faultSlowTasks, faultStallStreams, faultResetStreams} {
-		if !r.chance(15) && !(p.Profile == Placement && r.chance(20)) { // few nodes have all shards there, so that streams matter most
+		if !r.Chance(15) && !(p.Profile == Placement && r.Chance(20)) { // few nodes have all shards there, so that streams matter most
 			continue
 		}
-		for range r.between(1, 3) {
+		for range r.Between(1, 3) {
 			e := FaultEvent{At: p.drawActiveTime(r), Kind: kind, Node: oneOf(r, p.nodes()...)}
-			e.Duration = r.duration(time.Second, 12*time.Second)
+			e.Duration = r.Duration(time.Second, 12*time.Second)
 			if kind == faultSlowTasks {
 				e.Delay = oneOf(r, 50*time.Millisecond, time.Second, time.Second)
 			}
@@ -68,9 +70,9 @@ func (p *Plan) controlSteps() (steps []FaultEvent) {
 }
 
 // drawActiveTime draws an instant of the chaos phase outside of the idle period.
-func (p *Plan) drawActiveTime(r random) time.Duration {
+func (p *Plan) drawActiveTime(r engine.Random) time.Duration {
 	idle := p.idle.until - p.idle.from
-	at := r.duration(time.Second, p.Chaos-idle)
+	at := r.Duration(time.Second, p.Chaos-idle)
 	if at >= p.idle.from {
 		at += idle
 	}
@@ -80,20 +82,20 @@ func (p *Plan) drawActiveTime(r random) time.Duration {
 // lateBy draws how much later than usual a task resumes.
 func (p *process) lateBy(c *coroutine) time.Duration {
 	w := p.world
-	if p.control.slowUntil <= w.now || c.op != nil || c.checksHealth || w.random.tasks.chance(50) {
+	if p.control.slowUntil <= w.Now() || c.op != nil || c.checksHealth || w.random.tasks.Chance(50) {
 		return 0
 	}
-	return min(w.random.tasks.duration(0, p.control.slowBy), p.control.slowUntil-w.now)
+	return min(w.random.tasks.Duration(0, p.control.slowBy), p.control.slowUntil-w.Now())
 }
 
 func (s *pipe) isStalled() bool {
-	return max(s.from.control.stalledUntil, s.to.control.stalledUntil) > s.from.world.now
+	return max(s.from.control.stalledUntil, s.to.control.stalledUntil) > s.from.world.Now()
 }
 
 // drawReset may replace the end of the bytes that are about to arrive by a connection reset.
 func (s *pipe) drawReset() {
 	w := s.from.world
-	if max(s.from.control.resetUntil, s.to.control.resetUntil) > w.now && w.random.tasks.chance(15) {
+	if max(s.from.control.resetUntil, s.to.control.resetUntil) > w.Now() && w.random.tasks.Chance(15) {
 		s.sent, s.ended = append(s.sent[:w.random.tasks.IntN(len(s.sent))], segment{err: errReset}), true
 	}
 }

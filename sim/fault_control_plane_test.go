@@ -10,13 +10,13 @@ import (
 func TestAControlPlaneFaultExcusesCommandsButNoRequests(t *testing.T) {
 	for _, kind := range []*faultKind{faultSlowTasks, faultStallStreams, faultResetStreams} {
 		s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
-		s.until(2*settling, nil)
+		s.Until(2*settling, nil)
 		s.faults.inject(FaultEvent{Kind: kind, Node: 1, Delay: time.Second, Duration: time.Minute})
 		op := s.call(t, &wire.CreateQueueRequest{QueueName: "q0"})
 		if took := time.Duration(op.Return - op.Call); s.excused > 0 || took > s.plan.promptness() {
 			t.Errorf("%s: the request took %v, and %d were excused", kind.name, took, s.excused)
 		}
-		if s.checkCommand(s.processes[1], "sqsd backup", s.now, errReset, 0); s.outage != nil {
+		if s.checkCommand(s.processes[1], "sqsd backup", s.Now(), errReset, 0); s.outage != nil {
 			t.Errorf("%s: %v", kind.name, s.outage)
 		}
 	}
@@ -27,7 +27,7 @@ func TestAStalledStreamResumes(t *testing.T) {
 	s.operator.add(memberTask{add: 4})
 	s.faults.inject(FaultEvent{Kind: faultStallStreams, Node: 4, Duration: 5 * time.Second})
 	hasID := func() bool { return len(s.processes[3].ids) > 0 }
-	if s.until(s.now+4*time.Second, hasID) || !s.until(s.now+recoveryTime, hasID) {
-		t.Errorf("the new node has the IDs %v at %v, want one after the stall", s.processes[3].ids, s.now)
+	if s.Until(s.Now()+4*time.Second, hasID) || !s.Until(s.Now()+recoveryTime, hasID) {
+		t.Errorf("the new node has the IDs %v at %v, want one after the stall", s.processes[3].ids, s.Now())
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/identity"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of data loss: part of a store becomes unreadable, once or permanently, or a node restarts with empty stores or with
@@ -37,8 +38,8 @@ var faultCorrupt = &faultKind{
 	fields: []string{"state", "lasting", "first", "last", "for"}, betweenNodes: true, disconnects: true, rare: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
-		e.State, e.Persistent = r.chance(50), r.chance(50)
-		e.First = r.between(0, 999)
+		e.State, e.Persistent = r.Chance(50), r.Chance(50)
+		e.First = r.Between(0, 999)
 		e.Last = min(1000, e.First+oneOf(r, 1, 30, 1000))
 	},
 	check: func(e *FaultEvent, p *Plan) error {
@@ -147,7 +148,7 @@ func (w *World) hasLostMajority() bool {
 // shouldEndEarly ends the chaos phase soon after most nodes have lost data: checks cannot say much of many calls without an
 // answer.
 func (w *World) shouldEndEarly() bool {
-	return w.hasLostMajority() && w.now > w.faults.majorityLostAt+3*time.Second
+	return w.hasLostMajority() && w.Now() > w.faults.majorityLostAt+3*time.Second
 }
 
 // allAdmitted says that every bootstrap member has met all others.
@@ -163,7 +164,7 @@ func (f *faults) lose(p *process, ends error) bool {
 	}
 	p.loss = &dataLoss{expected: ends}
 	if f.world.hasLostMajority() && f.majorityLostAt == 0 {
-		f.majorityLostAt = f.world.now
+		f.majorityLostAt = f.world.Now()
 	}
 	return true
 }
@@ -205,7 +206,7 @@ func (p *process) isRejoining() bool { return p.loss != nil && p.loss.noticed &&
 // checkOpened checks a node that has opened its replicas.
 func (w *World) checkOpened(p *process) {
 	if p.isRejoining() && p.hasLostData() {
-		w.violate(model.NoSilentCorruption, "", "node %d restarted although it had detected data loss: %v", p.id, p.loss.expected)
+		engine.Violate(model.NoSilentCorruption, "", "node %d restarted although it had detected data loss: %v", p.id, p.loss.expected)
 	}
 	w.noteAdmitted(p)
 }
@@ -216,10 +217,10 @@ func (w *World) noteAdmitted(p *process) {
 		return
 	}
 	if p.hasLostData() && p.loss.expected == identity.ErrDataLost && p.loss.mustBeNoticed {
-		w.violate(model.NoSilentCorruption, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
+		engine.Violate(model.NoSilentCorruption, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
 	}
 	if p.admitted = true; w.formedAt == 0 && w.allAdmitted() {
-		w.formedAt = w.now
+		w.formedAt = w.Now()
 	}
 }
 
@@ -236,9 +237,9 @@ func (w *World) forget(p *process) {
 // checkLossesNoticed waits until all nodes have stopped whose data loss their peers must notice.
 func (w *World) checkLossesNoticed() {
 	serving := func(p *process) bool { return p.loss != nil && p.loss.mustBeNoticed && !p.loss.noticed }
-	if w.until(w.now+recoveryTime, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
+	if w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
 		return
 	}
 	p := w.processes[slices.IndexFunc(w.processes, serving)]
-	w.violate(model.NoSilentCorruption, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
+	engine.Violate(model.NoSilentCorruption, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
 }

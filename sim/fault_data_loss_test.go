@@ -14,7 +14,7 @@ import (
 
 // follower is a node that does not lead the shard and will not, once the preferred node does.
 func (s *scenario) follower() *process {
-	s.until(s.now+5*time.Second, nil)
+	s.Until(s.Now()+5*time.Second, nil)
 	for _, p := range s.cluster() {
 		if p.id != s.lastLeader[0] {
 			return p
@@ -31,7 +31,7 @@ func (s *scenario) sendSome(t *testing.T) {
 			QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: fmt.Sprint(i)},
 		})
 	}
-	s.until(s.now+time.Second, nil)
+	s.Until(s.Now()+time.Second, nil)
 }
 
 func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
@@ -49,7 +49,7 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 		{"rolled back to an earlier incarnation", func(s *scenario, p *process, before *diskCopy) {
 			p.crash("test")
 			p.start()
-			s.until(s.now+2*time.Second, nil)
+			s.Until(s.Now()+2*time.Second, nil)
 			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 1)
 		}, identity.ErrRolledBack},
 		{"log unreadable for good", func(s *scenario, p *process, _ *diskCopy) {
@@ -62,10 +62,10 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 			s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 			p := s.follower()
-			before := &diskCopy{boot: p.boot, at: s.now, marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+			before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
 			s.sendSome(t)
 			c.lie(s, p, before)
-			s.until(s.now+3*time.Second, nil)
+			s.Until(s.Now()+3*time.Second, nil)
 			if !p.loss.noticed || p.loss.expected != c.want {
 				t.Errorf("the loss of node %d is %+v, want it noticed as %v", p.id, p.loss, c.want)
 			}
@@ -82,11 +82,11 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 func TestACopyThatLacksNothingGoesOn(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
-	s.until(s.now+time.Second, nil)
+	s.Until(s.Now()+time.Second, nil)
 	p := s.follower()
-	before := &diskCopy{boot: p.boot, at: s.now, marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+	before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
 	s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
-	s.until(s.now+200*time.Millisecond, nil)
+	s.Until(s.Now()+200*time.Millisecond, nil)
 	s.sendSome(t)
 	if p.loss == nil || p.loss.noticed || !p.alive {
 		t.Errorf("loss %+v, alive %t", p.loss, p.alive)

@@ -64,7 +64,7 @@ func (d *disaster) strike(e FaultEvent) {
 		p.retire("lost in a disaster")
 	}
 	if e.Duration > 0 {
-		w.after(e.Duration, d.lost[0].comeBack)
+		w.After(e.Duration, d.lost[0].comeBack)
 	}
 	d.respond()
 }
@@ -82,7 +82,7 @@ func (d *disaster) respond() {
 	d.running = true
 	w.operator.try("recover", time.Minute, d.recover, func(err error) {
 		if d.running = err != nil; d.running {
-			w.after(w.operator.random.duration(100*time.Millisecond, time.Second), d.respond)
+			w.After(w.operator.random.Duration(100*time.Millisecond, time.Second), d.respond)
 		} else if w.splits.wanted > w.plan.cluster.first() && !d.ledger.isEmpty() {
 			w.splits.request(oneOf(w.operator.random, w.cluster()...)) // the recovery may have undone the request
 		}
@@ -131,8 +131,8 @@ func (d *disaster) restore(ctx context.Context, at *process) (err error) {
 
 // recoveryContinues may crash a node that takes part in a recovery.
 func (f *faults) recoveryContinues(p *process) {
-	if r := f.triggers.random; f.world.plan.Script == nil && !f.stopped && r.chance(15) {
-		f.injectAfter(r.duration(0, 4*f.world.plan.disk.latency), FaultEvent{Kind: faultCrash, Node: p.id, Duration: r.spread(f.plan.lasts)})
+	if r := f.triggers.random; f.world.plan.Script == nil && !f.stopped && r.Chance(15) {
+		f.injectAfter(r.Duration(0, 4*f.world.plan.disk.latency), FaultEvent{Kind: faultCrash, Node: p.id, Duration: r.Spread(f.plan.lasts)})
 	}
 }
 

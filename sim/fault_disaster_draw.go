@@ -5,16 +5,17 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // drawDisaster turns a plan into one of the recovery profile.
-func (p *Plan) drawDisaster(r random) {
+func (p *Plan) drawDisaster(r engine.Random) {
 	c := &p.cluster
-	if c.nodes = oneOf(r, 3, 3, 4, 5, 5, 6); c.nodes > 3 && (c.nodes != 5 || r.chance(40)) {
+	if c.nodes = oneOf(r, 3, 3, 4, 5, 5, 6); c.nodes > 3 && (c.nodes != 5 || r.Chance(40)) {
 		c.placement = placementPlan{replicas: 3, zones: oneOf(r, 0, 3), replaceAfter: oneOf(r, 3*time.Second, 10*time.Minute)}
 	}
 	p.core, p.idle, p.solo, p.recreate, p.quiet, p.keys = nil, idlePlan{}, soloPlan{}, recreatePlan{}, 0, 0
-	p.Chaos, p.faults.every = r.duration(16*time.Second, 22*time.Second), oneOf(r, time.Second, 4*time.Second)
+	p.Chaos, p.faults.every = r.Duration(16*time.Second, 22*time.Second), oneOf(r, time.Second, 4*time.Second)
 	p.backups = oneOf(r, 0, 2*time.Second, 2*time.Second)
 	for i, k := range faultKinds {
 		if k.needsConnectivity || k.rare || k == faultOtherRegion || k == faultOtherAccount { // a misconfigured node cannot rejoin
@@ -31,13 +32,13 @@ func (f *faults) awaitDisaster() {
 	if w.plan.Profile != Recovery {
 		return
 	}
-	at := r.duration(4*time.Second, 9*time.Second)
-	if w.plan.cluster.later > 0 && r.chance(85) {
+	at := r.Duration(4*time.Second, 9*time.Second)
+	if w.plan.cluster.later > 0 && r.Chance(85) {
 		at, f.waiting[oneOf(r, onCopy, onCutover)] = w.plan.Chaos*3/4, true
 	}
 	f.at(at, func() {
 		f.waiting[onCopy], f.waiting[onCutover] = false, false
-		f.aimDisaster(int(w.plan.sharding().Owner(oneOf(r, w.plan.work.queues...), w.shards())), r.chance(85))
+		f.aimDisaster(int(w.plan.sharding().Owner(oneOf(r, w.plan.work.queues...), w.shards())), r.Chance(85))
 	})
 }
 
@@ -58,15 +59,15 @@ func (f *faults) aimDisaster(shard int, lags bool) {
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	victims, lag := len(voters)/2+1, time.Duration(0)
 	switch {
-	case len(voters) == 3 && w.plan.cluster.nodes > 3 && r.chance(30):
+	case len(voters) == 3 && w.plan.cluster.nodes > 3 && r.Chance(30):
 		victims = 3
 	case lags:
-		lag = r.duration(0, 5*time.Second)
+		lag = r.Duration(0, 5*time.Second)
 		f.injectAfter(0, FaultEvent{Kind: faultIsolate, Node: voters[victims], Duration: lag + time.Millisecond})
 	}
-	e := FaultEvent{Kind: faultDisaster, Node: voters[0], Side: voters[1:victims], Persistent: r.chance(25)}
-	if r.chance(25) {
-		e.Duration = r.duration(4*time.Second, 8*time.Second)
+	e := FaultEvent{Kind: faultDisaster, Node: voters[0], Side: voters[1:victims], Persistent: r.Chance(25)}
+	if r.Chance(25) {
+		e.Duration = r.Duration(4*time.Second, 8*time.Second)
 	}
 	f.injectAfter(lag, e)
 }

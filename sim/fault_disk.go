@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -19,7 +20,7 @@ var faultStall = &faultKind{
 	fields: []string{"for"},
 	inject: func(f *faults, e FaultEvent) {
 		w, d := f.world, &f.victim(e).device
-		if until := w.now + e.Duration; until > max(d.stalledUntil, w.now) {
+		if until := w.Now() + e.Duration; until > max(d.stalledUntil, w.Now()) {
 			f.happens(e)
 			d.stalledUntil = until
 		}
@@ -29,14 +30,14 @@ var faultStall = &faultKind{
 var faultDiskError = &faultKind{
 	name: "disk error", formerly: "device", about: "the disk returns errors",
 	fields: []string{"full", "for"}, disconnects: true,
-	draw: func(f *faults, e *FaultEvent) { e.Full = f.random.chance(50) },
+	draw: func(f *faults, e *FaultEvent) { e.Full = f.random.Chance(50) },
 	inject: func(f *faults, e FaultEvent) {
 		err := disk.ErrIO
 		if e.Full {
 			err = disk.ErrNoSpace
 		}
 		p := f.victim(e)
-		if p.alive || p.device.fullUntil > f.world.now { // otherwise a restart makes it healthy
+		if p.alive || p.device.fullUntil > f.world.Now() { // otherwise a restart makes it healthy
 			f.happens(e)
 		}
 		p.device.fail(err, e.Duration)
@@ -48,13 +49,13 @@ var faultLowSpace = &faultKind{
 	about:  "the node is low on disk space: it gives up leadership, and stops taking part if the disk is full",
 	fields: []string{"full", "for"}, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
-		if e.Full = f.random.chance(50); f.random.chance(20) {
+		if e.Full = f.random.Chance(50); f.random.Chance(20) {
 			e.Duration += 15 * time.Second // long enough for the node to consider a rejoin
 		}
 	},
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		if until := f.world.now + e.Duration; until > p.device.shortUntil {
+		if until := f.world.Now() + e.Duration; until > p.device.shortUntil {
 			f.happens(e)
 			p.shorten(e.space(), until)
 		}
@@ -64,11 +65,11 @@ var faultLowSpace = &faultKind{
 var faultAllLow = &faultKind{
 	name: "all low", about: "all nodes are low on disk space, as when a backlog fills their replicas alike",
 	fields: []string{"full", "for"}, everyone: true, betweenNodes: true, disconnects: true,
-	draw: func(f *faults, e *FaultEvent) { e.Full, e.Duration = f.random.chance(50), 2*e.Duration },
+	draw: func(f *faults, e *FaultEvent) { e.Full, e.Duration = f.random.Chance(50), 2*e.Duration },
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
 		for _, p := range f.world.cluster() {
-			if until := f.world.now + e.Duration; until > p.device.shortUntil {
+			if until := f.world.Now() + e.Duration; until > p.device.shortUntil {
 				p.shorten(e.space(), until)
 			}
 		}
@@ -84,9 +85,9 @@ func (e *FaultEvent) space() node.Space {
 
 // shorten leaves a node so much space for a while.
 func (p *process) shorten(s node.Space, until time.Duration) {
-	p.device.shortOf, p.device.shortSince, p.device.shortUntil = s, p.world.now, until
+	p.device.shortOf, p.device.shortSince, p.device.shortUntil = s, p.world.Now(), until
 	p.reportSpace()
-	p.world.after(until-p.world.now, p.reportSpace)
+	p.world.After(until-p.world.Now(), p.reportSpace)
 }
 
 func (d *device) space(now time.Duration) node.Space {
@@ -107,20 +108,20 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 		return
 	}
 	leader := w.byNode(result.At.Proposer)
-	if d := &leader.device; d.space(w.now) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
-		w.violate(model.NoSilentCorruption, op.Request.Resource().Key(),
+	if d := &leader.device; d.space(w.Now()) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
+		engine.Violate(model.NoSilentCorruption, op.Request.Resource().Key(),
 			"operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
 	}
 	hadSpace := func(id node.NodeID) bool {
 		d := &w.machineOf(id).device
-		return d.space(w.now) == node.SpaceOK || wasSmall && d.space(w.now) == node.SpaceLow || d.shortSince > time.Duration(op.Call)-w.noticeTime()
+		return d.space(w.Now()) == node.SpaceOK || wasSmall && d.space(w.Now()) == node.SpaceLow || d.shortSince > time.Duration(op.Call)-w.noticeTime()
 	}
 	voters := w.observer.members[result.At.Shard].Voters
 	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })
 	if !result.At.Read && !hadSpace(result.At.Proposer) && len(withSpace) <= len(voters)/2 &&
 		w.causes.votersSince(result.At.Shard) < time.Duration(op.Call) {
-		w.violate(model.NoSilentCorruption, op.Request.Resource().Key(), "operation %d was accepted although only nodes %v of %v have disk space",
+		engine.Violate(model.NoSilentCorruption, op.Request.Resource().Key(), "operation %d was accepted although only nodes %v of %v have disk space",
 			model.OperationID(op.ID), withSpace, voters)
 	}
 }
@@ -136,7 +137,7 @@ func isSend(req wire.Request) bool {
 
 func (p *process) reportSpace() {
 	if p.open {
-		p.daemon.Host.SetSpace(p.device.space(p.world.now))
+		p.daemon.Host.SetSpace(p.device.space(p.world.Now()))
 	}
 }
 
@@ -150,9 +151,9 @@ var faultFull = &faultKind{
 		f.happens(e)
 		w, d := f.world, &f.victim(e).device
 		d.fail(disk.ErrNoSpace, e.Duration/restarts)
-		d.fullUntil = max(d.fullUntil, w.now+e.Duration)
-		w.after(e.Duration, func() {
-			if d.fullUntil <= w.now && errors.Is(d.failing, disk.ErrNoSpace) {
+		d.fullUntil = max(d.fullUntil, w.Now()+e.Duration)
+		w.After(e.Duration, func() {
+			if d.fullUntil <= w.Now() && errors.Is(d.failing, disk.ErrNoSpace) {
 				d.failing = nil
 			}
 		})

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	nodestore "sqsd/node/store"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of divergence: a node restarts with another checksum in one replica, as if it had once applied an entry differently. Its
@@ -97,7 +98,7 @@ func (d *divergence) isOver() bool {
 	if s.Diverged && p.boot == d.noticedIn {
 		if log := w.observer.shards[d.shard]; len(log) > 0 {
 			if at := log[len(log)-1].At; at.Proposer == uint64(p.marker.Node) && at.Index > d.last+1 {
-				w.violate(model.NoSilentCorruption, "", "node %d proposed %v after it knew that its replica had diverged", p.id, at)
+				engine.Violate(model.NoSilentCorruption, "", "node %d proposed %v after it knew that its replica had diverged", p.id, at)
 			}
 		}
 	}
@@ -122,7 +123,7 @@ const replicaDiverged = "replica diverged"
 func (w *World) seeDivergence(p *process, shard int) {
 	d := w.divergence
 	if !d.excuses(p, shard) {
-		w.violate(model.Linearizable, "", "the checksum of node %d differs from the others in %v", p.id, model.Shard(shard))
+		engine.Violate(model.Linearizable, "", "the checksum of node %d differs from the others in %v", p.id, model.Shard(shard))
 	}
 	d.noticedIn, d.last = p.boot, p.member(shard).replica.BasicStatus().Last
 }
@@ -136,7 +137,7 @@ func (d directory) KeepDiverged(shard node.ShardID, _ uint64, write func(io.Writ
 		return err
 	}
 	if _, err := readBackup(file.Bytes()); err != nil {
-		d.world.violate(model.NoSilentCorruption, "", "cannot read the saved replica of %v: %v", model.Shard(shard), err)
+		engine.Violate(model.NoSilentCorruption, "", "cannot read the saved replica of %v: %v", model.Shard(shard), err)
 	}
 	d.world.probe(divergedSaved)
 	return nil

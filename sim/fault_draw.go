@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // faultPlan is what may go wrong in a run.
@@ -14,7 +15,7 @@ type faultPlan struct {
 	leaders int           // percent of faults aimed at a leader
 }
 
-func drawFaults(r random, profile Profile, nodes int) faultPlan {
+func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 	f := faultPlan{
 		weights: make([]int, len(faultKinds)),
 		every:   oneOf(r, 150*time.Millisecond, 500*time.Millisecond, 1500*time.Millisecond),
@@ -26,7 +27,7 @@ func drawFaults(r random, profile Profile, nodes int) faultPlan {
 			continue
 		}
 		f.weights[i] = oneOf(r, 0, 0, 1, 1, 5)
-		if nodes == 1 && k.betweenNodes || profile == Lite && !k.lite || k.rare && profile != Corruption && !r.chance(25) {
+		if nodes == 1 && k.betweenNodes || profile == Lite && !k.lite || k.rare && profile != Corruption && !r.Chance(25) {
 			f.weights[i] = 0
 		}
 		if k.rare && profile == Corruption && nodes > 1 {
@@ -41,13 +42,13 @@ func drawFaults(r random, profile Profile, nodes int) faultPlan {
 }
 
 // separate disables either the fault kinds that disconnect nodes or those that need connectivity. A large cluster may keep both.
-func (f *faultPlan) separate(r random, nodes int) {
+func (f *faultPlan) separate(r engine.Random, nodes int) {
 	needsConnectivity := func(k *faultKind) bool { return k.needsConnectivity }
-	if !f.has(needsConnectivity) || nodes >= outvotesOneClock && r.chance(40) {
+	if !f.has(needsConnectivity) || nodes >= outvotesOneClock && r.Chance(40) {
 		return
 	}
 	leave := func(k *faultKind) bool { return k.disconnects }
-	if r.chance(75) {
+	if r.Chance(75) {
 		leave = needsConnectivity
 	}
 	for i, k := range faultKinds {
@@ -78,7 +79,7 @@ func (f *faultPlan) names() []string {
 }
 
 func (f *faults) decide(k *faultKind) FaultEvent {
-	e := FaultEvent{Kind: k, Node: f.aim(), Duration: f.random.spread(f.plan.lasts)}
+	e := FaultEvent{Kind: k, Node: f.aim(), Duration: f.random.Spread(f.plan.lasts)}
 	if k.everyone {
 		e.Node = 0
 	}
@@ -90,7 +91,7 @@ func (f *faults) decide(k *faultKind) FaultEvent {
 
 func (f *faults) aim() node.NodeID {
 	w := f.world
-	if f.random.chance(f.plan.leaders) {
+	if f.random.Chance(f.plan.leaders) {
 		if id := w.anyLeader(f.random); id != 0 && w.processes[id-1].inCluster() {
 			return id
 		}
@@ -99,8 +100,8 @@ func (f *faults) aim() node.NodeID {
 }
 
 // drawSparse gives some runs few, long faults on a reliable network. In other runs a recent fault excuses most failed requests.
-func (p *Plan) drawSparse(r random) {
-	if p.Profile == Lite || !r.chance(20) && (p.Profile != Placement || r.chance(75)) {
+func (p *Plan) drawSparse(r engine.Random) {
+	if p.Profile == Lite || !r.Chance(20) && (p.Profile != Placement || r.Chance(75)) {
 		return
 	}
 	p.faults.every, p.faults.lasts = 6*time.Second, oneOf(r, time.Second, 10*time.Second)

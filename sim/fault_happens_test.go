@@ -24,7 +24,7 @@ func TestFaultsAreRecordedIfTheyHappen(t *testing.T) {
 	const hour = time.Hour
 	down := func(s *scenario) { s.processes[0].crash("test") }
 	wrong := func(s *scenario) {
-		s.until(s.now+5*time.Second, nil)
+		s.Until(s.Now()+5*time.Second, nil)
 		s.faults.inject(FaultEvent{Kind: faultStuck, Node: 2, Duration: hour})
 	}
 	early := func(s *scenario) { s.processes[2].admitted = false }
@@ -78,13 +78,13 @@ func TestFaultsAreRecordedIfTheyHappen(t *testing.T) {
 			c.before(s)
 		}
 		told := s.told()
-		probe, injected, hash := c.fault.Kind.probe(), len(s.faults.script), s.trace.sum()
+		probe, injected, hash := c.fault.Kind.probe(), len(s.faults.script), s.Trace.Sum()
 		counted := s.probes[probe]
 		s.faults.inject(c.fault)
-		if len(s.faults.script) != injected+1 || s.trace.sum() == hash {
+		if len(s.faults.script) != injected+1 || s.Trace.Sum() == hash {
 			t.Errorf("%s: it is not in the script and the hash", c.fault.text())
 		}
-		s.until(s.now+2500*time.Millisecond, nil)
+		s.Until(s.Now()+2500*time.Millisecond, nil)
 		if got := slices.Contains(*told, c.fault.Kind.name+" n1"); got != c.happens {
 			t.Errorf("%s, before anything: %v, is recorded: %v, want %v", c.fault.text(), c.before == nil, got, c.happens)
 		}

@@ -59,10 +59,10 @@ func (f *faults) changeBegins(t memberTask, staying []*process) {
 // changeRequested is called when the controller asks for a change of one shard. There are many, so only some are disturbed.
 func (f *faults) changeRequested(change node.MemberChange, voters []node.NodeID) {
 	w := f.world
-	if w.plan.cluster.placement.replicas == 0 || w.plan.Script != nil || w.plan.faultFree || f.stopped || w.now < f.nextDisturbance {
+	if w.plan.cluster.placement.replicas == 0 || w.plan.Script != nil || w.plan.faultFree || f.stopped || w.Now() < f.nextDisturbance {
 		return
 	}
-	if f.nextDisturbance = w.now + 300*time.Millisecond; !f.triggers.random.chance(25) {
+	if f.nextDisturbance = w.Now() + 300*time.Millisecond; !f.triggers.random.Chance(25) {
 		return
 	}
 	var members []*process
@@ -112,7 +112,7 @@ func (f *faults) isolateMember(members []node.NodeID) {
 		return
 	}
 	f.memberChange.isolated = members[0]
-	if leader := f.world.anyLeader(r); slices.Contains(members, leader) && r.chance(50) {
+	if leader := f.world.anyLeader(r); slices.Contains(members, leader) && r.Chance(50) {
 		f.memberChange.isolated = leader
 	}
 	f.injectAfter(0, FaultEvent{Kind: faultIsolate, Node: f.memberChange.isolated, Duration: f.drawTimeouts(10, 20)})
@@ -122,9 +122,9 @@ func (f *faults) isolateMember(members []node.NodeID) {
 func (f *faults) changeAccepted(leader *process) {
 	switch f.memberChange.how {
 	case leaderDown:
-		if f.world.plan.cluster.placement.replicas > 0 && f.triggers.random.chance(30) {
+		if f.world.plan.cluster.placement.replicas > 0 && f.triggers.random.Chance(30) {
 			if spare := f.world.operator.spare(); spare != 0 { // the others must know enough
-				f.injectAfter(f.triggers.random.duration(0, 20*time.Millisecond), FaultEvent{Kind: faultReplace, Node: leader.id, Peer: spare})
+				f.injectAfter(f.triggers.random.Duration(0, 20*time.Millisecond), FaultEvent{Kind: faultReplace, Node: leader.id, Peer: spare})
 				f.memberChange.how = undisturbed
 				return
 			}
@@ -140,7 +140,7 @@ func (f *faults) changeAccepted(leader *process) {
 // changeConfirmed is called when a node answers that a node is removed.
 func (f *faults) changeConfirmed(p *process) {
 	if f.memberChange.how == leaderDown {
-		f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: p.id, Duration: f.triggers.random.spread(100 * time.Millisecond)})
+		f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: p.id, Duration: f.triggers.random.Spread(100 * time.Millisecond)})
 		f.memberChange.how = undisturbed
 	}
 }
@@ -158,7 +158,7 @@ func (f *faults) removalKnown(p *process) {
 			}
 			e := FaultEvent{Kind: faultCrash, Node: member.id, Duration: f.drawTimeouts(2, 5)}
 			if member.id == f.memberChange.isolated {
-				e.Duration = f.triggers.random.duration(0, 50*time.Millisecond)
+				e.Duration = f.triggers.random.Duration(0, 50*time.Millisecond)
 			}
 			f.injectAfter(0, e)
 		}

@@ -24,12 +24,12 @@ func TestWhatHappensWhenANodeKnowsThatItWasRemoved(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096)
 			s.leaderAndOthers()
 			s.operator.add(memberTask{add: 4})
-			if !s.until(s.now+recoveryTime, s.operator.isIdle) {
+			if !s.Until(s.Now()+recoveryTime, s.operator.isIdle) {
 				t.Fatal("node 4 does not join")
 			}
 			s.operator.add(memberTask{remove: 3})
 			s.faults.memberChange = disturbedChange{how: c.way, removed: 3, isolated: 2, members: s.cluster()}
-			if !s.until(s.now+recoveryTime, func() bool { return c.want(s) }) {
+			if !s.Until(s.Now()+recoveryTime, func() bool { return c.want(s) }) {
 				t.Error("it does not happen")
 			}
 			if v := s.finish(); v != nil {
@@ -44,12 +44,12 @@ func TestARemovalHasToWaitForNodesThatAreDown(t *testing.T) {
 	s.plan.cluster.fewest = 2
 	s.leaderAndOthers()
 	s.faults.inject(FaultEvent{Kind: faultCrash, Node: 2, Duration: 4 * time.Second})
-	s.until(s.now+800*time.Millisecond, nil) // the leader has noticed
+	s.Until(s.Now()+800*time.Millisecond, nil) // the leader has noticed
 	s.operator.add(memberTask{remove: 3})
-	if s.until(s.now+3*time.Second, nil); len(s.voters(0)) != 3 {
+	if s.Until(s.Now()+3*time.Second, nil); len(s.voters(0)) != 3 {
 		t.Errorf("the voters are %v while node 2 is down", s.voters(0))
 	}
-	if !s.until(s.now+recoveryTime, s.operator.isIdle) || len(s.voters(0)) != 2 {
+	if !s.Until(s.Now()+recoveryTime, s.operator.isIdle) || len(s.voters(0)) != 2 {
 		t.Error("node 3 is never removed")
 	}
 }

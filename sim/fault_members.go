@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of membership: nodes are added, removed, emptied and replaced while the cluster serves requests, by the commands that an
@@ -29,7 +30,7 @@ var faultRemove = &faultKind{
 	fields: []string{"lost"}, ownDraw: true, disconnects: true, admin: true,
 	draw: func(f *faults, e *FaultEvent) {
 		e.Duration = 0
-		if lost := oneOf(f.random, f.world.cluster()...).id; lost != e.Node && f.random.chance(30) && !f.world.plan.faultFree {
+		if lost := oneOf(f.random, f.world.cluster()...).id; lost != e.Node && f.random.Chance(30) && !f.world.plan.faultFree {
 			e.Side = []node.NodeID{lost}
 		}
 	},
@@ -99,14 +100,14 @@ var faultRejoin = &faultKind{
 var memberFaults = []*faultKind{faultJoin, faultRemove, faultReplace, faultRejoin, faultDiverge}
 
 // drawMembers decides whether the members change in the run. They do not if nodes may lose data, see fault_data_loss.go.
-func (p *Plan) drawMembers(r random) {
-	if p.faultFree || p.Profile == Placement || r.chance(50) {
+func (p *Plan) drawMembers(r engine.Random) {
+	if p.faultFree || p.Profile == Placement || r.Chance(50) {
 		return
 	}
 	if p.faults.has(func(k *faultKind) bool { return k.needsConnectivity || k.rare }) {
 		return
 	}
-	p.cluster.spares, p.cluster.fewest = r.between(1, mostSpares), r.IntN(2)
+	p.cluster.spares, p.cluster.fewest = r.Between(1, mostSpares), r.IntN(2)
 	others := 0
 	for _, weight := range p.faults.weights {
 		others += weight
@@ -119,10 +120,10 @@ func (p *Plan) drawMembers(r random) {
 }
 
 // drawPlacement lets each shard live on three nodes of up to seven.
-func (p *Plan) drawPlacement(r random) {
-	p.cluster.spares, p.cluster.placement = r.between(6, 7)-p.cluster.nodes, placementPlan{
+func (p *Plan) drawPlacement(r engine.Random) {
+	p.cluster.spares, p.cluster.placement = r.Between(6, 7)-p.cluster.nodes, placementPlan{
 		replicas: 3, zones: oneOf(r, 0, 2, 3), replaceAfter: oneOf(r, 500*time.Millisecond, 3*time.Second, 10*time.Second),
-		large: r.chance(30),
+		large: r.Chance(30),
 	}
 	if p.core = nil; p.faultFree {
 		p.cluster.placement.replaceAfter = 10 * time.Minute
@@ -139,25 +140,25 @@ func (p *Plan) drawPlacement(r random) {
 		p.faults.weights[k.number()] = 1 + others*oneOf(r, 1, 2, 4)/20
 	}
 	p.faults.weights[faultJoin.number()] += others / 10
-	if r.chance(30) {
+	if r.Chance(30) {
 		p.faults.weights[faultWipe.number()] = 2 * p.faults.weights[faultJoin.number()]
 		p.cluster.placement.replaceAfter = 10 * time.Minute // the new node must not wait for it
 	}
 }
 
 // drawMaintenance lets an operator change and restart the nodes of most fault-free runs.
-func (p *Plan) drawMaintenance(r random) {
-	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || p.Profile != Placement && r.chance(40) {
+func (p *Plan) drawMaintenance(r engine.Random) {
+	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || p.Profile != Placement && r.Chance(40) {
 		return
 	}
 	if p.Profile != Placement {
-		p.cluster.spares = r.between(1, 2)
+		p.cluster.spares = r.Between(1, 2)
 	}
 	p.faults.every = p.Chaos / 6
 	for _, k := range []*faultKind{faultJoin, faultRemove, faultRejoin, faultDrain, faultRestart} {
 		p.faults.weights[k.number()] = oneOf(r, 0, 1, 3)
 	}
-	if r.chance(40) {
+	if r.Chance(40) {
 		p.cluster.old, p.cluster.oldFormat = p.nodes(), node.NewestFormat-1
 		p.faults.weights[faultRestart.number()] = 10
 	}

@@ -75,7 +75,7 @@ var faultClog = &faultKind{
 		if e.Peer != e.Node {
 			f.happens(e)
 		}
-		f.world.network.clog(int(e.Node)-1, int(e.Peer)-1, f.world.now+e.Duration)
+		f.world.network.clog(int(e.Node)-1, int(e.Peer)-1, f.world.Now()+e.Duration)
 	},
 }
 
@@ -91,9 +91,9 @@ var faultFlap = &faultKind{
 			}
 		}
 		mean := oneOf(r, 10*time.Millisecond, 50*time.Millisecond, 250*time.Millisecond)
-		e.Duration, e.Times = 0, []time.Duration{r.spread(mean)}
-		for range r.between(2, 6) {
-			e.Times = append(e.Times, r.spread(mean), r.spread(mean))
+		e.Duration, e.Times = 0, []time.Duration{r.Spread(mean)}
+		for range r.Between(2, 6) {
+			e.Times = append(e.Times, r.Spread(mean), r.Spread(mean))
 		}
 	},
 	check: func(e *FaultEvent, _ *Plan) error { return e.checkTimes("partitioned, healed, ..., partitioned") },
@@ -116,7 +116,7 @@ var faultSlowLink = &faultKind{
 		if e.Peer != e.Node {
 			f.happens(e)
 		}
-		f.world.network.slow(int(e.Node)-1, int(e.Peer)-1, f.world.now+e.Duration)
+		f.world.network.slow(int(e.Node)-1, int(e.Peer)-1, f.world.Now()+e.Duration)
 	},
 }
 
@@ -163,7 +163,7 @@ func drawPeer(f *faults, e *FaultEvent) { e.Peer = oneOf(f.random, f.world.clust
 // drawSide draws who is on the victim's side.
 func drawSide(f *faults, e *FaultEvent) {
 	for _, p := range f.world.cluster() {
-		if p.id != e.Node && f.random.chance(50) {
+		if p.id != e.Node && f.random.Chance(50) {
 			e.Side = append(e.Side, p.id)
 		}
 	}
@@ -204,7 +204,7 @@ func (f *faults) partition(lasts time.Duration, lost func(from, to int) bool) {
 	f.partitions++
 	number := f.partitions
 	w.network.partition(lost)
-	w.after(lasts, func() {
+	w.After(lasts, func() {
 		if f.partitions == number {
 			w.network.partition(func(int, int) bool { return false })
 		}
@@ -218,7 +218,7 @@ func (f *faults) flap(times []time.Duration, lost func(from, to int) bool) {
 		return
 	}
 	number := f.partitions
-	f.world.after(times[0]+times[1], func() {
+	f.world.After(times[0]+times[1], func() {
 		if f.partitions == number && f.rolledBack == nil {
 			f.flap(times[2:], lost)
 		}

@@ -28,7 +28,7 @@ var faultCrash = &faultKind{
 var faultStop = &faultKind{
 	name: "stop", about: "the node transfers its leaderships and stops",
 	fields: []string{"late", "for"}, lite: true, disconnects: true,
-	draw: func(f *faults, e *FaultEvent) { e.Delay = f.random.duration(0, 500*time.Millisecond) },
+	draw: func(f *faults, e *FaultEvent) { e.Delay = f.random.Duration(0, 500*time.Millisecond) },
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
 		if p.alive {
@@ -41,7 +41,7 @@ var faultStop = &faultKind{
 
 // end ends a node that was told to stop.
 func (f *faults) end(p *process, boot uint64, e FaultEvent) {
-	f.at(f.world.now+e.Delay, func() {
+	f.at(f.world.Now()+e.Delay, func() {
 		switch {
 		case p.boot != boot:
 		case f.rolledBack != nil:
@@ -81,7 +81,7 @@ var faultPowerLoss = &faultKind{
 	fields: []string{"restarts"}, everyone: true, lite: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		for range f.world.processes {
-			e.Times = append(e.Times, f.random.spread(e.Duration))
+			e.Times = append(e.Times, f.random.Spread(e.Duration))
 		}
 		e.Duration = 0
 	},
@@ -107,9 +107,9 @@ var faultCrashLoop = &faultKind{
 	fields: []string{"times"}, lite: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
-		e.Duration, e.Times = 0, []time.Duration{r.duration(0, 50*time.Millisecond)}
-		for range r.between(1, 3) {
-			e.Times = append(e.Times, r.spread(100*time.Millisecond), r.duration(0, 50*time.Millisecond))
+		e.Duration, e.Times = 0, []time.Duration{r.Duration(0, 50*time.Millisecond)}
+		for range r.Between(1, 3) {
+			e.Times = append(e.Times, r.Spread(100*time.Millisecond), r.Duration(0, 50*time.Millisecond))
 		}
 	},
 	check:  func(e *FaultEvent, _ *Plan) error { return e.checkTimes("down, up, ..., down") },
@@ -145,10 +145,10 @@ func (f *faults) pause(e FaultEvent) {
 var faultSlow = &faultKind{
 	name: "slow", about: "the node processes events slowly",
 	fields: []string{"late", "for"}, disconnects: true,
-	draw: func(f *faults, e *FaultEvent) { e.Delay = f.random.duration(5*time.Millisecond, 80*time.Millisecond) },
+	draw: func(f *faults, e *FaultEvent) { e.Delay = f.random.Duration(5*time.Millisecond, 80*time.Millisecond) },
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
-		f.victim(e).slow(e.Delay, f.world.now+e.Duration)
+		f.victim(e).slow(e.Delay, f.world.Now()+e.Duration)
 	},
 }
 
@@ -163,7 +163,7 @@ func (e *FaultEvent) checkTimes(want string) error {
 // restart starts a node after a while, if it is still down.
 func (f *faults) restart(p *process, d time.Duration) {
 	boot := p.boot
-	f.world.after(d, func() {
+	f.world.After(d, func() {
 		if !p.alive && p.boot == boot && !p.staysFaulty {
 			p.start()
 		}
@@ -177,13 +177,13 @@ func (f *faults) flicker(p *process, times []time.Duration, happens func()) {
 	}
 	p.crash("flicker")
 	boot := p.boot
-	f.world.after(times[0], func() {
+	f.world.After(times[0], func() {
 		if p.alive || p.boot != boot || p.staysFaulty {
 			return
 		}
 		p.start()
 		if len(times) > 2 && !f.stopped {
-			f.world.after(times[1], func() {
+			f.world.After(times[1], func() {
 				if p.boot == boot+1 && !f.stopped && f.rolledBack == nil {
 					f.flicker(p, times[2:], happens)
 				}

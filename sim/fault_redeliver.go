@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of redelivery: a node crashes, and after its restart receives copies of frames from before the crash. It no longer
@@ -15,7 +16,7 @@ var faultRedeliver = &faultKind{
 	fields: []string{"late", "for"}, betweenNodes: true, disconnects: true, ownDraw: true,
 	draw: func(f *faults, e *FaultEvent) {
 		// Soon enough, because the senders give up after an election.
-		e.Duration, e.Delay = f.random.duration(0, 100*time.Millisecond), f.random.duration(5*time.Millisecond, 400*time.Millisecond)
+		e.Duration, e.Delay = f.random.Duration(0, 100*time.Millisecond), f.random.Duration(5*time.Millisecond, 400*time.Millisecond)
 	},
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
@@ -26,7 +27,7 @@ var faultRedeliver = &faultKind{
 		}
 		p.crash("echo")
 		f.restart(p, e.Duration)
-		f.at(f.world.now+e.Duration+e.Delay, func() {
+		f.at(f.world.Now()+e.Duration+e.Delay, func() {
 			if p.boot != boot+1 || f.rolledBack != nil || p.marker.Node != id {
 				return
 			}
@@ -38,7 +39,7 @@ var faultRedeliver = &faultKind{
 	},
 }
 
-func (f *faultPlan) drawEcho(r random, profile Profile, nodes int) {
+func (f *faultPlan) drawEcho(r engine.Random, profile Profile, nodes int) {
 	needsConnectivity := f.has(func(k *faultKind) bool { return k.needsConnectivity })
 	if nodes > 1 && profile != Lite && !needsConnectivity {
 		f.weights[faultRedeliver.number()] = oneOf(r, 0, 0, 2, 5)
@@ -76,7 +77,7 @@ func newEchoes(w *World) *echoes {
 			if len(*latest) == 2*mostEchoes { // trimming for every frame would slow runs down
 				*latest = slices.Delete(*latest, 0, mostEchoes)
 			}
-			*latest = append(*latest, echo{w.now, from, boot, shard, frame})
+			*latest = append(*latest, echo{w.Now(), from, boot, shard, frame})
 		}
 		e.deliver(to, from, boot, shard, frame)
 	}
@@ -86,7 +87,7 @@ func newEchoes(w *World) *echoes {
 func (e *echoes) of(p *process) (recent []echo) {
 	latest := e.latest[p.id-1]
 	for _, sent := range latest[max(0, len(latest)-mostEchoes):] {
-		if sent.at >= e.world.now-echoAge {
+		if sent.at >= e.world.Now()-echoAge {
 			recent = append(recent, sent)
 		}
 	}

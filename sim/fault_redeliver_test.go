@@ -21,16 +21,16 @@ func TestAnEchoOfFramesBeforeACrash(t *testing.T) {
 		}
 		deliver(to, from, boot, shard, frame)
 	}
-	at := s.now
+	at := s.Now()
 	s.network.deliver(2, 1, 1, 0, []byte("old"))
-	s.until(at+time.Second, nil)
+	s.Until(at+time.Second, nil)
 	s.network.deliver(2, 1, 1, 0, []byte("new"))
 	s.network.deliver(2, 2, 1, 0, []byte("own"))
 	s.network.deliver(3, 1, 1, 0, []byte("another's"))
 	s.faults.inject(FaultEvent{Kind: faultRedeliver, Node: 2, Delay: 100 * time.Millisecond, Duration: 50 * time.Millisecond})
-	s.until(s.now+140*time.Millisecond, nil)
+	s.Until(s.Now()+140*time.Millisecond, nil)
 	early := slices.Contains(got, "new")
-	s.until(s.now+20*time.Millisecond, nil)
+	s.Until(s.Now()+20*time.Millisecond, nil)
 	if early || !slices.Contains(got, "new") {
 		t.Errorf("the frame comes before its time: %v; then there are %q", early, got)
 	}

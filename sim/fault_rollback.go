@@ -24,15 +24,15 @@ import (
 var faultRollback = &faultKind{
 	name: "rolled back", about: "the disk is replaced with an older copy",
 	fields: []string{"older", "for"}, betweenNodes: true, disconnects: true, rare: true,
-	draw:  func(f *faults, e *FaultEvent) { e.Age = f.random.spread(oneOf(f.random, time.Second, 5*time.Second)) },
+	draw:  func(f *faults, e *FaultEvent) { e.Age = f.random.Spread(oneOf(f.random, time.Second, 5*time.Second)) },
 	check: checkLoss,
 	inject: func(f *faults, e FaultEvent) {
 		w, p := f.world, f.victim(e)
 		if !w.allAdmitted() || !p.open {
 			return
 		}
-		copied := &diskCopy{boot: p.boot, at: w.now, marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
-		f.at(w.now+e.Age, func() { f.rollBack(e, copied, 100) })
+		copied := &diskCopy{boot: p.boot, at: w.Now(), marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+		f.at(w.Now()+e.Age, func() { f.rollBack(e, copied, 100) })
 	},
 }
 
@@ -55,7 +55,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	if f.rolledBack != nil || !f.othersKnowBetter(p, c) || c.boot == p.boot && !w.network.suspendFaults(lasts+rollbackNotice) ||
 		!f.lose(p, identity.ErrRolledBack) {
 		if tries > 1 {
-			f.at(w.now+100*time.Millisecond, func() { f.rollBack(e, c, tries-1) })
+			f.at(w.Now()+100*time.Millisecond, func() { f.rollBack(e, c, tries-1) })
 		}
 		return
 	}
@@ -73,7 +73,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	if p.loss.mustBeNoticed {
 		f.startTwice(p, lasts)
 	}
-	w.after(lasts+rollbackNotice, func() {
+	w.After(lasts+rollbackNotice, func() {
 		if f.rolledBack == p {
 			f.rolledBack = nil
 		}
@@ -82,7 +82,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 
 // startTwice restarts the node once more, often before it has met anybody. So it has as many incarnations as before the rollback.
 func (f *faults) startTwice(p *process, soon time.Duration) {
-	f.at(f.world.now+soon+20*time.Millisecond, func() {
+	f.at(f.world.Now()+soon+20*time.Millisecond, func() {
 		if p.alive && p.failure == nil {
 			p.crash("stopped before its first handshake")
 			f.restart(p, 10*time.Millisecond)
@@ -106,7 +106,7 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 			continue
 		case !q.isHealthy() || q.isCorrupt() || q.transport.accepted[bootOf{p.id, p.boot}] == 0:
 			return false
-		case sameLife && (q.startedAt > c.at || q.slowUntil > w.now || q.device.stalledUntil > w.now):
+		case sameLife && (q.startedAt > c.at || q.slowUntil > w.Now() || q.device.stalledUntil > w.Now()):
 			return false
 		}
 		others++
@@ -115,7 +115,7 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 }
 
 func (p *process) isHealthy() bool {
-	return p.open && !p.paused && !p.stopping && p.device.failing == nil && p.device.fullUntil <= p.world.now
+	return p.open && !p.paused && !p.stopping && p.device.failing == nil && p.device.fullUntil <= p.world.Now()
 }
 
 // allFollow says that in every shard all nodes that run follow one leader.

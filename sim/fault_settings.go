@@ -41,7 +41,7 @@ func misconfiguration(name, flag string, change func(*nodeSettings)) *faultKind 
 			change(&p.settings)
 			p.crash("restarts with another --" + flag)
 			f.restart(p, 0)
-			f.at(f.world.now+e.Duration, func() { f.correctSettings(p) })
+			f.at(f.world.Now()+e.Duration, func() { f.correctSettings(p) })
 		},
 	}
 }
@@ -51,7 +51,7 @@ func (f *faults) mayMisconfigure(p *process) bool {
 	c := &w.plan.cluster
 	return (f.misconfigured == nil || f.misconfigured == p) && c.nodes > 1 && c.spares == 0 && c.placement.replicas != 1 &&
 		!slices.ContainsFunc(w.processes, (*process).isOld) && !p.needsOldEntries() &&
-		!slices.ContainsFunc(w.observer.upgradedAt[:c.first()], func(at time.Duration) bool { return at > w.now })
+		!slices.ContainsFunc(w.observer.upgradedAt[:c.first()], func(at time.Duration) bool { return at > w.Now() })
 }
 
 // needsOldEntries reports whether a node would apply commands from before the upgrade to format 4 if it restarted now.

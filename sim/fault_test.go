@@ -19,7 +19,7 @@ func TestFramesQueueForALinkOfBoundedBandwidth(t *testing.T) {
 	for range frames {
 		w.network.send(1, 2, 0, frame)
 	}
-	w.until(time.Minute, nil)
+	w.Until(time.Minute, nil)
 	if most := linkQueue/1000 + 2; len(*got) < most-1 || len(*got) > most {
 		t.Errorf("%d of %d frames arrive, want as many as the queue holds: %d", len(*got), frames, most)
 	}
@@ -38,7 +38,7 @@ func TestSomeFramesTakeMuchLonger(t *testing.T) {
 	for range 1000 {
 		w.network.send(1, 2, 0, nil)
 	}
-	w.until(time.Minute, nil)
+	w.Until(time.Minute, nil)
 	late := 0
 	for _, a := range *got {
 		if a.at > 20*time.Millisecond {
@@ -56,12 +56,12 @@ func TestALinkIsSlowForAWhile(t *testing.T) {
 	w := newWorld(plan, Options{})
 	got := collect(w)
 	w.network.send(1, 2, 0, nil)
-	w.until(time.Second, nil)
+	w.Until(time.Second, nil)
 	w.network.slow(0, 1, 2*time.Second)
 	w.network.send(1, 2, 0, nil)
-	w.until(3*time.Second, nil)
+	w.Until(3*time.Second, nil)
 	w.network.send(1, 2, 0, nil)
-	w.until(4*time.Second, nil)
+	w.Until(4*time.Second, nil)
 	usual := (*got)[0].at
 	if took := (*got)[1].at - time.Second; took != slowness*usual {
 		t.Errorf("a frame takes %v on a slow link, want %v", took, slowness*usual)
@@ -74,13 +74,13 @@ func TestALinkIsSlowForAWhile(t *testing.T) {
 func TestAFlapEndsWhole(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	const ms = time.Millisecond
-	at := s.now
+	at := s.Now()
 	s.faults.inject(FaultEvent{Kind: faultFlap, Node: 1, Side: []node.NodeID{2}, Times: []time.Duration{10 * ms, 20 * ms, 10 * ms}})
 	for _, c := range []struct {
 		at      time.Duration
 		blocked bool
 	}{{5, true}, {15, false}, {35, true}, {45, false}} {
-		s.until(at+c.at*ms, nil)
+		s.Until(at+c.at*ms, nil)
 		links := s.network.links
 		if links[0][1].blocked != c.blocked || links[1][0].blocked != c.blocked || links[0][2].blocked || links[2][1].blocked {
 			t.Errorf("%v ms after the beginning: links %+v, want that between n1 and n2 blocked: %v", int(c.at), links, c.blocked)
@@ -90,7 +90,7 @@ func TestAFlapEndsWhole(t *testing.T) {
 
 func TestAFrozenWallClockIsRightAgain(t *testing.T) {
 	now := 10 * time.Second
-	c := hardwareClock{now: &now}
+	c := hardwareClock{now: func() time.Duration { return now }}
 	c.freeze()
 	now += 300 * time.Millisecond
 	if c.wall() != Epoch+10_000 || c.read() != now {
@@ -105,13 +105,13 @@ func TestAFrozenWallClockIsRightAgain(t *testing.T) {
 func TestASlowNodeAnswersLate(t *testing.T) {
 	s := newScenario(t, 1, 1, 1<<20, 4096)
 	took := func() time.Duration {
-		at := s.now
+		at := s.Now()
 		op := s.ask(&wire.ListQueuesRequest{})
-		s.until(s.now+time.Second, func() bool { return op.ended })
+		s.Until(s.Now()+time.Second, func() bool { return op.ended })
 		if op.Unknown {
 			t.Fatal("no answer")
 		}
-		return s.now - at
+		return s.Now() - at
 	}
 	usual := took()
 	s.faults.inject(FaultEvent{Kind: faultSlow, Node: 1, Delay: 50 * time.Millisecond, Duration: time.Second})
@@ -124,9 +124,9 @@ func TestAFullDeviceGetsSpaceAgain(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
 	s.faults.inject(FaultEvent{Kind: faultFull, Node: 1, Duration: 2 * time.Second})
 	p := s.processes[0]
-	for i := 0; s.now < 10*time.Second; i++ {
+	for i := 0; s.Now() < 10*time.Second; i++ {
 		s.askAt(1, &wire.CreateQueueRequest{QueueName: fmt.Sprintf("q%d", i)})
-		s.until(s.now+100*time.Millisecond, nil)
+		s.Until(s.Now()+100*time.Millisecond, nil)
 		if p.alive && p.sawDeviceError && p.device.failing == nil {
 			t.Fatal("a node goes on although its device has refused a write")
 		}

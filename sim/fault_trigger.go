@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -30,7 +31,7 @@ const readTimeout = 5 * time.Second
 
 // triggers are the faults that wait, and what they have found so far.
 type triggers struct {
-	random         random
+	random         engine.Random
 	waiting        [triggerKinds]bool
 	hadExclusive   bool          // other faults have been left out once
 	exclusiveUntil time.Duration // until when no other fault happens
@@ -59,11 +60,11 @@ func (f *faults) triggerOf(k *faultKind) trigger {
 // one.
 func (f *faults) injectOrDefer(e FaultEvent) {
 	switch m := f.triggerOf(e.Kind); {
-	case f.world.now < f.exclusiveUntil:
-	case m != atOnce && f.triggers.random.chance(75):
+	case f.world.Now() < f.exclusiveUntil:
+	case m != atOnce && f.triggers.random.Chance(75):
 		f.waiting[m] = true
 		if m == onRead && !f.hadExclusive {
-			f.hadExclusive, f.exclusiveUntil = true, f.world.now+readTimeout
+			f.hadExclusive, f.exclusiveUntil = true, f.world.Now()+readTimeout
 		}
 	default:
 		f.waiting[onMemberChange] = f.waiting[onMemberChange] || slices.Contains(memberFaults, e.Kind) && !f.world.plan.faultFree
@@ -83,14 +84,14 @@ func (f *faults) fires(m trigger) bool {
 }
 
 func (f *faults) injectAfter(d time.Duration, e FaultEvent) {
-	f.at(f.world.now+max(d, time.Microsecond), func() { f.inject(e) })
+	f.at(f.world.Now()+max(d, time.Microsecond), func() { f.inject(e) })
 }
 
 // drawTimeouts draws a time between two numbers of election timeouts.
 func (f *faults) drawTimeouts(lo, hi int) time.Duration {
 	c := &f.world.plan.cluster
 	timeout := time.Duration(c.electionTicks) * c.tick
-	return f.triggers.random.duration(time.Duration(lo)*timeout, time.Duration(hi)*timeout)
+	return f.triggers.random.Duration(time.Duration(lo)*timeout, time.Duration(hi)*timeout)
 }
 
 // seeCall sees every call that reaches a node. A leader that has to confirm a read may be suspended: the answers of the others
@@ -107,8 +108,8 @@ func (f *faults) seeCall(op *operation) {
 		return
 	}
 	e := FaultEvent{Kind: faultSuspend, Node: op.node.id, Duration: f.drawTimeouts(3, 4)}
-	f.injectAfter(w.plan.batching+f.triggers.random.duration(0, w.plan.link.latency), e)
-	f.exclusiveUntil, f.suspendedLeader = w.now+e.Duration, op.node
+	f.injectAfter(w.plan.batching+f.triggers.random.Duration(0, w.plan.link.latency), e)
+	f.exclusiveUntil, f.suspendedLeader = w.Now()+e.Duration, op.node
 }
 
 // isWhole says that all nodes are up and hear each other.
@@ -161,8 +162,8 @@ func (f *faults) seeSync(p *process, shard int) {
 	if leader == 0 || leader == p.id || f.plan.has(func(k *faultKind) bool { return k.needsConnectivity }) {
 		return
 	}
-	f.injectAfter(r.duration(0, 5*time.Millisecond), FaultEvent{
-		Kind: faultStop, Node: leader, Delay: r.duration(0, 500*time.Millisecond), Duration: r.spread(f.plan.lasts),
+	f.injectAfter(r.Duration(0, 5*time.Millisecond), FaultEvent{
+		Kind: faultStop, Node: leader, Delay: r.Duration(0, 500*time.Millisecond), Duration: r.Spread(f.plan.lasts),
 	})
 }
 
@@ -189,5 +190,5 @@ func (f *faults) pauseLeader(lasts time.Duration) {
 		return
 	}
 	e := FaultEvent{Kind: faultShortPause, Node: leader, Duration: min(f.drawTimeouts(1, 2), mostDozeTicks*w.plan.cluster.tick)}
-	f.injectAfter(r.duration(0, lasts/2), e)
+	f.injectAfter(r.Duration(0, lasts/2), e)
 }

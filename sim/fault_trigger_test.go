@@ -13,23 +13,23 @@ func (s *scenario) leader() *process { return s.processes[s.lastLeader[0]-1] }
 
 func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
-	s.until(s.now+5*time.Second, nil)
+	s.Until(s.Now()+5*time.Second, nil)
 	old := s.leader()
 	s.faults.waiting[onRead] = true
 	s.askAt(int(old.id)%3, &wire.ListQueuesRequest{})
-	s.until(s.now+time.Second, nil)
+	s.Until(s.Now()+time.Second, nil)
 	if !s.faults.waiting[onRead] {
 		t.Fatal("what another node is asked counts")
 	}
 	s.askAt(int(old.id)-1, &wire.GetQueueURLRequest{QueueName: "q"})
-	if !s.until(s.now+100*time.Millisecond, func() bool { return old.paused }) {
+	if !s.Until(s.Now()+100*time.Millisecond, func() bool { return old.paused }) {
 		t.Fatal("the leader goes on")
 	}
 	if p := s.faults.outdated(); p != nil {
 		t.Errorf("node %d is taken for outdated before another one leads", p.id)
 	}
 	s.faults.injectOrDefer(FaultEvent{Kind: faultPowerLoss, Times: make([]time.Duration, len(s.processes))})
-	if !s.until(s.now+recoveryTime, func() bool { return s.leader() != old }) || !old.paused {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return s.leader() != old }) || !old.paused {
 		t.Errorf("node %d leads, the suspended node is paused: %v", s.leader().id, old.paused)
 	}
 	if p := s.faults.outdated(); p != old {
@@ -38,7 +38,7 @@ func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
 	if n := s.probes["fault: power loss"]; n > 0 {
 		t.Error("something else has gone wrong meanwhile")
 	}
-	if !s.until(s.now+recoveryTime, func() bool { return !old.paused }) || s.faults.outdated() != nil {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return !old.paused }) || s.faults.outdated() != nil {
 		t.Error("the leader is suspended for good")
 	}
 }
@@ -46,32 +46,32 @@ func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
 func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
-	s.until(s.now+5*time.Second, nil)
+	s.Until(s.Now()+5*time.Second, nil)
 	sender := s.leader()
 	s.faults.waiting[onSnapshot] = true
 	s.faults.inject(FaultEvent{Kind: faultJoin, Node: 4})
 	joins := s.processes[3]
-	if !s.until(s.now+recoveryTime, func() bool { return joins.device.stalledUntil > 0 }) {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return joins.device.stalledUntil > 0 }) {
 		t.Fatal("the device of the node that joins is never slow")
 	}
-	if !s.until(s.now+recoveryTime, func() bool { return s.leader() != sender }) || s.probes["fault: stop"] != 1 {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return s.leader() != sender }) || s.probes["fault: stop"] != 1 {
 		t.Error("the sender leads on")
 	}
 	installed := func() bool { return joins.restored[0] > 0 }
-	if s.probes["snapshot of an earlier leader rejected"] == 0 && !s.until(s.now+recoveryTime, installed) {
+	if s.probes["snapshot of an earlier leader rejected"] == 0 && !s.Until(s.Now()+recoveryTime, installed) {
 		t.Error("the snapshot is neither refused nor installed")
 	}
 }
 
 func TestALeaderDozesWhileAnotherClockIsWrong(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
-	s.until(s.now+5*time.Second, nil)
+	s.Until(s.Now()+5*time.Second, nil)
 	old := s.leader()
 	wrong := node.NodeID(int(old.id)%3 + 1)
 	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: wrong, Skew: 2 * time.Second, Duration: 10 * time.Second})
 	again := s.probes["fault: short pause"]
 	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: old.id, Skew: 2 * time.Second, Duration: 10 * time.Second})
-	s.until(s.now+6*time.Second, nil)
+	s.Until(s.Now()+6*time.Second, nil)
 	if s.leader().id == wrong {
 		t.Error("the node with the wrong clock leads")
 	}

@@ -10,6 +10,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of upgrades: some or all nodes start with an old binary that supports only an earlier format, and are restarted with
@@ -30,7 +31,7 @@ var faultUpgrade = &faultKind{
 	fields: []string{"for", "back"}, ownDraw: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		others := f.aimAt(e, func(p *process) bool { return p.isOld() })
-		if others == 0 && f.random.chance(30) {
+		if others == 0 && f.random.Chance(30) {
 			if back := oneOf(f.random, f.world.cluster()...); back.id != e.Node {
 				e.Side = []node.NodeID{back.id}
 			}
@@ -38,7 +39,7 @@ var faultUpgrade = &faultKind{
 	},
 	inject: func(f *faults, e FaultEvent) {
 		f.startWith(node.NewestFormat, e)
-		f.world.after(e.Duration, func() {
+		f.world.After(e.Duration, func() {
 			for _, id := range e.Side {
 				if !f.stopped {
 					f.replaceBinary(f.world.processes[id-1], f.world.plan.oldFormat(), e.Duration)
@@ -91,19 +92,19 @@ func (f *faults) replaceBinary(p *process, format node.Format, down time.Duratio
 	}
 }
 
-func (p *Plan) drawUpgrade(r random) {
+func (p *Plan) drawUpgrade(r engine.Random) {
 	turnedOn := func(k *faultKind) bool { return p.faults.weights[k.number()] > 0 }
 	needsConnectivity := func(k *faultKind) bool { return k.needsConnectivity && turnedOn(k) }
-	if p.faultFree || p.Profile == Corruption || !r.chance(40) || slices.ContainsFunc(faultKinds, needsConnectivity) {
+	if p.faultFree || p.Profile == Corruption || !r.Chance(40) || slices.ContainsFunc(faultKinds, needsConnectivity) {
 		return
 	}
-	if r.chance(30) {
+	if r.Chance(30) {
 		p.cluster.limits = queue.DefaultLimits() // log entries of newer formats leave these out
 	}
-	some := r.chance(30)
-	p.cluster.oldFormat = oneOf(r, oldest, node.Format(r.between(1, int(node.NewestFormat)-1)))
+	some := r.Chance(30)
+	p.cluster.oldFormat = oneOf(r, oldest, node.Format(r.Between(1, int(node.NewestFormat)-1)))
 	for i := range p.cluster.nodes {
-		if !some || r.chance(50) {
+		if !some || r.Chance(50) {
 			p.cluster.old = append(p.cluster.old, node.NodeID(i+1))
 		}
 	}
@@ -149,7 +150,7 @@ func (f *formats) watch(p *process, shard int, s *node.Status) {
 			*from = s.Applied
 		}
 	case *from != 0 && s.Applied >= *from:
-		f.world.violate(model.Durable, "", "node %d has %v in format %d at entry %d, but another replica had a newer format at entry %d",
+		engine.Violate(model.Durable, "", "node %d has %v in format %d at entry %d, but another replica had a newer format at entry %d",
 			p.id, model.Shard(shard), s.Format, s.Applied, *from)
 	}
 }
@@ -167,7 +168,7 @@ func (f *formats) mayBeUpgraded(p *process, s *node.Status) {
 	}
 	for _, id := range nodes {
 		if !f.knew[f.world.machineOf(id).id-1] {
-			f.world.violate(model.Live, "",
+			engine.Violate(model.Live, "",
 				"node %d finds %v upgraded to a newer format, but node %d has never run a binary that supports it", p.id,
 				model.Shard(s.Shard), id)
 		}
@@ -179,7 +180,7 @@ func (f *formats) starts(p *process) { f.knew[p.id-1] = f.knew[p.id-1] || !p.isO
 // opened checks a replica that has just been opened.
 func (f *formats) opened(p *process, shard int) {
 	if p.isOld() && f.seen[p.id-1][shard] && p.member(shard).replica.Status().Applied > 0 {
-		f.world.violate(model.NoSilentCorruption, "", "node %d started with an old binary on %v, which it had seen in a newer format", p.id,
+		engine.Violate(model.NoSilentCorruption, "", "node %d started with an old binary on %v, which it had seen in a newer format", p.id,
 			model.Shard(shard))
 	}
 }
@@ -187,7 +188,7 @@ func (f *formats) opened(p *process, shard int) {
 // tooOld restarts a node with the newest binary after the old one has rejected its data.
 func (f *formats) tooOld(p *process, err error) {
 	if !p.isOld() {
-		f.world.violate(model.NoSilentCorruption, "", "node %d rejected its data although it runs the newest binary: %v", p.id, err)
+		engine.Violate(model.NoSilentCorruption, "", "node %d rejected its data although it runs the newest binary: %v", p.id, err)
 	}
 	if errors.Is(err, errStart) {
 		f.world.probe("upgrade: old binary fails to start")
@@ -226,8 +227,8 @@ func (f *formats) upgraded(shard int) {
 	all := func() bool {
 		return !slices.ContainsFunc(w.having(shard), func(p *process) bool { return p.status(shard).Format < node.NewestFormat })
 	}
-	if !w.until(w.now+recoveryTime, all) {
-		w.violate(model.Live, "", "%v was not upgraded to format %d within %v, although all nodes support it",
+	if !w.Until(w.Now()+recoveryTime, all) {
+		engine.Violate(model.Live, "", "%v was not upgraded to format %d within %v, although all nodes support it",
 			model.Shard(shard), node.NewestFormat, recoveryTime)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // upgrades returns a quiet plan in which binaries are replaced.
@@ -109,7 +110,7 @@ func TestFormatsAreWatched(t *testing.T) {
 	} {
 		w := newScenario(t, 3, 1, 1<<20, 4096).World
 		w.formats = newFormats(w)
-		violation := breaks(func() { test.show(w) })
+		violation := engine.Catch(func() { test.show(w) })
 		if violation == nil && test.promise != "" || violation != nil && violation.Guarantee != test.promise {
 			t.Errorf("%s: %v, want %q", test.name, violation, test.promise)
 		}

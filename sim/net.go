@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/membership"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of links: a frame takes the link's base latency plus jitter. It may be lost or duplicated, and the duplicate may
@@ -77,8 +78,8 @@ func newNetwork(w *World, plan linkPlan, nodes int) *network {
 			if max(from, to) >= w.plan.cluster.nodes {
 				r = w.random.spares
 			}
-			l.latency = r.duration(plan.latency/2, plan.latency*3/2)
-			if plan.far > 0 && r.chance(plan.far) {
+			l.latency = r.Duration(plan.latency/2, plan.latency*3/2)
+			if plan.far > 0 && r.Chance(plan.far) {
 				l.latency = max(l.latency, plan.farther)
 			}
 		}
@@ -89,10 +90,10 @@ func newNetwork(w *World, plan linkPlan, nodes int) *network {
 // send sends a frame from one machine to another.
 func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	w := n.world
-	w.trace.hash(kindSend, uint64(from), xxhash.Sum64(frame)^uint64(to)<<32^uint64(shard))
+	w.Trace.Hash(engine.KindSend, uint64(from), xxhash.Sum64(frame)^uint64(to)<<32^uint64(shard))
 	boot, target := w.processes[from-1].boot, w.processes[to-1]
 	if to == from {
-		w.after(w.random.network.duration(time.Microsecond, 20*time.Microsecond)+w.splits.takeDelay(), func() {
+		w.After(w.random.network.Duration(time.Microsecond, 20*time.Microsecond)+w.splits.takeDelay(), func() {
 			n.deliver(to, from, boot, shard, frame)
 		})
 		return
@@ -106,14 +107,14 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	if n.sendBytes(from, to, len(frame), deliver) {
 		w.causes.noteFrame(from, to, shard, frame, n.delayedUntil)
 	}
-	if shard == membership.FrameShard && !n.links[from-1][to-1].healthy && !w.plan.faultFree && w.random.network.chance(5) {
+	if shard == membership.FrameShard && !n.links[from-1][to-1].healthy && !w.plan.faultFree && w.random.network.Chance(5) {
 		w.probe(lateRequest)
-		n.arrive(&n.links[from-1][to-1], w.now+w.random.network.duration(0, 5*time.Second), to, deliver)
+		n.arrive(&n.links[from-1][to-1], w.Now()+w.random.network.Duration(0, 5*time.Second), to, deliver)
 	}
 }
 
 func (n *network) sendHandshake(from, to node.NodeID, take func()) {
-	n.world.trace.hash(kindSend, uint64(from), uint64(to))
+	n.world.Trace.Hash(engine.KindSend, uint64(from), uint64(to))
 	if n.sendBytes(from, to, handshakeBytes, take) {
 		n.world.causes.note(n.world.processes[from-1], n.world.processes[to-1], "a lost handshake")
 	}
@@ -124,42 +125,42 @@ func (n *network) sendHandshake(from, to node.NodeID, take func()) {
 func (n *network) sendBytes(from, to node.NodeID, bytes int, take func()) (disturbed bool) {
 	w := n.world
 	l := &n.links[from-1][to-1]
-	if n.delayedUntil = w.now; l.blocked || n.drawFault(l, n.plan.loss) {
-		w.trace.hash(kindDrop, uint64(to), 0)
+	if n.delayedUntil = w.Now(); l.blocked || n.drawFault(l, n.plan.loss) {
+		w.Trace.Hash(engine.KindDrop, uint64(to), 0)
 		return !l.blocked
 	}
 	at, fits := n.carry(l, to, bytes, take)
 	switch {
 	case !n.drawFault(l, n.plan.repeat):
-	case n.plan.ordered || w.random.network.chance(50):
+	case n.plan.ordered || w.random.network.Chance(50):
 		n.carry(l, to, bytes, take)
 	default:
-		n.arrive(l, w.now+l.latency+w.random.network.spread(500*time.Millisecond), to, take)
+		n.arrive(l, w.Now()+l.latency+w.random.network.Spread(500*time.Millisecond), to, take)
 	}
-	n.delayedUntil = max(at, w.now)
-	return !fits || at-w.now > l.latency+5*n.plan.jitter && max(l.cloggedUntil, l.slowUntil) <= w.now
+	n.delayedUntil = max(at, w.Now())
+	return !fits || at-w.Now() > l.latency+5*n.plan.jitter && max(l.cloggedUntil, l.slowUntil) <= w.Now()
 }
 
 // connects reports whether bytes pass between two machines in both directions.
 func (n *network) connects(p, q *process) bool {
 	there, back := &n.links[p.id-1][q.id-1], &n.links[q.id-1][p.id-1]
-	return !there.blocked && !back.blocked && max(there.cloggedUntil, back.cloggedUntil) <= n.world.now
+	return !there.blocked && !back.blocked && max(there.cloggedUntil, back.cloggedUntil) <= n.world.Now()
 }
 
 // streamDelay draws how long bytes of a stream take.
 func (n *network) streamDelay(from, to *process) time.Duration {
-	return n.links[from.id-1][to.id-1].latency + n.world.random.tasks.spread(n.plan.jitter)
+	return n.links[from.id-1][to.id-1].latency + n.world.random.tasks.Spread(n.plan.jitter)
 }
 
 // drawFault draws whether a frame has a fault that some frames have.
 func (n *network) drawFault(l *link, perMille int) bool {
-	return !l.healthy && n.world.now >= n.undisturbed.until && n.world.random.network.perMille(perMille)
+	return !l.healthy && n.world.Now() >= n.undisturbed.until && n.world.random.network.PerMille(perMille)
 }
 
 func (n *network) carry(l *link, to node.NodeID, bytes int, take func()) (at time.Duration, fits bool) {
 	sent, fits := n.transmit(l, bytes+frameOverhead)
 	if !fits {
-		n.world.trace.hash(kindDrop, uint64(to), 3)
+		n.world.Trace.Hash(engine.KindDrop, uint64(to), 3)
 		n.world.probe("network: queue of a link full")
 		return 0, false
 	}
@@ -174,7 +175,7 @@ func (n *network) carry(l *link, to node.NodeID, bytes int, take func()) (at tim
 
 // transmit puts bytes into the queue of a link and returns when they have been sent. It returns false if the queue is full.
 func (n *network) transmit(l *link, bytes int) (sent time.Duration, fits bool) {
-	now := n.world.now
+	now := n.world.Now()
 	if n.plan.bandwidth == 0 || now < n.undisturbed.until {
 		return now, true
 	}
@@ -192,11 +193,11 @@ func (n *network) sendTime(bytes int) time.Duration {
 
 func (n *network) travelTime(l *link) time.Duration {
 	r := n.world.random.network
-	d := l.latency + r.spread(n.plan.jitter)
+	d := l.latency + r.Spread(n.plan.jitter)
 	if n.drawFault(l, n.plan.tail) {
-		d += 50 * r.spread(n.plan.latency+n.plan.jitter)
+		d += 50 * r.Spread(n.plan.latency+n.plan.jitter)
 	}
-	if l.slowUntil > n.world.now {
+	if l.slowUntil > n.world.Now() {
 		d *= slowness
 	}
 	return d
@@ -205,9 +206,9 @@ func (n *network) travelTime(l *link) time.Duration {
 // arrive schedules a frame's arrival. The frame is dropped if the link is blocked at that time.
 func (n *network) arrive(l *link, at time.Duration, to node.NodeID, take func()) {
 	w := n.world
-	w.queue.push(at, func() {
+	w.At(at, func() {
 		if l.blocked {
-			w.trace.hash(kindDrop, uint64(to), 1)
+			w.Trace.Hash(engine.KindDrop, uint64(to), 1)
 			return
 		}
 		take()
@@ -220,7 +221,7 @@ func (n *network) partition(lost func(from, to int) bool) {
 		for to := range n.links[from] {
 			l, blocked := &n.links[from][to], from != to && lost(from, to)
 			if blocked && !l.blocked {
-				l.blockedSince = n.world.now
+				l.blockedSince = n.world.Now()
 			}
 			l.blocked = blocked
 		}
@@ -256,14 +257,14 @@ func (n *network) heal(nodes func(i int) bool) {
 
 func (n *network) isWhole() bool {
 	return !slices.ContainsFunc(n.links, func(links []link) bool {
-		return slices.ContainsFunc(links, func(l link) bool { return l.blocked || max(l.cloggedUntil, l.slowUntil) > n.world.now })
+		return slices.ContainsFunc(links, func(l link) bool { return l.blocked || max(l.cloggedUntil, l.slowUntil) > n.world.Now() })
 	})
 }
 
 // suspendFaults keeps links from losing, repeating and delaying frames for a while. It returns whether that has lasted long
 // enough for all nodes to hear of each other.
 func (n *network) suspendFaults(long time.Duration) bool {
-	now := n.world.now
+	now := n.world.Now()
 	if now >= n.undisturbed.until {
 		n.undisturbed.from = now
 		for _, links := range n.links {

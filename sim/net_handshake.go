@@ -12,6 +12,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/membership"
 	"sqsd/node/peers"
+	"sqsd/sim/internal/engine"
 )
 
 // Fault model of connections: before frames pass, two node incarnations exchange a hello, a reply, a confirmation and an acceptance. Each
@@ -76,7 +77,7 @@ func (t *transport) follow() {
 	known := t.table.Candidates()
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		if t.to(id) == nil {
-			t.outgoing = append(t.outgoing, &connection{to: id, heard: t.process.world.now})
+			t.outgoing = append(t.outgoing, &connection{to: id, heard: t.process.world.Now()})
 		}
 	}
 	t.outgoing = slices.DeleteFunc(t.outgoing, func(c *connection) bool {
@@ -104,7 +105,7 @@ func (t *transport) Reaches(id node.NodeID) bool {
 
 func (t *transport) Downtime(id node.NodeID) time.Duration {
 	if c := t.to(id); c != nil && c.peer == nil {
-		return max(t.process.world.now-c.heard, 1)
+		return max(t.process.world.Now()-c.heard, 1)
 	}
 	return 0
 }
@@ -122,7 +123,7 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 	c := t.to(to)
 	switch {
 	case !t.table.Admitted() || c == nil:
-		w.trace.hash(kindDrop, uint64(to), 3)
+		w.Trace.Hash(engine.KindDrop, uint64(to), 3)
 	case c.peer != nil:
 		w.network.send(p.id, c.peer.id, shard, frame)
 	default:
@@ -137,8 +138,8 @@ func (t *transport) beat() {
 		switch {
 		case c.peer == nil:
 		case c.peer.isRunning() && w.network.connects(p, c.peer):
-			c.heard = w.now
-		case w.now-c.heard >= beatTimeout:
+			c.heard = w.Now()
+		case w.Now()-c.heard >= beatTimeout:
 			c.peer = nil
 			t.connect(c)
 		}
@@ -209,7 +210,7 @@ func (t *transport) shake(c *connection, peer *process) {
 func (t *transport) tell(to *process, expected *transport, take func(*transport)) {
 	t.process.world.network.sendHandshake(t.process.id, to.id, func() {
 		if other := to.transport; to.open && to.reachable() && (expected == nil || expected == other) {
-			to.trace(kindHandshake, uint64(t.process.id))
+			to.trace(engine.KindHandshake, uint64(t.process.id))
 			to.event(ofNode, func() { take(other) })
 		}
 	})
@@ -236,7 +237,7 @@ func (t *transport) opened(c *connection, other *transport) {
 	if peer.transport != other {
 		return
 	}
-	c.peer, c.heard = peer, p.world.now
+	c.peer, c.heard = peer, p.world.Now()
 	for _, f := range c.held {
 		p.world.network.send(p.id, peer.id, f.shard, f.frame)
 	}
@@ -255,7 +256,7 @@ func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
 	}
 	p.printf("rejects node %d: %v", peer.id, err)
 	if p.failure == nil && peer.loss == nil && p.loss == nil && peer.isStill(h) && !p.world.disaster.isDeclared(h.From) && !p.world.disaster.isDeclared(h.To) {
-		p.world.violate(model.Live, "", "node %d was rejected although its disk is intact: %v", peer.id, err)
+		engine.Violate(model.Live, "", "node %d was rejected although its disk is intact: %v", peer.id, err)
 	}
 }
 
@@ -276,10 +277,10 @@ func (p *process) accepts(from node.NodeID, boot uint64) node.NodeID {
 func (p *process) deliver(machine node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 	from := p.accepts(machine, boot)
 	if from == 0 || shard != membership.FrameShard && p.member(int(shard)) == nil {
-		p.world.trace.hash(kindDrop, uint64(p.id), 2)
+		p.world.Trace.Hash(engine.KindDrop, uint64(p.id), 2)
 		return
 	}
-	p.trace(kindDeliver, xxhash.Sum64(frame)^uint64(from)<<32)
+	p.trace(engine.KindDeliver, xxhash.Sum64(frame)^uint64(from)<<32)
 	if shard == membership.FrameShard {
 		p.event(ofNode, func() { p.daemon.Members.Deliver(from, frame) })
 		return

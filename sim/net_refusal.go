@@ -15,14 +15,14 @@ func (w *World) reportEnd(ended *process) {
 			continue
 		}
 		gone, machine := p.transport.broken(ended), ended
-		if gone == 0 || r.chance(10) {
+		if gone == 0 || r.Chance(10) {
 			continue
 		}
-		late := r.duration(25*time.Millisecond, 75*time.Millisecond)
-		if !w.plan.faultFree && r.chance(20) {
-			late = r.spread(time.Second)
+		late := r.Duration(25*time.Millisecond, 75*time.Millisecond)
+		if !w.plan.faultFree && r.Chance(20) {
+			late = r.Spread(time.Second)
 		}
-		if !w.plan.faultFree && r.chance(10) {
+		if !w.plan.faultFree && r.Chance(10) {
 			machine = oneOf(r, w.cluster()...)
 			gone = machine.marker.Node
 		}

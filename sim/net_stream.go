@@ -73,7 +73,7 @@ func (s *pipe) send(next segment) {
 	}
 	s.ended = next.err != nil
 	if s.sent = append(s.sent, next); len(s.sent) == 1 {
-		s.from.world.after(s.from.world.network.streamDelay(s.from, s.to), s.arrive)
+		s.from.world.After(s.from.world.network.streamDelay(s.from, s.to), s.arrive)
 	}
 }
 
@@ -83,7 +83,7 @@ func (s *pipe) arrive() {
 	case s.arrived != nil && (!s.to.alive || s.to.boot != s.boot), s.ctx != nil && s.ctx.Err() != nil:
 		s.ended = true
 	case !w.network.connects(s.from, s.to) || s.to.paused || s.isStalled():
-		w.after(retransmitEvery, s.arrive)
+		w.After(retransmitEvery, s.arrive)
 	default:
 		if s.drawReset(); s.arrived == nil {
 			s.opened()
@@ -161,7 +161,7 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 	}
 	response := stream{down, func() {
 		if cancel(nil); !down.ended {
-			w.after(w.network.streamDelay(p, peer), func() { stopServing(errReset) })
+			w.After(w.network.streamDelay(p, peer), func() { stopServing(errReset) })
 		}
 	}}
 	if err := down.next(); err != nil && err != io.EOF {

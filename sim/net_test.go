@@ -33,9 +33,9 @@ func TestNetwork(t *testing.T) {
 			got := collect(w)
 			for i := range frames {
 				w.network.send(1, 2, 0, fmt.Appendf(nil, "%04d", i))
-				w.until(w.now+10*time.Microsecond, nil)
+				w.Until(w.Now()+10*time.Microsecond, nil)
 			}
-			w.until(w.now+time.Second, nil)
+			w.Until(w.Now()+time.Second, nil)
 			if !c.arrive(len(*got)) {
 				t.Errorf("%d of %d frames arrive", len(*got), frames)
 			}
@@ -55,10 +55,10 @@ func TestPartitionsAreDirectedAndDropFramesInFlight(t *testing.T) {
 	w.network.send(1, 2, 0, []byte("sent while blocked"))
 	w.network.send(2, 1, 0, []byte("other direction"))
 	w.network.send(1, 3, 0, []byte("other link"))
-	w.until(w.now+time.Second, nil)
+	w.Until(w.Now()+time.Second, nil)
 	w.network.heal(func(int) bool { return true })
 	w.network.send(1, 2, 0, []byte("healed"))
-	w.until(w.now+time.Second, nil)
+	w.Until(w.Now()+time.Second, nil)
 	var frames []string
 	for _, a := range *got {
 		frames = append(frames, a.frame)
@@ -76,7 +76,7 @@ func TestANodeReachesItselfInAnyPartition(t *testing.T) {
 	got := collect(w)
 	w.network.partition(func(int, int) bool { return true })
 	w.network.send(2, 2, 0, []byte("loopback"))
-	w.until(w.now+time.Millisecond, nil)
+	w.Until(w.Now()+time.Millisecond, nil)
 	if len(*got) != 1 || (*got)[0].to != node.NodeID(2) {
 		t.Errorf("arrived %v", *got)
 	}
@@ -87,7 +87,7 @@ func TestAClogHoldsFramesBackUntilItOpens(t *testing.T) {
 	got := collect(w)
 	w.network.clog(0, 1, 500*time.Millisecond)
 	w.network.send(1, 2, 0, []byte("a"))
-	w.until(time.Second, nil)
+	w.Until(time.Second, nil)
 	if len(*got) != 1 || (*got)[0].at < 500*time.Millisecond {
 		t.Errorf("arrived %v, want one frame no earlier than 500ms", *got)
 	}

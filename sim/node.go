@@ -11,6 +11,7 @@ import (
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/task"
 	"sqsd/node/users"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -129,10 +130,10 @@ func (p *process) noteDiskError(shard int) {
 	}
 }
 
-func (p *process) trace(k kind, payload uint64) { p.world.trace.hash(k, uint64(p.id), payload) }
+func (p *process) trace(k engine.Kind, payload uint64) { p.world.Trace.Hash(k, uint64(p.id), payload) }
 
 func (p *process) printf(format string, args ...any) {
-	p.world.trace.printf(uint64(p.id), format, args...)
+	p.world.Trace.Printf(uint64(p.id), format, args...)
 }
 
 // inCluster says that the node takes part, even if it is down.
@@ -179,7 +180,7 @@ func (p *process) start() {
 			v.corruption = nil
 		}
 	}
-	p.device.restart(p.world.now)
+	p.device.restart(p.world.Now())
 	p.exec()
 	p.printf("starts, boot %d", p.boot)
 	p.world.record(Event{Kind: EventStart, Node: p.id, Number: p.boot})
@@ -196,10 +197,10 @@ func (p *process) start() {
 func (p *process) exec() {
 	w := p.world
 	p.boot++
-	p.alive, p.paused, p.losesFrom, p.backlog, p.startedAt = true, false, 0, nil, w.now
+	p.alive, p.paused, p.losesFrom, p.backlog, p.startedAt = true, false, 0, nil, w.Now()
 	p.tasks.started = p.hardware.read()
-	p.tasks.Reader = newByteStream(w.plan.environment(), fmt.Sprintf("node %d boot %d", p.id, p.boot))
-	p.trace(kindStart, p.boot)
+	p.tasks.Reader = engine.NewByteStream(w.plan.environment(), fmt.Sprintf("node %d boot %d", p.id, p.boot))
+	p.trace(engine.KindStart, p.boot)
 }
 
 // crash ends this boot.
@@ -209,9 +210,9 @@ func (p *process) crash(why string) {
 	}
 	w := p.world
 	if !p.paused {
-		p.silentSince = w.now
+		p.silentSince = w.Now()
 	}
-	p.trace(kindCrash, p.boot)
+	p.trace(engine.KindCrash, p.boot)
 	p.printf("crashes: %s", why)
 	w.record(Event{Kind: EventCrash, Node: p.id, Text: why})
 	p.alive, p.open, p.paused, p.backlog = false, false, false, nil
@@ -267,10 +268,10 @@ func newProcess(w *World, id node.NodeID, onPebble bool) *process {
 	if !p.joined {
 		clocks, disks = w.random.spares, w.random.spares
 	}
-	p.hardware = hardwareClock{now: &w.now}
-	p.hardware.setDrift(int64(clocks.between(-plan.clock.drift, plan.clock.drift)))
-	p.hardware.setSkew(clocks.duration(-plan.clock.skew, plan.clock.skew))
-	p.device.latency = disks.duration(plan.disk.latency/2, plan.disk.latency*2)
+	p.hardware = hardwareClock{now: w.Now}
+	p.hardware.setDrift(int64(clocks.Between(-plan.clock.drift, plan.clock.drift)))
+	p.hardware.setSkew(clocks.Duration(-plan.clock.skew, plan.clock.skew))
+	p.device.latency = disks.Duration(plan.disk.latency/2, plan.disk.latency*2)
 	for _, v := range []struct {
 		at   **volume
 		what string

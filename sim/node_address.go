@@ -1,6 +1,10 @@
 package sim
 
-import "strconv"
+import (
+	"strconv"
+
+	"sqsd/sim/internal/engine"
+)
 
 // Fault model of addresses: a node may restart at another address. Peers can connect to it only once they have learned the address,
 // from the node itself or from a third node. Initially a node knows the addresses it was started with.
@@ -9,7 +13,7 @@ import "strconv"
 // every pair of nodes one knows the other's address or two remaining nodes know both. No node moves in runs with data loss or a
 // core.
 
-func (p *Plan) drawMoving(r random) {
+func (p *Plan) drawMoving(r engine.Random) {
 	if !p.faultFree && len(p.core) == 0 && !p.faults.has(func(k *faultKind) bool { return k.rare }) {
 		p.cluster.moving = oneOf(r, 0, 0, 20, 60)
 	}
@@ -32,7 +36,7 @@ func (w *World) byAddress(address string) *process {
 // drawAddress gives a node that is about to start another address, or not.
 func (p *process) drawAddress() {
 	w := p.world
-	if percent := w.plan.cluster.moving; percent == 0 || !w.allAdmitted() || !w.random.placement.chance(percent) {
+	if percent := w.plan.cluster.moving; percent == 0 || !w.allAdmitted() || !w.random.placement.Chance(percent) {
 		return
 	}
 	if p.moves++; !w.allCanFind(w.operator.staying()) {

@@ -15,18 +15,18 @@ const Epoch wire.Time = 1_767_225_600_000
 
 // hardwareClock is the clock of a machine, which goes on when the node crashes.
 type hardwareClock struct {
-	now      *time.Duration // true virtual time
-	since    time.Duration  // true time of the last change of drift
-	elapsed  time.Duration  // reading at since
-	drift    int64          // parts per million
-	offset   time.Duration  // of the wall reading
-	frozen   bool           // the wall reading stands still
-	frozenAt wire.Time      // at this
+	now      func() time.Duration // true virtual time
+	since    time.Duration        // true time of the last change of drift
+	elapsed  time.Duration        // reading at since
+	drift    int64                // parts per million
+	offset   time.Duration        // of the wall reading
+	frozen   bool                 // the wall reading stands still
+	frozenAt wire.Time            // at this
 }
 
 // read is the time since the machine started, as the machine sees it.
 func (c *hardwareClock) read() time.Duration {
-	d := *c.now - c.since
+	d := c.now() - c.since
 	return c.elapsed + d + millionths(d, c.drift)
 }
 
@@ -41,13 +41,13 @@ func (c *hardwareClock) wall() wire.Time {
 // setDrift changes the drift from now on.
 func (c *hardwareClock) setDrift(ppm int64) {
 	c.elapsed = c.read()
-	c.since = *c.now
+	c.since = c.now()
 	c.drift = ppm
 }
 
 // setSkew makes the wall reading differ from true time by skew, as a clock daemon that steps the clock does.
 func (c *hardwareClock) setSkew(skew time.Duration) {
-	c.offset = *c.now + skew - c.read()
+	c.offset = c.now() + skew - c.read()
 }
 
 // freeze lets the wall reading stand still.
@@ -101,7 +101,7 @@ func (c *nodeClock) arm() {
 	request := c.request
 	c.armed, c.armedAt = true, c.wakeAt
 	p := c.process
-	wait := c.hardware.wait(c.wakeAt-c.Elapsed()) + p.world.random.clocks.duration(0, 200*time.Microsecond)
+	wait := c.hardware.wait(c.wakeAt-c.Elapsed()) + p.world.random.clocks.Duration(0, 200*time.Microsecond)
 	p.after(wait, func() {
 		if c.request != request {
 			return

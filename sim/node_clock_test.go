@@ -3,20 +3,22 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"sqsd/sim/internal/engine"
 )
 
 func TestElapsedTimeNeverGoesBackWhateverTheClockDoes(t *testing.T) {
 	var now time.Duration
-	c := hardwareClock{now: &now}
-	r := newRandom(7, "test")
+	c := hardwareClock{now: func() time.Duration { return now }}
+	r := engine.NewRandom(7, "test")
 	last := c.read()
 	for range 10_000 {
-		now += r.duration(0, 20*time.Millisecond)
+		now += r.Duration(0, 20*time.Millisecond)
 		switch r.IntN(10) {
 		case 0:
-			c.setDrift(int64(r.between(-20_000, 20_000)))
+			c.setDrift(int64(r.Between(-20_000, 20_000)))
 		case 1:
-			c.setSkew(r.duration(-time.Second, time.Second))
+			c.setSkew(r.Duration(-time.Second, time.Second))
 		}
 		if read := c.read(); read < last {
 			t.Fatalf("elapsed time goes back from %v to %v", last, read)
@@ -28,7 +30,7 @@ func TestElapsedTimeNeverGoesBackWhateverTheClockDoes(t *testing.T) {
 
 func TestSettingTheSkewMovesTheWallClockOnly(t *testing.T) {
 	now := 10 * time.Second
-	c := hardwareClock{now: &now, drift: 10_000}
+	c := hardwareClock{now: func() time.Duration { return now }, drift: 10_000}
 	before := c.read()
 	c.setSkew(-3 * time.Second)
 	if c.read() != before {
@@ -37,7 +39,7 @@ func TestSettingTheSkewMovesTheWallClockOnly(t *testing.T) {
 	if got, want := c.wall(), Epoch+7000; got != want {
 		t.Errorf("wall clock reads %d, want %d", got, want)
 	}
-	if skew := c.read() + c.offset - *c.now; skew != -3*time.Second {
+	if skew := c.read() + c.offset - c.now(); skew != -3*time.Second {
 		t.Errorf("skew is %v, want -3s", skew)
 	}
 }
@@ -45,7 +47,7 @@ func TestSettingTheSkewMovesTheWallClockOnly(t *testing.T) {
 func TestWaitIsLongEnoughOnAnyClock(t *testing.T) {
 	for _, drift := range []int64{-20_000, -100, 0, 100, 20_000} {
 		var now time.Duration
-		c := hardwareClock{now: &now, drift: drift}
+		c := hardwareClock{now: func() time.Duration { return now }, drift: drift}
 		for _, d := range []time.Duration{1, time.Microsecond, time.Millisecond, time.Second, time.Hour} {
 			now = 0
 			now = c.wait(d)
@@ -62,15 +64,15 @@ func TestAClockGoesAstrayOnceTheLastOneIsMeasuredAnew(t *testing.T) {
 	if stray(s.processes[0]) {
 		t.Error("a clock goes astray before the nodes, which have just met, were measured")
 	}
-	s.until(s.formedAt+remeasured*s.plan.cluster.tick, nil)
+	s.Until(s.formedAt+remeasured*s.plan.cluster.tick, nil)
 	if !stray(s.processes[0]) {
 		t.Fatal("no clock goes astray")
 	}
-	s.until(s.now+200*time.Millisecond, nil)
+	s.Until(s.Now()+200*time.Millisecond, nil)
 	if stray(s.processes[1]) {
 		t.Error("a second clock goes astray before the first, which is right again, was measured")
 	}
-	s.until(s.now+remeasured*s.plan.cluster.tick+s.plan.clock.maxSkew, nil)
+	s.Until(s.Now()+remeasured*s.plan.cluster.tick+s.plan.clock.maxSkew, nil)
 	if !stray(s.processes[1]) {
 		t.Error("no other clock ever goes astray")
 	}

@@ -18,6 +18,7 @@ import (
 	"sqsd/node/queue"
 	"sqsd/node/retry"
 	"sqsd/node/users"
+	"sqsd/sim/internal/engine"
 )
 
 // This file gives package daemon what cmd/sqsd gives it in production: settings, a data directory, a disk and event loops.
@@ -99,9 +100,9 @@ func (p *process) stopAfterFailure() {
 		p.crash(err.Error())
 		w.faults.restart(p, p.device.repairTime)
 	case errors.Is(err, errStart):
-		w.violate(model.Durable, "", "node %d failed to start from an intact disk: %v", p.id, err)
+		engine.Violate(model.Durable, "", "node %d failed to start from an intact disk: %v", p.id, err)
 	default:
-		w.violate(model.NoSilentCorruption, "", "node %d stopped although its disk had not failed: %v", p.id, err)
+		engine.Violate(model.NoSilentCorruption, "", "node %d stopped although its disk had not failed: %v", p.id, err)
 	}
 }
 
@@ -109,11 +110,11 @@ func (p *process) stopAfterFailure() {
 func (p *process) rejoin(reason error) {
 	w, d := p.world, p.daemon
 	if !daemon.IsUnusableData(reason) || !d.HasPeers() {
-		w.violate(model.Live, "", "node %d does not try to rejoin after: %v", p.id, reason)
+		engine.Violate(model.Live, "", "node %d does not try to rejoin after: %v", p.id, reason)
 	}
 	p.noteLoss()
 	p.crash(reason.Error())
-	if w.random.operator.chance(20) && !w.faults.stopped { // it is killed first, and must notice again after its next start
+	if w.random.operator.Chance(20) && !w.faults.stopped { // it is killed first, and must notice again after its next start
 		w.faults.restart(p, 10*time.Millisecond)
 		return
 	}
@@ -121,7 +122,7 @@ func (p *process) rejoin(reason error) {
 	p.daemon = d
 	p.tasks.Go(func() {
 		if err := d.Rejoin(context.Background(), reason); err != nil {
-			w.violate(model.Live, "", "node %d cannot rejoin: %v", p.id, err)
+			engine.Violate(model.Live, "", "node %d cannot rejoin: %v", p.id, err)
 		}
 		p.after(0, func() {
 			p.crash("restarts to rejoin")
@@ -153,7 +154,7 @@ func (d directory) UpdateMarker(m daemon.Marker) error {
 func (d directory) StageMarker(m daemon.Marker) error {
 	w := d.world
 	if other := w.byNode(m.Node); other != nil || !w.plan.joins(m.Node) {
-		w.violate(model.NoSilentCorruption, "", "node %d was assigned the ID %d, which has been in use", d.id, m.Node)
+		engine.Violate(model.NoSilentCorruption, "", "node %d was assigned the ID %d, which has been in use", d.id, m.Node)
 	}
 	d.printf("is assigned the ID %d", m.Node)
 	w.record(Event{Kind: EventAssigned, Node: d.id, Number: uint64(m.Node)})
@@ -200,7 +201,7 @@ func (d nodeDisk) StateSizeOf(lo, hi []byte) (size uint64) {
 
 // Usage reports a full disk as filled by the node's own state only in runs whose membership may change, because the node may then rejoin.
 func (d nodeDisk) Usage() daemon.DiskUsage {
-	u := daemon.DiskUsage{Space: d.device.space(d.world.now)}
+	u := daemon.DiskUsage{Space: d.device.space(d.world.Now())}
 	if d.world.plan.cluster.spares > 0 {
 		u.State = sizeFactor
 	}
@@ -210,7 +211,7 @@ func (d nodeDisk) Usage() daemon.DiskUsage {
 // logHandler writes a node's log to the trace.
 type logHandler struct{ *process }
 
-func (h logHandler) Enabled(context.Context, slog.Level) bool { return h.world.trace.writing() }
+func (h logHandler) Enabled(context.Context, slog.Level) bool { return h.world.Trace.Writing() }
 func (h logHandler) WithAttrs([]slog.Attr) slog.Handler       { return h }
 func (h logHandler) WithGroup(string) slog.Handler            { return h }
 

@@ -6,10 +6,11 @@ import (
 
 	"sqsd/model"
 	"sqsd/node/disk"
+	"sqsd/sim/internal/engine"
 )
 
 // after schedules something for this boot. A pause delays it.
-func (p *process) after(d time.Duration, run func()) { p.world.after(d, p.inThisBoot(run)) }
+func (p *process) after(d time.Duration, run func()) { p.world.After(d, p.inThisBoot(run)) }
 
 // inThisBoot wraps run so that it waits for the end of a pause, and does nothing after a crash.
 func (p *process) inThisBoot(run func()) func() {
@@ -28,7 +29,7 @@ func (p *process) inThisBoot(run func()) func() {
 // afterUnpaused schedules something for this boot that happens in a pause, too.
 func (p *process) afterUnpaused(d time.Duration, run func()) {
 	boot := p.boot
-	p.world.after(d, func() {
+	p.world.After(d, func() {
 		if p.alive && p.boot == boot {
 			run()
 		}
@@ -49,12 +50,12 @@ func (p *process) event(shard int, run func()) {
 }
 
 func (p *process) reachable() bool {
-	return p.alive && !(p.paused && p.losesFrom > 0 && p.world.now > p.losesFrom)
+	return p.alive && !(p.paused && p.losesFrom > 0 && p.world.Now() > p.losesFrom)
 }
 
 // wake is called by the replica's clock.
 func (p *process) wake(shard int) {
-	p.trace(kindWake, uint64(shard))
+	p.trace(engine.KindWake, uint64(shard))
 	p.event(shard, func() {}) // there is something due
 }
 
@@ -79,14 +80,14 @@ func (p *process) advanceSoon(shard int) {
 		return
 	}
 	m.scheduled = true
-	d := max(p.world.random.schedule.duration(0, p.world.plan.batching), m.busyUntil-p.world.now)
-	if p.slowUntil > p.world.now {
+	d := max(p.world.random.schedule.Duration(0, p.world.plan.batching), m.busyUntil-p.world.Now())
+	if p.slowUntil > p.world.Now() {
 		d += p.slowBy
 	}
 	if m.advance == nil {
 		m.advance = p.inThisBoot(func() { p.advance(shard, m) })
 	}
-	p.world.after(d, m.advance)
+	p.world.After(d, m.advance)
 }
 
 func (p *process) advance(shard int, m *member) {
@@ -98,7 +99,7 @@ func (p *process) advance(shard int, m *member) {
 	if p.failure != nil {
 		p.stopAfterFailure()
 	} else if m.sawDiskError && m.replica.Status().Failed == nil {
-		p.world.violate(model.NoSilentCorruption, "", "node %d kept running after %v saw a disk error: %v", p.id, model.Shard(shard),
+		engine.Violate(model.NoSilentCorruption, "", "node %d kept running after %v saw a disk error: %v", p.id, model.Shard(shard),
 			cmp.Or(p.device.failing, disk.ErrCorrupt))
 	}
 }
@@ -113,5 +114,5 @@ func (p *process) work(m *member, do func()) {
 		p.printf("is busy for %v: %+v", takes, work)
 		p.world.causes.noteBusy(p, m.clock.shard, takes)
 	}
-	m.busyUntil = p.world.now + takes
+	m.busyUntil = p.world.Now() + takes
 }

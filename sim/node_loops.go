@@ -6,6 +6,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/sim/internal/engine"
 )
 
 // loops implements host.Loops. Each replica has a thread of its own: see node_events.go.
@@ -17,7 +18,7 @@ type loops struct {
 func (l *loops) Open(cfg node.Config) (err error) {
 	p, w, shard := l.process, l.world, int(cfg.Shard)
 	if shard >= w.plan.cluster.shards && (shard != controlGroup || !w.hasControlGroup()) {
-		w.violate(model.NoSilentCorruption, "", "node %d opened %v, which nobody asked for", p.id, model.Shard(shard))
+		engine.Violate(model.NoSilentCorruption, "", "node %d opened %v, which nobody asked for", p.id, model.Shard(shard))
 	}
 	m := &member{clock: &nodeClock{hardware: &p.hardware, boot: p.tasks.started, process: p, shard: shard}}
 	shards, control := p.members, p.controlMember
@@ -44,7 +45,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 	w.network.checkHardState(p.id, status)
 	// A crash may come just after a snapshot was written, before Restored is called. A new shard begins at entry 1.
 	if status.Applied > 1 && p.restored[shard] == 0 {
-		p.restored[shard] = w.now
+		p.restored[shard] = w.Now()
 	}
 	p.advanceSoon(shard)
 	return nil
@@ -85,7 +86,7 @@ func (h replicaHost) Fail(shard node.ShardID, err error) {
 }
 
 func (h replicaHost) Logf(shard node.ShardID, format string, args ...any) {
-	if h.world.trace.writing() {
+	if h.world.Trace.Writing() {
 		h.printf("shard %d: %s", shard, fmt.Sprintf(format, args...))
 	}
 }
@@ -113,7 +114,7 @@ func (h replicaHost) Probe(name string) {
 	case transferSent:
 		w.splits.seeTransfer(node.ShardID(w.advancing.shard))
 	case leaderDeposed:
-		w.observer.arrivals.deposed[w.advancing.shard] = w.now
+		w.observer.arrivals.deposed[w.advancing.shard] = w.Now()
 	}
 }
 

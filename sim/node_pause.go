@@ -1,6 +1,10 @@
 package sim
 
-import "time"
+import (
+	"time"
+
+	"sqsd/sim/internal/engine"
+)
 
 func (p *process) isRunning() bool { return p.alive && !p.paused }
 
@@ -9,13 +13,13 @@ func (p *process) pause(d time.Duration) {
 	if !p.isRunning() {
 		return
 	}
-	p.paused, p.silentSince = true, p.world.now
-	p.trace(kindPause, 0)
+	p.paused, p.silentSince = true, p.world.Now()
+	p.trace(engine.KindPause, 0)
 	p.world.causes.update()
 	p.printf("pauses for %v", d)
-	p.world.record(Event{Kind: EventPause, Node: p.id, Until: p.world.now + d})
+	p.world.record(Event{Kind: EventPause, Node: p.id, Until: p.world.Now() + d})
 	boot := p.boot
-	p.world.after(d, func() {
+	p.world.After(d, func() {
 		if p.boot == boot && !p.staysFaulty {
 			p.resume()
 		}
@@ -25,7 +29,7 @@ func (p *process) pause(d time.Duration) {
 // suspend is a pause in which connections break.
 func (p *process) suspend(d time.Duration) {
 	if p.isRunning() {
-		p.losesFrom = p.world.now + 3*(p.world.plan.link.latency+p.world.plan.link.jitter)
+		p.losesFrom = p.world.Now() + 3*(p.world.plan.link.latency+p.world.plan.link.jitter)
 		p.pause(d)
 	}
 }
@@ -34,8 +38,8 @@ func (p *process) resume() {
 	if !p.paused {
 		return
 	}
-	p.paused, p.losesFrom, p.resumedAt = false, 0, p.world.now
-	p.trace(kindResume, uint64(len(p.backlog)))
+	p.paused, p.losesFrom, p.resumedAt = false, 0, p.world.Now()
+	p.trace(engine.KindResume, uint64(len(p.backlog)))
 	p.printf("resumes with %d pending events", len(p.backlog))
 	p.world.record(Event{Kind: EventResume, Node: p.id})
 	backlog := p.backlog

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/node/task"
+	"sqsd/sim/internal/engine"
 )
 
 // The control plane and the API requests of a node are tasks (package task). Here each task is a coroutine, which runs inside one event
@@ -73,7 +74,7 @@ func (rt *taskRuntime) NewSignal() task.Signal { return &signal{rt: rt} }
 // soon schedules an event after the time that a thread takes to be scheduled.
 func (rt *taskRuntime) soon(run func()) {
 	w := rt.process.world
-	rt.process.after(w.random.tasks.duration(0, w.plan.batching/4+time.Microsecond), run)
+	rt.process.after(w.random.tasks.Duration(0, w.plan.batching/4+time.Microsecond), run)
 }
 
 // begin runs a new task until it blocks.
@@ -94,10 +95,10 @@ func (rt *taskRuntime) serve(c *coroutine, yield func(struct{}) bool) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil, killed:
-		case stop:
+		case engine.Stop:
 			panic(r)
 		default:
-			panic(stop{rt.process.world.panicked(r)}) // only here is the stack still known
+			panic(engine.Stop{Violation: rt.process.world.panicked(r)}) // only here is the stack still known
 		}
 	}()
 	for c.yield = yield; ; {
@@ -171,7 +172,7 @@ func (s *signal) Wait(ctx, other context.Context) bool {
 		s.waiting = nil
 	}
 	// If both have happened, Go's select takes either.
-	if !s.notified || c.isOver() && rt.process.world.random.tasks.chance(50) {
+	if !s.notified || c.isOver() && rt.process.world.random.tasks.Chance(50) {
 		return false
 	}
 	s.notified = false

@@ -29,13 +29,13 @@ func TestATaskSleepsOnItsNode(t *testing.T) {
 		var ended time.Duration
 		ctx, cancel := p.tasks.WithCancel(context.Background())
 		p.tasks.Go(func() {
-			defer func() { steps, ended = append(steps, "deferred"), w.now }()
+			defer func() { steps, ended = append(steps, "deferred"), w.Now() }()
 			_ = task.Sleep(ctx, &p.tasks, time.Second)
 			steps = append(steps, "woke")
 		})
-		w.until(100*ms, nil)
+		w.Until(100*ms, nil)
 		c.fault(p, cancel)
-		w.until(time.Minute, nil)
+		w.Until(time.Minute, nil)
 		if !slices.Equal(steps, c.steps) || ended < c.endsAt || ended > c.endsAt+5*ms {
 			t.Errorf("%s: %v until %v, want %v until %v", c.name, steps, ended, c.steps, c.endsAt)
 		}
@@ -57,7 +57,7 @@ func TestADeferredCallCannotBlockDuringACrash(t *testing.T) {
 	if p.crash("test"); !unwound {
 		t.Error("the task outlives the crash")
 	}
-	w.until(time.Minute, nil)
+	w.Until(time.Minute, nil)
 }
 
 func TestAPanicInATaskIsReportedWithItsLine(t *testing.T) {

@@ -13,11 +13,11 @@ func TestAPauseHoldsEventsBackInOrder(t *testing.T) {
 	for i := range 3 {
 		p.after(time.Duration(i+1)*time.Millisecond, func() { happened = append(happened, i) })
 	}
-	w.until(500*time.Millisecond, nil)
+	w.Until(500*time.Millisecond, nil)
 	if len(happened) > 0 {
 		t.Fatalf("events %v happen in a pause", happened)
 	}
-	w.until(2*time.Second, nil)
+	w.Until(2*time.Second, nil)
 	if !slices.Equal(happened, []int{0, 1, 2}) {
 		t.Errorf("after the pause events %v happen, want 0, 1, 2", happened)
 	}
@@ -29,7 +29,7 @@ func TestACrashEndsWhatTheBootHadScheduled(t *testing.T) {
 	p.crash("test")
 	p.boot, p.alive = 2, true
 	p.pause(time.Millisecond)
-	w.until(time.Second, nil)
+	w.Until(time.Second, nil)
 	if p.paused {
 		t.Error("the next boot's pause does not end")
 	}

@@ -8,13 +8,14 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // The operator runs admin commands as a person does with the CLI: at any node, and again at another one if that fails. Where every node has
 // every shard it changes one node at a time. With a replication factor its changes overlap.
 type operator struct {
 	world       *World
-	random      random
+	random      engine.Random
 	waiting     []memberTask
 	deferred    *memberTask   // a wipe that was impossible during other faults and changes; it runs last
 	running     int           // tasks and other commands
@@ -46,7 +47,7 @@ func (o *operator) staying() []*process {
 // keepsTooFew reports whether the operator has asked for fewer nodes than the replication factor. A removal that the controller has
 // already requested may follow an undrain.
 func (o *operator) keepsTooFew() bool {
-	return len(o.staying()) < o.world.plan.cluster.placement.replicas || o.world.now < o.tooFewUntil
+	return len(o.staying()) < o.world.plan.cluster.placement.replicas || o.world.Now() < o.tooFewUntil
 }
 
 // spare is a node that can still be added; 0 if there is none.
@@ -115,7 +116,7 @@ func (o *operator) isPossible(t memberTask) bool {
 func (w *World) isRedundant() bool {
 	for _, m := range w.observer.members {
 		gone := func(id node.NodeID) bool {
-			return !w.isCurrent(id) || w.byNode(id).device.space(w.now) == node.SpaceFull
+			return !w.isCurrent(id) || w.byNode(id).device.space(w.Now()) == node.SpaceFull
 		}
 		if !m.IsEmpty() && (len(m.Voters) < 3 || slices.ContainsFunc(m.Voters, gone)) {
 			return false
@@ -140,7 +141,7 @@ func (o *operator) job(leaves node.NodeID) (done func()) {
 	return func() {
 		o.running--
 		if len(o.staying()) < o.world.plan.cluster.placement.replicas {
-			o.tooFewUntil = o.world.now + commandTimeout
+			o.tooFewUntil = o.world.Now() + commandTimeout
 		}
 		o.leaving = slices.DeleteFunc(o.leaving, func(q *process) bool { return q == p })
 		o.next()
@@ -159,7 +160,7 @@ func (o *operator) begin(t memberTask) {
 	} else if t.lost != 0 {
 		w.processes[t.lost-1].retire("permanently lost")
 		notice = w.noticeTime()
-		o.remove(t.lost, o.random.spread(min(w.plan.cluster.placement.replaceAfter, 10*time.Second)))
+		o.remove(t.lost, o.random.Spread(min(w.plan.cluster.placement.replaceAfter, 10*time.Second)))
 	}
 	if t.add != 0 {
 		o.join(w.processes[t.add-1])
@@ -214,7 +215,7 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 			return at.daemon.Members.Change(ctx, "remove", id, func(string) {})
 		}, func() {
 			w.checkRemoved(id)
-			w.after(o.random.duration(0, time.Second), func() {
+			w.After(o.random.Duration(0, time.Second), func() {
 				if id != p.ids[len(p.ids)-1] && !p.retired { // it has rejoined meanwhile
 					remove()
 					return
@@ -223,7 +224,7 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 			})
 		})
 	}
-	w.after(delay, remove)
+	w.After(delay, remove)
 }
 
 // retire stops a removed node for good, gracefully in a fault-free run.
@@ -242,7 +243,7 @@ func (o *operator) retire(p *process, then func()) {
 // empty asks for a node to be emptied, and undoes that when it is done or after a while.
 func (o *operator) empty(p *process) {
 	done := o.job(p.id)
-	o.try("empty", o.random.spread(5*time.Second), func(ctx context.Context, at *process) error {
+	o.try("empty", o.random.Spread(5*time.Second), func(ctx context.Context, at *process) error {
 		return at.daemon.Members.Change(ctx, "empty", p.marker.Node, func(string) {})
 	}, func(error) { o.undrain(p, done) })
 }
@@ -253,7 +254,7 @@ func (o *operator) drain(p *process, lasts time.Duration) {
 	o.try("drain", lasts, func(ctx context.Context, at *process) error {
 		return at.daemon.Members.Change(ctx, "drain", p.marker.Node, func(string) {})
 	}, func(error) {})
-	o.world.after(lasts, func() {
+	o.world.After(lasts, func() {
 		if p.open && p.boot == boot {
 			p.daemon.Host.Drain(false) // the command would also undo an emptying
 		}
@@ -276,7 +277,7 @@ func (o *operator) restart(p *process) {
 		boot := p.boot
 		p.stop(func() {
 			p.settings.format = node.NewestFormat
-			w.faults.restart(p, o.random.duration(0, time.Second))
+			w.faults.restart(p, o.random.Duration(0, time.Second))
 		})
 		o.await(func() bool { return p.retired || p.boot > boot && p.wasReady }, done)
 	})
@@ -284,7 +285,7 @@ func (o *operator) restart(p *process) {
 
 // await calls then once a condition holds.
 func (o *operator) await(holds func() bool, then func()) {
-	o.world.after(100*time.Millisecond, func() {
+	o.world.After(100*time.Millisecond, func() {
 		if holds() {
 			then()
 		} else {
@@ -311,7 +312,7 @@ func (o *operator) insist(name string, run adminCommand, then func()) {
 			then()
 			return
 		}
-		o.world.after(o.random.duration(time.Millisecond, 500*time.Millisecond), func() { o.insist(name, run, then) })
+		o.world.After(o.random.Duration(time.Millisecond, 500*time.Millisecond), func() { o.insist(name, run, then) })
 	})
 }
 
@@ -319,8 +320,8 @@ func (o *operator) insist(name string, run adminCommand, then func()) {
 func (o *operator) runAt(p *process, name string, timeout time.Duration, run adminCommand, then func(error)) {
 	w := o.world
 	finish := func(err error) {
-		w.after(0, func() {
-			if w.trace.writing() {
+		w.After(0, func() {
+			if w.Trace.Writing() {
 				p.printf("admin command %s ends: %v", name, err)
 			}
 			if err != nil {
@@ -371,9 +372,9 @@ func (o *operator) awaitIdle() {
 func (o *operator) awaitEnd(wrong func() string) {
 	w := o.world
 	within := recoveryTime + time.Duration(w.plan.cluster.shards*len(w.processes))*catchingUp/8
-	for end := w.now + within; wrong() != ""; w.until(w.now+200*time.Millisecond, nil) {
-		if w.now > end {
-			w.violate(model.Live, "", "%s, %v after all faults ended", wrong(), within)
+	for end := w.Now() + within; wrong() != ""; w.Until(w.Now()+200*time.Millisecond, nil) {
+		if w.Now() > end {
+			engine.Violate(model.Live, "", "%s, %v after all faults ended", wrong(), within)
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"sqsd/node/backup"
 	"sqsd/node/queue"
 	"sqsd/node/task"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -57,8 +58,8 @@ const (
 
 // importSteps draws an import for some of the runs that have backups.
 func (p *Plan) importSteps() []FaultEvent {
-	r := newRandom(p.environment(), "imports")
-	if p.backups == 0 || !r.chance(5) && (p.cluster.later == 0 || !r.chance(12)) {
+	r := engine.NewRandom(p.environment(), "imports")
+	if p.backups == 0 || !r.Chance(5) && (p.cluster.later == 0 || !r.Chance(12)) {
 		return nil
 	}
 	e := drawImport(r, oneOf(r, p.nodes()...))
@@ -70,8 +71,8 @@ func (p *Plan) importSteps() []FaultEvent {
 }
 
 // drawImport draws an import of up to three batches for each shard.
-func drawImport(r random, at node.NodeID) FaultEvent {
-	return FaultEvent{Kind: faultImport, Node: at, Count: oneOf(r, 10, 50, 120, 220), Duration: r.spread(time.Second)}
+func drawImport(r engine.Random, at node.NodeID) FaultEvent {
+	return FaultEvent{Kind: faultImport, Node: at, Count: oneOf(r, 10, 50, 120, 220), Duration: r.Spread(time.Second)}
 }
 
 // importJob is one import step.
@@ -103,13 +104,13 @@ func (w *World) backUpUntil(holds func() bool, then func()) {
 		if w.backups == 0 {
 			w.makeBackup(oneOf(w.operator.random, w.cluster()...))
 		}
-		w.after(importRetryPause, func() { w.backUpUntil(holds, then) })
+		w.After(importRetryPause, func() { w.backUpUntil(holds, then) })
 	}
 }
 
 // run runs the command at a node, and then at others until it has succeeded twice.
 func (i *importJob) run(p *process) {
-	w, since := i.world, i.world.now
+	w, since := i.world, i.world.Now()
 	var got backup.Restored
 	i.running = true
 	w.operator.runAt(p, "import", time.Minute, func(ctx context.Context, at *process) (err error) {
@@ -118,12 +119,12 @@ func (i *importJob) run(p *process) {
 		i.checkFailure(at, since, err)
 		return err
 	}, func(err error) {
-		i.running, i.submitted = false, w.now
+		i.running, i.submitted = false, w.Now()
 		if i.checkCounts(got, err); err == nil {
 			i.succeed()
 		}
 		if !i.isDone() && !w.hasLostMajority() {
-			w.after(importRetryPause, func() { i.run(oneOf(w.operator.random, w.cluster()...)) })
+			w.After(importRetryPause, func() { i.run(oneOf(w.operator.random, w.cluster()...)) })
 		}
 	})
 }
@@ -213,7 +214,7 @@ const (
 
 func (u *upload) Read(b []byte) (int, error) {
 	if len(u.rest) == 0 {
-		for until := u.at.world.now + longestHold; u.mayEnd != nil && !u.mayEnd() && u.at.world.now < until && u.ctx.Err() == nil; {
+		for until := u.at.world.Now() + longestHold; u.mayEnd != nil && !u.mayEnd() && u.at.world.Now() < until && u.ctx.Err() == nil; {
 			_ = task.Sleep(u.ctx, &u.at.tasks, holdStep)
 		}
 		return 0, io.EOF
@@ -286,11 +287,11 @@ func (i *importJob) copyBackup(original []byte) {
 	sum := sha256.Sum256(file.Bytes())
 	end.SHA256 = hex.EncodeToString(sum[:])
 	if err = cmp.Or(err, write("end", end)); err == nil {
-		i.file, i.began = file.Bytes(), w.now
+		i.file, i.began = file.Bytes(), w.Now()
 		i.content, err = readBackup(i.file)
 	}
 	if err != nil {
-		w.violate(model.NoSilentCorruption, "", "cannot copy the latest backup: %v", err)
+		engine.Violate(model.NoSilentCorruption, "", "cannot copy the latest backup: %v", err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node/backup"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -25,7 +26,7 @@ func importScenario(t *testing.T, later int) (*scenario, *importJob) {
 		QueueRef: refTo("q1.fifo"), NewMessage: wire.NewMessage{MessageBody: "m-0-2", MessageGroupID: "g", MessageDeduplicationID: "d"},
 	})
 	s.call(t, &wire.ReceiveMessageRequest{QueueRef: refTo("q0"), VisibilityTimeout: wire.Int(1)})
-	s.until(s.now+settling, nil)
+	s.Until(s.Now()+settling, nil)
 	s.faults.inject(FaultEvent{Kind: faultImport, Node: 2, Count: 250, Duration: time.Second})
 	return s, s.imports[0]
 }
@@ -33,7 +34,7 @@ func importScenario(t *testing.T, later int) (*scenario, *importJob) {
 // finishImport waits until a backup has verified the import, and checks the run.
 func (s *scenario) finishImport(t *testing.T, i *importJob, probes ...string) {
 	t.Helper()
-	if !s.until(s.now+time.Minute, func() bool { return i.verified }) {
+	if !s.Until(s.Now()+time.Minute, func() bool { return i.verified }) {
 		t.Fatal("no backup has verified the import")
 	}
 	if v := s.finish(); v != nil {
@@ -48,7 +49,7 @@ func (s *scenario) finishImport(t *testing.T, i *importJob, probes ...string) {
 
 func TestAnImportResumesAtAnotherNode(t *testing.T) {
 	s, i := importScenario(t, 0)
-	s.until(s.now+recoveryTime, func() bool {
+	s.Until(s.Now()+recoveryTime, func() bool {
 		log := s.observer.all
 		accept, ok := log[len(log)-1].Request.(*model.Accept)
 		return ok && accept.First > 0
@@ -59,14 +60,14 @@ func TestAnImportResumesAtAnotherNode(t *testing.T) {
 
 func TestAnImportFollowsItsQueuesThroughASplit(t *testing.T) {
 	s, i := importScenario(t, 1)
-	s.until(s.now+time.Second, nil)
+	s.Until(s.Now()+time.Second, nil)
 	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 2})
 	s.finishImport(t, i, importFollows)
 }
 
 func TestABackupThatDiffersFromAnImportIsAViolation(t *testing.T) {
 	s, i := importScenario(t, 0)
-	s.until(s.now+time.Minute, func() bool { return i.verified })
+	s.Until(s.Now()+time.Minute, func() bool { return i.verified })
 	right := s.archives[len(s.archives)-1]
 	at := slices.IndexFunc(right.Messages, func(m model.BackupMessage) bool { return isImported(m.Queue) })
 	for name, spoil := range map[string]func(a *model.Backup){ // order: only that of messages
@@ -77,7 +78,7 @@ func TestABackupThatDiffersFromAnImportIsAViolation(t *testing.T) {
 	} {
 		wrong := right
 		wrong.Messages, wrong.Queues = slices.Clone(right.Messages), slices.Clone(right.Queues)
-		if spoil(&wrong); breaks(func() { s.checkImported(&wrong) }) == nil {
+		if spoil(&wrong); engine.Catch(func() { s.checkImported(&wrong) }) == nil {
 			t.Errorf("%s: no violation", name)
 		}
 	}
@@ -85,7 +86,7 @@ func TestABackupThatDiffersFromAnImportIsAViolation(t *testing.T) {
 
 func TestTheSpecificationChecksTheStateOfImportedMessages(t *testing.T) {
 	s, i := importScenario(t, 0)
-	s.until(s.now+time.Minute, func() bool { return i.verified })
+	s.Until(s.Now()+time.Minute, func() bool { return i.verified })
 	i.content.Messages[0].Receives++
 	if v := s.finish(); v == nil || v.Message != i.content.Messages[0].ID {
 		t.Errorf("the violation is %v, want one that names the message", v)
@@ -110,7 +111,7 @@ func TestWrongCountsOfAnImportAreAViolation(t *testing.T) {
 	} {
 		i := &importJob{world: w, attempts: c.attempts, successes: c.successes}
 		i.content = model.Backup{Queues: make([]model.BackupQueue, 1), Messages: make([]model.BackupMessage, 3)}
-		if v := breaks(func() { i.checkCounts(c.got, nil) }); (v == nil) != c.right {
+		if v := engine.Catch(func() { i.checkCounts(c.got, nil) }); (v == nil) != c.right {
 			t.Errorf("%+v: the violation is %v", c, v)
 		}
 	}
@@ -118,8 +119,8 @@ func TestWrongCountsOfAnImportAreAViolation(t *testing.T) {
 
 func TestAnImportNeedsACauseToFail(t *testing.T) {
 	s, i := importScenario(t, 0)
-	s.until(s.now+time.Minute, func() bool { return i.verified })
-	i.checkFailure(s.processes[1], s.now, errors.New("node 1 is low on disk space"))
+	s.Until(s.Now()+time.Minute, func() bool { return i.verified })
+	i.checkFailure(s.processes[1], s.Now(), errors.New("node 1 is low on disk space"))
 	if s.outage == nil || !strings.Contains(s.outage.Error(), "sqsd import") {
 		t.Errorf("the violation is %v, want one about the import", s.outage)
 	}

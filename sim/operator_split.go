@@ -10,6 +10,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -79,7 +80,7 @@ var faultAddShards = &faultKind{
 
 // request asks a node for the wanted shards, and then other nodes until one has accepted.
 func (s *splits) request(p *process) {
-	w, since := s.world, s.world.now
+	w, since := s.world, s.world.Now()
 	w.operator.runAt(p, "shards", commandTimeout, func(ctx context.Context, at *process) error {
 		wanted := s.wanted
 		err := at.daemon.Members.GrowShards(ctx, wanted)
@@ -89,17 +90,17 @@ func (s *splits) request(p *process) {
 		return err
 	}, func(err error) {
 		if err != nil && !w.hasLostMajority() {
-			w.after(300*time.Millisecond, func() { s.request(oneOf(w.operator.random, w.cluster()...)) })
+			w.After(300*time.Millisecond, func() { s.request(oneOf(w.operator.random, w.cluster()...)) })
 		}
 	})
 }
 
 // splitSteps draws the steps that ask for the later shards, at once or one after another.
 func (p *Plan) splitSteps() (steps []FaultEvent) {
-	r := newRandom(p.environment(), "splits")
+	r := engine.NewRandom(p.environment(), "splits")
 	var at time.Duration
 	for count := p.cluster.first(); count < p.cluster.shards; {
-		at, count = min(at+r.spread(p.Chaos/8), p.Chaos*9/10), r.between(count+1, p.cluster.shards)
+		at, count = min(at+r.Spread(p.Chaos/8), p.Chaos*9/10), r.Between(count+1, p.cluster.shards)
 		steps = append(steps, FaultEvent{At: at, Kind: faultAddShards, Node: oneOf(r, p.nodes()...), Count: count})
 	}
 	return steps
@@ -133,14 +134,14 @@ func (s *splits) takeDelay() (d time.Duration) {
 
 // slowDown records that a frame of the advancing shard is delayed, and returns the delay.
 func (s *splits) slowDown(what string, d time.Duration) time.Duration {
-	s.world.causes.add(cause{what: what, from: s.world.now, to: s.world.now + d, kind: ofShard, shard: s.world.advancing.shard})
+	s.world.causes.add(cause{what: what, from: s.world.Now(), to: s.world.Now() + d, kind: ofShard, shard: s.world.advancing.shard})
 	return d
 }
 
 // seeFreeze is called when a queue is frozen. Some runs then change the parent's leader, so that two leaders drive the same cutover.
 func (s *splits) seeFreeze(shard node.ShardID) {
-	if w, r := s.world, s.world.faults.triggers.random; s.mayDisturb() && r.chance(30) {
-		w.faults.begin(FaultEvent{Kind: oneOf(r, faultDrain, faultMute), Node: w.lastLeader[shard], Duration: r.duration(0, w.plan.failover())})
+	if w, r := s.world, s.world.faults.triggers.random; s.mayDisturb() && r.Chance(30) {
+		w.faults.begin(FaultEvent{Kind: oneOf(r, faultDrain, faultMute), Node: w.lastLeader[shard], Duration: r.Duration(0, w.plan.failover())})
 	}
 }
 
@@ -151,7 +152,7 @@ func (s *splits) seeCutover(leader node.NodeID) {
 	if f := s.world.faults; f.fires(onCutover) {
 		f.aimDisaster(s.world.advancing.shard, false)
 	}
-	if f := s.world.faults; s.submitted == 1 && s.mayDisturb() && f.triggers.random.chance(80) {
+	if f := s.world.faults; s.submitted == 1 && s.mayDisturb() && f.triggers.random.Chance(80) {
 		f.begin(FaultEvent{Kind: faultIsolate, Node: leader, Duration: min(f.drawTimeouts(2, 3), s.world.plan.cluster.callTimeout*4/5)})
 	}
 }
@@ -168,21 +169,21 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 	w := s.world
 	has := w.plan.cluster.first() + len(r.AddedShards)
 	if has > s.wanted || r.Settled > has {
-		w.violate(model.NoSilentCorruption, "", "the node registry has %d shards and %d complete splits, but %d shards were requested", has,
+		engine.Violate(model.NoSilentCorruption, "", "the node registry has %d shards and %d complete splits, but %d shards were requested", has,
 			r.Settled, s.wanted)
 	}
 	for shard := range has {
 		if s.added[shard] == forever {
 			w.probe("operator: shard added")
-			s.added[shard] = w.now
+			s.added[shard] = w.Now()
 			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split in progress"})
 		}
 		if shard < r.Settled && s.settled[shard] == forever {
 			if parent := w.plan.sharding().Parent(uint32(shard)); s.gives[parent] <= shard {
-				w.violate(model.AtomicMoves, "", "the split that adds %v is recorded as complete before %v has begun to move its queues",
+				engine.Violate(model.AtomicMoves, "", "the split that adds %v is recorded as complete before %v has begun to move its queues",
 					model.Shard(shard), model.Shard(parent))
 			}
-			s.settled[shard] = w.now
+			s.settled[shard] = w.Now()
 			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split complete"})
 		}
 	}
@@ -191,8 +192,8 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 // finish waits until all queues are where they belong.
 func (s *splits) finish() {
 	w := s.world
-	if within := w.plan.Chaos + 4*recoveryTime; !w.until(w.now+within, func() bool { return s.settled[s.wanted-1] != forever }) {
-		w.violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended", model.Shard(slices.Index(s.settled, forever)),
+	if within := w.plan.Chaos + 4*recoveryTime; !w.Until(w.Now()+within, func() bool { return s.settled[s.wanted-1] != forever }) {
+		engine.Violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended", model.Shard(slices.Index(s.settled, forever)),
 			within)
 	}
 	if w.plan.cluster.later > 0 { // the command is idempotent, and every node must accept it
@@ -219,7 +220,7 @@ func (s *splits) noteCommand(at node.Position, cmd wire.Request, result queue.Re
 func (s *splits) checkStill(p *process, shard int) {
 	if s.still && slices.Contains(s.world.sound(), p) {
 		if err := p.member(shard).replica.Check(); err != nil {
-			s.world.violate(model.NoSilentCorruption, "", "node %d, %v: a queue changed while frozen for the cutover: %v", p.id,
+			engine.Violate(model.NoSilentCorruption, "", "node %d, %v: a queue changed while frozen for the cutover: %v", p.id,
 				model.Shard(shard), err)
 		}
 	}

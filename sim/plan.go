@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -167,7 +168,7 @@ func ParseProfile(name string) (Profile, error) {
 }
 
 // environment is the seed of everything that neither plan nor script decides.
-func (p *Plan) environment() uint64 { return p.Seed + p.Variation*oddStep }
+func (p *Plan) environment() uint64 { return engine.Vary(p.Seed, p.Variation) }
 
 // promptness bounds the time an undisturbed long poll may take once a message is available: a few round trips and syncs,
 // plus the work for many concurrent clients.

@@ -8,75 +8,76 @@ import (
 
 	"sqsd/model"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
 // NewPlan draws the plan of a seed.
 func NewPlan(seed uint64, profile Profile) Plan {
 	profile = profile.standard()
-	r := newRandom(seed, "plan")
+	r := engine.NewRandom(seed, "plan")
 	p := Plan{Seed: seed, Profile: profile}
 	p.cluster = drawCluster(r, profile)
-	p.cluster.page = oneOf(newRandom(seed, "pages"), 0, 2, 3, 10)
+	p.cluster.page = oneOf(engine.NewRandom(seed, "pages"), 0, 2, 3, 10)
 	p.link = linkPlan{
 		latency: oneOf(r, 200*time.Microsecond, time.Millisecond, 5*time.Millisecond),
 		jitter:  oneOf(r, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond),
 		loss:    oneOf(r, 0, 0, 5, 30, 100),
 		repeat:  oneOf(r, 0, 0, 10, 100),
-		ordered: r.chance(50),
+		ordered: r.Chance(50),
 	}
 	if profile != Lite {
-		p.link.drawUneven(newRandom(seed, "links"), &p.cluster)
+		p.link.drawUneven(engine.NewRandom(seed, "links"), &p.cluster)
 	}
-	p.disk = diskPlan{latency: oneOf(r, 100*time.Microsecond, time.Millisecond, 8*time.Millisecond), late: r.chance(50)}
-	p.disk.busy = oneOf(newRandom(seed, "busy"), 0, 0, 10, 30)
+	p.disk = diskPlan{latency: oneOf(r, 100*time.Microsecond, time.Millisecond, 8*time.Millisecond), late: r.Chance(50)}
+	p.disk.busy = oneOf(engine.NewRandom(seed, "busy"), 0, 0, 10, 30)
 	p.clock = clockPlan{maxSkew: 500 * time.Millisecond, drift: oneOf(r, 0, 100, 10_000)}
 	p.clock.skew = oneOf(r, 0, 10*time.Millisecond, 200*time.Millisecond)
 	p.work = drawWork(r, profile)
 	if profile != Lite {
-		p.work.drawReaders(newRandom(seed, "watchers"))
+		p.work.drawReaders(engine.NewRandom(seed, "watchers"))
 	}
-	p.work.balanced = oneOf(newRandom(seed, "balanced"), 0, 30, 90)
+	p.work.balanced = oneOf(engine.NewRandom(seed, "balanced"), 0, 30, 90)
 	p.batching = oneOf(r, 0, 20*time.Microsecond, 500*time.Microsecond)
-	p.Chaos = r.duration(12*time.Second, 30*time.Second)
+	p.Chaos = r.Duration(12*time.Second, 30*time.Second)
 	p.settle = 2 * time.Second
-	if r.chance(15) {
+	if r.Chance(15) {
 		p.quiet = retention + 2*time.Second
 	}
-	if r.chance(15) || profile == Moves && r.chance(15) {
-		p.idle.from = r.duration(p.Chaos/3, p.Chaos*2/3)
+	if r.Chance(15) || profile == Moves && r.Chance(15) {
+		p.idle.from = r.Duration(p.Chaos/3, p.Chaos*2/3)
 		p.idle.until = p.idle.from + p.drawIdleTime(r)
 		p.drawExpiry(seed)
 		p.Chaos += p.idle.until - p.idle.from
 		p.clock.drift = min(p.clock.drift, 100) // healthy clocks must stay within their bound
 	}
-	p.core = drawCore(newRandom(seed, "core"), p.cluster.nodes)
+	p.core = drawCore(engine.NewRandom(seed, "core"), p.cluster.nodes)
 	p.faults = drawFaults(r, profile, p.cluster.nodes)
-	p.drawSparse(newRandom(seed, "sparse"))
-	p.faults.drawEcho(newRandom(seed, "echo"), profile, p.cluster.nodes)
+	p.drawSparse(engine.NewRandom(seed, "sparse"))
+	p.faults.drawEcho(engine.NewRandom(seed, "echo"), profile, p.cluster.nodes)
 	if p.faults.has(func(k *faultKind) bool { return k.needsConnectivity }) {
 		p.link.tail, p.link.bandwidth = 0, 0 // else nodes may not hear of a third clock for long
 	}
 	switch profile {
 	case Lite:
-		p.Chaos, p.quiet, p.idle = r.duration(5*time.Second, 10*time.Second), 0, idlePlan{}
+		p.Chaos, p.quiet, p.idle = r.Duration(5*time.Second, 10*time.Second), 0, idlePlan{}
 	case Deep:
 		p.Chaos = p.Chaos*3 - 2*(p.idle.until-p.idle.from)
 	}
 	if profile != Lite {
-		p.drawRecreate(newRandom(seed, "swap"))
-		if p.drawSolo(newRandom(seed, "hush")); p.solo.until == 0 { // backups and keys move time on
-			p.backups = oneOf(newRandom(seed, "backups"), 0, time.Second, 5*time.Second)
-			p.keys = oneOf(newRandom(seed, "keys"), 0, 100*time.Millisecond, 2*time.Second)
+		p.drawRecreate(engine.NewRandom(seed, "swap"))
+		if p.drawSolo(engine.NewRandom(seed, "hush")); p.solo.until == 0 { // backups and keys move time on
+			p.backups = oneOf(engine.NewRandom(seed, "backups"), 0, time.Second, 5*time.Second)
+			p.keys = oneOf(engine.NewRandom(seed, "keys"), 0, 100*time.Millisecond, 2*time.Second)
 		}
 	}
 	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos)) // healthy clocks must stay within their bound
 	if profile == Recovery {
-		p.drawDisaster(newRandom(seed, "disaster"))
-	} else if r.chance(20) && profile != Corruption {
+		p.drawDisaster(engine.NewRandom(seed, "disaster"))
+	} else if r.Chance(20) && profile != Corruption {
 		p.makeFaultFree(r)
 	}
-	if p.drawTopics(newRandom(seed, "topics")); profile != Recovery {
+	if p.drawTopics(engine.NewRandom(seed, "topics")); profile != Recovery {
 		p.drawChanges(seed)
 	}
 	return p
@@ -85,33 +86,33 @@ func NewPlan(seed uint64, profile Profile) Plan {
 // drawChanges decides what changes about the nodes: their binaries, shards, members and addresses.
 func (p *Plan) drawChanges(seed uint64) {
 	if p.Profile == Placement {
-		p.drawPlacement(newRandom(seed, "placement"))
+		p.drawPlacement(engine.NewRandom(seed, "placement"))
 	}
 	if p.Profile != Lite {
-		p.drawSplits(newRandom(seed, "splits"))
-		p.drawUpgrade(newRandom(seed, "upgrade"))
-		p.drawMembers(newRandom(seed, "members"))
+		p.drawSplits(engine.NewRandom(seed, "splits"))
+		p.drawUpgrade(engine.NewRandom(seed, "upgrade"))
+		p.drawMembers(engine.NewRandom(seed, "members"))
 		if p.cluster.spares > 0 || p.faults.has(func(k *faultKind) bool { return k.rare }) {
 			p.core = nil // the majority may change, or lose data
 		}
-		p.drawMoving(newRandom(seed, "moving"))
-		p.drawSizes(newRandom(seed, "sizes"))
-		p.drawOutage(newRandom(seed, "outage"))
-		p.drawMaintenance(newRandom(seed, "maintenance"))
-		p.drawCoincidence(newRandom(seed, "coincidence"))
+		p.drawMoving(engine.NewRandom(seed, "moving"))
+		p.drawSizes(engine.NewRandom(seed, "sizes"))
+		p.drawOutage(engine.NewRandom(seed, "outage"))
+		p.drawMaintenance(engine.NewRandom(seed, "maintenance"))
+		p.drawCoincidence(engine.NewRandom(seed, "coincidence"))
 		p.extraSteps = append(p.importSteps(), p.controlSteps()...)
 	}
 }
 
 // drawSplits adds shards during some runs, and during all runs of the Placement profile.
-func (p *Plan) drawSplits(r random) {
-	if p.Profile == Corruption || p.solo.until != 0 || !r.chance(25) && p.Profile != Placement && (p.Profile != Recovery || r.chance(40)) {
+func (p *Plan) drawSplits(r engine.Random) {
+	if p.Profile == Corruption || p.solo.until != 0 || !r.Chance(25) && p.Profile != Placement && (p.Profile != Recovery || r.Chance(40)) {
 		return
 	}
-	p.cluster.later = r.between(1, 3)
+	p.cluster.later = r.Between(1, 3)
 	p.cluster.shards += p.cluster.later
 	for i, name := range p.work.queues {
-		if !r.chance(75) {
+		if !r.Chance(75) {
 			continue
 		}
 		p.work.queues[i] = p.cluster.nameToLeave(name)
@@ -119,12 +120,12 @@ func (p *Plan) drawSplits(r random) {
 			p.recreate.queue = p.work.queues[i]
 		}
 	}
-	if p.Profile == Moves && !p.faultFree && r.chance(75) {
-		p.cluster.slowTransfer = r.duration(100*time.Millisecond, time.Second)
+	if p.Profile == Moves && !p.faultFree && r.Chance(75) {
+		p.cluster.slowTransfer = r.Duration(100*time.Millisecond, time.Second)
 	}
 	// Simulated queues are short. Small, slow chunks let requests and faults arrive while one is copied.
-	if r.chance(60) {
-		p.cluster.slowSplit = r.duration(20*time.Millisecond, 150*time.Millisecond)
+	if r.Chance(60) {
+		p.cluster.slowSplit = r.Duration(20*time.Millisecond, 150*time.Millisecond)
 		if p.link.far == 0 {
 			p.cluster.chunk = min(p.cluster.chunk, 500)
 		}
@@ -143,27 +144,27 @@ func (c *clusterPlan) nameToLeave(like string) string {
 
 // drawIdleTime lets an idle period end about when messages or deduplication IDs expire. The latter takes five minutes, which costs a
 // Placement run as much as five ordinary ones.
-func (p *Plan) drawIdleTime(r random) time.Duration {
+func (p *Plan) drawIdleTime(r engine.Random) time.Duration {
 	chance := 50
 	if p.Profile == Placement {
 		chance = 15
 	}
-	if slices.ContainsFunc(p.work.queues, wire.IsFIFO) && r.chance(chance) {
-		return dedup + r.duration(-600*time.Millisecond, 400*time.Millisecond)
+	if slices.ContainsFunc(p.work.queues, wire.IsFIFO) && r.Chance(chance) {
+		return dedup + r.Duration(-600*time.Millisecond, 400*time.Millisecond)
 	}
-	return retention + r.duration(-4*time.Second, 2*time.Second)
+	return retention + r.Duration(-4*time.Second, 2*time.Second)
 }
 
 // drawExpiry makes some idle periods special for what expires at their ends.
 func (p *Plan) drawExpiry(seed uint64) {
-	p.drawExpiring(newRandom(seed, "edge"))
-	p.drawPiling(newRandom(seed, "pile"))
+	p.drawExpiring(engine.NewRandom(seed, "edge"))
+	p.drawPiling(engine.NewRandom(seed, "pile"))
 }
 
 // drawExpiring lets some idle periods end when messages expire one after the other. It sees to it that there are many, and that
 // they can all be received.
-func (p *Plan) drawExpiring(r random) {
-	if p.Profile == Moves || p.idle.until-p.idle.from > dedup/2 || !r.chance(40) {
+func (p *Plan) drawExpiring(r engine.Random) {
+	if p.Profile == Moves || p.idle.until-p.idle.from > dedup/2 || !r.Chance(40) {
 		return
 	}
 	p.idle.expiring, p.idle.until = true, p.idle.from+retention-beforeIdle
@@ -178,8 +179,8 @@ func (p *Plan) drawExpiring(r random) {
 }
 
 // drawPiling lets messages pile up before some idle periods. Clients set a shorter retention after them, which then takes many steps.
-func (p *Plan) drawPiling(r random) {
-	if p.idle.expiring || !r.chance(30) {
+func (p *Plan) drawPiling(r engine.Random) {
+	if p.idle.expiring || !r.Chance(30) {
 		return
 	}
 	p.idle.piling, p.idle.until = true, max(p.idle.until, p.idle.from+retention+beforeIdle)
@@ -188,7 +189,7 @@ func (p *Plan) drawPiling(r random) {
 }
 
 // drawUneven makes some links and frames slower than others.
-func (l *linkPlan) drawUneven(r random, c *clusterPlan) {
+func (l *linkPlan) drawUneven(r engine.Random, c *clusterPlan) {
 	l.far, l.tail, l.bandwidth = oneOf(r, 0, 0, 20, 60), oneOf(r, 0, 0, 2, 20), oneOf(r, 0, 0, 0, 200_000, 1_000_000)
 	if l.far == 0 {
 		return
@@ -202,11 +203,11 @@ func (l *linkPlan) drawUneven(r random, c *clusterPlan) {
 }
 
 // makeFaultFree removes everything that could delay an answer.
-func (p *Plan) makeFaultFree(r random) {
+func (p *Plan) makeFaultFree(r engine.Random) {
 	p.faultFree = true
 	p.core = nil
 	p.work.loss = 0
-	if r.chance(60) {
+	if r.Chance(60) {
 		// Many clients wait for few messages.
 		clear(p.work.weights)
 		p.work.weights[actPoll], p.work.weights[actSendBatch], p.work.weights[actDelete] = 60, 6, 3
@@ -219,12 +220,12 @@ func (p *Plan) makeFaultFree(r random) {
 	p.cluster.maxEntry, p.cluster.maxPending, p.cluster.chunk = 1<<16, 1<<20, max(p.cluster.chunk, 2000)
 }
 
-func drawCluster(r random, profile Profile) clusterPlan {
+func drawCluster(r engine.Random, profile Profile) clusterPlan {
 	c := clusterPlan{
 		nodes:         oneOf(r, 1, 3, 3, 3, 3, 3, 3, 5),
 		shards:        oneOf(r, 1, 1, 2, 3),
 		tick:          oneOf(r, 50*time.Millisecond, 100*time.Millisecond),
-		electionTicks: r.between(4, 10),
+		electionTicks: r.Between(4, 10),
 		callTimeout:   oneOf(r, 1500*time.Millisecond, 3*time.Second),
 		maxEntry:      oneOf(r, 300, 2000, 1<<16),
 		maxPending:    oneOf(r, 4500, 1<<18, 1<<20),
@@ -248,12 +249,12 @@ func drawCluster(r random, profile Profile) clusterPlan {
 	case Moves, Recovery:
 		c.shards = oneOf(r, 1, 2, 3, 3)
 	case Placement:
-		c.nodes, c.shards = r.between(3, 5), r.between(2, 4)
+		c.nodes, c.shards = r.Between(3, 5), r.Between(2, 4)
 	}
 	return c
 }
 
-func drawWork(r random, profile Profile) workPlan {
+func drawWork(r engine.Random, profile Profile) workPlan {
 	w := workPlan{
 		clients:   oneOf(r, 4, 6, 8, 10, 14, 30),
 		batch:     oneOf(r, 3, 10),
@@ -266,20 +267,20 @@ func drawWork(r random, profile Profile) workPlan {
 		repeated:  oneOf(r, 0, 10, 40),
 		redriven:  oneOf(r, 0, 0, 0, 30, 70),
 	}
-	queues := r.between(1, 4)
+	queues := r.Between(1, 4)
 	switch profile {
 	case Deep:
 		w.clients *= 2
 	case Moves, Recovery:
-		queues, w.redriven, w.grouped = r.between(2, 4), oneOf(r, 30, 60), oneOf(r, 0, 50, 100)
+		queues, w.redriven, w.grouped = r.Between(2, 4), oneOf(r, 30, 60), oneOf(r, 0, 50, 100)
 	case Placement:
-		queues, w.redriven = r.between(2, 5), oneOf(r, 0, 40)
+		queues, w.redriven = r.Between(2, 5), oneOf(r, 0, 40)
 	}
 	w.queues = drawQueues(r, queues)
 	w.setThinkTime()
 	w.beat, w.together = oneOf(r, 100*time.Millisecond, 500*time.Millisecond), oneOf(r, 0, 20, 70)
 	w.weights = drawWeights(r)
-	if profile == Moves || profile == Recovery && r.chance(70) {
+	if profile == Moves || profile == Recovery && r.Chance(70) {
 		// Messages are received until they move, and what they move to comes and goes.
 		w.weights[actDelete], w.weights[actDeleteBatch] = oneOf(r, 0, 5, 25), 0
 		w.weights[actDeleteQueue], w.weights[actCreate] = oneOf(r, 0, 1, 4), 12
@@ -300,7 +301,7 @@ func (w *workPlan) setThinkTime() { w.think = time.Duration(w.clients) * 7 * tim
 const countersEvery = 300 * time.Millisecond
 
 // drawReaders adds clients that go on when all others wait for a slow node.
-func (w *workPlan) drawReaders(r random) {
+func (w *workPlan) drawReaders(r engine.Random) {
 	if w.readers = oneOf(r, 0, 0, 12); w.readers > 0 {
 		w.clients += w.readers
 		w.think = w.think * 5 / 4 // they do a fifth of all
@@ -308,12 +309,12 @@ func (w *workPlan) drawReaders(r random) {
 }
 
 // drawQueues names the queues of a run: standard ones, FIFO ones, or some of each.
-func drawQueues(r random, n int) []string {
+func drawQueues(r engine.Random, n int) []string {
 	fifo := oneOf(r, 0, 0, 50, 100)
 	var names []string
 	for i := range n {
 		name := fmt.Sprintf("q%d", i)
-		if r.chance(fifo) {
+		if r.Chance(fifo) {
 			name += ".fifo"
 		}
 		names = append(names, name)
@@ -322,7 +323,7 @@ func drawQueues(r random, n int) []string {
 }
 
 // drawWeights draws how often clients do what. Every run has sends, receives and deletes; any other action may be missing.
-func drawWeights(r random) []int {
+func drawWeights(r engine.Random) []int {
 	weights := make([]int, actions)
 	usual := [actions]int{
 		actCreate: 4, actDeleteQueue: 1, actURL: 2, actList: 2, actAttributes: 6, actSetAttributes: 3, actPurge: 1,
@@ -342,4 +343,4 @@ func drawWeights(r random) []int {
 }
 
 // oneOf draws one of the values.
-func oneOf[T any](r random, values ...T) T { return values[r.IntN(len(values))] }
+func oneOf[T any](r engine.Random, values ...T) T { return values[r.IntN(len(values))] }

@@ -9,6 +9,7 @@ import (
 	"sqsd/model/linearize"
 	"sqsd/node"
 	"sqsd/node/recovery"
+	"sqsd/sim/internal/engine"
 )
 
 // Options control how a run is observed. They never change its trace.
@@ -52,9 +53,8 @@ type Report struct {
 
 // World is the state of one run: the event queue, nodes, network, clients and fault injector.
 type World struct {
-	scheduler
+	*engine.Engine
 	plan            Plan
-	trace           *trace
 	watch           func(Event) // nil if nobody watches
 	random          streams
 	processes       []*process // by number, the spare ones last
@@ -103,18 +103,12 @@ type replicaID struct {
 
 // streams are the random streams of parts that have none of their own.
 type streams struct {
-	network, refusals, disk, clocks, schedule, spares, inspections, placement, readings, tasks, operator, balancer random
-}
-
-type stop struct{ violation *model.Violation }
-
-func (w *World) violate(promise model.Guarantee, queue, format string, args ...any) {
-	panic(stop{model.NewViolation(model.ByMonitor, promise, queue, "", format, args...)})
+	network, refusals, disk, clocks, schedule, spares, inspections, placement, readings, tasks, operator, balancer engine.Random
 }
 
 // Run executes a plan and checks the result. A process can execute only one run at a time.
 func Run(plan Plan, options Options) *Report {
-	defer seedRaft(plan.environment())()
+	defer engine.SeedRaft(plan.environment())()
 	w := newWorld(plan, options)
 	report := &Report{Plan: plan}
 	report.Violation = w.run()
@@ -129,25 +123,24 @@ func Run(plan Plan, options Options) *Report {
 	if !w.plan.faultFree {
 		report.Judged, report.Excused = w.judged, w.excused
 	}
-	report.Hash, report.Virtual, report.Probes = w.trace.sum(), w.now, w.probes
+	report.Hash, report.Virtual, report.Probes = w.Trace.Sum(), w.Now(), w.probes
 	report.Overlaps = overlaps(w.probes)
-	report.Events, report.Operations, report.Commands = int(w.events), len(report.History.Operations), len(w.observer.all)
+	report.Events, report.Operations, report.Commands = int(w.Events()), len(report.History.Operations), len(w.observer.all)
 	return report
 }
 
 func newWorld(plan Plan, options Options) *World {
 	w := &World{
-		plan: plan, watch: options.Watch, probes: map[string]int{}, sizes: map[string][]sizeAt{},
+		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, probes: map[string]int{}, sizes: map[string][]sizeAt{},
 		lastLeader: make([]node.NodeID, groupIDs),
 	}
-	w.trace = newTrace(&w.now, options.Trace)
 	w.random = streams{
-		network: newRandom(plan.environment(), "network"), refusals: newRandom(plan.environment(), "refusals"),
-		disk: newRandom(plan.environment(), "disk"), clocks: newRandom(plan.environment(), "clocks"),
-		schedule: newRandom(plan.environment(), "schedule"), spares: newRandom(plan.environment(), "spares"),
-		inspections: newRandom(plan.environment(), "inspections"), tasks: newRandom(plan.environment(), "tasks"),
-		operator: newRandom(plan.environment(), "operator"), balancer: newRandom(plan.environment(), "health checks"),
-		placement: newRandom(plan.environment(), "places"), readings: newRandom(plan.environment(), "readings"),
+		network: engine.NewRandom(plan.environment(), "network"), refusals: engine.NewRandom(plan.environment(), "refusals"),
+		disk: engine.NewRandom(plan.environment(), "disk"), clocks: engine.NewRandom(plan.environment(), "clocks"),
+		schedule: engine.NewRandom(plan.environment(), "schedule"), spares: engine.NewRandom(plan.environment(), "spares"),
+		inspections: engine.NewRandom(plan.environment(), "inspections"), tasks: engine.NewRandom(plan.environment(), "tasks"),
+		operator: engine.NewRandom(plan.environment(), "operator"), balancer: engine.NewRandom(plan.environment(), "health checks"),
+		placement: engine.NewRandom(plan.environment(), "places"), readings: engine.NewRandom(plan.environment(), "readings"),
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares
 	w.causes, w.balancer = newCauses(w), newBalancer(w)
@@ -177,7 +170,7 @@ func (w *World) run() *model.Violation {
 		w.inspect()
 		w.readFigures()
 		w.keys.start()
-		w.until(w.plan.Chaos, w.shouldEndEarly)
+		w.Until(w.plan.Chaos, w.shouldEndEarly)
 		w.healAndCheck()
 	})
 }
@@ -187,10 +180,10 @@ func (w *World) guard(part func()) (violation *model.Violation) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
-		case stop:
-			violation = r.violation
+		case engine.Stop:
+			violation = r.Violation
 			w.record(Event{Kind: EventViolation, Violation: violation})
-			w.trace.printf(0, "%v", violation)
+			w.Trace.Printf(0, "%v", violation)
 		default:
 			violation = w.panicked(r)
 			w.record(Event{Kind: EventViolation, Violation: violation})
@@ -226,9 +219,9 @@ func (w *World) healAndCheck() {
 		w.liveCore()
 	}
 	w.phase("heal")
-	w.healedAt = w.now
+	w.healedAt = w.Now()
 	w.faults.heal(func(int) bool { return true })
-	w.until(w.now+w.plan.settle, nil)
+	w.Until(w.Now()+w.plan.settle, nil)
 	w.clients.stopped = true
 	for _, p := range w.cluster() {
 		if p.isCorrupt() && p.open { // it was down when the faults ended, and has not read that part since
@@ -256,7 +249,7 @@ func (w *World) healAndCheck() {
 		w.liveOutage()
 	}
 	w.phase("quiet")
-	w.until(max(w.now+w.plan.quiet, w.stallsEnd), nil)
+	w.Until(max(w.Now()+w.plan.quiet, w.stallsEnd), nil)
 	w.compareHealthy()
 
 	w.phase("drain")
@@ -272,14 +265,14 @@ func (w *World) healAndCheck() {
 // checkAfterTimeouts waits until clients have given up whose answers were lost, and checks that nothing is left of their calls.
 func (w *World) checkAfterTimeouts() {
 	waits := func(op *operation) bool { return !op.ended }
-	w.until(w.now+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
+	w.Until(w.Now()+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
 	w.checkCallsForgotten()
 	w.checkIdle()
 }
 
 func (w *World) phase(name string) {
-	w.trace.hash(kindPhase, 0, uint64(len(name)))
-	w.trace.printf(0, "phase: %s", name)
+	w.Trace.Hash(engine.KindPhase, 0, uint64(len(name)))
+	w.Trace.Printf(0, "phase: %s", name)
 	w.record(Event{Kind: EventPhase, Text: name})
 }
 
@@ -297,15 +290,15 @@ func (w *World) finishCalls() {
 		}
 		return w.clients.open == 0
 	}
-	if !w.until(w.now+longest+recoveryTime, done) {
+	if !w.Until(w.Now()+longest+recoveryTime, done) {
 		for _, calls := range w.clients.inFlight {
 			for _, op := range calls {
-				w.violate(model.Live, op.Request.Resource().Key(), "operation %d on node %d has no response %v after all faults ended: %s",
+				engine.Violate(model.Live, op.Request.Resource().Key(), "operation %d on node %d has no response %v after all faults ended: %s",
 					model.OperationID(op.ID), op.node.id, longest+recoveryTime, describeRequest(op.Request))
 			}
 		}
 	}
-	w.until(w.now+time.Second, nil) // the last answers reach their clients
+	w.Until(w.Now()+time.Second, nil) // the last answers reach their clients
 }
 
 func (w *World) history() model.History {
@@ -332,5 +325,5 @@ func (w *World) tolerance() time.Duration {
 	if w.faults.hadWrongClock {
 		skew = max(skew, w.plan.clock.maxSkew)
 	}
-	return 2*skew + millionths(w.now, 2*int64(w.plan.clock.drift)) + 5*time.Millisecond
+	return 2*skew + millionths(w.Now(), 2*int64(w.plan.clock.drift)) + 5*time.Millisecond
 }

@@ -76,7 +76,7 @@ type shardActivities struct {
 
 // noteActivity records an activity whose end is not observed. It counts for a tick, in which the other replicas follow the leader.
 func (w *World) noteActivity(shard int, a Activity) {
-	w.activities[shard].until[a] = w.now + w.plan.cluster.tick
+	w.activities[shard].until[a] = w.Now() + w.plan.cluster.tick
 }
 
 // noteActivityProbe is called for every probe that a replica reports.
@@ -165,10 +165,10 @@ func (w *World) activitiesIn(shard int) activitySet {
 	now.set(formatUpgrade, o.upgradedAt[shard] == forever && len(w.plan.cluster.old) > 0 &&
 		!slices.ContainsFunc(w.processes, func(p *process) bool { return p.isOld() && p.inCluster() }))
 	now.set(fullDisk, slices.ContainsFunc(w.processes, func(p *process) bool {
-		return p.device.space(w.now) != node.SpaceOK && p.open && o.members[shard].IsMember(p.marker.Node)
+		return p.device.space(w.Now()) != node.SpaceOK && p.open && o.members[shard].IsMember(p.marker.Node)
 	}))
 	for a, until := range s.until {
-		if w.now < until {
+		if w.Now() < until {
 			now.set(Activity(a), true)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // A run's raft groups are its shards and, in a large cluster, the control group. The checks of raft and of membership cover all groups. The
@@ -54,6 +55,6 @@ func (p *Plan) votersOf(group, nodes int) int {
 func (w *World) hasControlGroup() bool { return len(w.observer.registry.Control) > 0 }
 
 // anyLeader draws a group and returns its newest leader, or 0.
-func (w *World) anyLeader(r random) node.NodeID {
+func (w *World) anyLeader(r engine.Random) node.NodeID {
 	return w.lastLeader[oneOf(r, groupsOf(w.plan.cluster.shards, w.hasControlGroup())...)]
 }

@@ -19,7 +19,7 @@ func TestAPanicWhileACommandIsAppliedNamesCommandAndQueue(t *testing.T) {
 				Done:    func(node.Result) { panic("a bug") }, // it is called as soon as the command has its result
 			})
 		})
-		s.until(s.now+recoveryTime, nil)
+		s.Until(s.Now()+recoveryTime, nil)
 	})
 	if v == nil || !strings.HasPrefix(v.Panic, "run_panic_test.go:") {
 		t.Fatalf("the run ends with %+v", v)

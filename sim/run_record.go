@@ -64,7 +64,7 @@ const (
 
 func (w *World) record(e Event) {
 	if w.watch != nil {
-		e.At = w.now
+		e.At = w.Now()
 		w.watch(e)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/node/disk/memdisk"
+	"sqsd/sim/internal/engine"
 )
 
 // scaled returns short under -short, and full otherwise.
@@ -68,7 +69,7 @@ func TestALostWriteIsSeen(t *testing.T) {
 	plan := NewPlan(4, Lite)
 	w := newWorld(plan, Options{})
 	// Half way every node forgets its log: what was acknowledged before is gone.
-	w.after(plan.Chaos/2, func() {
+	w.After(plan.Chaos/2, func() {
 		for _, p := range w.processes {
 			p.crash("test")
 			p.log.visible, p.log.durable, p.log.pending, p.log.lastVisible = memdisk.New(), memdisk.New(), nil, p.log.lastWrite
@@ -76,7 +77,7 @@ func TestALostWriteIsSeen(t *testing.T) {
 			w.faults.restart(p, 0)
 		}
 	})
-	defer seedRaft(plan.Seed)()
+	defer engine.SeedRaft(plan.Seed)()
 	closeLater(t, w)
 	if v := w.run(); v == nil {
 		t.Error("losing all that was acknowledged violates no guarantee")

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/model"
 	"sqsd/node"
 )
 
@@ -39,21 +38,6 @@ func closeLater(t *testing.T, w *World) {
 	})
 }
 
-// breaks returns the violation that stops f, or nil.
-func breaks(f func()) (v *model.Violation) {
-	defer func() {
-		switch r := recover().(type) {
-		case nil:
-		case stop:
-			v = r.violation
-		default:
-			panic(r)
-		}
-	}()
-	f()
-	return nil
-}
-
 // arrival is a frame that the network delivered.
 type arrival struct {
 	at       time.Duration
@@ -65,7 +49,7 @@ type arrival struct {
 func collect(w *World) *[]arrival {
 	list := new([]arrival)
 	w.network.deliver = func(to, from node.NodeID, _ uint64, _ node.ShardID, frame []byte) {
-		*list = append(*list, arrival{w.now, to, from, string(frame)})
+		*list = append(*list, arrival{w.Now(), to, from, string(frame)})
 	}
 	return list
 }

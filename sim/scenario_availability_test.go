@@ -13,9 +13,9 @@ func TestAFullDiskTakesPartIfTheOtherVotersCannotReachEachOther(t *testing.T) {
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.processes[2].shorten(node.SpaceFull, forever/2)
 	s.network.partition(func(from, to int) bool { return from+to == 1 })
-	s.until(s.now+10*time.Second, nil)
+	s.Until(s.Now()+10*time.Second, nil)
 	op := s.askAt(2, &wire.TagQueueRequest{QueueRef: refTo("q"), Tags: wire.Pairs{{Name: "key-0", Value: "v"}}})
-	if s.until(s.now+time.Minute, func() bool { return op.ended }); op.Unknown || op.Err != nil {
+	if s.Until(s.Now()+time.Minute, func() bool { return op.ended }); op.Unknown || op.Err != nil {
 		t.Errorf("a write failed: %v", op.unavailable)
 	}
 }
@@ -28,9 +28,9 @@ func TestASplitIsNotCompleteWhileItsParentRejectsADeletedName(t *testing.T) {
 	s := playScenario(t, plan)
 	s.call(t, &wire.CreateQueueRequest{QueueName: name})
 	s.call(t, &wire.DeleteQueueRequest{QueueRef: refTo(name)})
-	deleted := s.now
+	deleted := s.Now()
 	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 2})
-	if !s.until(s.now+2*time.Minute, func() bool { return s.splits.settled[1] != forever }) || s.now < deleted+59*time.Second {
+	if !s.Until(s.Now()+2*time.Minute, func() bool { return s.splits.settled[1] != forever }) || s.Now() < deleted+59*time.Second {
 		t.Errorf("the split is complete %v after the deletion, want a little over a minute", s.splits.settled[1]-deleted)
 	}
 }

@@ -101,7 +101,7 @@ func (s *play) line(t *testing.T, words []string) string {
 	verb, rest := words[0], words[1:]
 	switch verb {
 	case "advance":
-		s.until(s.now+mustDuration(t, rest[0]), nil)
+		s.Until(s.Now()+mustDuration(t, rest[0]), nil)
 	case "crash":
 		for _, p := range s.nodes(t, rest) {
 			p.crash("script")
@@ -136,7 +136,7 @@ func (s *play) line(t *testing.T, words []string) string {
 		return "ok"
 	default:
 		op := s.send(t, words)
-		s.until(s.now+recoveryTime, func() bool { return op.ended })
+		s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
 		return s.show(op)
 	}
 	return ""
@@ -180,7 +180,7 @@ func (s *play) change(t *testing.T, verb string, id node.NodeID) {
 		what = memberTask{remove: id}
 	}
 	s.operator.begin(what)
-	if !s.until(s.now+catchingUp, s.operator.isIdle) {
+	if !s.Until(s.Now()+catchingUp, s.operator.isIdle) {
 		t.Fatalf("%s n%d: not done", verb, id)
 	}
 }

@@ -31,7 +31,7 @@ func TestCopyOfAForwardedCallIsNotGivenBack(t *testing.T) {
 	for i := range 8 {
 		s.ask(&wire.SendMessageRequest{QueueRef: refTo("q0"), NewMessage: wire.NewMessage{MessageBody: string(rune('a' + i))}})
 	}
-	s.until(s.now+200*time.Millisecond, nil)
+	s.Until(s.Now()+200*time.Millisecond, nil)
 	if len(copies) == 0 {
 		t.Fatal("no call was forwarded")
 	}

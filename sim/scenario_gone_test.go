@@ -31,12 +31,12 @@ func TestMessagesOfAClientThatHasGone(t *testing.T) {
 				})
 			}
 			gone := receive(test.attempt)
-			s.until(s.now+time.Second, func() bool { return gone.submits > 0 })
-			s.until(s.now+100*time.Microsecond, nil) // it is proposed, but not committed yet
+			s.Until(s.Now()+time.Second, func() bool { return gone.submits > 0 })
+			s.Until(s.Now()+100*time.Microsecond, nil) // it is proposed, but not committed yet
 			gone.cancel()
-			s.until(s.now+time.Second, nil)
+			s.Until(s.Now()+time.Second, nil)
 			body := func(op *operation) string {
-				s.until(s.now+recoveryTime, func() bool { return op.ended })
+				s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
 				if got := op.Response.(*wire.ReceiveMessageResponse).Messages; len(got) > 0 {
 					return got[0].Body
 				}

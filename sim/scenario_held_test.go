@@ -14,7 +14,7 @@ import (
 func TestANodeThatWasSuspendedIsNotSentItsEntriesForEveryHeartbeat(t *testing.T) {
 	s := newScenario(t, 5, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
-	s.until(s.now+5*time.Second, nil)
+	s.Until(s.Now()+5*time.Second, nil)
 	p := s.processes[4]
 	copies := 0
 	deliver := s.network.deliver
@@ -29,10 +29,10 @@ func TestANodeThatWasSuspendedIsNotSentItsEntriesForEveryHeartbeat(t *testing.T)
 	}
 	p.pause(6 * time.Second)
 	s.leader().crash("test")
-	s.until(s.now+recoveryTime, s.led)
+	s.Until(s.Now()+recoveryTime, s.led)
 	s.sendSome(t)
 	leader := s.leader().members[0].replica
-	if !s.until(s.now+recoveryTime, func() bool {
+	if !s.Until(s.Now()+recoveryTime, func() bool {
 		return !p.paused && p.members[0].replica.Status().Applied == leader.Status().Applied
 	}) {
 		t.Fatal("it does not catch up")

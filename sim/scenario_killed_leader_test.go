@@ -14,7 +14,7 @@ func TestAKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
 	for _, p := range others {
 		p.daemon.Host.PeerDown(leader.id)
 	}
-	if !s.until(s.now+4*s.plan.cluster.tick, s.led) {
+	if !s.Until(s.Now()+4*s.plan.cluster.tick, s.led) {
 		t.Fatal("nobody leads")
 	}
 	// The new leader knows whom a majority needs now.
@@ -33,7 +33,7 @@ func TestALeaderStaysIfOneNodeAloneTakesItForDead(t *testing.T) {
 	term := leader.members[0].replica.Status().Term
 	for _, p := range others {
 		p.daemon.Host.PeerDown(leader.id)
-		s.until(s.now+recoveryTime, nil)
+		s.Until(s.Now()+recoveryTime, nil)
 	}
 	if now := leader.members[0].replica.Status(); !now.Leading || now.Term != term {
 		t.Errorf("it led term %d, now it leads: %v, in term %d", term, now.Leading, now.Term)

@@ -24,12 +24,12 @@ func TestAQueueThatArrivesAfterTheNextSplitMigratesAgain(t *testing.T) {
 		s.call(t, &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: wire.NewMessage{MessageBody: body}})
 	}
 	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 4})
-	s.until(s.now+time.Minute, func() bool { return s.splits.gives[1] == s.shards() })
+	s.Until(s.Now()+time.Minute, func() bool { return s.splits.gives[1] == s.shards() })
 	if len(s.observer.cutovers.frozen) > 0 {
 		t.Fatal("the queue has arrived before its new shard was split")
 	}
 	s.splits.finish()
-	s.until(s.now+settling, nil)
+	s.Until(s.Now()+settling, nil)
 	if at := s.call(t, &wire.GetQueueURLRequest{QueueName: name}).At; at.Shard != 3 {
 		t.Errorf("the queue is in shard %d, want 3", at.Shard)
 	}

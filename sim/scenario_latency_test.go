@@ -20,16 +20,16 @@ func newZones(t *testing.T, oneWay, sync time.Duration) *scenario {
 			links[i].latency = oneWay
 		}
 	}
-	s.until(s.now+recoveryTime, nil) // for the format upgrade and the preferred leader
+	s.Until(s.Now()+recoveryTime, nil) // for the format upgrade and the preferred leader
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	return s
 }
 
 // submitAt hands a request to a node's replica, bypassing the client's link, and reports the result and its latency.
 func (s *scenario) submitAt(p *process, req wire.Request, done func(node.Result, time.Duration)) {
-	began := s.now
+	began := s.Now()
 	p.event(0, func() {
-		p.members[0].replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { done(r, s.now-began) }})
+		p.members[0].replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { done(r, s.Now()-began) }})
 	})
 }
 
@@ -45,13 +45,13 @@ func TestASecondClientDoesNotWaitForTheRoundTripOfTheFirst(t *testing.T) {
 		send = func() {
 			s.submitAt(s.leader(), sendToQ(), func(_ node.Result, took time.Duration) {
 				all = append(all, took)
-				s.after(s.random.network.spread(200*time.Microsecond), send)
+				s.After(s.random.network.Spread(200*time.Microsecond), send)
 			})
 		}
 		for range clients {
 			send()
 		}
-		s.until(s.now+time.Second, nil)
+		s.Until(s.Now()+time.Second, nil)
 		slices.Sort(all)
 		return all[len(all)/2]
 	}
@@ -68,15 +68,15 @@ func TestRoundTripsOfEachCall(t *testing.T) {
 	for forwarded, p := range []*process{leader, others[0]} {
 		expect := func(what string, req wire.Request, meanwhile func()) (got node.Result) {
 			t.Helper()
-			began, ended := s.now, false
+			began, ended := s.Now(), false
 			s.submitAt(p, req, func(r node.Result, _ time.Duration) { got, ended = r, true })
 			if meanwhile != nil {
-				s.until(s.now+10*trip, nil)
-				began = s.now
+				s.Until(s.Now()+10*trip, nil)
+				began = s.Now()
 				meanwhile()
 			}
-			s.until(s.now+recoveryTime, func() bool { return ended })
-			if took, want := (s.now - began).Round(trip/2), time.Duration(1+forwarded)*trip; got.Err != nil || took != want {
+			s.Until(s.Now()+recoveryTime, func() bool { return ended })
+			if took, want := (s.Now() - began).Round(trip/2), time.Duration(1+forwarded)*trip; got.Err != nil || took != want {
 				t.Fatalf("%s at node %d took %v, want %v; error %v", what, p.id, took, want, got.Err)
 			}
 			return got

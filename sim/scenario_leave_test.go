@@ -20,11 +20,11 @@ func TestALeaderThatIsAboutToStopHandsOver(t *testing.T) {
 			p := s.processes[slices.IndexFunc(s.processes, leads)]
 			left := false
 			p.event(0, func() { p.members[0].replica.PrepareStop(func() { left = true }) })
-			if !s.until(s.now+4*s.plan.cluster.tick, func() bool { return left }) {
+			if !s.Until(s.Now()+4*s.plan.cluster.tick, func() bool { return left }) {
 				t.Fatal("the leadership is not transferred")
 			}
 			p.crash("test")
-			if !s.until(s.now+4*s.plan.cluster.tick, s.led) {
+			if !s.Until(s.Now()+4*s.plan.cluster.tick, s.led) {
 				t.Error("nobody leads")
 			}
 		})
@@ -42,7 +42,7 @@ func TestALeaderWithoutPeersDoesNotTransferLeadership(t *testing.T) {
 	left := false
 	p.event(0, func() { p.members[0].replica.PrepareStop(func() { left = true }) })
 	within := time.Duration(2*s.plan.cluster.electionTicks+2) * s.plan.cluster.tick
-	if !s.until(s.now+within, func() bool { return left }) {
+	if !s.Until(s.Now()+within, func() bool { return left }) {
 		t.Errorf("it waits for more than %v", within)
 	}
 }
@@ -50,11 +50,11 @@ func TestALeaderWithoutPeersDoesNotTransferLeadership(t *testing.T) {
 func TestANodeThatIsAboutToStopTakesNoLeadership(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	preferred := s.processes[0]
-	s.until(s.now+recoveryTime, func() bool { return s.leads(preferred, 0) })
+	s.Until(s.Now()+recoveryTime, func() bool { return s.leads(preferred, 0) })
 	preferred.event(0, func() { preferred.members[0].replica.PrepareStop(func() {}) })
-	s.until(s.now+time.Second, func() bool { return !s.leads(preferred, 0) })
+	s.Until(s.Now()+time.Second, func() bool { return !s.leads(preferred, 0) })
 	s.probes["leadership transferred to the preferred node"] = 0
-	if s.until(s.now+4*recoveryTime, func() bool { return s.leads(preferred, 0) }) {
+	if s.Until(s.Now()+4*recoveryTime, func() bool { return s.leads(preferred, 0) }) {
 		t.Error("it leads again")
 	}
 	if offers := s.probes["leadership transferred to the preferred node"]; offers > 0 {
@@ -66,24 +66,24 @@ func TestADrainedNodeLeadsOnlyWhileNoOtherCan(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	preferred := s.processes[0]
 	leads := func() bool { return s.leads(preferred, 0) }
-	s.until(s.now+recoveryTime, leads)
+	s.Until(s.Now()+recoveryTime, leads)
 	preferred.daemon.Host.Drain(true)
-	if !s.until(s.now+recoveryTime, func() bool { return s.led() && !leads() }) {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return s.led() && !leads() }) {
 		t.Fatal("it does not transfer leadership")
 	}
 	s.probes["leadership transferred to the preferred node"] = 0
-	if s.until(s.now+4*recoveryTime, leads) || s.probes["leadership transferred to the preferred node"] > 0 {
+	if s.Until(s.Now()+4*recoveryTime, leads) || s.probes["leadership transferred to the preferred node"] > 0 {
 		t.Error("it is to lead again")
 	}
 	for _, p := range s.processes[1:3] {
 		p.daemon.Host.Drain(true)
 	}
 	s.processes[1+slices.IndexFunc(s.processes[1:3], func(p *process) bool { return s.leads(p, 0) })].crash("test")
-	if !s.until(s.now+recoveryTime, s.led) {
+	if !s.Until(s.Now()+recoveryTime, s.led) {
 		t.Error("nobody leads, because all are drained")
 	}
 	preferred.daemon.Host.Drain(false)
-	if !s.until(s.now+recoveryTime, leads) {
+	if !s.Until(s.Now()+recoveryTime, leads) {
 		t.Error("it does not lead again")
 	}
 }

@@ -42,7 +42,7 @@ func TestAChangeOfMembersSurvivesACrash(t *testing.T) {
 				s.call(t, &wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: wire.NewMessage{MessageBody: "m"}})
 				for _, earlier := range c.first {
 					s.operator.add(earlier)
-					s.until(s.now+recoveryTime, s.operator.isIdle)
+					s.Until(s.Now()+recoveryTime, s.operator.isIdle)
 				}
 				steps = s.changeWithCrash(t, c.change, victims, step)
 				if got := s.voters(0); !slices.Equal(got, c.want) {
@@ -66,18 +66,18 @@ func TestAChangeOfMembersSurvivesACrash(t *testing.T) {
 // recovers. Without victims nothing crashes, and it returns how many events the change takes.
 func (s *scenario) changeWithCrash(t *testing.T, change memberTask, victims func(*scenario) []*process, step uint64) (steps uint64) {
 	t.Helper()
-	begin := s.events
+	begin := s.Events()
 	s.operator.add(change)
 	if victims != nil {
-		s.until(s.now+recoveryTime, func() bool { return s.events == begin+step })
+		s.Until(s.Now()+recoveryTime, func() bool { return s.Events() == begin+step })
 		for _, p := range victims(s) {
 			p.crash("test")
 			s.faults.restart(p, 20*time.Millisecond)
 		}
-	} else if !s.until(s.now+recoveryTime, s.operator.isIdle) {
+	} else if !s.Until(s.Now()+recoveryTime, s.operator.isIdle) {
 		t.Fatal("the change is never made")
 	}
-	steps = s.events - begin
+	steps = s.Events() - begin
 	if v := s.finish(); v != nil {
 		t.Fatalf("crash after event %d: %v", step, v)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 )
 
 // change asks a node for a change of shard 0 and lets the world go on until it is answered.
@@ -26,10 +27,10 @@ func (s *scenario) changeKeeping(t *testing.T, p *process, change node.MemberCha
 			answers++
 		})
 	})
-	if !s.until(s.now+recoveryTime, func() bool { return answers > 0 }) {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return answers > 0 }) {
 		t.Fatal("no answer")
 	}
-	s.until(s.now+time.Second, nil)
+	s.Until(s.Now()+time.Second, nil)
 	if answers != 1 {
 		t.Fatalf("answered %d times", answers)
 	}
@@ -38,7 +39,7 @@ func (s *scenario) changeKeeping(t *testing.T, p *process, change node.MemberCha
 
 // leaderAndOthers are the nodes of a scenario of three, once the preferred one leads and clocks are known.
 func (s *scenario) leaderAndOthers() (leader *process, others []*process) {
-	s.until(s.now+3*time.Second, nil)
+	s.Until(s.Now()+3*time.Second, nil)
 	for _, p := range s.cluster() {
 		if p.id == s.lastLeader[0] {
 			leader = p
@@ -74,7 +75,7 @@ func TestNobodyIsRemovedWhomAMajorityNeeds(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, others := s.leaderAndOthers()
 	others[1].crash("test")
-	s.until(s.now+2*time.Second, nil)
+	s.Until(s.Now()+2*time.Second, nil)
 	if err := s.changeAt(t, leader, node.RemoveMember, others[0].id); !errors.Is(err, node.ErrWouldLoseQuorum) {
 		t.Errorf("the removal of one of two that are up is answered %v", err)
 	}
@@ -123,12 +124,12 @@ func TestARemovalOfWhichTheLeaderAloneKnowsIsNotAnswered(t *testing.T) {
 		replica.ChangeMembers(node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(removed)},
 			func(err error) { answers = append(answers, err) })
 	})
-	s.until(s.now+recoveryTime, func() bool { return !slices.Contains(replica.Status().Members.Voters, removed) })
-	if v := breaks(func() { s.checkConfirmed(leader, 0, node.MemberID(removed)) }); v == nil || v.Guarantee != model.Live {
+	s.Until(s.Now()+recoveryTime, func() bool { return !slices.Contains(replica.Status().Members.Voters, removed) })
+	if v := engine.Catch(func() { s.checkConfirmed(leader, 0, node.MemberID(removed)) }); v == nil || v.Guarantee != model.Live {
 		t.Errorf("the leader must not say yet that it is done: %v", v)
 	}
 	s.network.partition(func(from, to int) bool { return from == int(leader.id)-1 || to == int(leader.id)-1 })
-	s.until(s.now+recoveryTime, func() bool { return len(answers) > 0 })
+	s.Until(s.Now()+recoveryTime, func() bool { return len(answers) > 0 })
 	if len(answers) != 1 || !errors.Is(answers[0], node.ErrOutcomeUnknown) {
 		t.Errorf("answered %v", answers)
 	}
@@ -146,7 +147,7 @@ func TestARemovedNodeLearnsThatItIs(t *testing.T) {
 		t.Fatalf("status of a node that cannot know: %+v", status)
 	}
 	s.network.heal(func(int) bool { return true })
-	if !s.until(s.now+3*time.Second, func() bool { return !removed.status(0).Members.IsVoter(removed.id) }) {
+	if !s.Until(s.Now()+3*time.Second, func() bool { return !removed.status(0).Members.IsVoter(removed.id) }) {
 		t.Errorf("status %+v", removed.status(0))
 	}
 	if !s.leads(leader, 0) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/node/disk/memdisk"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -32,12 +33,12 @@ func TestEachNodeHasItsShareOfAnEvenLoad(t *testing.T) {
 	for _, nodes := range sizes {
 		for len(s.cluster()) < nodes {
 			s.operator.add(memberTask{add: s.operator.spare()})
-			s.until(s.now+recoveryTime, s.operator.isIdle)
+			s.Until(s.Now()+recoveryTime, s.operator.isIdle)
 		}
-		if v := breaks(s.operator.finish); v != nil {
+		if v := engine.Catch(s.operator.finish); v != nil {
 			t.Fatalf("%d nodes: %v", nodes, v)
 		}
-		s.until(s.now+recoveryTime, nil) // nodes forget the shards that they have given up
+		s.Until(s.Now()+recoveryTime, nil) // nodes forget the shards that they have given up
 		clear(commands)
 		before := s.logBytes()
 		for range 10 {
@@ -75,7 +76,7 @@ func (s *scenario) callAll(queues []string, request func(queue string) wire.Requ
 	for i, q := range queues {
 		calls = append(calls, s.askAt(i%s.plan.cluster.nodes, request(q)))
 	}
-	s.until(s.now+recoveryTime, func() bool { return !slices.ContainsFunc(calls, func(op *operation) bool { return !op.ended }) })
+	s.Until(s.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(calls, func(op *operation) bool { return !op.ended }) })
 }
 
 // logBytes are those in the log of each node.

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -40,12 +41,12 @@ func scenarioPlan(nodes, shards, pending, due int, queues ...string) Plan {
 
 func playScenario(t *testing.T, plan Plan) *scenario {
 	t.Helper()
-	t.Cleanup(seedRaft(plan.Seed))
+	t.Cleanup(engine.SeedRaft(plan.Seed))
 	w := newWorld(plan, Options{})
 	s := &scenario{World: w, client: w.clients.all[0]}
 	closeLater(t, w)
 	w.boot()
-	if !w.until(recoveryTime, w.led) {
+	if !w.Until(recoveryTime, w.led) {
 		t.Fatal("no leaders")
 	}
 	return s
@@ -68,7 +69,7 @@ func (s *scenario) askAt(process int, req wire.Request) *operation {
 func (s *scenario) call(t *testing.T, req wire.Request) *operation {
 	t.Helper()
 	op := s.ask(req)
-	s.until(s.now+recoveryTime, func() bool { return op.ended })
+	s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
 	if op.Unknown || op.Err != nil {
 		t.Fatalf("%s: unknown %v, error %v", describeRequest(req), op.Unknown, op.Err)
 	}

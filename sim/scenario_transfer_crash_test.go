@@ -40,7 +40,7 @@ func moveWithCrash(t *testing.T, suffix string, victims func(*scenario) []*proce
 	s := newScenario(t, 3, 2, 1<<20, 4096, queues...)
 	source := prepareMove(t, s, queues)
 
-	begin := s.events
+	begin := s.Events()
 	s.ask(&wire.ReceiveMessageRequest{QueueRef: source, WaitTimeSeconds: wire.Int(0), MaxNumberOfMessages: wire.Int(1)})
 	settled := func() bool {
 		return slices.ContainsFunc(s.observer.shards[0], func(c model.Commit) bool {
@@ -49,16 +49,16 @@ func moveWithCrash(t *testing.T, suffix string, victims func(*scenario) []*proce
 		})
 	}
 	if victims != nil {
-		s.until(s.now+recoveryTime, func() bool { return s.events == begin+step })
+		s.Until(s.Now()+recoveryTime, func() bool { return s.Events() == begin+step })
 		for _, p := range victims(s) {
 			p.crash("test")
 			s.faults.restart(p, 20*time.Millisecond)
 		}
-		s.until(s.now+2*time.Second, nil)
-	} else if !s.until(s.now+recoveryTime, settled) {
+		s.Until(s.Now()+2*time.Second, nil)
+	} else if !s.Until(s.Now()+recoveryTime, settled) {
 		t.Fatal("the move is never settled")
 	}
-	steps = s.events - begin
+	steps = s.Events() - begin
 	if v := s.finish(); v != nil {
 		t.Fatalf("crash after event %d: %v", step, v)
 	}
@@ -91,7 +91,7 @@ func prepareMove(t *testing.T, s *scenario, queues []string) (source wire.QueueR
 	if got := received.Response.(*wire.ReceiveMessageResponse).Messages; len(got) != 1 || got[0].Body != "m1" {
 		t.Fatalf("received %v, want m1", got)
 	}
-	s.until(s.now+1100*time.Millisecond, nil)
+	s.Until(s.Now()+1100*time.Millisecond, nil)
 	return source
 }
 

@@ -31,7 +31,7 @@ var restricted = map[string][]string{
 }
 
 // seededReader is the one file that may touch crypto/rand: it puts a seeded reader in its place.
-const seededReader = "sim/run_seed.go"
+const seededReader = "sim/internal/engine/random.go"
 
 // simulatedRuntime is the one file that may derive contexts: it implements task.Runtime.
 const simulatedRuntime = "sim/node_runtime.go"

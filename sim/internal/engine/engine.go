@@ -1,0 +1,47 @@
+// Package engine is the core of the simulator: virtual time, seeded random streams, the trace, and the early end of a run at a violation.
+// It knows nothing of nodes, disks or networks.
+package engine
+
+import (
+	"io"
+
+	"github.com/cespare/xxhash/v2"
+
+	"sqsd/model"
+)
+
+// Engine is the scheduler and the trace of one run.
+type Engine struct {
+	Scheduler
+	Trace *Trace
+}
+
+// New returns an engine at time 0. If text is not nil, it receives the lines of the trace.
+func New(text io.Writer) *Engine {
+	e := &Engine{}
+	e.Trace = &Trace{clock: &e.Scheduler, digest: xxhash.New(), text: text}
+	return e
+}
+
+// Stop is the panic value that ends a run at a violation.
+type Stop struct{ Violation *model.Violation }
+
+// Violate ends the run with a violation of a guarantee. queue may be empty. Violate does not return.
+func Violate(g model.Guarantee, queue, format string, args ...any) {
+	panic(Stop{model.NewViolation(model.ByMonitor, g, queue, "", format, args...)})
+}
+
+// Catch calls f and returns the violation that ended it, or nil. Other panics propagate.
+func Catch(f func()) (v *model.Violation) {
+	defer func() {
+		switch r := recover().(type) {
+		case nil:
+		case Stop:
+			v = r.Violation
+		default:
+			panic(r)
+		}
+	}()
+	f()
+	return nil
+}
