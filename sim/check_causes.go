@@ -171,9 +171,9 @@ func (c *causes) seeMachine(p *process) {
 	see(p.hasLostData(), "lost data", absent)
 	see(p.stopping && !w.plan.faultFree, "a shutdown", absent)
 	see(p.slowUntil > w.Now(), "slowness", slow)
-	see(max(p.device.stalledUntil, p.log.slowUntil, p.state.slowUntil) > w.Now(), "a slow disk", slow)
-	see(p.device.space(w.Now()) == node.SpaceLow, "low disk space", lowSpace)
-	see(p.device.space(w.Now()) == node.SpaceFull, fullDiskCause, lowSpace)
+	see(p.disk.IsSlow(), "a slow disk", slow)
+	see(p.disk.Space() == node.SpaceLow, "low disk space", lowSpace)
+	see(p.disk.Space() == node.SpaceFull, fullDiskCause, lowSpace)
 	for shard, m := range p.replicas {
 		record := &c.shards[shard]
 		if m.last < record.committed && w.Now() < max(c.latest[p.id-1], record.lastNoise)+catchingUp && !w.plan.faultFree &&
@@ -192,11 +192,11 @@ func (c *causes) seeLink(p, q *process) {
 			c.seen = append(c.seen, cause{what: what, kind: kind, at: p, peer: q})
 		}
 	}
-	there, back := &w.network.links[p.id-1][q.id-1], &w.network.links[q.id-1][p.id-1]
-	see(there.blocked, "a partition", absent)
-	see(back.blocked, "a partition, the other way,", absent)
-	see(max(there.cloggedUntil, back.cloggedUntil) > w.Now(), "a clog", absent)
-	see(max(there.slowUntil, back.slowUntil) > w.Now(), "a slow link", slow)
+	there, back := w.network.link(p.id, q.id), w.network.link(q.id, p.id)
+	see(there.Blocked, "a partition", absent)
+	see(back.Blocked, "a partition, the other way,", absent)
+	see(max(there.CloggedUntil, back.CloggedUntil) > w.Now(), "a clog", absent)
+	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), "a slow link", slow)
 	see(w.clocksAreApart(p, q), "clock skew", slow)
 }
 

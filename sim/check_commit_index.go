@@ -28,7 +28,7 @@ type matchIndexes struct {
 func (n *network) checkCommitIndex(from node.NodeID, shard node.ShardID, m raftHeader) {
 	c := &n.commitIndexes[shard]
 	if m.kind == raftpb.MsgAppResp && !m.reject {
-		has := c.matchIn(m.term, len(n.links))
+		has := c.matchIn(m.term, len(n.Links))
 		has[from-1] = max(has[from-1], m.index)
 	}
 	said := m.commit

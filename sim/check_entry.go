@@ -9,6 +9,7 @@ import (
 	"sqsd/node/queue"
 	shardstore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
 
@@ -30,23 +31,23 @@ const (
 type round struct {
 	last     uint64 // index of the latest entry
 	entries  int
-	old      bool // there is one of the oldest format
-	messages int  // that the commands may change
-	changes  int  // of attributes
-	tasks    bool // a move task begins
-	arrival  bool // a queue arrives, perhaps with a move task
-	reads    int  // for the commands, and for what was due before them
-	from     work // of the world, when the latest entry began, or behind its latest command
+	old      bool         // there is one of the oldest format
+	messages int          // that the commands may change
+	changes  int          // of attributes
+	tasks    bool         // a move task begins
+	arrival  bool         // a queue arrives, perhaps with a move task
+	reads    int          // for the commands, and for what was due before them
+	from     simdisk.Work // of the world, when the latest entry began, or behind its latest command
 }
 
 // begin takes an entry, whose commands are applied next.
-func (r *round) begin(index uint64, now work) {
+func (r *round) begin(index uint64, now simdisk.Work) {
 	r.last, r.from = index, now
 	r.entries++
 }
 
 // applied takes a command of the entry. What is read behind the last one is for those who only look.
-func (r *round) applied(cmd wire.Request, result queue.Result, format node.Format, now work) {
+func (r *round) applied(cmd wire.Request, result queue.Result, format node.Format, now simdisk.Work) {
 	r.old = r.old || format == oldest
 	r.messages += changed(cmd, result)
 	switch c := cmd.(type) {
@@ -59,7 +60,7 @@ func (r *round) applied(cmd wire.Request, result queue.Result, format node.Forma
 	case *queue.IngestCommand:
 		r.arrival = true
 	}
-	r.reads += now.since(r.from).reads
+	r.reads += now.Since(r.from).Reads
 	r.from = now
 }
 
@@ -113,21 +114,34 @@ func changed(cmd wire.Request, result queue.Result) int {
 
 // meteredState is a replica's state store. It ends a round whenever the replica saves its state, and counts the writes itself.
 type meteredState struct {
-	*store
-	round *round
+	disk.Store
+	process *process
+	shard   int
+	round   *round
 	// generation is the key prefix of the state that the replica reads. A snapshot that it receives is written under another prefix.
 	generation []byte
 }
 
 // meter returns the state store to give to the observer's replica.
-func (o *replicaObserver) meter(s *store) disk.Store { return &meteredState{store: s, round: &o.round} }
+func (o *replicaObserver) meter(shard int) disk.Store {
+	p := o.process
+	return &meteredState{Store: p.disk.State.Open(p.storeOwner(shard)), process: p, shard: shard, round: &o.round}
+}
+
+// Sync implements disk.Store. Only a snapshot syncs a batch to the state store.
+func (s *meteredState) Sync(b *disk.Batch, done func(error)) {
+	if b.Len() > 0 && s.process.disk.Failing == nil {
+		s.process.world.faults.seeSync(s.process, s.shard)
+	}
+	s.Store.Sync(b, done)
+}
 
 var generationPrefixLen = len(shardstore.GenerationPrefix(0, 0))
 
 // Get implements disk.Reader.
 func (s *meteredState) Get(key []byte) ([]byte, error) {
 	s.generation = append(s.generation[:0], key[:generationPrefixLen]...)
-	return s.store.Get(key)
+	return s.Store.Get(key)
 }
 
 // Apply implements disk.Store.
@@ -140,7 +154,7 @@ func (s *meteredState) Apply(b *disk.Batch) error {
 		s.process.world.checkRound(s.shard, *s.round, b.Len())
 		*s.round = round{}
 	}
-	return s.store.Apply(b)
+	return s.Store.Apply(b)
 }
 
 // checkRound checks a round that ends with the given number of writes.

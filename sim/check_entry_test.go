@@ -41,7 +41,7 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 		plan.cluster.limits.DueBatch = due
 		w, p := bootless(plan)
 		o := &replicaObserver{world: w, process: p}
-		s := o.meter(&store{volume: p.state, process: p, boot: 1})
+		s := o.meter(0)
 		write := func(generation uint64, n int) {
 			var b disk.Batch
 			for i := range n {

@@ -102,8 +102,8 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 			continue
 		}
 		for j := range w.processes {
-			deaf[i] = deaf[i] || inCore(j) && w.network.links[j][i].blocked
-			mute[i] = mute[i] || inCore(j) && w.network.links[i][j].blocked
+			deaf[i] = deaf[i] || inCore(j) && w.network.Links[j][i].Blocked
+			mute[i] = mute[i] || inCore(j) && w.network.Links[i][j].Blocked
 		}
 		if !p.alive || p.paused || deaf[i] || mute[i] {
 			continue
@@ -123,7 +123,7 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 		}
 	}
 	w.network.partition(func(from, to int) bool {
-		return w.network.links[from][to].blocked || inCore(from) && deaf[to] || mute[from] && inCore(to)
+		return w.network.Links[from][to].Blocked || inCore(from) && deaf[to] || mute[from] && inCore(to)
 	})
 }
 
@@ -166,7 +166,7 @@ func (w *World) liveOutage() {
 	}
 	w.Until(end, nil)
 	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
-	isFull := func(p *process) bool { return p.device.space(w.Now()) != node.SpaceOK } // such a node keeps its replicas
+	isFull := func(p *process) bool { return p.disk.Space() != node.SpaceOK } // such a node keeps its replicas
 	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime && len(nodes) >= 5 && len(failing) <= 2 &&
 		!slices.ContainsFunc(failing, isFull) {
 		w.checkControlPlane(r, nodes[len(failing):])

@@ -23,9 +23,9 @@ func TestNodesOutsideOfTheCoreStayUselessToIt(t *testing.T) {
 		}
 		p, heard := s.processes[4], true
 		for _, id := range s.plan.core {
-			heard = heard && !s.network.links[4][id-1].blocked && !s.network.links[id-1][4].blocked
+			heard = heard && !s.network.Links[4][id-1].Blocked && !s.network.Links[id-1][4].Blocked
 		}
-		if p.alive && !p.paused && heard && p.device.space(s.Now()) == node.SpaceOK {
+		if p.alive && !p.paused && heard && p.disk.Space() == node.SpaceOK {
 			t.Errorf("seed %d: a node outside of the core works", seed)
 		}
 	}

@@ -94,7 +94,7 @@ func (o *replicaObserver) Applied(at node.Position, format node.Format, cmd wire
 	if o.process.isFenced() {
 		return
 	}
-	o.round.applied(cmd, result, format, w.work)
+	o.round.applied(cmd, result, format, w.disks.Work)
 	w.splits.noteCommand(at, cmd, result)
 	commit := model.Commit{
 		At: modelPosition(at), Format: byte(format), Request: w.command(cmd), Response: response(result.Response), Err: result.Err,
@@ -150,7 +150,7 @@ func (o *replicaObserver) Committed(shard node.ShardID, index, term uint64) {
 	if o.process.isFenced() {
 		return
 	}
-	o.round.begin(index, w.work)
+	o.round.begin(index, w.disks.Work)
 	log := &w.observer.entries[shard]
 	for uint64(len(*log)) <= index {
 		*log = append(*log, 0)

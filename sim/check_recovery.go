@@ -50,7 +50,7 @@ func (w *World) forgetUnknownGroups() {
 	for _, group := range w.plan.groups() {
 		shard := node.ShardID(group)
 		isKnown := func(p *process) bool {
-			return !p.isFenced() && (p.member(group) != nil || shardstore.HasShard(p.log.durable, shard))
+			return !p.isFenced() && (p.member(group) != nil || shardstore.HasShard(p.disk.Log.Durable, shard))
 		}
 		if w.observer.applied[shard] > 0 && !slices.ContainsFunc(w.cluster(), isKnown) {
 			w.disaster.ledger.discard(shard, 1, 0)
@@ -70,7 +70,7 @@ func (w *World) checkQuorumIsLost(shard node.ShardID) {
 }
 
 func (p *process) durableLog(shard node.ShardID) *shardstore.Log {
-	log, _, err := shardstore.OpenLog(shard, p.log.durable, 0, node.NewestFormat)
+	log, _, err := shardstore.OpenLog(shard, p.disk.Log.Durable, 0, node.NewestFormat)
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot read the log of node %d, %v: %v", p.id, model.Shard(shard), err)
 	}

@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simnet"
 )
 
 // A removal that a leader has accepted cannot be called back. Once it is committed, the voters that stay must do without the
@@ -116,9 +117,9 @@ func (w *World) lastContact(p, q *process) time.Duration {
 	if !q.isRunning() {
 		last = q.silentSince
 	}
-	for _, l := range []*link{&w.network.links[p.id-1][q.id-1], &w.network.links[q.id-1][p.id-1]} {
-		if l.blocked {
-			last = min(last, l.blockedSince)
+	for _, l := range []*simnet.Link{w.network.link(p.id, q.id), w.network.link(q.id, p.id)} {
+		if l.Blocked {
+			last = min(last, l.BlockedSince)
 		}
 	}
 	return last

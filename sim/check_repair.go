@@ -1,10 +1,10 @@
 package sim
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"sqsd/model"
@@ -15,6 +15,7 @@ import (
 	"sqsd/node/salvage"
 	shardstore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
 )
 
 // A single-node server repairs a corrupt state store by rebuilding it from the readable remainder and its log. The simulator runs
@@ -36,17 +37,17 @@ func (w *World) checkRepairs() {
 
 func (w *World) checkRepair(p *process, r engine.Random) {
 	// A single-node server has an added shard on its disk before any other shard hears of it.
-	if len(p.members) < w.shards() || !shardstore.HasShard(p.log.durable, node.ShardID(w.shards()-1)) {
+	if len(p.members) < w.shards() || !shardstore.HasShard(p.disk.Log.Durable, node.ShardID(w.shards()-1)) {
 		return
 	}
 	config := w.plan.config(p.id)
 	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
 	config.Account, config.Region = p.settings.account, p.settings.region
-	log, made := p.log.durable.Clone(), repairedStore{memdisk.New()}
-	old := &holed{Content: p.state.durable.Clone()}
+	log, made := p.disk.Log.Durable.Clone(), repairedStore{memdisk.New()}
+	old := &holed{Content: p.disk.State.Durable.Clone()}
 	for range r.Between(0, 2) {
 		first := r.Between(0, 999)
-		old.holes = append(old.holes, part(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
+		old.holes = append(old.holes, simdisk.NewCorruption(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
 	}
 	hit, err := salvage.Repair(config, log, old, made)
 	p.printf("repairs its state: %d unreadable ranges, affected %+v, error %v", len(old.holes), hit, err)
@@ -114,19 +115,14 @@ func (s repairedStore) Apply(b *disk.Batch) error {
 // holed is a store of which some ranges cannot be read. It implements salvage.CorruptStore.
 type holed struct {
 	*memdisk.Content
-	holes []*corruption
+	holes []*simdisk.Corruption
 	gaps  int
 }
 
 func (h *holed) Gaps() int { return h.gaps }
 
 func (h *holed) isLost(key []byte) bool {
-	for _, d := range h.holes {
-		if d != nil && bytes.Compare(key, d.lo) >= 0 && bytes.Compare(key, d.hi) < 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(h.holes, func(c *simdisk.Corruption) bool { return c.Contains(key) })
 }
 
 // Get implements disk.Reader.

@@ -135,7 +135,7 @@ func (w *World) compareHealthy() {
 // sound are the nodes that are up and have nothing wrong with their disks.
 func (w *World) sound() (some []*process) {
 	for _, p := range w.cluster() {
-		if p.open && !p.isCorrupt() && !p.hasLostData() && !p.sawDeviceError && p.failure == nil {
+		if p.open && !p.disk.IsCorrupt() && !p.hasLostData() && !p.sawDeviceError && p.failure == nil {
 			some = append(some, p)
 		}
 	}

@@ -19,7 +19,7 @@ func (w *World) checkLogsTrimmed() {
 		}
 	}
 	for _, p := range w.cluster() {
-		if n := p.log.visible.Tree.Len(); n > most {
+		if n := p.disk.Log.Visible.Tree.Len(); n > most {
 			engine.Violate(model.Live, "", "the logs of node %d hold %d records, want at most %d after truncation: the disk would fill up", p.id,
 				n, most)
 		}
@@ -77,7 +77,7 @@ func (w *World) checkAsleep(leader *process, shard int) {
 	s := leader.status(shard)
 	for _, id := range s.Members.Voters {
 		p := w.byNode(id)
-		if !p.open || p.marker.Node != id || p.isCorrupt() || p.hasLostData() || p.sawDeviceError || p.failure != nil {
+		if !p.open || p.marker.Node != id || p.disk.IsCorrupt() || p.hasLostData() || p.sawDeviceError || p.failure != nil {
 			continue
 		}
 		if has := p.status(shard).Last; has < s.Last {

@@ -81,6 +81,7 @@
 //
 //	node.go          a machine: start, crash and graceful shutdown
 //	node_daemon.go   the settings, data directory and disk that package daemon is given; failure and rejoin
+//	node_disk.go     the stores of a node
 //	node_loops.go    the replicas of a node and their host
 //	node_events.go   the event loop of a replica
 //	node_runtime.go  tasks as coroutines
@@ -96,17 +97,10 @@
 //
 // Network:
 //
-//	net.go            links: latency, loss, duplication, reordering and partitions
+//	net.go            frames and partitions
 //	net_handshake.go  connections between nodes: handshakes and heartbeats
 //	net_stream.go     byte streams for joins, scatter-gather queries and backups
 //	net_refusal.go    refused connections after a process ends
-//
-// Disks:
-//
-//	disk.go             sync latency, stalls, errors, and what survives a crash
-//	disk_work.go        the cost of reads and writes
-//	disk_corruption.go  unreadable key ranges
-//	disk_pebble.go      real Pebble on an in-memory file system
 //
 // Clients:
 //

@@ -237,10 +237,10 @@ func (f *faults) heal(nodes func(i int) bool) {
 func (f *faults) healNode(p *process, skew time.Duration) {
 	p.healed, p.control = true, controlFaults{}
 	f.correctSettings(p)
-	p.device.stalledUntil, p.device.fullUntil, p.device.shortUntil, p.slowUntil = 0, 0, 0, 0
+	p.disk.StalledUntil, p.disk.FullUntil, p.disk.LowUntil, p.slowUntil = 0, 0, 0, 0
 	p.reportSpace()
-	f.world.stallsEnd = max(f.world.stallsEnd, p.log.syncedAt, p.state.syncedAt)
-	if p.device.failing != nil && p.alive {
+	f.world.stallsEnd = max(f.world.stallsEnd, p.disk.SyncedAt())
+	if p.disk.Failing != nil && p.alive {
 		p.crash("failed disk replaced")
 	}
 	crowded := func(m *member) bool { return m.replica.Status().Crowded }
@@ -250,7 +250,7 @@ func (f *faults) healNode(p *process, skew time.Duration) {
 	if p.stopping && !f.world.plan.faultFree {
 		p.crash("stopped")
 	}
-	if p.isCorrupt() && p.open {
+	if p.disk.IsCorrupt() && p.open {
 		p.takeOut()
 	}
 	p.hardware.thaw()

@@ -194,7 +194,7 @@ func (f *faults) forceElection(lasts time.Duration) {
 	anyFault := w.plan.cluster.nodes >= outvotesOneClock
 	leader := w.anyLeader(r)
 	switch {
-	case r.Chance(30) && (anyFault || w.plan.link.loss == 0): // otherwise it may read only one other clock after its restart
+	case r.Chance(30) && (anyFault || w.plan.link.Loss == 0): // otherwise it may read only one other clock after its restart
 		f.injectAfter(r.Duration(0, lasts/2), FaultEvent{Kind: faultClockRestart, Node: f.wrongClock.id, Duration: r.Duration(0, lasts/2)})
 	case anyFault && leader != 0:
 		kind := oneOf(r, faultCrash, faultIsolate, faultPause)
@@ -210,8 +210,8 @@ const leaderless = 8 * time.Second
 // watchLeaders checks that the other nodes have leaders while one clock is wrong. led is when they last had them.
 func (f *faults) watchLeaders(p *process, led time.Duration) {
 	w := f.world
-	slow := w.plan.link.loss > 5 || w.plan.link.bandwidth > 0
-	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.device.stalledUntil > w.Now() })
+	slow := w.plan.link.Loss > 5 || w.plan.link.Bandwidth > 0
+	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.StalledUntil > w.Now() })
 	disconnected := slices.ContainsFunc(f.script, func(e FaultEvent) bool { return e.Kind.disconnects })
 	if stalled || slow || disconnected || w.led() {
 		led = w.Now()

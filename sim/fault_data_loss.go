@@ -11,6 +11,7 @@ import (
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/identity"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
 )
 
 // Fault model of data loss: part of a store becomes unreadable, once or permanently, or a node restarts with empty stores or with
@@ -53,16 +54,16 @@ var faultCorrupt = &faultKind{
 		if !f.lose(p, disk.ErrCorrupt) {
 			return
 		}
-		v := p.log
+		v := p.disk.Log
 		if e.State {
-			v = p.state
+			v = p.disk.State
 		}
-		p.device.repairTime = e.Duration
-		v.corruption = part(v.visible, e.First, e.Last)
-		if v.corruption == nil {
+		p.disk.RepairTime = e.Duration
+		v.Corruption = simdisk.NewCorruption(v.Visible, e.First, e.Last)
+		if v.Corruption == nil {
 			return
 		}
-		v.corruption.lasting = e.Persistent
+		v.Corruption.Lasting = e.Persistent
 		if p.alive || e.Persistent {
 			f.happens(e)
 		}
@@ -91,15 +92,8 @@ func emptyDisk() *diskCopy { return &diskCopy{log: memdisk.New(), state: memdisk
 // restore replaces what the stores of a node hold, which must be down.
 func (p *process) restore(c *diskCopy) {
 	p.marker, p.staged = c.marker, nil
-	p.log.restore(c.log)
-	p.state.restore(c.state)
-}
-
-func (v *volume) restore(c *memdisk.Content) {
-	v.visible, v.durable, v.pending, v.lastVisible, v.corruption = c.Clone(), c.Clone(), nil, v.lastWrite, nil
-	if v.mirror != nil {
-		v.mirror.restart(v.visible, true)
-	}
+	p.disk.Log.Restore(c.log)
+	p.disk.State.Restore(c.state)
 }
 
 // minority is the most nodes that a cluster can lose.
@@ -173,9 +167,6 @@ func (f *faults) lose(p *process, ends error) bool {
 func (p *process) hasLostData() bool {
 	return p.loss != nil && !p.loss.rejoined && p.loss.expected != disk.ErrCorrupt
 }
-
-// isCorrupt says that a part of its disk cannot be read.
-func (p *process) isCorrupt() bool { return p.log.corruption != nil || p.state.corruption != nil }
 
 // isExpectedLoss says that a node stops with the error that belongs to its data loss.
 func (p *process) isExpectedLoss(err error) bool {

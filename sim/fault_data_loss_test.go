@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/identity"
+	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
 
@@ -62,7 +63,7 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 			s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 			p := s.follower()
-			before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+			before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable.Clone(), state: p.disk.State.Durable.Clone()}
 			s.sendSome(t)
 			c.lie(s, p, before)
 			s.Until(s.Now()+3*time.Second, nil)
@@ -84,7 +85,7 @@ func TestACopyThatLacksNothingGoesOn(t *testing.T) {
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+time.Second, nil)
 	p := s.follower()
-	before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+	before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable.Clone(), state: p.disk.State.Durable.Clone()}
 	s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
 	s.Until(s.Now()+200*time.Millisecond, nil)
 	s.sendSome(t)
@@ -133,7 +134,7 @@ func TestDisksLieOnlyWhereOthersKnowBetter(t *testing.T) {
 
 func TestDamagedKeysAreNotRead(t *testing.T) {
 	_, p := bootless(quietPlan(1, 1))
-	s := &store{volume: p.state, process: p, boot: 1}
+	s := p.disk.State.Open(p.storeOwner(0))
 	var b disk.Batch
 	for i := range 10 {
 		b.Set(key(i), nil)
@@ -142,7 +143,7 @@ func TestDamagedKeysAreNotRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	view := s.Snapshot()
-	p.state.corruption = part(p.state.visible, 300, 500)
+	p.disk.State.Corruption = simdisk.NewCorruption(p.disk.State.Visible, 300, 500)
 	for i := range 10 {
 		for _, r := range []disk.Reader{s, view} {
 			if _, err := r.Get(key(i)); errors.Is(err, disk.ErrCorrupt) != (i == 3 || i == 4) {

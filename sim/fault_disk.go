@@ -13,16 +13,16 @@ import (
 )
 
 // Fault model of disk faults: a disk is slow for a while, fails or is full until the node restarts, stays full for a while across
-// restarts, or runs low on space. See disk.go for what the node observes.
+// restarts, or runs low on space. See package simdisk for what the node observes.
 
 var faultStall = &faultKind{
 	name: "stall", about: "disk syncs are slow",
 	fields: []string{"for"},
 	inject: func(f *faults, e FaultEvent) {
-		w, d := f.world, &f.victim(e).device
-		if until := w.Now() + e.Duration; until > max(d.stalledUntil, w.Now()) {
+		w, d := f.world, f.victim(e).disk
+		if until := w.Now() + e.Duration; until > max(d.StalledUntil, w.Now()) {
 			f.happens(e)
-			d.stalledUntil = until
+			d.StalledUntil = until
 		}
 	},
 }
@@ -37,10 +37,10 @@ var faultDiskError = &faultKind{
 			err = disk.ErrNoSpace
 		}
 		p := f.victim(e)
-		if p.alive || p.device.fullUntil > f.world.Now() { // otherwise a restart makes it healthy
+		if p.alive || p.disk.FullUntil > f.world.Now() { // otherwise a restart makes it healthy
 			f.happens(e)
 		}
-		p.device.fail(err, e.Duration)
+		p.disk.Fail(err, e.Duration)
 	},
 }
 
@@ -55,7 +55,7 @@ var faultLowSpace = &faultKind{
 	},
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		if until := f.world.Now() + e.Duration; until > p.device.shortUntil {
+		if until := f.world.Now() + e.Duration; until > p.disk.LowUntil {
 			f.happens(e)
 			p.shorten(e.space(), until)
 		}
@@ -69,7 +69,7 @@ var faultAllLow = &faultKind{
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
 		for _, p := range f.world.cluster() {
-			if until := f.world.Now() + e.Duration; until > p.device.shortUntil {
+			if until := f.world.Now() + e.Duration; until > p.disk.LowUntil {
 				p.shorten(e.space(), until)
 			}
 		}
@@ -85,16 +85,9 @@ func (e *FaultEvent) space() node.Space {
 
 // shorten leaves a node so much space for a while.
 func (p *process) shorten(s node.Space, until time.Duration) {
-	p.device.shortOf, p.device.shortSince, p.device.shortUntil = s, p.world.Now(), until
+	p.disk.Low, p.disk.LowSince, p.disk.LowUntil = s, p.world.Now(), until
 	p.reportSpace()
 	p.world.After(until-p.world.Now(), p.reportSpace)
-}
-
-func (d *device) space(now time.Duration) node.Space {
-	if d.shortUntil <= now {
-		return node.SpaceOK
-	}
-	return d.shortOf
 }
 
 // checkSpace checks that a leader accepts no message while its own disk is full, or while it is low on space and so is every quorum. What
@@ -108,14 +101,14 @@ func (w *World) checkSpace(op *operation, result node.Result) {
 		return
 	}
 	leader := w.byNode(result.At.Proposer)
-	if d := &leader.device; d.space(w.Now()) == node.SpaceFull && time.Duration(op.Call) > d.shortSince {
+	if d := leader.disk; d.Space() == node.SpaceFull && time.Duration(op.Call) > d.LowSince {
 		engine.Violate(model.NoSilentCorruption, op.Request.Resource().Key(),
 			"operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
 	}
 	hadSpace := func(id node.NodeID) bool {
-		d := &w.machineOf(id).device
-		return d.space(w.Now()) == node.SpaceOK || wasSmall && d.space(w.Now()) == node.SpaceLow || d.shortSince > time.Duration(op.Call)-w.noticeTime()
+		d := w.machineOf(id).disk
+		return d.Space() == node.SpaceOK || wasSmall && d.Space() == node.SpaceLow || d.LowSince > time.Duration(op.Call)-w.noticeTime()
 	}
 	voters := w.observer.members[result.At.Shard].Voters
 	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })
@@ -137,7 +130,7 @@ func isSend(req wire.Request) bool {
 
 func (p *process) reportSpace() {
 	if p.open {
-		p.daemon.Host.SetSpace(p.device.space(p.world.Now()))
+		p.daemon.Host.SetSpace(p.disk.Space())
 	}
 }
 
@@ -149,12 +142,12 @@ var faultFull = &faultKind{
 	fields: []string{"for"}, disconnects: true,
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
-		w, d := f.world, &f.victim(e).device
-		d.fail(disk.ErrNoSpace, e.Duration/restarts)
-		d.fullUntil = max(d.fullUntil, w.Now()+e.Duration)
+		w, d := f.world, f.victim(e).disk
+		d.Fail(disk.ErrNoSpace, e.Duration/restarts)
+		d.FullUntil = max(d.FullUntil, w.Now()+e.Duration)
 		w.After(e.Duration, func() {
-			if d.fullUntil <= w.Now() && errors.Is(d.failing, disk.ErrNoSpace) {
-				d.failing = nil
+			if d.FullUntil <= w.Now() && errors.Is(d.Failing, disk.ErrNoSpace) {
+				d.Failing = nil
 			}
 		})
 	},

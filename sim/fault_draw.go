@@ -105,5 +105,5 @@ func (p *Plan) drawSparse(r engine.Random) {
 		return
 	}
 	p.faults.every, p.faults.lasts = 6*time.Second, oneOf(r, time.Second, 10*time.Second)
-	p.link.loss, p.link.tail = 0, 0
+	p.link.Loss, p.link.Tail = 0, 0
 }

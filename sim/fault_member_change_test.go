@@ -16,8 +16,8 @@ func TestWhatHappensWhenANodeKnowsThatItWasRemoved(t *testing.T) {
 			return !s.processes[0].alive && !s.processes[1].alive && !s.processes[3].alive && s.processes[2].alive
 		}},
 		{"a member hears it alone", memberIsolated, func(s *scenario) bool {
-			links := s.network.links
-			return links[1][0].blocked && links[0][1].blocked && !links[1][2].blocked && !links[2][1].blocked
+			links := s.network.Links
+			return links[1][0].Blocked && links[0][1].Blocked && !links[1][2].Blocked && !links[2][1].Blocked
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 // Fault model of partitions: links drop frames in one or both directions. A partition may have two sides, which may share a node;
 // it may flap; and it replaces the previous partition. A link may also be clogged or slow, and a frame may have an unknown version.
-// See net.go for the behaviour of healthy links.
+// See package simnet for the behaviour of healthy links.
 
 var faultPartition = &faultKind{
 	name: "partition", formerly: "split", about: "the network is partitioned into two sides",

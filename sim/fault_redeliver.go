@@ -70,7 +70,7 @@ type echo struct {
 
 // newEchoes listens to what the network delivers.
 func newEchoes(w *World) *echoes {
-	e := &echoes{world: w, deliver: w.network.deliver, latest: make([][]echo, len(w.network.links))}
+	e := &echoes{world: w, deliver: w.network.deliver, latest: make([][]echo, len(w.network.Links))}
 	w.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 		if to != from {
 			latest := &e.latest[to-1]

@@ -31,7 +31,7 @@ var faultRollback = &faultKind{
 		if !w.allAdmitted() || !p.open {
 			return
 		}
-		copied := &diskCopy{boot: p.boot, at: w.Now(), marker: p.marker, log: p.log.durable.Clone(), state: p.state.durable.Clone()}
+		copied := &diskCopy{boot: p.boot, at: w.Now(), marker: p.marker, log: p.disk.Log.Durable.Clone(), state: p.disk.State.Durable.Clone()}
 		f.at(w.Now()+e.Age, func() { f.rollBack(e, copied, 100) })
 	},
 }
@@ -52,7 +52,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	w, p := f.world, f.victim(e)
 	e.Duration = min(e.Duration, time.Second)
 	lasts := e.Duration
-	if f.rolledBack != nil || !f.othersKnowBetter(p, c) || c.boot == p.boot && !w.network.suspendFaults(lasts+rollbackNotice) ||
+	if f.rolledBack != nil || !f.othersKnowBetter(p, c) || c.boot == p.boot && !w.network.SuspendFaults(lasts+rollbackNotice) ||
 		!f.lose(p, identity.ErrRolledBack) {
 		if tries > 1 {
 			f.at(w.Now()+100*time.Millisecond, func() { f.rollBack(e, c, tries-1) })
@@ -93,7 +93,7 @@ func (f *faults) startTwice(p *process, soon time.Duration) {
 // othersKnowBetter says that all others are up and connected, and know what the node has done since the copy.
 func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 	w := f.world
-	if !p.isHealthy() || f.wrongClock != nil || !w.network.isWhole() {
+	if !p.isHealthy() || f.wrongClock != nil || !w.network.IsHealthy() {
 		return false
 	}
 	sameLife, others := c.boot == p.boot, 0
@@ -104,9 +104,9 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 		switch {
 		case q == p || q.isRejoining() && !sameLife:
 			continue
-		case !q.isHealthy() || q.isCorrupt() || q.transport.accepted[bootOf{p.id, p.boot}] == 0:
+		case !q.isHealthy() || q.disk.IsCorrupt() || q.transport.accepted[bootOf{p.id, p.boot}] == 0:
 			return false
-		case sameLife && (q.startedAt > c.at || q.slowUntil > w.Now() || q.device.stalledUntil > w.Now()):
+		case sameLife && (q.startedAt > c.at || q.slowUntil > w.Now() || q.disk.StalledUntil > w.Now()):
 			return false
 		}
 		others++
@@ -115,7 +115,7 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 }
 
 func (p *process) isHealthy() bool {
-	return p.open && !p.paused && !p.stopping && p.device.failing == nil && p.device.fullUntil <= p.world.Now()
+	return p.open && !p.paused && !p.stopping && p.disk.Failing == nil && p.disk.FullUntil <= p.world.Now()
 }
 
 // allFollow says that in every shard all nodes that run follow one leader.

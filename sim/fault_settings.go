@@ -60,11 +60,11 @@ func (p *process) needsOldEntries() bool {
 		if len(log) == 0 || node.Format(log[0].Format) >= codec.Format4 {
 			continue
 		}
-		meta, err := nodestore.ReadLogMeta(p.log.durable, node.ShardID(shard), node.NextFormat)
+		meta, err := nodestore.ReadLogMeta(p.disk.Log.Durable, node.ShardID(shard), node.NextFormat)
 		if err != nil {
 			return true
 		}
-		applied, err := nodestore.NewReadOnlyState(p.state.durable, node.ShardID(shard), meta.Generation).LoadApplied(node.NextFormat)
+		applied, err := nodestore.NewReadOnlyState(p.disk.State.Durable, node.ShardID(shard), meta.Generation).LoadApplied(node.NextFormat)
 		if err != nil || applied.Format < codec.Format4 {
 			return true
 		}

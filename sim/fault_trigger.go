@@ -108,7 +108,7 @@ func (f *faults) seeCall(op *operation) {
 		return
 	}
 	e := FaultEvent{Kind: faultSuspend, Node: op.node.id, Duration: f.drawTimeouts(3, 4)}
-	f.injectAfter(w.plan.batching+f.triggers.random.Duration(0, w.plan.link.latency), e)
+	f.injectAfter(w.plan.batching+f.triggers.random.Duration(0, w.plan.link.Latency), e)
 	f.exclusiveUntil, f.suspendedLeader = w.Now()+e.Duration, op.node
 }
 
@@ -116,7 +116,7 @@ func (f *faults) seeCall(op *operation) {
 func (w *World) isWhole() bool {
 	for _, p := range w.cluster() {
 		for _, q := range w.cluster() {
-			if !p.alive || p.paused || w.network.links[p.id-1][q.id-1].blocked {
+			if !p.alive || p.paused || w.network.link(p.id, q.id).Blocked {
 				return false
 			}
 		}

@@ -51,7 +51,7 @@ func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
 	s.faults.waiting[onSnapshot] = true
 	s.faults.inject(FaultEvent{Kind: faultJoin, Node: 4})
 	joins := s.processes[3]
-	if !s.Until(s.Now()+recoveryTime, func() bool { return joins.device.stalledUntil > 0 }) {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return joins.disk.StalledUntil > 0 }) {
 		t.Fatal("the device of the node that joins is never slow")
 	}
 	if !s.Until(s.Now()+recoveryTime, func() bool { return s.leader() != sender }) || s.probes["fault: stop"] != 1 {

@@ -27,7 +27,7 @@ func (w *World) reportEnd(ended *process) {
 			gone = machine.marker.Node
 		}
 		p.after(late, func() {
-			if p != machine && gone != 0 && !w.network.links[p.id-1][machine.id-1].blocked {
+			if p != machine && gone != 0 && !w.network.link(p.id, machine.id).Blocked {
 				p.printf("connection refused by node %d", machine.id)
 				if machine.open {
 					w.causes.note(p, machine, "a refused connection")

@@ -1,51 +1,12 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"sqsd/node"
 )
-
-func TestNetwork(t *testing.T) {
-	const frames = 1000
-	for _, c := range []struct {
-		name     string
-		plan     linkPlan
-		arrive   func(n int) bool // how many of the frames
-		overtake bool
-	}{
-		{"a good link delivers everything in order", linkPlan{latency: time.Millisecond, jitter: time.Millisecond, ordered: true},
-			func(n int) bool { return n == frames }, false},
-		{"a link without order lets frames overtake", linkPlan{latency: time.Millisecond, jitter: time.Millisecond},
-			func(n int) bool { return n == frames }, true},
-		{"a lossy link loses some", linkPlan{latency: time.Millisecond, loss: 300, ordered: true},
-			func(n int) bool { return n > frames/2 && n < frames*9/10 }, false},
-		{"a repeating link repeats some", linkPlan{latency: time.Millisecond, repeat: 300, ordered: true},
-			func(n int) bool { return n > frames*11/10 && n < frames*2 }, false},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			plan := quietPlan(3, 2)
-			plan.link = c.plan
-			w := newWorld(plan, Options{})
-			got := collect(w)
-			for i := range frames {
-				w.network.send(1, 2, 0, fmt.Appendf(nil, "%04d", i))
-				w.Until(w.Now()+10*time.Microsecond, nil)
-			}
-			w.Until(w.Now()+time.Second, nil)
-			if !c.arrive(len(*got)) {
-				t.Errorf("%d of %d frames arrive", len(*got), frames)
-			}
-			sorted := slices.IsSortedFunc(*got, func(a, b arrival) int { return slices.Compare([]byte(a.frame), []byte(b.frame)) })
-			if sorted == c.overtake {
-				t.Errorf("in order: %v", sorted)
-			}
-		})
-	}
-}
 
 func TestPartitionsAreDirectedAndDropFramesInFlight(t *testing.T) {
 	w := newWorld(quietPlan(3, 3), Options{})
@@ -71,7 +32,7 @@ func TestPartitionsAreDirectedAndDropFramesInFlight(t *testing.T) {
 
 func TestANodeReachesItselfInAnyPartition(t *testing.T) {
 	plan := quietPlan(3, 3)
-	plan.link.loss = 1000
+	plan.link.Loss = 1000
 	w := newWorld(plan, Options{})
 	got := collect(w)
 	w.network.partition(func(int, int) bool { return true })

@@ -8,10 +8,10 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/daemon"
-	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/task"
 	"sqsd/node/users"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
 
@@ -27,9 +27,7 @@ type process struct {
 	id       node.NodeID
 	hardware hardwareClock
 	settings nodeSettings
-	device   device
-	log      *volume
-	state    *volume
+	disk     *simdisk.Disk
 	marker   daemon.Marker  // of its data directory; zero if that is empty
 	staged   *daemon.Marker // takes effect at the next start
 	ids      []node.NodeID  // all that it has had
@@ -123,13 +121,6 @@ func (i *instance) replicas(yield func(int, *member) bool) {
 	}
 }
 
-// noteDiskError notes that a replica has got an error from a store.
-func (p *process) noteDiskError(shard int) {
-	if shard != ofNode && p.world.task == nil { // a task that reads a view reports it later
-		p.member(shard).sawDiskError = true
-	}
-}
-
 func (p *process) trace(k engine.Kind, payload uint64) { p.world.Trace.Hash(k, uint64(p.id), payload) }
 
 func (p *process) printf(format string, args ...any) {
@@ -175,12 +166,7 @@ func (p *process) start() {
 	} else {
 		p.drawAddress()
 	}
-	for _, v := range []*volume{p.log, p.state} {
-		if !v.corruption.isLasting() {
-			v.corruption = nil
-		}
-	}
-	p.device.restart(p.world.Now())
+	p.disk.Restart()
 	p.exec()
 	p.printf("starts, boot %d", p.boot)
 	p.world.record(Event{Kind: EventStart, Node: p.id, Number: p.boot})
@@ -218,8 +204,7 @@ func (p *process) crash(why string) {
 	p.alive, p.open, p.paused, p.backlog = false, false, false, nil
 	p.tasks.kill()
 	p.instance = instance{}
-	p.log.crash()
-	p.state.crash()
+	p.disk.Crash()
 	w.causes.update()
 	for _, shard := range w.plan.groups() {
 		w.causes.noteLeader(p, shard, false)
@@ -254,7 +239,7 @@ func (p *process) stop(exited func()) {
 }
 
 // newProcess makes a node that has not started yet.
-func newProcess(w *World, id node.NodeID, onPebble bool) *process {
+func newProcess(w *World, id node.NodeID) *process {
 	plan := &w.plan
 	p := &process{
 		world: w, id: id, settings: nodeSettings{node.NewestFormat, account, region}, joined: int(id) <= plan.cluster.nodes,
@@ -264,26 +249,14 @@ func newProcess(w *World, id node.NodeID, onPebble bool) *process {
 		p.settings.format = plan.cluster.oldFormat
 	}
 	p.tasks.process = p
-	clocks, disks := w.random.clocks, w.random.disk
+	clocks, disks := w.random.clocks, w.disks.Random
 	if !p.joined {
 		clocks, disks = w.random.spares, w.random.spares
 	}
 	p.hardware = hardwareClock{now: w.Now}
 	p.hardware.setDrift(int64(clocks.Between(-plan.clock.drift, plan.clock.drift)))
 	p.hardware.setSkew(clocks.Duration(-plan.clock.skew, plan.clock.skew))
-	p.device.latency = disks.Duration(plan.disk.latency/2, plan.disk.latency*2)
-	for _, v := range []struct {
-		at   **volume
-		what string
-		role pebbledisk.Role
-	}{{&p.log, "log", pebbledisk.Log}, {&p.state, "state", pebbledisk.State}} {
-		name := fmt.Sprintf("%s of node %d", v.what, id)
-		var m mirror
-		if onPebble {
-			m = newPebbleMirror(w, name, v.role)
-		}
-		*v.at = newVolume(w, name, &p.device, plan.disk.late, m)
-	}
+	p.disk = simdisk.New(w.disks, id, disks.Duration(plan.disk.latency/2, plan.disk.latency*2))
 	return p
 }
 
@@ -291,9 +264,5 @@ func newProcess(w *World, id node.NodeID, onPebble bool) *process {
 func (p *process) close() {
 	p.open = false
 	p.tasks.kill()
-	for _, v := range []*volume{p.log, p.state} {
-		if v.mirror != nil {
-			v.mirror.close()
-		}
-	}
+	p.disk.Close()
 }

@@ -98,7 +98,7 @@ func (p *process) stopAfterFailure() {
 		w.formats.tooOld(p, err)
 	case p.sawDeviceError && (errors.Is(err, disk.ErrIO) || errors.Is(err, disk.ErrNoSpace)):
 		p.crash(err.Error())
-		w.faults.restart(p, p.device.repairTime)
+		w.faults.restart(p, p.disk.RepairTime)
 	case errors.Is(err, errStart):
 		engine.Violate(model.Durable, "", "node %d failed to start from an intact disk: %v", p.id, err)
 	default:
@@ -170,7 +170,7 @@ func (d directory) CommitMarker() error {
 	if d.marker.Node != 0 {
 		d.world.probe(rejoined)
 		d.restore(emptyDisk())
-		d.device.shortUntil = 0
+		d.disk.LowUntil = 0
 		d.world.forget(d.process)
 	}
 	d.marker, d.staged = *staged, nil
@@ -178,35 +178,6 @@ func (d directory) CommitMarker() error {
 }
 
 func (directory) DropQuarantine() error { return nil }
-
-// nodeDisk implements daemon.Disk. Some runs report sizes as if messages were large, so that they affect the placement.
-type nodeDisk struct{ *process }
-
-const sizeFactor = 1 << 22
-
-func (d nodeDisk) Log(post func(func())) disk.Store {
-	return &store{volume: d.log, process: d.process, boot: d.boot, shard: ofNode, post: post}
-}
-
-func (d nodeDisk) StateSizeOf(lo, hi []byte) (size uint64) {
-	if !d.world.plan.cluster.placement.large {
-		return 0
-	}
-	_ = d.state.visible.Scan(lo, hi, func(key, value []byte) bool {
-		size += uint64(len(key)+len(value)) * sizeFactor
-		return true
-	})
-	return size
-}
-
-// Usage reports a full disk as filled by the node's own state only in runs whose membership may change, because the node may then rejoin.
-func (d nodeDisk) Usage() daemon.DiskUsage {
-	u := daemon.DiskUsage{Space: d.device.space(d.world.Now())}
-	if d.world.plan.cluster.spares > 0 {
-		u.State = sizeFactor
-	}
-	return u
-}
 
 // logHandler writes a node's log to the trace.
 type logHandler struct{ *process }

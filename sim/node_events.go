@@ -26,16 +26,6 @@ func (p *process) inThisBoot(run func()) func() {
 	}
 }
 
-// afterUnpaused schedules something for this boot that happens in a pause, too.
-func (p *process) afterUnpaused(d time.Duration, run func()) {
-	boot := p.boot
-	p.world.After(d, func() {
-		if p.alive && p.boot == boot {
-			run()
-		}
-	})
-}
-
 // ofNode is the shard number of events that concern the node and none of its replicas.
 const ofNode = -1
 
@@ -100,16 +90,16 @@ func (p *process) advance(shard int, m *member) {
 		p.stopAfterFailure()
 	} else if m.sawDiskError && m.replica.Status().Failed == nil {
 		engine.Violate(model.NoSilentCorruption, "", "node %d kept running after %v saw a disk error: %v", p.id, model.Shard(shard),
-			cmp.Or(p.device.failing, disk.ErrCorrupt))
+			cmp.Or(p.disk.Failing, disk.ErrCorrupt))
 	}
 }
 
 // work lets a replica work. Its next work cannot begin before the time that this takes is over.
 func (p *process) work(m *member, do func()) {
-	before := p.world.work
+	before := p.world.disks.Work
 	do()
-	work := p.world.work.since(before)
-	takes := work.takes() * time.Duration(1+p.world.plan.disk.busy)
+	work := p.world.disks.Work.Since(before)
+	takes := work.Cost() * time.Duration(1+p.world.plan.disk.busy)
 	if takes > 5*time.Millisecond {
 		p.printf("is busy for %v: %+v", takes, work)
 		p.world.causes.noteBusy(p, m.clock.shard, takes)

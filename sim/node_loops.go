@@ -31,8 +31,8 @@ func (l *loops) Open(cfg node.Config) (err error) {
 	env := node.Env{
 		Clock: m.clock, Network: p.transport, Random: &p.tasks, Host: replicaHost{p}, Clocks: l.clocks, Observer: observer,
 		Disk: disk.Disk{
-			Log:   &store{volume: p.log, process: p, boot: p.boot, shard: shard},
-			State: observer.meter(&store{volume: p.state, process: p, boot: p.boot, shard: shard}),
+			Log:   p.disk.Log.Open(p.storeOwner(shard)),
+			State: observer.meter(shard),
 		},
 	}
 	if p.work(m, func() { m.replica, err = node.Open(cfg, env) }); err != nil {

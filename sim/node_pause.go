@@ -29,7 +29,7 @@ func (p *process) pause(d time.Duration) {
 // suspend is a pause in which connections break.
 func (p *process) suspend(d time.Duration) {
 	if p.isRunning() {
-		p.losesFrom = p.world.Now() + 3*(p.world.plan.link.latency+p.world.plan.link.jitter)
+		p.losesFrom = p.world.Now() + 3*(p.world.plan.link.Latency+p.world.plan.link.Jitter)
 		p.pause(d)
 	}
 }

@@ -116,7 +116,7 @@ func (o *operator) isPossible(t memberTask) bool {
 func (w *World) isRedundant() bool {
 	for _, m := range w.observer.members {
 		gone := func(id node.NodeID) bool {
-			return !w.isCurrent(id) || w.byNode(id).device.space(w.Now()) == node.SpaceFull
+			return !w.isCurrent(id) || w.byNode(id).disk.Space() == node.SpaceFull
 		}
 		if !m.IsEmpty() && (len(m.Voters) < 3 || slices.ContainsFunc(m.Voters, gone)) {
 			return false

@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simnet"
 	"sqsd/wire"
 )
 
@@ -23,7 +24,7 @@ type Plan struct {
 	Script *Script
 
 	cluster   clusterPlan
-	link      linkPlan
+	link      simnet.Config
 	disk      diskPlan
 	clock     clockPlan
 	work      workPlan
@@ -84,7 +85,7 @@ type placementPlan struct {
 // diskPlan is how the nodes' devices behave when they are healthy.
 type diskPlan struct {
 	latency time.Duration
-	late    bool // see volume.late
+	late    bool // see simdisk.Env.Late
 	busy    int  // with so many others: reads and writes take that much longer
 }
 
@@ -173,7 +174,7 @@ func (p *Plan) environment() uint64 { return engine.Vary(p.Seed, p.Variation) }
 // promptness bounds the time an undisturbed long poll may take once a message is available: a few round trips and syncs,
 // plus the work for many concurrent clients.
 func (p *Plan) promptness() time.Duration {
-	way := max(p.link.latency*3/2, p.link.farther) + p.link.jitter*5 + p.batching
+	way := max(p.link.Latency*3/2, p.link.FarLatency) + p.link.Jitter*5 + p.batching
 	sync := p.disk.latency * 2 * 5
 	work := time.Duration(1+p.disk.busy) * 5 * time.Millisecond
 	return 10*way + 4*sync + 12*p.work.hop + work + 20*time.Millisecond

@@ -9,6 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simnet"
 	"sqsd/wire"
 )
 
@@ -19,15 +20,15 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p := Plan{Seed: seed, Profile: profile}
 	p.cluster = drawCluster(r, profile)
 	p.cluster.page = oneOf(engine.NewRandom(seed, "pages"), 0, 2, 3, 10)
-	p.link = linkPlan{
-		latency: oneOf(r, 200*time.Microsecond, time.Millisecond, 5*time.Millisecond),
-		jitter:  oneOf(r, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond),
-		loss:    oneOf(r, 0, 0, 5, 30, 100),
-		repeat:  oneOf(r, 0, 0, 10, 100),
-		ordered: r.Chance(50),
+	p.link = simnet.Config{
+		Latency:     oneOf(r, 200*time.Microsecond, time.Millisecond, 5*time.Millisecond),
+		Jitter:      oneOf(r, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond),
+		Loss:        oneOf(r, 0, 0, 5, 30, 100),
+		Duplication: oneOf(r, 0, 0, 10, 100),
+		Ordered:     r.Chance(50),
 	}
 	if profile != Lite {
-		p.link.drawUneven(engine.NewRandom(seed, "links"), &p.cluster)
+		drawUneven(&p.link, engine.NewRandom(seed, "links"), &p.cluster)
 	}
 	p.disk = diskPlan{latency: oneOf(r, 100*time.Microsecond, time.Millisecond, 8*time.Millisecond), late: r.Chance(50)}
 	p.disk.busy = oneOf(engine.NewRandom(seed, "busy"), 0, 0, 10, 30)
@@ -56,7 +57,7 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	p.drawSparse(engine.NewRandom(seed, "sparse"))
 	p.faults.drawEcho(engine.NewRandom(seed, "echo"), profile, p.cluster.nodes)
 	if p.faults.has(func(k *faultKind) bool { return k.needsConnectivity }) {
-		p.link.tail, p.link.bandwidth = 0, 0 // else nodes may not hear of a third clock for long
+		p.link.Tail, p.link.Bandwidth = 0, 0 // else nodes may not hear of a third clock for long
 	}
 	switch profile {
 	case Lite:
@@ -126,7 +127,7 @@ func (p *Plan) drawSplits(r engine.Random) {
 	// Simulated queues are short. Small, slow chunks let requests and faults arrive while one is copied.
 	if r.Chance(60) {
 		p.cluster.slowSplit = r.Duration(20*time.Millisecond, 150*time.Millisecond)
-		if p.link.far == 0 {
+		if p.link.Far == 0 {
 			p.cluster.chunk = min(p.cluster.chunk, 500)
 		}
 	}
@@ -189,9 +190,9 @@ func (p *Plan) drawPiling(r engine.Random) {
 }
 
 // drawUneven makes some links and frames slower than others.
-func (l *linkPlan) drawUneven(r engine.Random, c *clusterPlan) {
-	l.far, l.tail, l.bandwidth = oneOf(r, 0, 0, 20, 60), oneOf(r, 0, 0, 2, 20), oneOf(r, 0, 0, 0, 200_000, 1_000_000)
-	if l.far == 0 {
+func drawUneven(l *simnet.Config, r engine.Random, c *clusterPlan) {
+	l.Far, l.Tail, l.Bandwidth = oneOf(r, 0, 0, 20, 60), oneOf(r, 0, 0, 2, 20), oneOf(r, 0, 0, 0, 200_000, 1_000_000)
+	if l.Far == 0 {
 		return
 	}
 	// Each chunk of a snapshot and each entry takes a round trip. With tiny ones a snapshot would take a minute.
@@ -199,7 +200,7 @@ func (l *linkPlan) drawUneven(r engine.Random, c *clusterPlan) {
 	// A call that asks another shard first takes up to 16 ways.
 	c.callTimeout = 3 * time.Second
 	// A round trip takes a fifth of the shortest election timeout at most: nobody leads over a slower network.
-	l.farther = min(20*l.latency, time.Duration(c.electionTicks)*c.tick/10)
+	l.FarLatency = min(20*l.Latency, time.Duration(c.electionTicks)*c.tick/10)
 }
 
 // makeFaultFree removes everything that could delay an answer.
@@ -214,7 +215,7 @@ func (p *Plan) makeFaultFree(r engine.Random) {
 		p.work.weights[actSend], p.work.weights[actChange] = 10, oneOf(r, 0, 5)
 	}
 	clear(p.faults.weights)
-	p.link = linkPlan{latency: p.link.latency, jitter: p.link.jitter, ordered: p.link.ordered}
+	p.link = simnet.Config{Latency: p.link.Latency, Jitter: p.link.Jitter, Ordered: p.link.Ordered}
 	p.disk.busy = min(p.disk.busy, 10)
 	p.cluster.limits.DueBatch = queue.DefaultLimits().DueBatch
 	p.cluster.maxEntry, p.cluster.maxPending, p.cluster.chunk = 1<<16, 1<<20, max(p.cluster.chunk, 2000)

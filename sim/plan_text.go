@@ -64,11 +64,11 @@ func (p *Plan) settings() []setting {
 		number("due-batch", &l.DueBatch, 1, math.MaxInt32),
 		omitEmpty(number("balanced", &p.work.balanced, 0, 100)), // the drain draws its requests
 		duration("hop", &p.work.hop, 0, time.Minute),
-		duration("link-latency", &p.link.latency, 1, time.Minute),
-		duration("link-jitter", &p.link.jitter, 0, time.Minute),
-		number("link-loss", &p.link.loss, 0, 999),
-		number("link-duplicate", &p.link.repeat, 0, 1000),
-		boolean("link-ordered", &p.link.ordered),
+		duration("link-latency", &p.link.Latency, 1, time.Minute),
+		duration("link-jitter", &p.link.Jitter, 0, time.Minute),
+		number("link-loss", &p.link.Loss, 0, 999),
+		number("link-duplicate", &p.link.Duplication, 0, 1000),
+		boolean("link-ordered", &p.link.Ordered),
 		duration("disk-latency", &p.disk.latency, 1, time.Minute),
 		boolean("disk-late", &p.disk.late),
 		duration("clock-max-skew", &p.clock.maxSkew, time.Millisecond, longest),
@@ -79,10 +79,10 @@ func (p *Plan) settings() []setting {
 		omitEmpty(number("disk-busy", &p.disk.busy, 0, 1000)),
 		omitEmpty(number("moving", &c.moving, 0, 100)),
 		omitEmpty(number("page", &c.page, 2, math.MaxInt32)),
-		omitEmpty(number("link-far", &p.link.far, 0, 100)),
-		omitEmpty(duration("link-farther", &p.link.farther, 0, time.Minute)),
-		omitEmpty(number("link-tail", &p.link.tail, 0, 1000)),
-		omitEmpty(number("link-bandwidth", &p.link.bandwidth, 0, math.MaxInt32)),
+		omitEmpty(number("link-far", &p.link.Far, 0, 100)),
+		omitEmpty(duration("link-farther", &p.link.FarLatency, 0, time.Minute)),
+		omitEmpty(number("link-tail", &p.link.Tail, 0, 1000)),
+		omitEmpty(number("link-bandwidth", &p.link.Bandwidth, 0, math.MaxInt32)),
 		omitEmpty(duration("keys", &p.keys, 0, longest)),
 		omitEmpty(duration("slow-split", &c.slowSplit, 0, time.Minute)),
 		omitEmpty(duration("slow-transfer", &c.slowTransfer, 0, time.Minute)),
@@ -170,7 +170,7 @@ func (p *Plan) check() error {
 		return fmt.Errorf("an outage is not allowed in a fault-free run")
 	case p.cluster.moving > 0 && len(p.core) > 0:
 		return fmt.Errorf("moving cannot be combined with core: the core might need the other nodes to find new addresses")
-	case p.faultFree && (p.link.loss > 0 || p.link.repeat > 0):
+	case p.faultFree && (p.link.Loss > 0 || p.link.Duplication > 0):
 		return fmt.Errorf("link-loss and link-duplicate must be 0 in a fault-free run")
 	}
 	return cmp.Or(p.checkCore(), p.Script.check(p))

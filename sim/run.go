@@ -10,6 +10,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/recovery"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
 )
 
 // Options control how a run is observed. They never change its trace.
@@ -65,6 +66,7 @@ type World struct {
 	splits          *splits
 	disaster        *disaster
 	network         *network
+	disks           *simdisk.Env
 	clients         *clients
 	faults          *faults
 	disturber       disturber
@@ -89,7 +91,6 @@ type World struct {
 	activities      []shardActivities
 	task            *coroutine      // that is running now, if any
 	advancing       replicaID       // the replica that is working now
-	work            work            // of all replicas so far
 	readings        []model.Reading // what operators saw
 	archives        []model.Backup  // of complete backups, and of intact states that were rebuilt
 	repairs         []model.Repair
@@ -103,7 +104,7 @@ type replicaID struct {
 
 // streams are the random streams of parts that have none of their own.
 type streams struct {
-	network, refusals, disk, clocks, schedule, spares, inspections, placement, readings, tasks, operator, balancer engine.Random
+	network, refusals, clocks, schedule, spares, inspections, placement, readings, tasks, operator, balancer engine.Random
 }
 
 // Run executes a plan and checks the result. A process can execute only one run at a time.
@@ -136,11 +137,15 @@ func newWorld(plan Plan, options Options) *World {
 	}
 	w.random = streams{
 		network: engine.NewRandom(plan.environment(), "network"), refusals: engine.NewRandom(plan.environment(), "refusals"),
-		disk: engine.NewRandom(plan.environment(), "disk"), clocks: engine.NewRandom(plan.environment(), "clocks"),
+		clocks:   engine.NewRandom(plan.environment(), "clocks"),
 		schedule: engine.NewRandom(plan.environment(), "schedule"), spares: engine.NewRandom(plan.environment(), "spares"),
 		inspections: engine.NewRandom(plan.environment(), "inspections"), tasks: engine.NewRandom(plan.environment(), "tasks"),
 		operator: engine.NewRandom(plan.environment(), "operator"), balancer: engine.NewRandom(plan.environment(), "health checks"),
 		placement: engine.NewRandom(plan.environment(), "places"), readings: engine.NewRandom(plan.environment(), "readings"),
+	}
+	w.disks = &simdisk.Env{
+		Engine: w.Engine, Random: engine.NewRandom(plan.environment(), "disk"), Late: plan.disk.late, Pebble: options.Pebble,
+		Misused: func(err error) { w.differ(model.NoSilentCorruption, "", "%v", err) },
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares
 	w.causes, w.balancer = newCauses(w), newBalancer(w)
@@ -155,7 +160,7 @@ func newWorld(plan Plan, options Options) *World {
 	w.splits = newSplits(w)
 	w.disaster = &disaster{world: w, ledger: ledger{world: w, announced: map[node.ShardID]recovery.ShardPlan{}}}
 	for i := range nodes {
-		w.processes = append(w.processes, newProcess(w, node.NodeID(i+1), options.Pebble))
+		w.processes = append(w.processes, newProcess(w, node.NodeID(i+1)))
 	}
 	return w
 }
@@ -224,7 +229,7 @@ func (w *World) healAndCheck() {
 	w.Until(w.Now()+w.plan.settle, nil)
 	w.clients.stopped = true
 	for _, p := range w.cluster() {
-		if p.isCorrupt() && p.open { // it was down when the faults ended, and has not read that part since
+		if p.disk.IsCorrupt() && p.open { // it was down when the faults ended, and has not read that part since
 			p.takeOut()
 		}
 	}

@@ -165,7 +165,7 @@ func (w *World) activitiesIn(shard int) activitySet {
 	now.set(formatUpgrade, o.upgradedAt[shard] == forever && len(w.plan.cluster.old) > 0 &&
 		!slices.ContainsFunc(w.processes, func(p *process) bool { return p.isOld() && p.inCluster() }))
 	now.set(fullDisk, slices.ContainsFunc(w.processes, func(p *process) bool {
-		return p.device.space(w.Now()) != node.SpaceOK && p.open && o.members[shard].IsMember(p.marker.Node)
+		return p.disk.Space() != node.SpaceOK && p.open && o.members[shard].IsMember(p.marker.Node)
 	}))
 	for a, until := range s.until {
 		if w.Now() < until {

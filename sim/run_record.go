@@ -121,10 +121,10 @@ func (n *network) recordLinks() {
 		return
 	}
 	var blocked []string
-	for from := range n.links {
+	for from := range n.Links {
 		var to []string
-		for other := range n.links[from] {
-			if n.links[from][other].blocked {
+		for other := range n.Links[from] {
+			if n.Links[from][other].Blocked {
 				to = append(to, fmt.Sprintf("n%d", other+1))
 			}
 		}

@@ -72,8 +72,8 @@ func TestALostWriteIsSeen(t *testing.T) {
 	w.After(plan.Chaos/2, func() {
 		for _, p := range w.processes {
 			p.crash("test")
-			p.log.visible, p.log.durable, p.log.pending, p.log.lastVisible = memdisk.New(), memdisk.New(), nil, p.log.lastWrite
-			p.state.visible, p.state.durable, p.state.pending, p.state.lastVisible = memdisk.New(), memdisk.New(), nil, p.state.lastWrite
+			p.disk.Log.Restore(memdisk.New())
+			p.disk.State.Restore(memdisk.New())
 			w.faults.restart(p, 0)
 		}
 	})

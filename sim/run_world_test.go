@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/simnet"
 )
 
 // quietPlan is a plan in which nothing goes wrong, for tests of single parts.
 func quietPlan(seed uint64, nodes int) Plan {
 	p := NewPlan(seed, Default)
 	p.cluster.nodes, p.cluster.shards, p.cluster.old, p.core = nodes, 1, nil, nil
-	p.link = linkPlan{latency: time.Millisecond, jitter: time.Millisecond}
+	p.link = simnet.Config{Latency: time.Millisecond, Jitter: time.Millisecond}
 	p.disk = diskPlan{latency: time.Millisecond}
 	p.clock.skew, p.clock.drift = 0, 0
 	p.work.loss, p.work.impatient = 0, 0

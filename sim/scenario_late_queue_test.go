@@ -11,7 +11,7 @@ import (
 func TestAQueueThatArrivesAfterTheNextSplitMigratesAgain(t *testing.T) {
 	plan := scenarioPlan(3, 4, 1<<20, 4096)
 	plan.cluster.later, plan.cluster.spares, plan.cluster.chunk = 3, 0, 200
-	plan.link.latency = 20 * time.Millisecond // so that the first copy outlasts the next two splits
+	plan.link.Latency = 20 * time.Millisecond // so that the first copy outlasts the next two splits
 	name := "q0"
 	for i := 1; plan.sharding().Owner(name, 4) != 3; i++ {
 		name = fmt.Sprintf("q%d", i)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/simnet"
 	"sqsd/wire"
 )
 
@@ -13,11 +14,11 @@ import (
 func newZones(t *testing.T, oneWay, sync time.Duration) *scenario {
 	t.Helper()
 	plan := scenarioPlan(3, 1, 1<<20, 4096, "q")
-	plan.link, plan.disk = linkPlan{latency: oneWay, jitter: oneWay / 100, ordered: true}, diskPlan{latency: sync}
+	plan.link, plan.disk = simnet.Config{Latency: oneWay, Jitter: oneWay / 100, Ordered: true}, diskPlan{latency: sync}
 	s := playScenario(t, plan)
-	for _, links := range s.network.links {
+	for _, links := range s.network.Links {
 		for i := range links {
-			links[i].latency = oneWay
+			links[i].Latency = oneWay
 		}
 	}
 	s.Until(s.Now()+recoveryTime, nil) // for the format upgrade and the preferred leader

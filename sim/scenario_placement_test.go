@@ -83,7 +83,7 @@ func (s *scenario) callAll(queues []string, request func(queue string) wire.Requ
 func (s *scenario) logBytes() (bytes []int) {
 	for _, p := range s.processes {
 		sum := 0
-		p.log.visible.Tree.Scan(func(r memdisk.Record) bool {
+		p.disk.Log.Visible.Tree.Scan(func(r memdisk.Record) bool {
 			sum += len(r.Key) + len(r.Value)
 			return true
 		})

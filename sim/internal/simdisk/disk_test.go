@@ -1,4 +1,4 @@
-package sim
+package simdisk
 
 import (
 	"errors"
@@ -11,20 +11,30 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-func TestStoresKeepTheContract(t *testing.T) {
+type owner struct{ crashed bool }
+
+func (o *owner) Crashed() bool                      { return o.crashed }
+func (o *owner) Restarted() bool                    { return false }
+func (*owner) DiskFailed()                          {}
+func (*owner) CallFailed(error)                     {}
+func (*owner) Complete(done func(error), err error) { done(err) }
+
+func newDisk(t *testing.T, seed uint64, env Env) (*Env, *Disk) {
+	env.Engine, env.Random = engine.New(nil), engine.NewRandom(seed, "disk")
+	d := New(&env, 1, time.Millisecond)
+	t.Cleanup(d.Close)
+	return &env, d
+}
+
+func TestStoreContract(t *testing.T) {
 	for _, onPebble := range []bool{false, true} {
 		for _, late := range []bool{false, true} {
 			t.Run(fmt.Sprintf("pebble=%v/late=%v", onPebble, late), func(t *testing.T) {
 				disktest.Run(t, func(t *testing.T) disktest.Opened {
-					plan := quietPlan(5, 1)
-					plan.disk.late = late
-					w := newWorld(plan, Options{Pebble: onPebble})
-					p := w.processes[0]
-					p.boot, p.alive, p.members = 1, true, []*member{{scheduled: true}}
-					t.Cleanup(p.close)
+					env, d := newDisk(t, 5, Env{Late: late, Pebble: onPebble, Misused: func(err error) { t.Error(err) }})
 					return disktest.Opened{
-						Store:     &store{volume: p.state, process: p, boot: 1},
-						RunEvents: func() { w.Until(w.Now()+time.Minute, nil) },
+						Store:     d.State.Open(&owner{}),
+						RunEvents: func() { env.Until(env.Now()+time.Minute, nil) },
 					}
 				})
 			})
@@ -35,13 +45,11 @@ func TestStoresKeepTheContract(t *testing.T) {
 // key is a key that sorts like its number.
 func key(i int) []byte { return fmt.Appendf(nil, "%06d", i) }
 
-func TestACrashKeepsAPrefixNoShorterThanTheLastSync(t *testing.T) {
+func TestCrashKeepsSyncedPrefix(t *testing.T) {
 	kept := map[int]bool{}
 	for seed := range uint64(200) {
-		plan := quietPlan(seed, 1)
-		plan.disk.late = seed%2 == 0
-		w, p := bootless(plan)
-		s := &store{volume: p.state, process: p, boot: 1}
+		env, d := newDisk(t, seed, Env{Late: seed%2 == 0})
+		s := d.State.Open(&owner{})
 		synced := 0
 		const writes = 40
 		for i := 1; i <= writes; i++ {
@@ -57,11 +65,10 @@ func TestACrashKeepsAPrefixNoShorterThanTheLastSync(t *testing.T) {
 			} else if err := s.Apply(&b); err != nil {
 				t.Fatal(err)
 			}
-			w.Until(w.Now()+100*time.Microsecond, nil)
+			env.Until(env.Now()+100*time.Microsecond, nil)
 		}
-		p.crash("test")
-		p.boot, p.alive = 2, true
-		s = &store{volume: p.state, process: p, boot: 2}
+		d.Crash()
+		s = d.State.Open(&owner{})
 		n := 0
 		_ = s.Scan(key(0), key(writes+1), func(k, _ []byte) bool {
 			n++
@@ -80,9 +87,10 @@ func TestACrashKeepsAPrefixNoShorterThanTheLastSync(t *testing.T) {
 	}
 }
 
-func TestSingleDeleteOfAKeySetTwiceBreaksTheContract(t *testing.T) {
-	w, p := bootless(quietPlan(1, 1))
-	s := &store{volume: p.state, process: p, boot: 1}
+func TestSingleDeleteMisuse(t *testing.T) {
+	var misuse error
+	_, d := newDisk(t, 1, Env{Misused: func(err error) { misuse = err }})
+	s := d.State.Open(&owner{})
 	write := func(f func(b *disk.Batch)) func() {
 		return func() {
 			var b disk.Batch
@@ -94,42 +102,41 @@ func TestSingleDeleteOfAKeySetTwiceBreaksTheContract(t *testing.T) {
 	remove := write(func(b *disk.Batch) { b.SingleDelete([]byte("k")) })
 	for range 2 {
 		set()
-		if remove(); w.difference != nil {
-			t.Fatalf("removing a key that was set once: %v", w.difference)
+		if remove(); misuse != nil {
+			t.Fatalf("removing a key that was set once: %v", misuse)
 		}
 	}
 	set()
 	set()
-	if remove(); w.difference == nil {
+	if remove(); misuse == nil {
 		t.Error("removing a key that was set twice is not noticed")
 	}
 }
 
-func TestAStoreIsNotUsedAfterACrash(t *testing.T) {
-	_, p := bootless(quietPlan(1, 1))
-	s := &store{volume: p.state, process: p, boot: 1}
-	p.crash("test")
+func TestStoreUseAfterCrash(t *testing.T) {
+	_, d := newDisk(t, 1, Env{})
+	s := d.State.Open(&owner{crashed: true})
 	if engine.Catch(func() { _ = s.Apply(new(disk.Batch)) }) == nil {
 		t.Error("a write after a crash is not noticed")
 	}
 }
 
-func TestAFailedDeviceAcknowledgesNothingMore(t *testing.T) {
-	w, p := bootless(quietPlan(1, 1))
-	s := &store{volume: p.state, process: p, boot: 1}
+func TestFailedDiskRejectsWrites(t *testing.T) {
+	env, d := newDisk(t, 1, Env{})
+	s := d.State.Open(&owner{})
 	var results []error
 	sync := func() { s.Sync(new(disk.Batch), func(err error) { results = append(results, err) }) }
 	sync()
-	p.device.fail(disk.ErrNoSpace, 0)
+	d.Fail(disk.ErrNoSpace, 0)
 	sync()
-	w.Until(time.Second, nil)
+	env.Until(time.Second, nil)
 	for _, err := range results {
 		if !errors.Is(err, disk.ErrNoSpace) {
 			t.Errorf("sync returns %v, want no space", err)
 		}
 	}
 	if len(results) != 2 {
-		t.Errorf("%d of 2 syncs are answered", len(results))
+		t.Errorf("%d of 2 syncs completed", len(results))
 	}
 	if err := s.Apply(new(disk.Batch)); !errors.Is(err, disk.ErrNoSpace) {
 		t.Errorf("write returns %v, want no space", err)

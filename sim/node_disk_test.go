@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"sqsd/node/disk"
+	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
 
@@ -13,7 +15,7 @@ func TestReadsAndWritesTakeTheirPrice(t *testing.T) {
 	plan := quietPlan(1, 1)
 	plan.disk.busy = 9
 	_, p := bootless(plan)
-	s := &store{volume: p.state, process: p, boot: 1}
+	s := p.disk.State.Open(p.storeOwner(0))
 	m := p.members[0]
 	for _, c := range []struct {
 		what  string
@@ -26,11 +28,11 @@ func TestReadsAndWritesTakeTheirPrice(t *testing.T) {
 				b.Set(key(i), nil)
 			}
 			_ = s.Apply(&b)
-		}, 3 * writeTakes},
-		{"a read", func() { _, _ = s.Get(key(1)) }, readTakes},
+		}, simdisk.Work{Writes: 3}.Cost()},
+		{"a read", func() { _, _ = s.Get(key(1)) }, simdisk.Work{Reads: 1}.Cost()},
 		{"a scan of three records", func() {
 			_ = s.Scan(key(0), key(9), func(_, _ []byte) bool { return true })
-		}, readTakes + 3*recordTakes},
+		}, simdisk.Work{Reads: 1, Records: 3}.Cost()},
 		{"nothing", func() {}, 0},
 	} {
 		p.work(m, c.do)
@@ -56,3 +58,5 @@ func TestACallWaitsUntilItsShardIsFree(t *testing.T) {
 		t.Errorf("a send takes %v while its shard is busy for a second, and %v else", got, alone)
 	}
 }
+
+func key(i int) []byte { return fmt.Appendf(nil, "%06d", i) }

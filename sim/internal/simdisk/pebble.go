@@ -1,4 +1,4 @@
-package sim
+package simdisk
 
 import (
 	"fmt"
@@ -16,17 +16,16 @@ import (
 // pebbleMirror keeps the content of a volume on real Pebble over a memory file system. Timing and what a crash keeps
 // come from the volume, so a run on Pebble has the same trace as one in memory, or one of the two stores is wrong.
 type pebbleMirror struct {
-	world *World
-	name  string
-	role  pebbledisk.Role
-	fs    vfs.FS
-	dir   int // number of the directory in use
-	db    *pebbledisk.DB
-	open  []disk.Snapshot // that the node has not closed; a crash closes them
+	name string
+	role pebbledisk.Role
+	fs   vfs.FS
+	dir  int // number of the directory in use
+	db   *pebbledisk.DB
+	open []disk.Snapshot // the snapshots that the node has not closed; a crash closes them
 }
 
-func newPebbleMirror(w *World, name string, role pebbledisk.Role) *pebbleMirror {
-	m := &pebbleMirror{world: w, name: name, role: role, fs: vfs.NewMem()}
+func newPebbleMirror(name string, role pebbledisk.Role) *pebbleMirror {
+	m := &pebbleMirror{name: name, role: role, fs: vfs.NewMem()}
 	m.openDir()
 	return m
 }
@@ -51,12 +50,6 @@ func (m *pebbleMirror) close() {
 	}
 	m.open = nil
 	m.must(m.db.Close())
-}
-
-func (m *pebbleMirror) Get(key []byte) ([]byte, error) { return m.db.Get(key) }
-
-func (m *pebbleMirror) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
-	return m.db.Scan(lo, hi, f)
 }
 
 func (m *pebbleMirror) snapshot() disk.Snapshot {

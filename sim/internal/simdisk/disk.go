@@ -1,0 +1,116 @@
+// Package simdisk simulates the disk of a machine. A [Disk] has a [Volume] for each of the node's two stores. Volumes survive crashes,
+// and a node uses them through a [Store] that is valid for one boot.
+//
+// # Fault model
+//
+// A sync takes the disk's latency, or up to a hundred times as long during a stall. A crash keeps all batches up to the last completed
+// sync, and any prefix of the later ones. Once a disk fails, every write and sync returns an error until the node restarts. A full disk
+// may stay full across restarts. A key range may become unreadable, but a read never returns wrong bytes: the tests of
+// node/disk/pebbledisk show that Pebble detects those. Reads and writes take time: see [Work].
+//
+// The stores also detect misuse: a SingleDelete of a key that was set twice (see memdisk.Content), and use after a crash.
+package simdisk
+
+import (
+	"fmt"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/disk/pebbledisk"
+	"sqsd/sim/internal/engine"
+)
+
+// Env is shared by all disks of a run.
+type Env struct {
+	*engine.Engine
+	Random engine.Random
+	// Late makes the writes of a Sync visible when they are durable, rather than when they are requested.
+	Late bool
+	// Pebble serves all reads from real Pebble on an in-memory file system.
+	Pebble bool
+	// Misused is called for a write that breaks the contract of disk.Store. The run continues.
+	Misused func(error)
+	// Work counts the reads and writes of all disks so far.
+	Work Work
+}
+
+// Disk is the storage device of a machine. Faults set its exported fields.
+type Disk struct {
+	Log, State *Volume
+
+	StalledUntil time.Duration // syncs are slow until then
+	Failing      error         // writes and syncs return it, unless it is nil
+	FullUntil    time.Duration // a restart before then does not clear Failing
+	RepairTime   time.Duration // the downtime of a node that stops because of Failing
+
+	// From LowSince to LowUntil the disk reports Low as its free space. That alone fails no write.
+	Low                node.Space
+	LowSince, LowUntil time.Duration
+
+	env     *Env
+	machine node.NodeID
+	latency time.Duration
+}
+
+// New returns an empty disk whose syncs take latency on average.
+func New(env *Env, machine node.NodeID, latency time.Duration) *Disk {
+	d := &Disk{env: env, machine: machine, latency: latency}
+	d.Log, d.State = d.newVolume("log", pebbledisk.Log), d.newVolume("state", pebbledisk.State)
+	return d
+}
+
+func (d *Disk) volumes() []*Volume { return []*Volume{d.Log, d.State} }
+
+// Space returns the free space that the disk reports now.
+func (d *Disk) Space() node.Space {
+	if d.LowUntil <= d.env.Now() {
+		return node.SpaceOK
+	}
+	return d.Low
+}
+
+// IsSlow reports whether the disk is stalled, or a sync that began during a stall is still pending.
+func (d *Disk) IsSlow() bool {
+	return max(d.StalledUntil, d.Log.slowUntil, d.State.slowUntil) > d.env.Now()
+}
+
+// IsCorrupt reports whether a key range is unreadable.
+func (d *Disk) IsCorrupt() bool { return d.Log.Corruption != nil || d.State.Corruption != nil }
+
+// SyncedAt returns when the latest sync completes.
+func (d *Disk) SyncedAt() time.Duration { return max(d.Log.syncedAt, d.State.syncedAt) }
+
+// Fail makes all further writes and syncs fail.
+func (d *Disk) Fail(err error, repair time.Duration) {
+	d.Failing, d.RepairTime = fmt.Errorf("injected: %w", err), repair
+}
+
+// Crash discards a random suffix of the unsynced writes of each volume.
+func (d *Disk) Crash() {
+	for _, v := range d.volumes() {
+		v.crash()
+	}
+}
+
+// Restart ends the faults that do not outlast a restart.
+func (d *Disk) Restart() {
+	for _, v := range d.volumes() {
+		if v.Corruption != nil && !v.Corruption.Lasting {
+			v.Corruption = nil
+		}
+	}
+	if d.FullUntil <= d.env.Now() {
+		d.Failing = nil
+	}
+}
+
+// Close releases the real stores of a run on Pebble.
+func (d *Disk) Close() {
+	for _, v := range d.volumes() {
+		if v.mirror != nil {
+			v.mirror.close()
+		}
+	}
+}
+
+func (d *Disk) trace(k engine.Kind, payload uint64) { d.env.Trace.Hash(k, uint64(d.machine), payload) }

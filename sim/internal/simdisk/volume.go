@@ -1,0 +1,123 @@
+package simdisk
+
+import (
+	"fmt"
+	"time"
+
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/disk/pebbledisk"
+	"sqsd/sim/internal/engine"
+)
+
+// Volume holds the data of one store across crashes.
+//
+// Invariant: Visible equals Durable plus the pending writes up to lastVisible.
+type Volume struct {
+	Visible    *memdisk.Content // what reads return
+	Durable    *memdisk.Content // what a crash is sure to keep
+	Corruption *Corruption      // nil if all keys are readable
+
+	disk        *Disk
+	name        string
+	pending     []write       // the writes that are not durable yet, in order
+	lastWrite   uint64        // the number of the latest write
+	lastVisible uint64        // the number of the latest write in Visible
+	syncedAt    time.Duration // when the latest sync completes
+	slowUntil   time.Duration // when the last sync of a stall completes
+	mirror      *pebbleMirror // nil unless Env.Pebble is set
+}
+
+type write struct {
+	number uint64
+	batch  *disk.Batch
+}
+
+func (d *Disk) newVolume(what string, role pebbledisk.Role) *Volume {
+	v := &Volume{disk: d, name: fmt.Sprintf("%s of node %d", what, d.machine), Visible: memdisk.New(), Durable: memdisk.New()}
+	if d.env.Pebble {
+		v.mirror = newPebbleMirror(v.name, role)
+	}
+	return v
+}
+
+// Restore replaces the volume's data with a copy of c. The node must be down.
+func (v *Volume) Restore(c *memdisk.Content) {
+	v.Visible, v.Durable, v.pending, v.lastVisible, v.Corruption = c.Clone(), c.Clone(), nil, v.lastWrite, nil
+	if v.mirror != nil {
+		v.mirror.restart(v.Visible, true)
+	}
+}
+
+// Tamper writes a batch durably, without the node's knowledge. The node must be down.
+func (v *Volume) Tamper(b *disk.Batch) { v.makeDurable(v.add(b)) }
+
+func (v *Volume) add(b *disk.Batch) (number uint64) {
+	copied := new(disk.Batch)
+	copied.Append(b)
+	v.disk.env.Work.Writes += b.Len()
+	v.lastWrite++
+	v.pending = append(v.pending, write{number: v.lastWrite, batch: copied})
+	return v.lastWrite
+}
+
+// makeVisible makes the writes up to number visible.
+func (v *Volume) makeVisible(number uint64) {
+	for v.lastVisible < number {
+		w := &v.pending[v.lastVisible+1-v.pending[0].number]
+		if err := v.Visible.Write(w.batch); err != nil {
+			v.disk.env.Misused(fmt.Errorf("%s: %w", v.name, err))
+		}
+		if v.mirror != nil {
+			v.mirror.apply(w.batch)
+		}
+		v.lastVisible = w.number
+	}
+}
+
+// delay draws how long a sync takes. Syncs of a volume complete in order.
+func (v *Volume) delay() time.Duration {
+	env := v.disk.env
+	took := v.disk.latency/4 + env.Random.Spread(v.disk.latency)
+	if v.disk.StalledUntil > env.Now() {
+		took = min(100*took, v.disk.StalledUntil-env.Now()+took)
+		v.slowUntil = max(v.syncedAt, env.Now()+took)
+	}
+	v.syncedAt = max(v.syncedAt, env.Now()+took)
+	return v.syncedAt - env.Now()
+}
+
+// makeDurable makes the writes up to number durable.
+func (v *Volume) makeDurable(number uint64) {
+	v.makeVisible(number)
+	n := 0
+	for n < len(v.pending) && v.pending[n].number <= number {
+		_ = v.Durable.Write(v.pending[n].batch) // makeVisible has checked it
+		n++
+	}
+	v.pending = append(v.pending[:0], v.pending[n:]...)
+}
+
+// crash discards a random suffix of the pending writes.
+func (v *Volume) crash() {
+	r := v.disk.env.Random
+	keep := 0
+	switch r.IntN(3) {
+	case 0:
+		keep = len(v.pending)
+	case 1:
+		keep = r.Between(0, len(v.pending))
+	}
+	lost := v.lastVisible > 0 && keep < len(v.pending) && v.lastVisible >= v.pending[keep].number
+	if keep > 0 {
+		v.makeDurable(v.pending[keep-1].number)
+	}
+	v.disk.env.Trace.Hash(engine.KindCrash, 0, uint64(keep)<<32|uint64(len(v.pending)))
+	if n := len(v.pending); n > 0 {
+		v.disk.env.Trace.Printf(0, "%s loses %d unsynced writes", v.name, n)
+	}
+	v.Visible, v.pending, v.lastVisible, v.syncedAt = v.Durable.Clone(), v.pending[:0], v.lastWrite, v.disk.env.Now()
+	if v.mirror != nil {
+		v.mirror.restart(v.Visible, lost)
+	}
+}
