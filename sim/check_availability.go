@@ -8,16 +8,35 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
 // The availability oracle checks G10 for each queue: every request that fails or is late needs a cause in the fault record
 // (check_causes.go) that concerns the shard of its queue, or the node that it was sent to.
+type availability struct {
+	world           *World
+	judged, excused int // the requests without and with a possible cause of failure
+}
 
-// checkAvailability is called when a client has a response or has given up. A violation does not end the run, because what follows from
+func checkAvailability(w *World) {
+	a := &availability{world: w}
+	w.on.ended.Subscribe(a.checkRequest)
+	w.on.commandEnded.Subscribe(a.checkCommand)
+	w.on.finished.Subscribe(func(report func(*model.Violation)) { report(a.checkElections()) })
+	w.on.reporting.Subscribe(func(r *Report) {
+		r.History.Disturbed, r.History.MaxPollLatency = a.isDisturbed(), int64(w.plan.promptness())
+		if !w.plan.faultFree {
+			r.Judged, r.Excused = a.judged, a.excused
+		}
+	})
+}
+
+// checkRequest is called when a client has a response or has given up. A violation does not end the run, because what follows from
 // it may be worse.
-func (w *World) checkAvailability(op *operation) {
+func (a *availability) checkRequest(op *operation) {
+	w := a.world
 	q := op.inquiry(time.Duration(op.Call), w.Now())
 	what := ""
 	switch {
@@ -33,11 +52,12 @@ func (w *World) checkAvailability(op *operation) {
 		what = fmt.Sprintf("took %v", q.to-q.from)
 	}
 	w.causes.update()
-	if w.causeOf(op, q) != "" {
-		w.excused++
-	} else if w.judged++; what != "" && !w.isOverloaded(op) && !w.isAtLimit(op) && !w.fanOut.excuses(op) {
-		w.unavailable(op.Request.Resource().Key(), nil, "%s, operation %d, %s, although %s", op.Request.Action(), model.OperationID(op.ID), what,
-			w.healthOf(op, q))
+	if a.causeOf(op, q) != "" {
+		a.excused++
+	} else if a.judged++; what != "" && !a.isOverloaded(op) && !a.isAtLimit(op) && !a.isTopicLimit(op) {
+		w.findings.Unavailable(op.Request.Resource().Key(), "%s, operation %d, %s, although %s",
+			op.Request.Action(), model.OperationID(op.ID), what,
+			a.healthOf(op, q))
 	}
 }
 
@@ -49,49 +69,40 @@ func (p *Plan) longestHold(req wire.Request) time.Duration {
 	return p.cluster.callTimeout / 5
 }
 
-// unavailable records the first violation of availability.
-func (w *World) unavailable(queue string, operations []int, format string, args ...any) {
-	if w.outage == nil {
-		w.outage = model.NewViolation(model.ByMonitor, model.Live, queue, "", format, args...).By(operations...)
-		w.record(Event{Kind: EventViolation, Violation: w.outage})
-		w.Trace.Printf(0, "%v", w.outage)
-	}
-}
-
 // healthOf describes why a request had no reason to fail.
-func (w *World) healthOf(op *operation, q inquiry) model.Phrase {
+func (a *availability) healthOf(op *operation, q inquiry) model.Phrase {
 	var shards model.Phrase
-	for i, shard := range w.shardsOf(op, q) {
+	for i, shard := range a.shardsOf(op, q) {
 		next := model.NewPhrase("%v", model.Shard(shard))
 		if i > 0 {
 			next = model.NewPhrase("%v and %v", shards, next)
 		}
 		shards = next
 	}
-	return model.NewPhrase("%v had a healthy quorum and no fault for %v before the request", shards, w.plan.failover().Round(time.Millisecond))
+	return model.NewPhrase("%v had a healthy quorum and no fault for %v before the request",
+		shards, a.world.plan.failover().Round(time.Millisecond))
 }
 
 func (op *operation) inquiry(from, to time.Duration) inquiry {
-	return inquiry{from: from, to: to, entry: op.node, balanced: op.step.Node == 0, send: needsSpace(op.Request), throttled: isSend(op.Request)}
+	return inquiry{
+		from: from, to: to, entry: op.node, balanced: op.step.Node == 0, send: needsSpace(op.Request), throttled: wire.IsSend(op.Request),
+	}
 }
 
 // needsSpace reports whether the manual lets a request fail on full disks.
 func needsSpace(req wire.Request) bool {
-	switch req.(type) {
-	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.PublishRequest, *wire.CreateQueueRequest:
-		return true
-	}
-	return false
+	_, creates := req.(*wire.CreateQueueRequest)
+	return creates || wire.IsSend(req)
 }
 
 // causeOf returns a fault that could have failed or delayed an operation, or "".
-func (w *World) causeOf(op *operation, q inquiry) string {
-	for _, shard := range w.shardsOf(op, q) {
-		if what := w.causes.find(shard, q); what != "" {
+func (a *availability) causeOf(op *operation, q inquiry) string {
+	for _, shard := range a.shardsOf(op, q) {
+		if what := a.world.causes.find(shard, q); what != "" {
 			return what
 		}
 	}
-	return w.observer.cutovers.causeOf(op.Request.Resource().Key(), q)
+	return a.world.splits.cutovers.causeOf(op.Request.Resource().Key(), q)
 }
 
 const (
@@ -103,10 +114,11 @@ const (
 
 // shardsOf returns the shards that an operation depends on: that of its queue, and the earlier ones of a recent split. Listings need
 // all shards, and so do requests that check other queues.
-func (w *World) shardsOf(op *operation, q inquiry) (shards []int) {
+func (a *availability) shardsOf(op *operation, q inquiry) (shards []int) {
+	w := a.world
 	name, grace := op.Request.Resource().Key(), settling
 	if op.Request.Resource().Name == "" || namesOtherQueues(op.Request) {
-		return w.allShards(q.to)
+		return a.allShards(q.to)
 	}
 	if op.step.Attempt > 1 {
 		grace += retryWindow
@@ -114,7 +126,7 @@ func (w *World) shardsOf(op *operation, q inquiry) (shards []int) {
 	learned := q.from - grace
 	if q.entry != nil && !w.plan.faultFree && w.plan.cluster.later > 0 { // a node hears of it when it has recovered from its own faults
 		for _, f := range w.causes.all {
-			if (f.at == q.entry || f.peer == q.entry) && f.kind == absent && f.overlaps(learned, q.to) && f.to != forever {
+			if (f.at == q.entry || f.peer == q.entry) && f.kind == absent && f.overlaps(learned, q.to) && f.to != engine.Forever {
 				learned = min(learned, f.from-grace)
 			}
 		}
@@ -132,8 +144,8 @@ func (w *World) shardsOf(op *operation, q inquiry) (shards []int) {
 	}
 }
 
-func (w *World) allShards(at time.Duration) (shards []int) {
-	for shard, added := range w.splits.added {
+func (a *availability) allShards(at time.Duration) (shards []int) {
+	for shard, added := range a.world.splits.added {
 		if added <= at {
 			shards = append(shards, shard)
 		}
@@ -146,9 +158,9 @@ func namesOtherQueues(req wire.Request) bool {
 	case *wire.ListDeadLetterSourceQueuesRequest, *wire.StartMessageMoveTaskRequest:
 		return true
 	case *wire.CreateQueueRequest:
-		return redriveTarget(r.Attributes) != ""
+		return inspect.RedriveTarget(r.Attributes) != ""
 	case *wire.SetQueueAttributesRequest:
-		return redriveTarget(r.Attributes) != ""
+		return inspect.RedriveTarget(r.Attributes) != ""
 	}
 	return false
 }
@@ -162,7 +174,8 @@ func longestWait(req wire.Request) time.Duration {
 }
 
 // isOverloaded reports whether a request was rejected for lack of memory while clients had sent its shard more than the plan allows.
-func (w *World) isOverloaded(op *operation) bool {
+func (a *availability) isOverloaded(op *operation) bool {
+	w := a.world
 	if op.unavailable == nil || !strings.Contains(op.unavailable.Text, "too many requests") {
 		return false
 	}
@@ -171,21 +184,27 @@ func (w *World) isOverloaded(op *operation) bool {
 	if c.shards > 1 { // a transfer or a part of a split may be pending, too
 		bytes = max(c.maxEntry, c.chunk)
 	}
-	bytes += w.fanOut.pendingBytes(time.Duration(op.Call))
-	bytes += w.importedBytes(time.Duration(op.Call))
+	bytes += w.seen.FanOut.PendingBytes(time.Duration(op.Call))
+	bytes += w.imports.pendingBytes(time.Duration(op.Call))
 	for _, other := range slices.Backward(w.clients.history) {
 		if other.Call < op.Call-int64(time.Minute) {
 			break
 		}
-		if !other.settled && !other.neverArrived || other.settledAt >= time.Duration(op.Call) || other.Unknown && other.Call > op.Call-int64(c.callTimeout) {
-			bytes += len(text(other.Request)) + 100
+		if !other.settled && !other.neverArrived || other.settledAt >= time.Duration(op.Call) ||
+			other.Unknown && other.Call > op.Call-int64(c.callTimeout) {
+			bytes += len(inspect.JSON(other.Request)) + 100
 		}
 	}
 	return bytes > c.maxPending
 }
 
 // isDisturbed implements model.History.Disturbed, which times long polls. Besides faults, a change of leader or a cutover may delay one.
-func (w *World) isDisturbed(byID map[int]*operation) func(o *model.Operation, from, to int64) bool {
+func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bool {
+	w := a.world
+	byID := map[int]*operation{}
+	for _, op := range w.clients.history {
+		byID[op.ID] = op
+	}
 	return func(o *model.Operation, from, to int64) bool {
 		op := byID[o.ID]
 		if op == nil {
@@ -193,123 +212,93 @@ func (w *World) isDisturbed(byID map[int]*operation) func(o *model.Operation, fr
 		}
 		q := op.inquiry(time.Duration(from), time.Duration(to))
 		q.delay, q.balanced = true, false
-		if op.movedDeadLetters && to >= op.Return || op.ended && op.node != nil && op.endedByShutdown {
+		if w.seen.Moves.Held(&op.Operation) && to >= op.Return || op.ended && op.node != nil && op.endedByShutdown {
 			return true
 		}
-		for _, shard := range w.shardsOf(op, q) {
+		for _, shard := range a.shardsOf(op, q) {
 			changes := func(l leadership) bool { return q.from-w.plan.handover() <= l.from && l.from <= q.to+w.plan.handover() }
 			replays := func(c cause) bool { return c.at == op.node && c.shard == shard && c.overlaps(q.from, q.to) }
 			if slices.ContainsFunc(w.causes.shards[shard].leaders, changes) || slices.ContainsFunc(w.causes.replays, replays) {
 				return true
 			}
 		}
-		return w.causeOf(op, q) != ""
+		return a.causeOf(op, q) != ""
 	}
 }
 
 // handover is how long a leadership transfer may delay a request: up to a tick until it is tried again.
 func (p *Plan) handover() time.Duration { return 2*p.cluster.tick + p.promptness() }
 
-// checkCommand checks an admin command that needs all groups, and that is possible from an instant on.
-func (w *World) checkCommand(at *process, name string, since time.Duration, err error, possible time.Duration) {
-	if err == nil || since < possible+settling || since < at.startedAt+settling {
+// commandOutcome is the result of an admin command that needs all groups.
+type commandOutcome struct {
+	name     string
+	at       *process
+	since    time.Duration // when it began
+	possible time.Duration // the cluster could not execute it before then
+	err      error
+}
+
+// checkCommand checks that a failed admin command had a cause.
+func (a *availability) checkCommand(c commandOutcome) {
+	w := a.world
+	if c.err == nil || c.since < max(c.possible, c.at.startedAt)+settling {
 		return
 	}
-	if w.causes.update(); w.causes.hindersCommands(since) {
+	if w.causes.update(); w.causes.hindersCommands(c.since) {
 		return
 	}
 	for _, shard := range w.groups() {
-		if w.causes.find(shard, inquiry{from: since, to: w.Now(), entry: at, delay: true}) != "" {
+		if w.causes.find(shard, inquiry{from: c.since, to: w.Now(), entry: c.at, delay: true}) != "" {
 			return
 		}
 	}
-	w.unavailable("", nil, "%s failed at node %d, although all shards had a healthy quorum and no fault: %v", name, at.id, err)
+	w.findings.Unavailable("", "%s failed at node %d, although all shards had a healthy quorum and no fault: %v", c.name, c.at.id, c.err)
 }
-
-// cutovers are the periods in which queues were frozen by a split.
-type cutovers struct {
-	world   *World
-	copying []string  // by shard: the queue that is leaving
-	done    []uint64  // by shard: the number of the latest cutover
-	copies  []cutover // from the start of each copy to its cutover
-	frozen  []cutover
-}
-
-type cutover struct {
-	queue    string
-	shard    node.ShardID
-	from, to time.Duration
-	parts    int // that were copied while it was frozen
-}
-
-// note is called when the first replica applies a command.
-func (c *cutovers) note(shard node.ShardID, cmd wire.Request, result queue.Result) {
-	last := func(shard node.ShardID) *cutover {
-		for i := range slices.Backward(c.frozen) {
-			if f := &c.frozen[i]; f.shard == shard && f.to == forever {
-				return f
-			}
-		}
-		return &cutover{}
-	}
-	switch cmd := cmd.(type) {
-	case *queue.CopyCommand:
-		if c.copying[shard] == "" {
-			c.copying[shard] = cmd.QueueName
-			c.world.faults.seeCopy(shard, cmd.QueueName)
-			c.copies = append(c.copies, cutover{queue: cmd.QueueName, shard: shard, from: c.world.Now(), to: forever})
-		}
-	case *queue.FreezeCommand:
-		if result.Err == nil {
-			c.frozen = append(c.frozen, cutover{queue: c.copying[shard], shard: shard, from: c.world.Now(), to: forever})
-			c.world.splits.seeFreeze(shard)
-		}
-	case *queue.IngestCommand:
-		last(node.ShardID(c.world.plan.sharding().Parent(uint32(shard)))).parts++
-	case *queue.CutoverCommand:
-		if cmd.Number > c.done[shard] {
-			last(shard).to, c.copying[shard], c.done[shard] = c.world.Now(), "", cmd.Number
-			c.world.splits.noteCutover()
-			for i := range c.copies {
-				if copied := &c.copies[i]; copied.shard == shard {
-					copied.to = min(copied.to, c.world.Now())
-				}
-			}
-		} else if c.copying[shard] != "" {
-			c.world.probe(staleCutover)
-		}
-	}
-}
-
-// causeOf returns a cutover that explains a delay. Only one for which writes had outpaced the copy explains a failure. A long copy
-// explains both for a send.
-func (c *cutovers) causeOf(queue string, q inquiry) string {
-	for _, f := range c.frozen {
-		if (f.queue == queue || queue == "") && f.from <= q.to && q.from <= f.to && (q.delay || f.parts > manyParts) {
-			return "the cutover of " + f.queue
-		}
-	}
-	for _, f := range c.copies {
-		if q.throttled && f.queue == queue && f.from+c.world.plan.cluster.callTimeout <= q.to && q.from <= f.to {
-			return "the long copy of " + f.queue
-		}
-	}
-	return ""
-}
-
-// manyParts is how many parts a cutover copies at most, unless the copy was outpaced.
-const manyParts = 3
 
 // checkElections checks that a fault-free run has few elections besides those that the operator causes, if its clocks are good enough.
-func (w *World) checkElections() *model.Violation {
+func (a *availability) checkElections() *model.Violation {
+	w := a.world
 	const first, perChange = 3, 8 // leaders of each shard: the first, the preferred one and one for luck; and while a node comes or goes
 	keepsLeaders := func(e FaultEvent) bool { return e.Kind == faultBackup || e.Kind == faultImport }
 	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
 	upgrades := 2 * len(w.plan.cluster.old) // the run ends with a graceful restart of each old node, which gives up and regains its shards
-	n, shards := len(w.observer.elections), len(w.plan.groups())
+	n, shards := w.seen.Leaders.Elections, len(w.plan.groups())
 	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind == slow })
 	if !w.plan.faultFree || skewed || n <= (first+perChange*changes+upgrades)*shards {
 		return nil
 	}
-	return model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%d leaders were elected in %d shards during a fault-free run", n, shards)
+	return model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%d leaders were elected in %d shards during a fault-free run",
+		n, shards)
+}
+
+// isAtLimit reports whether a send was rejected for a size limit that its queue had reached.
+func (a *availability) isAtLimit(op *operation) bool {
+	return op.unavailable != nil && strings.Contains(op.unavailable.Text, "reached its limit") &&
+		a.world.seen.Sizes.WasAtLimit(op.Request.Resource().Key(), time.Duration(op.Call))
+}
+
+// fullOutboxText is part of the error for a Publish that too many pending deliveries reject.
+const fullOutboxText = "deliveries are waiting for shard"
+
+// isTopicLimit reports whether a request for a topic failed for a reason that the manual gives, and that applied.
+func (a *availability) isTopicLimit(op *operation) bool {
+	w := a.world
+	if op.Request.Resource().Kind != wire.TopicKind {
+		return false
+	}
+	sent := time.Duration(op.Call)
+	since, shards := sent-w.plan.failover(), a.shardsOf(op, op.inquiry(sent, w.Now()))
+	if slices.ContainsFunc(shards, func(shard int) bool { return w.seen.Formats.UpgradedAt[shard] > since }) {
+		return true
+	}
+	switch {
+	case op.unavailable == nil:
+	case strings.Contains(op.unavailable.Text, fullOutboxText):
+		w.probe(probeFullOutbox)
+		return w.seen.FanOut.WasFull(node.ShardID(shards[0]), since)
+	case strings.Contains(op.unavailable.Text, "filter policies keep changing"):
+		const minChanges = 4
+		return w.seen.FanOut.Changes(sent) >= minChanges
+	}
+	return false
 }

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/check"
 )
 
 // This file searches the fault record for what could have failed or delayed a request. The rules are those of G10 in docs/guarantees.md.
@@ -115,14 +116,6 @@ func (s *search) relevant(all []*cause) (faults []*cause) {
 	return faults
 }
 
-// machineOf is byNode for a bootstrap member that may not have started yet.
-func (w *World) machineOf(id node.NodeID) *process {
-	if !w.plan.joins(id) {
-		return w.processes[id-1]
-	}
-	return w.byNode(id)
-}
-
 // recentFault finds a fault that began or ended within the failover time. In a fault-free run only the cluster's start counts: nodes
 // that join, leave or restart there do so gracefully.
 func (s *search) recentFault() string {
@@ -188,7 +181,7 @@ func (s *search) hasQuorum(voters []node.NodeID, leader *process) bool {
 			healthy = append(healthy, p)
 		}
 	}
-	majority := len(voters)/2 + 1
+	majority := check.Quorum(len(voters))
 	if leader != nil {
 		return len(slices.DeleteFunc(healthy, func(p *process) bool { return s.isImpaired(leader, p) })) >= majority
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -22,7 +23,7 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 		}
 		w.causes.add(c)
 	}
-	lasting := func(kind causeKind, machines ...int) { fault(kind, old, forever, machines...) }
+	lasting := func(kind causeKind, machines ...int) { fault(kind, old, engine.Forever, machines...) }
 	frames := func(n int, from node.NodeID, request bool) {
 		for range n {
 			w.causes.shards[0].lost = append(w.causes.shards[0].lost, lostFrame{from, 1, sent, sent, request})
@@ -35,10 +36,10 @@ func TestWhatExcusesAFailedRequest(t *testing.T) {
 	}{
 		{"no fault", func() {}, false},
 		{"an election without a fault", func() { w.causes.shards[0].campaigns = []time.Duration{recent} }, false},
-		{"a recent crash of the leader", func() { fault(absent, recent, forever, 1) }, true},
+		{"a recent crash of the leader", func() { fault(absent, recent, engine.Forever, 1) }, true},
 		{"a crash that ended long ago", func() { fault(absent, old, 2*old, 1) }, false},
-		{"a crash after the response", func() { fault(absent, sent+2*time.Second, forever, 1) }, false},
-		{"a recent crash in another shard", func() { fault(absent, recent, forever, 4) }, false},
+		{"a crash after the response", func() { fault(absent, sent+2*time.Second, engine.Forever, 1) }, false},
+		{"a recent crash in another shard", func() { fault(absent, recent, engine.Forever, 4) }, false},
 		{"a lost quorum in another shard", func() { lasting(absent, 4); lasting(absent, 5) }, false},
 		{"an old fault of a follower", func() { lasting(absent, 3) }, false},
 		{"a lost quorum", func() { lasting(absent, 1); lasting(absent, 3) }, true},
@@ -79,7 +80,7 @@ func TestARequestThatFailsWithoutAFaultViolatesLiveness(t *testing.T) {
 	collect(s.World) // no frame arrives, and the fault record does not know it
 	op := s.ask(&wire.PurgeQueueRequest{QueueRef: refTo("q")})
 	s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
-	if v := s.outage; v == nil || v.Queue != "q" || !strings.Contains(v.Text.String(), "PurgeQueue") {
+	if v := s.findings.Outage; v == nil || v.Queue != "q" || !strings.Contains(v.Text.String(), "PurgeQueue") {
 		t.Errorf("the violation is %v, want one that names the request and its queue", v)
 	}
 }

@@ -2,21 +2,21 @@ package sim
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/membership"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 // The fault record is what the simulator knows to have gone wrong: which machine or link, and when. The availability oracle
 // (check_availability.go) looks there for the cause of every failed or late request. Nothing that the product does by itself, such as an
 // election or a split, is recorded as a cause.
-
-// forever is the end of a fault that lasts.
-const forever = time.Duration(math.MaxInt64 / 2)
 
 // cause is a fault of a machine, or of the link between two.
 type cause struct {
@@ -92,8 +92,23 @@ type causes struct {
 }
 
 func newCauses(w *World) *causes {
-	c := &w.plan.cluster
-	return &causes{world: w, shards: make([]shardRecord, groupIDs), latest: make([]time.Duration, c.nodes+c.spares)}
+	c := &causes{world: w, shards: make([]shardRecord, groupIDs), latest: make([]time.Duration, w.plan.cluster.nodes+w.plan.cluster.spares)}
+	w.on.injected.Subscribe(func(FaultEvent) { c.update() })
+	w.on.Opened.Subscribe(func(node.NodeID) { c.update() })
+	w.on.Crashed.Subscribe(func(machine node.NodeID) {
+		c.update()
+		for _, shard := range w.plan.groups() {
+			c.noteLeader(w.machine(machine), shard, false)
+		}
+	})
+	w.on.LeaderChanged.Subscribe(func(e event.Progress) { c.noteLeader(w.machine(e.Machine), int(e.Shard), e.Status.Leading) })
+	w.on.MembersChanged.Subscribe(func(e event.Members) {
+		if !slices.Equal(e.Before.Voters, e.After.Voters) {
+			c.noteVoters(e.Shard, e.After.Voters)
+		}
+	})
+	w.on.RaftSent.Subscribe(c.noteCampaign)
+	return c
 }
 
 // sampleEvery is how often the record looks for faults that have ended, clocks that have drifted apart, and replicas that lag.
@@ -102,7 +117,7 @@ const sampleEvery = 100 * time.Millisecond
 func (c *causes) start() {
 	c.update()
 	for _, shard := range c.world.plan.groups() {
-		c.shards[shard].committed = uint64(max(1, len(c.world.observer.entries[shard])) - 1)
+		c.shards[shard].committed = uint64(max(1, len(c.world.seen.Log.Terms[shard])) - 1)
 	}
 	c.world.After(sampleEvery, c.start)
 }
@@ -136,7 +151,7 @@ func (c *causes) update() {
 		return i < 0
 	})
 	for _, now := range c.seen {
-		now.from, now.to = w.Now(), forever
+		now.from, now.to = w.Now(), engine.Forever
 		c.lasting = append(c.lasting, c.add(now))
 	}
 }
@@ -176,8 +191,8 @@ func (c *causes) seeMachine(p *process) {
 	see(p.disk.Space() == node.SpaceFull, fullDiskCause, lowSpace)
 	for shard, m := range p.replicas {
 		record := &c.shards[shard]
-		if m.last < record.committed && w.Now() < max(c.latest[p.id-1], record.lastNoise)+catchingUp && !w.plan.faultFree &&
-			w.observer.members[shard].IsVoter(p.marker.Node) {
+		if m.status.Last < record.committed && w.Now() < max(c.latest[p.id-1], record.lastNoise)+catchingUp && !w.plan.faultFree &&
+			w.seen.Members.Of[shard].IsVoter(p.marker.Node) {
 			c.seen = append(c.seen, cause{what: "the catching up", kind: lagging, at: p, shard: shard})
 		}
 	}
@@ -197,12 +212,12 @@ func (c *causes) seeLink(p, q *process) {
 	see(back.Blocked, "a partition, the other way,", absent)
 	see(max(there.CloggedUntil, back.CloggedUntil) > w.Now(), "a clog", absent)
 	see(max(there.SlowUntil, back.SlowUntil) > w.Now(), "a slow link", slow)
-	see(w.clocksAreApart(p, q), "clock skew", slow)
+	see(c.clocksAreApart(p, q), "clock skew", slow)
 }
 
 // clocksAreApart allows for the error with which a node measures a peer's clock: half a round trip.
-func (w *World) clocksAreApart(p, q *process) bool {
-	return abs(time.Duration(p.hardware.wall()-q.hardware.wall())*time.Millisecond) > w.plan.clock.maxSkew*4/5
+func (c *causes) clocksAreApart(p, q *process) bool {
+	return abs(time.Duration(p.hardware.wall()-q.hardware.wall())*time.Millisecond) > c.world.plan.clock.maxSkew*4/5
 }
 
 // note records a fault of a link, or of a machine if q is nil, that takes no time.
@@ -239,19 +254,19 @@ func (c *causes) votersSince(shard node.ShardID) time.Duration {
 func (c *causes) noteLeader(p *process, shard int, leads bool) {
 	s := &c.shards[shard]
 	for i := range s.leaders {
-		if l := &s.leaders[i]; l.at == p && l.to == forever {
+		if l := &s.leaders[i]; l.at == p && l.to == engine.Forever {
 			l.to = c.world.Now()
 		}
 	}
 	if leads {
-		s.leaders = append(s.leaders, leadership{p, c.world.Now(), forever})
+		s.leaders = append(s.leaders, leadership{p, c.world.Now(), engine.Forever})
 	}
 }
 
-// noteCampaign records a request for votes.
-func (c *causes) noteCampaign(shard node.ShardID, term uint64) {
-	if s := &c.shards[shard]; term > s.term {
-		s.term, s.campaigns = term, append(s.campaigns, c.world.Now())
+// noteCampaign records the first request for votes in each term.
+func (c *causes) noteCampaign(m event.RaftMessage) {
+	if s := &c.shards[m.Shard]; m.Kind == raftpb.MsgVote && m.Term > s.term {
+		s.term, s.campaigns = m.Term, append(s.campaigns, c.world.Now())
 	}
 }
 

@@ -39,9 +39,9 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 	} {
 		plan := quietPlan(1, 1)
 		plan.cluster.limits.DueBatch = due
-		w, p := bootless(plan)
-		o := &replicaObserver{world: w, process: p}
-		s := o.meter(0)
+		_, p := bootless(plan)
+		o := replicaObserver{p}
+		s := p.stateStore(0)
 		write := func(generation uint64, n int) {
 			var b disk.Batch
 			for i := range n {
@@ -54,7 +54,7 @@ func TestWorkOfAnEntryIsBounded(t *testing.T) {
 			for i := range c.reads {
 				_, _ = s.Get(append(shardstore.GenerationPrefix(0, 0), key(i)...))
 			}
-			o.Applied(place(5, 0, 1), c.format, c.command, queue.Result{Response: wire.Empty{}})
+			o.Applied(node.Position{Index: 5, Time: Epoch}, c.format, c.command, queue.Result{Response: wire.Empty{}})
 			write(1, 500) // a chunk of a snapshot is not the work of an entry
 			write(0, c.writes)
 		})

@@ -9,26 +9,38 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// readFigures lets an operator look at all nodes now and then: at the figures of queues, their sums, and the move tasks. The
-// specification says at the end what they must have been.
-func (w *World) readFigures() {
+// readings samples what an operator sees at all nodes: the statistics of queues, their sums, and the move tasks. The specification
+// checks the samples at the end of the run.
+type readings struct {
+	world *World
+	all   []model.Reading
+}
+
+func startReadings(w *World) {
+	s := &readings{world: w}
+	w.on.reporting.Subscribe(func(r *Report) { r.History.Readings = s.all })
+	s.schedule()
+}
+
+func (s *readings) schedule() {
+	w := s.world
 	w.After(w.random.readings.Spread(time.Second), func() {
-		w.readAll()
+		s.readAll()
 		if !w.clients.stopped {
-			w.readFigures()
+			s.schedule()
 		}
 	})
 }
 
-func (w *World) readAll() {
-	for _, p := range w.sound() {
+func (s *readings) readAll() {
+	for _, p := range s.world.sound() {
 		for shard := range p.members {
-			w.readFiguresAt(p, shard)
+			s.read(p, shard)
 		}
 	}
 }
 
-func (w *World) readFiguresAt(p *process, shard int) {
+func (s *readings) read(p *process, shard int) {
 	replica := p.members[shard].replica
 	status := replica.Status()
 	if status.Failed != nil {
@@ -48,7 +60,9 @@ func (w *World) readFiguresAt(p *process, shard int) {
 	if len(r.Queues) != queues {
 		engine.Violate(model.Linearizable, "", "node %d has %d queues in shard %d but lists %d", p.id, queues, shard, len(r.Queues))
 	}
-	w.readings = append(w.readings, r)
+	if !s.world.seen.Log.WasRecovered() {
+		s.all = append(s.all, r)
+	}
 }
 
 func figures(s *queue.Status) model.Status {

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/check"
 	"sqsd/wire"
 )
 
@@ -12,15 +14,22 @@ import (
 // FIFO queues have none, or no message would ever be released there.
 func attemptID(operation int) string { return fmt.Sprintf("operation-%d", operation) }
 
-// checkAbandonedReceives checks receives that were answered ServiceUnavailable and took messages all the same. The node must
-// release these, unless the receive can be repeated. In a fault-free run nothing keeps it from that but its own shutdown, or a
-// snapshot that hides what they were.
-func (w *World) checkAbandonedReceives() *model.Violation {
-	if !w.plan.faultFree || w.probes[faultRestart.probe()]+w.probes[faultRemove.probe()] > 0 || w.probes["outcome of commands hidden in a snapshot"] > 0 {
-		return nil
-	}
+// checkReleases checks at the end of a run that nodes have released the messages of abandoned receives, and no others.
+func checkReleases(w *World) {
+	w.on.finished.Subscribe(func(report func(*model.Violation)) {
+		report(wronglyReleased(w.clients.history, w.seen.Log))
+		// Even without faults, a shutdown or a snapshot that hides the messages can prevent a release.
+		if w.plan.faultFree && w.probes[faultRestart.probe()]+w.probes[faultRemove.probe()]+w.probes[node.ProbeOutcomeInSnapshot] == 0 {
+			report(neverReleased(w.clients.history, w.seen.Log))
+		}
+	})
+}
+
+// neverReleased finds a receive that took messages although it failed with ServiceUnavailable. The node must release those messages,
+// unless the client can retry the receive.
+func neverReleased(history []*operation, logs *check.Log) *model.Violation {
 	left, asked := map[string]*operation{}, map[string]int{}
-	for _, op := range w.clients.history {
+	for _, op := range history {
 		r, ok := op.Request.(*wire.ReceiveMessageRequest)
 		if !ok || wire.IsFIFO(r.Name) {
 			continue
@@ -35,7 +44,7 @@ func (w *World) checkAbandonedReceives() *model.Violation {
 			delete(left, id)
 		}
 	}
-	for _, log := range w.observer.shards {
+	for _, log := range &logs.Commands {
 		for i := range log {
 			req, ok := log[i].Request.(*wire.ReceiveMessageRequest)
 			got, executed := log[i].Response.(*wire.ReceiveMessageResponse) // else it failed, or followed its queue to another shard
@@ -54,21 +63,21 @@ func (w *World) checkAbandonedReceives() *model.Violation {
 	return nil
 }
 
-// checkReleasedDeliveries checks that no message is released that its client has got.
-func (w *World) checkReleasedDeliveries() *model.Violation {
+// wronglyReleased finds a message that was released although its client has received it.
+func wronglyReleased(history []*operation, logs *check.Log) *model.Violation {
 	type receipt struct {
 		op      *operation
 		message string
 	}
 	has := map[string]receipt{}
-	for _, op := range w.clients.history {
+	for _, op := range history {
 		if r, ok := op.Response.(*wire.ReceiveMessageResponse); ok {
 			for _, m := range r.Messages {
 				has[m.ReceiptHandle] = receipt{op, m.MessageID}
 			}
 		}
 	}
-	for _, log := range w.observer.shards {
+	for _, log := range &logs.Commands {
 		for _, c := range log {
 			r, ok := c.Request.(*model.Release)
 			if !ok {

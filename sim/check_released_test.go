@@ -16,11 +16,10 @@ func TestAnAbandonedReceiveMustReleaseOnlyWhatItGot(t *testing.T) {
 		"it got a message":                       {&wire.ReceiveMessageResponse{Messages: []wire.Message{{ReceiptHandle: "h"}}}, false},
 	} {
 		w, _ := bootless(quietPlan(1, 1))
-		w.plan.faultFree = true
 		req := &wire.ReceiveMessageRequest{ReceiveRequestAttemptID: attemptID(0)}
 		w.clients.history = []*operation{{Operation: model.Operation{Request: req}, abandoned: true}}
-		w.observer.shards[0] = []model.Commit{{Request: req, Response: c.response}}
-		if got := w.checkAbandonedReceives(); (got == nil) != c.fine {
+		w.seen.Log.Commands[0] = []model.Commit{{Request: req, Response: c.response}}
+		if got := neverReleased(w.clients.history, w.seen.Log); (got == nil) != c.fine {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -35,7 +35,7 @@ func TestARemovalIsCheckedAgainstTheNodesTheLeaderCanHaveHeard(t *testing.T) {
 			leader, others := s.leaderAndOthers()
 			removes := func() *model.Violation {
 				status := leader.members[0].replica.Status()
-				return engine.Catch(func() { s.checkRemoval(leader, &status, others[0].id) })
+				return engine.Catch(func() { checkRemoval(s.World, leader, &status, others[0].id) })
 			}
 			c.goes(s, others[1])
 			if v := removes(); v != nil {

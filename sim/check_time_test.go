@@ -35,7 +35,7 @@ func TestCallsTakeEffectNearTheirTrueTime(t *testing.T) {
 			op.Request, op.Call, op.Return = &wire.DeleteQueueRequest{}, 10*second, 11*second
 			op.At = &model.Position{Time: Epoch + c.at, Read: c.read}
 			w.clients.history = append(w.clients.history, op)
-			v := w.checkEffectTimes()
+			v := wrongEffectTime(w)
 			if v == nil && c.want != "" || v != nil && v.Guarantee != c.want {
 				t.Errorf("got %v, want promise %q broken", v, c.want)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -216,7 +217,7 @@ const balancerStarts = 3 * time.Second
 // calls than others, because what it knows may be old.
 func (c *client) chooseNode() *process {
 	w := c.world
-	if w.onlyCoreHealed && c.random.Chance(80) {
+	if w.faults.onlyCoreHealed && c.random.Chance(80) {
 		return w.processes[oneOf(c.random, w.plan.core...)-1]
 	}
 	if p := w.faults.outdated(); p != nil && c.random.Chance(30) {
@@ -259,7 +260,7 @@ func (c *client) perform(s Step, then func()) *operation {
 		step: s, hops: w.drawHops(s.Number), client: c, then: then,
 	}
 	if s.Node != 0 {
-		op.node = w.processes[s.Node-1]
+		op.node = w.machine(s.Node)
 	}
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		c.attempts[r.Name] = r.ReceiveRequestAttemptID
@@ -269,9 +270,10 @@ func (c *client) perform(s Step, then func()) *operation {
 		w.clients.sends[body] = append(w.clients.sends[body], op)
 	}
 	w.clients.open++
+	w.on.Sent.Publish(&op.Operation)
 	w.Trace.Hash(engine.KindCall, uint64(s.Node), uint64(op.ID))
 	if w.Trace.Writing() {
-		w.Trace.Printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, describeRequest(req))
+		w.Trace.Printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, inspect.Request(req))
 	}
 	w.record(Event{Kind: EventRequest, Node: s.Node, Operation: op.ID, Request: &op.Operation})
 	w.After(cmp.Or(s.Timeout, w.plan.clientTimeout(req)), op.giveUp)
@@ -316,7 +318,7 @@ func (c *client) remember(op *operation) {
 			all.deliveries = appendBounded(all.deliveries, d, 60)
 		}
 	case *wire.SetQueueAttributesRequest:
-		if target := redriveTarget(r.Attributes); target != "" && op.Err == nil {
+		if target := inspect.RedriveTarget(r.Attributes); target != "" && op.Err == nil {
 			all.deadLetterQueues = appendBounded(all.deadLetterQueues, target, 5)
 		}
 	case *wire.StartMessageMoveTaskRequest:
@@ -331,7 +333,7 @@ func (c *client) remember(op *operation) {
 		}
 	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest:
 		// Most clients do not delete twice.
-		if gone := deletedHandles(r); c.random.Chance(80) {
+		if gone := inspect.DeletedHandles(r); c.random.Chance(80) {
 			c.own = slices.DeleteFunc(c.own, func(d knownDelivery) bool { return slices.Contains(gone, d.handle) })
 		}
 	}
@@ -357,4 +359,30 @@ func (c *clients) operations() []model.Operation {
 		}
 	}
 	return ops
+}
+
+// finish waits until every client has an answer or has given up, and no node has an open call.
+func (c *clients) finish() {
+	w := c.world
+	var longest time.Duration
+	for _, op := range c.history {
+		longest = max(longest, w.plan.clientTimeout(op.Request))
+	}
+	done := func() bool {
+		for _, calls := range c.inFlight {
+			if len(calls) > 0 {
+				return false
+			}
+		}
+		return c.open == 0
+	}
+	if !w.Until(w.Now()+longest+recoveryTime, done) {
+		for _, calls := range c.inFlight {
+			for _, op := range calls {
+				engine.Violate(model.Live, op.Request.Resource().Key(), "operation %d on node %d has no response %v after all faults ended: %s",
+					model.OperationID(op.ID), op.node.id, longest+recoveryTime, inspect.Request(op.Request))
+			}
+		}
+	}
+	w.Until(w.Now()+time.Second, nil) // the last answers reach their clients
 }

@@ -1,13 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
-	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -24,19 +23,9 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 		said = wire.Attempt{Call: uint64(s.Of) + 1, Number: uint8(s.Attempt)}
 	}
 	said.Via = uint32(s.Number) + 1
-	switch r := req.(type) {
-	case *wire.SendMessageRequest:
-		send := *r
-		send.Attempt = said
-		return &send
-	case *wire.SendMessageBatchRequest:
-		send := *r
-		send.Attempt = said
-		return &send
-	case *wire.PublishRequest:
-		send := *r
-		send.Attempt = said
-		return &send
+	if send, ok := req.(wire.SendRequest); ok {
+		req = send.MapMessages(func(*wire.NewMessage) {}) // the script keeps the original
+		req.By().Attempt = said
 	}
 	return req
 }
@@ -63,7 +52,7 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 // sendAgain makes the next attempt after a backoff. While its queue is copied the backoff is long, so that the retry follows the split.
 func (c *client) sendAgain(next Step) {
 	longest := oneOf(c.random, time.Millisecond, time.Second)
-	if slices.Contains(c.world.observer.cutovers.copying, next.Request.Resource().Key()) {
+	if slices.Contains(c.world.splits.cutovers.copying, next.Request.Resource().Key()) {
 		longest = retryWindow / 2
 	}
 	c.wait(c.random.Duration(0, longest), func() {
@@ -79,75 +68,17 @@ func (c *client) sendAgain(next Step) {
 // call began with its first attempt. If there is no such command, the message is lost.
 func (op *operation) findFirst(at *model.Position) {
 	w := op.client.world
-	for _, c := range slices.Backward(w.observer.shards[at.Shard]) {
+	for _, c := range slices.Backward(w.seen.Log.Commands[at.Shard]) {
 		if c.Request.By().Attempt.Call != op.Request.By().Attempt.Call || !reflect.DeepEqual(c.Response, op.Response) {
 			continue
 		}
 		*at = c.At
-		if first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of }); first >= 0 && op.step.Attempt > 0 {
+		first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of })
+		if first >= 0 && op.step.Attempt > 0 {
 			op.began = w.clients.history[first].Call
 		}
 		return
 	}
-}
-
-// storedSend is where and when a send of an SDK was first stored.
-type storedSend struct {
-	at      model.Position
-	since   time.Duration
-	attempt wire.Attempt
-	twice   bool // an earlier attempt was stored too, so the shard cannot tell which one a retry repeats
-}
-
-// checkStoredOnce is called when the first replica applies a command. A retry of a send must not be stored again.
-func (o *observer) checkStoredOnce(c *model.Commit) {
-	w := o.world
-	if !isSend(c.Request) || c.Err != nil || wire.IsFIFO(c.Request.Resource().Key()) || !storesAny(c.Response) {
-		return
-	}
-	op := w.clients.senderOf(c.Request)
-	if op == nil {
-		return
-	}
-	o.checkLabelled(c)
-	first, again := o.stored[op.call()]
-	now := storedSend{c.At, w.Now(), c.Request.By().Attempt, again}
-	o.stored[op.call()] = now
-	leader := w.byNode(node.NodeID(c.At.Proposer))
-	forgot := func(p *process) bool {
-		return p.joined && (p.startedAt > first.since || !p.open || p.restored[first.at.Shard] > first.since)
-	}
-	switch {
-	case !again, first.twice, w.clients.repeats(op.call()):
-	case int(now.attempt.Number) < op.step.Attempt: // a later attempt may have overtaken it
-	case w.Now()-first.since > retryWindow-w.tolerance():
-	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot), o.upgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
-	case forgot(leader):
-	default:
-		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(), "operation %d retried a send that was stored at %v, and was stored again at %v",
-			model.OperationID(op.ID), first.at.Location(), c.At.Location())
-	}
-}
-
-// checkLabelled checks that a send is stored with its attempt, without which no retry could be recognized. Only a node that was running
-// before the shard's format upgrade may omit it.
-func (o *observer) checkLabelled(c *model.Commit) {
-	w := o.world
-	mayOmit := func(op *operation) bool {
-		return op.node == nil || op.node.startedAt <= o.upgradedAt[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
-	}
-	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
-		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
-			"operation %d was stored at %v without its attempt, so a retry would be stored again",
-			model.OperationID(sends[0].ID), c.At.Location())
-	}
-}
-
-func storesAny(resp wire.Response) bool {
-	batch, ok := resp.(*wire.SendMessageBatchResponse)
-	_, single := resp.(*wire.SendMessageResponse)
-	_, published := resp.(*wire.PublishResponse)
-	return single || published || ok && len(batch.Successful) > 0
 }
 
 // call identifies the send that an operation is an attempt of.
@@ -182,18 +113,10 @@ func (c *clients) repeats(call int) bool {
 	return slices.ContainsFunc(c.script, func(s Step) bool { return s.Attempt == 1 && s.Of == call })
 }
 
-func firstBody(req wire.Request) string {
-	switch r := req.(type) {
-	case *wire.SendMessageRequest:
-		return r.MessageBody
-	case *wire.PublishRequest:
-		return r.Entries[0].MessageBody
-	case *wire.SendMessageBatchRequest:
-		for i := range r.Entries {
-			if r.Entries[i].Err == nil {
-				return r.Entries[i].MessageBody
-			}
-		}
+// firstBody returns the body of a send's first valid message, or "" for other requests.
+func firstBody(req wire.Request) (body string) {
+	if send, ok := req.(wire.SendRequest); ok {
+		send.MapMessages(func(m *wire.NewMessage) { body = cmp.Or(body, m.MessageBody) })
 	}
-	return ""
+	return body
 }

@@ -46,8 +46,8 @@ func (b *balancer) start() {
 func (b *balancer) isUp(p *process) bool { return b.servers[p.id-1].up && !b.servers[p.id-1].draining }
 
 // allReady reports whether all nodes are ready, as far as the load balancer knows.
-func (w *World) allReady() bool {
-	return !slices.ContainsFunc(w.cluster(), func(p *process) bool { return !p.wasReady || p.stopping || !w.balancer.isUp(p) })
+func (b *balancer) allReady() bool {
+	return !slices.ContainsFunc(b.world.cluster(), func(p *process) bool { return !p.wasReady || p.stopping || !b.isUp(p) })
 }
 
 // choose returns the node for a request, or nil if none is ready.
@@ -80,18 +80,18 @@ func (b *balancer) check(p *process) {
 		p.tasks.Go(func() {
 			w.task.checksHealth = true
 			if err := p.daemon.Live(); err != nil && !p.paused && p.resumedAt < began && !p.hasFailedReplica() {
-				w.unavailable("", nil, "node %d is running, but fails its liveness check: %v", p.id, err)
+				w.findings.Unavailable("", "node %d is running, but fails its liveness check: %v", p.id, err)
 			}
 			err := p.daemon.Ready("balancer")
 			if err == nil && !p.wasReady {
 				p.wasReady = true
-				w.checkFirstReady(p)
+				w.on.Ready.Publish(p.id)
 			}
 			end(err)
 		})
 		w.After(checkTimeout, func() {
 			if !ended && p.alive && p.boot == boot && p.silentSince < began && !p.paused && p.resumedAt < began {
-				w.unavailable("", nil, "node %d is running, but does not respond to health checks", p.id)
+				w.findings.Unavailable("", "node %d is running, but does not respond to health checks", p.id)
 			}
 			end(context.DeadlineExceeded)
 		})
@@ -134,7 +134,7 @@ func (b *balancer) note(p *process, err error) time.Duration {
 		w.record(e)
 	}
 	if before.up && !s.up {
-		w.probe(markedDown)
+		w.probe(probeMarkedDown)
 		w.After(0, func() { w.clients.disconnect(p) })
 	}
 	if s.up && s.failures > 0 {
@@ -143,35 +143,12 @@ func (b *balancer) note(p *process, err error) time.Duration {
 	return checkEvery
 }
 
-// checkFirstReady checks that a rolling restart could continue: the node follows the leader of each of its shards that has had one.
-func (w *World) checkFirstReady(p *process) {
-	for shard := range p.replicas {
-		s, leaders := p.status(shard), w.causes.shards[shard].leaders
-		if s.Leader != 0 || s.Removed || !s.Members.Has(s.Member) || len(leaders) == 0 || !w.observer.members[shard].IsVoter(p.marker.Node) {
-			continue
-		}
-		if l := leaders[len(leaders)-1]; l.to == forever && l.from < p.startedAt && w.causes.latest[l.at.id-1] < p.startedAt-beatTimeout &&
-			w.Now() < p.startedAt+beatTimeout {
-			w.unavailable("", nil, "node %d became ready before its replica of %v had found the leader", p.id, model.Shard(shard))
-		}
-	}
-}
-
-// checkPollsEnded checks that a node that shuts down in a fault-free run no longer holds long polls.
-func (w *World) checkPollsEnded(p *process) {
-	for _, op := range w.clients.inFlight[p.id-1] {
-		if w.plan.faultFree && longestWait(op.Request) > 0 && time.Duration(op.Call) < w.Now()-w.plan.failover()/2 {
-			w.unavailable(op.Request.Resource().Key(), nil, "node %d is shutting down, but has not ended the long poll of operation %d", p.id,
-				model.OperationID(op.ID))
-		}
-	}
-}
-
-// checkReady waits until all nodes are ready.
-func (w *World) checkReady() {
-	for end := w.Now() + recoveryTime; !w.allReady(); w.Until(w.Now()+100*time.Millisecond, nil) {
+// awaitReady waits until all nodes are ready.
+func (b *balancer) awaitReady() {
+	w := b.world
+	for end := w.Now() + recoveryTime; !b.allReady(); w.Until(w.Now()+100*time.Millisecond, nil) {
 		if w.Now() > end {
-			p := w.cluster()[slices.IndexFunc(w.cluster(), func(p *process) bool { return !p.wasReady || !w.balancer.isUp(p) })]
+			p := w.cluster()[slices.IndexFunc(w.cluster(), func(p *process) bool { return !p.wasReady || !b.isUp(p) })]
 			engine.Violate(model.Live, "", "node %d is not ready %v after all faults ended", p.id, recoveryTime)
 		}
 	}

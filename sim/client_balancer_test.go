@@ -26,7 +26,7 @@ func TestTheLoadBalancerFollowsHealthChecks(t *testing.T) {
 		for _, err := range c.checks {
 			w.balancer.note(p, err)
 		}
-		if up, n := w.balancer.isUp(p), w.probes[markedDown]; up != c.up || n != c.disconnected {
+		if up, n := w.balancer.isUp(p), w.probes[probeMarkedDown]; up != c.up || n != c.disconnected {
 			t.Errorf("%s: up %t and disconnected %d times, want %t and %d", c.name, up, n, c.up, c.disconnected)
 		}
 	}
@@ -34,7 +34,7 @@ func TestTheLoadBalancerFollowsHealthChecks(t *testing.T) {
 
 func TestTheLoadBalancerAvoidsAnIsolatedNode(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
-	s.checkReady()
+	s.balancer.awaitReady()
 	s.isolate(true)
 	s.Until(s.Now()+partitionNoticed+balancerNotices, nil)
 	served := make([]int, 3)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -142,7 +143,7 @@ func (c *client) afterPeek(op *operation) wire.Request {
 // afterPolicy deletes a dead-letter queue before an idle period. Messages that move there afterwards are refused and come back,
 // perhaps past their retention.
 func (c *client) afterPolicy(r *wire.SetQueueAttributesRequest) wire.Request {
-	name := redriveTarget(r.Attributes)
+	name := inspect.RedriveTarget(r.Attributes)
 	if name == "" || !c.world.deletesTargets(beforeIdle/4) || !c.random.Chance(50) {
 		return nil
 	}

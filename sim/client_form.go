@@ -41,16 +41,3 @@ func otherForm(req wire.Request) wire.Request {
 	}
 	return req
 }
-
-// deletedHandles are the handles that a request deletes by.
-func deletedHandles(req wire.Request) (handles []string) {
-	switch r := req.(type) {
-	case *wire.DeleteMessageRequest:
-		return []string{r.ReceiptHandle}
-	case *wire.DeleteMessageBatchRequest:
-		for i := range r.Entries {
-			handles = append(handles, r.Entries[i].ReceiptHandle)
-		}
-	}
-	return handles
-}

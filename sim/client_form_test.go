@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -18,7 +19,7 @@ func TestARequestForOneMessageHasTwoForms(t *testing.T) {
 			t.Errorf("%s has no other form", req.Action())
 		}
 		if again := otherForm(batch); !reflect.DeepEqual(again, req) {
-			t.Errorf("the other form of %s is %s", describeRequest(batch), describeRequest(again))
+			t.Errorf("the other form of %s is %s", inspect.Request(batch), inspect.Request(again))
 		}
 	}
 }

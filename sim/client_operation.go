@@ -6,36 +6,38 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
 // operation is a call on its way between client and node, which share no memory.
 type operation struct {
 	model.Operation
-	step     Step
-	hops     hops
-	client   *client
-	node     *process // nil until the load balancer has chosen one
-	validKey uint64   // when it reached the node
-	hangUp   func()   // tells the node that the client has gone; nil until the node has it
-	result   node.Result
-	submits  int   // by the node, which may retry it
-	began    int64 // when the first attempt of a recognized send did; 0 for other operations
-	then     func()
+	step    Step
+	hops    hops
+	client  *client
+	node    *process // nil until the load balancer has chosen one
+	hangUp  func()   // tells the node that the client has gone; nil until the node has it
+	result  node.Result
+	submits int   // by the node, which may retry it
+	began   int64 // when the first attempt of a recognized send did; 0 for other operations
+	then    func()
 
-	neverArrived     bool          // the node was down
-	lost             bool          // the request or the response was lost between client and node
-	barred           bool          // it was rejected for its key or for lack of space, so that it had no effect
-	ended            bool          // the client has a response or has given up
-	settled          bool          // the node has responded, or has crashed
-	settledAt        time.Duration // when that was
-	unavailable      *wire.Error   // the ServiceUnavailable that has reached the client; the call may still take effect
-	abandoned        bool          // its replica has given it up, and has to release what it receives
-	endedByShutdown  bool          // the node was stopping, and returned no messages
-	movedDeadLetters bool          // it has moved dead letters to another shard, and waited until they had arrived
+	neverArrived    bool          // the node was down
+	lost            bool          // the request or the response was lost between client and node
+	barred          bool          // it was rejected for its key or for lack of space, so that it had no effect
+	ended           bool          // the client has a response or has given up
+	settled         bool          // the node has responded, or has crashed
+	settledAt       time.Duration // when that was
+	unavailable     *wire.Error   // the ServiceUnavailable that has reached the client; the call may still take effect
+	abandoned       bool          // its replica has given it up, and has to release what it receives
+	endedByShutdown bool          // the node was stopping, and returned no messages
 }
 
 // hops are the times that request, answer and hang-up travel.
@@ -59,6 +61,10 @@ func (op *operation) loses(way Loss) bool {
 	return loses
 }
 
+func (op *operation) atNode() event.Request {
+	return event.Request{Op: &op.Operation, Machine: op.node.id}
+}
+
 // arrive hands the call to the node.
 func (op *operation) arrive() {
 	w := op.client.world
@@ -72,9 +78,9 @@ func (op *operation) arrive() {
 		w.After(op.hops.answer, op.end)
 		return
 	}
-	w.faults.seeCall(op)
+	w.on.Arrived.Publish(op.atNode())
 	ctx, cancel := p.tasks.WithCancel(context.Background())
-	op.validKey, op.hangUp = w.keys.valid, func() { cancel(nil) }
+	op.hangUp = func() { cancel(nil) }
 	w.clients.inFlight[p.id-1] = append(w.clients.inFlight[p.id-1], op)
 	p.event(ofNode, func() {
 		p.tasks.begin(func() {
@@ -97,10 +103,10 @@ type backend struct{ *process }
 func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	w, op := b.world, b.world.task.op
 	if _, isStale := op.result.Response.(*wire.FiltersResponse); isStale {
-		w.probe(staleFilters)
+		w.probe(probeStaleFilters)
 	} else if op.submits++; op.submits > 1 {
-		w.probe(serverRetry)
-		op.checkRetry(req)
+		w.probe(probeServerRetry)
+		w.on.retried.Publish(nodeRetry{op, req})
 		first := *op // it may have taken effect, as if its client had given up
 		first.ID, first.ended, first.settled, first.settledAt = op.ID+serverRetries, true, true, w.Now()
 		w.clients.history, op.Request, op.abandoned = append(w.clients.history, &first), req, false
@@ -113,20 +119,6 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		return nil, op.result.Err // package fanout would rewrite the messages of the history
 	}
 	return op.result.Response, op.result.Err
-}
-
-// checkRetry checks that a node retries only for an SDK that has attempts left, and that a long poll does not start its wait again.
-func (op *operation) checkRetry(retry wire.Request) {
-	w, waited := op.client.world, op.client.world.Now()-time.Duration(op.Call)
-	switch {
-	case !op.client.isSDK() || op.step.Attempt >= mostAttempts:
-		engine.Violate(model.AtMostOnce, retry.Resource().Key(), "node %d retried operation %d, although its client would not have", op.node.id,
-			model.OperationID(op.ID))
-	case longestWait(retry) > max(0, longestWait(op.Request)-waited):
-		w.unavailable(retry.Resource().Key(), nil,
-			"node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
-			model.OperationID(op.ID), longestWait(retry), waited, longestWait(op.Request))
-	}
 }
 
 // serverRetries is added to the ID of an operation for the attempt that the node has retried.
@@ -145,19 +137,14 @@ func (op *operation) watchCancel(c *node.Call) {
 func (op *operation) done() {
 	w, result := op.client.world, op.result
 	op.forget()
-	w.checkMovesArrived(op, result)
-	w.fanOut.noteResponse(op, result)
-	w.checkSpace(op, result)
 	_, isReceive := result.Response.(*wire.ReceiveMessageResponse)
 	op.endedByShutdown = isReceive && op.node.stopping && result.At == (node.Position{})
-	if !op.endedByShutdown { // such a response is empty, and no shard has checked its key
-		w.keys.checkResponse(op.node, op.Request, op.validKey, result)
-	}
+	w.on.Responded.Publish(event.Response{Request: op.atNode(), Result: result, ByShutdown: op.endedByShutdown})
 	w.record(Event{Kind: EventResponse, Node: op.node.id, Operation: op.ID, Text: errorCode(result.Err)})
 	w.Trace.Hash(engine.KindResponse, uint64(op.node.id), digestResponse(result.Response, result.Err)^uint64(op.ID))
 	if w.Trace.Writing() {
 		w.Trace.Printf(uint64(op.node.id), "responds to operation %d at %d/%d.%d: %s", op.ID, result.At.Shard,
-			result.At.Index, result.At.Sub, describe(op.Request, result.Response, result.Err))
+			result.At.Index, result.At.Sub, inspect.Call(op.Request, result.Response, result.Err))
 	}
 	if !op.loses(LoseResponse) {
 		w.After(op.hops.answer, func() { op.respond(result) })
@@ -188,14 +175,13 @@ func (op *operation) respond(result node.Result) {
 		op.Return = int64(w.Now())
 		op.Response, op.Err, op.barred = result.Response, result.Err, isBarred(result)
 		if result.At != (node.Position{}) {
-			at := modelPosition(result.At)
-			if at.Read && result.Err == nil && isSend(op.Request) && (op.step.Attempt > 1 || op.submits > 1) { // a first attempt must be stored
+			at := inspect.ModelPosition(result.At)
+			if at.Read && result.Err == nil && wire.IsSend(op.Request) && (op.step.Attempt > 1 || op.submits > 1) { // a first attempt must be stored
 				op.findFirst(&at)
 			}
 			op.At = &at
 		}
 		op.client.remember(op)
-		w.probeResponse(op)
 	}
 	op.end()
 }
@@ -231,8 +217,50 @@ func (op *operation) end() {
 	}
 	w.clients.open--
 	w.record(Event{Kind: EventEnd, Node: machine, Operation: op.ID})
-	w.checkAvailability(op)
+	w.on.ended.Publish(op)
 	if op.then != nil {
 		op.then()
 	}
+}
+
+// digestResponse hashes the content of a response.
+func digestResponse(resp wire.Response, err *wire.Error) uint64 {
+	var d xxhash.Digest
+	d.Reset()
+	if err != nil {
+		d.Write([]byte{byte(err.Code)})
+	}
+	switch r := resp.(type) {
+	case *wire.SendMessageResponse:
+		d.WriteString(r.MessageID)
+	case *wire.SendMessageBatchResponse:
+		for i := range r.Successful {
+			d.WriteString(r.Successful[i].MessageID)
+		}
+	case *wire.PublishResponse:
+		for i := range r.Messages {
+			d.WriteString(r.Messages[i].MessageID)
+		}
+	case *wire.ReceiveMessageResponse:
+		for i := range r.Messages {
+			d.WriteString(r.Messages[i].ReceiptHandle)
+		}
+	case *wire.GetQueueAttributesResponse:
+		for _, p := range r.Attributes {
+			d.WriteString(p.Name)
+			d.WriteString(p.Value)
+		}
+	case *wire.PeekResponse:
+		for i := range r.Messages {
+			d.WriteString(r.Messages[i].Message.MessageID)
+			d.Write([]byte{byte(r.Messages[i].State)})
+		}
+	case *wire.ListQueuesResponse:
+		for _, name := range r.QueueURLs {
+			d.WriteString(name)
+		}
+	case *wire.BatchResponse:
+		d.Write([]byte{byte(len(r.Successful)), byte(len(r.Failed))})
+	}
+	return d.Sum64()
 }

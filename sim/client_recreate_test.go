@@ -3,6 +3,8 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"sqsd/node"
 )
 
 func TestInASwapAQueueIsReplacedUnderReceivesInLine(t *testing.T) {
@@ -14,7 +16,7 @@ func TestInASwapAQueueIsReplacedUnderReceivesInLine(t *testing.T) {
 	if report.Violation != nil {
 		t.Fatal(report.Violation)
 	}
-	if report.Probes["queue replaced under a waiting receive"] == 0 {
+	if report.Probes[string(node.ProbePolledQueueReplaced)] == 0 {
 		t.Error("it never was")
 	}
 }

@@ -89,17 +89,6 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	return pairs.With(wire.AttrRedrivePolicy, policy.String())
 }
 
-// redriveTarget is the queue that the redrive policy among some settings names; empty if there is none.
-func redriveTarget(settings wire.Pairs) string {
-	text, _ := settings.Get(wire.AttrRedrivePolicy)
-	policy, err := wire.ParseRedrivePolicy(text)
-	if err != nil {
-		return ""
-	}
-	_, _, name, _ := wire.ParseARN(policy.TargetARN)
-	return name
-}
-
 // neverCreated is the name of a queue that does not exist, of the same type.
 func (c *client) neverCreated(queue string) string {
 	name := oneOf(c.random, "never-created", "not-yet-created", "nowhere")

@@ -39,6 +39,7 @@
 //	quiet     no requests; in some runs long enough for messages to expire
 //	drain     every queue is emptied, which exposes lost and stuck messages
 //	converge  all replicas must reach the same state
+//	rest      leaders must be balanced, logs truncated, and the cluster idle
 //
 // The chaos phase may contain special periods: an idle period, in which messages expire; a solo period, in which one client has a
 // shard to itself; and a recreate period, in which a queue is repeatedly deleted and created. A fault-free run injects no faults, but
@@ -51,128 +52,26 @@
 // long-running activities has a probe that counts their overlaps. Package mutants tests the simulator from the other side, with
 // deliberate bugs that it must catch.
 //
-// # Files
+// # Structure
 //
-// The prefix of a file name is its component. Each file that injects faults begins with its fault model. In reading order:
+// A [World] holds the components of a run. Nodes, clients and the operator publish typed events; checks and triggered faults subscribe to
+// them and own their state. The packages below internal never see the World:
 //
-//	run.go              the phases of a run
-//	run_groups.go       the raft groups of a run: its shards and the control group
-//	run_record.go       structured events, for package explain
-//	run_responses.go    requests and responses as text and as hashes
-//	run_probes.go       coverage probes
-//	run_probes_rare.go  how often each probe is expected
-//	run_activities.go   which long-running activities are in progress in each shard
-//	run_overlaps.go     pairs of activities: which are impossible, and how often the others are expected
+//   - engine: virtual time, random streams and the trace.
+//   - simdisk, simnet: disks and links, each with its fault model.
+//   - event: the events and their bus.
+//   - check: the invariants that need only events, and the facts that they derive, such as the canonical log.
+//   - inspect: requests and responses as text, and in the terms of package model.
 //
-// Plans:
+// In this package, the prefix of a file name is its component. Start with the file that has no suffix:
 //
-//	plan.go               settings and profiles
-//	plan_draw.go          drawing a plan from a seed
-//	plan_script.go        requests and faults as data
-//	plan_reference.go     references, which stand for receipt handles in a script
-//	plan_text.go          the .plan file format
-//	plan_script_text.go   steps in a .plan file
-//	plan_request_text.go  requests in a .plan file
-//	plan_value.go         values in a .plan file
-//	plan_simpler.go       simpler settings, for package shrink
-//	plan_simpler_step.go  simpler requests, for package shrink
-//
-// Nodes:
-//
-//	node.go          a machine: start, crash and graceful shutdown
-//	node_daemon.go   the settings, data directory and disk that package daemon is given; failure and rejoin
-//	node_disk.go     the stores of a node
-//	node_loops.go    the replicas of a node and their host
-//	node_events.go   the event loop of a replica
-//	node_runtime.go  tasks as coroutines
-//	node_clock.go    the hardware clock: offset, drift and jumps
-//	node_pause.go    pauses
-//	node_address.go  addresses, and how peers learn them
-//
-// Operator:
-//
-//	operator.go         admin commands: join, remove, empty, drain and rolling restart
-//	operator_split.go   adding shards, and the progress of splits
-//	operator_import.go  importing a copy of a backup
-//
-// Network:
-//
-//	net.go            frames and partitions
-//	net_handshake.go  connections between nodes: handshakes and heartbeats
-//	net_stream.go     byte streams for joins, scatter-gather queries and backups
-//	net_refusal.go    refused connections after a process ends
-//
-// Clients:
-//
-//	client.go            the client loop and its state
-//	client_operation.go  a request in flight between client and node
-//	client_balancer.go   the load balancer, and the checks of readiness
-//	client_requests.go   random requests
-//	client_message.go    random messages
-//	client_settings.go   random attributes, tags, permissions and move tasks
-//	client_topics.go     random requests for topics and subscriptions
-//	client_follow_up.go  requests that follow from a response or an idle period
-//	client_attempt.go    SDK retries of sends
-//	client_form.go       single requests as batches of one, and the reverse
-//	client_recreate.go   the recreate period
-//	client_solo.go       the solo period
-//
-// Faults:
-//
-//	fault.go                the injector and the table of fault kinds
-//	fault_draw.go           which kinds a run enables
-//	fault_text.go           faults in a .plan file
-//	fault_process.go        crashes and pauses
-//	fault_settings.go       nodes that restart with another account or region
-//	fault_diverge.go        a replica that differs from the others
-//	fault_network.go        partitions, slow links and malformed frames
-//	fault_redeliver.go      frames redelivered after a crash
-//	fault_disk.go           slow, failing and full disks
-//	fault_data_loss.go      corrupt and lost disks
-//	fault_rollback.go       disks restored from an older copy
-//	fault_clock.go          clock skew and drift
-//	fault_members.go        nodes that are added, removed and replaced
-//	fault_disaster_*.go     the loss of a quorum, and the operator's recovery
-//	fault_upgrade.go        upgrades and downgrades
-//	fault_trigger.go        faults timed to do most harm
-//	fault_member_change.go  faults timed to membership changes
-//	fault_coincide.go       activities that start one another
-//	fault_control_plane.go  late tasks, and streams that stall or break
-//
-// Availability:
-//
-//	check_availability.go  every failed or late request needs a cause
-//	check_causes.go        the fault record
-//	check_cause_search.go  which faults excuse which requests
-//	check_liveness.go      the core and outage phases, in which faults are permanent
-//
-// Invariants checked during a run:
-//
-//	check_log.go           all replicas apply the same commands with the same results
-//	check_commit_index.go  an entry announced as committed is on a quorum
-//	check_hard_state.go    terms and votes survive a crash
-//	check_entry.go         the work per log entry is independent of queue length
-//	check_removal.go       no removal leaves a shard without a quorum
-//	check_placement.go     the node registry, replica counts, zones and balance follow the manual
-//	check_control_plane.go repairs, joins and removals continue after the loss of two nodes
-//	check_recovery.go      a recovery needs a lost quorum, and continues from the most up-to-date log
-//	check_ledger_*.go      a recovery costs only the messages that the guarantees allow
-//	check_size.go          size limits hold, and small queues accept sends on low disks
-//	check_moves.go         a receive returns only after its dead letters have arrived
-//	check_fanout.go        a Publish returns only after its copies have arrived, and is rejected only for a cause
-//	check_backup.go        a backup contains each message in transfer exactly once
-//	check_import.go        an import restores each message exactly once, and reports what it did
-//	check_revoked.go       a revoked access key has no effect
-//	check_repair.go        a single-node server can repair its state
-//	check_replicas.go      memory matches disk, and replicas match each other
-//	check_readings.go      queue statistics, sampled for the specification
-//
-// Checks at the end of a run:
-//
-//	check_drain.go     every message can be received and deleted
-//	check_rest.go      leaders are balanced, logs are truncated, and the cluster becomes idle
-//	check_released.go  messages delivered to abandoned receives become visible again
-//	check_time.go      queue time stays close to true time
-//	check_verdict.go   runs the checkers of package model and picks the violation to report
-//	check_kind.go      classifies failures and panics
+//	run_*.go       the World and its order of phases; probes, activities, the verdict, and the events for package explain
+//	plan_*.go      settings and profiles, scripts, the .plan file format, and simpler plans for package shrink
+//	node_*.go      a machine: what package daemon is given, tasks as coroutines, the clock, and the events of its replicas
+//	net_*.go       frames, handshakes, streams and refused connections
+//	client_*.go    random requests, their path to a node and back, SDK retries and the load balancer
+//	operator_*.go  admin commands: membership, splits, access keys, backups and imports
+//	fault_*.go     the injector and the fault kinds; each file begins with its fault model
+//	check_*.go     the checks that read machines or clients, among them availability with its fault record
+//	phase_*.go     the phases after the chaos, which wait for the cluster to reach a state
 package sim

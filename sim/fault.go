@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/node"
 	"sqsd/sim/internal/engine"
 )
 
@@ -52,6 +53,8 @@ type faultKind struct {
 	check func(e *FaultEvent, p *Plan) error
 	// inject makes it happen, if it can. It calls happens just before.
 	inject func(f *faults, e FaultEvent)
+	// subscribe lets the kind follow the events of every run, for example to end on Healed; it may be nil.
+	subscribe func(f *faults, on *events)
 }
 
 // faultKinds are all kinds. The order counts: traces have their numbers, and weights are drawn in it.
@@ -82,7 +85,7 @@ var faultKinds = []*faultKind{
 func (k *faultKind) number() int { return slices.Index(faultKinds, k) }
 
 // probe is the name of the probe that counts faults of this kind.
-func (k *faultKind) probe() string { return "fault: " + k.name }
+func (k *faultKind) probe() node.Probe { return node.Probe("fault: " + k.name) }
 
 // word is the name of the kind in a script.
 func (k *faultKind) word() string { return strings.ReplaceAll(k.name, " ", "-") }
@@ -115,6 +118,11 @@ type faults struct {
 	rolledBack     *process      // that runs on an older copy of its disk; no other fault happens until that is noticed
 	longestFreeze  time.Duration // the longest time that a clock stood still
 	echoes         *echoes       // nil in runs without
+	divergence     *divergence   // nil until a replica diverges
+	formedAt       time.Duration // when all bootstrap members had met; 0 before that
+	onlyCoreHealed bool
+	healedAt       time.Duration // when faults were last healed; 0 before that
+	stallsEnd      time.Duration // when the last slow sync completes
 }
 
 func newFaults(w *World) *faults {
@@ -126,6 +134,13 @@ func newFaults(w *World) *faults {
 	isEcho := func(e FaultEvent) bool { return e.Kind == faultRedeliver }
 	if f.plan.has(func(k *faultKind) bool { return k == faultRedeliver }) || slices.ContainsFunc(f.events, isEcho) {
 		f.echoes = newEchoes(w)
+	}
+	f.subscribeTriggers(&w.on)
+	f.subscribeMemberChanges(&w.on)
+	for _, k := range faultKinds {
+		if k.subscribe != nil {
+			k.subscribe(f, &w.on)
+		}
 	}
 	return f
 }
@@ -194,8 +209,7 @@ func (f *faults) inject(e FaultEvent) {
 	f.script = append(f.script, e)
 	w.Trace.Hash(engine.KindFault, uint64(e.Node), uint64(e.Kind.number()))
 	e.Kind.inject(f, e)
-	w.causes.update()
-	w.observeActivities()
+	w.on.injected.Publish(e)
 }
 
 // happens notes that a fault really happens.
@@ -217,15 +231,15 @@ func (f *faults) happensOnce(e FaultEvent) func() {
 	}
 }
 
-func (f *faults) victim(e FaultEvent) *process { return f.world.processes[e.Node-1] }
+func (f *faults) victim(e FaultEvent) *process { return f.world.machine(e.Node) }
 
 // heal ends all faults of some nodes and of the links between them. From now on none begins.
 func (f *faults) heal(nodes func(i int) bool) {
 	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "heal")
-	f.stopped, f.wrongClock, f.rolledBack = true, nil, nil
+	f.stopped, f.wrongClock, f.rolledBack, f.healedAt = true, nil, nil, w.Now()
 	f.partitions++
 	w.network.heal(nodes)
-	w.formats.allNewest()
+	f.allNewest()
 	for i, p := range w.processes {
 		p.staysFaulty = !nodes(i)
 		if nodes(i) {
@@ -236,10 +250,10 @@ func (f *faults) heal(nodes func(i int) bool) {
 
 func (f *faults) healNode(p *process, skew time.Duration) {
 	p.healed, p.control = true, controlFaults{}
-	f.correctSettings(p)
+	f.world.on.Healed.Publish(p.id)
 	p.disk.StalledUntil, p.disk.FullUntil, p.disk.LowUntil, p.slowUntil = 0, 0, 0, 0
 	p.reportSpace()
-	f.world.stallsEnd = max(f.world.stallsEnd, p.disk.SyncedAt())
+	f.stallsEnd = max(f.stallsEnd, p.disk.SyncedAt())
 	if p.disk.Failing != nil && p.alive {
 		p.crash("failed disk replaced")
 	}

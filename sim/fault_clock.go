@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/sim/internal/engine"
+	"sqsd/wire"
 )
 
 // Fault model of clocks: wall clocks jump and drift within bounds. A wall clock may stop for a while and then be corrected. One clock at a
@@ -170,7 +171,7 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	if f.hadWrongClock && w.plan.cluster.nodes < outvotesOneClock && slices.ContainsFunc(w.cluster(), isStarting) {
 		return false
 	}
-	if f.wrongClock != nil || w.formedAt == 0 || w.Now() < w.formedAt+remeasured*w.plan.cluster.tick {
+	if f.wrongClock != nil || f.formedAt == 0 || w.Now() < f.formedAt+remeasured*w.plan.cluster.tick {
 		return false
 	}
 	f.wrongClock, f.hadWrongClock = p, true
@@ -224,4 +225,31 @@ func (f *faults) watchLeaders(p *process, led time.Duration) {
 			f.watchLeaders(p, led)
 		}
 	})
+}
+
+// tolerance bounds how far a span of replicated time may differ from the same span of true time.
+func (f *faults) tolerance() time.Duration {
+	w := f.world
+	skew := w.plan.clock.skew + f.longestFreeze
+	if f.hadWrongClock {
+		skew = max(skew, w.plan.clock.maxSkew)
+	}
+	return 2*skew + millionths(w.Now(), 2*int64(w.plan.clock.drift)) + 5*time.Millisecond
+}
+
+// leaderTime bounds the clock of a leader at a true time.
+func (f *faults) leaderTime(at int64) (earliest, latest wire.Time) {
+	now := time.Duration(at)
+	off := f.clockError(now)
+	return Epoch + wire.Time((now-off)/time.Millisecond), Epoch + wire.Time((now+off)/time.Millisecond)
+}
+
+// clockError is how wrong the clock of a leader may be. Nodes measure the clocks of others with an error of half a round trip.
+func (f *faults) clockError(at time.Duration) time.Duration {
+	w := f.world
+	off := w.plan.clock.skew + f.longestFreeze + millionths(at, int64(w.plan.clock.drift)) + 5*time.Millisecond
+	if f.hadWrongClock {
+		off += w.plan.clock.maxSkew * 3 / 2
+	}
+	return off
 }

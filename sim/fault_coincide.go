@@ -50,7 +50,7 @@ func (f *faults) seeActivity(begun Activity, shard int) {
 	c.triggered[begun]++
 	c.latest[begun] = w.Now()
 	for a := range Activities {
-		if w.plan.coinciding.has(a) && !w.activities[shard].current.has(a) {
+		if w.plan.coinciding.has(a) && !w.activities.shards[shard].current.has(a) {
 			f.startActivity(a, shard)
 		}
 	}
@@ -59,7 +59,7 @@ func (f *faults) seeActivity(begun Activity, shard int) {
 // startActivity does what leads to an activity in a shard soonest. Nothing makes a shard sleep.
 func (f *faults) startActivity(a Activity, shard int) {
 	w, r := f.world, f.triggers.random
-	leader, anyNode := w.lastLeader[shard], oneOf(r, w.cluster()...).id
+	leader, anyNode := w.seen.Leaders.Latest[shard], oneOf(r, w.cluster()...).id
 	lasts := r.Duration(200*time.Millisecond, time.Second)
 	switch a {
 	case splitCopy:
@@ -100,7 +100,7 @@ func (f *faults) begin(e FaultEvent) {
 	case p.faultFree && !e.IsAdmin():
 	case e.Kind.betweenNodes && p.cluster.nodes == 1:
 	case e.Kind.disconnects && f.plan.has(func(k *faultKind) bool { return k.needsConnectivity }):
-	case e.Kind == faultImport && len(f.world.imports) == mostImports:
+	case e.Kind == faultImport && len(f.world.imports.jobs) == mostImports:
 	default:
 		f.injectAfter(0, e)
 	}
@@ -124,7 +124,8 @@ type urgentRequest struct {
 // nextRequest returns an urgent request if there is one, and otherwise draws one.
 func (c *client) nextRequest() wire.Request {
 	all := c.world.clients
-	if topics := &c.world.plan.work.topics; len(all.urgent) == 0 && len(topics.names) > 0 && c.random.Chance(topics.share) && !c.readsCounters {
+	topics := &c.world.plan.work.topics
+	if len(all.urgent) == 0 && len(topics.names) > 0 && c.random.Chance(topics.share) && !c.readsCounters {
 		return c.topicRequest()
 	}
 	if len(all.urgent) == 0 {
@@ -147,7 +148,7 @@ func (c *client) nextRequest() wire.Request {
 // queueIn draws one of some queues, if possible one that a shard is copying or has.
 func (c *client) queueIn(shard int, names []string) string {
 	w := c.world
-	if copied := w.copiedQueue(shard); slices.Contains(names, copied) {
+	if copied := w.splits.cutovers.copiedQueue(shard); slices.Contains(names, copied) {
 		return copied
 	}
 	here := slices.DeleteFunc(slices.Clone(names), func(name string) bool {

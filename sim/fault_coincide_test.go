@@ -58,8 +58,9 @@ func TestActivitiesOverlapOnlyWithinAShard(t *testing.T) {
 	s.call(t, &wire.CreateQueueRequest{QueueName: queues[0]})
 	s.Until(s.Now()+5*time.Second, nil)
 	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo(queues[0])})
-	if !s.activities[0].current.has(purging) || !s.activities[1].current.has(sleep) || len(overlaps(s.probes)) > 0 {
+	shards, overlaps := s.activities.shards[:2], s.report(nil).Overlaps
+	if !shards[0].current.has(purging) || !shards[1].current.has(sleep) || len(overlaps) > 0 {
 		t.Errorf("the activities are %+v and the overlaps %v, want a purge in shard 0 and sleep in shard 1",
-			s.activities, overlaps(s.probes))
+			shards, overlaps)
 	}
 }

@@ -13,11 +13,13 @@ func TestAControlPlaneFaultExcusesCommandsButNoRequests(t *testing.T) {
 		s.Until(2*settling, nil)
 		s.faults.inject(FaultEvent{Kind: kind, Node: 1, Delay: time.Second, Duration: time.Minute})
 		op := s.call(t, &wire.CreateQueueRequest{QueueName: "q0"})
-		if took := time.Duration(op.Return - op.Call); s.excused > 0 || took > s.plan.promptness() {
-			t.Errorf("%s: the request took %v, and %d were excused", kind.name, took, s.excused)
+		excused := s.report(nil).Excused
+		if took := time.Duration(op.Return - op.Call); excused > 0 || took > s.plan.promptness() {
+			t.Errorf("%s: the request took %v, and %d were excused", kind.name, took, excused)
 		}
-		if s.checkCommand(s.processes[1], "sqsd backup", s.Now(), errReset, 0); s.outage != nil {
-			t.Errorf("%s: %v", kind.name, s.outage)
+		s.on.commandEnded.Publish(commandOutcome{name: "sqsd backup", at: s.processes[1], since: s.Now(), err: errReset})
+		if s.findings.Outage != nil {
+			t.Errorf("%s: %v", kind.name, s.findings.Outage)
 		}
 	}
 }

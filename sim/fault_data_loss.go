@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/identity"
@@ -96,9 +97,6 @@ func (p *process) restore(c *diskCopy) {
 	p.disk.State.Restore(c.state)
 }
 
-// minority is the most nodes that a cluster can lose.
-func (w *World) minority() int { return minority(len(w.cluster())) }
-
 func minority(nodes int) int { return (nodes - 1) / 2 }
 
 // maxLosses is how many nodes may lose data.
@@ -124,8 +122,8 @@ func checkLoss(_ *FaultEvent, p *Plan) error {
 	return nil
 }
 
-func (w *World) nodesWithLoss() (n int) {
-	for _, p := range w.processes {
+func (f *faults) nodesWithLoss() (n int) {
+	for _, p := range f.world.processes {
 		if p.loss != nil && p.loss.expected != identity.ErrDeclaredLost && p.inCluster() {
 			n++
 		}
@@ -134,15 +132,15 @@ func (w *World) nodesWithLoss() (n int) {
 }
 
 // hasLostMajority says that so many nodes have lost data that the cluster may stop.
-func (w *World) hasLostMajority() bool {
-	lost := w.nodesWithLoss()
-	return lost > 0 && lost > w.minority() // it is asked after each event, and the first is quicker
+func (f *faults) hasLostMajority() bool {
+	lost := f.nodesWithLoss()
+	return lost > 0 && lost > minority(len(f.world.cluster())) // it is asked after each event, and the first is quicker
 }
 
 // shouldEndEarly ends the chaos phase soon after most nodes have lost data: checks cannot say much of many calls without an
 // answer.
-func (w *World) shouldEndEarly() bool {
-	return w.hasLostMajority() && w.Now() > w.faults.majorityLostAt+3*time.Second
+func (f *faults) shouldEndEarly() bool {
+	return f.hasLostMajority() && f.world.Now() > f.majorityLostAt+3*time.Second
 }
 
 // allAdmitted says that every bootstrap member has met all others.
@@ -153,11 +151,11 @@ func (w *World) allAdmitted() bool {
 // lose notes that a node loses data. It returns false if that is not possible now.
 func (f *faults) lose(p *process, ends error) bool {
 	most := f.world.plan.Profile.maxLosses(len(f.world.cluster()))
-	if p.loss != nil || f.world.nodesWithLoss() >= most || !f.world.allAdmitted() {
+	if p.loss != nil || f.nodesWithLoss() >= most || !f.world.allAdmitted() {
 		return false
 	}
 	p.loss = &dataLoss{expected: ends}
-	if f.world.hasLostMajority() && f.majorityLostAt == 0 {
+	if f.hasLostMajority() && f.majorityLostAt == 0 {
 		f.majorityLostAt = f.world.Now()
 	}
 	return true
@@ -194,39 +192,41 @@ func (p *process) noteLoss() {
 // isRejoining reports whether a node has stopped because of its data loss, and does not have a new ID yet.
 func (p *process) isRejoining() bool { return p.loss != nil && p.loss.noticed && !p.loss.rejoined }
 
-// checkOpened checks a node that has opened its replicas.
-func (w *World) checkOpened(p *process) {
-	if p.isRejoining() && p.hasLostData() {
-		engine.Violate(model.NoSilentCorruption, "", "node %d restarted although it had detected data loss: %v", p.id, p.loss.expected)
-	}
-	w.noteAdmitted(p)
+// checkRestarts checks that a node which has detected its data loss does not open that data again.
+func checkRestarts(w *World) {
+	w.on.Opened.Subscribe(func(machine node.NodeID) {
+		if p := w.machine(machine); p.isRejoining() && p.hasLostData() {
+			engine.Violate(model.NoSilentCorruption, "", "node %d restarted although it had detected data loss: %v", p.id, p.loss.expected)
+		}
+	})
 }
 
 // noteAdmitted is called when a node may have met all bootstrap members.
-func (w *World) noteAdmitted(p *process) {
+func (p *process) noteAdmitted() {
+	w := p.world
 	if !p.open || !p.daemon.Peers.Admitted() {
 		return
 	}
 	if p.hasLostData() && p.loss.expected == identity.ErrDataLost && p.loss.mustBeNoticed {
 		engine.Violate(model.NoSilentCorruption, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
 	}
-	if p.admitted = true; w.formedAt == 0 && w.allAdmitted() {
-		w.formedAt = w.Now()
+	if p.admitted = true; w.faults.formedAt == 0 && w.allAdmitted() {
+		w.faults.formedAt = w.Now()
 	}
 }
 
-// forget drops what is known of a node's promises, because it begins again under a new ID.
-func (w *World) forget(p *process) {
+// wiped notes that the machine has an empty disk, and continues under a new ID.
+func (p *process) wiped() {
 	if p.loss != nil {
 		p.loss.rejoined = true
 	}
 	clear(p.restored)
-	clear(w.network.hardStates[p.id-1])
-	clear(w.formats.seen[p.id-1])
+	p.world.on.Wiped.Publish(p.id)
 }
 
-// checkLossesNoticed waits until all nodes have stopped whose data loss their peers must notice.
-func (w *World) checkLossesNoticed() {
+// awaitLossesNoticed waits until all nodes have stopped whose data loss their peers must notice.
+func (f *faults) awaitLossesNoticed() {
+	w := f.world
 	serving := func(p *process) bool { return p.loss != nil && p.loss.mustBeNoticed && !p.loss.noticed }
 	if w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
 		return

@@ -17,7 +17,7 @@ import (
 func (s *scenario) follower() *process {
 	s.Until(s.Now()+5*time.Second, nil)
 	for _, p := range s.cluster() {
-		if p.id != s.lastLeader[0] {
+		if p.id != s.seen.Leaders.Latest[0] {
 			return p
 		}
 	}
@@ -73,8 +73,8 @@ func TestANodeThatHasLostDataRejoinsUnderANewID(t *testing.T) {
 			if v := s.finish(); v != nil {
 				t.Fatal(v)
 			}
-			if id := p.marker.Node; id == p.id || !s.observer.members[0].IsVoter(id) {
-				t.Errorf("node %d has the ID %d, and the voters are %v", p.id, id, s.observer.members[0].Voters)
+			if id := p.marker.Node; id == p.id || !s.seen.Members.Of[0].IsVoter(id) {
+				t.Errorf("node %d has the ID %d, and the voters are %v", p.id, id, s.seen.Members.Of[0].Voters)
 			}
 		})
 	}
@@ -101,7 +101,7 @@ func TestDisksOfAMinorityLie(t *testing.T) {
 		for _, p := range s.cluster() {
 			s.faults.inject(FaultEvent{Kind: faultDiskLoss, Node: p.id, Duration: time.Hour})
 		}
-		if got := s.nodesWithLoss(); got != want {
+		if got := s.faults.nodesWithLoss(); got != want {
 			t.Errorf("%s: %d nodes lose data, want %d", profile, got, want)
 		}
 	}

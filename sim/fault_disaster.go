@@ -12,14 +12,17 @@ import (
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/identity"
+	"sqsd/node/queue"
 	"sqsd/node/recovery"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
 // Fault model of disasters: in the recovery profile several nodes are lost at once, often while a survivor lags, so that shards lose their
-// quorum and acknowledged writes. The operator runs sqsd recover until it has nothing left to do, while other faults continue and crashes aim
-// at the recovery itself. A shard without a survivor gets the latest backup. One lost node may return at any time. The others return once
-// the cluster has healed, or are removed.
+// quorum and acknowledged writes. The operator runs sqsd recover until it has nothing left to do, while other faults continue and crashes
+// aim at the recovery itself. A shard without a survivor gets the latest backup. One lost node may return at any time. The others return
+// once the cluster has healed, or are removed.
 //
 // Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/guarantees.md says.
 
@@ -46,20 +49,58 @@ var faultDisaster = &faultKind{
 type disaster struct {
 	world     *World
 	lost      []*process
-	ids       []node.NodeID // of the lost nodes
-	lasting   bool          // they do not return after the faults
-	backup    []byte        // the latest one before the loss
-	declared  []node.NodeID // lost, by a command that may have failed
-	confirmed []node.NodeID // as lost, by the latest command
-	running   bool          // the operator has not finished
-	ledger    ledger
+	ids       []node.NodeID  // of the lost nodes
+	lasting   bool           // they do not return after the faults
+	backup    []byte         // the latest one before the loss
+	declared  []node.NodeID  // lost, by a command that may have failed
+	confirmed []node.NodeID  // as lost, by the latest command
+	running   bool           // the operator has not finished
+	importing []node.ShardID // the operator repeats an import until it succeeds, with the same shards
+	waits     []*cause       // the periods in which shards waited for an import
+}
+
+func newDisaster(w *World) *disaster {
+	d := &disaster{world: w}
+	w.on.Recovering.Subscribe(func(event.Replica) {
+		for _, p := range d.lost {
+			if slices.Contains(d.confirmed, p.marker.Node) {
+				d.condemn(p)
+			}
+		}
+	})
+	w.on.RolledBack.Subscribe(func(e event.Rollback) {
+		w.causes.add(cause{what: "a recovery", kind: ofShard, shard: int(e.Shard), from: w.Now(), to: w.Now()})
+	})
+	w.on.Committed.Subscribe(d.noteWait)
+	return d
+}
+
+// noteWait adds the time in which an empty shard waits for its import to the fault record.
+func (d *disaster) noteWait(e event.Command) {
+	if e.Shard == node.ControlShard || e.Result.Err != nil {
+		return
+	}
+	w, shard := d.world, int(e.Shard)
+	switch cmd := e.Request.(type) {
+	case *queue.RecoverCommand:
+		if cmd.Empty {
+			wait := cause{what: "the wait for an import", kind: ofShard, shard: shard, from: w.Now(), to: engine.Forever}
+			d.waits = append(d.waits, w.causes.add(wait))
+		}
+	case *queue.ResumeCommand:
+		for _, wait := range d.waits {
+			if wait.shard == shard {
+				wait.to = min(wait.to, w.Now())
+			}
+		}
+	}
 }
 
 func (d *disaster) strike(e FaultEvent) {
 	w := d.world
-	d.lasting, d.backup = e.Persistent, w.lastBackup
+	d.lasting, d.backup = e.Persistent, w.backups.latest
 	for _, machine := range append([]node.NodeID{e.Node}, e.Side...) {
-		p := w.processes[machine-1]
+		p := w.machine(machine)
 		d.lost, d.ids = append(d.lost, p), append(d.ids, p.marker.Node)
 		p.retire("lost in a disaster")
 	}
@@ -70,7 +111,7 @@ func (d *disaster) strike(e FaultEvent) {
 }
 
 func (p *process) comeBack() {
-	if p.retired && !slices.Contains(p.world.observer.removed, p.marker.Node) {
+	if p.retired && !slices.Contains(p.world.seen.Members.Removed, p.marker.Node) {
 		p.retired = false
 		p.start()
 	}
@@ -83,7 +124,7 @@ func (d *disaster) respond() {
 	w.operator.try("recover", time.Minute, d.recover, func(err error) {
 		if d.running = err != nil; d.running {
 			w.After(w.operator.random.Duration(100*time.Millisecond, time.Second), d.respond)
-		} else if w.splits.wanted > w.plan.cluster.first() && !d.ledger.isEmpty() {
+		} else if w.splits.wanted > w.plan.cluster.first() && w.seen.Log.WasRecovered() {
 			w.splits.request(oneOf(w.operator.random, w.cluster()...)) // the recovery may have undone the request
 		}
 	})
@@ -100,16 +141,21 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 	if slices.ContainsFunc(plan.Lost, func(id node.NodeID) bool { return !slices.Contains(d.ids, id) }) {
 		return fmt.Errorf("the plan declares nodes %v lost", plan.Lost)
 	}
-	if !plan.IsNeeded() && len(plan.Import) == 0 && !d.ledger.isImporting() {
+	if !plan.IsNeeded() && len(plan.Import) == 0 && len(d.importing) == 0 {
 		return nil
 	}
 	if plan.IsNeeded() {
 		d.declared, d.confirmed = append(d.declared, plan.Lost...), plan.Lost
-		d.ledger.announce(plan)
-		progress := func(string) { d.world.disturber.recoveryContinues(at) }
+		d.world.on.RecoveryConfirmed.Publish(plan)
+		progress := func(string) { d.world.on.recoveryStep.Publish(at) }
 		err = at.daemon.Recovery.Recover(ctx, recovery.Confirmation{Lost: plan.Lost, Shards: plan.ShardIDs(), Empty: true}, progress)
 	}
-	if d.ledger.beginImport(plan.Import); err == nil && d.ledger.isImporting() {
+	for _, shard := range plan.Import {
+		if !slices.Contains(d.importing, shard) {
+			d.importing = append(d.importing, shard)
+		}
+	}
+	if err == nil && len(d.importing) > 0 {
 		err = d.restore(ctx, at)
 	}
 	return cmp.Or(err, errAgain)
@@ -117,14 +163,17 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 
 // restore imports the backup into the shards that were restarted empty, or resumes them without one.
 func (d *disaster) restore(ctx context.Context, at *process) (err error) {
-	shards, count := d.ledger.importing, at.daemon.Host.Shards()
+	shards, count := d.importing, at.daemon.Host.Shards()
 	if d.backup == nil {
 		err = at.daemon.Recovery.Resume(ctx, shards)
 	} else {
-		_, err = at.daemon.Import(ctx, bytes.NewReader(d.backup), backup.Selection{Shards: shards}, func(r wire.Request) wire.Request { return r })
+		_, err = at.daemon.Import(ctx, bytes.NewReader(d.backup), backup.Selection{Shards: shards},
+			func(r wire.Request) wire.Request { return r })
 	}
 	if err == nil {
-		d.ledger.endImport(d.backup, count)
+		content, _ := readBackup(d.backup) // there may be none
+		d.world.on.ShardsImported.Publish(event.Import{Backup: content, Shards: shards, ShardCount: count})
+		d.importing = nil
 	}
 	return err
 }
@@ -181,4 +230,21 @@ func (d *disaster) finish() {
 		}
 		return ""
 	})
+}
+
+// accountable replaces a request that would purge messages or let them expire, so that only deletes remove any.
+func accountable(req wire.Request) wire.Request {
+	switch r := req.(type) {
+	case *wire.PurgeQueueRequest:
+		return &wire.ListQueueTagsRequest{QueueRef: r.QueueRef}
+	case *wire.DeleteQueueRequest:
+		return &wire.ListQueueTagsRequest{QueueRef: r.QueueRef}
+	case *wire.CreateQueueRequest:
+		r.Attributes = r.Attributes.Without(wire.AttrMessageRetentionPeriod)
+	case *wire.SetQueueAttributesRequest:
+		if r.Attributes = r.Attributes.Without(wire.AttrMessageRetentionPeriod); len(r.Attributes) == 0 {
+			return &wire.ListQueueTagsRequest{QueueRef: r.QueueRef}
+		}
+	}
+	return req
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 )
 
@@ -52,12 +53,12 @@ func (f *faults) seeCopy(from node.ShardID, queue string) {
 // aimDisaster loses a majority of a shard's voters, or all of them. If lags is set, one of the others misses the latest entries before.
 func (f *faults) aimDisaster(shard int, lags bool) {
 	w, r := f.world, f.triggers.random
-	voters := slices.Clone(w.observer.members[shard].Voters)
+	voters := slices.Clone(w.seen.Members.Of[shard].Voters)
 	if len(w.disaster.lost) > 0 || len(voters) < 3 {
 		return
 	}
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
-	victims, lag := len(voters)/2+1, time.Duration(0)
+	victims, lag := check.Quorum(len(voters)), time.Duration(0)
 	switch {
 	case len(voters) == 3 && w.plan.cluster.nodes > 3 && r.Chance(30):
 		victims = 3

@@ -2,14 +2,10 @@ package sim
 
 import (
 	"errors"
-	"slices"
 	"time"
 
-	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/disk"
-	"sqsd/sim/internal/engine"
-	"sqsd/wire"
 )
 
 // Fault model of disk faults: a disk is slow for a while, fails or is full until the node restarts, stays full for a while across
@@ -88,44 +84,6 @@ func (p *process) shorten(s node.Space, until time.Duration) {
 	p.disk.Low, p.disk.LowSince, p.disk.LowUntil = s, p.world.Now(), until
 	p.reportSpace()
 	p.world.After(until-p.world.Now(), p.reportSpace)
-}
-
-// checkSpace checks that a leader accepts no message while its own disk is full, or while it is low on space and so is every quorum. What
-// it knows of other disks may be as old as noticeTime.
-func (w *World) checkSpace(op *operation, result node.Result) {
-	if !isSend(op.Request) {
-		return
-	}
-	wasSmall := op.Request.Resource().Kind == wire.QueueKind && w.checkSize(op, result)
-	if result.Err != nil || result.At.Proposer == 0 {
-		return
-	}
-	leader := w.byNode(result.At.Proposer)
-	if d := leader.disk; d.Space() == node.SpaceFull && time.Duration(op.Call) > d.LowSince {
-		engine.Violate(model.NoSilentCorruption, op.Request.Resource().Key(),
-			"operation %d was accepted although the disk of the leader, node %d, is full",
-			op.ID, leader.id)
-	}
-	hadSpace := func(id node.NodeID) bool {
-		d := w.machineOf(id).disk
-		return d.Space() == node.SpaceOK || wasSmall && d.Space() == node.SpaceLow || d.LowSince > time.Duration(op.Call)-w.noticeTime()
-	}
-	voters := w.observer.members[result.At.Shard].Voters
-	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })
-	if !result.At.Read && !hadSpace(result.At.Proposer) && len(withSpace) <= len(voters)/2 &&
-		w.causes.votersSince(result.At.Shard) < time.Duration(op.Call) {
-		engine.Violate(model.NoSilentCorruption, op.Request.Resource().Key(), "operation %d was accepted although only nodes %v of %v have disk space",
-			model.OperationID(op.ID), withSpace, voters)
-	}
-}
-
-// isSend says that a request brings messages, so that it needs space.
-func isSend(req wire.Request) bool {
-	switch req.(type) {
-	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.PublishRequest:
-		return true
-	}
-	return false
 }
 
 func (p *process) reportSpace() {

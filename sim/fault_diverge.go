@@ -12,6 +12,7 @@ import (
 	"sqsd/node/disk"
 	nodestore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 // Fault model of divergence: a node restarts with another checksum in one replica, as if it had once applied an entry differently. Its
@@ -24,9 +25,11 @@ var faultDiverge = &faultKind{
 	draw: func(f *faults, e *FaultEvent) {
 		e.Duration, e.Shard = 0, node.ShardID(oneOf(f.random, f.world.groups()...))
 	},
+	subscribe: func(f *faults, on *events) { on.Probed.Subscribe(f.followDivergence) },
 	inject: func(f *faults, e FaultEvent) {
 		w, p := f.world, f.victim(e)
-		if w.divergence != nil || !w.operator.isIdle() || !w.isRedundant() || !p.open || !w.observer.members[e.Shard].IsVoter(p.marker.Node) {
+		if f.divergence != nil || !w.operator.isIdle() || !w.operator.isRedundant() || !p.open ||
+			!w.seen.Members.Of[e.Shard].IsVoter(p.marker.Node) {
 			return
 		}
 		f.happens(e)
@@ -37,7 +40,7 @@ var faultDiverge = &faultKind{
 			return
 		}
 		d := &divergence{at: p, shard: e.Shard, generation: generation}
-		w.divergence = d
+		f.divergence = d
 		done := w.operator.job(0)
 		w.operator.await(d.isOver, func() {
 			d.over = true
@@ -94,7 +97,7 @@ func (d *divergence) isOver() bool {
 	}
 	s := p.status(int(d.shard))
 	if s.Diverged && p.boot == d.noticedIn {
-		if log := w.observer.shards[d.shard]; len(log) > 0 {
+		if log := w.seen.Log.Commands[d.shard]; len(log) > 0 {
 			if at := log[len(log)-1].At; at.Proposer == uint64(p.marker.Node) && at.Index > d.last+1 {
 				engine.Violate(model.NoSilentCorruption, "", "node %d proposed %v after it knew that its replica had diverged", p.id, at)
 			}
@@ -108,26 +111,24 @@ func (d *divergence) excuses(p *process, shard int) bool {
 	return d != nil && int(d.shard) == shard && (d.spread || d.at == p && !d.over)
 }
 
-// seeSnapshotSent is called when a replica begins to send a snapshot.
-func (d *divergence) seeSnapshotSent(p *process, shard int) {
-	if d.excuses(p, shard) {
-		d.spread = true
+// followDivergence notes when the diverged replica sends a snapshot or detects its state. No other replica may report divergence.
+func (f *faults) followDivergence(e event.Probe) {
+	d, p, shard := f.divergence, f.world.machine(e.Machine), int(e.Shard)
+	switch e.Name {
+	case node.ProbeSnapshotSent:
+		if d.excuses(p, shard) {
+			d.spread = true
+		}
+	case node.ProbeReplicaDiverged:
+		if !d.excuses(p, shard) {
+			engine.Violate(model.Linearizable, "", "the checksum of node %d differs from the others in %v", p.id, model.Shard(shard))
+		}
+		d.noticedIn, d.last = p.boot, p.member(shard).replica.BasicStatus().Last
 	}
 }
 
-// replicaDiverged is the probe at which a replica finds that it has diverged.
-const replicaDiverged = "replica diverged"
-
-func (w *World) seeDivergence(p *process, shard int) {
-	d := w.divergence
-	if !d.excuses(p, shard) {
-		engine.Violate(model.Linearizable, "", "the checksum of node %d differs from the others in %v", p.id, model.Shard(shard))
-	}
-	d.noticedIn, d.last = p.boot, p.member(shard).replica.BasicStatus().Last
-}
-
-// divergedSaved is the probe at which a node has saved a diverged replica.
-const divergedSaved = "operator: diverged replica saved"
+// probeDivergedSaved is the probe at which a node has saved a diverged replica.
+const probeDivergedSaved node.Probe = "operator: diverged replica saved"
 
 func (d directory) KeepDiverged(shard node.ShardID, _ uint64, write func(io.Writer) error) error {
 	var file bytes.Buffer
@@ -137,6 +138,6 @@ func (d directory) KeepDiverged(shard node.ShardID, _ uint64, write func(io.Writ
 	if _, err := readBackup(file.Bytes()); err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot read the saved replica of %v: %v", model.Shard(shard), err)
 	}
-	d.world.probe(divergedSaved)
+	d.world.probe(probeDivergedSaved)
 	return nil
 }

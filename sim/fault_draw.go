@@ -92,7 +92,7 @@ func (f *faults) decide(k *faultKind) FaultEvent {
 func (f *faults) aim() node.NodeID {
 	w := f.world
 	if f.random.Chance(f.plan.leaders) {
-		if id := w.anyLeader(f.random); id != 0 && w.processes[id-1].inCluster() {
+		if id := w.anyLeader(f.random); id != 0 && w.machine(id).inCluster() {
 			return id
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/event"
 )
 
 // Fault model of membership changes: a shard is most vulnerable while its membership changes, so most changes are disturbed in one
@@ -18,15 +19,21 @@ import (
 //   - If shards are placed on a subset of the nodes, that leader may be lost permanently.
 //   - A member is isolated before another node is removed, and afterwards reaches only the removed node.
 
-// disturber is told how changes progress, and may disturb them. It is [faults]; a direct call would be an initialization cycle.
-type disturber interface {
-	seeActivity(begun Activity, shard int)
-	changeBegins(t memberTask, staying []*process)
-	changeRequested(change node.MemberChange, voters []node.NodeID)
-	changeAccepted(leader *process)
-	changeConfirmed(p *process)
-	removalKnown(p *process)
-	recoveryContinues(*process)
+func (f *faults) subscribeMemberChanges(on *events) {
+	w := f.world
+	on.taskBegan.Subscribe(func(t memberTask) { f.changeBegins(t, w.operator.staying()) })
+	on.ChangeRequested.Subscribe(func(e event.Change) {
+		if e.Kind != node.PromoteMember {
+			f.changeRequested(e.MemberChange, w.seen.Members.Of[e.Shard].Voters)
+		}
+	})
+	on.ChangeAccepted.Subscribe(func(e event.Change) { f.changeAccepted(w.machine(e.Machine)) })
+	on.ChangeFinished.Subscribe(func(e event.Change) {
+		if e.IsRemoved() {
+			f.changeConfirmed(w.machine(e.Machine))
+		}
+	})
+	on.ReplicaRemoved.Subscribe(func(r event.Replica) { f.removalKnown(w.machine(r.Machine)) })
 }
 
 // disturbance is how a change of the members is disturbed.

@@ -101,7 +101,7 @@ var faultFlap = &faultKind{
 		off, victim := f.side(e), int(e.Node)-1
 		off[victim] = false
 		lost := func(from, to int) bool { return from == victim && off[to] || to == victim && off[from] }
-		if f.world.separates(lost) {
+		if f.separates(lost) {
 			f.happens(e)
 		}
 		f.flap(e.Times, lost)
@@ -149,7 +149,7 @@ var faultBadFrame = &faultKind{
 			oldest, strangeKind)
 	},
 	inject: func(f *faults, e FaultEvent) {
-		boot := f.world.processes[e.Peer-1].boot
+		boot := f.world.machine(e.Peer).boot
 		if f.victim(e).accepts(e.Peer, boot) != 0 {
 			f.happens(e)
 		}
@@ -180,16 +180,16 @@ func (f *faults) side(e FaultEvent) []bool {
 }
 
 func (f *faults) injectPartition(e FaultEvent, lost func(from, to int) bool) {
-	if f.world.separates(lost) {
+	if f.separates(lost) {
 		f.happens(e)
 	}
 	f.partition(e.Duration, lost)
 }
 
 // separates reports whether a partition blocks a link between two cluster members.
-func (w *World) separates(lost func(from, to int) bool) bool {
-	for _, p := range w.cluster() {
-		for _, q := range w.cluster() {
+func (f *faults) separates(lost func(from, to int) bool) bool {
+	for _, p := range f.world.cluster() {
+		for _, q := range f.world.cluster() {
 			if p != q && lost(int(p.id)-1, int(q.id)-1) {
 				return true
 			}

@@ -62,9 +62,9 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	f.happens(e)
 	p.loss.mustBeNoticed = c.boot != p.boot
 	if p.loss.mustBeNoticed {
-		w.probe("data loss: rollback to an earlier incarnation")
+		w.probe(probeRollbackEarlier)
 	} else {
-		w.probe("data loss: rollback within an incarnation")
+		w.probe(probeRollbackWithin)
 	}
 	p.crash("disk rolled back")
 	p.restore(c)
@@ -97,7 +97,7 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 		return false
 	}
 	sameLife, others := c.boot == p.boot, 0
-	if sameLife && (p.ledAt >= c.at || !w.allFollow()) {
+	if sameLife && (p.ledAt >= c.at || !f.allFollow()) {
 		return false
 	}
 	for _, q := range w.cluster() {
@@ -119,13 +119,14 @@ func (p *process) isHealthy() bool {
 }
 
 // allFollow says that in every shard all nodes that run follow one leader.
-func (w *World) allFollow() bool {
+func (f *faults) allFollow() bool {
+	w := f.world
 	for g := range w.shards() {
-		id := w.lastLeader[g]
-		if id == 0 || !w.leads(w.processes[id-1], g) {
+		id := w.seen.Leaders.Latest[g]
+		if id == 0 || !w.machine(id).leads(g) {
 			return false
 		}
-		term := w.processes[id-1].status(g).Term
+		term := w.machine(id).status(g).Term
 		for _, p := range w.cluster() {
 			if p.open && p.status(g).Term != term {
 				return false

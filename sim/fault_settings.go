@@ -31,6 +31,9 @@ func misconfiguration(name, flag string, change func(*nodeSettings)) *faultKind 
 				e.Node = f.misconfigured.id
 			}
 		},
+		subscribe: func(f *faults, on *events) {
+			on.Healed.Subscribe(func(machine node.NodeID) { f.correctSettings(f.world.machine(machine)) })
+		},
 		inject: func(f *faults, e FaultEvent) {
 			p := f.victim(e)
 			if !f.mayMisconfigure(p) {
@@ -51,12 +54,12 @@ func (f *faults) mayMisconfigure(p *process) bool {
 	c := &w.plan.cluster
 	return (f.misconfigured == nil || f.misconfigured == p) && c.nodes > 1 && c.spares == 0 && c.placement.replicas != 1 &&
 		!slices.ContainsFunc(w.processes, (*process).isOld) && !p.needsOldEntries() &&
-		!slices.ContainsFunc(w.observer.upgradedAt[:c.first()], func(at time.Duration) bool { return at > w.Now() })
+		!slices.ContainsFunc(w.seen.Formats.UpgradedAt[:c.first()], func(at time.Duration) bool { return at > w.Now() })
 }
 
 // needsOldEntries reports whether a node would apply commands from before the upgrade to format 4 if it restarted now.
 func (p *process) needsOldEntries() bool {
-	for shard, log := range p.world.observer.shards {
+	for shard, log := range p.world.seen.Log.Commands[:] {
 		if len(log) == 0 || node.Format(log[0].Format) >= codec.Format4 {
 			continue
 		}

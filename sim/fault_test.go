@@ -72,5 +72,5 @@ func TestAFullDeviceGetsSpaceAgain(t *testing.T) {
 	if p.boot < 3 || !p.alive {
 		t.Errorf("boot %d, alive %v: want several starts on the full device, and one that lasts", p.boot, p.alive)
 	}
-	s.converge()
+	convergePhase(s.World)
 }

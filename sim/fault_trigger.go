@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
@@ -42,6 +44,19 @@ type triggers struct {
 	snapshotShard    int
 	memberChange     disturbedChange
 	nextDisturbance  time.Duration // of a change that the controller requests
+}
+
+func (f *faults) subscribeTriggers(on *events) {
+	on.Arrived.Subscribe(f.seeCall)
+	on.SnapshotWriting.Subscribe(func(r event.Replica) { f.seeSync(f.world.machine(r.Machine), int(r.Shard)) })
+	on.Probed.Subscribe(func(e event.Probe) {
+		if e.Name == node.ProbeSnapshotSent {
+			f.seeSnapshotSent(f.world.machine(e.Machine), int(e.Shard))
+		}
+	})
+	on.activityBegan.Subscribe(func(e shardActivity) { f.seeActivity(e.activity, e.shard) })
+	on.recoveryStep.Subscribe(f.recoveryContinues)
+	on.Recovering.Subscribe(func(r event.Replica) { f.recoveryContinues(f.world.machine(r.Machine)) })
 }
 
 // triggerOf is the moment at which a kind of fault does most harm.
@@ -96,24 +111,25 @@ func (f *faults) drawTimeouts(lo, hi int) time.Duration {
 
 // seeCall sees every call that reaches a node. A leader that has to confirm a read may be suspended: the answers of the others
 // still reach it, and nothing that comes later.
-func (f *faults) seeCall(op *operation) {
+func (f *faults) seeCall(r event.Request) {
 	w := f.world
-	switch op.Request.(type) {
+	switch r.Op.Request.(type) {
 	case *wire.GetQueueAttributesRequest, *wire.GetQueueURLRequest, *wire.ListQueueTagsRequest, *wire.ReceiveMessageRequest:
 	default:
 		return
 	}
-	if !f.waiting[onRead] || w.lastLeader[w.plan.sharding().Owner(op.Request.Resource().Key(), w.shards())] != op.node.id ||
-		!w.isWhole() || !f.fires(onRead) {
+	if !f.waiting[onRead] || w.seen.Leaders.Latest[w.plan.sharding().Owner(r.Op.Request.Resource().Key(), w.shards())] != r.Machine ||
+		!f.isWhole() || !f.fires(onRead) {
 		return
 	}
-	e := FaultEvent{Kind: faultSuspend, Node: op.node.id, Duration: f.drawTimeouts(3, 4)}
+	e := FaultEvent{Kind: faultSuspend, Node: r.Machine, Duration: f.drawTimeouts(3, 4)}
 	f.injectAfter(w.plan.batching+f.triggers.random.Duration(0, w.plan.link.Latency), e)
-	f.exclusiveUntil, f.suspendedLeader = w.Now()+e.Duration, op.node
+	f.exclusiveUntil, f.suspendedLeader = w.Now()+e.Duration, w.machine(r.Machine)
 }
 
 // isWhole says that all nodes are up and hear each other.
-func (w *World) isWhole() bool {
+func (f *faults) isWhole() bool {
+	w := f.world
 	for _, p := range w.cluster() {
 		for _, q := range w.cluster() {
 			if !p.alive || p.paused || w.network.link(p.id, q.id).Blocked {
@@ -127,7 +143,7 @@ func (w *World) isWhole() bool {
 // outdated is a leader that was suspended and does not know its successor; nil if there is none.
 func (f *faults) outdated() *process {
 	p := f.suspendedLeader
-	if p == nil || !p.alive || !p.paused || slices.Contains(f.world.lastLeader, p.id) {
+	if p == nil || !p.alive || !p.paused || slices.Contains(f.world.seen.Leaders.Latest[:], p.id) {
 		return nil
 	}
 	return p
@@ -158,7 +174,7 @@ func (f *faults) seeSync(p *process, shard int) {
 		return
 	}
 	f.snapshotReceiver = nil
-	leader, r := f.world.lastLeader[shard], f.triggers.random
+	leader, r := f.world.seen.Leaders.Latest[shard], f.triggers.random
 	if leader == 0 || leader == p.id || f.plan.has(func(k *faultKind) bool { return k.needsConnectivity }) {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // leader is the node that was last seen to begin to lead shard 0.
-func (s *scenario) leader() *process { return s.processes[s.lastLeader[0]-1] }
+func (s *scenario) leader() *process { return s.processes[s.seen.Leaders.Latest[0]-1] }
 
 func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
@@ -35,7 +35,7 @@ func TestALeaderIsSuspendedWithAReadToConfirm(t *testing.T) {
 	if p := s.faults.outdated(); p != old {
 		t.Error("the suspended node is not known to be outdated")
 	}
-	if n := s.probes["fault: power loss"]; n > 0 {
+	if n := s.probes[faultPowerLoss.probe()]; n > 0 {
 		t.Error("something else has gone wrong meanwhile")
 	}
 	if !s.Until(s.Now()+recoveryTime, func() bool { return !old.paused }) || s.faults.outdated() != nil {
@@ -54,11 +54,11 @@ func TestTheSenderOfASnapshotHandsOverWhileItIsWritten(t *testing.T) {
 	if !s.Until(s.Now()+recoveryTime, func() bool { return joins.disk.StalledUntil > 0 }) {
 		t.Fatal("the device of the node that joins is never slow")
 	}
-	if !s.Until(s.Now()+recoveryTime, func() bool { return s.leader() != sender }) || s.probes["fault: stop"] != 1 {
+	if !s.Until(s.Now()+recoveryTime, func() bool { return s.leader() != sender }) || s.probes[faultStop.probe()] != 1 {
 		t.Error("the sender leads on")
 	}
 	installed := func() bool { return joins.restored[0] > 0 }
-	if s.probes["snapshot of an earlier leader rejected"] == 0 && !s.Until(s.Now()+recoveryTime, installed) {
+	if s.probes[node.ProbeSnapshotStaleTerm] == 0 && !s.Until(s.Now()+recoveryTime, installed) {
 		t.Error("the snapshot is neither refused nor installed")
 	}
 }
@@ -69,13 +69,13 @@ func TestALeaderDozesWhileAnotherClockIsWrong(t *testing.T) {
 	old := s.leader()
 	wrong := node.NodeID(int(old.id)%3 + 1)
 	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: wrong, Skew: 2 * time.Second, Duration: 10 * time.Second})
-	again := s.probes["fault: short pause"]
+	again := s.probes[faultShortPause.probe()]
 	s.faults.injectOrDefer(FaultEvent{Kind: faultBadClock, Node: old.id, Skew: 2 * time.Second, Duration: 10 * time.Second})
 	s.Until(s.Now()+6*time.Second, nil)
 	if s.leader().id == wrong {
 		t.Error("the node with the wrong clock leads")
 	}
-	if n := s.probes["fault: short pause"]; again != 0 || n != 1 {
+	if n := s.probes[faultShortPause.probe()]; again != 0 || n != 1 {
 		t.Errorf("a leader dozes %d times, want once: of two clocks only one goes wrong", n)
 	}
 }

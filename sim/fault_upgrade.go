@@ -7,8 +7,6 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
-	"sqsd/node/codec"
-	"sqsd/node/controller"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 )
@@ -42,7 +40,7 @@ var faultUpgrade = &faultKind{
 		f.world.After(e.Duration, func() {
 			for _, id := range e.Side {
 				if !f.stopped {
-					f.replaceBinary(f.world.processes[id-1], f.world.plan.oldFormat(), e.Duration)
+					f.replaceBinary(f.world.machine(id), f.world.plan.oldFormat(), e.Duration)
 				}
 			}
 		})
@@ -119,89 +117,23 @@ func (p *Plan) drawUpgrade(r engine.Random) {
 	p.faults.weights[faultDowngrade.number()] = oneOf(r, 0, 1, 1+others/4)
 }
 
-// formats is what was seen of formats and binaries.
-type formats struct {
-	world *World
-	knew  []bool   // by machine: it has run the newest binary
-	from  []uint64 // by shard: from this entry on every replica must be past the old format; 0 if none was seen yet
-	seen  [][]bool // by machine and shard: the replica was seen past it
-}
-
-func newFormats(w *World) *formats {
-	c := &w.plan.cluster
-	nodes := c.nodes + c.spares
-	f := &formats{world: w, knew: make([]bool, nodes), from: make([]uint64, groupIDs)}
-	for range nodes {
-		f.seen = append(f.seen, make([]bool, groupIDs))
-	}
-	return f
-}
-
-// watch checks a replica after it has advanced. A failed one may have stopped in the middle of an entry.
-func (f *formats) watch(p *process, shard int, s *node.Status) {
-	switch from := &f.from[shard]; {
-	case s.Failed != nil:
-	case s.Format > f.world.plan.oldFormat():
-		if *from == 0 {
-			f.mayBeUpgraded(p, s)
-		}
-		f.seen[p.id-1][shard] = true
-		if *from == 0 || s.Applied < *from {
-			*from = s.Applied
-		}
-	case *from != 0 && s.Applied >= *from:
-		engine.Violate(model.Durable, "", "node %d has %v in format %d at entry %d, but another replica had a newer format at entry %d",
-			p.id, model.Shard(shard), s.Format, s.Applied, *from)
-	}
-}
-
-// mayBeUpgraded checks that every node has run the newest binary before a shard is upgraded. Without a node registry, only the shard's
-// voters count.
-func (f *formats) mayBeUpgraded(p *process, s *node.Status) {
-	nodes := slices.Clone(s.Members.Voters)
-	if r := f.world.observer.registry; r != nil && f.world.plan.oldFormat() >= codec.Format3 {
-		for _, n := range r.Nodes {
-			if n.State != controller.Removed && n.Started {
-				nodes = append(nodes, n.ID)
-			}
-		}
-	}
-	for _, id := range nodes {
-		if !f.knew[f.world.machineOf(id).id-1] {
-			engine.Violate(model.Live, "",
-				"node %d finds %v upgraded to a newer format, but node %d has never run a binary that supports it", p.id,
-				model.Shard(s.Shard), id)
-		}
-	}
-}
-
-func (f *formats) starts(p *process) { f.knew[p.id-1] = f.knew[p.id-1] || !p.isOld() }
-
-// opened checks a replica that has just been opened.
-func (f *formats) opened(p *process, shard int) {
-	if p.isOld() && f.seen[p.id-1][shard] && p.member(shard).replica.Status().Applied > 0 {
-		engine.Violate(model.NoSilentCorruption, "", "node %d started with an old binary on %v, which it had seen in a newer format", p.id,
-			model.Shard(shard))
-	}
-}
-
-// tooOld restarts a node with the newest binary after the old one has rejected its data.
-func (f *formats) tooOld(p *process, err error) {
+// upgradeAfter restarts a node with the newest binary after the old one has rejected its data.
+func (p *process) upgradeAfter(err error) {
 	if !p.isOld() {
 		engine.Violate(model.NoSilentCorruption, "", "node %d rejected its data although it runs the newest binary: %v", p.id, err)
 	}
 	if errors.Is(err, errStart) {
-		f.world.probe("upgrade: old binary fails to start")
+		p.world.probe(probeOldBinaryFails)
 	} else {
-		f.world.probe("upgrade: old binary stops at the format upgrade")
+		p.world.probe(probeOldBinaryStops)
 	}
 	p.crash(err.Error())
 	p.settings.format = node.NewestFormat
-	f.world.faults.restart(p, 10*time.Millisecond)
+	p.world.faults.restart(p, 10*time.Millisecond)
 }
 
 // allNewest replaces the old binaries that are left: in a fault-free run by a rolling upgrade.
-func (f *formats) allNewest() {
+func (f *faults) allNewest() {
 	for _, p := range f.world.processes {
 		if p.isOld() && !f.world.plan.faultFree {
 			p.crash("binary replaced")
@@ -211,24 +143,11 @@ func (f *formats) allNewest() {
 }
 
 // finishUpgrade restarts the old nodes of a fault-free run one by one.
-func (f *formats) finishUpgrade() {
-	w := f.world
-	for _, p := range w.cluster() {
+func (o *operator) finishUpgrade() {
+	for _, p := range o.world.cluster() {
 		if p.isOld() {
-			w.operator.restart(p)
-			w.operator.awaitIdle()
+			o.restart(p)
+			o.awaitIdle()
 		}
-	}
-}
-
-// upgraded waits until a shard is upgraded.
-func (f *formats) upgraded(shard int) {
-	w := f.world
-	all := func() bool {
-		return !slices.ContainsFunc(w.having(shard), func(p *process) bool { return p.status(shard).Format < node.NewestFormat })
-	}
-	if !w.Until(w.Now()+recoveryTime, all) {
-		engine.Violate(model.Live, "", "%v was not upgraded to format %d within %v, although all nodes support it",
-			model.Shard(shard), node.NewestFormat, recoveryTime)
 	}
 }

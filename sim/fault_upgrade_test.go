@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -33,32 +32,32 @@ func TestRollingUpgrade(t *testing.T) {
 		name   string
 		old    []node.NodeID
 		faults []string
-		probes []string
-		never  []string
+		probes []node.Probe
+		never  []node.Probe
 	}{
 		{
-			name: "downgraded before the raise", old: []node.NodeID{1, 2, 3},
+			name: "downgraded before the upgrade", old: []node.NodeID{1, 2, 3},
 			faults: []string{
 				"1s fault upgrade n1 for 100ms", "2s fault upgrade n2 for 100ms", "3s fault downgrade n1 for 100ms",
 				"4s fault upgrade n3 for 1s", "6s fault downgrade n2 for 100ms", "8s fault crash n1 for 100ms",
 			},
-			probes: []string{"format upgraded", "newer format waits for a member"},
-			never:  []string{"upgrade: old binary fails to start", "upgrade: old binary stops at the format upgrade"},
+			probes: []node.Probe{node.ProbeFormatUpgraded, node.ProbeFormatUpgradeBlocked},
+			never:  []node.Probe{probeOldBinaryFails, probeOldBinaryStops},
 		},
 		{
-			name: "downgraded after the raise", old: []node.NodeID{1, 3},
+			name: "downgraded after the upgrade", old: []node.NodeID{1, 3},
 			faults: []string{
 				"1s fault upgrade n1 for 100ms", "2s fault upgrade n3 for 100ms", "6s fault downgrade n2 for 100ms",
 				"8s fault downgrade n3 for 1s",
 			},
-			probes: []string{"format upgraded", "newer format waits for a member", "upgrade: old binary fails to start"},
-			never:  []string{"upgrade: old binary stops at the format upgrade"},
+			probes: []node.Probe{node.ProbeFormatUpgraded, node.ProbeFormatUpgradeBlocked, probeOldBinaryFails},
+			never:  []node.Probe{probeOldBinaryStops},
 		},
 		{
-			name: "downgraded while the raise is under way", old: []node.NodeID{3},
+			name: "downgraded while the upgrade is in progress", old: []node.NodeID{3},
 			faults: []string{"4s fault upgrade n3 for 350ms back n2"},
-			probes: []string{"format upgraded", "upgrade: old binary stops at the format upgrade"},
-			never:  []string{"upgrade: old binary fails to start"},
+			probes: []node.Probe{node.ProbeFormatUpgraded, probeOldBinaryStops},
+			never:  []node.Probe{probeOldBinaryFails},
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -67,12 +66,12 @@ func TestRollingUpgrade(t *testing.T) {
 				t.Fatal(report.Violation)
 			}
 			for _, m := range test.probes {
-				if report.Probes[m] == 0 {
+				if report.Probes[string(m)] == 0 {
 					t.Errorf("the probe %q was not reached", m)
 				}
 			}
 			for _, m := range test.never {
-				if report.Probes[m] > 0 {
+				if report.Probes[string(m)] > 0 {
 					t.Errorf("the probe %q was reached", m)
 				}
 			}
@@ -80,51 +79,11 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 }
 
-// TestFormatsAreWatched gives the watcher what a broken node would show.
-func TestFormatsAreWatched(t *testing.T) {
-	newer := fmt.Errorf("start: %w", node.ErrNewerFormat)
-	for _, test := range []struct {
-		name    string
-		promise model.Guarantee // empty if all is well
-		show    func(w *World)
-	}{
-		{"raised when all know", "", func(w *World) { w.know(1, 2, 3); w.show(1, node.NewestFormat, 10) }},
-		{"raised although one does not know", model.Live, func(w *World) { w.know(1, 2); w.show(1, node.NewestFormat, 10) }},
-		{"one is behind the raise", "", func(w *World) { w.know(1, 2, 3); w.show(1, node.NewestFormat, 10); w.show(2, oldest, 9) }},
-		{"one has passed the raise over", model.Durable, func(w *World) {
-			w.know(1, 2, 3)
-			w.show(1, node.NewestFormat, 10)
-			w.show(2, oldest, 10)
-		}},
-		{"old binary starts where the shard was raised", model.NoSilentCorruption, func(w *World) {
-			w.know(1, 2, 3)
-			w.show(1, node.NewestFormat, 10)
-			w.processes[0].settings.format = oldest
-			w.formats.opened(w.processes[0], 0)
-		}},
-		{"old binary starts before the raise", "", func(w *World) {
-			w.processes[0].settings.format = oldest
-			w.formats.opened(w.processes[0], 0)
-		}},
-		{"newest binary refuses", model.NoSilentCorruption, func(w *World) { w.know(1, 2, 3); w.formats.tooOld(w.processes[0], newer) }},
-	} {
-		w := newScenario(t, 3, 1, 1<<20, 4096).World
-		w.formats = newFormats(w)
-		violation := engine.Catch(func() { test.show(w) })
-		if violation == nil && test.promise != "" || violation != nil && violation.Guarantee != test.promise {
-			t.Errorf("%s: %v, want %q", test.name, violation, test.promise)
-		}
+func TestNewestBinaryMustOpenItsData(t *testing.T) {
+	_, p := bootless(quietPlan(1, 1))
+	if v := engine.Catch(func() { p.upgradeAfter(node.ErrNewerFormat) }); v == nil || v.Guarantee != model.NoSilentCorruption {
+		t.Errorf("got %v, want a violation of %s", v, model.NoSilentCorruption)
 	}
-}
-
-func (w *World) know(nodes ...int) {
-	for _, id := range nodes {
-		w.formats.knew[id-1] = true
-	}
-}
-
-func (w *World) show(id int, format node.Format, applied uint64) {
-	w.formats.watch(w.processes[id-1], 0, &node.Status{Format: format, Applied: applied, Members: w.observer.members[0]})
 }
 
 func TestOldNodesKeepTheirBinariesWhenNodesAreTakenOut(t *testing.T) {

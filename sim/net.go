@@ -19,9 +19,7 @@ const handshakeBytes = 100
 // always arrive.
 type network struct {
 	*simnet.Network
-	world         *World
-	hardStates    [][]hardState
-	commitIndexes []commitIndex
+	world *World
 	// deliver receives a frame that has arrived. boot is that of the sender.
 	deliver func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte)
 }
@@ -34,13 +32,9 @@ func newNetwork(w *World, plan simnet.Config, machines int) *network {
 		return plan.DrawLatency(w.random.network)
 	}
 	n := &network{world: w, Network: simnet.New(w.Engine, w.random.network, plan, machines, latency)}
-	n.Overflowed = func() { w.probe("network: queue of a link full") }
+	n.Overflowed = func() { w.probe(probeLinkOverflow) }
 	n.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
-		w.processes[to-1].deliver(from, boot, shard, frame)
-	}
-	n.commitIndexes = make([]commitIndex, groupIDs)
-	for range machines {
-		n.hardStates = append(n.hardStates, make([]hardState, groupIDs))
+		w.machine(to).deliver(from, boot, shard, frame)
 	}
 	return n
 }
@@ -52,7 +46,7 @@ func (n *network) link(from, to node.NodeID) *simnet.Link { return &n.Links[from
 func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	w := n.world
 	w.Trace.Hash(engine.KindSend, uint64(from), xxhash.Sum64(frame)^uint64(to)<<32^uint64(shard))
-	boot, target := w.processes[from-1].boot, w.processes[to-1]
+	boot, target := w.machine(from).boot, w.machine(to)
 	if to == from {
 		w.After(w.random.network.Duration(time.Microsecond, 20*time.Microsecond)+w.splits.takeDelay(), func() {
 			n.deliver(to, from, boot, shard, frame)
@@ -70,7 +64,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 		w.causes.noteFrame(from, to, shard, frame, until)
 	}
 	if shard == membership.FrameShard && !link.Healed && !w.plan.faultFree && w.random.network.Chance(5) {
-		w.probe(lateRequest)
+		w.probe(probeLateRequest)
 		n.Arrive(link, w.Now()+w.random.network.Duration(0, 5*time.Second), deliver)
 	}
 }
@@ -78,7 +72,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 func (n *network) sendHandshake(from, to node.NodeID, take func()) {
 	n.world.Trace.Hash(engine.KindSend, uint64(from), uint64(to))
 	if _, disturbed := n.Send(n.link(from, to), handshakeBytes, take); disturbed {
-		n.world.causes.note(n.world.processes[from-1], n.world.processes[to-1], "a lost handshake")
+		n.world.causes.note(n.world.machine(from), n.world.machine(to), "a lost handshake")
 	}
 }
 
@@ -117,4 +111,18 @@ func (n *network) heal(machines func(i int) bool) {
 	n.Heal(machines)
 	n.recordLinks()
 	n.world.causes.update()
+}
+
+// lastContact is when two nodes could last hear each other.
+func (n *network) lastContact(p, q *process) time.Duration {
+	last := n.world.Now()
+	if !q.isRunning() {
+		last = q.silentSince
+	}
+	for _, l := range []*simnet.Link{n.link(p.id, q.id), n.link(q.id, p.id)} {
+		if l.Blocked {
+			last = min(last, l.BlockedSince)
+		}
+	}
+	return last
 }

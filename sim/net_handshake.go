@@ -13,6 +13,7 @@ import (
 	"sqsd/node/membership"
 	"sqsd/node/peers"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 // Fault model of connections: before frames pass, two node incarnations exchange a hello, a reply, a confirmation and an acceptance. Each
@@ -119,7 +120,11 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 		w.network.send(p.id, p.id, shard, frame)
 		return
 	}
-	w.network.checkMessage(p.id, shard, frame)
+	if shard != membership.FrameShard {
+		if m, ok := event.ReadRaftMessage(p.replica(int(shard)), frame); ok {
+			w.on.RaftSent.Publish(m)
+		}
+	}
 	c := t.to(to)
 	switch {
 	case !t.table.Admitted() || c == nil:
@@ -226,7 +231,7 @@ func (t *transport) accept(peer *process, h peers.Hello, then func()) {
 		if peer.isStill(h) {
 			p.metAddresses[peer.id-1] = address
 		}
-		p.world.noteAdmitted(p)
+		p.noteAdmitted()
 		then()
 	})
 }
@@ -255,7 +260,8 @@ func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
 		return
 	}
 	p.printf("rejects node %d: %v", peer.id, err)
-	if p.failure == nil && peer.loss == nil && p.loss == nil && peer.isStill(h) && !p.world.disaster.isDeclared(h.From) && !p.world.disaster.isDeclared(h.To) {
+	if p.failure == nil && peer.loss == nil && p.loss == nil && peer.isStill(h) && !p.world.disaster.isDeclared(h.From) &&
+		!p.world.disaster.isDeclared(h.To) {
 		engine.Violate(model.Live, "", "node %d was rejected although its disk is intact: %v", peer.id, err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/task"
 	"sqsd/node/users"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
@@ -89,13 +90,12 @@ type nodeSettings struct {
 type member struct {
 	replica      *node.Replica
 	clock        *nodeClock
-	scheduled    bool                 // a call of Advance is on its way
-	advance      func()               // that call, kept to save an allocation per event
-	busyUntil    time.Duration        // its latest work takes until then
-	last         uint64               // entry in its log, as far as was seen
-	leading      bool                 // as far as was seen
-	requested    []*node.MemberChange // that it has neither accepted nor rejected
-	sawDiskError bool                 // an operation of its stores has returned an error
+	scheduled    bool            // a call of Advance is on its way
+	advance      func()          // that call, kept to save an allocation per event
+	busyUntil    time.Duration   // its latest work takes until then
+	status       node.Status     // after its latest round of work
+	requested    []*event.Change // the membership changes that it has neither accepted nor rejected
+	sawDiskError bool            // an operation of its stores has returned an error
 }
 
 // member returns the replica of a shard or of the control group, or nil if it is not open.
@@ -136,6 +136,10 @@ func (p *process) retire(why string) {
 	p.crash(why)
 }
 
+func (p *process) leads(shard int) bool {
+	return p.open && p.member(shard) != nil && p.member(shard).status.Leading
+}
+
 func (p *process) acceptsClients() bool { return p.open && !p.closed }
 
 // status is that of a replica. It is zero if the node is down or does not know the shard.
@@ -144,16 +148,6 @@ func (p *process) status(shard int) node.Status {
 		return node.Status{}
 	}
 	return p.member(shard).replica.BasicStatus()
-}
-
-// byNode returns the machine that has or had a node ID, or nil if the ID has not reached any.
-func (w *World) byNode(id node.NodeID) *process {
-	for _, p := range w.processes {
-		if slices.Contains(p.ids, id) {
-			return p
-		}
-	}
-	return nil
 }
 
 // start boots the node if it is in the cluster.
@@ -170,7 +164,7 @@ func (p *process) start() {
 	p.exec()
 	p.printf("starts, boot %d", p.boot)
 	p.world.record(Event{Kind: EventStart, Node: p.id, Number: p.boot})
-	p.world.formats.starts(p)
+	p.world.on.Started.Publish(event.Start{Machine: p.id, Format: p.settings.format})
 	p.daemon = daemon.New(p.daemonConfig())
 	p.tasks.Go(func() {
 		if err := p.openDaemon(); err != nil {
@@ -205,10 +199,7 @@ func (p *process) crash(why string) {
 	p.tasks.kill()
 	p.instance = instance{}
 	p.disk.Crash()
-	w.causes.update()
-	for _, shard := range w.plan.groups() {
-		w.causes.noteLeader(p, shard, false)
-	}
+	w.on.Crashed.Publish(p.id)
 	w.clients.crashed(p)
 	w.reportEnd(p)
 }
@@ -221,11 +212,11 @@ func (p *process) stop(exited func()) {
 	w := p.world
 	p.stopping = true
 	p.tasks.Go(func() {
-		led := slices.ContainsFunc(p.members, func(m *member) bool { return m.leading })
+		led := slices.ContainsFunc(p.members, func(m *member) bool { return m.status.Leading })
 		drain := p.daemon.Leave()
-		p.after(w.plan.failover(), func() { w.checkPollsEnded(p) })
-		if led && !slices.ContainsFunc(p.members, func(m *member) bool { return m.leading }) {
-			w.probe("stop: leadership transferred")
+		w.on.Leaving.Publish(p.id)
+		if led && !slices.ContainsFunc(p.members, func(m *member) bool { return m.status.Leading }) {
+			w.probe(probeStopTransferred)
 		}
 		_ = task.Sleep(context.Background(), &p.tasks, drain)
 		for p.closed = true; len(w.clients.inFlight[p.id-1]) > 0; {

@@ -43,7 +43,7 @@ func (p *process) drawAddress() {
 		p.moves--
 		return
 	}
-	w.probe("address: a node comes back at another address")
+	w.probe(probeNewAddress)
 	p.printf("moves to address %s", p.address())
 }
 

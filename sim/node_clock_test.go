@@ -64,7 +64,7 @@ func TestAClockGoesAstrayOnceTheLastOneIsMeasuredAnew(t *testing.T) {
 	if stray(s.processes[0]) {
 		t.Error("a clock goes astray before the nodes, which have just met, were measured")
 	}
-	s.Until(s.formedAt+remeasured*s.plan.cluster.tick, nil)
+	s.Until(s.faults.formedAt+remeasured*s.plan.cluster.tick, nil)
 	if !stray(s.processes[0]) {
 		t.Fatal("no clock goes astray")
 	}

@@ -70,12 +70,12 @@ func (p *process) openDaemon() error {
 		return err
 	}
 	p.open, p.api = true, retry.New(&fanout.Backend{Next: backend{p}})
-	w.checkOpened(p)
+	p.noteAdmitted()
 	p.reportSpace()
 	d.Members.ForgetRemoved()
 	p.transport.start()
 	d.Run(ctx)
-	w.causes.update()
+	w.on.Opened.Publish(p.id)
 	return nil
 }
 
@@ -95,7 +95,7 @@ func (p *process) stopAfterFailure() {
 	case p.isExpectedLoss(err), errors.Is(err, daemon.ErrNoSpaceForSnapshot):
 		p.rejoin(err)
 	case errors.Is(err, node.ErrNewerFormat):
-		w.formats.tooOld(p, err)
+		p.upgradeAfter(err)
 	case p.sawDeviceError && (errors.Is(err, disk.ErrIO) || errors.Is(err, disk.ErrNoSpace)):
 		p.crash(err.Error())
 		w.faults.restart(p, p.disk.RepairTime)
@@ -168,10 +168,10 @@ func (d directory) CommitMarker() error {
 		return nil
 	}
 	if d.marker.Node != 0 {
-		d.world.probe(rejoined)
+		d.world.probe(probeRejoined)
 		d.restore(emptyDisk())
 		d.disk.LowUntil = 0
-		d.world.forget(d.process)
+		d.wiped()
 	}
 	d.marker, d.staged = *staged, nil
 	return nil

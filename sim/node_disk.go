@@ -1,10 +1,13 @@
 package sim
 
 import (
+	"bytes"
 	"errors"
 
 	"sqsd/node/daemon"
 	"sqsd/node/disk"
+	shardstore "sqsd/node/store"
+	"sqsd/sim/internal/event"
 )
 
 // storeOwner implements simdisk.Owner for a replica, or for the node itself.
@@ -42,6 +45,44 @@ func (o *storeOwner) Complete(done func(error), err error) {
 		}
 		o.post(func() { done(err) })
 	})
+}
+
+// stateStore is a replica's state store. It publishes the writes that save the state or a snapshot.
+type stateStore struct {
+	disk.Store
+	process *process
+	shard   int
+	// generation is the key prefix of the state that the replica reads. An incoming snapshot is written under another prefix.
+	generation []byte
+}
+
+func (p *process) stateStore(shard int) disk.Store {
+	return &stateStore{Store: p.disk.State.Open(p.storeOwner(shard)), process: p, shard: shard}
+}
+
+var generationPrefixLen = len(shardstore.GenerationPrefix(0, 0))
+
+func (s *stateStore) Get(key []byte) ([]byte, error) {
+	s.generation = append(s.generation[:0], key[:generationPrefixLen]...)
+	return s.Store.Get(key)
+}
+
+func (s *stateStore) Apply(b *disk.Batch) error {
+	saves := false
+	b.Each(func(kind disk.OpKind, key, _ []byte) {
+		saves = saves || kind == disk.OpSet && bytes.HasPrefix(key, s.generation)
+	})
+	if p := s.process; saves {
+		p.world.on.StateSaved.Publish(event.StateWrite{Replica: p.replica(s.shard), Writes: b.Len()})
+	}
+	return s.Store.Apply(b)
+}
+
+func (s *stateStore) Sync(b *disk.Batch, done func(error)) {
+	if p := s.process; b.Len() > 0 && p.disk.Failing == nil { // a checkpoint syncs an empty batch
+		p.world.on.SnapshotWriting.Publish(p.replica(s.shard))
+	}
+	s.Store.Sync(b, done)
 }
 
 // nodeDisk implements daemon.Disk. Some runs report sizes as if messages were large, so that they affect the placement.

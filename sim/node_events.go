@@ -7,6 +7,7 @@ import (
 	"sqsd/model"
 	"sqsd/node/disk"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 // after schedules something for this boot. A pause delays it.
@@ -53,7 +54,7 @@ func (p *process) wake(shard int) {
 func (p *process) afterEvent(shard int) {
 	switch w := p.world; {
 	case p.failure != nil:
-		if w.advancing.node != p.id && w.task == nil { // else the node stops when Advance or the task returns
+		if w.advancing.Machine != p.id && w.task == nil { // else the node stops when Advance or the task returns
 			p.stopAfterFailure()
 		}
 	case p.alive && shard != ofNode:
@@ -82,10 +83,10 @@ func (p *process) advanceSoon(shard int) {
 
 func (p *process) advance(shard int, m *member) {
 	m.scheduled = false
-	p.world.advancing = replicaID{p.id, shard}
+	p.world.advancing = p.replica(shard)
 	p.work(m, m.replica.Advance)
-	p.world.advancing = replicaID{}
-	p.world.observer.advanced(p, shard)
+	p.world.advancing = event.Replica{}
+	p.publishProgress(shard, m)
 	if p.failure != nil {
 		p.stopAfterFailure()
 	} else if m.sawDiskError && m.replica.Status().Failed == nil {

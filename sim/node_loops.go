@@ -7,6 +7,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 )
 
 // loops implements host.Loops. Each replica has a thread of its own: see node_events.go.
@@ -17,7 +18,7 @@ type loops struct {
 
 func (l *loops) Open(cfg node.Config) (err error) {
 	p, w, shard := l.process, l.world, int(cfg.Shard)
-	if shard >= w.plan.cluster.shards && (shard != controlGroup || !w.hasControlGroup()) {
+	if shard >= w.plan.cluster.shards && (shard != controlGroup || !w.seen.Registry.HasControlGroup()) {
 		engine.Violate(model.NoSilentCorruption, "", "node %d opened %v, which nobody asked for", p.id, model.Shard(shard))
 	}
 	m := &member{clock: &nodeClock{hardware: &p.hardware, boot: p.tasks.started, process: p, shard: shard}}
@@ -27,12 +28,12 @@ func (l *loops) Open(cfg node.Config) (err error) {
 	} else {
 		p.members = append(p.members, m)
 	}
-	observer := &replicaObserver{world: w, process: p}
+	w.on.ReplicaOpening.Publish(p.replica(shard))
 	env := node.Env{
-		Clock: m.clock, Network: p.transport, Random: &p.tasks, Host: replicaHost{p}, Clocks: l.clocks, Observer: observer,
+		Clock: m.clock, Network: p.transport, Random: &p.tasks, Host: replicaHost{p}, Clocks: l.clocks, Observer: replicaObserver{p},
 		Disk: disk.Disk{
 			Log:   p.disk.Log.Open(p.storeOwner(shard)),
-			State: observer.meter(shard),
+			State: p.stateStore(shard),
 		},
 	}
 	if p.work(m, func() { m.replica, err = node.Open(cfg, env) }); err != nil {
@@ -41,8 +42,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 		return err
 	}
 	status := m.replica.Status()
-	w.formats.opened(p, shard)
-	w.network.checkHardState(p.id, status)
+	w.on.ReplicaOpened.Publish(event.Progress{Replica: p.replica(shard), Status: &status, State: m.replica})
 	// A crash may come just after a snapshot was written, before Restored is called. A new shard begins at entry 1.
 	if status.Applied > 1 && p.restored[shard] == 0 {
 		p.restored[shard] = w.Now()
@@ -97,25 +97,8 @@ func (h replicaHost) Debugf(shard node.ShardID, format string, args ...any) {
 
 func (h replicaHost) Probe(name string) {
 	w := h.world
-	w.probe(name)
-	w.noteActivityProbe(h.process, name)
-	switch name {
-	case snapshotSent:
-		w.faults.seeSnapshotSent(h.process, w.advancing.shard)
-		w.divergence.seeSnapshotSent(h.process, w.advancing.shard)
-	case replicaDiverged:
-		w.seeDivergence(h.process, w.advancing.shard)
-	case asleep:
-		w.checkAsleep(h.process, w.advancing.shard)
-	case chunkSent:
-		w.splits.slowChunk = !w.faults.stopped
-	case cutoverSubmitted:
-		w.splits.seeCutover(h.process.id)
-	case transferSent:
-		w.splits.seeTransfer(node.ShardID(w.advancing.shard))
-	case leaderDeposed:
-		w.observer.arrivals.deposed[w.advancing.shard] = w.Now()
-	}
+	w.probe(node.Probe(name))
+	w.on.Probed.Publish(event.Probe{Replica: h.replica(int(w.advancing.Shard)), Name: node.Probe(name)})
 }
 
 func (h replicaHost) Warnf(shard node.ShardID, format string, args ...any) {

@@ -78,7 +78,7 @@ func (o *operator) next() {
 		if o.waiting = o.waiting[1:]; o.isPossible(t) {
 			o.begin(t)
 		} else {
-			o.world.probe("operator: change not possible")
+			o.world.probe(probeChangeImpossible)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func (o *operator) next() {
 // isPossible reports whether enough nodes stay, and whether the shards can do without one that is lost.
 func (o *operator) isPossible(t memberTask) bool {
 	w, c := o.world, &o.world.plan.cluster
-	if t.add != 0 && w.processes[t.add-1].joined {
+	if t.add != 0 && w.machine(t.add).joined {
 		return false
 	}
 	staying := slices.DeleteFunc(o.staying(), func(p *process) bool { return !p.admitted })
@@ -95,26 +95,28 @@ func (o *operator) isPossible(t memberTask) bool {
 		if id == 0 {
 			continue
 		}
-		if !slices.Contains(staying, w.processes[id-1]) || !w.allAdmitted() {
+		if !slices.Contains(staying, w.machine(id)) || !w.allAdmitted() {
 			return false
 		}
 		staying = slices.DeleteFunc(staying, func(p *process) bool { return p.id == id })
 	}
 	switch left := len(staying) + min(int(t.add), 1); {
 	case t.restart != 0:
-		return w.isRedundant()
+		return o.isRedundant()
 	case t.back != 0:
 		return left >= max(1, c.placement.replicas)
-	case t.lost != 0 && !w.isRedundant(), t.returns && !w.observer.hasStarted(w.processes[t.lost-1].marker.Node):
+	case t.lost != 0 && !o.isRedundant(), t.returns && !w.seen.Registry.HasStarted(w.machine(t.lost).marker.Node):
 		return false
 	default:
 		return len(t.removed()) == 0 || left >= fewest && w.allCanFind(staying)
 	}
 }
 
-// isRedundant reports whether every shard keeps a quorum without any one node, and no node is about to give up its replicas for lack of space.
-func (w *World) isRedundant() bool {
-	for _, m := range w.observer.members {
+// isRedundant reports whether every shard keeps a quorum without any one node, and no node is about to give up its replicas for lack of
+// space.
+func (o *operator) isRedundant() bool {
+	w := o.world
+	for _, m := range w.seen.Members.Of[:] {
 		gone := func(id node.NodeID) bool {
 			return !w.isCurrent(id) || w.byNode(id).disk.Space() == node.SpaceFull
 		}
@@ -122,20 +124,14 @@ func (w *World) isRedundant() bool {
 			return false
 		}
 	}
-	return w.splits.areOpen() && (w.divergence == nil || w.divergence.over)
-}
-
-// isCurrent reports whether a node of the cluster has an ID now.
-func (w *World) isCurrent(id node.NodeID) bool {
-	p := w.byNode(id)
-	return p != nil && p.inCluster() && p.marker.Node == id && p.staged == nil
+	return w.splits.areOpen() && (w.faults.divergence == nil || w.faults.divergence.over)
 }
 
 // job counts as running until the returned function is called.
 func (o *operator) job(leaves node.NodeID) (done func()) {
 	var p *process
 	if o.running++; leaves != 0 {
-		p = o.world.processes[leaves-1]
+		p = o.world.machine(leaves)
 		o.leaving = append(o.leaving, p)
 	}
 	return func() {
@@ -153,26 +149,26 @@ func (o *operator) begin(t memberTask) {
 	if t.fault != nil {
 		w.faults.happens(*t.fault)
 	}
-	w.disturber.changeBegins(t, o.staying())
+	w.on.taskBegan.Publish(t)
 	var notice time.Duration // until then no leader can know that a node is lost
 	if t.returns {
-		o.wipe(w.processes[t.lost-1])
+		o.wipe(w.machine(t.lost))
 	} else if t.lost != 0 {
-		w.processes[t.lost-1].retire("permanently lost")
+		w.machine(t.lost).retire("permanently lost")
 		notice = w.noticeTime()
 		o.remove(t.lost, o.random.Spread(min(w.plan.cluster.placement.replaceAfter, 10*time.Second)))
 	}
 	if t.add != 0 {
-		o.join(w.processes[t.add-1])
+		o.join(w.machine(t.add))
 	}
 	if t.remove != 0 {
 		o.remove(t.remove, notice)
 	}
 	if t.back != 0 {
-		o.empty(w.processes[t.back-1])
+		o.empty(w.machine(t.back))
 	}
 	if t.restart != 0 {
-		o.restart(w.processes[t.restart-1])
+		o.restart(w.machine(t.restart))
 	}
 }
 
@@ -190,13 +186,13 @@ func (o *operator) wipe(p *process) {
 	w, done, old, address := o.world, o.job(p.id), p.marker.Node, p.address()
 	p.crash("disk lost")
 	p.restore(emptyDisk())
-	w.forget(p)
+	p.wiped()
 	p.admitted = false
 	p.learnAddresses()
 	p.start()
 	o.await(func() bool {
 		has := func(m node.Members) bool { return m.IsMember(old) }
-		return p.admitted && (p.address() != address || !slices.ContainsFunc(w.observer.members, has))
+		return p.admitted && (p.address() != address || !slices.ContainsFunc(w.seen.Members.Of[:], has))
 	}, func() {
 		o.insist("remove", func(ctx context.Context, at *process) error {
 			return at.daemon.Members.Change(ctx, "remove", old, func(string) {})
@@ -206,7 +202,7 @@ func (o *operator) wipe(p *process) {
 
 // remove removes a node after a delay. A node that still runs is stopped a little later.
 func (o *operator) remove(machine node.NodeID, delay time.Duration) {
-	w, p, done := o.world, o.world.processes[machine-1], o.job(machine)
+	w, p, done := o.world, o.world.machine(machine), o.job(machine)
 	var id node.NodeID
 	var remove func()
 	remove = func() {
@@ -214,7 +210,7 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 			id = p.ids[len(p.ids)-1]
 			return at.daemon.Members.Change(ctx, "remove", id, func(string) {})
 		}, func() {
-			w.checkRemoved(id)
+			w.on.NodeRemoved.Publish(id)
 			w.After(o.random.Duration(0, time.Second), func() {
 				if id != p.ids[len(p.ids)-1] && !p.retired { // it has rejoined meanwhile
 					remove()
@@ -273,7 +269,7 @@ func (o *operator) undrain(p *process, then func()) {
 // restart is one step of a rolling upgrade. It begins when all nodes are ready, and ends when the node is ready again.
 func (o *operator) restart(p *process) {
 	w, done := o.world, o.job(p.id)
-	o.await(w.allReady, func() {
+	o.await(w.balancer.allReady, func() {
 		boot := p.boot
 		p.stop(func() {
 			p.settings.format = node.NewestFormat
@@ -346,18 +342,19 @@ func (o *operator) runAt(p *process, name string, timeout time.Duration, run adm
 
 // finish waits until the changes in progress are made and the shards are where they belong. No other change begins.
 func (o *operator) finish() {
-	w := o.world
 	o.waiting = nil
 	o.awaitIdle()
-	w.formats.finishUpgrade()
-	o.awaitEnd(w.checkPlacement)
+	o.finishUpgrade()
+	o.awaitPlacement()
 	if o.deferred != nil {
 		o.add(*o.deferred)
 		o.deferred = nil
 		o.awaitIdle()
-		o.awaitEnd(w.checkPlacement)
+		o.awaitPlacement()
 	}
 }
+
+func (o *operator) awaitPlacement() { o.awaitEnd(func() string { return misplacement(o.world) }) }
 
 func (o *operator) awaitIdle() {
 	o.awaitEnd(func() string {

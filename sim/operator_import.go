@@ -22,6 +22,8 @@ import (
 	"sqsd/node/queue"
 	"sqsd/node/task"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -38,12 +40,12 @@ var faultImport = &faultKind{
 		return nil
 	},
 	inject: func(f *faults, e FaultEvent) {
-		if w := f.world; len(w.imports) < mostImports {
+		if w := f.world; len(w.imports.jobs) < mostImports {
 			f.happens(e)
-			i := &importJob{world: w, step: e, prefix: fmt.Sprintf("%s%d-", importPrefix, len(w.imports)+1)}
-			w.imports = append(w.imports, i)
-			w.backUpUntil(func() bool { return w.lastBackup != nil }, func() {
-				i.copyBackup(w.lastBackup)
+			i := &importJob{world: w, step: e, prefix: fmt.Sprintf("%s%d-", importPrefix, len(w.imports.jobs)+1)}
+			w.imports.jobs = append(w.imports.jobs, i)
+			w.backups.repeatUntil(func() bool { return w.backups.latest != nil }, func() {
+				i.copyBackup(w.backups.latest)
 				i.run(f.victim(e))
 			})
 		}
@@ -75,6 +77,19 @@ func drawImport(r engine.Random, at node.NodeID) FaultEvent {
 	return FaultEvent{Kind: faultImport, Node: at, Count: oneOf(r, 10, 50, 120, 220), Duration: r.Spread(time.Second)}
 }
 
+// imports are the import steps of a run.
+type imports struct {
+	world *World
+	jobs  []*importJob
+}
+
+func newImports(w *World) *imports {
+	all := &imports{world: w}
+	w.on.Committed.Subscribe(func(e event.Command) { all.countProbes(e.Commit) })
+	w.on.reporting.Subscribe(func(r *Report) { r.History.Operations = append(r.History.Operations, all.requests()...) })
+	return all
+}
+
 // importJob is one import step.
 type importJob struct {
 	world   *World
@@ -95,19 +110,6 @@ type importJob struct {
 
 func (i *importJob) isDone() bool { return i.successes == 2 }
 
-// backUpUntil makes backups until a condition holds or the run is over.
-func (w *World) backUpUntil(holds func() bool, then func()) {
-	switch {
-	case holds():
-		then()
-	case !w.clients.stopped:
-		if w.backups == 0 {
-			w.makeBackup(oneOf(w.operator.random, w.cluster()...))
-		}
-		w.After(importRetryPause, func() { w.backUpUntil(holds, then) })
-	}
-}
-
 // run runs the command at a node, and then at others until it has succeeded twice.
 func (i *importJob) run(p *process) {
 	w, since := i.world, i.world.Now()
@@ -123,7 +125,7 @@ func (i *importJob) run(p *process) {
 		if i.checkCounts(got, err); err == nil {
 			i.succeed()
 		}
-		if !i.isDone() && !w.hasLostMajority() {
+		if !i.isDone() && !w.faults.hasLostMajority() {
 			w.After(importRetryPause, func() { i.run(oneOf(w.operator.random, w.cluster()...)) })
 		}
 	})
@@ -150,7 +152,7 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 func (i *importJob) selections() []backup.Selection {
 	var names []string
 	for _, q := range i.content.Queues {
-		if names = append(names, q.Name); attribute(q.Attributes, wire.AttrRedrivePolicy) != "" {
+		if names = append(names, q.Name); inspect.Attribute(q.Attributes, wire.AttrRedrivePolicy) != "" {
 			return []backup.Selection{{}}
 		}
 	}
@@ -163,11 +165,11 @@ func (i *importJob) selections() []backup.Selection {
 func (i *importJob) succeed() {
 	w := i.world
 	i.complete = nil
-	for _, log := range w.observer.shards[:w.plan.cluster.shards] {
+	for _, log := range w.seen.Log.Commands[:w.plan.cluster.shards] {
 		i.complete = append(i.complete, lastPosition(log))
 	}
 	if i.successes++; i.isDone() {
-		w.backUpUntil(func() bool { return i.verified }, func() {})
+		w.backups.repeatUntil(func() bool { return i.verified }, func() {})
 	}
 }
 
@@ -178,10 +180,10 @@ func lastPosition(log []model.Commit) model.Position {
 	return log[len(log)-1].At
 }
 
-// finishImports waits for the imports that have begun.
-func (w *World) finishImports() {
-	w.operator.awaitEnd(func() string {
-		if slices.ContainsFunc(w.imports, func(i *importJob) bool { return i.file != nil && !i.isDone() }) {
+// finish waits for the imports that have begun.
+func (all *imports) finish() {
+	all.world.operator.awaitEnd(func() string {
+		if slices.ContainsFunc(all.jobs, func(i *importJob) bool { return i.file != nil && !i.isDone() }) {
 			return "an import has not finished"
 		}
 		return ""
@@ -192,8 +194,8 @@ func (w *World) finishImports() {
 // rarely hit one.
 func (i *importJob) meetsSplit() bool {
 	w := i.world
-	return i.step.Delay > 0 || w.splits.settled[len(w.splits.settled)-1] != forever ||
-		slices.ContainsFunc(w.observer.cutovers.copying, func(queue string) bool { return w.importOf(queue) == i })
+	return i.step.Delay > 0 || w.splits.settled[len(w.splits.settled)-1] != engine.Forever ||
+		slices.ContainsFunc(w.splits.cutovers.copying, func(queue string) bool { return w.imports.jobOf(queue) == i })
 }
 
 // upload is the body of an import request, which arrives in pieces.
@@ -224,7 +226,8 @@ func (u *upload) Read(b []byte) (int, error) {
 	return n, task.Sleep(u.ctx, &u.at.tasks, u.pause)
 }
 
-// copyBackup writes the file to import: the clients' queues and topics of a backup under new names, and as many messages as the step asks for.
+// copyBackup writes the file to import: the clients' queues and topics of a backup under new names, and as many messages as the step asks
+// for.
 func (i *importJob) copyBackup(original []byte) {
 	w := i.world
 	var file bytes.Buffer
@@ -236,7 +239,7 @@ func (i *importJob) copyBackup(original []byte) {
 	}
 	retentions := map[string]wire.Time{}
 	copiesTopic := func(name string) bool { // its copy may belong to any of the first shards, which need format 4
-		return !isImported(name) && !slices.Contains(w.observer.upgradedAt[:w.plan.cluster.first()], forever)
+		return !isImported(name) && !slices.Contains(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()], engine.Forever)
 	}
 	_, err := backup.Read(bytes.NewReader(original), backup.Visitor{
 		Header: func(h backup.Header) error {
@@ -247,7 +250,7 @@ func (i *importJob) copyBackup(original []byte) {
 			if _, listed := retentions[q.Name]; listed || isImported(q.Name) { // both shards list a queue during its cutover
 				return nil
 			}
-			seconds, _ := strconv.Atoi(attribute(q.Attributes, wire.AttrMessageRetentionPeriod))
+			seconds, _ := strconv.Atoi(inspect.Attribute(q.Attributes, wire.AttrMessageRetentionPeriod))
 			retentions[q.Name] = wire.Time(seconds) * 1000
 			end.Queues++
 			return write("queue", i.copyQueue(*q))
@@ -319,9 +322,9 @@ func (i *importJob) copyQueue(q queue.BackupQueue) queue.BackupQueue {
 // copyMessage gives a message an identity of its own, because the checkers tell messages apart by ID and body.
 func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wire.Time) queue.BackupMessage {
 	if i.step.Delay > 0 {
-		m.Sent, m.FirstSent = i.world.processes[i.step.Node-1].hardware.wall()+wire.Time(i.step.Delay.Milliseconds())-retention, 0
+		m.Sent, m.FirstSent = i.world.machine(i.step.Node).hardware.wall()+wire.Time(i.step.Delay.Milliseconds())-retention, 0
 	}
-	number += slices.Index(i.world.imports, i) * mostImported
+	number += slices.Index(i.world.imports.jobs, i) * mostImported
 	m.Queue, m.ID = i.rename(m.Queue), fmt.Sprintf("00000000-0000-4000-8000-%012d", number)
 	m.Body = fmt.Sprintf("m-%d-%d", importClient, number)
 	if m.DeduplicationID != "" {

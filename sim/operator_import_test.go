@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -28,11 +29,11 @@ func importScenario(t *testing.T, later int) (*scenario, *importJob) {
 	s.call(t, &wire.ReceiveMessageRequest{QueueRef: refTo("q0"), VisibilityTimeout: wire.Int(1)})
 	s.Until(s.Now()+settling, nil)
 	s.faults.inject(FaultEvent{Kind: faultImport, Node: 2, Count: 250, Duration: time.Second})
-	return s, s.imports[0]
+	return s, s.imports.jobs[0]
 }
 
 // finishImport waits until a backup has verified the import, and checks the run.
-func (s *scenario) finishImport(t *testing.T, i *importJob, probes ...string) {
+func (s *scenario) finishImport(t *testing.T, i *importJob, probes ...node.Probe) {
 	t.Helper()
 	if !s.Until(s.Now()+time.Minute, func() bool { return i.verified }) {
 		t.Fatal("no backup has verified the import")
@@ -50,25 +51,25 @@ func (s *scenario) finishImport(t *testing.T, i *importJob, probes ...string) {
 func TestAnImportResumesAtAnotherNode(t *testing.T) {
 	s, i := importScenario(t, 0)
 	s.Until(s.Now()+recoveryTime, func() bool {
-		log := s.observer.all
+		log := s.seen.Log.All
 		accept, ok := log[len(log)-1].Request.(*model.Accept)
 		return ok && accept.First > 0
 	})
 	s.faults.inject(FaultEvent{Kind: faultCrash, Node: 2, Duration: time.Second})
-	s.finishImport(t, i, importResumed)
+	s.finishImport(t, i, probeImportResumed)
 }
 
 func TestAnImportFollowsItsQueuesThroughASplit(t *testing.T) {
 	s, i := importScenario(t, 1)
 	s.Until(s.Now()+time.Second, nil)
 	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 2})
-	s.finishImport(t, i, importFollows)
+	s.finishImport(t, i, probeImportFollows)
 }
 
 func TestABackupThatDiffersFromAnImportIsAViolation(t *testing.T) {
 	s, i := importScenario(t, 0)
 	s.Until(s.Now()+time.Minute, func() bool { return i.verified })
-	right := s.archives[len(s.archives)-1]
+	right := s.backups.submitted[len(s.backups.submitted)-1]
 	at := slices.IndexFunc(right.Messages, func(m model.BackupMessage) bool { return isImported(m.Queue) })
 	for name, spoil := range map[string]func(a *model.Backup){ // order: only that of messages
 		"missing":    func(a *model.Backup) { a.Messages = slices.Delete(a.Messages, at, at+1) },
@@ -78,7 +79,7 @@ func TestABackupThatDiffersFromAnImportIsAViolation(t *testing.T) {
 	} {
 		wrong := right
 		wrong.Messages, wrong.Queues = slices.Clone(right.Messages), slices.Clone(right.Queues)
-		if spoil(&wrong); engine.Catch(func() { s.checkImported(&wrong) }) == nil {
+		if spoil(&wrong); engine.Catch(func() { s.imports.checkBackup(&wrong) }) == nil {
 			t.Errorf("%s: no violation", name)
 		}
 	}
@@ -121,7 +122,7 @@ func TestAnImportNeedsACauseToFail(t *testing.T) {
 	s, i := importScenario(t, 0)
 	s.Until(s.Now()+time.Minute, func() bool { return i.verified })
 	i.checkFailure(s.processes[1], s.Now(), errors.New("node 1 is low on disk space"))
-	if s.outage == nil || !strings.Contains(s.outage.Error(), "sqsd import") {
-		t.Errorf("the violation is %v, want one about the import", s.outage)
+	if s.findings.Outage == nil || !strings.Contains(s.findings.Outage.Error(), "sqsd import") {
+		t.Errorf("the violation is %v, want one about the import", s.findings.Outage)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"sqsd/node/controller"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
-	"sqsd/wire"
+	"sqsd/sim/internal/event"
 )
 
 // The operator may ask any node for more shards while the cluster serves requests. In some runs the first transfer of messages that a
@@ -19,12 +19,13 @@ import (
 
 // splits is what the simulator has seen of the shards that come later.
 type splits struct {
-	world  *World
-	wanted int // the shard count that the operator has asked for
+	world    *World
+	cutovers cutovers
+	wanted   int // the shard count that the operator has asked for
 	// By shard: when the node registry first had it, and when it first had its split as complete. Both are forever before that.
 	added, settled []time.Duration
 	gives          []int // by shard: the shard count up to which it was told to move its queues
-	still          bool  // the replica that is advancing has frozen a queue
+	froze          bool  // the replica that is advancing has frozen a queue
 	slow           bool  // the next frame of a node to itself has messages of a shard that is giving
 	submitted      int   // how often the next cutover was submitted
 	contested      bool  // the latest cutover was submitted more than once
@@ -34,8 +35,23 @@ type splits struct {
 func newSplits(w *World) *splits {
 	c := &w.plan.cluster
 	s := &splits{world: w, wanted: c.first(), gives: make([]int, c.shards)}
-	s.added = slices.Concat(make([]time.Duration, c.first()), slices.Repeat([]time.Duration{forever}, c.later))
+	s.added = slices.Concat(make([]time.Duration, c.first()), slices.Repeat([]time.Duration{engine.Forever}, c.later))
 	s.settled = slices.Clone(s.added)
+	s.cutovers = cutovers{world: w, copying: make([]string, c.shards), done: make([]uint64, c.shards)}
+	w.on.RegistryChanged.Subscribe(s.noteRegistry)
+	w.on.Committed.Subscribe(s.cutovers.note)
+	w.on.Applied.Subscribe(s.noteCommand)
+	w.on.Advanced.Subscribe(s.checkFrozen)
+	w.on.Probed.Subscribe(func(e event.Probe) {
+		switch e.Name {
+		case node.ProbeSplitChunkSent:
+			s.slowChunk = !w.faults.stopped
+		case node.ProbeCutoverSubmitted:
+			s.seeCutover(e.Machine)
+		case node.ProbeTransfersSent:
+			s.seeTransfer(e.Shard)
+		}
+	})
 	return s
 }
 
@@ -44,7 +60,7 @@ func (c *clusterPlan) first() int { return c.shards - c.later }
 
 // shards is how many the cluster has by now.
 func (w *World) shards() int {
-	if n := slices.Index(w.splits.added, forever); n >= 0 {
+	if n := slices.Index(w.splits.added, engine.Forever); n >= 0 {
 		return n
 	}
 	return len(w.splits.added)
@@ -53,11 +69,11 @@ func (w *World) shards() int {
 // areOpen reports whether all shards that the operator has asked for, and the control group, have begun to work.
 func (s *splits) areOpen() bool {
 	for shard := range s.wanted {
-		if s.world.observer.members[shard].IsEmpty() || s.world.lastLeader[shard] == 0 {
+		if s.world.seen.Members.Of[shard].IsEmpty() || s.world.seen.Leaders.Latest[shard] == 0 {
 			return false
 		}
 	}
-	return !s.world.hasControlGroup() || s.world.lastLeader[controlGroup] != 0
+	return !s.world.seen.Registry.HasControlGroup() || s.world.seen.Leaders.Latest[controlGroup] != 0
 }
 
 var faultAddShards = &faultKind{
@@ -85,11 +101,11 @@ func (s *splits) request(p *process) {
 		wanted := s.wanted
 		err := at.daemon.Members.GrowShards(ctx, wanted)
 		if wanted == s.wanted { // else a later request may have overtaken it
-			w.checkCommand(at, "sqsd shards", since, err, w.observer.registrySince)
+			w.on.commandEnded.Publish(commandOutcome{name: "sqsd shards", at: at, since: since, possible: w.seen.Registry.Since, err: err})
 		}
 		return err
 	}, func(err error) {
-		if err != nil && !w.hasLostMajority() {
+		if err != nil && !w.faults.hasLostMajority() {
 			w.After(300*time.Millisecond, func() { s.request(oneOf(w.operator.random, w.cluster()...)) })
 		}
 	})
@@ -134,14 +150,15 @@ func (s *splits) takeDelay() (d time.Duration) {
 
 // slowDown records that a frame of the advancing shard is delayed, and returns the delay.
 func (s *splits) slowDown(what string, d time.Duration) time.Duration {
-	s.world.causes.add(cause{what: what, from: s.world.Now(), to: s.world.Now() + d, kind: ofShard, shard: s.world.advancing.shard})
+	s.world.causes.add(cause{what: what, from: s.world.Now(), to: s.world.Now() + d, kind: ofShard, shard: int(s.world.advancing.Shard)})
 	return d
 }
 
 // seeFreeze is called when a queue is frozen. Some runs then change the parent's leader, so that two leaders drive the same cutover.
 func (s *splits) seeFreeze(shard node.ShardID) {
 	if w, r := s.world, s.world.faults.triggers.random; s.mayDisturb() && r.Chance(30) {
-		w.faults.begin(FaultEvent{Kind: oneOf(r, faultDrain, faultMute), Node: w.lastLeader[shard], Duration: r.Duration(0, w.plan.failover())})
+		kind := oneOf(r, faultDrain, faultMute)
+		w.faults.begin(FaultEvent{Kind: kind, Node: w.seen.Leaders.Latest[shard], Duration: r.Duration(0, w.plan.failover())})
 	}
 }
 
@@ -150,7 +167,7 @@ func (s *splits) seeFreeze(shard node.ShardID) {
 func (s *splits) seeCutover(leader node.NodeID) {
 	s.submitted++
 	if f := s.world.faults; f.fires(onCutover) {
-		f.aimDisaster(s.world.advancing.shard, false)
+		f.aimDisaster(int(s.world.advancing.Shard), false)
 	}
 	if f := s.world.faults; s.submitted == 1 && s.mayDisturb() && f.triggers.random.Chance(80) {
 		f.begin(FaultEvent{Kind: faultIsolate, Node: leader, Duration: min(f.drawTimeouts(2, 3), s.world.plan.cluster.callTimeout*4/5)})
@@ -173,12 +190,12 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 			r.Settled, s.wanted)
 	}
 	for shard := range has {
-		if s.added[shard] == forever {
-			w.probe("operator: shard added")
+		if s.added[shard] == engine.Forever {
+			w.probe(probeShardAdded)
 			s.added[shard] = w.Now()
 			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split in progress"})
 		}
-		if shard < r.Settled && s.settled[shard] == forever {
+		if shard < r.Settled && s.settled[shard] == engine.Forever {
 			if parent := w.plan.sharding().Parent(uint32(shard)); s.gives[parent] <= shard {
 				engine.Violate(model.AtomicMoves, "", "the split that adds %v is recorded as complete before %v has begun to move its queues",
 					model.Shard(shard), model.Shard(parent))
@@ -192,8 +209,9 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 // finish waits until all queues are where they belong.
 func (s *splits) finish() {
 	w := s.world
-	if within := w.plan.Chaos + 4*recoveryTime; !w.Until(w.Now()+within, func() bool { return s.settled[s.wanted-1] != forever }) {
-		engine.Violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended", model.Shard(slices.Index(s.settled, forever)),
+	if within := w.plan.Chaos + 4*recoveryTime; !w.Until(w.Now()+within, func() bool { return s.settled[s.wanted-1] != engine.Forever }) {
+		engine.Violate(model.Live, "", "the split that adds %v is unfinished %v after all faults ended",
+			model.Shard(slices.Index(s.settled, engine.Forever)),
 			within)
 	}
 	if w.plan.cluster.later > 0 { // the command is idempotent, and every node must accept it
@@ -204,25 +222,25 @@ func (s *splits) finish() {
 }
 
 // noteCommand is called for every command that a replica applies.
-func (s *splits) noteCommand(at node.Position, cmd wire.Request, result queue.Result) {
-	switch c := cmd.(type) {
+func (s *splits) noteCommand(e event.Command) {
+	switch c := e.Request.(type) {
 	case *queue.FreezeCommand:
-		s.still = s.still || result.Err == nil
+		s.froze = s.froze || e.Result.Err == nil
 	case *queue.SplitCommand:
 		if c.Migrate && c.Shards > 0 {
-			s.gives[at.Shard] = max(s.gives[at.Shard], int(c.Shards))
+			s.gives[e.Shard] = max(s.gives[e.Shard], int(c.Shards))
 		}
 	}
 }
 
-// checkStill runs after a replica has advanced. A queue that is frozen for a cutover must not change, and the freeze is too brief for
+// checkFrozen runs after a replica has advanced. A queue that is frozen for a cutover must not change, and the freeze is too brief for
 // the periodic checks to see it.
-func (s *splits) checkStill(p *process, shard int) {
-	if s.still && slices.Contains(s.world.sound(), p) {
-		if err := p.member(shard).replica.Check(); err != nil {
-			engine.Violate(model.NoSilentCorruption, "", "node %d, %v: a queue changed while frozen for the cutover: %v", p.id,
-				model.Shard(shard), err)
+func (s *splits) checkFrozen(e event.Progress) {
+	if s.froze && slices.Contains(s.world.sound(), s.world.machine(e.Machine)) {
+		if err := e.State.Check(); err != nil {
+			engine.Violate(model.NoSilentCorruption, "", "node %d, %v: a queue changed while frozen for the cutover: %v", e.Machine,
+				model.Shard(e.Shard), err)
 		}
 	}
-	s.still = false
+	s.froze = false
 }

@@ -345,3 +345,16 @@ func drawWeights(r engine.Random) []int {
 
 // oneOf draws one of the values.
 func oneOf[T any](r engine.Random, values ...T) T { return values[r.IntN(len(values))] }
+
+// drawSizes draws the size limit of queues, and the size below which they accept sends on low disks.
+func (p *Plan) drawSizes(r engine.Random) {
+	if p.faultFree || p.solo.until != 0 {
+		return
+	}
+	if r.Chance(8) {
+		p.cluster.maxQueue = oneOf(r, 300, 3000)
+	}
+	if p.faults.has(func(k *faultKind) bool { return k == faultLowSpace || k == faultAllLow }) {
+		p.cluster.smallQueue = oneOf(r, 0, 300, 3000)
+	}
+}

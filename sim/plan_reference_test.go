@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -44,13 +45,13 @@ func TestReferencesStandForWhatAnswersSay(t *testing.T) {
 	} {
 		step, got, ok := known.resolve(Step{Request: c.asks})
 		if ok != (c.wants != nil) || ok && !reflect.DeepEqual(got, c.wants) {
-			t.Errorf("%s: %s becomes %s, want %s", c.name, text(c.asks), text(got), text(c.wants))
+			t.Errorf("%s: %s becomes %s, want %s", c.name, inspect.JSON(c.asks), inspect.JSON(got), inspect.JSON(c.wants))
 		}
 		if c.known == nil {
 			c.known = c.asks
 		}
 		if ok && !reflect.DeepEqual(step.Request, c.known) {
-			t.Errorf("%s: what is known of %s is %s, want %s", c.name, text(c.asks), text(step.Request), text(c.known))
+			t.Errorf("%s: what is known of %s is %s, want %s", c.name, inspect.JSON(c.asks), inspect.JSON(step.Request), inspect.JSON(c.known))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -17,7 +18,7 @@ func parseRequest(action, text string) (wire.Request, error) {
 	if !ok {
 		return nil, fmt.Errorf("unknown action %q", action)
 	}
-	if err := json.Unmarshal([]byte(text), withPositions(req), json.RejectUnknownMembers(true)); err != nil {
+	if err := json.Unmarshal([]byte(text), inspect.WithPositions(req), json.RejectUnknownMembers(true)); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", action, text, err)
 	}
 	if err := completeRequest(req); err != nil {
@@ -41,7 +42,7 @@ func newRequest(action, text string) (wire.Request, bool) {
 // parseValidated returns a request as validation leaves it.
 func parseValidated(action, text string) (wire.Request, error) {
 	req, _ := newRequest(action, text)
-	if err := json.Unmarshal([]byte(text), withPositions(req)); err != nil {
+	if err := json.Unmarshal([]byte(text), inspect.WithPositions(req)); err != nil {
 		return nil, err
 	}
 	return req, validateRequest(req)
@@ -49,22 +50,11 @@ func parseValidated(action, text string) (wire.Request, error) {
 
 // validated returns a copy of a valid SNS request in the form that backends expect. A script keeps the client's form.
 func validated(req wire.Request) wire.Request {
-	canonical, err := parseValidated(req.Action(), text(req))
+	canonical, err := parseValidated(req.Action(), inspect.JSON(req))
 	if err != nil {
-		panic(fmt.Sprintf("invalid request %s: %v", describeRequest(req), err))
+		panic(fmt.Sprintf("invalid request %s: %v", inspect.Request(req), err))
 	}
 	return canonical
-}
-
-// withPositions adds the positions of messages, which scripts have and clients of the API do not.
-func withPositions(req any) any {
-	if r, ok := req.(*wire.StartMessageMoveTaskRequest); ok {
-		return &struct {
-			*wire.StartMessageMoveTaskRequest
-			Places *[]uint64 `json:",omitempty"`
-		}{r, &r.Positions}
-	}
-	return req
 }
 
 // validateRequest refuses what the front end refuses.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -55,7 +56,7 @@ func (s *Step) text() string {
 	if s.Attempt != 0 {
 		fmt.Fprintf(&b, "attempt %d of #%d ", s.Attempt, s.Of)
 	}
-	b.WriteString(describeRequest(s.Request))
+	b.WriteString(inspect.Request(s.Request))
 	return b.String()
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -39,12 +40,12 @@ const shortText = 24
 func simplerRequests(req wire.Request) []wire.Request {
 	var list []wire.Request
 	var whole any
-	if json.Unmarshal([]byte(text(req)), &whole) != nil {
+	if json.Unmarshal([]byte(inspect.JSON(req)), &whole) != nil {
 		return nil
 	}
 	offer := func() {
-		simpler, err := parseRequest(req.Action(), text(whole))
-		if err == nil && text(simpler) != text(req) {
+		simpler, err := parseRequest(req.Action(), inspect.JSON(whole))
+		if err == nil && inspect.JSON(simpler) != inspect.JSON(req) {
 			list = append(list, simpler)
 		}
 	}

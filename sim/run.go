@@ -8,9 +8,12 @@ import (
 	"sqsd/model"
 	"sqsd/model/linearize"
 	"sqsd/node"
-	"sqsd/node/recovery"
+	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
 	"sqsd/sim/internal/simdisk"
+	"sqsd/wire"
 )
 
 // Options control how a run is observed. They never change its trace.
@@ -52,54 +55,60 @@ type Report struct {
 	History model.History
 }
 
-// World is the state of one run: the event queue, nodes, network, clients and fault injector.
+// World holds the components of one run.
 type World struct {
 	*engine.Engine
-	plan            Plan
-	watch           func(Event) // nil if nobody watches
-	random          streams
-	processes       []*process // by number, the spare ones last
-	operator        *operator
-	balancer        *balancer
-	causes          *causes
-	keys            *keyRotation
-	splits          *splits
-	disaster        *disaster
-	network         *network
-	disks           *simdisk.Env
-	clients         *clients
-	faults          *faults
-	disturber       disturber
-	observer        *observer
-	fanOut          *fanOutRecord
-	formats         *formats
-	lastLeader      []node.NodeID // by shard: the newest leader; 0 if there was none
-	probes          map[string]int
-	onlyCoreHealed  bool                // only the core has no faults any more
-	formedAt        time.Duration       // when all nodes had met; 0 before that
-	stallsEnd       time.Duration       // when the last slow sync is done
-	healedAt        time.Duration       // when all faults had ended; 0 before that
-	drainedAt       time.Duration       // when all queues were empty; 0 before that
-	difference      *model.Violation    // the first difference between replicas, or in a store
-	outage          *model.Violation    // the first request that failed without a cause
-	judged, excused int                 // requests without and with a possible cause of failure
-	backups         int                 // in progress
-	sizes           map[string][]sizeAt // by queue; see check_size.go
-	divergence      *divergence         // nil until a replica diverges
-	lastBackup      []byte              // the latest complete one
-	imports         []*importJob
-	activities      []shardActivities
-	task            *coroutine      // that is running now, if any
-	advancing       replicaID       // the replica that is working now
-	readings        []model.Reading // what operators saw
-	archives        []model.Backup  // of complete backups, and of intact states that were rebuilt
-	repairs         []model.Repair
-	otherResult     *model.Commit // what the second replica made of a command, if it differs
+	plan   Plan
+	random streams
+	on     events
+	watch  func(Event) // nil if Options.Watch is
+	probes map[node.Probe]int
+
+	// The simulated cluster.
+	processes []*process // by machine, the spares last
+	network   *network
+	disks     *simdisk.Env
+	balancer  *balancer
+	task      *coroutine    // the task that is running, if any
+	advancing event.Replica // the replica that is advancing; zero if none is
+
+	// What acts on it.
+	clients  *clients
+	faults   *faults
+	operator *operator
+	keys     *keyRotation
+	splits   *splits
+	backups  *backups
+	imports  *imports
+	disaster *disaster
+
+	// What is known of it.
+	seen       *check.Record
+	causes     *causes
+	activities *activities
+	findings   check.Findings
 }
 
-type replicaID struct {
-	node  node.NodeID // 0 for none
-	shard int
+// events adds the feeds whose events have types of this package.
+type events struct {
+	event.Bus
+	retried       event.Feed[nodeRetry]  // a node retries a client's request
+	ended         event.Feed[*operation] // a client has a response, or has given up
+	commandEnded  event.Feed[commandOutcome]
+	taskBegan     event.Feed[memberTask]
+	recoveryStep  event.Feed[*process] // the coordinator of a recovery reports progress
+	injected      event.Feed[FaultEvent]
+	activityBegan event.Feed[shardActivity]
+
+	// At the end of a run, components add what they have collected to the report. If no violation has ended the run early, the final
+	// checks then add theirs.
+	reporting event.Feed[*Report]
+	finished  event.Feed[func(*model.Violation)]
+}
+
+type nodeRetry struct {
+	op      *operation
+	request wire.Request
 }
 
 // streams are the random streams of parts that have none of their own.
@@ -111,29 +120,16 @@ type streams struct {
 func Run(plan Plan, options Options) *Report {
 	defer engine.SeedRaft(plan.environment())()
 	w := newWorld(plan, options)
-	report := &Report{Plan: plan}
-	report.Violation = w.run()
-	report.Plan.Script = &Script{Steps: w.clients.script, Faults: w.faults.script}
+	violation := w.run()
 	for _, p := range w.processes {
 		p.close()
 	}
-	report.History = w.history()
-	if report.Violation == nil || w.difference != nil || w.outage != nil {
-		report.check(w)
-	}
-	if !w.plan.faultFree {
-		report.Judged, report.Excused = w.judged, w.excused
-	}
-	report.Hash, report.Virtual, report.Probes = w.Trace.Sum(), w.Now(), w.probes
-	report.Overlaps = overlaps(w.probes)
-	report.Events, report.Operations, report.Commands = int(w.Events()), len(report.History.Operations), len(w.observer.all)
-	return report
+	return w.report(violation)
 }
 
 func newWorld(plan Plan, options Options) *World {
 	w := &World{
-		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, probes: map[string]int{}, sizes: map[string][]sizeAt{},
-		lastLeader: make([]node.NodeID, groupIDs),
+		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, probes: map[node.Probe]int{},
 	}
 	w.random = streams{
 		network: engine.NewRandom(plan.environment(), "network"), refusals: engine.NewRandom(plan.environment(), "refusals"),
@@ -145,20 +141,18 @@ func newWorld(plan Plan, options Options) *World {
 	}
 	w.disks = &simdisk.Env{
 		Engine: w.Engine, Random: engine.NewRandom(plan.environment(), "disk"), Late: plan.disk.late, Pebble: options.Pebble,
-		Misused: func(err error) { w.differ(model.NoSilentCorruption, "", "%v", err) },
+		Misused: func(err error) { w.findings.Differ(model.NoSilentCorruption, "", "%v", err) },
 	}
 	nodes := plan.cluster.nodes + plan.cluster.spares
-	w.causes, w.balancer = newCauses(w), newBalancer(w)
-	w.network = newNetwork(w, plan.link, nodes)
-	w.observer, w.fanOut = newObserver(w), newFanOutRecord(w)
-	w.formats, w.activities = newFormats(w), make([]shardActivities, groupIDs)
-	w.clients = newClients(w)
-	w.faults = newFaults(w)
-	w.disturber = w.faults
-	w.operator = newOperator(w)
-	w.keys = newKeyRotation(w)
-	w.splits = newSplits(w)
-	w.disaster = &disaster{world: w, ledger: ledger{world: w, announced: map[node.ShardID]recovery.ShardPlan{}}}
+	// The order of construction is the order of subscription. The recorder comes first, so that it sees an event that a check rejects.
+	recordEvents(w)
+	w.seen = check.Start(plan.checkConfig(), clusterView{w}, &w.on.Bus, &w.findings)
+	w.causes, w.balancer, w.network = newCauses(w), newBalancer(w), newNetwork(w, plan.link, nodes)
+	w.clients, w.faults, w.operator, w.keys = newClients(w), newFaults(w), newOperator(w), newKeyRotation(w)
+	w.splits, w.backups, w.imports, w.disaster = newSplits(w), newBackups(w), newImports(w), newDisaster(w)
+	w.activities = newActivities(w)
+	countProbes(w)
+	startChecks(w)
 	for i := range nodes {
 		w.processes = append(w.processes, newProcess(w, node.NodeID(i+1)))
 	}
@@ -172,10 +166,10 @@ func (w *World) run() *model.Violation {
 		w.phase("chaos")
 		w.clients.start()
 		w.faults.start()
-		w.inspect()
-		w.readFigures()
+		scheduleInspection(w)
+		startReadings(w)
 		w.keys.start()
-		w.Until(w.plan.Chaos, w.shouldEndEarly)
+		w.Until(w.plan.Chaos, w.faults.shouldEndEarly)
 		w.healAndCheck()
 	})
 }
@@ -198,17 +192,6 @@ func (w *World) guard(part func()) (violation *model.Violation) {
 	return nil
 }
 
-// cluster are the nodes that take part, whether or not they are up.
-func (w *World) cluster() []*process {
-	var list []*process
-	for _, p := range w.processes {
-		if p.inCluster() {
-			list = append(list, p)
-		}
-	}
-	return list
-}
-
 func (w *World) boot() {
 	for _, p := range w.processes {
 		p.start()
@@ -221,10 +204,9 @@ func (w *World) boot() {
 // nodes with data loss have stopped, queues can be drained, replicas agree.
 func (w *World) healAndCheck() {
 	if len(w.plan.core) > 0 && w.allAdmitted() {
-		w.liveCore()
+		corePhase(w)
 	}
 	w.phase("heal")
-	w.healedAt = w.Now()
 	w.faults.heal(func(int) bool { return true })
 	w.Until(w.Now()+w.plan.settle, nil)
 	w.clients.stopped = true
@@ -234,45 +216,34 @@ func (w *World) healAndCheck() {
 		}
 	}
 	w.disaster.finish()
-	w.checkLossesNoticed()
-	if w.hasLostMajority() {
-		w.probe("data loss: the cluster may stop")
-		w.finishCalls()
-		w.compareHealthy()
+	w.faults.awaitLossesNoticed()
+	if w.faults.hasLostMajority() {
+		w.probe(probeMajorityLost)
+		w.clients.finish()
+		compareHealthy(w)
 		return
 	}
 
 	w.operator.finish()
-	w.finishImports()
-	w.finishCalls()
-	w.checkReady()
-	w.checkRepairs()
+	w.imports.finish()
+	w.clients.finish()
+	w.balancer.awaitReady()
+	repairPhase(w)
 	w.splits.finish()
 	w.operator.finish() // the added shards, too
 	w.keys.checkReplicated()
 	if w.plan.outage > 0 {
-		w.liveOutage()
+		outagePhase(w)
 	}
 	w.phase("quiet")
-	w.Until(max(w.Now()+w.plan.quiet, w.stallsEnd), nil)
-	w.compareHealthy()
+	w.Until(max(w.Now()+w.plan.quiet, w.faults.stallsEnd), nil)
+	compareHealthy(w)
 
 	w.phase("drain")
-	w.drain()
-	w.disaster.ledger.audit()
+	drainPhase(w)
 
-	w.converge()
-	w.checkPreferredLeaders()
-	w.checkLogsTrimmed()
-	w.checkAfterTimeouts()
-}
-
-// checkAfterTimeouts waits until clients have given up whose answers were lost, and checks that nothing is left of their calls.
-func (w *World) checkAfterTimeouts() {
-	waits := func(op *operation) bool { return !op.ended }
-	w.Until(w.Now()+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
-	w.checkCallsForgotten()
-	w.checkIdle()
+	convergePhase(w)
+	restPhase(w)
 }
 
 func (w *World) phase(name string) {
@@ -281,54 +252,27 @@ func (w *World) phase(name string) {
 	w.record(Event{Kind: EventPhase, Text: name})
 }
 
-// finishCalls waits until every client has an answer or has given up, and no node has an open call.
-func (w *World) finishCalls() {
-	var longest time.Duration
-	for _, op := range w.clients.history {
-		longest = max(longest, w.plan.clientTimeout(op.Request))
+// report collects the results of a run that has ended, early if there is a violation, and checks its history.
+func (w *World) report(violation *model.Violation) *Report {
+	log := w.seen.Log
+	r := &Report{
+		Plan: w.plan, Violation: violation, Hash: w.Trace.Sum(), Virtual: w.Now(), Events: int(w.Events()), Commands: len(log.All),
+		History: model.History{
+			Operations: w.clients.operations(), Commits: log.All, Config: w.plan.modelConfig(), Tolerance: int64(w.faults.tolerance()),
+			LeaderTime: w.faults.leaderTime,
+		},
 	}
-	done := func() bool {
-		for _, calls := range w.clients.inFlight {
-			if len(calls) > 0 {
-				return false
-			}
-		}
-		return w.clients.open == 0
+	r.Plan.Script = &Script{Steps: w.clients.script, Faults: w.faults.script}
+	w.on.reporting.Publish(r)
+	if log.WasRecovered() {
+		truncate(&r.History, log.FirstRecovery)
 	}
-	if !w.Until(w.Now()+longest+recoveryTime, done) {
-		for _, calls := range w.clients.inFlight {
-			for _, op := range calls {
-				engine.Violate(model.Live, op.Request.Resource().Key(), "operation %d on node %d has no response %v after all faults ended: %s",
-					model.OperationID(op.ID), op.node.id, longest+recoveryTime, describeRequest(op.Request))
-			}
-		}
+	slices.SortStableFunc(r.History.Backups, func(a, b model.Backup) int {
+		return slices.CompareFunc(a.Barrier, b.Barrier, inspect.ComparePositions)
+	})
+	r.Operations = len(r.History.Operations)
+	if violation == nil || w.findings.Difference != nil || w.findings.Outage != nil {
+		r.check(w)
 	}
-	w.Until(w.Now()+time.Second, nil) // the last answers reach their clients
-}
-
-func (w *World) history() model.History {
-	h := model.History{
-		Operations: w.clients.operations(), Commits: w.observer.all, Readings: w.readings, Backups: w.archives, Repairs: w.repairs,
-		Config: w.plan.modelConfig(), Tolerance: int64(w.tolerance()), LeaderTime: w.leaderTime, DrainedAt: int64(w.drainedAt),
-	}
-	h.Operations = append(h.Operations, w.importRequests()...)
-	if cut := w.observer.cut; cut != nil {
-		h = cut.before(h)
-	}
-	slices.SortStableFunc(h.Backups, func(a, b model.Backup) int { return slices.CompareFunc(a.Barrier, b.Barrier, comparePositions) })
-	byID := map[int]*operation{}
-	for _, op := range w.clients.history {
-		byID[op.ID] = op
-	}
-	h.Disturbed, h.MaxPollLatency = w.isDisturbed(byID), int64(w.plan.promptness())
-	return h
-}
-
-// tolerance bounds how far a span of replicated time may differ from the same span of true time.
-func (w *World) tolerance() time.Duration {
-	skew := w.plan.clock.skew + w.faults.longestFreeze
-	if w.faults.hadWrongClock {
-		skew = max(skew, w.plan.clock.maxSkew)
-	}
-	return 2*skew + millionths(w.Now(), 2*int64(w.plan.clock.drift)) + 5*time.Millisecond
+	return r
 }

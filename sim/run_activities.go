@@ -6,6 +6,8 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
@@ -53,13 +55,13 @@ func (s *activitySet) set(a Activity, is bool) {
 }
 
 // activityProbes are the probes of node that show an activity.
-var activityProbes = map[string]Activity{
-	snapshotSent:                                     snapshot,
+var activityProbes = map[node.Probe]Activity{
+	node.ProbeSnapshotSent:                           snapshot,
 	"queue: many messages expired at once":           bulkExpiry,
 	"queue: changed attributes take effect in steps": bulkExpiry,
-	"leadership transferred to the preferred node":   leaderTransfer,
-	"leadership transferred before shutdown":         leaderTransfer,
-	"leader steps down because of its clock or disk": leaderTransfer,
+	node.ProbeLeadershipToPreferred:                  leaderTransfer,
+	node.ProbeLeadershipBeforeShutdown:               leaderTransfer,
+	node.ProbeLeaderSteppedDown:                      leaderTransfer,
 }
 
 // expiredByAge is the probe of each restored or moved message that expires. manyExpired of them in one round of work are a bulk expiry.
@@ -74,72 +76,94 @@ type shardActivities struct {
 	mayMove  bool                      // a move task may be running
 }
 
-// noteActivity records an activity whose end is not observed. It counts for a tick, in which the other replicas follow the leader.
-func (w *World) noteActivity(shard int, a Activity) {
-	w.activities[shard].until[a] = w.Now() + w.plan.cluster.tick
+// shardActivity is an activity in a shard.
+type shardActivity struct {
+	activity Activity
+	shard    int
 }
 
-// noteActivityProbe is called for every probe that a replica reports.
-func (w *World) noteActivityProbe(p *process, name string) {
-	shard := w.advancing.shard
-	if w.advancing.node != p.id || shard == controlGroup || w.lastLeader[shard] != p.id {
+// activities tracks what is in progress in each shard.
+type activities struct {
+	world  *World
+	shards [groupIDs]shardActivities
+}
+
+func newActivities(w *World) *activities {
+	t := &activities{world: w}
+	w.on.Probed.Subscribe(t.noteProbe)
+	w.on.Committed.Subscribe(t.noteCommand)
+	w.on.Advanced.Subscribe(t.noteStatus)
+	w.on.injected.Subscribe(func(FaultEvent) { t.observeAll() })
+	return t
+}
+
+// note records an activity whose end is not observed. It counts for a tick, in which the other replicas follow the leader.
+func (t *activities) note(shard int, a Activity) {
+	t.shards[shard].until[a] = t.world.Now() + t.world.plan.cluster.tick
+}
+
+func (t *activities) noteProbe(e event.Probe) {
+	shard := int(e.Shard)
+	if t.world.advancing.Machine != e.Machine || shard == controlGroup || t.world.seen.Leaders.Latest[shard] != e.Machine {
 		return
 	}
-	if a, ok := activityProbes[name]; ok {
-		w.noteActivity(shard, a)
-	} else if s := &w.activities[shard]; name == expiredByAge {
+	if a, ok := activityProbes[e.Name]; ok {
+		t.note(shard, a)
+	} else if s := &t.shards[shard]; e.Name == expiredByAge {
 		if s.expired++; s.expired == manyExpired {
-			w.noteActivity(shard, bulkExpiry)
+			t.note(shard, bulkExpiry)
 		}
 	}
 }
 
-// noteActivityCommand is called when the first replica applies a command.
-func (w *World) noteActivityCommand(shard node.ShardID, cmd wire.Request, result queue.Result) {
-	switch cmd := cmd.(type) {
+func (t *activities) noteCommand(e event.Command) {
+	w := t.world
+	shard, result := e.Shard, e.Result
+	switch cmd := e.Request.(type) {
 	case *wire.PurgeQueueRequest:
 		if _, redirected := result.Response.(*queue.Redirect); result.Err == nil && !redirected {
-			w.noteActivity(int(shard), purging)
+			t.note(int(shard), purging)
 		}
 	case *wire.StartMessageMoveTaskRequest, *queue.IngestCommand:
-		w.activities[shard].mayMove = true
+		t.shards[shard].mayMove = true
 	case *queue.SplitCommand: // a copy is about to begin, and is too short for most activities to start meanwhile
 		if cmd.Migrate && int(cmd.Shards) == w.shards() && w.splits.isNext(shard) {
-			w.disturber.seeActivity(splitCopy, int(shard))
+			w.on.activityBegan.Publish(shardActivity{splitCopy, int(shard)})
 		}
 	}
 }
 
-// noteActivityStatus is called when a leader has advanced.
-func (w *World) noteActivityStatus(p *process, status *node.Status) {
-	if status.Shard == node.ControlShard || w.lastLeader[status.Shard] != p.id {
-		return // it has no queues, or has been deposed
+func (t *activities) noteStatus(e event.Progress) {
+	status := e.Status
+	if !status.Leading || status.Shard == node.ControlShard || t.world.seen.Leaders.Latest[status.Shard] != e.Machine {
+		return // the control group has no queues
 	}
-	s, leader := &w.activities[status.Shard], p.members[status.Shard].replica
+	s, leader := &t.shards[status.Shard], e.State
 	s.expired = 0
-	isRunning := func(t wire.MoveTaskResult) bool { return t.Status == wire.MoveTaskRunning }
+	isRunning := func(task wire.MoveTaskResult) bool { return task.Status == wire.MoveTaskRunning }
 	s.mayMove = s.mayMove && slices.ContainsFunc(leader.MoveTasks(), isRunning)
 	s.reported.set(moveTask, s.mayMove)
 	s.reported.set(fanOut, status.PendingDeliveries > 0)
 	s.reported.set(rebalance, len(status.Members.Learners) > 0)
 	s.reported.set(snapshot, slices.ContainsFunc(status.Lags, func(l node.Lag) bool { return l.Copied > 0 && l.Copied < 1 }))
 	s.reported.set(sleep, status.Asleep && len(status.Members.Voters) > 1) // without followers, work does not wake it
-	w.observeShard(int(status.Shard))
+	t.observe(int(status.Shard))
 }
 
-// observeActivities is called after a fault or an admin command has begun, which a sleeping leader may never notice.
-func (w *World) observeActivities() {
-	for shard, leader := range w.lastLeader[:w.plan.cluster.shards] {
-		if leader != 0 && w.leads(w.processes[leader-1], shard) {
-			w.observeShard(shard)
+// observeAll is called after a fault or an admin command has begun, which a sleeping leader may never notice.
+func (t *activities) observeAll() {
+	w := t.world
+	for shard, leader := range w.seen.Leaders.Latest[:w.plan.cluster.shards] {
+		if leader != 0 && w.machine(leader).leads(shard) {
+			t.observe(shard)
 		}
 	}
 }
 
-// observeShard counts the overlaps of the activities that have begun in a shard.
-func (w *World) observeShard(shard int) {
-	s := &w.activities[shard]
-	now := w.activitiesIn(shard)
+// observe counts the overlaps of the activities that have begun in a shard.
+func (t *activities) observe(shard int) {
+	s := &t.shards[shard]
+	now := t.inProgress(shard)
 	begun := now &^ s.current
 	if s.current = now; begun == 0 {
 		return
@@ -147,25 +171,26 @@ func (w *World) observeShard(shard int) {
 	for a := range Activities {
 		for b := range a {
 			if now.has(a) && now.has(b) && (begun.has(a) || begun.has(b)) {
-				w.probe(Pair{b, a}.Probe())
+				t.world.probe(node.Probe(Pair{b, a}.Probe()))
 			}
 		}
 		if begun.has(a) {
-			w.disturber.seeActivity(a, shard)
+			t.world.on.activityBegan.Publish(shardActivity{a, shard})
 		}
 	}
 }
 
-func (w *World) activitiesIn(shard int) activitySet {
-	s, o := &w.activities[shard], w.observer
+func (t *activities) inProgress(shard int) activitySet {
+	w := t.world
+	s := &t.shards[shard]
 	now := s.reported
-	now.set(splitCopy, w.copiedQueue(shard) != "")
-	now.set(backingUp, w.backups > 0)
-	now.set(importing, slices.ContainsFunc(w.imports, func(i *importJob) bool { return i.running }))
-	now.set(formatUpgrade, o.upgradedAt[shard] == forever && len(w.plan.cluster.old) > 0 &&
+	now.set(splitCopy, w.splits.cutovers.copiedQueue(shard) != "")
+	now.set(backingUp, w.backups.running > 0)
+	now.set(importing, slices.ContainsFunc(w.imports.jobs, func(i *importJob) bool { return i.running }))
+	now.set(formatUpgrade, w.seen.Formats.UpgradedAt[shard] == engine.Forever && len(w.plan.cluster.old) > 0 &&
 		!slices.ContainsFunc(w.processes, func(p *process) bool { return p.isOld() && p.inCluster() }))
 	now.set(fullDisk, slices.ContainsFunc(w.processes, func(p *process) bool {
-		return p.disk.Space() != node.SpaceOK && p.open && o.members[shard].IsMember(p.marker.Node)
+		return p.disk.Space() != node.SpaceOK && p.open && w.seen.Members.Of[shard].IsMember(p.marker.Node)
 	}))
 	for a, until := range s.until {
 		if w.Now() < until {
@@ -173,14 +198,4 @@ func (w *World) activitiesIn(shard int) activitySet {
 		}
 	}
 	return now
-}
-
-// copiedQueue returns the queue that a split is copying from or to a shard, or "".
-func (w *World) copiedQueue(shard int) string {
-	for from, name := range w.observer.cutovers.copying {
-		if name != "" && (from == shard || int(w.plan.sharding().Next(name, uint32(from))) == shard) {
-			return name
-		}
-	}
-	return ""
 }

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/identity"
+	"sqsd/sim/internal/check"
 )
 
 // defaultRarity applies to probes not listed in rareProbes: at least one run in this many reaches them.
@@ -10,32 +12,32 @@ const defaultRarity = 30
 
 // rareProbes gives, by profile, the number of runs in which a probe is reached at least once. Profiles that are not listed may
 // never reach it. Deep counts as Default, and Placement and Recovery must reach only their listed probes.
-var rareProbes = map[string]map[Profile]int{
-	"fault: corrupt":       {Default: 150, Moves: 150, Corruption: 20},
-	"fault: clock restart": {Default: 100, Moves: 100},
-	"fault: wipe":          {Placement: 300},
-	"fault: disk loss":     {Default: 150, Moves: 150, Corruption: 20},
-	"fault: rolled back":   {Default: 250, Moves: 250, Corruption: 20},
-	"peer rolled back":     {Default: 2000, Moves: 2000, Corruption: 60},
-	"data loss: rollback to an earlier incarnation":                                          {Default: 300, Moves: 300, Corruption: 12},
-	"data loss: rollback within an incarnation":                                              {Default: 2000, Moves: 2000, Corruption: 60},
-	"data loss: the cluster may stop":                                                        {Corruption: 5},
-	lossProbes[identity.ErrDataLost]:                                                         {Default: 200, Moves: 200, Corruption: 6},
-	lossProbes[identity.ErrRolledBack]:                                                       {Default: 400, Moves: 400, Corruption: 15},
-	lossProbes[disk.ErrCorrupt]:                                                              {Default: 300, Moves: 300, Corruption: 10},
-	"stop: leadership transferred":                                                           {Default: 60, Moves: 60, Corruption: 100},
-	"leadership declined before the node stops":                                              {Default: 300, Moves: 300, Corruption: 300},
-	"leadership declined because of the clock":                                               {Default: 90, Moves: 200},
-	"address: a node comes back at another address":                                          {Default: 80, Moves: 80},
-	"removal rejected because it would lose the quorum":                                      {Default: 60, Moves: 60},
-	"removal rejected because too few voters would remain":                                   {Placement: 5000},
-	"removed node tells a member what is committed":                                          {Default: 150, Moves: 150},
-	"transfers retried":                                                                      {Default: 400, Moves: 40},
-	"outcome of commands hidden in a snapshot":                                               {Default: 150, Moves: 150},
-	"poll of a silent node ended":                                                            {Default: 200, Moves: 200},
-	"queue: changed attributes take more than two steps":                                     {Default: 60, Moves: 60},
-	"queue: deduplication ID reused after its window":                                        {Default: 1000, Moves: 1000},
-	"queue: many messages expired at once":                                                   {Default: 300, Moves: 150},
+var rareProbes = map[node.Probe]map[Profile]int{
+	faultCorrupt.probe():                                 {Default: 150, Moves: 150, Corruption: 20},
+	faultClockRestart.probe():                            {Default: 100, Moves: 100},
+	faultWipe.probe():                                    {Placement: 300},
+	faultDiskLoss.probe():                                {Default: 150, Moves: 150, Corruption: 20},
+	faultRollback.probe():                                {Default: 250, Moves: 250, Corruption: 20},
+	node.ProbePeerRolledBack:                             {Default: 2000, Moves: 2000, Corruption: 60},
+	probeRollbackEarlier:                                 {Default: 300, Moves: 300, Corruption: 12},
+	probeRollbackWithin:                                  {Default: 2000, Moves: 2000, Corruption: 60},
+	probeMajorityLost:                                    {Corruption: 5},
+	lossProbes[identity.ErrDataLost]:                     {Default: 200, Moves: 200, Corruption: 6},
+	lossProbes[identity.ErrRolledBack]:                   {Default: 400, Moves: 400, Corruption: 15},
+	lossProbes[disk.ErrCorrupt]:                          {Default: 300, Moves: 300, Corruption: 10},
+	probeStopTransferred:                                 {Default: 60, Moves: 60, Corruption: 100},
+	node.ProbeLeadershipDeclinedShutdown:                 {Default: 300, Moves: 300, Corruption: 300},
+	node.ProbeLeadershipDeclinedClock:                    {Default: 90, Moves: 200},
+	probeNewAddress:                                      {Default: 80, Moves: 80},
+	node.ProbeRemovalLosesQuorum:                         {Default: 60, Moves: 60},
+	node.ProbeRemovalTooFewVoters:                        {Placement: 5000},
+	node.ProbeCommitSentByRemoved:                        {Default: 150, Moves: 150},
+	node.ProbeTransfersRetried:                           {Default: 400, Moves: 40},
+	node.ProbeOutcomeInSnapshot:                          {Default: 150, Moves: 150},
+	node.ProbeOrphanedPollEnded:                          {Default: 200, Moves: 200},
+	"queue: changed attributes take more than two steps": {Default: 60, Moves: 60},
+	"queue: deduplication ID reused after its window":    {Default: 1000, Moves: 1000},
+	"queue: many messages expired at once":               {Default: 300, Moves: 150},
 	"queue: message delivered because its dead-letter queue is missing or of the other type": {Default: 200, Moves: 80},
 	"queue: message expired when it was moved to its dead-letter queue":                      {Default: 600, Moves: 150},
 	"queue: moved message expired by its original send time":                                 {Default: 150, Moves: 80},
@@ -55,34 +57,34 @@ var rareProbes = map[string]map[Profile]int{
 	"queue: rejected message of a deleted queue":                                             {Default: 1000, Moves: 250},
 	"queue: rejected message of a purged queue":                                              {Default: 1000, Moves: 200},
 	"queue: rejected message past its retention":                                             {Moves: 400},
-	"snapshot forgotten by its receiver":                                                     {Default: 150, Moves: 150},
-	"snapshot of an earlier leader rejected":                                                 {Default: 200, Moves: 200},
-	staleCutover:                                                                             {Default: 300},
-	joinsInOutage:                                                                            {Placement: 150},
-	repairsInOutage:                                                                          {Placement: 100},
-	partialBackup:                                                                            {Placement: 30},
-	replicaDiverged:                                                                          {Default: 150, Moves: 150, Placement: 100},
-	divergedSaved:                                                                            {Default: 150, Moves: 150, Placement: 100},
-	"send rejected by its queue's size limit":                                                {Default: 60, Moves: 60},
-	"send throttled while its queue is copied":                                               {Default: 300},
-	"fault: disaster":                                                                        {Recovery: 2},
-	recoveredShard:                                                                           {Recovery: 3},
+	node.ProbeSnapshotForgotten:                                                              {Default: 150, Moves: 150},
+	node.ProbeSnapshotStaleTerm:                                                              {Default: 200, Moves: 200},
+	probeStaleCutover:                                                                        {Default: 300},
+	probeJoinsInOutage:                                                                       {Placement: 150},
+	probeRepairsInOutage:                                                                     {Placement: 100},
+	probePartialBackup:                                                                       {Placement: 30},
+	node.ProbeReplicaDiverged:                                                                {Default: 150, Moves: 150, Placement: 100},
+	probeDivergedSaved:                                                                       {Default: 150, Moves: 150, Placement: 100},
+	node.ProbeQueueSizeLimit:                                                                 {Default: 60, Moves: 60},
+	node.ProbeSplitSendThrottled:                                                             {Default: 300},
+	faultDisaster.probe():                                                                    {Recovery: 2},
+	node.ProbeShardRecovered:                                                                 {Recovery: 3},
 	lossProbes[identity.ErrDeclaredLost]:                                                     {Recovery: 5},
-	recoveredParent:                                                                          {Recovery: 100},
-	lostWrites:                                                                               {Recovery: 20},
-	lostArrival:                                                                              {Recovery: 150},
-	lostMigration:                                                                            {Recovery: 600},
-	recoveredEmpty:                                                                           {Recovery: 150},
-	recoveredGroup:                                                                           {Recovery: 80},
-	importResumed:                                                                            {Default: 500, Moves: 500},
-	importFollows:                                                                            {Default: 250, Moves: 250, Placement: 100},
-	importedTopic:                                                                            {Default: 400, Moves: 400},
-	refusedCopy:                                                                              {Default: 250, Moves: 250},
-	fullOutbox:                                                                               {Default: 250, Moves: 250},
+	check.ProbeRecoveredParent:                                                               {Recovery: 100},
+	check.ProbeLostWrites:                                                                    {Recovery: 20},
+	check.ProbeLostArrival:                                                                   {Recovery: 150},
+	check.ProbeLostMigration:                                                                 {Recovery: 600},
+	check.ProbeRecoveredEmpty:                                                                {Recovery: 150},
+	check.ProbeRecoveredGroup:                                                                {Recovery: 80},
+	probeImportResumed:                                                                       {Default: 500, Moves: 500},
+	probeImportFollows:                                                                       {Default: 250, Moves: 250, Placement: 100},
+	probeImportedTopic:                                                                       {Default: 400, Moves: 400},
+	check.ProbeRefusedCopy:                                                                   {Default: 250, Moves: 250},
+	probeFullOutbox:                                                                          {Default: 250, Moves: 250},
 	"topic: copy forwarded to a later shard":                                                 {Default: 60, Moves: 60},
-	importWaits:                                                                              {Default: 2000, Moves: 2000},
-	"too many pending bytes":                                                                 {Default: 100, Moves: 100},
-	"upgrade: old binary stops at the format upgrade":                                        {Default: 150, Moves: 150},
+	probeImportWaits:                                                                         {Default: 2000, Moves: 2000},
+	node.ProbePendingBytesLimit:                                                              {Default: 100, Moves: 100},
+	probeOldBinaryStops:                                                                      {Default: 150, Moves: 150},
 }
 
 // Rarity returns n if at least one in n runs of the profile is expected to reach the probe, and 0 if none is, as with Lite.
@@ -93,7 +95,7 @@ func Rarity(probe string, profile Profile) int {
 	if runs, isOverlap := overlapRarity(probe, profile); isOverlap {
 		return runs
 	}
-	if runs, rare := rareProbes[probe]; rare {
+	if runs, rare := rareProbes[node.Probe(probe)]; rare {
 		return runs[profile]
 	}
 	if profile == Lite || profile == Placement || profile == Recovery {

@@ -2,12 +2,12 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
@@ -69,11 +69,26 @@ func (w *World) record(e Event) {
 	}
 }
 
-// recordMembers records a change of a shard's voters or learners.
-func (w *World) recordMembers(shard node.ShardID, before, now node.Members) {
-	if w.watch == nil || slices.Equal(before.Voters, now.Voters) && slices.Equal(before.Learners, now.Learners) {
-		return
-	}
+// recordEvents passes events of the bus on to the trace and to Options.Watch.
+func recordEvents(w *World) {
+	w.findings.Found.Subscribe(func(v *model.Violation) {
+		w.record(Event{Kind: EventViolation, Violation: v})
+		w.Trace.Printf(0, "%v", v)
+	})
+	w.on.LeaderChanged.Subscribe(func(e event.Progress) {
+		kind := EventFollows
+		if e.Status.Leading {
+			kind = EventLeads
+			w.machine(e.Machine).printf("leads shard %d in term %d", e.Shard, e.Status.Term)
+		}
+		w.record(Event{Kind: kind, Node: e.Machine, Shard: e.Shard, Number: e.Status.Term})
+	})
+	w.on.MembersChanged.Subscribe(func(e event.Members) {
+		w.record(Event{Kind: EventMembers, Shard: e.Shard, Text: membersText(w, e.After)})
+	})
+}
+
+func membersText(w *World, now node.Members) string {
 	machines := func(ids []node.NodeID) string {
 		var names []string
 		for _, id := range ids {
@@ -92,7 +107,7 @@ func (w *World) recordMembers(shard node.ShardID, before, now node.Members) {
 	if len(now.Learners) > 0 {
 		text += "; learners " + machines(now.Learners)
 	}
-	w.record(Event{Kind: EventMembers, Shard: shard, Text: text})
+	return text
 }
 
 // ClientOperation returns the ID under which events and the trace have an operation of the history. The two differ for an attempt that the

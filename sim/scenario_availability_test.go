@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
 func TestAFullDiskTakesPartIfTheOtherVotersCannotReachEachOther(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
-	s.processes[2].shorten(node.SpaceFull, forever/2)
+	s.processes[2].shorten(node.SpaceFull, engine.Forever/2)
 	s.network.partition(func(from, to int) bool { return from+to == 1 })
 	s.Until(s.Now()+10*time.Second, nil)
 	op := s.askAt(2, &wire.TagQueueRequest{QueueRef: refTo("q"), Tags: wire.Pairs{{Name: "key-0", Value: "v"}}})
@@ -30,7 +31,7 @@ func TestASplitIsNotCompleteWhileItsParentRejectsADeletedName(t *testing.T) {
 	s.call(t, &wire.DeleteQueueRequest{QueueRef: refTo(name)})
 	deleted := s.Now()
 	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 2})
-	if !s.Until(s.Now()+2*time.Minute, func() bool { return s.splits.settled[1] != forever }) || s.Now() < deleted+59*time.Second {
+	if !s.Until(s.Now()+2*time.Minute, func() bool { return s.splits.settled[1] != engine.Forever }) || s.Now() < deleted+59*time.Second {
 		t.Errorf("the split is complete %v after the deletion, want a little over a minute", s.splits.settled[1]-deleted)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"sqsd/node"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -124,7 +125,7 @@ func (s *play) line(t *testing.T, words []string) string {
 		return listText(s.voters(s.shardOf(rest[0])), nodeText)
 	case "leads":
 		p := s.nodes(t, rest[1:])[0]
-		return strconv.FormatBool(s.leads(p, int(s.shardOf(rest[0]))))
+		return strconv.FormatBool(p.leads(int(s.shardOf(rest[0]))))
 	case "ask":
 		s.asked = append(s.asked, s.send(t, rest))
 	case "answers":
@@ -164,7 +165,7 @@ func (s *play) nodes(t *testing.T, words []string) (all []*process) {
 		case w == "all":
 			all = append(all, s.processes...)
 		case leader:
-			all = append(all, s.processes[s.lastLeader[s.shardOf(queue)]-1])
+			all = append(all, s.processes[s.seen.Leaders.Latest[s.shardOf(queue)]-1])
 		default:
 			all = append(all, s.processes[mustNumber(t, strings.TrimPrefix(w, "n"))-1])
 		}
@@ -219,12 +220,12 @@ func (s *play) show(op *operation) string {
 		bodies := []string{}
 		for _, m := range r.Messages {
 			s.handles[queue+" "+m.Body] = m.ReceiptHandle
-			bodies = append(bodies, m.Body+"#"+attribute(m.Attributes, "ApproximateReceiveCount"))
+			bodies = append(bodies, m.Body+"#"+inspect.Attribute(m.Attributes, "ApproximateReceiveCount"))
 		}
 		return cmp.Or(strings.Join(bodies, " "), "nothing")
 	case *wire.GetQueueAttributesResponse:
-		return fmt.Sprintf("visible %s, in flight %s, delayed %s", attribute(r.Attributes, wire.AttrMessages),
-			attribute(r.Attributes, wire.AttrMessagesNotVisible), attribute(r.Attributes, wire.AttrMessagesDelayed))
+		return fmt.Sprintf("visible %s, in flight %s, delayed %s", inspect.Attribute(r.Attributes, wire.AttrMessages),
+			inspect.Attribute(r.Attributes, wire.AttrMessagesNotVisible), inspect.Attribute(r.Attributes, wire.AttrMessagesDelayed))
 	}
 	return ""
 }

@@ -15,7 +15,7 @@ func TestCopyOfAForwardedCallIsNotGivenBack(t *testing.T) {
 	const forwarded, reply = 2, 3 // kinds of frames
 	s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q0"})
-	leader := s.lastLeader[0]
+	leader := s.seen.Leaders.Latest[0]
 	var copies []func()
 	deliver, silent := s.network.deliver, true
 	s.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
@@ -35,8 +35,8 @@ func TestCopyOfAForwardedCallIsNotGivenBack(t *testing.T) {
 	if len(copies) == 0 {
 		t.Fatal("no call was forwarded")
 	}
-	s.processes[leader-1].crash("test")
-	s.processes[leader-1].start()
+	s.machine(leader).crash("test")
+	s.machine(leader).start()
 	silent = false
 	for _, again := range copies {
 		again()

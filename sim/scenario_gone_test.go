@@ -4,15 +4,18 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node"
 	"sqsd/wire"
 )
 
 // A client hangs up while its receive is being committed.
 func TestMessagesOfAClientThatHasGone(t *testing.T) {
-	for _, test := range []struct{ name, queue, attempt, next, again, probe string }{
-		{"of a standard queue go to the next one", "q", "", "m", "", "messages of a disconnected client released"},
-		{"of a FIFO queue wait for its next attempt", "q.fifo", "a", "", "m",
-			"messages of a disconnected client kept for its retry"},
+	for _, test := range []struct {
+		name, queue, attempt, next, again string
+		probe                             node.Probe
+	}{
+		{"of a standard queue go to the next one", "q", "", "m", "", node.ProbeMessagesReleased},
+		{"of a FIFO queue wait for its next attempt", "q.fifo", "a", "", "m", node.ProbeKeptForRetry},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096, test.queue)

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node"
+	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
@@ -19,7 +20,7 @@ func TestANodeThatWasSuspendedIsNotSentItsEntriesForEveryHeartbeat(t *testing.T)
 	copies := 0
 	deliver := s.network.deliver
 	s.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
-		if m, _ := readRaftHeader(frame); to == p.id && m.kind == raftpb.MsgApp {
+		if m, _ := event.ReadRaftMessage(event.Replica{}, frame); to == p.id && m.Kind == raftpb.MsgApp {
 			if p.paused {
 				return // the leader has to ask how much of the log the node has
 			}

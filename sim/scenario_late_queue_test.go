@@ -25,7 +25,7 @@ func TestAQueueThatArrivesAfterTheNextSplitMigratesAgain(t *testing.T) {
 	}
 	s.faults.inject(FaultEvent{Kind: faultAddShards, Node: 1, Count: 4})
 	s.Until(s.Now()+time.Minute, func() bool { return s.splits.gives[1] == s.shards() })
-	if len(s.observer.cutovers.frozen) > 0 {
+	if len(s.splits.cutovers.frozen) > 0 {
 		t.Fatal("the queue has arrived before its new shard was split")
 	}
 	s.splits.finish()

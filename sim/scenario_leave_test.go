@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sqsd/node"
 )
 
 func TestALeaderThatIsAboutToStopHandsOver(t *testing.T) {
@@ -13,7 +15,7 @@ func TestALeaderThatIsAboutToStopHandsOver(t *testing.T) {
 	}{{"to one of two", 0}, {"to the only other one", 1}} {
 		t.Run(c.name, func(t *testing.T) {
 			s := newScenario(t, 3, 1, 1<<20, 4096)
-			leads := func(p *process) bool { return s.leads(p, 0) }
+			leads := func(p *process) bool { return p.leads(0) }
 			if c.down > 0 {
 				s.processes[slices.IndexFunc(s.processes, func(p *process) bool { return p.alive && !leads(p) })].crash("test")
 			}
@@ -33,7 +35,7 @@ func TestALeaderThatIsAboutToStopHandsOver(t *testing.T) {
 
 func TestALeaderWithoutPeersDoesNotTransferLeadership(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
-	p := s.processes[slices.IndexFunc(s.processes, func(p *process) bool { return s.leads(p, 0) })]
+	p := s.processes[slices.IndexFunc(s.processes, func(p *process) bool { return p.leads(0) })]
 	for _, q := range s.processes[:s.plan.cluster.nodes] {
 		if q != p {
 			q.crash("test")
@@ -50,14 +52,14 @@ func TestALeaderWithoutPeersDoesNotTransferLeadership(t *testing.T) {
 func TestANodeThatIsAboutToStopTakesNoLeadership(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	preferred := s.processes[0]
-	s.Until(s.Now()+recoveryTime, func() bool { return s.leads(preferred, 0) })
+	s.Until(s.Now()+recoveryTime, func() bool { return preferred.leads(0) })
 	preferred.event(0, func() { preferred.members[0].replica.PrepareStop(func() {}) })
-	s.Until(s.Now()+time.Second, func() bool { return !s.leads(preferred, 0) })
-	s.probes["leadership transferred to the preferred node"] = 0
-	if s.Until(s.Now()+4*recoveryTime, func() bool { return s.leads(preferred, 0) }) {
+	s.Until(s.Now()+time.Second, func() bool { return !preferred.leads(0) })
+	s.probes[node.ProbeLeadershipToPreferred] = 0
+	if s.Until(s.Now()+4*recoveryTime, func() bool { return preferred.leads(0) }) {
 		t.Error("it leads again")
 	}
-	if offers := s.probes["leadership transferred to the preferred node"]; offers > 0 {
+	if offers := s.probes[node.ProbeLeadershipToPreferred]; offers > 0 {
 		t.Errorf("leadership was offered to it %d times, and each time the shard could not propose", offers)
 	}
 }
@@ -65,20 +67,20 @@ func TestANodeThatIsAboutToStopTakesNoLeadership(t *testing.T) {
 func TestADrainedNodeLeadsOnlyWhileNoOtherCan(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	preferred := s.processes[0]
-	leads := func() bool { return s.leads(preferred, 0) }
+	leads := func() bool { return preferred.leads(0) }
 	s.Until(s.Now()+recoveryTime, leads)
 	preferred.daemon.Host.Drain(true)
 	if !s.Until(s.Now()+recoveryTime, func() bool { return s.led() && !leads() }) {
 		t.Fatal("it does not transfer leadership")
 	}
-	s.probes["leadership transferred to the preferred node"] = 0
-	if s.Until(s.Now()+4*recoveryTime, leads) || s.probes["leadership transferred to the preferred node"] > 0 {
+	s.probes[node.ProbeLeadershipToPreferred] = 0
+	if s.Until(s.Now()+4*recoveryTime, leads) || s.probes[node.ProbeLeadershipToPreferred] > 0 {
 		t.Error("it is to lead again")
 	}
 	for _, p := range s.processes[1:3] {
 		p.daemon.Host.Drain(true)
 	}
-	s.processes[1+slices.IndexFunc(s.processes[1:3], func(p *process) bool { return s.leads(p, 0) })].crash("test")
+	s.processes[1+slices.IndexFunc(s.processes[1:3], func(p *process) bool { return p.leads(0) })].crash("test")
 	if !s.Until(s.Now()+recoveryTime, s.led) {
 		t.Error("nobody leads, because all are drained")
 	}

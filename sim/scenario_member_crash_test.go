@@ -12,7 +12,7 @@ import (
 // TestAChangeOfMembersSurvivesACrash repeats changes of a cluster with a crash at many single events, from the question to
 // the answer for the last shard: the change is complete in the end, everywhere, and nothing is lost.
 func TestAChangeOfMembersSurvivesACrash(t *testing.T) {
-	leader := func(s *scenario) []*process { return []*process{s.processes[s.lastLeader[0]-1]} }
+	leader := func(s *scenario) []*process { return []*process{s.processes[s.seen.Leaders.Latest[0]-1]} }
 	all := func(s *scenario) []*process { return s.cluster() }
 	for _, c := range []struct {
 		name    string

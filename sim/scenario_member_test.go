@@ -41,7 +41,7 @@ func (s *scenario) changeKeeping(t *testing.T, p *process, change node.MemberCha
 func (s *scenario) leaderAndOthers() (leader *process, others []*process) {
 	s.Until(s.Now()+3*time.Second, nil)
 	for _, p := range s.cluster() {
-		if p.id == s.lastLeader[0] {
+		if p.id == s.seen.Leaders.Latest[0] {
 			leader = p
 		} else {
 			others = append(others, p)
@@ -62,11 +62,11 @@ func TestOnlyTheLeaderChangesMembers(t *testing.T) {
 func TestALeaderThatIsToBeRemovedHandsLeadershipOver(t *testing.T) {
 	s := newScenario(t, 3, 1, 1<<20, 4096)
 	leader, _ := s.leaderAndOthers()
-	elections := len(s.observer.elections)
+	elections := s.seen.Leaders.Elections
 	if err := s.changeAt(t, leader, node.RemoveMember, leader.id); !errors.Is(err, node.ErrIsLeader) {
 		t.Errorf("the leader answers %v", err)
 	}
-	if len(s.observer.elections) == elections {
+	if s.seen.Leaders.Elections == elections {
 		t.Error("nobody else was elected")
 	}
 }
@@ -125,7 +125,7 @@ func TestARemovalOfWhichTheLeaderAloneKnowsIsNotAnswered(t *testing.T) {
 			func(err error) { answers = append(answers, err) })
 	})
 	s.Until(s.Now()+recoveryTime, func() bool { return !slices.Contains(replica.Status().Members.Voters, removed) })
-	if v := engine.Catch(func() { s.checkConfirmed(leader, 0, node.MemberID(removed)) }); v == nil || v.Guarantee != model.Live {
+	if v := engine.Catch(func() { checkConfirmed(s.World, leader, 0, node.MemberID(removed)) }); v == nil || v.Guarantee != model.Live {
 		t.Errorf("the leader must not say yet that it is done: %v", v)
 	}
 	s.network.partition(func(from, to int) bool { return from == int(leader.id)-1 || to == int(leader.id)-1 })
@@ -150,7 +150,7 @@ func TestARemovedNodeLearnsThatItIs(t *testing.T) {
 	if !s.Until(s.Now()+3*time.Second, func() bool { return !removed.status(0).Members.IsVoter(removed.id) }) {
 		t.Errorf("status %+v", removed.status(0))
 	}
-	if !s.leads(leader, 0) {
+	if !leader.leads(0) {
 		t.Error("the removed node has deposed the leader")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -71,20 +72,13 @@ func (s *scenario) call(t *testing.T, req wire.Request) *operation {
 	op := s.ask(req)
 	s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
 	if op.Unknown || op.Err != nil {
-		t.Fatalf("%s: unknown %v, error %v", describeRequest(req), op.Unknown, op.Err)
+		t.Fatalf("%s: unknown %v, error %v", inspect.Request(req), op.Unknown, op.Err)
 	}
 	return op
 }
 
 // finish heals and drains the world and checks what its client saw.
-func (s *scenario) finish() *model.Violation {
-	report := &Report{Plan: s.plan}
-	if report.Violation = s.guard(s.healAndCheck); report.Violation == nil {
-		report.History = s.history()
-		report.check(s.World)
-	}
-	return report.Violation
-}
+func (s *scenario) finish() *model.Violation { return s.report(s.guard(s.healAndCheck)).Violation }
 
 // inShards names queues so that each lives in a shard of its own: the first in shard 0 and so on.
 func inShards(shards int, suffix string) []string {
@@ -104,7 +98,7 @@ func refTo(queue string) wire.QueueRef { return wire.QueueRef{QueueURL: queue, N
 
 // voters returns the machines of a shard's voters, in rising order.
 func (s *scenario) voters(shard node.ShardID) (machines []node.NodeID) {
-	for _, id := range s.observer.members[shard].Voters {
+	for _, id := range s.seen.Members.Of[shard].Voters {
 		machines = append(machines, s.byNode(id).id)
 	}
 	slices.Sort(machines)

@@ -15,8 +15,8 @@ import (
 func TestAMoveSurvivesACrashAtEveryStep(t *testing.T) {
 	for _, suffix := range []string{"", ".fifo"} {
 		for name, victims := range map[string]func(*scenario) []*process{
-			"leader of the source": func(s *scenario) []*process { return []*process{s.processes[s.lastLeader[0]-1]} },
-			"leader of the target": func(s *scenario) []*process { return []*process{s.processes[s.lastLeader[1]-1]} },
+			"leader of the source": func(s *scenario) []*process { return []*process{s.processes[s.seen.Leaders.Latest[0]-1]} },
+			"leader of the target": func(s *scenario) []*process { return []*process{s.processes[s.seen.Leaders.Latest[1]-1]} },
 			"all nodes":            func(s *scenario) []*process { return s.processes },
 		} {
 			t.Run(name+suffix, func(t *testing.T) {
@@ -43,7 +43,7 @@ func moveWithCrash(t *testing.T, suffix string, victims func(*scenario) []*proce
 	begin := s.Events()
 	s.ask(&wire.ReceiveMessageRequest{QueueRef: source, WaitTimeSeconds: wire.Int(0), MaxNumberOfMessages: wire.Int(1)})
 	settled := func() bool {
-		return slices.ContainsFunc(s.observer.shards[0], func(c model.Commit) bool {
+		return slices.ContainsFunc(s.seen.Log.Commands[0], func(c model.Commit) bool {
 			_, ok := c.Request.(*model.Settle)
 			return ok
 		})
@@ -98,7 +98,7 @@ func prepareMove(t *testing.T, s *scenario, queues []string) (source wire.QueueR
 // drainedBodies are the bodies of what was received after everything had healed, in order.
 func (s *scenario) drainedBodies() (bodies []string) {
 	for _, op := range s.clients.history {
-		if r, ok := op.Response.(*wire.ReceiveMessageResponse); ok && time.Duration(op.Call) >= s.healedAt {
+		if r, ok := op.Response.(*wire.ReceiveMessageResponse); ok && time.Duration(op.Call) >= s.faults.healedAt {
 			for i := range r.Messages {
 				bodies = append(bodies, r.Messages[i].Body)
 			}

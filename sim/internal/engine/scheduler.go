@@ -1,6 +1,9 @@
 package engine
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // event is a function that is scheduled at an instant of virtual time.
 type event struct {
@@ -94,3 +97,6 @@ func (s *Scheduler) Until(deadline time.Duration, done func() bool) bool {
 	}
 	return true
 }
+
+// Forever is later than every instant of a run. A duration can be added to it without overflow.
+const Forever = time.Duration(math.MaxInt64 / 2)

@@ -1,0 +1,100 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// retryCheck checks the limits that docs/guarantees.md states under "Retried sends".
+type retryCheck struct {
+	world  *World
+	stored map[int]storedSend // by the number of the call's first step
+}
+
+// storedSend is where and when a send of an SDK was first stored.
+type storedSend struct {
+	at      model.Position
+	since   time.Duration
+	attempt wire.Attempt
+	twice   bool // an earlier attempt was stored too, so the shard cannot tell which one a retry repeats
+}
+
+func checkRetries(w *World) {
+	r := &retryCheck{w, map[int]storedSend{}}
+	w.on.Committed.Subscribe(r.checkStoredOnce)
+	w.on.retried.Subscribe(r.checkNodeRetry)
+}
+
+// checkStoredOnce checks that a retry of a send is not stored again.
+func (r *retryCheck) checkStoredOnce(e event.Command) {
+	w, c := r.world, e.Commit
+	if !wire.IsSend(c.Request) || c.Err != nil || wire.IsFIFO(c.Request.Resource().Key()) || !storesAny(c.Response) {
+		return
+	}
+	op := w.clients.senderOf(c.Request)
+	if op == nil {
+		return
+	}
+	r.checkLabelled(c)
+	first, again := r.stored[op.call()]
+	now := storedSend{c.At, w.Now(), c.Request.By().Attempt, again}
+	r.stored[op.call()] = now
+	leader := w.byNode(node.NodeID(c.At.Proposer))
+	forgot := func(p *process) bool {
+		return p.joined && (p.startedAt > first.since || !p.open || p.restored[first.at.Shard] > first.since)
+	}
+	switch {
+	case !again, first.twice, w.clients.repeats(op.call()):
+	case int(now.attempt.Number) < op.step.Attempt: // a later attempt may have overtaken it
+	case w.Now()-first.since > retryWindow-w.faults.tolerance():
+	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot):
+	case w.seen.Formats.UpgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
+	case forgot(leader):
+	default:
+		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
+			"operation %d retried a send that was stored at %v, and was stored again at %v",
+			model.OperationID(op.ID), first.at.Location(), c.At.Location())
+	}
+}
+
+// checkLabelled checks that a send is stored with its attempt, without which no retry could be recognized. Only a node that was running
+// before the shard's format upgrade may omit it.
+func (r *retryCheck) checkLabelled(c *model.Commit) {
+	w := r.world
+	mayOmit := func(op *operation) bool {
+		return op.node == nil || op.node.startedAt <= w.seen.Formats.UpgradedAt[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
+	}
+	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
+		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
+			"operation %d was stored at %v without its attempt, so a retry would be stored again",
+			model.OperationID(sends[0].ID), c.At.Location())
+	}
+}
+
+func storesAny(resp wire.Response) bool {
+	batch, ok := resp.(*wire.SendMessageBatchResponse)
+	_, single := resp.(*wire.SendMessageResponse)
+	_, published := resp.(*wire.PublishResponse)
+	return single || published || ok && len(batch.Successful) > 0
+}
+
+// checkNodeRetry checks that a node retries only for an SDK that has attempts left, and that a long poll does not start its wait again.
+func (r *retryCheck) checkNodeRetry(e nodeRetry) {
+	w, op, retry := r.world, e.op, e.request
+	waited := w.Now() - time.Duration(op.Call)
+	switch {
+	case !op.client.isSDK() || op.step.Attempt >= mostAttempts:
+		engine.Violate(model.AtMostOnce, retry.Resource().Key(), "node %d retried operation %d, although its client would not have", op.node.id,
+			model.OperationID(op.ID))
+	case longestWait(retry) > max(0, longestWait(op.Request)-waited):
+		w.findings.Unavailable(retry.Resource().Key(),
+			"node %d retried operation %d with a wait time of %v, although it had waited %v of %v", op.node.id,
+			model.OperationID(op.ID), longestWait(retry), waited, longestWait(op.Request))
+	}
+}

@@ -1,0 +1,116 @@
+// Package check has the invariants that can be checked from the events of a run alone.
+//
+// Each check is one file, with a function that subscribes it to the [event.Bus]. It owns its state, reads the cluster only through
+// [Cluster], and neither schedules events nor draws random numbers, so a new check changes no trace hash. It reports a violation with
+// [engine.Violate], which ends the run, or through [Findings], which lets the run continue.
+//
+// Some checks derive facts that other checks, the faults and the clients need, such as the canonical log. Those form the [Record].
+package check
+
+import (
+	"maps"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// Groups is the length of a table that is indexed by raft group: the shards and the control group.
+const Groups = int(node.ControlShard) + 1
+
+// Probes lists the coverage probes of this package.
+var Probes = []node.Probe{
+	ProbeRefusedCopy, ProbeLostWrites, ProbeLostArrival, ProbeLostMigration, ProbeRecoveredEmpty, ProbeRecoveredParent, ProbeRecoveredGroup,
+}
+
+// Config has the settings of a run that the checks depend on.
+type Config struct {
+	model.Config
+	Epoch     wire.Time   // the wall time at the start of the run
+	Machines  int         // including spares
+	Queues    []string    // the queues that clients use
+	OldFormat node.Format // the newest format that an old binary supports
+	Recovery  bool        // the run has a disaster, and only deletes remove messages
+
+	CallTimeout     time.Duration
+	Failover        time.Duration // how long a shard may be unavailable after a fault
+	MaxEntryBytes   int
+	SmallQueueBytes int
+	MaxDeliveries   int // pending, per shard; 0 if the run cannot reach the limit
+	MaxSubscribers  int // per topic
+}
+
+// Cluster is the simulator's own knowledge of a run.
+type Cluster interface {
+	Now() time.Duration
+	// MachineOf returns the machine that has or had a node ID.
+	MachineOf(id node.NodeID) node.NodeID
+	// Voters returns the voters that a replica knows of.
+	Voters(event.Replica) []node.NodeID
+	// HasLostData reports whether a fault has made a machine forget synced writes, or a recovery has declared it lost.
+	HasLostData(machine node.NodeID) bool
+	// IsRecovering reports whether the operator is running sqsd recover.
+	IsRecovering() bool
+	// ClockError bounds how wrong a leader's clock may be now.
+	ClockError() time.Duration
+	// Probe counts a hit of a coverage probe.
+	Probe(node.Probe)
+}
+
+// env is given to every check.
+type env struct {
+	Config
+	Cluster
+	on *event.Bus
+}
+
+// Record is what the checks know of the run so far. Its users must not modify it.
+type Record struct {
+	Log      *Log
+	Members  *Members
+	Registry *Registry
+	Leaders  *Leaders
+	Formats  *Formats
+	Sizes    *Sizes
+	Moves    *Moves
+	FanOut   *FanOut
+}
+
+// Start subscribes all checks. Later subscribers of an event find the record up to date.
+func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *Record {
+	env := &env{config, cluster, on}
+	r := &Record{Log: checkLog(env, findings), Members: checkMembers(env), Leaders: checkLeaders(env), Sizes: checkSizes(env)}
+	r.Registry = checkRegistry(env, r.Log)
+	r.Formats = checkFormats(env, r.Log, r.Registry)
+	r.Moves = checkMoves(env, r.Leaders)
+	r.FanOut = checkFanOut(env, r.Log, r.Leaders, r.Sizes)
+	checkCommitIndex(env, r.Log)
+	checkHardState(env)
+	checkEntryWork(env, r.Log)
+	checkLedger(env, r.Log, r.FanOut)
+	return r
+}
+
+// byReplica holds a check's state for each replica.
+type byReplica[T any] map[event.Replica]*T
+
+// of returns the state of a replica, which starts as the zero value.
+func (m byReplica[T]) of(r event.Replica) *T {
+	state := m[r]
+	if state == nil {
+		state = new(T)
+		m[r] = state
+	}
+	return state
+}
+
+func (m byReplica[T]) reset(r event.Replica) { delete(m, r) }
+
+func (m byReplica[T]) resetMachine(machine node.NodeID) {
+	maps.DeleteFunc(m, func(r event.Replica, _ *T) bool { return r.Machine == machine })
+}
+
+// Quorum returns the size of a majority. The oracle does not use the product's arithmetic, whose bugs it would share.
+func Quorum(voters int) int { return voters/2 + 1 }

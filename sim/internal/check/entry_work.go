@@ -1,0 +1,141 @@
+package check
+
+import (
+	"sqsd/model"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// entryWork checks that the work of a log entry does not grow with the queues, because all queues of the shard wait for it:
+//
+//   - An entry writes in proportion to the messages that its commands name, and to the timers that Limits.DueBatch lets fire.
+//   - It reads in proportion to what its commands name, and to what it writes.
+//
+// Entries of the oldest format are exempt: they must keep their results, and therefore their long scans.
+type entryWork struct {
+	env     *env
+	log     *Log
+	rounds  byReplica[round]
+	hasTask [Groups]bool // a move task was started
+
+	// Timers that start at one queue time fire together, in the same shard or in the one that their queue moves to. Queue time may
+	// stand still for many entries after a leader whose clock was ahead.
+	simultaneous    [Groups]int // the messages that may have changed at the latest queue time
+	maxSimultaneous int
+}
+
+const (
+	perMessage    = 12   // reads and writes of a message's record, state, group, deduplication ID and so on
+	readsPerWrite = 2    // also per due timer
+	taskScan      = 2000 // the messages that one step of a move task may scan
+)
+
+// round is the entries that a replica applies between two writes to its state store.
+type round struct {
+	last       uint64 // the index of the latest entry
+	entries    int
+	exempt     bool // an entry has the oldest format
+	messages   int  // the messages that the commands may change
+	changes    int  // the changes of queue attributes
+	startsTask bool
+	ingests    bool // a queue arrives, perhaps with a move task
+	reads      int  // the reads of the commands, and of the timers that fired before them
+	counted    int  // the read counter at the latest entry or command; reads after an entry's last command are queries
+}
+
+func checkEntryWork(env *env, log *Log) {
+	w := &entryWork{env: env, log: log, rounds: byReplica[round]{}}
+	env.on.ReplicaOpening.Subscribe(w.rounds.reset)
+	env.on.SnapshotInstalled.Subscribe(func(e event.Snapshot) { w.rounds.reset(e.Replica) })
+	env.on.Applying.Subscribe(func(e event.Entry) {
+		r := w.rounds.of(e.Replica)
+		r.last, r.counted = e.Index, e.Reads
+		r.entries++
+	})
+	env.on.Applied.Subscribe(w.addCommand)
+	env.on.Committed.Subscribe(w.countSimultaneous)
+	env.on.StateSaved.Subscribe(w.checkRound)
+}
+
+func (w *entryWork) addCommand(e event.Command) {
+	r := w.rounds.of(e.Replica)
+	r.exempt = r.exempt || e.Commit.Format == 1
+	r.messages += w.changed(e.Request, e.Result)
+	switch c := e.Request.(type) {
+	case *queue.RememberCommand: // it names deduplication IDs, which never expire together as messages do
+		r.messages += c.Len()
+	case *wire.SetQueueAttributesRequest:
+		r.changes++
+	case *wire.StartMessageMoveTaskRequest:
+		r.startsTask = true
+	case *queue.IngestCommand:
+		r.ingests = true
+	}
+	r.reads += e.Reads - r.counted
+	r.counted = e.Reads
+}
+
+func (w *entryWork) countSimultaneous(e event.Command) {
+	n := &w.simultaneous[e.Shard]
+	if log := w.log.Commands[e.Shard]; len(log) > 0 && log[len(log)-1].At.Time < e.At.Time {
+		*n = 0
+	}
+	*n += w.changed(e.Request, e.Result)
+	w.maxSimultaneous = max(w.maxSimultaneous, *n)
+}
+
+// changed returns how many messages a command may have changed.
+func (w *entryWork) changed(cmd wire.Request, result queue.Result) int {
+	switch c := cmd.(type) {
+	case *wire.SendMessageBatchRequest:
+		return len(c.Entries)
+	case *wire.PublishRequest:
+		return len(c.Entries) * w.env.MaxSubscribers
+	case *wire.DeleteMessageBatchRequest:
+		return len(c.Entries)
+	case *wire.ChangeMessageVisibilityBatchRequest:
+		return len(c.Entries)
+	case *wire.ReceiveMessageRequest:
+		most := wire.MaxReceiveMessages // that it may move to a dead-letter queue
+		if got, ok := result.Response.(*wire.ReceiveMessageResponse); ok {
+			most += len(got.Messages)
+		}
+		return most
+	case *wire.StartMessageMoveTaskRequest:
+		return int(c.MaxNumberOfMessagesPerSecond.Or(wire.MaxMoveRate))/10 + 1 // in each step
+	case *queue.ReleaseCommand:
+		return len(c.Handles)
+	case *queue.AcceptCommand:
+		return len(c.Transfers)
+	case *queue.SettleCommand:
+		return len(c.Outcomes)
+	case *queue.IngestCommand:
+		return len(c.Keys) + len(c.Changed) // the leader bounds the size of a chunk
+	}
+	return 1
+}
+
+func (w *entryWork) checkRound(e event.StateWrite) {
+	r := w.rounds.of(e.Replica)
+	w.rounds.reset(e.Replica)
+	if r.entries == 0 || r.exempt {
+		return
+	}
+	scanned, inherits := 0, r.ingests && w.hasTask[w.env.Sharding.Parent(uint32(e.Shard))]
+	if w.hasTask[e.Shard] = w.hasTask[e.Shard] || r.startsTask || inherits; w.hasTask[e.Shard] {
+		scanned = r.entries * taskScan
+	}
+	// Simultaneous timers fire together, even if they exceed DueBatch. In addition, a queue with unfinished work takes a step before the
+	// commands, and one whose attributes change takes a step at once.
+	commands, batches := r.messages+r.entries, (2*r.entries+r.changes)*w.env.DueBatch
+	check := func(what string, n, limit int) {
+		if n > limit {
+			engine.Violate(model.Live, "", "%v performed %d %s for %d entries up to %v; their commands need at most %d",
+				model.Shard(e.Shard), n, what, r.entries, model.Location{Shard: uint32(e.Shard), Index: r.last}, limit)
+		}
+	}
+	check("writes", e.Writes, perMessage*(commands+batches+r.entries*w.maxSimultaneous))
+	check("reads", r.reads, perMessage*commands+readsPerWrite*(batches+e.Writes)+scanned)
+}

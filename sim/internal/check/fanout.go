@@ -1,0 +1,212 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// FanOut checks when a Publish responds, and when a copy may be refused (docs/topics.md). The specification checks who gets the message.
+type FanOut struct {
+	env     *env
+	log     *Log
+	leaders *Leaders
+	sizes   *Sizes
+
+	arrived        map[route]uint64 // the number of the next delivery
+	outboxes       byReplica[outboxRecord]
+	responded      map[string]publish             // by message ID: publishes whose response should have waited for all copies
+	fullAt         map[node.ShardID]time.Duration // when the shard last had as many pending deliveries as the plan allows
+	pendingAt      map[node.ShardID]time.Duration // when it last had any
+	changes        []time.Duration                // when subscriptions changed
+	deadLetterARNs map[string][]string            // by topic: the dead-letter queues that clients have requested for its subscriptions
+}
+
+// publish is a response to a Publish.
+type publish struct {
+	event.Response
+	at time.Duration
+}
+
+// ProbeRefusedCopy is hit when a copy finds its queue at the size limit.
+const ProbeRefusedCopy node.Probe = "publish: copy refused by its queue's size limit"
+
+// outboxRecord is the progress of a replica's outboxes.
+type outboxRecord struct {
+	isBusy  bool           // deliveries are pending
+	settled [Groups]uint64 // by target shard: the number of the next delivery
+	steps   []outboxStep
+}
+
+// outboxStep is an instant at which deliveries to a shard were settled. If the shard is model.NoShard, all outboxes were empty until then.
+type outboxStep struct {
+	at time.Duration
+	to uint32
+}
+
+func checkFanOut(env *env, log *Log, leaders *Leaders, sizes *Sizes) *FanOut {
+	f := &FanOut{
+		env: env, log: log, leaders: leaders, sizes: sizes, arrived: map[route]uint64{}, outboxes: byReplica[outboxRecord]{},
+		responded: map[string]publish{}, fullAt: map[node.ShardID]time.Duration{}, pendingAt: map[node.ShardID]time.Duration{},
+		deadLetterARNs: map[string][]string{},
+	}
+	env.on.Sent.Subscribe(f.noteRequest)
+	env.on.Committed.Subscribe(f.noteCommitted)
+	env.on.Applied.Subscribe(f.noteSettled)
+	env.on.Advanced.Subscribe(f.noteBacklog)
+	env.on.Responded.Subscribe(f.noteResponse)
+	return f
+}
+
+func (f *FanOut) noteCommitted(e event.Command) {
+	c := e.Commit
+	switch req := c.Request.(type) {
+	case *wire.SubscribeRequest, *wire.UnsubscribeRequest, *wire.SetSubscriptionAttributesRequest, *wire.DeleteTopicRequest:
+		f.changes = append(f.changes, f.env.Now())
+	case *model.Accept:
+		got, ok := c.Response.(*model.Outcomes)
+		if !ok || !req.Deliveries || f.log.WasRecovered() { // a recovery renumbers them
+			return
+		}
+		r := route{req.From, c.At.Shard}
+		for n := max(f.arrived[r], req.First); n < got.First+uint64(len(got.Accepted)); n++ {
+			f.arrived[r] = n + 1
+			f.checkArrival(r, c.At.Time, &e.Request.(*queue.AcceptCommand).Transfers[n-req.First])
+		}
+	}
+}
+
+// checkArrival checks a copy that has reached a shard, in an entry that was proposed at a time.
+func (f *FanOut) checkArrival(r route, at wire.Time, t *queue.Transfer) {
+	if t.IsRefused() {
+		f.env.Probe(ProbeRefusedCopy)
+		if !f.sizes.WasAtLimit(t.Target, time.Duration(at-f.env.Epoch)*time.Millisecond-f.env.ClockError()) {
+			engine.Violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit",
+				t.Source)
+		}
+	}
+	p, responded := f.responded[t.MessageID()]
+	if !responded || t.Drops() && f.isDeadLetterTarget(t.Source, t.Target) { // the response does not wait for dead letters
+		return
+	}
+	for shard := f.env.Sharding.First(t.Target); shard <= r.to; shard = f.env.Sharding.Next(t.Target, shard) {
+		if f.hadStalled(p, shard) {
+			return
+		}
+	}
+	engine.Violate(model.FanOut, t.Target, "operation %d got its response at %v, before its message reached the queue on %v",
+		model.OperationID(p.Op.ID), model.TrueTime(p.at), model.Shard(r.to))
+}
+
+// hadStalled reports whether the leader that executed a Publish saw an outbox settle nothing for a fifth of the call timeout.
+func (f *FanOut) hadStalled(p publish, to uint32) bool {
+	stall, since := onFastClock(f.env.CallTimeout/5), time.Duration(0)
+	leader := event.Replica{Machine: f.env.MachineOf(p.Result.At.Proposer), Shard: p.Result.At.Shard}
+	for _, step := range f.outboxes.of(leader).steps {
+		if step.at >= p.at || step.to != to && step.to != model.NoShard {
+			continue
+		}
+		if step.to == to && step.at >= p.Since() && step.at-since >= stall {
+			return true
+		}
+		since = step.at
+	}
+	return p.at-since >= stall
+}
+
+func (f *FanOut) noteRequest(op *model.Operation) {
+	var attributes wire.Pairs
+	switch r := op.Request.(type) {
+	case *wire.SubscribeRequest:
+		attributes = r.Attributes
+	case *wire.SetSubscriptionAttributesRequest:
+		attributes = r.Attributes
+	default:
+		return
+	}
+	topic := op.Request.Resource().Name
+	f.deadLetterARNs[topic] = append(f.deadLetterARNs[topic], wire.DeadLetterARN(attributes))
+}
+
+// isDeadLetterTarget reports whether a client has made a queue the dead-letter queue of one of a topic's subscriptions.
+func (f *FanOut) isDeadLetterTarget(topic, name string) bool {
+	return slices.Contains(f.deadLetterARNs[topic], wire.QueueARN(f.env.Region, f.env.Account, name))
+}
+
+// noteResponse records the responses that must have waited for all copies. A leader stops waiting when it is deposed, or after three
+// fifths of the call timeout. It does not wait for the copies of an earlier attempt or of the original of a duplicate.
+func (f *FanOut) noteResponse(e event.Response) {
+	at, now := e.Result.At, f.env.Now()
+	got, ok := e.Result.Response.(*wire.PublishResponse)
+	if !ok || at.Read || f.leaders.deposedAt[at.Shard] >= e.Since() || now-e.Since() >= onFastClock(f.env.CallTimeout*3/5) {
+		return
+	}
+	for _, m := range got.Messages {
+		if f.isOriginal(at, m.MessageID) {
+			f.responded[m.MessageID] = publish{e, now}
+		}
+	}
+}
+
+// isOriginal reports whether no command before a position has returned a message ID.
+func (f *FanOut) isOriginal(at node.Position, id string) bool {
+	for _, c := range f.log.Commands[at.Shard] {
+		got, ok := c.Response.(*wire.PublishResponse)
+		if ok && slices.ContainsFunc(got.Messages, func(m wire.SendMessageResponse) bool { return m.MessageID == id }) {
+			return inspect.ComparePositions(c.At, inspect.ModelPosition(at)) == 0
+		}
+	}
+	return false
+}
+
+func (f *FanOut) noteSettled(e event.Command) {
+	if req, ok := e.Commit.Request.(*model.Settle); ok && req.Deliveries {
+		if r, end := f.outboxes.of(e.Replica), req.First+uint64(len(req.Accepted)); end > r.settled[req.To] {
+			r.settled[req.To], r.steps = end, append(r.steps, outboxStep{f.env.Now(), req.To})
+		}
+	}
+}
+
+func (f *FanOut) noteBacklog(e event.Progress) {
+	pending := e.Status.PendingDeliveries
+	if r := f.outboxes.of(e.Replica); r.isBusy != (pending > 0) {
+		if r.isBusy = !r.isBusy; r.isBusy {
+			r.steps = append(r.steps, outboxStep{f.env.Now(), model.NoShard})
+		}
+	}
+	if pending > 0 {
+		f.pendingAt[e.Shard] = f.env.Now()
+	}
+	if limit := f.env.MaxDeliveries; limit > 0 && pending >= uint64(limit) {
+		f.fullAt[e.Shard] = f.env.Now()
+	}
+}
+
+// PendingBytes returns how much deliveries may have had pending at a shard since an instant: a batch with its envelopes from each shard
+// that was delivering.
+func (f *FanOut) PendingBytes(since time.Duration) (bytes int) {
+	for _, at := range f.pendingAt { // order: a sum
+		if at > since-f.env.CallTimeout {
+			bytes += 2 * f.env.MaxEntryBytes
+		}
+	}
+	return bytes
+}
+
+// WasFull reports whether a shard has had as many pending deliveries as the plan allows since an instant.
+func (f *FanOut) WasFull(shard node.ShardID, since time.Duration) bool {
+	return f.fullAt[shard] > since
+}
+
+// Changes returns how often subscriptions have changed since an instant.
+func (f *FanOut) Changes(since time.Duration) int {
+	before, _ := slices.BinarySearch(f.changes, since)
+	return len(f.changes) - before
+}

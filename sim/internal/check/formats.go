@@ -1,0 +1,88 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/controller"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// Formats checks that a group is upgraded only when all nodes support the new format, that all replicas switch at the same entry, and
+// that an old binary does not open an upgraded replica.
+type Formats struct {
+	UpgradedAt [Groups]time.Duration // when a replica was first seen in the newest format, or engine.Forever
+
+	env      *env
+	registry *Registry
+	isOld    map[node.NodeID]bool // by machine: it runs an old binary
+	wasNew   map[node.NodeID]bool // by machine: it has run the newest binary
+	from     [Groups]uint64       // every replica must be past the old format at this entry; 0 if none is yet
+	upgraded byReplica[bool]      // the replica was seen past the old format
+}
+
+func checkFormats(env *env, log *Log, registry *Registry) *Formats {
+	f := &Formats{env: env, registry: registry, isOld: map[node.NodeID]bool{}, wasNew: map[node.NodeID]bool{}, upgraded: byReplica[bool]{}}
+	for group := range f.UpgradedAt {
+		f.UpgradedAt[group] = engine.Forever
+	}
+	env.on.Started.Subscribe(func(e event.Start) {
+		f.isOld[e.Machine] = e.Format < node.NewestFormat
+		f.wasNew[e.Machine] = f.wasNew[e.Machine] || !f.isOld[e.Machine]
+	})
+	env.on.Wiped.Subscribe(f.upgraded.resetMachine)
+	env.on.ReplicaOpened.Subscribe(f.checkOpened)
+	env.on.Advanced.Subscribe(func(e event.Progress) {
+		// A failed replica may have stopped within an entry, and a recovery upgrades the format in another branch of the log.
+		if e.Status.Failed == nil && !log.WasRecovered() {
+			f.checkSwitch(e)
+		}
+		if e.Status.Format == node.NewestFormat {
+			f.UpgradedAt[e.Shard] = min(f.UpgradedAt[e.Shard], env.Now())
+		}
+	})
+	return f
+}
+
+func (f *Formats) checkOpened(e event.Progress) {
+	if f.isOld[e.Machine] && *f.upgraded.of(e.Replica) && e.Status.Applied > 0 {
+		engine.Violate(model.NoSilentCorruption, "", "node %d started with an old binary on %v, which it had seen in a newer format",
+			e.Machine, model.Shard(e.Shard))
+	}
+}
+
+func (f *Formats) checkSwitch(e event.Progress) {
+	switch s, from := e.Status, &f.from[e.Shard]; {
+	case s.Format > f.env.OldFormat:
+		if *from == 0 {
+			f.checkSupport(e)
+			*from = s.Applied
+		}
+		*from, *f.upgraded.of(e.Replica) = min(*from, s.Applied), true
+	case *from != 0 && s.Applied >= *from:
+		engine.Violate(model.Durable, "", "node %d has %v in format %d at entry %d, but another replica had a newer format at entry %d",
+			e.Machine, model.Shard(e.Shard), s.Format, s.Applied, *from)
+	}
+}
+
+// checkSupport checks that every node has run the newest binary. Without a node registry, only the group's voters count.
+func (f *Formats) checkSupport(e event.Progress) {
+	nodes := slices.Clone(e.Status.Members.Voters)
+	if f.env.OldFormat >= codec.Format3 {
+		for _, n := range f.registry.Latest.Nodes {
+			if n.State != controller.Removed && n.Started {
+				nodes = append(nodes, n.ID)
+			}
+		}
+	}
+	for _, id := range nodes {
+		if !f.wasNew[f.env.MachineOf(id)] {
+			engine.Violate(model.Live, "", "node %d finds %v upgraded to a newer format, but node %d has never run a binary that supports it",
+				e.Machine, model.Shard(e.Shard), id)
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package check
+
+import (
+	"testing"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/event"
+)
+
+func TestFormats(t *testing.T) {
+	const old = 1
+	at := func(machine node.NodeID, format node.Format, applied uint64) event.Progress {
+		status := node.Status{Format: format, Applied: applied, Members: node.Members{Voters: voters}}
+		return event.Progress{Replica: replica(machine), Status: &status}
+	}
+	upgrade := func(r *testRun, machines ...node.NodeID) {
+		for _, m := range machines {
+			r.Started.Publish(event.Start{Machine: m, Format: node.NewestFormat})
+		}
+		r.Advanced.Publish(at(1, node.NewestFormat, 10))
+	}
+	downgrade := func(r *testRun) {
+		r.Started.Publish(event.Start{Machine: 1, Format: old})
+		r.ReplicaOpened.Publish(at(1, old, 9))
+	}
+	expect(t, "all nodes support the format", "", func(r *testRun) { upgrade(r, 1, 2, 3) })
+	expect(t, "one node does not", model.Live, func(r *testRun) { upgrade(r, 1, 2) })
+	expect(t, "a replica lags", "", func(r *testRun) { upgrade(r, 1, 2, 3); r.Advanced.Publish(at(2, old, 9)) })
+	expect(t, "a replica skips the upgrade", model.Durable, func(r *testRun) { upgrade(r, 1, 2, 3); r.Advanced.Publish(at(2, old, 10)) })
+	expect(t, "an old binary starts before the upgrade", "", downgrade)
+	expect(t, "an old binary starts after it", model.NoSilentCorruption, func(r *testRun) { upgrade(r, 1, 2, 3); downgrade(r) })
+}

@@ -1,0 +1,175 @@
+package event
+
+import (
+	"errors"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/queue"
+	"sqsd/node/recovery"
+	"sqsd/wire"
+)
+
+// Bus has a feed for each kind of event.
+type Bus struct {
+	// Machines.
+	Started Feed[Start]       // a process has started, and is about to open its data
+	Opened  Feed[node.NodeID] // a machine's node serves peers and clients
+	Ready   Feed[node.NodeID] // it has passed its first readiness check since the start
+	Leaving Feed[node.NodeID] // it has transferred its leaderships, and drains its connections
+	Crashed Feed[node.NodeID] // its process has ended, gracefully or not
+	Wiped   Feed[node.NodeID] // its data is gone, and it continues under a new ID
+	Healed  Feed[node.NodeID] // all its faults must end now
+
+	// Replicas. One that a recovery has fenced reports neither entries nor commands.
+	ReplicaOpening    Feed[Replica] // precedes all other events of the replica in this boot
+	ReplicaOpened     Feed[Progress]
+	Advanced          Feed[Progress] // a replica has finished a round of work
+	LeaderChanged     Feed[Progress] // it has begun or ceased to lead
+	Probed            Feed[Probe]
+	RaftSent          Feed[RaftMessage]
+	Applying          Feed[Entry] // a replica is about to apply the commands of a committed entry
+	Applied           Feed[Command]
+	StateSaved        Feed[StateWrite]
+	SnapshotWriting   Feed[Replica] // a replica syncs a part of an incoming snapshot
+	SnapshotInstalled Feed[Snapshot]
+	Viewed            Feed[View]
+
+	// Raft groups. Package check derives these from the first replica that gets there.
+	Committed       Feed[Command] // precedes the command's addition to the canonical log
+	GroupAdvanced   Feed[Progress]
+	MembersChanged  Feed[Members]
+	RegistryChanged Feed[*controller.Registry]
+
+	// Membership.
+	ChangeRequested Feed[Change]
+	ChangeAccepted  Feed[Change] // the replica has advanced without rejecting the request
+	ChangeFinished  Feed[Change]
+	ReplicaRemoved  Feed[Replica]     // a replica that knows of its removal has advanced
+	NodeRemoved     Feed[node.NodeID] // the operator was told that the removal of this node ID is complete
+
+	// Recovery.
+	RecoveryConfirmed Feed[*recovery.Plan]
+	Recovering        Feed[Replica] // the replica is about to make its log that of the shard
+	RolledBack        Feed[Rollback]
+	ShardsImported    Feed[Import]
+
+	// Clients.
+	Sent      Feed[*model.Operation]
+	Arrived   Feed[Request]
+	Responded Feed[Response] // the response may still be lost
+
+	// The end of a run.
+	Drained Feed[struct{}] // all queues are empty
+}
+
+// Start is the start of a node's process.
+type Start struct {
+	Machine node.NodeID
+	Format  node.Format // the newest that its binary supports
+}
+
+// Replica identifies a machine's replica of a shard or of the control group.
+type Replica struct {
+	Machine node.NodeID
+	Shard   node.ShardID
+}
+
+// Progress is a replica between two rounds of work. Its pointers are valid only during the event.
+type Progress struct {
+	Replica
+	Status *node.Status
+	State  *node.Replica // for read-only queries
+}
+
+// Probe is a coverage probe that a replica has hit. Its Shard is that of the advancing replica, or 0 if none is advancing.
+type Probe struct {
+	Replica
+	Name node.Probe
+}
+
+// Entry is a committed log entry.
+type Entry struct {
+	Replica
+	Index, Term uint64
+	Reads       int // the reads of all stores so far
+}
+
+// Command is a command that a replica has applied.
+type Command struct {
+	Replica
+	At      node.Position
+	Request wire.Request
+	Result  queue.Result
+	Commit  *model.Commit // the same command in the terms of package model
+	Reads   int           // the reads of all stores so far
+}
+
+// StateWrite is the batch with which a replica saves the entries that it has applied since the previous one.
+type StateWrite struct {
+	Replica
+	Writes int
+}
+
+// Snapshot is a snapshot that has replaced a replica's state.
+type Snapshot struct {
+	Replica
+	Index uint64
+}
+
+// View is a replica's state at a backup barrier.
+type View struct {
+	At      node.Position
+	Barrier uint64
+}
+
+// Members is a change of a group's voters or learners.
+type Members struct {
+	Shard         node.ShardID
+	Format        node.Format
+	Before, After node.Members
+}
+
+// Change is a membership change that a replica was asked for.
+type Change struct {
+	Replica
+	node.MemberChange
+	Err error // the outcome, once it has finished
+}
+
+// IsRemoved reports whether a finished change confirms the removal of its member.
+func (c Change) IsRemoved() bool {
+	return c.Kind == node.RemoveMember && (c.Err == nil || errors.Is(c.Err, node.ErrWasRemoved))
+}
+
+// Rollback is the loss of a group's entries after Kept, by a recovery.
+type Rollback struct {
+	Shard     node.ShardID
+	Kept      uint64
+	Forgotten bool // no survivor knew the group, so the recovery undoes its creation
+}
+
+// Import is the successful import of a backup into shards that a recovery has restarted empty.
+type Import struct {
+	Backup     model.Backup // empty if the operator had none
+	Shards     []node.ShardID
+	ShardCount int // in the cluster
+}
+
+// Request is a client's operation at a machine.
+type Request struct {
+	Op      *model.Operation
+	Machine node.NodeID
+}
+
+// Since returns when the client sent the request.
+func (r Request) Since() time.Duration { return time.Duration(r.Op.Call) }
+
+// Response is a node's response to a request.
+type Response struct {
+	Request
+	Result     node.Result
+	ByShutdown bool // a stopping node has ended a receive without messages, and without asking a shard
+}

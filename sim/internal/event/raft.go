@@ -1,0 +1,38 @@
+package event
+
+import (
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"sqsd/node"
+)
+
+// RaftMessage has the integer fields of a raft message that a replica sends.
+type RaftMessage struct {
+	Replica
+	Kind                raftpb.MessageType
+	To, From            node.MemberID
+	Term, Index, Commit uint64
+	Reject              bool
+}
+
+// ReadRaftMessage reads a frame without decoding its entries, which would take a twentieth of a run's time. It returns false
+// for a frame without a raft message.
+func ReadRaftMessage(sender Replica, frame []byte) (m RaftMessage, ok bool) {
+	var fields [11]uint64 // by their numbers in raft.proto
+	b := node.RaftPayload(frame)
+	for ok = b != nil; len(b) > 0; {
+		number, kind, size := protowire.ConsumeField(b)
+		if size < 0 {
+			return m, false
+		}
+		if kind == protowire.VarintType && int(number) < len(fields) {
+			fields[number], _ = protowire.ConsumeVarint(b[protowire.SizeTag(number):])
+		}
+		b = b[size:]
+	}
+	return RaftMessage{
+		Replica: sender, Kind: raftpb.MessageType(fields[1]), To: node.MemberID(fields[2]), From: node.MemberID(fields[3]),
+		Term: fields[4], Index: fields[6], Commit: fields[8], Reject: fields[10] != 0,
+	}, ok
+}

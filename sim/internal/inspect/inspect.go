@@ -1,0 +1,78 @@
+// Package inspect reads and prints requests and responses, and translates the commands of the state machine for package model.
+package inspect
+
+import (
+	"fmt"
+
+	"github.com/go-json-experiment/json"
+
+	"sqsd/wire"
+)
+
+// Call describes a request and its response in one line.
+func Call(req wire.Request, resp wire.Response, err *wire.Error) string {
+	switch {
+	case err != nil:
+		return Request(req) + " -> " + err.Error()
+	case resp == nil:
+		return Request(req)
+	}
+	return Request(req) + " -> " + JSON(resp)
+}
+
+// Request describes a request in one line.
+func Request(req wire.Request) string { return req.Action() + " " + JSON(req) }
+
+// JSON returns the deterministic JSON of a value.
+func JSON(v any) string {
+	b, err := json.Marshal(WithPositions(v), json.Deterministic(true))
+	if err != nil {
+		return fmt.Sprintf("%+v", v)
+	}
+	return string(b)
+}
+
+// WithPositions adds the positions of messages to the JSON of a request. Scripts have them, and clients of the API do not.
+func WithPositions(req any) any {
+	if r, ok := req.(*wire.StartMessageMoveTaskRequest); ok {
+		return &struct {
+			*wire.StartMessageMoveTaskRequest
+			Places *[]uint64 `json:",omitempty"`
+		}{r, &r.Positions}
+	}
+	return req
+}
+
+// Attribute returns the value of an attribute, or "" if it is absent.
+func Attribute(pairs wire.Pairs, name string) string {
+	for _, p := range pairs {
+		if p.Name == name {
+			return p.Value
+		}
+	}
+	return ""
+}
+
+// RedriveTarget returns the dead-letter queue that some attributes name, or "".
+func RedriveTarget(settings wire.Pairs) string {
+	text, _ := settings.Get(wire.AttrRedrivePolicy)
+	policy, err := wire.ParseRedrivePolicy(text)
+	if err != nil {
+		return ""
+	}
+	_, _, name, _ := wire.ParseARN(policy.TargetARN)
+	return name
+}
+
+// DeletedHandles returns the receipt handles of a delete, or nil for other requests.
+func DeletedHandles(req wire.Request) (handles []string) {
+	switch r := req.(type) {
+	case *wire.DeleteMessageRequest:
+		return []string{r.ReceiptHandle}
+	case *wire.DeleteMessageBatchRequest:
+		for i := range r.Entries {
+			handles = append(handles, r.Entries[i].ReceiptHandle)
+		}
+	}
+	return handles
+}

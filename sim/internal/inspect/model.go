@@ -1,0 +1,87 @@
+package inspect
+
+import (
+	"cmp"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// ModelPosition translates a position for package model.
+func ModelPosition(at node.Position) model.Position {
+	return model.Position{
+		Shard: uint32(at.Shard), Index: at.Index, Sub: at.Sub, Read: at.Read, Time: at.Time,
+		Proposer: uint64(at.Proposer), Boot: at.Boot, Seq: at.Seq,
+	}
+}
+
+// ComparePositions orders two positions in one log.
+func ComparePositions(a, b model.Position) int {
+	return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Sub, b.Sub))
+}
+
+// ModelCommand translates a command for package model. restored returns the imported message that a transfer carries, if any.
+func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.BackupMessage) wire.Request {
+	switch c := cmd.(type) {
+	case *queue.TickCommand, *queue.BarrierCommand, *queue.PutUsersCommand, *queue.PutNodesCommand, *queue.RememberCommand,
+		*queue.RecoverCommand, *queue.ResumeCommand:
+		return &model.Tick{}
+	case *queue.ReleaseCommand:
+		return &model.Release{QueueName: c.QueueName, Handles: c.Handles}
+	case *queue.AcceptCommand:
+		accept := &model.Accept{From: c.From, First: c.First, Deliveries: c.HasDeliveries()}
+		if accept.Deliveries {
+			accept.From = queue.TargetShard(c.From)
+		}
+		for i := range c.Transfers {
+			m := &c.Transfers[i]
+			accept.Transfers = append(accept.Transfers, model.Transfer{
+				Source: m.Source, Target: m.Target, MessageID: m.MessageID(), Redriven: m.Reason == queue.Redrive,
+				Restored: restored(m), Refused: m.IsRefused(),
+			})
+		}
+		return accept
+	case *queue.SplitCommand:
+		return &model.Split{Shards: c.Shards, Migrate: c.Migrate}
+	case *queue.CopyCommand:
+		return &model.Copy{Name: c.QueueName}
+	case *queue.FreezeCommand:
+		return &model.Freeze{}
+	case *queue.IngestCommand:
+		if !c.IsFinal() {
+			return &model.Tick{}
+		}
+		return &model.Ingest{Number: c.Number}
+	case *queue.CutoverCommand:
+		return &model.Cutover{Number: c.Number}
+	case *queue.SettleCommand:
+		to := queue.TargetShard(c.To)
+		return &model.Settle{To: to, First: c.First, Accepted: accepted(c.Outcomes), Deliveries: to != c.To}
+	}
+	return cmd
+}
+
+// ModelResponse translates a result for package model.
+func ModelResponse(resp wire.Response) wire.Response {
+	switch r := resp.(type) {
+	case *queue.AcceptResponse:
+		return &model.Outcomes{First: r.First, Accepted: accepted(r.Outcomes)}
+	case *queue.Users, *queue.Nodes:
+		return wire.Empty{}
+	case *queue.IngestResponse:
+		return &model.Ingested{Number: r.Ingested}
+	case *queue.Redirect:
+		return &model.Redirect{}
+	}
+	return resp
+}
+
+func accepted(outcomes []queue.Outcome) []bool {
+	var list []bool
+	for _, o := range outcomes {
+		list = append(list, o == queue.Accepted)
+	}
+	return list
+}

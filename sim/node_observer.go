@@ -1,0 +1,96 @@
+package sim
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// replicaObserver implements node.Observer. It traces what the replicas of a machine do, and publishes it.
+type replicaObserver struct{ *process }
+
+func (p *process) replica(shard int) event.Replica {
+	return event.Replica{Machine: p.id, Shard: node.ShardID(shard)}
+}
+
+func (o replicaObserver) Committed(shard node.ShardID, index, term uint64) {
+	if w := o.world; !o.isFenced() {
+		w.on.Applying.Publish(event.Entry{Replica: o.replica(int(shard)), Index: index, Term: term, Reads: w.disks.Work.Reads})
+	}
+}
+
+func (o replicaObserver) Applied(at node.Position, format node.Format, cmd wire.Request, result queue.Result) {
+	w := o.world
+	if o.isFenced() {
+		return
+	}
+	commit := &model.Commit{
+		At: inspect.ModelPosition(at), Format: byte(format), Request: inspect.ModelCommand(cmd, w.imports.restoredMessage),
+		Response: inspect.ModelResponse(result.Response), Err: result.Err,
+	}
+	o.trace(engine.KindApply, at.Index<<20|uint64(at.Sub)<<4|uint64(at.Shard))
+	if w.Trace.Writing() {
+		o.printf("applies %d/%d.%d at %d: %s", at.Shard, at.Index, at.Sub, at.Time, inspect.Call(commit.Request, commit.Response, commit.Err))
+	}
+	w.record(Event{Kind: EventApply, Node: o.id, Shard: at.Shard, Number: at.Index, Sub: at.Sub})
+	w.on.Applied.Publish(event.Command{
+		Replica: o.replica(int(at.Shard)), At: at, Request: cmd, Result: result, Commit: commit, Reads: w.disks.Work.Reads,
+	})
+}
+
+func (o replicaObserver) Restored(shard node.ShardID, index uint64) {
+	w := o.world
+	o.restored[shard] = w.Now()
+	o.trace(engine.KindRestore, index)
+	o.printf("shard %d: installs a snapshot at entry %d", shard, index)
+	w.record(Event{Kind: EventRestore, Node: o.id, Shard: shard, Number: index})
+	w.on.SnapshotInstalled.Publish(event.Snapshot{Replica: o.replica(int(shard)), Index: index})
+}
+
+func (o replicaObserver) Viewed(at node.Position, barrier uint64) {
+	o.world.on.Viewed.Publish(event.View{At: at, Barrier: barrier})
+}
+
+func (o replicaObserver) Requested(shard node.ShardID, change node.MemberChange, done func(error)) func(error) {
+	m, e := o.member(int(shard)), &event.Change{Replica: o.replica(int(shard)), MemberChange: change}
+	o.world.on.ChangeRequested.Publish(*e)
+	m.requested = append(m.requested, e)
+	return func(err error) {
+		m.requested, e.Err = slices.DeleteFunc(m.requested, func(other *event.Change) bool { return other == e }), err
+		o.world.on.ChangeFinished.Publish(*e)
+		done(err)
+	}
+}
+
+func (o replicaObserver) Recovering(shard node.ShardID) {
+	o.restored[shard] = o.world.Now()
+	o.world.on.Recovering.Publish(o.replica(int(shard)))
+}
+
+// publishProgress publishes the state of a replica after a round of work.
+func (p *process) publishProgress(shard int, m *member) {
+	on, wasLeading, accepted := &p.world.on, m.status.Leading, m.requested
+	m.status, m.requested = m.replica.BasicStatus(), nil
+	e := event.Progress{Replica: p.replica(shard), Status: &m.status, State: m.replica}
+	if m.status.Leading {
+		p.ledAt = p.world.Now()
+	}
+	if m.status.Failed == nil {
+		if m.status.Removed {
+			on.ReplicaRemoved.Publish(e.Replica)
+		}
+		for _, change := range accepted {
+			on.ChangeAccepted.Publish(*change)
+		}
+	}
+	if m.status.Leading != wasLeading {
+		on.LeaderChanged.Publish(e)
+	}
+	on.Advanced.Publish(e)
+}

@@ -1,0 +1,230 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/backup"
+	"sqsd/node/daemon"
+	"sqsd/node/gather"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// A backup must contain everything that the queues held at its barrier, and exactly one copy of each message in transfer between shards.
+// The specification checks that at the end of the run.
+
+var faultBackup = &faultKind{
+	name: "backup", about: "the operator makes a backup at the node",
+	secondary: true, admin: true,
+	inject: func(f *faults, e FaultEvent) {
+		if p := f.victim(e); p.open && f.world.backups.running < 2 {
+			f.happens(e)
+			f.world.backups.start(p)
+		}
+	},
+}
+
+// backupSteps draws when backups are made.
+func (p *Plan) backupSteps() (steps []FaultEvent) {
+	r := engine.NewRandom(p.environment(), "backups")
+	for at := time.Second; p.backups > 0; {
+		if at += r.Spread(p.backups) + time.Millisecond; at >= p.idle.from && at < p.idle.until {
+			at += p.idle.until - p.idle.from
+		}
+		if at >= p.Chaos {
+			break
+		}
+		steps = append(steps, FaultEvent{At: at, Kind: faultBackup, Node: node.NodeID(r.Between(1, p.cluster.nodes+p.cluster.spares))})
+	}
+	return steps
+}
+
+// backups makes the backups of a run.
+type backups struct {
+	world     *World
+	running   int
+	latest    []byte                    // the latest complete file
+	views     map[viewOf]model.Position // where replicas have opened their views
+	submitted []model.Backup
+}
+
+func newBackups(w *World) *backups {
+	b := &backups{world: w, views: map[viewOf]model.Position{}}
+	w.on.Viewed.Subscribe(func(e event.View) {
+		b.views[viewOf{e.At.Shard, e.Barrier}] = model.Position{Shard: uint32(e.At.Shard), Index: e.At.Index, Read: true, Time: e.At.Time}
+	})
+	w.on.reporting.Subscribe(func(r *Report) { r.History.Backups = b.submitted })
+	return b
+}
+
+// submit passes a backup to the specification, which checks a run up to its first recovery.
+func (b *backups) submit(a model.Backup) {
+	if !b.world.seen.Log.WasRecovered() {
+		b.submitted = append(b.submitted, a)
+	}
+}
+
+func (b *backups) start(p *process) { b.run(p, false) }
+
+// repeatUntil makes backups until a condition holds or the run is over.
+func (b *backups) repeatUntil(holds func() bool, then func()) {
+	w := b.world
+	switch {
+	case holds():
+		then()
+	case !w.clients.stopped:
+		if b.running == 0 {
+			b.start(oneOf(w.operator.random, w.cluster()...))
+		}
+		w.After(importRetryPause, func() { b.repeatUntil(holds, then) })
+	}
+}
+
+// run makes a backup and checks it. A partial one needs only its node, but may leave out only shards that have a cause.
+func (b *backups) run(p *process, partial bool) {
+	w := b.world
+	var file bytes.Buffer
+	var barrier uint64
+	since, lost, before := w.Now(), w.faults.nodesWithLoss(), slices.Clone(w.seen.Log.Terms[:w.plan.cluster.shards])
+	b.running++
+	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
+		barrier, err = at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: partial, Sends: true}})
+		if partial {
+			b.checkPartialFailure(at, since, err)
+		} else if w.faults.nodesWithLoss() == 0 {
+			w.on.commandEnded.Publish(commandOutcome{name: "sqsd backup", at: at, since: since, err: err})
+		}
+		return err
+	}, func(err error) {
+		b.running--
+		if err == nil && (lost == 0 || !slices.ContainsFunc(w.processes, (*process).hasLostData)) {
+			b.check(p, barrier, file.Bytes(), since, before)
+		}
+	})
+}
+
+// viewOf names the state of a shard at a barrier.
+type viewOf struct {
+	shard   node.ShardID
+	barrier uint64
+}
+
+// check reads a complete backup for the specification. It must include every shard whose split was complete when it began.
+// before are the committed entries of that time.
+func (b *backups) check(by *process, barrier uint64, file []byte, began time.Duration, before [][]uint64) {
+	w := b.world
+	w.probe(probeBackupComplete)
+	w.Trace.Hash(engine.KindBackup, 0, barrier)
+	a, err := readBackup(file)
+	a.Name = fmt.Sprintf("backup %d", barrier)
+	if err != nil {
+		engine.Violate(model.NoSilentCorruption, "", "cannot read %s: %v", a.Name, err)
+	}
+	for shard := range node.ShardID(w.shards()) {
+		at, included := b.views[viewOf{shard, barrier}]
+		if slices.Contains(a.Missing, uint32(shard)) {
+			b.checkMissing(by, &a, int(shard), began)
+			if len(w.seen.Log.Terms[shard]) > len(before[shard]) { // the end of its log may depend on what followed the barrier
+				return
+			}
+			w.probe(probePartialBackup)
+			at, included = model.Position{Index: uint64(max(1, len(before[shard])) - 1)}, true
+		}
+		if !included && w.splits.settled[shard] <= began {
+			engine.Violate(model.Durable, "", "%s is reported as complete, but lacks %v", a.Name, model.Shard(shard))
+		}
+		a.Barrier = append(a.Barrier, at)
+	}
+	a.Barrier = w.plan.withAllShards(a.Barrier)
+	if len(a.Missing) == 0 {
+		w.imports.checkBackup(&a)
+		b.latest = file
+	}
+	a.Sends = slices.DeleteFunc(a.Sends, func(s model.BackupSend) bool { return isImported(s.Queue) }) // checkImported has seen those
+	b.submit(a)
+}
+
+// probePartialBackup is the probe at which the specification gets a backup that leaves a shard out.
+const probePartialBackup node.Probe = "backup: partial"
+
+// checkMissing checks that a shard had a cause to be left out.
+func (b *backups) checkMissing(by *process, a *model.Backup, shard int, began time.Duration) {
+	if b.world.causes.find(shard, inquiry{from: began, to: b.world.Now(), entry: by}) == "" {
+		engine.Violate(model.Live, "", "%s leaves out %v, which had a healthy quorum and no fault", a.Name, model.Shard(shard))
+	}
+}
+
+// checkPartialFailure checks that a partial backup fails only if no shard is available throughout.
+func (b *backups) checkPartialFailure(at *process, since time.Duration, err error) {
+	w := b.world
+	for shard := range w.shards() {
+		if err != nil && w.causes.find(shard, inquiry{from: since, to: w.Now(), entry: at}) == "" {
+			engine.Violate(model.Live, "", "sqsd backup --partial failed at node %d, although %v was available: %v", at.id, model.Shard(shard), err)
+		}
+	}
+}
+
+// withAllShards adds the shards that did not exist yet to the positions of a barrier.
+func (p *Plan) withAllShards(barrier []model.Position) []model.Position {
+	barrier = append(barrier, make([]model.Position, p.cluster.shards-len(barrier))...)
+	for shard := range barrier {
+		barrier[shard].Shard, barrier[shard].Read = uint32(shard), true
+	}
+	return barrier
+}
+
+// readBackup reads a backup file.
+func readBackup(file []byte) (a model.Backup, err error) {
+	_, err = backup.Read(bytes.NewReader(file), backup.Visitor{
+		Header: func(h backup.Header) error {
+			a.HasSends = h.Format > 1
+			return nil
+		},
+		Missing: func(m backup.MissingShard) { a.Missing = append(a.Missing, uint32(m.Shard)) },
+		Send: func(s *queue.BackupSend) error {
+			a.Sends = append(a.Sends, model.BackupSend{
+				Queue: s.Queue, DeduplicationID: s.DeduplicationID, Group: s.Group, Sent: s.Sent, MessageID: s.MessageID,
+			})
+			return nil
+		},
+		Queue: func(q *queue.BackupQueue) error {
+			a.Queues = append(a.Queues, model.BackupQueue{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags})
+			return nil
+		},
+		Topic: func(t *queue.BackupTopic) error {
+			a.Topics = append(a.Topics, model.BackupTopic{Name: t.Name, Attributes: t.Attributes, Tags: t.Tags})
+			return nil
+		},
+		Subscription: func(s *queue.BackupSubscription) error {
+			t := &a.Topics[slices.IndexFunc(a.Topics, func(t model.BackupTopic) bool { return t.Name == s.Topic })]
+			t.Subscriptions = append(t.Subscriptions, model.BackupSubscription{ID: s.ID, Endpoint: s.Endpoint, Attributes: s.Attributes})
+			return nil
+		},
+		Message: func(m *queue.BackupMessage) error {
+			a.Messages = append(a.Messages, model.BackupMessage{BackupState: model.BackupState{
+				Queue: m.Queue, ID: m.ID, Sent: m.Sent, FirstSent: m.FirstSent, Due: m.Due, FirstReceived: m.FirstReceived,
+				Receives: int(m.Receives), Group: m.Group, DeduplicationID: m.DeduplicationID, Sender: cmp.Or(m.Sender, account),
+				DeadLetterOf: m.DeadLetterOf, Body: m.Body,
+			}, Attributes: m.Attributes, System: m.System})
+			return nil
+		},
+	})
+	return a, err
+}
+
+// readMachines reads what an export of the state machines of all shards holds.
+func readMachines(all []*queue.Machine) (model.Backup, error) {
+	var file bytes.Buffer
+	if _, err := backup.Write(&file, backup.Header{Format: 1}, []backup.Part{backup.Local(all, nil)}, backup.Options{}); err != nil {
+		return model.Backup{}, err
+	}
+	return readBackup(file.Bytes())
+}

@@ -1,0 +1,96 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+)
+
+// cutovers are the periods in which queues were frozen by a split.
+type cutovers struct {
+	world   *World
+	copying []string  // by shard: the queue that is leaving
+	done    []uint64  // by shard: the number of the latest cutover
+	copies  []cutover // from the start of each copy to its cutover
+	frozen  []cutover
+}
+
+type cutover struct {
+	queue    string
+	shard    node.ShardID
+	from, to time.Duration
+	parts    int // that were copied while it was frozen
+}
+
+// note follows the committed commands of splits.
+func (c *cutovers) note(e event.Command) {
+	shard := e.Shard
+	last := func(shard node.ShardID) *cutover {
+		for i := range slices.Backward(c.frozen) {
+			if f := &c.frozen[i]; f.shard == shard && f.to == engine.Forever {
+				return f
+			}
+		}
+		return &cutover{}
+	}
+	switch cmd := e.Request.(type) {
+	case *queue.CopyCommand:
+		if c.copying[shard] == "" {
+			c.copying[shard] = cmd.QueueName
+			c.world.faults.seeCopy(shard, cmd.QueueName)
+			c.copies = append(c.copies, cutover{queue: cmd.QueueName, shard: shard, from: c.world.Now(), to: engine.Forever})
+		}
+	case *queue.FreezeCommand:
+		if e.Result.Err == nil {
+			c.frozen = append(c.frozen, cutover{queue: c.copying[shard], shard: shard, from: c.world.Now(), to: engine.Forever})
+			c.world.splits.seeFreeze(shard)
+		}
+	case *queue.IngestCommand:
+		last(node.ShardID(c.world.plan.sharding().Parent(uint32(shard)))).parts++
+	case *queue.CutoverCommand:
+		if cmd.Number > c.done[shard] {
+			last(shard).to, c.copying[shard], c.done[shard] = c.world.Now(), "", cmd.Number
+			c.world.splits.noteCutover()
+			for i := range c.copies {
+				if copied := &c.copies[i]; copied.shard == shard {
+					copied.to = min(copied.to, c.world.Now())
+				}
+			}
+		} else if c.copying[shard] != "" {
+			c.world.probe(probeStaleCutover)
+		}
+	}
+}
+
+// causeOf returns a cutover that explains a delay. Only one for which writes had outpaced the copy explains a failure. A long copy
+// explains both for a send.
+func (c *cutovers) causeOf(queue string, q inquiry) string {
+	for _, f := range c.frozen {
+		if (f.queue == queue || queue == "") && f.from <= q.to && q.from <= f.to && (q.delay || f.parts > manyParts) {
+			return "the cutover of " + f.queue
+		}
+	}
+	for _, f := range c.copies {
+		if q.throttled && f.queue == queue && f.from+c.world.plan.cluster.callTimeout <= q.to && q.from <= f.to {
+			return "the long copy of " + f.queue
+		}
+	}
+	return ""
+}
+
+// manyParts is how many parts a cutover copies at most, unless the copy was outpaced.
+const manyParts = 3
+
+// copiedQueue returns the queue that a split is copying from or to a shard, or "".
+func (c *cutovers) copiedQueue(shard int) string {
+	for from, name := range c.copying {
+		if name != "" && (from == shard || int(c.world.plan.sharding().Next(name, uint32(from))) == shard) {
+			return name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,217 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/queue"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// keyRotation replaces a key again and again. It calls nodes with new and old ones, and so do clients now and then. The document of
+// users says which key is valid: key 7 is that in version 7 only. A revoked key must have no effect in a shard any more, also if the
+// call has waited since before, and a valid one must never be refused.
+type keyRotation struct {
+	world   *World
+	random  engine.Random
+	latest  uint64   // version that was put last
+	valid   uint64   // version that all shards have
+	applied []keyPut // by shard: the latest one in the canonical log
+	// documents has the first document of each version in the log of shard 0.
+	documents map[uint64]string
+}
+
+type keyPut struct{ version, entry uint64 }
+
+const keyPrefix = "key-"
+
+// keyOf is the number of the key that signed a request; 0 if it is none of these.
+func keyOf(req wire.Request) uint64 {
+	text, _ := strings.CutPrefix(req.By().Identity, keyPrefix)
+	number, _ := strconv.ParseUint(text, 10, 64)
+	return number
+}
+
+// checkKey is given to the node as Config.Authorize.
+func (p *process) checkKey(req wire.Request, _ string) *wire.Error {
+	if key := keyOf(req); key != 0 && key != p.users.Latest().Version {
+		return wire.InvalidToken()
+	}
+	return nil
+}
+
+func (l *keyRotation) checkDocument(p *process, u queue.Users) {
+	if want, known := l.documents[u.Version]; known && u.Document != want { // the first replica gets it before the observer
+		engine.Violate(model.NoSilentCorruption, "", "node %d has %q as version %d of the user database, want %q", p.id, u.Document, u.Version,
+			want)
+	}
+}
+
+func newKeyRotation(w *World) *keyRotation {
+	l := &keyRotation{
+		world: w, random: engine.NewRandom(w.plan.environment(), "keys"), applied: make([]keyPut, groupIDs),
+		documents: map[uint64]string{0: ""},
+	}
+	validOnArrival := map[*model.Operation]uint64{}
+	w.on.Arrived.Subscribe(func(e event.Request) { validOnArrival[e.Op] = l.valid })
+	w.on.Responded.Subscribe(func(e event.Response) {
+		if !e.ByShutdown { // no shard has checked the key
+			l.checkResponse(w.machine(e.Machine), e.Op.Request, validOnArrival[e.Op], e.Result)
+		}
+	})
+	w.on.Committed.Subscribe(func(e event.Command) { l.checkApplied(e.At, e.Request) })
+	return l
+}
+
+func (l *keyRotation) start() {
+	if l.world.plan.keys > 0 {
+		l.replace()
+		l.call()
+	}
+}
+
+// replace creates the next key at any node, sometimes in a race with a second operator. The previous key is revoked when a change has
+// reached all shards.
+func (l *keyRotation) replace() {
+	w := l.world
+	if l.latest++; l.random.Chance(20) {
+		w.operator.try("key create", commandTimeout, l.create("second operator"), func(error) {})
+	}
+	w.operator.insist("key create", l.create("first operator"), func() { l.later(w.plan.keys, l.replace) })
+}
+
+// create returns a command that creates the latest key, unless another operator does so first.
+func (l *keyRotation) create(by string) adminCommand {
+	next := queue.Users{Version: l.latest, Document: fmt.Sprintf("%s%d of the %s", keyPrefix, l.latest, by)}
+	exists := wire.BadValue("key", by, "it exists")
+	return func(ctx context.Context, at *process) error {
+		if l.world.clients.stopped {
+			return nil
+		}
+		behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
+			if now.Version >= next.Version && now != next {
+				return now, exists
+			}
+			return next, nil
+		})
+		switch {
+		case err == exists:
+			return nil
+		case err != nil:
+			return err
+		case l.documents[next.Version] != next.Document:
+			engine.Violate(model.Durable, "", "node %d acknowledged %q, but the user database has %q", at.id, next.Document,
+				l.documents[next.Version])
+		case len(behind) > 0:
+			return fmt.Errorf("shards %v are behind", behind)
+		}
+		l.valid = max(l.valid, next.Version)
+		return nil
+	}
+}
+
+// checkReplicated waits until all shards have the latest version that any has. A change that was interrupted must not stay half done.
+func (l *keyRotation) checkReplicated() {
+	w := l.world
+	behind := func(put keyPut) bool { return put.version < l.applied[0].version }
+	if !w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(l.applied[:w.shards()], behind) }) {
+		engine.Violate(model.Live, "", "%v still lacks version %d of the user database %v after all faults ended",
+			model.Shard(slices.IndexFunc(l.applied, behind)), l.applied[0].version, recoveryTime)
+	}
+}
+
+func (l *keyRotation) later(mean time.Duration, then func()) {
+	l.world.After(l.random.Spread(mean), func() {
+		if !l.world.clients.stopped {
+			then()
+		}
+	})
+}
+
+// ask calls a shard through some node.
+func (l *keyRotation) ask(shard int, req wire.Request, answered func(*process, node.Result)) {
+	if p := oneOf(l.random, l.world.cluster()...); p.open && shard < len(p.members) {
+		p.event(shard, func() {
+			p.members[shard].replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { answered(p, r) }})
+		})
+	}
+}
+
+// signed is how many percent of clients' calls are signed with one of the latest keys.
+const signed = 20
+
+// signer is the key that a client's call is signed with; empty if it is the client's own.
+func (l *keyRotation) signer(operation int) string {
+	r := engine.NewNumberedRandom(l.world.plan.environment(), "signer", operation)
+	if l.latest == 0 || l.world.clients.stopped || !r.Chance(signed) {
+		return ""
+	}
+	return l.oneOfLatest(r)
+}
+
+func (l *keyRotation) oneOfLatest(r engine.Random) string {
+	return keyPrefix + strconv.FormatUint(l.latest-min(l.latest-1, uint64(r.Between(0, 2))), 10)
+}
+
+// isBarred says that a call was refused because of its key.
+func isBarred(r node.Result) bool { return r.Err != nil && r.Err.Code == wire.UnrecognizedClient }
+
+// checkResponse checks that a request was served or denied correctly. valid is the access key that all shards accepted when the
+// request arrived.
+func (l *keyRotation) checkResponse(p *process, req wire.Request, valid uint64, r node.Result) {
+	key := keyOf(req)
+	switch {
+	case key == 0:
+	case r.Err == nil && key < valid && r.At.Read && wire.IsSend(req):
+		// An earlier attempt may have had its effect before. If this one has had any, checkApplied sees it.
+	case r.Err == nil && key < valid:
+		engine.Violate(model.Linearizable, req.Resource().Key(),
+			"node %d served %s with access key %d, which was revoked before the request arrived", p.id, req.Action(), key)
+	case isBarred(r) && key == valid && key == l.latest:
+		engine.Violate(model.Linearizable, req.Resource().Key(), "node %d denied %s with access key %d, which is valid", p.id, req.Action(), key)
+	case isBarred(r) && key < valid:
+		l.world.probe(probeKeyDenied)
+	case isBarred(r) && key == valid:
+		l.world.probe(probeKeyDeniedLater)
+	}
+}
+
+// call uses one of the latest keys for a read, or for a command that changes nothing.
+func (l *keyRotation) call() {
+	valid, by := l.valid, wire.Caller{Identity: l.oneOfLatest(l.random)}
+	req := oneOf[wire.Request](l.random, &queue.BarrierCommand{Caller: by}, &queue.GetUsersCommand{Caller: by})
+	l.ask(l.random.IntN(l.world.plan.cluster.first()), req, func(p *process, r node.Result) {
+		l.checkResponse(p, req, valid, r)
+		if u, ok := r.Response.(*queue.Users); ok {
+			l.checkDocument(p, *u)
+		}
+	})
+	l.later(50*time.Millisecond, l.call)
+}
+
+const (
+	probeKeyDenied      node.Probe = "key: denied after it was revoked"
+	probeKeyDeniedLater node.Probe = "key: revoked while its request waited"
+)
+
+// checkApplied checks a command when the first replica applies it.
+func (l *keyRotation) checkApplied(at node.Position, cmd wire.Request) {
+	last := &l.applied[at.Shard]
+	if put, ok := cmd.(*queue.PutUsersCommand); ok && put.Version > last.version {
+		if *last = (keyPut{put.Version, at.Index}); at.Shard == 0 {
+			l.documents[put.Version] = put.Document
+		}
+	}
+	if key := keyOf(cmd); key != 0 && key < last.version && at.Index > last.entry {
+		engine.Violate(model.Linearizable, "", "%s with access key %d was executed in entry %d of %v, but the key was revoked in entry %d",
+			cmd.Action(), key, at.Index, model.Shard(at.Shard), last.entry)
+	}
+}

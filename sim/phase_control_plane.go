@@ -1,0 +1,74 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+)
+
+// At these probes the other shards were repaired while shard 0 had no quorum, and a node has joined and left while some shard had none.
+const (
+	probeRepairsInOutage node.Probe = "operator: shards repaired without shard 0"
+	probeJoinsInOutage   node.Probe = "operator: node joined and left beside a lost shard"
+)
+
+// checkControlPlane runs at the end of an outage of at most two nodes, of five or more. The healthy nodes must repair every group that has
+// a quorum, whichever have lost theirs. In some runs a node then joins and leaves.
+func checkControlPlane(w *World, r engine.Random, healthy []*process) {
+	o, anyLost := w.operator, false
+	healthyVoters := func(m node.Members) int {
+		return len(slices.DeleteFunc(slices.Clone(m.Voters), func(id node.NodeID) bool { return !slices.Contains(healthy, w.byNode(id)) }))
+	}
+	isLost := func(m node.Members) bool { return healthyVoters(m) < check.Quorum(len(m.Voters)) }
+	o.awaitEnd(func() string {
+		for _, shard := range w.groups() {
+			m, want := w.seen.Members.Of[shard], w.plan.votersOf(shard, len(healthy))
+			up := healthyVoters(m)
+			if anyLost = anyLost || isLost(m); !isLost(m) && up < want {
+				return fmt.Sprintf("%v has a quorum during the outage, but only %d healthy voters of %v", model.Shard(shard), up, m.Voters)
+			}
+		}
+		return ""
+	})
+	if isLost(w.seen.Members.Of[0]) {
+		w.probe(probeRepairsInOutage)
+	}
+	spare := o.spare()
+	if spare == 0 || !r.Chance(60) {
+		return
+	}
+	p := w.machine(spare)
+	o.join(p)
+	o.awaitIdle()
+	err := errors.New("it has not finished")
+	var remove func()
+	remove = func() {
+		o.runAt(oneOf(r, healthy...), "remove", commandTimeout, func(ctx context.Context, at *process) error {
+			return at.daemon.Members.Change(ctx, "remove", p.marker.Node, func(string) {})
+		}, func(result error) {
+			if err = result; err != nil {
+				w.After(time.Second, remove)
+			}
+		})
+	}
+	done := o.job(spare)
+	remove()
+	o.awaitEnd(func() string {
+		if err == nil {
+			return ""
+		}
+		return fmt.Sprintf("node %d cannot be removed during the outage: %v", p.id, err)
+	})
+	w.on.NodeRemoved.Publish(p.marker.Node)
+	o.retire(p, done)
+	if anyLost {
+		w.probe(probeJoinsInOutage)
+	}
+}

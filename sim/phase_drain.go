@@ -1,0 +1,152 @@
+package sim
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// recoveryTime is the time within which a cluster without faults answers everything (G10): a few elections, and the catching up of
+// nodes that were down.
+const recoveryTime = 15 * time.Second
+
+// emptying is the time within which all queues can be drained: the longest delay or timeout, and time to receive what is stored. Of
+// that a queue may give only three messages at a time.
+func (w *World) emptying() time.Duration {
+	return (beyondRetention+60)*time.Second + time.Duration(len(w.clients.history))*(100*time.Millisecond)
+}
+
+// drainPhase receives and deletes everything until all queues stay empty.
+func drainPhase(w *World) {
+	if !w.Until(w.Now()+recoveryTime, w.led) {
+		engine.Violate(model.Live, "", "a shard has no leader %v after all faults ended", recoveryTime)
+	}
+	convergePhase(w) // while there is something in the queues
+	var drainers []*drainer
+	for i, name := range w.plan.work.queues {
+		d := &drainer{client: newClient(w, len(w.clients.all)+i), queue: name}
+		drainers = append(drainers, d)
+		d.stopMoves()
+	}
+	awaitEmpty(w, drainers)
+	// By now messages have arrived that were on their way between queues.
+	w.Until(w.Now()+recoveryTime, nil)
+	awaitDeliveries(w)
+	for _, d := range drainers {
+		d.empty = false
+		d.readCounters()
+	}
+	awaitEmpty(w, drainers)
+	drainedAt := w.Now()
+	w.on.reporting.Subscribe(func(r *Report) { r.History.DrainedAt = int64(drainedAt) })
+	w.on.Drained.Publish(struct{}{})
+}
+
+// awaitDeliveries waits while the backlog of the topics shrinks. With a small max-entry, each copy takes a round trip of its own.
+func awaitDeliveries(w *World) {
+	for before := uint64(math.MaxUint64); ; w.Until(w.Now()+recoveryTime, nil) {
+		pending := uint64(0)
+		for g := range w.shards() {
+			for _, p := range w.processes {
+				if p.leads(g) {
+					pending += p.status(g).PendingDeliveries
+				}
+			}
+		}
+		if pending == 0 || pending >= before {
+			return
+		}
+		before = pending
+	}
+}
+
+func awaitEmpty(w *World, drainers []*drainer) {
+	within := w.emptying()
+	ok := w.Until(w.Now()+within, func() bool {
+		return !slices.ContainsFunc(drainers, func(d *drainer) bool { return !d.empty })
+	})
+	if ok {
+		return
+	}
+	for _, d := range drainers {
+		if !d.empty {
+			engine.Violate(model.Live, d.queue, "the queue could not be drained within %v; its counters are %s", within, d.counters)
+		}
+	}
+}
+
+// drainer empties one queue.
+type drainer struct {
+	client   *client
+	queue    string
+	counters string
+	empty    bool
+}
+
+func (d *drainer) ref() wire.QueueRef { return wire.QueueRef{QueueURL: d.queue, Name: d.queue} }
+
+// mustCall repeats a request until it has a response. The availability oracle judges those that have none.
+func (d *drainer) mustCall(req wire.Request, then func(op *operation)) {
+	var op *operation
+	op = d.client.call(req, func() {
+		if op.Unknown {
+			d.client.world.After(300*time.Millisecond, func() { d.mustCall(req, then) })
+			return
+		}
+		then(op)
+	})
+}
+
+// stopMoves removes the redrive policy, so that messages do not move in circles.
+func (d *drainer) stopMoves() {
+	none := wire.Pairs{{Name: wire.AttrRedrivePolicy}}
+	d.mustCall(&wire.SetQueueAttributesRequest{QueueRef: d.ref(), Attributes: none}, func(*operation) { d.readCounters() })
+}
+
+// readCounters ends the work if the queue is empty, and receives otherwise.
+func (d *drainer) readCounters() {
+	d.mustCall(&wire.GetQueueAttributesRequest{QueueRef: d.ref(), AttributeNames: []string{"All"}}, func(op *operation) {
+		if op.Err != nil && op.Err.Code == wire.QueueDoesNotExist {
+			d.empty = true
+			return
+		}
+		if op.Err != nil {
+			engine.Violate(model.Linearizable, d.queue, "GetQueueAttributes failed during the drain: %v", op.Err)
+		}
+		d.empty, d.counters = true, ""
+		for _, p := range op.Response.(*wire.GetQueueAttributesResponse).Attributes {
+			if strings.HasPrefix(p.Name, "ApproximateNumberOf") {
+				d.counters += p.Name + "=" + p.Value + " "
+				d.empty = d.empty && p.Value == "0"
+			}
+		}
+		if !d.empty {
+			d.receive()
+		}
+	})
+}
+
+// receive takes ten messages and deletes them, or waits a little if there are none.
+func (d *drainer) receive() {
+	w := d.client.world
+	req := &wire.ReceiveMessageRequest{
+		QueueRef: d.ref(), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(30), WaitTimeSeconds: wire.Int(0),
+	}
+	d.mustCall(req, func(op *operation) {
+		if op.Err != nil || len(op.Response.(*wire.ReceiveMessageResponse).Messages) == 0 {
+			w.After(300*time.Millisecond, d.readCounters)
+			return
+		}
+		del := &wire.DeleteMessageBatchRequest{QueueRef: d.ref()}
+		for i, m := range op.Response.(*wire.ReceiveMessageResponse).Messages {
+			del.Entries = append(del.Entries, wire.DeleteMessageBatchEntry{ID: fmt.Sprintf("d%d", i), ReceiptHandle: m.ReceiptHandle})
+		}
+		d.mustCall(del, func(*operation) { d.receive() })
+	})
+}

@@ -1,0 +1,201 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// This file has the liveness modes, in which faults become permanent and the availability oracle requires progress from the rest.
+//
+// In some runs the faults of a random quorum, the core, end first. The other nodes stay down, paused, partitioned or out of space until
+// the heal phase. The core must elect leaders within recovery, and apply on all its nodes what any of them had applied within catchingUp.
+//
+// In some runs an outage follows the heal phase: any one or two nodes fail for longer than every timeout, so that some shards may lose
+// their quorum. The queues of all other shards must stay available, at each remaining node and through the load balancer. With five nodes
+// or more, those shards must also be repaired, and nodes must be able to join and leave.
+
+// drawCore draws a majority in some of the runs with several nodes.
+func drawCore(r engine.Random, nodes int) []node.NodeID {
+	if nodes < 3 || !r.Chance(35) {
+		return nil
+	}
+	var core []node.NodeID
+	for _, i := range r.Perm(nodes)[:check.Quorum(nodes)] {
+		core = append(core, node.NodeID(i+1))
+	}
+	slices.Sort(core)
+	return core
+}
+
+func (p *Plan) checkCore() error {
+	n := len(p.core)
+	distinct := slices.Compact(slices.Sorted(slices.Values(p.core)))
+	most := p.cluster.nodes
+	if n > 0 && (p.faultFree || p.cluster.spares > 0 || n < check.Quorum(most) || len(distinct) != n || int(distinct[n-1]) > most) {
+		return fmt.Errorf("core is %s, want a quorum of %d nodes, in a plan that has faults and no spares",
+			listText(p.core, nodeText), most)
+	}
+	return nil
+}
+
+// corePhase ends the faults of the core and checks what stands at the head of this file.
+func corePhase(w *World) {
+	w.phase("core")
+	w.faults.onlyCoreHealed = true
+	w.faults.heal(w.plan.inCore)
+	w.faults.keepOut(w.plan.inCore)
+	w.Until(max(w.faults.stallsEnd, w.Now()+w.noticeTime()), nil) // until then some may still count as low on disk
+	demandLeaders(w, w.Now()+recoveryTime)
+	for g := range w.plan.cluster.first() {
+		demandEntries(w, g)
+	}
+	w.Until(w.Now()+w.plan.failover()+w.plan.settle, nil)
+	w.faults.onlyCoreHealed = false
+}
+
+func demandLeaders(w *World, deadline time.Duration) {
+	if !w.Until(deadline, func() bool { return coreLed(w) }) || w.Now() > deadline {
+		engine.Violate(model.Live, "", "a shard has no stable leader in core %s, %v after the core healed", listText(w.plan.core, nodeText),
+			recoveryTime)
+	}
+}
+
+func (p *Plan) inCore(i int) bool { return slices.Contains(p.core, node.NodeID(i+1)) }
+
+func coreLed(w *World) bool {
+	for g := range w.plan.cluster.first() {
+		if !slices.ContainsFunc(w.plan.core, func(id node.NodeID) bool { return w.machine(id).leads(g) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// demandEntries waits until all replicas of a shard in the core have applied what any of them has applied by now.
+func demandEntries(w *World, shard int) {
+	applied := func(id node.NodeID) uint64 { return w.machine(id).status(shard).Applied }
+	var most uint64
+	for _, id := range w.plan.core {
+		most = max(most, applied(id))
+	}
+	behind := func(id node.NodeID) bool { return applied(id) < most }
+	if !w.Until(w.Now()+catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) }) {
+		engine.Violate(model.Live, "", "the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard),
+			listText(w.plan.core, nodeText), most, catchingUp)
+	}
+}
+
+// keepOut disables every node outside the core that is not already down, paused or partitioned. A disk without free space is enough
+// for that: the core must take messages all the same.
+func (f *faults) keepOut(inCore func(i int) bool) {
+	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "core")
+	n := len(w.processes)
+	deaf, mute := make([]bool, n), make([]bool, n)
+	for i, p := range w.processes {
+		if p.staysFaulty = !inCore(i); inCore(i) {
+			continue
+		}
+		for j := range w.processes {
+			deaf[i] = deaf[i] || inCore(j) && w.network.Links[j][i].Blocked
+			mute[i] = mute[i] || inCore(j) && w.network.Links[i][j].Blocked
+		}
+		if !p.alive || p.paused || deaf[i] || mute[i] {
+			continue
+		}
+		kind := oneOf(r, faultCrash, faultPause, faultDeaf, faultMute, faultIsolate, faultLowSpace, faultLowSpace, faultLowSpace, faultCrash,
+			faultCrash)
+		p.printf("fault: %s, until the next heal phase", kind.name)
+		w.record(Event{Kind: EventFault, Node: p.id, Text: kind.name, Until: w.Now() + outageLasts})
+		switch kind {
+		case faultCrash:
+			p.crash("it stays down")
+		case faultPause:
+			p.pause(longest)
+		case faultLowSpace:
+			p.shorten(oneOf(r, node.SpaceLow, node.SpaceFull), w.Now()+longest)
+		default:
+			deaf[i], mute[i] = kind != faultMute, kind != faultDeaf
+		}
+	}
+	w.network.partition(func(from, to int) bool {
+		return w.network.Links[from][to].Blocked || inCore(from) && deaf[to] || mute[from] && inCore(to)
+	})
+}
+
+// drawOutage decides whether the run has an outage, and how many nodes fail in it.
+func (p *Plan) drawOutage(r engine.Random) {
+	switch {
+	case p.faultFree || p.cluster.nodes < 3 || p.Profile == Corruption:
+	case p.Profile == Placement:
+		p.outage = oneOf(r, 1, 2, 2, 2, 3)
+	case len(p.core) == 0 && r.Chance(25):
+		p.outage = r.Between(1, 2)
+	}
+}
+
+// outageLasts is long enough for the load balancer to notice a partition, and for a few requests after that.
+const outageLasts = partitionNoticed + balancerNotices + 2*time.Second
+
+// outagePhase lets some nodes of a cluster at rest fail, and keeps asking all others for every queue.
+func outagePhase(w *World) {
+	w.Until(w.splits.settled[w.splits.wanted-1]+settling+time.Second, nil)
+	w.phase("outage")
+	r, nodes := engine.NewRandom(w.plan.environment(), "outage"), w.cluster()
+	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	failing := nodes[:min(w.plan.outage, len(nodes)-1)]
+	w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
+	end := w.Now() + outageLasts
+	for i, name := range w.plan.work.queues {
+		c := newClient(w, len(w.clients.all)+len(w.plan.work.queues)+i)
+		c.probe(name, nodes[len(failing):], end)
+	}
+	if r.Chance(30) {
+		w.After(r.Duration(0, outageLasts/2), func() { w.backups.start(nodes[len(nodes)-1]) })
+	}
+	if r.Chance(50) {
+		w.After(outageLasts-time.Second, func() {
+			if w.backups.running == 0 {
+				w.backups.run(nodes[len(nodes)-1], true)
+			}
+		})
+	}
+	w.Until(end, nil)
+	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
+	isFull := func(p *process) bool { return p.disk.Space() != node.SpaceOK } // such a node keeps its replicas
+	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime && len(nodes) >= 5 && len(failing) <= 2 &&
+		!slices.ContainsFunc(failing, isFull) {
+		checkControlPlane(w, r, nodes[len(failing):])
+	}
+	w.phase("heal")
+	w.faults.heal(func(int) bool { return true })
+	w.operator.finish()
+	w.clients.finish()
+	w.balancer.awaitReady()
+}
+
+// probe sends requests for a queue until an instant, without waiting for responses: to some nodes, and through the load balancer.
+func (c *client) probe(queue string, nodes []*process, until time.Duration) {
+	w, ref := c.world, wire.QueueRef{QueueURL: queue, Name: queue}
+	var req wire.Request = &wire.ListQueueTagsRequest{QueueRef: ref}
+	if c.random.Chance(30) {
+		m := c.plainMessage() // newMessage depends on settings that a plan file does not have
+		if wire.IsFIFO(queue) {
+			m.MessageGroupID, m.MessageDeduplicationID = "outage", fmt.Sprintf("d-%d-%d", c.id, c.sent)
+		}
+		req = oneOf[wire.Request](c.random, &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: "key-0", Value: "outage"}}},
+			&wire.SendMessageRequest{QueueRef: ref, NewMessage: m})
+	}
+	s := Step{Number: w.clients.numbers, Client: c.id, Node: oneOf(c.random, 0, oneOf(c.random, nodes...).id), Request: req}
+	w.clients.numbers++
+	c.perform(s, nil)
+	if w.Now() < until {
+		w.After(c.random.Spread(400*time.Millisecond), func() { c.probe(queue, nodes, until) })
+	}
+}

@@ -1,0 +1,167 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/disk"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/queue"
+	"sqsd/node/salvage"
+	shardstore "sqsd/node/store"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/simdisk"
+)
+
+// A single-node server repairs a corrupt state store by rebuilding it from the readable remainder and its log. The simulator runs
+// this repair on copies of the nodes' disks while no request is in flight. At the end of the run the specification checks the
+// rebuilt state.
+
+// repairs is how many copies a run damages and repairs.
+const repairs = 3
+
+func repairPhase(w *World) {
+	w.Until(w.Now()+recoveryTime, func() bool { return w.backups.running == 0 }) // the barrier of one in progress would straddle this instant
+	r := engine.NewRandom(w.plan.environment(), "repairs")
+	for range repairs {
+		if sound := w.sound(); len(sound) > 0 && !membersChanged(w) { // a repair rejects a log in which members change
+			checkRepair(w, oneOf(r, sound...), r)
+		}
+	}
+}
+
+func checkRepair(w *World, p *process, r engine.Random) {
+	// A single-node server has an added shard on its disk before any other shard hears of it.
+	if len(p.members) < w.shards() || !shardstore.HasShard(p.disk.Log.Durable, node.ShardID(w.shards()-1)) {
+		return
+	}
+	config := w.plan.config(p.id)
+	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
+	config.Account, config.Region = p.settings.account, p.settings.region
+	log, made := p.disk.Log.Durable.Clone(), repairedStore{memdisk.New()}
+	old := &holed{Content: p.disk.State.Durable.Clone()}
+	for range r.Between(0, 2) {
+		first := r.Between(0, 999)
+		old.holes = append(old.holes, simdisk.NewCorruption(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
+	}
+	hit, err := salvage.Repair(config, log, old, made)
+	p.printf("repairs its state: %d unreadable ranges, affected %+v, error %v", len(old.holes), hit, err)
+	if errors.Is(err, disk.ErrCorrupt) && old.gaps > 0 {
+		w.probe(probeRepairImpossible)
+		return
+	}
+	var all []*queue.Machine
+	for shard := 0; shard < len(p.members) && err == nil; shard++ {
+		var m *queue.Machine
+		config.Shard = node.ShardID(shard)
+		if m, _, err = salvage.Read(config, log, made); err == nil {
+			err = m.Check()
+		}
+		all = append(all, m)
+	}
+	if err != nil {
+		engine.Violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
+	}
+	repair := model.Repair{Unreadable: old.bodies()}
+	if repair.Backup, err = readMachines(all); err != nil {
+		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
+	}
+	for shard, m := range all {
+		s := p.members[shard].replica.Status()
+		log := w.seen.Log.Commands[shard]
+		if s.Last != s.Applied || len(log) > 0 && s.Applied < log[len(log)-1].At.Index {
+			return // it does not know what is committed
+		}
+		if m.Now() != s.Time {
+			return // it has not heard yet that its disk has one entry more
+		}
+		repair.Barrier = append(repair.Barrier, model.Position{Shard: uint32(shard), Index: s.Applied, Read: true, Time: s.Time})
+	}
+	repair.Barrier = w.plan.withAllShards(repair.Barrier)
+	for _, d := range hit {
+		if d.Found || strings.HasPrefix(d.Queue, "#") {
+			d.Queue = ""
+		}
+		repair.Affected = append(repair.Affected, model.AffectedQueue{Name: d.Queue, Ambiguous: d.IsAmbiguous()})
+	}
+	w.probe(probeRepaired)
+	if old.gaps > 0 {
+		w.on.reporting.Subscribe(func(r *Report) { r.History.Repairs = append(r.History.Repairs, repair) })
+		return
+	}
+	repair.Name = fmt.Sprintf("the state that node %d rebuilt from its log", p.id) // and of a whole state, so that nothing may differ
+	w.backups.submit(repair.Backup)
+}
+
+const (
+	probeRepaired         node.Probe = "repair: complete"
+	probeRepairImpossible node.Probe = "repair: applied index unreadable"
+)
+
+// repairedStore takes the new state.
+type repairedStore struct{ *memdisk.Content }
+
+func (s repairedStore) Apply(b *disk.Batch) error {
+	copied := new(disk.Batch)
+	copied.Append(b)
+	return s.Write(copied)
+}
+
+// holed is a store of which some ranges cannot be read. It implements salvage.CorruptStore.
+type holed struct {
+	*memdisk.Content
+	holes []*simdisk.Corruption
+	gaps  int
+}
+
+func (h *holed) Gaps() int { return h.gaps }
+
+func (h *holed) isLost(key []byte) bool {
+	return slices.ContainsFunc(h.holes, func(c *simdisk.Corruption) bool { return c.Contains(key) })
+}
+
+// Get implements disk.Reader.
+func (h *holed) Get(key []byte) ([]byte, error) {
+	if h.isLost(key) {
+		h.gaps++
+		return nil, disk.ErrNotFound
+	}
+	return h.Content.Get(key)
+}
+
+// Scan implements disk.Reader.
+func (h *holed) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
+	return h.Content.Scan(lo, hi, func(key, value []byte) bool {
+		if h.isLost(key) {
+			h.gaps++
+			return true
+		}
+		return f(key, value)
+	})
+}
+
+var bodyPattern = regexp.MustCompile(`m-\d+-\d+`)
+
+// bodies are the beginnings of the messages that stand in what cannot be read.
+func (h *holed) bodies() (all []string) {
+	h.Tree.Scan(func(r memdisk.Record) bool {
+		if h.isLost(r.Key) {
+			for _, body := range bodyPattern.FindAll(r.Value, -1) {
+				all = append(all, string(body))
+			}
+		}
+		return true
+	})
+	return all
+}
+
+// membersChanged reports whether any shard has had other members.
+func membersChanged(w *World) bool {
+	return slices.ContainsFunc(w.processes, func(p *process) bool { return len(p.ids) > 0 && p.ids[len(p.ids)-1] != p.id }) ||
+		w.plan.cluster.spares > 0 || slices.ContainsFunc(w.seen.Members.Of[:], func(m node.Members) bool { return len(m.Removed) > 0 })
+}

@@ -1,0 +1,101 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+)
+
+// restPhase checks a cluster that has converged and gets no more requests.
+func restPhase(w *World) {
+	checkPreferredLeaders(w)
+	checkLogsTrimmed(w)
+	waits := func(op *operation) bool { return !op.ended } // for a response that was lost
+	w.Until(w.Now()+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
+	checkCallsForgotten(w)
+	checkIdle(w)
+}
+
+// checkLogsTrimmed checks that logs do not grow without end. At the end they hold what is kept for nodes that lag, and what comes
+// between two checkpoints. If a snapshot was sent late and no checkpoint followed, they also hold what was kept for its receiver.
+func checkLogsTrimmed(w *World) {
+	c := &w.plan.cluster
+	most := len(w.groups()) * (int(c.keep) + c.checkpoint/smallestEntry + logSlack)
+	for g, at := range w.seen.Log.SnapshotAt {
+		if at > w.faults.healedAt {
+			most += int(w.having(g)[0].status(g).Applied)
+		}
+	}
+	for _, p := range w.cluster() {
+		if n := p.disk.Log.Visible.Tree.Len(); n > most {
+			engine.Violate(model.Live, "", "the logs of node %d hold %d records, want at most %d after truncation: the disk would fill up", p.id,
+				n, most)
+		}
+	}
+}
+
+const (
+	smallestEntry = 16  // bytes
+	logSlack      = 150 // records of what is not durable yet, and of others than entries
+)
+
+// checkPreferredLeaders waits until every shard is led by its preferred node. So the work is spread over the nodes.
+func checkPreferredLeaders(w *World) {
+	for _, p := range w.cluster() {
+		p.daemon.Host.Drain(false) // a request may have come after the operator had given it up
+	}
+	for _, g := range w.groups() {
+		if !w.Until(w.Now()+catchingUp, func() bool { return preferredLeader(w, g).leads(g) || hasWrongClock(w, preferredLeader(w, g), g) }) {
+			engine.Violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended",
+				model.Shard(g), preferredLeader(w, g).id,
+				catchingUp)
+		}
+	}
+}
+
+// hasWrongClock reports whether a machine's clock is far from those of most voters of a shard, so that it must not lead. Fault-free runs
+// never correct their drift.
+func hasWrongClock(w *World, p *process, shard int) bool {
+	voters := w.seen.Members.Of[shard].Voters
+	near := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return w.causes.clocksAreApart(p, w.byNode(id)) })
+	return len(near) < check.Quorum(len(voters))
+}
+
+func preferredLeader(w *World, shard int) *process {
+	voters := w.seen.Members.Of[shard].Voters
+	return w.byNode(voters[shard%len(voters)])
+}
+
+// checkIdle checks that a cluster without calls does next to nothing: clocks tick, nodes ask each other for the time, leaders
+// send heartbeats. Whatever wakes up without end would keep a core busy.
+func checkIdle(w *World) {
+	const ticks = 20
+	const most = 10 // events for each pair of nodes in each shard and tick; a healthy cluster has less than three
+	c := &w.plan.cluster
+	w.Until(w.Now()+ticks*c.tick, nil)
+	before := w.Events()
+	w.Until(w.Now()+ticks*c.tick, nil)
+	nodes := len(w.cluster())
+	if n := int(w.Events() - before); n > most*ticks*nodes*nodes*len(w.groups()) {
+		engine.Violate(model.Live, "", "%d idle nodes processed %d events in %d ticks: the cluster never becomes idle", nodes, n, ticks)
+	}
+}
+
+// checkCallsForgotten checks that nodes forget a call some time after its client has given up.
+func checkCallsForgotten(w *World) {
+	const abandoned, released, late = 1, 1, 1 // call timeouts: of a call, of the release of what it got, and of their last answers
+	c := &w.plan.cluster
+	w.Until(w.Now()+(abandoned+released+late)*c.callTimeout+2*c.tick, nil)
+	for _, p := range w.cluster() {
+		for g, m := range p.replicas {
+			if n := m.replica.Status().Forwarded; n > 0 {
+				engine.Violate(model.Live, "", "node %d still tracks %d pending requests for %v, although all clients have timed out", p.id, n,
+					model.Shard(g))
+			}
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package sim
+
+import (
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+
+	"sqsd/model"
+)
+
+// FailureClass identifies the failures that shrinking treats as equal: violations of the same guarantee, or panics at the same
+// line.
+func FailureClass(v *model.Violation) string {
+	if v.Panic != "" {
+		return v.Kind()
+	}
+	return string(v.Guarantee)
+}
+
+// panicked makes a violation of a panic. It must be called while that unwinds.
+func (w *World) panicked(why any) *model.Violation {
+	place, applying := model.NewPhrase("the simulator"), ""
+	if at := w.advancing; at.Machine != 0 {
+		place = model.NewPhrase("node %d, %v", at.Machine, model.Shard(at.Shard))
+		if m := w.machine(at.Machine).member(int(at.Shard)); m != nil {
+			applying = m.replica.Applying()
+		}
+	}
+	v := model.NewViolation(model.ByMonitor, model.NoSilentCorruption, "", "", "panic: %v: %v\napplying: %s\n%s",
+		place, why, applying, debug.Stack())
+	if at := w.advancing; at.Machine != 0 {
+		v.Location = &model.Location{Shard: uint32(at.Shard)}
+	}
+	v.Panic = panicLine()
+	return v
+}
+
+// panicLine is the line of code that panics.
+func panicLine() string {
+	callers := make([]uintptr, 64)
+	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
+	for panics := false; ; {
+		frame, more := frames.Next()
+		inRuntime := strings.HasPrefix(frame.Function, "runtime.")
+		if panics && !inRuntime || !more {
+			return fmt.Sprintf("%s:%d", filepath.Base(frame.File), frame.Line)
+		}
+		panics = panics || inRuntime
+	}
+}
