@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -30,7 +31,8 @@ func checkVoterChange(w *World, e event.Members) {
 		}
 	}
 	// With a replication factor the new replica comes first. Only a replica that is gone anyway may be dropped before.
-	if replicas := w.plan.cluster.placement.replicas; len(e.After.Voters) < min(replicas, len(e.Before.Voters)) && e.Format >= 3 {
+	replicas := w.plan.cluster.placement.replicas
+	if len(e.After.Voters) < min(replicas, len(e.Before.Voters)) && e.Format >= codec.FormatRegistry {
 		for _, id := range e.Before.Voters {
 			if !e.After.IsVoter(id) && w.isCurrent(id) && !w.causes.hadNoSpace(w.byNode(id)) && !w.operator.keepsTooFew() &&
 				!w.disaster.isDeclared(id) && !w.faults.divergence.excuses(w.byNode(id), int(e.Shard)) {

@@ -60,7 +60,7 @@ func (f *faults) mayMisconfigure(p *process) bool {
 // needsOldEntries reports whether a node would apply commands from before the upgrade to format 4 if it restarted now.
 func (p *process) needsOldEntries() bool {
 	for shard, log := range p.world.seen.Log.Commands[:] {
-		if len(log) == 0 || node.Format(log[0].Format) >= codec.Format4 {
+		if len(log) == 0 || node.Format(log[0].Format) >= codec.FormatNamespace {
 			continue
 		}
 		meta, err := nodestore.ReadLogMeta(p.disk.Log.Durable, node.ShardID(shard), node.NextFormat)
@@ -68,7 +68,7 @@ func (p *process) needsOldEntries() bool {
 			return true
 		}
 		applied, err := nodestore.NewReadOnlyState(p.disk.State.Durable, node.ShardID(shard), meta.Generation).LoadApplied(node.NextFormat)
-		if err != nil || applied.Format < codec.Format4 {
+		if err != nil || applied.Format < codec.FormatNamespace {
 			return true
 		}
 	}

@@ -132,7 +132,8 @@ func checkFaults(events []FaultEvent, p *Plan) error {
 		}
 	}
 	if needsConnectivity != nil && disconnects != nil && (p.cluster.nodes < outvotesOneClock || p.cluster.spares > 0) {
-		return fmt.Errorf("%s cannot be combined with %s: detecting a skewed clock requires five permanent members, or that all nodes are reachable",
+		return fmt.Errorf(
+			"%s cannot be combined with %s: detecting a skewed clock requires five permanent members, or that all nodes are reachable",
 			needsConnectivity.word(), disconnects.word())
 	}
 	return nil

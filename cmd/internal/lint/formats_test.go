@@ -21,7 +21,7 @@ var (
 )
 
 func TestFormatGatesAreNamed(t *testing.T) {
-	production := regexp.MustCompile(`^` + regexp.QuoteMeta(root) + `/(node|cmd|model)/`)
+	production := regexp.MustCompile(`^` + regexp.QuoteMeta(root) + `/(node|cmd|model|sim)/`)
 	checked := 0
 	for _, path := range files(t, ".go") {
 		if strings.HasSuffix(path, "_test.go") || !production.MatchString(filepath.ToSlash(path)) {

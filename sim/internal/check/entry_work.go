@@ -2,6 +2,8 @@ package check
 
 import (
 	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -61,7 +63,7 @@ func checkEntryWork(env *env, log *Log) {
 
 func (w *entryWork) addCommand(e event.Command) {
 	r := w.rounds.of(e.Replica)
-	r.exempt = r.exempt || e.Commit.Format == 1
+	r.exempt = r.exempt || node.Format(e.Commit.Format) < codec.FormatBoundedSteps
 	r.messages += w.changed(e.Request, e.Result)
 	switch c := e.Request.(type) {
 	case *queue.RememberCommand: // it names deduplication IDs, which never expire together as messages do

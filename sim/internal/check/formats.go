@@ -72,7 +72,7 @@ func (f *Formats) checkSwitch(e event.Progress) {
 // checkSupport checks that every node has run the newest binary. Without a node registry, only the group's voters count.
 func (f *Formats) checkSupport(e event.Progress) {
 	nodes := slices.Clone(e.Status.Members.Voters)
-	if f.env.OldFormat >= codec.Format3 {
+	if f.env.OldFormat >= codec.FormatRegistry {
 		for _, n := range f.registry.Latest.Nodes {
 			if n.State != controller.Removed && n.Started {
 				nodes = append(nodes, n.ID)
