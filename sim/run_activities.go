@@ -56,16 +56,16 @@ func (s *activitySet) set(a Activity, is bool) {
 
 // activityProbes are the probes of node that show an activity.
 var activityProbes = map[node.Probe]Activity{
-	node.ProbeSnapshotSent:                           snapshot,
-	"queue: many messages expired at once":           bulkExpiry,
-	"queue: changed attributes take effect in steps": bulkExpiry,
-	node.ProbeLeadershipToPreferred:                  leaderTransfer,
-	node.ProbeLeadershipBeforeShutdown:               leaderTransfer,
-	node.ProbeLeaderSteppedDown:                      leaderTransfer,
+	node.ProbeSnapshotSent:             snapshot,
+	queue.ProbeExpiredBulk:             bulkExpiry,
+	queue.ProbeStepEnded:               bulkExpiry,
+	node.ProbeLeadershipToPreferred:    leaderTransfer,
+	node.ProbeLeadershipBeforeShutdown: leaderTransfer,
+	node.ProbeLeaderSteppedDown:        leaderTransfer,
 }
 
-// expiredByAge is the probe of each restored or moved message that expires. manyExpired of them in one round of work are a bulk expiry.
-const expiredByAge, manyExpired = "queue: moved message expired by its original send time", 10
+// manyExpired restored or moved messages that expire in one round of work are a bulk expiry.
+const manyExpired = 10
 
 // shardActivities is what is in progress in one shard.
 type shardActivities struct {
@@ -109,7 +109,7 @@ func (t *activities) noteProbe(e event.Probe) {
 	}
 	if a, ok := activityProbes[e.Name]; ok {
 		t.note(shard, a)
-	} else if s := &t.shards[shard]; e.Name == expiredByAge {
+	} else if s := &t.shards[shard]; e.Name == queue.ProbeExpiredMoved {
 		if s.expired++; s.expired == manyExpired {
 			t.note(shard, bulkExpiry)
 		}

@@ -22,7 +22,7 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 	}
 	t, deleted := m.deletedNames[req.QueueName]
 	if deleted && m.isBlocked(t) {
-		m.probe(probeNameRejected)
+		m.probe(ProbeNameRejected)
 		return rejected(wire.Errorf(wire.QueueDeletedRecently,
 			"You must wait %d seconds after deleting a queue before you can create another with the same name.",
 			m.limits.DeletedQueueWindow/1000))
@@ -33,7 +33,7 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 		return rejected(err)
 	}
 	if deleted {
-		m.probe(probeRecreated)
+		m.probe(ProbeRecreated)
 	}
 	q := newQueue(ID(m.newNumber()), catalog{
 		name: req.QueueName, nonce: m.newNonce(req.QueueName), keyspace: m.newNumber(), attributes: attributes, tags: req.Tags,
@@ -108,7 +108,7 @@ func (m *Machine) purgeQueue(q *queue, _ *wire.PurgeQueueRequest) Result {
 			"Only one PurgeQueue operation on %s is allowed every %d seconds.", q.name, m.limits.PurgeWindow/1000))
 	}
 	if q.inFlight.len() > 0 {
-		m.probe(probePurgedInFlight)
+		m.probe(ProbePurgedInFlight)
 	}
 	m.removeMessages(q)
 	q.purged = m.now

@@ -81,7 +81,7 @@ func (m *Machine) save() {
 		c.groups[i] = nil
 	}
 	if len(m.groups) > idlePages*m.config.PageKeys {
-		m.probe(probeGroupCacheCleared)
+		m.probe(ProbeGroupCacheCleared)
 		clear(m.groups)
 	}
 	for i, q := range c.queues {

@@ -71,10 +71,10 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	local := m.isLocal(to.target)
 	switch {
 	case local && target == nil || wire.IsFIFO(to.target) != q.isFIFO:
-		m.probe(probeNoDeadLetterQueue)
+		m.probe(ProbeNoDeadLetterQueue)
 		return false
 	case local && !m.allows(target, q.name):
-		m.probe(probeDeadLetterDenied)
+		m.probe(ProbeDeadLetterDenied)
 		return false
 	}
 	r := m.readMessage(q, s.ordinal)
@@ -113,7 +113,7 @@ func (m *Machine) addDeadLetter(q *queue, r *message, first wire.Time, receives 
 		}
 		r.sent, r.dedup = m.now, r.id.String()
 	} else if r.sent <= m.now-q.retention {
-		m.probe(probeDeadLetterExpired)
+		m.probe(ProbeDeadLetterExpired)
 		m.emit(q, 0, Event{Kind: RetentionExpired})
 		if m.format >= codec.FormatExpiredDeadLetters {
 			q.Expired++
@@ -121,7 +121,7 @@ func (m *Machine) addDeadLetter(q *queue, r *message, first wire.Time, receives 
 		}
 		return
 	}
-	m.probe(probeDeadLetter)
+	m.probe(ProbeDeadLetter)
 	m.insert(q, r, &state{first: first, receives: receives})
 	m.touch(q)
 }

@@ -113,7 +113,7 @@ func (m *Machine) sweepDedupRecords(q *queue, target wire.Time) (n int) {
 		m.removeDedupRecord(q, *q.dedupRecords.at(0))
 	}
 	if n == limit {
-		m.probe(probeSweepEnded)
+		m.probe(ProbeSweepEnded)
 		if m.format >= codec.FormatIncrementalDedupSweep {
 			q.swept = max(m.now, target) + stepInterval
 		}

@@ -74,7 +74,7 @@ func (m *Machine) wasChanged(q *queue, a *attempt, ordinal uint64) bool {
 
 // retryReceive restarts the visibility timeouts of an attempt's messages and returns them.
 func (m *Machine) retryReceive(q *queue, a *attempt, until wire.Time) (taken []*state) {
-	m.probe(probeAttemptRetried)
+	m.probe(ProbeAttemptRetried)
 	for _, o := range a.ordinals {
 		s := q.inFlight.find(o)
 		m.unhide(q, s)
@@ -88,7 +88,7 @@ func (m *Machine) retryReceive(q *queue, a *attempt, until wire.Time) (taken []*
 // rememberAttempt records a receive so that it can be retried. It replaces before, the previous attempt with the same ID, if any.
 func (m *Machine) rememberAttempt(q *queue, id string, before *attempt, taken []*state) {
 	if before != nil {
-		m.probe(probeAttemptReused)
+		m.probe(ProbeAttemptReused)
 		m.removeDedupRecord(q, dedupRecord{before.at, before.number, classAttempt, "", id})
 	}
 	m.addDedupRecord(q, m.now, classAttempt, "", id, func(number uint64) codec.Record {

@@ -70,7 +70,7 @@ func (m *Machine) rememberSend(q *queue, r *message, ordinal uint64, before *pri
 // replaceSend stores a send under a deduplication ID, and removes the old one if there is one.
 func (m *Machine) replaceSend(q *queue, scope, dedupID string, old, send acceptedSend) {
 	if old.number != 0 {
-		m.probe(probeDedupReused)
+		m.probe(ProbeDedupReused)
 		m.removeDedupRecord(q, dedupRecord{old.at, old.number, classSend, scope, dedupID})
 	}
 	m.addDedupRecord(q, send.at, classSend, scope, dedupID, func(number uint64) codec.Record {

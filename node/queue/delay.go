@@ -76,7 +76,7 @@ func (m *Machine) reapplyDelay(q *queue) {
 	from, within := to-min(to, uint64(m.stepSize())), m.enqueuedAfter(q, q.oldest.first, to, m.now-wire.Time(q.delay)*second)
 	m.eachStored(q, max(from, within), to, func(at stored) bool {
 		if s := m.visibleState(q, &at); s != nil && s.token == 0 {
-			m.probe(probeDelayIncreased)
+			m.probe(ProbeDelayIncreased)
 			g := m.detach(q, s)
 			q.delayed.add(m, q.keyspace, q.asDelayed(&at.header, s))
 			m.updateGroup(q, g)

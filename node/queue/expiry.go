@@ -60,7 +60,7 @@ func (q *queue) firstExpiry() wire.Time {
 func (m *Machine) expire(q *queue) (n int) {
 	limit, left := m.now-q.retention, m.stepBudget()
 	for ; q.ages.count > 0 && q.ages.at(0).sent <= limit && !left.isSpent(); n++ {
-		m.probe(probeExpiredMoved)
+		m.probe(ProbeExpiredMoved)
 		first := *q.ages.at(0)
 		r := m.readMessage(q, first.ordinal)
 		if m.err != nil {
@@ -166,7 +166,7 @@ func (b *expiryScan) end() {
 		b.placeGroup(b.queue, g)
 	}
 	if n := len(b.removed); n > b.config.PageKeys/2 {
-		b.probe(probeExpiredBulk)
+		b.probe(ProbeExpiredBulk)
 		for _, ordinal := range b.removed {
 			b.noteChange(numberKey(b.key[:0], b.queue.keyspace, classMessage, ordinal))
 		}
@@ -193,12 +193,12 @@ func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group 
 	m.emit(q, at.ordinal, Event{Kind: RetentionExpired})
 	q.Expired++
 	if isDeadLetter && q.isFIFO {
-		m.probe(probeExpiredLetterInGroup)
+		m.probe(ProbeExpiredLetterInGroup)
 	} else if isDeadLetter && at.group != "" {
-		m.probe(probeExpiredLetter)
+		m.probe(ProbeExpiredLetter)
 	}
 	if s := q.inFlight.find(at.ordinal); s != nil {
-		m.probe(probeExpiredInFlight)
+		m.probe(ProbeExpiredInFlight)
 		m.unhide(q, s)
 		g := m.group(q, at.group)
 		g.unblock(at.ordinal)
@@ -206,7 +206,7 @@ func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group 
 	}
 	s := &state{ordinal: at.ordinal, group: at.group}
 	if w := q.asDelayed(&at.header, s); !w.position().before(q.delayed.first()) && m.has(elementKey(m.key[:0], q.keyspace, w)) {
-		m.probe(probeExpiredDelayed)
+		m.probe(ProbeExpiredDelayed)
 		q.delayed.remove(m, q.keyspace, w)
 		return m.group(q, at.group)
 	}

@@ -156,10 +156,10 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 	case outcome == Rejected && o.deadLetterQueue == "", !m.loadRecord(o, to, number):
 		m.countFanOut(t, FanOut{Dropped: 1})
 	case outcome == Forwarded:
-		m.probe(probeDeliveryForwarded)
+		m.probe(ProbeDeliveryForwarded)
 		m.appendToOutbox(o, m.config.NextShard(o.Target, TargetShard(to))|deliveryLane)
 	default:
-		m.probe(probeDeliveryDeadLettered)
+		m.probe(ProbeDeliveryDeadLettered)
 		m.countFanOut(t, FanOut{DeadLettered: 1})
 		o.Target, o.deadLetterQueue = o.deadLetterQueue, ""
 		m.appendToOutbox(o, m.config.firstShard(o.Target)|deliveryLane)

@@ -86,7 +86,7 @@ func (m *Machine) pickFresh(q *queue, ordinal uint64) (ok bool) {
 	if !r.has(ordinal) {
 		return false
 	}
-	m.probe(probeFreshPicked)
+	m.probe(ProbeFreshPicked)
 	m.addRun(q, run{r.first, ordinal})
 	m.addRun(q, run{ordinal + 1, r.end})
 	q.freshCount--

@@ -86,7 +86,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 		return nil, foreign, wire.InvalidReceiptHandle(text)
 	}
 	if h.nonce != q.nonce {
-		m.probe(probeForeignHandle)
+		m.probe(ProbeForeignHandle)
 		if m.format >= codec.FormatNamedHandles && isNonceOf(h.nonce, q.name) { // the issuing queue was deleted
 			return nil, foreign, wire.NoSuchQueue()
 		}
@@ -97,13 +97,13 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 	case s != nil && (s.token == h.token || m.replay.matchesToken(q, s, h.token)):
 		return s, current, nil
 	case s != nil:
-		m.probe(probeStaleHandle)
+		m.probe(ProbeStaleHandle)
 		return nil, stale, nil
 	case q.isFIFO && m.exists(q, h.ordinal):
-		m.probe(probeExpiredHandle)
+		m.probe(ProbeExpiredHandle)
 		return nil, stale, nil
 	}
-	m.probe(probeGoneHandle)
+	m.probe(ProbeGoneHandle)
 	return nil, gone, nil
 }
 

@@ -45,7 +45,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 	isResend := cmd.First < box.next()
 	for i := range cmd.Transfers {
 		if cmd.First+uint64(i) < box.next() {
-			m.probe(probeDuplicateAccept)
+			m.probe(ProbeDuplicateAccept)
 			continue
 		}
 		if isResend && cmd.Transfers[i].Reason == Redrive && m.format >= codec.FormatTaskGroupTransfers {
@@ -101,7 +101,7 @@ func (m *Machine) targetQueue(move *Transfer) *queue {
 func (m *Machine) acceptTransfer(move *Transfer) Outcome {
 	q := m.targetQueue(move)
 	if q == nil {
-		m.probe(probeMoveRejected)
+		m.probe(ProbeMoveRejected)
 		return Rejected
 	}
 	r := move.record

@@ -71,7 +71,7 @@ func (o *outboxEntry) Code(c *codec.Coder) {
 // startTransfer appends a detached message to the outbox for the target's shard. In a FIFO queue the message blocks its group until the
 // transfer is settled. From format 2, the move task that sent it may still send the group's next message.
 func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
-	m.probe(probeTransferStarted)
+	m.probe(ProbeTransferStarted)
 	o.serial, o.origin, o.ordinal = m.outboxes.transfers, q.id, s.ordinal
 	o.Source, o.first, o.receives = q.name, s.first, s.receives
 	m.erase(q, s)
@@ -164,7 +164,7 @@ func (m *Machine) addMoves(cmd *AcceptCommand, box outbox, maxBytes int) {
 		var o outboxEntry
 		err := m.coder.Read(string(value), &o)
 		if m.isWithdrawn(&o) {
-			m.probe(probeWithdrawn)
+			m.probe(ProbeWithdrawn)
 			o.Target = "" // no queue has this name, so the target shard rejects the transfer
 		}
 		cmd.Transfers = append(cmd.Transfers, o.Transfer)
@@ -196,7 +196,7 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 	}
 	for i, outcome := range cmd.Outcomes {
 		if first+uint64(i) < box.first {
-			m.probe(probeDuplicateSettle)
+			m.probe(ProbeDuplicateSettle)
 			continue
 		}
 		var o outboxEntry
@@ -223,7 +223,7 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 			m.settleTask(q, &o, outcome)
 			m.touch(q)
 		} else if outcome != Accepted {
-			m.probe(probeReturnDeleted)
+			m.probe(ProbeReturnDeleted)
 		}
 	}
 	m.resumeTasks()
@@ -244,12 +244,12 @@ func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 	case outcome == Accepted:
 		q.DeadLettered++
 	case purged:
-		m.probe(probeReturnPurged)
+		m.probe(ProbeReturnPurged)
 	case r.sent <= m.now-q.retention:
-		m.probe(probeReturnExpired)
+		m.probe(ProbeReturnExpired)
 		q.Expired++
 	default:
-		m.probe(probeReturned)
+		m.probe(ProbeReturned)
 		m.returnTransfer(q, o)
 	}
 	if !purged {

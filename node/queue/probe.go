@@ -2,79 +2,80 @@ package queue
 
 // Probes lists the coverage probes of this package: rare situations that a simulation sweep is expected to reach. See [Config].
 var Probes = [...]string{
-	probeDuplicate, probeDedupReused, probeAttemptRetried, probeNotRetryable, probeAttemptReused, probeExpiredHandle, probeDelayIncreased,
-	probeSweepEnded, probeGroupCacheCleared, probeStepEnded, probeManySteps,
-	probeStaleHandle, probeGoneHandle, probeForeignHandle, probeInFlightLimit, probeInFlightExceeded, probeHiddenAgain,
-	probeOvertakes, probeExpiredInFlight, probeExpiredDelayed, probeExpiredBulk, probeTimeStopped,
-	probePurgedInFlight, probeNameRejected, probeRecreated, probeReleased, probeExpiredMoved,
-	probeExpiredLetter, probeExpiredLetterInGroup, probeRejectedCancelled,
-	probeDeadLetter, probeDeadLetterExpired, probeNoDeadLetterQueue, probeDeadLetterDenied, probeMovesEndReceive,
-	probeTransferStarted, probeMoveRejected, probeDuplicateAccept, probeDuplicateSettle,
-	probeReturned, probeReturnDeleted, probeReturnPurged, probeReturnExpired, probeTaskWaits, probeTaskWaitsForFlight, probeTaskFailed,
-	probeCancelling,
-	probeFreshPicked, probeWithdrawn, probeMigrated, probeMigrationAbandoned, probeArrived, probeForwarded,
-	probeDuplicatePublish, probeDeliveryForwarded, probeDeliveryDeadLettered,
+	ProbeDuplicate, ProbeDedupReused, ProbeAttemptRetried, ProbeNotRetryable, ProbeAttemptReused, ProbeExpiredHandle, ProbeDelayIncreased,
+	ProbeSweepEnded, ProbeGroupCacheCleared, ProbeStepEnded, ProbeManySteps,
+	ProbeStaleHandle, ProbeGoneHandle, ProbeForeignHandle, ProbeInFlightLimit, ProbeInFlightExceeded, ProbeHiddenAgain,
+	ProbeOvertakes, ProbeExpiredInFlight, ProbeExpiredDelayed, ProbeExpiredBulk, ProbeTimeStopped,
+	ProbePurgedInFlight, ProbeNameRejected, ProbeRecreated, ProbeReleased, ProbeExpiredMoved,
+	ProbeExpiredLetter, ProbeExpiredLetterInGroup, ProbeRejectedCancelled,
+	ProbeDeadLetter, ProbeDeadLetterExpired, ProbeNoDeadLetterQueue, ProbeDeadLetterDenied, ProbeMovesEndReceive,
+	ProbeTransferStarted, ProbeMoveRejected, ProbeDuplicateAccept, ProbeDuplicateSettle,
+	ProbeReturned, ProbeReturnDeleted, ProbeReturnPurged, ProbeReturnExpired, ProbeTaskWaits, ProbeTaskWaitsForFlight, ProbeTaskFailed,
+	ProbeCancelling,
+	ProbeFreshPicked, ProbeWithdrawn, ProbeMigrated, ProbeMigrationAbandoned, ProbeArrived, ProbeForwarded,
+	ProbeDuplicatePublish, ProbeDeliveryForwarded, ProbeDeliveryDeadLettered,
 }
 
+// The probes of the state machine.
 const (
-	probeDuplicate         = "queue: duplicate send"
-	probeDedupReused       = "queue: deduplication ID reused after its window"
-	probeAttemptRetried    = "queue: receive attempt retried"
-	probeNotRetryable      = "queue: retried receive rejected because a message had changed"
-	probeAttemptReused     = "queue: receive attempt ID reused for a new receive"
-	probeExpiredHandle     = "queue: handle of a FIFO message that is visible again"
-	probeDelayIncreased    = "queue: messages delayed again after the queue's delay increased"
-	probeSweepEnded        = "queue: deduplication cleanup hit the per-entry limit"
-	probeStepEnded         = "queue: changed attributes take effect in steps"
-	probeManySteps         = "queue: changed attributes take more than two steps"
-	probeGroupCacheCleared = "queue: message group cache cleared"
+	ProbeDuplicate         = "queue: duplicate send"
+	ProbeDedupReused       = "queue: deduplication ID reused after its window"
+	ProbeAttemptRetried    = "queue: receive attempt retried"
+	ProbeNotRetryable      = "queue: retried receive rejected because a message had changed"
+	ProbeAttemptReused     = "queue: receive attempt ID reused for a new receive"
+	ProbeExpiredHandle     = "queue: handle of a FIFO message that is visible again"
+	ProbeDelayIncreased    = "queue: messages delayed again after the queue's delay increased"
+	ProbeSweepEnded        = "queue: deduplication cleanup hit the per-entry limit"
+	ProbeStepEnded         = "queue: changed attributes take effect in steps"
+	ProbeManySteps         = "queue: changed attributes take more than two steps"
+	ProbeGroupCacheCleared = "queue: message group cache cleared"
 
-	probeStaleHandle          = "queue: handle of an earlier delivery"
-	probeGoneHandle           = "queue: handle of a removed message"
-	probeForeignHandle        = "queue: handle of another queue or incarnation"
-	probeInFlightLimit        = "queue: receive at the in-flight limit"
-	probeInFlightExceeded     = "queue: more in flight than the limit"
-	probeHiddenAgain          = "queue: visible message hidden again with its latest handle"
-	probeOvertakes            = "queue: message received before fresh ones"
-	probeExpiredInFlight      = "queue: message expired in flight"
-	probeExpiredDelayed       = "queue: message expired before its delay was over"
-	probeExpiredBulk          = "queue: many messages expired at once"
-	probeTimeStopped          = "queue: due timers hit the per-entry limit"
-	probePurgedInFlight       = "queue: purge with messages in flight"
-	probeNameRejected         = "queue: name of a recently deleted queue rejected"
-	probeRecreated            = "queue: deleted queue recreated"
-	probeReleased             = "queue: delivery released"
-	probeDeadLetter           = "queue: message moved to its dead-letter queue"
-	probeDeadLetterExpired    = "queue: message expired when it was moved to its dead-letter queue"
-	probeDeadLetterDenied     = "queue: message delivered because its dead-letter queue denies the move"
-	probeNoDeadLetterQueue    = "queue: message delivered because its dead-letter queue is missing or of the other type"
-	probeMovesEndReceive      = "queue: receive ended at its dead-letter limit"
-	probeTransferStarted      = "queue: message put into an outbox"
-	probeMoveRejected         = "queue: incoming transfer rejected"
-	probeDuplicateAccept      = "queue: duplicate incoming transfer"
-	probeDuplicateSettle      = "queue: transfer settled twice"
-	probeReturned             = "queue: rejected message returned to its queue"
-	probeReturnDeleted        = "queue: rejected message of a deleted queue"
-	probeReturnPurged         = "queue: rejected message of a purged queue"
-	probeReturnExpired        = "queue: rejected message past its retention"
-	probeTaskWaits            = "queue: move task waits for the outboxes"
-	probeTaskWaitsForFlight   = "queue: move task waits for messages in flight"
-	probeTaskFailed           = "queue: move task failed"
-	probeCancelling           = "queue: move task cancelled with messages in transfer"
-	probeExpiredLetter        = "queue: dead letter with a message group ID expired"
-	probeExpiredLetterInGroup = "queue: dead letter of a FIFO queue expired"
-	probeFreshPicked          = "queue: message moved from the middle of a fresh run"
-	probeRejectedCancelled    = "queue: transfer rejected after its move task was cancelled"
-	probeWithdrawn            = "queue: transfer withdrawn because its move task failed"
-	probeMigrated             = "queue: migrated to a new shard"
-	probeMigrationAbandoned   = "queue: purged or deleted during its migration"
-	probeArrived              = "queue: migrated from the parent shard"
-	probeForwarded            = "queue: transfer forwarded to a later shard"
-	probeExpiredMoved         = "queue: moved message expired by its original send time"
+	ProbeStaleHandle          = "queue: handle of an earlier delivery"
+	ProbeGoneHandle           = "queue: handle of a removed message"
+	ProbeForeignHandle        = "queue: handle of another queue or incarnation"
+	ProbeInFlightLimit        = "queue: receive at the in-flight limit"
+	ProbeInFlightExceeded     = "queue: more in flight than the limit"
+	ProbeHiddenAgain          = "queue: visible message hidden again with its latest handle"
+	ProbeOvertakes            = "queue: message received before fresh ones"
+	ProbeExpiredInFlight      = "queue: message expired in flight"
+	ProbeExpiredDelayed       = "queue: message expired before its delay was over"
+	ProbeExpiredBulk          = "queue: many messages expired at once"
+	ProbeTimeStopped          = "queue: due timers hit the per-entry limit"
+	ProbePurgedInFlight       = "queue: purge with messages in flight"
+	ProbeNameRejected         = "queue: name of a recently deleted queue rejected"
+	ProbeRecreated            = "queue: deleted queue recreated"
+	ProbeReleased             = "queue: delivery released"
+	ProbeDeadLetter           = "queue: message moved to its dead-letter queue"
+	ProbeDeadLetterExpired    = "queue: message expired when it was moved to its dead-letter queue"
+	ProbeDeadLetterDenied     = "queue: message delivered because its dead-letter queue denies the move"
+	ProbeNoDeadLetterQueue    = "queue: message delivered because its dead-letter queue is missing or of the other type"
+	ProbeMovesEndReceive      = "queue: receive ended at its dead-letter limit"
+	ProbeTransferStarted      = "queue: message put into an outbox"
+	ProbeMoveRejected         = "queue: incoming transfer rejected"
+	ProbeDuplicateAccept      = "queue: duplicate incoming transfer"
+	ProbeDuplicateSettle      = "queue: transfer settled twice"
+	ProbeReturned             = "queue: rejected message returned to its queue"
+	ProbeReturnDeleted        = "queue: rejected message of a deleted queue"
+	ProbeReturnPurged         = "queue: rejected message of a purged queue"
+	ProbeReturnExpired        = "queue: rejected message past its retention"
+	ProbeTaskWaits            = "queue: move task waits for the outboxes"
+	ProbeTaskWaitsForFlight   = "queue: move task waits for messages in flight"
+	ProbeTaskFailed           = "queue: move task failed"
+	ProbeCancelling           = "queue: move task cancelled with messages in transfer"
+	ProbeExpiredLetter        = "queue: dead letter with a message group ID expired"
+	ProbeExpiredLetterInGroup = "queue: dead letter of a FIFO queue expired"
+	ProbeFreshPicked          = "queue: message moved from the middle of a fresh run"
+	ProbeRejectedCancelled    = "queue: transfer rejected after its move task was cancelled"
+	ProbeWithdrawn            = "queue: transfer withdrawn because its move task failed"
+	ProbeMigrated             = "queue: migrated to a new shard"
+	ProbeMigrationAbandoned   = "queue: purged or deleted during its migration"
+	ProbeArrived              = "queue: migrated from the parent shard"
+	ProbeForwarded            = "queue: transfer forwarded to a later shard"
+	ProbeExpiredMoved         = "queue: moved message expired by its original send time"
 
-	probeDuplicatePublish     = "topic: duplicate message"
-	probeDeliveryForwarded    = "topic: copy forwarded to a later shard"
-	probeDeliveryDeadLettered = "topic: copy sent to its dead-letter queue"
+	ProbeDuplicatePublish     = "topic: duplicate message"
+	ProbeDeliveryForwarded    = "topic: copy forwarded to a later shard"
+	ProbeDeliveryDeadLettered = "topic: copy sent to its dead-letter queue"
 )
 
 func (m *Machine) probe(name string) {

@@ -81,7 +81,7 @@ func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry) (seque
 	r.dedup = strings.Clone(id)
 	before := m.priorSends(t, r)
 	if first, ok := before.original(m.now); ok {
-		m.probe(probeDuplicatePublish)
+		m.probe(ProbeDuplicatePublish)
 		r.id = first.id
 		return sequenceNumber(first.ordinal), false
 	}

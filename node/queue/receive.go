@@ -17,7 +17,7 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 		case sameReceive:
 			return m.receiveResult(q, m.retryReceive(q, before, until))
 		case notRetryable:
-			m.probe(probeNotRetryable)
+			m.probe(ProbeNotRetryable)
 			return rejected(wire.BadValue("ReceiveRequestAttemptId", req.ReceiveRequestAttemptID,
 				"The receiveRequestAttemptId is not valid anymore since the receive call is not retryable."))
 		}
@@ -69,7 +69,7 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 		m.updateGroup(q, g)
 	}
 	if moves == maxMovesPerReceive && q.ready > 0 {
-		m.probe(probeMovesEndReceive)
+		m.probe(ProbeMovesEndReceive)
 	}
 	return taken
 }
@@ -83,7 +83,7 @@ func (m *Machine) takeFirst(q *queue, g *group) *state {
 		return s
 	}
 	if isFresh {
-		m.probe(probeOvertakes)
+		m.probe(ProbeOvertakes)
 	}
 	g.visible.fill(m, q.keyspace, 1)
 	if m.err != nil {
@@ -108,7 +108,7 @@ func (s *state) recordReceive(now, until wire.Time, token uint64) {
 // queue at the in-flight limit.
 func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Result {
 	if q.inFlight.len() >= m.limits.MaxInFlight {
-		m.probe(probeInFlightLimit)
+		m.probe(ProbeInFlightLimit)
 		if !q.isFIFO && req.WaitTimeSeconds.Or(q.wait) == 0 {
 			return rejected(wire.Errorf(wire.OverLimit,
 				"The queue has %d messages in flight, which is the limit. Delete messages or wait for their visibility timeouts.",

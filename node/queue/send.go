@@ -110,7 +110,7 @@ func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage) (ordinal ui
 	r.dedup = strings.Clone(id)
 	before := m.priorSends(q, r)
 	if first, ok := before.original(m.now); ok && !m.replay.isFalseDuplicate(m, q, first.ordinal, r.body) {
-		m.probe(probeDuplicate)
+		m.probe(ProbeDuplicate)
 		q.Duplicates++
 		r.id = first.id
 		return first.ordinal

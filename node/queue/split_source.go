@@ -286,10 +286,10 @@ func (m *Machine) cutover(cmd *CutoverCommand) Result {
 		return done()
 	}
 	if q := m.migrating(); q != nil {
-		m.probe(probeMigrated)
+		m.probe(ProbeMigrated)
 		m.removeQueue(q)
 	} else {
-		m.probe(probeMigrationAbandoned)
+		m.probe(ProbeMigrationAbandoned)
 	}
 	m.split.name, m.split.keyspace = "", 0
 	m.saveSplit()
@@ -305,7 +305,7 @@ func (m *Machine) isCuttingOver(to uint32) bool {
 // forward reroutes a transfer whose target queue has migrated to a later shard. If the queue is now on this shard, forward applies the
 // transfer and returns its outcome. Otherwise it appends the transfer to another outbox and returns [Forwarded].
 func (m *Machine) forward(o *outboxEntry, from uint32) Outcome {
-	m.probe(probeForwarded)
+	m.probe(ProbeForwarded)
 	to := m.config.NextShard(o.Target, from)
 	if to == m.config.Shard {
 		if m.place(o.Target) == Here {

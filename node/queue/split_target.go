@@ -114,7 +114,7 @@ func (m *Machine) storeChunk(cmd *IngestCommand) {
 	if _, exists := m.names.Get(cmd.QueueName()); exists && epochOf(cmd.Number) > 0 { // a client created it after the parent's recovery
 		m.dropArrival()
 	} else {
-		m.probe(probeArrived)
+		m.probe(ProbeArrived)
 		m.installQueue(cmd, s.arriving.keyspace)
 	}
 	s.ingested, s.arriving = cmd.Number, arrival{}

@@ -66,7 +66,7 @@ func (m *Machine) step(q *queue) (n int) {
 	}
 	n += m.expire(q)
 	if m.overdue(q) <= m.now {
-		m.probe(probeStepEnded)
+		m.probe(ProbeStepEnded)
 		m.setBehind(q, true)
 	}
 	return n
@@ -82,7 +82,7 @@ func (m *Machine) stepBehind(before wire.Time) {
 	})
 	m.setBehind(q, false)
 	if m.step(q); q.behind {
-		m.probe(probeManySteps)
+		m.probe(ProbeManySteps)
 	}
 	m.touch(q)
 }

@@ -243,7 +243,7 @@ func (m *Machine) cancelMoveTask(q *queue, req *wire.CancelMessageMoveTaskReques
 				taskStatusNames[t.status]))
 		}
 		if t.pending > 0 {
-			m.probe(probeCancelling)
+			m.probe(ProbeCancelling)
 		}
 		t.status, t.changed = taskCancelling, true
 		m.endSettled(q, t)

@@ -52,7 +52,7 @@ func (m *Machine) runTask(q *queue) (n int) {
 	case t.pending > 0:
 		t.waits = true
 	case m.format >= codec.FormatTaskAwaitsInFlight && q.hasInFlight(t):
-		m.probe(probeTaskWaitsForFlight)
+		m.probe(ProbeTaskWaitsForFlight)
 		t.inFlight = uint64(q.inFlight.len())
 	default:
 		m.endTask(q, t, taskCompleted)
@@ -132,7 +132,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		t.waits = true // the target may have migrated here, so a local move could overtake pending transfers
 		return 0
 	case !local && m.outboxes.pending() >= uint64(min(maxPending, m.limits.MaxInFlight)):
-		m.probe(probeTaskWaits)
+		m.probe(ProbeTaskWaits)
 		t.waits = true
 		return 0
 	}
@@ -171,7 +171,7 @@ func (m *Machine) endSettled(q *queue, t *task) {
 	switch {
 	case t.pending > 0 && (!fails || m.format >= codec.FormatTaskGroupTransfers):
 	case fails:
-		m.probe(probeTaskFailed)
+		m.probe(ProbeTaskFailed)
 		m.endTask(q, t, taskFailed)
 	case t.status == taskCancelling:
 		m.endTask(q, t, taskCancelled)
@@ -198,7 +198,7 @@ func (m *Machine) settleTask(q *queue, o *outboxEntry, outcome Outcome) {
 		t.pending--
 		t.changed = true
 		if t.status == taskCancelling && outcome != Accepted {
-			m.probe(probeRejectedCancelled)
+			m.probe(ProbeRejectedCancelled)
 		}
 		switch {
 		case outcome == Accepted:

@@ -93,7 +93,7 @@ func (m *Machine) advance(target wire.Time) {
 		}
 		q := m.timers.min()
 		if q.due > m.now && transitions >= max(1, m.limits.DueBatch) {
-			m.probe(probeTimeStopped)
+			m.probe(ProbeTimeStopped)
 			return
 		}
 		m.now = max(m.now, q.due)

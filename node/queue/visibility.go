@@ -97,7 +97,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, reject rej
 	}
 	m.setDeadline(q, s, until)
 	if q.inFlight.len() > m.limits.MaxInFlight {
-		m.probe(probeInFlightExceeded)
+		m.probe(ProbeInFlightExceeded)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (m *Machine) setDeadline(q *queue, s *state, until wire.Time) {
 		if until <= m.now {
 			return
 		}
-		m.probe(probeHiddenAgain)
+		m.probe(ProbeHiddenAgain)
 	}
 	g := m.detach(q, s)
 	s.until = until
@@ -137,7 +137,7 @@ func (c *ReleaseCommand) Resource() wire.Resource { return wire.Queue(c.QueueNam
 func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 	for _, text := range cmd.Handles {
 		if s, w, _ := m.resolve(q, text); w == current && s.until > m.now {
-			m.probe(probeReleased)
+			m.probe(ProbeReleased)
 			s.attempt = 0 // a release is not a client's change, so a retry counts as a new receive
 			m.setDeadline(q, s, m.now)
 		}
