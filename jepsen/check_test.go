@@ -46,8 +46,12 @@ func TestCheckFindsViolations(t *testing.T) {
 	}{
 		{"nothing", []wire.Request{create, send("q", "a"), receive, remove}, []string{created, sent, received, ""}, ""},
 		{"lost message", []wire.Request{create, send("q", "a")}, []string{created, sent}, model.Durable},
-		{"two holders", []wire.Request{create, send("q", "a"), receive, receive, remove}, []string{created, sent, received, again, ""}, model.ExclusiveDelivery},
-		{"deleted message", []wire.Request{create, send("q", "a"), receive, remove, receive}, []string{created, sent, received, "", again}, model.FinalDelete},
+		{"two holders", []wire.Request{
+			create, send("q", "a"), receive, receive, remove,
+		}, []string{created, sent, received, again, ""}, model.ExclusiveDelivery},
+		{"deleted message", []wire.Request{
+			create, send("q", "a"), receive, remove, receive,
+		}, []string{created, sent, received, "", again}, model.FinalDelete},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			history := NewHistory()
@@ -96,7 +100,8 @@ func TestCheckTimesLongPolls(t *testing.T) {
 			{Return: ms, Request: &wire.CreateQueueRequest{QueueName: "q"}, Response: &wire.CreateQueueResponse{QueueURL: "q"}},
 			{Call: 100 * ms, Return: c.sent, Request: send("q", "a"), Response: &wire.SendMessageResponse{MessageID: "m", MD5OfMessageBody: md5}},
 			{Call: 500 * ms, Return: c.other, Request: &wire.GetQueueURLRequest{QueueName: "q"}, Response: &wire.GetQueueURLResponse{QueueURL: "q"}},
-			{Call: 10 * ms, Return: c.received, Request: receive("q", 1, 30), Response: &wire.ReceiveMessageResponse{Messages: []wire.Message{message}}},
+			{Call: 10 * ms, Return: c.received, Request: receive("q", 1, 30),
+				Response: &wire.ReceiveMessageResponse{Messages: []wire.Message{message}}},
 		} {
 			history.Add(&Attempt{Outcome: Succeeded, Operation: o})
 		}

@@ -48,7 +48,9 @@ func TestAttemptReadsItsOutcome(t *testing.T) {
 		{"success", func(t *testing.T) *Node { return fake(t, 1, 200, "", `{"MessageId":"m"}`) }, Succeeded, false, 0},
 		{"unavailable", func(t *testing.T) *Node { return fake(t, 1, 503, "ServiceUnavailable", `{}`) }, Unavailable, true, 0},
 		{"no process", func(t *testing.T) *Node { return dead(t, 1) }, Broken, true, 0},
-		{"refusal", func(t *testing.T) *Node { return fake(t, 1, 400, "InvalidMessageContents", `{}`) }, Rejected, false, wire.InvalidMessageContents},
+		{"refusal", func(t *testing.T) *Node {
+			return fake(t, 1, 400, "InvalidMessageContents", `{}`)
+		}, Rejected, false, wire.InvalidMessageContents},
 		{"failure", func(t *testing.T) *Node { return fake(t, 1, 500, "InternalFailure", `{}`) }, Rejected, true, 0},
 		{"unknown code", func(t *testing.T) *Node { return fake(t, 1, 400, "Nonsense", `{}`) }, Malformed, true, 0},
 		{"answer cut short", func(t *testing.T) *Node { return fake(t, 1, 200, "", `{"MessageId"`) }, Malformed, true, 0},

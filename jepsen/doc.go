@@ -1,4 +1,5 @@
-// Package jepsen tests sqsd as a black box: real processes on real sockets and files, under load, while it kills, pauses and partitions them.
+// Package jepsen tests sqsd as a black box: real processes on real sockets and files, under load, while it kills, pauses and partitions
+// them.
 //
 // A test combines:
 //

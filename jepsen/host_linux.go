@@ -35,8 +35,8 @@ type Host struct {
 	number   int      // in the cluster, when it was last asked; only the faults of members use it
 }
 
-// NewHosts makes the hosts of a network, with a node on each, and starts nothing. The nodes found a cluster together. Their disks are mounted
-// in a directory, and their logs are written to another one.
+// NewHosts makes the hosts of a network, with a node on each, and starts nothing. The nodes found a cluster together. Their disks are
+// mounted in a directory, and their logs are written to another one.
 func NewHosts(network *Network, program, dir, logDir string, settings ...string) (hosts []*Host, err error) {
 	var peers []string
 	for i := 1; i <= network.hosts; i++ {

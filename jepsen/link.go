@@ -133,7 +133,8 @@ func (l *Link) serve(from net.Conn) {
 }
 
 // A peer's connection opens with a magic text, a version, the cluster's identity and the number of the sending node
-// (cmd/sqsd/internal/cluster/transport, type hello). One with a question has another text, and does not say who asks: it is always let through.
+// (cmd/sqsd/internal/cluster/transport, type hello). One with a question has another text, and does not say who asks: it is always let
+// through.
 const (
 	openingMagic  = "sqsd-peer\n"
 	askingMagic   = "sqsd-join\n"

@@ -202,8 +202,8 @@ const (
 	tagsKept = 10
 )
 
-// administer tags its queue, reads the tags and the attributes, and takes tags away again. Metadata queues have clients for each part. Each time they ask
-// another node, also one that did not answer before: a leader that was deposed meanwhile must not answer from what it has.
+// administer tags its queue, reads the tags and the attributes, and takes tags away again. Metadata queues have clients for each part. Each
+// time they ask another node, also one that did not answer before: a leader that was deposed meanwhile must not answer from what it has.
 func (r *Running) administer(ctx context.Context, c *Client) error {
 	queue, writes, reads := r.queue(c), true, true
 	if n := len(r.load.MetadataQueues); n > 0 {
@@ -218,7 +218,9 @@ func (r *Running) administer(ctx context.Context, c *Client) error {
 			round = append(round, &wire.TagQueueRequest{QueueRef: queue, Tags: wire.Pairs{{Name: key(i), Value: fmt.Sprint(i)}}})
 		}
 		if reads {
-			round = append(round, &wire.ListQueueTagsRequest{QueueRef: queue}, &wire.GetQueueAttributesRequest{QueueRef: queue, AttributeNames: wire.Names{"All"}})
+			round = append(round, &wire.ListQueueTagsRequest{QueueRef: queue}, &wire.GetQueueAttributesRequest{
+				QueueRef: queue, AttributeNames: wire.Names{"All"},
+			})
 		}
 		if writes && i >= tagsKept {
 			round = append(round, &wire.UntagQueueRequest{QueueRef: queue, TagKeys: wire.Names{key(i - tagsKept)}})

@@ -176,12 +176,17 @@ func longLoad(wave string, hasTopics bool) Load {
 		target := name("dead", "", func(shard node.ShardID) bool { return hasMessages(shard) && shard != node.ShardOf(source, longShards) })
 		load.DeadLetters[source] = target
 		load.Queues = append(load.Queues, target, source, name("jobs", "", hasMessages), name("jobs", ".fifo", hasMessages))
-		load.MetadataQueues = append(load.MetadataQueues, name("metadata", "", func(shard node.ShardID) bool { return int(shard) == i%metadataShards }))
+		load.MetadataQueues = append(load.MetadataQueues, name("metadata", "", func(shard node.ShardID) bool {
+			return int(shard) == i%metadataShards
+		}))
 	}
 	if q := load.Queues; hasTopics { // the queues come in fours, and the last two of each have no redrive policy
-		load.Topics = []Topic{{name("events", "", hasMessages), []string{q[2], q[6], q[10]}}, {name("events", ".fifo", hasMessages), []string{q[3], q[7], q[14]}}}
+		load.Topics = []Topic{
+			{name("events", "", hasMessages), []string{q[2], q[6], q[10]}}, {name("events", ".fifo", hasMessages), []string{q[3], q[7], q[14]}},
+		}
 	}
-	load.Producers, load.Consumers, load.MetadataClients = *busy*len(load.Queues), (*busy+1)*len(load.Queues), clientsPerMetadataQueue*len(load.MetadataQueues)
+	load.Producers, load.Consumers = *busy*len(load.Queues), (*busy+1)*len(load.Queues)
+	load.MetadataClients = clientsPerMetadataQueue * len(load.MetadataQueues)
 	return load
 }
 

@@ -213,8 +213,8 @@ func (n *Nemesis) drawProcess(random *rand.Rand) (what string, begin, end func(c
 		})
 }
 
-// reserve is the free space below which a disk counts as nearly full. One without any stops its node, which is as it should be, but a fault of
-// its own.
+// reserve is the free space below which a disk counts as nearly full. One without any stops its node, which is as it should be, but a fault
+// of its own.
 const reserve, leastFree = diskSize / 4, 64 << 20
 
 // drawDisk draws disks that are slow or nearly full.
@@ -237,8 +237,8 @@ func (n *Nemesis) drawDisk(random *rand.Rand) (what string, begin, end func(cont
 // smallSkew is by how much clocks may differ without harm: less than the half second for which nodes trust each other.
 const smallSkew = 200 * time.Millisecond
 
-// drawClock draws clocks that are a little wrong, or one that is quite wrong. That one must not lead. But of two clocks that disagree nobody
-// knows which is right, so there all others have to be heard.
+// drawClock draws clocks that are a little wrong, or one that is quite wrong. That one must not lead. But of two clocks that disagree
+// nobody knows which is right, so there all others have to be heard.
 func (n *Nemesis) drawClock(random *rand.Rand) (what string, begin, end func(context.Context) error) {
 	names, victims := n.some(random)
 	ahead := time.Duration(random.Int64N(int64(2*smallSkew))) - smallSkew

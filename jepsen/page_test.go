@@ -25,14 +25,17 @@ func TestThePageTellsTheLifeOfAMessage(t *testing.T) {
 	p.Faults = []Fault{{"network", "two parts", 0, 2 * time.Second}}
 	v := &model.Violation{Guarantee: model.Durable, Queue: "q", Message: "m-1", Operations: []int{2}, Text: model.NewPhrase("it is <gone>")}
 	p.Add(w, &Verdict{Failures: []error{v}})
-	if len(p.Violations) != 1 || len(p.Violations[0].Steps) != 3 || !p.Violations[0].Steps[1].IsEvidence || p.Violations[0].Steps[0].Faults != "two parts. " {
+	if len(p.Violations) != 1 || len(p.Violations[0].Steps) != 3 || !p.Violations[0].Steps[1].IsEvidence ||
+		p.Violations[0].Steps[0].Faults != "two parts. " {
 		t.Errorf("%+v", p.Violations)
 	}
 	var out strings.Builder
 	if err := p.Write(&out); err != nil {
 		t.Fatal(err)
 	}
-	for _, part := range []string{"guarantees violated", "it is &lt;gone&gt;", "4 requests succeeded in 4s, 1 per second", "<title>two parts</title>"} {
+	for _, part := range []string{
+		"guarantees violated", "it is &lt;gone&gt;", "4 requests succeeded in 4s, 1 per second", "<title>two parts</title>",
+	} {
 		if !strings.Contains(out.String(), part) {
 			t.Errorf("the page lacks %q", part)
 		}

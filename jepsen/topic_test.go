@@ -26,7 +26,9 @@ func TestSubscribersGetEachMessageOnceAndInOrder(t *testing.T) {
 		if wire.IsFIFO(topic.Name) {
 			last.MessageGroupID, last.MessageDeduplicationID = "end", "end"
 		}
-		if _, err := c.Call(withWaitLimit(t), &wire.PublishRequest{TopicRef: topic.ref(), Entries: []wire.PublishEntry{{NewMessage: last}}}); err != nil {
+		if _, err := c.Call(withWaitLimit(t), &wire.PublishRequest{
+			TopicRef: topic.ref(), Entries: []wire.PublishEntry{{NewMessage: last}},
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -24,8 +24,8 @@ type Wave struct {
 	cluster *Cluster
 }
 
-// settling bounds how long the queues of a wave may take to come, and its messages may be on their way after its end: a hand-over between shards
-// waits for both.
+// settling bounds how long the queues of a wave may take to come, and its messages may be on their way after its end: a hand-over between
+// shards waits for both.
 const settling = 2 * time.Minute
 
 // BeginWave creates the queues of a wave, whose names begin with its own, and starts its clients.
@@ -97,7 +97,8 @@ func (w *Wave) deleteAll(ctx context.Context) error {
 		}
 	}
 	for _, queue := range slices.Concat(w.Load.Queues, w.Load.MetadataQueues) {
-		if _, err := c.Call(ctx, &wire.DeleteQueueRequest{QueueRef: ref(queue)}); err != nil && !errors.Is(err, ErrRejected) { // it is gone already
+		_, err := c.Call(ctx, &wire.DeleteQueueRequest{QueueRef: ref(queue)})
+		if err != nil && !errors.Is(err, ErrRejected) { // it is gone already
 			return err
 		}
 	}

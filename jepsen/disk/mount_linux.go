@@ -27,8 +27,8 @@ func (d *Disk) Mount(at string) (unmount func() error, err error) {
 	return server.Unmount, keepDevices()
 }
 
-// keepDevices keeps processes that are started later from having the connections to the kernel as well. They would hold them open when this process
-// has ended, and whoever waits for an answer would wait for ever.
+// keepDevices keeps processes that are started later from having the connections to the kernel as well. They would hold them open when this
+// process has ended, and whoever waits for an answer would wait for ever.
 func keepDevices() error {
 	const own = "/proc/self/fd"
 	open, err := os.ReadDir(own)
@@ -145,7 +145,9 @@ func (n *node) Mknod(ctx context.Context, name string, mode, _ uint32, out *fuse
 }
 
 // Create makes a file and opens it.
-func (n *node) Create(ctx context.Context, name string, _, mode uint32, out *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
+func (n *node) Create(
+	ctx context.Context, name string, _, mode uint32, out *fuse.EntryOut,
+) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
 	inode, errno := n.add(ctx, name, mode|syscall.S_IFREG, out)
 	return inode, nil, fuse.FOPEN_KEEP_CACHE, errno
 }

@@ -206,14 +206,16 @@ func TestADecisionIsExplained(t *testing.T) {
 	must(t, setPolicy(t, p.member("admin"), queue, `{"Sid":"home","Effect":"Deny","Principal":"*","Action":"sqs:PurgeQueue",
 		"Condition":{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}}`))
 	for words, want := range map[string]string{
-		"--key producer --action SendMessage --queue q":                "allowed: statement 1 of producer, an identity policy of the caller, allows",
-		"--key producer --action ReceiveMessage --queue q":             "denied: no policy allows sqs:ReceiveMessage\n",
-		"--key operator --action PurgeQueue --queue q":                 "denied: statement home of the queue policy denies sqs:PurgeQueue\n",
-		"--key operator --action PurgeQueue --queue q --from 10.1.1.1": "allowed: statement 1 of operator, an identity policy of the caller, allows",
-		"--key admin --action PurgeQueue --queue q":                    "allowed: the caller is an admin, and policies do not apply to admins\n",
-		"--action GetQueueUrl --queue q":                               "denied: no policy allows sqs:GetQueueUrl\n",
-		"--key admin --action Nonsense":                                "unknown action",
-		"--key nobody --action GetQueueUrl --queue q":                  "The access key nobody is unknown,",
+		"--key producer --action SendMessage --queue q": "allowed: statement 1 of producer, " +
+			"an identity policy of the caller, allows",
+		"--key producer --action ReceiveMessage --queue q": "denied: no policy allows sqs:ReceiveMessage\n",
+		"--key operator --action PurgeQueue --queue q":     "denied: statement home of the queue policy denies sqs:PurgeQueue\n",
+		"--key operator --action PurgeQueue --queue q --from 10.1.1.1": "allowed: statement 1 of operator, " +
+			"an identity policy of the caller, allows",
+		"--key admin --action PurgeQueue --queue q":   "allowed: the caller is an admin, and policies do not apply to admins\n",
+		"--action GetQueueUrl --queue q":              "denied: no policy allows sqs:GetQueueUrl\n",
+		"--key admin --action Nonsense":               "unknown action",
+		"--key nobody --action GetQueueUrl --queue q": "The access key nobody is unknown,",
 	} {
 		var out strings.Builder
 		cli.Run(t.Context(), append([]string{"access", "test", "--data-dir", p.dir}, strings.Fields(words)...), &out, &out)

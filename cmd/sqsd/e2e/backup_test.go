@@ -44,9 +44,10 @@ func TestABackupUnderLoadHasEverythingOnce(t *testing.T) {
 	_, nodes := startPlaced(t, 9, 9, "--admin-listen", "127.0.0.1:0")
 	c := nodes[0].client()
 	createQueue(t, c, "failed")
-	_, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("jobs"), Tags: map[string]string{"team": "a"}, Attributes: map[string]string{
-		"VisibilityTimeout": "0", "RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:failed","maxReceiveCount":"1"}`,
-	}})
+	_, err := c.CreateQueue(t.Context(),
+		&sqs.CreateQueueInput{QueueName: new("jobs"), Tags: map[string]string{"team": "a"}, Attributes: map[string]string{
+			"VisibilityTimeout": "0", "RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:failed","maxReceiveCount":"1"}`,
+		}})
 	must(t, err)
 
 	l := &ledger{sent: map[string]time.Time{}, deleting: map[string]time.Time{}, deleted: map[string]time.Time{}}
@@ -179,10 +180,12 @@ func TestWhatOneNodeHasMakesANewCluster(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "export.jsonl")
 	var out strings.Builder
-	if code := cli.Run(t.Context(), []string{"export", nodes[2].dir, file}, &out, &out); code != exitOK || !strings.Contains(out.String(), "may be missing") {
+	if code := cli.Run(t.Context(), []string{"export", nodes[2].dir, file}, &out, &out); code != exitOK ||
+		!strings.Contains(out.String(), "may be missing") {
 		t.Fatal(code, out.String())
 	}
-	if code := cli.Run(t.Context(), []string{"check", file}, &out, &out); code != exitOK || !strings.Contains(out.String(), "20 queues and 20 messages") {
+	if code := cli.Run(t.Context(), []string{"check", file}, &out, &out); code != exitOK ||
+		!strings.Contains(out.String(), "20 queues and 20 messages") {
 		t.Fatal(code, out.String())
 	}
 	other := start(t, "--data-dir", t.TempDir(), "--admin-listen", "127.0.0.1:0", "--shards", "2")
@@ -232,7 +235,8 @@ func TestAnImportMayBeOfSomeQueues(t *testing.T) {
 	if said, code := p.queueCommand(t, "show", "other"); code == exitOK {
 		t.Errorf("the other queue came, too: %s", said)
 	}
-	if said, code := p.archiveCommand(t, "import", file, "--queue", "jobs", "--queue", "none"); code == exitOK || !strings.Contains(said, "has no queue none") {
+	if said, code := p.archiveCommand(t, "import", file, "--queue", "jobs", "--queue", "none"); code == exitOK ||
+		!strings.Contains(said, "has no queue none") {
 		t.Errorf("import of a queue that is not in the file: exit code %d, %s", code, said)
 	}
 }

@@ -113,7 +113,8 @@ func TestTheListOfManyQueuesIsPaintedSoonInABrowser(t *testing.T) {
 	for range 9 {
 		var first float64
 		b.open(t, console)
-		b.run(t, `new Promise(done => new PerformanceObserver(l => done(l.getEntries()[0].startTime)).observe({ type: "paint", buffered: true }))`, &first)
+		b.run(t, `new Promise(done => new PerformanceObserver(l => done(l.getEntries()[0].startTime))
+			.observe({ type: "paint", buffered: true }))`, &first)
 		times = append(times, first)
 	}
 	slices.Sort(times)

@@ -47,8 +47,8 @@ func TestADeadLetterIsThereWhenTheReceiveIsAnswered(t *testing.T) {
 	}
 }
 
-// A dead-letter queue may come to deny what it took when it was linked. The message stays and is delivered on, also to short polls, until it
-// is allowed again.
+// A dead-letter queue may come to deny what it took when it was linked. The message stays and is delivered on, also to short polls, until
+// it is allowed again.
 func TestADeniedDeadLetterIsDeliveredFromItsSource(t *testing.T) {
 	p := startRaised(t, 4)
 	for range 4 { // most of the pairs live in two shards
@@ -92,7 +92,8 @@ func TestAMoveTaskBringsBackWhatWasInFlight(t *testing.T) {
 		must(t, err)
 		return *tasks.Results[0].Status == wire.MoveTaskCompleted
 	})
-	if got, err := q.c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: target.url}); err != nil || bodies(got.Messages) != "letter" {
+	if got, err := q.c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: target.url}); err != nil ||
+		bodies(got.Messages) != "letter" {
 		t.Errorf("the task is over, and its target has %+v, %v", got, err)
 	}
 }

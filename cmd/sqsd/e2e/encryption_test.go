@@ -143,7 +143,8 @@ func (p *process) seesSecrets(t *testing.T, s secrets) {
 	})
 	must(t, err)
 	known := fmt.Sprintf("%x", sha256.Sum256([]byte(s.body)))
-	if len(got.Messages) != 1 || *got.Messages[0].MessageId != *again.MessageId || got.Messages[0].Attributes["MessageDeduplicationId"] != known {
+	if len(got.Messages) != 1 || *got.Messages[0].MessageId != *again.MessageId ||
+		got.Messages[0].Attributes["MessageDeduplicationId"] != known {
 		t.Errorf("received %d messages from the FIFO queue, want one with the id %s: %+v", len(got.Messages), known, got.Messages)
 	}
 
@@ -176,7 +177,9 @@ func TestSealingTakesNothingOfWhatAMessageMayHave(t *testing.T) {
 	if got := <-waiting; bodies(got) != largest {
 		t.Errorf("a receive that waits got %d messages", len(got))
 	}
-	_, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("small"), Attributes: map[string]string{"MaximumMessageSize": "1024"}})
+	_, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{
+		QueueName: new("small"), Attributes: map[string]string{"MaximumMessageSize": "1024"},
+	})
 	must(t, err)
 	send(t, c, new("small"), largest[:1024])
 	if _, err = c.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: new("small"), MessageBody: new(largest[:1025])}); err == nil ||

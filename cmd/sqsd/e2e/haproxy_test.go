@@ -113,7 +113,8 @@ func TestClientsBehindHAProxyWaitForANodeAlone(t *testing.T) {
 func TestHAProxyReachesNodesWithTLS(t *testing.T) {
 	authority := newAuthority(t)
 	node := start(t, append(secured(filepath.Join(authority, "node")), "--data-dir", t.TempDir(), "--trust-forwarded")...)
-	h := startHAProxy(t, []string{node.endpoint}, "#default-server", "default-server", "/etc/haproxy/ca.crt", filepath.Join(authority, "ca.crt"))
+	h := startHAProxy(t, []string{node.endpoint}, "#default-server", "default-server", "/etc/haproxy/ca.crt",
+		filepath.Join(authority, "ca.crt"))
 	if url := createQueue(t, h.client(), "q"); !strings.HasPrefix(*url, h.endpoint) {
 		t.Errorf("the queue's URL is %s, and the proxy is at %s", *url, h.endpoint)
 	}

@@ -84,7 +84,9 @@ func bodies(messages []types.Message) string {
 func visible(t *testing.T, c *sqs.Client, queue string) string {
 	t.Helper()
 	name := types.QueueAttributeNameApproximateNumberOfMessages
-	out, err := c.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: &queue, AttributeNames: []types.QueueAttributeName{name}})
+	out, err := c.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{
+		QueueUrl: &queue, AttributeNames: []types.QueueAttributeName{name},
+	})
 	must(t, err)
 	return out.Attributes[string(name)]
 }

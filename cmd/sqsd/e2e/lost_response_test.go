@@ -16,7 +16,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// lossy is a client to whom the answer to the first attempt of each send is lost. Then lost is called, and says where the next attempt goes.
+// lossy is a client to whom the answer to the first attempt of each send is lost. Then lost is called, and says where the next attempt
+// goes.
 func (p *process) lossy(lost func() (next *process)) *sqs.Client {
 	return p.client(func(o *sqs.Options) {
 		o.HTTPClient = roundTrip(func(r *http.Request) (*http.Response, error) {

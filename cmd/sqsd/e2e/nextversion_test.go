@@ -154,7 +154,9 @@ func TestGoingBackIsPossibleUntilTheFormatIsRaised(t *testing.T) {
 	newer.wantStop(t)
 	for range 2 {
 		code, stderr := try(t, "--data-dir", dir, "--listen", "127.0.0.1:0")
-		for _, part := range []string{"written by a newer version", fmt.Sprint("format ", node.NextFormat), fmt.Sprint("up to ", node.NextFormat-1), "is intact", dir} {
+		for _, part := range []string{
+			"written by a newer version", fmt.Sprint("format ", node.NextFormat), fmt.Sprint("up to ", node.NextFormat-1), "is intact", dir,
+		} {
 			if code != exitUsage || !strings.Contains(stderr, part) {
 				t.Errorf("exit code %d, and the message does not say %q: %s", code, part, stderr)
 			}

@@ -42,8 +42,9 @@ func TestACommandFindsTheNodeOfThisMachine(t *testing.T) {
 	p, _ := startTeam(t)
 	t.Setenv("SQSD_DATA_DIR", p.dir)
 	for words, want := range map[string]string{
-		"user list": "USER", "members": "node 1 is a single-node server", "health": "ready", "user list --admin " + p.admin(t).endpoint: "run the command on the node's machine",
-		"user list --data-dir none": "no node is running on none",
+		"user list": "USER", "members": "node 1 is a single-node server", "health": "ready",
+		"user list --admin " + p.admin(t).endpoint: "run the command on the node's machine",
+		"user list --data-dir none":                "no node is running on none",
 	} {
 		var out strings.Builder
 		if cli.Run(t.Context(), strings.Fields(words), &out, &out); !strings.Contains(out.String(), want) {
@@ -61,7 +62,9 @@ func TestANodeThatServesEverybodyInAClusterThatDoesNotIsNamed(t *testing.T) {
 	second.waitLog(t, "this node accepts unsigned requests, but a peer requires signatures")
 	var out strings.Builder
 	cli.Run(t.Context(), []string{"doctor", "--data-dir", first.dir}, &out, &out)
-	for _, part := range []string{"nodes have different authentication settings: ", "node 1: requests must be signed", "node 2: authentication is off"} {
+	for _, part := range []string{
+		"nodes have different authentication settings: ", "node 1: requests must be signed", "node 2: authentication is off",
+	} {
 		if !strings.Contains(out.String(), part) {
 			t.Errorf("sqsd doctor does not say %q: %s", part, &out)
 		}

@@ -21,7 +21,9 @@ func TestTestsLookIntoQueuesAsInLocalStack(t *testing.T) {
 	for query, want := range map[string][]string{
 		"?QueueUrl=" + p.endpoint + "/000000000000/jobs": {"<Body>free</Body>", "<Name>SentTimestamp</Name>"},
 		"/us-east-1/000000000000/jobs":                   {"<Body>free</Body>"},
-		"?QueueUrl=jobs&ShowInvisible=true":              {"<Body>free</Body>", "<Body>held</Body>", "<Name>IsVisible</Name><Value>false</Value>"},
+		"?QueueUrl=jobs&ShowInvisible=true": {
+			"<Body>free</Body>", "<Body>held</Body>", "<Name>IsVisible</Name><Value>false</Value>",
+		},
 	} {
 		status, body := p.get(t, "/_aws/sqs/messages"+query)
 		for _, part := range want {

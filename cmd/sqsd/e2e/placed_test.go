@@ -42,7 +42,8 @@ func TestShardsMoveUnderLoad(t *testing.T) {
 	m := newMembership(t, 6)
 	var nodes []*child
 	for i := range 5 {
-		nodes = append(nodes, startChild(t, m.BootstrapArgs(i+1, 5, "--shards", fmt.Sprint(shards), "--replicas", "3", "--replace-after", "2s")...))
+		nodes = append(nodes, startChild(t,
+			m.BootstrapArgs(i+1, 5, "--shards", fmt.Sprint(shards), "--replicas", "3", "--replace-after", "2s")...))
 	}
 	m.waitPlaced(t, 1, shards, 1, 2, 3, 4, 5)
 	l := startLoad(t, []*child{nodes[0], nodes[1], nodes[3]})

@@ -65,7 +65,9 @@ func TestDeletingAPoisonMessageUnblocksItsGroup(t *testing.T) {
 	p.wantSaid(t, nil, "send", "q.fifo", "next", "--group", "g")
 	got, err := p.client().ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new("q.fifo"), VisibilityTimeout: 3600})
 	must(t, err)
-	p.wantSaid(t, []string{"delete (in flight)  poison", "1 of 1 deleted"}, "delete-messages", "q.fifo", "--id", *got.Messages[0].MessageId, "--yes")
+	p.wantSaid(t, []string{
+		"delete (in flight)  poison", "1 of 1 deleted",
+	}, "delete-messages", "q.fifo", "--id", *got.Messages[0].MessageId, "--yes")
 	if next := receive(t, p.client(), new("q.fifo"), 10); len(next) != 1 || *next[0].Body != "next" {
 		t.Errorf("received %d messages, want the next one", len(next))
 	}

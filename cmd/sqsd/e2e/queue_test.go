@@ -29,7 +29,9 @@ func TestAPersonWorksWithQueuesAtATerminal(t *testing.T) {
 	c, url := p.client(), "jobs"
 	got, err := c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &url})
 	must(t, err)
-	_, err = c.ChangeMessageVisibility(t.Context(), &sqs.ChangeMessageVisibilityInput{QueueUrl: &url, ReceiptHandle: got.Messages[0].ReceiptHandle})
+	_, err = c.ChangeMessageVisibility(t.Context(), &sqs.ChangeMessageVisibilityInput{
+		QueueUrl: &url, ReceiptHandle: got.Messages[0].ReceiptHandle,
+	})
 	must(t, err)
 	_, err = c.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &url})
 	must(t, err)

@@ -32,7 +32,8 @@ func TestAQueueThatExistsChangesOnlyWhenSomebodyAppliesTheFile(t *testing.T) {
 	p.stop(t)
 	p = start(t, "--data-dir", dir, "--admin-listen", "127.0.0.1:0", "--queues", file)
 	p.wantSaid(t, []string{"VisibilityTimeout                      7"}, "show", "jobs")
-	if log := p.stderr.String(); !strings.Contains(log, "queue=jobs setting=VisibilityTimeout actual=7 wanted=60") || strings.Contains(log, "setting=DelaySeconds") {
+	if log := p.stderr.String(); !strings.Contains(log, "queue=jobs setting=VisibilityTimeout actual=7 wanted=60") ||
+		strings.Contains(log, "setting=DelaySeconds") {
 		t.Errorf("the log does not name what differs from the file, and only that: %s", log)
 	}
 	p.wantSaid(t, []string{`jobs: VisibilityTimeout is "7", but the file specifies "60"`}, "apply", file, "--dry-run")

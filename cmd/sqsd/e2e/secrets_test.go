@@ -32,7 +32,8 @@ aws_session_token = PLANTED-token
 func TestNoSecretIsToldToAnybody(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys.ini")
 	must(t, os.WriteFile(file, []byte(plantedKeys), 0o600))
-	p := startChild(t, "--data-dir", shortDir(t), "--shards", "2", "--credentials", file, "--log-level", "debug", "--admin-listen", "127.0.0.1:0")
+	p := startChild(t, "--data-dir", shortDir(t), "--shards", "2", "--credentials", file, "--log-level", "debug", "--admin-listen",
+		"127.0.0.1:0")
 	p.waitReady(t)
 	told := map[string]string{}
 	for name, err := range p.useSecrets(t) {
@@ -105,7 +106,9 @@ func (c *child) useKey(t *testing.T, told map[string]string) []string {
 	k := c.makeKey(t, "key create ci --for 1h")
 	_, err := c.by(k).ListQueues(t.Context(), &sqs.ListQueuesInput{})
 	told["the error of a new user"] = fmt.Sprint(err)
-	for _, words := range []string{"user list", "user list --output json", "key list", "key revoke none", "key revoke ci", "key list --output json"} {
+	for _, words := range []string{
+		"user list", "user list --output json", "key list", "key revoke none", "key revoke ci", "key list --output json",
+	} {
 		told["sqsd "+words], _ = c.tryUsers(t, words)
 	}
 	_, told["a backup of queues"] = c.atSocket().get(t, "/archive?only=queues")
@@ -135,7 +138,8 @@ func (c *child) importSecrets(t *testing.T, told map[string]string) {
 		t.Fatalf("the backup has no message: %s", backup)
 	}
 	for name, text := range map[string]string{
-		"whole": backup, "cut off": backup[:strings.Index(backup, "PLANTED body")+9], "changed": strings.Replace(backup, `"PLANTED body"`, `{PLANTED`, 1),
+		"whole": backup, "cut off": backup[:strings.Index(backup, "PLANTED body")+9],
+		"changed": strings.Replace(backup, `"PLANTED body"`, `{PLANTED`, 1),
 	} {
 		resp, err := owner.http.Post(archive, "", bytes.NewReader([]byte(text)))
 		must(t, err)

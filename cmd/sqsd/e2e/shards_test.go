@@ -26,7 +26,8 @@ func TestMoreShardsThatNobodyConfirmsMayStillCome(t *testing.T) {
 	for _, c := range nodes[1:] {
 		c.end(t, os.Kill)
 	}
-	if code, said := askShards(t, m.Dirs[0], "2"); code != exitFailed || !strings.Contains(said, "may still take effect: check with sqsd shards") {
+	if code, said := askShards(t, m.Dirs[0], "2"); code != exitFailed ||
+		!strings.Contains(said, "may still take effect: check with sqsd shards") {
 		t.Errorf("without a majority sqsd shards 2 exits with %d and says\n%s", code, said)
 	}
 }

@@ -120,7 +120,8 @@ func TestASignalEndsACommandThatWaitsForAReader(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var out strings.Builder
-	if code := cli.Run(ctx, []string{"export", t.TempDir(), pipe}, &out, &out); code == exitOK || !strings.Contains(out.String(), "interrupted") {
+	if code := cli.Run(ctx, []string{"export", t.TempDir(), pipe}, &out, &out); code == exitOK ||
+		!strings.Contains(out.String(), "interrupted") {
 		t.Errorf("exit code %d: %s", code, &out)
 	}
 }

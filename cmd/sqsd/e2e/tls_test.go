@@ -111,10 +111,13 @@ func TestANodeWithAnExpiredCertificateIsToldFromADeadOne(t *testing.T) {
 	m := newMembership(t, 2)
 	first := start(t, m.BootstrapArgs(1, 2, "--peer-certs", filepath.Join(authority, "node"))...)
 	second := start(t, m.BootstrapArgs(2, 2, "--peer-certs", expired)...)
-	first.waitLog(t, `level=WARN msg="peer is unreachable" peer=2 address=`+m.Peers[1]+` error="certificate has expired: \"second\" was valid until `)
+	first.waitLog(t,
+		`level=WARN msg="peer is unreachable" peer=2 address=`+m.Peers[1]+` error="certificate has expired: \"second\" was valid until `)
 	second.waitLog(t, `level=WARN msg="this node's certificate has expired`)
 	second.waitLog(t, `error="the peer rejects this node, whose certificate expired at `)
-	for id, says := range []string{"certificate has expired: \"second\" was valid until ", "the peer rejects this node, whose certificate expired at "} {
+	for id, says := range []string{
+		"certificate has expired: \"second\" was valid until ", "the peer rejects this node, whose certificate expired at ",
+	} {
 		m.want(t, id+1, "", says)
 		var said strings.Builder
 		cli.Run(t.Context(), []string{"doctor", "--data-dir", m.Dirs[id]}, &said, &said)

@@ -54,7 +54,9 @@ func TestSubscribersGetEachMessageOnceWhileNodesAreKilled(t *testing.T) {
 				go func() { nodes[victim].Signal(syscall.SIGKILL); close(killed) }()
 			}
 			text := fmt.Sprint(len(want))
-			_, err := c.Publish(t.Context(), &sns.PublishInput{TopicArn: topic, Message: &text, MessageGroupId: new("g"), MessageDeduplicationId: &text})
+			_, err := c.Publish(t.Context(), &sns.PublishInput{
+				TopicArn: topic, Message: &text, MessageGroupId: new("g"), MessageDeduplicationId: &text,
+			})
 			must(t, err)
 			want = append(want, text)
 		}
@@ -84,9 +86,10 @@ func TestEncryptedTopicsSurviveABackup(t *testing.T) {
 	source.waitReady(t)
 	queue, topic := createQueue(t, source.client(), "jobs"), createTopic(t, source.topics("any"), "news")
 	subscription := subscribe(t, source.topics("any"), topic, "jobs", map[string]string{"FilterPolicy": `{"k":[{"exists":true}]}`})
-	input := &sns.PublishInput{TopicArn: topic, Message: &message, Subject: &subject, MessageAttributes: map[string]snstypes.MessageAttributeValue{
-		"k": {DataType: new("String"), StringValue: &value},
-	}}
+	input := &sns.PublishInput{TopicArn: topic, Message: &message, Subject: &subject,
+		MessageAttributes: map[string]snstypes.MessageAttributeValue{
+			"k": {DataType: new("String"), StringValue: &value},
+		}}
 	_, err := source.topics("any").Publish(t.Context(), input)
 	must(t, err)
 	if said, code := source.archiveCommand(t, "backup", file); code != exitOK {
@@ -123,7 +126,9 @@ func TestPoliciesGovernPublishingAndDelivery(t *testing.T) {
 	p, queue := startTeam(t)
 	admin := p.topics("admin")
 	topic, dead := createTopic(t, admin, "news"), createQueue(t, p.member("admin"), "dead")
-	subscribe(t, admin, topic, "q", map[string]string{"RawMessageDelivery": "true", "RedrivePolicy": `{"deadLetterTargetArn":"` + queueARN("dead") + `"}`})
+	subscribe(t, admin, topic, "q", map[string]string{
+		"RawMessageDelivery": "true", "RedrivePolicy": `{"deadLetterTargetArn":"` + queueARN("dead") + `"}`,
+	})
 	allowTopic := `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage",
 		"Condition":{"ArnEquals":{"aws:SourceArn":"` + *topic + `"}}}`
 	must(t, setPolicy(t, p.member("admin"), dead, allowTopic))
@@ -132,14 +137,16 @@ func TestPoliciesGovernPublishingAndDelivery(t *testing.T) {
 	wantRefused(t, err, "AuthorizationError")
 	_, err = p.topics("operator").ListTopics(t.Context(), nil)
 	wantRefused(t, err, "AuthorizationError")
-	_, err = admin.SetTopicAttributes(t.Context(), &sns.SetTopicAttributesInput{TopicArn: topic, AttributeName: new("Policy"), AttributeValue: new(
-		`{"Statement":{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::000000000000:user/operator"},"Action":"SNS:Publish"}}`)})
+	_, err = admin.SetTopicAttributes(t.Context(),
+		&sns.SetTopicAttributesInput{TopicArn: topic, AttributeName: new("Policy"), AttributeValue: new(
+			`{"Statement":{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::000000000000:user/operator"},"Action":"SNS:Publish"}}`)})
 	must(t, err)
 
 	publish(t, p.topics("operator"), topic, "refused")
 	must(t, setPolicy(t, p.member("admin"), queue, allowTopic))
 	publish(t, p.topics("operator"), topic, "allowed")
-	if got := bodies(receive(t, p.member("admin"), dead, 10)) + " " + bodies(receive(t, p.member("admin"), queue, 10)); got != "refused allowed" {
+	got := bodies(receive(t, p.member("admin"), dead, 10)) + " " + bodies(receive(t, p.member("admin"), queue, 10))
+	if got != "refused allowed" {
 		t.Errorf("the dead-letter queue and the queue got %q", got)
 	}
 }

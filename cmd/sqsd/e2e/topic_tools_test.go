@@ -78,7 +78,8 @@ func TestAccessTestExplainsATopicPolicy(t *testing.T) {
 		"Policy": `{"Statement":{"Sid":"all","Effect":"Allow","Principal":"*","Action":"sns:Publish"}}`,
 	}})
 	must(t, err)
-	wantParts(t, p.users(t, "access test --key operator --topic news --action PublishBatch"), "allowed:", "of the topic policy allows sns:Publish")
+	wantParts(t, p.users(t, "access test --key operator --topic news --action PublishBatch"), "allowed:",
+		"of the topic policy allows sns:Publish")
 	wantParts(t, p.users(t, "access test --key operator --action ListTopics"), "denied: no policy allows sns:ListTopics")
 }
 

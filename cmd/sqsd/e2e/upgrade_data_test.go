@@ -43,7 +43,8 @@ func takeOver(t *testing.T, e *fixture) {
 		_, err := c.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: new("jobs"), ReceiptHandle: e.flying[0].ReceiptHandle})
 		must(t, err)
 		changeVisibility(t, c, e.flying[1], 0)
-		if got := strings.Fields(bodies(receive(t, c, new("jobs"), 10))); !slices.Equal(slices.Sorted(slices.Values(got)), []string{"b", "c", "d"}) {
+		got := strings.Fields(bodies(receive(t, c, new("jobs"), 10)))
+		if !slices.Equal(slices.Sorted(slices.Values(got)), []string{"b", "c", "d"}) {
 			t.Errorf("received %q after a was deleted and b was made visible, want b, c and d", got)
 		}
 	})
@@ -161,7 +162,9 @@ func (e *fixture) makeQueues(t *testing.T, c *sqs.Client) {
 		"retried":     {"RedrivePolicy": `{"deadLetterTargetArn":"` + queueARN("parked") + `","maxReceiveCount":"1"}`},
 		"orders.fifo": {"FifoQueue": "true", "VisibilityTimeout": "3600"},
 	} {
-		_, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: map[string]string{"team": name[:1]}})
+		_, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{
+			QueueName: &name, Attributes: attributes, Tags: map[string]string{"team": name[:1]},
+		})
 		must(t, err)
 	}
 	send(t, c, new("jobs"), "dead")

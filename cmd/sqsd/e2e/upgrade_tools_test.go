@@ -42,7 +42,8 @@ func toolCommands(t *testing.T, r *release, name string) (all []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(r.source, "cmd", name, "main.go"))
 	must(t, err)
-	for _, m := range regexp.MustCompile(`(?m)^(?://\t|  )`+name+` ([a-z]*)[^A-Z]|^  ([a-z]+)  +[a-z]`).FindAllStringSubmatch(string(text), -1) {
+	command := regexp.MustCompile(`(?m)^(?://\t|  )` + name + ` ([a-z]*)[^A-Z]|^  ([a-z]+)  +[a-z]`)
+	for _, m := range command.FindAllStringSubmatch(string(text), -1) {
 		all = append(all, m[1]+m[2])
 	}
 	if len(all) < 2 {

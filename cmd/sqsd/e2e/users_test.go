@@ -45,7 +45,8 @@ func TestAKeysLastUseIsKnownWhicheverNodeWasCalled(t *testing.T) {
 	nodes[0].waitReady(t)
 	nodes[0].users(t, "user add shop")
 	nodes[0].users(t, "user policy shop admin")
-	used, wrong, unused := nodes[0].makeKey(t, "key create shop"), nodes[0].makeKey(t, "key create shop"), nodes[0].makeKey(t, "key create shop")
+	used, wrong, unused := nodes[0].makeKey(t, "key create shop"), nodes[0].makeKey(t, "key create shop"),
+		nodes[0].makeKey(t, "key create shop")
 	_, err := nodes[2].by(used).ListQueues(t.Context(), &sqs.ListQueuesInput{})
 	must(t, err)
 	_, err = nodes[2].as(wrong.AccessKeyId, used.SecretAccessKey, "").ListQueues(t.Context(), &sqs.ListQueuesInput{})
@@ -190,7 +191,8 @@ func TestUsersOfAFileAndThoseOfAllNodesAreThereTogether(t *testing.T) {
 		_, err := c.PurgeQueue(t.Context(), &sqs.PurgeQueueInput{QueueUrl: queue})
 		wantRefused(t, err, "AccessDenied")
 	}
-	must(t, setPolicy(t, p.member("admin"), queue, `{"Effect":"Deny","Principal":{"AWS":"arn:aws:iam::000000000000:user/shop"},"Action":"sqs:SendMessage"}`))
+	must(t, setPolicy(t, p.member("admin"), queue,
+		`{"Effect":"Deny","Principal":{"AWS":"arn:aws:iam::000000000000:user/shop"},"Action":"sqs:SendMessage"}`))
 	_, err := p.by(k).SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: queue, MessageBody: new("a")})
 	wantRefused(t, err, "AccessDenied")
 	wantCounters(t, p.member("admin"), queue, 2, 0)
@@ -201,7 +203,8 @@ func TestAServerThatNobodyCanCallSaysHowToMakeTheFirstKey(t *testing.T) {
 	p.waitReady(t)
 	g := p.guest(t)
 	g.sees("login", nil, http.StatusOK, "sqsd key create root")
-	said := regexp.MustCompile(`(?m)^  sqsd (user add .+)\n  sqsd (user policy .+)\n  sqsd (key create .+)$`).FindStringSubmatch(p.stdout.String())
+	said := regexp.MustCompile(`(?m)^  sqsd (user add .+)\n  sqsd (user policy .+)\n  sqsd (key create .+)$`).
+		FindStringSubmatch(p.stdout.String())
 	if said == nil {
 		t.Fatalf("the server says only: %s", p.stdout)
 	}

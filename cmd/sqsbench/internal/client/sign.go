@@ -62,7 +62,8 @@ func (s *Signer) appendHeaders(b []byte, host string, p protocol, payload []byte
 	}
 	var room [512]byte
 	const canonical = "POST\n/\n\ncontent-length:%d\ncontent-type:%s\nhost:%s\nx-amz-date:%s\n%s\n%s\n%x"
-	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, len(payload), p.contentType, host, now.date, more, names, sha256.Sum256(payload)))
+	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, len(payload), p.contentType, host, now.date, more, names,
+		sha256.Sum256(payload)))
 	signature := mac(now.key, fmt.Appendf(room[:0], "AWS4-HMAC-SHA256\n%s\n%s\n%x", now.date, now.scope, request))
 	return fmt.Appendf(b, "\r\nX-Amz-Date: %s\r\nAuthorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",
 		now.date, s.credentials.AccessKeyID, now.scope, names, signature)

@@ -72,9 +72,10 @@ func allRows(base load.Config, smaller int) []row {
 
 // isSelfBaseline reports whether the named baseline is sqsd under a plainer workload, whose own figures the table omits.
 func isSelfBaseline(name string) bool {
-	return !slices.Contains([]string{nullServer, natsServer, oneClient}, name) && slices.ContainsFunc(allRows(load.Default(), 1), func(r row) bool {
-		return r.baselines[0].name == name
-	})
+	return !slices.Contains([]string{nullServer, natsServer, oneClient}, name) &&
+		slices.ContainsFunc(allRows(load.Default(), 1), func(r row) bool {
+			return r.baselines[0].name == name
+		})
 }
 
 // loopbackRows are the basic workloads without a delay between the nodes. natsload has no cycle mode.
