@@ -87,7 +87,7 @@ func AddStatement(policyText, queueARN string, grant *AddPermissionRequest, inFo
 		return "", Errorf(OverLimit, "A policy can have at most %d bytes, %d statements and %d principals.",
 			MaxPolicyBytes, MaxPolicyStatements, MaxPolicyPrincipals)
 	case len(text) > MaxPolicyBytes:
-		return "", tooMany("the policy", len(text), MaxPolicyBytes, "bytes")
+		return "", policyTooLarge(len(text))
 	case len(p.statements) > MaxPolicyStatements:
 		return "", tooMany("the policy", len(p.statements), MaxPolicyStatements, "statements")
 	}

@@ -123,7 +123,7 @@ func policy(name, value string) (string, *Error) {
 		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: "+format+".", append([]any{name}, args...)...)
 	}
 	if len(value) > MaxPolicyBytes {
-		return "", tooMany("the policy", len(value), MaxPolicyBytes, "bytes")
+		return "", policyTooLarge(len(value))
 	}
 	p, err := ReadPolicy(value)
 	switch n := len(p.Statement); {
@@ -166,6 +166,11 @@ func policy(name, value string) (string, *Error) {
 func tooMany(what string, n, limit int, things string) *Error {
 	return Errorf(OverLimit, "Invalid value for the parameter %s. Reason: %s has %d %s, and can have at most %d.",
 		AttrPolicy, what, n, things, limit)
+}
+
+func policyTooLarge(size int) *Error {
+	return Errorf(OverLimit, "Invalid value for the parameter %s. Reason: the policy exceeds the size limit: it has %d bytes, "+
+		"and can have at most %d.", AttrPolicy, size, MaxPolicyBytes)
 }
 
 // principals returns the statement's Principal and NotPrincipal entries, normalized, sorted and deduplicated.

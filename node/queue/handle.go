@@ -90,7 +90,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 		if m.format >= codec.FormatNamedHandles && isNonceOf(h.nonce, q.name) { // the issuing queue was deleted
 			return nil, foreign, wire.NoSuchQueue()
 		}
-		return nil, foreign, wire.Errorf(wire.ReceiptHandleIsInvalid, "The receipt handle belongs to a different queue.")
+		return nil, foreign, wire.Errorf(wire.ReceiptHandleIsInvalid, "The receipt handle is not valid for this queue.")
 	}
 	s := m.receivedState(q, h.ordinal)
 	switch {
