@@ -11,18 +11,23 @@ import (
 // testShard is a machine in format 4. The queue "elsewhere" belongs to shard 1, and a split moves all others there.
 type testShard struct {
 	*Machine
-	t *testing.T
+	t    *testing.T
+	disk Store
 }
 
 func newTestShard(t *testing.T, shard uint32, commands ...wire.Request) testShard {
 	next := func(_ string, from uint32) uint32 { return from + 1 }
-	m, err := Open(newMemoryStore(), Config{Shard: shard, ShardOf: elsewhere, NextShard: next})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := testShard{m, t}
+	s := testShard{&Machine{config: Config{Shard: shard, ShardOf: elsewhere, NextShard: next}}, t, newMemoryStore()}
+	s.reopen()
 	s.do(commands...)
 	return s
+}
+
+func (s *testShard) reopen() {
+	var err error
+	if s.Machine, err = Open(s.disk, s.config); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 func (s testShard) do(commands ...wire.Request) (last Result) {
@@ -77,6 +82,38 @@ func TestRecoveryAcceptsTransferGap(t *testing.T) {
 	survivor := newTestShard(t, 1, createTarget, &RecoverCommand{Epoch: 2})
 	deadLetter(source, survivor)
 	survivor.wantMessages("elsewhere", 1)
+}
+
+// A recovered shard is repaired while a dead letter has arrived, but is not settled yet.
+func TestRepairAfterRecovery(t *testing.T) {
+	for _, c := range []struct{ losesEpoch, replaysSettle bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
+		source, target := newTestShard(t, 0, createSource, &RecoverCommand{Epoch: 2}), newTestShard(t, 1, createTarget)
+		transfer := func() *SettleCommand {
+			got := target.do(source.NextTransfers(1, 1<<20)).Response.(*AcceptResponse)
+			return &SettleCommand{To: 1, First: got.First, Outcomes: got.Outcomes}
+		}
+		receive := &wire.ReceiveMessageRequest{QueueRef: testRef, VisibilityTimeout: wire.Int(0)}
+		source.do(sendOne, receive, receive)
+		settle := transfer()
+		if c.losesEpoch {
+			source.disk.Delete(classKey(nil, shardKeyspace, classRecovery))
+			source.reopen()
+		}
+		if c.replaysSettle {
+			source.AlignTransfers(settle)
+			source.do(settle)
+		}
+		if err := ReconcileTransfers([]Store{source.disk, target.disk}); err != nil {
+			t.Fatal(err)
+		}
+		if source.reopen(); source.Transfers() > 0 {
+			source.do(transfer())
+		}
+		deadLetter(source, target)
+		if target.wantMessages("elsewhere", 2); source.Transfers() != 0 {
+			t.Errorf("%+v: %d transfers are unsettled", c, source.Transfers())
+		}
+	}
 }
 
 func TestBackupAfterRecovery(t *testing.T) {

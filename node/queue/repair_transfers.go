@@ -11,14 +11,28 @@ func (m *Machine) AlignTransfers(cmd wire.Request) {
 			in.first, in.outcomes = cmd.First, nil
 		}
 	case *SettleCommand:
-		out := m.outbox(cmd.To)
-		if cmd.First > out.first {
-			m.renumber(out, cmd.First)
+		first, current := m.outboxNumber(cmd.First)
+		if !current {
+			return
 		}
-		if end := cmd.First + uint64(len(cmd.Outcomes)); end > out.next {
+		out := m.outbox(cmd.To)
+		if first > out.first {
+			m.renumber(out, first)
+		}
+		if end := first + uint64(len(cmd.Outcomes)); end > out.next {
 			m.skipTo(out, end)
 		}
 	}
+}
+
+// outboxNumber converts a transfer number that a target has seen to the outbox's numbering. current is false for a number from before
+// the latest recovery. A number from a later epoch shows that the machine has lost its recovery record, and restores the epoch.
+func (m *Machine) outboxNumber(seen uint64) (number uint64, current bool) {
+	if epochOf(seen) > m.recovery.epoch {
+		m.recovery.epoch = epochOf(seen)
+		m.saveRecovery()
+	}
+	return seen - m.recovery.base(), epochOf(seen) == m.recovery.epoch
 }
 
 // renumber shifts the entries of an outbox to higher numbers, starting at first.
@@ -49,18 +63,23 @@ func ReconcileTransfers(shards []Store) error {
 	for from, store := range shards {
 		sender := newMachine(store, Config{})
 		sender.get(classKey(nil, shardKeyspace, classOutboxes), &sender.outboxes)
+		sender.get(classKey(nil, shardKeyspace, classRecovery), &sender.recovery)
 		for to, store := range shards {
 			receiver := newMachine(store, Config{})
 			for _, lane := range lanes {
 				in := &inbox{from: uint32(from) | lane}
 				receiver.get(shardKey(nil, classInbox, in.from), in)
+				next, current := sender.outboxNumber(in.next())
+				if !current { // the receiver accepts any gap to a later epoch
+					continue
+				}
 				out := sender.outboxTo(uint32(to) | lane)
-				if in.next() < out.first {
-					in.first, in.outcomes = out.first, nil
+				if next < out.first {
+					in.first, in.outcomes = sender.recovery.base()+out.first, nil
 					receiver.put(shardKey(nil, classInbox, in.from), in)
 				}
-				if in.next() > out.next {
-					sender.skipTo(sender.outbox(out.to), in.next())
+				if next > out.next {
+					sender.skipTo(sender.outbox(out.to), next)
 				}
 			}
 			if receiver.err != nil {
