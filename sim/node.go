@@ -25,15 +25,16 @@ import (
 type process struct {
 	world *World
 	// id numbers the machine in plans and traces. It is also the ID of a bootstrap member; any other node's ID is in its marker.
-	id       node.NodeID
-	hardware hardwareClock
-	settings nodeSettings
-	disk     *simdisk.Disk
-	marker   daemon.Marker  // of its data directory; zero if that is empty
-	staged   *daemon.Marker // takes effect at the next start
-	ids      []node.NodeID  // all that it has had
-	tasks    taskRuntime
-	control  controlFaults
+	id          node.NodeID
+	hardware    hardwareClock
+	settings    nodeSettings
+	disk        *simdisk.Disk
+	marker      daemon.Marker  // of its data directory; zero if that is empty
+	staged      *daemon.Marker // takes effect at the next start
+	quarantined bool           // the data directory has the data from before a rejoin
+	ids         []node.NodeID  // all that it has had
+	tasks       taskRuntime
+	control     controlFaults
 
 	moves         int      // to another address
 	toldAddresses []string // by machine: its address when this node was new; empty if unknown

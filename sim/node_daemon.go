@@ -170,14 +170,27 @@ func (d directory) CommitMarker() error {
 	if d.marker.Node != 0 {
 		d.world.probe(probeRejoined)
 		d.restore(emptyDisk())
-		d.disk.LowUntil = 0
+		d.quarantined, d.disk.LowUntil = true, 0
+		d.world.on.Quarantined.Publish(d.id)
 		d.wiped()
 	}
 	d.marker, d.staged = *staged, nil
 	return nil
 }
 
-func (directory) DropQuarantine() error { return nil }
+// Quarantines implements daemon.QuarantineLister.
+func (d directory) Quarantines() (latest string, all []string) {
+	if !d.quarantined {
+		return "", nil
+	}
+	return "set-aside", []string{"set-aside"}
+}
+
+func (d directory) DropQuarantine() error {
+	d.quarantined = false
+	d.world.on.QuarantineDeleted.Publish(d.id)
+	return nil
+}
 
 // logHandler writes a node's log to the trace.
 type logHandler struct{ *process }

@@ -22,6 +22,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	node.ProbePeerRolledBack:             {Default: 2000, Moves: 2000, Corruption: 60},
 	probeRollbackEarlier:                 {Default: 300, Moves: 300, Corruption: 12},
 	probeRollbackWithin:                  {Default: 2000, Moves: 2000, Corruption: 60},
+	check.ProbeQuarantineDeleted:         {Default: 200, Moves: 200, Corruption: 20},
 	probeMajorityLost:                    {Corruption: 5},
 	lossProbes[identity.ErrDataLost]:     {Default: 200, Moves: 200, Corruption: 6},
 	lossProbes[identity.ErrRolledBack]:   {Default: 400, Moves: 400, Corruption: 15},

@@ -23,6 +23,7 @@ const Groups = int(node.ControlShard) + 1
 // Probes lists the coverage probes of this package.
 var Probes = []node.Probe{
 	ProbeRefusedCopy, ProbeLostWrites, ProbeLostArrival, ProbeLostMigration, ProbeRecoveredEmpty, ProbeRecoveredParent, ProbeRecoveredGroup,
+	ProbeQuarantineDeleted,
 }
 
 // Config has the settings of a run that the checks depend on.
@@ -90,6 +91,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	checkHardState(env)
 	checkEntryWork(env, r.Log)
 	checkLedger(env, r.Log, r.FanOut)
+	checkQuarantine(env)
 	return r
 }
 

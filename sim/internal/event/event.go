@@ -55,6 +55,8 @@ type Bus struct {
 	Recovering        Feed[Replica] // the replica is about to make its log that of the shard
 	RolledBack        Feed[Rollback]
 	ShardsImported    Feed[Import]
+	Quarantined       Feed[node.NodeID] // a machine sets its data aside to rejoin; Wiped follows
+	QuarantineDeleted Feed[node.NodeID]
 
 	// Clients.
 	Sent      Feed[*model.Operation]
