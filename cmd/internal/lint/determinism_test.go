@@ -144,7 +144,8 @@ func (s *source) packageOf(selector *ast.SelectorExpr) string {
 func (s *source) forbiddenUse(selector *ast.SelectorExpr) string {
 	name := selector.Sel.Name
 	pkg := s.packageOf(selector)
-	if allowed, is := restricted[pkg]; is && !slices.Contains(allowed, name) && !strings.HasSuffix(filepath.ToSlash(s.fset.Position(selector.Pos()).Filename), simulatedRuntime) {
+	if allowed, is := restricted[pkg]; is && !slices.Contains(allowed, name) &&
+		!strings.HasSuffix(filepath.ToSlash(s.fset.Position(selector.Pos()).Filename), simulatedRuntime) {
 		return pkg + "." + name
 	}
 	switch pkg {

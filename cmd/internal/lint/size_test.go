@@ -6,12 +6,14 @@ import (
 	"go/token"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 // The limits of style: what is longer hides more than one subject.
 const (
 	maxFileLines     = 500
 	maxFunctionLines = 70
+	maxColumns       = 140 // a tab counts as one
 )
 
 func TestFilesAndFunctionsAreShort(t *testing.T) {
@@ -24,6 +26,16 @@ func TestFilesAndFunctionsAreShort(t *testing.T) {
 	}
 	if checked < 20 {
 		t.Errorf("only %d files were found to check", checked)
+	}
+}
+
+func TestLineLength(t *testing.T) {
+	for _, path := range files(t, ".go") {
+		for i, line := range strings.Split(read(t, path), "\n") {
+			if columns := utf8.RuneCountInString(line); columns > maxColumns {
+				t.Errorf("%s:%d has %d columns, at most %d are allowed", path, i+1, columns, maxColumns)
+			}
+		}
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 
 // Nodes of different versions tell each other these reports: see Report.
 func TestReportsStayReadable(t *testing.T) {
-	const text = `{"diskShort":true,"version":"v1.2.3","format":1,"started":"2026-03-01T09:14:07Z","drained":true,"clockAheadSeconds":-0.002,"diskFreeBytes":3,` +
+	const text = `{"diskShort":true,"version":"v1.2.3","format":1,"started":"2026-03-01T09:14:07Z","drained":true,` +
+		`"clockAheadSeconds":-0.002,"diskFreeBytes":3,` +
 		`"diskReserveBytes":2,"messagesSetAside":4,"slowSyncSeconds":0.1,"maxConnections":10000,"maxFiles":65536,"sealKeys":"k1 of [k1 k2]",` +
 		`"access":"enforce","signed":true,` +
 		`"certificateExpires":"2026-04-01T00:00:00Z"`

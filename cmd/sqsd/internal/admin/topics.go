@@ -61,8 +61,8 @@ func (n *Node) listTopics(r *http.Request) ([]Topic, error) {
 	return n.DescribeTopics(all, queues, err == nil), nil
 }
 
-// DescribeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing only
-// if that list is complete.
+// DescribeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing
+// only if that list is complete.
 func (n *Node) DescribeTopics(topics []queue.TopicStatus, queues []node.QueueStatus, isComplete bool) []Topic {
 	fault := func(topic, name string) string {
 		i, exists := FindQueue(queues, name)

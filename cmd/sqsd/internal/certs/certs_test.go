@@ -125,7 +125,8 @@ func TestAllCertificatesOfAFileAreReadHoweverTheyWereSaved(t *testing.T) {
 		}
 	}
 	damaged := ours + strings.Replace(theirs, "-----END", "-----KEIN", 1)
-	if err := p.use([]string{read(dir, certificateFile), read(dir, keyFile), damaged}); err == nil || !strings.Contains(err.Error(), "ca.crt: the PEM block that begins on line 12") {
+	if err := p.use([]string{read(dir, certificateFile), read(dir, keyFile), damaged}); err == nil ||
+		!strings.Contains(err.Error(), "ca.crt: the PEM block that begins on line 12") {
 		t.Errorf("one of two is damaged: %v", err)
 	}
 	err := p.use([]string{ours + read(dir, certificateFile), read(dir, keyFile), ours})

@@ -19,7 +19,8 @@ func (e *ExpiredError) At() time.Time { return e.Cert.NotAfter }
 
 // Error names the certificate, and says what to do.
 func (e *ExpiredError) Error() string {
-	return fmt.Sprintf("certificate has expired: %q was valid until %s: %s", e.Cert.Subject.CommonName, e.At().Format(time.RFC3339), RenewalAdvice)
+	return fmt.Sprintf("certificate has expired: %q was valid until %s: %s",
+		e.Cert.Subject.CommonName, e.At().Format(time.RFC3339), RenewalAdvice)
 }
 
 // Unwrap returns the error from package x509.

@@ -147,7 +147,8 @@ func (s *Settings) addMonitoringSettings() {
 			", or the next free port up to 9323)")
 	s.add("console", s.setConsole, "on", "`mode` of the web console on --admin-listen: on, read-only or off")
 	// Each queue has more than a dozen time series.
-	s.add("metrics-queues", count(&s.MetricsQueues, maxMetricsQueues), "1000", "maximum `number` of queues, and of topics, with their own metrics")
+	s.add("metrics-queues", count(&s.MetricsQueues, maxMetricsQueues), "1000",
+		"maximum `number` of queues, and of topics, with their own metrics")
 	s.add("log-level", oneOf(&s.logLevel, "debug", "info", "warn", "error"), "info", "minimum `level` to log: debug, info, warn or error")
 	s.add("log-format", oneOf(&s.logFormat, "text", "json"), "text", "`format` of the log on standard error: text or json")
 }

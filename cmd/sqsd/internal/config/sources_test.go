@@ -94,7 +94,8 @@ func TestASettingIsTheSameHoweverItWasSaved(t *testing.T) {
 	}
 	for _, content := range []string{
 		"data-dir /my data\nregion eu-west-1", "\ufeffdata-dir /my data\r\nregion eu-west-1\r\n", "data-dir\t'/my data'\n\tregion  \"eu-west-1\"",
-		"# gr\xfcn\ndata-dir \"/my data\" # the \"old\" one\nregion eu-west-1\t# x\n", "\xff\xfe" + strings.Join(strings.Split("data-dir /my data\nregion eu-west-1\n", ""), "\x00") + "\x00",
+		"# gr\xfcn\ndata-dir \"/my data\" # the \"old\" one\nregion eu-west-1\t# x\n",
+		"\xff\xfe" + strings.Join(strings.Split("data-dir /my data\nregion eu-west-1\n", ""), "\x00") + "\x00",
 	} {
 		must(t, os.WriteFile("sqsd.conf", []byte(content), 0o600))
 		wantDir(fmt.Sprintf("%q", content), "--config", "sqsd.conf")
@@ -108,13 +109,15 @@ func TestASettingIsTheSameHoweverItWasSaved(t *testing.T) {
 func TestAnOddDataDirectoryThatIsThereStaysInUse(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile("sqsd.conf", []byte("data-dir = x\n"), 0o600))
-	if _, err := parseSettings([]string{"--config", "sqsd.conf"}); err == nil || !strings.Contains(err.Error(), `sqsd.conf:1: invalid argument "= x"`) {
+	if _, err := parseSettings([]string{"--config", "sqsd.conf"}); err == nil ||
+		!strings.Contains(err.Error(), `sqsd.conf:1: invalid argument "= x"`) {
 		t.Errorf("a new one: %v", err)
 	}
 	must(t, os.Mkdir("= x", 0o700))
 	s, err := parseSettings([]string{"--config", "sqsd.conf"})
 	log := &strings.Builder{}
-	if s.WarnSuspiciousDataDir(slog.New(slog.NewTextHandler(log, nil))); err != nil || s.DataDir != "= x" || !strings.Contains(log.String(), "quoting mistake") {
+	if s.WarnSuspiciousDataDir(slog.New(slog.NewTextHandler(log, nil))); err != nil || s.DataDir != "= x" ||
+		!strings.Contains(log.String(), "quoting mistake") {
 		t.Errorf("the data is in %q: %v; the log says %s", s.DataDir, err, log)
 	}
 }

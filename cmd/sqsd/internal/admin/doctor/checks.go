@@ -105,9 +105,11 @@ var checks = []check{
 	}},
 	{"a node cannot lead shards because of clock skew", "synchronize its clock with NTP", true,
 		nodes(func(r *admin.Report) string { return when(skew(r) > maxSkew, "%+.3f s", r.ClockAhead) })},
-	{"shards are under-replicated", "start or replace the nodes that are down, and stop no other node until sqsd shards --list shows them healthy",
+	{"shards are under-replicated",
+		"start or replace the nodes that are down, and stop no other node until sqsd shards --list shows them healthy",
 		false, underReplicated},
-	{"the control group is under-replicated", "start, replace or remove the nodes that are down", false, controlGroupIn(admin.UnderReplicated)},
+	{"the control group is under-replicated",
+		"start, replace or remove the nodes that are down", false, controlGroupIn(admin.UnderReplicated)},
 	{"a shard split is waiting for nodes", "start them, or remove them with sqsd members remove", false, func(f *Facts) []string {
 		if down := f.SplitWaitsFor(); len(down) > 0 {
 			return []string{fmt.Sprintf("%d of %d shards exist, %s", f.Shards, f.TargetShards, AreDown(down))}
@@ -187,7 +189,8 @@ var checks = []check{
 	{"a queue refuses every message of a topic", "create the queue, allow the topic in its policy, or unsubscribe it", false, refusingQueues},
 	{"a queue's size limit is invalid, and therefore ignored", "correct the queue's tag " + wire.SizeLimitTag, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.LimitFault })},
-	{"a dead-letter queue does not exist", "create it, or change the redrive policy: until then, messages are redelivered without limit", false,
+	{"a dead-letter queue does not exist",
+		"create it, or change the redrive policy: until then, messages are redelivered without limit", false,
 		queues(func(f *Facts, q *admin.Queue) string {
 			missing := q.DeadLetterQueue != "" && !f.exists[q.DeadLetterQueue] && f.complete
 			return when(missing, "its redrive policy targets %s", q.DeadLetterQueue)

@@ -32,7 +32,8 @@ func well() *Facts {
 	f.Backlogs = []admin.Backlog{{Shard: 1, Copies: 10, Stalled: 2}}
 	for id := range node.NodeID(3) {
 		f.Nodes = append(f.Nodes, admin.NodeStatus{ID: id + 1, Zone: fmt.Sprint("z", id), Votes: 8, Report: &admin.Report{
-			Version: "v1", Format: 1, EncryptionKeys: "k1 of [k1 k2]", Access: auth.Enforce, Signed: true, DiskFree: 100 << 30, DiskReserve: 2 << 30, SyncP99: 0.002, Connections: 10_000, Files: 1 << 20,
+			Version: "v1", Format: 1, EncryptionKeys: "k1 of [k1 k2]", Access: auth.Enforce, Signed: true,
+			DiskFree: 100 << 30, DiskReserve: 2 << 30, SyncP99: 0.002, Connections: 10_000, Files: 1 << 20,
 		}})
 	}
 	for id := range node.ShardID(8) {
@@ -71,7 +72,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"the control group is under-replicated": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.ControlGroup.State = admin.UnderReplicated
 		},
-		"the control group has no leader, so shards are not repaired and nodes cannot join or leave": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+		"the control group has no leader, so shards are not repaired and nodes cannot join or leave": func(
+			f *Facts, _ *admin.Report, _ *admin.Queue,
+		) {
 			f.ControlGroup.State = admin.Unavailable
 		},
 		"losing one zone would stop shards": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[1].Zone = f.Nodes[0].Zone },
@@ -116,12 +119,18 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a user policy does not work as written": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.PolicyFaults = "shop: policy x"
 		},
-		"a queue's access policy does not work as written":            func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.PolicyFault = "x" },
-		"a queue rejects sends because it has reached its size limit": func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.Bytes, q.MaxBytes = 2, 2 },
-		"a queue's size limit is invalid, and therefore ignored":      func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.LimitFault = "x" },
-		"a dead-letter queue does not exist":                          func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.DeadLetterQueue = "none" },
-		"a dead-letter queue has messages":                            func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.QueueList[1].Visible = 1 },
-		"a queue has a backlog and no active consumers":               func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Idle["jobs"] = true },
+		"a queue's access policy does not work as written": func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.PolicyFault = "x" },
+		"a queue rejects sends because it has reached its size limit": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
+			q.Bytes, q.MaxBytes = 2, 2
+		},
+		"a queue's size limit is invalid, and therefore ignored": func(_ *Facts, _ *admin.Report, q *admin.Queue) { q.LimitFault = "x" },
+		"a dead-letter queue does not exist": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
+			q.DeadLetterQueue = "none"
+		},
+		"a dead-letter queue has messages": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.QueueList[1].Visible = 1
+		},
+		"a queue has a backlog and no active consumers": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Idle["jobs"] = true },
 		"messages are past half their retention period and may expire": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
 			q.Age = 1801
 		},

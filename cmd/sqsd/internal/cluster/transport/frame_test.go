@@ -22,7 +22,8 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 func TestWireFormatIsFixed(t *testing.T) {
 	for name, got := range map[string][]byte{
 		"hello.hex": encodeHello(peers.Hello{Cluster: cluster.ID{1, 2, 3}, From: 1, To: 2, Hello: identity.Hello{
-			Self: identity.Incarnation{Data: identity.DataID{4, 5}, Number: 7, Boot: 8}, New: true, Peer: identity.Incarnation{Data: identity.DataID{6}, Number: 9, Boot: 10},
+			Self: identity.Incarnation{Data: identity.DataID{4, 5}, Number: 7, Boot: 8}, New: true,
+			Peer:      identity.Incarnation{Data: identity.DataID{6}, Number: 9, Boot: 10},
 			Addresses: identity.AddressBook{{Node: 1, Address: "a.example.org:9325", Incarnation: 7}, {Node: 300, Address: "b:1", Incarnation: 9}},
 		}}),
 		"ask.hex":   askOpening.encode(),

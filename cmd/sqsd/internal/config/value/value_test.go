@@ -9,7 +9,8 @@ import (
 
 func TestWhatSurroundsAValueIsNoPartOfIt(t *testing.T) {
 	for text, want := range map[string]string{
-		"/data": "/data", " /data\r": "/data", `"/data"`: "/data", `'"/my data" '`: "/my data", "“/data”": "/data", "": "", `""`: "", "a=b#c": "a=b#c",
+		"/data": "/data", " /data\r": "/data", `"/data"`: "/data",
+		`'"/my data" '`: "/my data", "“/data”": "/data", "": "", `""`: "", "a=b#c": "a=b#c",
 		"/می\u200cخواهم": "/می\u200cخواهم", "/joe's": "/joe's", `C:\data\`: `C:\data\`, "/a$b": "/a$b",
 		"/共有\u3000データ": "/共有\u3000データ",
 	} {
@@ -21,11 +22,14 @@ func TestWhatSurroundsAValueIsNoPartOfIt(t *testing.T) {
 
 func TestWhatAShellOrNobodyUnderstandsIsRefused(t *testing.T) {
 	for text, says := range map[string]string{
-		"= /data": "begins with a stray '='", "=/data": "begins with a stray '='", ": /data": "begins with a stray ':'", "~/data": "only a shell expands",
+		"= /data": "begins with a stray '='", "=/data": "begins with a stray '='",
+		": /data": "begins with a stray ':'", "~/data": "only a shell expands",
 		"~":           "only a shell expands",
 		"/data ; old": "semicolon", "/data # old": "comment", "/data,": "a comma", "/data \\": "backslash",
-		"$HOME/x": "unexpanded variable", `%TEMP%\x`: "unexpanded variable", "/data/${NODE}": "unexpanded variable", "$(POD_NAME).sqsd": "unexpanded variable",
-		`"/data`: "stray quote", `/data"`: "stray quote", `"a" "b"`: "stray quote", "/da\u200bta": "invisible character U+200B", "/da\x00ta": "invisible character U+0000",
+		"$HOME/x": "unexpanded variable", `%TEMP%\x`: "unexpanded variable",
+		"/data/${NODE}": "unexpanded variable", "$(POD_NAME).sqsd": "unexpanded variable",
+		`"/data`: "stray quote", `/data"`: "stray quote", `"a" "b"`: "stray quote",
+		"/da\u200bta": "invisible character U+200B", "/da\x00ta": "invisible character U+0000",
 		"a\u00a0b": "invisible character U+00A0", "gr\xfcn": "not UTF-8",
 	} {
 		if got, err := Clean(text); err == nil || !strings.Contains(err.Error(), says) {
@@ -48,7 +52,8 @@ func TestAPathThatIsThereIsTakenAsItStands(t *testing.T) {
 
 func TestDurationsHaveUnits(t *testing.T) {
 	for text, want := range map[string]time.Duration{
-		"90s": 90 * time.Second, "1h30m": 90 * time.Minute, " 10 s ": 10 * time.Second, "1h 30m": 90 * time.Minute, "0": 0, "250ms": 250 * time.Millisecond,
+		"90s": 90 * time.Second, "1h30m": 90 * time.Minute, " 10 s ": 10 * time.Second,
+		"1h 30m": 90 * time.Minute, "0": 0, "250ms": 250 * time.Millisecond,
 		"7d": 168 * time.Hour, "1.5 d": 36 * time.Hour, "1 day": 24 * time.Hour, "1d12h": 36 * time.Hour, `"60s"`: time.Minute,
 	} {
 		if got, err := Duration(text); err != nil || got != want {
@@ -81,14 +86,16 @@ func TestSizesThatMayMeanTwoThingsAreRefused(t *testing.T) {
 func TestSitesAreNamedAsBrowsersDo(t *testing.T) {
 	for text, want := range map[string]string{
 		"http://localhost:3000": "http://localhost:3000", "HTTPS://App.Example.org:443/": "https://app.example.org", "http://a:80": "http://a",
-		"http://a:443": "http://a:443", "http://localhost:03000": "http://localhost:3000", "https://a:0443": "https://a", "capacitor://localhost": "capacitor://localhost", "http://[::1]:80": "http://[::1]",
+		"http://a:443": "http://a:443", "http://localhost:03000": "http://localhost:3000",
+		"https://a:0443": "https://a", "capacitor://localhost": "capacitor://localhost", "http://[::1]:80": "http://[::1]",
 	} {
 		if got, err := Origin(text); err != nil || got != want {
 			t.Errorf("%q is read as %q, %v; want %q", text, got, err, want)
 		}
 	}
 	for _, text := range []string{
-		"localhost:3000", "http://", "http://a/app", "http://a?b", "http://u@a", "http://bücher.example", "http://*.example", "http://a,http://b", "http://a http://b", "a", "http://a:70000",
+		"localhost:3000", "http://", "http://a/app", "http://a?b", "http://u@a", "http://bücher.example",
+		"http://*.example", "http://a,http://b", "http://a http://b", "a", "http://a:70000",
 	} {
 		if got, err := Origin(text); err == nil {
 			t.Errorf("%q is read as %q", text, got)
