@@ -61,7 +61,11 @@ func find(dir string) (packages, tests []string, err error) {
 		if p.DepOnly {
 			continue
 		}
-		names, err := dependents(p.Dir, slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles), libraries)
+		files := slices.Concat(p.TestGoFiles, p.XTestGoFiles)
+		if libraries[p.ImportPath] != "" { // otherwise its own code could only add false matches
+			files = append(files, p.GoFiles...)
+		}
+		names, err := dependents(p.Dir, files, libraries)
 		if err != nil {
 			return nil, nil, err
 		}
