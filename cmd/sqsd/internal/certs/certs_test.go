@@ -173,15 +173,11 @@ func TestALogWarnsWhenTheCertificateOfItsNodeExpires(t *testing.T) {
 		var log strings.Builder
 		_, err = OpenNode(ctx, dir, slog.New(slog.NewTextHandler(&log, nil)))
 		must(t, err)
-		time.Sleep(9 * time.Second)
+		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if strings.Contains(log.String(), "WARN") {
-			t.Errorf("too early:\n%s", &log)
-		}
-		time.Sleep(time.Second)
-		synctest.Wait()
-		if !strings.Contains(log.String(), `level=WARN msg="this node's certificate has expired`) {
-			t.Errorf("the log does not say it:\n%s", &log)
+		want := time.Now().Format("15:04:05.000Z07:00") + ` level=WARN msg="this node's certificate has expired`
+		if !strings.Contains(log.String(), want) || strings.Count(log.String(), "WARN") != 1 {
+			t.Errorf("want one warning, at the time of expiry:\n%s", &log)
 		}
 		end()
 	})
