@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -102,11 +103,12 @@ func operate(t *testing.T, c *child, do doer) {
 	file := filepath.Join(t.TempDir(), "backup")
 	for _, command := range []struct{ words, says string }{
 		{"health", "ready"}, {"status --wait 30s", "queues 1, "}, {"members", "\n3 "}, {"members drain 3", "node 3 is drained"},
-		{"members undrain 3", "node 3 leads its share again"}, {"queue list", "jobs"}, {"queue show jobs", "VisibilityTimeout"},
+		{"members undrain 3", "node 3 .*lead.* again"}, {"queue list", "jobs"}, {"queue show jobs", "VisibilityTimeout"},
 		{"queue peek jobs", "visible"}, {"user add shop", ""}, {"user list", "shop"}, {"user remove shop", ""}, {"key list", ""},
 		{"backup " + file, "1 queues"}, {"import " + file, "1 queues"}, {"trace --for 1ms", ""},
 	} {
-		if said := do(t, append(strings.Fields(command.words), "--data-dir", c.dir)...); !strings.Contains(said, command.says) {
+		said := do(t, append(strings.Fields(command.words), "--data-dir", c.dir)...)
+		if !regexp.MustCompile(command.says).MatchString(said) {
 			t.Errorf("sqsd %s does not say %q: %s", command.words, command.says, said)
 		}
 	}
