@@ -27,6 +27,8 @@ type Marker struct {
 	// QuarantineOf is the ID under which the node wrote its quarantined data. It is 0 if that is unknown: the old marker was corrupt, or a
 	// release up to 0.3.0 quarantined the data.
 	QuarantineOf node.NodeID `json:"setAsideOf,omitzero"`
+	// HandedOver means that the node had left all its shards before the quarantine, so that their other replicas had all of the data.
+	HandedOver bool `json:"handedOver,omitzero"`
 	// KeepQuarantine means that the quarantined data may hold messages that no other node has.
 	KeepQuarantine bool `json:"keepSetAside,omitzero"`
 	// Leaving means that the node has begun to leave the cluster in order to rejoin it with an empty directory.

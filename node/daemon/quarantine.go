@@ -16,7 +16,8 @@ import (
 // Quarantined data may be the last copy of a shard: a new node ID proves only that the registry's home has a quorum.
 //
 // Invariant: a node deletes its quarantined data only if every shard has had a quorum since the quarantine, and no recovery has bypassed
-// that data. Raft then guarantees that the shards have every committed entry in it. Lack of disk space is no exception.
+// that data. Raft then guarantees that the shards have every committed entry in it. Lack of disk space is no exception, but a node
+// that left its shards to free space has had that confirmation already, and does not wait for shards that it never held.
 //
 // A recovery that runs while the node is up marks the data as kept before it changes any shard. Any other recovery has declared the node
 // lost, under its old ID or its new one, unless the cluster had already removed it. Only an operator deletes kept data.
@@ -34,6 +35,7 @@ const (
 // quarantineFacts are the inputs of the decision about quarantined data.
 type quarantineFacts struct {
 	self, owner node.NodeID   // owner is Marker.QuarantineOf
+	handedOver  bool          // Marker.HandedOver
 	lost        []node.NodeID // the nodes that this node knows to be declared lost
 	registry    *controller.Registry
 	shards      []host.Total // of all shards in registry, or nil unless each has confirmed its quorum
@@ -47,8 +49,11 @@ func (f *quarantineFacts) isBypassed() bool {
 
 // isRedundant reports whether the cluster is known to have everything that the quarantined data holds.
 func (f *quarantineFacts) isRedundant() bool {
-	if len(f.shards) == 0 || f.isBypassed() {
+	if f.isBypassed() {
 		return false
+	}
+	if len(f.shards) == 0 {
+		return f.handedOver
 	}
 	if controller.HasRegistry(f.shards[0].Status) && f.registry.Node(f.self) == nil {
 		return false // a registry from before the rejoin may lack shards
@@ -62,8 +67,8 @@ func (f *quarantineFacts) isRedundant() bool {
 func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 	d.cfg.Logger.Info("the old data is quarantined in set-aside until every shard has a quorum without it")
 	for task.Pause(ctx, d.rt, quarantineInterval) {
-		f := quarantineFacts{self: d.Marker.Node, owner: d.Marker.QuarantineOf, registry: d.Members.Registry()}
-		if joined.Load() || d.disk.Usage().Space != node.SpaceOK {
+		f := quarantineFacts{self: d.Marker.Node, owner: d.Marker.QuarantineOf, handedOver: d.Marker.HandedOver, registry: d.Members.Registry()}
+		if !f.handedOver && (joined.Load() || d.disk.Usage().Space != node.SpaceOK) {
 			f.shards = d.confirmShards(ctx)
 		}
 		f.lost = d.Peers.Lost()
@@ -77,8 +82,8 @@ func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 			err = d.dir.DropQuarantine()
 		}
 		if err != nil {
-			d.cfg.Logger.Warn("cannot update the quarantined data; the next start retries", "reason", err)
-			return
+			d.cfg.Logger.Warn("cannot update the quarantined data; retrying in a minute", "reason", err)
+			task.Pause(ctx, d.rt, time.Minute)
 		}
 	}
 }

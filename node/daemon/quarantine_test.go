@@ -20,6 +20,8 @@ func TestQuarantineDecision(t *testing.T) {
 	}{
 		"healthy cluster":          {change: func(*facts) {}, drop: true},
 		"shard without a quorum":   {change: func(f *facts) { f.shards = nil }},
+		"handed over":              {change: func(f *facts) { f.shards, f.handedOver = nil, true }, drop: true},
+		"handed over, then lost":   {change: func(f *facts) { f.shards, f.handedOver, f.lost = nil, true, []node.NodeID{3} }, keep: true},
 		"stale registry":           {change: func(f *facts) { f.registry.Nodes = nil }},
 		"format without registry":  {change: func(f *facts) { f.registry.Nodes, f.shards[0].Format = nil, 1 }, drop: true},
 		"unfinished recovery":      {change: func(f *facts) { f.shards[1].Term = recoveredTerm }},

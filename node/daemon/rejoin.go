@@ -66,6 +66,7 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 	}
 	// The previous members at this address were this node.
 	m.QuarantineOf, m.FormerIDs, m.Predecessors = d.Marker.Node, append(m.FormerIDs, m.Predecessors...), nil
+	m.HandedOver = errors.Is(reason, ErrNoSpaceForSnapshot)
 	return d.dir.StageMarker(m)
 }
 
