@@ -57,22 +57,29 @@ type Message struct {
 	Notification *Notification // nil unless the message is an SNS envelope
 	Body         Body          // the decoded payload
 	Excerpt      Excerpt
+
+	// envelopes are Notification and those inside it: a consumer that republishes what it has received nests them.
+	envelopes []*Notification
 }
+
+// maxEnvelopes bounds the nesting, because each level is parsed separately.
+const maxEnvelopes = 8
 
 // Payload returns the text that the sender or publisher wrote.
 func (m *Message) Payload() string {
-	if m.Notification != nil {
-		return m.Notification.Message
+	if n := len(m.envelopes); n > 0 {
+		return m.envelopes[n-1].Message
 	}
 	return m.Message.Body
 }
 
 // PayloadAttributes returns the attributes that the sender or publisher set. An envelope that a client has resent can have both.
 func (m *Message) PayloadAttributes() wire.MessageAttributes {
-	if m.Notification != nil {
-		return slices.Concat(m.Notification.MessageAttributes, m.Message.MessageAttributes)
+	all := m.Message.MessageAttributes
+	for _, n := range m.envelopes {
+		all = slices.Concat(n.MessageAttributes, all)
 	}
-	return m.Message.MessageAttributes
+	return all
 }
 
 // Match applies the filter to a message.
@@ -81,6 +88,9 @@ func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
 		return m, false
 	}
 	m = Message{PeekedMessage: *peeked, Notification: ParseNotification(peeked.Message.Body)}
+	for n := m.Notification; n != nil && len(m.envelopes) < maxEnvelopes; n = ParseNotification(n.Message) {
+		m.envelopes = append(m.envelopes, n)
+	}
 	m.Body = Decode(m.Payload())
 	if f.text == "" {
 		m.Excerpt = Excerpt{Field: "body", After: oneLine(shorten(m.Body.Text, maxStart))}
@@ -120,8 +130,8 @@ func (f Filter) inContent(m *Message) (Excerpt, bool) {
 			return e, true
 		}
 	}
-	if m.Notification != nil {
-		if e, ok := f.in("subject", m.Notification.Subject); ok {
+	for _, n := range m.envelopes {
+		if e, ok := f.in("subject", n.Subject); ok {
 			return e, true
 		}
 	}

@@ -34,7 +34,7 @@ func TestFilterMatchesThePayloadOfAnEnvelope(t *testing.T) {
 		"unsubscribe": false, "notification": false, "amazonaws": false, "message": false, "subject": false, "string": false, "news": false,
 		"1970": false, "0000": false, "d9cb": false, "Zm9v": false, "SequenceNumber=": false,
 	} {
-		for _, published := range []string{payload, encode(payload)} {
+		for _, published := range []string{payload, encode(payload), topicCopy(payload).Message.Body} {
 			if got := matches(t, find, topicCopy(published)); got != want {
 				t.Errorf("filter %q matches %s: %t, want %t", find, published, got, want)
 			}
