@@ -216,9 +216,10 @@ func (e *PublishEntry) FilterInput(onBody bool) any {
 }
 
 // decodeStringArray returns the value of a String.Array attribute, which need not be an array: some frameworks use the type for booleans
-// and null. Text that is not JSON counts as one string.
+// and null. An object, or text that is not JSON, counts as one string.
 func decodeStringArray(text string) any {
-	if value := filter.Decode(text); value != nil || strings.TrimSpace(text) == "null" {
+	value := filter.Decode(text)
+	if _, isObject := value.(map[string]any); value != nil && !isObject || strings.TrimSpace(text) == "null" {
 		return value
 	}
 	return text

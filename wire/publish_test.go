@@ -15,6 +15,7 @@ func TestFilterInputOfAttributes(t *testing.T) {
 		{"String.Array", ` null`, `null`, `{"exists":true}`},
 		{"String.Array", `7`, `7`, `"7"`},
 		{"String.Array", `"red"`, `"red"`, `null`},
+		{"String.Array", `{"k":1}`, `{"exists":true}`, `{"exists":false}`},
 		{"String.Array", `red`, `"red"`, `null`},
 		{"String.Array", `["\ud83d",1e999,"red"]`, `"red"`, `"blue"`},
 		{"String.Array", `[1234567890123456789]`, `1234567890123456789`, `1234567890123456790`},
