@@ -20,7 +20,7 @@ TIMED_PACKAGES = $(shell grep -rlF --include='*_test.go' harness.TooSlow . | sed
 
 # The server's packages whose code or tests use locks, atomics, tasks or an HTTP server.
 CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' \
-	./node/... ./cmd/sqsd/internal/... ./cmd/sqsd/sqsdtest | grep -E '[[ ](sync|sqsd/node/task|net/http/httptest)' | cut -d ' ' -f 1)
+	./wire/... ./node/... ./cmd/sqsd/internal/... ./cmd/sqsd/sqsdtest | grep -E '[[ ](sync|sqsd/node/task|net/http/httptest)' | cut -d ' ' -f 1)
 
 # Property tests repeat exactly. RAPID_SEED=0 draws new cases.
 export RAPID_SEED ?= 1
@@ -47,8 +47,8 @@ test-all: ## all tests: also upgrades from every release, other Go modules and l
 	go test -C cmd/sqsbench/natsload -vet=off .
 
 race: ## the race detector on concurrent packages, and on a cluster under load; needs a C compiler
-	CGO_ENABLED=1 go test -race -vet=off -timeout 20m -short $(CONCURRENT_PACKAGES)
-	CGO_ENABLED=1 go test -race -vet=off -timeout 20m -run DataRace ./cmd/sqsd/e2e
+	CGO_ENABLED=1 go test -race -count=1 -vet=off -timeout 20m -short $(CONCURRENT_PACKAGES)
+	CGO_ENABLED=1 go test -race -count=1 -vet=off -timeout 20m -run DataRace ./cmd/sqsd/e2e
 
 vulncheck: ## known vulnerabilities in Go and the dependencies; needs access to the Go vulnerability database
 	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
