@@ -148,7 +148,7 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 		w.imports.checkBackup(&a)
 		b.latest = file
 	}
-	a.Sends = slices.DeleteFunc(a.Sends, func(s model.BackupSend) bool { return isImported(s.Queue) }) // checkImported has seen those
+	a.Sends = slices.DeleteFunc(a.Sends, func(s model.BackupSend) bool { return isImported(s.Queue) }) // checked just above
 	b.submit(a)
 }
 
