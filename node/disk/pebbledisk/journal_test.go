@@ -195,7 +195,7 @@ func writeFile(t *testing.T, fs vfs.FS, name string, data []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Write(data); err != nil {
+	if _, err := f.Write(bytes.Clone(data)); err != nil { // a vfs.File may modify its argument
 		t.Fatal(err)
 	}
 	if err := f.Close(); err != nil {

@@ -46,8 +46,10 @@ type manifestFile struct {
 }
 
 func (f *manifestFile) Write(p []byte) (int, error) {
+	before := len(f.pending)
+	f.pending = append(f.pending, p...) // first, because a vfs.File may modify p
 	n, err := f.File.Write(p)
-	f.pending = append(f.pending, p[:n]...)
+	f.pending = f.pending[:before+n]
 	return n, err
 }
 
