@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,6 +18,12 @@ import (
 
 // placed is a world of five nodes with the record, whose reconcilers place shards until ctx ends.
 func placed(ctx context.Context, t *testing.T, wanted int, leaders ...node.NodeID) *world {
+	w := fiveNodes(t, wanted, leaders...)
+	w.runControllers(ctx)
+	return w
+}
+
+func fiveNodes(t *testing.T, wanted int, leaders ...node.NodeID) *world {
 	w := newWorld(t, leaders...)
 	w.format = 3
 	w.places = cluster.Peers{}
@@ -31,10 +38,13 @@ func placed(ctx context.Context, t *testing.T, wanted int, leaders ...node.NodeI
 	for _, s := range w.shards {
 		s.Voters = []node.NodeID{1, 2, 3, 4, 5}
 	}
+	return w
+}
+
+func (w *world) runControllers(ctx context.Context) {
 	for _, r := range w.reconcilers {
 		go r.RunController(ctx)
 	}
-	return w
 }
 
 // wantShards wants that all shards live on so many nodes, and returns how many each node has.
@@ -149,7 +159,9 @@ func TestWithoutASettingAllNodesHaveAllShards(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		w := placed(ctx, t, 0, 1, 2)
+		w.mu.Lock()
 		w.shards[1].Voters = []node.NodeID{1, 2, 3}
+		w.mu.Unlock()
 		time.Sleep(time.Minute)
 		w.wantShards(t, 5)
 	})
@@ -196,11 +208,12 @@ func TestTheLogSaysThatANodeHasJoinedWhenItIsReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		w := placed(ctx, t, 3, 1, 2)
+		w := fiveNodes(t, 3, 1, 2)
 		w.loseReplica()
-		var log strings.Builder
+		var log sharedLog
 		r := w.reconcilers[5]
 		r.cfg.Logger, r.cfg.Replicas = slog.New(slog.NewTextHandler(&log, nil)), newcomer{replicas{w, 5}}
+		w.runControllers(ctx)
 		go r.Watch(ctx)
 		time.Sleep(2 * time.Second)
 		if got := log.String(); !strings.Contains(got, "joining the cluster") || strings.Contains(got, "joined the cluster") {
@@ -396,4 +409,22 @@ func TestADelayedJoinRequestAddsNoSecondMember(t *testing.T) {
 			})
 		})
 	}
+}
+
+// sharedLog is a log that a test can read while a task writes to it.
+type sharedLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *sharedLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *sharedLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }
