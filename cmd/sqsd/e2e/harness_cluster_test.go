@@ -16,16 +16,13 @@ import (
 )
 
 // membership is a cluster whose nodes a test starts, stops and administers individually.
-type membership struct {
-	*harness.Cluster
-	aliases
-}
+type membership struct{ *harness.Cluster }
 
 func newMembership(t *testing.T, nodes int) *membership {
 	t.Helper()
 	c, err := harness.NewCluster(shortDir(t), nodes)
 	must(t, err)
-	return &membership{c, aliases{c.Dirs, c.Peers, c.Clients}}
+	return &membership{c}
 }
 
 // bootstrap starts the first size nodes as a new cluster, and waits until they are ready.
