@@ -1,6 +1,7 @@
 // Decides where the clients of each service connect. The Python package has the same rules in _endpoints.py.
 
 import { Agent, type ClientRequest } from "node:http";
+import { profileEndpoint } from "./aws-config.js";
 
 const services = ["SQS", "SNS", "STS"];
 
@@ -11,8 +12,30 @@ export function endpointVariables(url: string): Record<string, string> {
   return Object.fromEntries(services.map((service) => [`AWS_ENDPOINT_URL_${service}`, otherEmulator(service) ?? url]));
 }
 
+/**
+ * Returns a function that applies changes to AWS_ENDPOINT_URL and the config file, which the per-service variables would hide. The
+ * variables stay set throughout, because they are all that keeps a subprocess from calling AWS.
+ */
+export function trackOverrides(url: string): () => void {
+  const tracked = ["SNS", "STS"].map((service) => ({ service, seen: fallbackEndpoint(service) }));
+  const replaced = tracked.map(({ service, seen }) => (process.env[`AWS_ENDPOINT_URL_${service}`] === url ? seen : undefined));
+  return () => {
+    for (const [i, entry] of tracked.entries()) {
+      const name = `AWS_ENDPOINT_URL_${entry.service}`;
+      if (process.env[name] !== url && process.env[name] !== entry.seen) continue; // the project has set it
+      entry.seen = fallbackEndpoint(entry.service);
+      process.env[name] = entry.seen !== replaced[i] && loopback.test(parse(entry.seen)?.hostname ?? "") ? entry.seen : url;
+    }
+  };
+}
+
+/** Returns the endpoint that an SDK would use without the service's own variable. */
+function fallbackEndpoint(service: string): string | undefined {
+  return process.env.AWS_ENDPOINT_URL || profileEndpoint(service);
+}
+
 function otherEmulator(service: string): string | undefined {
-  const configured = process.env[`AWS_ENDPOINT_URL_${service}`] || process.env.AWS_ENDPOINT_URL;
+  const configured = process.env[`AWS_ENDPOINT_URL_${service}`] || fallbackEndpoint(service);
   const url = parse(configured);
   // The test server replaces the environment's SQS server for all services, since topics deliver to its queues.
   const replaced = service === "SQS" || url?.href === parse(process.env.AWS_ENDPOINT_URL_SQS)?.href;

@@ -16,6 +16,7 @@ const state = (): Circus.State | undefined => stateKey && Reflect.get(globalThis
 const end = async () => attach(await session.end(Boolean(state()?.currentlyRunningTest?.errors.length)));
 
 beforeAll(() => sqsd.reset()); // deletes the previous file's queues
+beforeAll(session.applyOverrides);
 beforeEach(() => session.begin());
 afterEach(end);
 afterAll(removeGuard); // the worker's next file may not use sqsd

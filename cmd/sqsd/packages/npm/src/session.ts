@@ -2,7 +2,7 @@
 
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { Sqsd } from "./client.js";
-import { installGuard } from "./endpoints.js";
+import { installGuard, trackOverrides } from "./endpoints.js";
 import { type SqsdServer, startSqsd } from "./server.js";
 
 /** Starts a server with the settings in SQSD_REGION, SQSD_ACCOUNT and SQSD_QUEUES. */
@@ -26,6 +26,8 @@ const credentialVariables = ["AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SESSION_
 
 /** Points AWS SDKs at a server and isolates the tests that use it. Nested and concurrent tests share one isolation. */
 export class Session {
+  /** Applies the endpoints that the project has set since the import, as in a later setup file. */
+  readonly applyOverrides: () => void;
   private running = 0;
   private isolation?: Promise<() => Promise<void>>;
   private cleanup?: Promise<void>;
@@ -33,10 +35,12 @@ export class Session {
   constructor(private readonly sqsd: Sqsd) {
     for (const name of credentialVariables) delete process.env[name];
     Object.assign(process.env, sqsd.env);
+    this.applyOverrides = trackOverrides(sqsd.url);
     installGuard();
   }
 
   async begin(): Promise<void> {
+    this.applyOverrides();
     if (this.running++ === 0) this.isolation = this.isolate();
     await this.isolation;
   }

@@ -1,4 +1,4 @@
-import { afterAll, beforeEach } from "vitest";
+import { afterAll, beforeAll, beforeEach } from "vitest";
 import type { Sqsd } from "./client.js";
 import { attach, configuredServer, Session, sharedServer } from "./session.js";
 
@@ -16,6 +16,7 @@ export const sqsd: Sqsd = server();
 
 const session = new Session(sqsd);
 
+beforeAll(session.applyOverrides);
 beforeEach(async ({ task, onTestFinished }) => {
   // Unlike afterEach, this also runs for a test that skips itself.
   onTestFinished(async () => attach(await session.end(task.result?.state === "fail")));

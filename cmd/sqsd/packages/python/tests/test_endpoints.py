@@ -1,5 +1,6 @@
 """No call reaches AWS. The projects in these tests cannot connect to another host, even if the guard is broken."""
 
+import boto3
 import pytest
 
 from sqsd import Sqsd
@@ -86,3 +87,43 @@ def test_topics_follow_the_queues_of_a_replaced_server(sqsd: Sqsd, monkeypatch: 
     monkeypatch.setenv("AWS_ENDPOINT_URL_SQS", "http://127.0.0.1:9324")
     monkeypatch.setenv("AWS_ENDPOINT_URL_SNS", "http://127.0.0.1:9324/")
     assert sqsd.env["AWS_ENDPOINT_URL_SNS"] == sqsd.url
+
+
+EMULATOR = "http://127.0.0.1:4566"
+
+
+@pytest.mark.parametrize("setter", ["__setitem__", "setdefault"])
+@pytest.mark.parametrize("variable", ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_STS"])
+def test_conftest_can_choose_an_emulator(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, setter: str, variable: str) -> None:
+    monkeypatch.delenv("AWS_ENDPOINT_URL")
+    pytester.makeini("[pytest]\nsqsd = true")
+    pytester.makeconftest(f"{CONFTEST}\n    import os; os.environ.{setter}({variable!r}, {EMULATOR!r})")
+    pytester.makepyfile(f"""
+        import os
+        import boto3
+
+        sts = boto3.client("sts")
+
+        def test_endpoints(sqsd):
+            assert sts.meta.endpoint_url == os.environ["AWS_ENDPOINT_URL_STS"] == {EMULATOR!r}
+            assert boto3.client("sqs").meta.endpoint_url == sqsd.url
+    """)
+    pytester.runpytest_subprocess().assert_outcomes(passed=1)
+
+
+@pytest.mark.parametrize("url", [EMULATOR, REMOTE])
+def test_a_test_can_choose_only_a_loopback_emulator(sqsd: Sqsd, monkeypatch: pytest.MonkeyPatch, url: str) -> None:
+    monkeypatch.setenv("AWS_ENDPOINT_URL_SNS", sqsd.url)  # as the plugin set it
+    monkeypatch.setenv("AWS_ENDPOINT_URL", url)
+    assert boto3.client("sns").meta.endpoint_url == (url if url == EMULATOR else sqsd.url)
+
+
+@pytest.mark.parametrize("url", [EMULATOR, REMOTE])
+@pytest.mark.parametrize("section", ["[default]\n", "[default]\nservices = local\n[services local]\nsns =\n  "])
+def test_the_config_file_can_choose_only_a_loopback_emulator(
+    sqsd: Sqsd, pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, section: str, url: str
+) -> None:
+    monkeypatch.delenv("AWS_ENDPOINT_URL")
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(pytester.makefile(".conf", f"{section}endpoint_url = {url}")))
+    assert sqsd.env["AWS_ENDPOINT_URL_SNS"] == (url if url == EMULATOR else sqsd.url)
+    assert sqsd.env["AWS_ENDPOINT_URL_SQS"] == sqsd.url

@@ -1,7 +1,9 @@
 """Decides where the clients of each service connect. The npm package has the same rules in endpoints.ts."""
 
+import configparser
 import os
 import re
+from pathlib import Path
 from urllib.parse import urlsplit
 
 SERVICES = ("SQS", "SNS", "STS")
@@ -26,6 +28,23 @@ def sqs_endpoint() -> str:
     return os.environ.get("AWS_ENDPOINT_URL_SQS", "").rstrip("/")
 
 
+def fallback_endpoint(service: str) -> str:
+    """Returns the endpoint that an SDK would use without the service's own variable."""
+    return os.environ.get("AWS_ENDPOINT_URL") or _profile_endpoint(service)
+
+
+def _profile_endpoint(service: str) -> str:
+    config, nested = configparser.RawConfigParser(), configparser.RawConfigParser()
+    name = os.environ.get("AWS_PROFILE") or "default"
+    try:
+        config.read(Path(os.environ.get("AWS_CONFIG_FILE", "~/.aws/config")).expanduser())
+        profile = config["default" if name == "default" and "profile default" not in config else f"profile {name}"]
+        nested.read_string("[service]\n" + config.get(f"services {profile.get('services')}", service, fallback=""))
+    except (configparser.Error, KeyError, RuntimeError, UnicodeError):
+        return ""
+    return nested["service"].get("endpoint_url") or profile.get("endpoint_url", "")
+
+
 def _other_emulator(service: str) -> str | None:
-    url = os.environ.get(f"AWS_ENDPOINT_URL_{service}") or os.environ.get("AWS_ENDPOINT_URL", "")
+    url = os.environ.get(f"AWS_ENDPOINT_URL_{service}") or fallback_endpoint(service)
     return url if service != "SQS" and is_loopback(url) and url.rstrip("/") != sqs_endpoint() else None

@@ -12,8 +12,10 @@ import pytest
 from sqsd import Sqsd, SqsdError
 from sqsd._endpoints import is_loopback, sqs_endpoint
 from sqsd._guard import guard
+from sqsd._overrides import Overrides
 
 _SERVER = pytest.StashKey[Sqsd]()
+_OVERRIDES = pytest.StashKey[Overrides]()
 
 # These would select the developer's own credentials, or be sent along with the dummy ones.
 _CREDENTIAL_VARIABLES = ("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN", "AWS_CREDENTIAL_EXPIRATION")
@@ -32,7 +34,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
         patch = pytest.MonkeyPatch()
         early_config.add_cleanup(patch.undo)
         try:
-            _set_environment(patch, _server(early_config))
+            early_config.stash[_OVERRIDES] = _set_environment(patch, _server(early_config))
         except SqsdError as error:
             raise pytest.UsageError(error) from None
         guard(patch, lambda _, url: is_loopback(url), "Create it without an endpoint, or with one on loopback.")
@@ -67,7 +69,9 @@ def sqsd(request: pytest.FixtureRequest, sqsd_seed: int | None) -> Iterator[Sqsd
     """An SQS and SNS server with empty queues. AWS SDKs find it through the environment."""
     server = _server(request.config)
     with pytest.MonkeyPatch.context() as patch, server.isolated():
-        if not request.config.getini("sqsd"):
+        if overrides := request.config.stash.get(_OVERRIDES, None):
+            overrides.export(patch)
+        else:
             _reject_earlier_clients(patch, server)
         _set_environment(patch, server)
         if sqsd_seed is not None:
@@ -111,7 +115,7 @@ def _seeds(marker: pytest.Mark) -> list[int]:
     return listed
 
 
-def _set_environment(patch: pytest.MonkeyPatch, server: Sqsd) -> None:
+def _set_environment(patch: pytest.MonkeyPatch, server: Sqsd) -> Overrides:
     for name in _CREDENTIAL_VARIABLES:
         patch.delenv(name, raising=False)
     for name, value in server.env.items():
@@ -120,6 +124,9 @@ def _set_environment(patch: pytest.MonkeyPatch, server: Sqsd) -> None:
         exempt = os.environ.get("no_proxy") or os.environ.get("NO_PROXY")
         if exempt != "*":
             patch.setenv("no_proxy", f"{exempt},127.0.0.1" if exempt else "127.0.0.1")
+    overrides = Overrides(server.url)
+    overrides.install(patch)
+    return overrides
 
 
 def _reject_earlier_clients(patch: pytest.MonkeyPatch, server: Sqsd) -> None:
