@@ -77,7 +77,8 @@ type linkedPackage struct {
 
 // linkedPackages lists the third-party packages of a binary, which depend on its platform.
 func linkedPackages(build *buildinfo.BuildInfo) (packages []linkedPackage, _ error) {
-	format := "{{if .Standard}}" + build.GoVersion + "\t{{.Root}}\t{{.Dir}}" +
+	// Root is unreliable: for a package that Go vendors, it can be the directory of a module with the same code.
+	format := "{{if .Standard}}" + build.GoVersion + "\t{{context.GOROOT}}\t{{.Dir}}" +
 		"{{else if not .Module.Main}}{{.Module.Path}}@{{.Module.Version}}\t{{.Module.Dir}}\t{{.Dir}}{{end}}"
 	list := exec.Command("go", "list", "-deps", "-buildvcs=false", "-f", format, build.Path)
 	list.Env, list.Stderr = os.Environ(), os.Stderr

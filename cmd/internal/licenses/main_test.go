@@ -19,7 +19,7 @@ func TestOutputCoversExactlyTheLinkedCode(t *testing.T) {
 		`go1/LICENSE`: true, `The Go Authors`: true, `raft/v3@\S+/LICENSE`: true, `aws-sdk-go-v2@\S+/NOTICE.txt`: true,
 		`pebble/v2@\S+/internal/arenaskl/LICENSE`: true,
 
-		`porcupine@`: false, `DataDog/zstd@`: false, `gzhttp/LICENSE`: false,
+		`porcupine@`: false, `DataDog/zstd@`: false, `gzhttp/LICENSE`: false, `(?m)^\.\./`: false,
 	} {
 		if got := regexp.MustCompile(pattern).MatchString(out.String()); got != want {
 			t.Errorf("the output matches %s: %t, want %t", pattern, got, want)
