@@ -177,6 +177,9 @@ func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 		if n.Subject != "" {
 			fmt.Fprintf(w, "  subject: %s\n", text.Escape(n.Subject))
 		}
+		if n.Added != "" {
+			fmt.Fprintf(w, "  added to the envelope: %s\n", text.Escape(n.Added))
+		}
 	}
 	body := m.Payload()
 	if m.Body.Decoded {

@@ -25,7 +25,7 @@ type filterFlags struct {
 func (f *filterFlags) add(flags *pflag.FlagSet) {
 	flags.Var(singleValue{&f.find}, "find",
 		"select messages with this `text` in the body, an attribute (name=value), the subject or the group ID")
-	flags.StringSliceVar(&f.ids, "id", nil, "select messages by `ID`; repeat the flag or separate IDs with commas")
+	flags.StringSliceVar(&f.ids, "id", nil, "select messages by `ID` or published ID; repeat the flag or separate IDs with commas")
 }
 
 func (f *filterFlags) addState(flags *pflag.FlagSet) {

@@ -58,6 +58,9 @@ func (c *Console) newMessage(m *triage.Message) message {
 		if n.Subject != "" {
 			shown.Facts = append(shown.Facts, fact{Name: "Subject", Value: n.Subject})
 		}
+		if n.Added != "" {
+			shown.Facts = append(shown.Facts, fact{Name: "Added to the envelope", Value: n.Added})
+		}
 	}
 	if m.State != wire.Visible {
 		shown.Until = c.timeUntil(m.Until)

@@ -82,9 +82,17 @@ func (m *Message) PayloadAttributes() wire.MessageAttributes {
 	return all
 }
 
+// publishedIDOf returns the ID that Publish returned, or "" unless the message is an SNS envelope.
+func publishedIDOf(peeked *wire.PeekedMessage) string {
+	if n := ParseNotification(peeked.Message.Body); n != nil {
+		return n.MessageID
+	}
+	return ""
+}
+
 // Match applies the filter to a message.
 func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
-	if f.state != 0 && peeked.State != f.state || len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] {
+	if f.state != 0 && peeked.State != f.state || len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] && !f.ids[publishedIDOf(peeked)] {
 		return m, false
 	}
 	m = Message{PeekedMessage: *peeked, Notification: ParseNotification(peeked.Message.Body)}
@@ -109,7 +117,7 @@ func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
 // minEncodedMatch is the shortest text that matches a base64 body as it was sent. A shorter one would match by chance.
 const minEncodedMatch = 20
 
-// inContent searches what the sender wrote: the payload, its attributes, the subject and the message group ID.
+// inContent searches what the sender wrote: the payload, its attributes, the subject, additions to an envelope and the group ID.
 func (f Filter) inContent(m *Message) (Excerpt, bool) {
 	if !m.Undecryptable { // then the body is an error text
 		if e, ok := f.in("body", m.Body.Text); ok {
@@ -132,6 +140,9 @@ func (f Filter) inContent(m *Message) (Excerpt, bool) {
 	}
 	for _, n := range m.envelopes {
 		if e, ok := f.in("subject", n.Subject); ok {
+			return e, true
+		}
+		if e, ok := f.in("envelope", n.Added); ok {
 			return e, true
 		}
 	}

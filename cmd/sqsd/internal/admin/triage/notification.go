@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"sqsd/wire"
 )
@@ -19,6 +20,8 @@ type Notification struct {
 	Subject           string `json:",omitzero"`
 	Message           string
 	MessageAttributes wire.MessageAttributes
+	// Added is a JSON object of the members that a consumer added before it resent the envelope, or empty.
+	Added string `json:"-"`
 }
 
 // snsEnvelope has every member that SNS writes.
@@ -29,24 +32,26 @@ type snsEnvelope struct {
 
 	Type, SequenceNumber, Subject, Message, Timestamp           string
 	SignatureVersion, Signature, SigningCertURL, UnsubscribeURL string
+
+	Added jsontext.Value `json:",embed"` // all other members
 }
 
 // ParseNotification returns the content of an SNS envelope, or nil for any other body.
 //
-// It relies on the body alone, so it also recognizes envelopes that were resent, migrated from AWS or listed by an older server. A body
-// with any other member is not an envelope, because unwrapping it would hide that member from searches.
+// It relies on the body alone, so it also recognizes envelopes that were resent, migrated from AWS or listed by an older server.
 func ParseNotification(body string) *Notification {
 	if !strings.Contains(body, `"UnsubscribeURL"`) { // spares other messages a parse
 		return nil
 	}
 	var e snsEnvelope
-	if json.Unmarshal([]byte(body), &e, json.RejectUnknownMembers(true)) != nil || e.Type != "Notification" {
+	if json.Unmarshal([]byte(body), &e) != nil || e.Type != "Notification" {
 		return nil
 	}
 	if _, _, _, ok := wire.ParseTopicARN(e.TopicARN); !ok || !wire.IsMessageID(e.MessageID) {
 		return nil
 	}
 	n := &Notification{TopicARN: e.TopicARN, MessageID: e.MessageID, SequenceNumber: e.SequenceNumber, Subject: e.Subject, Message: e.Message}
+	n.Added = Decode(string(e.Added)).Text
 	for _, name := range slices.Sorted(maps.Keys(e.MessageAttributes)) {
 		published := e.MessageAttributes[name]
 		a := wire.MessageAttribute{Name: name, DataType: published.Type}

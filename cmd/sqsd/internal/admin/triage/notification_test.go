@@ -50,11 +50,30 @@ func TestParseNotificationIgnoresLayout(t *testing.T) {
 
 func TestFilterSearchesAllOfABodyThatOnlyResemblesAnEnvelope(t *testing.T) {
 	for old, replacement := range map[string]string{
-		"{": `{"error":"timeout",`, "Notification": "timeout", topicARN: "timeout", publishedID: "timeout", "Zm9v": "timeout",
+		"Notification": "timeout", topicARN: "timeout", publishedID: "timeout", "Zm9v": "timeout",
 	} {
 		m := topicCopy("paid")
 		if m.Message.Body = strings.Replace(m.Message.Body, old, replacement, 1); !matches(t, "timeout", m) {
 			t.Errorf("no match in %s", m.Message.Body)
 		}
+	}
+}
+
+func TestFilterMatchesAdditionsToAnEnvelope(t *testing.T) {
+	m := topicCopy("paid")
+	m.Message.Body = `{"error":"timeout","tries":[3],` + m.Message.Body[1:]
+	for find, want := range map[string]bool{"paid": true, `"error": "timeout"`: true, "tries": true, "unsubscribe": false} {
+		if got := matches(t, find, m); got != want {
+			t.Errorf("filter %q matches: %t, want %t", find, got, want)
+		}
+	}
+}
+
+func TestPublishedIDSelectsEveryCopy(t *testing.T) {
+	page := &wire.PeekResponse{Messages: []wire.PeekedMessage{*topicCopy("paid"), {}, *topicCopy("paid")}}
+	f, _ := NewFilter("", []string{publishedID}, "")
+	plan, err := Peek(func(uint64, int32) (*wire.PeekResponse, error) { return page, nil }).PlanDelete(f)
+	if err != nil || len(plan.Selected) != 2 || len(plan.Missing) > 0 {
+		t.Errorf("got %+v, %v", plan, err)
 	}
 }

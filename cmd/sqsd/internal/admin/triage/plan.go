@@ -71,7 +71,7 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string) (*Plan, er
 // plan scans the queue. It calls review for every message, with a nil entry if the message does not match. review skips a message by
 // setting the entry's Reason.
 func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, error) {
-	p, unseen := &Plan{}, maps.Clone(f.ids)
+	p, unseen, found := &Plan{}, maps.Clone(f.ids), 0
 	for peeked, err := range peek.scan(0, wire.MaxPeekResults) {
 		if err != nil {
 			return nil, err
@@ -90,7 +90,14 @@ func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, erro
 		case len(p.Skipped) < MaxSelected:
 			p.Skipped = append(p.Skipped, *e)
 		}
-		if delete(unseen, peeked.Message.MessageID); len(f.ids) > 0 && len(unseen) == 0 {
+		if len(f.ids) == 0 {
+			continue
+		}
+		if unseen[peeked.Message.MessageID] {
+			found++ // a published ID does not count, because several messages can have it
+		}
+		delete(unseen, peeked.Message.MessageID)
+		if delete(unseen, publishedIDOf(peeked)); found == len(f.ids) {
 			break
 		}
 	}
