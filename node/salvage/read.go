@@ -18,8 +18,8 @@ import (
 // not know to be committed, because another node may have acknowledged them. It uses cfg's Shard, Shards and Format, and its Account and
 // Region for entries before format 4.
 //
-// Unreadable state is omitted, and affected lists the queues concerned. If the log is corrupt or missing, Read returns that error
-// together with a machine that holds everything before the corruption.
+// Unreadable state is rebuilt if the log was never truncated. Otherwise it is omitted, and affected lists the queues concerned. If the log
+// is corrupt or missing, Read returns that error together with a machine that holds everything before the corruption.
 func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, affected []queue.Corruption, err error) {
 	l, found, logErr := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	meta := store.LogMeta{}
@@ -35,7 +35,8 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, affected [
 	}
 	s := store.NewReadOnlyState(state, cfg.Shard, meta.Generation)
 	applied, err := s.LoadApplied(cfg.Format)
-	if errors.Is(err, disk.ErrNotFound) {
+	isUnsaved := errors.Is(err, disk.ErrNotFound)
+	if isUnsaved {
 		applied, err = meta.FirstApplied(), nil
 	}
 	repair := func() (affected []queue.Corruption, err error) {
@@ -45,6 +46,11 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, affected [
 		return affected, err
 	}
 	if err == nil {
+		affected, err = repair()
+	}
+	isLogWhole := logErr == nil && meta.Index == meta.FirstApplied().Index && applied.Index <= l.Last()
+	if isLogWhole && (isUnsaved || len(affected) > 0 || errors.Is(err, disk.ErrCorrupt)) {
+		s, applied = store.NewReadOnlyState(Unreadable{}, cfg.Shard, meta.Generation), meta.FirstApplied()
 		affected, err = repair()
 	}
 	isCorrupt, replayer := len(affected) > 0, redo{queue.Replay{Corrupt: affected}}
@@ -77,6 +83,28 @@ func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, affected [
 	return m, replayer.Corrupt, errors.Join(logErr, err)
 }
 
+// Unreadable is a [CorruptStore] of which nothing can be read.
+type Unreadable struct{}
+
+// Gaps implements CorruptStore.
+func (Unreadable) Gaps() int { return 0 }
+
+// Get implements disk.Reader.
+func (Unreadable) Get([]byte) ([]byte, error) { return nil, disk.ErrNotFound }
+
+// Scan implements disk.Reader.
+func (Unreadable) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return nil }
+
+// HasData reports whether the node may hold data of shard cfg.Shard, even if it has left the shard or lost its log.
+func HasData(cfg node.Config, log, state disk.Reader) (found bool) {
+	if meta, err := store.ReadLogMeta(log, cfg.Shard, cfg.Format); !errors.Is(err, disk.ErrNotFound) {
+		return err != nil || meta.Index > 0
+	}
+	lo, hi := store.StateRange(cfg.Shard)
+	err := state.Scan(lo, hi, func(_, _ []byte) bool { found = true; return false })
+	return found || err != nil
+}
+
 // HasLeft reports whether the node never received a shard, or knew that it had been removed from it. Its copy is then stale. It uses cfg's
 // Node, Shard and Format.
 func HasLeft(cfg node.Config, log, state disk.Reader) bool {
@@ -88,7 +116,8 @@ func HasLeft(cfg node.Config, log, state disk.Reader) bool {
 		return true
 	}
 	members, err := store.NewReadOnlyState(state, cfg.Shard, meta.Generation).LoadMembers(meta.Voters, cfg.Format)
-	return err == nil && !members.IsEmpty() && !members.Has(max(meta.Member, node.MemberID(cfg.Node)))
+	// Only an older member ID proves a removal. A newer one comes from a recovery that no checkpoint includes yet.
+	return err == nil && max(meta.Member, node.MemberID(cfg.Node)) < members.ID(cfg.Node)
 }
 
 // skippedEntries returns the indexes, greater than after, of entries that were skipped because too much work was due. A skipped entry is

@@ -105,3 +105,27 @@ func TestQuarantineAfterRecovery(t *testing.T) {
 		waitGone(t, filepath.Join(m.Dirs[0], "set-aside"))
 	})
 }
+
+// The last checkpoint predates the recovery, so its membership lacks the survivor's new member ID.
+func TestExportAfterRecoveryAndCrash(t *testing.T) {
+	skipIfShort(t)
+	m := newMembership(t, 3)
+	nodes := m.start(t, 2)
+	url := createQueue(t, nodes[0].client(), "jobs")
+	nodes[1].end(t, os.Kill)
+	nodes[2].end(t, os.Kill)
+	nodes[0].recoveryPlan(t)
+	nodes[0].wantOutput(t, "recover --lost 2,3 --yes", exitOK)
+	send(t, nodes[0].client(), url, "last copy")
+	nodes[0].end(t, os.Kill)
+	wantExported(t, m.Dirs[0], "last copy")
+}
+
+func TestExportWithoutShardsFails(t *testing.T) {
+	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "saved.jsonl")
+	must(t, os.WriteFile(filepath.Join(dir, "sqsd.json"), []byte(`{"format":1,"node":1,"shards":2,"founders":[1]}`), 0o600))
+	code, stderr := try(t, "export", dir, file)
+	if _, err := os.Stat(file); code == exitOK || err == nil || !strings.Contains(stderr, "no readable shard") {
+		t.Errorf("exit code %d, file written: %t: %s", code, err == nil, stderr)
+	}
+}

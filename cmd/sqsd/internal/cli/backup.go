@@ -293,7 +293,7 @@ func export() *cobra.Command {
 		Use: "export DIR... FILE", Short: "Export queues and messages from the data directories of stopped servers",
 		Long: `Writes all readable queues and messages in the data directory of a stopped server to a file for sqsd import, and
 reports what is missing. The directory is not modified. A cluster node may not hold every shard: in that case, specify
-the directories of several nodes.
+the directories of several nodes. The newest copy of each shard is used. The command fails if it finds no shard.
 
 ` + outputHelp,
 		Args: cobra.MinimumNArgs(2),
@@ -310,6 +310,9 @@ the directories of several nodes.
 			fmt.Fprintf(w, "wrote %d queues and %d messages to %s\n", got.Queues, got.Messages, out)
 			if len(got.Missing) > 0 {
 				fmt.Fprintf(w, "shards %v are missing: add the data directories of other nodes\n", got.Missing)
+			}
+			if len(got.Stale) > 0 {
+				fmt.Fprintf(w, "shards %v come from removed replicas and may be stale: add the data directories of other nodes\n", got.Stale)
 			}
 			if !got.Until.IsZero() {
 				fmt.Fprintf(w, "changes after %s may be missing\n", got.Until.Format(time.RFC3339))

@@ -46,7 +46,8 @@ func Check(path string) (*Findings, error) {
 	case f.IsIntact():
 		f.Next = "no action is needed"
 	case !alone:
-		f.Next = "start the node: it rejoins the cluster and copies the data from its peers"
+		f.Next = fmt.Sprintf(`start the node: it rejoins the cluster and copies the data from its peers. If they are lost, do not recover `+
+			`from this node: run "sqsd export %s FILE", and import FILE into a new cluster`, text.ShellQuote(path))
 	case f.Log == "":
 		f.Next = "start the server: it drops the unreadable messages and serves the rest"
 	default:

@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -30,6 +31,8 @@ type ExportResult struct {
 	Until time.Time `json:"until,omitzero"`
 	// Missing are the shards of which none of the nodes has a replica.
 	Missing []node.ShardID `json:"missing,omitempty"`
+	// Stale are the shards whose newest copy is on a node that had been removed from them.
+	Stale []node.ShardID `json:"stale,omitempty"`
 	// Corruption describes the data that could not be read.
 	Corruption []string `json:"damage,omitempty"`
 
@@ -45,6 +48,7 @@ type stopped struct {
 
 // Export writes a backup of all readable queues and messages from a stopped single-node server, or from stopped nodes of one cluster. It
 // does not modify their data. Before format 4, account and region must be the values that the nodes ran with.
+// It fails if it finds no shard.
 func Export(paths []string, account, region string, out io.Writer) (*ExportResult, error) {
 	var nodes []stopped
 	for _, path := range paths {
@@ -66,8 +70,7 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	var all []*queue.Machine
 	var stored queue.Namespace
 	cfg := node.Config{Shards: nodes[0].Shards, Format: node.NewestFormat, Account: account, Region: region}
-	exists := func(n stopped) bool { return store.HasShard(n.log, cfg.Shard) }
-	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || slices.ContainsFunc(nodes, exists); cfg.Shard++ {
+	for cfg.Shard = range countShards(cfg, nodes) {
 		m, err := got.read(cfg, nodes)
 		if err != nil {
 			return nil, err
@@ -75,6 +78,10 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 		if m != nil {
 			all, stored = append(all, m), cmp.Or(stored, m.Namespace())
 		}
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("found no readable shard in %s: run sqsd check, or export a %s subdirectory or the data of other nodes",
+			strings.Join(paths, ", "), datadir.QuarantineDir)
 	}
 	uneven := func(err error) {
 		got.Corruption = append(got.Corruption, fmt.Sprintf("messages in transfer between queues may be duplicated or missing: %v", err))
@@ -86,27 +93,42 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	return got, err
 }
 
-// read reads a shard of that node which knows most of it. The machine is nil if none has it.
+// countShards returns the number of shards, including those added by splits. A corrupt node may have no trace of some of them.
+func countShards(cfg node.Config, nodes []stopped) node.ShardID {
+	exists := func(n stopped) bool { return store.HasShard(n.log, cfg.Shard) || salvage.HasData(cfg, n.log, n.state) }
+	cfg.Shard = cluster.MaxShards - 1
+	for int(cfg.Shard) >= cfg.Shards && !slices.ContainsFunc(nodes, exists) {
+		cfg.Shard--
+	}
+	return cfg.Shard + 1
+}
+
+// read reads the newest copy of a shard. A former member's copy counts too, because it may be the last.
+// The machine is nil if there is no copy.
 func (e *ExportResult) read(cfg node.Config, nodes []stopped) (*queue.Machine, error) {
 	var best *queue.Machine
 	var hit []queue.Corruption
 	var corruption error
+	var isStale bool
 	for _, n := range nodes {
 		cfg.Node = n.Node
-		if salvage.HasLeft(cfg, n.log, n.state) {
+		if !salvage.HasData(cfg, n.log, n.state) {
 			continue
 		}
 		m, lost, err := salvage.Read(cfg, n.log, n.state)
 		if m == nil {
 			return nil, fmt.Errorf("%s: shard %d: %w", n.path, cfg.Shard, err)
 		}
-		if best == nil || m.Now() > best.Now() {
-			best, hit, corruption = m, lost, err
+		if best == nil || m.Now() > best.Now() || m.Now() == best.Now() && isStale {
+			best, hit, corruption, isStale = m, lost, err, salvage.HasLeft(cfg, n.log, n.state)
 		}
 	}
 	if best == nil {
 		e.Missing = append(e.Missing, cfg.Shard)
 		return nil, nil
+	}
+	if isStale {
+		e.Stale = append(e.Stale, cfg.Shard)
 	}
 	if corruption != nil {
 		e.Corruption = append(e.Corruption, fmt.Sprintf("shard %d: changes after this point are missing: %v", cfg.Shard, corruption))
@@ -127,11 +149,11 @@ func (e *ExportResult) read(cfg node.Config, nodes []stopped) (*queue.Machine, e
 func openRest(dir, name string, role pebbledisk.Role) (rest disk.Reader, done func()) {
 	contents, err := pebbledisk.Versions(vfs.Default, filepath.Join(dir, name))
 	if err != nil || len(contents) == 0 {
-		return nothing{}, func() {}
+		return salvage.Unreadable{}, func() {}
 	}
 	db, err := open(contents[0], dir, name, role)
 	if err != nil {
-		return nothing{}, func() {}
+		return salvage.Unreadable{}, func() {}
 	}
 	return db.Readable(), func() { db.Close() }
 }

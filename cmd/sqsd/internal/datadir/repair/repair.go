@@ -128,7 +128,7 @@ func makeState(dir string, cfg node.Config) ([]queue.Corruption, error) {
 			}
 		}
 	}
-	hit, err := rebuild(dir, cfg, log, nothing{})
+	hit, err := rebuild(dir, cfg, log, salvage.Unreadable{})
 	if err != nil && first != nil {
 		err = first
 	}
@@ -170,10 +170,3 @@ func open(fs vfs.FS, dir, name string, role pebbledisk.Role) (*pebbledisk.DB, er
 type whole struct{ *pebbledisk.DB }
 
 func (whole) Gaps() int { return 0 }
-
-// nothing is a store of which nothing can be read.
-type nothing struct{}
-
-func (nothing) Gaps() int                                              { return 0 }
-func (nothing) Get([]byte) ([]byte, error)                             { return nil, disk.ErrNotFound }
-func (nothing) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return nil }
