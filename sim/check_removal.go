@@ -17,8 +17,13 @@ func checkRemovals(w *World) {
 	w.on.ChangeAccepted.Subscribe(func(e event.Change) {
 		leader := w.machine(e.Machine)
 		s := &leader.member(int(e.Shard)).status
-		if e.Kind == node.RemoveMember && s.Members.Has(e.Member) && s.Members.IsVoter(e.Member.Node()) {
-			checkRemoval(w, leader, s, e.Member.Node())
+		switch id := e.Member.Node(); {
+		case e.Kind != node.RemoveMember || !s.Members.IsMember(id):
+		case !s.Members.Has(e.Member):
+			engine.Violate(model.Live, "", "node %d began to remove node %d from %v, but the request was for an earlier membership",
+				leader.id, id, model.Shard(e.Shard))
+		case s.Members.IsVoter(id):
+			checkRemoval(w, leader, s, id)
 		}
 	})
 	w.on.ChangeFinished.Subscribe(func(e event.Change) {

@@ -54,7 +54,7 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 	case int(now.attempt.Number) < op.step.Attempt: // a later attempt may have overtaken it
 	case w.Now()-first.since > retryWindow-w.faults.tolerance():
 	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot):
-	case w.seen.Formats.UpgradedAt[c.At.Shard] > first.since-w.plan.cluster.callTimeout:
+	case w.seen.Formats.UpgradedAt[first.at.Shard] > first.since-w.plan.cluster.callTimeout:
 	case forgot(leader):
 	default:
 		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),

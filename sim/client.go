@@ -138,6 +138,8 @@ func (c *client) nextCall() {
 	case c.world.isRecreating() && !c.readsCounters:
 		c.recreateStep()
 		return
+	case c.shortenDelay():
+		return
 	}
 	req := c.nextRequest()
 	if req == nil || c.world.disturbsSolo(req) {
@@ -201,6 +203,9 @@ func (c *client) begin(s Step, then func()) *operation {
 			// Often so short that the call may still be on its way.
 			s.Timeout = c.random.Duration(time.Millisecond, oneOf(c.random, 10*time.Millisecond, 1500*time.Millisecond))
 		}
+		if s.Attempt == 0 && c.straddlesSplit(s.Request) && c.random.Chance(30) {
+			s.Loses |= LoseResponse
+		}
 		for _, way := range []Loss{LoseRequest, LoseResponse, LoseHangUp} {
 			if c.random.PerMille(w.plan.work.loss) {
 				s.Loses |= way
@@ -219,6 +224,9 @@ func (c *client) chooseNode() *process {
 	w := c.world
 	if w.faults.onlyCoreHealed && c.random.Chance(80) {
 		return w.processes[oneOf(c.random, w.plan.core...)-1]
+	}
+	if p := c.coldNode(); p != nil {
+		return p
 	}
 	if p := w.faults.outdated(); p != nil && c.random.Chance(30) {
 		return p

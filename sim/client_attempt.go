@@ -52,7 +52,7 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 // sendAgain makes the next attempt after a backoff. While its queue is copied the backoff is long, so that the retry follows the split.
 func (c *client) sendAgain(next Step) {
 	longest := oneOf(c.random, time.Millisecond, time.Second)
-	if slices.Contains(c.world.splits.cutovers.copying, next.Request.Resource().Key()) {
+	if slices.Contains(c.world.splits.cutovers.copying, next.Request.Resource().Key()) || c.straddlesSplit(next.Request) {
 		longest = retryWindow / 2
 	}
 	c.wait(c.random.Duration(0, longest), func() {

@@ -46,6 +46,8 @@ func (c *client) drawAction() action {
 	switch {
 	case c.readsCounters:
 		return actAttributes
+	case c.coldNode() != nil:
+		return actSend
 	case c.world.plan.idle.expiring && c.world.isBeforeIdle() && c.random.Chance(80):
 		return oneOf(c.random, actSend, actSendBatch)
 	case c.world.isExpiring() && c.random.Chance(80):

@@ -78,7 +78,7 @@ var faultKinds = []*faultKind{
 	faultOtherRegion, faultOtherAccount,
 	faultAllLow, faultWipe,
 	faultImport, faultSlowTasks, faultStallStreams, faultResetStreams,
-	faultDiverge, faultDisaster,
+	faultDiverge, faultDisaster, faultStaleRemovals,
 }
 
 // number is the place of the kind among all.
@@ -120,6 +120,7 @@ type faults struct {
 	echoes         *echoes       // nil in runs without
 	divergence     *divergence   // nil until a replica diverges
 	formedAt       time.Duration // when all bootstrap members had met; 0 before that
+	staleUntil     time.Duration // see faultStaleRemovals
 	onlyCoreHealed bool
 	healedAt       time.Duration // when faults were last healed; 0 before that
 	stallsEnd      time.Duration // when the last slow sync completes

@@ -109,11 +109,12 @@ type workPlan struct {
 	beat      time.Duration // clients that act together do so at multiples of it
 	together  int           // percent of pauses that end at such an instant
 	hop       time.Duration
-	balanced  int // percent of requests that go through the load balancer
-	loss      int // per mille of requests, of answers and of hang-ups
-	impatient int // per mille of operations given up early
-	redriven  int // percent of settings with a redrive policy
-	foreign   int // percent of deletes and changes that may use another client's delivery
+	balanced  int  // percent of requests that go through the load balancer
+	loss      int  // per mille of requests, of answers and of hang-ups
+	impatient int  // per mille of operations given up early
+	redriven  int  // percent of settings with a redrive policy
+	foreign   int  // percent of deletes and changes that may use another client's delivery
+	targeted  bool // see client_targeted.go
 	weights   []int
 	topics    topicPlan
 }

@@ -102,6 +102,7 @@ func (p *Plan) drawChanges(seed uint64) {
 		p.drawMaintenance(engine.NewRandom(seed, "maintenance"))
 		p.drawCoincidence(engine.NewRandom(seed, "coincidence"))
 		p.extraSteps = append(p.importSteps(), p.controlSteps()...)
+		p.drawTargeted(engine.NewRandom(seed, "targeted"))
 	}
 }
 

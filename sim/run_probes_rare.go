@@ -16,6 +16,7 @@ const defaultRarity = 30
 var rareProbes = map[node.Probe]map[Profile]int{
 	faultCorrupt.probe():                 {Default: 150, Moves: 150, Corruption: 20},
 	faultClockRestart.probe():            {Default: 100, Moves: 100},
+	faultStaleRemovals.probe():           {Placement: 20},
 	faultWipe.probe():                    {Placement: 300},
 	faultDiskLoss.probe():                {Default: 150, Moves: 150, Corruption: 20},
 	faultRollback.probe():                {Default: 250, Moves: 250, Corruption: 20},
@@ -32,7 +33,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	node.ProbeLeadershipDeclinedClock:    {Default: 90, Moves: 200},
 	probeNewAddress:                      {Default: 80, Moves: 80},
 	node.ProbeRemovalLosesQuorum:         {Default: 60, Moves: 60},
-	node.ProbeRemovalTooFewVoters:        {Placement: 5000},
+	node.ProbeRemovalTooFewVoters:        {Placement: 50},
 	node.ProbeCommitSentByRemoved:        {Default: 150, Moves: 150},
 	node.ProbeTransfersRetried:           {Default: 400, Moves: 40},
 	node.ProbeOutcomeInSnapshot:          {Default: 150, Moves: 150},

@@ -15,7 +15,7 @@ func quietPlan(seed uint64, nodes int) Plan {
 	p.link = simnet.Config{Latency: time.Millisecond, Jitter: time.Millisecond}
 	p.disk = diskPlan{latency: time.Millisecond}
 	p.clock.skew, p.clock.drift = 0, 0
-	p.work.loss, p.work.impatient = 0, 0
+	p.work.loss, p.work.impatient, p.work.targeted = 0, 0, false
 	p.faults.weights, p.outage, p.work.balanced = nil, 0, 0
 	p.cluster.later, p.coinciding, p.extraSteps = 0, 0, nil
 	return p

@@ -92,6 +92,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	checkEntryWork(env, r.Log)
 	checkLedger(env, r.Log, r.FanOut)
 	checkQuarantine(env)
+	checkPromotions(env)
 	return r
 }
 

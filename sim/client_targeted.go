@@ -1,0 +1,89 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// In a targeted run, clients aim at windows that random requests rarely hit:
+//
+//   - They send to a node that has just started, and knows neither the leader nor the format of some shards.
+//   - They lose the responses to sends during a split, and retry once the queue has moved.
+//   - They send to a FIFO queue that is still applying a shorter delay in steps.
+
+// drawTargeted makes some runs targeted. With a replication factor, such a run also has stale removals.
+func (p *Plan) drawTargeted(r engine.Random) {
+	percent := 5
+	if p.Profile == Placement {
+		percent = 30
+	}
+	p.work.targeted = p.solo.until == 0 && r.Chance(percent)
+	if p.work.targeted && p.Profile == Placement && !p.faultFree {
+		p.extraSteps = append(p.extraSteps, FaultEvent{At: time.Second, Kind: faultStaleRemovals, Duration: p.Chaos})
+	}
+}
+
+func (c *client) isTargeting() bool {
+	return c.world.plan.work.targeted && !c.world.clients.stopped && !c.readsCounters
+}
+
+// coldNode returns a node that has just started, if the client aims at one.
+func (c *client) coldNode() *process {
+	const coldFor = 300 * time.Millisecond
+	for _, p := range c.world.processes {
+		if c.isTargeting() && p.acceptsClients() && p.startedAt > 0 && c.world.Now() < p.startedAt+coldFor {
+			return p
+		}
+	}
+	return nil
+}
+
+// straddlesSplit reports whether the client aims at retrying a request after the split that is in progress.
+func (c *client) straddlesSplit(req wire.Request) bool {
+	w := c.world
+	return c.isTargeting() && wire.IsSend(req) && w.splits.settled[w.shards()-1] == engine.Forever
+}
+
+// shortenDelay sometimes delays a burst of messages in one FIFO group, ends the delay, and sends more. It reports whether it has begun to.
+func (c *client) shortenDelay() bool {
+	if !c.isTargeting() || !c.random.Chance(2) {
+		return false
+	}
+	name := c.queueName()
+	if !wire.IsFIFO(name) {
+		return false
+	}
+	ref := wire.QueueRef{QueueURL: name, Name: name}
+	delay := func(seconds string) wire.Request {
+		return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: seconds}}}
+	}
+	send := func(messages int) wire.Request {
+		r := &wire.SendMessageBatchRequest{QueueRef: ref}
+		for i := range messages {
+			m := c.plainMessage()
+			m.MessageGroupID, m.MessageDeduplicationID = "g0", fmt.Sprintf("d-%d-%d", c.id, c.sent)
+			r.Entries = append(r.Entries, wire.SendMessageBatchEntry{ID: fmt.Sprintf("e%d", i), NewMessage: m})
+		}
+		validateEntries(r)
+		return r
+	}
+	requests := []wire.Request{delay("2")}
+	for range 5 {
+		requests = append(requests, send(wire.MaxBatchEntries))
+	}
+	counters := &wire.GetQueueAttributesRequest{QueueRef: ref, AttributeNames: []string{"All"}}
+	c.callInTurn(append(requests, delay("0"), send(1), counters)...)
+	return true
+}
+
+// callInTurn sends each request once the previous one has ended.
+func (c *client) callInTurn(requests ...wire.Request) {
+	if len(requests) == 0 || c.world.clients.stopped {
+		c.pause()
+		return
+	}
+	c.call(requests[0], func() { c.callInTurn(requests[1:]...) })
+}
