@@ -67,7 +67,7 @@ func (p *Process) Start() error {
 		if p.shouldRun && p.cmd == cmd {
 			text, _ := os.ReadFile(p.logPath)
 			tail := bytes.TrimSpace(text[max(0, len(text)-1000):])
-			p.crash = fmt.Errorf("%s exited unexpectedly: %v; %s ends with: %s", cmd.Path, cmd.ProcessState, p.logPath, tail)
+			p.crash = fmt.Errorf("%s exited unexpectedly: %v: %s (full log: %s)", cmd.Path, cmd.ProcessState, tail, p.logPath)
 		}
 	}()
 	return nil
