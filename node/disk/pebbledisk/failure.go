@@ -1,6 +1,7 @@
 package pebbledisk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -86,10 +87,8 @@ func guard(f *failure, op func() error) (err error) {
 			panic(p)
 		}
 	}()
-	if err := op(); err != nil {
-		return err
-	}
-	return f.get() // stopFS hides write errors from Pebble, so op may have succeeded despite one
+	err = op()
+	return cmp.Or(f.get(), err) // stopFS hides write errors from Pebble and disguises read errors, so the store's failure comes first
 }
 
 // guardBlocking is like guard, for an op that may block forever on a background goroutine that a failure has terminated. It returns as
@@ -139,12 +138,22 @@ func (f *failure) onBackgroundError(err error) {
 	}
 }
 
-// onReadError handles a failed or corrupt read. On a caller's goroutine it does nothing: Pebble returns the error, and only the caller
-// knows which data is affected. On a background goroutine it stops the store and blocks forever, because some of Pebble's background jobs
-// crash on such an error.
-func (f *failure) onReadError(err error) {
+// onReadError returns the error that Pebble sees for a failed read. On a background goroutine it stops the store, but must not block:
+// the goroutine may be loading a file or a block into a cache, and a caller may be waiting for that. Pebble releases such waiters before it
+// reports corruption, so the error is marked as such.
+func (f *failure) onReadError(err error) error {
+	if underGuard() {
+		return err
+	}
+	f.set(err)
+	return fmt.Errorf("%v: %w", err, pebble.ErrCorruption)
+}
+
+// onCorruption does nothing on a caller's goroutine: Pebble returns the error, and only the caller knows which data is affected. On a
+// background goroutine it stops the store and blocks forever, because some of Pebble's background jobs crash on such an error.
+func (f *failure) onCorruption(info pebble.DataCorruptionInfo) {
 	if !underGuard() {
-		f.set(err)
+		f.set(corruptionError(info))
 		select {}
 	}
 }
@@ -178,7 +187,7 @@ func (f *failure) Errorf(format string, args ...any) { f.logf(format, args...) }
 func (f *failure) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: f.onBackgroundError,
-		DataCorruption:  func(info pebble.DataCorruptionInfo) { f.onReadError(corruptionError(info)) },
+		DataCorruption:  f.onCorruption,
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { f.logf("write stall: %s", info.Reason) },
 		LowDiskSpace:    func(info pebble.LowDiskSpaceInfo) { f.logf("low disk space: %s", info) },
 		DiskSlow:        func(info pebble.DiskSlowInfo) { f.logf("slow disk: %s", info) },

@@ -135,6 +135,23 @@ func TestCompactionErrorStopsStore(t *testing.T) {
 	}
 }
 
+// A background job is the first to open a new sstable. A read that needs the same file must not wait for that job once it has failed.
+func TestBackgroundReadErrorReleasesReaders(t *testing.T) {
+	f := &faults{hit: onFile(errorfs.OpFileReadAt, "*.sst"), err: syscall.EIO}
+	db, err := Open(Options{Dir: "db", FS: errorfs.Wrap(vfs.NewMem(), f)}, State)
+	ok(t, err)
+	f.armed.Store(true)
+	var b disk.Batch
+	b.DeleteRange([]byte("a"), []byte("b")) // makes Pebble read the sstable for its statistics
+	b.Set([]byte("key"), nil)
+	_ = db.Commit(&b) // the job may fail first
+	<-db.fail.done
+	inProgress := newFailure(&Options{}) // like a read that began before the failure
+	if err := scan(inProgress, db.db, []byte("a"), []byte("z"), func(_, _ []byte) bool { return true }); err == nil {
+		t.Error("the scan succeeded on a failed disk")
+	}
+}
+
 func TestOpenLockedDirectory(t *testing.T) {
 	fs := vfs.NewMem()
 	db, err := Open(Options{Dir: "db", FS: fs}, Log)
