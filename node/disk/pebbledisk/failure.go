@@ -138,24 +138,29 @@ func (f *failure) onBackgroundError(err error) {
 	}
 }
 
-// onReadError returns the error that Pebble sees for a failed read. On a background goroutine it stops the store, but must not block:
-// the goroutine may be loading a file or a block into a cache, and a caller may be waiting for that. Pebble releases such waiters before it
-// reports corruption, so the error is marked as such.
-func (f *failure) onReadError(err error) error {
-	if underGuard() {
-		return err
-	}
-	f.set(err)
-	return fmt.Errorf("%v: %w", err, pebble.ErrCorruption)
-}
-
-// onCorruption does nothing on a caller's goroutine: Pebble returns the error, and only the caller knows which data is affected. On a
-// background goroutine it stops the store and blocks forever, because some of Pebble's background jobs crash on such an error.
-func (f *failure) onCorruption(info pebble.DataCorruptionInfo) {
+// onReadError handles a failed or corrupt read. On a caller's goroutine it does nothing: Pebble returns the error, and only the caller
+// knows which data is affected. On a background goroutine it stops the store and blocks forever, because some of Pebble's background jobs
+// crash on such an error.
+func (f *failure) onReadError(err error) {
 	if !underGuard() {
-		f.set(corruptionError(info))
+		f.set(err)
 		select {}
 	}
+}
+
+// openTableName is the function of Pebble 2.1.7 that loads an sstable into the file cache.
+const openTableName = "github.com/cockroachdb/pebble/v2.(*fileCacheHandle).findOrCreateTable"
+
+// onFileError returns the error that Pebble sees for a failed read of a file. A background job must not block while it opens an sstable,
+// because callers may be waiting for that file. It gets a corruption error instead, which Pebble reports to onReadError after it has
+// released them. Pebble panics on such an error for a blob file.
+func (f *failure) onFileError(err error) error {
+	if !underGuard() && isOnStack(openTableName) {
+		f.set(err)
+		return fmt.Errorf("%v: %w", err, pebble.ErrCorruption)
+	}
+	f.onReadError(err)
+	return err
 }
 
 // corruptionError formats Pebble's corruption report on one line, without its stack trace.
@@ -164,12 +169,14 @@ func corruptionError(info pebble.DataCorruptionInfo) error {
 }
 
 // underGuard reports whether guard is on the call stack, which distinguishes a caller's goroutine from one of Pebble's background jobs.
-func underGuard() bool {
+func underGuard() bool { return isOnStack(guardName) }
+
+func isOnStack(function string) bool {
 	var pcs [256]uintptr
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])
 	for {
 		frame, more := frames.Next()
-		if frame.Function == guardName {
+		if frame.Function == function {
 			return true
 		}
 		if !more {
@@ -187,7 +194,7 @@ func (f *failure) Errorf(format string, args ...any) { f.logf(format, args...) }
 func (f *failure) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: f.onBackgroundError,
-		DataCorruption:  f.onCorruption,
+		DataCorruption:  func(info pebble.DataCorruptionInfo) { f.onReadError(corruptionError(info)) },
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { f.logf("write stall: %s", info.Reason) },
 		LowDiskSpace:    func(info pebble.LowDiskSpaceInfo) { f.logf("low disk space: %s", info) },
 		DiskSlow:        func(info pebble.DiskSlowInfo) { f.logf("slow disk: %s", info) },

@@ -223,7 +223,7 @@ func (f *readFile) ReadAt(p []byte, at int64) (int, error) {
 
 func (f *readFile) check(err error) error {
 	if err != nil && err != io.EOF {
-		return f.fail.onReadError(err)
+		return f.fail.onFileError(err)
 	}
 	return err
 }
