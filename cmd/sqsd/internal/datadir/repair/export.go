@@ -116,11 +116,17 @@ func (e *ExportResult) read(cfg node.Config, nodes []stopped) (*queue.Machine, e
 			continue
 		}
 		m, lost, err := salvage.Read(cfg, n.log, n.state)
+		hasLeft := salvage.HasLeft(cfg, n.log, n.state)
+		if m == nil && hasLeft { // the shard does not depend on this copy
+			continue
+		}
 		if m == nil {
 			return nil, fmt.Errorf("%s: shard %d: %w", n.path, cfg.Shard, err)
 		}
-		if best == nil || m.Now() > best.Now() || m.Now() == best.Now() && isStale {
-			best, hit, corruption, isStale = m, lost, err, salvage.HasLeft(cfg, n.log, n.state)
+		isIntact, bestIsIntact := len(lost) == 0 && err == nil, len(hit) == 0 && corruption == nil
+		winsTie := isIntact && !bestIsIntact || isIntact == bestIsIntact && isStale
+		if best == nil || m.Now() > best.Now() || m.Now() == best.Now() && winsTie {
+			best, hit, corruption, isStale = m, lost, err, hasLeft
 		}
 	}
 	if best == nil {
