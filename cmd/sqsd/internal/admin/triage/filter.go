@@ -107,7 +107,8 @@ func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
 	if m.Excerpt, ok = f.inContent(&m); !ok {
 		m.Excerpt, ok = f.inGenerated("message ID", m.Message.MessageID, m.Message.Attributes)
 	}
-	if n := m.Notification; !ok && n != nil {
+	for i := 0; !ok && i < len(m.envelopes); i++ {
+		n := m.envelopes[i]
 		generated := wire.Pairs{{Name: "SequenceNumber", Value: n.SequenceNumber}, {Name: "TopicArn", Value: n.TopicARN}}
 		m.Excerpt, ok = f.inGenerated("published ID", n.MessageID, generated)
 	}
