@@ -62,9 +62,7 @@ func TestAfterAnUpgradeAnOldBackupIsImported(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		e := leaveFixture(t, r, syscall.SIGTERM)
 		p := start(t, "--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "3")
-		if said, code := p.archiveCommand(t, "import", e.backup); code != exitOK {
-			t.Fatal(said)
-		}
+		p.importWhole(t, e.backup)
 		again := filepath.Join(t.TempDir(), "again.jsonl")
 		if said, code := p.archiveCommand(t, "backup", again); code != exitOK {
 			t.Fatal(said)
@@ -73,6 +71,19 @@ func TestAfterAnUpgradeAnOldBackupIsImported(t *testing.T) {
 		if sends := archived(t, e.backup, "send"); len(sends) > 0 { // deduplication IDs, since release 0.3.0
 			wantLines(t, sends, archived(t, again, "send"))
 		}
+	})
+}
+
+// importWhole imports a backup into a new server. Its shards accept deduplication IDs only once they have upgraded their format, a tick
+// after the start, so the import is retried while it reports that.
+func (p *process) importWhole(t *testing.T, file string) {
+	t.Helper()
+	eventually(t, func() bool {
+		said, code := p.archiveCommand(t, "import", file)
+		if code != exitOK {
+			t.Fatal(said)
+		}
+		return !strings.Contains(said, "deduplication IDs were not restored")
 	})
 }
 
