@@ -14,11 +14,12 @@ const (
 	Format2 Format = 2
 	Format3 Format = 3 // release 0.2.0
 	Format4 Format = 4 // release 0.3.0
+	Format5 Format = 5 // unreleased
 
 	// OldestFormat is the oldest format that this binary reads.
 	OldestFormat = Format1
 	// NextFormat is the format that no binary writes yet. Tests upgrade shards to it, to exercise the upgrade path before it is needed.
-	NextFormat = Format4 + 1
+	NextFormat = Format5 + 1
 )
 
 // Feature gates. Each constant is the first format that has a feature. Code tests for a feature with f >= FormatX or f < FormatX and never
@@ -94,6 +95,13 @@ const (
 	FormatDiscard = Format4
 	// FormatTopics adds topics, subscriptions and deliveries.
 	FormatTopics = Format4
+
+	// FormatResponseCredit makes a leader reserve memory for forwarded responses. The forwarding node returns that credit with a frame.
+	FormatResponseCredit = Format5
+	// FormatUncountedRelease makes a release undo its receive, so that an undelivered response does not count towards dead-lettering.
+	FormatUncountedRelease = Format5
+	// FormatLargestMessage tracks an upper bound on the size of each queue's messages.
+	FormatLargestMessage = Format5
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -115,3 +115,19 @@ func (m *Machine) Size(queueName string) (bytes uint64, limit string) {
 	limit, _ = q.tags.Get(wire.SizeLimitTag)
 	return q.bytes(), limit
 }
+
+// MessageSizes returns the number of messages in a queue, their mean size, and an upper bound on the size of each, which it estimates from
+// the segments' means. It does not read the store. All results are zero if the queue is empty or does not exist.
+func (m *Machine) MessageSizes(id ID) (count, mean, largest int) {
+	q := m.queues[id]
+	if q == nil || q.stored() == 0 {
+		return 0, 0, 0
+	}
+	count = q.stored()
+	mean = int(q.bytes() / uint64(count))
+	largest = mean
+	for _, s := range q.sizes {
+		largest = max(largest, int(s.bytes/s.messages))
+	}
+	return count, mean, largest
+}
