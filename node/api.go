@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node/disk"
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -126,10 +127,10 @@ type Config struct {
 	CallTimeout time.Duration
 	// MaxSkew is the maximum offset between a leader's clock and the median of the voters' clocks.
 	MaxSkew time.Duration
-	// MaxEntryBytes bounds the total size of the commands in a log entry. A larger command gets an entry of its own.
+	// MaxEntryBytes bounds the total size of the commands in a log entry, apart from one larger command and a few small ones.
 	MaxEntryBytes int
 	// MaxPendingBytes bounds the commands that wait to be proposed or applied; further calls are rejected. A single larger command is still
-	// accepted when nothing else is pending.
+	// accepted when nothing else is pending. The send windows keep a shard below it, except under load from nodes that have none.
 	MaxPendingBytes int
 	// MaxQueueBytes is the size at which a queue rejects sends, unless its wire.SizeLimitTag sets another. 0 means no limit.
 	MaxQueueBytes uint64
@@ -139,6 +140,10 @@ type Config struct {
 	SmallQueueBytes uint64
 	// Budget is shared by all replicas of the node. It may be nil.
 	Budget *Budget
+	// Flow is the node's flow control. If it is nil, responses are not limited.
+	Flow *flow.Controller
+	// Post calls a function on the event loop of a shard's replica, and then lets the replica advance. It is required with Flow.
+	Post func(ShardID, func(*Replica))
 	// LogCacheBytes is the size of the in-memory cache of recent log entries, which always holds at least one. For followers
 	// that are further behind, entries are read from the disk.
 	LogCacheBytes int
@@ -167,6 +172,8 @@ type Call struct {
 	Done func(Result)
 	// Trace, if not nil, records the call's stages until Done.
 	Trace *Trace
+	// Memory is set before Done if the response has messages and Config.Flow is set. The caller releases it along with the response.
+	Memory *flow.Ticket
 
 	callState
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/node/codec"
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -168,8 +169,19 @@ func (s *service) retryParked() {
 	}
 }
 
-// respond implements requester.
+// deliver implements requester.
+func (c *Call) deliver(s *service, res Result, credit *flow.Ticket) {
+	if credit != nil && !s.holdResponse(c, res, credit.Release) {
+		credit.Release()
+	}
+	c.respond(s, res)
+}
+
+// respond completes a call.
 func (c *Call) respond(s *service, res Result) {
+	if s.retryForRoom(c, res) {
+		return
+	}
 	c.reached(s, "is answered")
 	s.calls.remove(c)
 	if redirect, is := res.Response.(*queue.Redirect); is {
@@ -259,4 +271,9 @@ func (s *service) release(req wire.Request, res Result) {
 			s.callShard(&shardCalls{}, s.cfg.next(cmd, s.cfg.Shard), cmd, func(Result) {})
 		}
 	}})
+}
+
+// Release is for the host, when a receive's response has provably not reached its client. It makes the messages visible again.
+func (r *Replica) Release(req wire.Request, resp wire.Response) {
+	r.completions = append(r.completions, func() { r.service.release(req, Result{Response: resp}) })
 }

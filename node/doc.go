@@ -18,7 +18,8 @@
 // and responds to requests. Delivering many events before each Advance makes their commands share one fsync (group commit).
 //
 // The host must guarantee that:
-//   - Only one goroutine at a time calls into a replica. Replicas share nothing but [Clocks] and a [Budget], so they may run in parallel.
+//   - Only one goroutine at a time calls into a replica. Replicas share only [Clocks], a [Budget] and Config.Flow, so they may run in
+//     parallel.
 //   - Advance follows every event before the loop goes idle, and [Replica.Save] precedes closing the disk.
 //   - No frame passes between two nodes until both have completed the handshake of package identity and are admitted. Config.Incarnation
 //     comes from that package.
@@ -55,6 +56,7 @@
 //	node/daemon      a whole node; its package comment lists the other parts
 //	node/host        the replicas of one node, and the routing of requests to them
 //	node/queue       the state machine
+//	node/flow        the memory budget and admission control
 //	node/fanout      filter policies and envelopes of topics
 //	node/store       the raft log, the state, and their records on disk
 //	node/disk        the key-value store interface, with Pebble and in-memory implementations
@@ -83,6 +85,7 @@
 //	service.go        the request layer on top of the raft loop
 //	call.go           a call from arrival to response
 //	forward.go        forwarding to the leader
+//	credit.go         flow control of responses, from the leader to the client
 //	multi_shard.go    routing; requests that involve several shards
 //	shard_calls.go    calls to other shards
 //	trace.go          per-request traces
@@ -100,6 +103,7 @@
 //	pipeline.go       when an entry may follow those in flight
 //	dedup.go          deduplication of sends that an SDK retries
 //	receive.go        ReceiveMessage
+//	room.go           reserving room for a response before messages are taken
 //	publish.go        publishing to topics: admission, and waiting for deliveries
 //	polls.go          long polls
 //

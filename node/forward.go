@@ -137,19 +137,21 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 	})
 }
 
-// receiveReply handles the leader's response to a forwarded call.
-func (s *service) receiveReply(a replyFrame) {
+// receiveReply handles the leader's response to a forwarded call. It reports whether the response waits for memory; see holdResponse.
+func (s *service) receiveReply(a replyFrame, then func()) (waits bool) {
 	if a.boot != s.boot {
-		return
+		return false
 	}
 	f := s.forwards.take(a.id)
 	switch {
 	case f == nil:
 	case f.call.isOpen():
+		waits = s.holdResponse(f.call, a.result, then)
 		f.call.respond(s, a.result)
 	default:
 		s.release(f.call.Request, a.result)
 	}
+	return waits
 }
 
 // receiveReject reroutes a forwarded call. A rejection guarantees that its sender has not executed the call and never will.

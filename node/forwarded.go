@@ -4,7 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node/codec"
+	"sqsd/node/flow"
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // sessionTable deduplicates the calls that were forwarded to this replica in its most recent terms as leader. The network may duplicate
@@ -132,11 +135,22 @@ func (s *service) receiveCancel(from NodeID, f cancelFrame) {
 	}
 }
 
-// respond implements requester.
-func (f *forwardedCall) respond(s *service, res Result) {
-	s.send(f.node, newFrame(frameReply, &replyFrame{boot: f.boot, id: f.id, result: res}))
+// deliver implements requester.
+func (f *forwardedCall) deliver(s *service, res Result, credit *flow.Ticket) {
+	kind, size := frameReply, 62
+	if credit != nil {
+		kind = frameCreditedReply
+		s.lend(creditID{f.node, f.boot, f.id}, credit)
+	}
+	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok { // growing a large frame would copy it
+		size += flow.ResponseBytes(got) + messageFraming*len(got.Messages)
+	}
+	s.send(f.node, codec.Append(startFrame(kind, size), &replyFrame{boot: f.boot, id: f.id, result: res}))
 	f.seen.end(f.id)
 }
+
+// messageFraming covers a received message's ID, handle and attribute names.
+const messageFraming = 320
 
 // reroute implements requester: it sends a rejection, after which the forwarding replica may safely retry the call.
 func (f *forwardedCall) reroute(s *service, emptyAt Position) {

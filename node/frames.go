@@ -43,6 +43,10 @@ const (
 	// frameChecksum carries a replica's checksum, and frameOtherChecksum is the response if the receiver's differs. Both need format 4.
 	frameChecksum
 	frameOtherChecksum
+	// frameCreditedReply is a frameReply that is charged to the leader's response window, and frameCredit returns or renews that credit.
+	// Both need format 5.
+	frameCreditedReply
+	frameCredit
 )
 
 // frameLayouts are the formats that introduced a frame layout. Every frame starts with one of them.
@@ -89,7 +93,7 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 		return h, nil, errors.New("frame is too short or has an unknown format")
 	}
 	h.kind, body = frameKind(b[1]), b[2:]
-	if h.kind < frameRaft || h.kind > frameOtherChecksum {
+	if h.kind < frameRaft || h.kind > frameCredit {
 		return h, nil, fmt.Errorf("frame of unknown kind %d", h.kind)
 	}
 	if Format(b[0]) >= codec.FormatRejoin {
@@ -106,7 +110,7 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 // they are lost. The simulator's fault record uses it.
 func IsRequestFrame(frame []byte) bool {
 	head, _, err := openFrame(frame, NextFormat)
-	return err == nil && head.kind >= frameForward && head.kind <= frameCancel
+	return err == nil && (head.kind >= frameForward && head.kind <= frameCancel || head.kind == frameCreditedReply || head.kind == frameCredit)
 }
 
 // forwardFrame is the body of frameForward. The request follows the other fields.
@@ -126,7 +130,7 @@ func (f *forwardFrame) Code(c *codec.Coder) {
 	codeAccess(c, &f.by)
 }
 
-// replyFrame is the body of frameReply and frameCrossReply.
+// replyFrame is the body of frameReply, frameCreditedReply and frameCrossReply.
 type replyFrame struct {
 	boot, id uint64
 	result   Result
@@ -219,36 +223,6 @@ func (r *Replica) dispatch(from NodeID, b []byte) error {
 	switch head.kind {
 	case frameRaft:
 		err = r.receiveRaft(from, body)
-	case frameForward:
-		var f forwardFrame
-		if f.raw, err = codec.ReadHead(body, &f); err == nil {
-			err = r.service.receiveForward(from, f)
-		}
-	case frameReply:
-		var f replyFrame
-		if err = codec.Read(body, &f); err == nil {
-			r.service.receiveReply(f)
-		}
-	case frameReject:
-		var f rejectFrame
-		if err = codec.Read(body, &f); err == nil {
-			r.service.receiveReject(f)
-		}
-	case frameCancel:
-		var f cancelFrame
-		if err = codec.Read(body, &f); err == nil {
-			r.service.receiveCancel(from, f)
-		}
-	case frameCrossCall:
-		var f crossCallFrame
-		if f.raw, err = codec.ReadHead(body, &f); err == nil {
-			err = r.service.receiveCrossCall(from, f)
-		}
-	case frameCrossReply:
-		var f replyFrame
-		if err = codec.Read(body, &f); err == nil {
-			r.service.receiveCrossReply(f)
-		}
 	case framePing, framePong:
 		f := clockFrame{pong: head.kind == framePong}
 		if err = r.coder.Read(string(body), &f); err == nil {
@@ -275,6 +249,55 @@ func (r *Replica) dispatch(from NodeID, b []byte) error {
 		}
 	case frameChecksum, frameOtherChecksum:
 		err = r.receiveChecksumFrame(from, head.kind, body)
+	default:
+		err = r.service.dispatchRequestFrame(from, head.kind, body)
+	}
+	return err
+}
+
+// dispatchRequestFrame handles the frames of the request layer.
+func (s *service) dispatchRequestFrame(from NodeID, kind frameKind, body []byte) (err error) {
+	switch kind {
+	case frameForward:
+		var f forwardFrame
+		if f.raw, err = codec.ReadHead(body, &f); err == nil {
+			err = s.receiveForward(from, f)
+		}
+	case frameReply:
+		var f replyFrame
+		if err = codec.Read(body, &f); err == nil {
+			s.receiveReply(f, func() {})
+		}
+	case frameCreditedReply:
+		var f replyFrame
+		if err = codec.Read(body, &f); err == nil {
+			s.receiveCreditedReply(from, f)
+		}
+	case frameCredit:
+		var f creditFrame
+		if err = s.coder.Read(string(body), &f); err == nil {
+			s.receiveCredit(from, f)
+		}
+	case frameReject:
+		var f rejectFrame
+		if err = codec.Read(body, &f); err == nil {
+			s.receiveReject(f)
+		}
+	case frameCancel:
+		var f cancelFrame
+		if err = codec.Read(body, &f); err == nil {
+			s.receiveCancel(from, f)
+		}
+	case frameCrossCall:
+		var f crossCallFrame
+		if f.raw, err = codec.ReadHead(body, &f); err == nil {
+			err = s.receiveCrossCall(from, f)
+		}
+	case frameCrossReply:
+		var f replyFrame
+		if err = codec.Read(body, &f); err == nil {
+			s.receiveCrossReply(f)
+		}
 	}
 	return err
 }

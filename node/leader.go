@@ -55,6 +55,9 @@ func (r *Replica) observeLeader() {
 		r.probe(ProbeQuiescedLeaderLost)
 	}
 	r.lead = l
+	if r.cfg.Flow != nil {
+		r.cfg.Flow.SetLeader(r.cfg.Shard, l.leader)
+	}
 	if old.leading {
 		r.loseLeadership()
 	}

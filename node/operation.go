@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -29,11 +30,13 @@ type request struct {
 	arrived  time.Duration // when the call reached its first replica, on this replica's monotonic clock
 	canceled bool          // the requester has stopped waiting
 	emptyAt  Position      // where a receive last found its queue empty; zero if it has not
+	credit   *flow.Ticket  // the response's charge to its window; nil until there is a response with messages
 }
 
 // requester waits for the response to a request: a client's [Call], another replica's [forwardedCall], or [internal].
 type requester interface {
-	respond(*service, Result)
+	// deliver responds. It takes over the credit, which may be nil.
+	deliver(s *service, res Result, credit *flow.Ticket)
 	// reroute reports that the request has had no effect on this replica and never will, so it is safe to retry. See request.emptyAt.
 	reroute(s *service, emptyAt Position)
 	// reached records a stage in the request's trace.
@@ -43,9 +46,9 @@ type requester interface {
 // internal is the requester of the leader's own commands. It discards the response.
 type internal struct{}
 
-func (internal) respond(*service, Result)   {}
-func (internal) reroute(*service, Position) {}
-func (internal) reached(*service, string)   {}
+func (internal) deliver(*service, Result, *flow.Ticket) {}
+func (internal) reroute(*service, Position)             {}
+func (internal) reached(*service, string)               {}
 
 func newOperation(q request) operation {
 	if queue.IsRead(q.req) {
@@ -85,11 +88,13 @@ func (s *service) finish(q *request, res Result) {
 		s.machine.CountEmptyReceive(q.req.Resource().Name)
 	}
 	if q.canceled {
+		q.credit.Release()
 		s.release(q.req, res)
 		q.from.reroute(s, q.emptyAt)
 		return
 	}
-	q.from.respond(s, res)
+	s.charge(q, res)
+	q.from.deliver(s, res, q.credit)
 }
 
 func (q *request) base() *request { return q }

@@ -175,9 +175,7 @@ func (s *service) serveWaiting(id queue.ID, expected int) {
 			s.confirm(q)
 			continue
 		}
-		if s.enqueueReceive(q, n) {
-			free -= n
-		}
+		free -= s.enqueueReceive(q, n)
 		l = s.polls.lists[id]
 	}
 }

@@ -22,6 +22,12 @@ const (
 	ProbeReceiveOvertaken    Probe = "overtaken receive keeps waiting"
 	ProbeResponseHeld        Probe = "response delayed until dead letters have arrived"
 
+	// Flow control.
+	ProbeRoomAwaited     Probe = "receive waits for room for its response"
+	ProbeResponseReduced Probe = "receive limited to fewer messages under pressure"
+	ProbeCreditWithheld  Probe = "credit withheld for lack of response memory"
+	ProbeCreditExpired   Probe = "credit reclaimed after its lease"
+
 	// Proposals.
 	ProbePendingBytesLimit     Probe = "too many pending bytes"
 	ProbeEntryPipelined        Probe = "entry pipelined"
@@ -97,6 +103,7 @@ var Probes = [...]Probe{
 	ProbeKeptForRetry, ProbeMessagesReleased, ProbeSendDeduplicated, ProbeQueueSizeLimit, ProbeSmallQueueAdmitted, ProbeSendRejectedLowDisk,
 	ProbeLeaderAnnounced, ProbeForwardStaleTerm, ProbeForwardDuplicated, ProbeForwardToNonLeader, ProbeOrphanedPollEnded,
 	ProbePolledQueueReplaced, ProbeReceiveOvertaken, ProbeResponseHeld,
+	ProbeRoomAwaited, ProbeResponseReduced, ProbeCreditWithheld, ProbeCreditExpired,
 	ProbePendingBytesLimit, ProbeEntryPipelined, ProbeProposalDropped, ProbeProposalLost, ProbeEntrySkipped, ProbePipelinedEntrySkipped,
 	ProbeOutcomeInSnapshot,
 	ProbeTransfersSent, ProbeTransfersRetried, ProbeSplitChunkSent, ProbeSplitSendThrottled, ProbeCutoverSubmitted, ProbeCutoverWait,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/node/codec"
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/wire"
@@ -27,8 +28,10 @@ type proposer struct {
 type pending struct {
 	q           operation
 	raw         []byte
-	reserved    reservation // zero unless the command is a receive
-	anticipated bool        // waiting receives have been proposed for its messages
+	reserved    reservation  // zero unless the command is a receive
+	room        *flow.Ticket // for a receive's response; may be nil
+	since       uint64       // the tick at which it was enqueued
+	anticipated bool         // waiting receives have been proposed for its messages
 }
 
 func (c pending) isTick() bool {
@@ -46,6 +49,8 @@ type ownEntry struct {
 
 // enqueue adds a command to the next log entry.
 func (s *service) enqueue(c pending) {
+	c.since = s.clock.ticks
+	c.q.base().from.reached(s, "waits for its log entry")
 	s.proposer.bytes += len(c.raw)
 	s.cfg.Budget.addPending(len(c.raw))
 	s.proposer.waiting = append(s.proposer.waiting, c)
@@ -55,14 +60,28 @@ func (s *service) enqueue(c pending) {
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
 	if s.proposer.bytes > 0 && s.proposer.bytes+len(raw) > s.cfg.pendingLimit() {
 		s.probe(ProbePendingBytesLimit)
-		s.finish(q, unavailable("too many requests are waiting to be written to the log"))
+		s.rejectBacklog(q)
 		return false
 	}
-	q.from.reached(s, "waits for its log entry")
 	return true
 }
 
-// retire frees a pending command's share of the byte budget, and its reservation.
+func (s *service) rejectBacklog(q *request) {
+	s.finish(q, Result{Err: flow.Rejection("too many requests are waiting to be written to the log")})
+}
+
+// shedSends rejects the sends that have spent half of their timeout in a backlog. If they were proposed, they might time out with an
+// unknown outcome.
+func (s *service) shedSends() {
+	if s.proposer.bytes <= maxEntriesInFlight*s.cfg.MaxEntryBytes {
+		return
+	}
+	limit := uint64(s.cfg.CallTimeout / 2 / s.cfg.Tick)
+	isStale := func(c pending) bool { return s.clock.ticks-c.since > limit && wire.IsSend(c.q.base().req) }
+	s.dropWaiting(isStale, func(q operation) { s.rejectBacklog(q.base()) })
+}
+
+// retire frees a pending command's share of the byte budget, and its reservations.
 func (s *service) retire(c pending) {
 	s.proposer.bytes -= len(c.raw)
 	s.cfg.Budget.addPending(-len(c.raw))
@@ -70,6 +89,7 @@ func (s *service) retire(c pending) {
 		s.proposer.ticking = false
 	}
 	s.polls.unreserve(c.reserved)
+	c.room.Release()
 }
 
 // takeWaiting removes and returns the operations that have not been proposed.
@@ -85,7 +105,7 @@ func (s *service) takeWaiting() (all []operation) {
 // propose batches waiting commands into at most one entry. It reports whether it made progress, in which case it should be called again.
 func (s *service) propose() bool {
 	p := &s.proposer
-	s.dropWaiting(func(q operation) bool { return q.base().canceled }, s.decline) // not proposed yet, so safe to drop
+	s.dropWaiting(func(c pending) bool { return c.q.base().canceled }, s.decline) // not proposed yet, so safe to drop
 	s.recheckWaitLists()
 	if len(p.waiting) == 0 && len(p.inFlight) == 0 && p.bytes != 0 {
 		s.fail(fmt.Errorf("broken invariant: %d bytes of commands are pending, but there are no commands", p.bytes))
@@ -94,18 +114,21 @@ func (s *service) propose() bool {
 		return false
 	}
 	// A denial is confirmed like a read, because a deposed leader may have authorized against stale state.
-	if s.dropWaiting(func(q operation) bool { return s.authorize(q.base()) != nil }, s.confirm) {
+	if s.dropWaiting(func(c pending) bool { return s.authorize(c.q.base()) != nil }, s.confirm) {
 		return true // their reservations are now free for other receives
 	}
-	if s.dropWaiting(func(q operation) bool { return s.retryResponse(q.base()) != nil }, s.finishRetry) {
+	if s.dropWaiting(func(c pending) bool { return s.retryResponse(c.q.base()) != nil }, s.finishRetry) {
 		return true
 	}
 	s.anticipate()
 	n, size := 0, 0
 	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.cfg.MaxEntryBytes) {
 		size += s.weight(&p.waiting[n])
-		s.admitDeliveries(&p.waiting[n])
 		n++
+	}
+	n += s.overtake(p.waiting[n:])
+	for i := range n {
+		s.admitDeliveries(&p.waiting[i])
 	}
 	n = proposablePrefix(p.inFlight, p.waiting[:n])
 	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
@@ -115,18 +138,34 @@ func (s *service) propose() bool {
 	return true
 }
 
+// overtake moves small commands to the front of those that did not fit in an entry, and returns their number. They may enlarge the entry by
+// a sixteenth, so that deletes, receives and light queues do not wait behind a backlog of large sends.
+func (s *service) overtake(rest []pending) (n int) {
+	spare := s.cfg.MaxEntryBytes / 16
+	for i, c := range rest {
+		if c.stallsPipeline() {
+			break
+		}
+		if weight := s.weight(&c); weight <= min(spare, s.cfg.MaxEntryBytes/128) {
+			copy(rest[n+1:], rest[n:i])
+			rest[n], spare, n = c, spare-weight, n+1
+		}
+	}
+	return n
+}
+
 // weight returns the number of bytes that a command counts toward Config.MaxEntryBytes.
 func (s *service) weight(c *pending) int {
 	return len(c.raw) + s.machine.FanOutBytes(c.q.base().req, len(c.raw))
 }
 
 // dropWaiting removes the matching operations from the waiting commands and passes each to the callback. It reports whether any matched.
-func (s *service) dropWaiting(match func(operation) bool, then func(operation)) bool {
+func (s *service) dropWaiting(match func(pending) bool, then func(operation)) bool {
 	p := &s.proposer
 	var keep []pending
 	for i, c := range p.waiting {
 		switch {
-		case match(c.q):
+		case match(c):
 			if keep == nil {
 				keep = append(make([]pending, 0, len(p.waiting)), p.waiting[:i]...)
 			}

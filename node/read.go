@@ -1,6 +1,7 @@
 package node
 
 import (
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -25,7 +26,24 @@ func (q *read) confirmed(s *service) {
 		s.enqueueTick()
 		return
 	}
-	s.respondFromState(&q.request)
+	q.respond(s)
+}
+
+// respond executes the read. A peek returns messages, so it first waits for room.
+func (q *read) respond(s *service) {
+	peek, ok := q.req.(*wire.PeekRequest)
+	if !ok {
+		s.respondFromState(&q.request)
+		return
+	}
+	id, _ := s.machine.Lookup(peek.Name)
+	bytes := min(s.expectedBytes(id, int(peek.MaxResults.Or(10))), 2*wire.MaxMessageBytes)
+	s.withRoom(s.responseWindow(&q.request), q, bytes, reservation{}, func(room *flow.Ticket) {
+		if !s.divert(q) {
+			s.respondFromState(&q.request)
+		}
+		room.Release()
+	})
 }
 
 // readsTime reports whether a read's response depends on queue time.
@@ -57,7 +75,7 @@ func (s *service) runTimed() {
 			s.confirmations.timed = append(s.confirmations.timed, q)
 			s.enqueueTick()
 		case !s.divert(q):
-			s.respondFromState(&q.request)
+			q.respond(s)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -61,8 +62,11 @@ func (s *service) visibleByNow(id queue.ID) bool {
 	return ok && due <= s.now()
 }
 
-// enqueueReceive enqueues a receive for at most n messages, and reserves them. It returns false if mayEnqueue rejected the request.
-func (s *service) enqueueReceive(q *receive, n int) bool {
+// enqueueReceive reserves at most n messages for a receive, and enqueues it once its response has room. It returns how many it has
+// reserved, which is 0 if mayEnqueue rejected the request.
+func (s *service) enqueueReceive(q *receive, n int) int {
+	window := s.responseWindow(&q.request)
+	n = s.portion(window, q.queueID, n)
 	raw := q.raw
 	if int32(n) != q.message().MaxNumberOfMessages.Or(1) {
 		limited := *q.message()
@@ -70,10 +74,11 @@ func (s *service) enqueueReceive(q *receive, n int) bool {
 		raw = queue.AppendCommand(nil, &limited)
 	}
 	if !s.mayEnqueue(&q.request, raw) {
-		return false
+		return 0
 	}
-	s.enqueue(pending{q: q, raw: raw, reserved: s.polls.reserve(q.queueID, n)})
-	return true
+	reserved, bytes := s.polls.reserve(q.queueID, n), s.expectedBytes(q.queueID, n)
+	s.withRoom(window, q, bytes, reserved, func(room *flow.Ticket) { s.enqueue(pending{q: q, raw: raw, reserved: reserved, room: room}) })
+	return n
 }
 
 // confirmed resumes a receive that found no messages. If the queue is still empty, a long poll starts waiting and a short poll returns.

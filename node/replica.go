@@ -116,7 +116,7 @@ func (r *Replica) openMember() error {
 	r.raft, err = raft.NewRawNode(&raft.Config{
 		ID: uint64(r.member), ElectionTick: r.cfg.ElectionTicks, HeartbeatTick: 1,
 		Storage: r.log, Applied: r.applied.Index, AsyncStorageWrites: true,
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxInflightBytes: 64 << 20,
+		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxInflightBytes: 4 << 20,
 		MaxCommittedSizePerReady: 8 << 20, MaxUncommittedEntriesSize: uint64(r.cfg.MaxPendingBytes),
 		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
 		// The replica validates and serializes membership changes itself (member_change.go). Raft's validation silently replaces a rejected
@@ -145,6 +145,8 @@ func (c Config) validate() error {
 	case c.LogCacheBytes < 0 || c.MaxEntryBytes <= 0 || c.MaxPendingBytes <= 0 || c.CheckpointBytes <= 0 || c.SnapshotChunkBytes <= 0 ||
 		c.StateBatchKeys <= 0:
 		return errors.New("the byte and key limits in Config must be positive")
+	case c.Flow != nil && c.Post == nil:
+		return errors.New("Config.Flow requires Config.Post")
 	case c.PageKeys < 0 || c.PageKeys == 1:
 		return fmt.Errorf("Config.PageKeys is %d; it must be 0 or at least 2", c.PageKeys)
 	}

@@ -17,6 +17,7 @@ type service struct {
 	// State used on every replica.
 	calls      callTable
 	forwards   forwardTable
+	credits    creditTable
 	shardCalls shardCallTable
 	encodeBuf  []byte // scratch space for encode
 
@@ -25,6 +26,7 @@ type service struct {
 	proposer      proposer
 	confirmations confirmationTable
 	polls         pollTable
+	roomWaits     []*roomWait // in order of arrival
 	held          []heldResponse
 	publishes     publishTable
 	transfers     transferTable
@@ -36,6 +38,7 @@ func (s *service) init(r *Replica) {
 	s.Replica = r
 	s.calls.init()
 	s.forwards.sent = map[uint64]*sentCall{}
+	s.credits.lent = map[creditID]*lease{}
 	s.shardCalls.open = map[uint64]func(Result){}
 	s.polls.lists = map[queue.ID]*waitList{}
 	s.transfers = transferTable{}
@@ -62,6 +65,7 @@ func (s *service) becomeReady() {
 func (s *service) endLeadership() {
 	s.dropTransfers()
 	s.sendHeldResponses()
+	s.endRoomWaits()
 	all := append(s.takeWaiting(), s.dropSplit()...)
 	all = append(all, s.confirmations.takeAll()...)
 	all = append(all, s.polls.takeAll()...)

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/daemon"
+	"sqsd/node/flow"
 	"sqsd/node/task"
 	"sqsd/node/users"
 	"sqsd/sim/internal/engine"
@@ -67,6 +68,7 @@ type process struct {
 type instance struct {
 	daemon        *daemon.Daemon
 	users         *users.Database
+	flow          *flow.Controller
 	api           wire.Backend
 	transport     *transport
 	members       []*member // by shard, as far as the node knows the shards

@@ -14,6 +14,7 @@ import (
 	"sqsd/node/daemon"
 	"sqsd/node/disk"
 	"sqsd/node/fanout"
+	"sqsd/node/flow"
 	"sqsd/node/identity"
 	"sqsd/node/queue"
 	"sqsd/node/retry"
@@ -65,7 +66,8 @@ func (p *process) openDaemon() error {
 	p.transport = newTransport(p)
 	p.users = users.New(&p.tasks, func(u queue.Users) { w.keys.checkDocument(p, u) })
 	replica := w.plan.config(p.id)
-	replica.Format, replica.Authorize = p.settings.format, p.checkKey
+	p.flow = flow.New(flow.Config{CallTimeout: replica.CallTimeout, Runtime: &p.tasks, Logger: slog.New(logHandler{p})})
+	replica.Format, replica.Authorize, replica.Flow = p.settings.format, p.checkKey, p.flow
 	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
 		return err
 	}

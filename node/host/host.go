@@ -16,7 +16,7 @@ import (
 
 // Config configures a host. All fields except MoveRate are required.
 type Config struct {
-	// Replica is the configuration of every replica. Shard, Settled and ClusterFormat are filled in, and so is Throttle if MoveRate is set.
+	// Replica is the configuration of every replica. Open fills in Shard, Settled, ClusterFormat, Post and, with MoveRate, Throttle.
 	Replica node.Config
 	// MoveRate limits the snapshot bytes per second that all replicas together send; 0 means no limit.
 	MoveRate int
@@ -67,6 +67,7 @@ func Open(running context.Context, cfg Config) (*Host, error) {
 	h.settled.Store(&settlement{shards: cfg.Replica.Shards, before: cfg.Replica.Shards})
 	h.cfg.Replica.Settled = func() int { return h.settled.Load().shards }
 	h.cfg.Replica.ClusterFormat = func() node.Format { return node.Format(h.format.Load()) }
+	h.cfg.Replica.Post = cfg.Loops.Run
 	if cfg.MoveRate > 0 {
 		h.cfg.Replica.Throttle = (&rateLimiter{rate: cfg.MoveRate, now: h.rt.Elapsed}).spend
 	}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/node/task"
 	"sqsd/wire"
@@ -20,7 +22,25 @@ func (h *Host) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 
 // Execute submits a request to the local replica of its queue's shard, which executes or forwards it.
 func (h *Host) Execute(ctx context.Context, req wire.Request) node.Result {
-	return h.execute(ctx, h.route(req), req)
+	shard, control := h.route(req), h.cfg.Replica.Flow
+	if control == nil {
+		return h.execute(ctx, shard, req)
+	}
+	if wire.IsSend(req) {
+		ticket, waited, err := control.AdmitSend(ctx, shard, req)
+		if err != nil {
+			return node.Result{Err: err}
+		}
+		defer ticket.Release()
+		if waited { // a cancellation would free the congested window while the send still occupies the link
+			ctx = context.Background()
+		}
+	}
+	r := h.execute(ctx, shard, req)
+	if flow.IsRejection(r.Err) {
+		control.CountRejection()
+	}
+	return r
 }
 
 // settlement records which splits are complete. Requests are routed directly to the shards that those splits added.
@@ -59,19 +79,51 @@ func (h *Host) route(req wire.Request) node.ShardID {
 // call is a request that a task waits for.
 type call struct {
 	node.Call
+	host      *Host
 	shard     node.ShardID
 	result    node.Result
 	responded task.Signal
+	// ended is set when the replica responds, and when the task stops waiting. If both happen, the later one disposes of the response.
+	ended atomic.Bool
 }
 
 func (c *call) done(r node.Result) {
 	c.result = r
+	if c.ended.Swap(true) {
+		c.discard()
+	}
 	c.responded.Notify()
+}
+
+// discard disposes of a response that no task waits for.
+func (c *call) discard() {
+	c.undeliver()
+	c.Memory.Release()
+}
+
+// undeliver makes the messages of the call's response visible again.
+func (c *call) undeliver() {
+	if c.result.Response != nil {
+		c.host.cfg.Loops.Run(c.shard, func(r *node.Replica) { r.Release(c.Request, c.result.Response) })
+	}
+}
+
+// handOver returns the call's result, and leaves its memory to the client.
+func (c *call) handOver(ctx context.Context) node.Result {
+	if c.Memory == nil {
+		return c.result
+	}
+	if client := flow.ClientOf(ctx); client != nil {
+		client.Hold(c.Request.Resource().Name, c.Memory, c.undeliver)
+	} else {
+		c.Memory.Release()
+	}
+	return c.result
 }
 
 // execute submits a request to a shard, and follows its queue to later shards.
 func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request) node.Result {
-	c := &call{shard: shard, responded: h.rt.NewSignal()}
+	c := &call{host: h, shard: shard, responded: h.rt.NewSignal()}
 	c.Request, c.Done = req, c.done
 	trace := h.startTrace(&c.Call)
 	until := h.running
@@ -79,13 +131,14 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 		until = h.polling
 	}
 	for {
+		c.ended.Store(false)
 		h.cfg.Loops.Submit(c.shard, &c.Call)
 		if !c.responded.Wait(ctx, until) {
 			return h.cancel(ctx, c)
 		}
 		if !node.IsRedirect(c.result) {
 			trace.end()
-			return c.result
+			return c.handOver(ctx)
 		}
 		if c.shard = node.NextShard(req.Resource().Key(), h.InitialShards(), c.shard); !h.awaitShard(ctx, c.shard) {
 			return unavailable("this node does not know the queue's shard yet")
@@ -116,17 +169,21 @@ func (h *Host) EndPolls() { h.endPolls(nil) }
 // cancel aborts a call after its client has given up or the node has begun to shut down.
 func (h *Host) cancel(ctx context.Context, c *call) node.Result {
 	h.cfg.Loops.Cancel(c.shard, &c.Call)
+	cause := context.Cause(ctx)
+	if cause != nil && c.ended.Swap(true) {
+		c.discard()
+	}
 	switch {
-	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
+	case errors.Is(cause, context.DeadlineExceeded):
 		return unavailable("the request timed out and may have been executed")
-	case ctx.Err() != nil:
+	case cause != nil:
 		return unavailable("the client disconnected")
 	case h.wait(h.running, c.responded) != nil:
 		return unavailable("this node has stopped")
 	case node.IsRedirect(c.result), c.result.Err != nil && c.result.Err.Code == wire.ServiceUnavailable:
 		return node.Result{Response: &wire.ReceiveMessageResponse{}} // EndPolls interrupted the long poll
 	}
-	return c.result // the call completed before the cancellation
+	return c.handOver(ctx) // the call completed before the cancellation
 }
 
 // DoIn executes a command in a shard or in the control group.

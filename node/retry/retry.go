@@ -40,7 +40,10 @@ func (b *Backend) submit(ctx context.Context, req wire.Request) (wire.Response, 
 	resp, err := b.next.Do(ctx, req)
 	if err != nil && err.LeaderLost && req.By().Retries {
 		if next := retryOf(req); next != nil {
-			return b.next.Do(ctx, next)
+			// A rejection of the retry may state that nothing was stored, which would hide the unknown outcome of the first attempt.
+			if resp, again := b.next.Do(ctx, next); again == nil || again.Code != wire.ServiceUnavailable {
+				return resp, again
+			}
 		}
 	}
 	return resp, err

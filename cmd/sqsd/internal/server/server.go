@@ -32,6 +32,7 @@ import (
 	"sqsd/node/daemon"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/fanout"
+	"sqsd/node/flow"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire/httpapi"
 )
@@ -98,6 +99,7 @@ type Server struct {
 	space      *datadir.Space
 	sizes      sizes
 	disk       *pebbledisk.Disk
+	flow       *flow.Controller
 	daemon     *daemon.Daemon
 	loops      *eventloop.Loops
 	peers      *transport.Transport
@@ -115,6 +117,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		policies: iam.NewCache(iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}), failed: make(chan error, 1),
 		sqsGate: startup.NewGate(), adminGate: startup.NewGate(), served: make(chan error, 3),
 	}
+	v.flow = flow.New(flow.Config{CallTimeout: node.DefaultConfig().CallTimeout, Runtime: goroutine.Runtime{}, Logger: logger})
 	v.admin = admin.New(health{v}, v.adminGate, logger)
 	v.daemon = daemon.New(daemon.Config{
 		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join,
@@ -236,7 +239,7 @@ func (v *Server) openConsole(n admin.Node) {
 
 func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
-	c.Format = v.cfg.MaxFormat
+	c.Format, c.Flow = v.cfg.MaxFormat, v.flow
 	c.Authorize = auth.LeaderCheck(v.policies, v.users)
 	if v.cfg.Access == auth.Enforce && v.cfg.Signed() {
 		c.AuthorizeDelivery = v.policies.AllowsDelivery
@@ -244,6 +247,6 @@ func (v *Server) replicaConfig() node.Config {
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
 	c.MaxQueueBytes, c.SmallQueueBytes = v.cfg.MaxQueueBytes, v.space.Reserve()/smallQueuesPerReserve
-	c.Budget = &node.Budget{PendingBytes: pendingBytes, CheckpointBytes: v.sizes.checkpoint, KeepBytes: v.sizes.keep}
+	c.Budget = &node.Budget{PendingBytes: v.flow.Budget() / 2, CheckpointBytes: v.sizes.checkpoint, KeepBytes: v.sizes.keep}
 	return c
 }

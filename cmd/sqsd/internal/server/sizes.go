@@ -4,10 +4,7 @@ import (
 	"math"
 )
 
-const (
-	cacheBytes   = 24 << 20
-	pendingBytes = 128 << 20 // of commands that wait or are in the log unapplied, all shards together
-)
+const cacheBytes = 24 << 20
 
 // smallQueuesPerReserve sets the size below which a queue still accepts sends on a low disk: 32 MiB with the largest reserve.
 const smallQueuesPerReserve = 64

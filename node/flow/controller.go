@@ -1,0 +1,167 @@
+package flow
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"sqsd/node/task"
+	"sqsd/node/topology"
+	"sqsd/wire"
+)
+
+// DefaultBudget suits a container with 1 GiB of memory.
+const DefaultBudget = 256 << 20
+
+// Config configures a [Controller].
+type Config struct {
+	// Budget is the memory for requests in progress, in bytes; 0 means DefaultBudget.
+	Budget int
+	// CallTimeout is that of the replicas. All waiting times derive from it.
+	CallTimeout time.Duration
+	Runtime     task.Runtime
+	Logger      *slog.Logger
+}
+
+// Controller owns the pools of one node, for one incarnation. It is safe for concurrent use.
+type Controller struct {
+	cfg Config
+	rt  task.Runtime
+	// ticketOverhead is added to every ticket, so that a pool also bounds the number of small requests.
+	ticketOverhead      int
+	requests, responses *Pool
+
+	mu              sync.Mutex
+	pools           []*Pool
+	sendWindows     map[route]*Pool
+	responseWindows map[topology.NodeID]*Pool
+	leaders         map[topology.ShardID]topology.NodeID
+	transfers       transferList
+	stats           Stats
+	overload        overload
+	callbacks       []func() // unlock runs them after releasing mu
+}
+
+// route identifies a send window. The shards of one leader share its link, and so its window. A shard without a leader has its own, and
+// delays no other.
+type route struct {
+	leader topology.NodeID
+	shard  topology.ShardID // only if leader is 0
+}
+
+// New returns a controller with empty pools.
+func New(cfg Config) *Controller {
+	cfg.Budget = cmp.Or(cfg.Budget, DefaultBudget)
+	c := &Controller{
+		cfg: cfg, rt: cfg.Runtime,
+		sendWindows: map[route]*Pool{}, responseWindows: map[topology.NodeID]*Pool{}, leaders: map[topology.ShardID]topology.NodeID{},
+	}
+	c.ticketOverhead = c.scaled(4 << 10)
+	memory := cfg.Budget / 10 * 3 // with their express allowances, the two pools leave a quarter of the budget for the windows
+	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
+	return c
+}
+
+// Budget returns the size of the budget in bytes.
+func (c *Controller) Budget() int { return c.cfg.Budget }
+
+// scaled returns a size that shrinks with a budget below the default.
+func (c *Controller) scaled(bytes int) int {
+	return max(1, min(c.cfg.Budget, DefaultBudget)/(DefaultBudget/bytes))
+}
+
+func (c *Controller) newPool(floor, ceiling int) *Pool {
+	p := &Pool{c: c, floor: floor, ceiling: ceiling, shares: map[string]*share{}}
+	c.pools = append(c.pools, p)
+	return p
+}
+
+func window[K comparable](c *Controller, windows map[K]*Pool, key K) *Pool {
+	p := windows[key]
+	if p == nil {
+		p = c.newPool(c.scaled(2<<20), c.cfg.Budget/32)
+		windows[key] = p
+	}
+	return p
+}
+
+func (c *Controller) unlock() {
+	due := c.callbacks
+	c.callbacks = nil
+	c.mu.Unlock()
+	for _, f := range due {
+		f()
+	}
+}
+
+// ResponseMemory returns the pool for the responses that this node is writing to its clients.
+func (c *Controller) ResponseMemory() *Pool { return c.responses }
+
+// ResponseWindow returns the pool for the responses that this node's leaders produce for a node's clients. That may be the node itself.
+func (c *Controller) ResponseWindow(to topology.NodeID) *Pool {
+	c.mu.Lock()
+	defer c.unlock()
+	return window(c, c.responseWindows, to)
+}
+
+// SetLeader records a shard's leader, or 0 if it has none.
+func (c *Controller) SetLeader(shard topology.ShardID, leader topology.NodeID) {
+	c.mu.Lock()
+	defer c.unlock()
+	c.leaders[shard] = leader
+}
+
+func (c *Controller) sendWindow(shard topology.ShardID) *Pool {
+	c.mu.Lock()
+	defer c.unlock()
+	r := route{leader: c.leaders[shard]}
+	if r.leader == 0 {
+		r.shard = shard
+	}
+	return window(c, c.sendWindows, r)
+}
+
+// AdmitSend waits until the window of a shard's leader has room for a send, and reports whether it had to wait.
+func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req wire.Request) (t *Ticket, waited bool, err *wire.Error) {
+	p, queue, bytes := c.sendWindow(shard), req.Resource().Key(), SendBytes(req)
+	if t = p.Try(queue, bytes); t != nil {
+		return t, false, nil
+	}
+	if client := ClientOf(ctx); client != nil {
+		client.conn.Watch()
+	}
+	t, err = c.await(ctx, p, queue, bytes, c.cfg.CallTimeout, "sends arrive faster than the leader of "+shard.Name()+" stores them")
+	return t, true, err
+}
+
+// await blocks until a ticket is granted. It rejects the request if that takes too long, or if the client leaves.
+func (c *Controller) await(ctx context.Context, p *Pool, queue string, bytes int, limit time.Duration, why string) (*Ticket, *wire.Error) {
+	waiting, cancel := c.rt.WithTimeout(ctx, limit, nil)
+	defer cancel()
+	granted := c.rt.NewSignal()
+	t := p.Wait(queue, bytes, granted.Notify)
+	if granted.Wait(waiting, waiting) && ctx.Err() == nil {
+		return t, nil
+	}
+	defer t.Release()
+	if ctx.Err() != nil {
+		return nil, Rejection("the client disconnected while it waited")
+	}
+	c.CountRejection()
+	return nil, Rejection(why)
+}
+
+const rejectionPrefix = "The service is overloaded: "
+
+// Rejection returns the error for a request that is rejected for overload, before it has had any effect.
+func Rejection(why string) *wire.Error {
+	return wire.Errorf(wire.ServiceUnavailable, rejectionPrefix+"%s. The request was not executed and nothing was stored; retry later.", why)
+}
+
+// IsRejection reports whether an error is a [Rejection]. It goes by the text, which unlike other fields survives forwarding.
+func IsRejection(err *wire.Error) bool {
+	return err != nil && err.Code == wire.ServiceUnavailable && strings.HasPrefix(err.Text, rejectionPrefix)
+}

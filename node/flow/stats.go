@@ -1,0 +1,118 @@
+package flow
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Stats describes a node's use of its budget. The counters start with the incarnation.
+type Stats struct {
+	Budget int
+	// RequestBytes, ResponseBytes and WindowBytes are held in the two memory pools and in all windows.
+	RequestBytes, ResponseBytes, WindowBytes int
+	// Waiting counts the tickets that are waiting now.
+	Waiting int
+	// Waits counts the waits that have ended, and WaitTime is their sum.
+	Waits    uint64
+	WaitTime time.Duration
+	// Rejections counts the requests that this node has rejected for overload, and SlowClients the connections that it has aborted.
+	Rejections, SlowClients uint64
+	// Heaviest lists the queues that asked for most during the latest overload, which is a rejection or a long wait. It is nil if there has
+	// been none. SinceOverload is the time since then.
+	Heaviest      []Demand
+	SinceOverload time.Duration
+}
+
+// Demand is what one queue or topic holds and waits for.
+type Demand struct {
+	Key   string // see wire.Resource.Key
+	Bytes int
+}
+
+// overload is the latest sample of an overloaded node.
+type overload struct {
+	heaviest   []Demand
+	at         time.Duration
+	quietUntil time.Duration // when the log may have the next warning
+}
+
+const (
+	maxHeaviest    = 3
+	sampleInterval = time.Second
+	warnInterval   = time.Minute
+)
+
+// Stats returns the current figures.
+func (c *Controller) Stats() Stats {
+	c.mu.Lock()
+	defer c.unlock()
+	s := c.stats
+	s.Budget, s.Heaviest, s.SinceOverload = c.cfg.Budget, c.overload.heaviest, c.rt.Elapsed()-c.overload.at
+	for _, p := range c.pools {
+		switch held := p.bulk + p.express; p {
+		case c.requests:
+			s.RequestBytes = held
+		case c.responses:
+			s.ResponseBytes = held
+		default:
+			s.WindowBytes += held
+		}
+	}
+	return s
+}
+
+// CountRejection records that a request of this node's clients has ended with a [Rejection].
+func (c *Controller) CountRejection() {
+	c.mu.Lock()
+	defer c.unlock()
+	c.stats.Rejections++
+	c.noteOverload()
+}
+
+func (c *Controller) noteWait(took time.Duration) {
+	c.stats.Waiting--
+	c.stats.Waits++
+	c.stats.WaitTime += took
+	if took > c.cfg.CallTimeout/5 {
+		c.noteOverload()
+	}
+}
+
+func (c *Controller) noteOverload() {
+	o, now := &c.overload, c.rt.Elapsed()
+	if o.heaviest != nil && now-o.at < sampleInterval {
+		return
+	}
+	if o.heaviest, o.at = c.heaviest(), now; now < o.quietUntil {
+		return
+	}
+	o.quietUntil = now + warnInterval
+	var keys []string
+	for _, d := range o.heaviest {
+		keys = append(keys, d.Key)
+	}
+	s := c.stats
+	c.callbacks = append(c.callbacks, func() {
+		c.cfg.Logger.Warn("the node is overloaded, so requests wait or are rejected; run sqsd doctor", "heaviest", strings.Join(keys, ","),
+			"waiting", s.Waiting, "rejected", s.Rejections, "slow_clients", s.SlowClients)
+	})
+}
+
+func (c *Controller) heaviest() []Demand {
+	bytes := map[string]int{}
+	for _, p := range c.pools {
+		for key, s := range p.shares { // order: sums commute
+			if key != "" && !strings.Contains(key, " ") { // see Client.Admit
+				bytes[key] += s.held + s.wanted
+			}
+		}
+	}
+	all := []Demand{}
+	for key, n := range bytes { // order: sorted below
+		all = append(all, Demand{key, n})
+	}
+	slices.SortFunc(all, func(a, b Demand) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Key, b.Key)) })
+	return slices.Clone(all[:min(len(all), maxHeaviest)])
+}

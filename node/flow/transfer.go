@@ -1,0 +1,82 @@
+package flow
+
+import (
+	"container/list"
+	"context"
+	"time"
+
+	"sqsd/node/task"
+)
+
+// A client holds memory while it sends or reads a large body, at a pace that the node does not control. While others wait for that memory,
+// the client must keep a pace that completes the body within transferTime, and may fall behind it by the grace period. Otherwise it only
+// has to make some progress within stallTime.
+
+func (c *Controller) grace() time.Duration        { return c.cfg.CallTimeout * 3 / 5 }
+func (c *Controller) transferTime() time.Duration { return 4 * c.cfg.CallTimeout }
+func (c *Controller) stallTime() time.Duration    { return 6 * c.cfg.CallTimeout }
+
+// transfer is a large body that is being read or written.
+type transfer struct {
+	conn       Conn
+	pool       *Pool
+	bytes      int
+	progressAt time.Duration
+	onPaceAt   time.Duration // the time that the progress so far has earned; never in the future
+	place      *list.Element
+}
+
+type transferList struct {
+	list.List
+	watched bool // a task runs watchTransfers
+}
+
+func (c *Controller) startTransfer(conn Conn, p *Pool, bytes int) *transfer {
+	now := c.rt.Elapsed()
+	t := &transfer{conn: conn, pool: p, bytes: bytes, progressAt: now, onPaceAt: now}
+	c.mu.Lock()
+	defer c.unlock()
+	t.place = c.transfers.PushBack(t)
+	if !c.transfers.watched {
+		c.transfers.watched = true
+		c.rt.Go(c.watchTransfers)
+	}
+	return t
+}
+
+func (c *Controller) advanceTransfer(t *transfer, bytes int) {
+	now := c.rt.Elapsed()
+	c.mu.Lock()
+	defer c.unlock()
+	t.progressAt, t.onPaceAt = now, min(now, t.onPaceAt+c.transferTime()*time.Duration(bytes)/time.Duration(t.bytes))
+}
+
+func (c *Controller) endTransfer(t *transfer) {
+	c.mu.Lock()
+	defer c.unlock()
+	c.transfers.Remove(t.place)
+}
+
+// watchTransfers disconnects slow clients for as long as there are transfers.
+func (c *Controller) watchTransfers() {
+	for more := true; more; more = c.abortSlowTransfers() {
+		_ = task.Sleep(context.Background(), c.rt, c.grace()/12) // cannot fail
+	}
+}
+
+func (c *Controller) abortSlowTransfers() (remaining bool) {
+	now := c.rt.Elapsed()
+	c.mu.Lock()
+	defer c.unlock()
+	for e := c.transfers.Front(); e != nil; {
+		t := e.Value.(*transfer)
+		e = e.Next()
+		if t.pool.waiting > 0 && now-t.onPaceAt > c.grace() || now-t.progressAt > c.stallTime() {
+			c.transfers.Remove(t.place)
+			c.stats.SlowClients++
+			c.callbacks = append(c.callbacks, t.conn.Abort)
+		}
+	}
+	c.transfers.watched = c.transfers.Len() > 0
+	return c.transfers.watched
+}

@@ -1,0 +1,118 @@
+package node
+
+import (
+	"time"
+
+	"sqsd/node/codec"
+	"sqsd/node/flow"
+	"sqsd/node/queue"
+)
+
+// A leader takes or reads messages only after it has reserved room for them in the response window of the node that will respond. Once the
+// response exists, its actual size replaces the reservation (credit.go).
+
+// roomWait is an operation that waits for room in a response window.
+type roomWait struct {
+	q        operation // nil once the wait has ended
+	ticket   *flow.Ticket
+	reserved reservation
+	until    time.Duration
+}
+
+// errNoRoom rejects an operation that has waited too long. The responding node tries again for a while; see retryForRoom.
+var errNoRoom = flow.Rejection("consumers ask for messages faster than the responses can be delivered")
+
+// responseWindow returns the window that covers a request's response, or nil if there is none.
+func (s *service) responseWindow(q *request) *flow.Pool {
+	switch f, isForwarded := q.from.(*forwardedCall); {
+	case s.cfg.Flow == nil:
+	case !isForwarded:
+		return s.cfg.Flow.ResponseWindow(s.cfg.Node)
+	case s.applied.Format >= codec.FormatResponseCredit:
+		return s.cfg.Flow.ResponseWindow(f.node)
+	}
+	return nil
+}
+
+// portion returns how many of n messages a receive may take.
+func (s *service) portion(window *flow.Pool, id queue.ID, n int) int {
+	if window == nil || n == 1 {
+		return n
+	}
+	_, mean, _ := s.machine.MessageSizes(id)
+	portion := window.Portion(n, mean)
+	if portion < n {
+		s.probe(ProbeResponseReduced)
+	}
+	return portion
+}
+
+// expectedBytes returns the room to reserve for n messages, whose sizes are unknown until they are read. A quarter of the worst case bounds
+// the error, and keeps a rare large message from slowing a queue of small ones. The send windows bound what is sent meanwhile.
+func (s *service) expectedBytes(id queue.ID, n int) int {
+	stored, mean, largest := s.machine.MessageSizes(id)
+	return min(n, stored) * max(mean, largest/4)
+}
+
+// withRoom calls then, at once or later, with a ticket that it must release. If the operation ends while it waits, so does its reservation.
+func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserved reservation, then func(*flow.Ticket)) {
+	if window == nil {
+		then(nil)
+		return
+	}
+	name := q.base().req.Resource().Name
+	if ticket := window.Try(name, bytes); ticket != nil {
+		then(ticket)
+		return
+	}
+	s.probe(ProbeRoomAwaited)
+	q.base().from.reached(s, "waits for room for its response")
+	w := &roomWait{q: q, reserved: reserved, until: s.elapsed() + s.cfg.CallTimeout/2} // the other half is for the way back
+	s.roomWaits = append(s.roomWaits, w)
+	w.ticket = window.Wait(name, bytes, s.later(func() {
+		if w.q != nil {
+			w.q = nil
+			then(w.ticket)
+		}
+	}))
+}
+
+// later returns a function that any goroutine may call to have f run in an Advance.
+func (r *Replica) later(f func()) func() {
+	return func() { r.cfg.Post(r.cfg.Shard, func(*Replica) { r.completions = append(r.completions, f) }) }
+}
+
+// endRoomWaits ends the waits that have expired or were canceled, and all of them on a non-leader.
+func (s *service) endRoomWaits() {
+	waits, now := s.roomWaits, s.elapsed()
+	s.roomWaits = nil
+	for _, w := range waits {
+		switch {
+		case w.q == nil:
+		case !s.lead.ready || w.q.base().canceled:
+			s.decline(s.endRoomWait(w))
+		case now >= w.until:
+			s.finish(s.endRoomWait(w).base(), Result{Err: new(*errNoRoom)})
+		default:
+			s.roomWaits = append(s.roomWaits, w)
+		}
+	}
+}
+
+func (s *service) endRoomWait(w *roomWait) (q operation) {
+	q, w.q = w.q, nil
+	w.ticket.Release()
+	s.polls.unreserve(w.reserved)
+	return q
+}
+
+// retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
+// while a leader that falls silent is still noticed within one.
+func (s *service) retryForRoom(c *Call, res Result) bool {
+	if res.Err == nil || res.Err.Text != errNoRoom.Text || s.elapsed() >= c.arrived+2*s.cfg.CallTimeout {
+		return false
+	}
+	c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
+	s.park(c)
+	return true
+}
