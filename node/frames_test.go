@@ -23,6 +23,8 @@ func examples() []codectest.Example {
 		example("reply", newFrame(frameReply, &replyFrame{boot: 99, id: 5, result: unavailable}), decodeFrame[replyFrame]),
 		example("reject", newFrame(frameReject, &rejectFrame{boot: 99, id: 5, emptyAt: position}), decodeFrame[rejectFrame]),
 		example("cancel", newFrame(frameCancel, &cancelFrame{boot: 99, id: 5}), decodeFrame[cancelFrame]),
+		example("credited-reply", newFrame(frameCreditedReply, &replyFrame{boot: 99, id: 5, result: unavailable}), decodeFrame[replyFrame]),
+		example("credit", newFrame(frameCredit, &creditFrame{boot: 99, id: 5, renews: true}), decodeFrame[creditFrame]),
 		example("cross-call", newFrameWith(frameCrossCall, &crossCallFrame{boot: 99, id: 5, shard: 3}, raw), decodeFrame[crossCallFrame]),
 		example("rolled-back", newFrame(frameRolledBack, &rolledBackFrame{incarnation: 4, term: 7, last: 41}), decodeFrame[rolledBackFrame]),
 		example("removed", startFrame(frameRemoved, 0), decodeFrame[noBody]),

@@ -71,7 +71,7 @@ func (c *Client) Admit(ctx context.Context, key string, bytes int) (err *wire.Er
 
 // Progress reports that more bytes of a body were read or written.
 func (c *Client) Progress(bytes int) {
-	if c.transfer != nil {
+	if c.transfer != nil && bytes > 0 {
 		c.c.advanceTransfer(c.transfer, bytes)
 	}
 }

@@ -124,3 +124,19 @@ func TestOnlySendsAreTracked(t *testing.T) {
 		t.Errorf("the send became %+v", send.Attempt)
 	}
 }
+
+// sequence fails each request with the next of its errors.
+type sequence []*wire.Error
+
+func (s *sequence) Do(context.Context, wire.Request) (_ wire.Response, err *wire.Error) {
+	err, *s = (*s)[0], (*s)[1:]
+	return nil, err
+}
+
+func TestRejectedRetryKeepsTheUnknownOutcome(t *testing.T) {
+	req := &wire.DeleteMessageRequest{}
+	req.Retries = true
+	if _, err := New(&sequence{leaderLost, unavailable}).Do(t.Context(), req); err != leaderLost {
+		t.Errorf("got %+v, want the error of the first attempt", err)
+	}
+}

@@ -1,0 +1,81 @@
+package flow
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsd/wire"
+)
+
+var smallSend = &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "m"}}
+
+func TestSendIsRejectedAfterItsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newController()
+		fill(c.sendWindow(0), "q")
+		_, _, err := c.AdmitSend(t.Context(), 0, smallSend)
+		if s := c.Stats(); !IsRejection(err) || s.Rejections != 1 || s.WaitTime != callTimeout || s.Heaviest[0].Key != "q" {
+			t.Errorf("got %v and %+v", err, s)
+		}
+	})
+}
+
+func TestSendOfADisconnectedClientLeavesTheLine(t *testing.T) {
+	c := newController()
+	fill(c.sendWindow(0), "q")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, _, err := c.AdmitSend(ctx, 0, smallSend); err == nil || c.Stats().Waiting != 0 || c.Stats().Rejections != 0 {
+		t.Errorf("got %v and %+v", err, c.Stats())
+	}
+}
+
+func TestOnlyShardsOfOneLeaderShareAWindow(t *testing.T) {
+	c := newController()
+	c.SetLeader(0, 1)
+	c.SetLeader(1, 1)
+	c.SetLeader(2, 2)
+	if c.sendWindow(0) != c.sendWindow(1) || c.sendWindow(0) == c.sendWindow(2) || c.sendWindow(3) == c.sendWindow(4) {
+		t.Error("want one window per leader, and one per shard without a leader")
+	}
+}
+
+type abortRecorder struct{ aborted atomic.Bool }
+
+func (*abortRecorder) Watch()   {}
+func (r *abortRecorder) Abort() { r.aborted.Store(true) }
+
+func TestSlowReaders(t *testing.T) {
+	for _, test := range []struct {
+		name                string
+		perSecond, seconds  int
+		othersWait, aborted bool
+	}{
+		{"stalled briefly", 0, 20, false, false},
+		{"stalled for long", 0, 31, false, true},
+		{"trickling", 100, 60, false, false},
+		{"trickling while others wait", 100, 4, true, true},
+		{"on pace while others wait", 1 << 20, 10, true, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, conn := newController(), &abortRecorder{}
+			client := c.NewClient(conn)
+			client.Respond(10 << 20)
+			if test.othersWait {
+				fill(c.responses, "q")
+				c.responses.Wait("q", 1, func() {})
+			}
+			for range test.seconds {
+				time.Sleep(time.Second)
+				client.Progress(test.perSecond)
+			}
+			if client.End(true); conn.aborted.Load() != test.aborted {
+				t.Errorf("%s: aborted is %t", test.name, !test.aborted)
+			}
+			time.Sleep(time.Second) // the watcher ends
+		})
+	}
+}

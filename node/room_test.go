@@ -1,0 +1,103 @@
+package node
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"sqsd/node/flow"
+	"sqsd/node/task/goroutine"
+	"sqsd/wire"
+)
+
+// newBacklogWorld returns a cluster with flow control, whose queue q has 30 messages. Three of them fill a response window.
+func newBacklogWorld(t *testing.T) (w *world, leader, follower *Replica) {
+	w, leader = newQueueWorld(t, func(c *Config) {
+		id := c.Node
+		c.Post = func(_ ShardID, f func(*Replica)) { f(w.replicas[id-1]) }
+		c.Flow = flow.New(flow.Config{
+			Budget: 1 << 20, CallTimeout: c.CallTimeout, Runtime: goroutine.Runtime{}, Logger: slog.New(slog.DiscardHandler),
+		})
+	})
+	for range 30 {
+		w.do(leader, sendTo("q", strings.Repeat("x", 12<<10)))
+	}
+	return w, leader, w.replicas[1]
+}
+
+// congest fills a node's response memory, and then the leader's window with a receive of ten messages.
+func (w *world) congest(r *Replica) (memory *flow.Ticket) {
+	memory = r.cfg.Flow.ResponseMemory().Charge("q", 1<<20)
+	w.do(r, receiveAll("q"))
+	return memory
+}
+
+func TestReceiveTakesNothingUntilItsResponseHasRoom(t *testing.T) {
+	for node := range 2 {
+		w, leader, _ := newBacklogWorld(t)
+		memory := w.congest(w.replicas[node])
+		c := submit(w.replicas[node], receiveAll("q"))
+		if w.run(leader.cfg.CallTimeout * 3 / 2); c.ended || w.stored("q") != "20" {
+			t.Fatalf("node %d: ended is %t, and %s messages are visible", node+1, c.ended, w.stored("q"))
+		}
+		memory.Release()
+		if w.run(2 * leader.cfg.Tick); len(c.bodies(t)) != 10 {
+			t.Errorf("node %d: got %d messages", node+1, len(c.bodies(t)))
+		}
+	}
+}
+
+func TestReceiveWithoutRoomIsRejected(t *testing.T) {
+	w, leader, follower := newBacklogWorld(t)
+	w.congest(follower)
+	c := submit(follower, receiveAll("q"))
+	if w.run(3 * leader.cfg.CallTimeout); !flow.IsRejection(c.res.Err) || w.stored("q") != "20" {
+		t.Errorf("got %v, and %s messages are visible", c.res.Err, w.stored("q"))
+	}
+}
+
+func TestCongestedNodeDelaysNoOther(t *testing.T) {
+	w, _, follower := newBacklogWorld(t)
+	w.congest(follower)
+	w.do(w.replicas[2], receiveAll("q"))
+}
+
+func TestReceiveBehindALineGetsFewerMessages(t *testing.T) {
+	w, _, follower := newBacklogWorld(t)
+	first, _, third := submit(follower, receiveAll("q")), submit(follower, receiveAll("q")), submit(follower, receiveAll("q"))
+	if w.settle(); len(first.bodies(t)) != 10 || len(third.bodies(t)) != 1 {
+		t.Errorf("got %d and %d messages, want 10 and 1", len(first.bodies(t)), len(third.bodies(t)))
+	}
+}
+
+func TestLostCreditIsReclaimed(t *testing.T) {
+	w, leader, follower := newBacklogWorld(t)
+	w.lose = func(p packet) bool { return frameKind(p.frame[1]) == frameCredit }
+	w.do(follower, receiveAll("q"))
+	before := leader.cfg.Flow.Stats().WindowBytes
+	w.run(leader.cfg.CallTimeout + leader.cfg.Tick)
+	if after := leader.cfg.Flow.Stats().WindowBytes; before == 0 || after != 0 {
+		t.Errorf("the window held %d bytes, and %d after the lease", before, after)
+	}
+}
+
+func TestSmallCommandOvertakesLargeSends(t *testing.T) {
+	w, r := newQueueWorld(t, func(c *Config) { c.MaxEntryBytes = 16 << 10 })
+	large := func() wire.Request { return sendTo("q", strings.Repeat("x", 16<<10)) }
+	first, _, small := submit(r, large()), submit(r, large()), submit(r, sendTo("q", "m"))
+	if w.settle(); small.res.At.Index != first.res.At.Index {
+		t.Errorf("the small send is in entry %d, want %d", small.res.At.Index, first.res.At.Index)
+	}
+}
+
+func TestSendsInABacklogAreRejectedBeforeTheyTimeOut(t *testing.T) {
+	w, r := newQueueWorld(t, func(c *Config) { c.MaxEntryBytes = 1 << 10 })
+	w.lose = func(p packet) bool { return len(p.frame) > 1<<10 }
+	var last *clientCall
+	for range maxEntriesInFlight + 1 {
+		last = submit(r, sendTo("q", strings.Repeat("x", 1<<10)))
+	}
+	if w.run(r.cfg.CallTimeout * 3 / 4); !flow.IsRejection(last.res.Err) {
+		t.Errorf("got %v", last.res.Err)
+	}
+}
