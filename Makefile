@@ -10,6 +10,7 @@ NIGHTLY_KINDS ?= 6
 CHAOS_SEEDS   ?= 1000
 FUZZ_TIME     ?= 10s
 BENCH         ?=
+OVERLOAD      ?=
 MUTANT_SEEDS  ?= 2000
 JEPSEN_TIME   ?= 60m
 JEPSEN_SEED   ?= 0
@@ -25,7 +26,7 @@ CONCURRENT_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.Imports}} {{.TestIm
 # Property tests repeat exactly. RAPID_SEED=0 draws new cases.
 export RAPID_SEED ?= 1
 
-.PHONY: run help test test-long test-all race vulncheck lint interop watermill packages terraform chaos outage spread disaster tour
+.PHONY: run help test test-long test-all race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
 .PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long
 
 run: ## start a single-node server
@@ -83,6 +84,9 @@ outage: ## SDKs with default settings while nodes join, leave, hang and crash, a
 	TEST_TIME_LIMITS=1 go test -p 1 -count=1 -timeout 30m -skip Upgrade $(TIMED_PACKAGES)
 	go test -tags interop -count=1 -v -run TestSDKs -timeout 10m ./cmd/sqsd/e2e
 	go test -count=1 -v -run 'TestLeaderKill|TestFIFO' ./jepsen -max-outage 3s
+
+overload: ## three nodes under 100 times the clients that saturate them; OVERLOAD=-h lists the options; needs an idle Linux machine
+	go run ./jepsen/overload $(OVERLOAD)
 
 spread: ## six nodes rebalance 64 shards while nodes lose their data, fail and are emptied; needs an idle machine
 	go test -tags interop -count=1 -v -run 'TestSixNodes|TestClientsSeeNothingOfShards' -timeout 20m ./cmd/sqsd/e2e

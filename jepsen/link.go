@@ -33,6 +33,7 @@ type Link struct {
 	mu         sync.Mutex
 	states     map[int]LinkState // by sending node; absent is Healthy
 	conns      map[net.Conn]int  // sending node; 0 until it is known
+	limits     map[int]duplex    // by sending node; absent is unlimited
 	down       bool
 	badOpening error // a connection that did not open as a peer's does
 }
@@ -43,7 +44,7 @@ func NewLink(target string) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Link{target: target, listener: listener, states: make(map[int]LinkState), conns: make(map[net.Conn]int)}
+	l := &Link{target: target, listener: listener, states: map[int]LinkState{}, conns: map[net.Conn]int{}, limits: map[int]duplex{}}
 	l.done.Go(l.accept)
 	return l, nil
 }
@@ -122,12 +123,13 @@ func (l *Link) serve(from net.Conn) {
 	if _, err := to.Write(opening); err != nil {
 		return
 	}
+	limit := l.limit(sender)
 	var back sync.WaitGroup
 	back.Go(func() {
-		io.Copy(from, to)
+		limit.out.forward(from, to)
 		from.Close()
 	})
-	io.Copy(to, from)
+	limit.in.forward(to, from)
 	to.Close()
 	back.Wait()
 }

@@ -1,0 +1,124 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"sqsd/jepsen/harness"
+)
+
+// A body is the message's ID in idDigits digits, followed by a random part of filler.
+const idDigits = 12
+
+// filler needs no escaping in JSON, and has no repetitions that the nodes could compress.
+var filler = func() []byte {
+	random := make([]byte, 6<<20)
+	rand.NewChaCha8([32]byte{}).Read(random)
+	return base64.StdEncoding.AppendEncode(nil, random)
+}()
+
+// client uses one queue through one node. It shares the machine with the nodes, so it neither encodes nor decodes message bodies.
+type client struct {
+	connection
+	queue  string
+	size   int
+	ledger *ledger
+	timed  bool
+	spans  []span // of all requests, if timed
+}
+
+type span struct{ start, end time.Time }
+
+func newClient(address, queue string, size int, l *ledger) *client {
+	return &client{connection: connection{address: address}, queue: queue, size: size, ledger: l}
+}
+
+// round sends a message, receives up to ten and deletes them. The end of ctx stops retries, but abandons no request.
+func (c *client) round(ctx context.Context) {
+	if retry(ctx, c.send) {
+		c.consume(ctx, 0)
+	}
+}
+
+// drain consumes what is left in the queue, and closes the connection. It waits only if acknowledged messages are missing.
+func (c *client) drain() {
+	defer c.close()
+	ctx, cancel := context.WithTimeout(context.Background(), harness.WaitLimit)
+	defer cancel()
+	for ctx.Err() == nil {
+		if !c.consume(ctx, 0) && (c.ledger.audit().Stranded == 0 || !c.consume(ctx, 2)) {
+			return
+		}
+	}
+}
+
+func retry(ctx context.Context, attempt func() error) (succeeded bool) {
+	for attempt() != nil {
+		if ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *client) send() error {
+	id := c.ledger.newID()
+	start := fmt.Appendf(nil, `{"QueueUrl":"%s","MessageBody":"%0*d`, c.queue, idDigits, id)
+	err := c.call("SendMessage", nil, start, filler[rand.IntN(len(filler)-c.size):][:c.size-idDigits], []byte(`"}`))
+	c.ledger.recordSend(id, err)
+	return err
+}
+
+// consume receives up to ten messages and deletes them.
+func (c *client) consume(ctx context.Context, waitSeconds int) (found bool) {
+	var entries [][]byte
+	read := func(key, value []byte) {
+		switch string(key) {
+		case "Body":
+			c.ledger.recordDelivery(c.idOf(value))
+		case "ReceiptHandle":
+			entries = append(entries, fmt.Appendf(nil, `{"Id":"%d","ReceiptHandle":"%s"}`, len(entries), value))
+		}
+	}
+	request := fmt.Appendf(nil, `{"QueueUrl":"%s","MaxNumberOfMessages":10,"WaitTimeSeconds":%d}`, c.queue, waitSeconds)
+	if retry(ctx, func() error { return c.call("ReceiveMessage", read, request) }); entries == nil {
+		return false
+	}
+	readFailure := func(key, value []byte) {
+		if string(key) == "Code" {
+			c.ledger.recordError("DeleteMessageBatch", fmt.Errorf("an entry failed with %s", value))
+		}
+	}
+	request = fmt.Appendf(nil, `{"QueueUrl":"%s","Entries":[%s]}`, c.queue, bytes.Join(entries, []byte(",")))
+	retry(ctx, func() error { return c.call("DeleteMessageBatch", readFailure, request) })
+	return true
+}
+
+// idOf returns the ID in a body, or -1 if no client sent such a body.
+func (c *client) idOf(body []byte) int {
+	if len(body) == c.size {
+		if id, err := strconv.Atoi(string(body[:idDigits])); err == nil {
+			return id
+		}
+	}
+	return -1
+}
+
+func (c *client) call(action string, read func(key, value []byte), request ...[]byte) error {
+	start := time.Now()
+	err := c.post(action, read, request)
+	if c.timed {
+		c.spans = append(c.spans, span{start, time.Now()})
+	}
+	if err != nil {
+		c.ledger.recordError(action, err)
+	}
+	return err
+}
