@@ -46,10 +46,11 @@ func Check(h *History, disturbed []model.Span, drained int64) Verdict {
 }
 
 // stalls returns the spans of slow requests other than receives. These wait for no message, so they show that the machine was short of CPU
-// or that its disk was slow, which also delays long polls. A poll that the server fails to wake slows no other request.
+// or that its disk was slow, which also delays long polls. A poll that the server fails to wake slows no other request. A slow
+// receive of large messages also counts, because its wait cannot be told from its transfer.
 func stalls(attempts []*Attempt) (spans []model.Span) {
 	for _, a := range attempts {
-		if _, polls := a.Request.(*wire.ReceiveMessageRequest); !polls && a.Return-a.Call > int64(maxPollLatency/2) {
+		if _, polls := a.Request.(*wire.ReceiveMessageRequest); (!polls || receivedLarge(a)) && a.Return-a.Call > int64(maxPollLatency/2) {
 			spans = append(spans, model.Span{From: a.Call, To: a.Return})
 		}
 	}

@@ -86,7 +86,7 @@ func (c *Client) Attempt(ctx context.Context, req wire.Request) Attempt {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	attempt := Attempt{Node: node.ID, Operation: model.Operation{Client: c.id, Request: req}}
+	attempt := Attempt{Node: node.ID, Operation: model.Operation{Client: c.id, Request: expandRequest(req)}}
 	attempt.Call = c.history.Now()
 	attempt.Unknown = true
 	if c.usesSDK || req.Resource().Kind == wire.TopicKind {
@@ -95,6 +95,8 @@ func (c *Client) Attempt(ctx context.Context, req wire.Request) Attempt {
 		c.exchange(ctx, node.Endpoint, &attempt)
 	}
 	attempt.Return = c.history.Now()
+	attempt.Request = req
+	abbreviate(attempt.Response)
 	c.history.Add(&attempt)
 	return attempt
 }

@@ -6,6 +6,7 @@
 //   - a [Cluster] of sqsd processes whose peer connections pass through proxies ([Link]) that can drop them;
 //   - clients ([Client]) that send JSON requests to any node and record them in a [History];
 //   - a workload ([Load]) that sends, publishes, receives, deletes, lets deliveries expire and reuses stale handles, followed by a [Drain];
+//   - optionally [Bursts] of large messages and of their consumers; the history holds only a label for each large body;
 //   - optionally a [Sequence], which sends to one FIFO group as fast as it can and verifies the order;
 //   - [Check], which runs package model on the history and allows no status but 200 and 503, and [WorstOutage], which measures failover.
 //

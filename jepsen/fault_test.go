@@ -3,6 +3,7 @@
 package jepsen
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -27,7 +28,9 @@ func TestLeaderKill(t *testing.T) {
 
 func TestFaultsInTurn(t *testing.T) {
 	s := newScenario(t)
-	s.begin(s.loadOfAllShards(2 * time.Second)) // a paused node answers nothing: clients must lose patience
+	load := s.loadOfAllShards(2 * time.Second) // a paused node does not respond, so clients must time out
+	load.Bursts = Bursts{Queue: "bursts", Clients: 4, Sizes: []int{250_000, 64_000}, Pause: 2 * time.Second}
+	s.begin(load)
 	for range *rounds {
 		leader := s.leader()
 		s.disturb("pause of the leader", leader.Pause, leader.Resume)
@@ -52,6 +55,9 @@ func TestFaultsInTurn(t *testing.T) {
 		s.disturb("kill -9 of all nodes", s.killAll, func() error { return nil })
 	}
 	s.finish()
+	if !slices.ContainsFunc(s.history.Attempts(), receivedLarge) {
+		t.Error("no large message was received")
+	}
 }
 
 // killAll kills all nodes before the first is started again.

@@ -30,6 +30,8 @@ type Load struct {
 	MetadataQueues []string
 	// Topics are created after the queues.
 	Topics []Topic
+	// Bursts run beside the other clients, if they have any clients.
+	Bursts Bursts
 	// Producers, Consumers and MetadataClients are numbers of clients. Metadata clients tag queues and read tags and attributes.
 	Producers, Consumers, MetadataClients int
 	// Pause is how long a client rests between its calls.
@@ -58,7 +60,7 @@ type Running struct {
 func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*Running, error) {
 	setup := NewClient(0, cluster.Nodes, 0, history)
 	defer setup.Close()
-	for _, queue := range slices.Concat(l.Queues, l.MetadataQueues) {
+	for _, queue := range slices.Concat(l.messageQueues(), l.MetadataQueues) {
 		if err := setup.createQueue(ctx, queue, l.DeadLetters[queue]); err != nil {
 			return nil, err
 		}
@@ -82,6 +84,9 @@ func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*R
 	for i, topic := range l.Topics {
 		r.start(l.clients()-i, func(c *Client) error { return r.publish(ctx, c, topic) })
 	}
+	if l.Bursts.Clients > 0 {
+		r.done.Go(func() { r.report("bursts", r.burst(ctx, 1+l.Producers+l.Consumers+l.MetadataClients)) })
+	}
 	return r, nil
 }
 
@@ -101,7 +106,17 @@ func (c *Client) createQueue(ctx context.Context, name, deadLetters string) erro
 }
 
 // clients is how many clients a load has. It numbers them from 1 to that.
-func (l Load) clients() int { return l.Producers + l.Consumers + l.MetadataClients + len(l.Topics) }
+func (l Load) clients() int {
+	return l.Producers + l.Consumers + l.MetadataClients + l.Bursts.Clients + len(l.Topics)
+}
+
+// messageQueues returns the queues that get messages.
+func (l Load) messageQueues() []string {
+	if l.Bursts.Clients == 0 {
+		return l.Queues
+	}
+	return append(slices.Clip(l.Queues), l.Bursts.Queue)
+}
 
 // End stops the clients and returns what went wrong beyond unavailability.
 func (r *Running) End() error {
@@ -112,18 +127,28 @@ func (r *Running) End() error {
 
 func (r *Running) start(id int, work func(*Client) error) {
 	r.done.Go(func() {
-		c := NewClient(id, r.cluster.Nodes, id, r.history)
-		c.Timeout = r.load.Timeout
-		if r.load.SDK {
-			c.UseSDK()
-		}
+		c := r.newClient(id)
 		defer c.Close()
-		if err := work(c); err != nil && !errors.Is(err, context.Canceled) {
-			r.mu.Lock()
-			r.errors = append(r.errors, fmt.Errorf("client %d: %w", id, err))
-			r.mu.Unlock()
-		}
+		r.report(fmt.Sprint("client ", id), work(c))
 	})
+}
+
+func (r *Running) newClient(id int) *Client {
+	c := NewClient(id, r.cluster.Nodes, id, r.history)
+	c.Timeout = r.load.Timeout
+	if r.load.SDK {
+		c.UseSDK()
+	}
+	return c
+}
+
+// report records why a part of the load ended, unless End stopped it.
+func (r *Running) report(part string, err error) {
+	if err != nil && !errors.Is(err, context.Canceled) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.errors = append(r.errors, fmt.Errorf("%s: %w", part, err))
+	}
 }
 
 // queue is the queue that a client uses; all queues have producers and consumers.

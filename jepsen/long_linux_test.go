@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -158,7 +159,7 @@ func buildUnless(t *testing.T, program string, build func(dir string) (string, e
 // metadataShards are the first shards, which have only metadata queues.
 const metadataShards = 4
 
-// longLoad uses standard queues, FIFO queues, queues whose dead letters go to other shards, metadata queues, and perhaps topics.
+// longLoad uses standard queues, FIFO queues, queues whose dead letters go to other shards, metadata queues, bursts, and perhaps topics.
 func longLoad(wave string, hasTopics bool) Load {
 	load := Load{Pause: *rest, Visibility: 4, Timeout: 2 * time.Second, SDK: true, DeadLetters: map[string]string{}}
 	number := 0
@@ -187,6 +188,9 @@ func longLoad(wave string, hasTopics bool) Load {
 	}
 	load.Producers, load.Consumers = *busy*len(load.Queues), (*busy+1)*len(load.Queues)
 	load.MetadataClients = clientsPerMetadataQueue * len(load.MetadataQueues)
+	// All waves burst in one shard, because each shard retains up to 64 MB of log, and the hosts' disks are in memory.
+	bursts := name("bursts", "", func(shard node.ShardID) bool { return shard == longShards-1 })
+	load.Bursts = Bursts{Queue: bursts, Clients: 18, Sizes: []int{64e3, 250e3, 1e6}, Pause: 15 * time.Second}
 	return load
 }
 
@@ -205,8 +209,9 @@ func (l *longRun) end(ctx context.Context, w *Wave) error {
 		j.Failures = append(j.Failures, said[:min(maxFailures, len(said))]...)
 	}
 	attempts := w.History.Attempts()
-	l.Logf("%s: %d topics, %d attempts, %d failures, %d of %d searches without a verdict", w.Name, len(w.Load.Topics), len(attempts),
-		len(j.Failures), j.Unknown, j.Partitions)
+	large := slices.DeleteFunc(slices.Clone(attempts), func(a *Attempt) bool { return !receivedLarge(a) })
+	l.Logf("%s: %d topics, %d attempts, %d large receives, %d failures, %d of %d searches without a verdict", w.Name, len(w.Load.Topics),
+		len(attempts), len(large), len(j.Failures), j.Unknown, j.Partitions)
 	for _, wrong := range j.Failures {
 		l.Errorf("%s: %v", w.Name, wrong)
 	}

@@ -194,7 +194,7 @@ func (s *scenario) drain(c *Client) int64 {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), drainTime)
 	defer cancel()
-	drained, err := Drain(ctx, c, s.load.Queues, drainVisibility)
+	drained, err := Drain(ctx, c, s.load.messageQueues(), drainVisibility)
 	if err != nil {
 		s.Error(err)
 	}

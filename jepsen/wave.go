@@ -67,8 +67,9 @@ func mayBeOnItsWay(v *model.Violation) bool {
 // drain empties each queue with a client of its own, and returns when all were empty. It waits a second for dead letters.
 func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error) {
 	var all sync.WaitGroup
-	failed := make([]error, len(w.Load.Queues))
-	for i, queue := range w.Load.Queues {
+	queues := w.Load.messageQueues()
+	failed := make([]error, len(queues))
+	for i, queue := range queues {
 		all.Go(func() {
 			c := NewClient(1+w.Load.clients()+i, w.cluster.Nodes, i, w.History)
 			defer c.Close()
@@ -82,10 +83,10 @@ func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error
 	if err := errors.Join(failed...); err != nil {
 		return 0, err
 	}
-	c := NewClient(1+w.Load.clients()+len(w.Load.Queues), w.cluster.Nodes, 0, w.History)
+	c := NewClient(1+w.Load.clients()+len(queues), w.cluster.Nodes, 0, w.History)
 	defer c.Close()
 	c.UseSDK()
-	return Drain(ctx, c, w.Load.Queues, visibility)
+	return Drain(ctx, c, queues, visibility)
 }
 
 func (w *Wave) deleteAll(ctx context.Context) error {
@@ -96,7 +97,7 @@ func (w *Wave) deleteAll(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, queue := range slices.Concat(w.Load.Queues, w.Load.MetadataQueues) {
+	for _, queue := range slices.Concat(w.Load.messageQueues(), w.Load.MetadataQueues) {
 		_, err := c.Call(ctx, &wire.DeleteQueueRequest{QueueRef: ref(queue)})
 		if err != nil && !errors.Is(err, ErrRejected) { // it is gone already
 			return err
