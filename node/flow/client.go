@@ -2,6 +2,7 @@ package flow
 
 import (
 	"context"
+	"time"
 
 	"sqsd/wire"
 )
@@ -25,7 +26,8 @@ type Client struct {
 	conn Conn
 
 	request, response, growth *Ticket
-	queue                     string // of the response
+	quota                     *Ticket // of an unauthenticated request
+	queue                     string  // of the response
 	undeliver                 func()
 	transfer                  *transfer // nil unless a large body is being read or written
 }
@@ -58,15 +60,60 @@ func (c *Client) Admit(ctx context.Context, key string, bytes int) (err *wire.Er
 	if bytes <= c.c.SmallBody() {
 		return nil
 	}
-	p := c.c.requests
-	if c.request = p.Try(key, requestCopies*bytes); c.request == nil {
-		c.conn.Watch()
-		c.request, err = c.c.await(ctx, p, key, requestCopies*bytes, 2*c.c.cfg.CallTimeout, "too many large requests are in progress")
-	}
-	if err == nil {
-		c.transfer = c.c.startTransfer(c.conn, p, bytes)
+	if c.request, err = c.acquire(ctx, c.c.requests, key, bytes, c.c.admitTime()); err == nil {
+		c.transfer = c.c.startTransfer(c.conn, bytes, c.c.requests)
 	}
 	return err
+}
+
+// AdmitUnauthenticated is Admit for a client that has yet to authenticate. Such clients divide half of the request memory by their
+// addresses. Towards all others they count as one queue, however many addresses they have.
+func (c *Client) AdmitUnauthenticated(ctx context.Context, address string, bytes int) (err *wire.Error) {
+	if bytes <= c.c.SmallBody() {
+		return nil
+	}
+	deadline := c.c.rt.Elapsed() + c.c.admitTime()
+	if c.quota, err = c.acquire(ctx, c.c.unauthenticated, address, bytes, c.c.admitTime()); err != nil {
+		return err
+	}
+	if c.request, err = c.acquire(ctx, c.c.requests, "unauthenticated clients", bytes, max(0, deadline-c.c.rt.Elapsed())); err != nil {
+		c.quota.Release()
+		return err
+	}
+	c.transfer = c.c.startTransfer(c.conn, bytes, c.c.requests, c.c.unauthenticated)
+	return nil
+}
+
+func (c *Controller) admitTime() time.Duration { return 2 * c.cfg.CallTimeout }
+
+func (c *Client) acquire(ctx context.Context, p *Pool, key string, bytes int, limit time.Duration) (*Ticket, *wire.Error) {
+	if t := p.Try(key, requestCopies*bytes); t != nil {
+		return t, nil
+	}
+	c.conn.Watch()
+	return c.c.await(ctx, p, key, requestCopies*bytes, limit, "too many large requests are in progress")
+}
+
+// Shrink returns the excess memory of a body that is smaller than was admitted, because its size was unknown.
+func (c *Client) Shrink(bytes int) {
+	c.request.shrink(requestCopies * bytes)
+	c.quota.shrink(requestCopies * bytes)
+}
+
+// shrink reduces a granted ticket, which may be nil.
+func (t *Ticket) shrink(bytes int) {
+	if t == nil {
+		return
+	}
+	p := t.pool
+	if excess := t.bytes - bytes - p.c.ticketOverhead; excess > 0 {
+		p.c.mu.Lock()
+		defer p.c.unlock()
+		t.bytes -= excess
+		p.hold(t, -excess)
+		p.update(t.share)
+		p.dispatch(t.share)
+	}
 }
 
 // Progress reports that more bytes of a body were read or written.
@@ -98,6 +145,7 @@ func (c *Client) Hold(queue string, memory *Ticket, undeliver func()) {
 func (c *Client) Respond(bytes int) {
 	c.endTransfer()
 	c.request.Release()
+	c.quota.Release()
 	if bytes <= c.c.SmallBody() {
 		return
 	}
@@ -108,7 +156,7 @@ func (c *Client) Respond(bytes int) {
 	if growth > 0 {
 		c.growth = c.c.responses.Charge(c.queue, growth)
 	}
-	c.transfer = c.c.startTransfer(c.conn, c.c.responses, bytes)
+	c.transfer = c.c.startTransfer(c.conn, bytes, c.c.responses)
 }
 
 // End releases the request's memory. delivered must be true unless the client provably lacks part of the response.
@@ -118,6 +166,7 @@ func (c *Client) End(delivered bool) {
 		c.undeliver()
 	}
 	c.request.Release()
+	c.quota.Release()
 	c.response.Release()
 	c.growth.Release()
 	*c = Client{c: c.c, conn: c.conn}

@@ -33,6 +33,8 @@ type Controller struct {
 	// ticketOverhead is added to every ticket, so that a pool also bounds the number of small requests.
 	ticketOverhead      int
 	requests, responses *Pool
+	// unauthenticated limits a part of requests. It has no memory of its own, and so is not in pools.
+	unauthenticated *Pool
 
 	mu              sync.Mutex
 	pools           []*Pool
@@ -62,6 +64,7 @@ func New(cfg Config) *Controller {
 	c.ticketOverhead = c.scaled(4 << 10)
 	memory := cfg.Budget / 10 * 3 // with their express allowances, the two pools leave a quarter of the budget for the windows
 	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
+	c.unauthenticated = &Pool{c: c, floor: memory / 2, ceiling: memory / 2, shares: map[string]*share{}}
 	return c
 }
 

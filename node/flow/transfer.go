@@ -3,6 +3,7 @@ package flow
 import (
 	"container/list"
 	"context"
+	"slices"
 	"time"
 
 	"sqsd/node/task"
@@ -19,7 +20,7 @@ func (c *Controller) stallTime() time.Duration    { return 6 * c.cfg.CallTimeout
 // transfer is a large body that is being read or written.
 type transfer struct {
 	conn       Conn
-	pool       *Pool
+	pools      []*Pool // in which it holds tickets
 	bytes      int
 	progressAt time.Duration
 	onPaceAt   time.Duration // the time that the progress so far has earned; never in the future
@@ -31,9 +32,9 @@ type transferList struct {
 	watched bool // a task runs watchTransfers
 }
 
-func (c *Controller) startTransfer(conn Conn, p *Pool, bytes int) *transfer {
+func (c *Controller) startTransfer(conn Conn, bytes int, pools ...*Pool) *transfer {
 	now := c.rt.Elapsed()
-	t := &transfer{conn: conn, pool: p, bytes: bytes, progressAt: now, onPaceAt: now}
+	t := &transfer{conn: conn, pools: pools, bytes: bytes, progressAt: now, onPaceAt: now}
 	c.mu.Lock()
 	defer c.unlock()
 	t.place = c.transfers.PushBack(t)
@@ -71,7 +72,8 @@ func (c *Controller) abortSlowTransfers() (remaining bool) {
 	for e := c.transfers.Front(); e != nil; {
 		t := e.Value.(*transfer)
 		e = e.Next()
-		if t.pool.waiting > 0 && now-t.onPaceAt > c.grace() || now-t.progressAt > c.stallTime() {
+		contended := slices.ContainsFunc(t.pools, func(p *Pool) bool { return p.waiting > 0 })
+		if contended && now-t.onPaceAt > c.grace() || now-t.progressAt > c.stallTime() {
 			c.transfers.Remove(t.place)
 			c.stats.SlowClients++
 			c.callbacks = append(c.callbacks, t.conn.Abort)

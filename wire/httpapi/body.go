@@ -3,30 +3,87 @@ package httpapi
 import (
 	"bytes"
 	"errors"
+	"io"
 	"net/http"
 	"sync"
 
 	"sqsd/wire"
 )
 
-// readBody reads at most limit bytes of a request body into a pooled buffer. The caller releases it with putBuffer.
-func readBody(w http.ResponseWriter, r *http.Request, limit int64) (*bytes.Buffer, *wire.Error) {
+const (
+	// smallBody is the size up to which a body is read without admission.
+	smallBody = 8 << 10
+	// startBytes is how much of a larger body is read before its admission, to find its queue.
+	startBytes = 1 << 10
+)
+
+// readBody reads a request body. The caller releases the buffer with putBuffer.
+func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, flow Flow, accessKey string) (*bytes.Buffer, *wire.Error) {
+	limit := h.config.maxBodyBytes
 	if r.ContentLength > limit {
 		return nil, bodyTooLong(limit)
 	}
-	body := getBuffer()
-	body.Grow(int(min(max(r.ContentLength, 0), maxPooledBuffer)) + bytes.MinRead)
-	_, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, limit))
-	if _, over := errors.AsType[*http.MaxBytesError](err); over {
-		return nil, bodyTooLong(limit)
+	in := http.MaxBytesReader(w, r.Body, limit)
+	size, ahead := int(r.ContentLength), startBytes
+	if size < 0 {
+		size, ahead = int(limit), smallBody
 	}
-	if apiErr, ok := errors.AsType[*wire.Error](err); ok { // the server's body-limiting reader rejected the request
-		return nil, apiErr
+	if size <= smallBody {
+		return readRest(nil, in, size)
 	}
+	start := bytes.NewBuffer(make([]byte, 0, startBytes+bytes.MinRead))
+	if _, err := start.ReadFrom(io.LimitReader(in, int64(ahead))); err != nil || start.Len() < ahead {
+		return start, readError(err)
+	}
+	if err := flow.Admit(r, Upload{Bytes: size, Resource: h.guessResource(r, start.Bytes()), AccessKey: accessKey}); err != nil {
+		_, _ = io.Copy(io.Discard, in) // most clients read no response until they have sent the body
+		return nil, err
+	}
+	body, err := readRest(start.Bytes(), progressReader{in, flow}, max(int(r.ContentLength), ahead))
 	if err != nil {
-		return nil, wire.Errorf(wire.Serialization, "The request body could not be read completely.")
+		return nil, err
 	}
-	return body, nil
+	return body, flow.Received(body.Len())
+}
+
+// readRest completes a body. It allocates at most once if the body has the expected size.
+func readRest(start []byte, rest io.Reader, size int) (*bytes.Buffer, *wire.Error) {
+	var body *bytes.Buffer
+	if size += bytes.MinRead; size > maxPooledBuffer {
+		body = bytes.NewBuffer(make([]byte, 0, size))
+	} else if body = getBuffer(); body.Cap() < size {
+		*body = bytes.Buffer{} // or Grow would double the capacity
+		body.Grow(size)
+	}
+	body.Write(start)
+	_, err := body.ReadFrom(rest)
+	return body, readError(err)
+}
+
+type progressReader struct {
+	io.Reader
+	flow Flow
+}
+
+func (p progressReader) Read(b []byte) (int, error) {
+	n, err := p.Reader.Read(b)
+	if n > 0 {
+		p.flow.Progress(n)
+	}
+	return n, err
+}
+
+func readError(err error) *wire.Error {
+	if err == nil {
+		return nil
+	}
+	if over, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return bodyTooLong(over.Limit)
+	}
+	if apiErr, ok := errors.AsType[*wire.Error](err); ok { // middleware rejected the request
+		return apiErr
+	}
+	return wire.Errorf(wire.Serialization, "The request body could not be read completely.")
 }
 
 func bodyTooLong(limit int64) *wire.Error {

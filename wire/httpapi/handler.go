@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -39,6 +38,8 @@ type Config struct {
 	requestID func() string
 	// Observe, if not nil, is called for each request before the response is written. It must be safe for concurrent use.
 	Observe func(*http.Request, *Observed)
+	// Flow, if not nil, returns the flow control of a request.
+	Flow func(*http.Request) Flow
 }
 
 // Handler serves the SQS and SNS APIs over HTTP. It leaves timeouts and header limits to the HTTP server, and does not recover panics in
@@ -86,6 +87,8 @@ type codec interface {
 	decode(r *http.Request, body []byte) (call, *wire.Error)
 	// appendResponse appends the body of a successful response to the named action.
 	appendResponse(b []byte, name string, resp wire.Response, requestID string) ([]byte, error)
+	// appendText appends text as appendResponse escapes it within a string value.
+	appendText(b []byte, text string) []byte
 	// appendError appends the body of an error response. It may set response headers.
 	appendError(b []byte, e *wire.Error, requestID string, header http.Header) (body []byte, status int)
 }
@@ -101,37 +104,31 @@ type call struct {
 	began      time.Time // time at which decoding finished; zero if it failed
 }
 
-// retryAfter is the delay, in milliseconds, that SDKs are asked to observe after ServiceUnavailable. By default they exhaust their three
-// attempts in about 0.2 s, whereas a failover may take 0.5 s.
-var retryAfter = []string{"1000"}
-
 // ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id, protocol, header := h.config.requestID(), h.codecOf(r), w.Header()
 	header["X-Amzn-Requestid"] = []string{id}
-	c, resp, apiErr := h.do(w, r, protocol, id)
+	flow, written := Flow(unlimited{}), false
+	if h.config.Flow != nil {
+		flow = h.config.Flow(r)
+	}
+	defer func() { flow.End(written) }()
+	c, resp, apiErr := h.do(w, r, flow, protocol, id)
 	header["Content-Type"] = protocol.contentType()
 	if h.config.Observe != nil {
 		h.config.Observe(r, c.observed(id, apiErr))
 	}
-	buf := getBuffer()
-	body, status := buf.AvailableBuffer(), http.StatusOK
-	if apiErr == nil {
-		var err error
-		if body, err = protocol.appendResponse(body, c.name, resp, id); err != nil {
-			apiErr = wire.Errorf(wire.InternalFailure, "The response could not be encoded.")
-		}
-	}
+	out := responder{w, flow, protocol, id}
+	var err error
 	if apiErr != nil {
-		body, status = protocol.appendError(body[:0], apiErr, id, header)
-		if apiErr.Code == wire.ServiceUnavailable && !apiErr.RetryImmediately {
-			header["X-Amz-Retry-After"] = retryAfter
-		}
+		err = out.writeError(apiErr)
+	} else {
+		err = out.writeResult(c.name, resp)
 	}
-	header["Content-Length"] = []string{strconv.Itoa(len(body))}
-	w.WriteHeader(status)
-	w.Write(body)
-	putBuffer(buf, body)
+	if err == nil && h.config.Flow != nil {
+		err = flush(w)
+	}
+	written = err == nil
 }
 
 // codecOf detects a request's protocol (sqs-semantics 1.1). It is JSON if the target or content type indicates so, and Query otherwise. A
@@ -153,9 +150,9 @@ func (h *Handler) codecOf(r *http.Request) codec {
 
 // do reads and validates a request, executes it on the backend and completes the response.
 func (h *Handler) do(
-	w http.ResponseWriter, r *http.Request, protocol codec, requestID string,
+	w http.ResponseWriter, r *http.Request, flow Flow, protocol codec, requestID string,
 ) (c call, resp wire.Response, err *wire.Error) {
-	if c, err = h.read(w, r, protocol); err != nil {
+	if c, err = h.read(w, r, flow, protocol); err != nil {
 		return c, nil, err
 	}
 	c.began = time.Now()
@@ -177,7 +174,7 @@ func (h *Handler) do(
 }
 
 // read authenticates and decodes a request. It rejects an unknown access key before reading the body.
-func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (c call, err *wire.Error) {
+func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protocol codec) (c call, err *wire.Error) {
 	verifier := h.config.Verifier
 	var claim *sigv4.Claim
 	if verifier != nil {
@@ -187,7 +184,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, protocol codec) (
 			return c, err
 		}
 	}
-	body, err := readBody(w, r, h.config.maxBodyBytes)
+	body, err := h.readBody(w, r, flow, c.caller.Identity)
 	if err != nil {
 		return call{}, err
 	}

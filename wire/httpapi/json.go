@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"sqsd/wire"
 )
 
@@ -35,6 +37,11 @@ func (jsonCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 
 func (jsonCodec) appendResponse(b []byte, _ string, resp wire.Response, _ string) ([]byte, error) {
 	return wire.AppendJSON(b, resp)
+}
+
+func (jsonCodec) appendText(b []byte, text string) []byte {
+	quoted, _ := jsontext.AppendQuote(b, text) // invalid UTF-8 becomes U+FFFD
+	return append(quoted[:len(b)], quoted[len(b)+1:len(quoted)-1]...)
 }
 
 func (jsonCodec) appendError(b []byte, e *wire.Error, _ string, header http.Header) (body []byte, status int) {

@@ -112,6 +112,8 @@ func (c *queryCodec) appendResponse(b []byte, name string, resp wire.Response, r
 	return x.text, nil
 }
 
+func (*queryCodec) appendText(b []byte, text string) []byte { return appendXMLText(b, text) }
+
 func (c *queryCodec) appendError(b []byte, e *wire.Error, requestID string, _ http.Header) (body []byte, status int) {
 	if c.noAction {
 		// Clients expect exactly this element, so the explanation goes into an XML comment, which must not contain "--".

@@ -40,6 +40,10 @@ func (c *queryJSONCodec) appendResponse(b []byte, name string, resp wire.Respons
 	return appendObject(b, object{name + "Response": members})
 }
 
+func (*queryJSONCodec) appendText(b []byte, text string) []byte {
+	return jsonCodec{}.appendText(b, text)
+}
+
 func (c *queryJSONCodec) appendError(b []byte, e *wire.Error, requestID string, header http.Header) (body []byte, status int) {
 	if c.noAction || c.sns { // neither has a JSON form
 		header["Content-Type"] = xmlContentTypes

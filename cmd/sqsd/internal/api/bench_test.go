@@ -120,6 +120,7 @@ func BenchmarkSend(b *testing.B) {
 	for _, signed := range []bool{false, true} {
 		b.Run(fmt.Sprintf("signed=%t", signed), func(b *testing.B) {
 			cfg := Config{SQS: httpapi.Config{Region: account.Region}, MaxConnections: 10, Metrics: prometheus.NewRegistry(), Logger: logger}
+			cfg.Flow = newFlow(0, time.Hour)
 			mode := auth.Off
 			if signed {
 				mode, cfg.SQS.Verifier, cfg.SQS.Policies = auth.Enforce, verifier, true

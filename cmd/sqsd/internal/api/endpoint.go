@@ -17,6 +17,7 @@ import (
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/api/startup"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/node/flow"
 	"sqsd/node/retry"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
@@ -32,14 +33,12 @@ const (
 	maxHeaderBytes    = 64 << 10
 	// shutdownTimeout is how long requests under way have to end. It is longer than the replicas' call timeout.
 	shutdownTimeout = 10 * time.Second
-	// unauthenticatedBytes limits the memory of all requests on new connections that are not authenticated yet. Connections of authenticated
-	// clients have a second pool of the same size.
-	unauthenticatedBytes = 64 << 20
 )
 
-// Config configures an [Endpoint]. Audit, Trusts, Metrics and Logger are required, and MaxConnections must be positive.
+// Config configures an [Endpoint]. Flow, Audit, Trusts, Metrics and Logger are required, and MaxConnections must be positive.
 type Config struct {
 	SQS            httpapi.Config
+	Flow           *flow.Controller
 	Audit          func(*http.Request, *httpapi.Observed) // receives the requests that belong in the audit log
 	TrustForwarded bool                                   // trust the X-Forwarded-* headers
 	Trusts         func(*http.Request) bool               // reports whether the client may peek without authentication
@@ -61,42 +60,48 @@ type Endpoint struct {
 	http     http.Server
 	fastPath atomic.Pointer[fastpath.Listener] // nil before Serve
 	leaving  atomic.Bool                       // responses close their connections
+
+	requests               *limit.Shares        // in progress, by client
+	overShare, outOfMemory *limit.LoggedCounter // count rejected requests
 }
 
 // New registers the metrics and returns an endpoint that is not serving yet.
 func New(cfg Config) *Endpoint {
-	return &Endpoint{cfg: cfg, metrics: newMetrics(cfg.Metrics), http: http.Server{
-		ConnContext: limit.Context,
-		ConnState: func(conn net.Conn, state http.ConnState) {
-			if state == http.StateIdle {
-				limit.Of(conn).ReleaseMemory() // also of a request that was rejected before its body arrived
-			}
-		},
+	cfg.SQS.Flow = flowOf
+	e := &Endpoint{
+		cfg: cfg, metrics: newMetrics(cfg.Metrics), requests: limit.NewShares(cfg.MaxConnections),
+		overShare:   limit.NewLoggedCounter(cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
+		outOfMemory: limit.NewLoggedCounter(cfg.Logger, "rejected a request: too many large requests in progress"),
+	}
+	e.http = http.Server{
+		ConnContext:       connContext,
+		ConnState:         connState,
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
-	}}
+	}
+	return e
 }
 
 // Serve handles connections until Shutdown or a failure. SQS requests go to backend; health checks and metrics requests go to operations.
 func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.Handler) error {
-	clients := &fair{
-		requests: limit.NewShares(e.cfg.MaxConnections), backend: backend,
-		refused: limit.NewLoggedCounter(e.cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
-	}
 	observing := e.cfg.SQS
 	observing.Observe = e.observe
-	sqs, err := httpapi.NewHandler(retry.New(clients), observing)
+	sqs, err := httpapi.NewHandler(retry.New(fair{backend}), observing)
 	if err != nil {
 		return err
 	}
-	limited := limit.Listen(l, e.cfg.MaxConnections, unauthenticatedBytes, e.cfg.Logger)
-	register(e.cfg.Metrics, limited, clients.refused)
-	e.http.Handler = e.handler(sqs, e.peekHandler(backend), operations)
-	fast := fastpath.Listen(e.cfg.Certificate.Listen(limited), &e.http, mayWait)
+	limited := limit.Listen(l, e.cfg.MaxConnections, e.cfg.Logger)
+	e.registerLimits(limited)
+	routes := e.handler(sqs, e.peekHandler(backend), operations)
+	e.http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		connectionOf(r.Context()).begin(r)
+		routes.ServeHTTP(w, r)
+	})
+	fast := fastpath.Listen(e.cfg.Certificate.Listen(listener{limited, e}), &e.http, mayWait)
 	e.fastPath.Store(fast)
 	return e.http.Serve(fast)
 }

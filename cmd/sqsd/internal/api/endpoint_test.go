@@ -11,7 +11,14 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsd/node/flow"
+	"sqsd/node/task/goroutine"
 )
+
+func newFlow(budget int, callTimeout time.Duration) *flow.Controller {
+	return flow.New(flow.Config{Budget: budget, CallTimeout: callTimeout, Runtime: goroutine.Runtime{}, Logger: slog.New(slog.DiscardHandler)})
+}
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -22,7 +29,9 @@ func must(t *testing.T, err error) {
 
 // A client that keeps its connection asks again and again. It must not do so just when the server closes.
 func TestClientsAreToldThatTheirConnectionsEnd(t *testing.T) {
-	e := New(Config{MaxConnections: 100, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler)})
+	e := New(Config{
+		Flow: newFlow(0, time.Hour), MaxConnections: 100, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
+	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	go e.Serve(l, nil, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))

@@ -3,36 +3,64 @@ package api
 import (
 	"cmp"
 	"context"
+	"strings"
 
-	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/wire"
 )
 
-// fair is a backend for clients who are known by now: by their access keys, or else by their addresses. It keeps their connections while
-// their requests are under way, and lets none have so many that others find no place.
-type fair struct {
-	requests *limit.Shares
-	refused  *limit.LoggedCounter
-	backend  wire.Backend
-}
-
-// forwardedKey is for the address of a proxy's client in the context of its request.
-type forwardedKey struct{}
+// fair is a backend that protects the connections of decoded requests from eviction, and limits each client to a share of them.
+type fair struct{ backend wire.Backend }
 
 // Do implements wire.Backend.
-func (f *fair) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
-	conn := limit.From(ctx)
+func (f fair) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	c := connectionOf(ctx)
+	c.header.End(true) // a long poll must not hold the memory of unauthenticated requests
+	c.identity = req.By().Identity
+	if r := req.Resource(); r != c.previous && r.Name != "" && len(r.Name) <= wire.MaxTopicNameLength {
+		c.previous = wire.Resource{Kind: r.Kind, Name: strings.Clone(r.Name)} // the name may be a substring of a large body
+	}
+	if err := c.hold(ctx); err != nil {
+		return nil, err
+	}
+	if !c.isTrusted(c.identity) {
+		defer c.release() // before the response, which the client may never read
+	}
+	return f.backend.Do(ctx, req)
+}
+
+// forwardedKey is the context key of the address of a proxy's client.
+type forwardedKey struct{}
+
+// address returns the address of a request's client.
+func (c *connection) address(ctx context.Context) string {
 	forwarded, _ := ctx.Value(forwardedKey{}).(string)
-	client := cmp.Or(req.By().Identity, forwarded, conn.Client())
-	if _, ok := f.requests.Take(client, 1); !ok {
-		f.refused.Add("client", client)
-		return nil, wire.Errorf(wire.ServiceUnavailable,
+	return cmp.Or(forwarded, c.Client())
+}
+
+// hold protects the connection from eviction until release, if its client's share allows that. A client is identified by its access key,
+// or else by its address.
+func (c *connection) hold(ctx context.Context) *wire.Error {
+	client := cmp.Or(c.identity, c.address(ctx))
+	if c.holder == client {
+		return nil
+	}
+	c.release() // an upload uses the share of the previous signer until its own signature is verified
+	if !c.e.requests.Take(client) {
+		c.e.overShare.Add("client", client)
+		return wire.Errorf(wire.ServiceUnavailable,
 			"Client %s exceeds its share of concurrent requests. Reduce its concurrency and retry.", client)
 	}
-	defer f.requests.Give(client, 1)
-	if !conn.Hold() {
-		return nil, wire.Errorf(wire.ServiceUnavailable, "The connection was closed because the server reached its connection limit. Retry.")
+	if c.holder = client; !c.Hold() {
+		c.release()
+		return wire.Errorf(wire.ServiceUnavailable, "The connection was closed because the server reached its connection limit. Retry.")
 	}
-	defer conn.Release(req.By().Identity != "")
-	return f.backend.Do(ctx, req)
+	return nil
+}
+
+func (c *connection) release() {
+	if c.holder != "" {
+		c.e.requests.Give(c.holder)
+		c.holder = ""
+		c.Release(c.identity != "")
+	}
 }

@@ -46,15 +46,15 @@ func (e *Endpoint) observe(r *http.Request, c *httpapi.Observed) {
 	}
 }
 
-// register adds what the listener knows of its connections, and how many requests were refused because there were too many.
-func register(registry prometheus.Registerer, l *limit.Listener, unfair *limit.LoggedCounter) {
+// registerLimits registers the metrics of connections and of load shedding.
+func (e *Endpoint) registerLimits(l *limit.Listener) {
 	refused := func(reason string, n *limit.LoggedCounter) prometheus.Collector {
 		return prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "sqsd_requests_shed_total", Help: "Requests rejected by load shedding: a client's concurrency share, or the memory limit.",
 			ConstLabels: prometheus.Labels{"reason": reason},
 		}, count(n))
 	}
-	registry.MustRegister(refused("client", unfair), refused("memory", l.OutOfMemory),
+	e.cfg.Metrics.MustRegister(refused("client", e.overShare), refused("memory", e.outOfMemory),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "sqsd_connections", Help: "Open connections to the SQS endpoint."},
 			func() float64 { return float64(l.Connections()) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{

@@ -57,7 +57,7 @@ func signedEndpoint(t *testing.T, secure bool) (dial func() net.Conn, byNetHTTP 
 	must(t, err)
 	cfg := Config{
 		SQS: httpapi.Config{Verifier: verifier, Policies: true}, Audit: func(*http.Request, *httpapi.Observed) {}, TrustForwarded: true,
-		MaxConnections: 100, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
+		Flow: newFlow(0, time.Hour), MaxConnections: 100, Metrics: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 	}
 	var client *tls.Config
 	if secure {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/node/flow"
 	"sqsd/node/retry"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
@@ -16,11 +17,15 @@ import (
 // messages; ShowInvisible=true and ShowDelayed=true add the others.
 const peekPath = "/_aws/sqs/messages"
 
-// maxPeek limits the messages in a response.
-const maxPeek = 10_000
+// A response ends with the page that reaches one of these limits.
+const (
+	maxPeek      = 10_000
+	maxPeekBytes = 32 << 20
+)
 
 // peekHandler serves peekPath.
 func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
+	turn := make(chan struct{}, 1)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if e.cfg.SQS.Verifier != nil || !e.cfg.Trusts(r) {
 			http.Error(w, "this endpoint is available only from localhost and only while authentication is off", http.StatusForbidden)
@@ -31,7 +36,7 @@ func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
 			return
 		}
 		query := r.URL.Query()
-		o := &peekBackend{backend: backend, hidden: isSet(query.Get("ShowInvisible")), delayed: isSet(query.Get("ShowDelayed"))}
+		o := &peekBackend{backend: backend, turn: turn, hidden: isSet(query.Get("ShowInvisible")), delayed: isSet(query.Get("ShowDelayed"))}
 		config := e.cfg.SQS
 		config.AutoCreateQueues = false // a peek changes nothing
 		sqs, err := httpapi.NewHandler(retry.New(o), config)
@@ -52,6 +57,8 @@ func isSet(value string) bool { return value == "1" || strings.EqualFold(value, 
 type peekBackend struct {
 	backend         wire.Backend
 	hidden, delayed bool // messages in flight and delayed ones are wanted, too
+	// turn lets one peek at a time collect pages, because flow control accounts for them only once the response is complete.
+	turn chan struct{}
 }
 
 // Do implements wire.Backend.
@@ -60,20 +67,27 @@ func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, 
 	if !ok {
 		return nil, wire.Errorf(wire.UnknownOperation, "This endpoint supports only ReceiveMessage.")
 	}
+	select {
+	case o.turn <- struct{}{}:
+		defer func() { <-o.turn }()
+	case <-ctx.Done():
+		return nil, flow.Rejection("the client disconnected while it waited")
+	}
 	receive.AttributeNames, receive.MessageAttributeNames = wire.Names{"All"}, wire.Names{"All"}
 	answer := &wire.ReceiveMessageResponse{}
 	peek := &wire.PeekRequest{QueueRef: receive.QueueRef, MaxResults: wire.Int(wire.MaxPeekResults)}
-	for {
+	for bytes := 0; ; {
 		resp, err := o.backend.Do(ctx, peek)
 		if err != nil {
 			return nil, err
 		}
-		page := resp.(*wire.PeekResponse)
+		page, shown := resp.(*wire.PeekResponse), len(answer.Messages)
 		for i := range page.Messages {
 			o.show(answer, &page.Messages[i])
 			peek.After = page.Messages[i].Position
 		}
-		if !page.More || len(answer.Messages) >= maxPeek {
+		bytes += flow.ResponseBytes(&wire.ReceiveMessageResponse{Messages: answer.Messages[shown:]})
+		if !page.More || len(answer.Messages) >= maxPeek || bytes >= maxPeekBytes {
 			return answer, nil
 		}
 	}

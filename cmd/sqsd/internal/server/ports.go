@@ -58,7 +58,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	}
 	v.endpoint = api.New(api.Config{
 		SQS: sqs, Audit: v.audit.Request, TrustForwarded: v.cfg.TrustForwarded, WebOrigins: v.cfg.WebOrigins,
-		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls, Gate: v.sqsGate,
+		MaxConnections: v.cfg.MaxConnections, Certificate: v.tls, Gate: v.sqsGate, Flow: v.flow,
 		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
 	})
 	return v.openPorts()
@@ -86,7 +86,7 @@ func (v *Server) openPorts() (err error) {
 		if v.peerPort, err = listenWithin(wait, "--peer-listen", v.cfg.PeerListen); err != nil {
 			return err
 		}
-		v.peerPort = limit.Listen(v.peerPort, ownConnections, 0, v.logger)
+		v.peerPort = limit.Listen(v.peerPort, ownConnections, v.logger)
 	}
 	return v.openAdminPort(wait)
 }
@@ -114,7 +114,7 @@ func (v *Server) openAdminPort(wait time.Duration) error {
 	}
 	switch {
 	case err == nil:
-		v.adminPort = limit.Listen(port, ownConnections, 0, v.logger)
+		v.adminPort = limit.Listen(port, ownConnections, v.logger)
 	case v.cfg.AdminListen != "":
 		return err
 	default:

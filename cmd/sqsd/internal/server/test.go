@@ -25,6 +25,9 @@ import (
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/testserver"
+	"sqsd/node"
+	"sqsd/node/flow"
+	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -77,6 +80,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 		Trusts: (&admin.Node{OpenAccess: cfg.OpenAccess}).Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
 		Audit:       func(*http.Request, *httpapi.Observed) {}, // who made a queue does not matter here
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,
+		Flow: flow.New(flow.Config{CallTimeout: node.DefaultConfig().CallTimeout, Runtime: goroutine.Runtime{}, Logger: logger}),
 	})
 	if v.listener, err = listen("--listen", cfg.Listen); err != nil {
 		return nil, err
@@ -148,7 +152,7 @@ func (v *TestServer) Serve(ctx context.Context) error {
 	go func() { served <- v.endpoint.Serve(v.listener, v.queues, v.admin) }()
 	if v.adminPort != nil {
 		web := &http.Server{Handler: v.admin, ConnContext: limit.Context}
-		go func() { served <- web.Serve(limit.Listen(v.adminPort, ownConnections, 0, v.logger)) }()
+		go func() { served <- web.Serve(limit.Listen(v.adminPort, ownConnections, v.logger)) }()
 		defer web.Close()
 	}
 	select {

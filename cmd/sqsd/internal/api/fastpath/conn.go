@@ -5,10 +5,12 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"sync/atomic"
 	"time"
 )
@@ -185,8 +187,8 @@ func (b *body) Read(p []byte) (n int, err error) {
 		b.failed = err != nil
 		return n, err
 	}
-	if b.cancel != nil && b.watchDone == nil {
-		b.watch()
+	if b.cancel != nil {
+		b.Watch(b.cancel)
 	}
 	return 0, io.EOF
 }
@@ -194,14 +196,24 @@ func (b *body) Read(p []byte) (n int, err error) {
 // Close implements io.Closer.
 func (b *body) Close() error { return nil }
 
-// watch starts a goroutine that cancels the request if the client disconnects. It exits, without consuming input, if more input arrives.
-func (b *body) watch() {
+// Watcher is implemented by the body of a request on the fast path.
+type Watcher interface {
+	// Watch arranges for cancel to be called if the client disconnects before the handler returns. It does nothing if part of the body is
+	// unread, or if the request is already watched.
+	Watch(cancel func())
+}
+
+// Watch implements Watcher. Its goroutine exits, without consuming input, if more input arrives.
+func (b *body) Watch(cancel func()) {
+	if b.remaining > 0 || b.watchDone != nil {
+		return
+	}
 	b.conn.SetReadDeadline(time.Time{})
 	b.watchDone = make(chan struct{})
 	go func() {
 		defer close(b.watchDone)
-		if _, err := b.conn.in.Peek(1); err != nil {
-			b.cancel()
+		if _, err := b.conn.in.Peek(1); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			cancel()
 		}
 	}()
 }

@@ -9,7 +9,7 @@ import (
 
 // withInput returns the connection for net/http, which first reads the input that the fast path has buffered.
 func (c *conn) withInput(headerDeadline time.Time) net.Conn {
-	buffered := bufferedConn{c.Conn, c.in, headerDeadline}
+	buffered := bufferedConn{Conn: c.Conn, in: c.in, headerDeadline: headerDeadline, onRead: func(int) {}}
 	if secure, ok := c.Conn.(*tls.Conn); ok {
 		return &bufferedTLSConn{buffered, secure}
 	}
@@ -22,7 +22,17 @@ type bufferedConn struct {
 	in *bufio.Reader // nil once it is drained
 	// headerDeadline, unless it is zero, replaces the first read deadline, with which net/http would restart the header timeout.
 	headerDeadline time.Time
+	onRead         func(bytes int)
 }
+
+// Fallback is implemented by the connections on which net/http serves requests.
+type Fallback interface {
+	// OnRead sets a function that is called, and may block, after each read of plaintext. Call it from ConnContext.
+	OnRead(func(bytes int))
+}
+
+// OnRead implements Fallback.
+func (b *bufferedConn) OnRead(f func(bytes int)) { b.onRead = f }
 
 // SetReadDeadline implements net.Conn.
 func (b *bufferedConn) SetReadDeadline(t time.Time) error {
@@ -35,13 +45,14 @@ func (b *bufferedConn) SetReadDeadline(t time.Time) error {
 // NetConn returns the underlying connection.
 func (b *bufferedConn) NetConn() net.Conn { return b.Conn }
 
-func (b *bufferedConn) Read(p []byte) (int, error) {
+func (b *bufferedConn) Read(p []byte) (n int, err error) {
 	if b.in == nil {
-		return b.Conn.Read(p)
-	}
-	n, err := b.in.Read(p)
-	if b.in.Buffered() == 0 {
+		n, err = b.Conn.Read(p)
+	} else if n, err = b.in.Read(p); b.in.Buffered() == 0 {
 		b.in = nil
+	}
+	if n > 0 {
+		b.onRead(n)
 	}
 	return n, err
 }

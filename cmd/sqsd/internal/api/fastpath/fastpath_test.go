@@ -168,6 +168,7 @@ var conversations = []string{
 	post("/", "", "abc")[:60], "\r\n" + post("/", "", "a"), "", "\r\n\r\n" + post("/", "", "a"), "POST / HTTP/1.1\r\n\r\n",
 	post("/reject", "", "a") + post("/nothing", "", "b") + post("/no-content", "", "c") + post("/typed", "", "d") + post("/close", "", "e"),
 	post("/", "Pragma: no-cache\r\n", "a"), post("/", "X-Token: "+strings.Repeat("a", bufferBytes/2)+"\r\n", "a") + post("/", "", "b"),
+	post("/typed", "", strings.Repeat("a", maxJoined)) + post("/", "", "b"),
 	post("/typed", "", strings.Repeat("a", 2*maxBuffered)) + post("/", "", "b"), strings.TrimSuffix(post("/reject", "", "abc"), "c"),
 	post("/reject", "", strings.Repeat("a", maxUnread-1)) + post("/", "", "b"), post("/reject", "", strings.Repeat("a", maxUnread)),
 }

@@ -5,13 +5,16 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
 const (
-	// maxBuffered is how much of a response is buffered for one write.
-	maxBuffered = 64 << 10
+	// maxBuffered is the capacity of the largest buffer that a connection keeps.
+	maxBuffered = 4 << 10
+	// maxJoined is the size up to which buffered output and a larger write are joined, to save a system call.
+	maxJoined = 96 << 10
 	// maxUnread is the size of an unread request body at which net/http closes the connection after the response.
 	maxUnread = 256 << 10
 )
@@ -30,8 +33,8 @@ type response struct {
 }
 
 func (w *response) reset() {
-	if w.header == nil || cap(w.buf) > maxBuffered {
-		w.header, w.buf = http.Header{}, nil
+	if w.header == nil {
+		w.header = http.Header{}
 	}
 	clear(w.header)
 	*w = response{conn: w.conn, header: w.header, buf: w.buf[:0]}
@@ -86,23 +89,49 @@ func (w *response) Write(p []byte) (int, error) {
 		return 0, http.ErrBodyNotAllowed
 	case w.headerPending:
 		w.body = append(w.body, p...)
+	case len(w.buf)+len(p) <= maxBuffered*3/4: // append rounds the capacity up
+		w.buf = append(w.buf, p...)
+	case len(w.buf) > 0 && len(w.buf)+len(p) <= maxJoined:
+		joined := joinBuffers.Get().(*[]byte)
+		*joined = append(append((*joined)[:0], w.buf...), p...)
+		w.send(*joined)
+		joinBuffers.Put(joined)
+		w.buf = w.buf[:0]
 	default:
-		if w.buf = append(w.buf, p...); len(w.buf) > maxBuffered {
-			w.flush()
-		}
+		w.flush()
+		w.send(p)
 	}
-	return len(p), w.err
+	if w.err != nil {
+		return 0, w.err
+	}
+	return len(p), nil
+}
+
+var joinBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// FlushError writes the buffered output, unless the header depends on the rest of the body.
+func (w *response) FlushError() error {
+	if w.WriteHeader(http.StatusOK); !w.headerPending {
+		w.flush()
+	}
+	return w.err
 }
 
 func (w *response) mayHaveBody() bool {
 	return w.status != http.StatusNoContent && w.status != http.StatusNotModified
 }
 
-func (w *response) flush() {
-	if w.err == nil && len(w.buf) > 0 {
-		_, w.err = w.conn.Write(w.buf)
+func (w *response) send(p []byte) {
+	if w.err == nil && len(p) > 0 {
+		_, w.err = w.conn.Write(p)
 	}
-	w.buf = w.buf[:0]
+}
+
+func (w *response) flush() {
+	w.send(w.buf)
+	if w.buf = w.buf[:0]; cap(w.buf) > maxBuffered {
+		w.buf = nil
+	}
 }
 
 // finish completes the header as net/http does, and writes the rest of the response.

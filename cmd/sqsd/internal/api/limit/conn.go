@@ -15,7 +15,6 @@ type Conn struct {
 	client   string // see [Client]
 	accepted time.Time
 	close    sync.Once
-	sent     sent
 
 	// Guarded by listener.mu.
 	line  *list.List // in which it is, of its listener's; nil while something is under way
@@ -53,13 +52,12 @@ func (c *Conn) Client() string {
 	return c.client
 }
 
-// Hold protects the connection from eviction until Release, while a decoded request is in progress. It returns false if the connection has
+// Hold protects the connection from eviction until Release, while a request is in progress. It returns false if the connection has
 // already been evicted.
 func (c *Conn) Hold() bool {
 	if c == nil {
 		return true
 	}
-	c.ReleaseMemory()
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
 	c.leaveLine()
@@ -70,9 +68,6 @@ func (c *Conn) Hold() bool {
 func (c *Conn) Release(known bool) {
 	if c == nil {
 		return
-	}
-	if known {
-		c.sent.forget(c.client, c.listener.authenticated)
 	}
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
@@ -102,8 +97,6 @@ func (c *Conn) leaveLine() {
 // Close closes the connection and gives its place back.
 func (c *Conn) Close() error {
 	c.close.Do(func() {
-		c.sent.reject(net.ErrClosed)
-		c.ReleaseMemory()
 		c.listener.mu.Lock()
 		c.leaveLine()
 		c.gone = true

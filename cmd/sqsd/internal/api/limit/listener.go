@@ -14,33 +14,24 @@ import (
 // Listener is a listener with a bounded number of connections.
 type Listener struct {
 	net.Listener
-	Full        *LoggedCounter // counts connections that found no free slot
-	OutOfMemory *LoggedCounter // counts requests that were rejected for lack of memory
-	// unauthenticated and authenticated are the memory pools for requests that are still being read: one for new connections, one for
-	// connections that have authenticated before. Both are nil if memory is unlimited.
-	unauthenticated, authenticated *Shares
-	places                         chan struct{} // one token for each connection
-	closed                         chan struct{}
-	rested                         chan struct{} // has a token after a connection has come back into a line
-	once                           sync.Once
-	open                           atomic.Int64 // connections
+	Full   *LoggedCounter // counts connections that found no free slot
+	places chan struct{}  // one token for each connection
+	closed chan struct{}
+	rested chan struct{} // has a token after a connection has come back into a line
+	once   sync.Once
+	open   atomic.Int64 // connections
 
 	mu          sync.Mutex
 	idleUnknown list.List // idle connections of unauthenticated clients, longest idle first
 	idle        list.List // the same of known clients
 }
 
-// Listen limits the number of connections of l. If memory is not 0, it is the size in bytes of each of the two request memory pools.
-func Listen(l net.Listener, connections, memory int, logger *slog.Logger) *Listener {
-	b := &Listener{
+// Listen limits the number of connections of l.
+func Listen(l net.Listener, connections int, logger *slog.Logger) *Listener {
+	return &Listener{
 		Listener: l, places: make(chan struct{}, connections), closed: make(chan struct{}), rested: make(chan struct{}, 1),
-		Full:        NewLoggedCounter(logger, "connection limit reached; new connections evict idle ones or wait"),
-		OutOfMemory: NewLoggedCounter(logger, "rejected a request: too many large requests in progress"),
+		Full: NewLoggedCounter(logger, "connection limit reached; new connections evict idle ones or wait"),
 	}
-	if memory > 0 {
-		b.unauthenticated, b.authenticated = NewShares(memory), NewShares(memory)
-	}
-	return b
 }
 
 // Connections is how many there are.
@@ -58,7 +49,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	}
 	l.open.Add(1)
 	from, _ := netip.ParseAddrPort(conn.RemoteAddr().String())
-	c := &Conn{Conn: conn, listener: l, client: Client(from.Addr()), accepted: time.Now(), sent: sent{memory: l.unauthenticated}}
+	c := &Conn{Conn: conn, listener: l, client: Client(from.Addr()), accepted: time.Now()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c.enter(&l.idleUnknown)

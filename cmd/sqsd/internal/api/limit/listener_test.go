@@ -2,7 +2,6 @@ package limit
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -13,8 +12,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"sqsd/wire"
 )
 
 func must(t *testing.T, err error) {
@@ -58,9 +55,9 @@ type port struct {
 	log      strings.Builder
 }
 
-func open(t *testing.T, connections, memory int) *port {
+func open(t *testing.T, connections int) *port {
 	p := &port{street: street{clients: make(chan net.Conn, 10)}, accepted: make(chan *Conn, 10), ended: make(chan error, 1)}
-	p.Listener = Listen(p.street, connections, memory, slog.New(slog.NewTextHandler(&p.log, nil)))
+	p.Listener = Listen(p.street, connections, slog.New(slog.NewTextHandler(&p.log, nil)))
 	go func() {
 		for {
 			conn, err := p.Accept()
@@ -93,7 +90,7 @@ func (p *port) come(address string) net.Conn {
 
 func TestStrangersMakeRoomFirstAndThenThoseWhoWereIdleLongest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 4, 0)
+		p := open(t, 4)
 		names := []string{"busy", "known", "known, and back late", "unauthenticated"}
 		clients := map[string]net.Conn{}
 		for _, name := range names {
@@ -127,7 +124,7 @@ func TestStrangersMakeRoomFirstAndThenThoseWhoWereIdleLongest(t *testing.T) {
 
 func TestClientsWhoKeepAskingMakeRoomToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 2, 0)
+		p := open(t, 2)
 		var asking sync.WaitGroup
 		defer asking.Wait()
 		for _, known := range []bool{true, false} {
@@ -151,7 +148,7 @@ func TestClientsWhoKeepAskingMakeRoomToo(t *testing.T) {
 
 func TestNewConnectionsWaitWhileAllAreBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 2, 0)
+		p := open(t, 2)
 		for range 3 {
 			p.come("192.0.2.1")
 		}
@@ -175,7 +172,7 @@ func TestNewConnectionsWaitWhileAllAreBusy(t *testing.T) {
 
 func TestNobodyMakesRoomBeforeSomebodyComes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 2, 0)
+		p := open(t, 2)
 		clients := []net.Conn{p.come("192.0.2.1"), p.come("192.0.2.1")}
 		time.Sleep(time.Minute)
 		for i, c := range clients {
@@ -188,7 +185,7 @@ func TestNobodyMakesRoomBeforeSomebodyComes(t *testing.T) {
 
 func TestWhoeverWaitsForAPlaceIsSentAwayWhenTheListenerCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 1, 0)
+		p := open(t, 1)
 		p.come("192.0.2.1")
 		(<-p.accepted).Hold()
 		waiting := p.come("192.0.2.1")
@@ -202,7 +199,7 @@ func TestWhoeverWaitsForAPlaceIsSentAwayWhenTheListenerCloses(t *testing.T) {
 
 func TestAFullListenerIsCountedEachTimeAndLoggedOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 1, 0)
+		p := open(t, 1)
 		for i := range 5 {
 			p.come("192.0.2.1")
 			<-p.accepted
@@ -218,66 +215,6 @@ func TestAFullListenerIsCountedEachTimeAndLoggedOnceAMinute(t *testing.T) {
 	})
 }
 
-// upload sends bytes and tells how many the server has read until it refused more.
-func (p *port) upload(client net.Conn, bytes int) (read int, refused error) {
-	conn := <-p.accepted
-	go io.CopyN(client, endless{}, int64(bytes))
-	for read < bytes && refused == nil {
-		var n int
-		n, refused = conn.Read(make([]byte, 4<<10))
-		read += n
-	}
-	return read, refused
-}
-
-type endless struct{}
-
-func (endless) Read(b []byte) (int, error) { return len(b), nil }
-
-func TestStrangersShareTheMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 10, 1<<20)
-		greedy := p.come("192.0.2.1")
-		read, refused := p.upload(greedy, 1<<20)
-		if err, ok := errors.AsType[*wire.Error](refused); !ok || err.Code != wire.ServiceUnavailable {
-			t.Errorf("refused with %v", refused)
-		}
-		if read < 512<<10 || read > 512<<10+small+4<<10 {
-			t.Errorf("%d bytes were read of one client, want half of the memory", read)
-		}
-		if read, refused := p.upload(p.come("192.0.2.1"), small); refused != nil {
-			t.Errorf("a small request was refused after %d bytes: %v", read, refused)
-		}
-		other := p.come("192.0.2.2")
-		if read, refused := p.upload(other, 200<<10); refused != nil {
-			t.Errorf("another client was refused after %d bytes: %v", read, refused)
-		}
-		if p.OutOfMemory.Count() != 1 || !strings.Contains(p.log.String(), "client=192.0.2.1") {
-			t.Errorf("counted %d times, and the log says %s", p.OutOfMemory.Count(), &p.log)
-		}
-	})
-}
-
-func TestManyStrangersLeaveMemoryToWhoeverWasKnownBefore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 30, 1<<20)
-		known := p.come("192.0.2.1")
-		c := <-p.accepted
-		c.Hold()
-		c.Release(true)
-		for i := range 12 { // each takes half of what is left
-			p.upload(p.come(fmt.Sprintf("198.51.100.%d", i)), 1<<20)
-		}
-		if _, refused := p.upload(p.come("192.0.2.2"), 100<<10); refused == nil {
-			t.Error("there is memory left for unauthenticated clients")
-		}
-		p.accepted <- c
-		if read, refused := p.upload(known, 400<<10); refused != nil {
-			t.Errorf("a client that was known before was refused after %d bytes: %v", read, refused)
-		}
-	})
-}
-
 func TestANetworkOfAddressesIsOneClient(t *testing.T) {
 	for address, want := range map[string]string{
 		"192.0.2.1": "192.0.2.1", "::ffff:192.0.2.1": "192.0.2.1", "2001:db8::1": "2001:db8::/64", "2001:db8::ffff:0:0:2": "2001:db8::/64",
@@ -286,19 +223,4 @@ func TestANetworkOfAddressesIsOneClient(t *testing.T) {
 			t.Errorf("%s is client %s, want %s", address, got, want)
 		}
 	}
-}
-
-func TestAClientWaitsAMomentForMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := open(t, 10, 1<<20)
-		client := p.come("192.0.2.1")
-		first := <-p.accepted
-		go io.CopyN(client, endless{}, 400<<10)
-		_, err := io.ReadFull(first, make([]byte, 400<<10))
-		must(t, err)
-		time.AfterFunc(memoryTimeout/2, func() { first.Hold() })
-		if read, refused := p.upload(p.come("192.0.2.1"), 400<<10); refused != nil {
-			t.Errorf("refused after %d bytes: %v", read, refused)
-		}
-	})
 }

@@ -1,0 +1,114 @@
+package api
+
+import (
+	"context"
+	"math/bits"
+	"net/http"
+	"strconv"
+
+	"sqsd/cmd/sqsd/internal/api/socket"
+	"sqsd/node/flow"
+	"sqsd/wire"
+	"sqsd/wire/httpapi"
+)
+
+const (
+	// smallHeader is the size up to which a header counts as part of its connection: 8 KiB, and the 4 KiB that net/http reads ahead.
+	smallHeader = 12 << 10
+	// maxUnsent limits the unsent data of a connection in the kernel, whose send buffer would otherwise grow to several megabytes.
+	maxUnsent = 128 << 10
+)
+
+func flowOf(r *http.Request) httpapi.Flow { return connectionOf(r.Context()) }
+
+// admitHeader counts the bytes that net/http has read, and waits for memory when a header becomes large. An incomplete header cannot get
+// a response, so a rejection closes the connection.
+func (c *connection) admitHeader(ctx context.Context, bytes int) {
+	if c.headerRead.Load() {
+		return
+	}
+	c.header.Progress(bytes)
+	before := c.headerBytes
+	if c.headerBytes += bytes; before > smallHeader || c.headerBytes <= smallHeader {
+		return
+	}
+	err := c.admit(readHeaderTimeout, func() *wire.Error {
+		return c.header.AdmitUnauthenticated(ctx, "headers of "+c.Client(), maxHeaderBytes)
+	})
+	if err != nil {
+		c.countShed(ctx)
+		c.Abort()
+	}
+}
+
+// Admit implements httpapi.Flow.
+func (c *connection) Admit(r *http.Request, u httpapi.Upload) *wire.Error {
+	ctx, trusted := r.Context(), c.isTrusted(u.AccessKey)
+	if trusted {
+		if err := c.hold(ctx); err != nil {
+			return err
+		}
+	}
+	err := c.admit(readTimeout, func() *wire.Error {
+		if trusted {
+			return c.body.Admit(ctx, c.lineOf(ctx, u), u.Bytes)
+		}
+		// The access key separates a user's new connections from unsigned requests behind the same address.
+		return c.body.AdmitUnauthenticated(ctx, c.address(ctx)+" "+u.AccessKey, u.Bytes)
+	})
+	if err != nil {
+		c.countShed(ctx)
+	}
+	return err
+}
+
+// isTrusted reports whether a request counts as authenticated. A proxy's connection may carry unsigned requests after signed ones.
+func (c *connection) isTrusted(accessKey string) bool {
+	return c.e.cfg.SQS.Verifier == nil || c.identity != "" && accessKey != ""
+}
+
+// lineOf returns the key under which an upload waits. Many SDKs name the queue only after the message.
+func (c *connection) lineOf(ctx context.Context, u httpapi.Upload) string {
+	switch {
+	case u.Resource.Name != "":
+		return u.Resource.Key()
+	case c.previous.Name != "":
+		return c.previous.Key()
+	}
+	return c.address(ctx) + " " + strconv.Itoa(bits.Len(uint(u.Bytes))/2)
+}
+
+// countShed counts a failed admission, unless the client has disconnected.
+func (c *connection) countShed(ctx context.Context) {
+	if ctx.Err() == nil {
+		c.e.outOfMemory.Add("client", c.address(ctx))
+	}
+}
+
+// Progress implements httpapi.Flow.
+func (c *connection) Progress(bytes int) { c.body.Progress(bytes) }
+
+// Received implements httpapi.Flow.
+func (c *connection) Received(bytes int) *wire.Error {
+	c.body.Received()
+	c.body.Shrink(bytes)
+	if c.waited && socket.HasHungUp(c.tcp()) { // the FIN was queued behind the body
+		return flow.Rejection("the client disconnected while it waited")
+	}
+	return nil
+}
+
+// Respond implements httpapi.Flow.
+func (c *connection) Respond(bytes int) {
+	if bytes > maxUnsent && !c.unsentLimited {
+		c.unsentLimited = true
+		socket.LimitUnsent(c.tcp(), maxUnsent)
+	}
+	c.body.Respond(bytes)
+}
+
+// End implements httpapi.Flow. A write to a connection that was reset fails, whereas a client that has only sent a FIN may still read.
+func (c *connection) End(written bool) {
+	c.body.End(written)
+	c.release()
+}
