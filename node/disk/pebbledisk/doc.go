@@ -48,6 +48,7 @@
 //   - journal.go: block size, chunk headers and the EOF trailer (record); batch header and LogData encoding (batchrepr).
 //   - manifest.go: names of manifests (internal/base) and of marker files (vfs/atomicfs).
 //   - blockfile.go: checksum (internal/crc), block trailer and one block per read (sstable/block), blob footer (sstable/blob).
+//   - verify.go: names of sstables (internal/base).
 //   - stopfs.go: Pebble modifies files only through the vfs.FS and vfs.File methods that stopFS overrides.
 //   - failure.go: which errors reach Logger.Fatalf, the EventListener or a panic, and on which goroutine.
 //   - scheduler.go: a constructor that Pebble exports only for tests.

@@ -71,11 +71,10 @@ func (f *Findings) check(path string, shards int) error {
 		return unlessCorruption(err)
 	}
 	defer state.Close()
-	whole := func(_, _ []byte) bool { return true }
-	if err := log.Scan([]byte{0}, []byte{0xff}, whole); err != nil {
+	if err := verify(log); err != nil {
 		f.Log = err.Error()
 	}
-	if err := state.Scan([]byte{0}, []byte{0xff}, whole); err != nil {
+	if err := verify(state); err != nil {
 		f.State = err.Error()
 	}
 	readable := state.Readable()
@@ -94,6 +93,14 @@ func (f *Findings) check(path string, shards int) error {
 		}
 	}
 	return nil
+}
+
+// verify reads all live values, including those in blob files, and then the rest of the sstables.
+func verify(db *pebbledisk.DB) error {
+	if err := db.Scan([]byte{0}, []byte{0xff}, func(_, _ []byte) bool { return true }); err != nil {
+		return err
+	}
+	return db.VerifyTables()
 }
 
 func unlessCorruption(err error) error {

@@ -109,6 +109,9 @@ func makeState(dir string, cfg node.Config) ([]queue.Corruption, error) {
 		return nil, fmt.Errorf("log store: %w", err)
 	}
 	defer log.Close()
+	if err := log.VerifyTables(); err != nil { // a new state store would not help
+		return nil, fmt.Errorf("log store: %w", err)
+	}
 	contents, err := pebbledisk.Versions(vfs.Default, filepath.Join(dir, stateDir))
 	if err != nil {
 		return nil, err
