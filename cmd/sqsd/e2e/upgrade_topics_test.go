@@ -92,6 +92,7 @@ func TestUpgradeKeepsTopics(t *testing.T) {
 		old, backup := startProgram(t, r.program(), "--data-dir", shortDir(t), "--shards", "2"), filepath.Join(t.TempDir(), "old")
 		topic, queue := subscribeFIFO(t, &old.process)
 		publishNumber(t, &old.process, topic, 1)
+		eventually(t, func() bool { return visible(t, old.client(), *queue) == "1" }) // delivery to another shard is asynchronous
 		r.do(t, "backup", backup, "--data-dir", old.dir)
 		old.wantStop(t)
 		check := func(t *testing.T, p *process) {
