@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/node"
 )
 
 // spoil changes a byte in the middle of every file of a directory whose name matches.
@@ -72,10 +73,33 @@ func copyData(t *testing.T, to, from string) {
 const smallMessages, largeMessages = 400, 10
 
 // stoppedNode makes the data of a node alone that has served for a while: its log does not go back to the beginning.
-func stoppedNode(t *testing.T) (dir string) {
+//
+// The last checkpoint must truncate the log before the final restart. Otherwise that restart does, and leaves an sstable that only a
+// background compaction reads, at an unpredictable time. Package repair tests that case.
+func stoppedNode(t *testing.T) string {
+	t.Helper()
+	for _, laterSends := range []int{0, 100, 1000, 10_000} {
+		dir := fillNode(t, laterSends)
+		tables, err := filepath.Glob(filepath.Join(dir, "log", "*.sst"))
+		must(t, err)
+		var total int64
+		for _, name := range tables {
+			total += size(t, name)
+		}
+		if total < int64(node.DefaultConfig().CheckpointBytes) {
+			return dir
+		}
+	}
+	t.Fatal("the server does not truncate its log")
+	return ""
+}
+
+// fillNode writes the data of stoppedNode. The later sends keep the server running while its last checkpoint completes.
+func fillNode(t *testing.T, laterSends int) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "data")
-	c := startChild(t, "--data-dir", dir, "--shards", "1")
+	c := startChild(t, "--data-dir", dir, "--shards", "1", "--log-level", "debug")
+	c.waitLog(t, `msg="format upgraded"`) // with queues, the upgrade would add a checkpoint at an arbitrary point
 	client := c.client()
 	small, large, passing := createQueue(t, client, "small"), createQueue(t, client, "large"), createQueue(t, client, "passing")
 	for i := range smallMessages / 10 {
@@ -91,8 +115,14 @@ func stoppedNode(t *testing.T) (dir string) {
 	for range largeMessages {
 		send(t, client, large, strings.Repeat("y", 5_000))
 	}
+	c.wantStop(t) // gives the large messages a blob file without purged values
+	c = startChild(t, "--data-dir", dir)
+	client = c.client()
 	for range 40 { // so that there are checkpoints, and the log is trimmed
 		send(t, client, passing, strings.Repeat("z", 1_000_000))
+	}
+	for range laterSends {
+		send(t, client, passing, "z")
 	}
 	_, err := client.PurgeQueue(t.Context(), &sqs.PurgeQueueInput{QueueUrl: passing})
 	must(t, err)
