@@ -211,7 +211,7 @@ const leaderless = 8 * time.Second
 // watchLeaders checks that the other nodes have leaders while one clock is wrong. led is when they last had them.
 func (f *faults) watchLeaders(p *process, led time.Duration) {
 	w := f.world
-	slow := w.plan.link.Loss > 5 || w.plan.link.Bandwidth > 0
+	slow := w.plan.link.Loss > 5 || w.plan.link.Bandwidth > 0 || w.plan.link.Narrow > 0
 	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.StalledUntil > w.Now() })
 	disconnected := slices.ContainsFunc(f.script, func(e FaultEvent) bool { return e.Kind.disconnects })
 	if stalled || slow || disconnected || w.led() {

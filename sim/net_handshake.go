@@ -10,6 +10,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/link"
 	"sqsd/node/membership"
 	"sqsd/node/peers"
 	"sqsd/sim/internal/engine"
@@ -17,7 +18,7 @@ import (
 )
 
 // Fault model of connections: before frames pass, two node incarnations exchange a hello, a reply, a confirmation and an acceptance. Each
-// may be lost or late. Meanwhile frames are queued, and the oldest are dropped if there are too many. A node accepts frames, even late
+// may be lost or late. Meanwhile frames wait in the peer's outbox, which keeps a bounded backlog. A node accepts frames, even late
 // ones, from every incarnation that it has accepted. When a process ends, its peers know at once that the connection is closed. Otherwise
 // they notice a dead path by its missing heartbeats.
 
@@ -25,7 +26,6 @@ const (
 	// The pause between two hellos grows from minRedial to maxRedial.
 	minRedial = 100 * time.Millisecond
 	maxRedial = 400 * time.Millisecond
-	mostHeld  = 100
 	// beatEvery and beatTimeout are those of the server's transport.
 	beatEvery   = time.Second
 	beatTimeout = 4 * time.Second
@@ -52,12 +52,8 @@ type connection struct {
 	peer      *process // nil while there is no connection
 	dialing   bool
 	heard     time.Duration
-	held      []heldFrame
-}
-
-type heldFrame struct {
-	shard node.ShardID
-	frame []byte
+	outbox    *link.Outbox
+	lanes     *lanes
 }
 
 func newTransport(p *process) *transport {
@@ -75,10 +71,10 @@ func (t *transport) start() {
 
 // follow keeps a connection for each peer with an address.
 func (t *transport) follow() {
-	known := t.table.Candidates()
+	w, known := t.process.world, t.table.Candidates()
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		if t.to(id) == nil {
-			t.outgoing = append(t.outgoing, &connection{to: id, heard: t.process.world.Now()})
+			t.outgoing = append(t.outgoing, &connection{to: id, heard: w.Now(), outbox: link.NewOutbox(w.plan.cluster.budget)})
 		}
 	}
 	t.outgoing = slices.DeleteFunc(t.outgoing, func(c *connection) bool {
@@ -125,14 +121,10 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 			w.on.RaftSent.Publish(m)
 		}
 	}
-	c := t.to(to)
-	switch {
-	case !t.table.Admitted() || c == nil:
+	if c := t.to(to); c != nil && t.table.Admitted() {
+		t.put(c, link.Frame{Shard: shard, Body: frame})
+	} else {
 		w.Trace.Hash(engine.KindDrop, uint64(to), 3)
-	case c.peer != nil:
-		w.network.send(p.id, c.peer.id, shard, frame)
-	default:
-		c.held = appendBounded(c.held, heldFrame{shard, frame}, mostHeld)
 	}
 }
 
@@ -145,7 +137,7 @@ func (t *transport) beat() {
 		case c.peer.isRunning() && w.network.connects(p, c.peer):
 			c.heard = w.Now()
 		case w.Now()-c.heard >= beatTimeout:
-			c.peer = nil
+			t.setPeer(c, nil)
 			t.connect(c)
 		}
 	}
@@ -156,7 +148,8 @@ func (t *transport) beat() {
 func (t *transport) broken(peer *process) (id node.NodeID) {
 	for _, c := range t.outgoing {
 		if c.peer == peer {
-			c.peer, id = nil, c.to
+			id = c.to
+			t.setPeer(c, nil)
 			t.connect(c)
 		}
 	}
@@ -242,11 +235,8 @@ func (t *transport) opened(c *connection, other *transport) {
 	if peer.transport != other {
 		return
 	}
-	c.peer, c.heard = peer, p.world.Now()
-	for _, f := range c.held {
-		p.world.network.send(p.id, peer.id, f.shard, f.frame)
-	}
-	c.held = nil
+	c.heard = p.world.Now()
+	t.setPeer(c, peer)
 }
 
 // isStill reports whether the incarnation that sent a hello is running.

@@ -64,6 +64,7 @@ type clusterPlan struct {
 	limits               queue.Limits
 	maxEntry             int
 	maxPending           int
+	budget               int // each node's memory budget in bytes; 0 for the default
 	checkpoint           int
 	keep                 uint64
 	batchKeys            int

@@ -38,6 +38,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.link.Tail = 0 },
 	func(p *Plan) { p.link.Far, p.link.FarLatency = 0, 0 },
 	func(p *Plan) { p.link.Bandwidth = 0 },
+	func(p *Plan) { p.link.Narrow = 0 },
 	func(p *Plan) { p.link.Ordered = true },
 	func(p *Plan) { p.link.Latency = time.Millisecond },
 	func(p *Plan) { p.link.Jitter = 100 * time.Microsecond },

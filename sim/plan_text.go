@@ -83,11 +83,13 @@ func (p *Plan) settings() []setting {
 		omitEmpty(duration("link-farther", &p.link.FarLatency, 0, time.Minute)),
 		omitEmpty(number("link-tail", &p.link.Tail, 0, 1000)),
 		omitEmpty(number("link-bandwidth", &p.link.Bandwidth, 0, math.MaxInt32)),
+		omitEmpty(number("link-narrow", &p.link.Narrow, 0, math.MaxInt32)),
 		omitEmpty(duration("keys", &p.keys, 0, longest)),
 		omitEmpty(duration("slow-split", &c.slowSplit, 0, time.Minute)),
 		omitEmpty(duration("slow-transfer", &c.slowTransfer, 0, time.Minute)),
 		omitEmpty(number("max-queue-bytes", &c.maxQueue, 0, math.MaxInt32)),
 		omitEmpty(number("max-pending-deliveries", &c.maxDeliveries, 0, math.MaxInt32)),
+		omitEmpty(number("budget", &c.budget, 0, math.MaxInt32)),
 		omitEmpty(number("small-queue-bytes", &c.smallQueue, 0, math.MaxInt32)),
 	}
 }

@@ -14,7 +14,7 @@ import (
 // Peers maps node IDs to peer addresses. An entry does not imply membership, which each shard replicates.
 type Peers map[node.NodeID]string
 
-// MaxNodes limits the size of a cluster, because every pair of nodes keeps two connections open.
+// MaxNodes limits the size of a cluster, because every pair of nodes keeps eight connections open.
 const MaxNodes = 15
 
 // ParsePeers parses a list of the form "1=host:port,2=host:port".

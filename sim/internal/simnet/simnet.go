@@ -6,6 +6,8 @@
 // and some frames, are many times slower than others. Frames are reordered unless links are ordered. With limited bandwidth frames are
 // queued, and dropped when the queue is full. A link can be blocked in one or both directions, which drops frames on arrival; it can also
 // be slow, or clogged, which delays all frames for a while. Frames are never corrupted.
+//
+// A narrow link is not a fault. It has no queue that could overflow: its connections share the bandwidth, and their senders wait.
 package simnet
 
 import (
@@ -26,6 +28,8 @@ type Config struct {
 	Far         int           // percent of links whose base latency is at least FarLatency
 	FarLatency  time.Duration
 	Bandwidth   int // bytes per second; 0 is unlimited
+	// Narrow is a bandwidth in bytes per second for which senders wait (see [Network.Transmit]); 0 is unlimited. It overrides Bandwidth.
+	Narrow int
 }
 
 // DrawLatency draws the base latency of a link.
@@ -55,6 +59,7 @@ type Link struct {
 	receiver    uint64        // the machine's number in the trace
 	idleFrom    time.Duration // when the queue will be empty
 	lastArrival time.Duration
+	sharing     sharing
 }
 
 // Network has a link for each ordered pair of machines.
@@ -125,7 +130,7 @@ func (n *Network) carry(l *Link, bytes int, take func()) (at time.Duration, fits
 // transmit puts bytes into the queue of a link and returns when they have been sent. It returns false if the queue is full.
 func (n *Network) transmit(l *Link, bytes int) (sent time.Duration, fits bool) {
 	now := n.engine.Now()
-	if n.config.Bandwidth == 0 || now < n.undisturbed.until {
+	if n.config.Bandwidth == 0 || n.config.Narrow > 0 || now < n.undisturbed.until {
 		return now, true
 	}
 	start := max(now, l.idleFrom)

@@ -273,28 +273,6 @@ func TestAReplicaThatPanicsEndsTheService(t *testing.T) {
 	}
 }
 
-func TestAFloodOfFramesIsBounded(t *testing.T) {
-	l := newLoop(nowhere{}) // not running: nothing takes from the inbox
-	m := &member{loop: l}
-	const size = 1 << 20
-	frame := []transport.Frame{{Body: make([]byte, size)}}
-	for range 100 {
-		l.deliver(2, frame, &members{shards: []*member{m}})
-	}
-	l.post(event{member: m, submit: &node.Call{}})
-	waiting, dropped := l.load()
-	if kept := maxInboxBytes / size; waiting != kept+1 || dropped != uint64(100-kept) {
-		t.Errorf("%d events wait and %d frames were dropped, want %d frames and the call to wait", waiting, dropped, kept)
-	}
-	if taken := l.take(nil); len(taken) != waiting {
-		t.Errorf("take returned %d of %d events", len(taken), waiting)
-	}
-	l.deliver(2, frame, &members{shards: []*member{m}})
-	if waiting, _ := l.load(); waiting != 1 {
-		t.Error("an emptied inbox takes no frames")
-	}
-}
-
 func TestTotalsSayHowLargeShardsAre(t *testing.T) {
 	n := startNode(t, 1)
 	n.do(t, &wire.CreateQueueRequest{QueueName: "q"})

@@ -13,12 +13,9 @@ import (
 	"sqsd/wire"
 )
 
-// maxInboxBytes bounds the frames that wait in one loop's inbox. Beyond it frames are dropped, which the network may
-// do at any time; calls and completions are not frames and always go in.
-const maxInboxBytes = 64 << 20
-
 // loop is one thread with the replicas that live on it.
 type loop struct {
+	budget  int // see Config.Budget
 	members []*member
 	stop    chan struct{}
 	ended   chan struct{}
@@ -28,10 +25,10 @@ type loop struct {
 	peers    Sender
 	outgoing []outgoing // frames to peers, sent when all replicas have advanced
 
-	mu         sync.Mutex
-	inbox      []event
-	frameBytes int // of the inbox
-	dropped    uint64
+	mu      sync.Mutex
+	inbox   []event
+	frames  frameUsage
+	dropped uint64
 }
 
 // member is one replica on its loop. It is the replica's clock.
@@ -65,10 +62,10 @@ func elapsed() time.Duration { return goroutine.Runtime{}.Elapsed() }
 
 const never = time.Duration(math.MaxInt64)
 
-func newLoop(peers Sender) *loop {
+func newLoop(peers Sender, budget int) *loop {
 	return &loop{
-		peers: peers,
-		stop:  make(chan struct{}), ended: make(chan struct{}), wake: make(chan struct{}, 1),
+		peers: peers, budget: budget,
+		stop: make(chan struct{}), ended: make(chan struct{}), wake: make(chan struct{}, 1),
 	}
 }
 
@@ -78,29 +75,6 @@ func (l *loop) post(e event) {
 	l.inbox = append(l.inbox, e)
 	l.mu.Unlock()
 	l.rouse()
-}
-
-// deliver adds those of the frames whose shards live here.
-func (l *loop) deliver(from node.NodeID, frames []transport.Frame, all *members) {
-	added := false
-	l.mu.Lock()
-	for _, f := range frames {
-		m := all.of(f.Shard)
-		if m == nil || m.loop != l || len(f.Body) == 0 {
-			continue
-		}
-		if l.frameBytes+len(f.Body) > maxInboxBytes {
-			l.dropped++
-			continue
-		}
-		l.frameBytes += len(f.Body)
-		l.inbox = append(l.inbox, event{member: m, from: from, frame: f.Body})
-		added = true
-	}
-	l.mu.Unlock()
-	if added {
-		l.rouse()
-	}
 }
 
 func (l *loop) rouse() {
@@ -176,7 +150,10 @@ func (l *loop) take(empty []event) []event {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	taken := l.inbox
-	l.inbox, l.frameBytes = empty[:0], 0
+	if l.frames.taken != nil {
+		close(l.frames.taken)
+	}
+	l.inbox, l.frames = empty[:0], frameUsage{}
 	return taken
 }
 

@@ -1,6 +1,7 @@
 package eventloop
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -12,12 +13,15 @@ import (
 	"sqsd/cmd/sqsd/internal/cluster/transport"
 	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/node/flow"
 )
 
-// Config configures the loops. All fields are required.
+// Config configures the loops. All fields but Budget are required.
 type Config struct {
 	// Count is the number of event loops. Shards are assigned to them in turn.
 	Count int
+	// Budget is the node's memory budget in bytes. The inboxes share an eighth of it.
+	Budget int
 	// Disk returns the node's disk as one shard sees it; post runs completions as events of the shard.
 	Disk  func(post func(func())) disk.Disk
 	Peers Sender
@@ -44,10 +48,11 @@ type Loops struct {
 
 // New returns loops that queue events but do not run them until Start.
 func New(cfg Config) *Loops {
+	cfg.Budget = cmp.Or(cfg.Budget, flow.DefaultBudget)
 	s := &Loops{cfg: cfg, clocks: &clocks{table: node.ClockTable{}}, failed: make(chan struct{})}
 	s.replicas.Store(&members{})
 	for range max(1, cfg.Count) {
-		s.loops = append(s.loops, newLoop(cfg.Peers))
+		s.loops = append(s.loops, newLoop(cfg.Peers, cfg.Budget))
 	}
 	return s
 }
@@ -149,14 +154,6 @@ func (all *members) with(m *member) *members {
 // loopsOf returns the loops that run the given replicas. The others are idle, and waking them would only cost time.
 func (s *Loops) loopsOf(all *members) []*loop { return s.loops[:min(len(s.loops), len(all.shards))] }
 
-// Deliver passes frames from a peer to the replicas. It drops frames for unknown shards.
-func (s *Loops) Deliver(from node.NodeID, frames []transport.Frame) {
-	members := s.replicas.Load()
-	for _, l := range s.loopsOf(members) {
-		l.deliver(from, frames, members)
-	}
-}
-
 // broken stops the loops because a replica panicked.
 func (s *Loops) broken(m *member, p any, stack []byte) {
 	applying := m.replica.Applying()
@@ -175,7 +172,7 @@ var errInvariant = errors.New("invariant violation")
 // Load is how busy the loops are.
 type Load struct {
 	Waiting int    // events that wait in inboxes
-	Dropped uint64 // frames dropped because an inbox was full, since the start
+	Dropped uint64 // frames dropped because a loop was stuck or had stopped, since the start
 }
 
 // Load reports how busy the loops are.
@@ -198,7 +195,7 @@ type network struct {
 
 func (n network) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 	if to == n.self {
-		n.loops.Deliver(to, []transport.Frame{{Shard: shard, Body: frame}})
+		n.loops.deliverLocal(to, transport.Frame{Shard: shard, Body: frame})
 		return
 	}
 	n.loop.send(to, transport.Frame{Shard: shard, Body: frame})

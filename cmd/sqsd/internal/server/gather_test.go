@@ -87,7 +87,9 @@ func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *
 	logger := slog.New(slog.DiscardHandler)
 	v.peers = transport.New(transport.Config{
 		Table: table, Logger: logger,
-		Deliver: func(from node.NodeID, frames []transport.Frame) { v.loops.Deliver(from, frames) },
+		Deliver: func(ctx context.Context, from node.NodeID, frames []transport.Frame) {
+			v.loops.Deliver(ctx, from, frames)
+		},
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if n.hangs.Load() {
 				<-r.Context().Done()

@@ -53,14 +53,14 @@ func (v *Server) ask(ctx context.Context, address string, request []byte) ([]byt
 func (v *Server) newTransport() *transport.Transport {
 	d := v.daemon
 	return transport.New(transport.Config{
-		Table: d.Peers, Certificate: v.peerTLS,
-		Deliver: func(from node.NodeID, frames []transport.Frame) {
+		Table: d.Peers, Certificate: v.peerTLS, Budget: v.flow.Budget(),
+		Deliver: func(ctx context.Context, from node.NodeID, frames []transport.Frame) {
 			for _, f := range frames {
 				if f.Shard == membership.FrameShard {
 					d.Members.Deliver(from, f.Body)
 				}
 			}
-			v.loops.Deliver(from, frames)
+			v.loops.Deliver(ctx, from, frames)
 		},
 		Respond: func(ctx context.Context, request []byte) []byte {
 			switch string(request) {

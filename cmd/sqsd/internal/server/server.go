@@ -190,7 +190,7 @@ func (v *Server) openReplicas() error {
 		Others: v.askForUses,
 	})
 	loops := eventloop.New(eventloop.Config{
-		Count: runtime.GOMAXPROCS(0), Disk: v.disk.Shard, Peers: v.peers, OnFail: d.ReplicaFailed, Logger: v.logger,
+		Count: runtime.GOMAXPROCS(0), Budget: v.flow.Budget(), Disk: v.disk.Shard, Peers: v.peers, OnFail: d.ReplicaFailed, Logger: v.logger,
 	})
 	if err := d.Open(v.replicaConfig(), loops, network{v.peers}, v.users.Database()); err != nil {
 		return err

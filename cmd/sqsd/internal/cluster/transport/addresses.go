@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sqsd/node"
-	"sqsd/node/task/goroutine"
 )
 
 // follow keeps one sender for each peer in the table, and replaces it when the peer's addresses change.
@@ -29,6 +28,9 @@ func (t *Transport) follow() {
 	for id, s := range t.senders {
 		if known[id] == nil {
 			s.stop()
+			last := s.outbox.stats()
+			last.QueuedBytes = 0
+			t.forgotten.Add(last)
 			delete(t.senders, id)
 		}
 	}
@@ -36,7 +38,7 @@ func (t *Transport) follow() {
 
 // newSender makes the sender for a peer that follows another one, if there was one.
 func (t *Transport) newSender(id node.NodeID, addresses []string, before *sender) *sender {
-	s := &sender{transport: t, to: id, addresses: addresses, outbox: newOutbox(), logger: t.logger.With("peer", id)}
+	s := &sender{transport: t, to: id, addresses: addresses, outbox: newOutbox(t.cfg.Budget), logger: t.logger.With("peer", id)}
 	if before == nil {
 		s.hear()
 		return s
@@ -72,7 +74,7 @@ func (t *Transport) Downtime(id node.NodeID) time.Duration {
 	if s == nil || s.connected.Load() {
 		return 0
 	}
-	return max(goroutine.Runtime{}.Elapsed()-time.Duration(s.heard.Load()), 1)
+	return max(elapsed()-time.Duration(s.heard.Load()), 1)
 }
 
 // Failure returns the latest connection error for a peer, or nil if the peer is reachable.

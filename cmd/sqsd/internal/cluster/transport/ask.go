@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"sync"
 	"time"
@@ -55,7 +54,7 @@ func exchange(conn net.Conn, question []byte) (answer []byte, err error) {
 	if _, err := readOpening(conn); err != nil {
 		return nil, err
 	}
-	f, err := readFrame(bufio.NewReader(conn)) // nothing follows until this side has spoken again
+	f, err := readFrame(bufio.NewReader(conn), maxFrameBytes) // nothing follows until this side has spoken again
 	return f.Body, unexpected(err)
 }
 
@@ -97,7 +96,7 @@ func dial(ctx context.Context, as *certs.Pair, address string) (net.Conn, error)
 
 // serveRequest answers the question with which a connection has opened.
 func (t *Transport) serveRequest(ctx context.Context, conn net.Conn) error {
-	f, err := readFrame(bufio.NewReader(io.LimitReader(conn, frameHeader+maxQuestionBytes)))
+	f, err := readFrame(bufio.NewReader(conn), maxQuestionBytes)
 	if err != nil {
 		return fmt.Errorf("read request: %w", unexpected(err))
 	}

@@ -27,7 +27,7 @@ func TestWireFormatIsFixed(t *testing.T) {
 			Addresses: identity.AddressBook{{Node: 1, Address: "a.example.org:9325", Incarnation: 7}, {Node: 300, Address: "b:1", Incarnation: 9}},
 		}}),
 		"ask.hex":   askOpening.encode(),
-		"frame.hex": appendFrame(nil, Frame{7, []byte("a frame's body")}),
+		"frame.hex": appendFrame(nil, Frame{Shard: 7, Body: []byte("a frame's body")}),
 		"empty.hex": appendFrame(nil, Frame{}),
 	} {
 		file := filepath.Join("testdata", name)
@@ -50,22 +50,22 @@ func TestFramesComeOutAsTheyWentIn(t *testing.T) {
 	bodies := [][]byte{nil, []byte("x"), bytes.Repeat([]byte("long"), 1<<20), []byte("after")}
 	var stream []byte
 	for i, body := range bodies {
-		stream = appendFrame(stream, Frame{node.ShardID(i), body})
+		stream = appendFrame(stream, Frame{Shard: node.ShardID(i), Body: body})
 	}
 	r := bufio.NewReader(bytes.NewReader(stream))
 	for i, want := range bodies {
-		f, err := readFrame(r)
+		f, err := readFrame(r, maxFrameBytes)
 		if err != nil || f.Shard != node.ShardID(i) || !bytes.Equal(f.Body, want) {
 			t.Fatalf("frame %d came out as shard %d, %d bytes, %v", i, f.Shard, len(f.Body), err)
 		}
 	}
-	if _, err := readFrame(r); err != io.EOF {
+	if _, err := readFrame(r, maxFrameBytes); err != io.EOF {
 		t.Errorf("at the end: %v, want EOF", err)
 	}
 }
 
 func TestDamagedFramesAreRefused(t *testing.T) {
-	good := appendFrame(nil, Frame{3, []byte("body")})
+	good := appendFrame(nil, Frame{Shard: 3, Body: []byte("body")})
 	for _, c := range []struct {
 		name   string
 		change func([]byte) []byte
@@ -81,7 +81,7 @@ func TestDamagedFramesAreRefused(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := c.change(bytes.Clone(good))
-			if _, err := readFrame(bufio.NewReader(bytes.NewReader(b))); !errors.Is(err, c.want) {
+			if _, err := readFrame(bufio.NewReader(bytes.NewReader(b)), maxFrameBytes); !errors.Is(err, c.want) {
 				t.Errorf("got %v, want %v", err, c.want)
 			}
 		})
@@ -89,7 +89,7 @@ func TestDamagedFramesAreRefused(t *testing.T) {
 }
 
 func FuzzReadFrame(f *testing.F) {
-	f.Add(appendFrame(nil, Frame{1, []byte("body")}))
+	f.Add(appendFrame(nil, Frame{Shard: 1, Body: []byte("body")}))
 	f.Add([]byte{0xff, 0xff, 0xff, 0x00, 0, 0, 0, 0, 0, 0, 0, 0})
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -97,7 +97,7 @@ func FuzzReadFrame(f *testing.F) {
 		var again []byte
 		for {
 			whole := buffered(r)
-			f, err := readFrame(r)
+			f, err := readFrame(r, maxFrameBytes)
 			if err != nil {
 				if whole && !errors.Is(err, errBadFrame) {
 					t.Errorf("a frame that is there could not be read: %v", err)
@@ -122,30 +122,4 @@ func FuzzReadHello(f *testing.F) {
 			t.Errorf("%x was read as %+v, which is %x", in, h, encodeHello(h))
 		}
 	})
-}
-
-func TestAFullOutboxDropsTheOldestFrames(t *testing.T) {
-	o := newOutbox()
-	const frames, size = 100, 1 << 20
-	for i := range frames {
-		body := make([]byte, size)
-		body[0] = byte(i)
-		o.put(Frame{Body: body})
-	}
-	kept := maxOutboxBytes / size
-	if _, dropped := o.stats(); dropped != frames-uint64(kept) {
-		t.Errorf("dropped %d frames, want %d", dropped, frames-kept)
-	}
-	taken := o.take(nil)
-	if len(taken) != kept {
-		t.Fatalf("%d frames are left, want %d", len(taken), kept)
-	}
-	for i, f := range taken {
-		if want := byte(frames - kept + i); f.Body[0] != want {
-			t.Fatalf("frame %d is number %d, want %d", i, f.Body[0], want)
-		}
-	}
-	if bytes, _ := o.stats(); bytes != 0 || len(o.take(taken)) != 0 {
-		t.Errorf("the outbox is not empty after take")
-	}
 }

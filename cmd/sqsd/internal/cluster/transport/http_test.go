@@ -80,7 +80,7 @@ func TestAnOldVersionIsNamedAsTheReason(t *testing.T) {
 				return
 			}
 			readOpening(conn)
-			readFrame(bufio.NewReader(conn))
+			readFrame(bufio.NewReader(conn), maxFrameBytes)
 			conn.Write(appendFrame(askOpening.encode(), Frame{Body: []byte(`{"why":"what?","refused":true}`)}))
 			conn.Close()
 		}

@@ -1,59 +1,62 @@
 package transport
 
-import "sync"
+import (
+	"sync"
+	"time"
 
-// maxOutboxBytes bounds the frames that wait for one peer.
-const maxOutboxBytes = 32 << 20
+	"sqsd/node/link"
+	"sqsd/node/task/goroutine"
+)
 
-// outbox is the queue of frames to one peer.
+// outbox shares a peer's [link.Outbox] between the event loops and the lanes' writers.
 type outbox struct {
-	mu      sync.Mutex
-	frames  []Frame
-	head    int // index of the oldest frame; those before it were dropped
-	bytes   int
-	dropped uint64
-	ready   chan struct{} // holds a token while there may be frames
+	ready [link.Lanes]chan struct{} // each holds a token after a put
+	// writing is held by the sender that is connected. When a peer moves, its old and new senders overlap briefly.
+	writing sync.Mutex
+
+	mu     sync.Mutex
+	frames *link.Outbox
 }
 
-func newOutbox() *outbox { return &outbox{ready: make(chan struct{}, 1)} }
+func newOutbox(budget int) *outbox {
+	o := &outbox{frames: link.NewOutbox(budget)}
+	for lane := range o.ready {
+		o.ready[lane] = make(chan struct{}, 1)
+	}
+	return o
+}
 
-// put adds frames and drops the oldest ones if there are too many.
+func elapsed() time.Duration { return goroutine.Runtime{}.Elapsed() }
+
 func (o *outbox) put(frames ...Frame) {
+	now := elapsed()
 	o.mu.Lock()
-	o.frames = append(o.frames, frames...)
+	defer o.mu.Unlock()
 	for _, f := range frames {
-		o.bytes += len(f.Body)
-	}
-	for o.bytes > maxOutboxBytes {
-		o.bytes -= len(o.frames[o.head].Body)
-		o.frames[o.head] = Frame{}
-		o.head++
-		o.dropped++
-	}
-	if o.head > len(o.frames)/2 {
-		n := copy(o.frames, o.frames[o.head:])
-		clear(o.frames[n:])
-		o.frames, o.head = o.frames[:n], 0
-	}
-	o.mu.Unlock()
-	select {
-	case o.ready <- struct{}{}:
-	default:
+		select {
+		case o.ready[o.frames.Put(f, now)] <- struct{}{}:
+		default:
+		}
 	}
 }
 
-// take returns everything that waits, oldest first, and reuses the memory of what it returned before.
-func (o *outbox) take(used []Frame) []Frame {
-	clear(used)
+// next releases a lane's previous batch, and returns the next one in the same slice.
+func (o *outbox) next(lane link.Lane, previous []Frame) []Frame {
+	clear(previous)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	taken := o.frames[o.head:]
-	o.frames, o.head, o.bytes = used[:0], 0, 0
-	return taken
+	o.frames.Written(lane, elapsed())
+	return o.frames.Take(lane, previous[:0])
 }
 
-func (o *outbox) stats() (bytes int, dropped uint64) {
+func (o *outbox) setConnected(connected bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.bytes, o.dropped
+	o.frames.SetConnected(connected, elapsed())
+}
+
+func (o *outbox) stats() Stats {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.frames.Stats()
 }

@@ -19,10 +19,9 @@ import (
 
 const (
 	handshakeTimeout = 5 * time.Second
-	// idleTimeout ends a connection on which nothing comes: one frame may take that long. Leaders beat several times a
-	// second. The deadline is moved no more often than every idleTimeout/4.
+	// idleTimeout ends a connection on which nothing arrives. Releases up to 0.3.0 have the same timeout.
 	idleTimeout = time.Minute
-	readBytes   = 256 << 10
+	readBytes   = 64 << 10
 )
 
 // accept takes connections until the listener is closed.
@@ -66,12 +65,26 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	limit.Of(conn).Hold()
-	beats, stop := context.WithCancel(ctx)
+	opened := elapsed()
+	alive, stop := context.WithCancel(ctx)
 	defer stop()
-	t.running.Go(func() { beat(beats, conn) })
-	if err := t.receive(conn, from); err != nil && ctx.Err() == nil {
+	t.running.Go(func() {
+		defer stop()
+		beat(alive, conn)
+	})
+	if err := t.receive(alive, conn, from); err != nil && ctx.Err() == nil && t.noteFailure(from, opened) {
 		logger.Warn("incoming peer connection failed", "peer", from, "error", err)
 	}
+}
+
+// noteFailure reports whether an incoming connection is the first of its peer to fail since it was opened. A peer's lanes fail together.
+func (t *Transport) noteFailure(from node.NodeID, opened time.Duration) (first bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if first = t.failedAt[from] <= opened; first {
+		t.failedAt[from] = elapsed()
+	}
+	return first
 }
 
 // open returns who opens a connection, or 0 after somebody has asked a question.
@@ -135,32 +148,42 @@ func (t *Transport) respondToHello(conn net.Conn, h peers.Hello) error {
 }
 
 // receive delivers frames until the connection ends; the error is nil if the peer closed it between frames.
-func (t *Transport) receive(conn net.Conn, from node.NodeID) error {
-	r := bufio.NewReaderSize(conn, readBytes)
-	var moved time.Time
+func (t *Transport) receive(ctx context.Context, conn net.Conn, from node.NodeID) error {
+	r := bufio.NewReaderSize(&idleReader{conn: conn}, readBytes)
 	var frames []Frame
 	for {
-		if now := time.Now(); now.Sub(moved) > idleTimeout/4 {
-			moved = now
-			if err := conn.SetReadDeadline(now.Add(idleTimeout)); err != nil {
-				return err
-			}
-		}
-		f, err := readFrame(r)
+		f, err := readFrame(r, maxFrameBytes)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if frames = append(frames, f); !buffered(r) {
+		if len(f.Body) > 0 { // not a keepalive
+			frames = append(frames, f)
+		}
+		if len(frames) > 0 && !buffered(r) {
 			if t.cfg.Table.Admitted() {
-				t.cfg.Deliver(from, frames)
+				t.cfg.Deliver(ctx, from, frames)
 			}
 			clear(frames)
 			frames = frames[:0]
 		}
 	}
+}
+
+// idleReader fails a read after about idleTimeout without a byte, however long the frame takes.
+type idleReader struct {
+	conn     net.Conn
+	extended time.Time // when the deadline was last set
+}
+
+func (r *idleReader) Read(b []byte) (int, error) {
+	if time.Since(r.extended) > idleTimeout/4 {
+		r.extended = time.Now()
+		_ = r.conn.SetReadDeadline(r.extended.Add(idleTimeout)) // it fails only on a closed connection, which the read reports
+	}
+	return r.conn.Read(b)
 }
 
 var oneBeat = []byte{'.'}

@@ -29,7 +29,7 @@ func TestStrangersAreRefused(t *testing.T) {
 			la, lb := listenLocal(t), listenLocal(t)
 			a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
 			stranger := startEndpoint(t, c.cluster, c.self, lb, map[node.NodeID]string{c.dials: la.Addr().String()})
-			stranger.Send(c.dials, []Frame{{0, []byte("hello")}})
+			stranger.Send(c.dials, []Frame{{Body: []byte("hello")}})
 			a.log.waitFor(t, c.hears)
 			stranger.log.waitFor(t, c.says)
 			if len(a.got) > 0 {
@@ -68,7 +68,7 @@ func TestGarbageClosesTheConnection(t *testing.T) {
 		{"after a handshake", "bad frame", append(confirmed, bytes.Repeat([]byte{0xee}, 100)...)},
 		{"instead of a confirmation", "node 2 sent the invalid confirmation", append(hello, 0xee)},
 		{"of a later version", "the peer uses version 2, this node uses version 1", later},
-		{"in a frame", "checksum", append(confirmed, append(appendFrame(nil, Frame{0, []byte("good")})[:frameHeader], "evil"...)...)},
+		{"in a frame", "checksum", append(confirmed, append(appendFrame(nil, Frame{Body: []byte("good")})[:frameHeader], "evil"...)...)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			la := listenLocal(t)

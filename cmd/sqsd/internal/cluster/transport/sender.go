@@ -7,13 +7,11 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"runtime"
 	"sync/atomic"
 	"time"
 
 	"sqsd/cmd/internal/system"
 	"sqsd/node"
-	"sqsd/node/task/goroutine"
 )
 
 const (
@@ -25,11 +23,9 @@ const (
 	beatTimeout = 4 * time.Second
 	minBackoff  = 50 * time.Millisecond
 	maxBackoff  = time.Second
-	// writeBytes is how much is gathered for one write.
-	writeBytes = 256 << 10
 )
 
-// sender keeps a connection to one peer and writes the frames of its outbox to it. A peer that has moved gets another sender.
+// sender keeps a connection per lane to one peer, and writes the frames of its outbox. A peer that has moved gets another sender.
 type sender struct {
 	transport *Transport
 	to        node.NodeID
@@ -51,22 +47,18 @@ func (s *sender) run(ctx context.Context) {
 	broken := false                 // there was a connection, and Gone has not been told why there is none
 	for tries := 0; ctx.Err() == nil; tries++ {
 		address := s.addresses[tries%len(s.addresses)]
-		conn, err := s.dial(ctx, address)
-		if broken && errors.Is(err, system.ErrRefused) {
-			broken = false
-			s.transport.cfg.OnPeerDown(s.to)
-		}
-		if err == nil {
+		accepted, err := s.runLanes(ctx, address, func() {
 			if silent {
 				s.logger.Info("peer is reachable again")
 			}
 			silent, expired, backoff = false, false, minBackoff
-			s.failure.Store(nil)
-			s.connected.Store(true)
-			err = s.write(ctx, conn)
-			s.connected.Store(false)
+		})
+		if accepted {
 			broken = true
 			tries-- // the peer is likely to come back where it was
+		} else if broken && errors.Is(err, system.ErrRefused) {
+			broken = false
+			s.transport.cfg.OnPeerDown(s.to)
 		}
 		if ctx.Err() != nil {
 			return
@@ -84,12 +76,13 @@ func (s *sender) run(ctx context.Context) {
 	}
 }
 
-// dial connects and shakes hands.
-func (s *sender) dial(ctx context.Context, address string) (net.Conn, error) {
+// dial connects and performs the handshake. ctx cancels the first step, and handshake the second.
+func (s *sender) dial(ctx, handshake context.Context, address string) (net.Conn, error) {
 	conn, err := dial(ctx, s.transport.cfg.Certificate, address)
 	if err != nil {
 		return nil, err
 	}
+	defer context.AfterFunc(handshake, func() { conn.Close() })()
 	if err := s.shake(conn); err != nil {
 		conn.Close()
 		return nil, s.transport.cfg.Certificate.Explain(err)
@@ -127,53 +120,7 @@ func (s *sender) shake(conn net.Conn) error {
 }
 
 // hear notes that the peer is there.
-func (s *sender) hear() { s.heard.Store(int64(goroutine.Runtime{}.Elapsed())) }
-
-// write sends frames until the connection breaks or ctx ends.
-func (s *sender) write(ctx context.Context, conn net.Conn) error {
-	broken := make(chan error, 1)
-	go func() { broken <- s.watchBeats(conn) }()
-	defer conn.Close()
-	var frames []Frame
-	var buf []byte
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case err := <-broken:
-			return err
-		case <-s.outbox.ready:
-			runtime.Gosched() // another loop may be about to send, too: one write for both
-		}
-		frames = s.outbox.take(frames)
-		var err error
-		if buf, err = writeFrames(conn, buf, frames); err != nil {
-			return err
-		}
-	}
-}
-
-// writeFrames writes all frames in as few writes as the buffer allows, and returns the buffer for the next time.
-func writeFrames(conn net.Conn, buf []byte, frames []Frame) ([]byte, error) {
-	buf = buf[:0]
-	for i, f := range frames {
-		buf = appendFrame(buf, f)
-		if len(buf) < writeBytes && i < len(frames)-1 {
-			continue
-		}
-		if err := conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-			return buf, err
-		}
-		if _, err := conn.Write(buf); err != nil {
-			return buf, err
-		}
-		buf = buf[:0]
-	}
-	if cap(buf) > 4*writeBytes {
-		buf = nil
-	}
-	return buf, nil
-}
+func (s *sender) hear() { s.heard.Store(int64(elapsed())) }
 
 // watchBeats reads the receiver's beats until they stop.
 func (s *sender) watchBeats(conn net.Conn) error {

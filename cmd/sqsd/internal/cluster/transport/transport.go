@@ -7,22 +7,27 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"time"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node"
 	"sqsd/node/identity"
+	"sqsd/node/link"
 	"sqsd/node/peers"
 )
 
-// Config configures a transport. Certificate is optional.
+// Config configures a transport. Certificate and Budget are optional.
 type Config struct {
 	// Table decides which peers to accept and where to dial them.
 	Table *peers.Table
 	// Certificate enables mutual TLS. If it is nil, the peer network must be private.
 	Certificate *certs.Pair
-	// Deliver receives frames from a peer. It may keep their bodies but not the slice. It is called concurrently and must not block.
-	Deliver func(from node.NodeID, frames []Frame)
+	// Budget is the node's memory budget in bytes, from which the outboxes' sizes derive.
+	Budget int
+	// Deliver receives frames from a peer. It may keep their bodies but not the slice. It is called concurrently. It may block
+	// until ctx ends, which slows that lane of the peer.
+	Deliver func(ctx context.Context, from node.NodeID, frames []Frame)
 	// Respond handles a request sent with [Ask]. The sender need not be a member.
 	Respond func(ctx context.Context, question []byte) (answer []byte)
 	// HTTP handles requests sent with [Transport.Request].
@@ -44,14 +49,16 @@ type Transport struct {
 	client  http.Client          // of the peers
 	http    http.Server          // for them
 
-	mu       sync.RWMutex
-	listener net.Listener // nil until Start
-	senders  map[node.NodeID]*sender
+	mu        sync.RWMutex
+	listener  net.Listener // nil until Start
+	senders   map[node.NodeID]*sender
+	forgotten Stats                         // of former peers, so that the counters never decrease
+	failedAt  map[node.NodeID]time.Duration // see noteFailure
 }
 
 // New returns a transport that queues frames but does not connect until Start.
 func New(cfg Config) *Transport {
-	t := &Transport{cfg: cfg, logger: cfg.Logger, senders: map[node.NodeID]*sender{},
+	t := &Transport{cfg: cfg, logger: cfg.Logger, senders: map[node.NodeID]*sender{}, failedAt: map[node.NodeID]time.Duration{},
 		expired: limit.NewLoggedCounter(cfg.Logger, "rejected a peer connection")}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.client.Transport = &http.Transport{DialContext: t.dialHTTP, IdleConnTimeout: httpIdle, DisableCompression: true}
@@ -117,20 +124,15 @@ func isExpired(err error) bool {
 }
 
 // Stats holds the transport's counters.
-type Stats struct {
-	QueuedBytes int    // in frames that wait for peers
-	Dropped     uint64 // frames dropped because a peer was slow or unreachable, since the start
-}
+type Stats = link.Stats
 
 // Stats reports the counters.
 func (t *Transport) Stats() Stats {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	var sum Stats
+	sum := t.forgotten
 	for _, s := range t.senders {
-		bytes, dropped := s.outbox.stats()
-		sum.QueuedBytes += bytes
-		sum.Dropped += dropped
+		sum.Add(s.outbox.stats())
 	}
 	return sum
 }

@@ -127,7 +127,7 @@ func startOn(t *testing.T, d *pebbledisk.Disk, cluster cluster.ID, as identity.C
 	as.Address, as.Fail = l.Addr().String(), func(err error) { e.fenced <- err }
 	e.Transport = New(Config{
 		Table: openTable(t, d, peers.Config{Identity: as, Cluster: cluster, Hints: hints}),
-		Deliver: func(from node.NodeID, frames []Frame) {
+		Deliver: func(_ context.Context, from node.NodeID, frames []Frame) {
 			for _, f := range frames {
 				e.got <- received{from, f.Shard, string(f.Body)}
 			}
@@ -157,8 +157,8 @@ func TestFramesTravelBothWaysInOrder(t *testing.T) {
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
 	for i := range 100 {
-		a.Send(2, []Frame{{node.ShardID(i), fmt.Appendf(nil, "to b %d", i)}})
-		b.Send(1, []Frame{{node.ShardID(i), fmt.Appendf(nil, "to a %d", i)}})
+		a.Send(2, []Frame{{Shard: node.ShardID(i), Body: fmt.Appendf(nil, "to b %d", i)}})
+		b.Send(1, []Frame{{Shard: node.ShardID(i), Body: fmt.Appendf(nil, "to a %d", i)}})
 	}
 	for i := range 100 {
 		b.expect(t, received{1, node.ShardID(i), fmt.Sprintf("to b %d", i)})
@@ -171,8 +171,8 @@ func TestLargeFramesArrive(t *testing.T) {
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
 	body := bytes.Repeat([]byte("0123456789abcdef"), maxFrameBytes/16)
-	a.Send(2, []Frame{{0, []byte("before")}, {0, append(body, 'x')}, {0, body}}) // one is a byte over the limit
-	b.expect(t, received{1, 0, "before"})
+	a.Send(2, []Frame{{Body: body[:1<<20]}, {Body: append(body, 'x')}, {Body: body}}) // one is a byte over the limit
+	b.expect(t, received{1, 0, string(body[:1<<20])})
 	b.expect(t, received{1, 0, string(body)})
 	a.log.waitFor(t, "dropped a frame that exceeds the size limit")
 }
@@ -183,7 +183,7 @@ func TestASenderReconnectsToARestartedPeer(t *testing.T) {
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: address})
 	d := newDisk(t)
 	first := startOn(t, d, cluster.ID{1}, identity.Config{Node: 2}, lb, cluster.Peers{1: la.Addr().String()})
-	a.Send(2, []Frame{{0, []byte("before")}})
+	a.Send(2, []Frame{{Body: []byte("before")}})
 	first.expect(t, received{1, 0, "before"})
 	first.Close()
 	a.log.waitFor(t, "peer is unreachable")
@@ -194,7 +194,7 @@ func TestASenderReconnectsToARestartedPeer(t *testing.T) {
 	}
 	second := startOn(t, d, cluster.ID{1}, identity.Config{Node: 2}, lb, map[node.NodeID]string{1: la.Addr().String()})
 	a.log.waitFor(t, "peer is reachable again")
-	a.Send(2, []Frame{{0, []byte("after")}})
+	a.Send(2, []Frame{{Body: []byte("after")}})
 	second.expect(t, received{1, 0, "after"})
 }
 
@@ -216,7 +216,7 @@ func TestAPeerIsFoundThroughAnotherOneWhereverItMoves(t *testing.T) {
 				t.Fatalf("node 1 looks for the others at %v, node 2 at %v", a.cfg.Table.Known(), b.cfg.Table.Known())
 			}
 		}
-		a.Send(3, []Frame{{0, []byte(body)}})
+		a.Send(3, []Frame{{Body: []byte(body)}})
 		c.expect(t, received{1, 0, body})
 		c.Close()
 	}
@@ -245,7 +245,7 @@ func TestItIsKnownSinceWhenAPeerIsAway(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
-	a.Send(2, []Frame{{0, []byte("hello")}})
+	a.Send(2, []Frame{{Body: []byte("hello")}})
 	b.expect(t, received{1, 0, "hello"})
 	if down := a.Downtime(2); down != 0 {
 		t.Errorf("a peer that takes frames has been down for %v", down)
@@ -263,7 +263,7 @@ func TestAPeerThatRefusesConnectionsAfterItTookThemHasGone(t *testing.T) {
 	absent.Close() // node 3 was never there
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String(), 3: absent.Addr().String()})
 	b := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
-	a.Send(2, []Frame{{0, []byte("hello")}})
+	a.Send(2, []Frame{{Body: []byte("hello")}})
 	b.expect(t, received{1, 0, "hello"})
 	b.Close()
 	select {
@@ -282,7 +282,7 @@ func TestANodeThatHasLostItsDataIsRefusedAndTold(t *testing.T) {
 	address := lb.Addr().String()
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: address})
 	first := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
-	first.Send(1, []Frame{{0, []byte("before")}})
+	first.Send(1, []Frame{{Body: []byte("before")}})
 	a.expect(t, received{2, 0, "before"})
 	first.Close()
 
@@ -291,7 +291,7 @@ func TestANodeThatHasLostItsDataIsRefusedAndTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	second := startEndpoint(t, cluster.ID{1}, 2, lb, map[node.NodeID]string{1: la.Addr().String()})
-	second.Send(1, []Frame{{0, []byte("after")}})
+	second.Send(1, []Frame{{Body: []byte("after")}})
 	select {
 	case err := <-second.fenced:
 		if !errors.Is(err, identity.ErrDataLost) {
@@ -312,8 +312,8 @@ func TestANodeThatIsNotAdmittedSendsAndTakesNoFrames(t *testing.T) {
 	a := startEndpoint(t, cluster.ID{1}, 1, la, map[node.NodeID]string{2: lb.Addr().String()})
 	outside := identity.Config{Node: 2, Peers: []node.NodeID{1, 2, 3}} // node 3 never connects
 	first := startOn(t, newDisk(t), cluster.ID{1}, outside, lb, map[node.NodeID]string{1: la.Addr().String()})
-	first.Send(1, []Frame{{0, []byte("not sent")}})
-	a.Send(2, []Frame{{0, []byte("not taken")}, {0, bytes.Repeat([]byte("x"), 1<<20)}})
+	first.Send(1, []Frame{{Body: []byte("not sent")}})
+	a.Send(2, []Frame{{Body: []byte("not taken")}, {Body: bytes.Repeat([]byte("x"), 1<<20)}})
 	first.Close()
 	if len(a.got) > 0 || len(first.got) > 0 {
 		t.Error("a frame was delivered")
