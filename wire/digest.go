@@ -28,21 +28,30 @@ func AttributesMD5(attributes MessageAttributes) string {
 	if len(attributes) == 0 {
 		return ""
 	}
-	var buf []byte
-	for i := range attributes {
-		a := &attributes[i]
-		buf = appendSized(buf, a.Name)
-		buf = appendSized(buf, a.DataType)
-		if a.IsBinary() {
-			buf = append(buf, 2)
-			buf = binary.BigEndian.AppendUint32(buf, uint32(len(a.BinaryValue)))
-			buf = append(buf, a.BinaryValue...)
-		} else {
-			buf = append(buf, 1)
-			buf = appendSized(buf, a.StringValue)
+	var chunk [1024]byte
+	h := md5.New()
+	writeLength := func(n int) { h.Write(binary.BigEndian.AppendUint32(chunk[:0], uint32(n))) }
+	writeSized := func(s string) { // in chunks, so that a large value is not copied as a whole
+		for writeLength(len(s)); len(s) > 0; {
+			n := copy(chunk[:], s)
+			h.Write(chunk[:n])
+			s = s[n:]
 		}
 	}
-	return hexDigest(md5.Sum(buf))
+	for i := range attributes {
+		a := &attributes[i]
+		writeSized(a.Name)
+		writeSized(a.DataType)
+		if a.IsBinary() {
+			h.Write(append(chunk[:0], 2))
+			writeLength(len(a.BinaryValue))
+			h.Write(a.BinaryValue)
+		} else {
+			h.Write(append(chunk[:0], 1))
+			writeSized(a.StringValue)
+		}
+	}
+	return hexDigest([md5.Size]byte(h.Sum(chunk[:0])))
 }
 
 // DeduplicationID returns the deduplication ID of a FIFO message. An explicit ID takes precedence. Otherwise, if contentBased is set, the
@@ -61,11 +70,6 @@ func DeduplicationID(m *NewMessage, contentBased bool) (string, *Error) {
 	}
 	sum := sha256.Sum256([]byte(m.MessageBody))
 	return hex.EncodeToString(sum[:]), nil
-}
-
-func appendSized(buf []byte, s string) []byte {
-	buf = binary.BigEndian.AppendUint32(buf, uint32(len(s)))
-	return append(buf, s...)
 }
 
 func hexDigest(sum [md5.Size]byte) string {
