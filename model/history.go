@@ -30,6 +30,8 @@ type Operation struct {
 	At *Position
 	// ResponseLost means that the client never got the response: Response and Err were recovered from the log.
 	ResponseLost bool `json:"-"`
+	// Released is the position of a receive with a lost response if the log has a release that may have undone it, and otherwise nil.
+	Released *Position `json:"-"`
 }
 
 // Succeeded reports whether the operation is known to have succeeded.

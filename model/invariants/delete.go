@@ -45,12 +45,12 @@ func (r *receipt) deleted() *handleUse {
 }
 
 // wasCurrent says that a handle was certainly the current one when it was used. A later receipt shows that if its receive count
-// is the next one.
+// is the next one, unless a released receive may have come between.
 func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
 	if r.heldUntil(u.op) <= u.op.Return+s.h.Tolerance && s.movableFrom(r.of) <= u.op.Return {
 		return false // it may have been moved away before
 	}
-	if later != nil && r.count > 0 && later.count == r.count+1 {
+	if later != nil && r.count > 0 && later.count == r.count+1 && !s.mayBeReplacedUncounted(r, u) {
 		return true
 	}
 	return s.byQueue[r.of.queue].unknownReceivesBefore(u.op.Return) == 0 && !r.mayReplace(u.op.Return)

@@ -27,6 +27,8 @@ type Event struct {
 	IsRetry bool
 	// Unseen means that an earlier delivery may have reached no client, or may have been made from another queue.
 	Unseen bool
+	// MayBeStale means that a receive of unknown outcome may have made the handle stale. If it was released, no receive count shows that.
+	MayBeStale bool
 	// MayExpire means that the retention period may have ended.
 	MayExpire bool
 	// MayMove means that the message may have left its queue and come back, so a delete may have had no effect.
@@ -87,6 +89,7 @@ func Messages(h *model.History) (all []Message) {
 					in := u.event()
 					held := u.op.End() - r.op.Call + s.h.Tolerance
 					in.MayBeLate = wire.IsFIFO(m.queue) || held+u.timeout > spec.MaxHeld*1e6
+					in.MayBeStale = u.result == Succeeded && s.mayBeReplacedUnseen(r, u)
 					add(u.op, in)
 				}
 			}

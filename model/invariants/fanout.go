@@ -119,6 +119,9 @@ func (s *index) copiesOutOfOrder(b *subscriber) *model.Violation {
 		}
 	}
 	for _, later := range copies {
+		if !wire.IsFIFO(q.name) && q.unknownReceivesBefore(later.receipts[0].op.Return) > 0 {
+			continue // an earlier copy may have been in flight for a receive that was then released
+		}
 		for _, earlier := range copies {
 			if earlier.group() == later.group() && earlier.copyOf.precedes(later.copyOf) && later.receipts[0].precedes(earlier.receipts[0]) {
 				return violated(model.FanOut, q.name, later.id, "delivered before message %s, which was published to topic %s earlier", earlier.id,

@@ -86,7 +86,7 @@ type receipt struct {
 }
 
 func byCount(a, b *receipt) int {
-	return cmp.Or(cmp.Compare(a.count, b.count), cmp.Compare(a.op.Call, b.op.Call))
+	return cmp.Or(compareCounts(a, b), cmp.Compare(a.op.Call, b.op.Call))
 }
 
 // attempt is the ReceiveRequestAttemptId that the receipt was made with.
@@ -233,7 +233,7 @@ func entryOutcome(o *model.Operation, entry string) (Outcome, string) {
 // before says that a receipt is certainly earlier than another one of its message.
 func (r *receipt) before(other *receipt) bool {
 	if r.count > 0 && other.count > 0 {
-		return r.count < other.count
+		return compareCounts(r, other) < 0
 	}
 	return r.op.Return < other.op.Call
 }

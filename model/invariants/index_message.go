@@ -1,7 +1,6 @@
 package invariants
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 
@@ -160,7 +159,7 @@ func sortReceipts(all []*receipt) {
 		for i, place := range at {
 			own[i] = all[place]
 		}
-		slices.SortStableFunc(own, func(a, b *receipt) int { return cmp.Compare(a.count, b.count) })
+		slices.SortStableFunc(own, compareCounts)
 		for i, place := range at {
 			all[place] = own[i]
 		}

@@ -93,7 +93,9 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 		if r.count == 0 {
 			return nil
 		}
-		calls, returns = append(calls, r.op.Call), append(returns, r.op.Return)
+		if calls = append(calls, r.op.Call); r.op.Released == nil {
+			returns = append(returns, r.op.Return)
+		}
 	}
 	slices.Sort(calls)
 	slices.Sort(returns)
@@ -103,12 +105,13 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 			return violated(model.Linearizable, m.queue, m.id, "delivered with receive count %d after a delivery with count %d", r.count,
 				latest.count).By(r.op.ID, latest.op.ID)
 		}
-		if latest != nil && latest.count == r.count && latest.of != r.of {
+		isRepeat := latest != nil && latest.count == r.count && latest.op.Released == nil
+		if isRepeat && latest.of != r.of {
 			return violated(model.AtomicMoves, m.queue, m.id, "delivered from both queue %s and queue %s with receive count %d", latest.of.queue,
 				r.of.queue,
 				r.count).By(latest.op.ID, r.op.ID)
 		}
-		if latest != nil && latest.count == r.count {
+		if isRepeat {
 			return violated(model.ExclusiveDelivery, m.queue, m.id, "delivered twice with receive count %d", r.count).By(latest.op.ID, r.op.ID)
 		}
 		if latest == nil || r.op.Call > latest.op.Call {

@@ -19,6 +19,8 @@ type messageState struct {
 	// deleted says that the last handle that clients know was used for a delete. That had no effect if a client without a response
 	// had received the message in between.
 	deleted     bool
+	mayBeStale  bool   // that client's receive may have been released, so that the next receive count does not show it
+	released    bool   // the last receipt may not count
 	gone        bool   // purged, or its queue was deleted
 	queueGone   bool   // gone with its queue: handles are invalid
 	handle      string // of the last receipt
@@ -66,13 +68,17 @@ func (s *messageState) receive(in *invariants.Event) bool {
 		return s.sent && !s.gone && !s.deleted
 	}
 	fresh := s.count + 1
-	missed := in.Count > fresh || in.Count == 0 && in.Unseen // a client that got no response has received it
-	if in.MayReturn {                                        // it may have been in another queue meanwhile
+	if s.released && in.Count <= s.count {
+		fresh--
+	}
+	missed := s.mayBeStale || in.Count > fresh || in.Count == 0 && in.Unseen // a client that got no response has received it
+	if in.MayReturn {                                                        // it may have been in another queue meanwhile
 		s.gone, s.queueGone = false, false
 	}
 	legal := s.sent && !s.gone && s.visibleFrom <= in.Op.End()+in.Tolerance
 	legal = legal && (!s.deleted || missed || in.MayMove) && (in.Count == 0 || in.Count == fresh || in.Count > fresh && in.Unseen)
 	s.deleted, s.handle, s.count, s.visibleFrom = false, in.Handle, max(fresh, in.Count), s.earliest+in.Timeout
+	s.mayBeStale, s.released = false, in.Op.Released != nil
 	return legal
 }
 
@@ -86,7 +92,9 @@ func (s *messageState) delete(in *invariants.Event) bool {
 			return false
 		}
 	}
-	s.deleted = s.deleted || current && s.sent && !s.gone
+	if !s.deleted && current && s.sent && !s.gone {
+		s.deleted, s.mayBeStale = true, in.MayBeStale
+	}
 	return true
 }
 

@@ -16,4 +16,6 @@ const (
 	formatTaskGroupTransfers    = 2 // a move task may have several messages of one FIFO group in transfer
 
 	formatGroupedExpiryLimit = 3 // a step expires fewer messages if they have a message group
+
+	formatUncountedRelease = 5 // a release undoes its receive, even after the visibility timeout
 )

@@ -101,7 +101,7 @@ func (s *Spec) change(q *queueState, handle string, timeout wire.OptInt, lapsed 
 	return d, 0, model.Linearizable
 }
 
-// release makes current deliveries visible at once.
+// release makes current deliveries visible at once. From format 5 they no longer count as receives, and their handles become stale.
 func (s *Spec) release(req *model.Release) {
 	q := s.queue(req.QueueName)
 	if q == nil {
@@ -109,8 +109,18 @@ func (s *Spec) release(req *model.Release) {
 	}
 	for _, handle := range req.Handles {
 		d, code, _ := s.delivery(q, handle)
-		if code == 0 && d.message.fate == stored && d.message.current == d && s.now < d.message.visibleAt {
-			d.message.visibleAt, d.changed = s.now, 0 // nobody has got it, so nobody has changed it
+		if code != 0 || d.message.fate != stored || d.message.current != d {
+			continue
+		}
+		m := d.message
+		if s.format >= formatUncountedRelease {
+			m.current, m.returned = nil, true
+			if m.receives--; m.receives == 0 {
+				m.firstAt = 0
+			}
+		}
+		if s.now < m.visibleAt {
+			m.visibleAt, d.changed = s.now, 0 // nobody has got it, so nobody has changed it
 			s.noteWaiting(q)
 		}
 	}
@@ -142,7 +152,7 @@ func (s *Spec) describeHandle(q *queueState, handle string) model.Phrase {
 	case d.message.fate != stored:
 		return model.NewPhrase("message %s is %s", d.message.id, d.message.fate)
 	case d.message.current != d:
-		return model.NewPhrase("message %s has been delivered again", d.message.id)
+		return model.NewPhrase("message %s has been released or delivered again", d.message.id)
 	case q.fifo != nil && s.now >= d.message.visibleAt:
 		return model.NewPhrase("the visibility timeout of message %s has expired", d.message.id)
 	}

@@ -23,6 +23,8 @@ func TestHandles(t *testing.T) {
 			"m1#1").Rejected(wire.ReceiptHandleIsInvalid))), model.Linearizable},
 		{"a delivery is held for more than twelve hours", story(held, at(1, ChangeVisibility("q", "m1#1", 43_200).OK())), model.Linearizable},
 		{"a release is ignored", story(held, at(1, release("q", "m1#1"), Receive("q").Got())), model.PromptDelivery},
+		{"a released receive counts in format 5", story(held, at(1, since(5, release("q", "m1#1"), Receive("q").Got("m1#2"))...)),
+			model.Linearizable},
 
 		{"the current handle deletes", story(held, at(1, DeleteMessage("q", "m1#1").OK()), at(30_000, Receive("q").Got())), ""},
 		{"the handle deletes after its timeout if nobody else has the message", story(held, at(30_000, DeleteMessage("q", "m1#1").OK(),

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/wire"
 )
 
 // Resolve uses the log to determine the outcome of operations that got no response. It drops those that are not in the log. The others
@@ -16,7 +17,7 @@ func Resolve(h *model.History) *model.History {
 	m := pair(h)
 	settled := *h
 	settled.Operations = make([]model.Operation, 0, len(h.Operations))
-	ends := newEnds(h)
+	ends, released := newEnds(h), releasedHandles(h)
 	for i := range h.Operations {
 		o := h.Operations[i]
 		if o.Unknown {
@@ -28,11 +29,28 @@ func Resolve(h *model.History) *model.History {
 			if end := ends.after(&c.At); end != model.Never {
 				o.Unknown, o.ResponseLost, o.Return = false, true, end
 				o.Response, o.Err = c.Response, c.Err
+				got, ok := c.Response.(*wire.ReceiveMessageResponse)
+				if ok && slices.ContainsFunc(got.Messages, func(m wire.Message) bool { return released[m.ReceiptHandle] }) {
+					o.Released = &c.At
+				}
 			}
 		}
 		settled.Operations = append(settled.Operations, o)
 	}
 	return &settled
+}
+
+// releasedHandles returns the receipt handles in those releases that undo their receives.
+func releasedHandles(h *model.History) map[string]bool {
+	released := map[string]bool{}
+	for i := range h.Commits {
+		if r, ok := h.Commits[i].Request.(*model.Release); ok && h.Commits[i].Format >= formatUncountedRelease {
+			for _, handle := range r.Handles {
+				released[handle] = true
+			}
+		}
+	}
+	return released
 }
 
 // ends are, for each position in the log of a shard, the earliest return of an operation from there on.

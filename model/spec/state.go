@@ -63,7 +63,7 @@ type message struct {
 	dedupID, sequence string
 	delayed           bool   // its delay in a FIFO queue is not over
 	moved             bool   // it came from another queue
-	returned          bool   // another shard rejected it
+	returned          bool   // another shard rejected it, or a release undid its delivery
 	source            string // ARN of the queue that a redrive policy moved it from
 	deliverFirst      bool   // its dead-letter queue rejected it, so it is delivered once more
 	sequenceFloor     string // the greatest sequence number when it was sent

@@ -33,6 +33,7 @@ const (
 	RetentionExpired
 	Cleared   // the queue was purged or deleted
 	Published // follows Stored if the message comes from a topic
+	Released  // the latest receive was undone, because its response did not reach the client
 )
 
 // emit reports an event, by default at the current time.

@@ -10,7 +10,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -62,7 +61,7 @@ func (c *fanOutCluster) open(shard uint32) {
 
 // try applies a command as a replica does, after a round trip through its encoding.
 func (c *fanOutCluster) try(shard uint32, cmd wire.Request) Result {
-	m, stamp := c.shards[shard], Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.FormatTopics)}
+	m, stamp := c.shards[shard], Stamp{Time: 1000, Limits: DefaultLimits(), Format: newestFormat}
 	c.entries++
 	binary.BigEndian.PutUint64(stamp.Seed[:], c.entries)
 	decoded, err := DecodeCommand(AppendCommand(nil, cmd))
@@ -74,6 +73,7 @@ func (c *fanOutCluster) try(shard uint32, cmd wire.Request) Result {
 	if m.Flush(); m.Err() != nil {
 		c.t.Fatal(m.Err())
 	}
+	checkSizeBounds(c.t, m, true)
 	return result
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
@@ -113,8 +114,10 @@ func goldenRecords() []codec.Record {
 	delayedAgain := newQueue(1, catalog{}, settings{})
 	delayedAgain.delayTo = 300
 	sized := newQueue(1, catalog{}, settings{})
-	sized.sizes = segments{{1, 7, 2, 300}, {9, 10, 1, 5}}
-	return append([]codec.Record{
+	sized.sizes = segments{{1, 7, 2, 300, 0}, {9, 10, 1, 5, 0}}
+	bounded := newQueue(1, catalog{}, settings{})
+	bounded.sizes = segments{{1, 7, 2, 300, 0}, {9, 10, 1, 5, 300}}
+	return slices.Concat([]codec.Record{
 		&shard{now: goldenSent, limits: goldenLimits, numbers: 5, deletions: 2, barrier: 3, past: Statistics{Sent: 300, Moved: 1}},
 		&catalog{
 			name: "orders", nonce: 0xfeed, keyspace: 2, attributes: wire.Pairs{{Name: "DelaySeconds", Value: "5"}},
@@ -139,7 +142,7 @@ func goldenRecords() []codec.Record {
 		&Stamp{Time: goldenSent, Seed: [16]byte{1, 15: 2}, Limits: implicitLimits},
 		&Namespace{"123456789012", "eu-west-1"},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
-	}, goldenTopicRecords()...)
+	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}})
 }
 
 // blank returns an empty record of r's type to decode into.

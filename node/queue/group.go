@@ -141,13 +141,13 @@ func (m *Machine) updateGroup(q *queue, g *group) {
 
 // countGroup is the in-memory half of updateGroup. Several calls may share one placeGroup, provided that no turn is taken in between.
 func (m *Machine) countGroup(q *queue, g *group) {
-	counted, open, first := g.visible.count, g.receivable(), g.visible.first().first
+	q.countVisible(g)
+	open, first := g.receivable(), g.visible.first().first
 	if g == &q.ungrouped && q.freshCount > 0 {
-		counted, open, first = counted+q.freshCount, open+q.freshCount, min(first, q.nextFresh())
+		open, first = open+q.freshCount, min(first, q.nextFresh())
 	}
-	q.visible += counted - g.counted
 	q.ready += open - g.ready
-	g.counted, g.ready = counted, open
+	g.ready = open
 	switch {
 	case open == 0:
 		g.turn = turn{}
@@ -159,6 +159,16 @@ func (m *Machine) countGroup(q *queue, g *group) {
 	if q.isFIFO && g.isOpen() {
 		q.rewindTask(first)
 	}
+}
+
+// countVisible updates a group's contribution to q.visible, and leaves its turn alone.
+func (q *queue) countVisible(g *group) {
+	counted := g.visible.count
+	if g == &q.ungrouped {
+		counted += q.freshCount
+	}
+	q.visible += counted - g.counted
+	g.counted = counted
 }
 
 // placeGroup stores the group's position in the turn order and marks the group dirty.

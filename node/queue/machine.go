@@ -32,6 +32,8 @@ type Config struct {
 	OnEvent func(Event)
 	// Probe, if set, receives the name of each coverage probe that the machine reaches; see [Probes].
 	Probe func(name string)
+	// RepairFormat is the shard's format, for [Repair], which has no log entry to take it from. It is zero in all other uses.
+	RepairFormat codec.Format
 }
 
 // defaultPageKeys is the default of Config.PageKeys.

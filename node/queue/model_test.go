@@ -136,6 +136,7 @@ func (p *pair) round(t *rapid.T) {
 		if err := m.Check(); err != nil {
 			t.Fatalf("machine %d: %v", i, err)
 		}
+		checkSizeBounds(t, m, false)
 		if rapid.Bool().Draw(t, "restart") {
 			p.open(t, i)
 			p.both[1-i].bound = copyBound{} // each machine builds its own chunks here, whereas replicas share the leader's

@@ -147,7 +147,7 @@ type counts struct {
 type countsRecord struct{ *queue }
 
 // countsLayouts are the formats that introduced a layout of countsRecord.
-var countsLayouts = []codec.Format{codec.Format1, codec.FormatBoundedSteps, codec.FormatQueueSizes}
+var countsLayouts = []codec.Format{codec.Format1, codec.FormatBoundedSteps, codec.FormatQueueSizes, codec.FormatLargestMessage}
 
 // Code implements codec.Record.
 func (q countsRecord) Code(c *codec.Coder) {
@@ -158,7 +158,10 @@ func (q countsRecord) Code(c *codec.Coder) {
 	if len(q.sizes) > 0 {
 		format = codec.FormatQueueSizes
 	}
-	if c.FormatUpTo((*byte)(&format), byte(codec.FormatQueueSizes)); !slices.Contains(countsLayouts, format) {
+	if q.sizes.hasBounds() {
+		format = codec.FormatLargestMessage
+	}
+	if c.FormatUpTo((*byte)(&format), byte(codec.FormatLargestMessage)); !slices.Contains(countsLayouts, format) {
 		c.Fail(codec.ErrNumber)
 	}
 	for _, n := range [...]*uint64{
@@ -189,6 +192,9 @@ func (q countsRecord) Code(c *codec.Coder) {
 		if q.sizes.code(c); len(q.sizes) == 0 {
 			c.Fail(codec.ErrNumber)
 		}
+	}
+	if format >= codec.FormatLargestMessage {
+		q.sizes.codeBounds(c)
 	}
 }
 

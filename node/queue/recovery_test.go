@@ -32,7 +32,12 @@ func (s *testShard) reopen() {
 
 func (s testShard) do(commands ...wire.Request) (last Result) {
 	s.t.Helper()
-	s.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.FormatRecovery)})
+	return s.doInFormat(codec.FormatRecovery, commands...)
+}
+
+func (s testShard) doInFormat(format codec.Format, commands ...wire.Request) (last Result) {
+	s.t.Helper()
+	s.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(format)})
 	for _, cmd := range commands {
 		last = s.Apply(cmd, true)
 	}

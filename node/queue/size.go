@@ -2,6 +2,7 @@ package queue
 
 import (
 	"slices"
+	"sort"
 
 	"sqsd/node/codec"
 	"sqsd/wire"
@@ -10,12 +11,17 @@ import (
 // From format 4 a queue tracks the bytes of its messages. An exact count would make every replica read each message that it deletes. The
 // queue instead divides its ordinals into a few segments, and a removed message counts as the average of its segment. The result is exact
 // while the sizes within each segment are equal, and the error of a segment disappears with its last message.
+//
+// From format 5 a segment also tracks its largest message, so that a leader can reserve memory for a receive before it reads the messages.
 
 // maxSegments is the maximum number of segments per queue.
 const maxSegments = 16
 
 // segment counts the messages with ordinals in [first, end).
-type segment struct{ first, end, messages, bytes uint64 }
+type segment struct {
+	first, end, messages, bytes uint64
+	largest                     uint64 // the largest size that was ever added; 0 if the segment predates format 5
+}
 
 // segments is sorted by ordinal. Invariant: segments do not overlap, and none is empty.
 type segments []segment
@@ -28,6 +34,27 @@ func (all *segments) code(c *codec.Coder) {
 	})
 }
 
+// codeBounds codes the fields that format 5 adds.
+func (all segments) codeBounds(c *codec.Coder) {
+	for i := range all {
+		c.Uint(&all[i].largest)
+	}
+	if !all.hasBounds() {
+		c.Fail(codec.ErrNumber)
+	}
+}
+
+func (all segments) hasBounds() bool {
+	return slices.ContainsFunc(all, func(s segment) bool { return s.largest != 0 })
+}
+
+// dropBounds makes the segments readable in format 4.
+func (all segments) dropBounds() {
+	for i := range all {
+		all[i].largest = 0
+	}
+}
+
 func (all segments) total() (messages, bytes uint64) {
 	for _, s := range all {
 		messages, bytes = messages+s.messages, bytes+s.bytes
@@ -35,27 +62,56 @@ func (all segments) total() (messages, bytes uint64) {
 	return messages, bytes
 }
 
-// suits reports whether a message would leave the segment's average about the same.
-func (s *segment) suits(bytes uint64) bool { return bytes <= 4*s.bytes/s.messages+1024 }
+// similarUpTo returns the largest size that counts as similar to the mean of some messages.
+func similarUpTo(bytes, messages uint64) uint64 { return 4*bytes/messages + 1024 }
+
+// suits reports whether a message would leave the segment's average about the same, and would not keep a much higher bound alive.
+func (s *segment) suits(bytes uint64) bool {
+	return bytes <= similarUpTo(s.bytes, s.messages) && s.largest <= similarUpTo(bytes, 1)
+}
+
+// bound returns an upper bound on the size of the segment's messages. For a segment from before format 5 it is an estimate: the largest
+// size that the segment would accept. Merges and returned transfers may have added larger messages.
+func (s *segment) bound() uint64 {
+	if s.largest != 0 || s.messages == 0 {
+		return s.largest
+	}
+	return min(similarUpTo(s.bytes, s.messages), wire.MaxMessageBytes)
+}
 
 func (all segments) find(ordinal uint64) int {
 	return slices.IndexFunc(all, func(s segment) bool { return s.first <= ordinal && ordinal < s.end })
 }
 
-// add counts a message. A message that returns from a transfer stays uncounted if its segment no longer exists.
-func (all *segments) add(ordinal, bytes uint64) {
+// add counts a message, and tracks its size as a bound if bounded is true. Otherwise a message that returns from a transfer stays uncounted
+// if its segment no longer exists.
+func (all *segments) add(ordinal, bytes uint64, bounded bool) {
 	i := len(*all) - 1
 	if i >= 0 && ordinal < (*all)[i].end {
-		if i = all.find(ordinal); i < 0 {
+		if i = all.find(ordinal); i < 0 && !bounded {
 			return
 		}
-	} else if messages, _ := all.total(); i < 0 || (*all)[i].messages > messages/(maxSegments/2) || !(*all)[i].suits(bytes) {
-		all.mergeIfFull()
-		*all = append(*all, segment{first: ordinal})
-		i = len(*all) - 1
+	} else if messages, _ := all.total(); i >= 0 && ((*all)[i].messages > messages/(maxSegments/2) || !(*all)[i].suits(bytes)) {
+		i = -1
+	}
+	if i < 0 {
+		i = all.insert(ordinal)
 	}
 	s := &(*all)[i]
+	if bounded || s.largest != 0 { // the entries of a recovery are in format 4, even in a newer shard
+		s.largest = max(s.bound(), bytes, 1)
+	}
 	s.end, s.messages, s.bytes = max(s.end, ordinal+1), s.messages+1, s.bytes+bytes
+}
+
+// insert provides a segment for an ordinal that has none, and returns its index.
+func (all *segments) insert(ordinal uint64) int {
+	all.mergeIfFull()
+	i := sort.Search(len(*all), func(i int) bool { return ordinal < (*all)[i].end })
+	if i == len(*all) || ordinal < (*all)[i].first { // otherwise the merge has covered the ordinal
+		*all = slices.Insert(*all, i, segment{first: ordinal})
+	}
+	return i
 }
 
 // mergeIfFull merges the adjacent pair with the fewest messages if there are already maxSegments segments.
@@ -70,7 +126,11 @@ func (all *segments) mergeIfFull() {
 			at = i
 		}
 	}
-	s[at] = segment{s[at].first, s[at+1].end, s[at].messages + s[at+1].messages, s[at].bytes + s[at+1].bytes}
+	a, b := &s[at], &s[at+1]
+	if a.largest != 0 || b.largest != 0 {
+		a.largest = max(a.bound(), b.bound())
+	}
+	a.end, a.messages, a.bytes = b.end, a.messages+b.messages, a.bytes+b.bytes
 	*all = slices.Delete(s, at+1, at+2)
 }
 
@@ -86,11 +146,39 @@ func (all *segments) remove(ordinal uint64) {
 	}
 }
 
-// countBytes adds a message to its queue's size.
+// countBytes adds a message to its queue's size. The queue's counters must be up to date, and not yet include the message.
 func (m *Machine) countBytes(q *queue, ordinal uint64, r *message) {
-	if m.format >= codec.FormatQueueSizes {
-		q.sizes.add(ordinal, uint64(wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})))
+	bounded := max(m.format, m.config.RepairFormat) >= codec.FormatLargestMessage
+	if bounded && !q.sizes.hasBounds() {
+		q.countUncounted()
 	}
+	if bounded || m.format >= codec.FormatQueueSizes {
+		q.sizes.add(ordinal, r.size(), bounded)
+	}
+}
+
+func (r *message) size() uint64 {
+	return uint64(wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes}))
+}
+
+// countUncounted puts all messages into one segment if older formats have left some uncounted. The removal of an uncounted message could
+// otherwise end a segment, and its bound, before the segment's last message is gone.
+func (q *queue) countUncounted() {
+	if counted, _ := q.sizes.total(); counted < uint64(q.stored()) {
+		q.sizes = segments{{end: q.next, messages: uint64(q.stored()), bytes: q.bytes(), largest: q.largest()}}
+	}
+}
+
+// largest returns the highest bound of any segment. Uncounted messages are estimated like one more segment.
+func (q *queue) largest() (size uint64) {
+	if counted, bytes := q.sizes.total(); counted < uint64(q.stored()) {
+		uncounted := segment{messages: uint64(q.stored()) - counted, bytes: q.bytes() - bytes}
+		size = uncounted.bound()
+	}
+	for i := range q.sizes {
+		size = max(size, q.sizes[i].bound())
+	}
+	return size
 }
 
 // bytes estimates the size of the queue's messages. Uncounted ones, such as those from before format 4, are taken to be of average size.
@@ -116,8 +204,9 @@ func (m *Machine) Size(queueName string) (bytes uint64, limit string) {
 	return q.bytes(), limit
 }
 
-// MessageSizes returns the number of messages in a queue, their mean size, and an upper bound on the size of each, which it estimates from
-// the segments' means. It does not read the store. All results are zero if the queue is empty or does not exist.
+// MessageSizes returns the number of messages in a queue, their approximate mean size, and an upper bound on the [wire.MessageSize] of
+// each. For messages that were stored before format 5 the bound is an estimate: four times their mean plus 1 KiB. MessageSizes does not
+// read the store. All results are zero if the queue is empty or does not exist.
 func (m *Machine) MessageSizes(id ID) (count, mean, largest int) {
 	q := m.queues[id]
 	if q == nil || q.stored() == 0 {
@@ -125,9 +214,5 @@ func (m *Machine) MessageSizes(id ID) (count, mean, largest int) {
 	}
 	count = q.stored()
 	mean = int(q.bytes() / uint64(count))
-	largest = mean
-	for _, s := range q.sizes {
-		largest = max(largest, int(s.bytes/s.messages))
-	}
-	return count, mean, largest
+	return count, mean, max(mean, int(q.largest()))
 }

@@ -149,6 +149,9 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 	if m.replay == nil || !m.replay.repairIngested(m, q, cmd.Since) {
 		m.loadQueueAt(q, cmd.Since)
 	}
+	if m.format < codec.FormatLargestMessage { // the parent may have upgraded first
+		q.sizes.dropBounds()
+	}
 	q.purgedTransfers = 0 // the parent's serial numbers are meaningless on this shard
 	q.changed = true
 	m.changes.queues = append(m.changes.queues, q)

@@ -181,7 +181,7 @@ func TestTransferFollowsMigratedQueue(t *testing.T) {
 			w.names = []string{"a.fifo", "far-a.fifo", "far-b.fifo", "far-c.fifo"}
 		}
 		for shard := range w.machines {
-			w.stores[shard], w.formats[shard] = newMemoryStore(), byte(codec.FormatSplits)
+			w.stores[shard], w.formats[shard] = newMemoryStore(), rapid.SampledFrom([]byte{byte(codec.FormatSplits), newestFormat}).Draw(t, "format")
 			w.open(t, uint32(shard))
 		}
 		for _, name := range w.names {

@@ -17,7 +17,7 @@ type state struct {
 	last     wire.Time // time of the latest receive from this queue
 	until    wire.Time // the visibility deadline
 	receives uint32
-	// token identifies the latest receive. It is 0 if the message was never received from this queue.
+	// token identifies the latest receive. It is 0 if the message was never received from this queue. A release replaces it.
 	token uint64
 	// attempt is the attempt.number of the latest receive, or 0 if that had no attempt ID.
 	attempt uint64

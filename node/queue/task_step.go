@@ -149,6 +149,9 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		m.emit(q, s.ordinal, Event{Kind: Redriven, Target: to})
 		q.Moved++
 		m.erase(q, s)
+		if m.format >= codec.FormatLargestMessage { // the target may be q itself, and countBytes needs its exact count
+			q.countVisible(g)
+		}
 		m.sendAsNew(target, &r)
 		t.moved++
 	} else {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -32,6 +33,7 @@ type twoShards struct {
 	stores   [2]*memoryStore
 	machines [2]*Machine
 	formats  [2]byte  // each shard's entry format
+	hasOld   bool     // an entry predates the size bounds
 	names    []string // queue names
 	clock    wire.Time
 	entry    uint64
@@ -72,13 +74,18 @@ func openTwoShards(t *rapid.T, names ...string) *twoShards {
 	w := &twoShards{clock: 1000, places: map[string]int{}, names: names}
 	for i := range w.machines {
 		w.stores[i] = newMemoryStore()
-		w.formats[i] = rapid.SampledFrom([]byte{1, 2, 2}).Draw(t, "format")
+		w.formats[i] = rapid.SampledFrom([]byte{1, 2, 4, newestFormat, newestFormat}).Draw(t, "format")
 		w.open(t, uint32(i))
 	}
 	return w
 }
 
-func (w *twoShards) upgrade(t *rapid.T) { w.formats[rapid.IntRange(0, 1).Draw(t, "shard")] = 2 }
+const newestFormat = byte(codec.NextFormat - 1)
+
+func (w *twoShards) upgrade(t *rapid.T) {
+	format := &w.formats[rapid.IntRange(0, 1).Draw(t, "shard")]
+	*format = max(*format, rapid.SampledFrom([]byte{2, newestFormat}).Draw(t, "format"))
+}
 
 func (w *twoShards) open(t *rapid.T, shard uint32) {
 	c := Config{Account: pairAccount, Region: pairRegion, Shard: shard, ShardOf: scriptShard}
@@ -125,6 +132,8 @@ func (w *twoShards) apply(t *rapid.T, shard uint32, cmd wire.Request) Result {
 		t.Fatalf("%s: %v", cmd.Action(), err)
 	}
 	checkRejections(t)
+	w.hasOld = w.hasOld || s.Format < byte(codec.FormatLargestMessage)
+	checkSizeBounds(t, m, !w.hasOld)
 	return result
 }
 
@@ -186,7 +195,7 @@ func (w *twoShards) createQueue(t *rapid.T, name string) {
 func (w *twoShards) send(t *rapid.T) {
 	req := &wire.SendMessageRequest{QueueRef: w.ref(t)}
 	w.sent++
-	req.MessageBody = strconv.Itoa(w.sent)
+	req.MessageBody = strings.Repeat("0", rapid.IntRange(0, 9).Draw(t, "padding")) + strconv.Itoa(w.sent)
 	if wire.IsFIFO(req.Name) {
 		req.MessageDeduplicationID = req.MessageBody
 		req.MessageGroupID = rapid.SampledFrom([]string{"g", "h"}).Draw(t, "group")

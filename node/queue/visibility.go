@@ -121,7 +121,7 @@ func (m *Machine) setDeadline(q *queue, s *state, until wire.Time) {
 }
 
 // ReleaseCommand makes messages visible again after the response to their receive failed to reach the client. It
-// ignores stale receipt handles.
+// ignores the handles of earlier receives. From format 5 it also undoes the receive, even after the visibility timeout has expired.
 type ReleaseCommand struct {
 	wire.Caller
 	QueueName string
@@ -136,11 +136,46 @@ func (c *ReleaseCommand) Resource() wire.Resource { return wire.Queue(c.QueueNam
 
 func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 	for _, text := range cmd.Handles {
-		if s, w, _ := m.resolve(q, text); w == current && s.until > m.now {
+		if m.format >= codec.FormatUncountedRelease {
+			m.undoReceive(q, text)
+		} else if s, w, _ := m.resolve(q, text); w == current && s.until > m.now {
 			m.probe(ProbeReleased)
 			s.attempt = 0 // a release is not a client's change, so a retry counts as a new receive
 			m.setDeadline(q, s, m.now)
 		}
 	}
 	return done()
+}
+
+// undoReceive makes a message visible and takes back its latest receive, if that issued the handle. A message that is already visible keeps
+// its position. The handles of earlier receives stay stale.
+func (m *Machine) undoReceive(q *queue, text string) {
+	s := m.latestReceive(q, text)
+	if s == nil || s.receives == 0 {
+		return
+	}
+	m.probe(ProbeReleased)
+	m.emit(q, s.ordinal, Event{Kind: Released})
+	g := m.detach(q, s)
+	if s.receives--; s.receives == 0 {
+		s.first = 0
+	}
+	s.token = m.newToken(s.ordinal) // makes a duplicate of the release stale
+	s.until, s.attempt, s.changed = min(s.until, m.now), 0, false
+	m.makeVisible(q, s)
+	m.updateGroup(q, g)
+}
+
+// latestReceive returns the message whose latest receive issued a handle, or nil. Unlike resolve, it also finds visible FIFO messages.
+func (m *Machine) latestReceive(q *queue, text string) *state {
+	s, w, _ := m.resolve(q, text)
+	if w != stale || !q.isFIFO {
+		return s
+	}
+	h, _ := parseHandle(text)
+	at, _ := m.storedFrom(q, h.ordinal)
+	if s = m.visibleState(q, &at); s == nil || s.token != h.token {
+		return nil
+	}
+	return s
 }

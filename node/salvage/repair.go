@@ -139,7 +139,9 @@ func (m *repairer) copy(to store.Backend) error {
 }
 
 func (m *repairer) repair() ([]queue.Corruption, error) {
-	affected, err := queue.Repair(m.state, m.cfg.Machine(nil), m.commit)
+	config := m.cfg.Machine(nil)
+	config.RepairFormat = m.applied.Format
+	affected, err := queue.Repair(m.state, config, m.commit)
 	m.commit()
 	return affected, errors.Join(err, m.failed)
 }

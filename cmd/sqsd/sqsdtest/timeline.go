@@ -28,7 +28,7 @@ func (t Timeline) String() string { return t.line }
 type Event struct {
 	// Time is on the server's clock.
 	Time time.Time
-	// Kind is "sent", "received", "fault", "visibility changed", "visibility expired", "dead-lettered", "redriven", "deleted",
+	// Kind is "sent", "received", "released", "fault", "visibility changed", "visibility expired", "dead-lettered", "redriven", "deleted",
 	// "delete ignored", "purged" or "retention expired".
 	Kind string
 	// Fault names an injected fault: a field of [Rates] in lower case, or "expired" for [Server.ExpireVisibility].

@@ -143,6 +143,11 @@ func (r *Recorder) change(q *queueLog, m *Message, e *queue.Event) {
 		m.state.Handle, m.state.InFlight = e.Handle, e.Until > e.At
 		m.state.Receives++
 		m.add(Event{Time: e.At, Kind: Received})
+	case queue.Released:
+		delete(r.byHandle, m.state.Handle)
+		m.state.Handle, m.state.InFlight = "", false
+		m.state.Receives--
+		m.add(Event{Time: e.At, Kind: Released, Detail: "(response not delivered)"})
 	case queue.VisibilityChanged:
 		if m.state.InFlight = e.Until > e.At; !m.muted {
 			m.add(Event{Time: e.At, Kind: VisibilityChanged, Detail: "to " + between(e.At, e.Until).String()})

@@ -40,3 +40,15 @@ func TestALongTimelineKeepsItsEndsAndItsFaults(t *testing.T) {
 		t.Errorf("%d events, %d omitted:\n%v\nwant\n%s", len(got.Events), got.Omitted, &got, want)
 	}
 }
+
+func TestReleaseUndoesReceive(t *testing.T) {
+	r := newRecorder()
+	r.Apply(queue.Event{Kind: queue.Stored, Queue: "q", ID: "id"})
+	before := r.State(r.ByID("id"))
+	r.Apply(queue.Event{Kind: queue.Received, Queue: "q", Handle: "h", Until: 1})
+	r.Apply(queue.Event{Kind: queue.Released, Queue: "q"})
+	got, _ := r.Timeline("id")
+	if after := r.State(r.ByID("id")); after != before || got.Summary() != "sent, received, released (response not delivered)" {
+		t.Errorf("%v: the state is %+v, want %+v", &got, after, before)
+	}
+}

@@ -33,6 +33,7 @@ type Kind string
 const (
 	Sent              Kind = "sent"
 	Received          Kind = "received"
+	Released          Kind = "released"
 	Fault             Kind = "fault"
 	VisibilityChanged Kind = "visibility changed"
 	VisibilityExpired Kind = "visibility expired"
