@@ -100,7 +100,7 @@ func (p *Plan) drawUpgrade(r engine.Random) {
 		p.cluster.limits = queue.DefaultLimits() // log entries of newer formats leave these out
 	}
 	some := r.Chance(30)
-	p.cluster.oldFormat = oneOf(r, oldest, node.Format(r.Between(1, int(node.NewestFormat)-1)))
+	p.cluster.oldFormat = oneOf(r, oldest, node.NewestFormat-1, node.Format(r.Between(1, int(node.NewestFormat)-1)))
 	for i := range p.cluster.nodes {
 		if !some || r.Chance(50) {
 			p.cluster.old = append(p.cluster.old, node.NodeID(i+1))

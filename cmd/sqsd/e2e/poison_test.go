@@ -22,7 +22,7 @@ func startDeadLetters(t *testing.T, bodies ...string) *process {
 	t.Helper()
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
 	p.wantSaid(t, nil, "create", "jobs", "--dead-letter-queue", "failed")
-	eventually(t, func() bool { // a new shard upgrades to format 4 at its first tick, and has a namespace from then on
+	eventually(t, func() bool { // a new shard upgrades its format at its first tick, and has a namespace from then on
 		_, status := p.admin(t).get(t, "/status")
 		return strings.Contains(status, `"namespaces"`)
 	})

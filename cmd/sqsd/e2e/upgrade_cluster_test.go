@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"sqsd/node"
 )
 
 // TestAClusterIsUpgradedNodeByNodeUnderLoad has its clients behind a load balancer, as it should be: then they see nothing of it.
@@ -25,6 +27,10 @@ func TestAClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 					l.addTopic(t, &b.process, 2)
 				}
 				m.roll(t, nodes, l, more...)
+				if r.Format < int(node.NewestFormat) {
+					nodes[0].waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
+					l.wantProgress(t)
+				}
 				l.finish(t)
 				if len(l.failed) > 0 {
 					t.Errorf("%d calls failed, the first: %v", len(l.failed), l.failed[0])
