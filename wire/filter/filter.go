@@ -2,9 +2,12 @@
 //
 // A policy is a JSON object. Every key must match, and a key matches if any member of its list does. A nested object addresses a nested
 // value, and "$or" lists alternative policies. docs/topics.md describes the operators.
+//
+// An [Input] evaluates many policies against one message. It traverses the message once, and indexes the values that many operators test.
 package filter
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,6 +22,8 @@ const (
 	MaxBytes        = 256 << 10
 	maxKeys         = 5
 	maxCombinations = 150
+	maxWildcards    = 3   // asterisks in a pattern
+	maxPoints       = 100 // wildcard complexity
 )
 
 var errTooComplex = fmt.Errorf("the filter policy is too complex: it can have at most %d combinations", maxCombinations)
@@ -68,6 +73,15 @@ func (p *Policy) IsEmpty() bool { return p.keys == 0 }
 
 // IsNested reports whether the policy addresses nested values, which only a message body has.
 func (p *Policy) IsNested() bool { return p.nested }
+
+// allConditions returns the conditions of the policy and of its alternatives.
+func (p *Policy) allConditions() []condition {
+	all := slices.Clone(p.conditions)
+	for _, branch := range slices.Concat(p.choices...) {
+		all = append(all, branch.allConditions()...)
+	}
+	return all
+}
 
 // addObject adds the members of an object at a depth. prefix is its path, with a trailing dot.
 func (p *Policy) addObject(object map[string]any, prefix string, depth int) error {
@@ -163,53 +177,5 @@ func (p *Policy) count(keys, combinations int) error {
 // Conditions are independent, so two keys below an array may match in different elements. AWS's event-ruler library has both this mode and
 // one that requires a single element. Which one SNS uses is unknown, and the wrong guess must not discard messages.
 func (p *Policy) Matches(value any) bool {
-	if object, _ := value.(map[string]any); len(object) == 0 {
-		return false
-	}
-	for i := range p.conditions {
-		if !p.conditions[i].holds(value) {
-			return false
-		}
-	}
-	for _, choice := range p.choices {
-		if !slices.ContainsFunc(choice, func(branch *Policy) bool { return branch.Matches(value) }) {
-			return false
-		}
-	}
-	return true
-}
-
-func (c *condition) holds(root any) bool {
-	found := false
-	matched := anyAt(root, c.path, func(leaf any) bool {
-		found = true
-		return slices.ContainsFunc(c.matches, func(match matcher) bool { return match(leaf) })
-	})
-	return matched || c.absent && !found
-}
-
-// anyAt reports whether f accepts a leaf at a path. It descends into arrays, and a key may contain dots.
-func anyAt(value any, path string, f matcher) bool {
-	switch value := value.(type) {
-	case []any:
-		return slices.ContainsFunc(value, func(element any) bool { return anyAt(element, path, f) })
-	case map[string]any:
-		for key, child := range value { // order: the result is a disjunction
-			if key == path && anyLeaf(child, f) ||
-				len(key) < len(path) && path[len(key)] == '.' && path[:len(key)] == key && anyAt(child, path[len(key)+1:], f) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func anyLeaf(value any, f matcher) bool {
-	switch value := value.(type) {
-	case []any:
-		return slices.ContainsFunc(value, func(element any) bool { return anyLeaf(element, f) })
-	case map[string]any:
-		return false
-	}
-	return f(value)
+	return NewInput(PathsOf(p), value).Matches(context.Background(), p)
 }

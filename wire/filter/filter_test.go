@@ -32,7 +32,7 @@ var matchCases = []struct{ policy, yes, no string }{
 	{`{"$or":[{"prefix":"a"},{"suffix":"z"}]}`, `{"$or":"az"}`, `{"prefix":"a"}`},
 }
 
-func mustParse(t *testing.T, policy string) *Policy {
+func mustParse(t testing.TB, policy string) *Policy {
 	t.Helper()
 	p, err := Parse(policy)
 	if err != nil {

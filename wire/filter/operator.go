@@ -9,13 +9,15 @@ import (
 	"strings"
 )
 
-// matcher tests a leaf: a string, a result of [Number], a bool or nil.
-type matcher func(leaf any) bool
-
-// stringOperators compare a string with their operand.
-var stringOperators = map[string]func(value, operand string) bool{
-	"prefix": strings.HasPrefix, "suffix": strings.HasSuffix, "equals-ignore-case": strings.EqualFold, "wildcard": matchesWildcard,
+// stringOperators convert an operand into the parts of a [pattern].
+var stringOperators = map[string]func(operand string) []string{
+	"prefix":   func(s string) []string { return []string{s, ""} },
+	"suffix":   func(s string) []string { return []string{"", s} },
+	wildcard:   func(s string) []string { return strings.Split(s, "*") },
+	ignoreCase: func(s string) []string { return []string{s} },
 }
+
+const wildcard, ignoreCase = "wildcard", "equals-ignore-case"
 
 func isOperator(name string) bool {
 	return stringOperators[name] != nil || slices.Contains([]string{"anything-but", "numeric", "exists", "cidr"}, name)
@@ -35,7 +37,7 @@ func parseMatcher(member any) (matcher, error) {
 	case float64, number:
 		return parseNumeric([]any{"=", member})
 	}
-	return func(leaf any) bool { return leaf == member }, nil
+	return literal{member}, nil
 }
 
 func onlyMember(object map[string]any) (name string, operand any, err error) {
@@ -59,43 +61,25 @@ func parseOperator(name string, operand any) (matcher, error) {
 		if operand != true { // addCondition handles false
 			return nil, errors.New("exists must be true or false")
 		}
-		return func(leaf any) bool { return leaf != nil && leaf != "" }, nil
+		return exists{}, nil
 	}
 	return parseStringOperator(name, operand)
 }
 
-// maxWildcards is the number of asterisks that a pattern may have.
-const maxWildcards = 3
-
-func parseStringOperator(name string, operand any) (matcher, error) {
-	compare := stringOperators[name]
+func parseStringOperator(name string, operand any) (*pattern, error) {
+	split := stringOperators[name]
 	want, isString := operand.(string)
 	switch {
-	case compare == nil:
+	case split == nil:
 		return nil, fmt.Errorf("unrecognized match type %.100q", name)
 	case !isString:
 		return nil, fmt.Errorf("%s must be a string", name)
-	case name == "wildcard" && strings.Count(want, "*") > maxWildcards:
+	case name == wildcard && strings.Count(want, "*") > maxWildcards:
 		return nil, fmt.Errorf("a wildcard pattern can have at most %d asterisks", maxWildcards)
+	case name == ignoreCase:
+		want = fold(want)
 	}
-	return func(leaf any) bool {
-		text, isString := leaf.(string)
-		return isString && compare(text, want)
-	}, nil
-}
-
-func matchesWildcard(value, pattern string) bool {
-	parts := strings.Split(pattern, "*")
-	rest, ok := strings.CutPrefix(value, parts[0])
-	if len(parts) == 1 {
-		return value == pattern
-	}
-	for _, part := range parts[1 : len(parts)-1] {
-		if ok {
-			_, rest, ok = strings.Cut(rest, part)
-		}
-	}
-	return ok && strings.HasSuffix(rest, parts[len(parts)-1])
+	return &pattern{patternKey{name, want}, split(want)}, nil
 }
 
 // parseAnythingBut accepts a value, a list of values, or a string operator with one or several operands.
@@ -103,7 +87,7 @@ func parseAnythingBut(operand any) (matcher, error) {
 	if object, isObject := operand.(map[string]any); isObject {
 		return parseNegatedOperator(object)
 	}
-	excluded := map[any]bool{} // a set, because the list's length has no limit of its own
+	excluded := excludedValues{}
 	for _, value := range asList(operand) {
 		switch value.(type) {
 		case string, float64, number:
@@ -112,7 +96,7 @@ func parseAnythingBut(operand any) (matcher, error) {
 			return nil, errors.New("anything-but must be a string, a number, a list of them, or a string operator")
 		}
 	}
-	return func(leaf any) bool { return !excluded[setKey(leaf)] }, nil
+	return excluded, nil
 }
 
 // asList returns the elements of a non-empty list, and any other value as the only element.
@@ -121,13 +105,6 @@ func asList(value any) []any {
 		return list
 	}
 	return []any{value}
-}
-
-func setKey(leaf any) any {
-	if n, isNumber := asNumber(leaf); isNumber {
-		return n.decimal
-	}
-	return leaf
 }
 
 func parseNegatedOperator(object map[string]any) (matcher, error) {
@@ -139,7 +116,7 @@ func parseNegatedOperator(object map[string]any) (matcher, error) {
 	if len(list) > maxCombinations {
 		return nil, errTooComplex
 	}
-	excluded := make([]matcher, len(list))
+	excluded := make(excludedPatterns, len(list))
 	for i, value := range list {
 		if value == "" {
 			return nil, fmt.Errorf("the %.100s of anything-but must not be empty", name)
@@ -148,9 +125,7 @@ func parseNegatedOperator(object map[string]any) (matcher, error) {
 			return nil, err
 		}
 	}
-	return func(leaf any) bool {
-		return !slices.ContainsFunc(excluded, func(match matcher) bool { return match(leaf) })
-	}, nil
+	return excluded, nil
 }
 
 // numericOperators lists, for each operator, whether it accepts a value that is less than, equal to and greater than its operand.
@@ -158,18 +133,12 @@ var numericOperators = map[string][3]bool{
 	"<": {true, false, false}, "<=": {true, true, false}, "=": {false, true, false}, ">=": {false, true, true}, ">": {false, false, true},
 }
 
-// comparison is a numeric operator and its operand.
-type comparison struct {
-	accepts [3]bool
-	operand number
-}
-
 // parseNumeric accepts one comparison, or a lower bound followed by an upper one.
 func parseNumeric(list []any) (matcher, error) {
 	if len(list) != 2 && len(list) != 4 {
 		return nil, errors.New(`numeric must have the form ["=", 5] or [">", 0, "<=", 5]`)
 	}
-	var all []comparison
+	var all numericRange
 	for i := 0; i < len(list); i += 2 {
 		operator, _ := list[i].(string)
 		accepts, isKnown := numericOperators[operator]
@@ -187,13 +156,7 @@ func parseNumeric(list []any) (matcher, error) {
 		}
 		all = append(all, comparison{accepts, operand})
 	}
-	return func(leaf any) bool {
-		n, ok := asNumber(leaf)
-		for i := 0; ok && i < len(all); i++ {
-			ok = all[i].accepts[1+n.compare(all[i].operand.decimal)]
-		}
-		return ok
-	}, nil
+	return all, nil
 }
 
 func parseCIDR(operand any) (matcher, error) {
@@ -202,9 +165,5 @@ func parseCIDR(operand any) (matcher, error) {
 	if err != nil {
 		return nil, errors.New(`cidr must be an address range such as "10.0.0.0/24"`)
 	}
-	return func(leaf any) bool {
-		text, _ := leaf.(string)
-		address, err := netip.ParseAddr(text)
-		return err == nil && prefix.Contains(address)
-	}, nil
+	return addressRange{prefix.Masked()}, nil
 }
