@@ -101,12 +101,17 @@ func (r *PublishRequest) content() *Error {
 	return nil
 }
 
-// CheckSize rejects a request whose messages total more than limit, the topic's MaximumMessageSize.
-func (r *PublishRequest) CheckSize(limit int) *Error {
-	size := 0
+// Size returns the total size of the messages.
+func (r *PublishRequest) Size() (size int) {
 	for i := range r.Entries {
 		size += int(r.Entries[i].Size)
 	}
+	return size
+}
+
+// CheckSize rejects a request whose messages total more than limit, the topic's MaximumMessageSize.
+func (r *PublishRequest) CheckSize(limit int) *Error {
+	size := r.Size()
 	switch {
 	case size <= limit:
 		return nil

@@ -5,7 +5,6 @@ package fanout
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"sqsd/wire"
 	"sqsd/wire/filter"
@@ -15,30 +14,28 @@ import (
 type Backend struct {
 	Next wire.Backend
 
-	mu      sync.Mutex
-	filters map[string]*filterSet // cached filters by topic name; a topic without an entry is assumed to have none
-	bytes   int                   // approximate size of the cached policies
+	cache cache
 }
 
-// filterSet is a parsed [wire.FiltersResponse].
+// filterSet is a parsed [wire.FiltersResponse]. It is immutable.
 type filterSet struct {
 	digest   uint64
 	policies []*filter.Policy
 	onBody   []bool
-	bytes    int
+	paths    filter.Paths
+	bytes    int // estimated memory
 }
 
-const (
-	// maxCachedBytes limits the size of the cache. After an eviction, a topic's next Publish needs one extra round trip.
-	maxCachedBytes = 16 << 20
-	// maxRounds limits the attempts of a Publish whose topic's filters keep changing.
-	maxRounds = 5
-)
+// maxRounds limits the attempts of a Publish whose topic's filters keep changing.
+const maxRounds = 5
 
 // Do implements wire.Backend.
 func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	if publish, ok := req.(*wire.PublishRequest); ok {
 		return b.publish(ctx, publish)
+	}
+	if err := b.checkNewFilter(ctx, req); err != nil {
+		return nil, err
 	}
 	resp, err := b.Next.Do(ctx, req)
 	switch got := resp.(type) {
@@ -58,70 +55,71 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 
 // publish evaluates the cached filters and submits the request. If the cache is stale, the shard returns the current filters instead of
 // publishing, and publish retries with those.
-func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (wire.Response, *wire.Error) {
-	filters := b.cached(req.Name)
+//
+// Only the shard's leader can authorize a request and check its size, and it does both before it returns filters. A request without a
+// grant in the cache is therefore submitted as if the topic had no filters, and costs no evaluation if the leader rejects it.
+func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp wire.Response, err *wire.Error) {
+	defer func() {
+		// A client that always disconnects before its denial arrives must lose its grant too.
+		if err != nil && (err.Code.SenderFault() && err.Code != wire.RequestThrottled || ctx.Err() != nil) {
+			b.cache.revoke(req)
+		}
+	}()
+	filters := b.cache.granted(req)
 	for range maxRounds {
-		resp, err := b.Next.Do(ctx, filters.apply(req))
+		var filtered *wire.PublishRequest
+		if filtered, err = filters.apply(ctx, req); err != nil {
+			return nil, err
+		}
+		resp, err = b.Next.Do(ctx, filtered)
 		current, isStale := resp.(*wire.FiltersResponse)
 		if !isStale {
 			return resp, err
 		}
-		if filters, err = parse(current); err != nil {
-			return nil, err
+		if filters = b.cache.filters(req.Name); filters == nil || filters.digest != current.Digest {
+			if filters, err = parse(current); err != nil {
+				return nil, err
+			}
 		}
-		b.store(req.Name, filters)
+		b.cache.grant(req, filters)
 	}
 	return nil, wire.Errorf(wire.ServiceUnavailable, "The topic's filter policies keep changing. The message was not published; retry.")
 }
 
-func (b *Backend) cached(topic string) *filterSet {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.filters[topic]
-}
-
-func (b *Backend) store(topic string, filters *filterSet) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if old := b.filters[topic]; old != nil {
-		b.bytes -= old.bytes
-	}
-	if b.bytes += filters.bytes; b.filters == nil || b.bytes > maxCachedBytes {
-		b.filters, b.bytes = map[string]*filterSet{}, filters.bytes
-	}
-	b.filters[topic] = filters
-}
-
 func parse(resp *wire.FiltersResponse) (*filterSet, *wire.Error) {
-	s := &filterSet{digest: resp.Digest, bytes: wire.MaxTopicNameLength}
+	s := &filterSet{digest: resp.Digest}
 	for _, f := range resp.Filters {
 		p, err := filter.Parse(f.Policy)
 		if err != nil {
 			return nil, wire.Errorf(wire.ServiceUnavailable, "This node cannot evaluate a filter policy of the topic: %v. Upgrade it.", err)
 		}
-		s.policies, s.onBody, s.bytes = append(s.policies, p), append(s.onBody, f.OnBody), s.bytes+len(f.Policy)
+		s.policies, s.onBody, s.bytes = append(s.policies, p), append(s.onBody, f.OnBody), s.bytes+len(f.Policy)+p.Overhead()
 	}
+	s.paths = filter.PathsOf(s.policies...)
 	return s, nil
 }
 
 // apply returns a copy of a request that lists the filters which reject each message.
-func (s *filterSet) apply(req *wire.PublishRequest) *wire.PublishRequest {
+func (s *filterSet) apply(ctx context.Context, req *wire.PublishRequest) (*wire.PublishRequest, *wire.Error) {
 	if s == nil || len(s.policies) == 0 {
-		return req
+		return req, nil
 	}
 	filtered := *req
 	filtered.Filters, filtered.Entries = s.digest, slices.Clone(req.Entries)
 	for i := range filtered.Entries {
-		e, inputs := &filtered.Entries[i], map[bool]any{}
-		for j, p := range s.policies {
+		e, inputs := &filtered.Entries[i], map[bool]*filter.Input{}
+		for j := 0; j < len(s.policies) && ctx.Err() == nil; j++ {
 			onBody := s.onBody[j]
-			if _, decoded := inputs[onBody]; !decoded {
-				inputs[onBody] = e.FilterInput(onBody)
+			if inputs[onBody] == nil {
+				inputs[onBody] = filter.NewInput(s.paths, e.FilterInput(onBody))
 			}
-			if !p.Matches(inputs[onBody]) {
+			if !inputs[onBody].Matches(ctx, s.policies[j]) {
 				e.Excluded = append(e.Excluded, uint32(j))
 			}
 		}
 	}
-	return &filtered
+	if ctx.Err() != nil {
+		return nil, wire.Errorf(wire.ServiceUnavailable, "The request was canceled. The message was not published.")
+	}
+	return &filtered, nil
 }

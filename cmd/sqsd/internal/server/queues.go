@@ -9,6 +9,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/iam"
 	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/node/fanout"
 	"sqsd/wire"
 )
 
@@ -64,7 +65,7 @@ func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, att
 
 // makeQueues makes the queues of --queues before clients are served, unless that takes long. It goes on until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
-	v.queues.backend, v.queues.logger = v.daemon.Host, v.logger
+	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host}, v.logger
 	made := make(chan struct{})
 	go func() {
 		v.queues.makeAll(ctx)

@@ -1,0 +1,65 @@
+package fanout
+
+import (
+	"context"
+
+	"sqsd/wire"
+	"sqsd/wire/filter"
+)
+
+// checkNewFilter rejects a filter policy that is too complex, unless its subscription already has it: release 0.3.0 stored such policies,
+// and programs repeat their Subscribe at every start. Validation cannot make that exception, and the state machine's results are frozen.
+func (b *Backend) checkNewFilter(ctx context.Context, req wire.Request) *wire.Error {
+	var text, id, endpoint string
+	switch req := req.(type) {
+	case *wire.SubscribeRequest:
+		if endpoint = req.Endpoint; req.ID == "" { // otherwise it is an import
+			text, _ = req.Attributes.Get(wire.AttrFilterPolicy)
+		}
+	case *wire.SetSubscriptionAttributesRequest:
+		id = req.ID
+		text, _ = req.Attributes.Get(wire.AttrFilterPolicy)
+	}
+	if text == "" {
+		return nil
+	}
+	p, invalid := filter.Parse(text)
+	if invalid == nil {
+		invalid = p.CheckComplexity()
+	}
+	if invalid == nil {
+		return nil
+	}
+	stored, err := b.storedFilter(ctx, wire.TopicRef{Name: req.Resource().Name}, id, endpoint)
+	if err != nil && err.Code != wire.NotFound || filter.Equal(stored, text) {
+		return err
+	}
+	return wire.Invalid("Attributes", "%s: %v.", wire.AttrFilterPolicy, invalid)
+}
+
+// storedFilter returns the filter policy of the subscription with an ID or, if that is empty, with an endpoint.
+func (b *Backend) storedFilter(ctx context.Context, topic wire.TopicRef, id, endpoint string) (string, *wire.Error) {
+	_, _, queue, _ := wire.ParseARN(endpoint)
+	for next := (wire.PageRequest{Size: wire.Int(wire.TopicPageSize)}); id == ""; {
+		resp, err := b.Next.Do(ctx, &wire.ListSubscriptionsByTopicRequest{TopicRef: topic, PageRequest: next})
+		if err != nil {
+			return "", err
+		}
+		page := resp.(*wire.Page)
+		for _, key := range page.Keys {
+			_, listed, arn := wire.ParseSubscriptionKey(key)
+			if _, _, name, _ := wire.ParseARN(arn); name == queue {
+				id = listed
+			}
+		}
+		if next.After = page.Next; id == "" && page.Next == "" {
+			return "", nil
+		}
+	}
+	resp, err := b.Next.Do(ctx, &wire.GetSubscriptionAttributesRequest{SubscriptionRef: wire.SubscriptionRef{TopicRef: topic, ID: id}})
+	if err != nil {
+		return "", err
+	}
+	text, _ := resp.(*wire.PairsResponse).Pairs.Get(wire.AttrFilterPolicy)
+	return text, nil
+}
