@@ -127,6 +127,7 @@
 // Replication and membership:
 //
 //	frames.go         the wire format between replicas
+//	frame_class.go    which frames are urgent, and which may be discarded
 //	peers.go          raft messages; detection of rolled-back peers
 //	snapshot_send.go  sending snapshots
 //	snapshot.go       receiving snapshots
