@@ -141,9 +141,10 @@ func TestLargeHeaderWaitsForMemory(t *testing.T) {
 }
 
 func TestManyUnauthenticatedAddressesDoNotDelayKnownClient(t *testing.T) {
-	verifier, err := sigv4.NewVerifier(sigv4.Config{Now: time.Now, Lookup: func(_ context.Context, key string) (sigv4.Credential, *wire.Error) {
+	lookup := func(_ context.Context, key string) (sigv4.Credential, *wire.Error) {
 		return map[string]sigv4.Credential{"WORKER": {Secret: "secret"}}[key], nil
-	}})
+	}
+	verifier, err := sigv4.NewVerifier(sigv4.Config{Now: time.Now, Lookup: lookup})
 	must(t, err)
 	eachDoor(t, func(t *testing.T, d *door) {
 		d.open(Config{SQS: httpapi.Config{Verifier: verifier, Policies: true}, TrustForwarded: true}, stored{})
