@@ -288,7 +288,7 @@ func (a *availability) isTopicLimit(op *operation) bool {
 	}
 	sent := time.Duration(op.Call)
 	since, shards := sent-w.plan.failover(), a.shardsOf(op, op.inquiry(sent, w.Now()))
-	if slices.ContainsFunc(shards, func(shard int) bool { return w.seen.Formats.UpgradedAt[shard] > since }) {
+	if slices.ContainsFunc(shards, func(shard int) bool { return w.seen.Formats.Format4At[shard] > since }) {
 		return true
 	}
 	switch {

@@ -54,7 +54,7 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 	case int(now.attempt.Number) < op.step.Attempt: // a later attempt may have overtaken it
 	case w.Now()-first.since > retryWindow-w.faults.tolerance():
 	case first.at.Shard != c.At.Shard && slices.ContainsFunc(w.processes, forgot):
-	case w.seen.Formats.UpgradedAt[first.at.Shard] > first.since-w.plan.cluster.callTimeout:
+	case w.seen.Formats.Format4At[first.at.Shard] > first.since-w.plan.cluster.callTimeout:
 	case forgot(leader):
 	default:
 		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
@@ -68,7 +68,7 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 func (r *retryCheck) checkLabelled(c *model.Commit) {
 	w := r.world
 	mayOmit := func(op *operation) bool {
-		return op.node == nil || op.node.startedAt <= w.seen.Formats.UpgradedAt[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
+		return op.node == nil || op.node.startedAt <= w.seen.Formats.Format4At[c.At.Shard] || op.node.startedAt > time.Duration(op.Call)
 	}
 	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
 		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),

@@ -35,7 +35,7 @@ func checkSpace(w *World) {
 func checkRejectedSend(w *World, op *model.Operation, bytes int) {
 	since := time.Duration(op.Call) - w.plan.failover() - w.noticeTime()
 	wasFull := func(f *cause) bool { return f.what == fullDiskCause && f.overlaps(since, w.Now()) }
-	if slices.Max(w.seen.Formats.UpgradedAt[:w.shards()]) <= since && !slices.ContainsFunc(w.causes.all, wasFull) {
+	if slices.Max(w.seen.Formats.Format4At[:w.shards()]) <= since && !slices.ContainsFunc(w.causes.all, wasFull) {
 		w.findings.Unavailable(op.Request.Resource().Key(),
 			"operation %d was rejected for lack of space, although no disk was full and the queue held at most %d bytes",
 			model.OperationID(op.ID), bytes)

@@ -239,7 +239,7 @@ func (i *importJob) copyBackup(original []byte) {
 	}
 	retentions := map[string]wire.Time{}
 	copiesTopic := func(name string) bool { // its copy may belong to any of the first shards, which need format 4
-		return !isImported(name) && !slices.Contains(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()], engine.Forever)
+		return !isImported(name) && !slices.Contains(w.seen.Formats.Format4At[:w.plan.cluster.first()], engine.Forever)
 	}
 	_, err := backup.Read(bytes.NewReader(original), backup.Visitor{
 		Header: func(h backup.Header) error {

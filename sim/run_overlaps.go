@@ -14,12 +14,11 @@ func (p Pair) Probe() string { return "overlap: " + p.String() }
 func (p Pair) Impossible() string { return impossiblePairs[p] }
 
 var impossiblePairs = map[Pair]string{
-	{rebalance, sleep}:      "a shard with a learner stays awake",
-	{snapshot, sleep}:       "a shard sleeps only while every member has the whole log",
-	{bulkExpiry, sleep}:     "replicating the entry that expires the messages wakes the shard",
-	{purging, sleep}:        "replicating the purge wakes the shard",
-	{formatUpgrade, sleep}:  "a shard stays awake until it has the format of its leader",
-	{formatUpgrade, fanOut}: "topics need the newest format",
+	{rebalance, sleep}:     "a shard with a learner stays awake",
+	{snapshot, sleep}:      "a shard sleeps only while every member has the whole log",
+	{bulkExpiry, sleep}:    "replicating the entry that expires the messages wakes the shard",
+	{purging, sleep}:       "replicating the purge wakes the shard",
+	{formatUpgrade, sleep}: "a shard stays awake until it has the format of its leader",
 }
 
 // overlapOdds says how hard each activity is to overlap with. At least one run in the product of two activities' odds has their overlap.

@@ -16,6 +16,7 @@ import (
 // that an old binary does not open an upgraded replica.
 type Formats struct {
 	UpgradedAt [Groups]time.Duration // when a replica was first seen in the newest format, or engine.Forever
+	Format4At  [Groups]time.Duration // the same for format 4 or later; from then on an old format excuses no failed request
 
 	env      *env
 	registry *Registry
@@ -28,7 +29,7 @@ type Formats struct {
 func checkFormats(env *env, log *Log, registry *Registry) *Formats {
 	f := &Formats{env: env, registry: registry, isOld: map[node.NodeID]bool{}, wasNew: map[node.NodeID]bool{}, upgraded: byReplica[bool]{}}
 	for group := range f.UpgradedAt {
-		f.UpgradedAt[group] = engine.Forever
+		f.UpgradedAt[group], f.Format4At[group] = engine.Forever, engine.Forever
 	}
 	env.on.Started.Subscribe(func(e event.Start) {
 		f.isOld[e.Machine] = e.Format < node.NewestFormat
@@ -40,6 +41,9 @@ func checkFormats(env *env, log *Log, registry *Registry) *Formats {
 		// A failed replica may have stopped within an entry, and a recovery upgrades the format in another branch of the log.
 		if e.Status.Failed == nil && !log.WasRecovered() {
 			f.checkSwitch(e)
+		}
+		if e.Status.Format >= codec.FormatTopics {
+			f.Format4At[e.Shard] = min(f.Format4At[e.Shard], env.Now())
 		}
 		if e.Status.Format == node.NewestFormat {
 			f.UpgradedAt[e.Shard] = min(f.UpgradedAt[e.Shard], env.Now())
