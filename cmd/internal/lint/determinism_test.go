@@ -23,11 +23,11 @@ var (
 var forbiddenImports = []string{"os", "os/exec", "os/signal", "net/http", "hash/maphash", "math/rand", "log", "testing"}
 
 // restricted are packages of which deterministic code may use only these names. A lock never blocks in the simulator, because no task
-// waits while it holds one. Contexts are derived through a task.Runtime, which wakes the tasks that wait on them.
+// waits while it holds one. Contexts that can end are derived through a task.Runtime, which wakes the tasks that wait on them.
 var restricted = map[string][]string{
 	"net":     {"SplitHostPort", "JoinHostPort"},
 	"sync":    {"Mutex", "RWMutex"},
-	"context": {"Context", "CancelFunc", "CancelCauseFunc", "Background", "Cause", "Canceled", "DeadlineExceeded"},
+	"context": {"Context", "CancelFunc", "CancelCauseFunc", "Background", "Cause", "Canceled", "DeadlineExceeded", "WithValue"},
 }
 
 // seededReader is the one file that may touch crypto/rand: it puts a seeded reader in its place.
