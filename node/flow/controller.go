@@ -157,6 +157,7 @@ func (c *Controller) await(ctx context.Context, p *Pool, queue string, bytes int
 	return nil, Rejection(why)
 }
 
+// rejectionPrefix is a stable interface: docs/deploy/haproxy.cfg matches it.
 const rejectionPrefix = "The service is overloaded: "
 
 // Rejection returns the error for a request that is rejected for overload, before it has had any effect.

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -23,6 +24,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsd/jepsen/harness"
+	"sqsd/node/flow"
 )
 
 // haproxy is a proxy with the configuration of the documentation. Its clients try again as often as those of an SDK do.
@@ -161,6 +163,26 @@ func TestHAProxyReplaysOnlySendsThatNodesRecognize(t *testing.T) {
 		acknowledged := err == nil && resp.StatusCode == http.StatusOK
 		if stored := p.stored(t, url); stored != "1" || acknowledged != c.replayed {
 			t.Errorf("%s: acknowledged: %v; %s messages are stored", queue, acknowledged, stored)
+		}
+	}
+}
+
+func TestHAProxyRetriesA503UnlessItIsAnOverloadRejection(t *testing.T) {
+	for text, want := range map[string]int32{flow.Rejection("a test").Text: 1, "timed out waiting for the leader": 2} {
+		var attempts atomic.Int32
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				attempts.Add(1)
+				http.Error(w, text, http.StatusServiceUnavailable)
+			}
+		}))
+		t.Cleanup(node.Close)
+		h := startHAProxy(t, []string{node.URL}, "retries 5", "retries 1")
+		resp, err := h.http.Do(h.request(t, "JSON", "ReceiveMessage", `{"QueueUrl":"q"}`))
+		must(t, err)
+		wantParts(t, body(t, resp), text)
+		if resp.StatusCode != http.StatusServiceUnavailable || attempts.Load() != want {
+			t.Errorf("%s: %s after %d attempts, want 503 after %d", text, resp.Status, attempts.Load(), want)
 		}
 	}
 }
