@@ -3,6 +3,7 @@ package triage
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"sqsd/wire"
 )
@@ -51,7 +52,7 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string) (*Plan, er
 		if e != nil {
 			if e.Destination = destination; destination == "" {
 				source, _ := m.Attributes.Get("DeadLetterQueueSourceArn")
-				_, _, e.Destination, _ = wire.ParseARN(source)
+				_, _, e.Destination, _ = wire.ParseARN(strings.Clone(source))
 			}
 			switch {
 			case e.State != wire.Visible:
@@ -63,13 +64,13 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string) (*Plan, er
 			}
 		}
 		if fifo && (e == nil || e.Reason != "") {
-			blocked[group] = true
+			blocked[strings.Clone(group)] = true
 		}
 	})
 }
 
 // plan scans the queue. It calls review for every message, with a nil entry if the message does not match. review skips a message by
-// setting the entry's Reason.
+// setting the entry's Reason. Both clone the strings that they keep, because a substring would retain its whole page of messages.
 func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, error) {
 	p, unseen, found := &Plan{}, maps.Clone(f.ids), 0
 	for peeked, err := range peek.scan(0, wire.MaxPeekResults) {
@@ -78,7 +79,8 @@ func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, erro
 		}
 		var e *Entry
 		if m, ok := f.Match(peeked); ok {
-			e = &Entry{MessageRef: wire.MessageRef{Position: m.Position, ID: m.Message.MessageID}, State: m.State, Excerpt: m.Excerpt}
+			ref := wire.MessageRef{Position: m.Position, ID: strings.Clone(m.Message.MessageID)}
+			e = &Entry{MessageRef: ref, State: m.State, Excerpt: m.Excerpt}
 		}
 		switch review(&peeked.Message, e); {
 		case e == nil:

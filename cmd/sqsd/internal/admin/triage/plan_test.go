@@ -156,3 +156,13 @@ func TestEndTakesFewPeeks(t *testing.T) {
 		q.add("m", "")
 	}
 }
+
+func TestAPageOfLargeMessagesEndsEarly(t *testing.T) {
+	q, body := &fakeQueue{}, strings.Repeat("!", maxResultBytes/4)
+	for range 6 {
+		q.add(body, "")
+	}
+	if r := must(q.peek().Search(Filter{}, 0, 50, time.Now().Add(time.Hour))); len(r.Messages) != 4 || r.Last != 4 || !r.More {
+		t.Errorf("%d messages up to position %d, more: %v; want 4 and more", len(r.Messages), r.Last, r.More)
+	}
+}

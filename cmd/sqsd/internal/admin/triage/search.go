@@ -51,10 +51,13 @@ type Results struct {
 	More     bool   // there are messages after Last
 }
 
-// Search returns up to limit messages after a position that a filter selects. It stops early at the deadline, unless that is zero. With an
-// error it returns what it has found so far.
+// maxResultBytes ends a page of large messages early.
+const maxResultBytes = 4 << 20
+
+// Search returns up to limit messages after a position that a filter selects. With a deadline it may return fewer: it stops then, or at
+// maxResultBytes. With an error it returns what it has found so far.
 func (peek Peek) Search(f Filter, after uint64, limit int, deadline time.Time) (Results, error) {
-	r, pageSize := Results{Last: after}, wire.MaxPeekResults
+	r, pageSize, bytes := Results{Last: after}, wire.MaxPeekResults, 0
 	if f.IsEmpty() {
 		pageSize = min(limit+1, pageSize)
 	}
@@ -62,12 +65,14 @@ func (peek Peek) Search(f Filter, after uint64, limit int, deadline time.Time) (
 		if err != nil {
 			return r, err
 		}
-		if r.More = len(r.Messages) == limit || r.Scanned > 0 && !deadline.IsZero() && time.Now().After(deadline); r.More {
+		stopsEarly := r.Scanned > 0 && !deadline.IsZero() && (bytes >= maxResultBytes || time.Now().After(deadline))
+		if r.More = len(r.Messages) == limit || stopsEarly; r.More {
 			break
 		}
 		r.Last, r.Scanned = peeked.Position, r.Scanned+1
 		if m, ok := f.Match(peeked); ok {
 			r.Messages = append(r.Messages, m)
+			bytes += wire.MessageSize(&wire.NewMessage{MessageBody: m.Message.Body, MessageAttributes: m.Message.MessageAttributes})
 		}
 	}
 	return r, nil
