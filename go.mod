@@ -5,6 +5,7 @@ go 1.26.0
 // Every direct dependency states why it is needed.
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0 // sqsbench: latency percentiles in constant memory
+	github.com/KimMachineGun/automemlimit v1.0.2 // the memory limit of nested cgroups, v1 and v2
 	github.com/anishathalye/porcupine v1.3.1 // the linearizability checker
 	github.com/aws/aws-sdk-go-v2 v1.49.1 // "sqsd queue" and the tests use the official client
 	github.com/aws/aws-sdk-go-v2/config v1.33.30 // resolves endpoints and credentials as the AWS CLI does
@@ -64,6 +65,7 @@ require (
 	github.com/kr/text v0.2.0 // indirect
 	github.com/minio/minlz v1.0.1-0.20250507153514-87eb42fe8882 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
+	github.com/pbnjay/memory v0.0.0-20210728143218-7b4eea64cf58 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
 	github.com/pmezard/go-difflib v1.0.0 // indirect
 	github.com/prometheus/common v0.72.0 // indirect

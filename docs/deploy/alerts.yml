@@ -100,6 +100,17 @@ groups:
           summary: "{{ $labels.instance }} has reached --max-connections; new connections evict idle ones or wait"
           runbook: docs/operations.md#alerts
 
+      # A short burst is normal, and so are short waits.
+      - alert: SqsdOverloaded
+        expr: |
+          rate(sqsd_flow_rejections_total[1m]) > 0
+            or rate(sqsd_flow_wait_seconds_total[1m]) / rate(sqsd_flow_waits_total[1m]) > 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded, so requests wait or are rejected; sqsd doctor names the heaviest queues"
+          runbook: docs/operations.md#alerts
+
       - alert: SqsdCertificateEnds
         expr: sqsd_certificate_expires_seconds < 14 * 86400
         labels: {severity: critical}

@@ -34,6 +34,10 @@ tests:
       - {series: 'sqsd_queue_messages{instance="b", queue="jobs", state="in_flight"}', values: 0x119 110000x600}
       - {series: 'sqsd_queue_received_total{instance="b", queue="jobs"}', values: 0+1x119 120x600}
       - {series: 'sqsd_queue_empty_receives_total{instance="b", queue="jobs"}', values: 0x720}
+      # Node b rejects requests, after a harmless burst. Node c makes them wait, at first only briefly.
+      - {series: 'sqsd_flow_rejections_total{instance="b"}', values: 0x109 50x9 51+1x600}
+      - {series: 'sqsd_flow_waits_total{instance="c"}', values: 0+100x720}
+      - {series: 'sqsd_flow_wait_seconds_total{instance="c"}', values: 0+10x119 1400+200x600}
       # Node b becomes the leader. Only "jobs" and "new" get dead letters after that.
       - {series: 'sqsd_queue_dead_lettered_total{instance="a", queue="jobs"}', values: 5x119}
       - {series: 'sqsd_queue_dead_lettered_total{instance="b", queue="jobs"}', values: _x121 6x600}
@@ -62,7 +66,7 @@ tests:
           - {labels: '{alertname="SqsdInFlightLimit"}', value: 1}
           - {labels: '{alertname="SqsdDamage"}', value: 1}
       # Alerts that fire only when the condition persists.
-      - expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~"Sqsd(Votes|Slow|DiskSoon|Old|Nobody|Queues).*"})
+      - expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~"Sqsd(Votes|Slow|DiskSoon|Old|Nobody|Queues|Overloaded).*"})
         eval_time: 40m
         exp_samples:
           - {labels: '{alertname="SqsdVotesMissing"}', value: 1}
@@ -71,3 +75,4 @@ tests:
           - {labels: '{alertname="SqsdOldMessages"}', value: 1}
           - {labels: '{alertname="SqsdNobodyReceives"}', value: 1}
           - {labels: '{alertname="SqsdQueuesWithoutMetrics"}', value: 1}
+          - {labels: '{alertname="SqsdOverloaded"}', value: 2}

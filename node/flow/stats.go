@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sqsd/wire"
 )
 
 // Stats describes a node's use of its budget. The counters start with the incarnation.
@@ -29,6 +31,15 @@ type Stats struct {
 type Demand struct {
 	Key   string // see wire.Resource.Key
 	Bytes int
+}
+
+// describe returns a phrase such as "queue jobs, topic news".
+func describe(demands []Demand) string {
+	var names []string
+	for _, d := range demands {
+		names = append(names, wire.ResourceOf(d.Key).String())
+	}
+	return strings.Join(names, ", ")
 }
 
 // overload is the latest sample of an overloaded node.
@@ -89,30 +100,55 @@ func (c *Controller) noteOverload() {
 		return
 	}
 	o.quietUntil = now + warnInterval
-	var keys []string
-	for _, d := range o.heaviest {
-		keys = append(keys, d.Key)
-	}
-	s := c.stats
+	s, heaviest := c.stats, describe(o.heaviest)
 	c.callbacks = append(c.callbacks, func() {
-		c.cfg.Logger.Warn("the node is overloaded, so requests wait or are rejected; run sqsd doctor", "heaviest", strings.Join(keys, ","),
+		c.cfg.Logger.Warn("the node is overloaded, so requests wait or are rejected; run sqsd doctor", "heaviest", heaviest,
 			"waiting", s.Waiting, "rejected", s.Rejections, "slow_clients", s.SlowClients)
 	})
 }
 
+func (c *Controller) noteSlowClient() {
+	c.stats.SlowClients++
+	now, total := c.rt.Elapsed(), c.stats.SlowClients
+	if now < c.transfers.quietUntil {
+		return
+	}
+	c.transfers.quietUntil = now + warnInterval
+	heaviest := describe(c.heaviest())
+	c.callbacks = append(c.callbacks, func() {
+		c.cfg.Logger.Warn("disconnected a client that was too slow to send its request or read its response", "heaviest", heaviest,
+			"slow_clients", total)
+	})
+}
+
+// isResource reports whether a key names a queue or topic. The keys of Client.Admit come from requests that are not validated yet.
+func isResource(key string) bool {
+	if r := wire.ResourceOf(key); r.Kind == wire.TopicKind {
+		return wire.IsTopicName(r.Name)
+	}
+	return wire.IsQueueName(key)
+}
+
+// heaviest returns the largest demands, and never nil. It omits those below a tenth of the largest, which only suffer from the overload.
 func (c *Controller) heaviest() []Demand {
 	bytes := map[string]int{}
 	for _, p := range c.pools {
 		for key, s := range p.shares { // order: sums commute
-			if key != "" && !strings.Contains(key, " ") { // see Client.Admit
+			if isResource(key) {
 				bytes[key] += s.held + s.wanted
 			}
 		}
 	}
-	all := []Demand{}
+	var all []Demand
 	for key, n := range bytes { // order: sorted below
 		all = append(all, Demand{key, n})
 	}
 	slices.SortFunc(all, func(a, b Demand) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Key, b.Key)) })
-	return slices.Clone(all[:min(len(all), maxHeaviest)])
+	top := []Demand{}
+	for _, d := range all[:min(len(all), maxHeaviest)] {
+		if d.Bytes >= all[0].Bytes/10 {
+			top = append(top, Demand{strings.Clone(d.Key), d.Bytes}) // a substring would retain its request
+		}
+	}
+	return top
 }

@@ -29,7 +29,8 @@ type transfer struct {
 
 type transferList struct {
 	list.List
-	watched bool // a task runs watchTransfers
+	watched    bool          // a task runs watchTransfers
+	quietUntil time.Duration // when the log may have the next warning
 }
 
 func (c *Controller) startTransfer(conn Conn, bytes int, pools ...*Pool) *transfer {
@@ -75,7 +76,7 @@ func (c *Controller) abortSlowTransfers() (remaining bool) {
 		contended := slices.ContainsFunc(t.pools, func(p *Pool) bool { return p.waiting > 0 })
 		if contended && now-t.onPaceAt > c.grace() || now-t.progressAt > c.stallTime() {
 			c.transfers.Remove(t.place)
-			c.stats.SlowClients++
+			c.noteSlowClient()
 			c.callbacks = append(c.callbacks, t.conn.Abort)
 		}
 	}

@@ -174,6 +174,8 @@ func TestHAProxyRetriesA503UnlessItIsAnOverloadRejection(t *testing.T) {
 			if r.Method == http.MethodPost {
 				attempts.Add(1)
 				http.Error(w, text, http.StatusServiceUnavailable)
+			} else {
+				fmt.Fprintln(w, "ready")
 			}
 		}))
 		t.Cleanup(node.Close)

@@ -105,3 +105,9 @@ func TestKEDAFindsTheLengthOfAQueue(t *testing.T) {
 		t.Errorf("got %v", got.Attributes)
 	}
 }
+
+func TestMetricsShowTheConfiguredMemoryBudget(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0", "--memory-budget", "50000000")
+	_, metrics := p.admin(t).get(t, "/metrics")
+	wantParts(t, metrics, "sqsd_flow_budget_bytes 5e+07")
+}

@@ -36,6 +36,7 @@ storage:
   size: 10Gi
   class: "" # empty selects the default storage class
 
+# A quarter of the memory limit becomes the budget for requests, unless settings.memory-budget is set. See "Memory" in docs/sizing.md.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}

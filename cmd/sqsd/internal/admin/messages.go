@@ -15,9 +15,10 @@ import (
 
 // HandleMessages registers the routes that list, redrive and delete messages.
 func (n *Node) HandleMessages(mux *http.ServeMux) {
-	mux.Handle("GET /queues/{name}/messages", n.trusted(jsonHandler(n.peek)))
-	mux.Handle("POST /queues/{name}/redrive", n.trusted(jsonHandler(n.redrive)))
-	mux.Handle("POST /queues/{name}/delete", n.trusted(jsonHandler(n.deleteMessages)))
+	slots := make(Slots, maxMessageRequests)
+	mux.Handle("GET /queues/{name}/messages", n.trusted(slots.limit(jsonHandler(n.peek))))
+	mux.Handle("POST /queues/{name}/redrive", n.trusted(slots.limit(jsonHandler(n.redrive))))
+	mux.Handle("POST /queues/{name}/delete", n.trusted(slots.limit(jsonHandler(n.deleteMessages))))
 }
 
 // TestMode is what a server knows only in test mode.

@@ -37,6 +37,7 @@ var (
 	inboxDropped  = newDesc("sqsd_loop_frames_dropped_total", "Frames dropped because an event loop's inbox was full.")
 	peerQueue     = newDesc("sqsd_peer_queue_bytes", "Bytes queued for sending to peers.")
 	peerDropped   = newDesc("sqsd_peer_frames_dropped_total", "Frames dropped because a peer was slow or unreachable.")
+	peerRequests  = newDesc("sqsd_peer_requests_dropped_total", "Forwarded requests and responses among the frames dropped for peers.")
 )
 
 func newDesc(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, nil, nil) }
@@ -63,6 +64,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	counter(inboxDropped, load.Dropped)
 	gauge(peerQueue, float64(frames.QueuedBytes))
 	counter(peerDropped, frames.Dropped)
+	counter(peerRequests, frames.DroppedRequests)
 	gauge(diskFree, float64(c.Space.Free()))
 	gauge(diskReserve, float64(c.Space.Reserve()))
 	short := 0.0

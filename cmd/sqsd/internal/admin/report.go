@@ -52,6 +52,8 @@ type Report struct {
 	PolicyFaults string `json:"policyFaults,omitempty"`
 	// CertificateExpires is the earliest expiry of the node's certificates, or zero if it has none.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
+	// Overload is nil if the node has not been overloaded since it started, or does not report it.
+	Overload *Overload `json:"overload,omitzero"`
 }
 
 // report builds this node's report.
@@ -68,6 +70,7 @@ func (o *Server) report(all []node.Status) Report {
 		Signed:             !o.node.Unsigned,
 		Dropped:            o.droppedMessages(),
 		Kept:               o.node.Kept(),
+		Overload:           overloadOf(o.node.Flow.Stats()),
 		Files:              system.MaxFiles(),
 		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),
 		Drained:            slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),

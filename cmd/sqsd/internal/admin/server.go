@@ -25,6 +25,7 @@ import (
 	"sqsd/cmd/sqsd/internal/eventloop"
 	"sqsd/node"
 	"sqsd/node/daemon"
+	"sqsd/node/flow"
 	"sqsd/node/membership"
 	"sqsd/node/queue"
 	"sqsd/wire/httpapi"
@@ -50,6 +51,7 @@ type Node struct {
 	OpenAccess     bool        // --open-access: remote clients are trusted like local ones
 	Unsigned       bool        // authentication is off
 	Loops          *eventloop.Loops
+	Flow           *flow.Controller
 	Authorizer     *auth.Authorizer
 	Users          *users.Registry
 	Transport      *transport.Transport
@@ -117,7 +119,7 @@ func (o *Server) Metrics() prometheus.Registerer { return o.registry }
 // Open attaches the node and registers the remaining routes. It must be called once.
 func (o *Server) Open(n Node) {
 	o.node = n
-	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host})
+	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host}, flowCollector{n.Flow})
 	o.shared.Handle("GET /metrics", promhttp.HandlerFor(o.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
 	queues := prometheus.NewRegistry()
 	queues.MustRegister(queueCollector{n.Host, n.MaxQueues}, topicCollector{n.Host, n.MaxQueues})
@@ -143,10 +145,10 @@ func (o *Server) Open(n Node) {
 	corruption := jsonHandler(func(*http.Request) ([]queue.Corruption, error) { return o.corrupt, nil })
 	all.Handle("GET /corruption", corruption)
 	all.Handle("GET /damage", corruption) // its older name
-	all.Handle("GET /queues", jsonHandler(o.queues))
-	all.Handle("GET /topics", jsonHandler(n.listTopics))
+	all.Handle("GET /queues", limitListing(jsonHandler(o.queues)))
+	all.Handle("GET /topics", limitListing(jsonHandler(n.listTopics)))
 	all.Handle("GET /status", jsonHandler(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
-	all.Handle("GET /metrics/queues", promhttp.HandlerFor(queues, promhttp.HandlerOpts{}))
+	all.Handle("GET /metrics/queues", limitListing(promhttp.HandlerFor(queues, promhttp.HandlerOpts{})))
 }
 
 // MountConsole serves the console on the admin endpoint.

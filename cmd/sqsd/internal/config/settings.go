@@ -37,6 +37,7 @@ type Settings struct {
 const (
 	maxMetricsQueues = 100_000
 	maxConnections   = 1_000_000
+	maxMemoryBudget  = 64 << 30
 )
 
 // New declares all settings and sets them to their defaults.
@@ -67,6 +68,9 @@ func (s *Settings) addServerSettings() {
 	// The default leaves room for a few thousand long-polling workers, each of which holds a connection.
 	s.add("max-connections", count(&s.MaxConnections, maxConnections), "10000",
 		"maximum `number` of connections to --listen; at the limit, a new connection replaces an idle one or waits")
+	s.add("memory-budget", s.setMemoryBudget, "",
+		"`bytes` of memory for requests and responses in progress, beyond which requests wait; give the node four times as much "+
+			"(default: a quarter of the container's memory limit, from 32MiB to 1GiB; 256MiB without a limit)")
 	s.add("max-format", count(&s.MaxFormat, node.NewestFormat), fmt.Sprint(node.NewestFormat),
 		"newest data `format` to read and write; keep it low during an upgrade to allow a rollback")
 }
@@ -151,6 +155,19 @@ func (s *Settings) addMonitoringSettings() {
 		"maximum `number` of queues, and of topics, with their own metrics")
 	s.add("log-level", oneOf(&s.logLevel, "debug", "info", "warn", "error"), "info", "minimum `level` to log: debug, info, warn or error")
 	s.add("log-format", oneOf(&s.logFormat, "text", "json"), "text", "`format` of the log on standard error: text or json")
+}
+
+func (s *Settings) setMemoryBudget(text string) error {
+	n, err := value.Size(text)
+	if err != nil {
+		return err
+	}
+	if n < server.MinMemoryBudget || n > maxMemoryBudget {
+		return fmt.Errorf("must be from %dMiB, which fits the largest request and response, to %dGiB: write a size such as 256MiB, "+
+			"or omit the setting for the default", server.MinMemoryBudget>>20, maxMemoryBudget>>30)
+	}
+	s.MemoryBudget = int(n)
+	return nil
 }
 
 func (s *Settings) setConsole(text string) error {

@@ -1,10 +1,20 @@
 package server
 
 import (
+	"cmp"
+	"errors"
+	"log/slog"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"sqsd/node"
+	"sqsd/node/flow"
+	"sqsd/node/task/goroutine"
 )
 
 const (
@@ -14,6 +24,44 @@ const (
 	// gcPercent lets the collector run less often below the limit than Go's 100 would. A send costs a tenth less.
 	gcPercent = 300
 )
+
+const (
+	// MinMemoryBudget leaves room for the largest request and the largest response.
+	MinMemoryBudget = 32 << 20
+	// maxDefaultBudget caps the default, because more memory only lets more requests wait inside the node.
+	maxDefaultBudget = 1 << 30
+)
+
+// containerLimit returns the lowest memory limit of the process's cgroup and its ancestors, or 0 if there is none or it is unreadable.
+var containerLimit = sync.OnceValues(func() (uint64, error) {
+	limit, err := memlimit.FromCgroup()
+	if errors.Is(err, memlimit.ErrNoLimit) || errors.Is(err, memlimit.ErrNoCgroup) || errors.Is(err, memlimit.ErrCgroupsNotSupported) {
+		return 0, nil
+	}
+	return limit, err
+})
+
+// newFlow returns the flow controller, and logs a container limit that is unknown or too low for its budget.
+func (c *Config) newFlow(logger *slog.Logger) *flow.Controller {
+	container, err := containerLimit()
+	switch {
+	case c.MemoryBudget == 0 && err != nil:
+		logger.Info("cannot read the container's memory limit; if there is one, set --memory-budget to a quarter of it", "reason", err)
+	case container > 0 && uint64(c.MemoryBudget) > container/2:
+		logger.Warn("--memory-budget exceeds half of the container's memory limit, so a burst can exhaust the memory; use a quarter",
+			"budget", c.MemoryBudget, "limit", container)
+	}
+	budget := cmp.Or(c.MemoryBudget, defaultBudget(container))
+	return flow.New(flow.Config{Budget: budget, CallTimeout: node.DefaultConfig().CallTimeout, Runtime: goroutine.Runtime{}, Logger: logger})
+}
+
+// defaultBudget leaves three quarters of a container for the stores, connections and garbage.
+func defaultBudget(container uint64) int {
+	if container == 0 {
+		return flow.DefaultBudget
+	}
+	return int(min(max(container/4, MinMemoryBudget), maxDefaultBudget))
+}
 
 // LimitMemory tunes the garbage collector, unless GOMEMLIMIT or GOGC is set.
 func LimitMemory() {
@@ -27,13 +75,22 @@ func LimitMemory() {
 
 // softLimit returns the memory limit for a process that cannot free some bytes. Under a fixed limit, a node with many queues, connections
 // or messages in flight would collect garbage continuously and still exceed it.
-func softLimit(live uint64) int64 { return max(softLimitBytes, int64(live+live/2)) }
+//
+// In a container, garbage must leave a fifth for the binary and the kernel's socket buffers, as long as the collector has some headroom.
+func softLimit(live, container uint64) int64 {
+	limit := max(softLimitBytes, live+live/2)
+	if container > 0 {
+		limit = min(limit, max(container-container/5, live+live/8))
+	}
+	return int64(limit)
+}
 
 // adjustSoftLimit sets the memory limit now and after every garbage collection.
 func adjustSoftLimit() {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(live)
-	debug.SetMemoryLimit(softLimit(live[0].Value.Uint64() + live[1].Value.Uint64()))
+	container, _ := containerLimit() // newFlow logs the error
+	debug.SetMemoryLimit(softLimit(live[0].Value.Uint64()+live[1].Value.Uint64(), container))
 	// The next collection frees the object. It holds a pointer, because the runtime may batch small objects without one.
 	runtime.AddCleanup(new(*int), func(struct{}) { adjustSoftLimit() }, struct{}{})
 }

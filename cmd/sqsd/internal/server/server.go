@@ -60,6 +60,7 @@ type Config struct {
 	TrustForwarded bool
 	WebOrigins     []string // origins allowed to send requests when authentication is off
 	MaxConnections int
+	MemoryBudget   int // in bytes; 0 derives it from the container's limit
 	Zone           string
 	Replicas       int // replication factor; 0 for all nodes
 	ReplaceAfter   time.Duration
@@ -117,7 +118,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 		policies: iam.NewCache(iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}), failed: make(chan error, 1),
 		sqsGate: startup.NewGate(), adminGate: startup.NewGate(), served: make(chan error, 3),
 	}
-	v.flow = flow.New(flow.Config{CallTimeout: node.DefaultConfig().CallTimeout, Runtime: goroutine.Runtime{}, Logger: logger})
+	v.flow = cfg.newFlow(logger)
 	v.admin = admin.New(health{v}, v.adminGate, logger)
 	v.daemon = daemon.New(daemon.Config{
 		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join,
@@ -206,7 +207,7 @@ func (v *Server) openReplicas() error {
 		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Daemon: d, Loops: loops, Authorizer: v.authorizer,
 		Users: v.users, Transport: v.peers, Space: v.space, DataSize: v.disk.Size,
 		Kept: func() []string { return v.dir.Kept(d.KeepsQuarantine()) }, MaxQueueBytes: v.cfg.MaxQueueBytes,
-		Audit: v.audit, EncryptionKeys: v.keys,
+		Audit: v.audit, EncryptionKeys: v.keys, Flow: v.flow,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS},
 	}
 	v.admin.Open(n)

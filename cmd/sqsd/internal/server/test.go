@@ -25,9 +25,6 @@ import (
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/testserver"
-	"sqsd/node"
-	"sqsd/node/flow"
-	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -80,7 +77,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 		Trusts: (&admin.Node{OpenAccess: cfg.OpenAccess}).Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
 		Audit:       func(*http.Request, *httpapi.Observed) {}, // who made a queue does not matter here
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,
-		Flow: flow.New(flow.Config{CallTimeout: node.DefaultConfig().CallTimeout, Runtime: goroutine.Runtime{}, Logger: logger}),
+		Flow: cfg.newFlow(logger),
 	})
 	if v.listener, err = listen("--listen", cfg.Listen); err != nil {
 		return nil, err

@@ -118,6 +118,7 @@ spec:
           readinessProbe:
             httpGet: {path: /health/ready, port: sqs, scheme: {{ $scheme }}}
             periodSeconds: 3
+            timeoutSeconds: 3 # removing a busy node would overload the others
           livenessProbe:
             httpGet: {path: /health/live, port: sqs, scheme: {{ $scheme }}}
             initialDelaySeconds: 60

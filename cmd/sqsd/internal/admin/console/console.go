@@ -42,16 +42,21 @@ type Console struct {
 	watch     *watch
 	checkup   *checkup
 	removals  sync.Map // node ID to progress text, for removals started in this console
+	pages     admin.Slots
+	previews  admin.Slots
 	http      http.Handler
 }
 
 // maxFormBytes bounds what is sent by a form: the largest message, in which each byte may be written as three.
 const maxFormBytes = 4 * wire.MaxMessageBytes
 
+// These limit concurrent requests. A preview scans a whole queue, so previews must leave slots for other pages.
+const maxPages, maxPreviews = 8, 2
+
 // New returns a console that serves the paths under /console/.
 func New(cfg Config) *Console {
 	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup), watch: &watch{catalog: cfg.Catalog},
-		checkup: &checkup{status: cfg.Status}}
+		checkup: &checkup{status: cfg.Status}, pages: make(admin.Slots, maxPages), previews: make(admin.Slots, maxPreviews)}
 	mux := http.NewServeMux()
 	mux.Handle("GET /console/static/", http.StripPrefix("/console/", http.FileServerFS(files)))
 	mux.HandleFunc("GET /console/login", c.showLogin)
@@ -128,6 +133,11 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 			c.write(w, v, page{template: "denied", title: "Remote access denied", status: http.StatusForbidden})
 			return
 		}
+		if err := c.pages.Acquire(r.Context()); err != nil {
+			c.write(w, v, failed(err.Code.Status(), err.Text))
+			return
+		}
+		defer c.pages.Release()
 		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 		if err := r.ParseForm(); err != nil {
 			c.write(w, v, failed(http.StatusBadRequest, "The form could not be parsed. It may exceed the maximum message size."))
@@ -185,7 +195,7 @@ func (v *visit) look(req wire.Request) (wire.Response, *wire.Error) {
 // inTime is an error of the backend in words for people if it took too long.
 func inTime(ctx context.Context, err *wire.Error) *wire.Error {
 	if err != nil && ctx.Err() != nil {
-		return wire.Errorf(wire.ServiceUnavailable, "This queue's shard currently has no leader.")
+		return wire.Errorf(wire.ServiceUnavailable, "This queue's shard currently has no leader, or is overloaded.")
 	}
 	return err
 }

@@ -85,8 +85,8 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 		Title: p.title, Problem: p.problem, Notice: notices[v.URL.Query().Get("done")], Template: p.template, Node: c.cfg.ID,
 		IsTest: c.cfg.Test != nil, Caller: v.caller, Data: p.data,
 	}
-	if v.caller.Rights >= ReadOnly {
-		_, found := c.checkup.look(v.Context())
+	if v.caller.Rights >= ReadOnly && c.cfg.Test == nil {
+		found := v.findings()
 		shown.Trouble = slices.DeleteFunc(doctor.Urgent(found), func(f doctor.Finding) bool { return slices.Contains(p.covers, f.Problem) })
 		if p.template == "queues" && p.covers == nil { // they would distract from an outage
 			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Urgent })

@@ -75,6 +75,10 @@ func (s *selection) preview(v *visit, queue string, plan planner) (*triage.Plan,
 	if rejected != nil {
 		return nil, rejected
 	}
+	if err := v.previews.Acquire(v.Context()); err != nil {
+		return nil, err
+	}
+	defer v.previews.Release()
 	deadline := time.Now().Add(planTime)
 	limited := triage.Do(func(req wire.Request) (wire.Response, *wire.Error) {
 		if time.Now().After(deadline) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/admin"
@@ -29,6 +30,8 @@ const (
 	otherFiles = 1000
 	// renewal is how long before its end a certificate should have a successor.
 	renewal = 30 * 24 * time.Hour
+	// recentOverload is how long an overload is reported after it has ended.
+	recentOverload = 10 * time.Minute
 	// LongWait is the message age above which a queue is checked for active consumers.
 	LongWait = 10 * time.Minute
 )
@@ -148,6 +151,9 @@ var checks = []check{
 		nodes(func(r *admin.Report) string {
 			return when(r.SyncP99 >= slowSync.Seconds(), "p99 log sync latency is at least %.1f s", r.SyncP99)
 		})},
+	{"a node was recently overloaded, so requests waited or were rejected",
+		"reduce the concurrency or message size of the heaviest clients, or add capacity: see \"Overload\" in docs/operations.md",
+		false, overloaded},
 	{"the open file limit is too low for --max-connections", "raise the limit (LimitNOFILE), or lower --max-connections",
 		false, nodes(func(r *admin.Report) string {
 			return when(r.Files > 0 && r.Files < uint64(r.Connections+otherFiles), "%d files for %d connections", r.Files, r.Connections)
@@ -216,6 +222,19 @@ const freeSpaceAdvice = "delete other files from the disk, enlarge the disk, or 
 var lowDisk = nodes(func(r *admin.Report) string {
 	return when(r.LowDisk, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 })
+
+// overloaded finds the nodes with a recent overload.
+func overloaded(f *Facts) []string {
+	return nodes(func(r *admin.Report) string {
+		o := r.Overload
+		if o == nil || seconds(o.Age) > recentOverload {
+			return ""
+		}
+		return fmt.Sprintf("%v ago", seconds(o.Age).Round(time.Second)) +
+			when(len(o.Heaviest) > 0 && !f.HideNames, ", mostly by %s", strings.Join(o.Heaviest, ", ")) +
+			when(o.Rejections > 0, " (%d rejected since startup)", o.Rejections)
+	})(f)
+}
 
 // namespaceMismatches finds the nodes whose account or region differs from a shard's. Before format 4 it can only compare the nodes.
 func namespaceMismatches(f *Facts) (found []string) {

@@ -127,6 +127,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a dead-letter queue does not exist": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
 			q.DeadLetterQueue = "none"
 		},
+		"a node was recently overloaded, so requests waited or were rejected": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+			r.Overload = &admin.Overload{}
+		},
 		"a dead-letter queue has messages": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.QueueList[1].Visible = 1
 		},
@@ -183,5 +186,20 @@ func TestAClusterInOneZoneGetsNoWarning(t *testing.T) {
 	}
 	if found := Examine(f); len(found) > 0 {
 		t.Errorf("found %v", found)
+	}
+}
+
+func TestARecentOverloadNamesItsCausesToThoseWhoMaySeeThem(t *testing.T) {
+	f := well() // the third node runs an older version
+	f.Nodes[0].Report.Overload = &admin.Overload{Age: 90.2, Heaviest: []string{"queue jobs", "topic news"}, Rejections: 7}
+	f.Nodes[1].Report.Overload = &admin.Overload{Age: 601, Heaviest: []string{"queue jobs"}}
+	for hide, want := range map[bool]string{
+		false: "node 1: 1m30s ago, mostly by queue jobs, topic news (7 rejected since startup)",
+		true:  "node 1: 1m30s ago (7 rejected since startup)",
+	} {
+		f.HideNames = hide
+		if got := overloaded(f); !slices.Equal(got, []string{want}) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -11,6 +11,7 @@ type Facts struct {
 	QueueList []admin.Queue // if empty, only nodes and shards are checked
 	TopicList []admin.Topic
 	Idle      map[string]bool // queues with a backlog and no receives while they were observed
+	HideNames bool            // the reader may not see the queues and topics that the nodes' reports name
 
 	exists, targets map[string]bool // all queues, and the dead-letter queues
 	complete        bool            // QueueList has all queues

@@ -35,11 +35,14 @@ func Duration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// Size parses a number of bytes; see [wire.ParseSize].
+// Size parses a number of bytes; see [wire.ParseSize]. It also accepts Kubernetes' units, as in 512Mi.
 func Size(text string) (int64, error) {
 	text, err := Clean(text)
 	if err != nil {
 		return 0, err
+	}
+	if strings.HasSuffix(strings.ToLower(text), "i") {
+		text += "B"
 	}
 	return wire.ParseSize(text)
 }

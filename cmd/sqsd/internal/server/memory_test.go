@@ -1,0 +1,26 @@
+package server
+
+import "testing"
+
+func TestTheDefaultBudgetIsAQuarterOfTheContainerWithinBounds(t *testing.T) {
+	for container, want := range map[uint64]int{0: 256, 64: 32, 512: 128, 1024: 256, 2048: 512, 65536: 1024} {
+		if got := defaultBudget(container << 20); got != want<<20 {
+			t.Errorf("in %d MiB the budget is %d MiB, want %d", container, got>>20, want)
+		}
+	}
+}
+
+func TestTheSoftLimitFollowsLiveMemoryWithinTheContainer(t *testing.T) {
+	for name, c := range map[string]struct{ live, container, want uint64 }{
+		"idle":                      {10, 0, 320},
+		"busy":                      {700, 0, 1050},
+		"idle in a large container": {10, 1000, 320},
+		"idle in a small container": {10, 250, 200},
+		"busy in a container":       {700, 1000, 800},
+		"container nearly full":     {800, 1000, 900},
+	} {
+		if got := softLimit(c.live<<20, c.container<<20); got != int64(c.want<<20) {
+			t.Errorf("%s: %d MiB, want %d", name, got>>20, c.want)
+		}
+	}
+}
