@@ -2,7 +2,7 @@ package queue
 
 import "sqsd/wire"
 
-// maxPeekBytes bounds the bodies in a response; the last one may exceed it.
+// maxPeekBytes bounds the messages in a response, attributes included; the last one may exceed it.
 const maxPeekBytes = 1 << 20
 
 // peek returns a page of messages in any state, without receiving them.
@@ -13,7 +13,7 @@ func (m *Machine) peek(q *queue, req *wire.PeekRequest) Result {
 			return false
 		}
 		resp.Messages = append(resp.Messages, s)
-		size += len(s.Message.Body)
+		size += wire.MessageSize(&wire.NewMessage{MessageBody: s.Message.Body, MessageAttributes: s.Message.MessageAttributes})
 		return true
 	})
 	return Result{Response: resp}

@@ -53,3 +53,18 @@ func TestTestsLookIntoQueuesAsInLocalStack(t *testing.T) {
 		t.Errorf("where callers must sign: status %d, want 403", status)
 	}
 }
+
+func TestAttributesCountTowardsTheSizeOfAPeekedPage(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--admin-listen", "127.0.0.1:0")
+	createQueue(t, p.client(), "q")
+	attributes := `{"a":{"DataType":"String","StringValue":"` + strings.Repeat("a", 600_000) + `"}}`
+	for range 3 {
+		resp, err := p.http.Do(p.request(t, "JSON", "SendMessage", `{"QueueUrl":"q","MessageBody":"tiny","MessageAttributes":`+attributes+`}`))
+		must(t, err)
+		wantParts(t, body(t, resp), "MessageId")
+	}
+	_, page := p.admin(t).get(t, "/queues/q/messages")
+	if got := strings.Count(page, `"tiny"`); got != 2 {
+		t.Errorf("the page has %d messages, want 2", got)
+	}
+}
