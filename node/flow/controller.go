@@ -61,7 +61,7 @@ func New(cfg Config) *Controller {
 		cfg: cfg, rt: cfg.Runtime,
 		sendWindows: map[route]*Pool{}, responseWindows: map[topology.NodeID]*Pool{}, leaders: map[topology.ShardID]topology.NodeID{},
 	}
-	c.ticketOverhead = c.scaled(4 << 10)
+	c.ticketOverhead = c.scaled(16 << 10)
 	memory := cfg.Budget / 10 * 3 // with their express allowances, the two pools leave a quarter of the budget for the windows
 	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
 	c.unauthenticated = &Pool{c: c, floor: memory / 2, ceiling: memory / 2, shares: map[string]*share{}}
@@ -136,7 +136,11 @@ func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req 
 	if client := ClientOf(ctx); client != nil {
 		client.conn.Watch()
 	}
-	t, err = c.await(ctx, p, queue, bytes, c.cfg.CallTimeout, "sends arrive faster than the leader of "+shard.Name()+" stores them")
+	limit := c.cfg.CallTimeout
+	if bytes <= c.SmallBody() { // it has not waited for memory
+		limit = c.admitTime()
+	}
+	t, err = c.await(ctx, p, queue, bytes, limit, "sends arrive faster than the leader of "+shard.Name()+" stores them")
 	return t, true, err
 }
 

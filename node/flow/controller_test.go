@@ -17,7 +17,7 @@ func TestSendIsRejectedAfterItsWait(t *testing.T) {
 		c := newController()
 		fill(c.sendWindow(0), "q")
 		_, _, err := c.AdmitSend(t.Context(), 0, smallSend)
-		if s := c.Stats(); !IsRejection(err) || s.Rejections != 1 || s.WaitTime != callTimeout || s.Heaviest[0].Key != "q" {
+		if s := c.Stats(); !IsRejection(err) || s.Rejections != 1 || s.WaitTime != 2*callTimeout || s.Heaviest[0].Key != "q" {
 			t.Errorf("got %v and %+v", err, s)
 		}
 	})

@@ -89,6 +89,15 @@ func connState(conn net.Conn, state http.ConnState) {
 	}
 }
 
+// Read paces the start of each request, and the TLS handshake.
+func (c *connection) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if _, isPolled := c.tcp().(*net.TCPConn); isPolled && n > 0 && !c.headerRead.Load() {
+		c.e.pacer.Wait(c.previous)
+	}
+	return n, err
+}
+
 // begin reports that a request's header has been read.
 func (c *connection) begin(r *http.Request) {
 	c.headerRead.Store(true)

@@ -15,6 +15,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/api/fastpath"
 	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/api/pace"
 	"sqsd/cmd/sqsd/internal/api/startup"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node/flow"
@@ -31,8 +32,8 @@ const (
 	writeTimeout      = 100 * time.Second
 	idleTimeout       = 3 * time.Minute
 	maxHeaderBytes    = 64 << 10
-	// shutdownTimeout is how long requests under way have to end. It is longer than the replicas' call timeout.
-	shutdownTimeout = 10 * time.Second
+	// shutdownTimeout is how long requests under way have to end. It covers the longest admission and the replicas' call timeout.
+	shutdownTimeout = 20 * time.Second
 )
 
 // Config configures an [Endpoint]. Flow, Audit, Trusts, Metrics and Logger are required, and MaxConnections must be positive.
@@ -57,6 +58,7 @@ type Config struct {
 type Endpoint struct {
 	cfg      Config
 	metrics  *metrics
+	pacer    *pace.Pacer
 	http     http.Server
 	fastPath atomic.Pointer[fastpath.Listener] // nil before Serve
 	leaving  atomic.Bool                       // responses close their connections
@@ -69,7 +71,7 @@ type Endpoint struct {
 func New(cfg Config) *Endpoint {
 	cfg.SQS.Flow = flowOf
 	e := &Endpoint{
-		cfg: cfg, metrics: newMetrics(cfg.Metrics), requests: limit.NewShares(cfg.MaxConnections),
+		cfg: cfg, metrics: newMetrics(cfg.Metrics), requests: limit.NewShares(cfg.MaxConnections), pacer: pace.New(),
 		overShare:   limit.NewLoggedCounter(cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
 		outOfMemory: limit.NewLoggedCounter(cfg.Logger, "rejected a request: too many large requests in progress"),
 	}
