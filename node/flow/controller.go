@@ -28,8 +28,10 @@ type Config struct {
 
 // Controller owns the pools of one node, for one incarnation. It is safe for concurrent use.
 type Controller struct {
-	cfg Config
-	rt  task.Runtime
+	cfg      Config
+	rt       task.Runtime
+	patient  context.Context // canceled by EndWaits
+	endWaits context.CancelCauseFunc
 	// ticketOverhead is added to every ticket, so that a pool also bounds the number of small requests.
 	ticketOverhead      int
 	requests, responses *Pool
@@ -61,6 +63,7 @@ func New(cfg Config) *Controller {
 		cfg: cfg, rt: cfg.Runtime,
 		sendWindows: map[route]*Pool{}, responseWindows: map[topology.NodeID]*Pool{}, leaders: map[topology.ShardID]topology.NodeID{},
 	}
+	c.patient, c.endWaits = c.rt.WithCancel(context.Background())
 	c.ticketOverhead = c.scaled(16 << 10)
 	memory := cfg.Budget / 10 * 3 // with their express allowances, the two pools leave a quarter of the budget for the windows
 	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
@@ -144,13 +147,16 @@ func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req 
 	return t, true, err
 }
 
+// EndWaits rejects the requests that wait for admission, now or later. The node calls it at shutdown, so that their outcome is known.
+func (c *Controller) EndWaits() { c.endWaits(nil) }
+
 // await blocks until a ticket is granted. It rejects the request if that takes too long, or if the client leaves.
 func (c *Controller) await(ctx context.Context, p *Pool, queue string, bytes int, limit time.Duration, why string) (*Ticket, *wire.Error) {
 	waiting, cancel := c.rt.WithTimeout(ctx, limit, nil)
 	defer cancel()
 	granted := c.rt.NewSignal()
 	t := p.Wait(queue, bytes, granted.Notify)
-	if granted.Wait(waiting, waiting) && ctx.Err() == nil {
+	if granted.Wait(waiting, c.patient) && ctx.Err() == nil {
 		return t, nil
 	}
 	defer t.Release()

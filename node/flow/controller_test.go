@@ -79,3 +79,14 @@ func TestSlowReaders(t *testing.T) {
 		})
 	}
 }
+
+func TestShutdownRejectsWaitingSends(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newController()
+		fill(c.sendWindow(0), "q")
+		time.AfterFunc(time.Second, c.EndWaits)
+		if _, _, err := c.AdmitSend(t.Context(), 0, smallSend); !IsRejection(err) || c.Stats().WaitTime != time.Second {
+			t.Errorf("got %v after %v", err, c.Stats().WaitTime)
+		}
+	})
+}

@@ -32,8 +32,8 @@ const (
 	writeTimeout      = 100 * time.Second
 	idleTimeout       = 3 * time.Minute
 	maxHeaderBytes    = 64 << 10
-	// shutdownTimeout is how long requests under way have to end. It covers the longest admission and the replicas' call timeout.
-	shutdownTimeout = 20 * time.Second
+	// shutdownTimeout is how long requests under way have to end. It is longer than the replicas' call timeout.
+	shutdownTimeout = 10 * time.Second
 )
 
 // Config configures an [Endpoint]. Flow, Audit, Trusts, Metrics and Logger are required, and MaxConnections must be positive.
@@ -119,6 +119,7 @@ func mayWait(r *http.Request) bool {
 func (e *Endpoint) Shutdown(drain time.Duration) {
 	e.leaving.Store(true)
 	time.Sleep(drain)
+	e.cfg.Flow.EndWaits()
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
 	err := e.http.Shutdown(ctx)
