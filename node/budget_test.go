@@ -54,6 +54,15 @@ func TestBudgetAlwaysAdmitsOneCommand(t *testing.T) {
 	}
 }
 
+func TestLargeSendsLeaveBudgetForSmallCommands(t *testing.T) {
+	w := shardsOn(t, &Budget{PendingBytes: 1 << 20}, 1)[0]
+	w.lose = func(packet) bool { return true }
+	submit(w.leader(), sendTo("q", strings.Repeat("x", 600<<10)))
+	if accepted := flood(w, 3); accepted != 3 {
+		t.Errorf("%d small sends were accepted behind a large one, want 3", accepted)
+	}
+}
+
 func TestBudgetIsReleasedOnApply(t *testing.T) {
 	b := &Budget{PendingBytes: 64 << 10}
 	w := shardsOn(t, b, 1)[0]

@@ -19,6 +19,7 @@ type proposer struct {
 	waiting  []pending  // commands not yet proposed, in order of arrival
 	inFlight []ownEntry // proposed entries in log order, all from the same term
 	bytes    int        // total size of the commands in waiting and inFlight
+	large    int        // the part of bytes that is in large commands
 	seq      uint64     // sequence number of the last proposed command
 	ticking  bool       // waiting or inFlight contains a tick command
 	latency  commitLatency
@@ -51,14 +52,30 @@ type ownEntry struct {
 func (s *service) enqueue(c pending) {
 	c.since = s.clock.ticks
 	c.q.base().from.reached(s, "waits for its log entry")
-	s.proposer.bytes += len(c.raw)
-	s.cfg.Budget.addPending(len(c.raw))
+	s.countPending(c.raw, 1)
 	s.proposer.waiting = append(s.proposer.waiting, c)
 }
 
-// mayEnqueue reports whether a command fits within the limit on pending bytes. If not, it rejects the request.
+// countPending adds a command to the pending bytes, or subtracts it if sign is -1.
+func (s *service) countPending(raw []byte, sign int) {
+	bytes := sign * len(raw)
+	s.proposer.bytes += bytes
+	s.cfg.Budget.addPending(bytes)
+	if s.isLarge(raw) {
+		s.proposer.large += bytes
+	}
+}
+
+func (s *service) isLarge(raw []byte) bool { return len(raw) > s.cfg.MaxEntryBytes/16 }
+
+// mayEnqueue reports whether a command fits within the limit on pending bytes. If not, it rejects the request. Large commands do not
+// count against small ones, so that a backlog of large sends does not fail deletes, releases and light queues.
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
-	if s.proposer.bytes > 0 && s.proposer.bytes+len(raw) > s.cfg.pendingLimit() {
+	ahead := s.proposer.bytes
+	if !s.isLarge(raw) {
+		ahead -= s.proposer.large
+	}
+	if ahead > 0 && ahead+len(raw) > s.cfg.pendingLimit() {
 		s.probe(ProbePendingBytesLimit)
 		s.rejectBacklog(q)
 		return false
@@ -83,8 +100,7 @@ func (s *service) shedSends() {
 
 // retire frees a pending command's share of the byte budget, and its reservations.
 func (s *service) retire(c pending) {
-	s.proposer.bytes -= len(c.raw)
-	s.cfg.Budget.addPending(-len(c.raw))
+	s.countPending(c.raw, -1)
 	if c.isTick() {
 		s.proposer.ticking = false
 	}
