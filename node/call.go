@@ -88,7 +88,7 @@ func (s *service) open(c *Call) bool {
 		c.arrived = s.elapsed()
 	}
 	c.holder, c.emptyAt = nil, Position{}
-	c.deadline = c.arrived + s.cfg.CallTimeout + longestWait(c.Request)
+	c.deadline = max(c.deadline, c.arrived+s.cfg.CallTimeout+longestWait(c.Request)) // retryForRoom may have extended it
 	s.calls.add(c)
 	if s.isTooNew(c) && !s.awaitsUpgrade(c) {
 		c.respond(s, unavailable(tooNew))

@@ -130,6 +130,7 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 		case !ok || !match(f):
 		case queue.IsRead(c.Request):
 			s.forwards.take(f.id)
+			s.extendRecalledPeek(c)
 			s.park(c)
 		default:
 			f.until = until

@@ -29,6 +29,7 @@ type request struct {
 	from     requester
 	arrived  time.Duration // when the call reached its first replica, on this replica's monotonic clock
 	canceled bool          // the requester has stopped waiting
+	delayed  bool          // it has spent part of its timeout waiting for room; see restartTimeout
 	emptyAt  Position      // where a receive last found its queue empty; zero if it has not
 	credit   *flow.Ticket  // the response's charge to its window; nil until there is a response with messages
 }
@@ -78,8 +79,9 @@ func (s *service) accept(q operation) {
 
 // decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
 func (s *service) decline(q operation) {
-	b := q.base()
-	b.from.reroute(s, b.emptyAt)
+	if b := q.base(); !s.restartTimeout(b) {
+		b.from.reroute(s, b.emptyAt)
+	}
 }
 
 // finish responds to a request. If the request was canceled, it releases any received messages instead.
@@ -91,6 +93,9 @@ func (s *service) finish(q *request, res Result) {
 		q.credit.Release()
 		s.release(q.req, res)
 		q.from.reroute(s, q.emptyAt)
+		return
+	}
+	if IsRedirect(res) && s.restartTimeout(q) {
 		return
 	}
 	s.charge(q, res)

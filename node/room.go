@@ -6,6 +6,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/flow"
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // A leader takes or reads messages only after it has reserved room for them in the response window of the node that will respond. Once the
@@ -94,6 +95,7 @@ func (s *service) endRoomWaits() {
 		case now >= w.until:
 			s.finish(s.endRoomWait(w).base(), Result{Err: new(*errNoRoom)})
 		default:
+			w.q.base().delayed = w.q.base().delayed || w.until-now < s.cfg.CallTimeout*2/5
 			s.roomWaits = append(s.roomWaits, w)
 		}
 	}
@@ -104,6 +106,23 @@ func (s *service) endRoomWait(w *roomWait) (q operation) {
 	w.ticket.Release()
 	s.polls.unreserve(w.reserved)
 	return q
+}
+
+// restartTimeout is for a request that must move to another leader or shard. If it has waited long for room, a second wait there could
+// exceed its timeout. restartTimeout then returns it with errNoRoom, which renews the timeout, and reports true.
+func (s *service) restartTimeout(q *request) bool {
+	if !q.delayed || q.canceled {
+		return false
+	}
+	q.from.deliver(s, Result{Err: new(*errNoRoom)}, nil)
+	return true
+}
+
+// extendRecalledPeek renews the timeout of a peek that goes to the next leader before the previous one could respond with errNoRoom.
+func (s *service) extendRecalledPeek(c *Call) {
+	if _, isPeek := c.Request.(*wire.PeekRequest); isPeek && s.elapsed() < c.arrived+3*s.cfg.CallTimeout {
+		c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
+	}
 }
 
 // retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,

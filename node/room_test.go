@@ -56,6 +56,24 @@ func TestReceiveWithoutRoomIsRejected(t *testing.T) {
 	}
 }
 
+func TestReceiveKeepsWaitingForRoomAtTheNextLeader(t *testing.T) {
+	w, leader, follower := newBacklogWorld(t)
+	next, timeout := w.replicas[2], leader.cfg.CallTimeout
+	for _, r := range w.replicas {
+		r.cfg.Flow.ResponseWindow(follower.cfg.Node).Charge("q", 1<<20)
+	}
+	c := submit(follower, receiveAll("q"))
+	for _, r := range []*Replica{next, leader} {
+		w.run(timeout * 2 / 5)
+		for _, other := range w.replicas {
+			other.Drain(other != r)
+		}
+	}
+	if w.run(2 * timeout); !flow.IsRejection(c.res.Err) {
+		t.Errorf("got %v, want a rejection", c.res.Err)
+	}
+}
+
 func TestCongestedNodeDelaysNoOther(t *testing.T) {
 	w, _, follower := newBacklogWorld(t)
 	w.congest(follower)

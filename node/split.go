@@ -76,6 +76,9 @@ func (s *service) divert(q operation) bool {
 	b := q.base()
 	switch {
 	case s.machine.Place(b.req) == queue.Frozen:
+		if s.restartTimeout(b) {
+			break
+		}
 		s.probe(ProbeCutoverWait)
 		b.from.reached(s, "waits while its queue changes its shard")
 		s.splits.waiting = append(s.splits.waiting, q)
