@@ -18,6 +18,7 @@ const (
 	MonotonicTime      Guarantee = "G11"
 	NoSilentCorruption Guarantee = "G12"
 	FanOut             Guarantee = "G13"
+	GracefulOverload   Guarantee = "G14"
 )
 
 // guarantees summarizes docs/guarantees.md for failure reports.
@@ -48,6 +49,8 @@ var guarantees = map[Guarantee]struct{ name, statement string }{
 		"Corrupt data is detected and never served."},
 	FanOut: {"exactly-once fan-out",
 		"An acknowledged Publish reaches the queue of every matching subscription exactly once, in publishing order."},
+	GracefulOverload: {"graceful overload",
+		"Load alone never makes an outcome unknown, hides a message, causes an election, exceeds the memory budget or starves a light queue."},
 }
 
 // Name returns the title of the guarantee, or "" if there is no such guarantee.

@@ -23,6 +23,7 @@ type availability struct {
 func checkAvailability(w *World) {
 	a := &availability{world: w}
 	w.on.ended.Subscribe(a.checkRequest)
+	checkOverload(a)
 	w.on.commandEnded.Subscribe(a.checkCommand)
 	w.on.finished.Subscribe(func(report func(*model.Violation)) { report(a.checkElections()) })
 	w.on.reporting.Subscribe(func(r *Report) {
@@ -44,20 +45,23 @@ func (a *availability) checkRequest(op *operation) {
 		what = fmt.Sprintf("failed with %q", op.unavailable.Text)
 	case op.neverArrived && op.node == nil:
 		what = "found no ready node at the load balancer"
-	case op.neverArrived, op.step.Timeout != 0 && op.Unknown, op.lost:
-		return // the client chose a node that is down, did not wait, or has a bad connection
+	case op.neverArrived, op.step.Timeout != 0 && op.Unknown, op.lost, op.interrupted:
+		return // the client chose a node that is down, did not wait, or has a bad or slow connection
 	case op.Unknown:
 		what = "got no response"
-	case q.to-q.from > longestWait(op.Request)+w.plan.failover()+w.plan.longestHold(op.Request):
+	case q.to-q.from > longestWait(op.Request)+w.plan.failover()+w.plan.longestHold(op.Request)+op.step.Slow*11/10:
 		what = fmt.Sprintf("took %v", q.to-q.from)
 	}
 	w.causes.update()
 	if a.causeOf(op, q) != "" {
 		a.excused++
-	} else if a.judged++; what != "" && !a.isOverloaded(op) && !a.isAtLimit(op) && !a.isTopicLimit(op) {
-		w.findings.Unavailable(op.Request.Resource().Key(), "%s, operation %d, %s, although %s",
-			op.Request.Action(), model.OperationID(op.ID), what,
-			a.healthOf(op, q))
+	} else if a.judged++; what != "" && !op.isExplainedByLoad() && !a.isAtLimit(op) && !a.isTopicLimit(op) {
+		report := w.findings.Unavailable
+		if isRejection(op.unavailable) || w.clients.underPressure(q.from, q.to) {
+			report = w.findings.Overloaded
+		}
+		report(op.Request.Resource().Key(), "%s, operation %d, %s, although %s",
+			op.Request.Action(), model.OperationID(op.ID), what, a.healthOf(op, q))
 	}
 }
 
@@ -173,32 +177,7 @@ func longestWait(req wire.Request) time.Duration {
 	return 0
 }
 
-// isOverloaded reports whether a request was rejected for lack of memory while clients had sent its shard more than the plan allows.
-func (a *availability) isOverloaded(op *operation) bool {
-	w := a.world
-	if op.unavailable == nil || !strings.Contains(op.unavailable.Text, "too many requests") {
-		return false
-	}
-	c := &w.plan.cluster
-	bytes := 0
-	if c.shards > 1 { // a transfer or a part of a split may be pending, too
-		bytes = max(c.maxEntry, c.chunk)
-	}
-	bytes += w.seen.FanOut.PendingBytes(time.Duration(op.Call))
-	bytes += w.imports.pendingBytes(time.Duration(op.Call))
-	for _, other := range slices.Backward(w.clients.history) {
-		if other.Call < op.Call-int64(time.Minute) {
-			break
-		}
-		if !other.settled && !other.neverArrived || other.settledAt >= time.Duration(op.Call) ||
-			other.Unknown && other.Call > op.Call-int64(c.callTimeout) {
-			bytes += len(inspect.JSON(other.Request)) + 100
-		}
-	}
-	return bytes > c.maxPending
-}
-
-// isDisturbed implements model.History.Disturbed, which times long polls. Besides faults, a change of leader or a cutover may delay one.
+// isDisturbed implements model.History.Disturbed, which times long polls.
 func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bool {
 	w := a.world
 	byID := map[int]*operation{}
@@ -207,23 +186,23 @@ func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bo
 	}
 	return func(o *model.Operation, from, to int64) bool {
 		op := byID[o.ID]
-		if op == nil {
-			return true
-		}
-		q := op.inquiry(time.Duration(from), time.Duration(to))
-		q.delay, q.balanced = true, false
-		if w.seen.Moves.Held(&op.Operation) && to >= op.Return || op.ended && op.node != nil && op.endedByShutdown {
-			return true
-		}
-		for _, shard := range a.shardsOf(op, q) {
-			changes := func(l leadership) bool { return q.from-w.plan.handover() <= l.from && l.from <= q.to+w.plan.handover() }
-			replays := func(c cause) bool { return c.at == op.node && c.shard == shard && c.overlaps(q.from, q.to) }
-			if slices.ContainsFunc(w.causes.shards[shard].leaders, changes) || slices.ContainsFunc(w.causes.replays, replays) {
-				return true
-			}
-		}
-		return a.causeOf(op, q) != ""
+		return op == nil || w.seen.Moves.Held(&op.Operation) && to >= op.Return || op.endedByShutdown && op.ended || op.step.Slow > 0 ||
+			w.clients.underPressure(time.Duration(from), time.Duration(to)) || a.mayBeDelayed(op, time.Duration(from), time.Duration(to))
 	}
+}
+
+// mayBeDelayed reports whether a fault, a change of leader or a cutover may have delayed an operation during an interval.
+func (a *availability) mayBeDelayed(op *operation, from, to time.Duration) bool {
+	w, q := a.world, op.inquiry(from, to)
+	q.delay, q.balanced = true, false
+	for _, shard := range a.shardsOf(op, q) {
+		changes := func(l leadership) bool { return q.from-w.plan.handover() <= l.from && l.from <= q.to+w.plan.handover() }
+		replays := func(c cause) bool { return c.at == op.node && c.shard == shard && c.overlaps(q.from, q.to) }
+		if slices.ContainsFunc(w.causes.shards[shard].leaders, changes) || slices.ContainsFunc(w.causes.replays, replays) {
+			return true
+		}
+	}
+	return a.causeOf(op, q) != ""
 }
 
 // handover is how long a leadership transfer may delay a request: up to a tick until it is tried again.

@@ -34,7 +34,7 @@ func checkFirstReady(w *World, p *process) {
 // checkPollsEnded checks that a node that shuts down in a fault-free run no longer holds long polls.
 func checkPollsEnded(w *World, p *process) {
 	for _, op := range w.clients.inFlight[p.id-1] {
-		if w.plan.faultFree && longestWait(op.Request) > 0 && time.Duration(op.Call) < w.Now()-w.plan.failover()/2 {
+		if w.plan.faultFree && longestWait(op.Request) > 0 && op.step.Slow == 0 && time.Duration(op.Call) < w.Now()-w.plan.failover()/2 {
 			w.findings.Unavailable(op.Request.Resource().Key(), "node %d is shutting down, but has not ended the long poll of operation %d", p.id,
 				model.OperationID(op.ID))
 		}

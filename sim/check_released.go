@@ -7,6 +7,7 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -21,6 +22,9 @@ func checkReleases(w *World) {
 		// Even without faults, a shutdown or a snapshot that hides the messages can prevent a release.
 		if w.plan.faultFree && w.probes[faultRestart.probe()]+w.probes[faultRemove.probe()]+w.probes[node.ProbeOutcomeInSnapshot] == 0 {
 			report(neverReleased(w.clients.history, w.seen.Log))
+			if w.plan.hasLoad() && len(w.plan.cluster.old) == 0 { // older formats count a released receive
+				report(hiddenByLoad(w.plan.load.heavy, w.clients.history, w.seen.Log.All))
+			}
 		}
 	})
 }
@@ -57,6 +61,36 @@ func neverReleased(history []*operation, logs *check.Log) *model.Violation {
 						"delivered to an abandoned receive, operation %d, at %v, and never released",
 						model.OperationID(left[req.ReceiveRequestAttemptID].ID), log[i].At.Location())
 				}
+			}
+		}
+	}
+	return nil
+}
+
+// hiddenByLoad finds a message that a receive took but that was neither written to a client nor released, or one that reached the
+// dead-letter queue although no consumer saw it. heavy is loadPlan.heavy.
+func hiddenByLoad(heavy []string, history []*operation, log []model.Commit) *model.Violation {
+	written, seen := map[string]bool{}, map[string]bool{} // by handle, and by message ID
+	for _, op := range history {
+		for _, m := range inspect.Received(op.result.Response) {
+			written[m.ReceiptHandle] = written[m.ReceiptHandle] || !op.interrupted
+		}
+	}
+	for i, c := range log {
+		r, ok := c.Request.(*wire.ReceiveMessageRequest)
+		if !ok || !slices.Contains(heavy, r.Name) {
+			continue
+		}
+		for _, m := range inspect.Received(c.Response) {
+			switch {
+			case r.Name != heavy[0] && !seen[m.MessageID]:
+				return model.NewViolation(model.ByFinalCheck, model.GracefulOverload, heavy[0], m.MessageID,
+					"moved to the dead-letter queue %s, although no consumer had seen it", r.Name)
+			case written[m.ReceiptHandle], wire.IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "": // its client can retry the receive
+				seen[m.MessageID] = true
+			case !released(log[i+1:], m.ReceiptHandle):
+				return model.NewViolation(model.ByFinalCheck, model.GracefulOverload, r.Name, m.MessageID,
+					"stranded: taken at %v, but neither written to a client nor released", c.At.Location())
 			}
 		}
 	}

@@ -22,6 +22,7 @@ type clients struct {
 	all              []*client
 	numbers          int // of operations so far
 	history          []*operation
+	heavy            []*operation            // those of the history that send or ask for large messages
 	script           []Step                  // what has been done
 	answers          map[int]wire.Response   // with handles, that have reached a client, by number of the operation
 	inFlight         [][]*operation          // by node: handed to a replica of its current boot and not answered
@@ -61,6 +62,9 @@ func newClients(w *World) *clients {
 		c.all = append(c.all, newClient(w, id))
 	}
 	if w.plan.Script == nil {
+		for range w.plan.load.clients() {
+			c.all = append(c.all, newClient(w, len(c.all)))
+		}
 		return c
 	}
 	for _, s := range w.plan.Script.Steps {
@@ -98,7 +102,11 @@ func newClient(w *World, id int) *client {
 
 // start begins the work of all clients. The first ones create the queues.
 func (c *clients) start() {
-	for _, client := range c.all {
+	ordinary := c.world.plan.work.clients
+	if len(c.all) > ordinary {
+		startBurst(c.world, c.all[ordinary:])
+	}
+	for _, client := range c.all[:ordinary] {
 		if c.world.plan.Script != nil {
 			client.playScript()
 			continue
@@ -190,11 +198,14 @@ func (c *client) call(req wire.Request, then func()) *operation {
 	return c.begin(Step{Request: req}, then)
 }
 
-// begin completes a step and performs it.
+// begin completes a step and performs it. It prefers the step's node, if that is set and in the cluster.
 func (c *client) begin(s Step, then func()) *operation {
 	w := c.world
 	p := c.chooseNode()
-	if s.Number, s.Client, s.Node = w.clients.numbers, c.id, p.id; c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts {
+	s.Number, s.Client = w.clients.numbers, c.id
+	if s.Node != 0 && slices.Contains(w.cluster(), w.machine(s.Node)) {
+		p = w.machine(s.Node)
+	} else if s.Node = p.id; c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts {
 		s.Node = 0
 	}
 	w.clients.numbers++
@@ -274,6 +285,9 @@ func (c *client) perform(s Step, then func()) *operation {
 		c.attempts[r.Name] = r.ReceiveRequestAttemptID
 	}
 	w.clients.history = append(w.clients.history, op)
+	if op.demand() > 0 {
+		w.clients.heavy = append(w.clients.heavy, op)
+	}
 	if body := firstBody(req); body != "" {
 		w.clients.sends[body] = append(w.clients.sends[body], op)
 	}
@@ -281,10 +295,10 @@ func (c *client) perform(s Step, then func()) *operation {
 	w.on.Sent.Publish(&op.Operation)
 	w.Trace.Hash(engine.KindCall, uint64(s.Node), uint64(op.ID))
 	if w.Trace.Writing() {
-		w.Trace.Printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, inspect.Request(req))
+		w.Trace.Printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, inspect.Call(req, nil, nil))
 	}
 	w.record(Event{Kind: EventRequest, Node: s.Node, Operation: op.ID, Request: &op.Operation})
-	w.After(cmp.Or(s.Timeout, w.plan.clientTimeout(req)), op.giveUp)
+	w.After(cmp.Or(s.Timeout, w.plan.clientTimeout(&s)), op.giveUp)
 	if !op.loses(LoseRequest) {
 		w.After(op.hops.request, op.arrive)
 	}
@@ -320,6 +334,9 @@ func (c *client) remember(op *operation) {
 			return
 		}
 		all.answers[op.ID] = op.Response
+		if c.world.plan.load.has(r.Name) { // ordinary clients leave its queues alone
+			return
+		}
 		for i, m := range op.Response.(*wire.ReceiveMessageResponse).Messages {
 			d := knownDelivery{queue: r.Name, handle: messageReference(op.ID, i+1), message: m.MessageID, at: c.world.Now()}
 			c.own = appendBounded(c.own, d, 20)
@@ -335,7 +352,7 @@ func (c *client) remember(op *operation) {
 			all.tasks = appendBounded(all.tasks, taskReference(op.ID), 10)
 		}
 	case *wire.SubscribeRequest:
-		if op.Err == nil {
+		if op.Err == nil && r.Name != c.world.plan.load.topic {
 			all.answers[op.ID] = op.Response
 			all.subscriptions = appendBounded(all.subscriptions, wire.SubscriptionRef{TopicRef: r.TopicRef, ID: subscriptionReference(op.ID)}, 10)
 		}
@@ -374,7 +391,7 @@ func (c *clients) finish() {
 	w := c.world
 	var longest time.Duration
 	for _, op := range c.history {
-		longest = max(longest, w.plan.clientTimeout(op.Request))
+		longest = max(longest, w.plan.clientTimeout(&op.step))
 	}
 	done := func() bool {
 		for _, calls := range c.inFlight {
@@ -388,7 +405,7 @@ func (c *clients) finish() {
 		for _, calls := range c.inFlight {
 			for _, op := range calls {
 				engine.Violate(model.Live, op.Request.Resource().Key(), "operation %d on node %d has no response %v after all faults ended: %s",
-					model.OperationID(op.ID), op.node.id, longest+recoveryTime, inspect.Request(op.Request))
+					model.OperationID(op.ID), op.node.id, longest+recoveryTime, inspect.Request(op.step.Request))
 			}
 		}
 	}

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/model"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -16,7 +18,7 @@ import (
 // mostAttempts is how often a client sends a message at most.
 const mostAttempts = 4
 
-// withAttempt is a send that says which attempt of a call the step is. Other requests say nothing.
+// withAttempt is a send that says which attempt of a call the step is, and has its size. Other requests say nothing.
 func (s *Step) withAttempt(req wire.Request) wire.Request {
 	said := wire.Attempt{Call: uint64(s.Number) + 1, Number: 1}
 	if s.Attempt > 0 {
@@ -24,7 +26,7 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	}
 	said.Via = uint32(s.Number) + 1
 	if send, ok := req.(wire.SendRequest); ok {
-		req = send.MapMessages(func(*wire.NewMessage) {}) // the script keeps the original
+		req = send.MapMessages(s.pad) // the script keeps the original
 		req.By().Attempt = said
 	}
 	return req
@@ -35,7 +37,7 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 // on with something else.
 func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	sends := op.Request.By().Attempt != wire.Attempt{}
-	next = Step{Request: op.step.Request, Attempt: max(1, op.step.Attempt), Of: op.step.Of}
+	next = Step{Request: op.step.Request, Size: op.step.Size, Attempt: max(1, op.step.Attempt), Of: op.step.Of}
 	if op.step.Attempt == 0 {
 		next.Of = op.ID
 	}
@@ -113,10 +115,11 @@ func (c *clients) repeats(call int) bool {
 	return slices.ContainsFunc(c.script, func(s Step) bool { return s.Attempt == 1 && s.Of == call })
 }
 
-// firstBody returns the body of a send's first valid message, or "" for other requests.
+// firstBody returns the body of a send's first valid message without its padding, or "" for other requests.
 func firstBody(req wire.Request) (body string) {
 	if send, ok := req.(wire.SendRequest); ok {
 		send.MapMessages(func(m *wire.NewMessage) { body = cmp.Or(body, m.MessageBody) })
 	}
+	body, _, _ = strings.Cut(body, "-"+inspect.Padding)
 	return body
 }

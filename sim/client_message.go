@@ -56,7 +56,7 @@ func (c *client) fifoMessage() wire.NewMessage {
 func (c *client) plainMessage() wire.NewMessage {
 	c.sent++
 	body := fmt.Sprintf("m-%d-%d", c.id, c.sent)
-	if c.random.Chance(5) {
+	if c.random.Chance(5) && !c.world.plan.hasLoad() { // at the scale of a run with load, such a message would be load too
 		// Sizes around the smallest limit that a queue may set.
 		body = fmt.Sprintf("%s-%0*d", body, 1000+c.random.IntN(30), 0)
 	}

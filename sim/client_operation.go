@@ -31,7 +31,8 @@ type operation struct {
 
 	neverArrived    bool          // the node was down
 	lost            bool          // the request or the response was lost between client and node
-	barred          bool          // it was rejected for its key or for lack of space, so that it had no effect
+	barred          bool          // it was rejected for its key, lack of space or overload, or never read, so it had no effect
+	interrupted     bool          // the connection was closed in the middle of a body
 	ended           bool          // the client has a response or has given up
 	settled         bool          // the node has responded, or has crashed
 	settledAt       time.Duration // when that was
@@ -82,15 +83,7 @@ func (op *operation) arrive() {
 	ctx, cancel := p.tasks.WithCancel(context.Background())
 	op.hangUp = func() { cancel(nil) }
 	w.clients.inFlight[p.id-1] = append(w.clients.inFlight[p.id-1], op)
-	p.event(ofNode, func() {
-		p.tasks.begin(func() {
-			w.task.op = op
-			if _, err := p.api.Do(ctx, op.Request); err != nil && op.result.Err == nil { // otherwise op.result has more
-				op.result = node.Result{Err: err}
-			}
-			op.done()
-		})
-	})
+	p.event(ofNode, func() { p.tasks.begin(func() { op.serve(ctx) }) })
 	if op.ended && !op.loses(LoseHangUp) {
 		w.After(op.hops.hangUp, op.cancel)
 	}
@@ -133,10 +126,9 @@ func (op *operation) watchCancel(c *node.Call) {
 	}
 }
 
-// done sends the node's response.
-func (op *operation) done() {
+// publishResponse announces the response that the node begins to write.
+func (op *operation) publishResponse() {
 	w, result := op.client.world, op.result
-	op.forget()
 	_, isReceive := result.Response.(*wire.ReceiveMessageResponse)
 	op.endedByShutdown = isReceive && op.node.stopping && result.At == (node.Position{})
 	w.on.Responded.Publish(event.Response{Request: op.atNode(), Result: result, ByShutdown: op.endedByShutdown})
@@ -145,9 +137,6 @@ func (op *operation) done() {
 	if w.Trace.Writing() {
 		w.Trace.Printf(uint64(op.node.id), "responds to operation %d at %d/%d.%d: %s", op.ID, result.At.Shard,
 			result.At.Index, result.At.Sub, inspect.Call(op.Request, result.Response, result.Err))
-	}
-	if !op.loses(LoseResponse) {
-		w.After(op.hops.answer, func() { op.respond(result) })
 	}
 }
 
@@ -169,7 +158,8 @@ func (op *operation) respond(result node.Result) {
 	case result.Err != nil && result.Err.Code == wire.ServiceUnavailable:
 		op.unavailable = result.Err
 		// The manual says that such a request had no effect.
-		op.barred = strings.Contains(result.Err.Text, "low on disk space") || strings.Contains(result.Err.Text, fullOutboxText)
+		op.barred = isRejection(result.Err) ||
+			strings.Contains(result.Err.Text, "low on disk space") || strings.Contains(result.Err.Text, fullOutboxText)
 	default:
 		op.Unknown = false
 		op.Return = int64(w.Now())

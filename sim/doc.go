@@ -5,7 +5,7 @@
 //
 // [NewPlan] draws a [Plan] from the seed: the cluster size, deliberately small limits, the workload and the enabled fault kinds.
 // [Run] executes the plan and returns a [Report] with the client history, the trace hash and any [model.Violation] of the
-// guarantees G1 to G13. The report's plan includes a [Script] of every request, admin command and fault. It can be saved with
+// guarantees G1 to G14. The report's plan includes a [Script] of every request, admin command and fault. It can be saved with
 // [Plan.Text], edited, minimized with package shrink, and run again. Command sqssim does all this; see docs/simulation.md.
 //
 // Each node is the code that ships, package daemon: replicas, routing, retries, readiness, the controller, joins, splits and backups.
@@ -18,6 +18,11 @@
 //
 // The simulator keeps its own record of faults. Every request that fails or is late needs a cause in that record, for the shard of its
 // queue or the node that it was sent to, within the failover time. Elections, splits, rebalancing and admin commands are not causes.
+//
+// # Load
+//
+// Some runs add a burst of large messages against a scaled-down memory budget. Load is not a fault: it excuses delays and rejections, but
+// no unknown outcome.
 //
 // # Determinism
 //
@@ -69,7 +74,7 @@
 //	plan_*.go      settings and profiles, scripts, the .plan file format, and simpler plans for package shrink
 //	node_*.go      a machine: what package daemon is given, tasks as coroutines, the clock, and the events of its replicas
 //	net_*.go       frames, handshakes, streams and refused connections
-//	client_*.go    random requests, their path to a node and back, SDK retries and the load balancer
+//	client_*.go    random requests, their path to a node and back, SDK retries, bursts and the load balancer
 //	operator_*.go  admin commands: membership, splits, access keys, backups and imports
 //	fault_*.go     the injector and the fault kinds; each file begins with its fault model
 //	check_*.go     the checks that read machines or clients, among them availability with its fault record

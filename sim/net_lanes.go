@@ -16,8 +16,8 @@ import (
 // lanes is the state of the lanes to a peer, from a handshake until the connection breaks.
 type lanes struct {
 	batches [link.Lanes][]link.Frame // what each lane is transmitting
-	// owed are the requests and responses that entered the outbox on this connection and have not left it, by their first bytes' addresses.
-	owed []*byte
+	// owed are the requests and responses that entered the outbox on this connection and have not left it.
+	owed [][]byte
 }
 
 // setPeer opens a connection's lanes to a machine, or closes them if peer is nil. Frames that were being transmitted are lost.
@@ -40,7 +40,7 @@ func (t *transport) put(c *connection, f link.Frame) {
 		return
 	}
 	if f.Shard != membership.FrameShard && node.IsRequestFrame(f.Body) {
-		c.lanes.owed = append(c.lanes.owed, &f.Body[0])
+		c.lanes.owed = append(c.lanes.owed, f.Body)
 	}
 	if len(c.lanes.batches[lane]) == 0 {
 		t.write(c, lane)
@@ -83,10 +83,22 @@ func (t *transport) transmit(c *connection, lane link.Lane, rest []link.Frame) {
 
 // emit hands a frame to the network.
 func (t *transport) emit(c *connection, f link.Frame) {
-	if i := slices.Index(c.lanes.owed, &f.Body[0]); i >= 0 {
+	if i := slices.IndexFunc(c.lanes.owed, func(owed []byte) bool { return &owed[0] == &f.Body[0] }); i >= 0 {
 		c.lanes.owed = slices.Delete(c.lanes.owed, i, i+1)
 	}
 	t.process.world.network.send(t.process.id, c.peer.id, f.Shard, f.Body)
+}
+
+// owedBytes returns the size of the requests and responses that wait for connected peers.
+func (t *transport) owedBytes() (bytes int) {
+	for _, c := range t.outgoing {
+		if c.peer != nil {
+			for _, frame := range c.lanes.owed {
+				bytes += len(frame)
+			}
+		}
+	}
+	return bytes
 }
 
 // checkOwed checks, once all lanes are idle, that the outbox has discarded no request or response. It does not rely on the outbox's
@@ -97,7 +109,7 @@ func (t *transport) checkOwed(c *connection) {
 		return
 	}
 	if len(t.process.world.plan.cluster.old) == 0 {
-		engine.Violate(model.Live, "", "node %d discarded %d requests or responses for node %d, which was connected",
+		engine.Violate(model.GracefulOverload, "", "node %d discarded %d requests or responses for node %d, which was connected",
 			t.process.id, len(l.owed), c.peer.id)
 	}
 	l.owed = nil

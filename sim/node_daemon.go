@@ -66,7 +66,9 @@ func (p *process) openDaemon() error {
 	p.transport = newTransport(p)
 	p.users = users.New(&p.tasks, func(u queue.Users) { w.keys.checkDocument(p, u) })
 	replica := w.plan.config(p.id)
-	p.flow = flow.New(flow.Config{CallTimeout: replica.CallTimeout, Runtime: &p.tasks, Logger: slog.New(logHandler{p})})
+	p.flow = flow.New(flow.Config{
+		Budget: w.plan.cluster.budget, CallTimeout: replica.CallTimeout, Runtime: &p.tasks, Logger: slog.New(logHandler{p}),
+	})
 	replica.Format, replica.Authorize, replica.Flow = p.settings.format, p.checkKey, p.flow
 	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
 		return err

@@ -311,7 +311,7 @@ func (i *importJob) rename(queue string) string {
 func (i *importJob) copyQueue(q queue.BackupQueue) queue.BackupQueue {
 	q.Name = i.rename(q.Name)
 	for n, a := range q.Attributes {
-		for _, name := range i.world.plan.work.queues {
+		for _, name := range i.world.plan.queues() {
 			a.Value = strings.ReplaceAll(a.Value, arnOf(name)+`"`, arnOf(i.rename(name))+`"`)
 		}
 		q.Attributes[n] = a

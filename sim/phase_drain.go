@@ -29,7 +29,7 @@ func drainPhase(w *World) {
 	}
 	convergePhase(w) // while there is something in the queues
 	var drainers []*drainer
-	for i, name := range w.plan.work.queues {
+	for i, name := range w.plan.queues() {
 		d := &drainer{client: newClient(w, len(w.clients.all)+i), queue: name}
 		drainers = append(drainers, d)
 		d.stopMoves()

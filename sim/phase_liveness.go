@@ -153,7 +153,7 @@ func outagePhase(w *World) {
 	w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
 	end := w.Now() + outageLasts
 	for i, name := range w.plan.work.queues {
-		c := newClient(w, len(w.clients.all)+len(w.plan.work.queues)+i)
+		c := newClient(w, len(w.clients.all)+len(w.plan.queues())+i)
 		c.probe(name, nodes[len(failing):], end)
 	}
 	if r.Chance(30) {

@@ -18,6 +18,7 @@ func restPhase(w *World) {
 	w.Until(w.Now()+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
 	checkCallsForgotten(w)
 	checkIdle(w)
+	checkCreditReturned(w)
 }
 
 // checkLogsTrimmed checks that logs do not grow without end. At the end they hold what is kept for nodes that lag, and what comes

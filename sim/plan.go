@@ -10,7 +10,6 @@ import (
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/simnet"
-	"sqsd/wire"
 )
 
 // Plan describes a run: its settings, and either a script of requests and faults or the parameters from which they are drawn.
@@ -28,6 +27,7 @@ type Plan struct {
 	disk      diskPlan
 	clock     clockPlan
 	work      workPlan
+	load      loadPlan
 	faults    faultPlan
 	faultFree bool          // nothing goes wrong between nodes: promptness is checked throughout
 	batching  time.Duration // how long a node collects events at most before it advances
@@ -179,7 +179,7 @@ func (p *Plan) promptness() time.Duration {
 	way := max(p.link.Latency*3/2, p.link.FarLatency) + p.link.Jitter*5 + p.batching
 	sync := p.disk.latency * 2 * 5
 	work := time.Duration(1+p.disk.busy) * 5 * time.Millisecond
-	return 10*way + 4*sync + 12*p.work.hop + work + 20*time.Millisecond
+	return 10*way + 4*sync + 12*p.work.hop + work + p.transmission(largestResponse/2) + 20*time.Millisecond
 }
 
 // config has the limits of a machine's replicas.
@@ -195,7 +195,7 @@ func (p *Plan) config(machine node.NodeID) node.Config {
 		LogCacheBytes: c.logCache, StateBatchKeys: c.batchKeys, SnapshotChunkBytes: c.chunk, PageKeys: page,
 		MaxQueueBytes: uint64(c.maxQueue), SmallQueueBytes: uint64(c.smallQueue),
 		MaxPendingDeliveries: cmp.Or(uint64(c.maxDeliveries), node.DefaultConfig().MaxPendingDeliveries),
-		Budget:               &node.Budget{PendingBytes: 4 << 20, CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
+		Budget:               &node.Budget{PendingBytes: cmp.Or(c.budget/2, 4<<20), CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
 	}
 }
 
@@ -224,9 +224,13 @@ const (
 	region  = "us-east-1"
 )
 
-// clientTimeout is how long a client waits for the response to a request.
-func (p *Plan) clientTimeout(req wire.Request) time.Duration {
-	return p.cluster.callTimeout + time.Second + longestWait(req)
+// clientTimeout is how long a client waits for the response to a step. Under load, a request may wait three call timeouts for admission.
+func (p *Plan) clientTimeout(s *Step) time.Duration {
+	timeout := p.cluster.callTimeout + time.Second + longestWait(s.Request) + min(s.Slow, p.longestTransfer())
+	if p.hasLoad() {
+		timeout += 3 * p.cluster.callTimeout
+	}
+	return timeout
 }
 
 // String summarizes the plan in one line.
@@ -238,6 +242,9 @@ func (p *Plan) String() string {
 	}
 	if topics := p.work.topics.names; len(topics) > 0 {
 		run += fmt.Sprintf(", topics %v", topics)
+	}
+	if p.hasLoad() {
+		run += fmt.Sprintf(", load on %v with a budget of %d KiB", p.load.heavy, p.cluster.budget>>10)
 	}
 	if p.Script != nil {
 		return fmt.Sprintf("%s, %d operations and %d faults", run, len(p.Script.Steps), len(p.Script.Faults))

@@ -15,6 +15,12 @@ import (
 
 // NewPlan draws the plan of a seed.
 func NewPlan(seed uint64, profile Profile) Plan {
+	p := drawWithoutLoad(seed, profile)
+	p.drawLoad(engine.NewRandom(seed, "load"))
+	return p
+}
+
+func drawWithoutLoad(seed uint64, profile Profile) Plan {
 	profile = profile.standard()
 	r := engine.NewRandom(seed, "plan")
 	p := Plan{Seed: seed, Profile: profile}

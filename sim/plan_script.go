@@ -29,6 +29,10 @@ type Step struct {
 	Loses Loss
 	// Timeout is how long the client waits for the response; 0 selects the default.
 	Timeout time.Duration
+	// Slow is how long the client takes to send or read a large body.
+	Slow time.Duration
+	// Size is the length to which the body of each message is padded.
+	Size int
 	// Attempt is non-zero if the step retries the send of step Of; it is the attempt number.
 	Attempt, Of int
 	// Request is what the client asks for, with references in the place of handles: see reference.

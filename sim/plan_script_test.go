@@ -23,6 +23,7 @@ func replayed() (plans []Plan) {
 		}
 	}
 	return append(plans,
+		first(Default, func(p *Plan) bool { return p.load.slowReaders > 0 && p.load.topic != "" && p.load.from < 4*time.Second }),
 		first(Default, func(p *Plan) bool { return p.faultFree && len(p.cluster.old) > 0 && p.backups > 0 }),
 		first(Placement, func(p *Plan) bool { return p.outage > 1 && p.work.balanced > 0 }))
 }

@@ -18,6 +18,7 @@ import (
 //	12.031s #17 client 3 -> n2 SendMessage {"QueueUrl":"q0","MessageBody":"m-3-5"}
 //	12.4s #18 client 3 -> n1 attempt 2 of #17 SendMessage {"QueueUrl":"q0","MessageBody":"m-3-5"}
 //	12.5s #19 client 0 -> n1 loses response timeout 300ms DeleteMessage {"QueueUrl":"q0","ReceiptHandle":"#12/1"}
+//	13s #20 client 5 -> lb slow 2s size 16384 SendMessage {"QueueUrl":"q0","MessageBody":"m-5-1"}
 //	14.2s fault crash n1 for 800ms
 //	15s admin add-shards n2 count 4
 
@@ -50,14 +51,25 @@ func (s *Step) text() string {
 	if s.Loses != 0 {
 		b.WriteByte(' ')
 	}
-	if s.Timeout != 0 {
-		fmt.Fprintf(&b, "timeout %v ", s.Timeout)
+	for _, o := range s.options() {
+		if !o.isLeftOut() {
+			fmt.Fprintf(&b, "%s %s ", o.name, o.text())
+		}
 	}
 	if s.Attempt != 0 {
 		fmt.Fprintf(&b, "attempt %d of #%d ", s.Attempt, s.Of)
 	}
 	b.WriteString(inspect.Request(s.Request))
 	return b.String()
+}
+
+// options are the optional values of a step, in the order of its text.
+func (s *Step) options() []setting {
+	return []setting{
+		omitEmpty(duration("timeout", &s.Timeout, 1, longest)),
+		omitEmpty(duration("slow", &s.Slow, 1, longest)),
+		omitEmpty(number("size", &s.Size, 1, largestMessage)),
+	}
 }
 
 func (s *Step) lost() []string {
@@ -102,8 +114,11 @@ func parseStep(line string) (s Step, err error) {
 		}
 		action = word()
 	}
-	if keyword(action) == "timeout" {
-		if err := duration("timeout", &s.Timeout, 1, longest).parse(word()); err != nil {
+	for _, o := range s.options() {
+		if keyword(action) != o.name {
+			continue
+		}
+		if err := o.parse(word()); err != nil {
 			return s, fmt.Errorf("step #%d: %w", s.Number, err)
 		}
 		action = word()

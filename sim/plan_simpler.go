@@ -49,7 +49,7 @@ var Simplifications = []func(p *Plan){
 	func(p *Plan) { p.rightClocks() },
 	func(p *Plan) { p.batching = 0 },
 	func(p *Plan) { p.work.hop = 100 * time.Microsecond },
-	func(p *Plan) { p.cluster.maxEntry = 1 << 16 },
+	func(p *Plan) { p.largeEntries() },
 	func(p *Plan) { p.cluster.maxPending = 1 << 20 },
 	func(p *Plan) { p.cluster.chunk = 1 << 16 },
 	func(p *Plan) { p.cluster.page = 0 },
@@ -75,6 +75,13 @@ func (p *Plan) EndSoon(d time.Duration) {
 		last = max(last, p.Script.Faults[i].At)
 	}
 	p.Chaos = min(p.Chaos, last+d)
+}
+
+// largeEntries leaves a run with load alone, because its links are sized for its entries.
+func (p *Plan) largeEntries() {
+	if !p.hasLoad() {
+		p.cluster.maxEntry = 1 << 16
+	}
 }
 
 func (p *Plan) oneShard() {

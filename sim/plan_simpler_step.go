@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// Simpler returns variants of the step that each lack one detail: a loss, the timeout, or a part of the request.
+// Simpler returns variants of the step that each lack one detail: a loss, the timeout, slowness, padding, or a part of the request.
 func (s *Step) Simpler() []Step {
 	var list []Step
 	for _, l := range losses {
@@ -23,6 +23,16 @@ func (s *Step) Simpler() []Step {
 	if s.Timeout != 0 {
 		less := *s
 		less.Timeout = 0
+		list = append(list, less)
+	}
+	if s.Slow != 0 {
+		less := *s
+		less.Slow = 0
+		list = append(list, less)
+	}
+	if s.Size != 0 {
+		less := *s
+		less.Size = 0
 		list = append(list, less)
 	}
 	for _, req := range simplerRequests(s.Request) {

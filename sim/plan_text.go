@@ -24,7 +24,9 @@ var olderKeywords = map[string]string{
 func keyword(word string) string { return cmp.Or(olderKeywords[word], word) }
 
 // settings are what a run with a script needs.
-func (p *Plan) settings() []setting {
+func (p *Plan) settings() []setting { return append(p.clusterSettings(), p.environmentSettings()...) }
+
+func (p *Plan) clusterSettings() []setting {
 	c, l := &p.cluster, &p.cluster.limits
 	return []setting{
 		seed("seed", &p.Seed),
@@ -43,6 +45,8 @@ func (p *Plan) settings() []setting {
 		omitEmpty(number("old-format", &c.oldFormat, 0, int(node.NewestFormat)-1)),
 		number("clients", &p.work.clients, 1, 10_000),
 		list("queues", &p.work.queues, strings.Clone, parseQueue), // that are drained at the end
+		omitEmpty(list("heavy-queues", &p.load.heavy, strings.Clone, parseQueue)),
+		omitEmpty(list("light-queues", &p.load.light, strings.Clone, parseQueue)),
 		boolean("fault-free", &p.faultFree),
 		duration("chaos", &p.Chaos, 0, longest),
 		duration("settle", &p.settle, 0, longest),
@@ -62,6 +66,13 @@ func (p *Plan) settings() []setting {
 		number("purge-window", &l.PurgeWindow, 0, math.MaxInt32),
 		number("max-in-flight", &l.MaxInFlight, 1, math.MaxInt32),
 		number("due-batch", &l.DueBatch, 1, math.MaxInt32),
+	}
+}
+
+// environmentSettings describe the links, disks and clocks, followed by optional settings.
+func (p *Plan) environmentSettings() []setting {
+	c := &p.cluster
+	return []setting{
 		omitEmpty(number("balanced", &p.work.balanced, 0, 100)), // the drain draws its requests
 		duration("hop", &p.work.hop, 0, time.Minute),
 		duration("link-latency", &p.link.Latency, 1, time.Minute),
@@ -168,6 +179,8 @@ func (p *Plan) check() error {
 		return fmt.Errorf("replicas is %d, but the cluster has %d nodes", p.cluster.placement.replicas, p.cluster.nodes)
 	case p.cluster.later >= p.cluster.shards:
 		return fmt.Errorf("later-shards is %d, but the cluster has %d", p.cluster.later, p.cluster.shards)
+	case p.hasLoad() && p.cluster.budget == 0:
+		return fmt.Errorf("heavy-queues requires a budget")
 	case p.faultFree && p.outage > 0:
 		return fmt.Errorf("an outage is not allowed in a fault-free run")
 	case p.cluster.moving > 0 && len(p.core) > 0:

@@ -94,6 +94,8 @@ type events struct {
 	event.Bus
 	retried       event.Feed[nodeRetry]  // a node retries a client's request
 	ended         event.Feed[*operation] // a client has a response, or has given up
+	buffered      event.Feed[buffer]     // a node starts to read or write a body
+	aborted       event.Feed[*operation] // a node disconnects a slow client
 	commandEnded  event.Feed[commandOutcome]
 	taskBegan     event.Feed[memberTask]
 	recoveryStep  event.Feed[*process] // the coordinator of a recovery reports progress
@@ -263,6 +265,7 @@ func (w *World) report(violation *model.Violation) *Report {
 		},
 	}
 	r.Plan.Script = &Script{Steps: w.clients.script, Faults: w.faults.script}
+	r.Plan.work.clients = len(w.clients.all) // a script does not distinguish those of a burst
 	w.on.reporting.Publish(r)
 	if log.WasRecovered() {
 		truncate(&r.History, log.FirstRecovery)

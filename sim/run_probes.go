@@ -44,7 +44,7 @@ var responseProbes = []node.Probe{
 	probeReceivedAgain,
 	probeSharedEntry,
 	probePollServed,
-	probePollEmpty, probeStaleFilters, probeFullOutbox,
+	probePollEmpty, probeStaleFilters, probeFullOutbox, probeSlowClientAborted, probeBurstRejected,
 }
 
 var upgradeProbes = []node.Probe{
@@ -53,28 +53,30 @@ var upgradeProbes = []node.Probe{
 }
 
 const (
-	probeRelease          node.Probe = "response: Release"
-	probeReceivedAgain    node.Probe = "command: received again"
-	probeSharedEntry      node.Probe = "command: several in one entry"
-	probePollServed       node.Probe = "long poll: given messages"
-	probePollEmpty        node.Probe = "long poll: empty"
-	probeOldBinaryFails   node.Probe = "upgrade: old binary fails to start"
-	probeOldBinaryStops   node.Probe = "upgrade: old binary stops at the format upgrade"
-	probeChangeImpossible node.Probe = "operator: change not possible"
-	probeShardAdded       node.Probe = "operator: shard added"
-	probeBackupComplete   node.Probe = "backup: complete"
-	probeNewAddress       node.Probe = "address: a node comes back at another address"
-	probeRollbackEarlier  node.Probe = "data loss: rollback to an earlier incarnation"
-	probeRollbackWithin   node.Probe = "data loss: rollback within an incarnation"
-	probeMajorityLost     node.Probe = "data loss: the cluster may stop"
-	probeLinkOverflow     node.Probe = "network: queue of a link full"
-	probeStopTransferred  node.Probe = "stop: leadership transferred"
-	probeStaleFilters     node.Probe = "publish: repeated with the topic's current filters"
-	probeFullOutbox       node.Probe = "publish: rejected because too many deliveries are pending"
-	probeLateRequest      node.Probe = "network: membership frame delivered again late"
-	probeServerRetry      node.Probe = "retry: request retried by its node"
-	probeMarkedDown       node.Probe = "load balancer: node marked down"
-	probeRejoined         node.Probe = "data loss: node rejoined under a new ID"
+	probeRelease           node.Probe = "response: Release"
+	probeReceivedAgain     node.Probe = "command: received again"
+	probeSharedEntry       node.Probe = "command: several in one entry"
+	probePollServed        node.Probe = "long poll: given messages"
+	probePollEmpty         node.Probe = "long poll: empty"
+	probeOldBinaryFails    node.Probe = "upgrade: old binary fails to start"
+	probeOldBinaryStops    node.Probe = "upgrade: old binary stops at the format upgrade"
+	probeChangeImpossible  node.Probe = "operator: change not possible"
+	probeShardAdded        node.Probe = "operator: shard added"
+	probeBackupComplete    node.Probe = "backup: complete"
+	probeNewAddress        node.Probe = "address: a node comes back at another address"
+	probeRollbackEarlier   node.Probe = "data loss: rollback to an earlier incarnation"
+	probeRollbackWithin    node.Probe = "data loss: rollback within an incarnation"
+	probeMajorityLost      node.Probe = "data loss: the cluster may stop"
+	probeLinkOverflow      node.Probe = "network: queue of a link full"
+	probeStopTransferred   node.Probe = "stop: leadership transferred"
+	probeStaleFilters      node.Probe = "publish: repeated with the topic's current filters"
+	probeFullOutbox        node.Probe = "publish: rejected because too many deliveries are pending"
+	probeSlowClientAborted node.Probe = "load: slow client disconnected"
+	probeBurstRejected     node.Probe = "load: request of a burst rejected"
+	probeLateRequest       node.Probe = "network: membership frame delivered again late"
+	probeServerRetry       node.Probe = "retry: request retried by its node"
+	probeMarkedDown        node.Probe = "load balancer: node marked down"
+	probeRejoined          node.Probe = "data loss: node rejoined under a new ID"
 )
 
 var operatorProbes = []node.Probe{
@@ -151,6 +153,9 @@ func probeCommit(w *World, c *model.Commit) {
 
 // probeResponse counts the probes hit by a response that reached its client.
 func probeResponse(w *World, op *operation) {
+	if isRejection(op.unavailable) && op.demand() > 0 {
+		w.probe(probeBurstRejected)
+	}
 	r, ok := op.Request.(*wire.ReceiveMessageRequest)
 	if !ok || r.WaitTimeSeconds.Or(0) == 0 || op.Unknown || op.Err != nil {
 		return

@@ -94,8 +94,6 @@ func inShards(shards int, suffix string) []string {
 	return names
 }
 
-func refTo(queue string) wire.QueueRef { return wire.QueueRef{QueueURL: queue, Name: queue} }
-
 // voters returns the machines of a shard's voters, in rising order.
 func (s *scenario) voters(shard node.ShardID) (machines []node.NodeID) {
 	for _, id := range s.seen.Members.Of[shard].Voters {

@@ -104,6 +104,12 @@ func faultText(e *sim.Event) string {
 	return text
 }
 
+// isAvailability reports whether the violation is about how requests were served, and not about their results.
+func (f *failure) isAvailability() bool {
+	v := f.violation
+	return v.Guarantee == model.Live || v.Guarantee == model.GracefulOverload && v.Message == ""
+}
+
 // isStall reports whether the violation is that something never happened, long after its cause.
 func (f *failure) isStall() bool {
 	v := f.violation
@@ -115,7 +121,7 @@ func (f *failure) isStall() bool {
 func (f *failure) began() time.Duration {
 	at := f.brokenAt
 	for _, id := range f.violation.Operations {
-		if o := f.operation(id); o != nil && f.violation.Guarantee == model.Live {
+		if o := f.operation(id); o != nil && f.isAvailability() {
 			at = min(at, time.Duration(o.Call))
 		}
 	}

@@ -227,7 +227,7 @@ func (f *failure) findClients() {
 			add(o.Client)
 		}
 	}
-	if f.isStall() || f.violation.Guarantee == model.Live && len(f.clients) > 0 {
+	if f.isStall() || f.isAvailability() && len(f.clients) > 0 {
 		return // the others were answered
 	}
 	last, first := f.lastStep(), 0

@@ -40,7 +40,7 @@ func (f *failure) partition() *linearize.Partition {
 			return p
 		}
 	}
-	if g := f.violation.Guarantee; g == model.Live || g == model.PromptDelivery { // linearizability says nothing about them
+	if f.isAvailability() || f.violation.Guarantee == model.PromptDelivery { // linearizability says nothing about them
 		return nil
 	}
 	for _, p := range linearize.Check(f.history, linearize.DefaultSteps()) {

@@ -21,7 +21,7 @@ func (f *failure) sentence() (sentence, details string) {
 		return told, details
 	}
 	text, _, _ := strings.Cut(f.words.plain(f.violation.Text.Show(func(value any) (string, bool) {
-		if text, ok := value.(string); ok && len(text) > longest && f.violation.Guarantee != model.Live { // there the error is the point
+		if text, ok := value.(string); ok && len(text) > longest && !f.isAvailability() { // there the error is the point
 			return clip(text, longest), true
 		}
 		return plainTime(value)

@@ -49,7 +49,7 @@ func (f *failure) focus() float64 {
 		if o := f.operation(id); o != nil && actionClass(o.Request.Action()) != "receive" { // a poll may be called long before
 			from = min(from, time.Duration(o.Call))
 		}
-		if o := f.operation(id); o != nil && o.Unknown && f.violation.Guarantee == model.Live {
+		if o := f.operation(id); o != nil && o.Unknown && f.isAvailability() {
 			return 1.1 * seconds(f.brokenAt-time.Duration(o.Call)) // all the time that it waited
 		}
 	}

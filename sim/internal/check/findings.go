@@ -28,6 +28,11 @@ func (f *Findings) Unavailable(queue, format string, args ...any) {
 	f.keepFirst(&f.Outage, model.Live, queue, format, args...)
 }
 
+// Overloaded reports a loss of availability that load has caused.
+func (f *Findings) Overloaded(queue, format string, args ...any) {
+	f.keepFirst(&f.Outage, model.GracefulOverload, queue, format, args...)
+}
+
 func (f *Findings) keepFirst(first **model.Violation, g model.Guarantee, queue, format string, args ...any) {
 	if *first == nil {
 		*first = model.NewViolation(model.ByMonitor, g, queue, "", format, args...)

@@ -9,15 +9,15 @@ import (
 	"sqsd/wire"
 )
 
-// Call describes a request and its response in one line.
+// Call describes a request and its response in one line, without padding.
 func Call(req wire.Request, resp wire.Response, err *wire.Error) string {
 	switch {
 	case err != nil:
-		return Request(req) + " -> " + err.Error()
+		return abbreviate(Request(req)) + " -> " + err.Error()
 	case resp == nil:
-		return Request(req)
+		return abbreviate(Request(req))
 	}
-	return Request(req) + " -> " + JSON(resp)
+	return abbreviate(Request(req) + " -> " + JSON(resp))
 }
 
 // Request describes a request in one line.

@@ -1,0 +1,141 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
+)
+
+// This file checks G14. In addition, the availability oracle rejects unknown outcomes, check_released.go finds stranded messages, and
+// the history omits rejected requests, so that the model reports any effect of one.
+
+func checkOverload(a *availability) {
+	w := a.world
+	checkPortions(w)
+	w.on.aborted.Subscribe(a.checkAborted)
+	if !w.plan.hasLoad() {
+		return
+	}
+	checkLeadersStay(w)
+	if len(w.plan.cluster.old) == 0 { // older formats have no credit between nodes
+		checkMemory(w)
+		w.on.ended.Subscribe(a.checkLightQueue)
+	}
+}
+
+// checkMemory counts the bytes that each node holds for requests in progress: admitted bodies, messages that were taken for its clients and
+// are not yet written, and the requests and responses that wait for its links.
+func checkMemory(w *World) {
+	held := map[*operation]int{}
+	hold := func(b buffer) {
+		held[b.op] = b.bytes
+		p := b.op.node
+		total := p.transport.owedBytes()
+		for _, op := range w.clients.inFlight[p.id-1] {
+			total += held[op]
+		}
+		// A window admits one response of any size, and each leader has a window for the node.
+		if ceiling := w.plan.cluster.budget + min(w.shards(), len(w.cluster()))*largestResponse; total > ceiling {
+			engine.Violate(model.GracefulOverload, b.op.Request.Resource().Key(),
+				"with operation %d, node %d holds %d bytes of requests and responses, but its budget of %d bytes allows at most %d",
+				model.OperationID(b.op.ID), p.id, total, w.plan.cluster.budget, ceiling)
+		}
+	}
+	w.on.buffered.Subscribe(hold)
+	if !w.plan.faultFree { // a response may be lost, so it counts only once it has reached its node
+		return
+	}
+	w.on.Committed.Subscribe(func(e event.Command) {
+		if r, ok := e.Request.(*wire.ReceiveMessageRequest); ok {
+			sent := func(op *operation) bool {
+				return op.wasPending(engine.Forever, w.Now()) && attemptID(op.ID) == r.ReceiveRequestAttemptID
+			}
+			if i := slices.IndexFunc(w.clients.heavy, sent); i >= 0 {
+				hold(buffer{w.clients.heavy[i], inspect.ReturnedBytes(e.Result.Response)})
+			}
+		}
+	})
+}
+
+// checkCreditReturned checks that a cluster without requests has its whole budget again.
+func checkCreditReturned(w *World) {
+	for _, p := range w.cluster() {
+		if s := p.flow.Stats(); s.RequestBytes != 0 || s.ResponseBytes != 0 || s.WindowBytes != 0 || s.Waiting != 0 {
+			engine.Violate(model.GracefulOverload, "",
+				"idle node %d has leaked credit: %d bytes of request memory, %d of response memory, %d of windows, and %d waiting tickets",
+				p.id, s.RequestBytes, s.ResponseBytes, s.WindowBytes, s.Waiting)
+		}
+	}
+}
+
+// checkPortions checks that a leader limits a short poll to fewer messages only under pressure. Long polls also share what arrives.
+func checkPortions(w *World) {
+	limits := map[node.Position]int32{}
+	w.on.Committed.Subscribe(func(e event.Command) {
+		if r, ok := e.Request.(*wire.ReceiveMessageRequest); ok && longestWait(r) == 0 {
+			limits[e.At] = r.MaxNumberOfMessages.Or(1)
+		}
+	})
+	w.on.Responded.Subscribe(func(e event.Response) {
+		r, ok := e.Op.Request.(*wire.ReceiveMessageRequest)
+		if limit := limits[e.Result.At]; ok && limit > 0 && limit < r.MaxNumberOfMessages.Or(1) && !w.clients.underPressure(e.Since(), w.Now()) {
+			w.findings.Overloaded(r.Name, "operation %d was limited to %d of %d messages, although clients offered little load",
+				model.OperationID(e.Op.ID), limit, r.MaxNumberOfMessages.Or(1))
+		}
+	})
+}
+
+// checkAborted checks that a node disconnects no client that transfers its body within four call timeouts.
+func (a *availability) checkAborted(op *operation) {
+	w := a.world
+	if w.causes.update(); op.step.Slow < 4*w.plan.cluster.callTimeout && w.causes.latest[op.node.id-1] < time.Duration(op.Call) {
+		w.findings.Overloaded(op.Request.Resource().Key(), "node %d disconnected the client of operation %d, which needs only %v for a body",
+			op.node.id, model.OperationID(op.ID), op.step.Slow)
+	}
+}
+
+// checkLightQueue checks that a request for the light queue waits for no more than the log entries that are already on the links. Credit
+// that a fault has lost delays it until the lease ends.
+func (a *availability) checkLightQueue(op *operation) {
+	w, since := a.world, time.Duration(op.Call)
+	if !op.isLight() || op.Unknown && !isRejection(op.unavailable) {
+		return
+	}
+	limit, took := w.plan.promptness()+w.plan.transmission(largestResponse), w.Now()-since
+	if !op.Unknown && took <= limit || a.mayBeDelayed(op, since-w.plan.cluster.callTimeout, w.Now()) {
+		return
+	}
+	outcome := "completed"
+	if op.Unknown {
+		outcome = "was rejected"
+	}
+	w.findings.Overloaded(op.Request.Resource().Key(), "a light queue was starved: %s, operation %d, %s after %v, want success within %v",
+		op.Request.Action(), model.OperationID(op.ID), outcome, took, limit)
+}
+
+// checkLeadersStay checks that no election timeout deposes a leader of a fault-free run under pressure. Only such an election begins
+// with a pre-vote; a leadership transfer does not.
+func checkLeadersStay(w *World) {
+	preVotes := map[event.Replica]uint64{}
+	w.on.RaftSent.Subscribe(func(m event.RaftMessage) {
+		if m.Kind == raftpb.MsgPreVote {
+			preVotes[m.Replica] = m.Term
+		}
+		if m.Kind != raftpb.MsgVote || preVotes[m.Replica] != m.Term || !w.plan.faultFree || !w.clients.underPressure(w.Now(), w.Now()) {
+			return
+		}
+		since, leaders := w.Now()-w.plan.failover(), w.causes.shards[m.Shard].leaders
+		if len(leaders) > 0 && leaders[0].from < since && w.causes.votersSince(m.Shard) < since &&
+			w.causes.latest[leaders[len(leaders)-1].at.id-1] < since {
+			w.findings.Overloaded("", "load alone made node %d start an election in %v", m.Machine, model.Shard(m.Shard))
+		}
+	})
+}
