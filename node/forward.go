@@ -7,7 +7,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/codec"
+	"sqsd/node/flow"
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 // forwardTable holds the calls that this replica has forwarded to the leader.
@@ -115,6 +117,23 @@ func (s *service) recheckForwarded(before uint64) {
 	if before != s.lead.term {
 		s.recallForwarded(s.electionTimeout()/2, func(f *sentCall) bool { return f.term != s.lead.term })
 	}
+}
+
+// mayBeInTransit reports whether an overdue call should wait longer, because its former leader is alive and its request or response is
+// large. After a leadership transfer, either may still be queued on a busy link.
+func (s *service) mayBeInTransit(f *sentCall, now time.Duration) bool {
+	if peer := s.env.Clocks.Clock(f.to); peer.exited || now-peer.at >= s.electionTimeout() || now >= f.until+s.cfg.CallTimeout/2 {
+		return false
+	}
+	bytes := flow.SendBytes(f.call.Request)
+	if r, ok := f.call.Request.(*wire.ReceiveMessageRequest); ok {
+		if s.isOutside() { // it does not know the sizes
+			return true
+		}
+		id, _ := s.machine.Lookup(r.Name)
+		bytes = s.expectedBytes(id, int(r.MaxNumberOfMessages.Or(1)))
+	}
+	return bytes > s.cfg.MaxEntryBytes/32
 }
 
 // recallForwarded makes the matching forwarded writes time out after the given delay. Matching reads are safe to retry, and are parked for

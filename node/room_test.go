@@ -74,6 +74,17 @@ func TestReceiveKeepsWaitingForRoomAtTheNextLeader(t *testing.T) {
 	}
 }
 
+func TestLargeResponseMayArriveAfterALeadershipTransfer(t *testing.T) {
+	w, leader, follower := newBacklogWorld(t)
+	w.lose = func(p packet) bool { return frameKind(p.frame[1]) == frameCreditedReply }
+	c := submit(follower, receiveAll("q"))
+	w.settle()
+	leader.Drain(true)
+	if w.run(2 * leader.electionTimeout()); w.leader() == leader || c.ended {
+		t.Errorf("node %d leads, and the call's error is %v", w.leader().cfg.Node, c.res.Err)
+	}
+}
+
 func TestCongestedNodeDelaysNoOther(t *testing.T) {
 	w, _, follower := newBacklogWorld(t)
 	w.congest(follower)
