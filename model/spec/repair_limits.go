@@ -26,6 +26,9 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 			diverged[q.name], l.mayRestore[q.name] = true, true
 		}
 	}
+	for _, name := range subscribersOf(r.Affected, log) {
+		l.mayRestore[name] = true
+	}
 	links := moveLinks(log)
 	if !g.haveMoved() && !emptiesTarget(log, links) {
 		return l
@@ -43,6 +46,19 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 		}
 	}
 	return l
+}
+
+// subscribersOf returns the queues that the log subscribes to affected topics. Without a lost subscription's filter, the replay may execute
+// a Publish that was originally turned back for stale filters, and then its retry as well.
+func subscribersOf(affected []model.AffectedQueue, log []model.Commit) (queues []string) {
+	for _, c := range log {
+		req, ok := c.Request.(*wire.SubscribeRequest)
+		if ok && slices.ContainsFunc(affected, func(q model.AffectedQueue) bool { return q.Name == req.Resource().Key() }) {
+			_, _, name, _ := wire.ParseARN(req.Endpoint)
+			queues = append(queues, name)
+		}
+	}
+	return queues
 }
 
 // shardsWithAbandonedEntry returns the shards in which a leader's last entry was skipped because too many timers were due. Only the
