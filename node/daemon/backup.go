@@ -67,6 +67,10 @@ func (d *Daemon) Import(
 ) (backup.Restored, error) {
 	totals, _ := d.Gather.Totals(ctx) // any reachable shard will do
 	ns, takesSends := d.namespace(totals)
+	if !takesSends { // a local replica may not have applied the format upgrade yet
+		totals, _ = d.Gather.LeaderTotals(ctx)
+		ns, takesSends = d.namespace(totals)
+	}
 	resume := func(ctx context.Context, shards []node.ShardID) error {
 		return d.Recovery.Resume(ctx, slices.DeleteFunc(slices.Clone(shards), func(shard node.ShardID) bool {
 			// Such a shard was never recovered, and does not know the command.

@@ -39,7 +39,16 @@ var leadersOfMoves = source{
 
 // Totals returns the totals of all shards, in shard order.
 func (s *Gatherer) Totals(ctx context.Context) (all []host.Total, err error) {
-	results, err := totals.ask(ctx, s, arguments{}, leadersOfMoves)
+	return s.totalsFrom(ctx, leadersOfMoves)
+}
+
+// LeaderTotals is like Totals, but prefers each shard's leader to a local replica, which may lag.
+func (s *Gatherer) LeaderTotals(ctx context.Context) ([]host.Total, error) {
+	return s.totalsFrom(ctx, leaders)
+}
+
+func (s *Gatherer) totalsFrom(ctx context.Context, from source) (all []host.Total, err error) {
+	results, err := totals.ask(ctx, s, arguments{}, from)
 	for _, a := range results {
 		all = append(all, a.Is)
 	}
