@@ -87,8 +87,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	queue.ProbeDeliveryForwarded:         {Default: 60, Moves: 60},
 	probeImportWaits:                     {Default: 2000, Moves: 2000},
 	node.ProbePendingBytesLimit:          {Default: 100, Moves: 100},
-	node.ProbeCreditExpired:              {Default: 100, Moves: 100},
-	node.ProbeCreditWithheld:             {Default: 50, Moves: 50},
+	node.ProbeCreditWithheld:             {Default: 60, Moves: 60},
 	probeOldBinaryStops:                  {Default: 150, Moves: 150},
 }
 
