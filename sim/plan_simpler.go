@@ -134,8 +134,10 @@ func (p *Plan) onlyNodes(stay ...node.NodeID) {
 func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node.NodeID) bool {
 	if e.Kind.everyone {
 		var times []time.Duration
-		for _, id := range stay {
-			times = append(times, e.Times[id-1])
+		for i, d := range e.Times {
+			if slices.Contains(stay, node.NodeID(i+1)) {
+				times = append(times, d)
+			}
 		}
 		e.Times = times
 		return true
@@ -204,7 +206,7 @@ func (p *Plan) noSpares() {
 	})
 	for i := range p.Script.Faults {
 		e := &p.Script.Faults[i]
-		if e.Kind.everyone {
+		if e.Kind.everyone && len(e.Times) > nodes {
 			e.Times = e.Times[:nodes:nodes]
 		}
 		e.Side = slices.DeleteFunc(slices.Clone(e.Side), func(id node.NodeID) bool { return int(id) > nodes })
