@@ -25,6 +25,7 @@ func checkOverload(a *availability) {
 		return
 	}
 	checkLeadersStay(w)
+	checkSendsInFlight(w)
 	if len(w.plan.cluster.old) == 0 { // older formats have no credit between nodes
 		checkMemory(w)
 		w.on.ended.Subscribe(a.checkLightQueue)
@@ -61,6 +62,28 @@ func checkMemory(w *World) {
 			if i := slices.IndexFunc(w.clients.heavy, sent); i >= 0 {
 				hold(buffer{w.clients.heavy[i], inspect.ReturnedBytes(e.Result.Response)})
 			}
+		}
+	})
+}
+
+// checkSendsInFlight checks that excess sends wait where a rejection is still definite. A node of a fault-free run may have submitted two
+// full windows of a queue's sends, for its leader and a successor, and a few messages by which windows overshoot.
+func checkSendsInFlight(w *World) {
+	submitted, limit := map[*operation]int{}, w.plan.cluster.budget/16+6*largestMessage
+	w.on.submitted.Subscribe(func(op *operation) {
+		if op.step.Size == 0 || !w.plan.faultFree {
+			return
+		}
+		submitted[op] = inspect.SentBytes(op.Request)
+		total, resource := 0, op.Request.Resource()
+		for _, other := range w.clients.inFlight[op.node.id-1] {
+			if other.Request.Resource() == resource {
+				total += submitted[other]
+			}
+		}
+		if total > limit {
+			w.findings.Overloaded(resource.Key(), "with operation %d, node %d has %d bytes of sends on their way to the log, want at most %d",
+				model.OperationID(op.ID), op.node.id, total, limit)
 		}
 	})
 }

@@ -52,6 +52,9 @@ func (l *loops) Open(cfg node.Config) (err error) {
 }
 
 func (l *loops) Submit(shard node.ShardID, c *node.Call) {
+	if task := l.world.task; task != nil && task.op != nil {
+		l.world.on.submitted.Publish(task.op)
+	}
 	l.Run(shard, func(r *node.Replica) { r.Submit(c) })
 }
 

@@ -95,6 +95,7 @@ type events struct {
 	retried       event.Feed[nodeRetry]  // a node retries a client's request
 	ended         event.Feed[*operation] // a client has a response, or has given up
 	buffered      event.Feed[buffer]     // a node starts to read or write a body
+	submitted     event.Feed[*operation] // a node hands a request to a replica, which starts its timeout
 	aborted       event.Feed[*operation] // a node disconnects a slow client
 	commandEnded  event.Feed[commandOutcome]
 	taskBegan     event.Feed[memberTask]
