@@ -154,6 +154,7 @@ func (r *Replica) applyCommand(cmd wire.Request, own []pending, at Position, for
 	if own != nil {
 		c := own[at.Sub]
 		r.service.charge(c.q.base(), Result{Response: res.Response}) // before retire offers the reserved room to others
+		c.room.Replicated()
 		r.service.retire(c)
 		c.q.applied(&r.service, res, at)
 	}

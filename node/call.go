@@ -266,9 +266,18 @@ func (s *service) release(req wire.Request, res Result) {
 	for _, m := range got.Messages {
 		cmd.Handles = append(cmd.Handles, m.ReceiptHandle)
 	}
+	s.submitRelease(cmd, releaseAttempts)
+}
+
+// releaseAttempts lets a release outlast a failover. The command is idempotent.
+const releaseAttempts = 3
+
+func (s *service) submitRelease(cmd *queue.ReleaseCommand, attempts int) {
 	s.start(&Call{Request: cmd, Done: func(res Result) {
 		if IsRedirect(res) {
 			s.callShard(&shardCalls{}, s.cfg.next(cmd, s.cfg.Shard), cmd, func(Result) {})
+		} else if res.Err != nil && res.Err.Code == wire.ServiceUnavailable && attempts > 1 {
+			s.submitRelease(cmd, attempts-1)
 		}
 	}})
 }

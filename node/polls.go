@@ -93,6 +93,7 @@ func (t *pollTable) drop(l *waitList) {
 // startWaiting inserts a receive into its queue's wait list. A receive that has waited before regains its position.
 func (s *service) startWaiting(q *receive) {
 	q.from.reached(s, "waits for messages")
+	q.delayed = false
 	l := s.polls.list(q.queueID)
 	at, _ := slices.BinarySearchFunc(l.waiting, q, compareArrival)
 	l.waiting = slices.Insert(l.waiting, at, q)
@@ -115,14 +116,14 @@ func (s *service) stopWaiting(q *receive) {
 // wakePolls proposes waiting receives for messages that have become visible.
 func (s *service) wakePolls() {
 	s.recheckWaitLists()
-	s.machine.Changed(func(id queue.ID) { s.serveWaiting(id, 0) })
+	s.machine.Changed(func(id queue.ID) { s.serveWaiting(id, 0, 0) })
 }
 
 func (s *service) recheckWaitLists() {
 	recheck := s.polls.recheck
 	s.polls.recheck = nil
 	for _, id := range recheck {
-		s.serveWaiting(id, 0)
+		s.serveWaiting(id, 0, 0)
 	}
 }
 
@@ -134,24 +135,25 @@ func (s *service) anticipate() {
 		return
 	}
 	var queues []queue.ID
-	expected := map[queue.ID]int{}
+	expected, bytes := map[queue.ID]int{}, map[queue.ID]int{}
 	for i, c := range commands {
 		if id, n := s.machine.Deliverable(c.q.base().req); n > 0 && !c.anticipated && s.polls.lists[id] != nil {
 			if expected[id] == 0 {
 				queues = append(queues, id)
 			}
 			expected[id] += n
+			bytes[id] += len(c.raw)
 			commands[i].anticipated = true
 		}
 	}
 	for _, id := range queues {
-		s.serveWaiting(id, expected[id])
+		s.serveWaiting(id, expected[id], bytes[id]/expected[id])
 	}
 }
 
 // serveWaiting proposes as many waiting receives of a queue as there are messages, visible or expected. If there are more messages than
-// receives, each may take its share of them.
-func (s *service) serveWaiting(id queue.ID, expected int) {
+// receives, each may take its share of them. size is the mean of the expected messages.
+func (s *service) serveWaiting(id queue.ID, expected, size int) {
 	l := s.polls.lists[id]
 	if l == nil || len(l.waiting) == 0 {
 		return
@@ -175,7 +177,7 @@ func (s *service) serveWaiting(id queue.ID, expected int) {
 			s.confirm(q)
 			continue
 		}
-		free -= s.enqueueReceive(q, n)
+		free -= s.enqueueReceive(q, n, size)
 		l = s.polls.lists[id]
 	}
 }

@@ -44,14 +44,14 @@ func (s *service) tryReceive(q *receive) bool {
 	visible := s.machine.Visible(id)
 	switch {
 	case s.machine.IsRetry(req):
-		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)))
+		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
 	case visible == 0 && !s.visibleByNow(id):
 		return false
 	case visible > 0 && visible <= s.polls.reservedOf(id) && s.elapsed() < q.end:
 		q.emptyAt = Position{}
 		s.startWaiting(q)
 	default:
-		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)))
+		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
 	}
 	return true
 }
@@ -62,11 +62,11 @@ func (s *service) visibleByNow(id queue.ID) bool {
 	return ok && due <= s.now()
 }
 
-// enqueueReceive reserves at most n messages for a receive, and enqueues it once its response has room. It returns how many it has
-// reserved, which is 0 if mayEnqueue rejected the request.
-func (s *service) enqueueReceive(q *receive, n int) int {
+// enqueueReceive enqueues a receive for at most n messages once its response has room, and returns how many messages that reserves for now.
+// incoming is the size of each message that is anticipated, or 0.
+func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	window := s.responseWindow(&q.request)
-	n = s.portion(window, q.queueID, n)
+	n = s.portion(window, q, n)
 	raw := q.raw
 	if int32(n) != q.message().MaxNumberOfMessages.Or(1) {
 		limited := *q.message()
@@ -76,9 +76,11 @@ func (s *service) enqueueReceive(q *receive, n int) int {
 	if !s.mayEnqueue(&q.request, raw) {
 		return 0
 	}
-	reserved, bytes := s.polls.reserve(q.queueID, n), s.expectedBytes(q.queueID, n)
-	s.withRoom(window, q, bytes, reserved, func(room *flow.Ticket) { s.enqueue(pending{q: q, raw: raw, reserved: reserved, room: room}) })
-	return n
+	before, reserve := s.polls.reservedOf(q.queueID), func() reservation { return s.polls.reserve(q.queueID, n) }
+	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
+		s.enqueue(pending{q: q, raw: raw, reserved: reserve(), room: room})
+	})
+	return s.polls.reservedOf(q.queueID) - before
 }
 
 // confirmed resumes a receive that found no messages. If the queue is still empty, a long poll starts waiting and a short poll returns.

@@ -15,9 +15,16 @@ import (
 // roomWait is an operation that waits for room in a response window.
 type roomWait struct {
 	q        operation // nil once the wait has ended
+	line     line
 	ticket   *flow.Ticket
-	reserved reservation
-	until    time.Duration
+	reserved reservation // zero once the line has stalled
+	since    time.Duration
+}
+
+// line identifies the operations of one queue that wait for one window.
+type line struct {
+	window *flow.Pool
+	queue  string
 }
 
 // errNoRoom rejects an operation that has waited too long. The responding node tries again for a while; see retryForRoom.
@@ -36,27 +43,29 @@ func (s *service) responseWindow(q *request) *flow.Pool {
 }
 
 // portion returns how many of n messages a receive may take.
-func (s *service) portion(window *flow.Pool, id queue.ID, n int) int {
+func (s *service) portion(window *flow.Pool, q *receive, n int) int {
 	if window == nil || n == 1 {
 		return n
 	}
-	_, mean, _ := s.machine.MessageSizes(id)
+	_, mean, _ := s.machine.MessageSizes(q.queueID)
 	portion := window.Portion(n, mean)
-	if portion < n {
-		s.probe(ProbeResponseReduced)
+	if portion == n || s.machine.IsRetry(q.message()) { // a retry returns all its messages again
+		return n
 	}
+	s.probe(ProbeResponseReduced)
 	return portion
 }
 
 // expectedBytes returns the room to reserve for n messages, whose sizes are unknown until they are read. A quarter of the worst case bounds
-// the error, and keeps a rare large message from slowing a queue of small ones. The send windows bound what is sent meanwhile.
+// the error, and keeps a rare large message from slowing a queue of small ones.
 func (s *service) expectedBytes(id queue.ID, n int) int {
 	stored, mean, largest := s.machine.MessageSizes(id)
 	return min(n, stored) * max(mean, largest/4)
 }
 
-// withRoom calls then, at once or later, with a ticket that it must release. If the operation ends while it waits, so does its reservation.
-func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserved reservation, then func(*flow.Ticket)) {
+// withRoom calls then, at once or later, with a ticket that it must release. Until then the operation keeps its reservation, so that a short
+// wait wakes no other long poll. In a line that has stalled for a tick it does not, which leaves the messages to other nodes' consumers.
+func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve func() reservation, then func(*flow.Ticket)) {
 	if window == nil {
 		then(nil)
 		return
@@ -68,12 +77,16 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserved r
 	}
 	s.probe(ProbeRoomAwaited)
 	q.base().from.reached(s, "waits for room for its response")
-	w := &roomWait{q: q, reserved: reserved, until: s.elapsed() + s.cfg.CallTimeout/2} // the other half is for the way back
+	w := &roomWait{q: q, line: line{window, name}, since: s.elapsed()}
+	if reserve != nil && !s.stalledLines[w.line] {
+		w.reserved = reserve()
+	}
 	s.roomWaits = append(s.roomWaits, w)
 	w.ticket = window.Wait(name, bytes, s.later(func() {
 		if w.q != nil {
 			w.q = nil
 			then(w.ticket)
+			s.polls.unreserve(w.reserved)
 		}
 	}))
 }
@@ -87,15 +100,20 @@ func (r *Replica) later(f func()) func() {
 func (s *service) endRoomWaits() {
 	waits, now := s.roomWaits, s.elapsed()
 	s.roomWaits = nil
+	clear(s.stalledLines)
 	for _, w := range waits {
 		switch {
 		case w.q == nil:
 		case !s.lead.ready || w.q.base().canceled:
 			s.decline(s.endRoomWait(w))
-		case now >= w.until:
+		case now-w.since >= s.cfg.CallTimeout/2: // the other half is for the way back
 			s.finish(s.endRoomWait(w).base(), Result{Err: new(*errNoRoom)})
 		default:
-			w.q.base().delayed = w.q.base().delayed || w.until-now < s.cfg.CallTimeout*2/5
+			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.CallTimeout/10
+			if now-w.since >= s.cfg.Tick {
+				s.polls.unreserve(w.reserved)
+				w.reserved, s.stalledLines[w.line] = reservation{}, true
+			}
 			s.roomWaits = append(s.roomWaits, w)
 		}
 	}
@@ -128,7 +146,14 @@ func (s *service) extendRecalledPeek(c *Call) {
 // retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
 // while a leader that falls silent is still noticed within one.
 func (s *service) retryForRoom(c *Call, res Result) bool {
-	if res.Err == nil || res.Err.Text != errNoRoom.Text || s.elapsed() >= c.arrived+2*s.cfg.CallTimeout {
+	if res.Err == nil || res.Err.Text != errNoRoom.Text {
+		return false
+	}
+	patience := 2 * s.cfg.CallTimeout
+	if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
+		patience = max(patience, time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
+	}
+	if s.elapsed() >= c.arrived+patience {
 		return false
 	}
 	c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)

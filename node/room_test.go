@@ -130,3 +130,32 @@ func TestSendsInABacklogAreRejectedBeforeTheyTimeOut(t *testing.T) {
 		t.Errorf("got %v", last.res.Err)
 	}
 }
+
+func TestPollsOfACongestedNodeLeaveMessagesToOthers(t *testing.T) {
+	w, leader, follower := newBacklogWorld(t)
+	w.congest(follower)
+	w.do(leader, &wire.PurgeQueueRequest{QueueRef: refTo("q")})
+	for range 20 {
+		submit(follower, longPoll("q"))
+	}
+	w.settle()
+	c := submit(w.replicas[2], longPoll("q"))
+	w.settle()
+	w.do(leader, sendTo("q", "m"))
+	if w.run(2 * leader.cfg.Tick); len(c.bodies(t)) != 1 {
+		t.Error("the poll of the idle node is still waiting")
+	}
+}
+
+func TestAnticipatedMessageNeedsRoom(t *testing.T) {
+	w, leader, follower := newBacklogWorld(t)
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "empty"})
+	for _, heavy := range []string{"a", "b"} {
+		leader.cfg.Flow.ResponseWindow(follower.cfg.Node).Charge(heavy, 1<<20)
+	}
+	c := submit(follower, longPoll("empty"))
+	w.settle()
+	if w.do(leader, sendTo("empty", strings.Repeat("x", 12<<10))); c.ended {
+		t.Error("the poll took a large message although the window is full")
+	}
+}

@@ -26,7 +26,8 @@ type service struct {
 	proposer      proposer
 	confirmations confirmationTable
 	polls         pollTable
-	roomWaits     []*roomWait // in order of arrival
+	roomWaits     []*roomWait   // in order of arrival
+	stalledLines  map[line]bool // as of the latest tick
 	held          []heldResponse
 	publishes     publishTable
 	transfers     transferTable
@@ -39,6 +40,7 @@ func (s *service) init(r *Replica) {
 	s.calls.init()
 	s.forwards.sent = map[uint64]*sentCall{}
 	s.credits.lent = map[creditID]*lease{}
+	s.stalledLines = map[line]bool{}
 	s.shardCalls.open = map[uint64]func(Result){}
 	s.polls.lists = map[queue.ID]*waitList{}
 	s.transfers = transferTable{}

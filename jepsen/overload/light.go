@@ -11,7 +11,7 @@ import (
 
 const (
 	lightSize  = 100
-	lightPause = 100 * time.Millisecond
+	lightPause = 20 * time.Millisecond
 )
 
 // light is one client per node that uses a queue sparingly and times each request.

@@ -38,7 +38,7 @@ import (
 var (
 	only     = flag.String("case", "", "run only the cases whose name contains this `text`, such as loopback/64KB, 100Mbit or 1MB")
 	binary   = flag.String("sqsd", "", "`binary` to test; empty builds cmd/sqsd")
-	duration = flag.Duration("duration", 10*time.Second, "how long to measure the overload")
+	duration = flag.Duration("duration", 20*time.Second, "how long to measure the overload")
 	verbose  = flag.Bool("v", false, "print the rate and the errors of each phase")
 )
 

@@ -67,7 +67,7 @@ func New(cfg Config) *Controller {
 	c.ticketOverhead = c.scaled(16 << 10)
 	memory := cfg.Budget / 10 * 3 // with their express allowances, the two pools leave a quarter of the budget for the windows
 	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
-	c.unauthenticated = &Pool{c: c, floor: memory / 2, ceiling: memory / 2, shares: map[string]*share{}}
+	c.unauthenticated = &Pool{c: c, limit: limit{floor: memory / 2, ceiling: memory / 2}, shares: map[string]*share{}}
 	return c
 }
 
@@ -80,7 +80,7 @@ func (c *Controller) scaled(bytes int) int {
 }
 
 func (c *Controller) newPool(floor, ceiling int) *Pool {
-	p := &Pool{c: c, floor: floor, ceiling: ceiling, shares: map[string]*share{}}
+	p := &Pool{c: c, limit: limit{floor: floor, ceiling: ceiling}, shares: map[string]*share{}}
 	c.pools = append(c.pools, p)
 	return p
 }
@@ -143,7 +143,8 @@ func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req 
 	if bytes <= c.SmallBody() { // it has not waited for memory
 		limit = c.admitTime()
 	}
-	t, err = c.await(ctx, p, queue, bytes, limit, "sends arrive faster than the leader of "+shard.Name()+" stores them")
+	why := "sends arrive faster than the leader of " + shard.Name() + " stores them, or the shard has no leader"
+	t, err = c.await(ctx, p, queue, bytes, limit, why)
 	return t, true, err
 }
 
@@ -162,6 +163,9 @@ func (c *Controller) await(ctx context.Context, p *Pool, queue string, bytes int
 	defer t.Release()
 	if ctx.Err() != nil {
 		return nil, Rejection("the client disconnected while it waited")
+	}
+	if c.patient.Err() != nil { // not a Rejection, so that a load balancer retries it on another node
+		return nil, wire.Errorf(wire.ServiceUnavailable, "The node is shutting down. The request was not executed; retry.")
 	}
 	c.CountRejection()
 	return nil, Rejection(why)

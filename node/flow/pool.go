@@ -4,26 +4,23 @@ import (
 	"cmp"
 	"container/heap"
 	"container/list"
+	"slices"
 	"time"
 )
-
-// horizon is the period over which a window measures its throughput, and so about the time that admitted work takes under overload.
-const horizon = 100 * time.Millisecond
 
 // Pool is a semaphore of bytes. The tickets of one queue are granted in order, and the queue that holds least goes first. One queue gets
 // at most three quarters of what the others leave. A queue that holds almost nothing also has an express allowance beyond the limit.
 //
-// A ticket of any size is granted while the pool is below its limit, so a pool holds at most 5/4 of its limit plus one ticket, besides what
-// is charged to it without waiting.
+// A ticket of any size is granted while its queue is below its share, and the excess does not count against other queues. A pool thus holds
+// at most 5/4 of its limit plus two tickets, besides what is charged to it without waiting.
 type Pool struct {
-	c              *Controller // its lock guards the pool
-	floor, ceiling int         // bounds of the limit
-	completed      int         // bytes returned, decaying over the horizon
-	completedAt    time.Duration
+	c     *Controller // its lock guards the pool
+	limit limit
 
 	bulk, express int // bytes of granted tickets
 	waiting       int // bytes of waiting tickets
 	shares        map[string]*share
+	large         []*share  // the few shares that hold over half of the limit's floor
 	blocked       shareHeap // the shares with waiting tickets
 	turns         uint64
 }
@@ -32,6 +29,7 @@ type Pool struct {
 type share struct {
 	queue        string
 	held, wanted int // bytes of granted and of waiting tickets
+	bulk         int // the part of held that is not express
 	waiting      list.List
 	turn         uint64 // orders the blocked shares that hold equally much
 	index        int    // in Pool.blocked, while tickets are waiting
@@ -43,10 +41,10 @@ type Ticket struct {
 	share   *share // nil once released
 	bytes   int
 	express bool
+	since   time.Duration // when it began to wait, or was granted
 
 	// Set while the ticket waits.
 	place  *list.Element
-	since  time.Duration
 	notify func()
 }
 
@@ -74,7 +72,7 @@ func (p *Pool) Wait(queue string, bytes int, notify func()) *Ticket {
 		s.turn = p.nextTurn()
 		heap.Push(&p.blocked, s)
 	}
-	t.place, t.since, t.notify = s.waiting.PushBack(t), p.c.rt.Elapsed(), notify
+	t.place, t.notify = s.waiting.PushBack(t), notify
 	s.wanted += t.bytes
 	p.waiting += t.bytes
 	p.c.stats.Waiting++
@@ -94,13 +92,13 @@ func (p *Pool) Charge(queue string, bytes int) *Ticket {
 // Portion returns how many of n items, of the given size each, a queue should ask for. That is all of them unless the pool is congested,
 // when small portions keep the line moving.
 func (p *Pool) Portion(n, size int) int {
-	portion := max(1, p.floor/8/max(1, size))
+	portion := max(1, p.limit.floor/8/max(1, size))
 	if n <= portion {
 		return n
 	}
 	p.c.mu.Lock()
 	defer p.c.unlock()
-	if p.waiting < p.limit() {
+	if p.waiting < p.limit.bytes() {
 		return n
 	}
 	return portion
@@ -122,11 +120,22 @@ func (t *Ticket) Release() {
 		p.endWait(t)
 	default:
 		p.hold(t, -t.bytes)
-		p.completed += t.bytes
+		p.limit.completed += t.bytes
 	}
 	t.share = nil
 	p.update(s)
 	p.dispatch(s)
+}
+
+// Replicated reports that the ticket's command has been committed, which measures the latency behind its window. The ticket may be nil.
+func (t *Ticket) Replicated() {
+	if t != nil {
+		c := t.pool.c
+		c.mu.Lock()
+		defer c.unlock()
+		now := c.rt.Elapsed()
+		t.pool.limit.sample(now-t.since, now)
+	}
 }
 
 func (p *Pool) newTicket(queue string, bytes int) *Ticket {
@@ -135,25 +144,26 @@ func (p *Pool) newTicket(queue string, bytes int) *Ticket {
 		s = &share{queue: queue}
 		p.shares[queue] = s
 	}
-	if p.floor < p.ceiling {
-		p.decay()
-	}
-	return &Ticket{pool: p, share: s, bytes: bytes + p.c.ticketOverhead}
+	now := p.c.rt.Elapsed()
+	p.limit.decay(now)
+	// The overhead falls as a window grows, so that its ceiling limits bytes rather than requests.
+	overhead := max(1, p.c.ticketOverhead/(p.limit.bytes()/p.limit.floor))
+	return &Ticket{pool: p, share: s, bytes: bytes + overhead, since: now}
 }
 
-func (p *Pool) decay() {
-	if passed := p.c.rt.Elapsed() - p.completedAt; passed >= horizon/16 {
-		p.completed -= int(int64(p.completed) * int64(min(passed, horizon)) / int64(horizon))
-		p.completedAt += passed
+func (p *Pool) fits(t *Ticket) bool {
+	limit := p.limit.bytes()
+	free := limit - p.bulk
+	for _, s := range p.large {
+		free += max(0, s.bulk-(limit-limit/4))
 	}
+	return t.share.held < 3*free || p.isExpress(t)
 }
 
-func (p *Pool) limit() int { return min(max(p.completed, p.floor), p.ceiling) }
-
-func (p *Pool) fits(t *Ticket) bool { return p.isExpress(t) || t.share.held < 3*(p.limit()-p.bulk) }
-
+// isExpress reports whether a ticket fits in the express allowance. Three quarters of that are also open to any queue's only ticket.
 func (p *Pool) isExpress(t *Ticket) bool {
-	return t.share.held+t.bytes <= p.limit()/32 && p.express+t.bytes <= p.limit()/4
+	held, express, limit := t.share.held, p.express+t.bytes, p.limit.bytes()
+	return held+t.bytes <= limit/32 && express <= limit/4 || held == 0 && express <= limit*3/16
 }
 
 func (p *Pool) grant(t *Ticket) {
@@ -164,11 +174,19 @@ func (p *Pool) grant(t *Ticket) {
 }
 
 func (p *Pool) hold(t *Ticket, bytes int) {
-	t.share.held += bytes
+	s, half := t.share, p.limit.floor/2
+	wasLarge := s.held > half
+	switch s.held += bytes; {
+	case s.held > half && !wasLarge:
+		p.large = append(p.large, s)
+	case s.held <= half && wasLarge:
+		p.large = slices.DeleteFunc(p.large, func(other *share) bool { return other == s })
+	}
 	if t.express {
 		p.express += bytes
 	} else {
 		p.bulk += bytes
+		s.bulk += bytes
 	}
 }
 
@@ -188,8 +206,8 @@ func (p *Pool) update(s *share) {
 
 // dispatch grants the tickets that fit after a share has changed. That share may have regained its express allowance.
 func (p *Pool) dispatch(changed *share) {
-	if p.waiting > 0 && p.floor < p.ceiling {
-		p.decay()
+	if p.waiting > 0 {
+		p.limit.decay(p.c.rt.Elapsed())
 	}
 	for len(p.blocked) > 0 && (p.grantNext(p.blocked[0]) || p.grantNext(changed)) {
 	}
@@ -209,15 +227,15 @@ func (p *Pool) grantNext(s *share) bool {
 }
 
 func (p *Pool) endWait(t *Ticket) {
-	s := t.share
-	p.c.noteWait(p.c.rt.Elapsed() - t.since)
+	s, now := t.share, p.c.rt.Elapsed()
+	p.c.noteWait(now - t.since)
 	s.waiting.Remove(t.place)
 	p.waiting -= t.bytes
 	if s.wanted -= t.bytes; s.wanted == 0 {
 		heap.Remove(&p.blocked, s.index)
 	}
 	p.c.callbacks = append(p.c.callbacks, t.notify)
-	t.place, t.notify = nil, nil
+	t.place, t.notify, t.since = nil, nil, now
 }
 
 // shareHeap is a min-heap of shares, ordered by what they hold and then by their turns.

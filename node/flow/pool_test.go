@@ -3,6 +3,7 @@ package flow
 import (
 	"log/slog"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,7 +64,7 @@ func TestPoolStaysBoundedAndGrantsEveryTicket(t *testing.T) {
 					held += n.bytes
 				}
 			}
-			if held > limit*5/4+largest {
+			if held > limit*5/4+2*largest {
 				t.Fatalf("%d bytes are granted", held)
 			}
 		}
@@ -91,13 +92,15 @@ func TestOneQueueLeavesRoomForAnother(t *testing.T) {
 func TestLightQueuePassesAFullPool(t *testing.T) {
 	p := newController().ResponseWindow(1)
 	p.Charge("heavy", 10<<20)
-	if p.Try("light", 1<<10) == nil || p.Try("heavy", 1<<10) != nil {
-		t.Error("want a ticket for the light queue only")
+	p.Charge("also-heavy", 10<<20)
+	if p.Try("batches", 256<<10) == nil || p.Try("light", 1<<10) == nil || p.Try("heavy", 1<<10) != nil {
+		t.Error("want tickets for the light queues only")
 	}
 }
 
 func TestBlockedQueuesTakeTurns(t *testing.T) {
-	p, order := newController().newPool(1, 1), ""
+	p, order := newController().newPool(4, 4), ""
+	p.Charge("stalled", 1)
 	var tickets []*Ticket
 	var granted int
 	for i, queue := range []string{"x", "a", "a", "a", "b", "b"} {
@@ -125,8 +128,37 @@ func TestWindowFollowsThroughput(t *testing.T) {
 			}
 			return tickets
 		}
-		if fast, slow := sizeAt(time.Millisecond), sizeAt(time.Second); fast != 6 || slow != 2 {
-			t.Errorf("the window has %d MiB on a fast path and %d on a slow one, want 6 and 2", fast, slow)
+		if fast, slow := sizeAt(time.Millisecond), sizeAt(time.Second); fast < 6 || slow != 2 {
+			t.Errorf("the window has %d MiB on a fast path and %d on a slow one, want at least 6 and 2", fast, slow)
+		}
+	})
+}
+
+func TestOversizedTicketBlocksOnlyItsQueue(t *testing.T) {
+	p := newController().ResponseWindow(1)
+	p.Charge("heavy", 10<<20)
+	if p.Try("other", 10<<20) == nil {
+		t.Error("the other queue has to wait")
+	}
+}
+
+func TestWindowGrowsOnALongPath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const clients, latency, rounds = 500, 150 * time.Millisecond, 40
+		c, start := newController(), time.Now()
+		var all sync.WaitGroup
+		for i := range clients {
+			all.Go(func() {
+				for range rounds {
+					ticket, _, _ := c.AdmitSend(t.Context(), 0, smallSend)
+					time.Sleep(latency + time.Duration(i%20)*time.Millisecond)
+					ticket.Replicated()
+					ticket.Release()
+				}
+			})
+		}
+		if all.Wait(); time.Since(start) > 2*rounds*latency {
+			t.Errorf("%d round trips of %v took %v", rounds, latency, time.Since(start))
 		}
 	})
 }

@@ -11,11 +11,10 @@ import (
 
 // A client holds memory while it sends or reads a large body, at a pace that the node does not control. While others wait for that memory,
 // the client must keep a pace that completes the body within transferTime, and may fall behind it by the grace period. Otherwise it only
-// has to make some progress within stallTime.
+// has to make some progress within transferTime, which ends before the default visibility timeout. A shutdown counts as others waiting.
 
 func (c *Controller) grace() time.Duration        { return c.cfg.CallTimeout * 3 / 5 }
 func (c *Controller) transferTime() time.Duration { return 4 * c.cfg.CallTimeout }
-func (c *Controller) stallTime() time.Duration    { return 6 * c.cfg.CallTimeout }
 
 // transfer is a large body that is being read or written.
 type transfer struct {
@@ -73,8 +72,8 @@ func (c *Controller) abortSlowTransfers() (remaining bool) {
 	for e := c.transfers.Front(); e != nil; {
 		t := e.Value.(*transfer)
 		e = e.Next()
-		contended := slices.ContainsFunc(t.pools, func(p *Pool) bool { return p.waiting > 0 })
-		if contended && now-t.onPaceAt > c.grace() || now-t.progressAt > c.stallTime() {
+		contended := c.patient.Err() != nil || slices.ContainsFunc(t.pools, func(p *Pool) bool { return p.waiting > 0 })
+		if contended && now-t.onPaceAt > c.grace() || now-t.progressAt > c.transferTime() {
 			c.transfers.Remove(t.place)
 			c.noteSlowClient()
 			c.callbacks = append(c.callbacks, t.conn.Abort)

@@ -21,7 +21,7 @@ func (h *Host) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 }
 
 // Execute submits a request to the local replica of its queue's shard, which executes or forwards it.
-func (h *Host) Execute(ctx context.Context, req wire.Request) node.Result {
+func (h *Host) Execute(ctx context.Context, req wire.Request) (r node.Result) {
 	shard, control := h.route(req), h.cfg.Replica.Flow
 	if control == nil {
 		return h.execute(ctx, shard, req)
@@ -31,13 +31,17 @@ func (h *Host) Execute(ctx context.Context, req wire.Request) node.Result {
 		if err != nil {
 			return node.Result{Err: err}
 		}
-		defer ticket.Release()
+		defer func() {
+			if r.Err == nil && !r.At.Read {
+				ticket.Replicated()
+			}
+			ticket.Release()
+		}()
 		if waited { // a cancellation would free the congested window while the send still occupies the link
 			ctx = context.Background()
 		}
 	}
-	r := h.execute(ctx, shard, req)
-	if flow.IsRejection(r.Err) {
+	if r = h.execute(ctx, shard, req); flow.IsRejection(r.Err) {
 		control.CountRejection()
 	}
 	return r

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"math/bits"
 	"net/http"
@@ -67,15 +68,13 @@ func (c *connection) isTrusted(accessKey string) bool {
 	return c.e.cfg.SQS.Verifier == nil || c.identity != "" && accessKey != ""
 }
 
-// lineOf returns the key under which an upload waits. Many SDKs name the queue only after the message.
+// lineOf returns the key under which an upload waits. Many SDKs name the queue only after the message. The key is then a guess with
+// the size class, because pools and proxies use one connection for many queues.
 func (c *connection) lineOf(ctx context.Context, u httpapi.Upload) string {
-	switch {
-	case u.Resource.Name != "":
+	if u.Resource.Name != "" {
 		return u.Resource.Key()
-	case c.previous.Name != "":
-		return c.previous.Key()
 	}
-	return c.address(ctx) + " " + strconv.Itoa(bits.Len(uint(u.Bytes))/2)
+	return cmp.Or(c.previous.Key(), c.address(ctx)) + " " + strconv.Itoa(bits.Len(uint(u.Bytes))/2)
 }
 
 // countShed counts a failed admission, unless the client has disconnected.

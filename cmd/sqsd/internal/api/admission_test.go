@@ -27,6 +27,7 @@ func TestLargeBodiesWaitWhileOthersAreServed(t *testing.T) {
 	eachDoor(t, func(t *testing.T, d *door) {
 		d.open(Config{}, stored{})
 		release, body := d.congest("jobs"), sendBody("jobs", large)
+		releaseGuessed := d.congest("jobs 7") // with the size class
 		expecting, returning := d.dial(), d.dial()
 		expecting.send(strings.TrimSuffix(post(sendTarget+"Expect: 100-continue\r\n", body), body)).want(http.StatusContinue)
 		returning.send(post(sendTarget, sendBody("jobs", 1))).want(http.StatusOK)
@@ -38,6 +39,7 @@ func TestLargeBodiesWaitWhileOthersAreServed(t *testing.T) {
 		d.dial().send(post(sendTarget, sendBody("other", large))).want(http.StatusOK)
 		d.dial().send(chunked(sendBody("jobs", 4000))).want(http.StatusOK)
 		release()
+		releaseGuessed()
 		for _, c := range waiting {
 			if _, got := c.want(http.StatusOK); !strings.Contains(got, wire.BodyMD5(strings.Repeat("a", large))) {
 				t.Errorf("wrong digest: %s", got)
@@ -52,6 +54,7 @@ func TestRejectionReachesClientAndKeepsConnection(t *testing.T) {
 	eachDoor(t, func(t *testing.T, d *door) {
 		d.open(Config{Flow: newFlow(0, time.Millisecond)}, stored{})
 		d.congest("jobs")
+		d.congest("127.0.0.1 10") // with the size class
 		c := d.dial()
 		for i, request := range []string{
 			post(sendTarget, sendBody("jobs", len(text))), post("", "Action=SendMessage&MessageBody="+text),
@@ -154,7 +157,7 @@ func TestManyUnauthenticatedAddressesDoNotDelayKnownClient(t *testing.T) {
 		}
 		known := d.dial()
 		call(known, "WORKER", sendBody("jobs", 1), http.StatusOK)
-		const addresses, admitted = 30, 11
+		const addresses, admitted = 30, 12
 		for i := range addresses {
 			const head = "POST / HTTP/1.1\r\nHost: x\r\nX-Forwarded-For: 192.0.2.%d\r\nContent-Length: 2000000\r\n\r\n"
 			d.dial().send(fmt.Sprintf(head, i) + sendBody("jobs", large))

@@ -142,7 +142,7 @@ type inertConn struct{}
 func (inertConn) Watch() {}
 func (inertConn) Abort() {}
 
-// congest takes all request memory for a key, so that only the express allowance of the others remains.
+// congest takes a key's whole share of the request memory.
 func (d *door) congest(key string) (release func()) {
 	c := d.cfg.Flow.NewClient(inertConn{})
 	if err := c.Admit(d.t.Context(), key, flow.DefaultBudget); err != nil {

@@ -77,8 +77,9 @@ func LimitMemory() {
 // or messages in flight would collect garbage continuously and still exceed it.
 //
 // In a container, garbage must leave a fifth for the binary and the kernel's socket buffers, as long as the collector has some headroom.
-func softLimit(live, container uint64) int64 {
-	limit := max(softLimitBytes, live+live/2)
+func softLimit(heap, stacks, container uint64) int64 {
+	live := heap + stacks
+	limit := max(softLimitBytes, live+live/2+2*stacks) // scanning the stacks of many connections makes each collection expensive
 	if container > 0 {
 		limit = min(limit, max(container-container/5, live+live/8))
 	}
@@ -90,7 +91,7 @@ func adjustSoftLimit() {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(live)
 	container, _ := containerLimit() // newFlow logs the error
-	debug.SetMemoryLimit(softLimit(live[0].Value.Uint64()+live[1].Value.Uint64(), container))
+	debug.SetMemoryLimit(softLimit(live[0].Value.Uint64(), live[1].Value.Uint64(), container))
 	// The next collection frees the object. It holds a pointer, because the runtime may batch small objects without one.
 	runtime.AddCleanup(new(*int), func(struct{}) { adjustSoftLimit() }, struct{}{})
 }

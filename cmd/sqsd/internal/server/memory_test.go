@@ -19,7 +19,7 @@ func TestTheSoftLimitFollowsLiveMemoryWithinTheContainer(t *testing.T) {
 		"busy in a container":       {700, 1000, 800},
 		"container nearly full":     {800, 1000, 900},
 	} {
-		if got := softLimit(c.live<<20, c.container<<20); got != int64(c.want<<20) {
+		if got := softLimit(c.live<<20, 0, c.container<<20); got != int64(c.want<<20) {
 			t.Errorf("%s: %d MiB, want %d", name, got>>20, c.want)
 		}
 	}
