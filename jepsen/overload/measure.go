@@ -21,7 +21,7 @@ const (
 	spareFiles = 50
 
 	rampTime = 800 * time.Millisecond
-	peakTime = 2500 * time.Millisecond
+	peakTime = 6 * time.Second // long enough to include the stores' flushes
 )
 
 // measurement fills in a row.
