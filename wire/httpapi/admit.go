@@ -89,7 +89,7 @@ func (h *Handler) admitARNs(req wire.ARNRequest) *wire.Error {
 
 // inheritTraceHeader copies X-Amzn-Trace-Id into a message that has no AWSTraceHeader attribute of its own, as SQS does.
 func inheritTraceHeader(r *http.Request, m *wire.NewMessage) {
-	id := r.Header.Get("X-Amzn-Trace-Id")
+	id := Field(r.Header, "X-Amzn-Trace-Id")
 	if len(m.MessageSystemAttributes) == 0 && wire.IsTraceHeader(id) {
 		m.MessageSystemAttributes = wire.MessageAttributes{{Name: wire.AttrTraceHeader, DataType: "String", StringValue: id}}
 	}

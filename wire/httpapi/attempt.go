@@ -26,7 +26,7 @@ var (
 func readAttempt(req wire.Request, r *http.Request, payload *[sha256.Size]byte) {
 	by := req.By()
 	number, limit := sdkAttempts(r.Header)
-	by.Retries, by.LastAttempt, by.Proxied = number < limit, limit > 0 && number == limit, r.Header.Get(proxyRequestID) != ""
+	by.Retries, by.LastAttempt, by.Proxied = number < limit, limit > 0 && number == limit, Field(r.Header, proxyRequestID) != ""
 	if wire.IsSend(req) {
 		by.Attempt = attemptOf(r, by, number, payload)
 	}
@@ -54,17 +54,17 @@ func attemptOf(r *http.Request, by *wire.Caller, number int, payload *[sha256.Si
 	call := sha256.Sum256(append(text, payload[:]...))
 	return wire.Attempt{
 		Call: binary.BigEndian.Uint64(call[:]), Number: uint8(min(number, math.MaxInt8)),
-		Via: cmp.Or(crc32.ChecksumIEEE([]byte(r.Header.Get(proxyRequestID))), randomVia()),
+		Via: cmp.Or(crc32.ChecksumIEEE([]byte(Field(r.Header, proxyRequestID))), randomVia()),
 	}
 }
 
 func firstHeader(header http.Header, names [2]string) string {
-	return cmp.Or(header.Get(names[0]), header.Get(names[1]))
+	return cmp.Or(Field(header, names[0]), Field(header, names[1]))
 }
 
 // sdkAttempts parses a header such as "attempt=1; max=3". An absent field is 0, and both are 0 if the header is malformed.
 func sdkAttempts(header http.Header) (number, limit int) {
-	for part := range strings.SplitSeq(header.Get("Amz-Sdk-Request"), ";") {
+	for part := range strings.SplitSeq(Field(header, "Amz-Sdk-Request"), ";") {
 		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
 		switch name {
 		case "attempt":

@@ -135,14 +135,14 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Query client that accepts JSON gets JSON responses. An "AmazonSQS." target overrides a form content type, because curl sends that type
 // by default.
 func (h *Handler) codecOf(r *http.Request) codec {
-	contentType, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
-	contentType, target := strings.TrimSpace(contentType), r.Header.Get(jsonTargetHeader)
+	contentType, _, _ := strings.Cut(Field(r.Header, "Content-Type"), ";")
+	contentType, target := strings.TrimSpace(contentType), Field(r.Header, jsonTargetHeader)
 	if strings.HasPrefix(target, jsonTargetPrefix) || strings.EqualFold(contentType, jsonContentType) ||
 		target != "" && !strings.EqualFold(contentType, formContentType) {
 		return jsonCodec{}
 	}
 	query := &queryCodec{handler: h}
-	if strings.Contains(strings.ToLower(r.Header.Get("Accept")), queryJSONContentType) {
+	if strings.Contains(strings.ToLower(Field(r.Header, "Accept")), queryJSONContentType) {
 		return &queryJSONCodec{query}
 	}
 	return query
@@ -189,7 +189,10 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 		return call{}, err
 	}
 	defer func() { putBuffer(body, body.Bytes()) }()
-	payload := sha256.Sum256(body.Bytes())
+	var payload [sha256.Size]byte
+	if claim != nil || firstHeader(r.Header, invocationIDHeaders) != "" { // nothing else uses the hash
+		payload = sha256.Sum256(body.Bytes())
+	}
 	if claim != nil {
 		if err := verifier.Verify(r, claim, &payload); err != nil {
 			c.authFailed = true

@@ -24,7 +24,7 @@ var jsonContentTypes = []string{jsonContentType}
 func (jsonCodec) contentType() []string { return jsonContentTypes }
 
 func (jsonCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
-	target := r.Header.Get(jsonTargetHeader)
+	target := Field(r.Header, jsonTargetHeader)
 	name, ok := strings.CutPrefix(target, jsonTargetPrefix)
 	row, known := wire.LookUpAction(wire.QueueKind, name)
 	if !ok || !known || r.Method != http.MethodPost {

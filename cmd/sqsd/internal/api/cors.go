@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"sqsd/wire/httpapi"
 )
 
 // AnyOrigin allows every CORS origin.
@@ -15,7 +17,7 @@ func (e *Endpoint) cors(next http.Handler) http.Handler {
 	isSigned := e.cfg.SQS.Verifier != nil
 	isOpen := isSigned || slices.Contains(e.cfg.WebOrigins, AnyOrigin)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		origin := r.Header.Get("Origin")
+		origin := httpapi.Field(r.Header, "Origin")
 		switch {
 		case origin != "" && (isOpen || slices.Contains(e.cfg.WebOrigins, origin)):
 			if allowOrigin(w.Header(), r, origin); r.Method == http.MethodOptions {
@@ -44,11 +46,11 @@ func allowOrigin(answer http.Header, r *http.Request, origin string) {
 // isFromPage says whether a page may have sent a request. No page is served here, so whatever names an origin comes from another site. For
 // a GET browsers leave that out, and for plain HTTP to another machine also the site: then any browser may have been told by a page.
 func isFromPage(r *http.Request) bool {
-	switch r.Header.Get("Sec-Fetch-Site") {
+	switch httpapi.Field(r.Header, "Sec-Fetch-Site") {
 	case "none": // somebody has typed the address
-		return r.Header.Get("Origin") != ""
+		return httpapi.Field(r.Header, "Origin") != ""
 	case "":
-		return r.Header.Get("Origin") != "" || r.Method == http.MethodGet && strings.HasPrefix(r.UserAgent(), "Mozilla/")
+		return httpapi.Field(r.Header, "Origin") != "" || r.Method == http.MethodGet && strings.HasPrefix(r.UserAgent(), "Mozilla/")
 	}
 	return true
 }

@@ -110,7 +110,7 @@ func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.H
 
 // mayWait says whether a request may be a long poll. In the Query protocol only the body says so.
 func mayWait(r *http.Request) bool {
-	target := r.Header.Get("X-Amz-Target")
+	target := httpapi.Field(r.Header, "X-Amz-Target")
 	return target == "" || strings.HasSuffix(target, ".ReceiveMessage")
 }
 

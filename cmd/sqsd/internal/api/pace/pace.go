@@ -12,8 +12,12 @@ import (
 	"sqsd/wire"
 )
 
-// batchPerProcessor takes a few milliseconds to decode.
-const batchPerProcessor = 32
+const (
+	// batchPerProcessor takes a few milliseconds to decode.
+	batchPerProcessor = 32
+	// calmBatches may start at once after a pass in which no request was parked, so that ordinary load is not paced.
+	calmBatches = 5
+)
 
 // Pacer starts requests in batches. The resources of parked requests take turns.
 type Pacer struct {
@@ -44,7 +48,7 @@ func (p *Pacer) Wait(r wire.Resource) {
 func (p *Pacer) enter(r wire.Resource) (turn chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.running && p.left <= p.batch/4 { // early, so that steady load is not parked
+	if !p.running && p.left <= p.batch { // early, so that steady load is not parked
 		p.running = true
 		go p.refill()
 	}
@@ -70,7 +74,10 @@ func (p *Pacer) refill() {
 func (p *Pacer) startBatch() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for p.left = p.batch; p.left > 0 && len(p.turns) > 0; p.left-- {
+	if p.left = p.batch; len(p.turns) == 0 {
+		p.left *= calmBatches
+	}
+	for ; p.left > 0 && len(p.turns) > 0; p.left-- {
 		r := p.turns[0]
 		line := p.lines[r]
 		close(line[0])
