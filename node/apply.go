@@ -153,10 +153,12 @@ func (r *Replica) applyCommand(cmd wire.Request, own []pending, at Position, for
 	}
 	if own != nil {
 		c := own[at.Sub]
-		r.service.charge(c.q.base(), Result{Response: res.Response}) // before retire offers the reserved room to others
-		c.room.Replicated()
+		room := c.room // others get it only after the result has been charged in its place
+		c.room = nil
 		r.service.retire(c)
 		c.q.applied(&r.service, res, at)
+		room.Replicated()
+		room.Release()
 	}
 }
 

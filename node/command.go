@@ -1,6 +1,7 @@
 package node
 
 import (
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 )
 
@@ -16,9 +17,14 @@ func (q *command) serve(s *service) {
 		return
 	}
 	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
-	if s.mayEnqueue(&q.request, q.raw) {
-		s.enqueue(pending{q: q, raw: q.raw})
+	if !s.mayEnqueue(&q.request, q.raw) {
+		return
 	}
+	if window, bytes := s.deliveryRoom(q); window != nil {
+		s.withRoom(window, q, bytes, nil, func(room *flow.Ticket) { s.enqueue(pending{q: q, raw: q.raw, room: room}) })
+		return
+	}
+	s.enqueue(pending{q: q, raw: q.raw})
 }
 
 // confirmed implements operation. A command gets here only if it was denied, and became authorized while the denial was being confirmed.
@@ -28,8 +34,7 @@ func (q *command) applied(s *service, res queue.Result, at Position) {
 	switch result := (Result{Response: res.Response, Err: res.Err, At: at}); {
 	case s.divertApplied(q, res):
 	case len(res.Deliveries) > 0:
-		q.from.reached(s, "waits for its deliveries")
-		s.publishes.held = append(s.publishes.held, heldPublish{q, result, res.Deliveries})
+		s.holdPublish(q, result, res.Deliveries)
 	default:
 		s.finish(&q.request, result)
 	}

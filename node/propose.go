@@ -30,7 +30,7 @@ type pending struct {
 	q           operation
 	raw         []byte
 	reserved    reservation  // zero unless the command is a receive
-	room        *flow.Ticket // for a receive's response; may be nil
+	room        *flow.Ticket // for a receive's response or a Publish's copies; may be nil
 	since       uint64       // the tick at which it was enqueued
 	anticipated bool         // waiting receives have been proposed for its messages
 }

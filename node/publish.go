@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -12,6 +13,9 @@ import (
 // A Publish is durable once it is applied, but its response waits until its deliveries have arrived. A client can then receive at once, and
 // publishers cannot outrun delivery. The response does not wait for a stalled outbox, so a shard that is down delays only its own
 // subscribers.
+//
+// The topics of a shard share its outboxes. A Publish therefore needs room in the delivery window for all its copies, which keeps the
+// backlog in front of a light topic short.
 
 // publishTable tracks the pending deliveries of the shard's topics on the leader.
 type publishTable struct {
@@ -20,9 +24,10 @@ type publishTable struct {
 	warnedAt time.Duration             // when a dropped delivery was last logged; 0 if never
 }
 
-// heldPublish is a response that waits for deliveries.
+// heldPublish is a Publish whose deliveries are awaited.
 type heldPublish struct {
-	q       *command
+	q       *command // nil once it has been responded to
+	room    *flow.Ticket
 	result  Result
 	pending []queue.OutboxPosition
 }
@@ -45,6 +50,24 @@ func (s *service) admitPublish(topic string) string {
 	return ""
 }
 
+// deliveryRoom returns the window in which a command needs room, and how much. The window is nil unless the command is a Publish.
+func (s *service) deliveryRoom(q *command) (window *flow.Pool, bytes int) {
+	publish, ok := q.req.(*wire.PublishRequest)
+	if !ok || s.cfg.Flow == nil {
+		return nil, 0
+	}
+	return s.cfg.Flow.DeliveryWindow(s.cfg.Shard), s.machine.CopyBytes(publish, len(q.raw))
+}
+
+func (s *service) holdPublish(q *command, result Result, deliveries []queue.OutboxPosition) {
+	q.from.reached(s, "waits for its deliveries")
+	h := heldPublish{q: q, result: result, pending: deliveries}
+	if window, bytes := s.deliveryRoom(q); window != nil {
+		h.room = window.Charge(q.req.Resource().Key(), bytes)
+	}
+	s.publishes.held = append(s.publishes.held, h)
+}
+
 // releasePublishes sends the held responses that need not wait any longer.
 func (s *service) releasePublishes() {
 	t := &s.publishes
@@ -56,10 +79,15 @@ func (s *service) releasePublishes() {
 	held := t.held
 	t.held = nil
 	for _, h := range held {
+		h.pending = s.stillAwaited(h.pending)
+		isOver := !s.lead.ready || len(h.pending) == 0
 		// The node that forwarded the request must get the response before its own timeout.
-		isOver := !s.lead.ready || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.CallTimeout*3/5
-		if h.pending = s.stillAwaited(h.pending); isOver || len(h.pending) == 0 {
+		if h.q != nil && (isOver || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.CallTimeout*3/5) {
 			s.finish(&h.q.request, h.result)
+			h.q = nil
+		}
+		if isOver {
+			h.room.Release()
 		} else {
 			t.held = append(t.held, h)
 		}

@@ -148,6 +148,7 @@ func (s *service) respondToReceive(q *receive, res Result) {
 		return
 	}
 	s.probe(ProbeResponseHeld)
+	s.charge(&q.request, res)
 	q.from.reached(s, "waits for dead letters to arrive")
 	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
 }

@@ -12,7 +12,7 @@ import (
 // A leader takes or reads messages only after it has reserved room for them in the response window of the node that will respond. Once the
 // response exists, its actual size replaces the reservation (credit.go).
 
-// roomWait is an operation that waits for room in a response window.
+// roomWait is an operation that waits for room in a response or delivery window.
 type roomWait struct {
 	q        operation // nil once the wait has ended
 	line     line
@@ -29,6 +29,14 @@ type line struct {
 
 // errNoRoom rejects an operation that has waited too long. The responding node tries again for a while; see retryForRoom.
 var errNoRoom = flow.Rejection("consumers ask for messages faster than the responses can be delivered")
+
+// noRoom rejects a request. A Publish is not tried again, because it may have waited for its admission already.
+func noRoom(q *request) Result {
+	if wire.IsSend(q.req) {
+		return Result{Err: flow.Rejection("messages are published faster than their copies can be delivered")}
+	}
+	return Result{Err: new(*errNoRoom)}
+}
 
 // responseWindow returns the window that covers a request's response, or nil if there is none.
 func (s *service) responseWindow(q *request) *flow.Pool {
@@ -63,20 +71,20 @@ func (s *service) expectedBytes(id queue.ID, n int) int {
 	return min(n, stored) * max(mean, largest/4)
 }
 
-// withRoom calls then, at once or later, with a ticket that it must release. Until then the operation keeps its reservation, so that a short
-// wait wakes no other long poll. In a line that has stalled for a tick it does not, which leaves the messages to other nodes' consumers.
+// withRoom calls then, at once or later, with a ticket that it must release. Until then the operation keeps its reservation, so that a
+// short wait wakes no other long poll. In a line that has stalled for a tick it does not, which leaves the messages to other nodes.
 func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve func() reservation, then func(*flow.Ticket)) {
 	if window == nil {
 		then(nil)
 		return
 	}
-	name := q.base().req.Resource().Name
+	name := q.base().req.Resource().Key()
 	if ticket := window.Try(name, bytes); ticket != nil {
 		then(ticket)
 		return
 	}
 	s.probe(ProbeRoomAwaited)
-	q.base().from.reached(s, "waits for room for its response")
+	q.base().from.reached(s, "waits for room in a window")
 	w := &roomWait{q: q, line: line{window, name}, since: s.elapsed()}
 	if reserve != nil && !s.stalledLines[w.line] {
 		w.reserved = reserve()
@@ -107,7 +115,8 @@ func (s *service) endRoomWaits() {
 		case !s.lead.ready || w.q.base().canceled:
 			s.decline(s.endRoomWait(w))
 		case now-w.since >= s.cfg.CallTimeout/2: // the other half is for the way back
-			s.finish(s.endRoomWait(w).base(), Result{Err: new(*errNoRoom)})
+			q := s.endRoomWait(w).base()
+			s.finish(q, noRoom(q))
 		default:
 			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.CallTimeout/10
 			if now-w.since >= s.cfg.Tick {
@@ -132,7 +141,7 @@ func (s *service) restartTimeout(q *request) bool {
 	if !q.delayed || q.canceled {
 		return false
 	}
-	q.from.deliver(s, Result{Err: new(*errNoRoom)}, nil)
+	q.from.deliver(s, noRoom(q), nil)
 	return true
 }
 

@@ -159,3 +159,20 @@ func TestAnticipatedMessageNeedsRoom(t *testing.T) {
 		t.Error("the poll took a large message although the window is full")
 	}
 }
+
+func TestPublishWaitsForTheCopiesOfItsOwnTopic(t *testing.T) {
+	w, leader, _ := newBacklogWorld(t)
+	publish := func(topic string, size int) *clientCall {
+		req := publishNews()
+		req.Name, req.Entries[0].MessageBody = topic, strings.Repeat("x", size)
+		return submit(leader, req)
+	}
+	for _, topic := range []string{"heavy", "light"} {
+		w.do(leader, &wire.CreateTopicRequest{Name: topic})
+		w.do(leader, &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: topic}, Endpoint: "arn:aws:sqs:us-east-1:000000000000:q"})
+	}
+	_, second, light := publish("heavy", 64<<10), publish("heavy", 64<<10), publish("light", 1)
+	if w.settle(); !light.ended || second.res.At.Index <= light.res.At.Index {
+		t.Errorf("the light topic's message is in entry %d, and the heavy one's second in %d", light.res.At.Index, second.res.At.Index)
+	}
+}

@@ -42,6 +42,7 @@ type Controller struct {
 	pools           []*Pool
 	sendWindows     map[route]*Pool
 	responseWindows map[topology.NodeID]*Pool
+	deliveryWindows map[topology.ShardID]*Pool
 	leaders         map[topology.ShardID]topology.NodeID
 	transfers       transferList
 	stats           Stats
@@ -60,7 +61,7 @@ type route struct {
 func New(cfg Config) *Controller {
 	cfg.Budget = cmp.Or(cfg.Budget, DefaultBudget)
 	c := &Controller{
-		cfg: cfg, rt: cfg.Runtime,
+		cfg: cfg, rt: cfg.Runtime, deliveryWindows: map[topology.ShardID]*Pool{},
 		sendWindows: map[route]*Pool{}, responseWindows: map[topology.NodeID]*Pool{}, leaders: map[topology.ShardID]topology.NodeID{},
 	}
 	c.patient, c.endWaits = c.rt.WithCancel(context.Background())
@@ -111,6 +112,13 @@ func (c *Controller) ResponseWindow(to topology.NodeID) *Pool {
 	c.mu.Lock()
 	defer c.unlock()
 	return window(c, c.responseWindows, to)
+}
+
+// DeliveryWindow returns the pool for the copies that a shard's topics have yet to deliver.
+func (c *Controller) DeliveryWindow(shard topology.ShardID) *Pool {
+	c.mu.Lock()
+	defer c.unlock()
+	return window(c, c.deliveryWindows, shard)
 }
 
 // SetLeader records a shard's leader, or 0 if it has none.

@@ -1,11 +1,12 @@
 // Package flow keeps a node within its memory budget, and its peers and links within what they can complete in time (G14).
 //
 // The only primitive is a [Pool]: a semaphore of bytes that is fair between queues. Work takes a [Ticket] before it allocates or sends
-// anything, and waits while the pool is full. A [Controller] divides the budget into four kinds of pools:
+// anything, and waits while the pool is full. A [Controller] divides the budget into these pools:
 //
 //	pool             one per          taken                                    returned
 //	request memory   node             before a large body is read              when the response is ready
 //	send window      leader           before a send is submitted               when the send completes
+//	delivery window  shard            by a leader, before a Publish            when its copies have arrived, or stalled
 //	response window  responding node  by a leader, before it takes messages    when the response fits in that node's response memory
 //	response memory  node             when a response reaches the node         when the client has the response
 //

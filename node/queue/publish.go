@@ -156,6 +156,16 @@ func (m *Machine) FanOutBytes(req wire.Request, size int) int {
 	return len(publish.Entries)*len(t.subscriptions)*deliveryBytes + size*min(len(t.subscriptions), len(m.outboxes.boxes))
 }
 
+// CopyBytes estimates the size of all copies that a Publish of the given size delivers.
+func (m *Machine) CopyBytes(publish *wire.PublishRequest, size int) (bytes int) {
+	if t, ok := m.topics.Get(publish.Name); ok {
+		for i := range publish.Entries {
+			bytes += size / len(publish.Entries) * max(0, len(t.subscriptions)-len(publish.Entries[i].Excluded))
+		}
+	}
+	return bytes
+}
+
 // FullOutbox reports whether a topic delivers through an outbox that holds at least limit deliveries, and returns that outbox's shard.
 func (m *Machine) FullOutbox(topic string, limit uint64) (shard uint32, found bool) {
 	t, ok := m.topics.Get(topic)
