@@ -28,6 +28,7 @@ type publishTable struct {
 type heldPublish struct {
 	q       *command // nil once it has been responded to
 	room    *flow.Ticket
+	isLarge bool // its copies take much of the window
 	result  Result
 	pending []queue.OutboxPosition
 }
@@ -63,7 +64,7 @@ func (s *service) holdPublish(q *command, result Result, deliveries []queue.Outb
 	q.from.reached(s, "waits for its deliveries")
 	h := heldPublish{q: q, result: result, pending: deliveries}
 	if window, bytes := s.deliveryRoom(q); window != nil {
-		h.room = window.Charge(q.req.Resource().Key(), bytes)
+		h.room, h.isLarge = window.Charge(q.req.Resource().Key(), bytes), bytes > s.cfg.Flow.Budget()/256
 	}
 	s.publishes.held = append(s.publishes.held, h)
 }
@@ -86,7 +87,8 @@ func (s *service) releasePublishes() {
 			s.finish(&h.q.request, h.result)
 			h.q = nil
 		}
-		if isOver {
+		// A small Publish that is still pending waits behind an older backlog, as after an outage. That must not close the topic.
+		if isOver || h.q == nil && !h.isLarge {
 			h.room.Release()
 		} else {
 			t.held = append(t.held, h)
