@@ -141,7 +141,7 @@ func (s *service) restartTimeout(q *request) bool {
 	if !q.delayed || q.canceled {
 		return false
 	}
-	q.from.deliver(s, noRoom(q), nil)
+	q.from.deliver(s, Result{Err: new(*errNoRoom)}, nil)
 	return true
 }
 
