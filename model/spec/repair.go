@@ -39,7 +39,17 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 			return i >= 0
 		})
 	}
-	for _, got := range changed { // the log may also have moved some for the first time
+	// A message that may be gone but has survived comes next. Otherwise a permitted duplicate in another queue could take its place.
+	var survivors, others []model.BackupMessage
+	for _, got := range changed {
+		isSame := func(m expected) bool { return m.id == got.ID && m.queue.name == got.Queue }
+		if !limits.mayRestore[got.Queue] && slices.ContainsFunc(want[got.Body], isSame) {
+			survivors = append(survivors, got)
+		} else {
+			others = append(others, got)
+		}
+	}
+	for _, got := range append(survivors, others...) { // the log may also have moved some for the first time
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
 		} else if !limits.mayRestore[got.Queue] && g.haveSeen(&got) {
