@@ -19,7 +19,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 	want := map[string][]expected{} // by body, those that may be gone last
 	g.eachAtBarrier(&r.Backup, func(s *Spec, m *message) {
 		same := want[m.content.MessageBody]
-		if limits.mayLose[m.queue.name] || mayHaveLost(r, m, s.now) {
+		if limits.mayLose[m.queue.name] || mayHaveLost(r, m, s.now) || s.mayHaveLostRecipient(r, m) {
 			same = append(same, expected{m, true})
 		} else {
 			same = slices.Insert(same, 0, expected{m, false})

@@ -48,6 +48,27 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 	return l
 }
 
+// mayHaveLostRecipient reports whether m is a pending copy from a topic that may be lost although its body is readable. An outbox stores
+// the body only with a message's last copy. If an earlier copy is unreadable, so is its recipient, and the repair reports an unnamed loss.
+func (s *Spec) mayHaveLostRecipient(r *model.Repair, m *message) bool {
+	if !slices.ContainsFunc(r.Affected, func(q model.AffectedQueue) bool { return q.Name == "" }) {
+		return false
+	}
+	for _, h := range s.deliveries { // order: any one will do
+		found := false
+		for _, c := range h.copies[h.settled:] {
+			if c.MessageID != m.id {
+				continue
+			}
+			if found {
+				return true
+			}
+			found = c.queue == m.queue.name || c.deadLetterQueue == m.queue.name
+		}
+	}
+	return false
+}
+
 // subscribersOf returns the queues that the log subscribes to affected topics. Without a lost subscription's filter, the replay may execute
 // a Publish that was originally turned back for stale filters, and then its retry as well.
 func subscribersOf(affected []model.AffectedQueue, log []model.Commit) (queues []string) {
