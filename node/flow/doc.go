@@ -6,7 +6,7 @@
 //	pool             one per          taken                                    returned
 //	request memory   node             before a large body is read              when the response is ready
 //	send window      leader           before a send is submitted               when the send completes
-//	delivery window  shard            by a leader, before a Publish            when its copies have arrived, or stalled
+//	delivery window  shard            by a leader, before a Publish            with its response; if large, once its copies have arrived
 //	response window  responding node  by a leader, before it takes messages    when the response fits in that node's response memory
 //	response memory  node             when a response reaches the node         when the client has the response
 //
