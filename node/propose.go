@@ -150,7 +150,7 @@ func (s *service) propose() bool {
 	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
 		return false
 	}
-	p.waiting = append([]pending(nil), p.waiting[n:]...)
+	p.waiting = append(make([]pending, 0, len(p.waiting)), p.waiting[n:]...) // the next entry is likely to be as long
 	return true
 }
 

@@ -120,7 +120,7 @@ func (c *connection) Watch() {
 			}
 		}()
 	case !c.admitting && c.watcher != nil:
-		c.watcher.Watch(c.cancel)
+		c.watcher.Watch()
 	}
 }
 

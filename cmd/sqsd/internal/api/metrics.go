@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"log/slog"
 	"net/http"
+	"strings"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -15,6 +17,25 @@ import (
 type metrics struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
+	// succeeded maps an action to its *series, because validating and hashing labels costs more than counting.
+	succeeded sync.Map
+}
+
+// series are the metrics of one action and outcome.
+type series struct {
+	requests prometheus.Counter
+	seconds  prometheus.Observer
+}
+
+func (m *metrics) seriesOf(action string, c *httpapi.Observed) *series {
+	if s, ok := m.succeeded.Load(action); ok && c.Err == nil {
+		return s.(*series)
+	}
+	s := &series{m.requests.WithLabelValues(action, c.Outcome()), m.seconds.WithLabelValues(action)}
+	if c.Err == nil {
+		m.succeeded.Store(strings.Clone(action), s)
+	}
+	return s
 }
 
 func newMetrics(registry prometheus.Registerer) *metrics {
@@ -35,8 +56,9 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 // observe counts and times a call, and notes it in the logs that have it.
 func (e *Endpoint) observe(r *http.Request, c *httpapi.Observed) {
 	action, outcome := cmp.Or(c.Action, "unknown"), c.Outcome()
-	e.metrics.requests.WithLabelValues(action, outcome).Inc()
-	e.metrics.seconds.WithLabelValues(action).Observe(c.Duration.Seconds())
+	s := e.metrics.seriesOf(action, c)
+	s.requests.Inc()
+	s.seconds.Observe(c.Duration.Seconds())
 	if c.Audited {
 		e.cfg.Audit(r, c)
 	}

@@ -28,6 +28,10 @@ type conn struct {
 	req  *http.Request // reused for every request
 	body body
 	out  response
+	// cancel ends the context of the current request and all later ones.
+	cancel context.CancelFunc
+	// writableAt is when the write deadline was last set.
+	writableAt time.Time
 }
 
 func newConn(accepted net.Conn, l *Listener) *conn {
@@ -38,12 +42,14 @@ func newConn(accepted net.Conn, l *Listener) *conn {
 		Method: http.MethodPost, URL: &url.URL{}, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: c.head.header, Body: &c.body,
 		RemoteAddr: accepted.RemoteAddr().String(),
 	}
-	c.req = r.WithContext(l.server.ConnContext(context.Background(), accepted))
+	ctx, cancel := context.WithCancel(l.server.ConnContext(context.Background(), accepted))
+	c.req, c.cancel = r.WithContext(ctx), cancel
 	return c
 }
 
 // serve handles requests until the connection ends or a request is not simple.
 func (c *conn) serve() {
+	defer c.cancel()
 	if !c.handshake() {
 		// A tls.Conn returns the same error again, so net/http logs it and responds to a client that speaks plain HTTP.
 		c.l.fallBack(c.Conn)
@@ -64,7 +70,10 @@ func (c *conn) serve() {
 		if _, err := c.in.Peek(1); err != nil {
 			break
 		}
-		c.SetWriteDeadline(time.Now().Add(server.WriteTimeout))
+		if time.Since(c.writableAt) > server.WriteTimeout/100 { // moving a deadline for every request is measurably slower
+			c.writableAt = time.Now()
+			c.SetWriteDeadline(c.writableAt.Add(server.WriteTimeout))
+		}
 		c.busy.Store(true)
 		if !first {
 			c.skipEmptyLines()
@@ -144,12 +153,7 @@ func (c *conn) respond() (keepAlive bool) {
 	defer func() { _ = recover() }() // the handler logs its own panics; the connection closes
 	r := c.req
 	r.URL.Path, r.RequestURI, r.Host, r.ContentLength = c.head.path, c.head.path, c.head.host, c.head.length
-	c.body.remaining, c.body.failed, c.body.cancel = c.head.length, false, nil
-	if c.l.mayBlock(r) {
-		ctx, cancel := context.WithCancel(r.Context())
-		defer cancel()
-		r, c.body.cancel = r.WithContext(ctx), cancel
-	}
+	c.body.remaining, c.body.failed, c.body.mayBlock = c.head.length, false, c.l.mayBlock(r)
 	if int64(c.in.Buffered()) < r.ContentLength {
 		c.SetReadDeadline(time.Now().Add(c.l.server.ReadTimeout))
 	}
@@ -170,7 +174,7 @@ type body struct {
 	conn      *conn
 	remaining int64         // unread bytes
 	failed    bool          // a read failed, so the next request cannot be found
-	cancel    func()        // cancels the request's context; nil unless the request may block
+	mayBlock  bool          // the request is watched once it has been read
 	watchDone chan struct{} // closed when the watcher exits; nil if none was started
 }
 
@@ -187,8 +191,8 @@ func (b *body) Read(p []byte) (n int, err error) {
 		b.failed = err != nil
 		return n, err
 	}
-	if b.cancel != nil {
-		b.Watch(b.cancel)
+	if b.mayBlock {
+		b.Watch()
 	}
 	return 0, io.EOF
 }
@@ -198,13 +202,13 @@ func (b *body) Close() error { return nil }
 
 // Watcher is implemented by the body of a request on the fast path.
 type Watcher interface {
-	// Watch arranges for cancel to be called if the client disconnects before the handler returns. It does nothing if part of the body is
+	// Watch cancels the request's context if the client disconnects before the handler returns. It does nothing if part of the body is
 	// unread, or if the request is already watched.
-	Watch(cancel func())
+	Watch()
 }
 
 // Watch implements Watcher. Its goroutine exits, without consuming input, if more input arrives.
-func (b *body) Watch(cancel func()) {
+func (b *body) Watch() {
 	if b.remaining > 0 || b.watchDone != nil {
 		return
 	}
@@ -213,7 +217,7 @@ func (b *body) Watch(cancel func()) {
 	go func() {
 		defer close(b.watchDone)
 		if _, err := b.conn.in.Peek(1); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-			cancel()
+			b.conn.cancel()
 		}
 	}()
 }

@@ -3,6 +3,7 @@ package fastpath
 import (
 	"bytes"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -50,7 +51,7 @@ func (w *response) WriteHeader(status int) {
 	}
 	w.status = status
 	request := &w.conn.body
-	closes := w.header.Get("Connection") == "close" || request.failed
+	closes := slices.Contains(w.header["Connection"], "close") || request.failed
 	w.drainBody = !closes && request.remaining >= maxUnread
 	if w.closeAfter = closes || w.drainBody || !request.skip(); w.closeAfter {
 		w.header["Connection"] = []string{"close"}
