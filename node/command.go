@@ -20,8 +20,9 @@ func (q *command) serve(s *service) {
 	if !s.mayEnqueue(&q.request, q.raw) {
 		return
 	}
-	if window, bytes := s.deliveryRoom(q); window != nil {
-		s.withRoom(window, q, bytes, nil, func(room *flow.Ticket) { s.enqueue(pending{q: q, raw: q.raw, room: room}) })
+	if window, _, bytes := s.deliveryRoom(q); window != nil {
+		since := s.clock.ticks
+		s.withRoom(window, q, bytes, nil, func(room *flow.Ticket) { s.enqueue(pending{q: q, raw: q.raw, room: room, since: since}) })
 		return
 	}
 	s.enqueue(pending{q: q, raw: q.raw})

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -31,7 +32,7 @@ type pending struct {
 	raw         []byte
 	reserved    reservation  // zero unless the command is a receive
 	room        *flow.Ticket // for a receive's response or a Publish's copies; may be nil
-	since       uint64       // the tick at which it was enqueued
+	since       uint64       // the tick at which it began to wait
 	anticipated bool         // waiting receives have been proposed for its messages
 }
 
@@ -50,7 +51,7 @@ type ownEntry struct {
 
 // enqueue adds a command to the next log entry.
 func (s *service) enqueue(c pending) {
-	c.since = s.clock.ticks
+	c.since = cmp.Or(c.since, s.clock.ticks)
 	c.q.base().from.reached(s, "waits for its log entry")
 	s.countPending(c.raw, 1)
 	s.proposer.waiting = append(s.proposer.waiting, c)

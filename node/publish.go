@@ -15,28 +15,32 @@ import (
 // subscribers.
 //
 // The topics of a shard share its outboxes. A Publish therefore needs room in the delivery window for all its copies, which keeps the
-// backlog in front of a light topic short.
+// backlog in front of a light topic short. It keeps the room until they have arrived, or their shards are down.
 
 // publishTable tracks the pending deliveries of the shard's topics on the leader.
 type publishTable struct {
 	held     []heldPublish
-	progress map[uint32]outboxProgress // one entry per target shard with a backlog
-	warnedAt time.Duration             // when a dropped delivery was last logged; 0 if never
+	progress map[uint32]*outboxProgress // one entry per target shard with a backlog
+	warnedAt time.Duration              // when a dropped delivery was last logged; 0 if never
 }
 
 // heldPublish is a Publish whose deliveries are awaited.
 type heldPublish struct {
 	q       *command // nil once it has been responded to
-	room    *flow.Ticket
-	isLarge bool // its copies take much of the window
 	result  Result
-	pending []queue.OutboxPosition
+	pending []queue.OutboxPosition // what the response waits for
+	room    *flow.Ticket
+	owed    []queue.OutboxPosition // what the room waits for
+	copies  int
 }
 
-// outboxProgress records an outbox's oldest delivery, and when it became the oldest.
+// outboxProgress tracks an outbox while it has a backlog.
 type outboxProgress struct {
-	first uint64
-	since time.Duration
+	first  uint64        // the oldest delivery
+	since  time.Duration // when it became the oldest
+	failed bool          // since then, something other than load has delayed it
+	// end and owed are the argument and the result of the latest call of owe.
+	end, owed uint64
 }
 
 // admitPublish returns the reason for rejecting a Publish, or "".
@@ -51,65 +55,97 @@ func (s *service) admitPublish(topic string) string {
 	return ""
 }
 
-// deliveryRoom returns the window in which a command needs room, and how much. The window is nil unless the command is a Publish.
-func (s *service) deliveryRoom(q *command) (window *flow.Pool, bytes int) {
+// deliveryRoom returns the window in which a command needs room for its copies. The window is nil unless the command is a Publish.
+func (s *service) deliveryRoom(q *command) (window *flow.Pool, copies, bytes int) {
 	publish, ok := q.req.(*wire.PublishRequest)
 	if !ok || s.cfg.Flow == nil {
-		return nil, 0
+		return nil, 0, 0
 	}
-	return s.cfg.Flow.DeliveryWindow(s.cfg.Shard), s.machine.CopyBytes(publish, len(q.raw))
+	copies, bytes = s.machine.Copies(publish, len(q.raw))
+	return s.cfg.Flow.DeliveryWindow(s.cfg.Shard), copies, bytes
 }
 
 func (s *service) holdPublish(q *command, result Result, deliveries []queue.OutboxPosition) {
 	q.from.reached(s, "waits for its deliveries")
 	h := heldPublish{q: q, result: result, pending: deliveries}
-	if window, bytes := s.deliveryRoom(q); window != nil {
-		h.room, h.isLarge = window.Charge(q.req.Resource().Key(), bytes), bytes > s.cfg.Flow.Budget()/256
+	if window, copies, bytes := s.deliveryRoom(q); window != nil {
+		h.room, h.copies = window.Charge(q.req.Resource().Key(), bytes), copies
+		for _, end := range deliveries {
+			h.owed = append(h.owed, s.owe(end, copies))
+		}
 	}
 	s.publishes.held = append(s.publishes.held, h)
 }
 
-// releasePublishes sends the held responses that need not wait any longer.
+// owe returns how far an outbox must advance to return the room of the copies that end at a position. That is the position itself, unless
+// an older backlog holds no room, as after an outage. Each copy then waits for two older ones, so topics stay open and the backlog shrinks.
+func (s *service) owe(end queue.OutboxPosition, copies int) queue.OutboxPosition {
+	p := s.publishes.progress[queue.TargetShard(end.To)]
+	if p == nil { // the outbox was empty
+		return end
+	}
+	if end.Next > p.end {
+		p.end, p.owed = end.Next, min(end.Next, max(p.owed, p.first)+2*min(end.Next-p.end, uint64(copies)))
+	}
+	return queue.OutboxPosition{To: end.To, Next: p.owed}
+}
+
+// releasePublishes sends the held responses, and returns the room, that need not wait any longer.
 func (s *service) releasePublishes() {
 	t := &s.publishes
-	if !s.lead.ready {
-		t.progress = nil
-	} else {
-		s.trackOutboxes()
-	}
+	s.trackOutboxes()
 	held := t.held
 	t.held = nil
 	for _, h := range held {
-		h.pending = s.stillAwaited(h.pending)
-		isOver := !s.lead.ready || len(h.pending) == 0
+		h.pending = s.stillAwaited(h.pending, s.isStalled, queue.Backlog.End)
+		h.owed = s.stillAwaited(h.owed, s.isDown, func(b queue.Backlog) queue.OutboxPosition { return s.owe(b.End(), h.copies) })
 		// The node that forwarded the request must get the response before its own timeout.
-		if h.q != nil && (isOver || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.CallTimeout*3/5) {
+		if h.q != nil && (len(h.pending) == 0 || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.CallTimeout*3/5) {
 			s.finish(&h.q.request, h.result)
 			h.q = nil
 		}
-		// A small Publish that is still pending waits behind an older backlog, as after an outage. That must not close the topic.
-		if isOver || h.q == nil && !h.isLarge {
+		if len(h.owed) == 0 {
 			h.room.Release()
-		} else {
+			h.room = nil
+		}
+		if h.q != nil || h.room != nil {
 			t.held = append(t.held, h)
 		}
 	}
 }
 
 func (s *service) trackOutboxes() {
-	var progress map[uint32]outboxProgress
-	for b := range s.machine.Backlogs() {
-		p, known := s.publishes.progress[b.Shard]
-		if !known || p.first != b.First {
-			p = outboxProgress{b.First, s.elapsed()}
-		}
-		if progress == nil {
-			progress = map[uint32]outboxProgress{}
-		}
-		progress[b.Shard] = p
+	t := &s.publishes
+	known := t.progress
+	if t.progress = nil; !s.lead.ready {
+		return
 	}
-	s.publishes.progress = progress
+	for b := range s.machine.Backlogs() {
+		p := known[b.Shard]
+		switch {
+		case p == nil:
+			p = &outboxProgress{first: b.First, since: s.elapsed()}
+		case p.first != b.First:
+			p.first, p.since, p.failed = b.First, s.elapsed(), false
+		case s.isStalled(p) && !s.isTransferring(b.End().To):
+			p.failed = true
+		}
+		if s.isDown(p) { // no Publish waits for it
+			p.owed = 0
+		}
+		if t.progress == nil {
+			t.progress = map[uint32]*outboxProgress{}
+		}
+		t.progress[b.Shard] = p
+	}
 }
+
+func (s *service) isStalled(p *outboxProgress) bool {
+	return s.elapsed()-p.since >= s.cfg.CallTimeout/5
+}
+
+// isDown excludes the stalls that load causes, because backpressure must not end when it is needed most.
+func (s *service) isDown(p *outboxProgress) bool { return p.failed && s.isStalled(p) }
 
 // deliveryStall returns the longest time for which an outbox with a backlog has settled nothing.
 func (s *service) deliveryStall() (longest time.Duration) {
@@ -119,18 +155,23 @@ func (s *service) deliveryStall() (longest time.Duration) {
 	return longest
 }
 
-// stillAwaited drops the positions whose outboxes have stalled or settled them. Settled deliveries may have been forwarded, so the backlogs
-// of the shards that were split from their target take their place.
-func (s *service) stillAwaited(pending []queue.OutboxPosition) []queue.OutboxPosition {
+// stillAwaited drops the positions that are settled or whose outboxes match skip, and all of them on a non-leader. Settled deliveries may
+// have been forwarded, so follow replaces them by positions in the backlogs of the shards that were split from their target.
+func (s *service) stillAwaited(
+	pending []queue.OutboxPosition, skip func(*outboxProgress) bool, follow func(queue.Backlog) queue.OutboxPosition,
+) []queue.OutboxPosition {
+	if !s.lead.ready {
+		return nil
+	}
 	for i := 0; i < len(pending); {
 		shard := queue.TargetShard(pending[i].To)
 		if s.machine.Settled(pending[i]) {
 			for b := range s.machine.Backlogs() {
 				if int(b.Shard) >= s.cfg.Shards && ParentOf(ShardID(b.Shard), s.cfg.Shards) == ShardID(shard) {
-					pending = append(pending, b.End())
+					pending = append(pending, follow(b))
 				}
 			}
-		} else if s.elapsed()-s.publishes.progress[shard].since < s.cfg.CallTimeout/5 {
+		} else if !skip(s.publishes.progress[shard]) {
 			i++
 			continue
 		}

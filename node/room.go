@@ -27,15 +27,12 @@ type line struct {
 	queue  string
 }
 
-// errNoRoom rejects an operation that has waited too long. The responding node tries again for a while; see retryForRoom.
-var errNoRoom = flow.Rejection("consumers ask for messages faster than the responses can be delivered")
-
-// noRoom rejects a request. A Publish is not tried again, because it may have waited for its admission already.
-func noRoom(q *request) Result {
-	if wire.IsSend(q.req) {
+// noRoom rejects a request that has waited too long. The responding node tries again for a while; see retryForRoom.
+func noRoom(req wire.Request) Result {
+	if wire.IsSend(req) {
 		return Result{Err: flow.Rejection("messages are published faster than their copies can be delivered")}
 	}
-	return Result{Err: new(*errNoRoom)}
+	return Result{Err: flow.Rejection("consumers ask for messages faster than the responses can be delivered")}
 }
 
 // responseWindow returns the window that covers a request's response, or nil if there is none.
@@ -116,7 +113,7 @@ func (s *service) endRoomWaits() {
 			s.decline(s.endRoomWait(w))
 		case now-w.since >= s.cfg.CallTimeout/2: // the other half is for the way back
 			q := s.endRoomWait(w).base()
-			s.finish(q, noRoom(q))
+			s.finish(q, noRoom(q.req))
 		default:
 			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.CallTimeout/10
 			if now-w.since >= s.cfg.Tick {
@@ -136,16 +133,16 @@ func (s *service) endRoomWait(w *roomWait) (q operation) {
 }
 
 // restartTimeout is for a request that must move to another leader or shard. If it has waited long for room, a second wait there could
-// exceed its timeout. restartTimeout then returns it with errNoRoom, which renews the timeout, and reports true.
+// exceed its timeout. restartTimeout then returns it with noRoom, which renews the timeout, and reports true.
 func (s *service) restartTimeout(q *request) bool {
 	if !q.delayed || q.canceled {
 		return false
 	}
-	q.from.deliver(s, Result{Err: new(*errNoRoom)}, nil)
+	q.from.deliver(s, noRoom(q.req), nil)
 	return true
 }
 
-// extendRecalledPeek renews the timeout of a peek that goes to the next leader before the previous one could respond with errNoRoom.
+// extendRecalledPeek renews the timeout of a peek that goes to the next leader before the previous one could respond with noRoom.
 func (s *service) extendRecalledPeek(c *Call) {
 	if _, isPeek := c.Request.(*wire.PeekRequest); isPeek && s.elapsed() < c.arrived+3*s.cfg.CallTimeout {
 		c.deadline = max(c.deadline, s.elapsed()+s.cfg.CallTimeout)
@@ -155,12 +152,14 @@ func (s *service) extendRecalledPeek(c *Call) {
 // retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
 // while a leader that falls silent is still noticed within one.
 func (s *service) retryForRoom(c *Call, res Result) bool {
-	if res.Err == nil || res.Err.Text != errNoRoom.Text {
+	if !flow.IsRejection(res.Err) || res.Err.Text != noRoom(c.Request).Err.Text {
 		return false
 	}
 	patience := 2 * s.cfg.CallTimeout
 	if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
 		patience = max(patience, time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
+	} else if wire.IsSend(c.Request) { // it may have waited for its admission already
+		patience = s.cfg.CallTimeout
 	}
 	if s.elapsed() >= c.arrived+patience {
 		return false

@@ -1,8 +1,12 @@
 package node
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
+	"sqsd/node/flow"
 	"sqsd/node/queue"
 )
 
@@ -15,8 +19,10 @@ type transferTable map[uint32]*transfer
 
 // transfer is one batch of messages in flight to another shard.
 type transfer struct {
-	calls    shardCalls
-	deadline time.Duration // when to resend the batch
+	calls  shardCalls
+	room   *flow.Ticket // in the transfer window, until the target responds
+	waits  bool         // for room
+	sentAt time.Duration
 }
 
 // Transfers returns the number of messages that have left this shard and are not yet known to have arrived.
@@ -24,10 +30,9 @@ func (r *Replica) Transfers() int { return r.machine.Transfers() }
 
 // dropTransfers forgets the transfers in flight. The next leader restarts them.
 func (s *service) dropTransfers() {
-	for _, h := range s.transfers { // order: every transfer is dropped
-		h.calls.drop(s)
+	for _, to := range slices.Sorted(maps.Keys(s.transfers)) {
+		s.endTransfer(to, s.transfers[to])
 	}
-	clear(s.transfers)
 }
 
 // startTransfers starts a transfer to every shard that has messages in the outbox and no transfer in flight.
@@ -37,27 +42,65 @@ func (s *service) startTransfers() {
 	}
 	for _, to := range s.machine.TransferTargets() {
 		h := s.transfers[to]
-		if h != nil && s.elapsed() < h.deadline {
+		if h != nil && (h.waits || s.elapsed() < h.sentAt+2*s.cfg.CallTimeout) {
 			continue
 		}
 		s.endTransfer(to, h)
-		if cmd := s.machine.NextTransfers(to, s.cfg.MaxEntryBytes); cmd != nil && s.machineOK() {
-			s.startTransfer(to, cmd)
-		}
+		s.transfers[to] = &transfer{}
+		s.startTransfer(to, s.transfers[to], s.cfg.MaxEntryBytes)
 	}
 }
 
-func (s *service) startTransfer(to uint32, cmd *queue.AcceptCommand) {
+// reserveTransfer reports whether a batch has room. If not, the transfer starts again once it has, and holds no messages meanwhile.
+func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
+	if s.cfg.Flow == nil || h.room != nil {
+		return true
+	}
+	window, key := s.cfg.Flow.TransferWindow(ShardID(queue.TargetShard(to))), fmt.Sprint(s.cfg.Shard, " to ", to)
+	if h.room = window.Try(key, bytes); h.room != nil {
+		return true
+	}
+	h.waits = true
+	h.room = window.Wait(key, bytes, s.later(func() {
+		if h.waits = false; s.transfers[to] == h && slices.Contains(s.machine.TransferTargets(), to) {
+			s.startTransfer(to, h, min(bytes, s.cfg.MaxEntryBytes))
+		} else {
+			s.endTransfer(to, h)
+		}
+	}))
+	return false
+}
+
+// isTransferring reports whether an outbox has a transfer that nothing but load seems to delay.
+func (s *service) isTransferring(to uint32) bool {
+	h := s.transfers[to]
+	return h != nil && (h.waits || s.elapsed() < h.sentAt+s.cfg.CallTimeout*3/5) &&
+		s.cfg.Flow != nil && s.cfg.Flow.HasLeader(ShardID(queue.TargetShard(to)))
+}
+
+func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
+	cmd := s.machine.NextTransfers(to, maxBytes)
+	if cmd == nil || !s.machineOK() {
+		s.endTransfer(to, h)
+		return
+	}
+	if !s.reserveTransfer(to, h, cmd.Bytes()) {
+		return
+	}
 	s.probe(ProbeTransfersSent)
-	h := &transfer{deadline: s.elapsed() + 2*s.cfg.CallTimeout}
-	s.transfers[to] = h
+	h.sentAt = s.elapsed()
 	s.callShard(&h.calls, ShardID(queue.TargetShard(to)), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
 			s.probe(ProbeTransfersRetried)
+			if p := s.publishes.progress[queue.TargetShard(to)]; p != nil {
+				p.failed = true
+			}
 			s.endTransfer(to, h)
 			return
 		}
+		h.room.Replicated()
+		h.room.Release()
 		s.warnOfDrops(cmd, accepted)
 		settle := &queue.SettleCommand{To: to, Barrier: accepted.Barrier, First: accepted.First, Outcomes: accepted.Outcomes}
 		s.start(&Call{Request: settle, Done: func(Result) {
@@ -71,6 +114,7 @@ func (s *service) startTransfer(to uint32, cmd *queue.AcceptCommand) {
 func (s *service) endTransfer(to uint32, h *transfer) {
 	if h != nil && s.transfers[to] == h {
 		h.calls.drop(s)
+		h.room.Release()
 		delete(s.transfers, to)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"sqsd/node/flow"
 	"sqsd/wire"
 	"sqsd/wire/filter"
 )
@@ -99,11 +100,27 @@ func parse(resp *wire.FiltersResponse) (*filterSet, *wire.Error) {
 	return s, nil
 }
 
+// inputBytes returns the size of the text that the filters read.
+func (s *filterSet) inputBytes(req *wire.PublishRequest) int {
+	bytes := req.Size()
+	if !slices.Contains(s.onBody, true) {
+		for i := range req.Entries {
+			bytes -= len(req.Entries[i].MessageBody)
+		}
+	}
+	return bytes
+}
+
 // apply returns a copy of a request that lists the filters which reject each message.
 func (s *filterSet) apply(ctx context.Context, req *wire.PublishRequest) (*wire.PublishRequest, *wire.Error) {
 	if s == nil || len(s.policies) == 0 {
 		return req, nil
 	}
+	memory, err := flow.ClientOf(ctx).AdmitFilters(ctx, req.Resource().Key(), s.inputBytes(req))
+	if err != nil {
+		return nil, err
+	}
+	defer memory.Release()
 	filtered := *req
 	filtered.Filters, filtered.Entries = s.digest, slices.Clone(req.Entries)
 	for i := range filtered.Entries {

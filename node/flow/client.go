@@ -94,6 +94,22 @@ func (c *Client) acquire(ctx context.Context, p *Pool, key string, bytes int, li
 	return c.c.await(ctx, p, key, requestCopies*bytes, limit, "too many large requests are in progress")
 }
 
+// filterGrowth is how much larger than its text a decoded and indexed JSON value can be.
+const filterGrowth = 48
+
+// AdmitFilters waits until there is memory to evaluate a topic's filters on the given amount of text. The client and the ticket may be nil.
+func (c *Client) AdmitFilters(ctx context.Context, topic string, bytes int) (*Ticket, *wire.Error) {
+	if c == nil || bytes <= c.c.SmallBody() {
+		return nil, nil
+	}
+	if t := c.c.filters.Try(topic, filterGrowth*bytes); t != nil {
+		return t, nil
+	}
+	c.conn.Watch()
+	const why = "messages are published faster than their filters can be evaluated"
+	return c.c.await(ctx, c.c.filters, topic, filterGrowth*bytes, c.c.cfg.CallTimeout, why)
+}
+
 // Shrink returns the excess memory of a body that is smaller than was admitted, because its size was unknown.
 func (c *Client) Shrink(bytes int) {
 	c.request.shrink(requestCopies * bytes)

@@ -3,6 +3,7 @@ package flow
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -33,8 +34,8 @@ type Controller struct {
 	patient  context.Context // canceled by EndWaits
 	endWaits context.CancelCauseFunc
 	// ticketOverhead is added to every ticket, so that a pool also bounds the number of small requests.
-	ticketOverhead      int
-	requests, responses *Pool
+	ticketOverhead               int
+	requests, filters, responses *Pool
 	// unauthenticated limits a part of requests. It has no memory of its own, and so is not in pools.
 	unauthenticated *Pool
 
@@ -55,7 +56,18 @@ type Controller struct {
 type route struct {
 	leader topology.NodeID
 	shard  topology.ShardID // only if leader is 0
+	class  trafficClass
 }
+
+// trafficClass separates the windows of a route. A Publish holds its room while it waits for transfers, so it must not delay those, or
+// sends.
+type trafficClass uint8
+
+const (
+	sendTraffic trafficClass = iota
+	publishTraffic
+	transferTraffic
+)
 
 // New returns a controller with empty pools.
 func New(cfg Config) *Controller {
@@ -68,6 +80,7 @@ func New(cfg Config) *Controller {
 	c.ticketOverhead = c.scaled(16 << 10)
 	memory := cfg.Budget / 10 * 3 // with their express allowances, the two pools leave a quarter of the budget for the windows
 	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
+	c.filters = c.newPool(cfg.Budget/8, cfg.Budget/8)
 	c.unauthenticated = &Pool{c: c, limit: limit{floor: memory / 2, ceiling: memory / 2}, shares: map[string]*share{}}
 	return c
 }
@@ -128,19 +141,37 @@ func (c *Controller) SetLeader(shard topology.ShardID, leader topology.NodeID) {
 	c.leaders[shard] = leader
 }
 
-func (c *Controller) sendWindow(shard topology.ShardID) *Pool {
+// HasLeader reports whether this node knows a shard's leader.
+func (c *Controller) HasLeader(shard topology.ShardID) bool {
 	c.mu.Lock()
 	defer c.unlock()
-	r := route{leader: c.leaders[shard]}
+	return c.leaders[shard] != 0
+}
+
+// TransferWindow returns the pool for the messages that this node's leaders transfer to a shard.
+func (c *Controller) TransferWindow(to topology.ShardID) *Pool {
+	return c.sendWindow(to, transferTraffic)
+}
+
+func (c *Controller) sendWindow(shard topology.ShardID, class trafficClass) *Pool {
+	c.mu.Lock()
+	defer c.unlock()
+	r := route{leader: c.leaders[shard], class: class}
 	if r.leader == 0 {
 		r.shard = shard
 	}
-	return window(c, c.sendWindows, r)
+	p := window(c, c.sendWindows, r)
+	p.quiet = r.leader == 0 || class == transferTraffic
+	return p
 }
 
 // AdmitSend waits until the window of a shard's leader has room for a send, and reports whether it had to wait.
 func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req wire.Request) (t *Ticket, waited bool, err *wire.Error) {
-	p, queue, bytes := c.sendWindow(shard), req.Resource().Key(), SendBytes(req)
+	class, why := sendTraffic, "sends arrive faster than the leader of %s stores them, or the shard has no leader"
+	if req.Resource().Kind == wire.TopicKind {
+		class, why = publishTraffic, "messages are published faster than the leader of %s delivers their copies, or the shard has no leader"
+	}
+	p, queue, bytes := c.sendWindow(shard, class), req.Resource().Key(), SendBytes(req)
 	if t = p.Try(queue, bytes); t != nil {
 		return t, false, nil
 	}
@@ -151,8 +182,7 @@ func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req 
 	if bytes <= c.SmallBody() { // it has not waited for memory
 		limit = c.admitTime()
 	}
-	why := "sends arrive faster than the leader of " + shard.Name() + " stores them, or the shard has no leader"
-	t, err = c.await(ctx, p, queue, bytes, limit, why)
+	t, err = c.await(ctx, p, queue, bytes, limit, fmt.Sprintf(why, shard.Name()))
 	return t, true, err
 }
 
@@ -175,7 +205,11 @@ func (c *Controller) await(ctx context.Context, p *Pool, queue string, bytes int
 	if c.patient.Err() != nil { // not a Rejection, so that a load balancer retries it on another node
 		return nil, wire.Errorf(wire.ServiceUnavailable, "The node is shutting down. The request was not executed; retry.")
 	}
-	c.CountRejection()
+	c.mu.Lock()
+	defer c.unlock()
+	if c.stats.Rejections++; !p.quiet {
+		c.noteOverload()
+	}
 	return nil, Rejection(why)
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -15,7 +16,8 @@ var smallSend = &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, New
 func TestSendIsRejectedAfterItsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newController()
-		fill(c.sendWindow(0), "q")
+		c.SetLeader(0, 1)
+		fill(c.sendWindow(0, sendTraffic), "q")
 		_, _, err := c.AdmitSend(t.Context(), 0, smallSend)
 		if s := c.Stats(); !IsRejection(err) || s.Rejections != 1 || s.WaitTime != 2*callTimeout || s.Heaviest[0].Key != "q" {
 			t.Errorf("got %v and %+v", err, s)
@@ -23,9 +25,41 @@ func TestSendIsRejectedAfterItsWait(t *testing.T) {
 	})
 }
 
+func TestShardWithoutALeaderIsNotReportedAsOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newController()
+		fill(c.sendWindow(0, sendTraffic), "q")
+		if _, _, err := c.AdmitSend(t.Context(), 0, smallSend); err == nil || c.Stats().Heaviest != nil {
+			t.Errorf("got %v and %+v", err, c.Stats())
+		}
+	})
+}
+
+func TestWaitingPublishesDoNotDelaySends(t *testing.T) {
+	c := newController()
+	for _, topic := range []string{"~a", "~b", "~c"} {
+		fill(c.sendWindow(0, publishTraffic), topic)
+	}
+	large := &wire.SendMessageRequest{QueueRef: smallSend.QueueRef, NewMessage: wire.NewMessage{MessageBody: string(make([]byte, 1<<20))}}
+	if _, waited, err := c.AdmitSend(t.Context(), 0, large); waited || err != nil {
+		t.Errorf("waited is %t, and the error %v", waited, err)
+	}
+}
+
+func TestLargeMessagesAreFilteredOneAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newController()
+		first, _ := c.NewClient(&abortRecorder{}).AdmitFilters(t.Context(), "~t", 1<<20)
+		time.AfterFunc(time.Second, first.Release)
+		if _, err := c.NewClient(&abortRecorder{}).AdmitFilters(t.Context(), "~t", 1<<20); err != nil || c.Stats().WaitTime != time.Second {
+			t.Errorf("got %v after %v", err, c.Stats().WaitTime)
+		}
+	})
+}
+
 func TestSendOfADisconnectedClientLeavesTheLine(t *testing.T) {
 	c := newController()
-	fill(c.sendWindow(0), "q")
+	fill(c.sendWindow(0, sendTraffic), "q")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, _, err := c.AdmitSend(ctx, 0, smallSend); err == nil || c.Stats().Waiting != 0 || c.Stats().Rejections != 0 {
@@ -38,7 +72,8 @@ func TestOnlyShardsOfOneLeaderShareAWindow(t *testing.T) {
 	c.SetLeader(0, 1)
 	c.SetLeader(1, 1)
 	c.SetLeader(2, 2)
-	if c.sendWindow(0) != c.sendWindow(1) || c.sendWindow(0) == c.sendWindow(2) || c.sendWindow(3) == c.sendWindow(4) {
+	of := func(shard topology.ShardID) *Pool { return c.sendWindow(shard, sendTraffic) }
+	if of(0) != of(1) || of(0) == of(2) || of(3) == of(4) {
 		t.Error("want one window per leader, and one per shard without a leader")
 	}
 }
@@ -83,7 +118,7 @@ func TestSlowReaders(t *testing.T) {
 func TestShutdownRejectsWaitingSends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newController()
-		fill(c.sendWindow(0), "q")
+		fill(c.sendWindow(0, sendTraffic), "q")
 		time.AfterFunc(time.Second, c.EndWaits)
 		if _, _, err := c.AdmitSend(t.Context(), 0, smallSend); err == nil || c.Stats().WaitTime != time.Second {
 			t.Errorf("got %v after %v", err, c.Stats().WaitTime)

@@ -5,8 +5,11 @@
 //
 //	pool             one per          taken                                    returned
 //	request memory   node             before a large body is read              when the response is ready
+//	filter memory    node             before a large Publish is filtered       when it has been filtered
 //	send window      leader           before a send is submitted               when the send completes
-//	delivery window  shard            by a leader, before a Publish            with its response; if large, once its copies have arrived
+//	publish window   leader           before a Publish is submitted            when the Publish completes
+//	delivery window  shard            by a leader, before a Publish            when its copies have arrived, or their shards are down
+//	transfer window  target's leader  by a leader, before a transfer           when the target responds
 //	response window  responding node  by a leader, before it takes messages    when the response fits in that node's response memory
 //	response memory  node             when a response reaches the node         when the client has the response
 //

@@ -16,6 +16,7 @@ import (
 type Pool struct {
 	c     *Controller // its lock guards the pool
 	limit limit
+	quiet bool // its waits are no sign of overload: they come from an outage, or delay no client
 
 	bulk, express int // bytes of granted tickets
 	waiting       int // bytes of waiting tickets
@@ -228,7 +229,7 @@ func (p *Pool) grantNext(s *share) bool {
 
 func (p *Pool) endWait(t *Ticket) {
 	s, now := t.share, p.c.rt.Elapsed()
-	p.c.noteWait(now - t.since)
+	p.c.noteWait(p, now-t.since)
 	s.waiting.Remove(t.place)
 	p.waiting -= t.bytes
 	if s.wanted -= t.bytes; s.wanted == 0 {

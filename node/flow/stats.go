@@ -12,7 +12,7 @@ import (
 // Stats describes a node's use of its budget. The counters start with the incarnation.
 type Stats struct {
 	Budget int
-	// RequestBytes, ResponseBytes and WindowBytes are held in the two memory pools and in all windows.
+	// RequestBytes, ResponseBytes and WindowBytes are held for requests and their filters, for responses, and in all windows.
 	RequestBytes, ResponseBytes, WindowBytes int
 	// Waiting counts the tickets that are waiting now.
 	Waiting int
@@ -63,8 +63,8 @@ func (c *Controller) Stats() Stats {
 	s.Budget, s.Heaviest, s.SinceOverload = c.cfg.Budget, c.overload.heaviest, c.rt.Elapsed()-c.overload.at
 	for _, p := range c.pools {
 		switch held := p.bulk + p.express; p {
-		case c.requests:
-			s.RequestBytes = held
+		case c.requests, c.filters:
+			s.RequestBytes += held
 		case c.responses:
 			s.ResponseBytes = held
 		default:
@@ -82,11 +82,11 @@ func (c *Controller) CountRejection() {
 	c.noteOverload()
 }
 
-func (c *Controller) noteWait(took time.Duration) {
+func (c *Controller) noteWait(p *Pool, took time.Duration) {
 	c.stats.Waiting--
 	c.stats.Waits++
 	c.stats.WaitTime += took
-	if took > c.cfg.CallTimeout/5 {
+	if took > c.cfg.CallTimeout/5 && !p.quiet {
 		c.noteOverload()
 	}
 }

@@ -93,6 +93,14 @@ func (m *Machine) addDeliveries(cmd *AcceptCommand, box outbox, maxBytes int) {
 	}
 }
 
+// Bytes estimates the size of the command's transfers.
+func (c *AcceptCommand) Bytes() (bytes int) {
+	for i := range c.Transfers {
+		bytes += c.Transfers[i].Size() + attributeBytes(&c.Transfers[i].record) + deliveryBytes
+	}
+	return bytes
+}
+
 func attributeBytes(r *message) int {
 	return wire.MessageSize(&wire.NewMessage{MessageAttributes: r.attributes})
 }

@@ -142,9 +142,11 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 	return shards
 }
 
+// deliveryBytes estimates the size of a delivery without its message.
+const deliveryBytes = 256
+
 // FanOutBytes estimates how much a Publish writes in addition to its own size in the log. It is 0 for any other request.
 func (m *Machine) FanOutBytes(req wire.Request, size int) int {
-	const deliveryBytes = 256
 	publish, ok := req.(*wire.PublishRequest)
 	if !ok {
 		return 0
@@ -156,14 +158,15 @@ func (m *Machine) FanOutBytes(req wire.Request, size int) int {
 	return len(publish.Entries)*len(t.subscriptions)*deliveryBytes + size*min(len(t.subscriptions), len(m.outboxes.boxes))
 }
 
-// CopyBytes estimates the size of all copies that a Publish of the given size delivers.
-func (m *Machine) CopyBytes(publish *wire.PublishRequest, size int) (bytes int) {
+// Copies estimates the number and the total size of the copies that a Publish of the given size delivers.
+func (m *Machine) Copies(publish *wire.PublishRequest, size int) (copies, bytes int) {
 	if t, ok := m.topics.Get(publish.Name); ok {
 		for i := range publish.Entries {
-			bytes += size / len(publish.Entries) * max(0, len(t.subscriptions)-len(publish.Entries[i].Excluded))
+			n := max(0, len(t.subscriptions)-len(publish.Entries[i].Excluded))
+			copies, bytes = copies+n, bytes+n*(size/len(publish.Entries)+deliveryBytes)
 		}
 	}
-	return bytes
+	return copies, bytes
 }
 
 // FullOutbox reports whether a topic delivers through an outbox that holds at least limit deliveries, and returns that outbox's shard.
