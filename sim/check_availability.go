@@ -55,9 +55,9 @@ func (a *availability) checkRequest(op *operation) {
 	w.causes.update()
 	if a.causeOf(op, q) != "" {
 		a.excused++
-	} else if a.judged++; what != "" && !op.isExplainedByLoad() && !a.isAtLimit(op) && !a.isTopicLimit(op) {
+	} else if a.judged++; what != "" && !a.isExplainedByLoad(op) && !a.isAtLimit(op) && !a.isTopicLimit(op) {
 		report := w.findings.Unavailable
-		if isRejection(op.unavailable) || w.clients.underPressure(q.from, q.to) {
+		if isRejection(op.unavailable) || w.clients.underPressure(nil, q.from, q.to) {
 			report = w.findings.Overloaded
 		}
 		report(op.Request.Resource().Key(), "%s, operation %d, %s, although %s",
@@ -118,7 +118,7 @@ const (
 
 // shardsOf returns the shards that an operation depends on: that of its queue, and the earlier ones of a recent split. Listings need
 // all shards, and so do requests that check other queues.
-func (a *availability) shardsOf(op *operation, q inquiry) (shards []int) {
+func (a *availability) shardsOf(op *operation, q inquiry) []int {
 	w := a.world
 	name, grace := op.Request.Resource().Key(), settling
 	if op.Request.Resource().Name == "" || namesOtherQueues(op.Request) {
@@ -135,13 +135,18 @@ func (a *availability) shardsOf(op *operation, q inquiry) (shards []int) {
 			}
 		}
 	}
-	sharding, s := w.plan.sharding(), w.splits
+	return a.ownersOf(name, learned, q.to)
+}
+
+// ownersOf returns the shards that may have held a queue or topic during an interval.
+func (a *availability) ownersOf(name string, from, to time.Duration) (shards []int) {
+	sharding, s := a.world.plan.sharding(), a.world.splits
 	for shard := sharding.First(name); ; {
 		next := sharding.Next(name, shard)
-		if uint64(next) >= uint64(len(s.added)) || s.added[next] > q.to {
+		if uint64(next) >= uint64(len(s.added)) || s.added[next] > to {
 			return append(shards, int(shard))
 		}
-		if s.settled[next] > learned {
+		if s.settled[next] > from {
 			shards = append(shards, int(shard))
 		}
 		shard = next
@@ -187,7 +192,7 @@ func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bo
 	return func(o *model.Operation, from, to int64) bool {
 		op := byID[o.ID]
 		return op == nil || w.seen.Moves.Held(&op.Operation) && to >= op.Return || op.endedByShutdown && op.ended || op.step.Slow > 0 ||
-			w.clients.underPressure(time.Duration(from), time.Duration(to)) || a.mayBeDelayed(op, time.Duration(from), time.Duration(to))
+			a.competesWithLoad(op, time.Duration(from), time.Duration(to)) || a.mayBeDelayed(op, time.Duration(from), time.Duration(to))
 	}
 }
 

@@ -40,12 +40,13 @@ func (op *operation) largestStored() int {
 	return 0
 }
 
-// underPressure reports whether clients asked for more than half of the smallest window during an interval. A request weighs for one more
-// call timeout after its response, in which followers catch up, copies are delivered and lost credit is reclaimed.
-func (c *clients) underPressure(from, to time.Duration) bool {
+// underPressure reports whether clients asked a node, or the whole cluster if that is nil, for more than half of the smallest window during
+// an interval. A request weighs for one more call timeout after its response, in which followers catch up, copies are delivered and lost
+// credit is reclaimed.
+func (c *clients) underPressure(at *process, from, to time.Duration) bool {
 	plan, bytes := &c.world.plan.cluster, 0
 	for _, op := range c.heavy {
-		if !op.wasPending(from-plan.callTimeout, to) {
+		if at != nil && op.node != at || !op.wasPending(from-plan.callTimeout, to) {
 			continue
 		}
 		if bytes += op.demand(); bytes > plan.budget/256 {
@@ -55,20 +56,64 @@ func (c *clients) underPressure(from, to time.Duration) bool {
 	return false
 }
 
+// competesWithLoad reports whether an operation shared its node, a shard, a leader or a narrow link with load during an interval.
+func (a *availability) competesWithLoad(op *operation, from, to time.Duration) bool {
+	c := a.world.clients
+	return op.node != nil && c.underPressure(nil, from, to) && (c.underPressure(op.node, from, to) || a.meetsLoadedShard(op, from, to))
+}
+
+// meetsLoadedShard reports whether an operation needs a loaded shard, its leader, or a narrow link of that leader. Every link that carries
+// load has such a leader at one end.
+func (a *availability) meetsLoadedShard(op *operation, from, to time.Duration) bool {
+	w, q := a.world, op.inquiry(from-a.world.plan.cluster.callTimeout, to)
+	loaded := a.loadedShards(q)
+	var leaders []*process
+	for _, shard := range loaded {
+		leaders = append(leaders, w.causes.newSearch(shard, q).leaders...)
+	}
+	leadsLoad := func(p *process) bool { return slices.Contains(leaders, p) }
+	return slices.ContainsFunc(a.shardsOf(op, q), func(shard int) bool {
+		s := w.causes.newSearch(shard, q)
+		return slices.Contains(loaded, shard) || slices.ContainsFunc(s.leaders, leadsLoad) ||
+			w.plan.link.Narrow > 0 && (leadsLoad(op.node) || slices.ContainsFunc(s.members, leadsLoad))
+	})
+}
+
+// loadedShards returns the shards of the queues and topics with large messages. They count together, because copies and dead letters
+// travel between them after the requests have ended.
+func (a *availability) loadedShards(q inquiry) (shards []int) {
+	keys := slices.Clone(a.world.plan.load.heavy)
+	for _, op := range a.world.clients.heavy {
+		if key := op.Request.Resource().Key(); op.wasPending(0, q.to) && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	for _, key := range keys {
+		shards = append(shards, a.ownersOf(key, q.from-settling-retryWindow, q.to)...)
+	}
+	return shards
+}
+
 func (op *operation) isLight() bool {
 	return slices.Contains(op.client.world.plan.load.light, op.Request.Resource().Name)
 }
 
 // isExplainedByLoad reports whether the offered load excuses the delay or the rejection of an operation that has just ended. A node may
 // reject a request only after it has waited, or at the limit of pending commands.
-func (op *operation) isExplainedByLoad() bool {
-	w, since := op.client.world, time.Duration(op.Call)
-	if !isRejection(op.unavailable) {
-		return !op.Unknown && w.clients.underPressure(since, w.Now())
+func (a *availability) isExplainedByLoad(op *operation) bool {
+	w, since, now := a.world, time.Duration(op.Call), a.world.Now()
+	_, publishes := op.Request.(*wire.PublishRequest)
+	switch {
+	case !isRejection(op.unavailable):
+		return !op.Unknown && a.competesWithLoad(op, since, now)
+	case strings.Contains(op.unavailable.Text, "written to the log") && a.offeredCommandBytes(op) > w.plan.pendingLimit():
+		return true
+	case now-since < w.plan.cluster.callTimeout*2/5:
+		return false
+	case publishes: // the delivery window is the only pool that the clients of different nodes share
+		return a.competesWithLoad(op, now, now)
 	}
-	hasWaited := w.Now()-since >= w.plan.cluster.callTimeout*2/5
-	return hasWaited && w.clients.underPressure(w.Now(), w.Now()) ||
-		strings.Contains(op.unavailable.Text, "written to the log") && w.offeredCommandBytes(since) > w.plan.pendingLimit()
+	return w.clients.underPressure(op.node, now, now)
 }
 
 // pendingLimit returns how many bytes of commands a leader must accept.
@@ -79,9 +124,10 @@ func (p *Plan) pendingLimit() int {
 	return p.cluster.maxPending
 }
 
-// offeredCommandBytes bounds the size of the commands that were pending at a leader since an instant.
-func (w *World) offeredCommandBytes(since time.Duration) int {
-	c := &w.plan.cluster
+// offeredCommandBytes bounds the size of the commands that were pending at the leader that has rejected an operation.
+func (a *availability) offeredCommandBytes(rejected *operation) int {
+	w, since := a.world, time.Duration(rejected.Call)
+	c, isLoaded := &w.plan.cluster, a.meetsLoadedShard(rejected, since, w.Now())
 	bytes := w.seen.FanOut.PendingBytes(since) + w.imports.pendingBytes(since)
 	if c.shards > 1 { // a transfer or a part of a split may be pending, too
 		bytes += max(c.maxEntry, c.chunk)
@@ -91,7 +137,7 @@ func (w *World) offeredCommandBytes(since time.Duration) int {
 		if sent < since-time.Minute {
 			break
 		}
-		if op.wasPending(since, w.Now()) || op.Unknown && sent > since-c.callTimeout {
+		if (isLoaded || op.demand() == 0) && (op.wasPending(since, w.Now()) || op.Unknown && sent > since-c.callTimeout) {
 			bytes += len(inspect.JSON(op.Request)) + 100
 		}
 	}

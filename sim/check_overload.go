@@ -14,12 +14,12 @@ import (
 	"sqsd/wire"
 )
 
-// This file checks G14. In addition, the availability oracle rejects unknown outcomes, check_released.go finds stranded messages, and
-// the history omits rejected requests, so that the model reports any effect of one.
+// This file checks G14. In addition, the availability oracle rejects unknown outcomes, check_released.go finds stranded messages,
+// check_credit.go finds leaks, and the history omits rejected requests, so that the model reports any effect of one.
 
 func checkOverload(a *availability) {
 	w := a.world
-	checkPortions(w)
+	a.checkPortions()
 	w.on.aborted.Subscribe(a.checkAborted)
 	if !w.plan.hasLoad() {
 		return
@@ -88,20 +88,10 @@ func checkSendsInFlight(w *World) {
 	})
 }
 
-// checkCreditReturned checks that a cluster without requests has its whole budget again.
-func checkCreditReturned(w *World) {
-	for _, p := range w.cluster() {
-		if s := p.flow.Stats(); s.RequestBytes != 0 || s.ResponseBytes != 0 || s.WindowBytes != 0 || s.Waiting != 0 {
-			engine.Violate(model.GracefulOverload, "",
-				"idle node %d has leaked credit: %d bytes of request memory, %d of response memory, %d of windows, and %d waiting tickets",
-				p.id, s.RequestBytes, s.ResponseBytes, s.WindowBytes, s.Waiting)
-		}
-	}
-}
-
-// checkPortions checks that a leader limits a short poll to fewer messages only under pressure. Long polls also share what arrives.
-func checkPortions(w *World) {
-	limits := map[node.Position]int32{}
+// checkPortions checks that a leader limits a short poll to fewer messages only under pressure at the poll's node, which has its own
+// response window. After a fault, requests that have ended at that node may still fill the window. Long polls also share what arrives.
+func (a *availability) checkPortions() {
+	w, limits := a.world, map[node.Position]int32{}
 	w.on.Committed.Subscribe(func(e event.Command) {
 		if r, ok := e.Request.(*wire.ReceiveMessageRequest); ok && longestWait(r) == 0 {
 			limits[e.At] = r.MaxNumberOfMessages.Or(1)
@@ -109,9 +99,13 @@ func checkPortions(w *World) {
 	})
 	w.on.Responded.Subscribe(func(e event.Response) {
 		r, ok := e.Op.Request.(*wire.ReceiveMessageRequest)
-		if limit := limits[e.Result.At]; ok && limit > 0 && limit < r.MaxNumberOfMessages.Or(1) && !w.clients.underPressure(e.Since(), w.Now()) {
-			w.findings.Overloaded(r.Name, "operation %d was limited to %d of %d messages, although clients offered little load",
-				model.OperationID(e.Op.ID), limit, r.MaxNumberOfMessages.Or(1))
+		limit := limits[e.Result.At]
+		if !ok || limit == 0 || limit >= r.MaxNumberOfMessages.Or(1) || w.clients.underPressure(w.machine(e.Machine), e.Since(), w.Now()) {
+			return
+		}
+		if w.plan.faultFree || !a.competesWithLoad(w.task.op, e.Since(), w.Now()) {
+			w.findings.Overloaded(r.Name, "operation %d was limited to %d of %d messages, although clients offered node %d little load",
+				model.OperationID(e.Op.ID), limit, r.MaxNumberOfMessages.Or(1), e.Machine)
 		}
 	})
 }
@@ -152,7 +146,7 @@ func checkLeadersStay(w *World) {
 		if m.Kind == raftpb.MsgPreVote {
 			preVotes[m.Replica] = m.Term
 		}
-		if m.Kind != raftpb.MsgVote || preVotes[m.Replica] != m.Term || !w.plan.faultFree || !w.clients.underPressure(w.Now(), w.Now()) {
+		if m.Kind != raftpb.MsgVote || preVotes[m.Replica] != m.Term || !w.plan.faultFree || !w.clients.underPressure(nil, w.Now(), w.Now()) {
 			return
 		}
 		since, leaders := w.Now()-w.plan.failover(), w.causes.shards[m.Shard].leaders

@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/node/flow"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// checkCreditReturned checks that a cluster without requests has its whole budget again. A node's own counters show a leak of a single
+// byte, but only if they are correct, so runs with load also measure what the node admits.
+func checkCreditReturned(w *World) {
+	for _, p := range w.cluster() {
+		if s := p.flow.Stats(); s.RequestBytes != 0 || s.ResponseBytes != 0 || s.WindowBytes != 0 || s.Waiting != 0 {
+			engine.Violate(model.GracefulOverload, "",
+				"idle node %d has leaked credit: %d bytes of request memory, %d of response memory, %d of windows, and %d waiting tickets",
+				p.id, s.RequestBytes, s.ResponseBytes, s.WindowBytes, s.Waiting)
+		}
+		if w.plan.hasLoad() {
+			p.tasks.begin(func() { checkCapacity(p) })
+		}
+	}
+}
+
+// checkCapacity checks that each pool of an idle node admits as much of the heavy queue as that of a new node. It must run in a task, and
+// at the end of a run, since it leaves the pools full.
+func checkCapacity(p *process) {
+	w, plan := p.world, &p.world.plan.cluster
+	fresh := flow.New(flow.Config{Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks})
+	queue, size := w.plan.load.heavy[0], fresh.SmallBody()+1
+	compare := func(pool string, admits func(*flow.Controller) bool) {
+		for bytes := 0; bytes < plan.budget && admits(fresh); bytes += size {
+			if !admits(p.flow) {
+				engine.Violate(model.GracefulOverload, "", "idle node %d has leaked credit: its %s admits only %d bytes, less than on a new node",
+					p.id, pool, bytes)
+			}
+		}
+	}
+	noWait, cancel := p.tasks.WithCancel(context.Background())
+	cancel(nil)
+	compare("request memory", func(c *flow.Controller) bool { return c.NewClient(clientConn{}).Admit(noWait, queue, size) == nil })
+	compare("response memory", func(c *flow.Controller) bool { return c.ResponseMemory().Try(queue, size) != nil })
+	send := &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: string(make([]byte, size))}}
+	sends := func(shard node.ShardID, leader node.NodeID) func(*flow.Controller) bool {
+		return func(c *flow.Controller) bool {
+			c.SetLeader(shard, leader)
+			_, _, err := c.AdmitSend(noWait, shard, send)
+			return err == nil
+		}
+	}
+	for _, peer := range w.cluster() {
+		id := peer.marker.Node
+		compare(fmt.Sprint("send window for node ", peer.id), sends(0, id))
+		compare(fmt.Sprint("response window for node ", peer.id),
+			func(c *flow.Controller) bool { return c.ResponseWindow(id).Try(queue, size) != nil })
+	}
+	for shard := range node.ShardID(w.shards()) {
+		compare("send window for leaderless "+shard.Name(), sends(shard, 0))
+		compare("delivery window for "+shard.Name(), func(c *flow.Controller) bool { return c.DeliveryWindow(shard).Try(queue, size) != nil })
+	}
+}
