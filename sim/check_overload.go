@@ -27,16 +27,27 @@ func checkOverload(a *availability) {
 	checkLeadersStay(w)
 	checkSendsInFlight(w)
 	if len(w.plan.cluster.old) == 0 { // older formats have no credit between nodes
-		checkMemory(w)
+		a.checkMemory()
 		w.on.ended.Subscribe(a.checkLightQueue)
 	}
 }
 
+// precedesUpgrade reports whether an operation was sent before its shard had the format that G14 needs. A new cluster starts in format 1,
+// and faults can delay its upgrade.
+func (a *availability) precedesUpgrade(op *operation) bool {
+	w, sent := a.world, time.Duration(op.Call)
+	isOld := func(shard int) bool { return w.seen.Formats.UpgradedAt[shard] > sent }
+	return !w.plan.faultFree && slices.ContainsFunc(a.shardsOf(op, op.inquiry(sent, sent)), isOld)
+}
+
 // checkMemory counts the bytes that each node holds for requests in progress: admitted bodies, messages that were taken for its clients and
 // are not yet written, and the requests and responses that wait for its links.
-func checkMemory(w *World) {
-	held := map[*operation]int{}
+func (a *availability) checkMemory() {
+	w, held := a.world, map[*operation]int{}
 	hold := func(b buffer) {
+		if a.precedesUpgrade(b.op) {
+			return
+		}
 		held[b.op] = b.bytes
 		p := b.op.node
 		total := p.transport.owedBytes()
@@ -123,7 +134,7 @@ func (a *availability) checkAborted(op *operation) {
 // that a fault has lost delays it until the lease ends.
 func (a *availability) checkLightQueue(op *operation) {
 	w, since := a.world, time.Duration(op.Call)
-	if !op.isLight() || op.Unknown && !isRejection(op.unavailable) {
+	if !op.isLight() || op.Unknown && !isRejection(op.unavailable) || a.precedesUpgrade(op) {
 		return
 	}
 	limit, took := w.plan.promptness()+w.plan.transmission(largestResponse), w.Now()-since
