@@ -26,7 +26,7 @@ func checkCreditReturned(w *World) {
 	}
 }
 
-// checkCapacity checks that each pool of an idle node admits as much of the heavy queue as that of a new node. It must run in a task, and
+// checkCapacity checks that the main pools of an idle node admit as much of the heavy queue as on a new node. It must run in a task, and
 // at the end of a run, since it leaves the pools full.
 func checkCapacity(p *process) {
 	w, plan := p.world, &p.world.plan.cluster
