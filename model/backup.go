@@ -72,6 +72,22 @@ type Repair struct {
 	Unreadable []string
 	// Affected are the queues that the repair reported to the operator.
 	Affected []AffectedQueue
+	// Checkpoints are the states that the repair started from, by shard. A shard whose whole log was replayed has none.
+	Checkpoints map[uint32]Checkpoint
+}
+
+// Checkpoint is the stored state of a shard before a repair.
+type Checkpoint struct {
+	// Index is the last applied entry. The repair replays the later ones.
+	Index uint64
+	// UnreadableCopies are the corrupt outbox entries of the shard's topics.
+	UnreadableCopies []OutboxEntry
+}
+
+// OutboxEntry identifies a transfer by its target shard and its number.
+type OutboxEntry struct {
+	To     uint32
+	Number uint64
 }
 
 // AffectedQueue is one line of a repair's report.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"regexp"
@@ -67,7 +68,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
 	}
-	repair := model.Repair{Unreadable: old.bodies()}
+	repair := model.Repair{Unreadable: old.bodies(), Checkpoints: old.checkpoints(log, len(all))}
 	if repair.Backup, err = readMachines(all); err != nil {
 		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
@@ -157,6 +158,34 @@ func (h *holed) bodies() (all []string) {
 		}
 		return true
 	})
+	return all
+}
+
+// checkpoints reads the intact store to find where the replay of each shard starts, and which copies from topics are in the holes.
+func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkpoint {
+	const outboxes, end = "\x00\x00\x00\x00\x00\x00\x00\x00o", "\x00\x00\x00\x00\x00\x00\x00\x00p" // see node/queue/keys.go
+	all := map[uint32]model.Checkpoint{}
+	for shard := range node.ShardID(shards) {
+		meta, err := shardstore.ReadLogMeta(log, shard, node.NextFormat)
+		if err != nil || meta.Index <= meta.FirstApplied().Index {
+			continue
+		}
+		intact := shardstore.NewReadOnlyState(h.Content, shard, meta.Generation)
+		corrupt := shardstore.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation) // counts its own gaps
+		applied, err := intact.LoadApplied(node.NextFormat)
+		c := model.Checkpoint{Index: applied.Index}
+		err = errors.Join(err, intact.Scan([]byte(outboxes), []byte(end), func(key, _ []byte) bool {
+			route, number := queue.Route(binary.BigEndian.Uint32(key[len(outboxes):])), binary.BigEndian.Uint64(key[len(key)-8:])
+			if _, err := corrupt.Get(key); err != nil && route.IsDelivery() {
+				c.UnreadableCopies = append(c.UnreadableCopies, model.OutboxEntry{To: route.Shard(), Number: number})
+			}
+			return true
+		}))
+		if err != nil {
+			engine.Violate(model.NoSilentCorruption, "", "cannot read the intact state of shard %d: %v", shard, err)
+		}
+		all[uint32(shard)] = c
+	}
 	return all
 }
 

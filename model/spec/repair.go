@@ -19,7 +19,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 	want := map[string][]expected{} // by body, those that may be gone last
 	g.eachAtBarrier(&r.Backup, func(s *Spec, m *message) {
 		same := want[m.content.MessageBody]
-		if limits.mayLose[m.queue.name] || mayHaveLost(r, m, s.now) || s.mayHaveLostRecipient(r, m) {
+		if limits.mayLose[m.queue.name] || mayHaveLost(r, m, s.now) || s.hasLostRecipient(r, m) {
 			same = append(same, expected{m, true})
 		} else {
 			same = slices.Insert(same, 0, expected{m, false})
@@ -52,7 +52,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 	for _, got := range append(survivors, others...) { // the log may also have moved some for the first time
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
-		} else if !limits.mayRestore[got.Queue] && g.haveSeen(&got) {
+		} else if !limits.mayRestore[got.Queue] && g.haveSeen(&got) && !g.mayBeRepublished(r, log, &got) {
 			return violated(model.FinalDelete, got.Queue, got.ID, "the repair duplicated the message or brought it back after its removal")
 		}
 	}

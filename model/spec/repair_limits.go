@@ -26,9 +26,6 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 			diverged[q.name], l.mayRestore[q.name] = true, true
 		}
 	}
-	for _, name := range subscribersOf(r.Affected, log) {
-		l.mayRestore[name] = true
-	}
 	links := moveLinks(log)
 	if !g.haveMoved() && !emptiesTarget(log, links) {
 		return l
@@ -48,38 +45,45 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 	return l
 }
 
-// mayHaveLostRecipient reports whether m is a pending copy from a topic that may be lost although its body is readable. An outbox stores
-// the body only with a message's last copy. If an earlier copy is unreadable, so is its recipient, and the repair reports an unnamed loss.
-func (s *Spec) mayHaveLostRecipient(r *model.Repair, m *message) bool {
-	if !slices.ContainsFunc(r.Affected, func(q model.AffectedQueue) bool { return q.Name == "" }) {
-		return false
+// isReported reports whether a repair has reported a queue or topic or, for an empty name, a loss that it cannot name.
+func isReported(r *model.Repair, name string) bool {
+	return slices.ContainsFunc(r.Affected, func(q model.AffectedQueue) bool { return q.Name == name })
+}
+
+// hasLostRecipient reports whether m is a pending copy from a topic whose outbox entry is unreadable. Its body may still be readable,
+// because an outbox stores the body only with a message's last copy.
+func (s *Spec) hasLostRecipient(r *model.Repair, m *message) bool {
+	return isReported(r, "") && slices.ContainsFunc(r.Checkpoints[s.shard].UnreadableCopies, func(e model.OutboxEntry) bool {
+		c := s.deliveries[e.To].copies[e.Number]
+		return c.MessageID == m.id && (c.queue == m.queue.name || c.deadLetterQueue == m.queue.name)
+	})
+}
+
+// mayBeRepublished reports whether got may be a surplus copy from the replay. A corrupt topic may execute a Publish that it originally
+// deduplicated or turned back for stale filters. The log settles copies by number, so the surplus that remains in the outbox may also stem
+// from a later Publish in the same shard.
+func (g *cluster) mayBeRepublished(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
+	for _, s := range g.specs { // order: any one will do
+		if s.ids[got.ID] != nil {
+			return false // a pending copy has a new ID
+		}
 	}
-	for _, h := range s.deliveries { // order: any one will do
-		found := false
-		for _, c := range h.copies[h.settled:] {
-			if c.MessageID != m.id {
-				continue
+	subscribed, diverged := map[string]bool{}, map[uint32]bool{} // by topic, and by shard
+	for _, c := range log {
+		switch req := c.Request.(type) {
+		case *wire.SubscribeRequest:
+			subscribed[req.Name] = subscribed[req.Name] || QueueOf(req.Endpoint) == got.Queue
+		case *wire.PublishRequest:
+			if from, ok := r.Checkpoints[c.At.Shard]; ok && c.At.Index > from.Index && isReported(r, req.Resource().Key()) {
+				diverged[c.At.Shard] = true
 			}
-			if found {
+			hasBody := func(e wire.PublishEntry) bool { return e.MessageBody == got.Body }
+			if diverged[c.At.Shard] && subscribed[req.Name] && slices.ContainsFunc(req.Entries, hasBody) {
 				return true
 			}
-			found = c.queue == m.queue.name || c.deadLetterQueue == m.queue.name
 		}
 	}
 	return false
-}
-
-// subscribersOf returns the queues that the log subscribes to affected topics. Without a lost subscription's filter, the replay may execute
-// a Publish that was originally turned back for stale filters, and then its retry as well.
-func subscribersOf(affected []model.AffectedQueue, log []model.Commit) (queues []string) {
-	for _, c := range log {
-		req, ok := c.Request.(*wire.SubscribeRequest)
-		if ok && slices.ContainsFunc(affected, func(q model.AffectedQueue) bool { return q.Name == req.Resource().Key() }) {
-			_, _, name, _ := wire.ParseARN(req.Endpoint)
-			queues = append(queues, name)
-		}
-	}
-	return queues
 }
 
 // shardsWithAbandonedEntry returns the shards in which a leader's last entry was skipped because too many timers were due. Only the

@@ -4,34 +4,75 @@ import (
 	"testing"
 
 	"sqsd/model"
+	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
 )
 
-func TestRepairMayLoseOnlyPendingCopiesThatShareTheirBody(t *testing.T) {
+func TestRepairMayLoseOnlyUnreadableCopies(t *testing.T) {
 	p := &publication{}
 	p.MessageID = "id"
 	h := &deliveryOutbox{}
-	for _, name := range []string{"settled", "shares", "holds"} {
+	for _, name := range []string{"before", "corrupt", "after", "last"} {
 		h.copies = append(h.copies, &topicCopy{publication: p, queue: name, deadLetterQueue: name + "-dead"})
 	}
-	h.settled = 1
 	s := &Spec{deliveries: map[uint32]*deliveryOutbox{0: h}}
+	checkpoints := map[uint32]model.Checkpoint{0: {UnreadableCopies: []model.OutboxEntry{{Number: 1}}}}
 	for name, c := range map[string]struct {
 		affected, id, queue string
 		want                bool
 	}{
-		"copy without the body":       {"", "id", "shares", true},
-		"bound for dead-letter queue": {"", "id", "shares-dead", true},
-		"copy with the body":          {"", "id", "holds", false},
-		"settled copy":                {"", "id", "settled", false},
-		"other message":               {"", "other", "shares", false},
-		"no unnamed loss":             {"shares", "id", "shares", false},
+		"unreadable copy":             {"", "id", "corrupt", true},
+		"bound for dead-letter queue": {"", "id", "corrupt-dead", true},
+		"earlier intact copy":         {"", "id", "before", false},
+		"later intact copy":           {"", "id", "after", false},
+		"other message":               {"", "other", "corrupt", false},
+		"unreported loss":             {"other", "id", "corrupt", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := &model.Repair{Affected: []model.AffectedQueue{{Name: c.affected}}}
+			r := &model.Repair{Affected: []model.AffectedQueue{{Name: c.affected}}, Checkpoints: checkpoints}
 			m := &message{id: c.id, queue: &queueState{}}
 			m.queue.name = c.queue
-			if got := s.mayHaveLostRecipient(r, m); got != c.want {
-				t.Errorf("mayHaveLostRecipient = %v, want %v", got, c.want)
+			if got := s.hasLostRecipient(r, m); got != c.want {
+				t.Errorf("hasLostRecipient = %v, want %v", got, c.want)
+			}
+		})
+	}
+}
+
+func TestRepairMayDuplicateOnlyReplayedPublishes(t *testing.T) {
+	var log []model.Commit
+	add := func(req wire.Request) {
+		log = append(log, model.Commit{At: model.Position{Index: uint64(len(log) + 1)}, Request: req})
+	}
+	for _, topic := range []string{"corrupt", "intact"} {
+		add(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: topic}, Endpoint: ARN("q")})
+	}
+	for _, p := range [][2]string{{"corrupt", "old"}, {"intact", "earlier"}, {"corrupt", "replayed"}, {"intact", "later"}} {
+		entry := wire.PublishEntry{NewMessage: wire.NewMessage{MessageBody: p[1]}}
+		add(&wire.PublishRequest{TopicRef: wire.TopicRef{Name: p[0]}, Entries: []wire.PublishEntry{entry}})
+	}
+	add(Send("q", "sent").Req)
+	r := &model.Repair{
+		Affected: []model.AffectedQueue{{Name: wire.Topic("corrupt").Key()}}, Checkpoints: map[uint32]model.Checkpoint{0: {Index: 3}},
+	}
+	g := newCluster(DefaultConfig)
+	g.Spec(0).ids["arrived"] = &message{}
+	for name, c := range map[string]struct {
+		id, queue, body string
+		want            bool
+	}{
+		"replayed on the corrupt topic": {"new", "q", "replayed", true},
+		"later in the outbox":           {"new", "q", "later", true},
+		"earlier in the outbox":         {"new", "q", "earlier", false},
+		"before the checkpoint":         {"new", "q", "old", false},
+		"sent directly":                 {"new", "q", "sent", false},
+		"not subscribed":                {"new", "other", "replayed", false},
+		"not pending":                   {"arrived", "q", "replayed", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := &model.BackupMessage{BackupState: model.BackupState{ID: c.id, Queue: c.queue, Body: c.body}}
+			if got := g.mayBeRepublished(r, log, m); got != c.want {
+				t.Errorf("mayBeRepublished = %v, want %v", got, c.want)
 			}
 		})
 	}
