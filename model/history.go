@@ -30,9 +30,18 @@ type Operation struct {
 	At *Position
 	// ResponseLost means that the client never got the response: Response and Err were recovered from the log.
 	ResponseLost bool `json:"-"`
-	// Released is the position of a receive with a lost response if the log has a release that may have undone it, and otherwise nil.
-	Released *Position `json:"-"`
+	// Released is set for a receive with a lost response if a release in the log has undone any of its deliveries.
+	Released *Released `json:"-"`
 }
+
+// Released is the part of a receive that the server has undone.
+type Released struct {
+	At      Position // of the receive
+	Handles []string
+}
+
+// Has reports whether the delivery with the given receipt handle was undone. r may be nil.
+func (r *Released) Has(handle string) bool { return r != nil && slices.Contains(r.Handles, handle) }
 
 // Succeeded reports whether the operation is known to have succeeded.
 func (o *Operation) Succeeded() bool { return !o.Unknown && o.Err == nil }

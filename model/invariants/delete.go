@@ -9,26 +9,39 @@ import (
 
 // checkDeletes checks that no message is received after it was deleted by its current handle.
 func checkDeletes(s *index) (vs []*model.Violation) {
+	anomalies := map[string][]anomaly{} // by queue
 	for _, m := range s.messages {
-		if v := s.deletedAndReceived(m); v != nil {
+		for i, r := range m.receipts {
+			v := s.deletedAndReceived(r, m.receipts[i+1:])
+			if v == nil {
+				continue
+			}
+			if u := r.deleted(); s.mayBeReplacedUnseen(r, u) {
+				anomalies[m.queue] = append(anomalies[m.queue], anomaly{model.Span{From: r.op.Call, To: u.op.Return}, v})
+			} else {
+				vs = append(vs, v)
+				break
+			}
+		}
+	}
+	for _, q := range s.queues {
+		if v := q.unexplained(anomalies[q.name]); v != nil {
 			vs = append(vs, v)
 		}
 	}
 	return vs
 }
 
-func (s *index) deletedAndReceived(m *seenMessage) *model.Violation {
-	for i, r := range m.receipts {
-		u := r.deleted()
-		if u == nil {
-			continue
-		}
-		for _, later := range m.receipts[i+1:] {
-			if later.op.Call > u.op.Return && s.wasCurrent(r, u, later) {
-				return violated(model.FinalDelete, m.queue, m.id,
-					"delivered to a receive that started at %v, but its delete was acknowledged at %v",
-					model.TrueTime(later.op.Call), model.TrueTime(u.op.Return)).By(r.op.ID, u.op.ID, later.op.ID)
-			}
+func (s *index) deletedAndReceived(r *receipt, rest []*receipt) *model.Violation {
+	u := r.deleted()
+	if u == nil {
+		return nil
+	}
+	for _, later := range rest {
+		if later.op.Call > u.op.Return && s.wasCurrent(r, u, later) {
+			return violated(model.FinalDelete, r.of.queue, r.of.id,
+				"delivered to a receive that started at %v, but its delete was acknowledged at %v",
+				model.TrueTime(later.op.Call), model.TrueTime(u.op.Return)).By(r.op.ID, u.op.ID, later.op.ID)
 		}
 	}
 	return nil
@@ -45,12 +58,12 @@ func (r *receipt) deleted() *handleUse {
 }
 
 // wasCurrent says that a handle was certainly the current one when it was used. A later receipt shows that if its receive count
-// is the next one, unless a released receive may have come between.
+// is the next one, unless a released receive came between. A caller that passes one must also check mayBeReplacedUnseen.
 func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
 	if r.heldUntil(u.op) <= u.op.Return+s.h.Tolerance && s.movableFrom(r.of) <= u.op.Return {
 		return false // it may have been moved away before
 	}
-	if later != nil && r.count > 0 && later.count == r.count+1 && !s.mayBeReplacedUncounted(r, u) {
+	if later != nil && r.count > 0 && later.count == r.count+1 && !r.mayBeReplacedByReleased(u) {
 		return true
 	}
 	return s.byQueue[r.of.queue].unknownReceivesBefore(u.op.Return) == 0 && !r.mayReplace(u.op.Return)

@@ -180,7 +180,7 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 	q := s.byQueue[m.queue]
 	gone := s.removableFrom(m)
 	if len(q.unknownReceives) > 0 {
-		gone = min(gone, q.unknownReceives[0]) // from then on it may be held by a client that has no response
+		gone = min(gone, q.unknownReceives[0].Call) // from then on it may be held by a client that has no response
 	}
 	if from := s.delayOverBy(m); m.acked && from != model.Never {
 		p := &visiblePeriod{from: from, until: gone, message: m, first: true}

@@ -118,18 +118,23 @@ func (s *index) copiesOutOfOrder(b *subscriber) *model.Violation {
 			copies = append(copies, in[0])
 		}
 	}
-	for _, later := range copies {
-		if !wire.IsFIFO(q.name) && q.unknownReceivesBefore(later.receipts[0].op.Return) > 0 {
-			continue // an earlier copy may have been in flight for a receive that was then released
-		}
-		for _, earlier := range copies {
+	// The first copy to overtake another one sets the tightest deadline.
+	slices.SortStableFunc(copies, func(a, b *seenMessage) int { return cmp.Compare(a.receipts[0].op.Return, b.receipts[0].op.Return) })
+	var overtaken []anomaly
+	for _, earlier := range copies {
+		for _, later := range copies {
 			if earlier.group() == later.group() && earlier.copyOf.precedes(later.copyOf) && later.receipts[0].precedes(earlier.receipts[0]) {
-				return violated(model.FanOut, q.name, later.id, "delivered before message %s, which was published to topic %s earlier", earlier.id,
+				v := violated(model.FanOut, q.name, later.id, "delivered before message %s, which was published to topic %s earlier", earlier.id,
 					b.topic).By(earlier.send.ID, later.send.ID, later.receipts[0].op.ID)
+				if wire.IsFIFO(q.name) {
+					return v // a message in flight blocks its group
+				}
+				overtaken = append(overtaken, anomaly{model.Span{From: earlier.send.Call, To: later.receipts[0].op.Return}, v})
+				break
 			}
 		}
 	}
-	return nil
+	return q.unexplained(overtaken)
 }
 
 // isDirect reports whether a queue's copy of a message cannot be a dead letter of any subscription.

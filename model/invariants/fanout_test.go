@@ -2,6 +2,7 @@ package invariants_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"sqsd/model"
@@ -9,27 +10,34 @@ import (
 	"sqsd/wire"
 )
 
+func publish(body string) Exchange {
+	entry := wire.PublishEntry{NewMessage: wire.NewMessage{MessageBody: body}}
+	req := &wire.PublishRequest{TopicRef: wire.TopicRef{Name: "t"}, Entries: []wire.PublishEntry{entry}}
+	return Exchange{Req: req}.Result(&wire.PublishResponse{Messages: []wire.SendMessageResponse{{MessageID: "published-" + body}}})
+}
+
+// consumeCopy receives a new message from queue q and deletes it.
+func consumeCopy(at float64, body string) []Timed {
+	handle := fmt.Sprintf("copy%v#1", at)
+	got := Receive("q").GotWith(handle, func(m *wire.Message) {
+		m.Body, m.MD5OfBody, m.Attributes = body, wire.BodyMD5(body), m.Attributes.With("SentTimestamp", "3000")
+	})
+	return []Timed{Completed(at, at+0.1, got), Completed(at+0.2, at+0.3, DeleteMessage("q", handle).OK())}
+}
+
 // fanOutCase subscribes queue q to a topic with a filter policy, publishes "a" and then "b", and drains the queue. Each receive returns a
 // new message with the next of the given bodies.
 func fanOutCase(name, filter string, violates model.Guarantee, bodies ...string) Case {
 	topic := wire.TopicRef{Name: "t"}
 	subscribe := &wire.SubscribeRequest{TopicRef: topic, Endpoint: ARN("q")}
 	subscribe.Attributes = wire.SetAttributes(nil, wire.Pair{Name: wire.AttrFilterPolicy, Value: filter})
-	publish := func(body string) Exchange {
-		req := &wire.PublishRequest{TopicRef: topic, Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: body}}}}
-		return Exchange{Req: req}.Result(&wire.PublishResponse{Messages: []wire.SendMessageResponse{{MessageID: "published-" + body}}})
-	}
 	calls := []Timed{
 		Completed(0, 0.1, Created("q")), Completed(0, 0.1, Exchange{Req: &wire.CreateTopicRequest{Name: topic.Name}}.OK()),
 		Completed(1, 1.1, Exchange{Req: subscribe}.Result(&wire.SubscribeResponse{ID: "s"})),
 		Completed(2, 2.1, publish("a")), Completed(3, 3.1, publish("b")),
 	}
 	for i, body := range bodies {
-		at, handle := float64(10+i), fmt.Sprintf("copy%d#1", i)
-		got := Receive("q").GotWith(handle, func(m *wire.Message) {
-			m.Body, m.MD5OfBody, m.Attributes = body, wire.BodyMD5(body), m.Attributes.With("SentTimestamp", "3000")
-		})
-		calls = append(calls, Completed(at, at+0.1, got), Completed(at+0.2, at+0.3, DeleteMessage("q", handle).OK()))
+		calls = append(calls, consumeCopy(float64(10+i), body)...)
 	}
 	return Case{Name: name, Calls: calls, Drained: 200, Violates: violates}
 }
@@ -43,5 +51,22 @@ func TestFanOut(t *testing.T) {
 		fanOutCase("reordered", "", model.FanOut, "b", "a"),
 		fanOutCase("filtered", rejectsAll, ""),
 		fanOutCase("delivered despite the filter", rejectsAll, model.FanOut, "a"),
+	})
+}
+
+func TestOnlyCopiesThatALostReceiveCanTakeMayBeOvertaken(t *testing.T) {
+	// "b" overtakes "a" at second 10. "d" overtakes "c", which is published at the given time, at second 22.
+	swapped := func(name string, violates model.Guarantee, published float64, lost ...Timed) Case {
+		c := fanOutCase(name, "", violates, "b", "a")
+		more := []Timed{Completed(published, published+0.1, publish("c")), Completed(21, 21.1, publish("d"))}
+		c.Calls = slices.Concat(c.Calls, lost, more, consumeCopy(22, "d"), consumeCopy(23, "c"))
+		return c
+	}
+	runCases(t, []Case{
+		swapped("one receive for both", "", 4, Lost(5, Receive("q"))),
+		swapped("one receive for each", "", 20, Lost(5, ReceiveMax("q", 1)), Lost(20.5, ReceiveMax("q", 1))),
+		swapped("receive too small", model.FanOut, 4, Lost(5, ReceiveMax("q", 1))),
+		swapped("receive too late", model.FanOut, 4, Lost(10.5, Receive("q"))),
+		swapped("published after the receive took effect", model.FanOut, 20, Lost(5, Receive("q"))),
 	})
 }

@@ -141,10 +141,10 @@ func (s *index) receivedBy(m *seenMessage, times int) int64 {
 	at := int64(model.Never)
 	for range times {
 		switch {
-		case len(calls) > 0 && (len(unseen) == 0 || calls[0] <= unseen[0]):
+		case len(calls) > 0 && (len(unseen) == 0 || calls[0] <= unseen[0].Call):
 			at, calls = calls[0], calls[1:]
 		case len(unseen) > 0:
-			at, unseen = unseen[0], unseen[1:]
+			at, unseen = unseen[0].Call, unseen[1:]
 		default:
 			return model.Never
 		}

@@ -3,6 +3,7 @@ package invariants
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strconv"
 
 	"sqsd/model"
@@ -18,7 +19,7 @@ type queueIndex struct {
 	clears          []*model.Operation // removals and purges, by call
 	emptyReceives   []*model.Operation // receives that were answered with nothing
 	reads           []*model.Operation // of attributes, answered with success
-	unknownReceives []int64            // calls of receives without a response, which may have taken messages, sorted
+	unknownReceives []*model.Operation // receives without a response, which may have taken messages, by call
 	sent, sentBytes int                // messages, and the total size of their bodies
 	// What the attributes may have been at any time, in ns.
 	visibility, delay, retention, wait bounds
@@ -94,7 +95,7 @@ func (q *queueIndex) addReceive(o *model.Operation) {
 	resp, _ := o.Response.(*wire.ReceiveMessageResponse)
 	switch {
 	case o.Unknown:
-		q.unknownReceives = append(q.unknownReceives, o.Call)
+		q.unknownReceives = append(q.unknownReceives, o)
 	case resp == nil || len(resp.Messages) == 0:
 		q.emptyReceives = append(q.emptyReceives, o)
 	}
@@ -126,13 +127,13 @@ func (q *queueIndex) finish() {
 		q.wait = bounds{0, wire.MaxWaitTimeSeconds * second, true}
 		q.scopes = scopes{true, true}
 	}
-	slices.SortStableFunc(q.clears, func(a, b *model.Operation) int { return cmp.Compare(a.Call, b.Call) })
-	slices.Sort(q.unknownReceives)
+	for _, ops := range [][]*model.Operation{q.clears, q.unknownReceives} {
+		slices.SortStableFunc(ops, func(a, b *model.Operation) int { return cmp.Compare(a.Call, b.Call) })
+	}
 }
 
 func (q *queueIndex) unknownReceivesBefore(at int64) int {
-	n, _ := slices.BinarySearch(q.unknownReceives, at+1)
-	return n
+	return sort.Search(len(q.unknownReceives), func(i int) bool { return q.unknownReceives[i].Call > at })
 }
 
 // delayOf bounds the delay of a message.

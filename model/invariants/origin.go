@@ -93,7 +93,7 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 		if r.count == 0 {
 			return nil
 		}
-		if calls = append(calls, r.op.Call); r.op.Released == nil {
+		if calls = append(calls, r.op.Call); !r.isReleased() {
 			returns = append(returns, r.op.Return)
 		}
 	}
@@ -105,7 +105,7 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 			return violated(model.Linearizable, m.queue, m.id, "delivered with receive count %d after a delivery with count %d", r.count,
 				latest.count).By(r.op.ID, latest.op.ID)
 		}
-		isRepeat := latest != nil && latest.count == r.count && latest.op.Released == nil
+		isRepeat := latest != nil && latest.count == r.count && !latest.isReleased()
 		if isRepeat && latest.of != r.of {
 			return violated(model.AtomicMoves, m.queue, m.id, "delivered from both queue %s and queue %s with receive count %d", latest.of.queue,
 				r.of.queue,

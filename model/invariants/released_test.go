@@ -22,15 +22,29 @@ func TestReceiveCountRepeatsOnlyAfterRelease(t *testing.T) {
 	c := Case{Calls: Received(Completed(40, 40.1, Receive("q").GotWith("m1#2", func(m *wire.Message) {
 		m.Attributes = m.Attributes.With("ApproximateReceiveCount", "1")
 	})))}
-	for released, want := range map[*model.Position]model.Guarantee{nil: model.ExclusiveDelivery, {}: ""} {
+	for released, want := range map[*model.Released]model.Guarantee{
+		nil: model.ExclusiveDelivery, {Handles: []string{"m2#1"}}: model.ExclusiveDelivery, {Handles: []string{"m1#1"}}: "",
+	} {
 		h := c.History()
 		first := &h.Operations[len(h.Operations)-2]
 		first.ResponseLost, first.Released = true, released
 		WantViolation(t, invariants.Check(h), want)
 		for _, p := range linearize.Check(h, linearize.DefaultSteps()) {
 			if p.Message != "" && (p.Verdict == linearize.Legal) != (want == "") {
-				t.Errorf("released at %v: the verdict is %s", released, p.Verdict)
+				t.Errorf("released %v: the verdict is %s", released, p.Verdict)
 			}
 		}
 	}
+}
+
+func TestUnseenReleaseExplainsOnlyOneDeleteOfAMessage(t *testing.T) {
+	calls := func(lost ...Timed) []Timed {
+		return Received(append(lost,
+			Completed(40, 40.1, DeleteMessage("q", "m1#1").OK()), Completed(70, 70.1, Receive("q").Got("m1#2")),
+			Completed(110, 110.1, DeleteMessage("q", "m1#2").OK()), Completed(140, 140.1, Receive("q").Got("m1#3")))...)
+	}
+	runCases(t, []Case{
+		{Name: "two receives", Calls: calls(Lost(33, Receive("q")), Lost(34, Receive("q")))},
+		{Name: "one receive", Calls: calls(Lost(33, Receive("q"))), Violates: model.FinalDelete},
+	})
 }

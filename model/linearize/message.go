@@ -78,7 +78,7 @@ func (s *messageState) receive(in *invariants.Event) bool {
 	legal := s.sent && !s.gone && s.visibleFrom <= in.Op.End()+in.Tolerance
 	legal = legal && (!s.deleted || missed || in.MayMove) && (in.Count == 0 || in.Count == fresh || in.Count > fresh && in.Unseen)
 	s.deleted, s.handle, s.count, s.visibleFrom = false, in.Handle, max(fresh, in.Count), s.earliest+in.Timeout
-	s.mayBeStale, s.released = false, in.Op.Released != nil
+	s.mayBeStale, s.released = false, in.Op.Released.Has(in.Handle)
 	return legal
 }
 

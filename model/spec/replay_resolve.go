@@ -17,7 +17,7 @@ func Resolve(h *model.History) *model.History {
 	m := pair(h)
 	settled := *h
 	settled.Operations = make([]model.Operation, 0, len(h.Operations))
-	ends, released := newEnds(h), releasedHandles(h)
+	ends, released := newEnds(h), releasedReceives(h.Commits)
 	for i := range h.Operations {
 		o := h.Operations[i]
 		if o.Unknown {
@@ -28,11 +28,7 @@ func Resolve(h *model.History) *model.History {
 			c := &h.Commits[place]
 			if end := ends.after(&c.At); end != model.Never {
 				o.Unknown, o.ResponseLost, o.Return = false, true, end
-				o.Response, o.Err = c.Response, c.Err
-				got, ok := c.Response.(*wire.ReceiveMessageResponse)
-				if ok && slices.ContainsFunc(got.Messages, func(m wire.Message) bool { return released[m.ReceiptHandle] }) {
-					o.Released = &c.At
-				}
+				o.Response, o.Err, o.Released = c.Response, c.Err, released[place]
 			}
 		}
 		settled.Operations = append(settled.Operations, o)
@@ -40,14 +36,31 @@ func Resolve(h *model.History) *model.History {
 	return &settled
 }
 
-// releasedHandles returns the receipt handles in those releases that undo their receives.
-func releasedHandles(h *model.History) map[string]bool {
-	released := map[string]bool{}
-	for i := range h.Commits {
-		if r, ok := h.Commits[i].Request.(*model.Release); ok && h.Commits[i].Format >= formatUncountedRelease {
+// releasedReceives returns the deliveries that releases have undone, by the place of their receive in the log. A release has no effect
+// once another receive has taken the message.
+func releasedReceives(log []model.Commit) map[int]*model.Released {
+	releases := map[string]*model.Position{} // by handle: the first one
+	for i := range log {
+		if r, ok := log[i].Request.(*model.Release); ok && log[i].Format >= formatUncountedRelease {
 			for _, handle := range r.Handles {
-				released[handle] = true
+				releases[handle] = cmp.Or(releases[handle], &log[i].At)
 			}
+		}
+	}
+	released, next := map[int]*model.Released{}, map[string]*model.Position{} // next is a message's next receive, by ID
+	for i := len(log) - 1; i >= 0; i-- {
+		got, ok := log[i].Response.(*wire.ReceiveMessageResponse)
+		if !ok {
+			continue
+		}
+		for _, m := range got.Messages {
+			at, release, rival := &log[i].At, releases[m.ReceiptHandle], next[m.MessageID]
+			// Positions in different shards have no order.
+			if release != nil && (rival == nil || rival.Shard != at.Shard || release.Shard != at.Shard || comparePositions(release, rival) < 0) {
+				released[i] = cmp.Or(released[i], &model.Released{At: *at})
+				released[i].Handles = append(released[i].Handles, m.ReceiptHandle)
+			}
+			next[m.MessageID] = at
 		}
 	}
 	return released

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	. "sqsd/model/internal/modeltest"
+	"sqsd/wire"
 )
 
 func TestSettle(t *testing.T) {
@@ -51,5 +52,23 @@ func TestSettle(t *testing.T) {
 			tc.change(h)
 			tc.check(t, h, Resolve(h))
 		})
+	}
+}
+
+func TestReleaseUndoesOnlyItsCurrentDeliveries(t *testing.T) {
+	receive := func(handles ...string) model.Commit {
+		resp := &wire.ReceiveMessageResponse{}
+		for _, handle := range handles {
+			resp.Messages = append(resp.Messages, wire.Message{MessageID: handle[:1], ReceiptHandle: handle})
+		}
+		return model.Commit{Response: resp}
+	}
+	undo := model.Commit{Format: formatUncountedRelease, Request: &model.Release{Handles: []string{"a1", "b1"}}}
+	log := []model.Commit{receive("a1", "b1", "c1"), receive("b2"), undo, receive("a2"), undo}
+	for i := range log {
+		log[i].At.Index = uint64(i)
+	}
+	if got := releasedReceives(log); !reflect.DeepEqual(got, map[int]*model.Released{0: {Handles: []string{"a1"}}}) {
+		t.Errorf("%d receives were released, the first as %+v, want only handle a1", len(got), got[0])
 	}
 }
