@@ -67,6 +67,7 @@ func (c *conn) serve() {
 		if c.l.isClosed() || c.SetReadDeadline(deadline) != nil {
 			break
 		}
+		c.body.awaitWatcher()
 		if _, err := c.in.Peek(1); err != nil {
 			break
 		}
@@ -159,7 +160,6 @@ func (c *conn) respond() (keepAlive bool) {
 	}
 	c.out.reset()
 	c.l.server.Handler.ServeHTTP(&c.out, r)
-	c.body.stopWatching()
 	if c.out.finish() != nil {
 		return false
 	}
@@ -202,8 +202,8 @@ func (b *body) Close() error { return nil }
 
 // Watcher is implemented by the body of a request on the fast path.
 type Watcher interface {
-	// Watch cancels the request's context if the client disconnects before the handler returns. It does nothing if part of the body is
-	// unread, or if the request is already watched.
+	// Watch cancels the request's context if the client disconnects. It does nothing if part of the body is unread, or if the
+	// request is already watched.
 	Watch()
 }
 
@@ -222,16 +222,13 @@ func (b *body) Watch() {
 	}()
 }
 
-// expiredDeadline interrupts a blocked read.
-var expiredDeadline = time.Unix(1, 0)
-
-func (b *body) stopWatching() {
-	if b.watchDone == nil {
-		return
+// awaitWatcher returns when the watcher, if any, has seen input, a disconnect or the read deadline. Its read thus doubles as the wait for
+// the next request, which is cheaper than interrupting it.
+func (b *body) awaitWatcher() {
+	if b.watchDone != nil {
+		<-b.watchDone
+		b.watchDone = nil
 	}
-	b.conn.SetReadDeadline(expiredDeadline)
-	<-b.watchDone
-	b.watchDone = nil
 }
 
 // skip discards what the handler has not read. Many clients read no response, such as a rejected signature, until they have sent the body.
