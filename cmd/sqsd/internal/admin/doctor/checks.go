@@ -147,7 +147,7 @@ var checks = []check{
 		nodes(func(r *admin.Report) string {
 			return when(!r.LowDisk && r.DiskFree < 2*r.DiskReserve, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 		})},
-	{"a slow disk is delaying sends", "put --data-dir on a dedicated disk, preferably an SSD", false,
+	{"a slow disk is delaying sends", "put --data-dir on a dedicated disk, preferably an SSD; a saturated CPU also delays syncs", false,
 		nodes(func(r *admin.Report) string {
 			return when(r.SyncP99 >= slowSync.Seconds(), "p99 log sync latency is at least %.1f s", r.SyncP99)
 		})},
