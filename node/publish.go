@@ -31,7 +31,7 @@ type heldPublish struct {
 	pending []queue.OutboxPosition // what the response waits for
 	room    *flow.Ticket
 	owed    []queue.OutboxPosition // what the room waits for
-	copies  int
+	copies  uint64                 // the most in one outbox
 }
 
 // outboxProgress tracks an outbox while it has a backlog.
@@ -39,8 +39,8 @@ type outboxProgress struct {
 	first  uint64        // the oldest delivery
 	since  time.Duration // when it became the oldest
 	failed bool          // since then, something other than load has delayed it
-	// end and owed are the argument and the result of the latest call of owe.
-	end, owed uint64
+	end    uint64        // where the copies of the latest Publish end
+	owed   uint64        // the latest result of owe
 }
 
 // admitPublish returns the reason for rejecting a Publish, or "".
@@ -69,24 +69,38 @@ func (s *service) holdPublish(q *command, result Result, deliveries []queue.Outb
 	q.from.reached(s, "waits for its deliveries")
 	h := heldPublish{q: q, result: result, pending: deliveries}
 	if window, copies, bytes := s.deliveryRoom(q); window != nil {
-		h.room, h.copies = window.Charge(q.req.Resource().Key(), bytes), copies
+		h.room = window.Charge(q.req.Resource().Key(), bytes)
 		for _, end := range deliveries {
-			h.owed = append(h.owed, s.owe(end, copies))
+			n := min(s.extendOutbox(end), uint64(copies))
+			h.owed, h.copies = append(h.owed, s.owe(end, n)), max(h.copies, n)
 		}
 	}
 	s.publishes.held = append(s.publishes.held, h)
 }
 
-// owe returns how far an outbox must advance to return the room of the copies that end at a position. That is the position itself, unless
-// an older backlog holds no room, as after an outage. Each copy then waits for two older ones, so topics stay open and the backlog shrinks.
-func (s *service) owe(end queue.OutboxPosition, copies int) queue.OutboxPosition {
+// extendOutbox records where the copies of a Publish end in an outbox, and returns an upper bound on their number.
+func (s *service) extendOutbox(end queue.OutboxPosition) (copies uint64) {
 	p := s.publishes.progress[queue.TargetShard(end.To)]
 	if p == nil { // the outbox was empty
-		return end
+		p = &outboxProgress{since: s.elapsed(), owed: end.Next}
+		s.publishes.track(queue.TargetShard(end.To), p)
 	}
-	if end.Next > p.end {
-		p.end, p.owed = end.Next, min(end.Next, max(p.owed, p.first)+2*min(end.Next-p.end, uint64(copies)))
+	copies, p.end = end.Next-p.end, end.Next
+	return copies
+}
+
+func (t *publishTable) track(shard uint32, p *outboxProgress) {
+	if t.progress == nil {
+		t.progress = map[uint32]*outboxProgress{}
 	}
+	t.progress[shard] = p
+}
+
+// owe returns how far an outbox must advance to return the room of the copies that end at a position. That is the position itself, unless
+// an older backlog holds no room, as after an outage. Each copy then waits for two older ones, so topics stay open and the backlog shrinks.
+func (s *service) owe(end queue.OutboxPosition, copies uint64) queue.OutboxPosition {
+	p := s.publishes.progress[queue.TargetShard(end.To)]
+	p.owed = min(end.Next, max(p.owed, p.first)+2*copies)
 	return queue.OutboxPosition{To: end.To, Next: p.owed}
 }
 
@@ -133,10 +147,7 @@ func (s *service) trackOutboxes() {
 		if s.isDown(p) { // no Publish waits for it
 			p.owed = 0
 		}
-		if t.progress == nil {
-			t.progress = map[uint32]*outboxProgress{}
-		}
-		t.progress[b.Shard] = p
+		t.track(b.Shard, p)
 	}
 }
 

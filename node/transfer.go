@@ -19,10 +19,11 @@ type transferTable map[uint32]*transfer
 
 // transfer is one batch of messages in flight to another shard.
 type transfer struct {
-	calls  shardCalls
-	room   *flow.Ticket // in the transfer window, until the target responds
-	waits  bool         // for room
-	sentAt time.Duration
+	calls    shardCalls
+	room     *flow.Ticket  // in the transfer window, until the target responds
+	awaits   *flow.Pool    // the window in which it waits for room, if any
+	since    time.Duration // when it was sent, or began to wait
+	accepted bool          // only its settlement remains
 }
 
 // Transfers returns the number of messages that have left this shard and are not yet known to have arrived.
@@ -42,13 +43,22 @@ func (s *service) startTransfers() {
 	}
 	for _, to := range s.machine.TransferTargets() {
 		h := s.transfers[to]
-		if h != nil && (h.waits || s.elapsed() < h.sentAt+2*s.cfg.CallTimeout) {
+		if h != nil && !s.mustRestart(to, h) {
 			continue
 		}
 		s.endTransfer(to, h)
-		s.transfers[to] = &transfer{}
+		s.transfers[to] = &transfer{since: s.elapsed()}
 		s.startTransfer(to, s.transfers[to], s.cfg.MaxEntryBytes)
 	}
+}
+
+// mustRestart reports whether a transfer has timed out, or waits in the window of its target's previous leader. Transfers to shards that
+// are down may fill that window.
+func (s *service) mustRestart(to uint32, h *transfer) bool {
+	if h.awaits != nil {
+		return h.awaits != s.cfg.Flow.TransferWindow(ShardID(queue.TargetShard(to)))
+	}
+	return s.elapsed() >= h.since+2*s.cfg.CallTimeout
 }
 
 // reserveTransfer reports whether a batch has room. If not, the transfer starts again once it has, and holds no messages meanwhile.
@@ -60,9 +70,9 @@ func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 	if h.room = window.Try(key, bytes); h.room != nil {
 		return true
 	}
-	h.waits = true
+	h.awaits = window
 	h.room = window.Wait(key, bytes, s.later(func() {
-		if h.waits = false; s.transfers[to] == h && slices.Contains(s.machine.TransferTargets(), to) {
+		if h.awaits = nil; s.transfers[to] == h && slices.Contains(s.machine.TransferTargets(), to) {
 			s.startTransfer(to, h, min(bytes, s.cfg.MaxEntryBytes))
 		} else {
 			s.endTransfer(to, h)
@@ -74,8 +84,13 @@ func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 // isTransferring reports whether an outbox has a transfer that nothing but load seems to delay.
 func (s *service) isTransferring(to uint32) bool {
 	h := s.transfers[to]
-	return h != nil && (h.waits || s.elapsed() < h.sentAt+s.cfg.CallTimeout*3/5) &&
-		s.cfg.Flow != nil && s.cfg.Flow.HasLeader(ShardID(queue.TargetShard(to)))
+	if h == nil || s.cfg.Flow == nil {
+		return false
+	}
+	// A node outside the target shard knows its leader only while it has calls open there, and needs a moment to find it again.
+	age := s.elapsed() - h.since
+	hasLeader := h.accepted || age < s.cfg.CallTimeout/10 || s.cfg.Flow.HasLeader(ShardID(queue.TargetShard(to)))
+	return hasLeader && (h.awaits != nil || age < s.cfg.CallTimeout*3/5)
 }
 
 func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
@@ -88,17 +103,18 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 		return
 	}
 	s.probe(ProbeTransfersSent)
-	h.sentAt = s.elapsed()
+	h.since = s.elapsed()
 	s.callShard(&h.calls, ShardID(queue.TargetShard(to)), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
 			s.probe(ProbeTransfersRetried)
-			if p := s.publishes.progress[queue.TargetShard(to)]; p != nil {
+			if p := s.publishes.progress[queue.TargetShard(to)]; p != nil && !flow.IsRejection(res.Err) {
 				p.failed = true
 			}
 			s.endTransfer(to, h)
 			return
 		}
+		h.accepted = true
 		h.room.Replicated()
 		h.room.Release()
 		s.warnOfDrops(cmd, accepted)
