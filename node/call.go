@@ -236,6 +236,7 @@ func (s *service) expireCalls() {
 		sent, isSent := c.holder.(*sentCall)
 		switch {
 		case now < c.deadline && !(isSent && sent.isOverdue(now) && !s.mayBeInTransit(sent, now)):
+		case isSent && s.mayAwaitRoom(sent, now):
 		case c.holder == nil && c.emptyAt != (Position{}):
 			// The previous leader found the queue empty and no new leader has the call, so an empty response is still linearizable.
 			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})

@@ -102,3 +102,32 @@ func TestPublishKeepsItsRoomWhileTheLeaderOfASubscriberIsSought(t *testing.T) {
 		}
 	}
 }
+
+func TestPublishWithoutRoomIsRejectedAfterASlowLink(t *testing.T) {
+	w, leader := newFanOutWorld(t)
+	leader.cfg.Flow.DeliveryWindow(0).Charge(largeNews().Resource().Key(), 1<<20)
+	var delayed packet
+	w.lose = func(p packet) bool {
+		isLarge := len(p.frame) > 32<<10
+		if isLarge {
+			delayed = p
+		}
+		return isLarge
+	}
+	c := submit(w.replicas[1], largeNews())
+	w.run(leader.cfg.CallTimeout * 3 / 4)
+	leader.Deliver(delayed.from, delayed.frame)
+	if w.run(leader.cfg.CallTimeout); !flow.IsRejection(c.res.Err) {
+		t.Errorf("got %v, want a rejection", c.res.Err)
+	}
+}
+
+func TestPublishWaitsOnlyOnceDuringShutdown(t *testing.T) {
+	w, leader := newFanOutWorld(t)
+	leader.cfg.Flow.DeliveryWindow(0).Charge(largeNews().Resource().Key(), 1<<20)
+	c := submit(w.replicas[1], largeNews())
+	w.replicas[1].PrepareStop(func() {})
+	if w.run(leader.cfg.CallTimeout * 3 / 5); !flow.IsRejection(c.res.Err) {
+		t.Errorf("got %v, want a rejection", c.res.Err)
+	}
+}

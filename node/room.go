@@ -149,6 +149,14 @@ func (s *service) extendRecalledPeek(c *Call) {
 	}
 }
 
+// mayAwaitRoom reports whether a large Publish that has timed out may still be waiting at a healthy leader. Its wait for room starts only
+// after it has crossed a busy link, so it needs that much longer than a send.
+func (s *service) mayAwaitRoom(f *sentCall, now time.Duration) bool {
+	publish, ok := f.call.Request.(*wire.PublishRequest)
+	return ok && s.cfg.Flow != nil && flow.SendBytes(publish) > s.cfg.Flow.SmallBody() &&
+		!f.isOverdue(now) && s.isHealthy(f.to) && now < f.call.deadline+s.cfg.CallTimeout/2
+}
+
 // retryForRoom reports whether a call has found no room at the leader, and will be routed again. A call thus waits longer than one timeout,
 // while a leader that falls silent is still noticed within one.
 func (s *service) retryForRoom(c *Call, res Result) bool {
@@ -160,6 +168,9 @@ func (s *service) retryForRoom(c *Call, res Result) bool {
 		patience = max(patience, time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
 	} else if wire.IsSend(c.Request) { // it may have waited for its admission already
 		patience = s.cfg.CallTimeout
+		if s.shutdown.requested { // a load balancer will soon close the connection, which would leave the outcome unknown
+			patience /= 2
+		}
 	}
 	if s.elapsed() >= c.arrived+patience {
 		return false
