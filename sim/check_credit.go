@@ -43,23 +43,32 @@ func checkCapacity(p *process) {
 	noWait, cancel := p.tasks.WithCancel(context.Background())
 	cancel(nil)
 	compare("request memory", func(c *flow.Controller) bool { return c.NewClient(clientConn{}).Admit(noWait, queue, size) == nil })
+	compare("filter memory", func(c *flow.Controller) bool {
+		_, err := c.NewClient(clientConn{}).AdmitFilters(noWait, queue, size)
+		return err == nil
+	})
 	compare("response memory", func(c *flow.Controller) bool { return c.ResponseMemory().Try(queue, size) != nil })
 	send := &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: string(make([]byte, size))}}
-	sends := func(shard node.ShardID, leader node.NodeID) func(*flow.Controller) bool {
-		return func(c *flow.Controller) bool {
-			c.SetLeader(shard, leader)
-			_, _, err := c.AdmitSend(noWait, shard, send)
+	publish := &wire.PublishRequest{TopicRef: topicRef("t"), Entries: []wire.PublishEntry{{NewMessage: send.NewMessage}}}
+	compareRoute := func(to string, shard node.ShardID, leader node.NodeID) {
+		fresh.SetLeader(shard, leader)
+		p.flow.SetLeader(shard, leader)
+		admits := func(c *flow.Controller, req wire.Request) bool {
+			_, _, err := c.AdmitSend(noWait, shard, req)
 			return err == nil
 		}
+		compare("send window for "+to, func(c *flow.Controller) bool { return admits(c, send) })
+		compare("publish window for "+to, func(c *flow.Controller) bool { return admits(c, publish) })
+		compare("transfer window for "+to, func(c *flow.Controller) bool { return c.TransferWindow(shard).Try(queue, size) != nil })
 	}
 	for _, peer := range w.cluster() {
 		id := peer.marker.Node
-		compare(fmt.Sprint("send window for node ", peer.id), sends(0, id))
+		compareRoute(fmt.Sprint("node ", peer.id), 0, id)
 		compare(fmt.Sprint("response window for node ", peer.id),
 			func(c *flow.Controller) bool { return c.ResponseWindow(id).Try(queue, size) != nil })
 	}
 	for shard := range node.ShardID(w.shards()) {
-		compare("send window for leaderless "+shard.Name(), sends(shard, 0))
+		compareRoute("leaderless "+shard.Name(), shard, 0)
 		compare("delivery window for "+shard.Name(), func(c *flow.Controller) bool { return c.DeliveryWindow(shard).Try(queue, size) != nil })
 	}
 }

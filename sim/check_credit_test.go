@@ -11,6 +11,7 @@ import (
 func TestCapacityCheckNamesTheLeakingPool(t *testing.T) {
 	const leaked = 1000
 	send := &wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: wire.NewMessage{MessageBody: strings.Repeat("x", leaked)}}
+	publish := &wire.PublishRequest{TopicRef: topicRef("t"), Entries: []wire.PublishEntry{{NewMessage: send.NewMessage}}}
 	for _, c := range []struct {
 		pool string
 		leak func(*flow.Controller)
@@ -21,6 +22,9 @@ func TestCapacityCheckNamesTheLeakingPool(t *testing.T) {
 		{"response window for node 2", func(c *flow.Controller) { c.ResponseWindow(2).Charge("q", leaked) }},
 		{"send window for node 3", func(c *flow.Controller) { c.SetLeader(0, 3); c.AdmitSend(t.Context(), 0, send) }},
 		{"send window for leaderless", func(c *flow.Controller) { c.SetLeader(0, 0); c.AdmitSend(t.Context(), 0, send) }},
+		{"filter memory", func(c *flow.Controller) { c.NewClient(clientConn{}).AdmitFilters(t.Context(), "q", leaked) }},
+		{"publish window for node 3", func(c *flow.Controller) { c.SetLeader(0, 3); c.AdmitSend(t.Context(), 0, publish) }},
+		{"transfer window for node 3", func(c *flow.Controller) { c.SetLeader(0, 3); c.TransferWindow(0).Charge("q", leaked) }},
 		{"delivery window", func(c *flow.Controller) { c.DeliveryWindow(0).Charge("another", leaked) }},
 	} {
 		t.Run(c.pool, func(t *testing.T) {

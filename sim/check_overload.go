@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
@@ -26,6 +27,9 @@ func checkOverload(a *availability) {
 	}
 	checkLeadersStay(w)
 	checkSendsInFlight(w)
+	if w.plan.faultFree {
+		a.checkPendingCopies()
+	}
 	if len(w.plan.cluster.old) == 0 { // older formats have no credit between nodes
 		a.checkMemory()
 		w.on.ended.Subscribe(a.checkLightQueue)
@@ -97,6 +101,61 @@ func checkSendsInFlight(w *World) {
 				model.OperationID(op.ID), op.node.id, total, limit)
 		}
 	})
+}
+
+// checkPendingCopies counts the published bytes that have yet to reach the heavy queues, since a light topic waits behind them. They may
+// amount to two full windows and two publishes.
+func (a *availability) checkPendingCopies() {
+	w, subscribers, published := a.world, map[string][]string{}, map[string]bool{}
+	pending := map[[2]string]int{} // by message ID and queue
+	total, largest, emptyAt := 0, 0, time.Duration(0)
+	w.on.Committed.Subscribe(func(e event.Command) {
+		topic := e.Request.Resource()
+		switch got := e.Result.Response.(type) {
+		case *wire.SubscribeResponse:
+			for _, name := range w.plan.load.heavy {
+				if arnOf(name) == e.Request.(*wire.SubscribeRequest).Endpoint && !slices.Contains(subscribers[topic.Name], name) {
+					subscribers[topic.Name] = append(subscribers[topic.Name], name)
+				}
+			}
+		case *queue.AcceptResponse:
+			cmd := e.Request.(*queue.AcceptCommand)
+			for i, outcome := range got.Outcomes {
+				if n := got.First + uint64(i) - cmd.First; n < uint64(len(cmd.Transfers)) && outcome != queue.Forwarded {
+					key := [2]string{cmd.Transfers[n].MessageID(), cmd.Transfers[n].Target}
+					total -= pending[key]
+					delete(pending, key)
+				}
+			}
+		case *wire.PublishResponse:
+			queues := subscribers[topic.Name]
+			if len(queues) == 0 || published[got.Messages[0].MessageID] {
+				return
+			}
+			if total == 0 {
+				emptyAt = w.Now()
+			}
+			id, size := got.Messages[0].MessageID, inspect.SentBytes(e.Request)
+			for _, name := range queues {
+				pending[[2]string{id, name}] = size
+			}
+			published[id], total, largest = true, total+size*len(queues), max(largest, size*len(queues))
+			if limit := w.plan.cluster.budget/16 + 2*largest; total > limit && a.wasStable(emptyAt) {
+				w.findings.Overloaded(topic.Key(), "%d bytes of copies are waiting for delivery, want at most %d", total, limit)
+			}
+		}
+	})
+}
+
+// wasStable reports whether all shards have kept their leaders and their queues since an instant. A failover or a cutover may leave a
+// backlog that the delivery window does not cover.
+func (a *availability) wasStable(since time.Duration) bool {
+	w := a.world
+	w.causes.update()
+	q := inquiry{from: since - w.plan.handover(), to: w.Now(), delay: true}
+	lasts := func(l leadership) bool { return l.from <= q.from && l.to >= q.to }
+	changed := func(shard int) bool { return !slices.ContainsFunc(w.causes.shards[shard].leaders, lasts) }
+	return !slices.ContainsFunc(a.allShards(q.to), changed) && w.splits.cutovers.causeOf("", q) == ""
 }
 
 // checkPortions checks that a leader limits a short poll to fewer messages only under pressure at the poll's node, which has its own

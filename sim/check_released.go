@@ -76,14 +76,18 @@ func hiddenByLoad(heavy []string, history []*operation, log []model.Commit) *mod
 			written[m.ReceiptHandle] = written[m.ReceiptHandle] || !op.interrupted
 		}
 	}
+	deadLetterQueue := ""
 	for i, c := range log {
+		if r, ok := c.Request.(*wire.CreateQueueRequest); ok && r.QueueName == heavy[0] {
+			deadLetterQueue = inspect.RedriveTarget(r.Attributes)
+		}
 		r, ok := c.Request.(*wire.ReceiveMessageRequest)
 		if !ok || !slices.Contains(heavy, r.Name) {
 			continue
 		}
 		for _, m := range inspect.Received(c.Response) {
 			switch {
-			case r.Name != heavy[0] && !seen[m.MessageID]:
+			case r.Name == deadLetterQueue && !seen[m.MessageID]:
 				return model.NewViolation(model.ByFinalCheck, model.GracefulOverload, heavy[0], m.MessageID,
 					"moved to the dead-letter queue %s, although no consumer had seen it", r.Name)
 			case written[m.ReceiptHandle], wire.IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "": // its client can retry the receive

@@ -23,6 +23,9 @@ type burst struct {
 // clients returns the number of clients that a burst needs.
 func (l *loadPlan) clients() int { return len(l.light) + l.producers + l.consumers }
 
+// consumed returns the queue of the burst and its dead-letter queue. The other subscribers keep their copies until the drain.
+func (l *loadPlan) consumed() []string { return l.heavy[:len(l.heavy)-l.subscribers] }
+
 // startBurst lets the first client create the queues, and then starts all of them.
 func startBurst(w *World, all []*client) {
 	b := &burst{loadPlan: &w.plan.load, world: w, active: len(all) - 1}
@@ -55,16 +58,22 @@ func (b *burst) resources(c *client) (all []wire.Request) {
 		all = append(all, &wire.CreateQueueRequest{QueueName: name, Attributes: c.creation(name, attributes)})
 	}
 	var redrive wire.Pairs
-	for _, name := range b.heavy[1:] {
+	for _, name := range b.consumed()[1:] {
 		create(name, nil)
 		policy := wire.RedrivePolicy{TargetARN: arnOf(name), MaxReceiveCount: 1}
 		redrive = redrive.With(wire.AttrRedrivePolicy, policy.String())
 	}
 	create(b.heavy[0], redrive)
 	create(b.light[0], nil)
+	subscribe := func(name string) wire.Request {
+		return &wire.SubscribeRequest{TopicRef: topicRef(b.topic), Protocol: "sqs", Endpoint: arnOf(name)}
+	}
 	if b.topic != "" {
-		subscribe := &wire.SubscribeRequest{TopicRef: topicRef(b.topic), Protocol: "sqs", Endpoint: arnOf(b.heavy[0])}
-		all = append(all, c.createTopic(b.topic), subscribe)
+		all = append(all, c.createTopic(b.topic), subscribe(b.heavy[0]))
+	}
+	for _, name := range b.heavy[len(b.consumed()):] {
+		create(name, nil)
+		all = append(all, subscribe(name))
 	}
 	return all
 }
@@ -152,7 +161,7 @@ func (b *burst) send(c *client, s Step, then func()) {
 func (b *burst) consume(c *client, then func()) {
 	ref, most := refTo(b.heavy[0]), wire.Int(oneOf[int32](c.random, 1, 10, 10, 10))
 	if c.random.Chance(20) {
-		ref = refTo(oneOf(c.random, b.heavy...))
+		ref = refTo(oneOf(c.random, b.consumed()...))
 	}
 	s := Step{Node: b.entry, Slow: b.drawSlow(c, b.slowReaders)}
 	s.Request = &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: most, WaitTimeSeconds: wire.Int(oneOf[int32](c.random, 0, 2))}

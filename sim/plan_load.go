@@ -20,10 +20,11 @@ const (
 
 // loadPlan is a burst of large messages beside the ordinary workload (client_load.go). Only its queues matter to a run with a script.
 type loadPlan struct {
-	heavy []string // the queue of the burst, and its dead-letter queue if it has one
+	heavy []string // the queue of the burst, its dead-letter queue if it has one, and the topic's other subscribers
 	light []string // a queue in the same shard, with one small request at a time
 
 	topic                string        // half of the producers publish to it; "" if there is none
+	subscribers          int           // of the topic, besides the queue of the burst
 	from                 time.Duration // when the producers start
 	backlog              bool          // the consumers start once the producers have finished, and not with them
 	ramp                 time.Duration // the mean delay of a consumer's start
@@ -89,7 +90,13 @@ func (p *Plan) nameLoad(r engine.Random) {
 		}
 	}
 	if len(c.old) == 0 && r.Chance(30) {
-		l.topic = "t-heavy" + kind
+		l.topic, l.subscribers = "t-heavy"+kind, oneOf(r, 3, 5, 0)
+	}
+	if l.subscribers > 0 { // the publish window of a single node would bound the copies by itself
+		l.entry = 0
+	}
+	for i := range l.subscribers {
+		l.heavy = append(l.heavy, fmt.Sprintf("q-copy%d%s", i, kind))
 	}
 }
 
