@@ -99,11 +99,13 @@ func (op *operation) isLight() bool {
 }
 
 // isExplainedByLoad reports whether the offered load excuses the delay or the rejection of an operation that has just ended. A node may
-// reject a request only after it has waited, or at the limit of pending commands.
+// reject a request only after it has waited, at the limit of pending commands, or when a shutdown ends its wait.
 func (a *availability) isExplainedByLoad(op *operation) bool {
 	w, since, now := a.world, time.Duration(op.Call), a.world.Now()
 	_, publishes := op.Request.(*wire.PublishRequest)
 	switch {
+	case op.unavailable != nil && strings.Contains(op.unavailable.Text, "shutting down. The request was not executed"):
+		return w.clients.underPressure(op.node, now, now)
 	case !isRejection(op.unavailable):
 		return !op.Unknown && a.competesWithLoad(op, since, now)
 	case strings.Contains(op.unavailable.Text, "written to the log") && a.offeredCommandBytes(op) > w.plan.pendingLimit():

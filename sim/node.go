@@ -222,6 +222,7 @@ func (p *process) stop(exited func()) {
 			w.probe(probeStopTransferred)
 		}
 		_ = task.Sleep(context.Background(), &p.tasks, drain)
+		p.flow.EndWaits()
 		for p.closed = true; len(w.clients.inFlight[p.id-1]) > 0; {
 			_ = task.Sleep(context.Background(), &p.tasks, 20*time.Millisecond)
 		}
