@@ -94,6 +94,12 @@ func (a *availability) loadedShards(q inquiry) (shards []int) {
 	return shards
 }
 
+// outrunsDelivery reports whether an operation is a Publish that met a long, moving backlog of copies. Many small messages are load too.
+func (op *operation) outrunsDelivery() bool {
+	_, publishes := op.Request.(*wire.PublishRequest)
+	return publishes && op.client.world.seen.FanOut.WasOutrun(op.Request.Resource(), time.Duration(op.Call))
+}
+
 func (op *operation) isLight() bool {
 	return slices.Contains(op.client.world.plan.load.light, op.Request.Resource().Name)
 }
@@ -107,13 +113,13 @@ func (a *availability) isExplainedByLoad(op *operation) bool {
 	case op.unavailable != nil && strings.Contains(op.unavailable.Text, "shutting down. The request was not executed"):
 		return w.clients.underPressure(op.node, now, now)
 	case !isRejection(op.unavailable):
-		return !op.Unknown && a.competesWithLoad(op, since, now)
+		return !op.Unknown && (a.competesWithLoad(op, since, now) || op.outrunsDelivery())
 	case strings.Contains(op.unavailable.Text, "written to the log") && a.offeredCommandBytes(op) > w.plan.pendingLimit():
 		return true
 	case now-since < w.plan.cluster.callTimeout*2/5:
 		return false
 	case publishes: // the delivery window is the only pool that the clients of different nodes share
-		return a.competesWithLoad(op, now, now)
+		return a.competesWithLoad(op, now, now) || op.outrunsDelivery()
 	}
 	return w.clients.underPressure(op.node, now, now)
 }

@@ -182,6 +182,11 @@ func (op *operation) giveUp() {
 		return
 	}
 	w := op.client.world
+	left := time.Duration(op.Call) + 4*w.plan.cluster.callTimeout - w.Now() // it may wait for admission, as in a run with load
+	if left > 0 && op.step.Timeout == 0 && op.outrunsDelivery() {
+		w.After(left, op.giveUp)
+		return
+	}
 	w.Trace.Printf(0, "client %d times out on operation %d", op.Client, op.ID)
 	if op.hangUp != nil && !op.settled && !op.loses(LoseHangUp) {
 		w.After(op.hops.hangUp, op.cancel)

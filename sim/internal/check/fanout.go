@@ -25,6 +25,7 @@ type FanOut struct {
 	responded      map[string]publish             // by message ID: publishes whose response should have waited for all copies
 	fullAt         map[node.ShardID]time.Duration // when the shard last had as many pending deliveries as the plan allows
 	pendingAt      map[node.ShardID]time.Duration // when it last had any
+	outrunAt       map[node.ShardID]time.Duration // when it last settled deliveries and still had a long backlog
 	changes        []time.Duration                // when subscriptions changed
 	deadLetterARNs map[string][]string            // by topic: the dead-letter queues that clients have requested for its subscriptions
 }
@@ -55,7 +56,7 @@ func checkFanOut(env *env, log *Log, leaders *Leaders, sizes *Sizes) *FanOut {
 	f := &FanOut{
 		env: env, log: log, leaders: leaders, sizes: sizes, arrived: map[route]uint64{}, outboxes: byReplica[outboxRecord]{},
 		responded: map[string]publish{}, fullAt: map[node.ShardID]time.Duration{}, pendingAt: map[node.ShardID]time.Duration{},
-		deadLetterARNs: map[string][]string{},
+		deadLetterARNs: map[string][]string{}, outrunAt: map[node.ShardID]time.Duration{},
 	}
 	env.on.Sent.Subscribe(f.noteRequest)
 	env.on.Committed.Subscribe(f.noteCommitted)
@@ -184,6 +185,9 @@ func (f *FanOut) noteBacklog(e event.Progress) {
 	if pending > 0 {
 		f.pendingAt[e.Shard] = f.env.Now()
 	}
+	if steps := f.outboxes.of(e.Replica).steps; pending >= longBacklog {
+		f.outrunAt[e.Shard] = max(f.outrunAt[e.Shard], steps[len(steps)-1].at)
+	}
 	if limit := f.env.MaxDeliveries; limit > 0 && pending >= uint64(limit) {
 		f.fullAt[e.Shard] = f.env.Now()
 	}
@@ -203,6 +207,15 @@ func (f *FanOut) PendingBytes(since time.Duration) (bytes int) {
 // WasFull reports whether a shard has had as many pending deliveries as the plan allows since an instant.
 func (f *FanOut) WasFull(shard node.ShardID, since time.Duration) bool {
 	return f.fullAt[shard] > since
+}
+
+// longBacklog is half of the number of small publishes that fill the smallest delivery window.
+const longBacklog = 64
+
+// WasOutrun reports whether a topic's shard has been working off a long backlog of deliveries since an instant. A stalled backlog does not
+// count, because a subscriber's shard that is down must not slow publishers.
+func (f *FanOut) WasOutrun(topic wire.Resource, since time.Duration) bool {
+	return f.outrunAt[node.ShardID(f.env.Sharding.First(topic.Key()))] > since
 }
 
 // Changes returns how often subscriptions have changed since an instant.
