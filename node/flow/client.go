@@ -122,7 +122,7 @@ func (t *Ticket) shrink(bytes int) {
 		return
 	}
 	p := t.pool
-	if excess := t.bytes - bytes - p.c.ticketOverhead; excess > 0 {
+	if excess := t.bytes - max(bytes, p.c.minTicket); excess > 0 {
 		p.c.mu.Lock()
 		defer p.c.unlock()
 		t.bytes -= excess

@@ -33,8 +33,8 @@ type Controller struct {
 	rt       task.Runtime
 	patient  context.Context // canceled by EndWaits
 	endWaits context.CancelCauseFunc
-	// ticketOverhead is added to every ticket, so that a pool also bounds the number of small requests.
-	ticketOverhead               int
+	// minTicket is the least that a ticket counts, so that a pool also bounds the number of small requests.
+	minTicket                    int
 	requests, filters, responses *Pool
 	// unauthenticated limits a part of requests. It has no memory of its own, and so is not in pools.
 	unauthenticated *Pool
@@ -77,7 +77,7 @@ func New(cfg Config) *Controller {
 		sendWindows: map[route]*Pool{}, responseWindows: map[topology.NodeID]*Pool{}, leaders: map[topology.ShardID]topology.NodeID{},
 	}
 	c.patient, c.endWaits = c.rt.WithCancel(context.Background())
-	c.ticketOverhead = c.scaled(16 << 10)
+	c.minTicket = c.scaled(16 << 10)
 	memory := cfg.Budget / 10 * 3 // with their express allowances, the two pools leave a quarter of the budget for the windows
 	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
 	c.filters = c.newPool(cfg.Budget/8, cfg.Budget/8)
@@ -99,10 +99,13 @@ func (c *Controller) newPool(floor, ceiling int) *Pool {
 	return p
 }
 
-func window[K comparable](c *Controller, windows map[K]*Pool, key K) *Pool {
+// minWindow is the size of an idle window under the default budget.
+const minWindow = 2 << 20
+
+func window[K comparable](c *Controller, windows map[K]*Pool, key K, floor int) *Pool {
 	p := windows[key]
 	if p == nil {
-		p = c.newPool(c.scaled(2<<20), c.cfg.Budget/32)
+		p = c.newPool(c.scaled(floor), c.cfg.Budget/32)
 		windows[key] = p
 	}
 	return p
@@ -124,14 +127,14 @@ func (c *Controller) ResponseMemory() *Pool { return c.responses }
 func (c *Controller) ResponseWindow(to topology.NodeID) *Pool {
 	c.mu.Lock()
 	defer c.unlock()
-	return window(c, c.responseWindows, to)
+	return window(c, c.responseWindows, to, minWindow)
 }
 
 // DeliveryWindow returns the pool for the copies that a shard's topics have yet to deliver.
 func (c *Controller) DeliveryWindow(shard topology.ShardID) *Pool {
 	c.mu.Lock()
 	defer c.unlock()
-	return window(c, c.deliveryWindows, shard)
+	return window(c, c.deliveryWindows, shard, 2*minWindow) // a copy takes three log entries, not one
 }
 
 // SetLeader records a shard's leader, or 0 if it has none.
@@ -160,7 +163,7 @@ func (c *Controller) sendWindow(shard topology.ShardID, class trafficClass) *Poo
 	if r.leader == 0 {
 		r.shard = shard
 	}
-	p := window(c, c.sendWindows, r)
+	p := window(c, c.sendWindows, r, minWindow)
 	p.quiet = r.leader == 0 || class == transferTraffic
 	return p
 }

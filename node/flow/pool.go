@@ -147,9 +147,9 @@ func (p *Pool) newTicket(queue string, bytes int) *Ticket {
 	}
 	now := p.c.rt.Elapsed()
 	p.limit.decay(now)
-	// The overhead falls as a window grows, so that its ceiling limits bytes rather than requests.
-	overhead := max(1, p.c.ticketOverhead/(p.limit.bytes()/p.limit.floor))
-	return &Ticket{pool: p, share: s, bytes: bytes + overhead, since: now}
+	// The minimum falls as a window grows, so that its ceiling limits bytes rather than requests.
+	least := max(1, p.c.minTicket/(p.limit.bytes()/p.limit.floor))
+	return &Ticket{pool: p, share: s, bytes: max(bytes, least), since: now}
 }
 
 func (p *Pool) fits(t *Ticket) bool {

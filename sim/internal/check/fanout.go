@@ -209,7 +209,7 @@ func (f *FanOut) WasFull(shard node.ShardID, since time.Duration) bool {
 	return f.fullAt[shard] > since
 }
 
-// longBacklog is half of the number of small publishes that fill the smallest delivery window.
+// longBacklog is a third of the number of small publishes that fill the smallest delivery window.
 const longBacklog = 64
 
 // WasOutrun reports whether a topic's shard has been working off a long backlog of deliveries since an instant. A stalled backlog does not
