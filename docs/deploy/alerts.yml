@@ -54,7 +54,7 @@ groups:
           runbook: docs/operations.md#alerts
 
       - alert: SqsdVotesMissing
-        expr: sqsd_shard_voters == 2
+        expr: sqsd_shard_voters == 2 or (sqsd_shard_voters == 1 and ignoring (shard) sqsd_nodes_missing > 0)
         for: 15m
         labels: {severity: warning}
         annotations:

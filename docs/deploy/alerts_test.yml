@@ -14,6 +14,10 @@ tests:
       - {series: 'sqsd_shard_deliveries_total{instance="b", shard="3", outcome="dropped"}', values: 2x119 3x600}
       - {series: 'sqsd_shard_deliveries_stalled_seconds{instance="b", shard="3"}', values: 1x119 90x600}
       - {series: 'sqsd_shard_voters{instance="b", shard="3"}', values: 3x119 2x600}
+      - {series: 'sqsd_shard_voters{instance="b", shard="4"}', values: 3x119 1x600}
+      - {series: 'sqsd_nodes_missing{instance="b"}', values: 0x119 2x600}
+      - {series: 'sqsd_shard_voters{instance="single", shard="0"}', values: 1x720}
+      - {series: 'sqsd_nodes_missing{instance="single"}', values: 0x720}
       - {series: 'sqsd_clock_skew_seconds{instance="b"}', values: 0x119 -0.3x600}
       - {series: 'sqsd_log_sync_seconds_bucket{instance="b", le="0.1"}', values: 0+50x119 5950x600}
       - {series: 'sqsd_log_sync_seconds_bucket{instance="b", le="1"}', values: 0+50x720}
@@ -69,7 +73,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~"Sqsd(Votes|Slow|DiskSoon|Old|Nobody|Queues|Overloaded).*"})
         eval_time: 40m
         exp_samples:
-          - {labels: '{alertname="SqsdVotesMissing"}', value: 1}
+          - {labels: '{alertname="SqsdVotesMissing"}', value: 2}
           - {labels: '{alertname="SqsdSlowDisk"}', value: 1}
           - {labels: '{alertname="SqsdDiskSoonFull"}', value: 1}
           - {labels: '{alertname="SqsdOldMessages"}', value: 1}

@@ -1,10 +1,24 @@
 package controller
 
 import (
+	"math"
 	"slices"
 
 	"sqsd/node"
 )
+
+// faultTolerantNodes is the smallest cluster that survives the failure of a node.
+const faultTolerantNodes = 3
+
+// MissingNodes returns how many nodes must join before the shards can be fully replicated. Without a configured replication factor a
+// cluster may have any size, but should regain the fault tolerance that a recovery has cost it.
+func (r *Registry) MissingNodes() int {
+	wanted := r.ReplicationFactor()
+	if wanted == math.MaxInt {
+		wanted = min(r.ActiveNodes()+len(r.Lost()), faultTolerantNodes)
+	}
+	return max(0, wanted-r.ActiveNodes())
+}
 
 // Lost returns the nodes that a recovery has declared permanently lost, in order.
 func (r *Registry) Lost() (ids []node.NodeID) {

@@ -22,6 +22,8 @@ type ClusterStatus struct {
 	Replicas int `json:"replicas,omitzero"`
 	Waiting  int `json:"waiting"` // shards that this node has not joined yet
 	Removed  int `json:"removed"` // shards that this node was removed from
+	// MissingNodes is how many nodes must join before the shards can be fully replicated.
+	MissingNodes int `json:"missingNodes,omitzero"`
 	// Missing are the bootstrap members that this new node must connect to before it takes part in raft.
 	Missing []node.NodeID `json:"missing,omitempty"`
 	// Moves are the replica moves in progress.
@@ -77,7 +79,7 @@ func (r *Reconciler) LocalStatus(all []node.Status) ClusterStatus { return r.bui
 func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView) ClusterStatus {
 	now := ClusterStatus{Cluster: r.cfg.Cluster, Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
 	addresses, rec, recorded := r.cfg.Network.Known(), r.known(), r.hasRegistry(all)
-	now.Replicas = min(rec.ReplicationFactor(), rec.ActiveNodes())
+	now.Replicas, now.MissingNodes = min(rec.ReplicationFactor(), rec.ActiveNodes()), rec.MissingNodes()
 	if rec.Shards > now.Shards {
 		now.TargetShards = rec.Shards
 	}

@@ -26,6 +26,7 @@ var (
 	shardLeader  = prometheus.NewDesc("sqsd_shard_has_leader", "1 if this node's replica of the shard knows its leader, otherwise 0.",
 		[]string{"shard"}, nil)
 	controlOrphan = newDesc("sqsd_control_group_without_leader", "1 if this node is in the control group and knows no leader, otherwise 0.")
+	nodesMissing  = newDesc("sqsd_nodes_missing", "Nodes that must join before the shards can be fully replicated.")
 	pollsWaiting  = newDesc("sqsd_polls_waiting", "Long polls waiting in the shards that this node leads.")
 	clockSkew     = newDesc("sqsd_clock_skew_seconds", "Offset of this node's clock from the cluster median; positive if it is ahead.")
 	diskFree      = newDesc("sqsd_disk_free_bytes", "Free space on the data directory's file system.")
@@ -102,6 +103,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 		}
 	}
 	gauge(shards, float64(leaders.Shards))
+	gauge(nodesMissing, float64(c.Members.LocalStatus(all).MissingNodes))
 	gauge(shardsLed, float64(leaders.Led))
 	gauge(shardsVoter, float64(votes))
 	gauge(shardsOrphan, float64(leaders.WithoutLeader))

@@ -52,6 +52,8 @@ type Status struct {
 	ShardList     []ShardStatus `json:"shardList,omitempty"`
 	InitialShards int           `json:"initialShards,omitzero"`
 	TargetShards  int           `json:"targetShards,omitzero"` // set while splits have yet to add shards
+	// MissingNodes is how many nodes must join before the shards can be fully replicated.
+	MissingNodes int `json:"missingNodes,omitzero"`
 	// ControlGroup is absent while shard 0 stores the node registry.
 	ControlGroup *ControlStatus `json:"controlGroup,omitzero"`
 	// All has the totals of every reachable shard.
@@ -117,6 +119,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	}
 	now = Status{Node: o.node.ID, Shards: len(own), Leaderless: []node.ShardID{}, Namespaces: host.Namespaces(totals), All: totals}
 	now.InitialShards, now.TargetShards = o.node.Host.InitialShards(), standing.TargetShards
+	now.MissingNodes = standing.MissingNodes
 	if standing.Removed == len(own) {
 		now.Removed = standing.Removed
 	}

@@ -111,6 +111,13 @@ var checks = []check{
 	{"shards are under-replicated",
 		"start or replace the nodes that are down, and stop no other node until sqsd shards --list shows them healthy",
 		false, underReplicated},
+	{"the cluster has too few nodes for its replicas", "add nodes with sqsd --join, and stop none until they have their replicas", false,
+		func(f *Facts) []string {
+			if f.MissingNodes == 0 {
+				return nil
+			}
+			return []string{fmt.Sprintf("it needs %d more", f.MissingNodes)}
+		}},
 	{"the control group is under-replicated",
 		"start, replace or remove the nodes that are down", false, controlGroupIn(admin.UnderReplicated)},
 	{"a shard split is waiting for nodes", "start them, or remove them with sqsd members remove", false, func(f *Facts) []string {

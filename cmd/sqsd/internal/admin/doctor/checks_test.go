@@ -60,6 +60,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a queue refuses every message of a topic": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.TopicList[0].Subscriptions[0].DeadLetterFault = "does not exist"
 		},
+		"the cluster has too few nodes for its replicas": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.MissingNodes = 2
+		},
 		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].UnreachableSince = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
 		"sends are rejected because too many nodes are low on disk space": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
