@@ -166,6 +166,15 @@ func (s *service) deliveryStall() (longest time.Duration) {
 	return longest
 }
 
+func (s *service) stalledTargets() (shards []ShardID) {
+	for b := range s.machine.Backlogs() {
+		if p := s.publishes.progress[b.Shard]; p != nil && s.isStalled(p) {
+			shards = append(shards, ShardID(b.Shard))
+		}
+	}
+	return shards
+}
+
 // stillAwaited drops the positions that are settled or whose outboxes match skip, and all of them on a non-leader. Settled deliveries may
 // have been forwarded, so follow replaces them by positions in the backlogs of the shards that were split from their target.
 func (s *service) stillAwaited(

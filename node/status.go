@@ -44,6 +44,7 @@ type Status struct {
 	DeliveryStall     time.Duration
 	FanOut            queue.FanOut
 	PendingDeliveries uint64
+	StalledBy         []ShardID // the targets of the outboxes that have stalled
 	Failed            error
 	// Members is the membership as of Applied. It is empty while the node waits to join.
 	Members Members
@@ -77,7 +78,8 @@ func (r *Replica) BasicStatus() Status {
 	}
 	fanOut, topics := r.machine.FanOut()
 	return Status{
-		Topics: topics, FanOut: fanOut, PendingDeliveries: pending, DeliveryStall: r.service.deliveryStall(),
+		Topics: topics, FanOut: fanOut, PendingDeliveries: pending,
+		DeliveryStall: r.service.deliveryStall(), StalledBy: r.service.stalledTargets(),
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index,
 		Time:    r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),

@@ -33,7 +33,7 @@ type request struct {
 	Recover *recoverRequest `json:",omitempty"`
 }
 
-// queuesRequest asks for the names of the queues in the node's replica of a shard.
+// queuesRequest asks for the names of the queues and topics in the node's replica of a shard.
 type queuesRequest struct {
 	Shard  node.ShardID
 	Latest bool // include every committed change, which needs a quorum
@@ -48,6 +48,7 @@ type response struct {
 	Error  string   `json:",omitempty"`
 	Report *report  `json:",omitempty"`
 	Queues []string `json:",omitempty"`
+	Topics []string `json:",omitempty"` // release 0.3.0 omits them
 }
 
 // report is what a node tells the coordinator about itself.
@@ -124,7 +125,9 @@ func (c *Coordinator) handle(ctx context.Context, q *request, a *response) (err 
 	case q.Fence != nil:
 		err = c.fenceHere(ctx, q.Fence)
 	case q.Queues != nil:
-		a.Queues, err = c.queuesHere(ctx, *q.Queues)
+		if a.Queues, err = c.queuesHere(ctx, *q.Queues); err == nil {
+			a.Topics, err = c.topicsHere(q.Queues.Shard)
+		}
 	case q.Recover != nil:
 		err = c.recoverHere(ctx, q.Recover)
 	default:
@@ -169,6 +172,17 @@ func (c *Coordinator) queuesHere(ctx context.Context, q queuesRequest) (names []
 		}
 	}
 	all, err := h.Queues([]node.ShardID{q.Shard}, math.MaxInt, false)
+	if err != nil {
+		return nil, err
+	}
+	for _, status := range all[0] {
+		names = append(names, status.Name)
+	}
+	return names, nil
+}
+
+func (c *Coordinator) topicsHere(shard node.ShardID) (names []string, err error) {
+	all, err := c.cfg.Host.Topics([]node.ShardID{shard})
 	if err != nil {
 		return nil, err
 	}

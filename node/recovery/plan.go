@@ -39,6 +39,7 @@ type ShardPlan struct {
 	// Until is the queue time that the survivor has reached. Requests that took effect before it are kept; later ones may be undone.
 	Until  wire.Time `json:"until,omitzero"`
 	Queues []string  `json:"queues"`
+	Topics []string  `json:"topics,omitempty"`
 	// Messages counts the survivor's messages. InFlight of them may have been deleted since, and InTransfer more may have reached another
 	// shard.
 	Messages   int `json:"messages"`
@@ -72,13 +73,13 @@ func (c *Coordinator) Plan(ctx context.Context) (*Plan, error) {
 			if err != nil {
 				return nil, err
 			}
-			shard.Queues = a.Queues
+			shard.Queues, shard.Topics = a.Queues, a.Topics
 		}
 	}
 	return p, nil
 }
 
-// plan returns the plan for a survey, without the names of queues.
+// plan returns the plan for a survey, without the names of queues and topics.
 func (c *Coordinator) plan(s *survey) *Plan {
 	p := &Plan{Fenced: without(s.fenced, s.registry.Lost()), Quarantined: s.quarantined}
 	p.Lost = union(s.absent, p.Fenced)

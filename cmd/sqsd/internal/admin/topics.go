@@ -43,11 +43,13 @@ type Backlog struct {
 	Copies uint64       `json:"copies"`
 	// Stalled is the longest time for which a subscriber's shard has accepted none of them.
 	Stalled float64 `json:"stalledSeconds"`
+	// StalledBy lists the subscribers' shards that accept none. Release 0.3.0 omits it.
+	StalledBy []node.ShardID `json:"stalledBy,omitempty"`
 }
 
 func (s *Status) addTopics(shard *node.Status) {
 	if s.Topics += shard.Topics; shard.PendingDeliveries > 0 {
-		s.Backlogs = append(s.Backlogs, Backlog{shard.Shard, shard.PendingDeliveries, shard.DeliveryStall.Seconds()})
+		s.Backlogs = append(s.Backlogs, Backlog{shard.Shard, shard.PendingDeliveries, shard.DeliveryStall.Seconds(), shard.StalledBy})
 	}
 }
 

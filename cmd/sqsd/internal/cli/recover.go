@@ -222,6 +222,9 @@ func printPlan(w io.Writer, plan *admin.RecoveryPlan) {
 		if s.Survivor != 0 {
 			fmt.Fprintln(w, wrap("Queues: "+cmp.Or(strings.Join(s.Queues, ", "), "none"), "  "))
 		}
+		if len(s.Topics) > 0 {
+			fmt.Fprintln(w, wrap("Topics: "+strings.Join(s.Topics, ", "), "  "))
+		}
 		kept, risks := doctor.Cost(s)
 		fmt.Fprintf(w, "  %s\n  - %s\n", kept, strings.Join(risks, "\n  - "))
 	}

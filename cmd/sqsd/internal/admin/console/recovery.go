@@ -63,8 +63,8 @@ type recoveryPage struct {
 
 // recoveryStep is the plan for one shard.
 type recoveryStep struct {
-	Source, Kept  string
-	Queues, Risks []string
+	Source, Kept          string
+	Queues, Topics, Risks []string
 }
 
 // showRecovery does not require the rights of an administrator, because those cannot be confirmed while shard 0 lacks a quorum.
@@ -93,6 +93,9 @@ func showRecovery(v *visit) page {
 func (v *visit) recoveryStep(s recovery.ShardPlan, all []node.QueueStatus) recoveryStep {
 	step := recoveryStep{Source: doctor.Source(s)}
 	step.Kept, step.Risks = doctor.Cost(s)
+	if v.caller.Owns() {
+		step.Topics = s.Topics
+	}
 	for _, name := range s.Queues {
 		if i, found := admin.FindQueue(all, name); v.caller.Owns() || found && v.maySee(&all[i]) {
 			step.Queues = append(step.Queues, name)

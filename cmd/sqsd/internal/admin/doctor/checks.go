@@ -88,10 +88,11 @@ var checks = []check{
 		"restore them with sqsd import --shard N BACKUP, or continue without their queues with sqsd recover --no-backup", true,
 		func(f *Facts) []string { return f.describeShards(f.AwaitingImport()) }},
 	{ShardsLeaderless, quorumAdvice, true, func(f *Facts) []string { return f.describeShards(f.Leaderless) }},
-	{"queues are unavailable because their shard has no leader", "they return with their shards; sqsd shards --list shows the nodes of each",
+	{"queues are unavailable because their shard has no leader", returnAdvice,
 		true, queues(func(f *Facts, q *admin.Queue) string {
 			return when(len(f.ShardList) > 0 && slices.Contains(f.Leaderless, q.Shard), "shard %d", q.Shard)
 		})},
+	{"topics are unavailable because their shard has no leader", returnAdvice, true, unavailableTopics},
 	{"the control group has no leader, so shards are not repaired and nodes cannot join or leave",
 		quorumAdvice, true, controlGroupIn(admin.Unavailable)},
 	{"sends are rejected because too many nodes are low on disk space", freeSpaceAdvice, true, func(f *Facts) []string {
@@ -222,6 +223,9 @@ var checks = []check{
 			return when(q.Age > q.Retention/2, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
 		})},
 }
+
+// returnAdvice is the advice for the queues and topics of shards without a leader.
+const returnAdvice = "they return with their shards; sqsd shards --list shows the nodes of each"
 
 // freeSpaceAdvice is the advice for all findings about low disk space.
 const freeSpaceAdvice = "delete other files from the disk, enlarge the disk, or let consumers catch up"

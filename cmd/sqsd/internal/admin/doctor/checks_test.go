@@ -63,6 +63,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"the cluster has too few nodes for its replicas": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.MissingNodes = 2
 		},
+		"topics are unavailable because their shard has no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.Leaderless, f.QueueList = []node.ShardID{node.ShardOf("~news", 8)}, nil
+		},
 		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].UnreachableSince = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
 		"sends are rejected because too many nodes are low on disk space": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
@@ -144,6 +147,7 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 	causes := map[string]string{ // of problems that never occur alone
 		"a shard split is waiting for nodes":                       "nodes are unreachable",
 		"queues are unavailable because their shard has no leader": "shards have no leader",
+		"topics are unavailable because their shard has no leader": "shards have no leader",
 	}
 	for _, c := range checks {
 		f := well()
@@ -178,6 +182,15 @@ func TestAShardWithoutALeaderIsNamedWithItsNodesThatAreDown(t *testing.T) {
 	f.Nodes[0].UnreachableSince, f.Nodes[2].UnreachableSince, f.ShardList[7].Queues = time.Now(), time.Now(), 4
 	want := []string{"shard 7 (queues: 4, nodes 1, 3 are down)"}
 	if got := f.describeShards([]node.ShardID{7}); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestStalledDeliveriesNameTheSubscribersShards(t *testing.T) {
+	f := well()
+	f.Backlogs[0].Stalled, f.Backlogs[0].StalledBy = 60, []node.ShardID{3, 7}
+	want := []string{"10 copies from shard 1 have waited 1m0s for shards 3, 7"}
+	if got := stalledDeliveries(f); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

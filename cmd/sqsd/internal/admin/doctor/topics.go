@@ -2,7 +2,11 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"time"
+
+	"sqsd/node"
+	"sqsd/wire"
 )
 
 // longStall is longer than a failover of a subscriber's shard.
@@ -11,7 +15,17 @@ const longStall = 15 * time.Second
 func stalledDeliveries(f *Facts) (found []string) {
 	for _, b := range f.Backlogs {
 		if stalled := seconds(b.Stalled); stalled >= longStall {
-			found = append(found, fmt.Sprintf("shard %d: %d copies, stalled for %v", b.Shard, b.Copies, stalled.Round(time.Second)))
+			found = append(found, fmt.Sprintf("%d copies from shard %d have waited %v", b.Copies, b.Shard, stalled.Round(time.Second))+
+				when(len(b.StalledBy) > 0, " for %s", Named("shard", b.StalledBy)))
+		}
+	}
+	return found
+}
+
+func unavailableTopics(f *Facts) (found []string) {
+	for _, t := range f.TopicList {
+		if shard := node.ShardOf(wire.Topic(t.Name).Key(), max(1, f.InitialShards)); slices.Contains(f.Leaderless, shard) {
+			found = append(found, fmt.Sprintf("%s: shard %d", t.Name, shard))
 		}
 	}
 	return found
