@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"sqsd/cmd/internal/version"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
@@ -19,6 +20,8 @@ import (
 type nodeCollector struct{ Node }
 
 var (
+	buildInfo = prometheus.NewDesc("sqsd_build_info", "Always 1; the label is the version of the binary.", nil,
+		prometheus.Labels{"version": version.Current().Version()})
 	shards       = newDesc("sqsd_shards", "Number of shards in the cluster.")
 	shardsLed    = newDesc("sqsd_shards_led", "Shards that this node leads.")
 	shardsVoter  = newDesc("sqsd_shards_voter", "Shards in which this node is a voter.")
@@ -61,6 +64,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v))
 	}
 	load, frames := c.Loops.Load(), c.Transport.Stats()
+	gauge(buildInfo, 1)
 	gauge(eventsWaiting, float64(load.Waiting))
 	counter(inboxDropped, load.Dropped)
 	gauge(peerQueue, float64(frames.QueuedBytes))

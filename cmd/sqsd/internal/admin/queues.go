@@ -79,6 +79,7 @@ var (
 	ofQueue = newFamily("sqsd_queue_", "queue")
 
 	shardVoters = prometheus.NewDesc("sqsd_shard_voters", "Number of voters in the shard.", []string{"shard"}, nil)
+	shardFormat = prometheus.NewDesc("sqsd_shard_format", "Active data format of the shard.", []string{"shard"}, nil)
 	shardCopied = prometheus.NewDesc("sqsd_shard_copied_ratio", "Fraction of the shard's messages copied to a new replica.",
 		[]string{"shard", "to"}, nil)
 	shardQueues      = prometheus.NewDesc("sqsd_shard_queues", "Number of queues in the shard.", []string{"shard"}, nil)
@@ -109,6 +110,7 @@ func (c shardCollector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(shardVoters, prometheus.GaugeValue, float64(len(t.Members.Voters)), shard)
 		out <- prometheus.MustNewConstMetric(shardQueues, prometheus.GaugeValue, float64(t.Queues), shard)
 		out <- prometheus.MustNewConstMetric(shardToMove, prometheus.GaugeValue, float64(t.ToMove), shard)
+		out <- prometheus.MustNewConstMetric(shardFormat, prometheus.GaugeValue, float64(t.Format), shard)
 		left := t.BytesToMove - min(t.BytesToMove, t.BytesCopied)
 		out <- prometheus.MustNewConstMetric(shardBytesToMove, prometheus.GaugeValue, float64(left), shard)
 		awaits := 0.0

@@ -25,8 +25,10 @@ type Report struct {
 	daemon.Report `json:",inline"`
 	Version       string      `json:"version"` // of the binary
 	Format        node.Format `json:"format"`  // the newest format that the node supports
-	Started       time.Time   `json:"started"`
-	Drained       bool        `json:"drained"` // it has transferred all its leadership
+	// BinaryFormat is newer than Format if --max-format holds the node back. Release 0.3.0 omits it.
+	BinaryFormat node.Format `json:"binaryFormat,omitzero"`
+	Started      time.Time   `json:"started"`
+	Drained      bool        `json:"drained"` // it has transferred all its leadership
 	// ClockAhead is the offset of the node's clock from the cluster median, in seconds.
 	ClockAhead  float64 `json:"clockAheadSeconds"`
 	DataSize    uint64  `json:"dataBytes,omitzero"` // bytes used by the state store and the log
@@ -67,6 +69,7 @@ func (o *Server) report(all []node.Status) Report {
 		Namespace:          queue.Namespace{Account: o.node.SQS.Account, Region: o.node.SQS.Region},
 		EncryptionKeys:     o.node.EncryptionKeys.String(),
 		Access:             o.node.Authorizer.Mode(),
+		BinaryFormat:       node.NewestFormat,
 		Signed:             !o.node.Unsigned,
 		Dropped:            o.droppedMessages(),
 		Kept:               o.node.Kept(),

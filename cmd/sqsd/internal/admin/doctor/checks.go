@@ -175,6 +175,10 @@ var checks = []check{
 		nodes(func(r *admin.Report) string { return when(r.Drained, "its leadership was transferred") })},
 	{"nodes run different versions", "finish the rolling upgrade: a new format takes effect only when all nodes support it", false,
 		differences(func(r *admin.Report) string { return fmt.Sprintf("%s, format %d", r.Version, r.Format) })},
+	{"--max-format holds back the format upgrade", "remove the setting once you no longer need a rollback: newer features stay off until then",
+		false, nodes(func(r *admin.Report) string {
+			return when(r.Format < r.BinaryFormat, "format %d of %d", r.Format, r.BinaryFormat)
+		})},
 	{"nodes have different --account or --region settings",
 		"restart them with the same values: otherwise a node rejects valid queue URLs and signatures, and misreads the ARNs in policies", false,
 		namespaceMismatches},

@@ -66,6 +66,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"topics are unavailable because their shard has no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Leaderless, f.QueueList = []node.ShardID{node.ShardOf("~news", 8)}, nil
 		},
+		"--max-format holds back the format upgrade": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.Nodes[0].Report.BinaryFormat = 5
+		},
 		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].UnreachableSince = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
 		"sends are rejected because too many nodes are low on disk space": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
