@@ -55,15 +55,12 @@ type Change struct {
 //  2. adds missing replicas, starting with the shard that has the fewest live ones;
 //  3. moves replicas to cover more zones, and then to a node with at least two fewer shards or a much emptier disk.
 //
-// Moves run concurrently, but each node takes part in one at a time. Nothing changes unless a majority of the nodes is reachable, and a
-// shard does not change without a quorum of its voters.
+// Moves run concurrently, but each node takes part in one at a time. They wait until a majority of the nodes is reachable, whereas a
+// repair needs only a quorum of the shard's voters.
 func (c Cluster) Next() (Change, bool) {
 	v := newView(c)
-	if !v.majority(v.nodes) {
-		return Change{}, false
-	}
 	var first Change
-	found, settled, shortest := false, true, 0
+	found, settled, shortest := false, v.majority(v.nodes), 0
 	for i, s := range c.Shards {
 		settled = settled && !s.Busy && len(s.Voters) <= c.Replicas && (len(s.Learners) == 0 || v.moves(s))
 		if s.Busy || !v.majority(v.all(s.Voters)) {

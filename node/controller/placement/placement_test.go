@@ -391,7 +391,16 @@ func TestALostNodeIsReplacedAfterAWhileAndLittleElseMoves(t *testing.T) {
 	})
 }
 
-func TestNothingChangesWhileLessThanAMajorityIsThere(t *testing.T) {
+func TestRepairContinuesWhileHalfOfTheNodesAreDown(t *testing.T) {
+	c := Cluster{Replicas: 3, ReplaceAfter: time.Minute, Shards: []Shard{{Voters: ids(1, 2, 4)}}, Nodes: []Node{
+		{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4, Unreachable: time.Hour}, {ID: 5, Unreachable: time.Hour}, {ID: 6, Unreachable: time.Hour},
+	}}
+	if got, _ := c.Next(); got != (Change{Kind: node.AddMember, Node: 3}) {
+		t.Errorf("got %+v, want node 3 to be added", got)
+	}
+}
+
+func TestRebalancingWaitsWhileHalfOfTheNodesAreDown(t *testing.T) {
 	w := newWorld(3, 4, make([]string, 6)...)
 	w.found(3)
 	if _, ok := w.Next(); !ok {
