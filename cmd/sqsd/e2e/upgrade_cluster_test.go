@@ -91,6 +91,9 @@ func TestWhileAClusterIsUpgradedCommandsOfBothVersionsWork(t *testing.T) {
 		nodes := m.bootstrap(t, r.program(), 3, 2)
 		nodes[0].wantStop(t)
 		nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
+		for _, preferred := range nodes[:2] { // release 0.1.0 is unready during a leadership transfer
+			preferred.waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
+		}
 		for _, c := range nodes {
 			c.waitReady(t)
 		}
