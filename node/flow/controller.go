@@ -78,7 +78,7 @@ func New(cfg Config) *Controller {
 	}
 	c.patient, c.endWaits = c.rt.WithCancel(context.Background())
 	c.minTicket = c.scaled(16 << 10)
-	memory := cfg.Budget / 10 * 3 // with their express allowances, the two pools leave a quarter of the budget for the windows
+	memory := cfg.Budget / 10 * 3 // with its express allowance, each pool takes 3/8 of the budget
 	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
 	c.filters = c.newPool(cfg.Budget/8, cfg.Budget/8)
 	c.unauthenticated = &Pool{c: c, limit: limit{floor: memory / 2, ceiling: memory / 2}, shares: map[string]*share{}}
