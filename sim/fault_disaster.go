@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"sqsd/node"
-	"sqsd/node/backup"
 	"sqsd/node/identity"
 	"sqsd/node/queue"
 	"sqsd/node/recovery"
@@ -159,23 +157,6 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 		err = d.restore(ctx, at)
 	}
 	return cmp.Or(err, errAgain)
-}
-
-// restore imports the backup into the shards that were restarted empty, or resumes them without one.
-func (d *disaster) restore(ctx context.Context, at *process) (err error) {
-	shards, count := d.importing, at.daemon.Host.Shards()
-	if d.backup == nil {
-		err = at.daemon.Recovery.Resume(ctx, shards)
-	} else {
-		_, err = at.daemon.Import(ctx, bytes.NewReader(d.backup), backup.Selection{Shards: shards},
-			func(r wire.Request) wire.Request { return r })
-	}
-	if err == nil {
-		content, _ := readBackup(d.backup) // there may be none
-		d.world.on.ShardsImported.Publish(event.Import{Backup: content, Shards: shards, ShardCount: count})
-		d.importing = nil
-	}
-	return err
 }
 
 // recoveryContinues may crash a node that takes part in a recovery.
