@@ -208,9 +208,9 @@ func (s *service) admitDeliveries(c *pending) {
 		return
 	}
 	accept.Judge(func(topic, queueName string) bool {
-		_, _, isFull := s.queueSize(queueName)
-		return !isFull && (s.cfg.AuthorizeDelivery == nil || s.cfg.AuthorizeDelivery(topic, queueName, s.machine.Policy(wire.Queue(queueName))))
+		return s.cfg.AuthorizeDelivery == nil || s.cfg.AuthorizeDelivery(topic, queueName, s.machine.Policy(wire.Queue(queueName)))
 	})
+	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, s.now())
 	c.raw = queue.AppendCommand(make([]byte, 0, len(c.raw)), accept)
 }
 

@@ -358,7 +358,7 @@ func (p *Plan) drawSizes(r engine.Random) {
 	if p.faultFree || p.solo.until != 0 {
 		return
 	}
-	if r.Chance(8) {
+	if r.Chance(8) || len(p.work.topics.names) > 0 && r.Chance(20) {
 		p.cluster.maxQueue = oneOf(r, 300, 3000)
 	}
 	if p.faults.has(func(k *faultKind) bool { return k == faultLowSpace || k == faultAllLow }) {

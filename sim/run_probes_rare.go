@@ -82,6 +82,7 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	probeImportResumed:                   {Default: 500, Moves: 500},
 	probeImportFollows:                   {Default: 250, Moves: 250, Placement: 100},
 	probeImportedTopic:                   {Default: 400, Moves: 400},
+	check.ProbeLateCopy:                  {Default: 250, Moves: 250},
 	check.ProbeRefusedCopy:               {Default: 250, Moves: 250},
 	probeFullOutbox:                      {Default: 250, Moves: 250},
 	queue.ProbeDeliveryForwarded:         {Default: 60, Moves: 60},

@@ -102,6 +102,8 @@ const (
 	FormatUncountedRelease = Format5
 	// FormatLargestMessage tracks an upper bound on the size of each queue's messages.
 	FormatLargestMessage = Format5
+	// FormatCatchUp tracks the copies from topics that reach a queue late, so that they do not count against its size limit.
+	FormatCatchUp = Format5
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -109,7 +109,7 @@
 // which saves and reports changes.
 //
 //	core            queue.go, keys.go, machine.go, time.go, step.go, changes.go
-//	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go, size.go
+//	message state   message.go, state.go, fresh.go, group.go, in_flight.go, delay.go, expiry.go, size.go, catch_up.go
 //	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go
 //	retries         attempt.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, route.go, outbox.go, inbox.go

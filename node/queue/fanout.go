@@ -149,6 +149,7 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer) Outcome {
 	q.SentBytes += uint64(size)
 	ordinal := q.next
 	m.insert(q, &r, nil)
+	m.countLate(q, v, uint64(size))
 	m.emit(q, ordinal, Event{Kind: Published, Topic: v.Source})
 	m.touch(q)
 	return Accepted

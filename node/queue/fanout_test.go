@@ -19,6 +19,7 @@ type fanOutCluster struct {
 	shards  [3]*Machine
 	stores  [3]*memoryStore
 	entries uint64
+	now     wire.Time
 	want    map[string][]string // the bodies that each queue must get, in order
 }
 
@@ -28,7 +29,7 @@ var (
 )
 
 func newFanOutCluster(t rapid.TB) *fanOutCluster {
-	c := &fanOutCluster{t: t, want: map[string][]string{}}
+	c := &fanOutCluster{t: t, now: 1000, want: map[string][]string{}}
 	for shard := range uint32(len(c.shards)) {
 		c.stores[shard] = newMemoryStore()
 		c.open(shard)
@@ -61,7 +62,7 @@ func (c *fanOutCluster) open(shard uint32) {
 
 // try applies a command as a replica does, after a round trip through its encoding.
 func (c *fanOutCluster) try(shard uint32, cmd wire.Request) Result {
-	m, stamp := c.shards[shard], Stamp{Time: 1000, Limits: DefaultLimits(), Format: newestFormat}
+	m, stamp := c.shards[shard], Stamp{Time: c.now, Limits: DefaultLimits(), Format: newestFormat}
 	c.entries++
 	binary.BigEndian.PutUint64(stamp.Seed[:], c.entries)
 	decoded, err := DecodeCommand(AppendCommand(nil, cmd))

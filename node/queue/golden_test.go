@@ -117,6 +117,7 @@ func goldenRecords() []codec.Record {
 	sized.sizes = segments{{1, 7, 2, 300, 0}, {9, 10, 1, 5, 0}}
 	bounded := newQueue(1, catalog{}, settings{})
 	bounded.sizes = segments{{1, 7, 2, 300, 0}, {9, 10, 1, 5, 300}}
+	bounded.catchUp = catchUp{until: goldenSent, bytes: 300}
 	return slices.Concat([]codec.Record{
 		&shard{now: goldenSent, limits: goldenLimits, numbers: 5, deletions: 2, barrier: 3, past: Statistics{Sent: 300, Moved: 1}},
 		&catalog{

@@ -27,6 +27,7 @@ type queue struct {
 	dedupRecords set[dedupRecord, *dedupRecord]
 	inFlight     inFlightSet
 	sizes        segments
+	catchUp      catchUp
 	tasks        []*task // the latest move tasks from this queue, oldest first
 
 	subscriptions []*subscription // a topic's subscriptions, sorted by ID
@@ -158,7 +159,7 @@ func (q countsRecord) Code(c *codec.Coder) {
 	if len(q.sizes) > 0 {
 		format = codec.FormatQueueSizes
 	}
-	if q.sizes.hasBounds() {
+	if q.hasFormat5Fields() {
 		format = codec.FormatLargestMessage
 	}
 	if c.FormatUpTo((*byte)(&format), byte(codec.FormatLargestMessage)); !slices.Contains(countsLayouts, format) {
@@ -189,14 +190,19 @@ func (q countsRecord) Code(c *codec.Coder) {
 		c.Uint(&q.delayTo)
 	}
 	if format >= codec.FormatQueueSizes {
-		if q.sizes.code(c); len(q.sizes) == 0 {
+		if q.sizes.code(c); len(q.sizes) == 0 && format == codec.FormatQueueSizes {
 			c.Fail(codec.ErrNumber)
 		}
 	}
 	if format >= codec.FormatLargestMessage {
 		q.sizes.codeBounds(c)
+		if q.catchUp.code(c); !q.hasFormat5Fields() {
+			c.Fail(codec.ErrNumber)
+		}
 	}
 }
+
+func (q countsRecord) hasFormat5Fields() bool { return q.sizes.hasBounds() || q.catchUp != catchUp{} }
 
 // codeSet codes the size of a set and the position of its first element.
 func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {

@@ -39,9 +39,6 @@ func (all segments) codeBounds(c *codec.Coder) {
 	for i := range all {
 		c.Uint(&all[i].largest)
 	}
-	if !all.hasBounds() {
-		c.Fail(codec.ErrNumber)
-	}
 }
 
 func (all segments) hasBounds() bool {
@@ -148,6 +145,9 @@ func (all *segments) remove(ordinal uint64) {
 
 // countBytes adds a message to its queue's size. The queue's counters must be up to date, and not yet include the message.
 func (m *Machine) countBytes(q *queue, ordinal uint64, r *message) {
+	if q.catchUp.bytes > 0 {
+		q.catchUp.bytes = min(q.catchUp.bytes, q.bytes())
+	}
 	bounded := max(m.format, m.config.RepairFormat) >= codec.FormatLargestMessage
 	if bounded && !q.sizes.hasBounds() {
 		q.countUncounted()

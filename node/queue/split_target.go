@@ -151,6 +151,7 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 	}
 	if m.format < codec.FormatLargestMessage { // the parent may have upgraded first
 		q.sizes.dropBounds()
+		q.catchUp = catchUp{}
 	}
 	q.purgedTransfers = 0 // the parent's serial numbers are meaningless on this shard
 	q.changed = true

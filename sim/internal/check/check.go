@@ -23,7 +23,7 @@ const Groups = int(node.ControlShard) + 1
 // Probes lists the coverage probes of this package.
 var Probes = []node.Probe{
 	ProbeRefusedCopy, ProbeLostWrites, ProbeLostArrival, ProbeLostMigration, ProbeRecoveredEmpty, ProbeRecoveredParent, ProbeRecoveredGroup,
-	ProbeQuarantineDeleted,
+	ProbeQuarantineDeleted, ProbeLateCopy,
 }
 
 // Config has the settings of a run that the checks depend on.
@@ -86,7 +86,8 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	r.Registry = checkRegistry(env, r.Log)
 	r.Formats = checkFormats(env, r.Log, r.Registry)
 	r.Moves = checkMoves(env, r.Leaders)
-	r.FanOut = checkFanOut(env, r.Log, r.Leaders, r.Sizes)
+	r.FanOut = checkFanOut(env, r.Log, r.Leaders)
+	checkRefusals(env, r.Sizes)
 	checkCommitIndex(env, r.Log)
 	checkHardState(env)
 	checkEntryWork(env, r.Log)

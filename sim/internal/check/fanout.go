@@ -13,12 +13,11 @@ import (
 	"sqsd/wire"
 )
 
-// FanOut checks when a Publish responds, and when a copy may be refused (docs/topics.md). The specification checks who gets the message.
+// FanOut checks when a Publish responds (docs/topics.md). The specification checks who gets the message.
 type FanOut struct {
 	env     *env
 	log     *Log
 	leaders *Leaders
-	sizes   *Sizes
 
 	arrived        map[route]uint64 // the number of the next delivery
 	outboxes       byReplica[outboxRecord]
@@ -36,9 +35,6 @@ type publish struct {
 	at time.Duration
 }
 
-// ProbeRefusedCopy is hit when a copy finds its queue at the size limit.
-const ProbeRefusedCopy node.Probe = "publish: copy refused by its queue's size limit"
-
 // outboxRecord is the progress of a replica's outboxes.
 type outboxRecord struct {
 	isBusy  bool           // deliveries are pending
@@ -52,9 +48,9 @@ type outboxStep struct {
 	to uint32
 }
 
-func checkFanOut(env *env, log *Log, leaders *Leaders, sizes *Sizes) *FanOut {
+func checkFanOut(env *env, log *Log, leaders *Leaders) *FanOut {
 	f := &FanOut{
-		env: env, log: log, leaders: leaders, sizes: sizes, arrived: map[route]uint64{}, outboxes: byReplica[outboxRecord]{},
+		env: env, log: log, leaders: leaders, arrived: map[route]uint64{}, outboxes: byReplica[outboxRecord]{},
 		responded: map[string]publish{}, fullAt: map[node.ShardID]time.Duration{}, pendingAt: map[node.ShardID]time.Duration{},
 		deadLetterARNs: map[string][]string{}, outrunAt: map[node.ShardID]time.Duration{},
 	}
@@ -79,20 +75,13 @@ func (f *FanOut) noteCommitted(e event.Command) {
 		r := route{req.From, c.At.Shard}
 		for n := max(f.arrived[r], req.First); n < got.First+uint64(len(got.Accepted)); n++ {
 			f.arrived[r] = n + 1
-			f.checkArrival(r, c.At.Time, &e.Request.(*queue.AcceptCommand).Transfers[n-req.First])
+			f.checkArrival(r, &e.Request.(*queue.AcceptCommand).Transfers[n-req.First])
 		}
 	}
 }
 
-// checkArrival checks a copy that has reached a shard, in an entry that was proposed at a time.
-func (f *FanOut) checkArrival(r route, at wire.Time, t *queue.Transfer) {
-	if t.IsRefused() {
-		f.env.Probe(ProbeRefusedCopy)
-		if !f.sizes.WasAtLimit(t.Target, time.Duration(at-f.env.Epoch)*time.Millisecond-f.env.ClockError()) {
-			engine.Violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit",
-				t.Source)
-		}
-	}
+// checkArrival checks a copy that has reached a shard.
+func (f *FanOut) checkArrival(r route, t *queue.Transfer) {
 	p, responded := f.responded[t.MessageID()]
 	if !responded || t.Drops() && f.isDeadLetterTarget(t.Source, t.Target) { // the response does not wait for dead letters
 		return

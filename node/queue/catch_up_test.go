@@ -1,0 +1,79 @@
+package queue
+
+import (
+	"strings"
+	"testing"
+
+	"sqsd/wire"
+)
+
+// limitedSubscriber is a queue on shard 1 with room for three copies.
+type limitedSubscriber struct{ *fanOutCluster }
+
+// newCaughtUpSubscriber returns a subscriber that has just received the 20 copies of an outage.
+func newCaughtUpSubscriber(t *testing.T) limitedSubscriber {
+	s := limitedSubscriber{newFanOutCluster(t)}
+	s.subscribe("other")
+	for range 20 {
+		s.publish(1)
+	}
+	s.wantRefused(0)
+	s.open(1) // a restart or another leader must decide alike
+	return s
+}
+
+func (s limitedSubscriber) publish(n int) {
+	s.now += second / 10
+	for range n {
+		s.apply(0, publishOf(strings.Repeat("x", 100)))
+	}
+}
+
+// wantRefused delivers the pending copies one by one.
+func (s limitedSubscriber) wantRefused(want int) {
+	s.t.Helper()
+	refused := 0
+	for s.shards[0].Transfers() > 0 {
+		cmd := s.shards[0].NextTransfers(1|deliveryLane, 1)
+		s.shards[1].RefuseExcess(cmd, 300, s.now)
+		got := s.apply(1, cmd).(*AcceptResponse)
+		if s.apply(0, &SettleCommand{To: cmd.To, First: got.First, Outcomes: got.Outcomes}); got.Outcomes[0] == Rejected {
+			refused++
+		}
+	}
+	if refused != want {
+		s.t.Fatalf("the queue refused %d copies, want %d", refused, want)
+	}
+}
+
+func (s limitedSubscriber) consume(n int) {
+	ref := testRef
+	ref.Name = "other"
+	for range n {
+		got := s.apply(1, &wire.ReceiveMessageRequest{QueueRef: ref}).(*wire.ReceiveMessageResponse)
+		s.apply(1, &wire.DeleteMessageRequest{QueueRef: ref, ReceiptHandle: got.Messages[0].ReceiptHandle})
+	}
+}
+
+func TestConsumerThatKeepsUpLosesNoCopyAfterAnOutage(t *testing.T) {
+	s := newCaughtUpSubscriber(t)
+	for range 20 {
+		s.publish(2)
+		s.wantRefused(0)
+		s.consume(3)
+	}
+}
+
+func TestSizeLimitCountsOnlyPromptCopies(t *testing.T) {
+	s := newCaughtUpSubscriber(t)
+	s.publish(10)
+	s.wantRefused(7)
+}
+
+func TestConsumedLateCopiesLeaveNoAllowance(t *testing.T) {
+	s := newCaughtUpSubscriber(t)
+	s.consume(20)
+	s.open(1)
+	s.publish(10)
+	s.wantRefused(7)
+}
