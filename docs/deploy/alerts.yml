@@ -186,6 +186,14 @@ groups:
           summary: "{{ $value }} queues on {{ $labels.instance }} have no metrics; raise --metrics-queues"
           runbook: docs/operations.md#alerts
 
+      - alert: SqsdBackupOverdue
+        expr: time() - max(max_over_time(sqsd_last_backup_timestamp_seconds[1d])) > 24 * 3600
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "No node has made a complete backup for more than a day"
+          runbook: docs/operations.md#alerts
+
       - alert: SqsdDivergence
         expr: sqsd_diverged_replicas > 0
         labels: {severity: critical}

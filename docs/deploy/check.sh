@@ -48,6 +48,7 @@ if find helm kubernetes-helm; then
 	check "chart uses encryptionSecret" sh -c "$render,encryptionSecret=a | grep -e --encryption-keys=/etc/sqsd/encryption/encryption.keys"
 	check "chart still uses sealSecret" sh -c "$render,sealSecret=a | grep -e --seal-keys=/etc/sqsd/seal/seal.keys"
 	check "chart rejects both" sh -c "! $render,encryptionSecret=a,sealSecret=b"
+	check "chart rejects a backup through a missing pod" sh -c "! $render,backup.claim=nfs,backup.pod=4"
 	echo 'settings: {account: 123456789012, move-rate: 67108864, console: off, web-origins: [a, b]}' >"$work/values.yaml"
 	for flag in --account=123456789012 --move-rate=67108864 --console=off --web-origins=a,b; do
 		check "chart renders $flag as written" sh -c "$render -f $work/values.yaml | grep -e '$flag\"'"
@@ -55,7 +56,7 @@ if find helm kubernetes-helm; then
 	echo 'settings: {account: 000000000123}' >"$work/values.yaml"
 	check "chart rejects an account that YAML reads as octal" sh -c "! $render -f $work/values.yaml"
 	for values in openAccess=true,insecurePeers=true,more=2,sealSecret=seal,storage.class=fast,settings.log-format=json \
-		credentialsSecret=keys,peerCertsSecret=peers,encryptionSecret=encryption,queuesSecret=queues,tlsSecret=web,nodes=1; do
+		credentialsSecret=keys,peerCertsSecret=peers,encryptionSecret=encryption,queuesSecret=queues,tlsSecret=web,nodes=1,backup.claim=nfs; do
 		"$program" template sqsd chart --set "$values" >"$work/rendered.yaml"
 		if [ -n "${validate:-}" ]; then check "chart with $values" "$validate" --strict "$work/rendered.yaml"; fi
 	done
@@ -89,8 +90,10 @@ else
 fi
 
 if command -v systemd-analyze >/dev/null; then
-	sed 's|^ExecStart=.*|ExecStart=/bin/true|' sqsd.service >"$work/sqsd.service"
-	check sqsd.service systemd-analyze verify "$work/sqsd.service"
+	for unit in sqsd.service sqsd-backup.service sqsd-backup.timer; do
+		sed 's|^ExecStart=.*|ExecStart=/bin/true|' "$unit" >"$work/$unit"
+		check "$unit" systemd-analyze verify "$work/$unit"
+	done
 	check "sqsd.service is hardened" systemd-analyze security --offline=true --threshold=20 "$work/sqsd.service"
 else
 	skip sqsd.service "no systemd"

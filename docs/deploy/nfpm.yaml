@@ -9,6 +9,8 @@ license: Apache-2.0
 contents:
   - {src: "${PROGRAM}", expand: true, dst: /usr/bin/sqsd, file_info: {mode: 0755}}
   - {src: docs/deploy/sqsd.service, dst: /usr/lib/systemd/system/sqsd.service, file_info: {mode: 0644}}
+  - {src: docs/deploy/sqsd-backup.service, dst: /usr/lib/systemd/system/sqsd-backup.service, file_info: {mode: 0644}}
+  - {src: docs/deploy/sqsd-backup.timer, dst: /usr/lib/systemd/system/sqsd-backup.timer, file_info: {mode: 0644}}
   - {src: docs/deploy/sqsd.conf, dst: /etc/sqsd/sqsd.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: "${COMPLETION}", expand: true, dst: /usr/share/bash-completion/completions/sqsd, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/sqsd/copyright, file_info: {mode: 0644}}

@@ -36,6 +36,15 @@ storage:
   size: 10Gi
   class: "" # empty selects the default storage class
 
+# Scheduled backups. See "Scheduled backups" in docs/recovery.md.
+backup:
+  claim: "" # an existing PersistentVolumeClaim for the files; empty disables backups
+  schedule: "0 * * * *"
+  keep: 48
+  pod: 1 # the number of the pod that reads the cluster
+  resources:
+    requests: {cpu: 100m, memory: 64Mi}
+
 # A quarter of the memory limit becomes the budget for requests, unless settings.memory-budget is set. See "Memory" in docs/sizing.md.
 resources:
   requests: {cpu: 500m, memory: 512Mi}

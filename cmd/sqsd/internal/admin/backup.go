@@ -42,6 +42,13 @@ func (s *idleTimeoutStream) Read(p []byte) (int, error) {
 	return s.body.Read(p)
 }
 
+// recordBackup records that the client has stored a complete backup.
+func (n *Node) recordBackup(w http.ResponseWriter, _ *http.Request) {
+	if err := n.Dir.RecordBackup(); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+	}
+}
+
 // serveBackup streams a backup of all queues and, unless the request has only=queues, all messages. It aborts the connection if the
 // backup fails midway. Deduplication IDs need sends=true, because clients of release 0.2.0 reject those records.
 func serveBackup(n Node) http.HandlerFunc {

@@ -36,6 +36,7 @@ var (
 	diskReserve   = newDesc("sqsd_disk_reserve_bytes", "Free space below which this node is low on disk space.")
 	diskShort     = newDesc("sqsd_disk_short", "1 if this node is low on disk space, otherwise 0.")
 	diverged      = newDesc("sqsd_diverged_replicas", "Diverged replicas whose files are still in the data directory.")
+	lastBackup    = newDesc("sqsd_last_backup_timestamp_seconds", "When a complete backup through this node was last stored; 0 if never.")
 	tlsExpires    = newDesc("sqsd_certificate_expires_seconds", "Time until this node's earliest certificate expiry; +Inf if it has none.")
 	eventsWaiting = newDesc("sqsd_loop_events_waiting", "Events queued for the event loops.")
 	inboxDropped  = newDesc("sqsd_loop_frames_dropped_total", "Frames dropped because an event loop's inbox was full.")
@@ -65,6 +66,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	load, frames := c.Loops.Load(), c.Transport.Stats()
 	gauge(buildInfo, 1)
+	gauge(lastBackup, float64(c.Dir.LastBackup().Unix()))
 	gauge(eventsWaiting, float64(load.Waiting))
 	counter(inboxDropped, load.Dropped)
 	gauge(peerQueue, float64(frames.QueuedBytes))

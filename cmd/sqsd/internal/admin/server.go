@@ -55,6 +55,7 @@ type Node struct {
 	Authorizer     *auth.Authorizer
 	Users          *users.Registry
 	Transport      *transport.Transport
+	Dir            *datadir.Dir
 	Space          *datadir.Space
 	MaxQueueBytes  uint64          // the default limit
 	Kept           func() []string // see Report.Kept
@@ -127,6 +128,7 @@ func (o *Server) Open(n Node) {
 	n.HandleMessages(all)
 	all.Handle("GET /archive", n.trusted(serveBackup(n)))
 	all.Handle("POST /archive", n.trusted(restore(n)))
+	all.Handle("POST /archive/stored", n.trusted(http.HandlerFunc(n.recordBackup)))
 	all.Handle("GET /access", n.trusted(jsonHandler(n.explain)))
 	all.Handle("GET /debug/pprof/", n.trusted(profiles()))
 	all.Handle("GET /trace", n.trusted(http.HandlerFunc(o.trace)))

@@ -39,7 +39,7 @@ requests. The format is JSON Lines, one line per queue and per message, compress
 
 The exit code is 0 only if the backup is complete. With --partial, it is also 0 if shards without a leader are left
 out; the file and the summary name them and their queues.`,
-		Example: "  sqsd backup sqsd.jsonl.gz\n  sqsd backup - | zstd > sqsd.jsonl.zst",
+		Example: "  sqsd backup sqsd.jsonl.gz\n  sqsd backup - | zstd > sqsd.jsonl.zst\n  sqsd backup --keep 48 /mnt/backups",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := url.Values{"sends": {"true"}, "partial": {strconv.FormatBool(partial)}}
@@ -64,13 +64,24 @@ out; the file and the summary name them and their queues.`,
 			}
 			fmt.Fprintf(out.summary, "wrote %d queues and %d messages to %s\n", got.Queues, got.Messages, out)
 			missing.print(out.summary)
+			if !queuesOnly && len(missing) == 0 {
+				s.confirmBackup(cmd)
+			}
 			return nil
 		},
 	}
 	cmd.Flags().BoolVar(&queuesOnly, "only-queues", false, "back up queue definitions only, without messages")
 	cmd.Flags().BoolVar(&partial, "partial", false, "leave out unavailable shards instead of failing")
 	s.admin.addFlags(cmd.Flags())
-	return interruptible(cmd)
+	return interruptible(rotating(cmd))
+}
+
+// confirmBackup tells the node that a complete backup is stored, which only the client knows. A failure does not affect the backup: older
+// releases lack the route, and otherwise the alert on the age of backups reports it.
+func (s *session) confirmBackup(cmd *cobra.Command) {
+	if resp, err := s.admin.request(cmd.Context(), http.MethodPost, "/archive/stored", nil); err == nil {
+		resp.Body.Close()
+	}
 }
 
 // missingShards are the shards that a partial backup leaves out.

@@ -205,7 +205,7 @@ func (v *Server) openReplicas() error {
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
 		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Daemon: d, Loops: loops, Authorizer: v.authorizer,
-		Users: v.users, Transport: v.peers, Space: v.space, DataSize: v.disk.Size,
+		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
 		Kept: func() []string { return v.dir.Kept(d.KeepsQuarantine()) }, MaxQueueBytes: v.cfg.MaxQueueBytes,
 		Audit: v.audit, EncryptionKeys: v.keys, Flow: v.flow,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS},

@@ -28,3 +28,18 @@
 {{- range $name, $value := . }}{{ $_ := set $strings $name (include "sqsd.text" $value) }}{{ end }}
 {{- toYaml $strings }}
 {{- end }}
+
+{{/* The nodes and the backup job run as the same user, who owns the admin socket. */}}
+{{- define "sqsd.podSecurity" -}}
+runAsNonRoot: true
+runAsUser: 65532
+fsGroup: 65532
+fsGroupChangePolicy: OnRootMismatch
+seccompProfile: {type: RuntimeDefault}
+{{- end }}
+
+{{- define "sqsd.containerSecurity" -}}
+allowPrivilegeEscalation: false
+readOnlyRootFilesystem: true
+capabilities: {drop: [ALL]}
+{{- end }}

@@ -1,0 +1,45 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestBackupKeepsTheNewestFiles(t *testing.T) {
+	p, dir := start(t, "--data-dir", shortDir(t)), shortDir(t)
+	for _, name := range []string{"notes.txt", "sqsd-20200101T000000Z.jsonl.gz", "sqsd-20200102T000000Z.jsonl.gz"} {
+		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+	}
+	p.waitReady(t)
+	p.wantOutput(t, "backup --keep 2 "+dir, exitOK, "deleted", "sqsd-20200101")
+	p.stop(t)
+	p.wantOutput(t, "backup --keep 1 "+dir, exitFailed) // must delete nothing
+	files, err := os.ReadDir(dir)
+	if err != nil || len(files) != 3 || files[0].Name() != "notes.txt" || files[1].Name() != "sqsd-20200102T000000Z.jsonl.gz" {
+		t.Fatalf("the directory has %v: %v", files, err)
+	}
+	doNow(t, "check", filepath.Join(dir, files[2].Name()))
+}
+
+func TestOnlyStoredCompleteBackupsAreRecorded(t *testing.T) {
+	dir, file := shortDir(t), filepath.Join(shortDir(t), "backup.jsonl")
+	p := start(t, "--data-dir", dir)
+	wantRecorded := func(want bool) {
+		t.Helper()
+		_, metrics := p.get(t, "/metrics")
+		_, value, found := strings.Cut(metrics, "\nsqsd_last_backup_timestamp_seconds ")
+		if !found || strings.HasPrefix(value, "0\n") == want {
+			t.Fatalf("the time of the last backup is %.16q; want one: %v", value, want)
+		}
+	}
+	p.waitReady(t)
+	p.wantOutput(t, "backup --only-queues "+file, exitOK)
+	p.atSocket().get(t, "/archive")
+	wantRecorded(false)
+	p.wantOutput(t, "backup "+file, exitOK)
+	p.stop(t)
+	p = start(t, "--data-dir", dir)
+	wantRecorded(true)
+}
