@@ -10,6 +10,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/link"
 	"sqsd/node/membership"
 	"sqsd/node/peers"
@@ -35,6 +36,7 @@ const (
 type transport struct {
 	process  *process
 	table    *peers.Table
+	cluster  cluster.ID             // as of the latest call of follow
 	outgoing []*connection          // by rising ID
 	accepted map[bootOf]node.NodeID // the IDs of the boots that may send frames
 }
@@ -81,7 +83,12 @@ func (t *transport) follow() {
 		c.addresses = known[c.to]
 		return c.addresses == nil
 	})
+	before := t.cluster
+	t.cluster = t.table.Cluster()
 	for _, c := range t.outgoing {
+		if c.dialing && t.cluster != before {
+			t.process.after(0, func() { t.dial(c, 0) })
+		}
 		t.connect(c)
 	}
 }
@@ -167,12 +174,20 @@ func (t *transport) connect(c *connection) {
 		if c.dialing = c.peer == nil && c.addresses != nil; !c.dialing {
 			return
 		}
-		if peer := t.process.world.byAddress(c.addresses[tries%len(c.addresses)]); peer != nil {
-			t.shake(c, peer)
-		}
+		t.dial(c, tries)
 		t.process.after(min(minRedial*time.Duration(1+tries/4), maxRedial), func() { dial(tries + 1) })
 	}
 	t.process.after(0, func() { dial(0) })
+}
+
+// dial tries one of a peer's addresses.
+func (t *transport) dial(c *connection, tries int) {
+	if c.addresses == nil {
+		return
+	}
+	if peer := t.process.world.byAddress(c.addresses[tries%len(c.addresses)]); peer != nil {
+		t.shake(c, peer)
+	}
 }
 
 // shake attempts a handshake with whatever runs on a machine.
@@ -246,7 +261,8 @@ func (p *process) isStill(h peers.Hello) bool {
 
 // checkRejection checks that a node has a good reason to reject a hello.
 func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
-	if err == nil || errors.Is(err, peers.ErrOtherNode) && h.To != p.marker.Node {
+	isEarly := h.Cluster.IsProvisional() || errors.Is(err, peers.ErrBootstrapping)
+	if err == nil || isEarly || errors.Is(err, peers.ErrOtherNode) && h.To != p.marker.Node {
 		return
 	}
 	p.printf("rejects node %d: %v", peer.id, err)

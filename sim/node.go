@@ -9,6 +9,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/daemon"
 	"sqsd/node/flow"
+	"sqsd/node/peers"
 	"sqsd/node/task"
 	"sqsd/node/users"
 	"sqsd/sim/internal/engine"
@@ -71,11 +72,13 @@ type instance struct {
 	flow          *flow.Controller
 	api           wire.Backend
 	transport     *transport
-	members       []*member // by shard, as far as the node knows the shards
-	controlMember *member   // of the control group; nil until the node knows of it
-	open          bool      // the node serves its peers and clients
-	stopping      bool      // a graceful shutdown has begun
-	closed        bool      // it accepts no more clients
+	members       []*member                     // by shard, as far as the node knows the shards
+	controlMember *member                       // of the control group; nil until the node knows of it
+	answerProbe   func(peers.Hello) peers.Hello // replies while the node waits to open, or is nil
+	opening       bool                          // its peer port is open, but not served yet
+	open          bool                          // the node serves its peers and clients
+	stopping      bool                          // a graceful shutdown has begun
+	closed        bool                          // it accepts no more clients
 	wasReady      bool
 
 	readCorrupt    bool  // it has read a corrupt range
@@ -168,7 +171,7 @@ func (p *process) start() {
 	p.printf("starts, boot %d", p.boot)
 	p.world.record(Event{Kind: EventStart, Node: p.id, Number: p.boot})
 	p.world.on.Started.Publish(event.Start{Machine: p.id, Format: p.settings.format})
-	p.daemon = daemon.New(p.daemonConfig())
+	p.daemon, p.opening = daemon.New(p.daemonConfig()), true
 	p.tasks.Go(func() {
 		if err := p.openDaemon(); err != nil {
 			p.fail(fmt.Errorf("%w: %w", errStart, err))

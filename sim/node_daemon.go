@@ -33,7 +33,7 @@ func (p *process) daemonConfig() daemon.Config {
 	cfg := daemon.Config{
 		Account: p.settings.account, Region: p.settings.region, Zone: w.plan.zone(p.id), ReplicationFactor: c.placement.replicas,
 		ReplaceAfter: cmp.Or(c.placement.replaceAfter, time.Hour), MoveRate: moveRate,
-		Runtime: &p.tasks, Ask: p.ask, Logger: slog.New(logHandler{p}), Fail: p.fail,
+		Runtime: &p.tasks, Ask: p.ask, Probe: p.sendProbe, AnswerProbes: p.answerProbes, Logger: slog.New(logHandler{p}), Fail: p.fail,
 	}
 	if c.nodes+c.spares == 1 {
 		return cfg // a single-node server
@@ -73,7 +73,7 @@ func (p *process) openDaemon() error {
 	if err := d.Open(replica, &loops{p, node.ClockTable{}}, p.transport, p.users); err != nil {
 		return err
 	}
-	p.open, p.api = true, retry.New(&fanout.Backend{Next: backend{p}})
+	p.open, p.opening, p.api = true, false, retry.New(&fanout.Backend{Next: backend{p}})
 	p.noteAdmitted()
 	p.reportSpace()
 	d.Members.ForgetRemoved()

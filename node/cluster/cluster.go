@@ -5,21 +5,45 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 
 	"sqsd/node/topology"
 )
 
 // ID identifies a cluster. Nodes connect only if their IDs are equal. It is zero for a single-node server.
+//
+// The first half is random, and the second derives from the bootstrap settings. Releases up to 0.3.0 derived both halves.
 type ID [16]byte
+
+const randomBytes = len(ID{}) / 2
 
 // MaxShards bounds the shards of a cluster.
 const MaxShards = topology.MaxShards
 
-// New derives a cluster's ID from its bootstrap members and its initial number of shards.
+// New derives an ID from a cluster's bootstrap members and its initial number of shards. See [ID.Unique].
 func New(bootstrap Peers, shards int) ID {
 	sum := sha256.Sum256(fmt.Appendf(nil, "sqsd cluster 1\nshards %d\npeers %s\n", shards, bootstrap))
 	return ID(sum[:16])
 }
+
+// Unique returns a new ID for a cluster with the same bootstrap settings. Reads from random must not fail.
+func (id ID) Unique(random io.Reader) ID {
+	_, _ = io.ReadFull(random, id[:randomBytes])
+	id[randomBytes-1] |= 1 // never provisional
+	return id
+}
+
+// Provisional returns the ID that bootstrap members announce until they have agreed on the random half.
+func (id ID) Provisional() ID {
+	clear(id[:randomBytes])
+	return id
+}
+
+// IsProvisional reports whether an ID lacks its random half.
+func (id ID) IsProvisional() bool { return id != ID{} && id == id.Provisional() }
+
+// SameSettings reports whether two clusters were bootstrapped with the same members and shards.
+func (id ID) SameSettings(other ID) bool { return id.Provisional() == other.Provisional() }
 
 func (id ID) String() string { return hex.EncodeToString(id[:]) }
 

@@ -31,6 +31,7 @@ type Config struct {
 	Shards int
 	Peers  cluster.Peers
 	Join   []string
+	Search Search
 
 	Account, Region   string
 	Zone              string
@@ -40,7 +41,10 @@ type Config struct {
 
 	Runtime task.Runtime
 	Ask     membership.Ask
-	Logger  *slog.Logger
+	Probe   peers.Probe
+	// AnswerProbes replies to hellos until stop is called. The node uses it while it waits for other nodes before it has a [Network].
+	AnswerProbes func(reply func(peers.Hello) peers.Hello) (stop func())
+	Logger       *slog.Logger
 	// Fail reports a fatal error, possibly more than once. It must not block.
 	Fail func(error)
 }
@@ -63,7 +67,7 @@ type Network interface {
 
 // Daemon is one run of a node.
 type Daemon struct {
-	// Marker is set by Claim, Peers by OpenPeers, and the rest by Open.
+	// Marker is set by Claim, Peers by OpenPeers, and the rest by Open. Peers has the current cluster ID.
 	Marker   Marker
 	Peers    *peers.Table
 	Host     *host.Host
@@ -77,6 +81,7 @@ type Daemon struct {
 	dir      Directory
 	stored   storedMarker
 	disk     Disk
+	network  Network
 	running  context.Context
 	stop     context.CancelCauseFunc
 	health   health
@@ -85,13 +90,21 @@ type Daemon struct {
 
 // New returns a node that is not open yet.
 func New(cfg Config) *Daemon {
+	if cfg.Probe == nil {
+		cfg.Probe = func(context.Context, string, peers.Hello) (peers.Hello, error) {
+			return peers.Hello{}, errors.ErrUnsupported
+		}
+	}
+	if cfg.AnswerProbes == nil {
+		cfg.AnswerProbes = func(func(peers.Hello) peers.Hello) func() { return func() {} }
+	}
 	d := &Daemon{cfg: cfg, rt: cfg.Runtime, diverged: cfg.Runtime.NewSignal()}
 	d.health.balancers = newBalancers(d.rt)
 	d.running, d.stop = d.rt.WithCancel(context.Background())
 	return d
 }
 
-// OpenPeers starts the node's next incarnation, and waits until that is durable.
+// OpenPeers starts the node's next incarnation, and waits until that is durable. A sole bootstrap member also looks for its cluster.
 func (d *Daemon) OpenPeers(disk Disk) (err error) {
 	d.disk = disk
 	d.Peers, err = peers.Open(context.Background(), peers.Config{
@@ -99,8 +112,12 @@ func (d *Daemon) OpenPeers(disk Disk) (err error) {
 			Node: d.Marker.Node, Peers: d.Marker.BootstrapMembers, Join: d.Marker.Joined(), Address: d.cfg.Address, Fail: d.cfg.Fail,
 		},
 		Cluster: d.Marker.Cluster, Hints: d.cfg.Peers, Recorded: d.Marker.Peers, Runtime: d.rt, Log: disk.Log,
+		Provisional: d.Marker.Provisional, OnOtherCluster: d.logOtherCluster,
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return d.bootstrapEarly()
 }
 
 // Open opens the replicas and the control plane. replica has the replicas' limits and callbacks; Open fills in who they are. The loops
@@ -122,7 +139,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	if err != nil {
 		return err
 	}
-	d.users = users
+	d.users, d.network = users, network
 	users.Open(d.running, d.Host)
 	connected := struct {
 		Network
@@ -133,7 +150,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		Self: m.Node, Cluster: m.Cluster, Shards: m.Shards, Account: d.cfg.Account, Region: d.cfg.Region, Format: replica.Format,
 		Address: d.cfg.Address, Zone: d.cfg.Zone, ReplicationFactor: d.cfg.ReplicationFactor, ReplaceAfter: d.cfg.ReplaceAfter,
 		Missing: d.Peers.Missing, Lost: d.Peers.Lost, Members: d.Gather.Members, Replicas: d.Host, Network: connected,
-		Runtime: d.rt, Logger: d.cfg.Logger,
+		CurrentCluster: d.Peers.Cluster, Runtime: d.rt, Logger: d.cfg.Logger,
 	})
 	d.Recovery = recovery.New(recovery.Config{
 		Self: m.Node, Cluster: m.Cluster, Format: replica.Format, Runtime: d.rt, Host: d.Host, Members: d.Members, Peers: d.Peers, Users: users,
@@ -147,7 +164,10 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 func (d *Daemon) Run(ctx context.Context) {
 	tasks := []func(context.Context){d.Members.RunController, d.users.Repair}
 	if d.cfg.Address != "" {
-		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull, d.rebuildDiverged)
+		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull, d.rebuildDiverged, d.discover)
+	}
+	if !d.Peers.Admitted() {
+		tasks = append(tasks, d.runBootstrap)
 	}
 	if d.Marker.Joined() {
 		tasks = append(tasks, d.completeJoin)

@@ -6,7 +6,7 @@
 //	Claim       reads the node's ID from the data directory; a new node first joins its cluster
 //	OpenPeers   starts the node's next incarnation                                  needs the disk
 //	Open        opens the replicas and the control plane                            needs the network and the event loops
-//	Run         starts the background tasks
+//	Run         starts the background tasks, among them the bootstrap of a new cluster
 //	Leave       transfers leadership and waits for load balancers
 //	Stop        fails the requests that still wait
 //

@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/host"
+	"sqsd/node/peers"
 	"sqsd/node/task"
 	"sqsd/node/topology"
 )
@@ -100,11 +101,13 @@ type Report struct {
 	LowDisk bool `json:"diskShort"` // free space is below the reserve
 	// Messages is the number of messages in the node's replicas, or nil if the node does not report it.
 	Messages *int `json:"messages,omitempty"`
+	// OtherClusters are the clusters that the node keeps meeting at the addresses of its own.
+	OtherClusters []peers.OtherCluster `json:"otherClusters,omitempty"`
 }
 
 // Report returns this node's report.
 func (d *Daemon) Report() Report {
-	r := Report{LowDisk: d.disk.Usage().Space != node.SpaceOK}
+	r := Report{LowDisk: d.disk.Usage().Space != node.SpaceOK, OtherClusters: d.Peers.OtherClusters()}
 	if totals, err := d.Host.TotalsWhere(host.IsMember); err == nil {
 		r.Messages = new(int)
 		for _, t := range totals {

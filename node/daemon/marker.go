@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/peers"
 )
 
 // Marker identifies the owner of a data directory. It is the content of sqsd.json.
@@ -16,6 +17,10 @@ type Marker struct {
 	Shards int         `json:"shards"`
 	// Cluster is absent for a single-node server.
 	Cluster cluster.ID `json:"cluster,omitzero"`
+	// Provisional means that the bootstrap members have not agreed on an ID yet, and Cluster only stands for their settings.
+	Provisional bool `json:"provisional,omitzero"`
+	// Existing is the cluster that this bootstrap member has found running, and has to join.
+	Existing *peers.Existing `json:"existing,omitzero"`
 	// BootstrapMembers are the nodes that bootstrapped the cluster or single-node server. It is empty if this node joined later.
 	BootstrapMembers []node.NodeID `json:"founders,omitempty"`
 	// Peers are the peer addresses that were known when the marker was written.
@@ -29,6 +34,8 @@ type Marker struct {
 	QuarantineOf node.NodeID `json:"setAsideOf,omitzero"`
 	// HandedOver means that the node had left all its shards before the quarantine, so that their other replicas had all of the data.
 	HandedOver bool `json:"handedOver,omitzero"`
+	// EmptyQuarantine means that the quarantined directory never took part in a cluster, and holds no data.
+	EmptyQuarantine bool `json:"emptySetAside,omitzero"`
 	// KeepQuarantine means that the quarantined data may hold messages that no other node has.
 	KeepQuarantine bool `json:"keepSetAside,omitzero"`
 	// Leaving means that the node has begun to leave the cluster in order to rejoin it with an empty directory.
@@ -42,7 +49,7 @@ func (m Marker) Joined() bool { return len(m.BootstrapMembers) == 0 }
 func BootstrapMarker(id node.NodeID, shards int, bootstrap cluster.Peers) Marker {
 	m := Marker{Node: id, Shards: shards, Peers: bootstrap, BootstrapMembers: []node.NodeID{id}}
 	if len(bootstrap) > 0 {
-		m.BootstrapMembers, m.Cluster = bootstrap.IDs(), cluster.New(bootstrap, shards)
+		m.BootstrapMembers, m.Cluster, m.Provisional = bootstrap.IDs(), cluster.New(bootstrap, shards), true
 	}
 	return m
 }

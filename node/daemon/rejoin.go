@@ -13,6 +13,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/identity"
 	"sqsd/node/membership"
+	"sqsd/node/peers"
 )
 
 // A cluster node whose data is corrupt, lost or rolled back must not take part in raft: it may have forgotten its votes and acknowledged
@@ -23,9 +24,13 @@ import (
 func (d *Daemon) Claim(ctx context.Context, dir Directory) (err error) {
 	d.dir = dir
 	defer func() { d.stored.marker = d.Marker }()
-	if d.Marker, err = dir.Claim(); !errors.Is(err, ErrNew) {
+	if d.Marker, err = dir.Claim(); err == nil && d.Marker.EmptyQuarantine {
+		return d.dropEmptyQuarantine()
+	}
+	if !errors.Is(err, ErrNew) {
 		return err
 	}
+	defer d.cfg.AnswerProbes(func(peers.Hello) peers.Hello { return peers.Anonymous() })()
 	m, err := d.join(ctx, cluster.ID{})
 	if err != nil {
 		return fmt.Errorf("cannot join the cluster: %w", err)
@@ -35,6 +40,15 @@ func (d *Daemon) Claim(ctx context.Context, dir Directory) (err error) {
 	}
 	d.Marker, err = dir.Claim()
 	return err
+}
+
+// dropEmptyQuarantine deletes what is left of an abandoned bootstrap.
+func (d *Daemon) dropEmptyQuarantine() error {
+	if err := d.dir.DropQuarantine(); err != nil {
+		return err
+	}
+	d.Marker.EmptyQuarantine = false
+	return d.dir.UpdateMarker(d.Marker)
 }
 
 // IsUnusableData reports whether err means that the node must not continue with its data.
@@ -51,16 +65,13 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 	d.cfg.Logger.Error("local data is unusable; rejoining the cluster as a new member", "reason", reason)
 	d.health.open.Store(false) // restarting the process would not help, so it stays live
 	d.Stop()
-	of := d.Marker.Cluster
-	if errors.Is(reason, identity.ErrDataLost) { // the local cluster ID may derive from a different --peers list
-		of = cluster.ID{}
-	}
-	m, err := d.join(ctx, of)
+	m, err := d.join(ctx, d.stored.get().clusterToRejoin(reason))
 	if err != nil {
 		return fmt.Errorf("%w\nThe automatic rejoin failed: %w", reason, err)
 	}
 	mayHaveServed := d.Peers == nil || len(d.Peers.Missing()) == 0
-	if why := reasonToKeep(reason, d.Marker, m, mayHaveServed); why != "" {
+	m.EmptyQuarantine = errors.Is(reason, peers.ErrClusterExists)
+	if why := reasonToKeep(reason, d.Marker, m, mayHaveServed); why != "" && !m.EmptyQuarantine {
 		m.KeepQuarantine = true
 		d.logKept(why)
 	}
@@ -68,6 +79,17 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 	m.QuarantineOf, m.FormerIDs, m.Predecessors = d.Marker.Node, append(m.FormerIDs, m.Predecessors...), nil
 	m.HandedOver = errors.Is(reason, ErrNoSpaceForSnapshot)
 	return d.dir.StageMarker(m)
+}
+
+// clusterToRejoin returns the only cluster that a node may rejoin, or zero if it may be any.
+func (m Marker) clusterToRejoin(reason error) cluster.ID {
+	switch {
+	case m.Existing != nil:
+		return m.Existing.Cluster
+	case m.Provisional, errors.Is(reason, identity.ErrDataLost): // the marker's ID may be that of a cluster that never ran
+		return cluster.ID{}
+	}
+	return m.Cluster
 }
 
 // reasonToKeep returns why a rejoining node must keep its old data whatever the state of the shards, or "". old is zero if the marker was
@@ -98,6 +120,7 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 	got, err := membership.Join(ctx, d.rt, d.cfg.Ask, others, membership.JoinRequest{
 		Address: d.cfg.Address, Cluster: of, Account: d.cfg.Account, Region: d.cfg.Region, Shards: d.cfg.Shards, FormerIDs: former,
 	}, d.cfg.Logger)
+	former = slices.DeleteFunc(former, func(id node.NodeID) bool { return id == got.Node }) // --id may name an ID that was unused
 	return Marker{
 		Node: got.Node, Shards: got.Shards, Cluster: got.Cluster, Peers: got.Peers, FormerIDs: former, Predecessors: got.Predecessors,
 	}, err
@@ -105,14 +128,16 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 
 // others returns the known addresses of peers.
 func (d *Daemon) others() []string {
-	all := slices.Concat(d.cfg.Join, slices.Sorted(maps.Values(d.cfg.Peers)), slices.Sorted(maps.Values(d.Marker.Peers)))
+	all := slices.Concat(d.configuredAddresses(), slices.Sorted(maps.Values(d.Marker.Peers)))
+	if found := d.stored.get().Existing; found != nil {
+		all = append(all, found.Addresses...)
+	}
 	if d.Peers != nil {
 		for _, p := range d.Peers.Addresses() {
 			all = append(all, p.Address)
 		}
 	}
-	slices.Sort(all)
-	return slices.DeleteFunc(slices.Compact(all), func(a string) bool { return a == d.cfg.Address })
+	return d.distinctOthers(all)
 }
 
 // completeJoin makes a joined node a voter, starts the review of its quarantined data, and removes the members that it replaces.

@@ -44,6 +44,8 @@ type Config struct {
 	Peers []topology.NodeID
 	// Join is set if the node joins an existing cluster.
 	Join bool
+	// Held defers the admission of a sole bootstrap member until [Identity.Release].
+	Held bool
 	// Address is where peers reach this node. It is empty on a single-node server.
 	Address string
 	// Store is the node's log store.
@@ -126,7 +128,7 @@ func Open(cfg Config, ready func()) (*Identity, error) {
 	i.self.Number++
 	i.self.Boot = binary.BigEndian.Uint64(nonce[:])
 	i.remember()
-	i.admitted = i.admitted || len(i.Missing()) == 0
+	i.admitted = i.admitted || !cfg.Held && len(i.Missing()) == 0
 	i.save(func(err error) {
 		if err == nil {
 			i.durable = true
@@ -203,6 +205,17 @@ func (i *Identity) Forget(id topology.NodeID) { i.addresses = i.addresses.withou
 // Admitted reports whether this node may exchange frames with its peers. A joining node is admitted immediately. A bootstrap member must
 // first complete a handshake with every other bootstrap member, in any of its incarnations.
 func (i *Identity) Admitted() bool { return i.durablyAdmitted }
+
+// IsNew reports whether this node has never been admitted, and so has neither voted nor stored an entry.
+func (i *Identity) IsNew() bool { return !i.admitted }
+
+// Release admits a node that only Config.Held has kept waiting.
+func (i *Identity) Release() {
+	if !i.admitted && len(i.Missing()) == 0 {
+		i.admitted = true
+		i.save(func(error) {}) // save reports an error to Config.Fail
+	}
+}
 
 // Missing returns the peers whose handshake this node still needs before it is admitted.
 //

@@ -33,8 +33,8 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	if err != nil {
 		return JoinResponse{Rejected: true, Reason: err.Error()}
 	}
-	if a.Cluster != (cluster.ID{}) && a.Cluster != r.cfg.Cluster { // the address was reassigned to another cluster
-		return JoinResponse{Reason: fmt.Sprintf("the node at this address now belongs to cluster %v, not %v", r.cfg.Cluster, a.Cluster)}
+	if own := r.cfg.CurrentCluster(); a.Cluster != (cluster.ID{}) && a.Cluster != own { // the address was reassigned to another cluster
+		return JoinResponse{Reason: fmt.Sprintf("the node at this address now belongs to cluster %v, not %v", own, a.Cluster)}
 	}
 	ctx, cancel := r.rt.WithTimeout(ctx, admitWithin, nil)
 	defer cancel()
@@ -46,7 +46,7 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 		return JoinResponse{Offer: got.Offer}
 	}
 	r.cfg.Logger.Info("assigned an ID to a joining node", "node", got.Node, "address", a.Address)
-	admitted := JoinResponse{Node: got.Node, Cluster: r.cfg.Cluster, Shards: r.cfg.Shards, Peers: r.reached()}
+	admitted := JoinResponse{Node: got.Node, Cluster: r.cfg.CurrentCluster(), Shards: r.cfg.Shards, Peers: r.reached()}
 	known := r.cfg.Network.Known()
 	for _, id := range known.IDs() {
 		if known[id] == a.Address && id != got.Node {

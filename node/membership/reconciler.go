@@ -24,6 +24,8 @@ type Config struct {
 	Self    node.NodeID
 	Cluster cluster.ID // zero for a single-node server
 	Shards  int        // initial number of shards
+	// CurrentCluster supersedes Cluster, which changes once when a cluster is bootstrapped. It may be nil.
+	CurrentCluster func() cluster.ID
 	// Account and Region must match those of a joining node.
 	Account, Region string
 	// Format is the newest format that this node supports.
@@ -108,6 +110,9 @@ type Reconciler struct {
 
 // New returns a reconciler.
 func New(cfg Config) *Reconciler {
+	if cfg.CurrentCluster == nil {
+		cfg.CurrentCluster = func() cluster.ID { return cfg.Cluster }
+	}
 	return &Reconciler{cfg: cfg, rt: cfg.Runtime, asks: map[uint64]*task.Mailbox[response]{}, registry: &controller.Registry{}}
 }
 

@@ -77,7 +77,7 @@ func (r *Reconciler) LocalStatus(all []node.Status) ClusterStatus { return r.bui
 
 // buildStatus builds the status from the local replicas and from views of all shards, which may be nil.
 func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView) ClusterStatus {
-	now := ClusterStatus{Cluster: r.cfg.Cluster, Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
+	now := ClusterStatus{Cluster: r.cfg.CurrentCluster(), Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
 	addresses, rec, recorded := r.cfg.Network.Known(), r.known(), r.hasRegistry(all)
 	now.Replicas, now.MissingNodes = min(rec.ReplicationFactor(), rec.ActiveNodes()), rec.MissingNodes()
 	if rec.Shards > now.Shards {

@@ -8,7 +8,7 @@ import (
 	"sqsd/node/identity"
 )
 
-// OnChange sets the function to call whenever Candidates may have changed. It may be called concurrently, and must not block.
+// OnChange sets the function to call whenever Candidates or Cluster may have changed. It may be called concurrently, and must not block.
 func (t *Table) OnChange(f func()) {
 	t.mu.Lock()
 	defer t.unlock()
@@ -40,7 +40,7 @@ func (t *Table) candidates() map[node.NodeID][]string {
 	for _, p := range t.identity.Addresses() {
 		add(p.Node, p.Address)
 	}
-	for _, hints := range []cluster.Peers{t.cfg.Hints, t.cfg.Recorded} {
+	for _, hints := range []cluster.Peers{t.discovered, t.cfg.Hints, t.cfg.Recorded} {
 		for id, address := range hints { // order: any
 			if !t.forgotten[id] {
 				add(id, address)

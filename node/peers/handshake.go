@@ -26,7 +26,7 @@ var (
 func (t *Table) Hello(to node.NodeID) Hello {
 	t.mu.Lock()
 	defer t.unlock()
-	return Hello{t.cfg.Cluster, t.cfg.Identity.Node, to, t.identity.Hello(to)}
+	return Hello{t.cluster, t.cfg.Identity.Node, to, t.identity.Hello(to)}
 }
 
 // CheckHello verifies a dialer's hello at the receiver. The receiver responds even to a dialer that it rejects, so that the dialer learns
@@ -34,6 +34,9 @@ func (t *Table) Hello(to node.NodeID) Hello {
 func (t *Table) CheckHello(h Hello) (respond bool, err error) {
 	t.mu.Lock()
 	defer t.unlock()
+	if t.observe(h, false); t.existing != nil {
+		return false, ErrClusterExists
+	}
 	fenced, err := t.checkIDs(h)
 	if err == nil {
 		fenced, err = t.identity.Verify(h.From, h.Hello)
@@ -45,11 +48,15 @@ func (t *Table) CheckHello(h Hello) (respond bool, err error) {
 func (t *Table) CheckReply(to node.NodeID, h Hello) error {
 	t.mu.Lock()
 	defer t.unlock()
-	if h.From == to {
+	switch t.observe(h, true); {
+	case t.existing != nil:
+		return ErrClusterExists
+	case h.From == 0:
+		return fmt.Errorf("%w: found a node that has not joined a cluster yet, expected node %d", ErrOtherNode, to)
+	case h.From == to:
 		_, err := t.checkIDs(h)
 		return err
-	}
-	if h.Cluster == t.cfg.Cluster {
+	case h.Cluster == t.cluster:
 		if err := t.identity.VerifyReplacement(h.From, h.Hello); err != nil {
 			return err
 		}
@@ -62,20 +69,21 @@ func (t *Table) checkIDs(h Hello) (fenced bool, err error) {
 	if self := t.cfg.Identity.Node; h.To != self {
 		return false, fmt.Errorf("%w: the peer expects node %d, but this is node %d", ErrOtherNode, h.To, self)
 	}
-	if h.Cluster == t.cfg.Cluster {
+	if h.Cluster == t.cluster && !h.Cluster.IsProvisional() {
 		return false, nil
 	}
 	if fenced, err := t.identity.VerifyForeign(h.From, h.Hello); err != nil {
 		return fenced, err
 	}
-	switch isNew := t.identity.Hello(h.From).New; {
-	case isNew && h.New:
+	switch {
+	case !t.identity.IsNew() || !h.New:
+		return false, ErrOtherCluster
+	case !h.Cluster.SameSettings(t.cluster):
 		return false, fmt.Errorf("%w: all bootstrap members need the same --peers and --shards", ErrOtherCluster)
-	case isNew:
-		return false, fmt.Errorf("%w, which is already running: to add this node to it, start this node on an empty data directory with --join "+
-			"and the address of node %d", ErrOtherCluster, h.From)
+	case h.Cluster.IsProvisional() || t.cluster.IsProvisional():
+		return false, ErrBootstrapping
 	}
-	return false, ErrOtherCluster
+	return false, fmt.Errorf("%w, from an unfinished bootstrap: restart both nodes on empty data directories", ErrOtherCluster)
 }
 
 // Accept verifies a peer that has verified this node, and records its incarnation and the addresses that it knows. It calls done, possibly
@@ -83,6 +91,10 @@ func (t *Table) checkIDs(h Hello) (fenced bool, err error) {
 func (t *Table) Accept(h Hello, done func(error)) {
 	t.mu.Lock()
 	defer t.unlock()
+	if t.existing != nil {
+		t.callbacks = append(t.callbacks, func() { done(ErrClusterExists) })
+		return
+	}
 	t.identity.Accept(h.From, h.Hello, func(err error) {
 		if err == nil {
 			t.callbacks = append(t.callbacks, t.onChange)

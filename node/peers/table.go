@@ -8,6 +8,9 @@
 //	CheckReply, Accept       <-     Hello
 //	confirmation             ->     Accept
 //	frames may follow        <-     first heartbeat
+//
+// A rejected hello still shows which node and cluster are at an address. The table learns from it where a peer has moved, that another
+// cluster exists (probe.go), and whether and under which ID to bootstrap a cluster (bootstrap.go).
 package peers
 
 import (
@@ -22,11 +25,16 @@ import (
 	"sqsd/node/task"
 )
 
-// Config configures a [Table]. Hints and Recorded are optional.
+// Config configures a [Table]. Provisional, Hints, Recorded and OnOtherCluster are optional.
 type Config struct {
 	// Identity configures the node's identity. Open fills in Store and Random. Fail must not block, and may use the table.
 	Identity identity.Config
 	Cluster  cluster.ID
+	// Provisional means that Cluster only stands for the bootstrap settings; see [Table.SetCluster]. An admitted node ignores it, because an
+	// earlier release has then completed the bootstrap under that ID.
+	Provisional bool
+	// OnOtherCluster is called when [Table.OtherClusters] gains a cluster. It must not block.
+	OnOtherCluster func(OtherCluster)
 	// Hints are additional addresses to dial, for peers that have moved or have not connected yet.
 	Hints cluster.Peers
 	// Recorded are the addresses at which this node found its peers when it joined. They are dialed last.
@@ -36,24 +44,34 @@ type Config struct {
 	Log func(post func(func())) disk.Store
 }
 
-// Table holds what a node knows about its peers. It is safe for concurrent use, and only Open blocks. Callbacks run without its lock.
+// Table holds what a node knows about its peers. It is safe for concurrent use, and only Open and AwaitProgress block.
+// Callbacks run without its lock.
 type Table struct {
 	cfg      Config
 	admitted atomic.Bool // a copy of identity.Admitted, because the transport reads it for every batch of frames
+	progress task.Signal
 
-	mu        sync.Mutex
-	identity  *identity.Identity
-	forgotten map[node.NodeID]bool // nodes whose hints no longer apply
-	onChange  func()
-	callbacks []func() // callbacks that unlock runs after releasing mu
+	mu         sync.Mutex
+	identity   *identity.Identity
+	forgotten  map[node.NodeID]bool // nodes whose hints no longer apply
+	discovered cluster.Peers        // hints from rejected handshakes
+	cluster    cluster.ID
+	announced  map[node.NodeID]cluster.ID // by the other bootstrap members, while this node is new
+	existing   *Existing
+	contacts   []contact
+	onChange   func()
+	callbacks  []func() // callbacks that unlock runs after releasing mu
 }
 
 // Open starts the node's next incarnation, and waits until it is durable.
 func Open(ctx context.Context, c Config) (*Table, error) {
-	t := &Table{cfg: c, forgotten: map[node.NodeID]bool{}, onChange: func() {}}
+	t := &Table{
+		cfg: c, progress: c.Runtime.NewSignal(), forgotten: map[node.NodeID]bool{}, discovered: cluster.Peers{}, cluster: c.Cluster,
+		announced: map[node.NodeID]cluster.ID{}, onChange: func() {},
+	}
 	opened := task.NewMailbox[error](c.Runtime)
 	own := c.Identity
-	own.Store, own.Random = c.Log(t.complete), c.Runtime
+	own.Store, own.Random, own.Held = c.Log(t.complete), c.Runtime, c.Provisional
 	own.Fail = func(err error) {
 		t.callbacks = append(t.callbacks, func() {
 			c.Identity.Fail(err)
@@ -63,6 +81,9 @@ func Open(ctx context.Context, c Config) (*Table, error) {
 	var err error
 	t.mu.Lock()
 	t.identity, err = identity.Open(own, func() { t.callbacks = append(t.callbacks, func() { opened.Put(nil) }) })
+	if err == nil && c.Provisional && t.identity.IsNew() {
+		t.cluster = c.Cluster.Provisional()
+	}
 	t.unlock()
 	if err != nil {
 		return nil, err
@@ -93,6 +114,7 @@ func (t *Table) complete(completion func()) {
 	defer t.unlock()
 	completion()
 	t.admitted.Store(t.identity.Admitted())
+	t.progress.Notify()
 }
 
 // Incarnation returns the node's current incarnation.

@@ -99,13 +99,11 @@ func TestIdentitySurvivesRestart(t *testing.T) {
 }
 
 func TestHelloDetectsOwnDataLoss(t *testing.T) {
-	for _, id := range []cluster.ID{ours, {9}} { // a new node derives its cluster ID from settings that may have changed
-		n := newNode(t, nil)
-		respond, err := n.CheckHello(Hello{id, 2, 1,
-			identity.Hello{Self: second, Peer: identity.Incarnation{Data: identity.DataID{9}, Number: 1}}})
-		if n.sync(); respond || !errors.Is(err, identity.ErrDataLost) || !errors.Is(n.failure, identity.ErrDataLost) {
-			t.Errorf("cluster %v: respond %t, error %v, failure %v", id, respond, err, n.failure)
-		}
+	n := newNode(t, nil)
+	respond, err := n.CheckHello(Hello{ours, 2, 1,
+		identity.Hello{Self: second, Peer: identity.Incarnation{Data: identity.DataID{9}, Number: 1}}})
+	if n.sync(); respond || !errors.Is(err, identity.ErrDataLost) || !errors.Is(n.failure, identity.ErrDataLost) {
+		t.Errorf("respond %t, error %v, failure %v", respond, err, n.failure)
 	}
 }
 
@@ -129,8 +127,8 @@ func TestCheckReply(t *testing.T) {
 		{"the dialed node", Hello{ours, 2, 1, fresh}, nil, ""},
 		{"another node", Hello{ours, 3, 1, fresh}, ErrOtherNode, "found node 3, expected node 2"},
 		{"meant for another node", Hello{ours, 2, 3, fresh}, ErrOtherNode, "expects node 3"},
-		{"another new cluster", Hello{cluster.ID{2}, 2, 1, fresh}, ErrOtherCluster, "the same --peers"},
-		{"another running cluster", Hello{cluster.ID{2}, 2, 1, identity.Hello{Self: second}}, ErrOtherCluster, "--join"},
+		{"another new cluster", Hello{cluster.ID{2, 15: 2}, 2, 1, fresh}, ErrOtherCluster, "the same --peers"},
+		{"another running cluster", Hello{cluster.ID{2}, 2, 1, identity.Hello{Self: second}}, ErrClusterExists, ""},
 		{"a node that joined later", Hello{ours, 3, 1, identity.Hello{Self: second}}, identity.ErrDataLost, "node 3 has joined"},
 	} {
 		if err := newNode(t, nil).CheckReply(2, c.reply); !errors.Is(err, c.want) || err != nil && !strings.Contains(err.Error(), c.wantText) {

@@ -75,7 +75,7 @@ const (
 func (c *Coordinator) ask(ctx context.Context, to node.NodeID, timeout time.Duration, q request) (a response, err error) {
 	ctx, cancel := c.cfg.Runtime.WithTimeout(ctx, timeout, nil)
 	defer cancel()
-	q.Cluster, q.To, q.Registry = c.cfg.Cluster, to, c.cfg.Members.Registry()
+	q.Cluster, q.To, q.Registry = c.cfg.Peers.Cluster(), to, c.cfg.Members.Registry()
 	if to == c.cfg.Self {
 		err = c.handle(ctx, &q, &a)
 	} else {
@@ -117,8 +117,8 @@ func (c *Coordinator) Serve(ctx context.Context, body io.Reader, w io.Writer) er
 }
 
 func (c *Coordinator) handle(ctx context.Context, q *request, a *response) (err error) {
-	if q.Cluster != c.cfg.Cluster || q.To != c.cfg.Self {
-		return fmt.Errorf("node %d of cluster %v is at its address", c.cfg.Self, c.cfg.Cluster)
+	if q.Cluster != c.cfg.Peers.Cluster() || q.To != c.cfg.Self {
+		return fmt.Errorf("node %d of cluster %v is at its address", c.cfg.Self, c.cfg.Peers.Cluster())
 	}
 	c.cfg.Members.Adopt(q.Registry)
 	switch {

@@ -25,7 +25,7 @@ import (
 // Config holds the parts of the node that a coordinator uses. All but the functions are required.
 type Config struct {
 	Self    node.NodeID
-	Cluster cluster.ID
+	Cluster cluster.ID  // zero for a single-node server; Peers has the current ID
 	Format  node.Format // the newest that this node supports
 	Runtime task.Runtime
 	Host    *host.Host

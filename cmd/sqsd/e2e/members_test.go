@@ -102,9 +102,14 @@ func TestANodeThatDoesNotFitIsRefused(t *testing.T) {
 		third.waitLog(t, "node 2 is already at "+m.Peers[1])
 		third.end(t, syscall.SIGTERM)
 	})
-	t.Run("started as if the cluster were new", func(t *testing.T) {
-		start(t, m.BootstrapArgs(3, 3, "--shards", "1")...).waitLog(t, "start this node on an empty data directory with --join")
-	})
+}
+
+func TestABootstrapMemberJoinsTheClusterThatItFinds(t *testing.T) {
+	skipIfShort(t)
+	m := newMembership(t, 2)
+	start(t, m.BootstrapArgs(1, 1, "--shards", "1")...).waitReady(t)
+	startChild(t, m.BootstrapArgs(2, 2, "--shards", "1")...)
+	m.waitMembers(t, 1, 1, 1, 2)
 }
 
 func TestANodeAloneHasNoMembers(t *testing.T) {

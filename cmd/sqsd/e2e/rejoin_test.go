@@ -96,9 +96,8 @@ func TestANodeAloneBecomesTheFirstOneOfACluster(t *testing.T) {
 	}
 }
 
-// A cluster grew from node 1, which loses its disk and is started as it was at first. So it serves an empty cluster, until others
-// that joined later tell it.
-func TestAFounderThatBeganAgainAloneKeepsWhatItTookMeanwhile(t *testing.T) {
+// A cluster grew from node 1, which loses its disk and is started as it was at first. It finds the others, and rejoins.
+func TestARebuiltSoleBootstrapMemberRejoins(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	first := startChild(t, m.BootstrapArgs(1, 1, "--shards", "1")...)
@@ -107,11 +106,9 @@ func TestAFounderThatBeganAgainAloneKeepsWhatItTookMeanwhile(t *testing.T) {
 	m.waitMembers(t, 3, 1, 1, 2, 3) // who leads may know it alone at first
 	first.end(t, os.Kill)
 	must(t, os.RemoveAll(m.Dirs[0]))
-	first = startChild(t, m.BootstrapArgs(1, 1, "--shards", "1")...)
+	startChild(t, m.BootstrapArgs(1, 1, "--shards", "1", "--join", m.Peers[1])...)
 	m.waitMembers(t, 3, 1, 2, 3, 4)
-	if _, err := os.Stat(filepath.Join(m.Dirs[0], "set-aside", "log")); err != nil || !first.says("keeping the quarantined data") {
-		t.Errorf("%v: %s", err, first.stderr)
-	}
+	waitGone(t, filepath.Join(m.Dirs[0], "set-aside"))
 	others[0].end(t, os.Kill)
 	createQueue(t, others[1].client(), "q")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -72,13 +73,15 @@ func (s *Settings) findSelf() {
 			s.Node = id
 		}
 	}
-	switch {
-	case len(s.Peers) == 0 || len(s.Join) == 0:
-	case s.Node != 0:
-		s.Join = nil
-	default:
-		s.Peers = nil
+	if s.Node != 0 || len(s.Join) == 0 {
+		return
 	}
+	for _, id := range s.Peers.IDs() { // to a joining node they are just more addresses of the cluster
+		if !slices.Contains(s.Join, s.Peers[id]) {
+			s.Join = append(s.Join, s.Peers[id])
+		}
+	}
+	s.Peers = nil
 }
 
 // checkPeers validates the cluster settings. A node with an existing data directory needs only its address.
@@ -89,7 +92,7 @@ func (s *Settings) checkPeers() error {
 		return errors.New("--peers is given without --id: identify this node in the list with --id or --peer-address")
 	case len(s.Peers) > 0 && self == "":
 		return fmt.Errorf("--id %d is not in --peers %s", s.Node, s.Peers)
-	case len(s.Join) > 0 && s.Node != 0:
+	case len(s.Join) > 0 && len(s.Peers) == 0 && s.Node != 0:
 		return errors.New("--id is given with --join: remove --id, because the cluster assigns an ID to a joining node")
 	case s.Address == "":
 		s.Address = self

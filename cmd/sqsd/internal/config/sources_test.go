@@ -146,8 +146,8 @@ func TestMisspeltVariablesOfTheEnvironmentAreWarnedAbout(t *testing.T) {
 }
 
 func TestNodesThatStartAClusterAndThoseThatJoinItMayHaveTheSameSettings(t *testing.T) {
-	const all = "--peers 1=a:1,2=b:1,3=c:1 --join a:1,b:1,c:1 --insecure-peers --peer-address "
-	for address, want := range map[string]string{"b:1": "node 2 of 3, joins 0", "d:1": "node 0 of 0, joins 3"} {
+	const all = "--peers 1=a:1,2=b:1,3=c:1 --join a:1,e:1 --insecure-peers --peer-address "
+	for address, want := range map[string]string{"b:1": "node 2 of 3, joins 2", "d:1": "node 0 of 0, joins 4"} {
 		s, err := parseSettings(strings.Fields(all + address))
 		if got := fmt.Sprintf("node %d of %d, joins %d", s.Node, len(s.Peers), len(s.Join)); err != nil || got != want {
 			t.Errorf("at %s: %s, %v; want %s", address, got, err, want)

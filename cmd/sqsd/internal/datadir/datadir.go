@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -111,7 +112,7 @@ func (d *Dir) Claim(c Claim) error {
 	if err := d.compare(c, grows); err != nil || !grows {
 		return err
 	}
-	m.Peers, m.Cluster = c.Peers, cluster.New(c.Peers, m.Shards)
+	m.Peers, m.Cluster = c.Peers, cluster.New(c.Peers, m.Shards).Unique(rand.Reader)
 	return d.setMarker(m)
 }
 

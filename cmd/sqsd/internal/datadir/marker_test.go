@@ -13,6 +13,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/cluster"
+	"sqsd/node/peers"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
@@ -32,9 +33,11 @@ func TestTheMarkerFormatIsFixed(t *testing.T) {
 		Predecessors:   []node.NodeID{3},
 		KeepQuarantine: true}
 	for name, c := range map[string]Claim{
-		"marker-alone.json":   {},
-		"marker-cluster.json": {Node: 2, Shards: 16, Peers: somePeers, Address: somePeers[2]},
-		"marker-joined.json":  {Node: 3, Address: somePeers[3]},
+		"marker-alone.json":       {},
+		"marker-cluster.json":     {Node: 2, Shards: 16, Peers: somePeers, Address: somePeers[2]},
+		"marker-provisional.json": {Node: 2, Shards: 16, Peers: somePeers, Address: somePeers[2]},
+		"marker-existing.json":    {Node: 2, Shards: 16, Peers: somePeers, Address: somePeers[2]},
+		"marker-joined.json":      {Node: 3, Address: somePeers[3]},
 	} {
 		dir := t.TempDir()
 		d, err := Open(dir)
@@ -44,6 +47,14 @@ func TestTheMarkerFormatIsFixed(t *testing.T) {
 			d, err = Open(dir)
 			must(t, err)
 			err = d.Claim(c)
+		}
+		switch name {
+		case "marker-cluster.json":
+			d.Provisional = false
+			must(t, d.UpdateMarker(d.Marker))
+		case "marker-existing.json":
+			d.Existing = &peers.Existing{Cluster: cluster.ID{1}, Addresses: []string{"d.example.org:9325"}}
+			must(t, d.UpdateMarker(d.Marker))
 		}
 		must(t, errors.Join(err, d.Close()))
 		got, err := os.ReadFile(filepath.Join(dir, markerName))

@@ -14,6 +14,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/identity"
+	"sqsd/node/peers"
 )
 
 // fail records the first failure. It never blocks.
@@ -86,6 +87,8 @@ func (v *Server) explain(err error) error {
 	case errors.Is(err, node.ErrNewerFormat):
 		return fmt.Errorf("data directory %q is intact but needs a newer sqsd: start the version that last used it: %w",
 			v.cfg.DataDir, err)
+	case errors.Is(err, peers.ErrClusterExists):
+		return v.explainRejection(err)
 	case identity.IsFenced(err):
 		return fmt.Errorf("%w (detected in an earlier run)", v.explainRejection(err))
 	case errors.Is(err, disk.ErrCorrupt):

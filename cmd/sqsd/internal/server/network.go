@@ -15,6 +15,7 @@ import (
 	"sqsd/node/daemon"
 	"sqsd/node/gather"
 	"sqsd/node/membership"
+	"sqsd/node/peers"
 )
 
 // network implements [daemon.Network] with the transport.
@@ -47,6 +48,15 @@ func (v *Server) ask(ctx context.Context, address string, request []byte) ([]byt
 		err = failed.Err // without the ports, which differ each time
 	}
 	return response, err
+}
+
+// probe implements [peers.Probe].
+func (v *Server) probe(ctx context.Context, address string, h peers.Hello) (peers.Hello, error) {
+	return transport.Probe(ctx, v.peerTLS, address, h)
+}
+
+func (v *Server) answerProbes(reply func(peers.Hello) peers.Hello) (stop func()) {
+	return transport.AnswerProbes(v.peerPort.(*net.TCPListener), v.peerTLS, reply)
 }
 
 // newTransport connects the node to its peers.

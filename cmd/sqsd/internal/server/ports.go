@@ -86,7 +86,6 @@ func (v *Server) openPorts() (err error) {
 		if v.peerPort, err = listenWithin(wait, "--peer-listen", v.cfg.PeerListen); err != nil {
 			return err
 		}
-		v.peerPort = limit.Listen(v.peerPort, ownConnections, v.logger)
 	}
 	return v.openAdminPort(wait)
 }

@@ -15,6 +15,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/console"
 	"sqsd/cmd/sqsd/internal/api"
+	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/api/startup"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/auth/audit"
@@ -40,7 +41,7 @@ import (
 // Config holds a server's settings. Package config fills in the defaults and validates them; Start does not check them again.
 type Config struct {
 	datadir.Claim
-	Join           []string // peer addresses to join through; used with a new data directory
+	Join           []string // peer addresses at which to look for the cluster
 	DataDir        string
 	Listen         string
 	AdminListen    string // empty for DefaultAdminListen or the next free port
@@ -121,9 +122,9 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 	v.flow = cfg.newFlow(logger)
 	v.admin = admin.New(health{v}, v.adminGate, logger)
 	v.daemon = daemon.New(daemon.Config{
-		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join,
+		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join, Search: daemon.DefaultSearch(),
 		Account: cfg.SQS.Account, Region: cfg.SQS.Region, Zone: cfg.Zone, ReplicationFactor: cfg.Replicas, ReplaceAfter: cfg.ReplaceAfter,
-		MoveRate: cfg.MoveRate, Runtime: goroutine.Runtime{}, Ask: v.ask, Logger: logger,
+		MoveRate: cfg.MoveRate, Runtime: goroutine.Runtime{}, Ask: v.ask, Probe: v.probe, AnswerProbes: v.answerProbes, Logger: logger,
 		Fail: func(err error) { v.fail(v.explainRejection(err)) },
 	})
 	var err error
@@ -141,7 +142,7 @@ func Start(ctx context.Context, cfg Config, logger *slog.Logger) (*Server, error
 	}
 	if v.peerPort != nil {
 		v.daemon.Members.ForgetRemoved()
-		v.peers.Start(v.peerPort)
+		v.peers.Start(limit.Listen(v.peerPort, ownConnections, logger))
 	}
 	v.openSocket()
 	return v, nil

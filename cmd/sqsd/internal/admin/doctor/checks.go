@@ -51,6 +51,16 @@ var checks = []check{
 			}
 			return []string{fmt.Sprintf("node %d", f.Node)}
 		}},
+	{"another cluster is running at an address of this one, so clients may see two sets of queues",
+		"back up the unwanted cluster, stop all its nodes and restart them on empty data directories, or correct --peers and --join: " +
+			"see \"Two clusters\" in docs/recovery.md", true,
+		nodes(func(r *admin.Report) string {
+			var found []string
+			for _, other := range r.OtherClusters {
+				found = append(found, fmt.Sprintf("cluster %v at %q", other.Cluster, other.Address))
+			}
+			return strings.Join(found, ", ")
+		})},
 	{"a certificate has expired, so peers and clients reject it", certs.RenewalAdvice, true, func(f *Facts) (found []string) {
 		for _, n := range f.Nodes {
 			end := n.CertificateExpired

@@ -8,14 +8,16 @@ import (
 	"sqsd/node"
 )
 
-// follow keeps one sender for each peer in the table, and replaces it when the peer's addresses change.
+// follow keeps one sender for each peer in the table, and replaces it when the peer's addresses change. It also replaces them when
+// the cluster gets its final ID, so that they redial at once.
 func (t *Transport) follow() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	known := t.cfg.Table.Candidates()
+	known, before := t.cfg.Table.Candidates(), t.cluster
+	t.cluster = t.cfg.Table.Cluster()
 	for id, addresses := range known {
 		s := t.senders[id]
-		if s == nil || !slices.Equal(s.addresses, addresses) {
+		if s == nil || !slices.Equal(s.addresses, addresses) || t.cluster != before {
 			s = t.newSender(id, addresses, s)
 			t.senders[id] = s
 		}

@@ -9,7 +9,7 @@
 // frames are kept for a slow or dead peer. A checksum protects each frame from corruption.
 //
 // A connection can instead carry a single request and response ([Ask]), or switch to HTTP for frequent or large requests
-// ([Transport.Request]).
+// ([Transport.Request]). A [Probe] ends after the hellos.
 //
 // With certificates, all connections use mutual TLS (package certs). Without them there is no authentication or encryption, and the peer
 // network must be private.

@@ -92,13 +92,7 @@ func (s *sender) dial(ctx, handshake context.Context, address string) (net.Conn,
 
 // shake returns when the peer has said that it takes frames.
 func (s *sender) shake(conn net.Conn) error {
-	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
-		return err
-	}
-	if _, err := conn.Write(encodeHello(s.transport.cfg.Table.Hello(s.to))); err != nil {
-		return err
-	}
-	h, err := readHello(conn)
+	h, err := exchangeHellos(conn, s.transport.cfg.Table.Hello(s.to))
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node"
+	"sqsd/node/cluster"
 	"sqsd/node/identity"
 	"sqsd/node/link"
 	"sqsd/node/peers"
@@ -51,6 +52,7 @@ type Transport struct {
 
 	mu        sync.RWMutex
 	listener  net.Listener // nil until Start
+	cluster   cluster.ID   // as of the latest call of follow
 	senders   map[node.NodeID]*sender
 	forgotten Stats                         // of former peers, so that the counters never decrease
 	failedAt  map[node.NodeID]time.Duration // see noteFailure
@@ -111,7 +113,7 @@ func (t *Transport) record(h peers.Hello) error {
 
 // level is that of the log for a handshake that failed. That this node has to stop is told when it does.
 func level(err error) slog.Level {
-	if identity.IsFenced(err) {
+	if identity.IsFenced(err) || errors.Is(err, peers.ErrBootstrapping) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn

@@ -1,0 +1,61 @@
+package transport
+
+import (
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/node/peers"
+)
+
+// Probe implements [peers.Probe].
+func Probe(ctx context.Context, as *certs.Pair, address string, h peers.Hello) (peers.Hello, error) {
+	conn, err := dial(ctx, as, address)
+	if err != nil {
+		return peers.Hello{}, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	return exchangeHellos(conn, h)
+}
+
+// exchangeHellos begins a handshake at the dialer.
+func exchangeHellos(conn net.Conn, h peers.Hello) (peers.Hello, error) {
+	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+		return peers.Hello{}, err
+	}
+	if _, err := conn.Write(encodeHello(h)); err != nil {
+		return peers.Hello{}, err
+	}
+	return readHello(conn)
+}
+
+// maxProbeAnswers limits the connections that AnswerProbes serves at once.
+const maxProbeAnswers = 64
+
+// AnswerProbes serves the listener of a node that has no [Transport] yet, so that dialers do not take the node for a hung one. It replies to
+// hellos, and closes every connection. stop leaves the listener open.
+func AnswerProbes(listener *net.TCPListener, as *certs.Pair, reply func(peers.Hello) peers.Hello) (stop func()) {
+	var accepting sync.WaitGroup
+	accepting.Go(func() {
+		secured, slots := as.Listen(listener), make(chan struct{}, maxProbeAnswers)
+		for conn, err := secured.Accept(); err == nil; conn, err = secured.Accept() {
+			slots <- struct{}{}
+			go func() {
+				defer func() { <-slots }()
+				defer conn.Close()
+				conn.SetDeadline(time.Now().Add(handshakeTimeout))
+				if h, err := readHello(conn); err == nil {
+					conn.Write(encodeHello(reply(h))) // the dialer retries after an error
+				}
+			}()
+		}
+	})
+	return func() {
+		listener.SetDeadline(time.Now()) // interrupts Accept
+		accepting.Wait()
+		listener.SetDeadline(time.Time{})
+	}
+}

@@ -1,0 +1,130 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"sqsd/node/peers"
+	"sqsd/node/task"
+)
+
+// Bootstrap members on empty disks may be a new installation, or the rebuilt machines of a cluster that lives on elsewhere. Each therefore
+// looks for that cluster first: it dials the other members, probes its --join addresses, and listens for the cluster's own probes. A node
+// that is down looks like one that was never installed, so the search is limited in time. If it misses the cluster, the new one has
+// another ID, and both report each other.
+
+// Search limits how long a bootstrap member looks for an existing cluster.
+type Search struct {
+	// Listen is the minimum, in which a cluster that knows this node's address can contact it.
+	Listen time.Duration
+	// Absent applies if --join has further addresses. Their nodes may be restarting, and a load balancer may choose a new node at first.
+	Absent time.Duration
+	// Silent applies while one of those addresses neither replies nor refuses the connection.
+	Silent time.Duration
+}
+
+// DefaultSearch returns the limits of the server.
+func DefaultSearch() Search {
+	return Search{Listen: discoverEvery + 200*time.Millisecond, Absent: 3 * time.Second, Silent: 15 * time.Second}
+}
+
+const (
+	// searchEvery is the pause between two probes of one address.
+	searchEvery = 100 * time.Millisecond
+	// refusedWithin separates a refusal from a timeout.
+	refusedWithin = time.Second
+)
+
+// bootstrap returns once this bootstrap member is admitted. The error wraps [peers.ErrClusterExists] if it has to join instead.
+func (d *Daemon) bootstrap(ctx context.Context) error {
+	if d.Peers.Cluster().IsProvisional() {
+		d.search(ctx)
+	}
+	for ; ctx.Err() == nil && !d.Peers.Admitted(); d.Peers.AwaitProgress(ctx) {
+		if found := d.Peers.Existing(); found != nil {
+			if err := d.stored.update(d.dir, func(m *Marker) { m.Existing = found }); err != nil {
+				return err
+			}
+			return existsError(found)
+		}
+		if !d.Peers.Cluster().IsProvisional() {
+			continue
+		}
+		if id, ok := d.Peers.ChooseCluster(); ok {
+			if err := d.stored.update(d.dir, func(m *Marker) { m.Cluster, m.Provisional = id, false }); err != nil {
+				return err
+			}
+			d.cfg.Logger.Info("found no existing cluster; bootstrapping a new one", "cluster", id)
+			d.Peers.SetCluster(id)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+func existsError(found *peers.Existing) error {
+	return fmt.Errorf("%w (%v)", peers.ErrClusterExists, found.Cluster)
+}
+
+// bootstrapEarly runs before the replicas open. A sole bootstrap member is its own quorum, so it must finish the search by then.
+func (d *Daemon) bootstrapEarly() error {
+	switch {
+	case d.Peers.Admitted():
+	case d.Marker.Existing != nil:
+		return existsError(d.Marker.Existing)
+	case len(d.Marker.BootstrapMembers) == 1:
+		defer d.cfg.AnswerProbes(func(h peers.Hello) peers.Hello {
+			_, _ = d.Peers.CheckHello(h) // the table notes the sender's cluster
+			reply := peers.Anonymous()
+			reply.Cluster = d.Peers.Cluster()
+			return reply
+		})()
+		return d.bootstrap(d.running)
+	}
+	return nil
+}
+
+// runBootstrap is the task of a bootstrap member that is not admitted yet.
+func (d *Daemon) runBootstrap(ctx context.Context) {
+	if err := d.bootstrap(ctx); err != nil && ctx.Err() == nil {
+		d.cfg.Fail(err)
+	}
+}
+
+// search returns when this node has found an existing cluster, or has looked for long enough.
+func (d *Daemon) search(ctx context.Context) {
+	ctx, end := d.rt.WithCancel(ctx)
+	defer end(nil)
+	d.rt.Go(func() {
+		defer end(nil)
+		probing, members := task.NewGroup(d.rt), slices.Sorted(maps.Values(d.cfg.Peers))
+		for _, address := range d.cfg.Join {
+			if address != d.cfg.Address && !slices.Contains(members, address) {
+				probing.Go(func() { d.searchAt(ctx, address) })
+			}
+		}
+		_ = task.Sleep(ctx, d.rt, d.cfg.Search.Listen)
+		probing.Wait()
+	})
+	for ctx.Err() == nil && d.Peers.Existing() == nil {
+		d.Peers.AwaitProgress(ctx)
+	}
+}
+
+// searchAt probes an address for as long as a cluster may yet appear there.
+func (d *Daemon) searchAt(ctx context.Context, address string) {
+	limited, cancel := d.rt.WithTimeout(ctx, d.cfg.Search.Silent, nil)
+	defer cancel()
+	for until := d.rt.Elapsed() + d.cfg.Search.Absent; limited.Err() == nil; _ = task.Sleep(limited, d.rt, searchEvery) {
+		sent := d.rt.Elapsed()
+		_, err := d.probe(limited, address)
+		if timedOut := err != nil && (limited.Err() != nil || d.rt.Elapsed()-sent > refusedWithin); !timedOut && sent >= until {
+			return
+		}
+	}
+	if ctx.Err() == nil {
+		d.cfg.Logger.Warn("an address in --join does not respond; assuming that no cluster runs there", "address", address)
+	}
+}

@@ -1,0 +1,95 @@
+package daemon
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sqsd/node/peers"
+	"sqsd/node/task"
+)
+
+// A node keeps probing those addresses in its settings and its marker at which it has no connected peer. It thereby finds peers that have
+// moved, tells rebuilt bootstrap members that their cluster exists, and detects a second cluster.
+
+// discoverEvery is the interval of these probes. It equals that of the clock readings, so that an idle node wakes up no more often.
+const discoverEvery = 600 * time.Millisecond
+
+// seed is an address to probe.
+type seed struct {
+	address    string
+	configured bool        // it is in the current settings, and not only in the marker
+	probing    atomic.Bool // a probe is in flight
+	ours       atomic.Bool // the latest probe reached this node's cluster
+}
+
+// discover probes the seeds until ctx ends.
+func (d *Daemon) discover(ctx context.Context) {
+	var seeds []*seed
+	configured := d.configuredAddresses()
+	for _, address := range d.distinctOthers(slices.Concat(configured, slices.Sorted(maps.Values(d.Marker.Peers)))) {
+		seeds = append(seeds, &seed{address: address, configured: slices.Contains(configured, address)})
+	}
+	for len(seeds) > 0 && task.Pause(ctx, d.rt, discoverEvery) {
+		connected, all := d.connectedAddresses()
+		for _, s := range seeds {
+			isAlias := all && s.ours.Load() // for example, a load balancer
+			if !isAlias && !slices.Contains(connected, s.address) && !s.probing.Swap(true) {
+				d.rt.Go(func() {
+					defer s.probing.Store(false)
+					s.ours.Store(d.probeSeed(ctx, s))
+				})
+			}
+		}
+	}
+}
+
+// connectedAddresses returns the addresses of the connected peers, and whether those are all known peers.
+func (d *Daemon) connectedAddresses() (connected []string, all bool) {
+	known := d.Peers.Known()
+	for _, id := range known.IDs() {
+		if id == d.Marker.Node || d.network.Reaches(id) {
+			connected = append(connected, known[id])
+		}
+	}
+	return connected, len(connected) == len(known)
+}
+
+// probeSeed reports whether a node of this cluster is at a seed. An address that the settings no longer name may have passed to an unrelated
+// cluster, which neither side should report.
+func (d *Daemon) probeSeed(ctx context.Context, s *seed) (ours bool) {
+	if !s.configured {
+		if reply, err := d.cfg.Probe(ctx, s.address, peers.Anonymous()); err != nil || !reply.Cluster.SameSettings(d.Peers.Cluster()) {
+			return false
+		}
+	}
+	reply, err := d.probe(ctx, s.address)
+	return err == nil && reply.Cluster == d.Peers.Cluster() && (reply.From == d.Marker.Node || d.network.Reaches(reply.From))
+}
+
+// probe exchanges hellos with whichever node is at an address.
+func (d *Daemon) probe(ctx context.Context, address string) (peers.Hello, error) {
+	reply, err := d.cfg.Probe(ctx, address, d.Peers.Hello(0))
+	if err == nil {
+		d.Peers.Probed(reply)
+	}
+	return reply, err
+}
+
+func (d *Daemon) logOtherCluster(other peers.OtherCluster) {
+	d.cfg.Logger.Error("another cluster is running at an address of this one, and they share no data: see sqsd doctor",
+		"cluster", d.Peers.Cluster(), "other", other.Cluster, "address", other.Address)
+}
+
+// configuredAddresses returns the addresses in --join and --peers.
+func (d *Daemon) configuredAddresses() []string {
+	return slices.Concat(d.cfg.Join, slices.Sorted(maps.Values(d.cfg.Peers)))
+}
+
+// distinctOthers sorts addresses, and removes duplicates and this node's own.
+func (d *Daemon) distinctOthers(all []string) []string {
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(a string) bool { return a == d.cfg.Address })
+}
