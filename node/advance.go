@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/disk"
+	"sqsd/node/fitness"
 )
 
 // Submit enqueues a client's call. A later Advance invokes c.Done.
@@ -180,16 +181,18 @@ func (r *Replica) hasUnsavedVote() bool {
 
 // writeLog writes and syncs a batch to the log store. The callback runs in an Advance, once the batch is durable.
 func (r *Replica) writeLog(b *disk.Batch, then func()) {
-	w := &r.unsynced
+	w, began := &r.unsynced, r.elapsed()
 	if len(w.writes) == 0 {
-		w.since = r.elapsed()
+		w.since = began
 	}
 	w.writes = append(w.writes, []func(){then})
+	r.cfg.Fitness.NoteLoad(fitness.Disk, b.Size())
 	r.env.Disk.Log.Sync(b, func(err error) {
 		if err != nil {
 			r.fail(fmt.Errorf("write the log: %w", err))
 			return
 		}
+		r.cfg.Fitness.NoteDelay(fitness.Disk, r.elapsed()-began)
 		r.completions = append(r.completions, func() {
 			waited := w.writes[0]
 			w.writes, w.since = slices.Delete(w.writes, 0, 1), r.elapsed()

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsd/node/codec"
+	"sqsd/node/fitness"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 )
@@ -34,7 +35,8 @@ func TestAnnouncementIsBackwardCompatible(t *testing.T) {
 	} {
 		frames := &[][]byte{}
 		r := &Replica{
-			cfg: Config{Format: test.supported}, env: Env{Network: frameRecorder{stubEnv{t}, frames}}, applied: store.Applied{Format: test.shard},
+			cfg: Config{Format: test.supported, Fitness: fitness.New(fitness.Config{})},
+			env: Env{Network: frameRecorder{stubEnv{t}, frames}}, applied: store.Applied{Format: test.shard},
 			peers: map[NodeID]*peerState{}, machine: &queue.Machine{},
 		}
 		beat.Type = &test.kind

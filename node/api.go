@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node/disk"
+	"sqsd/node/fitness"
 	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/node/topology"
@@ -140,6 +141,8 @@ type Config struct {
 	SmallQueueBytes uint64
 	// Budget is shared by all replicas of the node. It may be nil.
 	Budget *Budget
+	// Fitness is shared by all replicas of the node. If it is nil, the node never regards itself as slow.
+	Fitness *fitness.Monitor
 	// Flow is the node's flow control. If it is nil, responses are not limited.
 	Flow *flow.Controller
 	// Post calls a function on the event loop of a shard's replica, and then lets the replica advance. It is required with Flow.

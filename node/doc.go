@@ -18,8 +18,8 @@
 // and responds to requests. Delivering many events before each Advance makes their commands share one fsync (group commit).
 //
 // The host must guarantee that:
-//   - Only one goroutine at a time calls into a replica. Replicas share only [Clocks], a [Budget] and Config.Flow, so they may run in
-//     parallel.
+//   - Only one goroutine at a time calls into a replica. Replicas share only [Clocks], a [Budget], Config.Flow and Config.Fitness, so
+//     they may run in parallel.
 //   - Advance follows every event before the loop goes idle, and [Replica.Save] precedes closing the disk.
 //   - No frame passes between two nodes until both have completed the handshake of package identity and are admitted. Config.Incarnation
 //     comes from that package.
@@ -57,6 +57,7 @@
 //	node/host        the replicas of one node, and the routing of requests to them
 //	node/queue       the state machine
 //	node/flow        the memory budget and admission control
+//	node/fitness     detection of slow and unstable nodes
 //	node/fanout      filter policies and envelopes of topics
 //	node/store       the raft log, the state, and their records on disk
 //	node/disk        the key-value store interface, with Pebble and in-memory implementations
@@ -118,6 +119,7 @@
 // Leadership and time:
 //
 //	leader.go         leader changes and leadership transfer
+//	rank.go           which nodes are fit to lead
 //	failover.go       fast election after the leader's process exits
 //	quiesce.go        quiescing idle shards
 //	clock.go          the leader's time, and clock skew

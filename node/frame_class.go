@@ -31,7 +31,7 @@ func ClassifyFrame(frame []byte) FrameClass {
 	case err != nil:
 	case head.kind == frameRaft:
 		return classifyRaft(body)
-	case head.kind == framePing, head.kind == framePong:
+	case head.kind == framePing, head.kind == framePong, head.kind == frameFitness:
 		return ControlFrame
 	case IsRequestFrame(frame):
 		return RequestFrame

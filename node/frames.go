@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/node/codec"
+	"sqsd/node/fitness"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -47,6 +48,8 @@ const (
 	// Both need format 5.
 	frameCreditedReply
 	frameCredit
+	// frameFitness follows a pong, and carries a fitness.Report. It needs format 5.
+	frameFitness
 )
 
 // frameLayouts are the formats that introduced a frame layout. Every frame starts with one of them.
@@ -93,7 +96,7 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 		return h, nil, errors.New("frame is too short or has an unknown format")
 	}
 	h.kind, body = frameKind(b[1]), b[2:]
-	if h.kind < frameRaft || h.kind > frameCredit {
+	if h.kind < frameRaft || h.kind > frameFitness {
 		return h, nil, fmt.Errorf("frame of unknown kind %d", h.kind)
 	}
 	if Format(b[0]) >= codec.FormatRejoin {
@@ -204,6 +207,7 @@ func (p *Position) code(c *codec.Coder) {
 // lacks, and nodes outside the shard forward calls.
 func (r *Replica) receiveFrame(from NodeID, b []byte) {
 	r.peer(from).heard = r.elapsed()
+	r.noteTraffic(from, b)
 	if err := r.dispatch(from, b); err != nil {
 		if errors.Is(err, ErrNewerFormat) {
 			r.probe(ProbeNewerFrameDropped)
@@ -227,6 +231,11 @@ func (r *Replica) dispatch(from NodeID, b []byte) error {
 		f := clockFrame{pong: head.kind == framePong}
 		if err = r.coder.Read(string(body), &f); err == nil {
 			r.receiveClock(cmp.Or(head.member, MemberID(from)), f)
+		}
+	case frameFitness:
+		var f fitness.Report
+		if err = codec.Read(body, &f); err == nil {
+			r.cfg.Fitness.NoteReport(from, f)
 		}
 	case frameChunk:
 		var f chunkFrame

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"math"
+	"cmp"
 	"slices"
 	"time"
 
@@ -54,6 +54,7 @@ func (r *Replica) observeLeader() {
 	if old.quiesced && !old.leading {
 		r.probe(ProbeQuiescedLeaderLost)
 	}
+	r.noteFailover(old.leader, l.leader)
 	r.lead = l
 	if r.cfg.Flow != nil {
 		r.cfg.Flow.SetLeader(r.cfg.Shard, l.leader)
@@ -113,26 +114,29 @@ func PreferredLeader(shard ShardID, voters []NodeID) NodeID { return voters[int(
 // maxTransferDoublings caps the exponential backoff between leadership transfers to the preferred node.
 const maxTransferDoublings = 3
 
-// transferToPreferred transfers leadership to the preferred node once that node has nearly the whole log, unless it is drained. If this
-// node is avoiding leadership, it transfers immediately to any voter. The target may decline, for example because of its clock. A leader
+// transferToPreferred transfers leadership to the preferred node once that node has nearly the whole log, if it is fit. If this
+// node is not fit, it transfers immediately to a voter of a better rank. The target may decline, for example because of its clock. A leader
 // cannot propose during a transfer, so it backs off once it has tried every voter.
 func (r *Replica) transferToPreferred() {
-	rounds := r.lead.transfers
-	if r.avoidsLeadership() {
+	if !r.lead.ready || r.shutdown.requested {
+		return
+	}
+	own, rounds := r.rankOf(r.cfg.Node), r.lead.transfers
+	if own != rankFit {
 		rounds /= max(1, len(r.members.Voters)-1)
 	}
 	pause := 3 * r.electionTimeout() << min(rounds, maxTransferDoublings)
-	if r.avoidsLeadership() && r.lead.transfers == 0 {
+	if own != rankFit && r.lead.transfers == 0 {
 		pause = 0
 	}
-	if !r.lead.ready || r.shutdown.requested || r.elapsed()-r.lead.since < pause {
+	if r.elapsed()-r.lead.since < pause {
 		return
 	}
 	to := r.preferred()
-	if r.avoidsLeadership() {
+	if own != rankFit {
 		to = r.successor()
 	}
-	if to != r.cfg.Node && r.canLead(to) && !r.env.Clocks.Clock(to).drained {
+	if to != r.cfg.Node && r.canLead(to) && (r.rankOf(to) == rankFit || r.rankOf(to) < own) {
 		r.probe(ProbeLeadershipToPreferred)
 		r.lead.transfers++
 		r.lead.since = r.elapsed()
@@ -158,21 +162,29 @@ func (r *Replica) transferLeadership() {
 	}
 }
 
-// successor picks the target of a leadership transfer, or returns 0 if no other voter can lead. It prefers the voter heard from most
-// recently, because a node that has just failed still appears eligible. Targets of failed transfers may be unreachable, so they rank lower,
-// least recently tried first. Drained voters rank last.
+// successor picks the target of a leadership transfer, or returns 0 if no other voter can lead. It prefers the best rank, and then the
+// voter heard from most recently, because a node that has just failed still appears eligible. Targets of failed transfers may be
+// unreachable, so they come later, least recently tried first. Voters that would be no improvement come last.
 func (r *Replica) successor() (found NodeID) {
 	heard := func(p NodeID) time.Duration {
-		if r.env.Clocks.Clock(p).drained {
-			return math.MinInt64
-		}
 		if i := slices.Index(r.lead.transferees, p); i >= 0 {
 			return time.Duration(-1 - i)
 		}
 		return r.heard(p)
 	}
+	own := r.rankOf(r.cfg.Node)
+	useless := func(p NodeID) bool { return r.rankOf(p) >= cmp.Or(own, rankAvoiding) }
+	better := func(p, q NodeID) bool {
+		switch {
+		case useless(p) != useless(q):
+			return useless(q)
+		case r.rankOf(p) != r.rankOf(q) && heard(p) > 0 && heard(q) > 0:
+			return r.rankOf(p) < r.rankOf(q)
+		}
+		return heard(p) > heard(q)
+	}
 	for _, p := range r.members.Voters {
-		if p != r.cfg.Node && r.canLead(p) && (found == 0 || heard(p) > heard(found)) {
+		if p != r.cfg.Node && r.canLead(p) && (found == 0 || better(p, found)) {
 			found = p
 		}
 	}

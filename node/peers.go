@@ -61,7 +61,10 @@ func (r *Replica) isDuplicateAppend(m *raftpb.Message) bool {
 }
 
 // send sends a frame to this shard's replica on another node.
-func (r *Replica) send(to NodeID, frame []byte) { r.env.Network.Send(to, r.cfg.Shard, frame) }
+func (r *Replica) send(to NodeID, frame []byte) {
+	r.noteTraffic(to, frame)
+	r.env.Network.Send(to, r.cfg.Shard, frame)
+}
 
 // incarnations holds the incarnations of a raft message's sender and receiver, as known to the sender.
 type incarnations struct{ from, to uint64 }

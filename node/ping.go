@@ -115,11 +115,13 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 			pong: true, sent: f.sent, wall: r.env.Clock.Now(), incarnation: r.cfg.Incarnation, startState: r.startState,
 			lowOnDisk: r.space != SpaceOK, drained: r.avoidsLeadership() || r.shutdown.requested || r.nodeStalled() || r.clock.skewed,
 		}))
+		r.reportFitness(from)
 		r.service.announceLeader(sender)
 		return
 	}
 	r.peer(from).responded = true
 	trip := r.elapsed() - f.sent
+	r.cfg.Fitness.NotePong(from, trip)
 	if trip < 0 || trip > r.cfg.MaxSkew {
 		return // the round trip is too slow to be accurate, or an earlier incarnation sent the ping
 	}

@@ -14,6 +14,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/fitness"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 )
@@ -50,6 +51,7 @@ type Replica struct {
 	completions []func()
 
 	lead         leadership
+	lostLeader   NodeID // the leader that exited or fell silent, until the next one is known
 	formats      formatTable
 	leaderFormat Format // the shard's format according to its leaders; 0 before the first message from one
 	upgradeTerm  uint64 // the latest term whose leader was elected with an unapplied upgrade from format 1 in its log
@@ -85,6 +87,9 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	r := &Replica{cfg: cfg, env: env}
 	if env.Clocks == nil {
 		r.env.Clocks = ClockTable{}
+	}
+	if cfg.Fitness == nil {
+		r.cfg.Fitness = fitness.New(fitness.Config{Self: cfg.Node, Tick: cfg.Tick, Elapsed: r.elapsed})
 	}
 	var nonce [8]byte
 	if _, err := io.ReadFull(env.Random, nonce[:]); err != nil {

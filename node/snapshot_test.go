@@ -12,6 +12,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/fitness"
 	"sqsd/node/store"
 	"sqsd/wire"
 )
@@ -194,7 +195,7 @@ func newSnapshotSender(t *testing.T, now *time.Duration, sent *[][]byte) *Replic
 	view := state.Snapshot()
 	t.Cleanup(func() { _ = view.Close() })
 	r := &Replica{
-		cfg:  Config{Tick: time.Second, SnapshotChunkBytes: 1, Format: NewestFormat},
+		cfg:  Config{Tick: time.Second, SnapshotChunkBytes: 1, Format: NewestFormat, Fitness: fitness.New(fitness.Config{})},
 		env:  Env{Clock: manualClock{stubEnv{t}, now}, Network: frameRecorder{stubEnv{t}, sent}, Host: stubEnv{t}},
 		lead: leadership{leading: true}, members: Members{Voters: []NodeID{1, 4}},
 	}

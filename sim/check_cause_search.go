@@ -122,7 +122,7 @@ func (s *search) recentFault() string {
 	within := func(at time.Duration) bool { return s.since <= at && at <= s.to }
 	for _, f := range s.faults {
 		switch {
-		case f.kind == lagging:
+		case f.kind == lagging, s.isBypassed(f):
 		case s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced):
 		case within(f.from), within(f.to), f.kind == ofShard && f.overlaps(s.since, s.to):
 			return f.String()
@@ -142,6 +142,7 @@ func (s *search) lastingFault() string {
 		involves := func(p *process) bool { return p != nil && (f.at == p || f.peer == p) }
 		switch {
 		case !f.overlaps(s.since, s.to), f.kind == lagging, f.kind == lowSpace, s.world.plan.faultFree && f.what == downtime:
+		case s.isBypassed(f):
 		case f.kind == slow && slices.ContainsFunc(s.leaders, involves), f.peer == nil && f.kind == slow && involves(s.entry):
 			return f.String()
 		case involves(s.entry) && (f.peer == nil || len(s.leaders) == 0 || slices.ContainsFunc(s.leaders, involves)) && !s.isAvoidable(f):
@@ -157,6 +158,11 @@ func (s *search) lastingFault() string {
 		}
 	}
 	return ""
+}
+
+// isBypassed reports whether a fault is a stall of a machine that must no longer lead, and did not receive the request.
+func (s *search) isBypassed(f *cause) bool {
+	return f.isStall() && s.entry != nil && f.at != s.entry && s.world.causes.mustHaveYielded(f.at, s.since, s.to)
 }
 
 // isAvoidable reports whether the load balancer has had time to drop an entry node with a fault, and has a node that is not cut off.

@@ -31,7 +31,7 @@ type causeKind uint8
 
 const (
 	absent       causeKind = iota // the machine or link does nothing: the others fail over
-	slow                          // it works, but slowly or with a skewed clock: no failover is promised
+	slow                          // it works, but slowly or with a skewed clock: see check_slow.go for when it must hand over
 	lowSpace                      // the machine does not count toward the quorum for sends
 	lagging                       // the replica does not count toward the quorum until it has caught up after a fault
 	ofShard                       // it concerns one shard on all machines
@@ -89,11 +89,16 @@ type causes struct {
 	replays []cause // see noteBusy
 	shards  []shardRecord
 	latest  []time.Duration // by machine: the end of its latest fault so far
+	// otherFaults is set once a fault or command other than repeated stalls may have moved leaders.
+	otherFaults bool
 }
 
 func newCauses(w *World) *causes {
 	c := &causes{world: w, shards: make([]shardRecord, groupIDs), latest: make([]time.Duration, w.plan.cluster.nodes+w.plan.cluster.spares)}
-	w.on.injected.Subscribe(func(FaultEvent) { c.update() })
+	w.on.injected.Subscribe(func(e FaultEvent) {
+		c.otherFaults = c.otherFaults || e.Kind != faultStutter && e.Kind != faultBackup && e.Kind != faultImport
+		c.update()
+	})
 	w.on.Opened.Subscribe(func(node.NodeID) { c.update() })
 	w.on.Crashed.Subscribe(func(machine node.NodeID) {
 		c.update()
@@ -182,7 +187,8 @@ func (c *causes) seeMachine(p *process) {
 		see(true, downtime, absent)
 		return
 	}
-	see(p.paused, "a pause", absent)
+	see(p.paused, pauseCause, absent)
+	see(p.stutter.to > w.Now(), stutterCause, slow)
 	see(p.hasLostData(), "lost data", absent)
 	see(p.stopping && !w.plan.faultFree, "a shutdown", absent)
 	see(p.slowUntil > w.Now(), "slowness", slow)

@@ -79,6 +79,7 @@ var faultKinds = []*faultKind{
 	faultAllLow, faultWipe,
 	faultImport, faultSlowTasks, faultStallStreams, faultResetStreams,
 	faultDiverge, faultDisaster, faultStaleRemovals,
+	faultStutter, faultAllStutter,
 }
 
 // number is the place of the kind among all.

@@ -49,6 +49,8 @@ type process struct {
 	healed      bool          // it has no faults any more, and no client loses requests or answers
 	losesFrom   time.Duration // from then on a pause loses frames; 0 if it loses none
 	backlog     []func()      // events of the pause, in order
+	stutter     stutter
+	cpuTime     time.Duration // the time that its replicas have worked
 	slowBy      time.Duration // how much longer a round of work takes
 	slowUntil   time.Duration // until then
 	silentSince time.Duration // since when it is down or paused, if it is

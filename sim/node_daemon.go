@@ -34,6 +34,7 @@ func (p *process) daemonConfig() daemon.Config {
 		Account: p.settings.account, Region: p.settings.region, Zone: w.plan.zone(p.id), ReplicationFactor: c.placement.replicas,
 		ReplaceAfter: cmp.Or(c.placement.replaceAfter, time.Hour), MoveRate: moveRate,
 		Runtime: &p.tasks, Ask: p.ask, Probe: p.sendProbe, AnswerProbes: p.answerProbes, Logger: slog.New(logHandler{p}), Fail: p.fail,
+		CPUTime: func() time.Duration { return p.cpuTime },
 	}
 	if c.nodes+c.spares == 1 {
 		return cfg // a single-node server

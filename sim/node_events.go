@@ -105,5 +105,6 @@ func (p *process) work(m *member, do func()) {
 		p.printf("is busy for %v: %+v", takes, work)
 		p.world.causes.noteBusy(p, m.clock.shard, takes)
 	}
+	p.cpuTime += takes
 	m.busyUntil = p.world.Now() + takes
 }

@@ -50,7 +50,11 @@ func checkPreferredLeaders(w *World) {
 		p.daemon.Host.Drain(false) // a request may have come after the operator had given it up
 	}
 	for _, g := range w.groups() {
-		if !w.Until(w.Now()+catchingUp, func() bool { return preferredLeader(w, g).leads(g) || hasWrongClock(w, preferredLeader(w, g), g) }) {
+		settled := func() bool {
+			p := preferredLeader(w, g)
+			return p.leads(g) || hasWrongClock(w, p, g) || isRemote(w, p) && p.daemon.Fitness.IsSlow(p.marker.Node)
+		}
+		if !w.Until(w.Now()+catchingUp, settled) {
 			engine.Violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended",
 				model.Shard(g), preferredLeader(w, g).id,
 				catchingUp)

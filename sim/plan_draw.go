@@ -17,6 +17,7 @@ import (
 func NewPlan(seed uint64, profile Profile) Plan {
 	p := drawWithoutLoad(seed, profile)
 	p.drawLoad(engine.NewRandom(seed, "load"))
+	p.drawStutter(engine.NewRandom(seed, "stutter"))
 	return p
 }
 

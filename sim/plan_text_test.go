@@ -11,7 +11,7 @@ import (
 // except for the respelled keywords.
 var golden = []string{
 	"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/clocks.plan",
-	"testdata/admin.plan", "testdata/recovery.plan", "testdata/topics.plan",
+	"testdata/admin.plan", "testdata/recovery.plan", "testdata/topics.plan", "testdata/stutter.plan",
 }
 
 var respelled = strings.NewReplacer(

@@ -171,6 +171,7 @@ func (w *World) run() *model.Violation {
 		w.faults.start()
 		scheduleInspection(w)
 		startReadings(w)
+		checkSlowNodes(w)
 		w.keys.start()
 		w.Until(w.plan.Chaos, w.faults.shouldEndEarly)
 		w.healAndCheck()

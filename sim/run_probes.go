@@ -44,7 +44,7 @@ var responseProbes = []node.Probe{
 	probeReceivedAgain,
 	probeSharedEntry,
 	probePollServed,
-	probePollEmpty, probeStaleFilters, probeFullOutbox, probeSlowClientAborted, probeBurstRejected,
+	probePollEmpty, probeStaleFilters, probeFullOutbox, probeSlowClientAborted, probeBurstRejected, probeSlowNodeYielded,
 }
 
 var upgradeProbes = []node.Probe{

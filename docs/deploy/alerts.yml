@@ -69,6 +69,14 @@ groups:
           summary: "Clock skew on {{ $labels.instance }} is {{ $value }} s; beyond 0.5 s the node cannot lead"
           runbook: docs/operations.md#alerts
 
+      - alert: SqsdSlowNode
+        expr: max by (job, node_id) (max_over_time(sqsd_node_slow[1m])) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node_id }} stalls or is much slower than its peers, so it avoids leadership"
+          runbook: docs/operations.md#alerts
+
       - alert: SqsdSlowDisk
         expr: histogram_quantile(0.99, rate(sqsd_log_sync_seconds_bucket[5m])) > 0.5
         for: 5m

@@ -22,6 +22,8 @@ tests:
       - {series: 'sqsd_log_sync_seconds_bucket{instance="b", le="0.1"}', values: 0+50x119 5950x600}
       - {series: 'sqsd_log_sync_seconds_bucket{instance="b", le="1"}', values: 0+50x720}
       - {series: 'sqsd_log_sync_seconds_bucket{instance="b", le="+Inf"}', values: 0+50x720}
+      - {series: 'sqsd_node_slow{instance="b", node_id="3", cause="disk"}', values: _x120 1x600}
+      - {series: 'sqsd_node_slow{instance="c", node_id="3", cause="disk"}', values: _x120 1x600}
       - {series: 'sqsd_disk_short{instance="b"}', values: 0x119 1x600}
       - {series: 'sqsd_disk_short{instance="c"}', values: 0x720}
       - {series: 'sqsd_disk_free_bytes{instance="c"}', values: 90e9x119 90e9-50e6x600}
@@ -74,6 +76,7 @@ tests:
         eval_time: 40m
         exp_samples:
           - {labels: '{alertname="SqsdVotesMissing"}', value: 2}
+          - {labels: '{alertname="SqsdSlowNode"}', value: 1}
           - {labels: '{alertname="SqsdSlowDisk"}', value: 1}
           - {labels: '{alertname="SqsdDiskSoonFull"}', value: 1}
           - {labels: '{alertname="SqsdOldMessages"}', value: 1}

@@ -104,6 +104,8 @@ const (
 	FormatLargestMessage = Format5
 	// FormatCatchUp tracks the copies from topics that reach a queue late, so that they do not count against its size limit.
 	FormatCatchUp = Format5
+	// FormatFitnessReports lets nodes exchange their delays, so that a slow node can tell that it is slower than its peers.
+	FormatFitnessReports = Format5
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -12,6 +12,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/disk"
+	"sqsd/node/fitness"
 	"sqsd/node/gather"
 	"sqsd/node/host"
 	"sqsd/node/identity"
@@ -40,6 +41,7 @@ type Config struct {
 	MoveRate          int // see host.Config
 
 	Runtime task.Runtime
+	CPUTime func() time.Duration // the processor time that the process has used
 	Ask     membership.Ask
 	Probe   peers.Probe
 	// AnswerProbes replies to hellos until stop is called. The node uses it while it waits for other nodes before it has a [Network].
@@ -71,6 +73,7 @@ type Daemon struct {
 	Marker   Marker
 	Peers    *peers.Table
 	Host     *host.Host
+	Fitness  *fitness.Monitor
 	Gather   *gather.Gatherer
 	Members  *membership.Reconciler
 	Recovery *recovery.Coordinator
@@ -132,6 +135,10 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	replica.OnUsers, replica.OnDiverged = users.Update, d.diverged.Notify
 	replica.KnownNodes = func() []node.NodeID { return d.Peers.Known().IDs() }
 	replica.Account, replica.Region = d.cfg.Account, d.cfg.Region
+	d.Fitness = fitness.New(fitness.Config{
+		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
+	})
+	replica.Fitness = d.Fitness
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf,
@@ -165,6 +172,7 @@ func (d *Daemon) Run(ctx context.Context) {
 	tasks := []func(context.Context){d.Members.RunController, d.users.Repair}
 	if d.cfg.Address != "" {
 		tasks = append(tasks, d.Members.Watch, d.Members.Gossip, d.rejoinIfDiskFull, d.rebuildDiverged, d.discover)
+		tasks = append(tasks, func(ctx context.Context) { d.Fitness.Run(ctx, d.rt) })
 	}
 	if !d.Peers.Admitted() {
 		tasks = append(tasks, d.runBootstrap)

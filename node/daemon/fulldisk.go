@@ -103,11 +103,13 @@ type Report struct {
 	Messages *int `json:"messages,omitempty"`
 	// OtherClusters are the clusters that the node keeps meeting at the addresses of its own.
 	OtherClusters []peers.OtherCluster `json:"otherClusters,omitempty"`
+	// SlowNodes has the nodes that this one knows to be slow, itself included, each with its slow resource.
+	SlowNodes map[node.NodeID]string `json:"slowNodes,omitempty"`
 }
 
 // Report returns this node's report.
 func (d *Daemon) Report() Report {
-	r := Report{LowDisk: d.disk.Usage().Space != node.SpaceOK, OtherClusters: d.Peers.OtherClusters()}
+	r := Report{LowDisk: d.disk.Usage().Space != node.SpaceOK, OtherClusters: d.Peers.OtherClusters(), SlowNodes: d.Fitness.SlowNodes()}
 	if totals, err := d.Host.TotalsWhere(host.IsMember); err == nil {
 		r.Messages = new(int)
 		for _, t := range totals {

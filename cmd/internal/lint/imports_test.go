@@ -17,6 +17,7 @@ var mayImport = map[string][]string{
 	"node":                       {"wire", "node"},
 	"node/codec":                 {"wire", "node/codec"},
 	"node/topology":              {"node/codec"},
+	"node/fitness":               {"node/codec", "node/task", "node/topology"},
 	"node/flow":                  {"wire", "node/task", "node/topology"},
 	"node/store":                 {"wire", "node/codec", "node/disk", "node/queue", "node/topology"},
 	"node/identity":              {"node/codec", "node/disk", "node/store", "node/topology"},

@@ -86,6 +86,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 		left = time.Until(first).Seconds()
 	}
 	gauge(tlsExpires, left)
+	c.collectSlowNodes(out)
 	groups, err := c.Host.GroupStatus()
 	if err != nil {
 		return

@@ -71,6 +71,8 @@ type NodeStatus struct {
 	// Problem is why this node is unreachable or did not respond. If the cause is an expired certificate, CertificateExpired is its expiry.
 	Problem            string    `json:"problem,omitempty"`
 	CertificateExpired time.Time `json:"certificateExpired,omitzero"`
+	// Slow is "process", "disk" or "network" while the node avoids leadership because that is much slower than on its peers.
+	Slow string `json:"slow,omitempty"`
 	// Report is nil if the node did not respond.
 	Report *Report `json:"report,omitempty"`
 }
@@ -162,6 +164,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 			now.LowDisk = append(now.LowDisk, t.Shard)
 		}
 	}
+	now.markSlowNodes()
 	now.Splitting = isSplitting(totals, o.node.Host.InitialShards(), now.Shards)
 	now.ShardList, now.ControlGroup = now.shardStatuses(totals, standing.Replicas), now.controlStatus(control)
 	return now, nil

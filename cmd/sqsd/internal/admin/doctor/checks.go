@@ -119,6 +119,8 @@ var checks = []check{
 	}},
 	{"a node cannot lead shards because of clock skew", "synchronize its clock with NTP", true,
 		nodes(func(r *admin.Report) string { return when(skew(r) > maxSkew, "%+.3f s", r.ClockAhead) })},
+	{"a node stalls or is much slower than its peers, so it avoids leadership",
+		"repair or replace it, and send clients to other nodes: see \"Slow nodes\" in docs/operations.md", true, slowNodes},
 	{"shards are under-replicated",
 		"start or replace the nodes that are down, and stop no other node until sqsd shards --list shows them healthy",
 		false, underReplicated},
@@ -247,6 +249,15 @@ const freeSpaceAdvice = "delete other files from the disk, enlarge the disk, or 
 var lowDisk = nodes(func(r *admin.Report) string {
 	return when(r.LowDisk, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
 })
+
+func slowNodes(f *Facts) (found []string) {
+	for _, n := range f.Nodes {
+		if n.Slow != "" {
+			found = append(found, fmt.Sprintf("node %d: slow %s", n.ID, n.Slow))
+		}
+	}
+	return found
+}
 
 // overloaded finds the nodes with a recent overload.
 func overloaded(f *Facts) []string {

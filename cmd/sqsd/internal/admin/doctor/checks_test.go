@@ -94,6 +94,9 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 			f.Leaderless, q.Shard = []node.ShardID{7}, 7
 		},
 		"a node cannot lead shards because of clock skew": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -0.6 },
+		"a node stalls or is much slower than its peers, so it avoids leadership": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.Nodes[2].Slow = "disk"
+		},
 		"a two-node cluster loses quorum if either node fails": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Votes = 0
 		},

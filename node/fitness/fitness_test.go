@@ -1,0 +1,52 @@
+package fitness
+
+import (
+	"testing"
+	"time"
+
+	"sqsd/node/codec"
+)
+
+func TestProbationGrowsToACapAndDecays(t *testing.T) {
+	p := probation{first: 10}
+	for i, step := range []struct{ after, want time.Duration }{ // after the end of the previous one
+		{0, 10}, {-1, 10}, {0, 20}, {0, 40}, {0, 80}, {0, 160}, {0, 320}, {0, 320}, {3 * 320, 80}, {100 * 320, 10},
+	} {
+		now := p.until + step.after
+		if p.impose(now); p.until-now != step.want {
+			t.Errorf("probation %d lasts %d, want %d", i, p.until-now, step.want)
+		}
+	}
+}
+
+func TestOnlyHeavierLoadExplainsADelay(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		slow, loaded Resource
+		own, peer    uint64
+		lags         bool
+	}{
+		{"overloaded process", Process, Process, 900_000, 300_000, false},
+		{"equally busy", Process, Process, 900_000, 800_000, true},
+		{"busier, but nearly idle", Process, Process, 50_000, 10_000, true},
+		{"syncs behind a busy loop", Disk, Process, 900_000, 300_000, false},
+		{"saturated link", Network, Network, 12 << 20, 6 << 20, false},
+		{"a leader's traffic and a slow disk", Disk, Network, 12 << 20, 6 << 20, true},
+	} {
+		var own, peer readings
+		own[c.slow].delay, peer[c.slow].delay = time.Second, time.Millisecond
+		own[c.loaded].load, peer[c.loaded].load = c.own, c.peer
+		if got := own.lagsBehind(&peer, c.slow); got != c.lags {
+			t.Errorf("%s: lags is %t, want %t", c.name, got, c.lags)
+		}
+	}
+}
+
+func TestReportLayout(t *testing.T) {
+	const golden = "\x01\x02\x02\x03\x04\x05\x06\x07"
+	var got Report
+	want := Report{Slow: true, Cause: Network, worst: readings{{1, 3}, {2, 5}, {3, 7}}}
+	if err := codec.Read([]byte(golden), &got); err != nil || got != want {
+		t.Errorf("decoded %+v, %v; want %+v", got, err, want)
+	}
+}
