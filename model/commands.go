@@ -107,6 +107,7 @@ func (*Freeze) Resource() wire.Resource { return wire.Resource{} }
 type Ingest struct {
 	wire.Caller
 	Number uint64
+	Name   string // of the queue
 }
 
 func (*Ingest) Action() string { return "Arrive" }

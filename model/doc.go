@@ -26,6 +26,7 @@
 //
 //	history.go      client operations and committed commands
 //	commands.go     log commands that do not come from clients: ticks, transfers and shard splits
+//	recovery.go     rollbacks, and the commands of recoveries and imports
 //	config.go       the server settings that affect results
 //	sharding.go     the shard of each queue
 //	reading.go      statistics read through the admin API

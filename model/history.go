@@ -57,6 +57,7 @@ func (o *Operation) End() int64 {
 // Position is the point in a shard's log at which an operation took effect.
 type Position struct {
 	Shard uint32
+	Era   uint32 `json:",omitzero"` // how often the shard had been rolled back; see [Rollback]
 	Index uint64 // of the log entry
 	Sub   uint32 // of the command in the entry
 	// Read means that the operation is not in the log, and took effect after the entry's last command.
@@ -65,6 +66,9 @@ type Position struct {
 	// Proposer, Boot and Seq identify the proposal within its shard. They are zero for reads.
 	Proposer, Boot, Seq uint64
 }
+
+// Entry orders the entries of a shard, including those that a rollback has discarded.
+func (p Position) Entry() uint64 { return uint64(p.Era)<<48 | p.Index }
 
 // Commit is one command in a shard's log, with the state machine's response. Request is a client request or one of the internal commands
 // of this package, such as [*Tick].
@@ -95,6 +99,7 @@ func During(spans ...Span) func(o *Operation, from, to int64) bool {
 type History struct {
 	Operations []Operation
 	// Commits are the commands of all shards, in log order within each shard. Without them, only what clients observed is checked.
+	// If they include a [Rollback], they must be in the order in which they were first applied.
 	Commits []Commit
 	// Readings are the statistics that were read from replicas.
 	Readings []Reading
@@ -116,4 +121,7 @@ type History struct {
 	MaxPollLatency int64
 	// DrainedAt is the true time at which all queues were known to be empty. If it is 0, lost messages cannot be detected.
 	DrainedAt int64
+	// RecoveredAt is the true time of the latest rollback whose discarded commands are left out of the history. An earlier request may have
+	// been validated against their effects. Package check sets it.
+	RecoveredAt int64
 }

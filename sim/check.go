@@ -29,7 +29,7 @@ func (p *Plan) checkConfig() check.Config {
 	c := &p.cluster
 	return check.Config{
 		Config: p.modelConfig(), Epoch: Epoch, Machines: c.nodes + c.spares, Queues: p.queues(), OldFormat: p.oldFormat(),
-		Recovery: p.Profile == Recovery, CallTimeout: c.callTimeout, Failover: p.failover(), MaxEntryBytes: c.maxEntry,
+		CallTimeout: c.callTimeout, Failover: p.failover(), MaxEntryBytes: c.maxEntry,
 		SmallQueueBytes: c.smallQueue, MaxDeliveries: c.maxDeliveries, MaxSubscribers: mostSubscribers,
 	}
 }

@@ -43,8 +43,11 @@ func (all *imports) jobOf(queue string) *importJob {
 
 // restoredMessage returns what the imported file says about the message of a transfer, or nil if the transfer restores none.
 func (all *imports) restoredMessage(t *queue.Transfer) *model.BackupMessage {
-	if t.Reason != queue.Restored || t.Target == "" || all.world.seen.Log.WasRecovered() { // the ledger checks the import after a recovery
+	if t.Reason != queue.Restored || t.Target == "" {
 		return nil
+	}
+	if m := all.world.disaster.restorable[transferKey(t)]; m != nil {
+		return m
 	}
 	id := t.MessageID()
 	if i := all.jobOf(t.Target); i != nil {
@@ -60,14 +63,23 @@ func (all *imports) restoredMessage(t *queue.Transfer) *model.BackupMessage {
 
 // requests returns the requests with which imports have created and changed their queues and topics, as the log has them.
 func (all *imports) requests() (ops []model.Operation) {
+	var restoringSince int64
 	for _, c := range all.world.seen.Log.All {
-		switch c.Request.(type) {
+		switch r := c.Request.(type) {
+		case *model.Rollback:
+			if restoringSince == 0 && r.Kept.Index == 0 {
+				restoringSince = r.At
+			}
 		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.TagQueueRequest,
 			*wire.CreateTopicRequest, *wire.SetTopicAttributesRequest, *wire.TagTopicRequest, *wire.SubscribeRequest:
 			_, redirected := c.Response.(*model.Redirect)
-			if i := all.jobOf(c.Request.Resource().Name); i != nil && c.Err == nil && !redirected {
+			began, isImport := restoringSince, restoringSince > 0 && c.Request.By().Identity == ""
+			if i := all.jobOf(c.Request.Resource().Name); i != nil {
+				began, isImport = int64(i.began), true
+			}
+			if isImport && c.Err == nil && !redirected {
 				ops = append(ops, model.Operation{
-					Client: importClient, ID: importOperations + len(ops), Call: int64(i.began), Return: model.Never,
+					Client: importClient, ID: importOperations + len(ops), Call: began, Return: model.Never,
 					Request: c.Request, Unknown: true,
 				})
 			}

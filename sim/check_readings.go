@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 )
@@ -48,7 +49,7 @@ func (s *readings) read(p *process, shard int) {
 	}
 	sum, queues := replica.Total()
 	r := model.Reading{
-		Node: uint64(p.id), At: model.Position{Shard: uint32(shard), Index: status.Applied, Read: true, Time: status.Time},
+		Node: uint64(p.id), At: s.world.seen.Log.Position(node.Position{Shard: status.Shard, Index: status.Applied, Read: true, Time: status.Time}),
 		Sum: figures(&sum.Status), Tasks: replica.MoveTasks(), FanOut: model.FanOutCounts(status.FanOut),
 	}
 	for _, q := range replica.Queues("", math.MaxInt) {
@@ -60,9 +61,7 @@ func (s *readings) read(p *process, shard int) {
 	if len(r.Queues) != queues {
 		engine.Violate(model.Linearizable, "", "node %d has %d queues in shard %d but lists %d", p.id, queues, shard, len(r.Queues))
 	}
-	if !s.world.seen.Log.WasRecovered() {
-		s.all = append(s.all, r)
-	}
+	s.all = append(s.all, r)
 }
 
 func figures(s *queue.Status) model.Status {

@@ -13,8 +13,8 @@ import (
 )
 
 // A recovery may discard the end of a shard's log, but only if the shard has lost its quorum, only what no survivor has in a more
-// up-to-date log, and only what its plan has announced. The lost nodes must never lead again. The specification checks the history up to
-// the first recovery, and the ledger of package check all of it.
+// up-to-date log, and only what its plan has announced. The lost nodes must never lead again. The history records each rollback,
+// and package model checks what follows it.
 
 func checkRecoveries(w *World) {
 	w.on.Recovering.Subscribe(func(r event.Replica) { checkRecovery(w, w.machine(r.Machine), r.Shard) })
@@ -80,15 +80,4 @@ func compareLogs(a, b *shardstore.Log) int {
 	aTerm, _ := a.Term(a.Last())
 	bTerm, _ := b.Term(b.Last())
 	return cmp.Or(cmp.Compare(aTerm, bTerm), cmp.Compare(a.Last(), b.Last()))
-}
-
-// truncate reduces a history to the part before the first recovery. Later readings and backups were never added to it.
-func truncate(h *model.History, to *check.Prefix) {
-	h.Commits, h.Repairs, h.DrainedAt = h.Commits[:to.Commands], nil, 0
-	h.Operations = slices.DeleteFunc(h.Operations, func(o model.Operation) bool { return o.Call > int64(to.Until) })
-	for i, o := range h.Operations {
-		if o.Return > int64(to.Until) {
-			h.Operations[i] = model.Operation{Client: o.Client, ID: o.ID, Call: o.Call, Return: model.Never, Request: o.Request, Unknown: true}
-		}
-	}
 }

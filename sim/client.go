@@ -189,9 +189,6 @@ func (c *client) playScript() {
 
 // call sends a request to some node. It draws how long the client waits for the answer, and what gets lost on the way.
 func (c *client) call(req wire.Request, then func()) *operation {
-	if c.world.plan.Profile == Recovery {
-		req = accountable(req)
-	}
 	if c.random.Chance(c.otherForms) {
 		req = otherForm(req)
 	}

@@ -14,7 +14,6 @@ import (
 	"sqsd/node/recovery"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
-	"sqsd/wire"
 )
 
 // Fault model of disasters: in the recovery profile several nodes are lost at once, often while a survivor lags, so that shards lose their
@@ -45,20 +44,21 @@ var faultDisaster = &faultKind{
 
 // disaster is the loss of nodes in a run, and the operator's response.
 type disaster struct {
-	world     *World
-	lost      []*process
-	ids       []node.NodeID  // of the lost nodes
-	lasting   bool           // they do not return after the faults
-	backup    []byte         // the latest one before the loss
-	declared  []node.NodeID  // lost, by a command that may have failed
-	confirmed []node.NodeID  // as lost, by the latest command
-	running   bool           // the operator has not finished
-	importing []node.ShardID // the operator repeats an import until it succeeds, with the same shards
-	waits     []*cause       // the periods in which shards waited for an import
+	world      *World
+	lost       []*process
+	ids        []node.NodeID // of the lost nodes
+	lasting    bool          // they do not return after the faults
+	backup     []byte        // the latest one before the loss
+	restorable restorable
+	declared   []node.NodeID  // lost, by a command that may have failed
+	confirmed  []node.NodeID  // as lost, by the latest command
+	running    bool           // the operator has not finished
+	importing  []node.ShardID // the operator repeats an import until it succeeds, with the same shards
+	waits      []*cause       // the periods in which shards waited for an import
 }
 
 func newDisaster(w *World) *disaster {
-	d := &disaster{world: w}
+	d := &disaster{world: w, restorable: restorable{}}
 	w.on.Recovering.Subscribe(func(event.Replica) {
 		for _, p := range d.lost {
 			if slices.Contains(d.confirmed, p.marker.Node) {
@@ -97,6 +97,7 @@ func (d *disaster) noteWait(e event.Command) {
 func (d *disaster) strike(e FaultEvent) {
 	w := d.world
 	d.lasting, d.backup = e.Persistent, w.backups.latest
+	d.restorable.add(d.backup)
 	for _, machine := range append([]node.NodeID{e.Node}, e.Side...) {
 		p := w.machine(machine)
 		d.lost, d.ids = append(d.lost, p), append(d.ids, p.marker.Node)
@@ -211,21 +212,4 @@ func (d *disaster) finish() {
 		}
 		return ""
 	})
-}
-
-// accountable replaces a request that would purge messages or let them expire, so that only deletes remove any.
-func accountable(req wire.Request) wire.Request {
-	switch r := req.(type) {
-	case *wire.PurgeQueueRequest:
-		return &wire.ListQueueTagsRequest{QueueRef: r.QueueRef}
-	case *wire.DeleteQueueRequest:
-		return &wire.ListQueueTagsRequest{QueueRef: r.QueueRef}
-	case *wire.CreateQueueRequest:
-		r.Attributes = r.Attributes.Without(wire.AttrMessageRetentionPeriod)
-	case *wire.SetQueueAttributesRequest:
-		if r.Attributes = r.Attributes.Without(wire.AttrMessageRetentionPeriod); len(r.Attributes) == 0 {
-			return &wire.ListQueueTagsRequest{QueueRef: r.QueueRef}
-		}
-	}
-	return req
 }

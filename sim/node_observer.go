@@ -31,7 +31,7 @@ func (o replicaObserver) Applied(at node.Position, format node.Format, cmd wire.
 		return
 	}
 	commit := &model.Commit{
-		At: inspect.ModelPosition(at), Format: byte(format), Request: inspect.ModelCommand(cmd, w.imports.restoredMessage),
+		At: w.seen.Log.Position(at), Format: byte(format), Request: inspect.ModelCommand(cmd, w.imports.restoredMessage),
 		Response: inspect.ModelResponse(result.Response), Err: result.Err,
 	}
 	o.trace(engine.KindApply, at.Index<<20|uint64(at.Sub)<<4|uint64(at.Shard))

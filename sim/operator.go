@@ -293,6 +293,28 @@ func (o *operator) await(holds func() bool, then func()) {
 // adminCommand is an admin command. It runs as a task of the node that it was sent to.
 type adminCommand func(ctx context.Context, at *process) error
 
+// postcondition returns what a command that a node has acknowledged has not achieved, or "". It reads the simulator's own record.
+type postcondition func(at *process) (unmet string)
+
+// ensure returns a command that checks a postcondition at the instant at which run reports success.
+func ensure(name string, run adminCommand, holds postcondition) adminCommand {
+	return func(ctx context.Context, at *process) error {
+		err := run(ctx, at)
+		if err == nil {
+			at.acknowledge(name, holds)
+		}
+		return err
+	}
+}
+
+// acknowledge checks the postcondition of a command that the node reports as complete.
+func (p *process) acknowledge(name string, holds postcondition) {
+	if unmet := holds(p); unmet != "" {
+		engine.Violate(model.Durable, "", "node %d reports that %s has succeeded, but %s", p.id, name, unmet)
+	}
+	p.world.on.acknowledged.Publish(name)
+}
+
 // commandTimeout is how long the operator lets a command run before trying it at another node.
 const commandTimeout = 15 * time.Second
 

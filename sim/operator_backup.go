@@ -16,6 +16,7 @@ import (
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/inspect"
 )
 
 // A backup must contain everything that the queues held at its barrier, and exactly one copy of each message in transfer between shards.
@@ -59,18 +60,14 @@ type backups struct {
 func newBackups(w *World) *backups {
 	b := &backups{world: w, views: map[viewOf]model.Position{}}
 	w.on.Viewed.Subscribe(func(e event.View) {
-		b.views[viewOf{e.At.Shard, e.Barrier}] = model.Position{Shard: uint32(e.At.Shard), Index: e.At.Index, Read: true, Time: e.At.Time}
+		b.views[viewOf{e.At.Shard, e.Barrier}] = w.seen.Log.Position(e.At)
 	})
 	w.on.reporting.Subscribe(func(r *Report) { r.History.Backups = b.submitted })
 	return b
 }
 
-// submit passes a backup to the specification, which checks a run up to its first recovery.
-func (b *backups) submit(a model.Backup) {
-	if !b.world.seen.Log.WasRecovered() {
-		b.submitted = append(b.submitted, a)
-	}
-}
+// submit passes a backup to the specification.
+func (b *backups) submit(a model.Backup) { b.submitted = append(b.submitted, a) }
 
 func (b *backups) start(p *process) { b.run(p, false) }
 
@@ -136,7 +133,7 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 				return
 			}
 			w.probe(probePartialBackup)
-			at, included = model.Position{Index: uint64(max(1, len(before[shard])) - 1)}, true
+			at, included = w.seen.Log.Position(node.Position{Shard: shard, Index: uint64(max(1, len(before[shard])) - 1)}), true
 		}
 		if !included && w.splits.settled[shard] <= began {
 			engine.Violate(model.Durable, "", "%s is reported as complete, but lacks %v", a.Name, model.Shard(shard))
@@ -148,7 +145,6 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 		w.imports.checkBackup(&a)
 		b.latest = file
 	}
-	a.Sends = slices.DeleteFunc(a.Sends, func(s model.BackupSend) bool { return isImported(s.Queue) }) // checked just above
 	b.submit(a)
 }
 
@@ -190,9 +186,7 @@ func readBackup(file []byte) (a model.Backup, err error) {
 		},
 		Missing: func(m backup.MissingShard) { a.Missing = append(a.Missing, uint32(m.Shard)) },
 		Send: func(s *queue.BackupSend) error {
-			a.Sends = append(a.Sends, model.BackupSend{
-				Queue: s.Queue, DeduplicationID: s.DeduplicationID, Group: s.Group, Sent: s.Sent, MessageID: s.MessageID,
-			})
+			a.Sends = append(a.Sends, inspect.ModelSend(s))
 			return nil
 		},
 		Queue: func(q *queue.BackupQueue) error {

@@ -45,7 +45,6 @@ func drainPhase(w *World) {
 	awaitEmpty(w, drainers)
 	drainedAt := w.Now()
 	w.on.reporting.Subscribe(func(r *Report) { r.History.DrainedAt = int64(drainedAt) })
-	w.on.Drained.Publish(struct{}{})
 }
 
 // awaitDeliveries waits while the backlog of the topics shrinks. With a small max-entry, each copy takes a round trip of its own.

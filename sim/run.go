@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"io"
 	"slices"
 	"time"
@@ -11,7 +12,6 @@ import (
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
-	"sqsd/sim/internal/inspect"
 	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
@@ -98,6 +98,7 @@ type events struct {
 	submitted     event.Feed[*operation] // a node hands a request to a replica, which starts its timeout
 	aborted       event.Feed[*operation] // a node disconnects a slow client
 	commandEnded  event.Feed[commandOutcome]
+	acknowledged  event.Feed[string] // an admin command has succeeded
 	taskBegan     event.Feed[memberTask]
 	recoveryStep  event.Feed[*process] // the coordinator of a recovery reports progress
 	injected      event.Feed[FaultEvent]
@@ -269,11 +270,8 @@ func (w *World) report(violation *model.Violation) *Report {
 	r.Plan.Script = &Script{Steps: w.clients.script, Faults: w.faults.script}
 	r.Plan.work.clients = len(w.clients.all) // a script does not distinguish those of a burst
 	w.on.reporting.Publish(r)
-	if log.WasRecovered() {
-		truncate(&r.History, log.FirstRecovery)
-	}
 	slices.SortStableFunc(r.History.Backups, func(a, b model.Backup) int {
-		return slices.CompareFunc(a.Barrier, b.Barrier, inspect.ComparePositions)
+		return slices.CompareFunc(a.Barrier, b.Barrier, func(a, b model.Position) int { return cmp.Compare(a.Entry(), b.Entry()) })
 	})
 	r.Operations = len(r.History.Operations)
 	if violation == nil || w.findings.Difference != nil || w.findings.Outage != nil {

@@ -14,6 +14,8 @@ type Report struct {
 	Violations []*model.Violation
 	// Partitions counts the messages and queue names that were searched, and Unknown the searches that ran out of steps.
 	Partitions, Unknown int
+	// Forked counts the other partitions, which only the specification can check after a recovery.
+	Forked int
 	// Offending are the illegal partitions.
 	Offending []*linearize.Partition
 }
@@ -24,16 +26,33 @@ func Run(h *model.History) *Report {
 	if len(h.Commits) > 0 {
 		r.Violations = spec.Replay(h)
 	}
-	r.Violations = append(r.Violations, invariants.Check(h)...)
-	for _, p := range linearize.Check(h, linearize.DefaultSteps()) {
+	for _, e := range eras(h) {
+		r.checkClients(&e)
+	}
+	for _, p := range r.Offending {
+		r.Violations = append(r.Violations, p.Violation())
+	}
+	return r
+}
+
+// checkClients runs the checkers that use only what clients observed.
+func (r *Report) checkClients(e *era) {
+	for _, v := range invariants.Check(&e.History) {
+		if !e.forked[v.Queue] {
+			r.Violations = append(r.Violations, v)
+		}
+	}
+	for _, p := range linearize.Check(&e.History, linearize.DefaultSteps()) {
+		if e.forked[p.Queue] {
+			r.Forked++
+			continue
+		}
 		r.Partitions++
 		switch p.Verdict {
 		case linearize.Illegal:
 			r.Offending = append(r.Offending, p)
-			r.Violations = append(r.Violations, p.Violation())
 		case linearize.Unknown:
 			r.Unknown++
 		}
 	}
-	return r
 }

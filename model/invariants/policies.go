@@ -14,7 +14,7 @@ func checkPolicies(s *index) (vs []*model.Violation) {
 		for _, o := range q.changes {
 			text, written := attributeIn(o.Request, wire.AttrRedrivePolicy)
 			target := targetOf(text)
-			if !o.Succeeded() || !written || target == "" || target == q.name {
+			if !o.Succeeded() || !written || target == "" || target == q.name || o.Call < s.h.RecoveredAt {
 				continue
 			}
 			if why := s.noTarget(q, target, o); why != "" {
@@ -31,7 +31,7 @@ func checkTaskSources(s *index) (vs []*model.Violation) {
 	for i := range s.h.Operations {
 		o := &s.h.Operations[i]
 		r, ok := o.Request.(*wire.StartMessageMoveTaskRequest)
-		if !ok || !o.Succeeded() {
+		if !ok || !o.Succeeded() || o.Call < s.h.RecoveredAt {
 			continue
 		}
 		names := func(q *queueIndex) bool { return q.mayHaveTarget(r.Source, o) }

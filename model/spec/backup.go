@@ -105,7 +105,8 @@ func (g *cluster) withReturning(q *queueState, s *Spec, a *model.Backup) []*mess
 	for to := range a.Barrier {
 		h := s.outbox(uint32(to))
 		for number, p := range h.entries {
-			hasArrived := h.hasArrived(number) && !slices.Contains(a.Missing, uint32(to))
+			hasArrived := number < g.Spec(uint32(to)).arrived(&h.handover) && h.outcomes[number] == taken &&
+				!slices.Contains(a.Missing, uint32(to))
 			if number >= h.settled && p.message.queue == q && !p.purged && !hasArrived && !h.arrives(number, g.Spec(uint32(to)), a) {
 				all = append(all, p.message)
 			}
@@ -115,21 +116,19 @@ func (g *cluster) withReturning(q *queueState, s *Spec, a *model.Backup) []*mess
 	return all
 }
 
-func (h *outbox) hasArrived(number int) bool { return number < len(h.accepted) && h.accepted[number] }
-
 // arrives says whether a message will be accepted by another shard as that is. Its task withdraws it if an earlier one was rejected.
 // Nothing arrives in a shard or a queue that the backup leaves out.
 func (h *outbox) arrives(number int, to *Spec, a *model.Backup) bool {
-	p := h.entries[number]
+	p, arrived := h.entries[number], to.arrived(&h.handover)
 	if len(a.Missing) > 0 && (slices.Contains(a.Missing, to.shard) ||
 		!slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == p.target })) {
 		return false
 	}
-	if number < len(h.accepted) && !p.passed || to.shards.queue(p.target) == nil || p.isToReturn() {
+	if number < arrived && h.outcomes[number] != forwarded || to.shards.queue(p.target) == nil || p.isToReturn() {
 		return false
 	}
-	for i := h.settled; i < min(number, len(h.accepted)); i++ {
-		if p.task != nil && p.task.isActive() && h.entries[i].task == p.task && !h.accepted[i] && !h.entries[i].passed {
+	for i := h.settled; i < min(number, arrived); i++ {
+		if p.task != nil && p.task.isActive() && h.entries[i].task == p.task && h.outcomes[i] == rejected {
 			return false
 		}
 	}

@@ -26,8 +26,9 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violati
 	attributes := wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(name)), req.Attributes)
 	tags, _ := wire.MergeTags(nil, req.Tags)
 	s.numbered++
+	s.shards.created++
 	q := &queueState{name: name, serial: s.numbered, attributes: attributes, tags: tags, createdAt: s.now, modifiedAt: s.now,
-		fifo: newFIFO(name), lastTurn: map[turnGroup]int{}, handlesName: s.format >= formatNamedHandles}
+		origin: s.shards.created, fifo: newFIFO(name), lastTurn: map[turnGroup]int{}, handlesName: s.format >= formatNamedHandles}
 	i, _ := s.index(name)
 	s.queues = slices.Insert(s.queues, i, q)
 	return s.created(q, a)

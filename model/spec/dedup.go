@@ -69,11 +69,14 @@ func (q *queueState) sentBefore(o *wire.NewMessage, now wire.Time) (originals []
 
 func (q *queueState) remember(m *message) {
 	m.dedupID, m.sequenceFloor = q.dedupIDOf(m.content), q.fifo.last
-	key := dedupKey{id: m.dedupID}
+	q.fifo.sends[q.dedupKey(m)] = m
+}
+
+func (q *queueState) dedupKey(m *message) dedupKey {
 	if q.attribute(wire.AttrDedupScope) == "messageGroup" {
-		key = dedupKey{true, m.content.MessageGroupID, m.dedupID}
+		return dedupKey{true, m.content.MessageGroupID, m.dedupID}
 	}
-	q.fifo.sends[key] = m
+	return dedupKey{id: m.dedupID}
 }
 
 // checkDuplicate checks that a duplicate is answered with the ids of the original.

@@ -15,7 +15,6 @@ type topicCopy struct {
 	serial                 int // in publishing order
 	queue, deadLetterQueue string
 	subscriptionID         string // empty for a raw delivery
-	forwarded              bool   // the queue had left the shard
 }
 
 // deliveryOutbox is the copies from the topics of one shard to another shard, or to itself.
@@ -26,26 +25,25 @@ type deliveryOutbox struct {
 
 func (s *Spec) deliveriesTo(shard uint32) *deliveryOutbox {
 	if s.deliveries[shard] == nil {
-		s.deliveries[shard] = &deliveryOutbox{}
+		s.deliveries[shard] = &deliveryOutbox{handover: handover{route: route{s.shard, shard, true}, base: s.base}}
 	}
 	return s.deliveries[shard]
 }
 
 func (s *Spec) sendCopy(c topicCopy, shard uint32) {
 	h := s.deliveriesTo(shard)
-	c.forwarded, h.copies = false, append(h.copies, &c)
+	h.copies = append(h.copies, &c)
 }
 
 // acceptDeliveries checks that a command has exactly the next copies, and gives each to its queue.
 func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
-	h := s.shards.Spec(req.From).deliveriesTo(s.shard)
-	h.first = max(h.first, req.First)
-	for i, got := range req.Transfers {
-		number := int(req.First) + i
-		if number < len(h.accepted) {
-			continue
-		}
-		c := h.copies[number]
+	h := s.shards.sender(req.From, req.First).deliveriesTo(s.shard)
+	unseen, v := s.unseenTransfers(&h.handover, req)
+	if v != nil {
+		return v
+	}
+	for _, got := range unseen {
+		c := h.copies[s.arrived(&h.handover)]
 		if got.Source != c.topic || got.Target != c.queue || got.MessageID != c.MessageID {
 			return violated(model.FanOut, got.Target, got.MessageID,
 				"arrived from topic %s on %v, where message %s of topic %s for queue %s is next",
@@ -54,10 +52,13 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 		if s.isFrozen(c.queue) {
 			break // it waits for the cutover
 		}
-		c.forwarded = s.isRedirected(c.queue)
-		h.accepted = append(h.accepted, !c.forwarded && !got.Refused && s.storeCopy(c))
+		if s.isRedirected(c.queue) {
+			s.decide(&h.handover, forwarded)
+		} else {
+			s.decide(&h.handover, outcomeOf(!got.Refused && s.storeCopy(c)))
+		}
 	}
-	return h.checkOutcomes(a, model.FanOut)
+	return s.checkOutcomes(&h.handover, a, model.FanOut)
 }
 
 // contentIn returns the message as a queue stores it, and its deduplication ID there.
@@ -97,17 +98,21 @@ func (s *Spec) storeCopy(c *topicCopy) bool {
 // settleDeliveries sends each copy that was not accepted on to its queue's next shard or to its dead-letter queue, or drops it.
 func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 	h := s.deliveriesTo(req.To)
-	end := int(req.First) + len(req.Accepted)
-	if int(req.First) > h.settled || !slices.Equal(req.Accepted, h.accepted[req.First:end]) {
+	first, end := inEpoch(req.First), inEpoch(req.First)+len(req.Accepted)
+	var want []bool
+	for _, o := range h.outcomes[first:end] {
+		want = append(want, o == taken)
+	}
+	if first > h.settled || !slices.Equal(req.Accepted, want) {
 		return violated(model.FanOut, "", "",
 			"the deliveries to %v were settled from number %d as %v, but %d were settled and the outcomes are %v",
-			model.Shard(req.To), req.First, req.Accepted, h.settled, h.accepted[req.First:end])
+			model.Shard(req.To), first, req.Accepted, h.settled, want)
 	}
 	for ; h.settled < end; h.settled++ {
 		switch c := *h.copies[h.settled]; {
-		case h.accepted[h.settled]:
+		case h.outcomes[h.settled] == taken:
 			s.fanOutCounts.Delivered++
-		case c.forwarded:
+		case h.outcomes[h.settled] == forwarded:
 			s.sendCopy(c, s.config.Sharding.Next(c.queue, req.To))
 		case c.deadLetterQueue == "":
 			s.fanOutCounts.Dropped++
@@ -142,11 +147,11 @@ func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 	}
 	for to, h := range s.deliveries { // order: sorted below
 		for number := h.settled; number < len(h.copies); number++ {
-			c, hasOutcome := *h.copies[number], number < len(h.accepted) && !slices.Contains(a.Missing, to)
-			if hasOutcome && !c.forwarded || !has(c.queue) {
+			c, hasOutcome := *h.copies[number], number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)
+			if hasOutcome && h.outcomes[number] != forwarded || !has(c.queue) {
 				c.queue = c.deadLetterQueue
 			}
-			if has(c.queue) && !(hasOutcome && h.accepted[number]) {
+			if has(c.queue) && !(hasOutcome && h.outcomes[number] == taken) {
 				all = append(all, c)
 			}
 		}

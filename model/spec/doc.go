@@ -33,6 +33,7 @@
 //	redrive.go     redrive policies and dead-letter queues
 //	task_*.go      move tasks
 //	transfer.go    transfers of messages between shards
+//	handover.go    the numbering of transfers and deliveries
 //	topic.go       topics
 //	subscription.go  their subscriptions
 //	filter.go      filter policies
@@ -42,6 +43,8 @@
 //	reading.go     statistics read through the admin API
 //	backup_*.go    the contents of a backup
 //	restore.go     messages that an import restores
+//	recovery.go    rollbacks and recoveries
+//	clone.go       the copies of the state that they return to
 //	repair_*.go    the state after a repair
 //	replay_*.go    log replay: matching, overdue reads, unknown outcomes and stories
 package spec

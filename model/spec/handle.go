@@ -129,10 +129,12 @@ func (s *Spec) release(req *model.Release) {
 // delivery finds the delivery of a handle. Handles of other queues are invalid, and so are those of earlier queues of the same name:
 // these do not exist, which handles of the first format did not tell.
 func (s *Spec) delivery(q *queueState, handle string) (*delivery, wire.Code, model.Guarantee) {
-	d := s.handles[handle]
+	d := s.shards.handles[handle]
 	switch {
 	case d == nil:
 		return nil, wire.ReceiptHandleIsInvalid, model.Linearizable
+	case d.message.queue != q && d.message.queue.origin == q.origin:
+		return q.counterpart(d), 0, ""
 	case d.message.queue.name == q.name && d.message.queue != q && d.message.queue.handlesName:
 		return nil, wire.QueueDoesNotExist, model.StaleHandles
 	case d.message.queue != q:
@@ -142,10 +144,12 @@ func (s *Spec) delivery(q *queueState, handle string) (*delivery, wire.Code, mod
 }
 
 func (s *Spec) describeHandle(q *queueState, handle string) model.Phrase {
-	d := s.handles[handle]
+	d := s.shards.handles[handle]
 	switch {
 	case d == nil:
 		return model.NewPhrase("receipt handle %s was never issued", describe.Handle(handle))
+	case d.message.queue != q && d.message.queue.origin == q.origin:
+		return model.NewPhrase("the delivery of message %s from before a recovery is not current", d.message.id)
 	case d.message.queue != q:
 		return model.NewPhrase("the receipt handle belongs to message %s of another queue, or of an earlier queue of the same name",
 			d.message.id)

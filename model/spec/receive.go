@@ -145,7 +145,9 @@ func (s *Spec) checkChoice(q *queueState, want []*message, got []wire.Message) *
 
 // learnID gives a message its id, if that is not known yet.
 func (s *Spec) learnID(m *message, id string) {
-	if !strings.HasPrefix(m.id, unseenPrefix) || s.ids[id] != nil {
+	known := s.ids[id]
+	isTwin := known != nil && len(s.shards.discarded) > 0 && known.content == m.content && known.source != "" // a dead letter has returned
+	if !strings.HasPrefix(m.id, unseenPrefix) || known != nil && !isTwin {
 		return
 	}
 	delete(s.ids, m.id)
@@ -202,11 +204,11 @@ func explainMissing(m *message, p model.Guarantee, how string) *model.Violation 
 
 // checkDelivery checks a delivery and keeps its handle.
 func (s *Spec) checkDelivery(m *message, got *wire.Message) *model.Violation {
-	if s.handles[got.ReceiptHandle] != nil || got.ReceiptHandle == "" {
+	if s.shards.handles[got.ReceiptHandle] != nil || got.ReceiptHandle == "" {
 		return violated(model.StaleHandles, m.queue.name, m.id, "receipt handle %q is empty or was issued before", got.ReceiptHandle)
 	}
 	m.current.handle = got.ReceiptHandle
-	s.handles[got.ReceiptHandle] = m.current
+	s.shards.handles[got.ReceiptHandle] = m.current
 	return s.checkContent(m, got)
 }
 

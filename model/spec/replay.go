@@ -81,20 +81,17 @@ func replayBarriers(h *model.History, all []*shardReplay) (vs []*model.Violation
 func replayTo(all []*shardReplay, a *model.Backup, check func(*cluster, *model.Backup) *model.Violation) *model.Violation {
 	for _, r := range all {
 		if r.end = math.MaxUint64; a != nil {
-			r.end = a.Barrier[r.id].Index + 1
+			r.end = a.Barrier[r.id].Entry() + 1
 		}
 	}
-	for goesOn := true; goesOn; {
-		goesOn = false
-		for _, r := range all {
-			goesOn = r.run() || goesOn
-		}
+	for r := nextReady(all); r != nil; r = nextReady(all) {
+		r.takeCommit()
 	}
 	if a == nil || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil }) {
 		return nil
 	}
 	for _, r := range all {
-		if len(r.commits) > 0 && r.h.Commits[r.commits[0]].At.Index < r.end {
+		if len(r.commits) > 0 && r.h.Commits[r.commits[0]].At.Entry() < r.end {
 			return violated(model.AtomicMoves, "", "",
 				"%s is not a consistent snapshot: %v depends on commands that other shards applied after the barrier", a.Name,
 				model.Shard(r.id))
@@ -132,6 +129,8 @@ type shardLog struct {
 	reads   []int // indexes of History.Operations, in log order
 	// readings are in log order, too.
 	readings []*model.Reading
+	// kept has the state that each rollback returns to, or nil until the replay has reached it.
+	kept map[*model.Rollback]*Spec
 }
 
 // shardReplay goes through the log of one shard, as far as it can without the other shards.
@@ -147,47 +146,68 @@ type shardReplay struct {
 	violation *model.Violation
 }
 
-// run goes on until its end, or until a command needs another shard. It returns whether it took a step.
-func (r *shardReplay) run() (moved bool) {
-	for ; r.violation == nil && len(r.commits) > 0; moved = true {
-		i := r.commits[0]
-		c := &r.h.Commits[i]
-		if r.look(min(c.At.Index, r.end)) {
-			continue
-		}
-		if c.At.Index >= r.end {
-			return moved
-		}
-		if !r.spec.isReady(c.Request) {
-			return moved
-		}
-		r.commits = r.commits[1:]
-		owner, owned := r.m.owner[i]
-		if !owned {
-			owner = -1
-		}
-		if v := r.story.observe(r, i, owner, func() *model.Violation { return r.spec.commit(c) }); v != nil {
-			v.At(&c.At)
-			if owned {
-				v.By(r.h.Operations[owner].ID)
-			}
-			r.violation = v
+// nextReady returns the shard with the earliest command that can be replayed now, or nil.
+func nextReady(all []*shardReplay) (next *shardReplay) {
+	for _, r := range all {
+		if r.reachCommit() && (next == nil || r.commits[0] < next.commits[0]) {
+			next = r
 		}
 	}
-	for r.violation == nil && r.look(r.end) {
-		moved = true
+	return next
+}
+
+// reachCommit evaluates the reads before the next command. It reports whether that command precedes the end, and needs no other shard.
+func (r *shardReplay) reachCommit() bool {
+	next := r.end
+	if len(r.commits) > 0 {
+		next = min(next, r.h.Commits[r.commits[0]].At.Entry())
 	}
-	return moved
+	for r.violation == nil && r.look(next) {
+	}
+	return r.violation == nil && next < r.end && r.spec.isReady(r.h.Commits[r.commits[0]].Request)
+}
+
+func (r *shardReplay) takeCommit() {
+	i := r.commits[0]
+	c := &r.h.Commits[i]
+	r.commits = r.commits[1:]
+	owner, owned := r.m.owner[i]
+	if !owned {
+		owner = -1
+	}
+	r.keepBefore(&c.At)
+	r.violation = r.story.observe(r, i, owner, func() *model.Violation {
+		if rollback, ok := c.Request.(*model.Rollback); ok {
+			r.spec.rollBack(rollback, r.kept[rollback])
+			return nil
+		}
+		return r.spec.commit(c)
+	})
+	if r.violation != nil {
+		if r.violation.At(&c.At); owned {
+			r.violation.By(r.h.Operations[owner].ID)
+		}
+	}
+}
+
+// keepBefore copies the state for the rollbacks that discard everything from a position on.
+func (r *shardReplay) keepBefore(at *model.Position) {
+	for rollback, state := range r.kept { // order: each by itself
+		if state == nil && rollback.Kept.Entry() < at.Entry() {
+			r.kept[rollback] = clone(r.spec)
+		}
+	}
 }
 
 // look evaluates the next read, or what an operator saw, if its place is before an entry. It returns false if there is none.
 func (r *shardReplay) look(before uint64) bool {
 	switch {
-	case len(r.readings) > 0 && r.readings[0].At.Index < before &&
-		(len(r.reads) == 0 || r.readings[0].At.Index <= r.h.Operations[r.reads[0]].At.Index):
+	case len(r.readings) > 0 && r.readings[0].At.Entry() < before &&
+		(len(r.reads) == 0 || r.readings[0].At.Entry() <= r.h.Operations[r.reads[0]].At.Entry()):
+		r.keepBefore(&r.readings[0].At)
 		r.wrongRead = cmp.Or(r.wrongRead, r.spec.checkReading(r.readings[0]))
 		r.readings = r.readings[1:]
-	case len(r.reads) > 0 && r.h.Operations[r.reads[0]].At.Index < before:
+	case len(r.reads) > 0 && r.h.Operations[r.reads[0]].At.Entry() < before:
 		r.read()
 	default:
 		return false
@@ -199,6 +219,7 @@ func (r *shardReplay) read() {
 	read := r.reads[0]
 	r.reads = r.reads[1:]
 	o := &r.h.Operations[read]
+	r.keepBefore(o.At)
 	v := r.story.observe(r, -1, read, func() *model.Violation {
 		return cmp.Or(r.spec.read(o, len(r.m.shards)), r.spec.overdue(o, r.h.LeaderTime))
 	})
@@ -296,8 +317,8 @@ func realTimeOrder(operations []model.Operation) []*model.Violation {
 // comparePositions orders positions of one shard. A read comes after all commands of its entry.
 func comparePositions(a, b *model.Position) int {
 	switch {
-	case a.Index != b.Index:
-		return cmp.Compare(a.Index, b.Index)
+	case a.Entry() != b.Entry():
+		return cmp.Compare(a.Entry(), b.Entry())
 	case a.Read && b.Read:
 		return 0
 	case a.Read:

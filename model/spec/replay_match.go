@@ -58,7 +58,7 @@ func (m *matching) gather(h *model.History) {
 	shards := map[uint32]*shardLog{}
 	shard := func(id uint32) *shardLog {
 		if shards[id] == nil {
-			shards[id] = &shardLog{id: id}
+			shards[id] = &shardLog{id: id, kept: map[*model.Rollback]*Spec{}}
 		}
 		return shards[id]
 	}
@@ -71,6 +71,9 @@ func (m *matching) gather(h *model.History) {
 			continue
 		}
 		g.commits = append(g.commits, i)
+		if rollback, ok := h.Commits[i].Request.(*model.Rollback); ok {
+			g.kept[rollback] = nil
+		}
 	}
 	for i := range h.Operations {
 		if o := &h.Operations[i]; o.At != nil && !o.Unknown && o.At.Read {
@@ -85,9 +88,9 @@ func (m *matching) gather(h *model.History) {
 	for _, id := range slices.Sorted(maps.Keys(shards)) {
 		g := shards[id]
 		slices.SortStableFunc(g.reads, func(a, b int) int {
-			return cmp.Compare(h.Operations[a].At.Index, h.Operations[b].At.Index)
+			return cmp.Compare(h.Operations[a].At.Entry(), h.Operations[b].At.Entry())
 		})
-		slices.SortStableFunc(g.readings, func(a, b *model.Reading) int { return cmp.Compare(a.At.Index, b.At.Index) })
+		slices.SortStableFunc(g.readings, func(a, b *model.Reading) int { return cmp.Compare(a.At.Entry(), b.At.Entry()) })
 		m.shards = append(m.shards, g)
 	}
 }
@@ -236,7 +239,8 @@ func isReadOnly(req wire.Request) bool {
 // isFromClient says that a command came from a client rather than from the server itself.
 func isFromClient(req wire.Request) bool {
 	switch req.(type) {
-	case *model.Release, *model.Accept, *model.Settle, *model.Split, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover:
+	case *model.Release, *model.Accept, *model.Settle, *model.Split, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover,
+		*model.Rollback, *model.Recover, *model.Remember:
 		return false
 	}
 	return req.Action() != "Tick"

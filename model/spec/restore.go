@@ -7,21 +7,18 @@ import (
 
 // acceptImport restores the messages of an import that the shard does not have yet. The commands carry their content.
 func (s *Spec) acceptImport(req *model.Accept, a reply) *model.Violation {
-	h := s.shards.Spec(req.From).outbox(s.shard)
-	if req.First > uint64(len(h.accepted)) {
-		return violated(model.AtomicMoves, "", "", "gap in an import: got message number %d, want at most %d", req.First, len(h.accepted))
+	h := &handover{route: route{from: req.From, to: s.shard}}
+	unseen, v := s.unseenTransfers(h, req)
+	if v != nil {
+		return v
 	}
-	h.first = max(h.first, req.First)
-	for i, t := range req.Transfers {
-		if req.First+uint64(i) < uint64(len(h.accepted)) {
-			continue
-		}
+	for _, t := range unseen {
 		if s.isFrozen(t.Target) {
 			break
 		}
-		h.accepted = append(h.accepted, t.Restored != nil && s.restore(t.Restored))
+		s.decide(h, outcomeOf(t.Restored != nil && s.restore(t.Restored)))
 	}
-	return h.checkOutcomes(a, model.AtomicMoves)
+	return s.checkOutcomes(h, a, model.AtomicMoves)
 }
 
 // restore adds a message of a backup to its queue, or transfers it to the shard that the queue has migrated to. It reports whether the
@@ -45,7 +42,24 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 	case m.queue == nil:
 		return false
 	case s.now < m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod): // an expired message is omitted, and not counted
-		s.append(m)
+		if s.append(m); m.queue.fifo != nil && s.now < m.sentAt+DedupWindow {
+			m.queue.fifo.sends[m.queue.dedupKey(m)] = m
+		}
 	}
 	return true
+}
+
+// restoreSends adds the deduplication IDs that a FIFO queue does not have. Their sequence numbers are those of the queue in the backup.
+func (s *Spec) restoreSends(req *model.Remember) {
+	q := s.queue(req.QueueName)
+	if q == nil || q.fifo == nil {
+		return
+	}
+	original := &queueState{name: q.name, fifo: newFIFO(q.name)}
+	for _, b := range req.Sends {
+		key := dedupKey{b.Group != "", b.Group, b.DeduplicationID}
+		if old := q.fifo.sends[key]; old == nil || s.now >= old.sentAt+DedupWindow {
+			q.fifo.sends[key] = &message{queue: original, id: b.MessageID, dedupID: b.DeduplicationID, sentAt: min(b.Sent, s.now)}
+		}
+	}
 }

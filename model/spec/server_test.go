@@ -52,7 +52,7 @@ func (s *server) deliver(req *wire.ReceiveMessageRequest, resp wire.Response) {
 		m := s.spec.ids[got.Messages[i].MessageID]
 		s.spec.deliver(m, wire.Time(req.VisibilityTimeout.Or(4))*1000)
 		m.current.handle = got.Messages[i].ReceiptHandle
-		s.spec.handles[m.current.handle] = m.current
+		s.spec.shards.handles[m.current.handle] = m.current
 		if m == s.first {
 			s.first = nil
 		}

@@ -24,13 +24,14 @@ type Spec struct {
 	shard       uint32
 	shards      *cluster
 	outboxes    map[uint32]*outbox // messages in transfer to other shards
+	inboxes     map[route]inbox
+	base        uint64 // the first transfer number of the epoch; 0 if the shard was never recovered
 	now         wire.Time
 	format      byte                 // of the latest log entry
 	caller      string               // of the current request
 	queues      []*queueState        // those that exist, by name
 	deleted     map[string]wire.Time // when a queue of that name was last deleted
 	ids         map[string]*message  // every message ever, by id
-	handles     map[string]*delivery // every delivery ever, by receipt handle
 	unseen      int                  // messages so far without a known id
 	taskHandles map[string]bool      // all so far
 	numbered    int                  // queues so far
@@ -52,13 +53,14 @@ func New(config model.Config) *Spec {
 		outboxes:     map[uint32]*outbox{},
 		deleted:      map[string]wire.Time{},
 		ids:          map[string]*message{},
-		handles:      map[string]*delivery{},
+		inboxes:      map[route]inbox{},
 		taskHandles:  map[string]bool{},
 		topics:       map[string]*topicState{},
 		deliveries:   map[uint32]*deliveryOutbox{},
 		publishedIDs: map[string]bool{},
 	}
-	s.shards = &cluster{config, map[uint32]*Spec{0: s}, s.handles}
+	s.shards = newCluster(config)
+	s.shards.specs[0] = s
 	return s
 }
 
@@ -103,6 +105,11 @@ func (s *Spec) do(req wire.Request, a reply) *model.Violation {
 	switch r := req.(type) {
 	case *model.Release:
 		s.release(r)
+		return nil
+	case *model.Recover:
+		return s.recover(r)
+	case *model.Remember:
+		s.restoreSends(r)
 		return nil
 	case *model.Accept:
 		return s.accept(r, a)

@@ -16,8 +16,15 @@ type splitState struct {
 	latest  string      // its name
 	copying bool        // it has not left yet
 	leaving *queueState // its state, while it is frozen
+	frozen  *queueState // a copy of that, for a migration that a rollback repeats
 	since   wire.Time
 	came    uint64
+}
+
+// migration identifies a migration by its source shard.
+type migration struct {
+	from   uint32
+	number uint64
 }
 
 func (s *Spec) isFrozen(name string) bool {
@@ -105,7 +112,7 @@ func (s *Spec) freeze(a reply) *model.Violation {
 		return violated(model.AtomicMoves, name, "",
 			"%v froze the queue for the cutover while messages of it were in transfer to another shard, and could still be returned", shard)
 	}
-	s.split.leaving, s.split.since = s.queues[i], s.now
+	s.split.leaving, s.split.frozen, s.split.since = s.queues[i], clone(s.queues[i]), s.now
 	s.queues = slices.Delete(s.queues, i, i+1)
 	return nil
 }
@@ -128,7 +135,7 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	if v != nil || got.Number < r.Number || r.Number <= s.split.came {
 		return v
 	}
-	from := s.parent()
+	from := s.shards.sender(s.parent().shard, r.Number)
 	q := from.split.leaving
 	switch name, here, parent := from.split.latest, model.Shard(s.shard), model.Shard(from.shard); {
 	case got.Number != r.Number:
@@ -143,8 +150,14 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 		return violated(model.AtomicMoves, name, "", "the queue's time went backwards in a split: %v resumed it at %d, but %v froze it at %d",
 			here, s.now, parent, from.split.since)
 	}
-	s.split.came = r.Number
-	if s.queue(q.name) != nil {
+	id := migration{from.shard, r.Number}
+	if s.shards.ingested[id] {
+		q = clone(from.split.frozen)
+	}
+	s.split.came, s.shards.ingested[id] = r.Number, true
+	if s.queue(q.name) != nil && from.base > 0 {
+		return nil // the queue continues here, and the recovered parent drops its old copy
+	} else if s.queue(q.name) != nil {
 		return violated(model.AtomicMoves, q.name, "", "migrated from %v, but it already exists on %v", model.Shard(from.shard),
 			model.Shard(s.shard))
 	}
@@ -204,6 +217,9 @@ func (s *Spec) adopt(from *Spec, q *queueState) {
 			s.ids[id] = m
 		}
 	}
+	for _, m := range q.messages { // q may be a copy
+		s.ids[m.id] = m
+	}
 	for _, t := range q.tasks {
 		s.taskHandles[t.handle] = true
 	}
@@ -220,7 +236,7 @@ func (s *Spec) forward(p *outboxEntry, from uint32) (passed, arrived bool) {
 	}
 	h := s.outbox(to)
 	next := *p
-	next.passed, next.withdrawn = false, false
+	next.withdrawn = false
 	h.entries = append(h.entries, &next)
 	return true, false
 }

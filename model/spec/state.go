@@ -8,6 +8,7 @@ import (
 // queueState is one incarnation of a queue.
 type queueState struct {
 	name       string
+	origin     int        // identifies the incarnation in all shards, and in the copies that rollbacks make
 	serial     int        // in the order of creation
 	attributes wire.Pairs // those that can be set
 	createdAt  wire.Time

@@ -13,18 +13,25 @@ type cluster struct {
 	config  model.Config
 	specs   map[uint32]*Spec
 	handles map[string]*delivery // of all: a queue may change its shard
+	created int                  // queues so far
+	// discarded has the last state of each epoch that a rollback has ended, and ingested the migrations that their target has acknowledged.
+	discarded map[epochOf]*Spec
+	ingested  map[migration]bool
 }
 
 // newCluster returns the specification of shards without queues.
 func newCluster(config model.Config) *cluster {
-	return &cluster{config, map[uint32]*Spec{}, map[string]*delivery{}}
+	return &cluster{
+		config: config, specs: map[uint32]*Spec{}, handles: map[string]*delivery{}, discarded: map[epochOf]*Spec{},
+		ingested: map[migration]bool{},
+	}
 }
 
 // Spec is the specification of one shard.
 func (g *cluster) Spec(shard uint32) *Spec {
 	if g.specs[shard] == nil {
 		s := New(g.config)
-		s.shard, s.shards, s.handles = shard, g, g.handles
+		s.shard, s.shards = shard, g
 		g.specs[shard] = s
 	}
 	return g.specs[shard]
@@ -36,13 +43,6 @@ type outbox struct {
 	handover
 }
 
-// handover is the progress of the transfers in an outbox.
-type handover struct {
-	settled  int    // how many are settled
-	accepted []bool // what became of those that have arrived
-	first    uint64 // the greatest First of an accept
-}
-
 // outboxEntry is a move.
 type outboxEntry struct {
 	message      *message
@@ -50,16 +50,15 @@ type outboxEntry struct {
 	deliverFirst bool      // if the message comes back, it is delivered before it is moved again
 	task         *moveTask // nil if a redrive policy moves it
 	purged       bool      // its source was purged meanwhile
-	first        uint64    // of the accept that brought it: those before were settled when it was sent
+	first        int       // of the accept that brought it: those before were settled when it was sent
 	withdrawn    bool      // it was sent to no queue
-	passed       bool      // its queue had gone to a later shard, and it must follow
 	// restored is set for a message of an import that follows its queue to a later shard.
 	restored *model.BackupMessage
 }
 
 func (s *Spec) outbox(to uint32) *outbox {
 	if s.outboxes[to] == nil {
-		s.outboxes[to] = &outbox{}
+		s.outboxes[to] = &outbox{handover: handover{route: route{s.shard, to, false}, base: s.base}}
 	}
 	return s.outboxes[to]
 }
@@ -85,20 +84,16 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 	if req.Deliveries {
 		return s.acceptDeliveries(req, a)
 	}
-	h := s.shards.Spec(req.From).outbox(s.shard)
-	if req.First > uint64(len(h.accepted)) {
-		return violated(model.AtomicMoves, "", "", "gap in transfers: got number %d from %v, want at most %d", req.First, model.Shard(req.From),
-			len(h.accepted))
+	from := s.shards.sender(req.From, req.First)
+	h := from.outbox(s.shard)
+	unseen, v := s.unseenTransfers(&h.handover, req)
+	if v != nil {
+		return v
 	}
-	h.first = max(h.first, req.First)
-	repeats := req.First < uint64(len(h.accepted))
-	for i := range req.Transfers {
-		number := req.First + uint64(i)
-		if number < uint64(len(h.accepted)) {
-			continue
-		}
-		move := &req.Transfers[i]
-		if number >= uint64(len(h.entries)) {
+	repeats := len(unseen) < len(req.Transfers)
+	for i := range unseen {
+		move, number := &unseen[i], s.arrived(&h.handover)
+		if number >= len(h.entries) {
 			return violated(model.AtomicMoves, move.Target, move.MessageID, "arrived from queue %s as transfer %d of %v, which started only %d",
 				move.Source, number, model.Shard(req.From), len(h.entries))
 		}
@@ -106,11 +101,11 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 			break // the sender did not know yet whether it has to withdraw this one
 		}
 		p := h.entries[number]
-		s.shards.Spec(req.From).learnID(p.message, move.MessageID)
+		from.learnID(p.message, move.MessageID)
 		want := model.Transfer{
 			Source: p.message.queue.name, Target: p.target, MessageID: p.message.id, Redriven: p.task != nil, Restored: p.restored,
 		}
-		p.first = req.First
+		p.first = inEpoch(req.First)
 		if p.withdrawn = move.Target == "" && p.task != nil && p.task.failure == noDestination; p.withdrawn { // its task may have ended since
 			want.Target = ""
 		}
@@ -122,14 +117,17 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 		if s.isFrozen(want.Target) {
 			break // it waits for the cutover
 		}
-		p.passed = want.Target != "" && p.restored == nil && s.isRedirected(want.Target)
-		h.accepted = append(h.accepted, !p.passed && s.acceptTransfer(p, want.Target))
+		if want.Target != "" && p.restored == nil && s.isRedirected(want.Target) {
+			s.decide(&h.handover, forwarded)
+		} else {
+			s.decide(&h.handover, outcomeOf(s.acceptTransfer(p, want.Target)))
+		}
 	}
-	return h.checkOutcomes(a, model.AtomicMoves)
+	return s.checkOutcomes(&h.handover, a, model.AtomicMoves)
 }
 
 // acceptTransfer adds a message to its queue if that takes it.
-func (s *Spec) acceptTransfer(p *outboxEntry, target string) (taken bool) {
+func (s *Spec) acceptTransfer(p *outboxEntry, target string) bool {
 	q := s.queue(target)
 	switch {
 	case p.restored != nil:
@@ -156,42 +154,35 @@ func (h *outbox) rejectedBefore(p *outboxEntry) *message {
 		return nil
 	}
 	for i, before := range h.entries[:p.first] {
-		if before.task == p.task && !h.accepted[i] && !before.passed {
+		if before.task == p.task && h.outcomes[i] == rejected {
 			return before.message
 		}
 	}
 	return nil
 }
 
-func (h *handover) checkOutcomes(a reply, p model.Guarantee) *model.Violation {
-	got, v := accepted[*model.Outcomes](a, p, "", "Accept")
-	if v == nil && (got.First != h.first || !slices.Equal(got.Accepted, h.accepted[h.first:])) {
-		v = violated(p, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First,
-			got.Accepted,
-			h.accepted[h.first:], h.first)
-	}
-	return v
-}
-
 func (s *Spec) settle(req *model.Settle) *model.Violation {
+	if req.First < s.base { // the shard sends the transfers of an earlier epoch again
+		return nil
+	}
 	if req.Deliveries {
 		return s.settleDeliveries(req)
 	}
-	h := s.outbox(req.To)
-	if req.First > uint64(h.settled) || req.First+uint64(len(req.Accepted)) > uint64(len(h.accepted)) {
+	h, first := s.outbox(req.To), inEpoch(req.First)
+	if first > h.settled || first+len(req.Accepted) > len(h.outcomes) {
 		return violated(model.AtomicMoves, "", "",
 			"transfers %d to %d to %v were settled, but only %d were settled before and %d have an outcome",
-			req.First, req.First+uint64(len(req.Accepted)), model.Shard(req.To), h.settled, len(h.accepted))
+			first, first+len(req.Accepted), model.Shard(req.To), h.settled, len(h.outcomes))
 	}
 	for i, accepted := range req.Accepted {
-		number := req.First + uint64(i)
+		number := first + i
 		p := h.entries[number]
-		if accepted != h.accepted[number] {
+		if accepted != (h.outcomes[number] == taken) {
 			return violated(model.AtomicMoves, p.target, p.message.id,
 				"transfer %d to %v was settled with accepted=%t, but its outcome was accepted=%t", number,
-				model.Shard(req.To), accepted, h.accepted[number])
+				model.Shard(req.To), accepted, !accepted)
 		}
-		if number < uint64(h.settled) {
+		if number < h.settled {
 			continue
 		}
 		if m := h.rejectedBefore(p); m != nil && s.queue(m.queue.name) == m.queue {
@@ -199,7 +190,7 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 				"transferred by a move task of queue %s, although the task's earlier message %s had been rejected", m.queue.name, m.id)
 		}
 		h.settled++
-		if p.passed {
+		if h.outcomes[number] == forwarded {
 			var passed bool
 			if passed, accepted = s.forward(p, req.To); passed {
 				continue
@@ -270,26 +261,24 @@ func (s *Spec) unsettled() *message {
 func (s *Spec) isReady(req wire.Request) bool {
 	switch r := req.(type) {
 	case *model.Accept:
+		from, first := s.shards.sender(r.From, r.First), inEpoch(r.First)
+		h, started := from.handover(route{r.From, s.shard, r.Deliveries}), len(from.outbox(s.shard).entries)
 		if r.Deliveries {
-			h := s.shards.Spec(r.From).deliveriesTo(s.shard)
-			return int(r.First) <= h.settled && int(r.First)+len(r.Transfers) <= len(h.copies)
+			started = len(from.deliveriesTo(s.shard).copies)
 		}
-		h := s.shards.Spec(r.From).outbox(s.shard)
-		return r.IsImport() || r.First <= uint64(h.settled) && r.First+uint64(len(r.Transfers)) <= uint64(len(h.entries))
+		return r.IsImport() || r.First >= h.base && r.First <= h.base+uint64(h.settled) && first+len(r.Transfers) <= started
 	case *model.Settle:
-		if r.Deliveries {
-			return int(r.First)+len(r.Accepted) <= len(s.deliveriesTo(r.To).accepted)
-		}
-		return r.First+uint64(len(r.Accepted)) <= uint64(len(s.outbox(r.To).accepted))
+		return r.First < s.base || inEpoch(r.First)+len(r.Accepted) <= len(s.handover(route{s.shard, r.To, r.Deliveries}).outcomes)
 	case *model.Ingest:
-		from := &s.parent().split
+		from := &s.shards.sender(s.parent().shard, r.Number).split
 		return r.Number < from.left || r.Number == from.left && (from.leaving != nil || r.Number <= s.split.came)
 	case *model.Cutover:
 		isStale := s.split.leaving == nil || r.Number < s.split.left // it has no effect
-		return isStale || r.Number <= s.shards.Spec(s.config.Sharding.Next(s.split.leaving.name, s.shard)).split.came
+		return isStale || s.shards.ingested[migration{s.shard, r.Number}]
 	}
 	// What is asked of a name that is new here comes behind all that happened to it in the shards before.
 	name := req.Resource().Key()
 	isFirst := req.Resource().Name == "" || s.config.Sharding.First(name) == s.shard
-	return isFirst || s.queue(name) != nil || s.parent().isRedirected(name)
+	return isFirst || s.queue(name) != nil || s.parent().isRedirected(name) ||
+		s.shards.discarded[epochOf{shard: s.parent().shard}] != nil // the parent may have forgotten that it gave the name up
 }

@@ -61,6 +61,14 @@ func (c *RememberCommand) Resource() wire.Resource { return wire.Queue(c.QueueNa
 // Len returns the number of sends in the command.
 func (c *RememberCommand) Len() int { return len(c.sends) }
 
+// Sends returns the sends in the command.
+func (c *RememberCommand) Sends() (all []BackupSend) {
+	for _, s := range c.sends {
+		all = append(all, BackupSend{c.QueueName, s.dedup, s.group, s.at, s.id.String(), s.ordinal})
+	}
+	return all
+}
+
 // Add adds a send to the command.
 func (c *RememberCommand) Add(s *BackupSend) error {
 	id, ok := parseMessageID(s.MessageID)

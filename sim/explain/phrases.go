@@ -20,6 +20,10 @@ func (f *failure) what(s *step) string {
 		return "split: the new shard takes the queue over"
 	case *model.Cutover:
 		return "split: the old shard drops the queue"
+	case *model.Rollback:
+		return "recovery: discards the end of the shard's log"
+	case *model.Recover:
+		return "recovery: the shard continues from its survivor"
 	}
 	if f.violation.Message == "" {
 		return clip(f.words.plain(s.RequestText), 160)

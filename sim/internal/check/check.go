@@ -33,7 +33,6 @@ type Config struct {
 	Machines  int         // including spares
 	Queues    []string    // the queues that clients use
 	OldFormat node.Format // the newest format that an old binary supports
-	Recovery  bool        // the run has a disaster, and only deletes remove messages
 
 	CallTimeout     time.Duration
 	Failover        time.Duration // how long a shard may be unavailable after a fault
@@ -84,14 +83,14 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	env := &env{config, cluster, on}
 	r := &Record{Log: checkLog(env, findings), Members: checkMembers(env), Leaders: checkLeaders(env), Sizes: checkSizes(env)}
 	r.Registry = checkRegistry(env, r.Log)
-	r.Formats = checkFormats(env, r.Log, r.Registry)
+	r.Formats = checkFormats(env, r.Registry)
 	r.Moves = checkMoves(env, r.Leaders)
 	r.FanOut = checkFanOut(env, r.Log, r.Leaders)
 	checkRefusals(env, r.Sizes)
 	checkCommitIndex(env, r.Log)
 	checkHardState(env)
 	checkEntryWork(env, r.Log)
-	checkLedger(env, r.Log, r.FanOut)
+	checkRollbacks(env)
 	checkQuarantine(env)
 	checkPromotions(env)
 	return r

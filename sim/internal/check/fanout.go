@@ -59,6 +59,7 @@ func checkFanOut(env *env, log *Log, leaders *Leaders) *FanOut {
 	env.on.Applied.Subscribe(f.noteSettled)
 	env.on.Advanced.Subscribe(f.noteBacklog)
 	env.on.Responded.Subscribe(f.noteResponse)
+	env.on.RolledBack.Subscribe(func(event.Rollback) { clear(f.responded) }) // their copies may arrive again
 	return f
 }
 
@@ -69,7 +70,7 @@ func (f *FanOut) noteCommitted(e event.Command) {
 		f.changes = append(f.changes, f.env.Now())
 	case *model.Accept:
 		got, ok := c.Response.(*model.Outcomes)
-		if !ok || !req.Deliveries || f.log.WasRecovered() { // a recovery renumbers them
+		if !ok || !req.Deliveries {
 			return
 		}
 		r := route{req.From, c.At.Shard}

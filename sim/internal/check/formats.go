@@ -26,7 +26,7 @@ type Formats struct {
 	upgraded byReplica[bool]      // the replica was seen past the old format
 }
 
-func checkFormats(env *env, log *Log, registry *Registry) *Formats {
+func checkFormats(env *env, registry *Registry) *Formats {
 	f := &Formats{env: env, registry: registry, isOld: map[node.NodeID]bool{}, wasNew: map[node.NodeID]bool{}, upgraded: byReplica[bool]{}}
 	for group := range f.UpgradedAt {
 		f.UpgradedAt[group], f.Format4At[group] = engine.Forever, engine.Forever
@@ -35,11 +35,16 @@ func checkFormats(env *env, log *Log, registry *Registry) *Formats {
 		f.isOld[e.Machine] = e.Format < node.NewestFormat
 		f.wasNew[e.Machine] = f.wasNew[e.Machine] || !f.isOld[e.Machine]
 	})
+	env.on.RolledBack.Subscribe(func(e event.Rollback) {
+		if f.from[e.Shard] > e.Kept {
+			f.from[e.Shard] = 0
+		}
+	})
 	env.on.Wiped.Subscribe(f.upgraded.resetMachine)
 	env.on.ReplicaOpened.Subscribe(f.checkOpened)
 	env.on.Advanced.Subscribe(func(e event.Progress) {
-		// A failed replica may have stopped within an entry, and a recovery upgrades the format in another branch of the log.
-		if e.Status.Failed == nil && !log.WasRecovered() {
+		// A failed replica may have stopped within an entry, and a fenced one may be in a discarded branch of the log.
+		if e.Status.Failed == nil && !env.HasLostData(e.Machine) {
 			f.checkSwitch(e)
 		}
 		if e.Status.Format >= codec.FormatTopics {

@@ -10,6 +10,7 @@ import (
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
+	"sqsd/wire"
 )
 
 // Log is the canonical log of every group: each command with the result of the first replica that applied it. All other replicas, and
@@ -18,20 +19,15 @@ type Log struct {
 	Commands   [Groups][]model.Commit
 	Terms      [Groups][]uint64      // by index; 0 if no replica has applied the entry
 	SnapshotAt [Groups]time.Duration // when a replica last installed a snapshot
-	All        []model.Commit        // the commands of all shards, in the order in which they were first applied
-	// FirstRecovery is nil until a recovery rolls a group back.
-	FirstRecovery *Prefix
+	// All has the commands of all shards in the order in which they were first applied, including rollbacks and what they have discarded.
+	All       []model.Commit
+	Rollbacks int // of all groups
 
 	env      *env
 	findings *Findings
 	origins  map[origin]model.Position // where each proposal was applied
+	kept     [Groups][]uint64          // by era: the last entry that the rollback at its end has kept
 	cursors  byReplica[cursor]
-}
-
-// Prefix is the part of a run before an instant.
-type Prefix struct {
-	Until    time.Duration
-	Commands int // the length of Log.All then
 }
 
 // origin identifies a proposed command.
@@ -60,7 +56,18 @@ func checkLog(env *env, findings *Findings) *Log {
 }
 
 // WasRecovered reports whether a recovery has rolled any group back.
-func (l *Log) WasRecovered() bool { return l.FirstRecovery != nil }
+func (l *Log) WasRecovered() bool { return l.Rollbacks > 0 }
+
+// Position translates a position in a group's current log for package model.
+func (l *Log) Position(at node.Position) model.Position {
+	p := inspect.ModelPosition(at)
+	for era, kept := range l.kept[at.Shard] {
+		if at.Index > kept {
+			p.Era = uint32(era + 1)
+		}
+	}
+	return p
+}
 
 // checkTerm checks that the entry at a committed index never changes.
 func (l *Log) checkTerm(e event.Entry) {
@@ -165,9 +172,21 @@ func (l *Log) skipTo(e event.Snapshot) {
 }
 
 func (l *Log) rollBack(e event.Rollback) {
-	if l.FirstRecovery == nil {
-		l.FirstRecovery = &Prefix{l.env.Now(), len(l.All)}
+	terms, log := l.Terms[e.Shard], l.Commands[e.Shard]
+	kept := l.Position(node.Position{Shard: e.Shard, Index: min(e.Kept, uint64(max(1, len(terms))-1))})
+	end := search(log, model.Position{Index: kept.Index + 1})
+	for _, c := range log[end:] {
+		l.env.on.Discarded.Publish(c)
 	}
-	l.Terms[e.Shard] = l.Terms[e.Shard][:min(e.Kept+1, uint64(len(l.Terms[e.Shard])))]
-	l.Commands[e.Shard] = slices.DeleteFunc(l.Commands[e.Shard], func(c model.Commit) bool { return c.At.Index > e.Kept })
+	l.Terms[e.Shard], l.Commands[e.Shard] = terms[:min(int(kept.Index)+1, len(terms))], log[:end]
+	l.kept[e.Shard] = append(l.kept[e.Shard], kept.Index)
+	if l.Rollbacks++; e.Shard != node.ControlShard {
+		now := l.env.Now()
+		l.All = append(l.All, model.Commit{
+			At: model.Position{
+				Shard: kept.Shard, Era: uint32(len(l.kept[e.Shard])), Index: kept.Index, Time: l.env.Epoch + wire.Time(now.Milliseconds()),
+			},
+			Request: &model.Rollback{Kept: kept, At: int64(now), Forgotten: e.Forgotten},
+		})
+	}
 }

@@ -54,6 +54,7 @@ type Bus struct {
 	RecoveryConfirmed Feed[*recovery.Plan]
 	Recovering        Feed[Replica] // the replica is about to make its log that of the shard
 	RolledBack        Feed[Rollback]
+	Discarded         Feed[model.Commit] // a command that the rollback undoes
 	ShardsImported    Feed[Import]
 	Quarantined       Feed[node.NodeID] // a machine sets its data aside to rejoin; Wiped follows
 	QuarantineDeleted Feed[node.NodeID]
@@ -62,9 +63,6 @@ type Bus struct {
 	Sent      Feed[*model.Operation]
 	Arrived   Feed[Request]
 	Responded Feed[Response] // the response may still be lost
-
-	// The end of a run.
-	Drained Feed[struct{}] // all queues are empty
 }
 
 // Start is the start of a node's process.

@@ -25,9 +25,16 @@ func ComparePositions(a, b model.Position) int {
 // ModelCommand translates a command for package model. restored returns the imported message that a transfer carries, if any.
 func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.BackupMessage) wire.Request {
 	switch c := cmd.(type) {
-	case *queue.TickCommand, *queue.BarrierCommand, *queue.PutUsersCommand, *queue.PutNodesCommand, *queue.RememberCommand,
-		*queue.RecoverCommand, *queue.ResumeCommand:
+	case *queue.TickCommand, *queue.BarrierCommand, *queue.PutUsersCommand, *queue.PutNodesCommand, *queue.ResumeCommand:
 		return &model.Tick{}
+	case *queue.RecoverCommand:
+		return &model.Recover{Epoch: c.Epoch, Empty: c.Empty, Moved: c.Moved}
+	case *queue.RememberCommand:
+		remember := &model.Remember{QueueName: c.QueueName}
+		for _, s := range c.Sends() {
+			remember.Sends = append(remember.Sends, ModelSend(&s))
+		}
+		return remember
 	case *queue.ReleaseCommand:
 		return &model.Release{QueueName: c.QueueName, Handles: c.Handles}
 	case *queue.AcceptCommand:
@@ -53,7 +60,7 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 		if !c.IsFinal() {
 			return &model.Tick{}
 		}
-		return &model.Ingest{Number: c.Number}
+		return &model.Ingest{Number: c.Number, Name: c.QueueName()}
 	case *queue.CutoverCommand:
 		return &model.Cutover{Number: c.Number}
 	case *queue.SettleCommand:
@@ -61,6 +68,11 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 		return &model.Settle{To: to, First: c.First, Accepted: accepted(c.Outcomes), Deliveries: to != c.To}
 	}
 	return cmd
+}
+
+// ModelSend translates a deduplication ID of a backup for package model.
+func ModelSend(s *queue.BackupSend) model.BackupSend {
+	return model.BackupSend{Queue: s.Queue, DeduplicationID: s.DeduplicationID, Group: s.Group, Sent: s.Sent, MessageID: s.MessageID}
 }
 
 // ModelResponse translates a result for package model.

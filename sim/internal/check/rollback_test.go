@@ -10,8 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// A message is sent in entry 5 and never deleted, and yet the queue is empty after a recovery.
-func TestLedgerLostMessage(t *testing.T) {
+// A message is sent in entry 5, and a recovery follows.
+func TestRollbackIsAnnounced(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		kept uint64
@@ -19,7 +19,7 @@ func TestLedgerLostMessage(t *testing.T) {
 		want model.Guarantee
 	}{
 		{"the recovery discards the send", 4, []recovery.ShardPlan{{Until: epoch + 4}}, ""},
-		{"the recovery keeps the send", 5, []recovery.ShardPlan{{Until: epoch + 5}}, model.Durable},
+		{"the recovery keeps the send", 5, []recovery.ShardPlan{{Until: epoch + 5}}, ""},
 		{"only the plan keeps the send", 4, []recovery.ShardPlan{{Until: epoch + 6}}, model.Durable},
 		{"the plan omits the shard", 4, nil, model.Durable},
 	} {
@@ -28,7 +28,6 @@ func TestLedgerLostMessage(t *testing.T) {
 			r.apply(1, place(5, 0, 1), send, queue.Result{Response: &wire.SendMessageResponse{MessageID: "id"}})
 			r.RecoveryConfirmed.Publish(&recovery.Plan{Shards: c.plan})
 			r.RolledBack.Publish(event.Rollback{Kept: c.kept})
-			r.Drained.Publish(struct{}{})
 		})
 	}
 }

@@ -1,0 +1,125 @@
+package check
+
+import (
+	"sqsd/model"
+	"sqsd/model/spec"
+	"sqsd/wire"
+)
+
+// forkedQueues returns the queues for which no single history explains what clients saw. A rollback has discarded one side of a transfer
+// or migration into them, or an import has restored them, so docs/guarantees.md lets them lose or duplicate messages. The same holds for
+// the queues with which they may exchange messages.
+func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks) map[string]bool {
+	forked, done := map[string]bool{}, completedSteps(log, undone)
+	for _, c := range log {
+		shard, isDiscarded := c.At.Shard, undone.discard(&c.At)
+		switch r := c.Request.(type) {
+		case *model.Accept:
+			for i, t := range r.Transfers {
+				isRepeated := undone.concern(r.From) && !done.transfers[transfer{r.From, shard, r.Deliveries, r.First + uint64(i)}]
+				if isDiscarded || isRepeated || t.Restored != nil {
+					forked[t.Target] = true
+					forked[t.Source] = forked[t.Source] || !r.Deliveries
+				}
+			}
+		case *model.Ingest:
+			if parent := sharding.Parent(shard); isDiscarded || undone.concern(parent) && !done.migrations[migration{parent, r.Number}] {
+				forked[r.Name] = true
+			}
+		case *model.Remember:
+			forked[r.QueueName] = true
+		case *wire.DeleteQueueRequest: // the queue returns, although its name may have moved on
+			if isDiscarded && sharding.Next(r.Name, shard) < done.shards {
+				forked[r.Name] = true
+			}
+		}
+	}
+	delete(forked, "")
+	for links, spreads := linksIn(log), true; spreads; {
+		spreads = false
+		for _, l := range links {
+			if forked[l.from] != forked[l.to] {
+				forked[l.from], forked[l.to], spreads = true, true, true
+			}
+		}
+	}
+	return forked
+}
+
+type transfer struct {
+	from, to   uint32
+	deliveries bool
+	number     uint64
+}
+
+type migration struct {
+	from   uint32
+	number uint64
+}
+
+// completed lists the transfers and migrations that their source shard has completed with a command that was kept.
+type completed struct {
+	transfers  map[transfer]bool
+	migrations map[migration]bool
+	shards     uint32 // the greatest number that a split has announced
+}
+
+func completedSteps(log []model.Commit, undone rollbacks) completed {
+	done := completed{transfers: map[transfer]bool{}, migrations: map[migration]bool{}}
+	base := map[uint32]uint64{} // a shard ignores the numbers of its earlier epochs
+	for _, c := range log {
+		if undone.discard(&c.At) {
+			continue
+		}
+		switch shard := c.At.Shard; r := c.Request.(type) {
+		case *model.Split:
+			done.shards = max(done.shards, r.Shards)
+		case *model.Recover:
+			base[shard] = uint64(r.Epoch) * model.NumbersPerEpoch
+		case *model.Cutover:
+			if r.Number >= base[shard] {
+				done.migrations[migration{shard, r.Number}] = true
+			}
+		case *model.Settle:
+			for i := 0; r.First >= base[shard] && i < len(r.Accepted); i++ {
+				done.transfers[transfer{shard, r.To, r.Deliveries, r.First + uint64(i)}] = true
+			}
+		}
+	}
+	return done
+}
+
+// link connects a queue to one that its messages may move to.
+type link struct{ from, to string }
+
+func linksIn(log []model.Commit) (all []link) {
+	subscribers := map[string]string{} // by subscription ID
+	for _, c := range log {
+		var l link
+		switch r := c.Request.(type) {
+		case *wire.CreateQueueRequest:
+			l = link{r.QueueName, deadLetterQueue(r.Attributes)}
+		case *wire.SetQueueAttributesRequest:
+			l = link{r.Name, deadLetterQueue(r.Attributes)}
+		case *wire.StartMessageMoveTaskRequest:
+			l = link{r.Source, r.Destination}
+		case *wire.SubscribeRequest:
+			if got, ok := c.Response.(*wire.SubscribeResponse); ok {
+				l = link{spec.QueueOf(r.Endpoint), spec.QueueOf(wire.DeadLetterARN(r.Attributes))}
+				subscribers[got.ID] = l.from
+			}
+		case *wire.SetSubscriptionAttributesRequest:
+			l = link{subscribers[r.ID], spec.QueueOf(wire.DeadLetterARN(r.Attributes))}
+		}
+		if l.from != "" && l.to != "" && c.Err == nil {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+func deadLetterQueue(attributes wire.Pairs) string {
+	text, _ := attributes.Get(wire.AttrRedrivePolicy)
+	policy, _ := wire.ParseRedrivePolicy(text)
+	return spec.QueueOf(policy.TargetARN)
+}

@@ -1,0 +1,90 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+)
+
+// route identifies the numbered transfers from one shard or import to a shard.
+type route struct {
+	from, to   uint32
+	deliveries bool
+}
+
+// handover is the progress of a route at its source. Its numbers count from the start of the epoch.
+type handover struct {
+	route
+	base     uint64    // the first number of the source's epoch
+	settled  int       // how many transfers are settled
+	outcomes []outcome // the latest that the target has reported for each transfer
+}
+
+// outcome is what the target shard has done with a transfer.
+type outcome byte
+
+const (
+	rejected  outcome = iota
+	taken             // its queue has it
+	forwarded         // its queue has migrated, and the source must send it on
+)
+
+func outcomeOf(isTaken bool) outcome {
+	if isTaken {
+		return taken
+	}
+	return rejected
+}
+
+// inbox is the progress of a route at its target. A rollback of either shard undoes only that shard's part.
+type inbox struct {
+	first    uint64 // earlier transfers are settled
+	accepted []bool
+}
+
+func (b *inbox) next() uint64 { return b.first + uint64(len(b.accepted)) }
+
+// inEpoch returns the position of a transfer's number in its epoch.
+func inEpoch(number uint64) int { return int(number % model.NumbersPerEpoch) }
+
+// arrived returns how many transfers of a handover the target shard knows that it has seen.
+func (s *Spec) arrived(h *handover) int {
+	in := s.inboxes[h.route]
+	return int(max(in.next(), h.base) - h.base)
+}
+
+// unseenTransfers begins an Accept, and returns the transfers that are new to the shard. Only a recovery of either shard excuses a gap.
+func (s *Spec) unseenTransfers(h *handover, req *model.Accept) ([]model.Transfer, *model.Violation) {
+	in := s.inboxes[h.route]
+	switch {
+	case req.First > in.next() && s.base == 0 && h.base <= in.first:
+		return nil, violated(model.AtomicMoves, "", "", "gap in transfers: got number %d from %v, want at most %d", req.First,
+			model.Shard(req.From), in.next())
+	case req.First > in.next():
+		in = inbox{first: req.First}
+	case req.First > in.first:
+		in = inbox{req.First, in.accepted[req.First-in.first:]}
+	}
+	s.inboxes[h.route] = in
+	return req.Transfers[min(in.next()-req.First, uint64(len(req.Transfers))):], nil
+}
+
+// decide records the outcome of the next transfer.
+func (s *Spec) decide(h *handover, o outcome) {
+	in, number := s.inboxes[h.route], s.arrived(h)
+	s.inboxes[h.route] = inbox{in.first, append(in.accepted, o == taken)}
+	for len(h.outcomes) <= number {
+		h.outcomes = append(h.outcomes, rejected)
+	}
+	h.outcomes[number] = o
+}
+
+// checkOutcomes checks the response to an Accept.
+func (s *Spec) checkOutcomes(h *handover, a reply, p model.Guarantee) *model.Violation {
+	got, v := accepted[*model.Outcomes](a, p, "", "Accept")
+	if in := s.inboxes[h.route]; v == nil && (got.First != in.first || !slices.Equal(got.Accepted, in.accepted)) {
+		v = violated(p, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First, got.Accepted,
+			in.accepted, in.first)
+	}
+	return v
+}

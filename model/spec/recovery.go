@@ -1,0 +1,120 @@
+package spec
+
+import (
+	"slices"
+
+	"sqsd/model"
+	"sqsd/wire"
+)
+
+// A rollback returns one shard to the state that it had at the last kept entry. The other shards keep whatever they have received from the
+// discarded commands, so the losses and duplicates that docs/guarantees.md allows follow from the replay, and need no exceptions.
+
+// epochOf identifies the transfers and migrations that a shard numbers from one base.
+type epochOf struct {
+	shard uint32
+	base  uint64
+}
+
+// sender returns the state of a shard that has issued a transfer's or a migration's number. Its commands may arrive after its rollback.
+func (g *cluster) sender(shard uint32, number uint64) *Spec {
+	if s := g.discarded[epochOf{shard, number - number%model.NumbersPerEpoch}]; s != nil {
+		return s
+	}
+	return g.Spec(shard)
+}
+
+// rollBack replaces the shard's state with an earlier copy.
+func (s *Spec) rollBack(req *model.Rollback, kept *Spec) {
+	g, lost := s.shards, *s
+	if key := (epochOf{s.shard, s.base}); g.discarded[key] == nil && !req.Forgotten {
+		g.discarded[key] = &lost
+	}
+	if *s = *kept; s.split.leaving != nil {
+		s.split.leaving = clone(s.split.frozen) // the new shard may have changed the original
+	}
+	// The survivor's log may end with a Settle that only the recovery commits.
+	for _, h := range s.handovers() {
+		h.outcomes = slices.Clone(g.sender(s.shard, s.base).handover(h.route).outcomes)
+	}
+}
+
+func (s *Spec) handover(r route) *handover {
+	if r.deliveries {
+		return &s.deliveriesTo(r.to).handover
+	}
+	return &s.outbox(r.to).handover
+}
+
+func (s *Spec) handovers() (all []*handover) {
+	for _, h := range s.outboxes { // order: callers treat each by itself
+		all = append(all, &h.handover)
+	}
+	for _, h := range s.deliveries { // order: likewise
+		all = append(all, &h.handover)
+	}
+	return all
+}
+
+// recover begins an epoch, which must be later than any that other shards may have seen.
+func (s *Spec) recover(req *model.Recover) *model.Violation {
+	s.base = max(uint64(req.Epoch)*model.NumbersPerEpoch, s.base+model.NumbersPerEpoch)
+	for used := range s.shards.discarded { // order: any one will do
+		if used.shard == s.shard && used.base >= s.base {
+			return violated(model.AtomicMoves, "", "", "%v was recovered into epoch %d, which an earlier recovery had reached already",
+				model.Shard(s.shard), s.base/model.NumbersPerEpoch)
+		}
+	}
+	for _, h := range s.handovers() {
+		h.base, h.outcomes = s.base, h.outcomes[:h.settled]
+	}
+	s.split.left = s.base
+	for _, q := range slices.Clone(s.withLeaving()) {
+		switch isDropped, heir := slices.Contains(req.Moved, q.name), s.heirOf(q.name); {
+		case isDropped && heir == nil:
+			return violated(model.Durable, q.name, "", "the recovery of %v dropped the queue, which no other shard has", model.Shard(s.shard))
+		case isDropped:
+			s.drop(q)
+		case heir != nil && heir.queue(q.name) != nil && heir.queue(q.name).origin == q.origin && q != s.split.leaving:
+			return violated(model.AtomicMoves, q.name, "", "the recovered %v kept the queue, although %v already had it", model.Shard(s.shard),
+				model.Shard(heir.shard))
+		}
+	}
+	return nil
+}
+
+// heirOf returns a later shard that has a queue or has deleted it, or nil.
+func (s *Spec) heirOf(name string) *Spec {
+	next := s.shards.specs[s.config.Sharding.Next(name, s.shard)]
+	if next == nil {
+		return nil
+	}
+	if _, wasDeleted := next.deleted[name]; wasDeleted || next.queue(name) != nil || next.isFrozen(name) {
+		return next
+	}
+	return next.heirOf(name)
+}
+
+// drop removes the old copy of a queue that has migrated.
+func (s *Spec) drop(q *queueState) {
+	if t := q.active(); t != nil {
+		t.status = wire.MoveTaskFailed
+	}
+	if q == s.split.leaving {
+		s.split.leaving = nil
+	}
+	s.queues = slices.DeleteFunc(s.queues, func(other *queueState) bool { return other == q })
+}
+
+// counterpart returns what a delivery from before a rollback means to the queue now. If the rollback has discarded the receive, the handle
+// is a stale one of whichever message has that position.
+func (q *queueState) counterpart(d *delivery) *delivery {
+	i := slices.IndexFunc(q.messages, func(m *message) bool { return m.position == d.message.position })
+	switch {
+	case i < 0:
+		return &delivery{message: &message{queue: q, id: d.message.id, fate: deleted}}
+	case q.messages[i].current != nil && q.messages[i].current.handle == d.handle:
+		return q.messages[i].current
+	}
+	return &delivery{message: q.messages[i]}
+}
