@@ -45,6 +45,7 @@ type Status struct {
 	FanOut            queue.FanOut
 	PendingDeliveries uint64
 	StalledBy         []ShardID // the targets of the outboxes that have stalled
+	DroppedAt         wire.Time // see queue.Machine.DroppedAt
 	Failed            error
 	// Members is the membership as of Applied. It is empty while the node waits to join.
 	Members Members
@@ -78,7 +79,7 @@ func (r *Replica) BasicStatus() Status {
 	}
 	fanOut, topics := r.machine.FanOut()
 	return Status{
-		Topics: topics, FanOut: fanOut, PendingDeliveries: pending,
+		Topics: topics, FanOut: fanOut, PendingDeliveries: pending, DroppedAt: r.machine.DroppedAt(),
 		DeliveryStall: r.service.deliveryStall(), StalledBy: r.service.stalledTargets(),
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index,

@@ -102,6 +102,8 @@ const (
 	FormatUncountedRelease = Format5
 	// FormatLargestMessage tracks an upper bound on the size of each queue's messages.
 	FormatLargestMessage = Format5
+	// FormatDropTime records when a shard last dropped a copy of a published message.
+	FormatDropTime = Format5
 	// FormatCatchUp tracks the copies from topics that reach a queue late, so that they do not count against its size limit.
 	FormatCatchUp = Format5
 	// FormatFitnessReports lets nodes exchange their delays, so that a slow node can tell that it is slower than its peers.

@@ -26,7 +26,7 @@ type Change struct {
 // Promotions returns the learners that should become voters. The registry must have been read after the view was gathered. Then a node that
 // starts to leave is either not promoted, or is seen in its shard by the controller that would retire it.
 func Promotions(r *Registry, now *ClusterView) (all []Change) {
-	for _, v := range now.groups() {
+	for _, v := range now.Groups() {
 		for _, id := range v.Learners {
 			if v.byLeader() && r.Is(id, Active) {
 				all = append(all, Change{v.Shard, v.Reporter, node.MemberChange{Kind: node.PromoteMember, Member: v.Members().ID(id)}})
@@ -39,20 +39,7 @@ func Promotions(r *Registry, now *ClusterView) (all []Change) {
 // NextChange returns the next membership change, if there is one. unreachable returns how long a node has been unreachable, or 0. A node's
 // replicas are replaced after replaceAfter, or immediately if a newer node runs at its address.
 func NextChange(r *Registry, now *ClusterView, unreachable func(node.NodeID) time.Duration, replaceAfter time.Duration) (Change, bool) {
-	c := placement.Cluster{Replicas: r.ReplicationFactor(), ReplaceAfter: replaceAfter}
-	for _, n := range r.Nodes {
-		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaving: n.State == Leaving, Removed: n.State == Removed, Unreachable: unreachable(n.ID)}
-		succeeded := is.Unreachable > 0 && r.hasSuccessor(n)
-		if succeeded {
-			is.Unreachable = max(is.Unreachable, replaceAfter)
-		}
-		switch {
-		case n.Started && !succeeded || now.ReplicaCount(n.ID) > 0:
-			c.Nodes = append(c.Nodes, is)
-		case r.IsAwaited(n):
-			c.Starting++
-		}
-	}
+	c := r.cluster(now, unreachable, replaceAfter)
 	if now.Control != nil {
 		if next, found := nextIn(forControlGroup(c, now.Control.Voters), []ShardView{*now.Control}); found {
 			return next, true
@@ -73,6 +60,43 @@ func NextChange(r *Registry, now *ClusterView, unreachable func(node.NodeID) tim
 	return next, true
 }
 
+// RepairWaits returns what the repair of each of the view's groups waits for. It takes the arguments of [NextChange].
+func RepairWaits(r *Registry, now *ClusterView, unreachable func(node.NodeID) time.Duration, replaceAfter time.Duration) []placement.Wait {
+	c := r.cluster(now, unreachable, replaceAfter)
+	all := withGroups(c, now.Shards).Waits()
+	if now.Control != nil {
+		c.Replicas = ControlVoters // a group that has shrunk waits to grow again
+		all = append(all, withGroups(c, []ShardView{*now.Control}).Waits()...)
+	}
+	return all
+}
+
+// cluster returns the nodes and the policy for the placement.
+func (r *Registry) cluster(now *ClusterView, unreachable func(node.NodeID) time.Duration, replaceAfter time.Duration) placement.Cluster {
+	c := placement.Cluster{Replicas: r.ReplicationFactor(), ReplaceAfter: replaceAfter}
+	for _, n := range r.Nodes {
+		is := placement.Node{ID: n.ID, Zone: n.Zone, Leaving: n.State == Leaving, Removed: n.State == Removed, Unreachable: unreachable(n.ID)}
+		succeeded := is.Unreachable > 0 && r.hasSuccessor(n)
+		if succeeded {
+			is.Unreachable = max(is.Unreachable, replaceAfter)
+		}
+		switch {
+		case n.Started && !succeeded || now.ReplicaCount(n.ID) > 0:
+			c.Nodes = append(c.Nodes, is)
+		case r.IsAwaited(n):
+			c.Starting++
+		}
+	}
+	return c
+}
+
+func withGroups(c placement.Cluster, groups []ShardView) placement.Cluster {
+	for _, v := range groups {
+		c.Shards = append(c.Shards, placement.Shard{Voters: v.Voters, Learners: v.Learners, Size: v.Size, Busy: !v.byLeader()})
+	}
+	return c
+}
+
 // IsAwaited reports whether a node has joined but not started yet, and may be needed to keep the replication factor when others leave.
 // Without a configured factor no node is awaited, because one abandoned join would block every removal.
 func (r *Registry) IsAwaited(n Node) bool {
@@ -81,10 +105,7 @@ func (r *Registry) IsAwaited(n Node) bool {
 
 // nextIn returns the next change for some groups, which are placed together on the nodes of c.
 func nextIn(c placement.Cluster, groups []ShardView) (Change, bool) {
-	for _, v := range groups {
-		c.Shards = append(c.Shards, placement.Shard{Voters: v.Voters, Learners: v.Learners, Size: v.Size, Busy: !v.byLeader()})
-	}
-	next, found := c.Next()
+	next, found := withGroups(c, groups).Next()
 	if !found {
 		return Change{}, false
 	}

@@ -17,6 +17,7 @@ type ShardView struct {
 	Removed  []node.MemberID    `json:"removed,omitempty"`
 	Moves    []node.ReplicaMove `json:"moves,omitempty"`
 	Size     uint64             `json:"size,omitzero"` // about, in bytes
+	Diverged bool               `json:"diverged,omitzero"`
 
 	Format    node.Format `json:"-"`
 	SplitDone int         `json:"-"` // see node.Replica.SplitDone
@@ -28,7 +29,7 @@ type ShardView struct {
 func ShardViewOf(s node.Status, size uint64, by node.NodeID) ShardView {
 	return ShardView{
 		Shard: s.Shard, Leader: s.Leader, Applied: s.Applied, Voters: s.Members.Voters, Learners: s.Members.Learners,
-		Removed: s.Members.Removed, Moves: s.Moves(), Size: size, Format: s.Format, Reporter: by,
+		Removed: s.Members.Removed, Moves: s.Moves(), Size: size, Diverged: s.Diverged, Format: s.Format, Reporter: by,
 	}
 }
 
@@ -77,8 +78,8 @@ func (s *ClusterView) group(id node.ShardID) *ShardView {
 	return nil
 }
 
-// groups returns the views of all shards and of the control group.
-func (s *ClusterView) groups() []ShardView {
+// Groups returns the views of all shards and of the control group.
+func (s *ClusterView) Groups() []ShardView {
 	if s.Control == nil {
 		return s.Shards
 	}
@@ -98,7 +99,7 @@ func (s *ClusterView) BeginChange(c Change) {
 
 // Complete reports whether the leaders of all groups have responded.
 func (s *ClusterView) Complete() bool {
-	return !slices.ContainsFunc(s.groups(), func(v ShardView) bool { return !v.byLeader() })
+	return !slices.ContainsFunc(s.Groups(), func(v ShardView) bool { return !v.byLeader() })
 }
 
 // IsLost reports whether a group lacks a quorum because its voters are down. Nobody reports a group whose voters are all down.
@@ -109,19 +110,19 @@ func (v ShardView) IsLost(down []node.NodeID) bool {
 // Covers reports whether the view shows all replicas of a node. A lost shard has no leader to list its members, but it cannot promote any
 // either, and a node that responds reports its own replica.
 func (s *ClusterView) Covers(id node.NodeID) bool {
-	return !slices.ContainsFunc(s.groups(), func(v ShardView) bool { return !v.byLeader() && (s.Nodes[id] == nil || !v.IsLost(s.Down)) })
+	return !slices.ContainsFunc(s.Groups(), func(v ShardView) bool { return !v.byLeader() && (s.Nodes[id] == nil || !v.IsLost(s.Down)) })
 }
 
 // HasLearners reports whether a reachable node is a learner of any group.
 func (s *ClusterView) HasLearners() bool {
-	return slices.ContainsFunc(s.groups(), func(v ShardView) bool {
+	return slices.ContainsFunc(s.Groups(), func(v ShardView) bool {
 		return slices.ContainsFunc(v.Learners, func(id node.NodeID) bool { return s.Nodes[id] != nil })
 	})
 }
 
 // ReplicaCount counts the replicas that a node holds.
 func (s *ClusterView) ReplicaCount(id node.NodeID) (n int) {
-	for _, v := range s.groups() {
+	for _, v := range s.Groups() {
 		if slices.Contains(v.Voters, id) || slices.Contains(v.Learners, id) {
 			n++
 		}

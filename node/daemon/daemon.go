@@ -87,7 +87,8 @@ type Daemon struct {
 	network  Network
 	running  context.Context
 	stop     context.CancelCauseFunc
-	health   health
+	health   healthChecks
+	dropped  int         // see NoteDropped
 	diverged task.Signal // a replica has diverged
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/node"
+	"sqsd/node/health"
 	"sqsd/node/host"
 	"sqsd/node/peers"
 	"sqsd/node/task"
@@ -98,7 +99,8 @@ const ReportTimeout = time.Second
 // Report is the part of a node's description of itself on which its peers base decisions. The server adds keys for operators. Nodes of
 // different versions exchange it as JSON, so keys may be added but never changed.
 type Report struct {
-	LowDisk bool `json:"diskShort"` // free space is below the reserve
+	health.Report `json:",inline"`
+	LowDisk       bool `json:"diskShort"` // free space is below the reserve
 	// Messages is the number of messages in the node's replicas, or nil if the node does not report it.
 	Messages *int `json:"messages,omitempty"`
 	// OtherClusters are the clusters that the node keeps meeting at the addresses of its own.
@@ -110,6 +112,7 @@ type Report struct {
 // Report returns this node's report.
 func (d *Daemon) Report() Report {
 	r := Report{LowDisk: d.disk.Usage().Space != node.SpaceOK, OtherClusters: d.Peers.OtherClusters(), SlowNodes: d.Fitness.SlowNodes()}
+	r.Report = d.healthReport()
 	if totals, err := d.Host.TotalsWhere(host.IsMember); err == nil {
 		r.Messages = new(int)
 		for _, t := range totals {
@@ -128,11 +131,23 @@ func (d *Daemon) peerReports(ctx context.Context) []Report {
 	reports := make([]Report, len(known))
 	for i, id := range known.IDs() {
 		asking.Go(func() {
-			if response, err := d.cfg.Ask(ctx, known[id], []byte(ReportRequest)); err != nil || json.Unmarshal(response, &reports[i]) != nil {
-				reports[i] = Report{}
+			if r, err := d.reportOf(ctx, id); err == nil {
+				reports[i] = r
 			}
 		})
 	}
 	asking.Wait()
 	return reports
+}
+
+// reportOf requests the report of a node, which may be this one.
+func (d *Daemon) reportOf(ctx context.Context, id node.NodeID) (r Report, err error) {
+	if id == d.Marker.Node {
+		return d.Report(), nil
+	}
+	response, err := d.cfg.Ask(ctx, d.Peers.Known()[id], []byte(ReportRequest))
+	if err == nil {
+		err = json.Unmarshal(response, &r)
+	}
+	return r, err
 }

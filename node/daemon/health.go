@@ -13,8 +13,8 @@ import (
 	"sqsd/node/host"
 )
 
-// health is the state behind the health checks.
-type health struct {
+// healthChecks is the state behind the health checks.
+type healthChecks struct {
 	open      atomic.Bool // Open has succeeded, and Rejoin has not begun
 	started   atomic.Bool // the node has been ready
 	stopping  atomic.Bool // Leave has begun

@@ -2,12 +2,14 @@ package gather
 
 import (
 	"context"
+	"fmt"
 	"math"
 
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/host"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -51,6 +53,25 @@ func (s *Gatherer) totalsFrom(ctx context.Context, from source) (all []host.Tota
 	results, err := totals.ask(ctx, s, arguments{}, from)
 	for _, a := range results {
 		all = append(all, a.Is)
+	}
+	return all, err
+}
+
+// TotalsAt returns the totals of all replicas on one node, including those of shards that this node has not heard of yet.
+func (s *Gatherer) TotalsAt(ctx context.Context, id node.NodeID) (all []host.Total, err error) {
+	if id == s.self {
+		return s.host.TotalsWhere(host.IsMember)
+	}
+	var a arguments
+	for shard := range node.ShardID(topology.MaxShards) {
+		a.Shards = append(a.Shards, shard)
+	}
+	results, err := totals.at(ctx, s, id, &a)
+	for _, r := range results {
+		if r.Is.Member != 0 && r.Is.Member.Node() != id {
+			return nil, fmt.Errorf("node %d is at the address of node %d", r.Is.Member.Node(), id)
+		}
+		all = append(all, r.Is)
 	}
 	return all, err
 }

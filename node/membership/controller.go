@@ -79,7 +79,7 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 		}
 	}
 	for range changesAtOnce {
-		next, found := controller.NextChange(rec, now, r.downtime, r.cfg.ReplaceAfter)
+		next, found := controller.NextChange(rec, now, r.Downtime, r.cfg.ReplaceAfter)
 		if !found {
 			break
 		}
@@ -113,8 +113,8 @@ func (r *Reconciler) carryOut(ctx context.Context, c controller.Change) response
 	}
 }
 
-// downtime returns how long a peer has been unreachable, or 0 if it is reachable.
-func (r *Reconciler) downtime(id node.NodeID) time.Duration {
+// Downtime returns how long a peer has been unreachable, or 0 if it is reachable.
+func (r *Reconciler) Downtime(id node.NodeID) time.Duration {
 	if id == r.cfg.Self || r.cfg.Network.Reaches(id) {
 		return 0
 	}

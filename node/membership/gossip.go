@@ -89,7 +89,7 @@ const lostAfter = 5 * time.Second
 func (r *Reconciler) down(ids []node.NodeID) []node.NodeID {
 	alive := r.gossip.alive.Load()
 	return slices.DeleteFunc(slices.Clone(ids), func(id node.NodeID) bool {
-		return r.downtime(id) < lostAfter || alive != nil && slices.Contains(*alive, id)
+		return r.Downtime(id) < lostAfter || alive != nil && slices.Contains(*alive, id)
 	})
 }
 

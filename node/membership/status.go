@@ -140,7 +140,7 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 func (r *Reconciler) UnreachableSince(id node.NodeID) time.Time {
 	down := r.cfg.Network.Downtime(id)
 	if r.known().Is(id, controller.Removed) { // its address is forgotten, but shards may still have it as a voter
-		down = r.downtime(id)
+		down = r.Downtime(id)
 	}
 	if down > 0 {
 		return r.rt.Now().Add(-down).Round(time.Millisecond)

@@ -52,10 +52,7 @@ func (r *Reconciler) observeNodes(ctx context.Context, view *controller.ClusterV
 
 // lookAround sends a look to all reachable nodes, including this one, and returns the responses. Each side adopts the newer registry.
 func (r *Reconciler) lookAround(ctx context.Context) map[node.NodeID]response {
-	q := request{Desired: look}
-	if rec := r.known(); rec.Version > 0 {
-		q.Record = rec
-	}
+	q := r.lookRequest()
 	ctx, cancel := r.rt.WithTimeout(ctx, lookTimeout, nil)
 	defer cancel()
 	ids, asking := r.reached().IDs(), task.NewGroup(r.rt)
@@ -76,6 +73,24 @@ func (r *Reconciler) lookAround(ctx context.Context) map[node.NodeID]response {
 	}
 	r.gossip.alive.Store(&alive)
 	return all
+}
+
+func (r *Reconciler) lookRequest() request {
+	q := request{Desired: look}
+	if rec := r.known(); rec.Version > 0 {
+		q.Record = rec
+	}
+	return q
+}
+
+// Look exchanges the registry with one node. It returns that node's newest format, the nodes that it reaches, and its view of the control
+// group if it is a member.
+func (r *Reconciler) Look(ctx context.Context, id node.NodeID) (f node.Format, reaches []node.NodeID, c *controller.ShardView, ok bool) {
+	a := r.ask(ctx, id, r.lookRequest())
+	if r.hear(a.Record); a.Control != nil {
+		a.Control.Reporter = id
+	}
+	return a.Format, a.Reaches, a.Control, a.Self != nil
 }
 
 // lookHere responds with this node's registry entry, its connections and its view of the control group. all are the local replicas.

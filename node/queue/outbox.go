@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/wire"
 )
 
 // outboxes holds the messages in transfer to other shards.
@@ -12,6 +13,7 @@ type outboxes struct {
 	transfers uint64   // total number of transfers started, and so the next serial number
 	boxes     []outbox // sorted by route
 	fanOut    FanOut
+	droppedAt wire.Time // when fanOut.Dropped last grew; 0 before format 5
 }
 
 // outbox has the unsettled transfers to one shard. Their numbers are in [first, next).
@@ -22,10 +24,15 @@ type outbox struct {
 
 // Code implements codec.Record.
 func (p *outboxes) Code(c *codec.Coder) {
-	if c.Extension(codec.FormatTopics, p.fanOut != FanOut{}) {
-		if p.fanOut.code(c); p.fanOut == (FanOut{}) {
-			c.Fail(codec.ErrNumber)
-		}
+	layout := p.layout()
+	if c.FormatUpTo((*byte)(&layout), byte(codec.FormatDropTime)); layout >= codec.FormatTopics {
+		p.fanOut.code(c)
+	}
+	if layout >= codec.FormatDropTime {
+		c.Time(&p.droppedAt)
+	}
+	if layout != p.layout() {
+		c.Fail(codec.ErrNumber)
 	}
 	c.Uint(&p.transfers)
 	codec.List(c, &p.boxes, 3, math.MaxInt, func(c *codec.Coder, b *outbox) {
@@ -33,6 +40,17 @@ func (p *outboxes) Code(c *codec.Coder) {
 		c.Uint(&b.first)
 		c.Uint(&b.next)
 	})
+}
+
+// layout returns the oldest format that can encode the record.
+func (p *outboxes) layout() codec.Format {
+	switch {
+	case p.droppedAt != 0:
+		return codec.FormatDropTime
+	case p.fanOut != FanOut{}:
+		return codec.FormatTopics
+	}
+	return codec.OldestFormat
 }
 
 // pending is the number of unsettled transfers between queues.

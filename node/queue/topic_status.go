@@ -31,6 +31,9 @@ func (f *FanOut) add(n FanOut) {
 // countFanOut adds to the counters of the shard and of a topic, which is nil if it has been deleted.
 func (m *Machine) countFanOut(t *queue, n FanOut) {
 	m.outboxes.fanOut.add(n)
+	if n.Dropped > 0 && m.format >= codec.FormatDropTime {
+		m.outboxes.droppedAt = m.Now()
+	}
 	if m.changes.outboxes = true; t != nil {
 		t.fanOut.add(n)
 		m.touch(t)
@@ -39,6 +42,9 @@ func (m *Machine) countFanOut(t *queue, n FanOut) {
 
 // FanOut returns the counters of the shard's topics, including deleted ones, and the number of topics.
 func (m *Machine) FanOut() (sum FanOut, topics int) { return m.outboxes.fanOut, m.topics.Len() }
+
+// DroppedAt returns when the shard last dropped a copy of a published message, or 0.
+func (m *Machine) DroppedAt() wire.Time { return m.outboxes.droppedAt }
 
 // TopicStatus describes a topic to operators. Nodes exchange it with encoding/gob, so field names must not change.
 type TopicStatus struct {

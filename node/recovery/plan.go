@@ -14,6 +14,10 @@ type Plan struct {
 	// already fenced, which Fenced lists too.
 	Lost   []node.NodeID `json:"lost"`
 	Fenced []node.NodeID `json:"fenced,omitempty"`
+	// Survivors are the nodes that responded. Minority means that they are fewer than the lost ones. That is also what the small side of a
+	// network partition sees, while the other side keeps serving.
+	Survivors []node.NodeID `json:"survivors,omitempty"`
+	Minority  bool          `json:"minority,omitzero"`
 	// Shards are the shards that cannot elect a leader without those nodes. ControlGroup says the same of the control group, which has no
 	// queues.
 	Shards       []ShardPlan `json:"shards"`
@@ -83,6 +87,7 @@ func (c *Coordinator) Plan(ctx context.Context) (*Plan, error) {
 func (c *Coordinator) plan(s *survey) *Plan {
 	p := &Plan{Fenced: without(s.fenced, s.registry.Lost()), Quarantined: s.quarantined}
 	p.Lost = union(s.absent, p.Fenced)
+	p.Survivors, p.Minority = s.survivors, len(s.survivors) < len(p.Lost)
 	for _, g := range s.groups {
 		switch best := g.best(); {
 		case !g.isLost():

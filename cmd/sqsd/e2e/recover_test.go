@@ -46,6 +46,8 @@ func TestOneOfThreeNodesRecoversTheCluster(t *testing.T) {
 		g, login := survivor.guest(t), url.Values{"key": {key.AccessKeyId}, "secret": {key.SecretAccessKey}}
 		g.sees("login", login, http.StatusOK, "2 of 2 shards have lost their quorum")
 		g.sees("recovery", nil, http.StatusOK, source)
+		g.sees("recovery", nil, http.StatusOK, "this node may be isolated")
+		survivor.wantOutput(t, "recover -o json", exitUnhealthy, `"minority": true`, "MAY BE ISOLATED")
 	})
 	t.Run("nothing changes without the right confirmation", func(t *testing.T) {
 		survivor.wantOutput(t, "recover --lost 2 --yes", exitFailed, "unreachable too")

@@ -30,7 +30,10 @@ func TestAnyNodeTellsHowTheClusterIs(t *testing.T) {
 	}
 	ask(exitOK, []string{"queues 2, messages: 1 visible", "shards 4, 0 without a leader", "\n1 ", "\n2 ", "\n3 "}, "status", "--wait", "10s")
 	ask(1, []string{"a dead-letter queue has messages: dead: 1 messages", "sqsd queue redrive"}, "doctor")
+	ask(exitOK, []string{"It is safe to stop node 3."}, "safe-to-stop", "3", "--wait", "10s")
+	ask(10, []string{`"safe": false`}, "safe-to-stop", "2", "3", "-o", "json")
 	nodes[2].stop(t)
+	ask(10, []string{"NOT safe to stop node 2", "node 3 is not responding"}, "safe-to-stop", "2")
 	ask(10, []string{`"problem": "nodes are unreachable"`, `"node 3 for `}, "status", "-o", "json")
 	nodes[1].guest(t).sees("", nil, http.StatusOK, "<b>Nodes are unreachable</b>: node 3 for ")
 }

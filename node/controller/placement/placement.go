@@ -63,7 +63,7 @@ func (c Cluster) Next() (Change, bool) {
 	found, settled, shortest := false, v.majority(v.nodes), 0
 	for i, s := range c.Shards {
 		settled = settled && !s.Busy && len(s.Voters) <= c.Replicas && (len(s.Learners) == 0 || v.moves(s))
-		if s.Busy || !v.majority(v.all(s.Voters)) {
+		if !v.canChange(s) {
 			continue
 		}
 		change, ok := v.repair(s)
@@ -195,6 +195,9 @@ func count(nodes []*member, is func(*member) bool) (n int) {
 func (v *view) live(ids []node.NodeID) int { return count(v.all(ids), (*member).live) }
 
 func (v *view) majority(nodes []*member) bool { return topology.HasQuorum(nodes, (*member).live) }
+
+// canChange reports whether a shard can commit a membership change.
+func (v *view) canChange(s Shard) bool { return !s.Busy && v.majority(v.all(s.Voters)) }
 
 // repair is the change that a shard needs, whatever others need.
 func (v *view) repair(s Shard) (Change, bool) {

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -28,16 +27,11 @@ type Report struct {
 	// BinaryFormat is newer than Format if --max-format holds the node back. Release 0.3.0 omits it.
 	BinaryFormat node.Format `json:"binaryFormat,omitzero"`
 	Started      time.Time   `json:"started"`
-	Drained      bool        `json:"drained"` // it has transferred all its leadership
 	// ClockAhead is the offset of the node's clock from the cluster median, in seconds.
 	ClockAhead  float64 `json:"clockAheadSeconds"`
 	DataSize    uint64  `json:"dataBytes,omitzero"` // bytes used by the state store and the log
 	DiskFree    uint64  `json:"diskFreeBytes"`
 	DiskReserve uint64  `json:"diskReserveBytes"`
-	// Dropped is the number of unreadable messages that the repair at startup dropped, as far as it is known.
-	Dropped int `json:"messagesSetAside"`
-	// Kept names the corrupt or diverged data in the data directory, which stays until an operator deletes it.
-	Kept []string `json:"kept,omitempty"`
 	// SyncP99 is a lower bound on the 99th percentile of the log sync latency, in seconds.
 	SyncP99 float64 `json:"slowSyncSeconds"`
 	// Connections is the limit on client connections, and Files is the process's open file limit.
@@ -71,12 +65,9 @@ func (o *Server) report(all []node.Status) Report {
 		Access:             o.node.Authorizer.Mode(),
 		BinaryFormat:       node.NewestFormat,
 		Signed:             !o.node.Unsigned,
-		Dropped:            o.droppedMessages(),
-		Kept:               o.node.Kept(),
 		Overload:           overloadOf(o.node.Flow.Stats()),
 		Files:              system.MaxFiles(),
 		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),
-		Drained:            slices.ContainsFunc(all, func(s node.Status) bool { return s.Drained }),
 	}
 }
 
@@ -137,8 +128,8 @@ func (o *Server) fetchReports(ctx context.Context, nodes []node.NodeID) (map[nod
 // SetDropped records the queues that lost messages in the repair at startup.
 func (o *Server) SetDropped(queues []queue.Corruption) { o.corrupt = queues }
 
-// droppedMessages is the number of messages that the repair dropped. A queue with an unknown loss counts as 1.
-func (o *Server) droppedMessages() (messages int) {
+// DroppedMessages is the number of messages that the repair dropped. A queue with an unknown loss counts as 1.
+func (o *Server) DroppedMessages() (messages int) {
 	for _, d := range o.corrupt {
 		if d.Lost == queue.Unknown {
 			d.Lost = 1

@@ -57,9 +57,8 @@ type Node struct {
 	Transport      *transport.Transport
 	Dir            *datadir.Dir
 	Space          *datadir.Space
-	MaxQueueBytes  uint64          // the default limit
-	Kept           func() []string // see Report.Kept
-	DataSize       func() uint64   // bytes that the state store and the log use on disk
+	MaxQueueBytes  uint64        // the default limit
+	DataSize       func() uint64 // bytes that the state store and the log use on disk
 	SQS            httpapi.Config
 	Audit          *audit.Log
 	EncryptionKeys *encrypt.Keys
@@ -106,7 +105,7 @@ func New(health Health, gate *startup.Gate, logger *slog.Logger) *Server {
 	dropped := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsd_messages_set_aside",
 		Help: "Unreadable messages dropped by the repair of a corrupt state store at startup. A queue with an unknown loss counts as 1.",
-	}, func() float64 { return float64(o.droppedMessages()) })
+	}, func() float64 { return float64(o.DroppedMessages()) })
 	o.registry.MustRegister(o.syncs, dropped, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return o
 }
@@ -150,6 +149,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("GET /queues", limitListing(jsonHandler(o.queues)))
 	all.Handle("GET /topics", limitListing(jsonHandler(n.listTopics)))
 	all.Handle("GET /status", jsonHandler(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
+	all.Handle("GET /safe-to-stop", jsonHandler(n.safeToStop))
 	all.Handle("GET /metrics/queues", limitListing(promhttp.HandlerFor(queues, promhttp.HandlerOpts{})))
 }
 

@@ -1,11 +1,12 @@
 package admin
 
 import (
-	"cmp"
 	"slices"
 
 	"sqsd/node"
 	"sqsd/node/codec"
+	"sqsd/node/controller"
+	"sqsd/node/health"
 	"sqsd/node/host"
 	"sqsd/node/membership"
 	"sqsd/node/topology"
@@ -34,45 +35,45 @@ const (
 	Unavailable     ShardState = "unavailable"      // it has no leader, or no reachable replica
 )
 
-// shardStatuses describes all shards. replicas is how many voters each should have, or 0 if that is all of its voters.
-func (s *Status) shardStatuses(totals []host.Total, replicas int) []ShardStatus {
-	all := make([]ShardStatus, s.Shards)
-	for i := range all {
-		all[i] = ShardStatus{ID: node.ShardID(i), State: Unavailable}
+// addGroups describes the shards and the control group.
+func (s *Status) addGroups(survey *health.Survey, totals []host.Total) {
+	degraded, importing := s.Health.Shards(health.UnderReplicated), s.Health.Shards(health.AwaitsImport)
+	stateOf := func(g controller.ShardView) ShardState {
+		switch {
+		case g.Leader == 0:
+			return Unavailable
+		case slices.Contains(degraded, g.Shard):
+			return UnderReplicated
+		}
+		return Healthy
+	}
+	for id := range node.ShardID(s.Shards) {
+		g, _, _ := survey.Group(id)
+		s.ShardList = append(s.ShardList, ShardStatus{
+			ID: id, State: stateOf(g), Leader: g.Leader, Voters: g.Voters, Learners: g.Learners, AwaitsImport: slices.Contains(importing, id),
+		})
 	}
 	for _, t := range totals {
-		if int(t.Shard) >= len(all) { // a split has just added it
-			continue
+		if int(t.Shard) < s.Shards { // else a split has just added it
+			s.ShardList[t.Shard].Queues, s.ShardList[t.Shard].Bytes = t.Queues, t.Bytes
 		}
-		voters := t.Members.Voters
-		state := s.stateOf(t.Leader, voters, replicas)
-		all[t.Shard] = ShardStatus{t.Shard, state, t.Leader, voters, t.Members.Learners, t.Queues, t.Bytes, t.AwaitsImport}
 	}
-	return all
+	s.Leaderless = WithoutControlGroup(s.Health.Shards(health.NoQuorum, health.Electing))
+	if g, wanted, found := survey.Group(node.ControlShard); found {
+		members := membership.ControlGroup{Leader: g.Leader, Voters: g.Voters, Learners: g.Learners, Replicas: wanted}
+		s.ControlGroup = &ControlStatus{stateOf(g), members}
+	}
+}
+
+// WithoutControlGroup returns the shards among some groups.
+func WithoutControlGroup(ids []node.ShardID) []node.ShardID {
+	return slices.DeleteFunc(append([]node.ShardID{}, ids...), func(id node.ShardID) bool { return id == node.ControlShard })
 }
 
 // ControlStatus is the placement and health of the control group.
 type ControlStatus struct {
 	State                   ShardState `json:"state"`
 	membership.ControlGroup `json:",inline"`
-}
-
-// controlStatus describes the control group, or returns nil if there is none.
-func (s *Status) controlStatus(g *membership.ControlGroup) *ControlStatus {
-	if g == nil {
-		return nil
-	}
-	return &ControlStatus{s.stateOf(g.Leader, g.Voters, g.Replicas), *g}
-}
-
-func (s *Status) stateOf(leader node.NodeID, voters []node.NodeID, replicas int) ShardState {
-	switch up := len(voters) - len(s.Down(voters)); {
-	case leader == 0:
-		return Unavailable
-	case up < cmp.Or(replicas, len(voters)):
-		return UnderReplicated
-	}
-	return Healthy
 }
 
 // Down returns those of some nodes that are unreachable.

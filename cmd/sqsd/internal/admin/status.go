@@ -15,6 +15,7 @@ import (
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node"
 	"sqsd/node/gather"
+	"sqsd/node/health"
 	"sqsd/node/host"
 	"sqsd/node/membership"
 	"sqsd/node/queue"
@@ -52,8 +53,8 @@ type Status struct {
 	ShardList     []ShardStatus `json:"shardList,omitempty"`
 	InitialShards int           `json:"initialShards,omitzero"`
 	TargetShards  int           `json:"targetShards,omitzero"` // set while splits have yet to add shards
-	// MissingNodes is how many nodes must join before the shards can be fully replicated.
-	MissingNodes int `json:"missingNodes,omitzero"`
+	// Health is the verdict from which the states of the shards and of the control group follow. Release 0.3.0 omits it.
+	Health *health.Verdict `json:"health,omitzero"`
 	// ControlGroup is absent while shard 0 stores the node registry.
 	ControlGroup *ControlStatus `json:"controlGroup,omitzero"`
 	// All has the totals of every reachable shard.
@@ -73,6 +74,8 @@ type NodeStatus struct {
 	CertificateExpired time.Time `json:"certificateExpired,omitzero"`
 	// Slow is "process", "disk" or "network" while the node avoids leadership because that is much slower than on its peers.
 	Slow string `json:"slow,omitempty"`
+	// SafeToStop means that stopping this node alone costs no quorum.
+	SafeToStop bool `json:"safeToStop,omitzero"`
 	// Report is nil if the node did not respond.
 	Report *Report `json:"report,omitempty"`
 }
@@ -109,9 +112,9 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	standing := o.node.Members.LocalStatus(own)
 	var reports map[node.NodeID]Report
 	var failures map[node.NodeID]error
-	var control *membership.ControlGroup
+	var survey *health.Survey
 	var asking sync.WaitGroup
-	asking.Go(func() { control = o.node.Members.ControlGroup(ctx) })
+	asking.Go(func() { survey = o.node.Survey(ctx) })
 	asking.Go(func() { reports, failures = o.fetchReports(ctx, reachablePeers(&standing)) })
 	totals, err := o.node.Gather.Totals(ctx)
 	asking.Wait()
@@ -119,9 +122,8 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	if err != nil && !some {
 		return now, err
 	}
-	now = Status{Node: o.node.ID, Shards: len(own), Leaderless: []node.ShardID{}, Namespaces: host.Namespaces(totals), All: totals}
+	now = Status{Node: o.node.ID, Shards: len(own), Health: survey.Verdict(), Namespaces: host.Namespaces(totals), All: totals}
 	now.InitialShards, now.TargetShards = o.node.Host.InitialShards(), standing.TargetShards
-	now.MissingNodes = standing.MissingNodes
 	if standing.Removed == len(own) {
 		now.Removed = standing.Removed
 	}
@@ -135,9 +137,6 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		now.Visible, now.InFlight, now.Delayed = now.Visible+t.Sum.Visible, now.InFlight+t.Sum.InFlight, now.Delayed+t.Sum.Delayed
 		now.addTopics(&t.Status)
 		leads[t.Leader]++
-		if t.Leader == 0 {
-			now.Leaderless = append(now.Leaderless, t.Shard)
-		}
 		for _, id := range t.Members.Voters {
 			votes[id]++
 		}
@@ -152,6 +151,8 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	reports[o.node.ID] = o.report(own)
 	for _, id := range members {
 		n := NodeStatus{ID: id, Zone: zones[id], Leads: leads[id], Votes: votes[id], UnreachableSince: o.node.Members.UnreachableSince(id)}
+		stop, _ := survey.SafeToStop(id) // not safe for a node that it does not know
+		n.SafeToStop = stop.Safe
 		if r, ok := reports[id]; ok {
 			n.Report = &r
 		} else {
@@ -166,7 +167,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	}
 	now.markSlowNodes()
 	now.Splitting = isSplitting(totals, o.node.Host.InitialShards(), now.Shards)
-	now.ShardList, now.ControlGroup = now.shardStatuses(totals, standing.Replicas), now.controlStatus(control)
+	now.addGroups(survey, totals)
 	return now, nil
 }
 

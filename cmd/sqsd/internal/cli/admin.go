@@ -126,6 +126,12 @@ func read(resp *http.Response, err error, result any) error {
 // unknownOutcome is the error of a request that reached the node and may or may not have taken effect.
 type unknownOutcome struct{ error }
 
+// rejection is the error of a request that a retry would not help.
+type rejection struct {
+	error
+	status int
+}
+
 // change sends a POST request to the admin API. If the outcome is unknown, the error says so and ends with the advice in shown.
 func (c *adminClient) change(ctx context.Context, path string, body io.Reader, shown string) (*http.Response, error) {
 	resp, err := c.request(ctx, http.MethodPost, path, body)
@@ -171,7 +177,7 @@ func (c *adminClient) request(ctx context.Context, method, path string, body io.
 		if resp.StatusCode >= http.StatusInternalServerError {
 			return nil, unknownOutcome{err}
 		}
-		return nil, err
+		return nil, rejection{err, resp.StatusCode}
 	}
 	return resp, nil
 }

@@ -37,7 +37,7 @@ func subcommands(admin string) []*cobra.Command {
 	s.admin = adminClient{target: &s.target, defaultURL: "http://" + admin}
 	return []*cobra.Command{
 		s.queue(), s.topic(), s.user(), s.key(), s.access(), s.members(), s.shards(),
-		s.health(), s.status(), s.doctor(), s.trace(),
+		s.health(), s.status(), s.doctor(), s.safeToStop(), s.trace(),
 		s.backup(), s.importFile(), s.recoverShards(), export(), s.check(), cert(),
 	}
 }

@@ -74,6 +74,7 @@ func (v *Server) repairState() error {
 		return nil
 	}
 	v.admin.SetDropped(r.Queues)
+	v.daemon.NoteDropped(v.admin.DroppedMessages())
 	for _, d := range r.Queues {
 		r := wire.ResourceOf(d.Queue)
 		v.logger.Error("disk corruption affected a "+r.Kind.String(), r.Kind.String(), r.Name, "impact", d.String())

@@ -208,8 +208,8 @@ func (v *Server) openReplicas() error {
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
 		OpenAccess: v.cfg.OpenAccess, Unsigned: !v.cfg.Signed(), SQS: v.cfg.SQS, Daemon: d, Loops: loops, Authorizer: v.authorizer,
 		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
-		Kept: func() []string { return v.dir.Kept(d.KeepsQuarantine()) }, MaxQueueBytes: v.cfg.MaxQueueBytes,
-		Audit: v.audit, EncryptionKeys: v.keys, Flow: v.flow,
+		MaxQueueBytes: v.cfg.MaxQueueBytes,
+		Audit:         v.audit, EncryptionKeys: v.keys, Flow: v.flow,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS},
 	}
 	v.admin.Open(n)

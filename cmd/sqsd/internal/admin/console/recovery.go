@@ -58,6 +58,7 @@ type recoveryPage struct {
 	Command                                        string
 	Nothing, ControlGroupPlan, Warning, ImportNote string
 	LostDataWarning, QuarantineNote                string
+	MinorityWarning                                string
 	ExportCommands                                 []string
 }
 
@@ -76,6 +77,7 @@ func showRecovery(v *visit) page {
 	r := &recoveryPage{
 		RecoveryPlan: plan, Command: doctor.RecoverCommand(&plan.Plan), Nothing: doctor.NothingToRecover,
 		ControlGroupPlan: doctor.ControlGroupPlan, Warning: doctor.SplitBrainWarning, ImportNote: doctor.ImportNote,
+		MinorityWarning: doctor.MinorityWarning(&plan.Plan),
 		LostDataWarning: doctor.LostDataWarning, QuarantineNote: doctor.QuarantineNote, ExportCommands: doctor.ExportCommands(&plan.Plan),
 	}
 	all, _ := v.watch.all(v.Context())
@@ -84,7 +86,7 @@ func showRecovery(v *visit) page {
 	}
 	p := page{template: "recovery", title: "Recovery plan", data: r, covers: []string{doctor.ShardsAwaitImport}}
 	if plan.IsNeeded() {
-		p.covers = append(p.covers, outageProblems...)
+		p.covers = slices.Concat(p.covers, outageProblems, []string{doctor.InMinority, doctor.RepairWaits})
 	}
 	return p
 }

@@ -9,6 +9,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/certs"
+	"sqsd/node/health"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -73,38 +74,24 @@ var checks = []check{
 		}
 		return found
 	}},
-	{NodesUnreachable, "restart them, or replace lost nodes: see sqsd members", true, func(f *Facts) (found []string) {
-		for _, n := range f.Nodes {
-			text := ""
-			switch {
-			case !n.CertificateExpired.IsZero(): // it may well run
-				continue
-			case !n.UnreachableSince.IsZero():
-				text = fmt.Sprintf("node %d for %v", n.ID, time.Since(n.UnreachableSince).Round(time.Second))
-			case n.Report == nil:
-				text = fmt.Sprintf("node %d is not responding", n.ID)
-			default:
-				continue
-			}
-			if n.Problem != "" {
-				text += " (" + n.Problem + ")"
-			}
-			found = append(found, text)
-		}
-		return found
-	}},
-	{ShardsUnreachable, quorumAdvice, true, func(f *Facts) []string { return f.describeShards(f.Unknown) }},
+	{InMinority, "run sqsd status on the other machines before you change anything", true, problems(health.Minority)},
+	{NodesUnreachable, "restart them, or replace lost nodes: see sqsd members", true, unreachable},
+	{"nodes cannot reach each other", "check the network and the firewalls between them", false, problems(health.Disconnected)},
+	{"a recovery is not complete", "if sqsd recover is no longer running, run it again", true, problems(health.Recovering)},
+	{ShardsUnreachable, quorumAdvice, true, shardsWith(health.NoReplica)},
 	{ShardsAwaitImport,
 		"restore them with sqsd import --shard N BACKUP, or continue without their queues with sqsd recover --no-backup", true,
-		func(f *Facts) []string { return f.describeShards(f.AwaitingImport()) }},
-	{ShardsLeaderless, quorumAdvice, true, func(f *Facts) []string { return f.describeShards(f.Leaderless) }},
+		shardsWith(health.AwaitsImport)},
+	{ShardsLeaderless, quorumAdvice, true, shardsWith(health.NoQuorum)},
+	{"shards are electing a leader", "they have a quorum, so wait a few seconds; if it persists, check the logs and clocks of their nodes",
+		true, problems(health.Electing)},
 	{"queues are unavailable because their shard has no leader", returnAdvice,
 		true, queues(func(f *Facts, q *admin.Queue) string {
 			return when(len(f.ShardList) > 0 && slices.Contains(f.Leaderless, q.Shard), "shard %d", q.Shard)
 		})},
 	{"topics are unavailable because their shard has no leader", returnAdvice, true, unavailableTopics},
 	{"the control group has no leader, so shards are not repaired and nodes cannot join or leave",
-		quorumAdvice, true, controlGroupIn(admin.Unavailable)},
+		quorumAdvice, true, controlGroupWith(health.NoQuorum, health.NoReplica)},
 	{"sends are rejected because too many nodes are low on disk space", freeSpaceAdvice, true, func(f *Facts) []string {
 		if len(f.LowDisk) == 0 {
 			return nil
@@ -122,17 +109,27 @@ var checks = []check{
 	{"a node stalls or is much slower than its peers, so it avoids leadership",
 		"repair or replace it, and send clients to other nodes: see \"Slow nodes\" in docs/operations.md", true, slowNodes},
 	{"shards are under-replicated",
-		"start or replace the nodes that are down, and stop no other node until sqsd shards --list shows them healthy",
-		false, underReplicated},
+		"start or replace the nodes that are down, and check with sqsd safe-to-stop before you stop another",
+		false, shardsWith(health.UnderReplicated)},
 	{"the cluster has too few nodes for its replicas", "add nodes with sqsd --join, and stop none until they have their replicas", false,
-		func(f *Facts) []string {
-			if f.MissingNodes == 0 {
-				return nil
-			}
-			return []string{fmt.Sprintf("it needs %d more", f.MissingNodes)}
-		}},
+		problems(health.TooFewNodes)},
 	{"the control group is under-replicated",
-		"start, replace or remove the nodes that are down", false, controlGroupIn(admin.UnderReplicated)},
+		"start, replace or remove the nodes that are down", false, controlGroupWith(health.UnderReplicated)},
+	{RepairWaits, "start the nodes that are down; if they are lost, add others with sqsd --join and run sqsd members remove", false,
+		problems(health.RepairWaits)},
+	{"replicas have not caught up with their leaders", "if it persists, check the disks, network and logs of these nodes", false,
+		problems(health.Lagging)},
+	{"a node has not reported its replicas", "it is overloaded or runs release 0.1.0: try again, or upgrade it", false,
+		problems(health.Unverified)},
+	{"a node is joining", "wait until it is ready; if it will never start, run sqsd members remove", false, problems(health.Joining)},
+	{"a node is rejoining", "wait: it keeps its old data in set-aside until every shard has a quorum without it", false,
+		problems(health.Rejoining)},
+	{"a node is being emptied or removed", "complete that with sqsd members remove, or undo it with sqsd members undrain", false,
+		problems(health.Leaving)},
+	{"a removed node is still running", "stop it", false, problems(health.Removed)},
+	{"a node is shutting down", "stop no other node until it is back", false, problems(health.Stopping)},
+	{"replicas are moving between nodes", "wait: sqsd members shows the progress", false, problems(health.Rebalancing)},
+	{"a shard split is in progress", "wait: sqsd shards shows the progress", false, problems(health.Splitting)},
 	{"a shard split is waiting for nodes", "start them, or remove them with sqsd members remove", false, func(f *Facts) []string {
 		if down := f.SplitWaitsFor(); len(down) > 0 {
 			return []string{fmt.Sprintf("%d of %d shards exist, %s", f.Shards, f.TargetShards, AreDown(down))}
@@ -153,7 +150,10 @@ var checks = []check{
 	}},
 	{"a node dropped corrupt messages at startup",
 		"restore them from a backup, if you have one: the node's log and GET /corruption list the affected queues", false,
-		nodes(func(r *admin.Report) string { return when(r.Dropped > 0, "%d", r.Dropped) })},
+		problems(health.DroppedMessages)},
+	{"topics have dropped copies of messages within the last hour",
+		"check that the subscribed queues exist, allow the topic and have room, and give the subscriptions a dead-letter queue", false,
+		droppedCopies},
 	{"a node keeps corrupt or diverged data for inspection",
 		"see \"Data corruption\" in docs/recovery.md, and then delete these files from the node's data directory", false,
 		keptData(false)},
@@ -184,13 +184,12 @@ var checks = []check{
 			return when(time.Now().Before(end) && time.Until(end) < renewal, "%s", end.Format(time.DateTime))
 		})},
 	{"a node is drained", "when its maintenance is complete, run sqsd members undrain", false,
-		nodes(func(r *admin.Report) string { return when(r.Drained, "its leadership was transferred") })},
+		problems(health.Drained)},
 	{"nodes run different versions", "finish the rolling upgrade: a new format takes effect only when all nodes support it", false,
 		differences(func(r *admin.Report) string { return fmt.Sprintf("%s, format %d", r.Version, r.Format) })},
-	{"--max-format holds back the format upgrade", "remove the setting once you no longer need a rollback: newer features stay off until then",
-		false, nodes(func(r *admin.Report) string {
-			return when(r.Format < r.BinaryFormat, "format %d of %d", r.Format, r.BinaryFormat)
-		})},
+	{"the format upgrade is not complete, so newer features are off",
+		"it follows as soon as all nodes are up and run this version; remove any --max-format once you no longer need a rollback", false,
+		upgrading},
 	{"nodes have different --account or --region settings",
 		"restart them with the same values: otherwise a node rejects valid queue URLs and signatures, and misreads the ARNs in policies", false,
 		namespaceMismatches},
@@ -238,6 +237,7 @@ var checks = []check{
 		queues(func(_ *Facts, q *admin.Queue) string {
 			return when(q.Age > q.Retention/2, "the oldest is %v old, retention is %v", age(q), seconds(q.Retention))
 		})},
+	{"the server reports other problems", "run the sqsd doctor of the server's version for advice", false, otherProblems},
 }
 
 // returnAdvice is the advice for the queues and topics of shards without a leader.
@@ -245,10 +245,6 @@ const returnAdvice = "they return with their shards; sqsd shards --list shows th
 
 // freeSpaceAdvice is the advice for all findings about low disk space.
 const freeSpaceAdvice = "delete other files from the disk, enlarge the disk, or let consumers catch up"
-
-var lowDisk = nodes(func(r *admin.Report) string {
-	return when(r.LowDisk, "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
-})
 
 func slowNodes(f *Facts) (found []string) {
 	for _, n := range f.Nodes {

@@ -10,6 +10,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node"
+	"sqsd/node/health"
 	"sqsd/node/queue"
 )
 
@@ -60,14 +61,8 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"a queue refuses every message of a topic": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.TopicList[0].Subscriptions[0].DeadLetterFault = "does not exist"
 		},
-		"the cluster has too few nodes for its replicas": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.MissingNodes = 2
-		},
 		"topics are unavailable because their shard has no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Leaderless, f.QueueList = []node.ShardID{node.ShardOf("~news", 8)}, nil
-		},
-		"--max-format holds back the format upgrade": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.Nodes[0].Report.BinaryFormat = 5
 		},
 		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].UnreachableSince = time.Now() },
 		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
@@ -149,6 +144,29 @@ func TestEachCheckFindsWhatItIsForAndNothingElse(t *testing.T) {
 		"messages are past half their retention period and may expire": func(_ *Facts, _ *admin.Report, q *admin.Queue) {
 			q.Age = 1801
 		},
+	}
+	for problem, kind := range map[string]health.Kind{
+		InMinority: health.Minority, RepairWaits: health.RepairWaits,
+		"nodes cannot reach each other":                                 health.Disconnected,
+		"a recovery is not complete":                                    health.Recovering,
+		"shards are electing a leader":                                  health.Electing,
+		"the cluster has too few nodes for its replicas":                health.TooFewNodes,
+		"replicas have not caught up with their leaders":                health.Lagging,
+		"a node has not reported its replicas":                          health.Unverified,
+		"a node is joining":                                             health.Joining,
+		"a node is rejoining":                                           health.Rejoining,
+		"a node is being emptied or removed":                            health.Leaving,
+		"a removed node is still running":                               health.Removed,
+		"a node is shutting down":                                       health.Stopping,
+		"replicas are moving between nodes":                             health.Rebalancing,
+		"a shard split is in progress":                                  health.Splitting,
+		"topics have dropped copies of messages within the last hour":   health.DroppedCopies,
+		"the format upgrade is not complete, so newer features are off": health.Upgrading,
+		"the server reports other problems":                             "of-a-later-release",
+	} {
+		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.Health = &health.Verdict{Problems: []health.Problem{{Kind: kind, Nodes: []node.NodeID{1}}}}
+		}
 	}
 	causes := map[string]string{ // of problems that never occur alone
 		"a shard split is waiting for nodes":                       "nodes are unreachable",

@@ -1,8 +1,11 @@
-// Package doctor diagnoses a cluster: it checks the cluster's status and queues for known problems and recommends a fix for each. "sqsd
-// status", "sqsd doctor" and the console display its findings. The checks are one table, in checks.go.
+// Package doctor presents a cluster's health verdict, checks its settings, resources and queues for known problems, and recommends a fix
+// for each. "sqsd status", "sqsd doctor" and the console display its findings. The checks are one table, in checks.go.
 package doctor
 
-import "sqsd/cmd/sqsd/internal/admin"
+import (
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/node/health"
+)
 
 // Facts is the input of the checks.
 type Facts struct {
@@ -13,6 +16,8 @@ type Facts struct {
 	Idle      map[string]bool // queues with a backlog and no receives while they were observed
 	HideNames bool            // the reader may not see the queues and topics that the nodes' reports name
 
+	verdict         *health.Verdict
+	presented       map[health.Kind]bool
 	exists, targets map[string]bool // all queues, and the dead-letter queues
 	complete        bool            // QueueList has all queues
 }
@@ -27,6 +32,9 @@ type Finding struct {
 
 // Examine runs all checks.
 func Examine(f *Facts) []Finding {
+	if f.verdict, f.presented = f.Health, map[health.Kind]bool{}; f.verdict == nil {
+		f.verdict = olderVerdict(&f.Status)
+	}
 	f.exists, f.targets = map[string]bool{}, map[string]bool{}
 	for _, q := range f.QueueList {
 		f.exists[q.Name], f.targets[q.DeadLetterQueue] = true, true

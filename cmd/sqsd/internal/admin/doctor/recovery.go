@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
+	"sqsd/node/health"
 	"sqsd/node/recovery"
 )
 
@@ -17,6 +17,8 @@ import (
 
 // The problems that a lost quorum causes.
 const (
+	InMinority        = "only a minority of the nodes responds, so this node may be cut off from a working cluster"
+	RepairWaits       = "repair is waiting"
 	NodesUnreachable  = "nodes are unreachable"
 	ShardsUnreachable = "shards are unreachable, so their queues are not listed"
 	ShardsLeaderless  = "shards have no leader"
@@ -28,9 +30,8 @@ const quorumAdvice = "start or reconnect the nodes that are down; if they are pe
 
 // keptData returns a check that finds either the quarantined data that nodes keep, or their other evidence.
 func keptData(quarantined bool) func(*Facts) []string {
-	return nodes(func(r *admin.Report) string {
-		isOther := func(name string) bool { return strings.HasPrefix(name, datadir.QuarantineDir) != quarantined }
-		return strings.Join(slices.DeleteFunc(slices.Clone(r.Kept), isOther), ", ")
+	return present(health.KeepsData, func(f *Facts, p health.Problem) string {
+		return when(strings.HasPrefix(p.Detail, datadir.QuarantineDir) == quarantined, "%s", describe(f, p))
 	})
 }
 
@@ -47,6 +48,17 @@ const (
 		"but does not use it. To save it as a backup for sqsd import, run:"
 	ImportNote = "Until then, requests for their missing queues fail with 503, and so does ListQueues."
 )
+
+// MinorityWarning returns the warning for a plan that declares most nodes lost, or "".
+func MinorityWarning(p *recovery.Plan) string {
+	if !p.Minority || !p.IsNeeded() {
+		return ""
+	}
+	return fmt.Sprintf("This plan declares the MAJORITY of the cluster lost (%d of %d nodes), and keeps only %s. A node that is isolated by "+
+		"a network partition sees exactly this, while the others keep serving. A recovery would then split the cluster, and discard what "+
+		"they have acknowledged since. Run sqsd status on the machines of %s first: if any of them responds, repair the network instead.",
+		len(p.Lost), len(p.Lost)+len(p.Survivors), Named("node", p.Survivors), Named("node", p.Lost))
+}
 
 // Source says from which replica a shard continues.
 func Source(s recovery.ShardPlan) string {

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
+	"sqsd/node/health"
 	"sqsd/node/membership"
 	"sqsd/node/topology"
 )
@@ -26,19 +27,19 @@ func (f *Facts) describeShards(ids []node.ShardID) (found []string) {
 	return found
 }
 
-func underReplicated(f *Facts) []string {
-	var ids []node.ShardID
-	for _, s := range f.ShardsIn(admin.UnderReplicated) {
-		ids = append(ids, s.ID)
+// shardsWith returns a check that lists the shards with a kind of problem.
+func shardsWith(kind health.Kind) func(*Facts) []string {
+	return func(f *Facts) []string {
+		f.presented[kind] = true
+		return f.describeShards(admin.WithoutControlGroup(f.verdict.Shards(kind)))
 	}
-	return f.describeShards(ids)
 }
 
-// controlGroupIn returns a check that finds the control group in a state.
-func controlGroupIn(state admin.ShardState) func(*Facts) []string {
+// controlGroupWith returns a check that describes the control group if it has a problem of some kinds.
+func controlGroupWith(kinds ...health.Kind) func(*Facts) []string {
 	return func(f *Facts) []string {
 		g := f.ControlGroup
-		if g == nil || g.State != state {
+		if !slices.Contains(f.verdict.Shards(kinds...), node.ControlShard) {
 			return nil
 		}
 		text := DescribeControlGroup(&g.ControlGroup)

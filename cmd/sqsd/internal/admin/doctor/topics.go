@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/health"
 	"sqsd/wire"
 )
 
@@ -24,12 +25,23 @@ func stalledDeliveries(f *Facts) (found []string) {
 
 func unavailableTopics(f *Facts) (found []string) {
 	for _, t := range f.TopicList {
-		if shard := node.ShardOf(wire.Topic(t.Name).Key(), max(1, f.InitialShards)); slices.Contains(f.Leaderless, shard) {
+		if shard := f.shardOfTopic(t.Name); slices.Contains(f.Leaderless, shard) {
 			found = append(found, fmt.Sprintf("%s: shard %d", t.Name, shard))
 		}
 	}
 	return found
 }
+
+func (f *Facts) shardOfTopic(name string) node.ShardID {
+	return node.ShardOf(wire.Topic(name).Key(), max(1, f.InitialShards))
+}
+
+var droppedCopies = present(health.DroppedCopies, func(f *Facts, p health.Problem) string {
+	for _, t := range f.TopicList {
+		p.Detail += when(t.Dropped > 0 && slices.Contains(p.Shards, f.shardOfTopic(t.Name)), ", topic %s (%d in total)", t.Name, t.Dropped)
+	}
+	return describe(f, p)
+})
 
 func refusingQueues(f *Facts) (found []string) {
 	if len(f.AwaitingImport()) > 0 { // the import may restore the queues

@@ -1,0 +1,135 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/node"
+	"sqsd/node/health"
+)
+
+// This file presents the problems of the server's health verdict. It decides nothing.
+
+// present returns a check that describes each problem of a kind. It omits empty descriptions.
+func present(kind health.Kind, describe func(*Facts, health.Problem) string) func(*Facts) []string {
+	return func(f *Facts) (found []string) {
+		f.presented[kind] = true
+		for _, p := range f.verdict.Of(kind) {
+			if text := describe(f, p); text != "" {
+				found = append(found, text)
+			}
+		}
+		return found
+	}
+}
+
+// problems returns a check that lists the problems of a kind.
+func problems(kind health.Kind) func(*Facts) []string { return present(kind, describe) }
+
+func describe(_ *Facts, p health.Problem) string {
+	parts := []string{NameGroups(p.Shards), when(len(p.Nodes) > 0, "%s", Named("node", p.Nodes)), p.Detail}
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
+}
+
+// otherProblems lists the problems that no earlier check has presented, which come from a newer server.
+func otherProblems(f *Facts) (found []string) {
+	for _, p := range f.verdict.Problems {
+		if !f.presented[p.Kind] {
+			found = append(found, fmt.Sprintf("%s (%s)", p.Kind, describe(f, p)))
+		}
+	}
+	return found
+}
+
+// NameGroups names some shards, which may include the control group.
+func NameGroups(ids []node.ShardID) string {
+	var names []string
+	if shards := admin.WithoutControlGroup(ids); len(shards) > 0 {
+		names = append(names, Named("shard", shards))
+	}
+	if slices.Contains(ids, node.ControlShard) {
+		names = append(names, node.ControlShard.Name())
+	}
+	return strings.Join(names, " and ")
+}
+
+// node returns a node's status, which has only the ID if the node is unknown.
+func (f *Facts) node(id node.NodeID) admin.NodeStatus {
+	if i := slices.IndexFunc(f.Nodes, func(n admin.NodeStatus) bool { return n.ID == id }); i >= 0 {
+		return f.Nodes[i]
+	}
+	return admin.NodeStatus{ID: id}
+}
+
+var unreachable = present(health.Unreachable, func(f *Facts, p health.Problem) string {
+	n := f.node(p.Nodes[0])
+	switch why := when(n.Problem != "", " (%s)", n.Problem); {
+	case !n.CertificateExpired.IsZero(): // that has its own finding, and the node may well run
+		return ""
+	case n.UnreachableSince.IsZero():
+		return fmt.Sprintf("node %d is not responding%s", n.ID, why)
+	default:
+		return fmt.Sprintf("node %d for %v%s", n.ID, time.Since(n.UnreachableSince).Round(time.Second), why)
+	}
+})
+
+var lowDisk = present(health.LowDisk, func(f *Facts, p health.Problem) string {
+	if r := f.node(p.Nodes[0]).Report; r != nil {
+		p.Detail = fmt.Sprintf("%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
+	}
+	return describe(f, p)
+})
+
+var upgrading = present(health.Upgrading, func(f *Facts, p health.Problem) string {
+	text := NameGroups(p.Shards) + ": " + p.Detail
+	for _, id := range p.Nodes {
+		switch r := f.node(id).Report; {
+		case r == nil:
+			text += fmt.Sprintf(", node %d is down", id)
+		case r.Format < r.BinaryFormat:
+			text += fmt.Sprintf(", node %d runs with --max-format %d", id, r.Format)
+		default:
+			text += fmt.Sprintf(", node %d runs version %s", id, r.Version)
+		}
+	}
+	return text
+})
+
+// olderVerdict translates the status of a server up to release 0.3.0, which has no verdict.
+func olderVerdict(s *admin.Status) *health.Verdict {
+	v := &health.Verdict{}
+	shards := func(kind health.Kind, ids ...node.ShardID) {
+		v.Problems = append(v.Problems, health.Problem{Kind: kind, Shards: ids})
+	}
+	shards(health.NoReplica, s.Unknown...)
+	shards(health.NoQuorum, s.Leaderless...)
+	shards(health.AwaitsImport, s.AwaitingImport()...)
+	for _, shard := range s.ShardsIn(admin.UnderReplicated) {
+		shards(health.UnderReplicated, shard.ID)
+	}
+	if g := s.ControlGroup; g != nil && g.State == admin.Unavailable {
+		shards(health.NoQuorum, node.ControlShard)
+	} else if g != nil && g.State == admin.UnderReplicated {
+		shards(health.UnderReplicated, node.ControlShard)
+	}
+	for _, n := range s.Nodes {
+		addIf := func(found bool, kind health.Kind, detail string) {
+			if found {
+				v.Problems = append(v.Problems, health.Problem{Kind: kind, Nodes: []node.NodeID{n.ID}, Detail: detail})
+			}
+		}
+		addIf(n.Report == nil || !n.UnreachableSince.IsZero(), health.Unreachable, "")
+		if r := n.Report; r != nil {
+			addIf(r.LowDisk, health.LowDisk, "")
+			addIf(r.Drained, health.Drained, "")
+			addIf(r.Dropped > 0, health.DroppedMessages, fmt.Sprint(r.Dropped))
+			for _, name := range r.Kept {
+				addIf(true, health.KeepsData, name)
+			}
+		}
+	}
+	return v
+}

@@ -1,0 +1,158 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/host"
+	"sqsd/node/task/goroutine"
+	"sqsd/wire"
+)
+
+type ids = []node.NodeID
+
+// cluster has four nodes and one shard, which node 1 leads.
+type cluster struct {
+	controller.Registry
+	nodes map[node.NodeID]*Node
+}
+
+func newCluster() *cluster {
+	c := &cluster{controller.Registry{Version: 1}, map[node.NodeID]*Node{}}
+	for _, id := range (ids{1, 2, 3, 4}) {
+		c.Nodes = append(c.Nodes,
+			controller.Node{ID: id, State: controller.Active, Started: true, Replicated: true, Self: controller.Self{Replicas: 3}})
+		c.nodes[id] = &Node{Format: node.NewestFormat}
+	}
+	c.nodes[1].Report = Report{ReplaceAfter: 600, Downtimes: map[node.NodeID]float64{}}
+	c.place(ids{1, 2, 3})
+	return c
+}
+
+func (c *cluster) place(voters ids, learners ...node.NodeID) {
+	for _, id := range slices.Concat(voters, learners) {
+		m := node.Members{Voters: voters, Learners: learners}
+		c.nodes[id].Shards = []host.Total{{Status: node.Status{Leader: 1, Applied: 10, Format: node.NewestFormat, Members: m}}}
+	}
+}
+
+func (c *cluster) replica(id node.NodeID) *host.Total { return &c.nodes[id].Shards[0] }
+
+// kill stops nodes a minute before the survey.
+func (c *cluster) kill(some ...node.NodeID) {
+	for _, id := range some {
+		c.nodes[id], c.nodes[1].Downtimes[id] = nil, 60
+	}
+}
+
+func (c *cluster) survey() *Survey {
+	known := func() ids { return ids{1, 2, 3, 4} }
+	return Source{
+		Self: 1, InitialShards: 1, Runtime: goroutine.Runtime{}, Known: known, Registry: func() *controller.Registry { return &c.Registry },
+		Query: func(_ context.Context, id node.NodeID) *Node { return c.nodes[id] },
+	}.survey(context.Background(), known(), map[node.ShardID]uint64{})
+}
+
+func ago(d time.Duration) wire.Time { return wire.Time(time.Now().Add(-d).UnixMilli()) }
+
+func TestTheVerdictNamesExactlyWhatIsWrong(t *testing.T) {
+	for want, change := range map[string]func(*cluster){
+		"":               func(c *cluster) { c.replica(1).DroppedAt = ago(2 * RecentDrop) },
+		"dropped-copies": func(c *cluster) { c.replica(1).DroppedAt = ago(time.Minute) },
+		"unreachable":    func(c *cluster) { c.kill(4) },
+		"disconnected":   func(c *cluster) { c.nodes[2].Reaches = ids{1, 2, 4} },
+		"unverified":     func(c *cluster) { c.nodes[2] = &Node{Partial: true} },
+		"lagging":        func(c *cluster) { c.replica(3).Applied-- },
+		"electing":       func(c *cluster) { c.replica(1).Leader = 0 },
+		"rebalancing":    func(c *cluster) { c.place(ids{1, 2, 3}, 4) },
+		"splitting":      func(c *cluster) { c.AddedShards = []ids{{1, 2, 3}} },
+		"awaits-import":  func(c *cluster) { c.replica(1).AwaitsImport = true },
+		"recovering":     func(c *cluster) { c.nodes[4].Fenced = ids{5} },
+		"upgrading":      func(c *cluster) { c.replica(1).Format-- },
+		"joining":        func(c *cluster) { c.Node(4).Replicated = false },
+		"leaving":        func(c *cluster) { c.Node(4).State = controller.Leaving },
+		"removed":        func(c *cluster) { c.Node(4).State = controller.Removed },
+		"too-few-nodes":  func(c *cluster) { c.Node(4).Replicas = 5; c.place(ids{1, 2, 3, 4}) },
+
+		"unreachable under-replicated repair-waits":      func(c *cluster) { c.kill(3) },
+		"unreachable unreachable no-quorum repair-waits": func(c *cluster) { c.kill(2, 3); c.replica(1).Leader = 0 },
+	} {
+		c := newCluster()
+		change(c)
+		v := c.survey().Verdict()
+		var kinds []string
+		for _, p := range v.Problems {
+			kinds = append(kinds, string(p.Kind))
+		}
+		if strings.Join(kinds, " ") != want || v.Healthy != (want == "") {
+			t.Errorf("got %+v, want %q", v, want)
+		}
+	}
+}
+
+func TestARepairSaysWhatItWaitsFor(t *testing.T) {
+	for want, change := range map[string]func(*cluster){
+		"node 3 is replaced in 9m0s":  func(*cluster) {},
+		"no spare node":               func(c *cluster) { c.kill(4) },
+		"a quorum to copy from":       func(c *cluster) { c.kill(2) },
+		"changes ahead of it":         func(c *cluster) { c.nodes[1].ReplaceAfter = 5 },
+		"to node 4 is in progress":    func(c *cluster) { c.place(ids{1, 2, 3}, 4) },
+		"needs free disk space":       func(c *cluster) { c.place(ids{1, 2, 3}, 4); c.nodes[4].LowDisk = true },
+		"quorum in the control group": func(c *cluster) { c.Control = ids{3} },
+		"are up and support format 3": func(c *cluster) { c.Registry = controller.Registry{} },
+	} {
+		c := newCluster()
+		change(c)
+		c.kill(3)
+		if got := c.survey().Verdict().Of(RepairWaits); len(got) != 1 || !strings.Contains(got[0].Detail, want) {
+			t.Errorf("got %+v, want %q", got, want)
+		}
+	}
+}
+
+func TestStoppingNeedsAQuorumOfSoundVoters(t *testing.T) {
+	for i, tc := range []struct {
+		stop   ids
+		reason string // empty if it is safe
+		change func(*cluster)
+	}{
+		{ids{1, 4}, "", func(*cluster) {}},
+		{ids{3}, "", func(c *cluster) { c.kill(3) }},
+		{ids{4}, "", func(c *cluster) { c.kill(2, 3) }},
+		{ids{1}, "", func(c *cluster) { c.place(ids{1, 2, 3}, 4) }},
+		{ids{1, 2}, "1 of 3 voters would remain", func(c *cluster) { c.place(ids{1, 2, 3}, 4) }},
+		{ids{1}, "the only voting replica", func(c *cluster) { c.place(ids{1}) }},
+		{ids{1}, "node 3 is not responding", func(c *cluster) { c.kill(3) }},
+		{ids{1}, "node 3 has not caught up", func(c *cluster) { c.replica(3).Applied-- }},
+		{ids{1}, "node 3 has not caught up", func(c *cluster) { c.replica(3).Diverged = true }},
+		{ids{1}, "node 3 is low on disk", func(c *cluster) { c.nodes[3].LowDisk = true }},
+		{ids{1}, "node 3 is shutting down", func(c *cluster) { c.nodes[3].Stopping = true }},
+		{ids{1}, "node 3 has not reported", func(c *cluster) { c.nodes[3].Partial = true }},
+		{ids{1}, "cannot reach each other", func(c *cluster) { c.nodes[2].Reaches = ids{1, 2, 4} }},
+		{ids{1, 4}, "membership change", func(c *cluster) { c.place(ids{1, 2, 3}, 4) }},
+		{ids{1}, "membership change", func(c *cluster) { c.Node(3).State, c.Node(4).State = controller.Leaving, controller.Removed }},
+		{ids{2}, "no leader", func(c *cluster) { c.AddedShards = []ids{{1, 2, 3}} }},
+		{ids{4}, "the only voting replica", func(c *cluster) {
+			c.Control = ids{4}
+			c.nodes[4].Control = &controller.ShardView{Shard: node.ControlShard, Leader: 4, Reporter: 4, Voters: c.Control}
+		}},
+	} {
+		c := newCluster()
+		tc.change(c)
+		v, err := c.survey().SafeToStop(tc.stop...)
+		if err != nil || v.Safe != (tc.reason == "") || !v.Safe && !strings.Contains(v.Blockers[0].Reason, tc.reason) {
+			t.Errorf("case %d: got %+v, %v, want %q", i, v, err, tc.reason)
+		}
+	}
+}
+
+func TestAnUnknownNodeIsNotSafeToStop(t *testing.T) {
+	if v, err := newCluster().survey().SafeToStop(9); err == nil || v.Safe {
+		t.Errorf("got %+v, %v", v, err)
+	}
+}

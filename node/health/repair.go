@@ -1,0 +1,94 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/controller"
+	"sqsd/node/controller/placement"
+)
+
+func (s *Survey) checkReplication(v *Verdict) {
+	downtime, replaceAfter := s.controllerTimers()
+	waits := controller.RepairWaits(s.registry, s.view, downtime, replaceAfter)
+	next, hasNext := controller.NextChange(s.registry, s.view, downtime, replaceAfter)
+	for i, g := range s.groups {
+		switch down := s.silent(g.Voters); {
+		case g.Leader == 0 && !s.lacksQuorum(g):
+			if !s.isSplitTarget(g) || g.Format >= codec.FormatSplits { // else it has no queues yet, and its first election is part of the split
+				v.addGroup(g, Electing, "")
+			}
+		case len(g.Voters) == 0:
+			v.addGroup(g, NoReplica, "")
+		case g.Leader == 0:
+			v.addGroup(g, NoQuorum, "", down...)
+			v.addGroup(g, RepairWaits, needsQuorum)
+		case len(g.Voters)-len(down) < g.wanted:
+			v.addGroup(g, UnderReplicated, fmt.Sprintf("%d of %d replicas", len(g.Voters)-len(down), g.wanted), down...)
+			v.addGroup(g, RepairWaits, s.explain(g, waits[i]))
+		case len(g.Learners) > 0:
+			v.addGroup(g, Rebalancing, s.describeCopy(g, g.Learners[0]))
+		case len(g.Voters) > g.wanted, hasNext && next.Shard == g.Shard:
+			v.addGroup(g, Rebalancing, "")
+		}
+		if behind := s.lagging(g); g.Leader != 0 && len(behind) > 0 {
+			v.addGroup(g, Lagging, "", behind...)
+		}
+	}
+}
+
+// controllerTimers returns the downtimes that the controller has measured, and its --replace-after. If it does not report them, this
+// node's are the best estimate.
+func (s *Survey) controllerTimers() (downtime func(node.NodeID) time.Duration, replaceAfter time.Duration) {
+	var r Report
+	for _, id := range []node.NodeID{s.self, s.group(s.registry.Home()).Leader} {
+		if s.responds(id) && s.nodes[id].ReplaceAfter > 0 {
+			r = s.nodes[id].Report
+		}
+	}
+	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+	return func(id node.NodeID) time.Duration { return seconds(r.Downtimes[id]) }, seconds(r.ReplaceAfter)
+}
+
+const needsQuorum = "repair needs a leader and a quorum to copy from"
+
+// explain says what the repair of a group waits for.
+func (s *Survey) explain(g *group, w placement.Wait) string {
+	switch home := s.group(s.registry.Home()); {
+	case s.registry.Version == 0:
+		return "repair needs the node registry, which the cluster creates once all nodes are up and support format 3"
+	case home != g && (home.Leader == 0 || s.lacksQuorum(home)):
+		return fmt.Sprintf("repair needs a leader and a quorum in %s, which stores the node registry", home.Shard.Name())
+	}
+	switch w.For {
+	case placement.Quorum:
+		return needsQuorum
+	case placement.SpareNode:
+		return "there is no spare node: every node that is up and stays already has a replica"
+	case placement.GracePeriod:
+		_, period := s.controllerTimers()
+		return fmt.Sprintf("node %d is replaced in %v unless it returns (--replace-after %v)", w.Node, w.Left.Round(time.Second), period)
+	case placement.Copy:
+		return s.describeCopy(g, w.Node)
+	case placement.Turn:
+		return "the repair starts as soon as the changes ahead of it are complete"
+	}
+	return "the controller is still connected to all voters"
+}
+
+func (s *Survey) describeCopy(g *group, to node.NodeID) string {
+	switch n := s.nodes[to]; {
+	case n == nil:
+		return fmt.Sprintf("the copy to node %d waits for that node", to)
+	case n.LowDisk || n.Crowded:
+		return fmt.Sprintf("the copy to node %d needs free disk space there", to)
+	}
+	copied := 0.0
+	if i := slices.IndexFunc(g.Moves, func(m node.ReplicaMove) bool { return m.To == to }); i >= 0 {
+		copied = g.Moves[i].Copied
+	}
+	return fmt.Sprintf("a copy to node %d is in progress (%.0f %%)", to, 100*copied)
+}

@@ -1,0 +1,174 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/node"
+	"sqsd/node/controller"
+	"sqsd/node/topology"
+)
+
+// Verdict says whether a cluster is healthy: fully replicated and caught up, with no operation pending and no recent loss of messages. It
+// is part of the admin API.
+type Verdict struct {
+	Healthy  bool      `json:"healthy"`
+	Problems []Problem `json:"problems"`
+}
+
+// Problem is one reason why a cluster is not healthy.
+type Problem struct {
+	Kind   Kind           `json:"kind"`
+	Shards []node.ShardID `json:"shards,omitempty"` // may include the control group
+	Nodes  []node.NodeID  `json:"nodes,omitempty"`
+	Detail string         `json:"detail,omitempty"`
+}
+
+// Kind classifies a problem.
+type Kind string
+
+// The kinds of problems.
+const (
+	Minority     Kind = "minority"     // most nodes do not respond, so this one may be cut off
+	Unreachable  Kind = "unreachable"  // a node does not respond
+	Unverified   Kind = "unverified"   // a node has not reported its replicas
+	Disconnected Kind = "disconnected" // two nodes that respond do not reach each other
+	LowDisk      Kind = "low-disk"
+
+	NoReplica       Kind = "no-replica" // no replica of a group responds
+	NoQuorum        Kind = "no-quorum"
+	Electing        Kind = "electing" // a group has a quorum, but no leader
+	UnderReplicated Kind = "under-replicated"
+	Lagging         Kind = "lagging"
+	TooFewNodes     Kind = "too-few-nodes"
+	RepairWaits     Kind = "repair-waits" // explains each UnderReplicated and NoQuorum
+
+	AwaitsImport Kind = "awaits-import"
+	Recovering   Kind = "recovering" // a recovery has fenced nodes, but is not complete
+	Rebalancing  Kind = "rebalancing"
+	Splitting    Kind = "splitting"
+	Upgrading    Kind = "upgrading" // shards are not in this binary's format
+	Joining      Kind = "joining"
+	Rejoining    Kind = "rejoining"
+	Leaving      Kind = "leaving"
+	Removed      Kind = "removed" // a removed node still runs
+	Drained      Kind = "drained"
+	Stopping     Kind = "stopping"
+	KeepsData    Kind = "keeps-data" // see Report.Kept
+
+	DroppedCopies   Kind = "dropped-copies"   // of published messages, within RecentDrop
+	DroppedMessages Kind = "dropped-messages" // see Report.Dropped
+)
+
+// RecentDrop is how long a dropped copy of a published message counts as a problem.
+const RecentDrop = time.Hour
+
+// Verdict decides whether the cluster is healthy.
+func (s *Survey) Verdict() *Verdict {
+	v := &Verdict{}
+	s.checkConnections(v)
+	s.checkReplication(v)
+	s.checkReports(v)
+	s.checkRegistry(v)
+	s.checkShards(v)
+	v.Healthy = len(v.Problems) == 0
+	return v
+}
+
+// Of returns the problems of some kinds.
+func (v *Verdict) Of(kinds ...Kind) []Problem {
+	return slices.DeleteFunc(slices.Clone(v.Problems), func(p Problem) bool { return !slices.Contains(kinds, p.Kind) })
+}
+
+// Shards returns the groups that have problems of some kinds, in order.
+func (v *Verdict) Shards(kinds ...Kind) (ids []node.ShardID) {
+	for _, p := range v.Of(kinds...) {
+		ids = append(ids, p.Shards...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func (v *Verdict) addIf(found bool, kind Kind, detail string, nodes ...node.NodeID) {
+	if found {
+		v.Problems = append(v.Problems, Problem{Kind: kind, Nodes: nodes, Detail: detail})
+	}
+}
+
+// addGroup adds a group's problem, or merges it with the same problem of other groups.
+func (v *Verdict) addGroup(g *group, kind Kind, detail string, nodes ...node.NodeID) {
+	for i, p := range v.Problems {
+		if p.Kind == kind && p.Detail == detail && slices.Equal(p.Nodes, nodes) {
+			v.Problems[i].Shards = append(p.Shards, g.Shard)
+			return
+		}
+	}
+	v.Problems = append(v.Problems, Problem{kind, []node.ShardID{g.Shard}, nodes, detail})
+}
+
+func (s *Survey) checkConnections(v *Verdict) {
+	up, down := filter(s.members, s.responds), s.silent(s.members)
+	v.addIf(len(down) >= topology.Quorum(len(s.members)), Minority, fmt.Sprintf("%d of %d nodes", len(up), len(s.members)), up...)
+	for _, id := range down {
+		v.addIf(true, Unreachable, "", id)
+	}
+	for i, id := range up {
+		for _, other := range up[:i] {
+			v.addIf(!s.areConnected(id, other), Disconnected, "", other, id)
+		}
+	}
+}
+
+func (s *Survey) checkReports(v *Verdict) {
+	var fenced []node.NodeID
+	for _, id := range s.responders() {
+		n := s.nodes[id]
+		v.addIf(n.Partial, Unverified, "", id)
+		v.addIf(n.LowDisk, LowDisk, "", id)
+		v.addIf(n.Stopping, Stopping, "", id)
+		v.addIf(n.Drained && !n.Stopping, Drained, "", id)
+		v.addIf(n.Rejoining, Rejoining, "", id)
+		v.addIf(n.Dropped > 0, DroppedMessages, fmt.Sprint(n.Dropped), id)
+		for _, name := range n.Kept {
+			v.addIf(true, KeepsData, name, id)
+		}
+		fenced = sorted(fenced, n.Fenced)
+	}
+	unrecorded := filter(fenced, func(id node.NodeID) bool { return !slices.Contains(s.registry.Lost(), id) })
+	v.addIf(len(unrecorded) > 0, Recovering, "already fenced", unrecorded...)
+}
+
+func (s *Survey) checkRegistry(v *Verdict) {
+	r := s.registry
+	for _, n := range r.Nodes {
+		switch {
+		case n.State == controller.Removed:
+			v.addIf(s.responds(n.ID), Removed, "", n.ID)
+		case n.State == controller.Leaving:
+			v.addIf(true, Leaving, fmt.Sprintf("replicas left: %d", s.view.ReplicaCount(n.ID)), n.ID)
+		case !n.Started && !s.responds(n.ID):
+			v.addIf(true, Joining, "it has an ID, but has not started at "+n.Address, n.ID)
+		default:
+			v.addIf(!n.Replicated, Joining, "it waits for its replicas", n.ID)
+		}
+	}
+	v.addIf(r.MissingNodes() > 0, TooFewNodes, fmt.Sprintf("it needs %d more", r.MissingNodes()))
+	done, wanted := max(s.initialShards, r.Settled), max(r.Shards, len(s.view.Shards))
+	v.addIf(done < wanted, Splitting, fmt.Sprintf("%d of %d shards are complete", done, wanted))
+}
+
+func (s *Survey) checkShards(v *Verdict) {
+	older := filter(s.members, func(id node.NodeID) bool { return !s.responds(id) || s.nodes[id].Format < node.NewestFormat })
+	for _, g := range s.groups[:len(s.view.Shards)] {
+		if g.awaitsImport {
+			v.addGroup(g, AwaitsImport, "")
+		}
+		if len(g.Voters) > 0 && g.Format < node.NewestFormat && !s.isSplitTarget(g) {
+			v.addGroup(g, Upgrading, fmt.Sprintf("format %d of %d", g.Format, node.NewestFormat), older...)
+		}
+		if age := s.now.Sub(time.UnixMilli(int64(g.droppedAt))); g.droppedAt != 0 && age < RecentDrop {
+			v.addGroup(g, DroppedCopies, fmt.Sprintf("most recently %v ago", max(age, 0).Round(time.Second)))
+		}
+	}
+}
