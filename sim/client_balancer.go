@@ -71,9 +71,7 @@ func (b *balancer) check(p *process) {
 	switch {
 	case p.retired:
 		b.servers[p.id-1] = server{}
-		if slices.Contains(w.disaster.lost, p) { // it may return
-			w.After(checkEvery, func() { b.check(p) })
-		}
+		w.After(checkEvery, func() { b.check(p) }) // it may return
 	case !p.alive || p.closed:
 		end(errRefused)
 	default:

@@ -80,6 +80,7 @@ var faultKinds = []*faultKind{
 	faultImport, faultSlowTasks, faultStallStreams, faultResetStreams,
 	faultDiverge, faultDisaster, faultStaleRemovals,
 	faultStutter, faultAllStutter,
+	faultRebuild, faultMoveAll,
 }
 
 // number is the place of the kind among all.
@@ -122,6 +123,8 @@ type faults struct {
 	divergence     *divergence   // nil until a replica diverges
 	formedAt       time.Duration // when all bootstrap members had met; 0 before that
 	staleUntil     time.Duration // see faultStaleRemovals
+	afterHealing   []func()      // inject the faults that wait for a healed cluster
+	addressesFixed bool          // no node moves on its own, so that settings stay right
 	onlyCoreHealed bool
 	healedAt       time.Duration // when faults were last healed; 0 before that
 	stallsEnd      time.Duration // when the last slow sync completes

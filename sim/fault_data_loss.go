@@ -32,6 +32,7 @@ type dataLoss struct {
 	expected      error // with which the node has to stop
 	mustBeNoticed bool  // a peer that is up must notice it
 	noticed       bool  // the node has stopped because of it
+	abandoned     bool  // the cluster had given up the data before
 	rejoined      bool  // and has a new ID and an empty disk since
 }
 
@@ -124,7 +125,7 @@ func checkLoss(_ *FaultEvent, p *Plan) error {
 
 func (f *faults) nodesWithLoss() (n int) {
 	for _, p := range f.world.processes {
-		if p.loss != nil && p.loss.expected != identity.ErrDeclaredLost && p.inCluster() {
+		if p.loss != nil && !p.loss.abandoned && p.loss.expected != identity.ErrDeclaredLost && p.inCluster() {
 			n++
 		}
 	}

@@ -58,6 +58,7 @@ type process struct {
 	instance    // of this boot
 
 	loss      *dataLoss     // nil if its disk has lost nothing
+	rebuilt   bool          // see rebuild
 	admitted  bool          // it has been admitted to the cluster
 	startedAt time.Duration // when the latest boot was
 	ledAt     time.Duration // when it was last seen to lead a shard

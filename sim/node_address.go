@@ -36,7 +36,7 @@ func (w *World) byAddress(address string) *process {
 // drawAddress gives a node that is about to start another address, or not.
 func (p *process) drawAddress() {
 	w := p.world
-	if percent := w.plan.cluster.moving; percent == 0 || !w.allAdmitted() || !w.random.placement.Chance(percent) {
+	if percent := w.plan.cluster.moving; percent == 0 || w.faults.addressesFixed || !w.allAdmitted() || !w.random.placement.Chance(percent) {
 		return
 	}
 	if p.moves++; !w.allCanFind(w.operator.staying()) {

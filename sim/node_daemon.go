@@ -39,9 +39,9 @@ func (p *process) daemonConfig() daemon.Config {
 	if c.nodes+c.spares == 1 {
 		return cfg // a single-node server
 	}
-	cfg.Address = p.address()
+	cfg.Address, cfg.Search = p.address(), p.search()
+	cfg.Join = slices.DeleteFunc(slices.Clone(p.toldAddresses), func(a string) bool { return a == "" })
 	if w.plan.joins(p.id) {
-		cfg.Join = slices.DeleteFunc(slices.Clone(p.toldAddresses), func(a string) bool { return a == "" })
 		return cfg
 	}
 	cfg.Node, cfg.Shards, cfg.Peers = p.id, c.first(), cluster.Peers{}
@@ -152,6 +152,9 @@ func (d directory) Claim() (daemon.Marker, error) {
 }
 
 func (d directory) UpdateMarker(m daemon.Marker) error {
+	if d.marker.Provisional && !m.Provisional {
+		d.world.bootstraps.noteID(d.process, m.Cluster)
+	}
 	d.marker = m
 	return nil
 }

@@ -88,6 +88,7 @@ func drawWithoutLoad(seed uint64, profile Profile) Plan {
 	if p.drawTopics(engine.NewRandom(seed, "topics")); profile != Recovery {
 		p.drawChanges(seed)
 	}
+	p.extraSteps = append(p.extraSteps, p.machineSteps()...)
 	return p
 }
 

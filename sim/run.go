@@ -86,6 +86,7 @@ type World struct {
 	seen       *check.Record
 	causes     *causes
 	activities *activities
+	bootstraps *bootstraps
 	findings   check.Findings
 }
 
@@ -154,7 +155,7 @@ func newWorld(plan Plan, options Options) *World {
 	w.causes, w.balancer, w.network = newCauses(w), newBalancer(w), newNetwork(w, plan.link, nodes)
 	w.clients, w.faults, w.operator, w.keys = newClients(w), newFaults(w), newOperator(w), newKeyRotation(w)
 	w.splits, w.backups, w.imports, w.disaster = newSplits(w), newBackups(w), newImports(w), newDisaster(w)
-	w.activities = newActivities(w)
+	w.activities, w.bootstraps = newActivities(w), &bootstraps{world: w}
 	countProbes(w)
 	startChecks(w)
 	for i := range nodes {
@@ -236,6 +237,7 @@ func (w *World) healAndCheck() {
 	repairPhase(w)
 	w.splits.finish()
 	w.operator.finish() // the added shards, too
+	w.faults.injectAfterHealing()
 	w.keys.checkReplicated()
 	if w.plan.outage > 0 {
 		outagePhase(w)

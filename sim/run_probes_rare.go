@@ -20,6 +20,8 @@ var rareProbes = map[node.Probe]map[Profile]int{
 	faultStutter.probe():                 {Default: 50, Moves: 100},
 	faultAllStutter.probe():              {Default: 100, Moves: 200},
 	probeSlowNodeYielded:                 {Default: 100},
+	faultRebuild.probe():                 {Default: 40, Moves: 40, Placement: 40},
+	faultMoveAll.probe():                 {Default: 40, Moves: 40, Placement: 20, Recovery: 15},
 	faultWipe.probe():                    {Placement: 300},
 	faultDiskLoss.probe():                {Default: 150, Moves: 150, Corruption: 20},
 	faultRollback.probe():                {Default: 250, Moves: 250, Corruption: 20},
