@@ -202,6 +202,13 @@ groups:
           summary: "No node has made a complete backup for more than a day"
           runbook: docs/operations.md#alerts
 
+      - alert: SqsdTwoClusters
+        expr: sqsd_other_clusters > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} meets another cluster at an address of its own; run sqsd doctor"
+          runbook: docs/operations.md#alerts
+
       - alert: SqsdDivergence
         expr: sqsd_diverged_replicas > 0
         labels: {severity: critical}

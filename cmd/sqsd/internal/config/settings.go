@@ -102,7 +102,7 @@ func (s *Settings) addClusterSettings() {
 		"`list` of the bootstrap members of a new cluster, including this node: 1=host:port,2=host:port,…")
 	s.add("id", parsed(&s.Node, cluster.ParseNode), "", "this node's `ID` in --peers")
 	s.add("join", parsed(&s.Join, cluster.ParseAddresses), "",
-		"peer `host:port` of a node in the cluster to join, or a comma-separated list; used with a new data directory")
+		"peer `host:port` of a node in the cluster to join, or a comma-separated list; also tried when stored addresses fail")
 	s.add("peer-address", anyText(&s.Address), "", "`host:port` that this node advertises to its peers (default: its entry in --peers)")
 	s.add("peer-listen", anyText(&s.PeerListen), "", "`host:port` to listen on for peer connections (default: --peer-address)")
 	s.addPath("peer-certs", &s.PeerCerts, "",

@@ -68,9 +68,9 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
           args:
-            # Pods listed in --peers bootstrap the cluster. All others join it.
+            # Pods listed in --peers bootstrap the cluster, unless it exists. All others join it. The Service covers the added pods.
             - --peers={{ join "," $peers }}
-            - --join={{ join "," $addresses }}
+            - --join={{ join "," $addresses }},{{ $domain }}
             - --peer-address=$(POD).{{ $domain }}
             - --peer-listen=0.0.0.0:7001
             - --shards={{ .Values.shards }}

@@ -1,0 +1,33 @@
+package e2e
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// The only bootstrap member is rebuilt while the rest of its cluster is down, so it cannot know of it.
+func TestTwoClustersReportEachOther(t *testing.T) {
+	skipIfShort(t)
+	const finding = "another cluster is running"
+	m := newMembership(t, 2)
+	args := [][]string{m.BootstrapArgs(1, 1, "--shards", "1"), m.JoinArgs(2, 1)}
+	nodes := []*child{startChild(t, args[0]...), startChild(t, args[1]...)}
+	for _, n := range nodes {
+		n.end(t, os.Kill)
+	}
+	must(t, os.RemoveAll(m.Dirs[0]))
+	second := start(t, args[0]...)
+	second.waitReady(t)
+	url := createQueue(t, second.client(), "q")
+	send(t, second.client(), url, "kept")
+	for _, p := range []*process{start(t, args[1]...), second} {
+		p.waitLog(t, finding)
+		if said, _ := p.tryUsers(t, "doctor"); !strings.Contains(said, finding) {
+			t.Errorf("doctor says %s", said)
+		}
+	}
+	if got := bodies(receive(t, second.client(), url, 1)); got != "kept" {
+		t.Errorf("the second cluster delivers %q", got)
+	}
+}
